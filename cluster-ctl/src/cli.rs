@@ -5,12 +5,14 @@ mod hidden_text;
 mod operator_args;
 mod pin_args;
 mod search_args;
+mod tenant_args;
 
 pub(crate) use add_args::{AddArgs, ImportArgs, SelectionArgs};
 pub(crate) use hidden_text::HiddenText;
 pub(crate) use operator_args::{AuditArgs, GetArgs, HistoryCommand, TokenCommand};
 pub(crate) use pin_args::{PinAddArgs, PinCommand, PinEditArgs, PinUpdateArgs, WaitArgs};
 pub(crate) use search_args::{OrderArg, SearchArgs};
+pub(crate) use tenant_args::{LimitArgs, TenantCommand};
 
 use clap::{Args, Parser, Subcommand};
 use cluster_cli::Manuals;
@@ -174,6 +176,9 @@ pub(crate) enum Command {
     /// Create, list or revoke tokens with limited rights
     #[command(subcommand)]
     Token(TokenCommand),
+    /// Manage tenants: teams or customers with pins and quotas of their own
+    #[command(subcommand)]
+    Tenant(TenantCommand),
     /// Show who has changed what, when, and through which peer
     Audit(AuditArgs),
     /// Show what the history of the pinset costs, and what holds up its pruning

@@ -15,6 +15,7 @@ mod restore;
 mod search;
 mod settle;
 mod status;
+mod tenants;
 mod waiting;
 mod watch;
 
@@ -59,6 +60,7 @@ async fn dispatch(session: &mut Session, command: Command) -> Result<(), Failure
         Command::Add(args) => add::add(session, *args).await,
         Command::Get(args) => crate::get::get(session, &parse::parse_path(&args.path)?, &args).await,
         Command::Token(command) => access::token(session, command).await,
+        Command::Tenant(command) => tenants::tenant(session, command).await,
         Command::Audit(args) => access::audit(session, args).await,
         Command::History { command } => history::history(session, command).await,
         Command::Peers(command) => peers::peers(session, command).await,

@@ -10,6 +10,7 @@ mod id;
 mod pin;
 mod repairs;
 mod status;
+mod tenants;
 
 pub(crate) use access::Restorable;
 pub(crate) use cluster_client::api_types::core::text::plain;

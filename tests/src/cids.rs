@@ -11,12 +11,14 @@ pub(crate) type CidText = [u8; CID_LENGTH];
 const PREFIX: [u8; 4] = [0x01, 0x55, 0x12, 0x20];
 const ALPHABET: &[u8; 32] = b"abcdefghijklmnopqrstuvwxyz234567";
 
-/// Returns the digest of the CID generated from `seed` and `index`.
+/// Returns the block of the CID generated from `seed` and `index`.
+pub(crate) fn block(seed: u64, index: u64) -> [u8; 16] {
+    (u128::from(seed) << 64 | u128::from(index)).to_be_bytes()
+}
+
+/// Returns the digest of that block.
 pub(crate) fn digest(seed: u64, index: u64) -> [u8; 32] {
-    let mut input = [0u8; 16];
-    input[..8].copy_from_slice(&seed.to_be_bytes());
-    input[8..].copy_from_slice(&index.to_be_bytes());
-    Sha256::digest(input).into()
+    Sha256::digest(block(seed, index)).into()
 }
 
 /// Formats a SHA-256 digest as a raw CIDv1 string.

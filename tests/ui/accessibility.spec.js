@@ -27,6 +27,8 @@ test("every view passes axe and fits the window, in light and dark, wide and on 
   const cid = await peer.add(HOSTILE + "W".repeat(300), { "meta-note": "W".repeat(300) });
   await peer.call("DELETE", `pins/${await peer.add("gone")}`);
   await peer.call("POST", `tokens/${"w".repeat(64)}?scope=read,pin`);
+  const token = await peer.tenant("acme", { max_bytes: 1 << 20, max_pins: 10 });
+  await peer.add("own", {}, undefined, token);
   await page.addInitScript(axe.source);
   await page.goto(`${peer.url}/ui/`);
   await expect(button(page, "Sign in")).toBeVisible();
@@ -41,6 +43,8 @@ test("every view passes axe and fits the window, in light and dark, wide and on 
     [`pins/${cid}`, "History"],
     ["pins/removed", "gone"],
     ["add", "Drop files"],
+    ["tenants", "acme", "Create a tenant"],
+    ["tenants?name=acme", "console"],
     ["tokens", "wwww", "Create a token"],
     ["audit", "unpin"],
   ];
@@ -54,4 +58,8 @@ test("every view passes axe and fits the window, in light and dark, wide and on 
     await check(page, dialog);
     await page.keyboard.press("Escape");
   }
+  await button(page, "Sign out").click();
+  await signIn(page, peer, "pins", token);
+  await page.getByLabel("Select own").check();
+  await check(page, "the pins of a tenant");
 });

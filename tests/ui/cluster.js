@@ -86,8 +86,9 @@ export class Peer {
   }
 
   /** The objects of the response. @param {string} method @param {string} path @param {BodyInit} [body] */
-  async call(method, path, body) {
-    const headers = { Authorization: `Basic ${Buffer.from(`${USER}:${PASSWORD}`).toString("base64")}` };
+  async call(method, path, body, token = "") {
+    const password = `Basic ${Buffer.from(`${USER}:${PASSWORD}`).toString("base64")}`;
+    const headers = { Authorization: token ? `Bearer ${token}` : password };
     const response = await fetch(`${this.url}/${path}`, { method, headers, body });
     const text = await response.text();
     if (!response.ok) throw new Error(`${method} ${path}: ${text}`);
@@ -97,13 +98,19 @@ export class Peer {
       .map((line) => JSON.parse(line));
   }
 
+  /** @param {string} name @param {object} limits @returns {Promise<string>} a token with all scopes */
+  async tenant(name, limits = {}) {
+    await this.call("POST", `tenants/${name}`, JSON.stringify(limits));
+    return (await this.call("POST", `tenants/${name}/tokens/console?scope=admin`))[0].token;
+  }
+
   /** @param {string} name @param {Record<string, string>} options @returns {Promise<string>} the CID */
-  async add(name, options = {}, content = new Blob([randomBytes(1000)])) {
+  async add(name, options = {}, content = new Blob([randomBytes(1000)]), token = "") {
     const form = new FormData();
     form.append("file", content, "file");
-    return (await this.call("POST", `add?${new URLSearchParams({ name, "cid-version": "1", ...options })}`, form)).at(
-      -1,
-    ).cid;
+    return (
+      await this.call("POST", `add?${new URLSearchParams({ name, "cid-version": "1", ...options })}`, form, token)
+    ).at(-1).cid;
   }
 }
 

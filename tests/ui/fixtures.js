@@ -27,7 +27,8 @@ export const test = base.extend({
     page.on("console", (message) => /Content.Security.Policy/i.test(message.text()) && faults.push(message.text()));
     page.on("request", (request) => {
       const url = new URL(request.url());
-      if (url.hostname !== "127.0.0.1" || url.pathname === "/ui/x") faults.push(`a request for ${url}`);
+      const isLocal = url.hostname === "127.0.0.1" || url.protocol === "blob:";
+      if (!isLocal || url.pathname === "/ui/x") faults.push(`a request for ${url}`);
     });
     await use(page);
     expect(faults).toEqual([]);

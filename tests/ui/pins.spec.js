@@ -100,6 +100,8 @@ test("pages and searches a large pinset with bounded requests", async ({ page, p
   await expect(names.first()).toHaveText(nameOf(100));
   await page.getByLabel("Search").fill(cidOf(nameOf(777)));
   await expect(names).toHaveText([nameOf(777)]);
+  await page.getByLabel("Search").fill("M-0003999");
+  await expect(names).toHaveText([nameOf(3999)]);
   await page.getByLabel("Search").fill(HOSTILE);
   await expect(page.getByText("No pin matches")).toBeVisible();
   expect(lists.filter((url) => !/[?&](limit|cids)=/.test(url))).toEqual([]);

@@ -28,23 +28,33 @@ pub(crate) enum TokenCommand {
     /// It is shown only this once. Give it to this program in the variable CLUSTER_TOKEN, and to others as a
     /// bearer token.
     Create {
-        /// The name by which it is listed, revoked, and shown in the audit log
-        #[arg(value_name = "name")]
-        name: String,
-        /// Comma-separated list of what it may do: read, pin, unpin, admin
-        #[arg(long, value_name = "scopes", required = true)]
+        /// The name by which it is listed, revoked, and shown in the audit log [default with --tenant: the tenant's]
+        #[arg(value_name = "name", required_unless_present = "tenant")]
+        name: Option<String>,
+        /// Make it a token of this tenant, which reaches only that tenant's pins and tokens
+        #[arg(long, value_name = "name")]
+        tenant: Option<String>,
+        /// Comma-separated list of what it may do: read, pin, unpin, admin [default with --tenant: read,pin,unpin]
+        #[arg(long, value_name = "scopes", required_unless_present = "tenant")]
         scope: Vec<String>,
         /// How long it works, such as 90d or 12h [default: for ever]
         #[arg(long, value_name = "duration")]
         expires: Option<String>,
     },
-    /// List the tokens
-    Ls,
+    /// List the tokens, and when each was last used
+    Ls {
+        /// Only those of this tenant
+        #[arg(long, value_name = "name")]
+        tenant: Option<String>,
+    },
     /// Make a token stop working on all peers
     Revoke {
         /// Its name
         #[arg(value_name = "name")]
         name: String,
+        /// The tenant whose token it is
+        #[arg(long, value_name = "name")]
+        tenant: Option<String>,
     },
 }
 

@@ -138,6 +138,9 @@ pub(crate) struct PinRmArgs {
     /// What to unpin
     #[arg(value_name = "CID|Path")]
     pub(crate) path: String,
+    /// Also end the pins that tenants have of it; they see them as failed
+    #[arg(long)]
+    pub(crate) force: bool,
     #[command(flatten)]
     pub(crate) wait: WaitArgs,
 }

@@ -9,8 +9,17 @@ use cluster_client::AuditFilter;
 
 pub(super) async fn token(session: &mut Session, command: TokenCommand) -> Result<(), Failure> {
     match command {
-        TokenCommand::Create { name, scope, expires } => {
-            let token = session.client.create_token(&name, &scope.join(","), expires.as_deref()).await?;
+        TokenCommand::Create { name, tenant, scope, expires } => {
+            let (client, scopes, expires) = (&session.client, scope.join(","), expires.as_deref());
+            let token = match tenant {
+                Some(tenant) => {
+                    let scopes = if scope.is_empty() { "read,pin,unpin" } else { &scopes };
+                    client
+                        .create_tenant_token(&tenant, name.as_ref().unwrap_or(&tenant), scopes, expires)
+                        .await?
+                }
+                None => client.create_token(&name.unwrap_or_default(), &scopes, expires).await?,
+            };
             session.output.object(&token)?;
             if session.client.session().await.is_ok_and(|session| !session.has_password) {
                 eprint_line(
@@ -20,11 +29,17 @@ pub(super) async fn token(session: &mut Session, command: TokenCommand) -> Resul
             }
             Ok(())
         }
-        TokenCommand::Ls => {
-            let tokens = session.client.tokens().await?;
+        TokenCommand::Ls { tenant } => {
+            let tokens = match tenant {
+                Some(tenant) => session.client.tenant_tokens(&tenant).await?,
+                None => session.client.tokens().await?,
+            };
             session.print_all(tokens).await
         }
-        TokenCommand::Revoke { name } => Ok(session.client.revoke_token(&name).await?),
+        TokenCommand::Revoke { name, tenant: Some(tenant) } => {
+            Ok(session.client.revoke_tenant_token(&tenant, &name).await?)
+        }
+        TokenCommand::Revoke { name, tenant: None } => Ok(session.client.revoke_token(&name).await?),
     }
 }
 

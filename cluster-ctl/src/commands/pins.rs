@@ -34,7 +34,11 @@ pub(super) async fn pin(session: &mut Session, command: PinCommand) -> Result<()
         PinCommand::Rm(args) => {
             let path = parse_path(&args.path)?;
             let waiting = WaitOptions::parse(&args.wait, TrackerStatus::Unpinned)?;
-            let pin = session.client.unpin(&path).await?;
+            let pin = if args.force {
+                session.client.unpin_by_force(&path).await?
+            } else {
+                session.client.unpin(&path).await?
+            };
             waiting.finish(session, &pin).await
         }
         PinCommand::Update(args) => {

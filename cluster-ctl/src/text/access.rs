@@ -24,9 +24,12 @@ impl Text for TokenInfo {
             (false, false) => format!("Expires: {}", self.expires.date_and_time()),
             (false, true) => format!("EXPIRED: {}", self.expires.date_and_time()),
         };
+        let used = if self.last_used.is_zero() { "never".to_owned() } else { self.last_used.date_and_time() };
+        let tenant =
+            if self.tenant.is_empty() { String::new() } else { format!(" | Tenant: {}", self.tenant) };
         writeln!(
             out,
-            "{} | {} | Created: {} | {end}",
+            "{} | {} | Created: {} | {end} | Last used: {used}{tenant}",
             self.name,
             self.scopes.join(","),
             self.created.date_and_time()
@@ -40,6 +43,11 @@ impl Text for AuditEntry {
             ("", _) => "(no login)".to_owned(),
             (name, true) => format!("token {name}"),
             (name, false) => format!("user {name}"),
+        };
+        let by = match (self.tenant.as_str(), self.token) {
+            ("", _) => by,
+            (tenant, true) => format!("{by} of {tenant}"),
+            (tenant, false) => format!("the operator, for {tenant}"),
         };
         let pin = if self.cid.is_empty() {
             String::new()

@@ -43,8 +43,10 @@ impl Event {
 impl From<&CoreEvent> for Event {
     fn from(event: &CoreEvent) -> Self {
         let (kind, etag, status) = match event.change.kind {
-            ChangeKind::Pinned(etag) => ("pinned", Some(etag.to_string()), None),
-            ChangeKind::Unpinned => ("unpinned", None, None),
+            ChangeKind::Pinned(etag) | ChangeKind::Claim { etag: Some(etag), .. } => {
+                ("pinned", Some(etag.to_string()), None)
+            }
+            ChangeKind::Unpinned | ChangeKind::Claim { etag: None, .. } => ("unpinned", None, None),
             ChangeKind::Status(state) => ("status", None, Some(state.status().name().to_owned())),
             ChangeKind::UnpinnedHere => ("forgotten", None, None),
         };

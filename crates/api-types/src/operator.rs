@@ -17,6 +17,9 @@ pub struct Session {
     pub name: String,
     /// Whether that is a token.
     pub token: bool,
+    /// The tenant whose token it is; left out for the operator.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub tenant: String,
     /// What the client may do.
     #[schemars(schema_with = "crate::schemas::scopes")]
     pub scopes: Vec<String>,
@@ -43,6 +46,11 @@ pub struct TokenInfo {
     pub expires: Timestamp,
     /// Whether that time has passed.
     pub expired: bool,
+    /// When a running peer last took it; the zero time for never.
+    pub last_used: Timestamp,
+    /// The tenant whose token it is; left out for one of the operator.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub tenant: String,
 }
 
 /// An invitation to the cluster.
@@ -79,6 +87,9 @@ pub struct AuditEntry {
     pub name: String,
     /// The replication factors and the expiry of the pin.
     pub detail: String,
+    /// The tenant whose pin or token it was; left out for the operator.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub tenant: String,
     /// The peer that took the request.
     pub peer: PeerText,
     /// Its display name.
@@ -98,9 +109,9 @@ pub struct AuditTrail {
 impl From<operator_api::AuditTrail> for AuditTrail {
     fn from(trail: operator_api::AuditTrail) -> Self {
         let entries = trail.entries.into_iter().map(|(entry, peer, peername)| {
-            let operator_api::AuditEntry { time, by, token, action, cid, name, detail } = entry;
+            let operator_api::AuditEntry { time, by, token, action, cid, name, detail, tenant } = entry;
             let (time, peer) = (UnixMillis(time).into(), (&peer).into());
-            AuditEntry { time, by, token, action, cid, name, detail, peer, peername }
+            AuditEntry { time, by, token, action, cid, name, detail, tenant, peer, peername }
         });
         Self { entries: entries.collect(), missing: trail.missing.iter().map(PeerText::from).collect() }
     }

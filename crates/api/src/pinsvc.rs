@@ -1,6 +1,7 @@
 //! The Pinning Service API (reference/pinning-service-api.md). The trait [`ClusterApi`] connects it to the peer.
 //!
 //! To list pins, `list_query` parses the parameters, `selection` finds the pins, and `listing` adds their statuses.
+//! A tenant can have several requests for one CID, so `requests` answers for it.
 
 mod created;
 mod delegates;
@@ -13,6 +14,7 @@ mod newer;
 mod pin_status;
 mod pins;
 mod requested;
+mod requests;
 mod routes;
 mod selection;
 mod service;

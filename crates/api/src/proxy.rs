@@ -19,6 +19,7 @@ mod import;
 mod import_settings;
 mod ipfs_daemon;
 mod lines;
+mod metering;
 mod pin_list;
 mod pins;
 mod piped_arguments;
@@ -34,7 +35,8 @@ use crate::{
     server::{
         HttpServer,
         admission::{
-            auth::Logins,
+            ONLY_FOR_OPERATOR,
+            auth::{Logins, caller, cluster_for},
             token::post_token,
             web_pages::{Effect, WebPages},
         },
@@ -60,7 +62,7 @@ use cluster_core::{
 };
 use copied_headers::CopiedHeaders;
 use error::ProxyError;
-use http::{HeaderMap, HeaderValue, Method, header, request::Parts};
+use http::{HeaderMap, HeaderValue, Method, StatusCode, header, request::Parts};
 use import_settings::KnownSettings;
 use ipfs_daemon::{IpfsDaemon, NodeError};
 use service::Service;
@@ -192,15 +194,17 @@ impl Service {
             self.cluster.check_readable().await?;
         }
         Arguments::of(&head.uri).check_switches(call.switches())?;
+        let api = &*cluster_for(&head, &self.cluster);
         match call {
-            Call::PinAdd => pins::add(&*self.cluster, &head, body).await,
-            Call::PinRemove => pins::remove(&*self.cluster, &head, body).await,
-            Call::PinUpdate => pins::update(&*self.cluster, &head).await,
-            Call::PinList => pin_list::list(&*self.cluster, &head).await,
+            Call::PinAdd => pins::add(api, &head, body).await,
+            Call::PinRemove => pins::remove(api, &head, body).await,
+            Call::PinUpdate => pins::update(api, &head).await,
+            Call::PinList => pin_list::list(api, &head).await,
             Call::Add => add::add(&self, &head, body).await,
             Call::Put(put) => put::put(self, put, head, body).await,
+            Call::Import if caller(&head).tenant.is_some() => import::add_car(&self, &head, body).await,
             Call::Import => import::import(self, head, body).await,
-            Call::RepoStat => Ok(repo::stat(&self, &head).await),
+            Call::RepoStat => Ok(repo::stat(&self, api, &head).await),
             Call::CollectGarbage => Ok(repo::collect_garbage(self.cluster.clone(), &head).await),
         }
     }
@@ -213,6 +217,10 @@ async fn respond(State(proxy): State<Arc<Proxy>>, request: Request) -> Reply {
         Err(refusal) => return with_own_headers(*refusal),
     };
     let call = Call::of(&head);
+    // A tenant's `admin` is about its tokens, of which the proxy has no call.
+    if by.tenant.is_some() && scopes::needed(call, &head) == Scopes::ADMIN {
+        return with_own_headers(error::answer(StatusCode::FORBIDDEN, ONLY_FOR_OPERATOR));
+    }
     if let Err(refusal) = scopes::check(&by, call, &head) {
         return with_own_headers(ProxyError::Api(refusal.into()).reply());
     }
@@ -224,9 +232,18 @@ async fn respond(State(proxy): State<Arc<Proxy>>, request: Request) -> Reply {
     if scopes::needed(call, &head) == Scopes::ADMIN && head.method != Method::OPTIONS {
         proxy.logins.record(&by, format!("{} {}", head.method, head.uri.path()));
     }
-    if let Some(call) = call {
-        return proxy.answer_call(call, head, body, from_daemon).await;
-    }
+    let api = cluster_for(&head, &proxy.service.cluster);
+    let is_for_daemon =
+        matches!(call, None | Some(Call::Put(_))) && scopes::needed(call, &head) == Scopes::PIN;
+    let (body, meter) = metering::counted(body, api.own_claims().filter(|_| is_for_daemon));
+    let reply = match call {
+        Some(call) => proxy.answer_call(call, head, body, from_daemon).await,
+        None => forward(&proxy, head, body).await,
+    };
+    meter.refusal().map_or(reply, |refusal| with_own_headers(ProxyError::Api(refusal).reply()))
+}
+
+async fn forward(proxy: &Proxy, head: Parts, body: Body) -> Reply {
     let request = Request::from_parts(head, body);
     // The proxy serves `/token` itself; Kubo has no such endpoint.
     if proxy.logins.credentials.is_some()

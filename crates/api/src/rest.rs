@@ -7,6 +7,7 @@ pub(crate) mod add;
 mod bulk;
 mod cluster;
 mod consistency;
+mod content;
 mod editing;
 mod errors;
 mod events;
@@ -24,6 +25,7 @@ mod repairs;
 pub(crate) mod request;
 mod routes;
 mod statuses;
+mod tenants;
 mod web_page;
 
 use crate::server::{

@@ -16,23 +16,36 @@ import { Peers } from "./views/peers.js";
 import { PinDetails } from "./views/pin.js";
 import { Pins } from "./views/pins.js";
 import { RemovedPins } from "./views/removed.js";
+import { TenantDetails, Tenants } from "./views/tenants.js";
 import { Tokens } from "./views/tokens.js";
+import { OwnUsage } from "./views/usage.js";
 
-/** @import { Children, Health, Notice, Scope, Session } from "./lib/types.js" */
+/** @import { Children, Health, Notice, Scope, Session, Tenant } from "./lib/types.js" */
 /** @import { Route } from "./lib/route.js" */
+
+/** @param {Route} route */
+function tenantViews({ query }) {
+  const name = query.get("name");
+  return name ? h(TenantDetails, { key: name, name }) : h(Tenants, null);
+}
 
 /** @param {Route} route */
 function pinViews({ item, query }) {
   if (item === "removed") return h(RemovedPins, null);
-  return item ? h(PinDetails, { key: item, cid: item }) : h(Pins, { query });
+  return item ? h(PinDetails, { key: item, cid: item, path: query.get("path") ?? "" }) : h(Pins, { query });
 }
 
-/** @type {{path: string, title: string, icon: import("./parts/basics.js").IconName, scope: Scope, show: (route: Route) => Children}[]} */
+/**
+ * @type {{path: string, title: string, icon: import("./parts/basics.js").IconName, scope: Scope, only?: "operator" | "tenant",
+ *   show: (route: Route) => Children}[]}
+ */
 const VIEWS = [
-  { path: "", title: "Overview", icon: "good", scope: "read", show: () => h(Overview, null) },
-  { path: "peers", title: "Peers", icon: "peers", scope: "read", show: () => h(Peers, null) },
+  { path: "", title: "Overview", icon: "good", scope: "read", only: "operator", show: () => h(Overview, null) },
+  { path: "peers", title: "Peers", icon: "peers", scope: "read", only: "operator", show: () => h(Peers, null) },
   { path: "pins", title: "Pins", icon: "pins", scope: "read", show: pinViews },
   { path: "add", title: "Add", icon: "add", scope: "pin", show: () => h(Add, null) },
+  { path: "usage", title: "Usage", icon: "usage", scope: "read", only: "tenant", show: () => h(OwnUsage, null) },
+  { path: "tenants", title: "Tenants", icon: "tenants", scope: "read", only: "operator", show: tenantViews },
   { path: "tokens", title: "Tokens", icon: "tokens", scope: "admin", show: () => h(Tokens, null) },
   { path: "audit", title: "Audit", icon: "audit", scope: "admin", show: () => h(AuditLog, null) },
 ];
@@ -54,10 +67,17 @@ export function Shell({ session, signOut }) {
   // This is costly while many copies are incomplete, so only the views that show it keep it fresh.
   const showsHealth = route.view === "" || route.view === "peers";
   const health = useLoad(String(showsHealth), showsHealth ? tick : 0, async (signal) =>
-    may("read") ? /** @type {Health} */ (await object("GET", "health/content", { signal })) : undefined,
+    may("read") && !session.tenant
+      ? /** @type {Health} */ (await object("GET", "health/content", { signal }))
+      : undefined,
+  );
+  const account = useLoad("", tick, async (signal) =>
+    may("read") && session.tenant
+      ? /** @type {Tenant} */ (await object("GET", `tenants/${session.tenant}`, { signal }))
+      : undefined,
   );
 
-  const allowed = VIEWS.filter(({ scope }) => may(scope));
+  const allowed = VIEWS.filter(({ scope, only }) => may(scope) && only !== (session.tenant ? "operator" : "tenant"));
   const view = route.view ? allowed.find(({ path }) => path === route.view) : allowed[0];
   const main = useRef(/** @type {HTMLElement | null} */ (null));
   useEffect(() => {
@@ -70,6 +90,7 @@ export function Shell({ session, signOut }) {
   const links = allowed.map((each) =>
     h("a", { href: `#/${each.path}`, "aria-current": each === view ? "page" : undefined }, icon(each.icon), each.title),
   );
+  const hasSignedIn = session.has_password || session.token;
   const header = h(
     "header",
     null,
@@ -79,8 +100,8 @@ export function Shell({ session, signOut }) {
       "div",
       { class: "account" },
       may("read") && badge(CONNECTION[connection]),
-      session.has_password && h("span", { class: "user" }, foreign(session.name)),
-      session.has_password && h("button", { type: "button", onClick: signOut }, "Sign out"),
+      hasSignedIn && h("span", { class: "user" }, foreign(session.tenant || session.name)),
+      hasSignedIn && h("button", { type: "button", onClick: signOut }, "Sign out"),
     ),
   );
   const lost =
@@ -97,7 +118,7 @@ export function Shell({ session, signOut }) {
 
   return h(
     AppContext.Provider,
-    { value: { session, may, health, tick, refresh, notify } },
+    { value: { session, may, health, account, tick, refresh, notify } },
     header,
     h(
       "main",

@@ -9,12 +9,14 @@ mod page;
 mod peers;
 mod pins;
 mod repairs;
+mod tenants;
 
 pub use add::AddOptions;
 pub use browse::{Order, Search};
 pub use history::PruneOptions;
 pub use operator::AuditFilter;
 pub use page::Page;
+pub use tenants::UsageFilter;
 
 use crate::{
     AnswerProblem, BodyFrames, ClientError, Connector, Credentials, Host, Lines, lines::read_whole, percent,

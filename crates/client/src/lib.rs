@@ -31,7 +31,7 @@ mod tls_problem;
 mod wait;
 
 pub use builder::{BuildError, ClientBuilder};
-pub use client::{AddOptions, AuditFilter, Client, Order, Page, PruneOptions, Search};
+pub use client::{AddOptions, AuditFilter, Client, Order, Page, PruneOptions, Search, UsageFilter};
 pub use cluster_api_types as api_types;
 pub use cluster_api_types::core::{
     Cid, Multiaddr, PeerId, PinKindFilter, PinMode, StatusFilter, TrackerStatus, go_duration, parse_cid,

@@ -2,13 +2,13 @@
 
 use crate::{
     address::tcp,
-    byte_size::ByteSize,
     kind::Kind,
     notation::{
         Addresses, AnyDuration, AnySize, AtLeast, BrowserUrl, HexSecret, MINUTE, OptionalDuration,
         OptionalNumber, PeerAddresses, PositiveDuration, ReplicationFactor, SECOND,
     },
 };
+use cluster_core::byte_size::ByteSize;
 use cluster_core::{ClusterSecret, Multiaddr, ReplicationFactors};
 use multiaddr::Protocol;
 use schemars::JsonSchema;

@@ -1,6 +1,7 @@
 //! The `datastore.fjall` and `datastore.sled` sections.
 
-use crate::{byte_size::ByteSize, notation::MemorySize};
+use crate::notation::MemorySize;
+use cluster_core::byte_size::ByteSize;
 use cluster_datastore::EngineKind;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

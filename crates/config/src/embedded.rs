@@ -1,13 +1,10 @@
 //! The `ipfs_connector.embedded` section (reference/configuration.md#ipfs_connectorembedded).
 
-use crate::{
-    byte_size::ByteSize,
-    notation::{
-        Addresses, AnySize, AtLeast, GatewayUrls, HOUR, MemorySize, OptionalDuration, PeerAddresses,
-        SpaceLimit,
-    },
+use crate::notation::{
+    Addresses, AnySize, AtLeast, GatewayUrls, HOUR, MemorySize, OptionalDuration, PeerAddresses, SpaceLimit,
 };
 use cluster_core::Multiaddr;
+use cluster_core::byte_size::ByteSize;
 use cluster_kubo::GatewayUrl;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

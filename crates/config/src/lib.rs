@@ -46,7 +46,6 @@
 //! `"*"`, which trusts everyone.
 
 mod address;
-mod byte_size;
 mod certificate_name;
 mod cluster;
 mod consensus;
@@ -99,9 +98,9 @@ mod validation;
 mod variable;
 mod without_effect;
 
-pub use byte_size::ByteSize;
 pub use certificate_name::certificate_name;
 pub use cluster::{ClusterConfig, ConnectionManagerConfig, PubsubConfig, ResourceManagerConfig};
+pub use cluster_core::byte_size::ByteSize;
 pub use consensus::{BatchingConfig, ConsensusConfig, ConsensusKind, CrdtConfig, RaftConfig};
 pub use convert::{Conversion, ConvertError, Converted};
 pub use datastore::DatastoreConfig;

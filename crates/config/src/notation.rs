@@ -5,7 +5,6 @@
 
 use crate::{
     address::AddressUse,
-    byte_size::ByteSize,
     certificate_name::certificate_name,
     identity::Identity,
     kind::Kind,
@@ -14,6 +13,7 @@ use crate::{
     secret_file,
     secret_text::SecretText,
 };
+use cluster_core::byte_size::ByteSize;
 use cluster_core::{ClusterSecret, Multiaddr, PeerId, go_duration, metric::DiskMetric};
 use cluster_kubo::{ApiSecret, BadGatewayUrl, GatewayUrl};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};

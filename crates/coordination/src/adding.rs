@@ -39,7 +39,7 @@ pub(crate) struct Adding {
 impl Adding {
     pub(crate) fn add(
         &self,
-        wish: AddWish,
+        mut wish: AddWish,
         pieces: BoxStream<'static, Result<AddPiece, AddInputError>>,
     ) -> Result<BoxStream<'static, Result<AddReport, ApiError>>, ApiError> {
         if self.roster.is_follower && !wish.only_hash {
@@ -49,8 +49,16 @@ impl Adding {
             return Err(ApiError::BadImport("cannot wrap a CAR file upload".to_owned()));
         }
         let options = ImportOptions::new(&wish.import, &wish.folder_sharding)?;
+        let mut reservation = None;
+        if let Some(owner) = wish.by.tenant.clone().filter(|_| !wish.only_hash) {
+            let tenant = self.roster.tenant(&owner)?;
+            self.pinning.limit_options(&tenant, &mut wish.pin)?;
+            // That would be a way to choose a peer.
+            wish.is_local = false;
+            reservation = Some(self.pinning.reservations.begin(&self.pinset, owner, tenant.quota));
+        }
         let (reports, receiver) = mpsc::channel(REPORTS);
-        let upload = Upload::new(self.clone(), wish, reports.clone());
+        let upload = Upload::new(self.clone(), wish, reservation, reports.clone());
         // Polling the returned report stream drives the upload, and dropping the stream cancels it.
         let work = async move {
             if let Err(error) = upload.run(options, pieces).await {

@@ -67,7 +67,15 @@ impl AuditLog {
 
 fn entry(by: &Caller, action: &str) -> AuditEntry {
     let name = by.name.as_deref().unwrap_or_default().to_owned();
-    AuditEntry { time: now().0, by: name, token: by.is_token, action: cut(action), ..AuditEntry::default() }
+    let tenant = by.tenant.as_ref().map(ToString::to_string).unwrap_or_default();
+    AuditEntry {
+        time: now().0,
+        by: name,
+        token: by.is_token,
+        tenant,
+        action: cut(action),
+        ..AuditEntry::default()
+    }
 }
 
 fn cut(text: &str) -> String {
@@ -186,7 +194,7 @@ impl Rotated {
             Vec::from_iter((0..FILES).map(|age| File::open(self.path(age))))
         };
         // Searching a line for this is much cheaper than parsing it.
-        let wanted = query.cid.as_ref().or(query.name.as_ref());
+        let wanted = query.cid.as_ref().or(query.name.as_ref()).or(query.tenant.as_ref());
         let wanted = wanted.and_then(|text| serde_json::to_string(text).ok()).unwrap_or_default();
         let mut found = Vec::new();
         for file in files {
@@ -208,6 +216,7 @@ impl Rotated {
 fn matches(query: &AuditQuery, entry: &AuditEntry) -> bool {
     query.cid.as_ref().is_none_or(|cid| *cid == entry.cid)
         && query.name.as_ref().is_none_or(|name| *name == entry.by || *name == entry.name)
+        && query.tenant.as_ref().is_none_or(|tenant| *tenant == entry.tenant)
         && (query.since.unwrap_or(0)..=query.until.unwrap_or(u64::MAX)).contains(&entry.time)
 }
 

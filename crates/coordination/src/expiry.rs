@@ -107,16 +107,18 @@ impl Expiry {
         let found =
             read_store(&self.store, move |store| Ok(read::pin(&*store.snapshot()?, &wanted)?)).await?;
         let Some((pin, etag)) = found else { return Ok(()) };
-        if pin.options.expire_at.map(|at| at.millis()) != Some(expired) {
+        // A derived pin goes when its claims have expired.
+        if pin.is_claimed || pin.options.expire_at.map(|at| at.millis()) != Some(expired) {
             return Ok(());
         }
         tracing::info!(target: "cluster", cid = %key, "unpinning an expired pin");
         let precondition = Precondition::IfMatch(etag);
         let unpin = Operation { precondition, ..Operation::new(OperationKind::Unpin(key)) };
         match self.consensus.submit(unpin).await {
-            Ok(_) | Err(SubmitError::Rejected(Rejection::NotPinned | Rejection::PreconditionFailed)) => {
-                Ok(())
-            }
+            Ok(_)
+            | Err(SubmitError::Rejected(
+                Rejection::NotPinned | Rejection::PreconditionFailed | Rejection::Claimed(_),
+            )) => Ok(()),
             Err(error) => Err(error.into()),
         }
     }

@@ -4,8 +4,10 @@
 
 mod adding;
 mod alerts;
+mod any_block;
 mod audit_log;
 mod block_release;
+mod claim_upkeep;
 mod confirming;
 mod contact;
 mod counterparts;
@@ -22,6 +24,7 @@ mod measuring;
 mod membership;
 mod metrics_board;
 mod operator;
+mod own_pins;
 mod pages;
 mod parts;
 mod peer;
@@ -36,6 +39,7 @@ mod scrub;
 mod sorted_pages;
 mod status;
 mod tables;
+mod tenancy;
 mod tracker_worker;
 mod trust_watch;
 mod turns;
@@ -43,6 +47,7 @@ mod twins;
 
 pub use alerts::raise_alerts;
 pub use block_release::BlockRelease;
+pub use claim_upkeep::ClaimUpkeep;
 pub use confirming::Confirming;
 pub use contact::Contact;
 pub use counterparts::{Counterparts, Topic};

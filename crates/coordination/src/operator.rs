@@ -3,24 +3,29 @@
 mod inviting;
 mod presence;
 mod questions;
+mod token_uses;
 mod tokens;
 
+pub(crate) use token_uses::TokenUses;
+
 use crate::{
-    Contact, Counterparts, OperatorConfig, Pinning, Pruning, Tables, Twins, inventory::Inventory, pages,
-    pinset_reader::PinsetReader, roster::Roster,
+    Contact, Counterparts, OperatorConfig, Pinning, Pruning, Tables, Twins, any_block::read_block,
+    inventory::Inventory, own_pins, pages, pinset_reader::PinsetReader, roster::Roster,
 };
 use bytes::Bytes;
 use cluster_core::{
     Multiaddr, Pin, PinKey,
-    access::{Caller, Grant, Scopes},
+    access::{Caller, Scopes},
+    claims::Owner,
     pinset::removed::{self, Removed},
     ports::{
         BoxFuture, BoxStream, ContentSource, IpfsConnector, Network, OperatorApi,
         cluster_api::ApiError,
         content::MAX_BLOCK,
         history::{HistoryReport, PruneOptions},
-        operator_api::{AuditQuery, AuditTrail, Invited, Presence},
+        operator_api::{AuditQuery, AuditTrail, Invited, KnownToken, Presence, TokenName},
     },
+    tables::Tenants,
     trust::TrustSet,
 };
 use cluster_runtime::now;
@@ -44,27 +49,28 @@ pub(crate) struct Operator {
     pub(crate) network: Arc<dyn Network>,
     pub(crate) ipfs: Arc<dyn IpfsConnector>,
     pub(crate) others: Arc<dyn ContentSource>,
+    pub(crate) token_uses: Arc<TokenUses>,
 }
 
 impl OperatorApi for Operator {
     fn caller_of(&self, token: &str) -> Option<Caller> {
-        tokens::caller_of(&self.tables, token)
+        tokens::caller_of(&self.tables, &self.token_uses, token)
     }
 
     fn create_token(
         &self,
-        name: String,
+        name: TokenName,
         scopes: Scopes,
         lifetime: Option<Duration>,
     ) -> BoxFuture<'_, Result<Zeroizing<String>, ApiError>> {
         Box::pin(tokens::create(&self.tables, name, scopes, lifetime))
     }
 
-    fn tokens(&self) -> Vec<(String, Grant)> {
-        tokens::list(&self.tables)
+    fn tokens(&self, tenant: Option<Owner>) -> BoxFuture<'_, Vec<KnownToken>> {
+        Box::pin(tokens::list(&self.tables, &self.token_uses, tenant))
     }
 
-    fn revoke_token(&self, name: String) -> BoxFuture<'_, Result<(), ApiError>> {
+    fn revoke_token(&self, name: TokenName) -> BoxFuture<'_, Result<(), ApiError>> {
         Box::pin(tokens::revoke(&self.tables, name))
     }
 
@@ -88,7 +94,11 @@ impl OperatorApi for Operator {
         Box::pin(self.gather_audit(query))
     }
 
-    fn removed(&self) -> BoxStream<'static, Result<Vec<Removed>, ApiError>> {
+    fn removed(&self, tenant: Option<Owner>) -> BoxStream<'static, Result<Vec<Removed>, ApiError>> {
+        if let Some(owner) = tenant {
+            let since = self.roster.rows().get::<Tenants>(&owner).unwrap_or_default().created;
+            return own_pins::removed(self.pinset.store.clone(), owner, since);
+        }
         let (store, mut cursor) = (self.pinset.store.clone(), removed::cursor());
         pages::stream(move || match cursor.is_done() {
             true => Ok(None),
@@ -105,20 +115,7 @@ impl OperatorApi for Operator {
     }
 
     fn block(&self, cid: LongCid) -> BoxFuture<'_, Result<Bytes, ApiError>> {
-        Box::pin(async move {
-            // Kubo does not check what it reads, and another peer may have the block intact.
-            let own = self.ipfs.get_block(cid).await;
-            let is_intact = |block: &&Bytes| cluster_unixfs::cid_format::matches(&cid, block) != Some(false);
-            if let Some(block) = own.iter().flatten().find(is_intact) {
-                return Ok(block.clone());
-            }
-            match self.others.fetch(&[cid]).await.ok().and_then(|mut sent| sent.pop()?) {
-                Some(block) => Ok(block),
-                None => own
-                    .map_err(ApiError::from)
-                    .and(Err(ApiError::NotFound(format!("no running peer has the block {cid}")))),
-            }
-        })
+        Box::pin(read_block(&*self.ipfs, &*self.others, cid))
     }
 
     fn stored_blocks(&self, cids: Vec<LongCid>) -> BoxFuture<'_, Vec<Bytes>> {

@@ -5,21 +5,23 @@ mod calls;
 mod cluster_api;
 mod membership_api;
 mod repair_api;
+mod tenant_view;
 
 use crate::{
-    Confirming, Contact, Counterparts, GoRepair, Informers, Measuring, Membership, PeerConfig, PeerParts,
-    Pinning, Pruning, Repairs, Tables, Twins,
+    ClaimUpkeep, Confirming, Contact, Counterparts, GoRepair, Informers, Measuring, Membership, PeerConfig,
+    PeerParts, Pinning, Pruning, Repairs, Tables, Twins,
     adding::Adding,
     audit_log::AuditLog,
     contact,
     health::Health,
     inventory::Inventory,
     membership::Departure,
-    operator::Operator,
+    operator::{Operator, TokenUses},
     pinning::CompleteCopies,
     pinset_reader::PinsetReader,
     roster::Roster,
     status::{ClusterStatus, LocalStatus},
+    tenancy::Tenancy,
 };
 use cluster_core::ports::{HeadsExchange, IpfsConnector};
 use cluster_names::Resolver;
@@ -50,7 +52,10 @@ pub struct Peer {
     pub pruning: Arc<Pruning>,
     /// Carries the questions of other parts of the peer.
     pub counterparts: Arc<Counterparts>,
+    /// Keeps pins, claims and usage in step.
+    pub claim_upkeep: Arc<ClaimUpkeep>,
     operator: Operator,
+    tenancy: Tenancy,
     adding: Adding,
     status: Arc<ClusterStatus>,
     local_status: Arc<LocalStatus>,
@@ -85,19 +90,6 @@ impl Peer {
             scratch: config.scratch.clone(),
         });
         let confirming = Confirming { roster: roster.clone(), watch: parts.watch.clone() };
-        let pinning = Arc::new(Pinning {
-            roster: roster.clone(),
-            pinset: pinset.clone(),
-            consensus: parts.consensus.clone(),
-            metrics: parts.metrics.clone(),
-            replication: config.replication,
-            allocate_by: config.allocate_by,
-            copies: CompleteCopies::new(roster.clone(), confirming.clone()),
-            hand_overs: Default::default(),
-            typical_size: Default::default(),
-            arrivals: Default::default(),
-            audit: AuditLog::new(&config.operator.audit_folder),
-        });
         // From the first ping on, so that nobody takes this peer for an older release.
         parts.informers.report(|report| {
             (report.tables, report.is_behind, report.follower) =
@@ -115,6 +107,21 @@ impl Peer {
             key: parts.key,
             tombstone_age: config.tombstone_age,
             state: Default::default(),
+        });
+        let pinning = Arc::new(Pinning {
+            roster: roster.clone(),
+            pinset: pinset.clone(),
+            consensus: parts.consensus.clone(),
+            metrics: parts.metrics.clone(),
+            replication: config.replication,
+            allocate_by: config.allocate_by,
+            copies: CompleteCopies::new(roster.clone(), confirming.clone()),
+            hand_overs: Default::default(),
+            typical_size: Default::default(),
+            arrivals: Default::default(),
+            audit: AuditLog::new(&config.operator.audit_folder),
+            tables: tables.clone(),
+            reservations: Default::default(),
         });
         let contact = Arc::new(Contact {
             config: config.contact,
@@ -155,7 +162,25 @@ impl Peer {
             has_secret: config.operator.secret.is_some(),
             answerers: Default::default(),
         });
+        let tenancy = Tenancy {
+            roster: roster.clone(),
+            pinset: pinset.clone(),
+            pinning: pinning.clone(),
+            tables: tables.clone(),
+            limits: Default::default(),
+        };
+        let claim_upkeep = Arc::new(ClaimUpkeep {
+            roster: roster.clone(),
+            pinset: pinset.clone(),
+            pinning: pinning.clone(),
+            tables: tables.clone(),
+            contact: contact.clone(),
+            ipfs: parts.ipfs.clone(),
+            others: parts.others.clone(),
+            work: Default::default(),
+        });
         let operator = Operator {
+            token_uses: TokenUses::open(&config.operator.audit_folder),
             counterparts: counterparts.clone(),
             contact: contact.clone(),
             pruning: pruning.clone(),
@@ -231,7 +256,9 @@ impl Peer {
             measuring,
             pruning,
             counterparts,
+            claim_upkeep,
             operator,
+            tenancy,
             adding,
             status,
             local_status,

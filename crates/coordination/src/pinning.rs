@@ -2,14 +2,18 @@
 
 mod arrivals;
 mod callers;
+mod claiming;
 mod complete_copies;
 mod handing_over;
 mod placing;
+mod reservations;
 mod retiring;
 
+pub(crate) use claiming::Making;
 pub(crate) use complete_copies::CompleteCopies;
+pub(crate) use reservations::Reservations;
 
-use crate::{MetricsBoard, audit_log::AuditLog, pinset_reader::PinsetReader, roster::Roster};
+use crate::{MetricsBoard, Tables, audit_log::AuditLog, pinset_reader::PinsetReader, roster::Roster};
 use arrivals::Arrivals;
 use cluster_core::{
     Pin, PinKey, PinOptions, ReplicationFactors, ReplicationPolicy,
@@ -40,10 +44,15 @@ pub struct Pinning {
     pub(crate) typical_size: AtomicU64,
     pub(crate) arrivals: Arrivals,
     pub(crate) audit: AuditLog,
+    pub(crate) tables: Arc<Tables>,
+    pub(crate) reservations: Arc<Reservations>,
 }
 
 impl Pinning {
     pub(crate) async fn pin(&self, mut wish: PinWish) -> Result<(Pin, Etag), ApiError> {
+        if wish.by.tenant.is_some() {
+            wish.pin.allocations.clear();
+        }
         let kind = match wish.pin.options.pin_update {
             Some(from) if from != wish.pin.cid => OperationKind::PinUpdate { pin: Box::new(wish.pin), from },
             same => {
@@ -92,6 +101,7 @@ impl Pinning {
             }
         }
         let applied = match &operation.kind {
+            _ if operation.claim.is_some() => Box::pin(self.submit_claim(operation)).await?,
             OperationKind::Pin(pin) if !self.is_everywhere(pin) && pin.allocations.is_empty() => {
                 Box::pin(self.submit_placed(&pin.clone(), operation)).await?
             }

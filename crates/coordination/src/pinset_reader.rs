@@ -2,12 +2,15 @@
 
 mod changes;
 
+pub(crate) use changes::filtered;
+
 use crate::{
     PeerParts,
     pages::{FIRST_PAGE, PAGE, read_store, stream},
 };
 use cluster_core::{
     PeerId, Pin, PinKey, PinKindFilter,
+    claims::{self, Claim, Owner},
     pinset::{
         counters::{Counter, Counters},
         read,
@@ -18,6 +21,7 @@ use cluster_core::{
         consensus::Etag,
         datastore::{Cursor, Tree},
     },
+    tenant::Usage,
 };
 use std::{sync::Arc, time::Duration};
 use tokio::{
@@ -97,6 +101,21 @@ impl PinsetReader {
     /// Reads those of `keys` that are in the pinset.
     pub(crate) async fn pins_of(&self, keys: Vec<PinKey>) -> Result<Vec<(Pin, Etag)>, ApiError> {
         self.read(move |store| Ok(read::pins(&*store.snapshot()?, &keys)?)).await
+    }
+
+    /// Reads the claims on a CID, or those of one owner.
+    pub(crate) async fn claims_on(&self, key: PinKey, owner: Option<Owner>) -> Result<Vec<Claim>, ApiError> {
+        self.read(move |store| Ok(claims::read::on(&*store.snapshot()?, &key, owner.as_ref())?)).await
+    }
+
+    /// Reads the claim that `owner` sees as its pin of a CID. It may have failed.
+    pub(crate) async fn shown_claim(&self, owner: &Owner, key: PinKey) -> Result<Option<Claim>, ApiError> {
+        Ok(Claim::shown(&self.claims_on(key, Some(owner.clone())).await?).cloned())
+    }
+
+    /// Reads what `owner` uses in a cluster of so many `peers`.
+    pub(crate) async fn usage(&self, owner: Owner, peers: usize) -> Result<Usage, ApiError> {
+        self.read(move |store| Ok(claims::usage::now(&*store.snapshot()?, &owner, peers)?)).await
     }
 
     /// Lists the peers to which a pin is allocated.

@@ -28,6 +28,8 @@ pub enum Question {
     },
     /// Answered with entries of the audit log, and only to trusted peers.
     Audit(AuditQuery),
+    /// Answered with when the peer last took each token, by the beginning of its hash, and only to trusted peers.
+    TokenUses,
     /// About what the peer holds. Answered only to trusted peers.
     Inventory(Inquiry),
     /// Answered with the IDs of the writers that the peer waits for, or with `null` if it is in touch.

@@ -6,11 +6,13 @@ use crate::{MetricsBoard, PeerConfig, PeerParts, PingValue, PlaceOn};
 use cluster_core::{
     PeerId,
     access::Grant,
+    claims::Owner,
     ports::{
         Consensus, Network, PeerCalls, PeerSet, Rpc, cluster_api::ApiError, consensus::RaftRole,
         rpc::CallError,
     },
-    tables::{Drains, Follows, Retired, Rows, Tokens},
+    tables::{Drains, Follows, Retired, Rows, Tenants, Tokens},
+    tenant::Tenant,
     trust::TrustSet,
 };
 use parking_lot::Mutex;
@@ -184,6 +186,18 @@ impl Roster {
     /// Finds a token by its hash.
     pub(crate) fn token(&self, hash: &[u8; 32]) -> Option<(String, Grant, PeerId)> {
         self.known.lock().tokens.get(hash).cloned()
+    }
+
+    /// Finds a tenant whose tokens work.
+    pub(crate) fn tenant(&self, name: &Owner) -> Result<Tenant, ApiError> {
+        let refused = |why: &str| Err(ApiError::NotForTenant(format!("the tenant {name} {why}")));
+        match self.rows().get::<Tenants>(name).filter(|tenant| tenant.removed.is_none()) {
+            None => refused("does not exist"),
+            Some(tenant) if tenant.is_suspended => {
+                refused("is suspended: its pins stay, but its tokens are refused")
+            }
+            Some(tenant) => Ok(tenant),
+        }
     }
 
     /// Lists the peers that drain or are retired. They get no new pins.

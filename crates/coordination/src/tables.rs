@@ -53,6 +53,8 @@ pub(crate) struct State {
     gives_guarded: Mutex<BTreeMap<PeerId, bool>>,
     /// The digest of the open tables when this process last made a key to seal rows.
     sealed_for: tokio::sync::Mutex<Option<u64>>,
+    /// When all writers were last found to know of claims.
+    claims_checked: Mutex<Option<tokio::time::Instant>>,
 }
 
 /// Digests of the tables, as a ping has them.
@@ -113,14 +115,14 @@ impl Tables {
     }
 
     async fn stamp(&self, writes: Vec<Write>) -> Result<Rows, ApiError> {
-        self.require_known_to_all(&writes).await?;
+        self.require_known_to_all(writes.iter().map(|write| write.table_number() + 1).max().unwrap_or(0))
+            .await?;
         let (local, now) = (self.roster.local, now());
         self.pinset.read(move |store| Ok(stored::stamp(&*store.snapshot()?, writes, local, now)?)).await
     }
 
-    /// The tables of 0.3.0 may be used beside any peer, as they always could.
-    async fn require_known_to_all(&self, writes: &[Write]) -> Result<(), ApiError> {
-        let needed = writes.iter().map(|write| write.table_number() + 1).max().unwrap_or(0);
+    /// Fails unless all writers know the first `needed` tables. Those of 0.3.0 may be used beside any peer.
+    async fn require_known_to_all(&self, needed: usize) -> Result<(), ApiError> {
         // A peer that has just joined counts as heard until its first ping comes, or is overdue.
         while needed > KNOWN_TO_0_3 && self.others().any(|peer| self.metrics.ping_value(&peer).is_none()) {
             tokio::time::sleep(Duration::from_millis(100)).await;
@@ -190,6 +192,14 @@ impl Tables {
         *self.state.summary.lock() = Some(summary);
         self.follow_retirements(&self.roster.rows(), before.map(|_| &*old)).await;
         Ok(())
+    }
+
+    /// Returns whether this peer does the work for which one writer is enough.
+    pub(crate) fn is_first_writer(&self) -> bool {
+        let roster = &self.roster;
+        roster.check_may_write().is_ok()
+            && roster.last_ping(&roster.local).report.is_some_and(|report| !report.is_behind)
+            && !self.others().any(|peer| peer < roster.local && roster.is_writer(&peer))
     }
 
     fn others(&self) -> impl Iterator<Item = PeerId> {

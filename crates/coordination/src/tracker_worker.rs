@@ -247,7 +247,8 @@ impl Jobs {
     }
 
     fn start(&mut self, job: Job, view: &dyn Snapshot) {
-        let request = read::untagged_pin(view, &job.key).map(|pin| pin.map(request_for));
+        let request = read::untagged_pin(view, &job.key)
+            .and_then(|pin| pin.map(|pin| request_for(view, pin)).transpose());
         let request = request.map_err(|error| error.to_string());
         // Only unpins are marked in flight here. `perform` marks a pin once the IPFS daemon starts on it.
         if job.action == Action::Unpin {

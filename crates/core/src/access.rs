@@ -2,6 +2,7 @@
 
 use crate::{
     Pin, ReplicationFactors, UnixMillis,
+    claims::Owner,
     pinset::{RowReader, RowWriter},
     tables::Row,
 };
@@ -70,11 +71,13 @@ pub struct Caller {
     pub is_token: bool,
     /// What the caller may do.
     pub scopes: Scopes,
+    /// The tenant whose token it is. The scopes then reach only to what is that tenant's.
+    pub tenant: Option<Owner>,
 }
 
 impl Default for Caller {
     fn default() -> Self {
-        Self { name: None, is_token: false, scopes: Scopes::ALL }
+        Self { name: None, is_token: false, scopes: Scopes::ALL, tenant: None }
     }
 }
 
@@ -117,19 +120,27 @@ pub struct Grant {
     pub created: UnixMillis,
     /// When it stops working.
     pub expires: Option<UnixMillis>,
+    /// The tenant whose token it is.
+    pub tenant: Option<Owner>,
 }
 
 impl Row for Grant {
     fn encode(&self) -> Vec<u8> {
-        let row = RowWriter::new(1).raw(&self.hash).byte(self.scopes.0).int(self.created.0);
-        row.int(self.expires.map_or(0, |at| at.0)).finish()
+        // 0.3.0 cannot read version 2. Otherwise it would take a tenant's token for the operator's.
+        let row = RowWriter::new(if self.tenant.is_some() { 2 } else { 1 });
+        let row = row.raw(&self.hash).byte(self.scopes.0).int(self.created.0);
+        let tenant = self.tenant.as_ref().map_or("", Owner::as_str);
+        row.int(self.expires.map_or(0, |at| at.0)).raw(tenant.as_bytes()).finish()
     }
 
     fn decode(row: &[u8]) -> Option<Self> {
-        let mut row = RowReader::new(row, 1)?;
+        let version = *row.first().filter(|version| (1..=2).contains(*version))?;
+        let mut row = RowReader::new(row, version)?;
         let (hash, scopes) = (row.fixed(32)?.try_into().ok()?, Scopes(row.byte()?));
         let (created, expires) = (UnixMillis(row.int()?), row.int()?);
-        Some(Self { hash, scopes, created, expires: (expires > 0).then_some(UnixMillis(expires)) })
+        let tenant =
+            if version == 2 { Some(std::str::from_utf8(row.rest()).ok()?.parse().ok()?) } else { None };
+        Some(Self { hash, scopes, created, expires: (expires > 0).then_some(UnixMillis(expires)), tenant })
     }
 }
 

@@ -7,6 +7,8 @@
 pub mod access;
 pub mod allocation;
 pub mod backoff;
+pub mod byte_size;
+pub mod claims;
 pub mod closest;
 pub mod direct_host;
 pub mod error_chain;
@@ -28,6 +30,7 @@ pub mod ports;
 pub mod secret;
 pub mod status;
 pub mod tables;
+pub mod tenant;
 pub mod text;
 pub mod time;
 pub mod touch;

@@ -48,6 +48,8 @@ pub struct Pin {
     pub timestamp: Option<UnixSeconds>,
     /// When the CID was first pinned; edits keep it. Not every pin has it, so read [`Pin::created_at`].
     pub created: Option<UnixNanos>,
+    /// Whether the pin is derived from [claims](crate::claims). Any other pin is the operator's.
+    pub is_claimed: bool,
 }
 
 impl Pin {
@@ -63,6 +65,7 @@ impl Pin {
             options: PinOptions::default(),
             timestamp: None,
             created: None,
+            is_claimed: false,
         }
     }
 

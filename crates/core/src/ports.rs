@@ -25,6 +25,7 @@ pub mod repair_api;
 pub mod rpc;
 mod scope;
 pub mod swarm;
+pub mod tenant_api;
 
 pub use add_api::AddApi;
 pub use browse_api::BrowseApi;
@@ -42,6 +43,7 @@ pub use raft::{RaftAnswers, RaftCalls};
 pub use repair_api::RepairApi;
 pub use rpc::{PeerCalls, Rpc};
 pub use swarm::{BlockSource, Blocks, Broadcast, HeadsExchange, Network, SwarmListener};
+pub use tenant_api::{ClaimApi, TenantApi};
 
 use std::{future::Future, pin::Pin};
 

@@ -16,6 +16,7 @@ pub(crate) use change::split_facts;
 pub(crate) use check::check;
 pub use declared::*;
 pub use floor::{Floor, Floors};
+pub(crate) use rows::decode_version;
 pub use rows::{Rows, Version, Write};
 pub use seal_keys::SealKeys;
 pub use trusting::Voucher;

@@ -33,6 +33,7 @@ mod listing;
 mod messages;
 mod releases;
 mod retries;
+mod shares;
 
 pub use config::TrackerConfig;
 pub use confirmations::{Confirmations, confirmable};

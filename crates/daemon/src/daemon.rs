@@ -27,6 +27,7 @@ mod raft_metrics;
 mod running_peer;
 pub(crate) mod settings;
 mod shared_settings;
+mod tenant_metrics;
 mod traces;
 
 pub(crate) use counts::Counts;

@@ -14,7 +14,7 @@ use crate::{
 };
 use cluster_config::Prepared;
 use cluster_core::{
-    Pin,
+    Pin, claims,
     ports::datastore::{Cursor, Datastore, Tree},
     tables::Change,
 };
@@ -65,13 +65,14 @@ fn import(
     let total = pin_reader::read(input, prepared, options, |row| sorter.add(row).map_err(sort_failed))?;
     drop(progress);
     let progress = Progress::of_pins_to_store("importing", total);
+    let tables = [tables_of(old.store.as_deref()), Change::from(rows.unwrap_or_default())];
+    let [kept, given] = tables.each_ref().map(|tables| claims::recogniser(&tables.rows));
     let pins = sorter.finish().map_err(sort_failed)?.map(|row| {
         progress.advance(1);
-        row.map(|(key, value)| Pin::decode_lossy(&key, &value)).map_err(sort_failed)
+        row.map(|(key, value)| given(kept(Pin::decode_lossy(&key, &value)))).map_err(sort_failed)
     });
     let count = fill(prepared, prepared.config.consensus.kind(), &store, &old.path, pins)?;
-    tables_of(old.store.as_deref()).store(&*store)?;
-    Change::from(rows.unwrap_or_default()).store(&*store)?;
+    tables.into_iter().try_for_each(|tables| tables.store(&*store))?;
     drop((store, progress));
     if let Some(store) = &old.store {
         keep_pins(&**store, &prepared.base)?;

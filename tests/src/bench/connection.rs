@@ -237,6 +237,11 @@ pub(crate) fn post(path: &str) -> Vec<u8> {
     format!("POST {path} HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 0\r\n\r\n").into_bytes()
 }
 
+/// Returns the header line for a token, if there is one.
+pub(crate) fn bearer(token: Option<&str>) -> String {
+    token.map(|token| format!("Authorization: Bearer {token}\r\n")).unwrap_or_default()
+}
+
 fn parse_status(line: &[u8]) -> Result<u16> {
     let status = line.strip_prefix(b"HTTP/1.").and_then(|rest| rest.get(2..5));
     status

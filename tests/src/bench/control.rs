@@ -63,6 +63,11 @@ impl Server {
         self.fetch(&post(&format!("/preload?seed={seed}&first=0&count={count}"))).await.map(drop)
     }
 
+    /// Makes the stub answer with the blocks of the first `count` generated CIDs.
+    pub(crate) async fn offer_blocks(&self, seed: u64, count: u64) -> Result<()> {
+        self.fetch(&post(&format!("/blocks?seed={seed}&count={count}"))).await.map(drop)
+    }
+
     /// Returns how many requests the stub has received for the RPC endpoint `call`.
     pub(crate) async fn calls(&self, call: &str) -> Result<u64> {
         let stats: serde_json::Value = serde_json::from_slice(&self.fetch(&get("/stats")).await?)?;

@@ -82,6 +82,10 @@ figures! {
     CtlId: "ctl id", "ms", Bar::AtMost(5.0);
     Lost: "acked pins lost in the kills", "", Bar::AtMost(0.0);
     KillAcks: "acked pins in the kills", "", Bar::None;
+    TenantPinTime: "a tenant's pin over a plain one: time to the ack, c = 16", "x", Bar::AtMost(2.0);
+    TenantPinCpu: "the same: CPU time until idle", "x", Bar::AtMost(2.0);
+    TenantListing: "a tenant's listing: among all tenants over alone", "x", Bar::AtMost(2.0);
+    TenantUsage: "the same for its usage", "x", Bar::AtMost(2.0);
     Import: "import", "s", Bar::AtMost(20.0);
     Export: "export", "s", Bar::AtMost(3.4);
     Held: "first start on pins that IPFS holds: idle", "s", Bar::None;

@@ -46,6 +46,7 @@ pub(crate) async fn measure(settings: &Settings) -> Result<Limits> {
             warm_up: Duration::from_millis(200),
             remember: false,
             check_every: None,
+            token: None,
         };
         let (mine, theirs) = (procfs::cpu_seconds(std::process::id())?, procfs::cpu_seconds(server.id())?);
         let outcome = load.run().await?;

@@ -1,6 +1,6 @@
 //! A closed-loop load generator: sends pin requests over a fixed number of connections, each request for a new CID.
 
-use super::connection::{Connection, get};
+use super::connection::{Connection, bearer, get};
 use super::histogram::Histogram;
 use crate::cids;
 use anyhow::{Context, Result, bail};
@@ -35,6 +35,8 @@ pub(crate) struct Load {
     pub(crate) remember: bool,
     /// If `Some(n)`, every `n`th pin is read back over another connection as soon as the peer acknowledges it.
     pub(crate) check_every: Option<u64>,
+    /// The token to send.
+    pub(crate) token: Option<String>,
 }
 
 /// The condition on which the load generator stops.
@@ -241,7 +243,7 @@ async fn work(load: Load, shared: Arc<Shared>, mut connection: Connection) -> Sh
         unreadable: 0,
         last_counted: None,
     };
-    let mut request = PinRequest::new();
+    let mut request = PinRequest::new(load.token.as_deref());
     let mut reader = None;
     loop {
         let sent = Instant::now();
@@ -319,12 +321,12 @@ struct PinRequest {
 const NAME_DIGITS: usize = 10;
 
 impl PinRequest {
-    fn new() -> Self {
+    fn new(token: Option<&str>) -> Self {
         let path = "POST /pins/ipfs/";
         let between = "?name=bench-";
         let cid = "x".repeat(cids::CID_LENGTH);
         let name = "0".repeat(NAME_DIGITS);
-        let rest = " HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 0\r\n\r\n";
+        let rest = format!(" HTTP/1.1\r\nHost: 127.0.0.1\r\n{}Content-Length: 0\r\n\r\n", bearer(token));
         let name_at = path.len() + cid.len() + between.len();
         Self { bytes: format!("{path}{cid}{between}{name}{rest}").into_bytes(), cid_at: path.len(), name_at }
     }
@@ -360,12 +362,13 @@ mod tests {
             warm_up: Duration::ZERO,
             remember: true,
             check_every: None,
+            token: None,
         }
     }
 
     #[test]
     fn a_request_names_the_cid_and_the_number() {
-        let mut request = PinRequest::new();
+        let mut request = PinRequest::new(None);
         request.set(3, 42);
         let text = String::from_utf8(request.bytes.clone()).unwrap();
         let cid = cids::text(3, 42);

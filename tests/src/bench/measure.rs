@@ -22,6 +22,7 @@ mod replicate;
 mod restart;
 mod statuses;
 mod statuses3;
+mod tenants;
 mod tracked;
 mod transfer;
 
@@ -51,11 +52,14 @@ impl Measure {
             Self::Mixed => mixed::run(stage, results).await,
             Self::Restart => restart::run(stage, results).await,
             Self::Sync => newcomer::large(stage, results).await,
-            Self::Return | Self::Age | Self::Growth if stage.suite.side != Side::Ours => Ok(()),
+            Self::Return | Self::Age | Self::Growth | Self::Tenants if stage.suite.side != Side::Ours => {
+                Ok(())
+            }
             Self::Return => history::returning(stage, results).await,
             Self::Age => history::age(stage, results).await,
             Self::Growth => history::growth(stage, results).await,
             Self::Onto => onto::run(stage, results).await,
+            Self::Tenants => tenants::run(stage, results).await,
             Self::Agreed => agreed::run(stage, results).await,
             Self::Cpu => cpu::run(stage, results).await,
             Self::Behind => behind::run(stage, results).await,

@@ -101,7 +101,7 @@ pub(crate) struct Settings {
     pub(crate) json: Option<PathBuf>,
 }
 
-/// A measure. Those from `Million` to `Onto` share one large pinset, to which `Onto` adds pins. Those after `Onto` need
+/// A measure. Those from `Million` to `Onto` share one large pinset, to which `Onto` adds pins. Those after `Tenants` need
 /// several peers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
 pub(crate) enum Measure {
@@ -141,6 +141,8 @@ pub(crate) enum Measure {
     Return,
     /// Add more pins to the large pinset
     Onto,
+    /// A tenant for every 100 pins of the large pinset: a tenant's pin beside a plain one, its listing and usage
+    Tenants,
     /// Acknowledged pins a second on one of 1, 3 and 5 peers at c = 1, 16, 256, and what each peer writes
     Agreed,
     /// CPU time per pin of 1, 3 and 5 peers together at c = 1 and 16, until all are idle again

@@ -86,6 +86,7 @@ impl Stage<'_> {
             warm_up: self.settings.warm_up_time(),
             remember: false,
             check_every: None,
+            token: None,
         }
     }
 

@@ -6,18 +6,20 @@
 //! - `GET /stats` returns the number of pins and of each call.
 //! - `POST /delay?micros=N` changes the delay.
 //! - `POST /preload?seed=S&first=F&count=N` makes it treat these generated CIDs as recursively pinned.
+//! - `POST /blocks?seed=S&count=N` makes it answer `block/get` for these generated CIDs.
 
 mod delay;
 mod pins;
 
 use super::server::{Answer, Handler, Request, listen, serve};
+use crate::cids;
 use anyhow::{Context, Result};
 use clap::Parser;
 use cluster_client::PeerId;
 use delay::DelayLine;
 use parking_lot::Mutex;
 use pins::{Mode, Pins};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::io::Write;
 use std::sync::Arc;
 use std::time::Duration;
@@ -52,6 +54,7 @@ pub(crate) async fn run(arguments: &StubArguments) -> Result<()> {
 struct State {
     pins: Pins,
     calls: BTreeMap<String, u64>,
+    blocks: HashMap<Box<[u8]>, [u8; 16]>,
 }
 
 #[derive(Debug, Clone)]
@@ -101,6 +104,12 @@ impl Stub {
                 self.state.lock().pins.preload(number("seed")?, number("first")?, number("count")?);
                 answer.json("200 OK", b"{}")
             }
+            "/blocks" => {
+                let seed = number("seed")?;
+                let block = |index| (cids::text(seed, index).into(), cids::block(seed, index));
+                self.state.lock().blocks = (0..number("count")?).map(block).collect();
+                answer.json("200 OK", b"{}")
+            }
             _ => answer.json("404 Not Found", b"{}"),
         }
     }
@@ -132,6 +141,7 @@ impl Stub {
                 }
             }
             "block/stat" if self.state.lock().pins.get(cid).is_some() => answer.json("200 OK", br#"{"Size":0}"#),
+            "block/get" if let Some(block) = self.state.lock().blocks.get(cid.as_bytes()) => answer.json("200 OK", block),
             "pin/ls" if cid.is_empty() => self.list(request, answer).await,
             "pin/ls" => self.look_up(request, answer),
             _ => answer.json("404 Not Found", b"404 page not found"),

@@ -216,6 +216,38 @@ async fn clients_of_the_pinning_service_api_work() {
     let content = one.add(1000).unwrap().to_string();
     all_are_good(&node.run(&["pinning-service-client.js", &api, token, &content]).await);
 
-    let report = node.run(&["pinning-service-compliance.js", &api, token]).await;
-    assert!(report.contains("Summary (9/9 successful)") && !report.contains('❌'), "{report}");
+    // The suite deletes all pins that it finds, so another tenant's pin of the same CID shows that it finds only its own.
+    let of_operator = async |request: &str| {
+        let mut rest =
+            Connection::open(port_in(&one.peer, "CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS").unwrap()).unwrap();
+        serde_json::from_slice::<serde_json::Value>(&rest.request("POST", request).unwrap().body).unwrap()
+    };
+    let mut tokens = Vec::new();
+    for name in ["first", "second"] {
+        of_operator(&format!("/tenants/{name}")).await;
+        let made = of_operator(&format!("/tenants/{name}/tokens/suite?scope=read,pin,unpin")).await;
+        tokens.push(made["token"].as_str().unwrap().to_owned());
+    }
+    let of_tenant = |token: &str, method, path: &str, body: &str| {
+        let bearer = [("Authorization", format!("Bearer {token}"))];
+        let answer =
+            Connection::open(port).unwrap().request_with_headers(method, path, &bearer, body.as_bytes());
+        String::from_utf8(answer.unwrap().body).unwrap()
+    };
+    let shared = one.add(2000).unwrap();
+    for token in &tokens {
+        assert!(of_tenant(token, "POST", "/pins", &format!(r#"{{"cid":"{shared}"}}"#)).contains("requestid"));
+    }
+    let suite = async |token: &str| {
+        let report = node.run(&["pinning-service-compliance.js", &api, token]).await;
+        assert!(report.contains("Summary (9/9 successful)") && !report.contains('❌'), "{report}");
+    };
+    suite(&tokens[0]).await;
+    assert!(of_tenant(&tokens[1], "GET", "/pins", "").contains("\"count\":1,"));
+    for name in ["first", "second"] {
+        assert_eq!(one.request("DELETE", &format!("/tenants/{name}?force=true")).unwrap().status, 204);
+    }
+    let is_gone = async || one.request("GET", &format!("/allocations/{shared}")).unwrap().status == 404;
+    assert!(holds_within(LIMIT, is_gone).await, "{}", one.peer.log_text());
+    suite(token).await;
 }

@@ -68,6 +68,7 @@ impl TryFrom<Pin> for CorePin {
             options,
             timestamp: stored(pin.timestamp, "timestamp")?,
             created: None,
+            is_claimed: false,
         })
     }
 }

@@ -26,6 +26,12 @@ pub(super) enum PinningError {
 impl IntoResponse for PinningError {
     fn into_response(self) -> Reply {
         match &self {
+            // The specification's answer for an account that is used up.
+            Self::Api(error) if error.is_over_quota() => {
+                let cause =
+                    FailureCause { reason: "INSUFFICIENT_FUNDS".to_owned(), details: error.to_string() };
+                object(StatusCode::CONFLICT, &Failure { error: cause })
+            }
             Self::Api(error) => error_status::answer(error, ApiName::Pinning, answer),
             Self::RequestId(_) | Self::Body(_) | Self::Query(_) => {
                 answer(StatusCode::BAD_REQUEST, &self.to_string())

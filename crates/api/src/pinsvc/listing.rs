@@ -85,7 +85,7 @@ async fn find_settled(
 ///
 /// Clients request the next page by passing the last timestamp they saw as `before`. A client that truncates it to
 /// milliseconds would skip the remaining pins in that millisecond, so the whole group moves to the next page.
-fn end_between_times(page: &mut Vec<(Created, PinStatus)>, next: Created) {
+pub(super) fn end_between_times(page: &mut Vec<(Created, PinStatus)>, next: Created) {
     let is_other = |(created, _): &(Created, PinStatus)| !created.is_same_millisecond(next);
     if let Some(last) = page.iter().rposition(is_other) {
         page.truncate(last + 1);

@@ -1,18 +1,25 @@
 //! Pins: requesting, listing, replacing and removing them (reference/pinning-service-api.md#endpoints).
 
 use super::{
-    delegates::Delegates, error::PinningError, list_query::ListQuery, listing, pin_status::describe,
-    requested::Requested, service::Service, status,
+    delegates::Delegates,
+    error::PinningError,
+    list_query::ListQuery,
+    listing,
+    pin_status::describe,
+    requested::Requested,
+    requests::{self, Requests},
+    service::Service,
+    status,
 };
 use crate::server::{
-    admission::auth::caller,
+    admission::auth::{caller, cluster_for},
     reply::{Reply, empty, object},
 };
 use axum::extract::State;
 use bytes::Bytes;
 use cluster_api_types::pinsvc::Status;
 use cluster_core::{
-    Cid, Pin, PinKey, PinKind, parse_cid,
+    Cid, Pin, PinKey, PinKind,
     ports::{
         ClusterApi,
         cluster_api::{ApiError, PinWish, Scope},
@@ -25,28 +32,40 @@ use std::sync::Arc;
 type Shared = State<Arc<Service>>;
 type Answer = Result<Reply, PinningError>;
 
-pub(super) async fn list_pins(State(service): Shared, uri: Uri) -> Answer {
+pub(super) async fn list_pins(State(service): Shared, head: Parts) -> Answer {
     service.cluster.check_readable().await?;
-    let query = ListQuery::parse(uri.query().unwrap_or_default())?;
-    Ok(object(StatusCode::OK, &listing::list(&service, query).await?))
+    let query = ListQuery::parse(head.uri.query().unwrap_or_default())?;
+    match Requests::of(&*cluster_for(&head, &service.cluster)) {
+        Some(requests) => requests.list(&query).await,
+        None => Ok(object(StatusCode::OK, &listing::list(&service, query).await?)),
+    }
 }
 
 pub(super) async fn post_pin(State(service): Shared, head: Parts, body: Bytes) -> Answer {
     let pin = Requested::read(&body)?.pin();
-    request(&*service.cluster, pin, None, &head).await
+    match Requests::of(&*cluster_for(&head, &service.cluster)) {
+        Some(requests) => requests.add(pin, None, &head).await,
+        None => request(&*service.cluster, pin, None, &head).await,
+    }
 }
 
-pub(super) async fn get_pin(State(service): Shared, uri: Uri) -> Answer {
-    let api = &*service.cluster;
+pub(super) async fn get_pin(State(service): Shared, head: Parts) -> Answer {
+    let api = &*cluster_for(&head, &service.cluster);
     api.check_readable().await?;
-    let pin = find(api, request_id(&uri)?).await?;
+    if let Some(requests) = Requests::of(api) {
+        return requests.get(&head).await;
+    }
+    let pin = find(api, request_id(&head.uri)?).await?;
     let found = api.status(pin.key(), Scope::Cluster).await?;
     let delegates = Delegates::read(api);
     Ok(object(StatusCode::OK, &describe(&pin, status::of(&found.peers), &found.peers, &delegates)))
 }
 
 pub(super) async fn replace_pin(State(service): Shared, head: Parts, body: Bytes) -> Answer {
-    let api = &*service.cluster;
+    let api = &*cluster_for(&head, &service.cluster);
+    if let Some(requests) = Requests::of(api) {
+        return requests.replace(&head, &body).await;
+    }
     let key = request_id(&head.uri)?;
     let requested = Requested::read(&body)?;
     let old = find(api, key.clone()).await?;
@@ -63,7 +82,10 @@ pub(super) async fn replace_pin(State(service): Shared, head: Parts, body: Bytes
 }
 
 pub(super) async fn delete_pin(State(service): Shared, head: Parts) -> Answer {
-    let api = &*service.cluster;
+    let api = &*cluster_for(&head, &service.cluster);
+    if let Some(requests) = Requests::of(api) {
+        return requests.delete(&head).await;
+    }
     let pin = find(api, request_id(&head.uri)?).await?;
     api.unpin(pin.key(), Precondition::None, None, caller(&head)).await?;
     Ok(empty(StatusCode::ACCEPTED))
@@ -83,10 +105,13 @@ async fn request(api: &dyn ClusterApi, pin: Pin, replaces: Option<Cid>, head: &P
     Ok(object(StatusCode::ACCEPTED, &describe(&pin, Status::Queued, &[], &Delegates::read(api))))
 }
 
-/// Parses the request ID from `/pins/{requestid}`. This server uses a pin's CID as its request ID.
+/// Parses the request ID from `/pins/{requestid}`. For the operator, that is the pin's CID.
 fn request_id(uri: &Uri) -> Result<PinKey, PinningError> {
     let text = uri.path().split('/').nth(2).unwrap_or_default();
-    Ok(PinKey::from_cid(&parse_cid(text).map_err(PinningError::RequestId)?))
+    match requests::parse_id(text).map_err(PinningError::RequestId)? {
+        (key, 0) => Ok(key),
+        _ => Err(ApiError::NotPinned.into()),
+    }
 }
 
 /// Looks up a pin. Pins of sharded content are reported as not found, since this API cannot create them.

@@ -55,28 +55,34 @@ impl Requested {
         pin
     }
 
+    /// Builds the pin of a new request. It has the options of `old` that the body leaves out.
+    pub(super) fn after(self, old: &Pin) -> Pin {
+        let (mut pin, options) = (Pin { depth: old.depth, ..Pin::new(self.cid) }, old.options.clone());
+        pin.options = PinOptions {
+            name: self.name.unwrap_or(options.name),
+            origins: self.origins.unwrap_or(options.origins),
+            metadata: self.metadata.unwrap_or(options.metadata),
+            pin_update: None,
+            ..options
+        };
+        pin
+    }
+
     /// Builds the replacement for `old`. Fields omitted from the request are inherited from `old`.
     pub(super) fn in_place_of(self, old: &Pin) -> Pin {
         let options = &old.options;
         let has_changes = self.origins.as_ref().is_some_and(|origins| *origins != options.origins)
             || self.metadata.as_ref().is_some_and(|metadata| *metadata != options.metadata);
-        let mut pin = Pin::new(self.cid);
         if !has_changes && self.cid != old.cid {
+            let mut pin = Pin::new(self.cid);
             // With `pin_update`, everything except the name is copied from the old pin when the new one is stored, and
             // the IPFS daemon fetches only the blocks that differ.
             pin.options.name = self.name.unwrap_or_default();
             pin.options.pin_update = Some(old.cid);
             return pin;
         }
-        pin.depth = old.depth;
-        pin.options = PinOptions {
-            name: self.name.unwrap_or_else(|| options.name.clone()),
-            origins: self.origins.unwrap_or_else(|| options.origins.clone()),
-            metadata: self.metadata.unwrap_or_else(|| options.metadata.clone()),
-            user_allocations: old.allocations.clone(),
-            pin_update: None,
-            ..options.clone()
-        };
+        let mut pin = self.after(old);
+        pin.options.user_allocations.clone_from(&old.allocations);
         pin
     }
 }

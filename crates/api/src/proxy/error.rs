@@ -63,7 +63,9 @@ pub(super) enum ProxyError {
 impl ProxyError {
     pub(super) fn reply(&self) -> Reply {
         match self {
-            Self::Api(ApiError::NotAllowed(refusal)) => answer(StatusCode::FORBIDDEN, &refusal.to_string()),
+            Self::Api(refusal @ (ApiError::NotAllowed(_) | ApiError::NotForTenant(_))) => {
+                error_status::refusal(refusal, answer)
+            }
             // Errors of the cluster always have status 500, as in Go IPFS Cluster and Kubo.
             Self::Api(error) => {
                 let form = |_, text: &str| answer(StatusCode::INTERNAL_SERVER_ERROR, text);

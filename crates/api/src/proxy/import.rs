@@ -7,12 +7,28 @@ use super::{
     pins::{self, resolve},
     service::Service,
 };
-use crate::server::reply::Reply;
+use crate::{
+    rest::add::{
+        SILENCE_LIMIT,
+        multipart::Multipart,
+        pieces::{KeptAttributes, pieces},
+    },
+    server::{reply::Reply, request_body::BodyTimeout},
+};
 use axum::body::Body;
 use bytes::Bytes;
-use cluster_api_types::{json, kubo::Imported};
-use cluster_core::{ErrorChain, ports::cluster_api::PinWish};
-use futures_util::{StreamExt, stream};
+use cluster_api_types::{
+    json,
+    kubo::{Imported, ImportedRoot, Link},
+};
+use cluster_core::{
+    ErrorChain,
+    ports::{
+        add_api::{AddFormat, AddReport, AddWish},
+        cluster_api::PinWish,
+    },
+};
+use futures_util::{StreamExt, TryStreamExt, stream};
 use http::{Request, StatusCode, request::Parts};
 use std::sync::Arc;
 
@@ -57,4 +73,20 @@ async fn pinned(service: &Service, wish: &PinWish, answered: Bytes) -> Bytes {
             line(&imported)
         }
     }
+}
+
+/// Imports a tenant's CAR file as the cluster adds one. The daemon would pin the roots itself, whatever the quota says.
+pub(super) async fn add_car(service: &Service, head: &Parts, body: Body) -> Result<Reply, ProxyError> {
+    let PinWish { pin, expires_in, by, .. } = pins::wish(head)?;
+    let wish = AddWish { format: AddFormat::Car, pin: pin.options, expires_in, by, ..AddWish::default() };
+    let _permit = service.uploads.clone().begin().map_err(|_| ProxyError::Busy)?;
+    let silence = BodyTimeout::of(&head.extensions).max(SILENCE_LIMIT);
+    let pieces = pieces(body, Multipart::of(&head.headers)?, silence, KeptAttributes::default());
+    let Some(AddReport::Added(root)) =
+        service.cluster.add(wish, pieces)?.try_collect::<Vec<_>>().await?.pop()
+    else {
+        return Err(ProxyError::NothingToAdd);
+    };
+    let root = ImportedRoot { cid: Link { cid: root.cid.into() }, pin_error_msg: String::new() };
+    Ok(streamed(stream::iter([Ok(line(&Imported { root }))])).await)
 }

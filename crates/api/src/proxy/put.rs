@@ -67,7 +67,7 @@ impl Service {
     /// that the content is not garbage-collected before another daemon fetches it.
     pub(super) fn wish_to_keep(&self, head: &Parts) -> Result<PinWish, ProxyError> {
         let mut wish = pins::wish(head)?;
-        if wish.pin.options.user_allocations.is_empty() {
+        if wish.pin.options.user_allocations.is_empty() && wish.by.tenant.is_none() {
             wish.pin.options.user_allocations.push(self.peer);
         }
         Ok(wish)

@@ -26,16 +26,17 @@ const COUNT_LIMIT: Duration = Duration::from_secs(60);
 /// Longest response to `repo/stat` that is accepted from the daemon, in bytes.
 const STAT_LIMIT: usize = 64 << 10;
 
-/// Responds with the repo sizes summed over all members. The other fields come from the local daemon.
-pub(super) async fn stat(service: &Service, head: &Parts) -> Reply {
+/// Responds with the repo sizes summed over all members. The other fields come from the local daemon. A
+/// tenant gets its usage and its quota instead.
+pub(super) async fn stat(service: &Service, api: &dyn ClusterApi, head: &Parts) -> Reply {
     let wants_sizes = Arguments::of(&head.uri).switch(&["size-only", "s"]) == Some(true);
     let own = async {
-        match wants_sizes {
+        match wants_sizes || api.own_claims().is_some() {
             true => RepoStat::default(),
             false => own_stat(service, &head.headers).await.unwrap_or_default(),
         }
     };
-    let (sizes, mut stat) = futures_util::future::join(service.cluster.repo_stats(), own).await;
+    let (sizes, mut stat) = futures_util::future::join(api.repo_stats(), own).await;
     stat.repo_size = sizes.iter().fold(0, |sum, stat| stat.repo_size.saturating_add(sum));
     stat.storage_max = sizes.iter().fold(0, |sum, stat| stat.storage_max.saturating_add(sum));
     Response::new(Body::from(line(&stat)))

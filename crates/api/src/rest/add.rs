@@ -16,7 +16,7 @@ use super::{
 };
 use crate::server::{admission::auth::caller, reply::Reply, request_body::BodyTimeout};
 use answer::{driven, streamed, whole};
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use cluster_api_types::AddedOutput;
 use cluster_core::ports::add_api::AddWish;
 use cluster_runtime::now;
@@ -61,7 +61,7 @@ pub(crate) fn announced_size(headers: &HeaderMap) -> Option<u64> {
     size.to_str().ok()?.parse().ok()
 }
 
-pub(crate) async fn post_add(State(api): Cluster, uploads: Uploads, request: Request) -> Reply {
+pub(crate) async fn post_add(Cluster(api): Cluster, uploads: Uploads, request: Request) -> Reply {
     let (head, body) = request.into_parts();
     let form = match Multipart::of(&head.headers) {
         Ok(form) => form,

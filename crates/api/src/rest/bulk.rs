@@ -19,10 +19,7 @@ use crate::server::{
     reply::Reply,
     request_body::{BodyTimeout, expects_continue},
 };
-use axum::{
-    Extension,
-    extract::{Request, State},
-};
+use axum::{Extension, extract::Request};
 use cluster_api_types::{
     BulkAction, BulkChange, BulkLineError, BulkOutcome, CidText, ConvertError, StoredPin,
 };
@@ -46,7 +43,7 @@ use tokio_util::sync::CancellationToken;
 const CONTINUE_LIMIT: Duration = Duration::from_secs(1);
 
 pub(crate) async fn post_changes(
-    State(api): Cluster,
+    Cluster(api): Cluster,
     Extension(stopping): Extension<CancellationToken>,
     request: Request,
 ) -> Reply {

@@ -1,8 +1,18 @@
 //! The state that the handlers of the REST API share.
 
-use axum::extract::State;
+use crate::server::admission::auth::cluster_for;
+use axum::extract::FromRequestParts;
 use cluster_core::ports::ClusterApi;
-use std::sync::Arc;
+use http::request::Parts;
+use std::{convert::Infallible, sync::Arc};
 
-/// The axum extractor that gives handlers access to the peer's `ClusterApi`.
-pub(crate) type Cluster = State<Arc<dyn ClusterApi>>;
+/// The extractor that gives handlers the cluster as the client sees it: all of it, or what is its tenant's.
+pub(crate) struct Cluster(pub(crate) Arc<dyn ClusterApi>);
+
+impl FromRequestParts<Arc<dyn ClusterApi>> for Cluster {
+    type Rejection = Infallible;
+
+    async fn from_request_parts(head: &mut Parts, whole: &Arc<dyn ClusterApi>) -> Result<Self, Infallible> {
+        Ok(Self(cluster_for(head, whole)))
+    }
+}

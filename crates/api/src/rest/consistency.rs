@@ -4,6 +4,7 @@ use super::{
     errors::{RestError, bad_request},
     request::query::Query,
 };
+use crate::server::admission::auth::cluster_for;
 use axum::extract::FromRequestParts;
 use cluster_core::ports::ClusterApi;
 use http::request::Parts;
@@ -32,6 +33,6 @@ impl FromRequestParts<Arc<dyn ClusterApi>> for Readable {
                 )));
             }
         }
-        Ok(Self(api.clone()))
+        Ok(Self(cluster_for(head, api)))
     }
 }

@@ -7,7 +7,6 @@ use super::{
     request::{conditions::Conditions, path},
 };
 use crate::server::admission::auth::caller;
-use axum::extract::State;
 use bytes::Bytes;
 use cluster_api_types::{PinEdit, json};
 use cluster_core::{
@@ -23,7 +22,7 @@ use http::request::Parts;
 /// How often an edit is tried again because somebody else has changed the pin between the read and the write.
 const ATTEMPTS: usize = 32;
 
-pub(crate) async fn patch_pin(State(api): Cluster, head: Parts, body: Bytes) -> Answer {
+pub(crate) async fn patch_pin(Cluster(api): Cluster, head: Parts, body: Bytes) -> Answer {
     let key = path::pin_key(&head.uri)?;
     if body.is_empty() || head.uri.query().is_some_and(|query| !query.is_empty()) {
         return Err(bad_request(r#"give the options as JSON in the body, such as {"name": "report"}"#));

@@ -7,7 +7,7 @@ use super::{
     request::{path, query::Query},
 };
 use crate::server::reply::{Reply, empty, object};
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use cluster_api_types::{
     Alert, Bandwidth, ConnectGraph, CrdtHealth, GlobalRepoGc, Metric, RaftHealth, Totals,
 };
@@ -19,19 +19,19 @@ pub(crate) async fn get_health() -> Reply {
     empty(StatusCode::NO_CONTENT)
 }
 
-pub(crate) async fn get_graph(State(api): Cluster) -> Answer {
+pub(crate) async fn get_graph(Cluster(api): Cluster) -> Answer {
     Ok(object(StatusCode::OK, &ConnectGraph::from(&api.connect_graph().await?)))
 }
 
-pub(crate) async fn get_crdt(State(api): Cluster) -> Answer {
+pub(crate) async fn get_crdt(Cluster(api): Cluster) -> Answer {
     Ok(object(StatusCode::OK, &CrdtHealth::from(&api.crdt_health().await?)))
 }
 
-pub(crate) async fn get_raft(State(api): Cluster) -> Answer {
+pub(crate) async fn get_raft(Cluster(api): Cluster) -> Answer {
     Ok(object(StatusCode::OK, &RaftHealth::from(&api.raft_health()?)))
 }
 
-pub(crate) async fn get_bandwidth(State(api): Cluster) -> Reply {
+pub(crate) async fn get_bandwidth(Cluster(api): Cluster) -> Reply {
     let by_protocol: BTreeMap<String, Bandwidth> = api
         .traffic()
         .iter()
@@ -40,16 +40,16 @@ pub(crate) async fn get_bandwidth(State(api): Cluster) -> Reply {
     object(StatusCode::OK, &by_protocol)
 }
 
-pub(crate) async fn list_alerts(State(api): Cluster) -> Reply {
+pub(crate) async fn list_alerts(Cluster(api): Cluster) -> Reply {
     let alerts: Vec<Alert> = api.alerts().iter().map(Alert::from).collect();
     object(StatusCode::OK, &alerts)
 }
 
-pub(crate) async fn list_metric_names(State(api): Cluster) -> Reply {
+pub(crate) async fn list_metric_names(Cluster(api): Cluster) -> Reply {
     object(StatusCode::OK, &api.metric_names())
 }
 
-pub(crate) async fn list_metrics(State(api): Cluster, request: Request) -> Answer {
+pub(crate) async fn list_metrics(Cluster(api): Cluster, request: Request) -> Answer {
     let name = path::segment(request.uri(), 2)?;
     let metrics: Vec<Metric> = api.metrics(&name).iter().map(Metric::from).collect();
     Ok(object(StatusCode::OK, &metrics))
@@ -59,7 +59,7 @@ pub(crate) async fn get_totals(Readable(api): Readable) -> Answer {
     Ok(object(StatusCode::OK, &Totals::from(&api.totals().await?)))
 }
 
-pub(crate) async fn collect_garbage(State(api): Cluster, request: Request) -> Answer {
+pub(crate) async fn collect_garbage(Cluster(api): Cluster, request: Request) -> Answer {
     let scope = Query::parse(request.uri().query()).scope();
     let outcomes = api.collect_garbage(scope).await?;
     // A local GC failure becomes an HTTP error. A cluster-wide GC reports failures per peer in a 200 response.

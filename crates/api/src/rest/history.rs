@@ -5,16 +5,15 @@ use super::{
     errors::{Answer, bad_request},
 };
 use crate::server::reply::object;
-use axum::extract::State;
 use cluster_api_types::History;
 use cluster_core::ports::history::PruneOptions;
 use http::{StatusCode, request::Parts};
 
-pub(crate) async fn get_history(State(api): Cluster) -> Answer {
+pub(crate) async fn get_history(Cluster(api): Cluster) -> Answer {
     Ok(object(StatusCode::OK, &History::from(api.operator()?.history().await?)))
 }
 
-pub(crate) async fn post_prune(State(api): Cluster, head: Parts) -> Answer {
+pub(crate) async fn post_prune(Cluster(api): Cluster, head: Parts) -> Answer {
     let mut options = PruneOptions::default();
     // Pruning cannot be undone, so a misspelt dry run must not start one.
     for parameter in head.uri.query().unwrap_or_default().split('&') {

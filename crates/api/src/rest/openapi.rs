@@ -10,7 +10,8 @@ use schemars::{Schema, generate::SchemaSettings, transform::RecursiveTransform};
 use serde_json::{Value, json};
 
 const DESCRIPTION: &str = "The REST API of a cluster peer. It is compatible with that of Go IPFS Cluster, and adds to it. x-scopes \
-    lists the scopes of which a token needs one. An answer with x-line-schema has one JSON object per line. Its trailer \
+    lists the scopes of which a token needs one. x-tenants says whether a tenant's token \
+    reaches only its own pins, gets the shared answer, or is refused. An answer with x-line-schema has one JSON object per line. Its trailer \
     X-Stream-Error reports errors; after one the list may be incomplete.";
 
 const ERRORS: [(u16, &str); 14] = [
@@ -18,7 +19,7 @@ const ERRORS: [(u16, &str); 14] = [
     (401, "Credentials are missing or wrong."),
     (
         403,
-        "The token lacks a scope, or a browser sent the request for an origin that cors_allowed_origins does not list.",
+        "The token lacks a scope, its tenant is suspended or over its quota, or a browser sent the request for an origin that cors_allowed_origins does not list.",
     ),
     (404, "Not found."),
     (408, "The body did not arrive in time."),
@@ -26,7 +27,10 @@ const ERRORS: [(u16, &str); 14] = [
     (412, "The precondition is not met."),
     (413, "The body is too large."),
     (422, "The idempotency key was already used for another request."),
-    (429, "The peer is too busy: try again after Retry-After seconds."),
+    (
+        429,
+        "The peer is too busy, or the tenant sends too many requests: try again after Retry-After seconds.",
+    ),
     (500, "A rule of the cluster forbids the request, or something failed. The message says what."),
     (501, "Not supported by this version or this consensus."),
     (503, "The peer is stopping."),
@@ -47,6 +51,9 @@ pub(super) fn document<S>(table: &[Endpoint<S>]) -> Value {
         };
         let mut described = operation.describe(matches!(endpoint.permission, Permission::Open), &mut types);
         described["tags"] = json!([tag]);
+        if let Some(treatment) = endpoint.tenants {
+            described["x-tenants"] = json!(format!("{treatment:?}").to_lowercase());
+        }
         match endpoint.permission {
             Permission::Open => described["security"] = json!([]),
             Permission::AnyOf(scopes) => described["x-scopes"] = json!(scopes.names()),

@@ -1,38 +1,42 @@
-//! Tokens, invitations, the audit log, removed pins and blocks (reference/rest-api.md#access).
+//! Tokens, invitations, the audit log and removed pins (reference/rest-api.md#access).
 
 use super::{
     cluster::Cluster,
     errors::{Answer, RestError, bad_request},
     ndjson::{self, push_line},
     request::{path, query::Query},
+    tenants::{reachable, tenant_meant},
 };
 use crate::server::{
     admission::auth::{HasPassword, caller},
     reply::{Reply, empty, object},
 };
-use axum::{body::Body, extract::State};
 use cluster_api_types::{
     AuditTrail, ContentPresence, Invitation, Pin, RemovedPin, Session, Timestamp, Token, TokenInfo,
 };
 use cluster_core::{
     PinKey,
     access::Scopes,
+    claims::Owner,
     go_duration,
-    ports::{cluster_api::ApiError, operator_api::AuditQuery},
+    ports::{
+        cluster_api::ApiError,
+        operator_api::{AuditQuery, KnownToken, TokenName},
+    },
 };
 use cluster_runtime::now;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use http::{HeaderValue, StatusCode, header, request::Parts};
-use std::convert::Infallible;
 
 /// The longest name of a token.
 const MAX_NAME: usize = 64;
 
-pub(crate) async fn get_session(State(api): Cluster, head: Parts) -> Answer {
+pub(crate) async fn get_session(Cluster(api): Cluster, head: Parts) -> Answer {
     let by = caller(&head);
     let session = Session {
         name: by.name.as_deref().unwrap_or_default().to_owned(),
         token: by.is_token,
+        tenant: text_of(by.tenant),
         scopes: names(if by.scopes.allow(Scopes::ADMIN) { Scopes::ALL } else { by.scopes }),
         has_password: head.extensions.get::<HasPassword>().is_some(),
         gateway: api.operator()?.gateway().await.map(|address| address.to_string()).unwrap_or_default(),
@@ -41,37 +45,52 @@ pub(crate) async fn get_session(State(api): Cluster, head: Parts) -> Answer {
     Ok(object(StatusCode::OK, &session))
 }
 
-pub(crate) async fn list_tokens(State(api): Cluster) -> Answer {
-    let tokens = api.operator()?.tokens().into_iter().map(|(name, grant)| TokenInfo {
+/// Reads `/tokens/{name}` or `/tenants/{tenant}/tokens/{name}`. For a tenant's token, both mean its own.
+fn token_in(head: &Parts) -> Result<TokenName, RestError> {
+    // Whoever sends this must not get a token of the operator.
+    if Query::parse(head.uri.query()).get("tenant").is_some() {
+        return Err(bad_request("the tokens of a tenant are below /tenants/{name}/tokens"));
+    }
+    let tenant = head.uri.path().starts_with("/tenants/").then(|| path::segment(&head.uri, 1)).transpose()?;
+    let name = path::segment(&head.uri, if tenant.is_some() { 3 } else { 1 })?.into();
+    Ok(TokenName { tenant: reachable(head, tenant.as_deref())?, name })
+}
+
+pub(crate) async fn list_tokens(Cluster(api): Cluster, head: Parts) -> Answer {
+    let tokens = api.operator()?.tokens(token_in(&head)?.tenant).await;
+    let tokens = tokens.into_iter().map(|KnownToken { name, grant, last_used }| TokenInfo {
         name,
         scopes: names(grant.scopes),
         created: grant.created.into(),
         expires: grant.expires.map(Timestamp::from).unwrap_or_default(),
         expired: grant.expires.is_some_and(|end| end <= now()),
+        last_used: last_used.map(Timestamp::from).unwrap_or_default(),
+        tenant: text_of(grant.tenant),
     });
     Ok(ndjson::answer(stream::iter([Ok(tokens.collect())]), push_line).await)
 }
 
-pub(crate) async fn post_token(State(api): Cluster, head: Parts) -> Answer {
-    let (name, query) = (path::segment(&head.uri, 1)?, Query::parse(head.uri.query()));
-    if name.len() > MAX_NAME || !name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.@".contains(c)) {
+pub(crate) async fn post_token(Cluster(api): Cluster, head: Parts) -> Answer {
+    let (name, query) = (token_in(&head)?, Query::parse(head.uri.query()));
+    if name.name.len() > MAX_NAME
+        || !name.name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.@".contains(c))
+    {
         return Err(bad_request("the name of a token has up to 64 letters, digits and the signs - _ . @"));
     }
     let scopes = query.get("scope").ok_or_else(|| bad_request("scope is missing, such as scope=read,pin"))?;
     let lifetime = query.get("expires").map(go_duration::parse_with_days).transpose().ok();
     let lifetime = lifetime.filter(|lifetime| lifetime.is_none_or(|lifetime| !lifetime.is_zero()));
     let lifetime = lifetime.ok_or_else(|| bad_request("expires must be a duration such as 90d or 12h"))?;
-    let token =
-        api.operator()?.create_token(name.into(), scopes.parse().map_err(bad_request)?, lifetime).await?;
+    let token = api.operator()?.create_token(name, scopes.parse().map_err(bad_request)?, lifetime).await?;
     Ok(secret(&Token { token: token.to_string() }))
 }
 
-pub(crate) async fn delete_token(State(api): Cluster, head: Parts) -> Answer {
-    api.operator()?.revoke_token(path::segment(&head.uri, 1)?.into()).await?;
+pub(crate) async fn delete_token(Cluster(api): Cluster, head: Parts) -> Answer {
+    api.operator()?.revoke_token(token_in(&head)?).await?;
     Ok(empty(StatusCode::NO_CONTENT))
 }
 
-pub(crate) async fn post_invitation(State(api): Cluster, head: Parts) -> Answer {
+pub(crate) async fn post_invitation(Cluster(api): Cluster, head: Parts) -> Answer {
     // A typo must not make a trusted member of somebody who was to follow.
     let follower = match head.uri.query().unwrap_or_default() {
         "" | "follower=false" => false,
@@ -82,7 +101,7 @@ pub(crate) async fn post_invitation(State(api): Cluster, head: Parts) -> Answer 
     Ok(secret(&Invitation { word: invited.word.to_string(), notes: invited.notes }))
 }
 
-pub(crate) async fn get_audit(State(api): Cluster, head: Parts) -> Answer {
+pub(crate) async fn get_audit(Cluster(api): Cluster, head: Parts) -> Answer {
     let query = Query::parse(head.uri.query());
     let cid = query.get("cid").map(path::parse_cid).transpose()?.map(|cid| cid.to_string());
     if cid.is_none() {
@@ -93,19 +112,20 @@ pub(crate) async fn get_audit(State(api): Cluster, head: Parts) -> Answer {
     let limit = limit.ok_or_else(|| bad_request("limit must be a number from 1 to 1000"))?;
     let (name, since, until) =
         (query.get("name").map(str::to_owned), time(&query, "since")?, time(&query, "until")?);
-    let trail = api.operator()?.audit(AuditQuery { cid, name, since, until, limit }).await?;
+    let tenant = tenant_meant(&head)?.map(|tenant| tenant.to_string());
+    let trail = api.operator()?.audit(AuditQuery { cid, name, since, until, tenant, limit }).await?;
     Ok(object(StatusCode::OK, &AuditTrail::from(trail)))
 }
 
-pub(crate) async fn list_removed(State(api): Cluster, head: Parts) -> Answer {
+pub(crate) async fn list_removed(Cluster(api): Cluster, head: Parts) -> Answer {
     let since = time(&Query::parse(head.uri.query()), "since")?.unwrap_or(0);
-    let pages = api.operator()?.removed().map_ok(move |page| {
+    let pages = api.operator()?.removed(caller(&head).tenant).map_ok(move |page| {
         page.iter().filter(|removed| removed.at.0 >= since).map(RemovedPin::from).collect()
     });
     Ok(ndjson::answer(pages.boxed(), push_line).await)
 }
 
-pub(crate) async fn list_presence(State(api): Cluster, head: Parts) -> Answer {
+pub(crate) async fn list_presence(Cluster(api): Cluster, head: Parts) -> Answer {
     let query = Query::parse(head.uri.query());
     let cids = query
         .get("cids")
@@ -119,46 +139,13 @@ pub(crate) async fn list_presence(State(api): Cluster, head: Parts) -> Answer {
     Ok(ndjson::answer(stream::iter([Ok(Vec::from_iter(lines))]), push_line).await)
 }
 
-pub(crate) async fn restore_pin(State(api): Cluster, head: Parts) -> Answer {
+pub(crate) async fn restore_pin(Cluster(api): Cluster, head: Parts) -> Answer {
     let pin = api.operator()?.restore(path::pin_key(&head.uri)?, caller(&head)).await?;
     Ok(object(StatusCode::OK, &Pin::from(&pin)))
 }
 
-pub(crate) async fn get_block(State(api): Cluster, head: Parts) -> Answer {
-    let block = api.operator()?.block(path::block_cid(&head.uri)?).await?;
-    Ok(never_shown(block.into(), "application/vnd.ipld.raw"))
-}
-
-pub(crate) async fn list_blocks(State(api): Cluster, head: Parts) -> Answer {
-    let query = Query::parse(head.uri.query());
-    let cids = query
-        .get("cids")
-        .unwrap_or_default()
-        .split(',')
-        .map(path::parse_block_cid)
-        .collect::<Result<_, _>>()?;
-    let blocks = api.operator()?.stored_blocks(cids).await;
-    let length: usize = blocks.iter().map(|block| 4 + block.len()).sum();
-    let pieces =
-        blocks.into_iter().flat_map(|block| [(block.len() as u32).to_be_bytes().to_vec().into(), block]);
-    let body = Body::from_stream(stream::iter(pieces.map(Ok::<_, Infallible>)));
-    let mut reply = never_shown(body, "application/octet-stream");
-    reply.headers_mut().insert(header::CONTENT_LENGTH, length.into());
-    Ok(reply)
-}
-
-/// A block may be a web page. No browser may show it, because it would run with the origin of this API.
-fn never_shown(body: Body, media_type: &'static str) -> Reply {
-    let mut reply = Reply::new(body);
-    for (name, value) in [
-        (header::CONTENT_TYPE, media_type),
-        (header::CONTENT_DISPOSITION, "attachment"),
-        (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
-        (header::CONTENT_SECURITY_POLICY, "sandbox; default-src 'none'"),
-    ] {
-        reply.headers_mut().insert(name, HeaderValue::from_static(value));
-    }
-    reply
+fn text_of(tenant: Option<Owner>) -> String {
+    tenant.map(|tenant| tenant.to_string()).unwrap_or_default()
 }
 
 fn names(scopes: Scopes) -> Vec<String> {

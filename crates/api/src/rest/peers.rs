@@ -7,7 +7,7 @@ use super::{
     request::{path, query::Query},
 };
 use crate::server::reply::{Reply, empty, object};
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use bytes::Bytes;
 use cluster_api_types::{
     Id, PeerAddBody, PeerAddress, PeerAddressError, RaftHealth, Version, json, parse_peer_id,
@@ -16,7 +16,7 @@ use cluster_core::{Multiaddr, PeerId, ports::cluster_api::Removal};
 use futures_util::StreamExt;
 use http::StatusCode;
 
-pub(crate) async fn get_id(State(api): Cluster) -> Reply {
+pub(crate) async fn get_id(Cluster(api): Cluster) -> Reply {
     let raft = api.raft_health().ok().map(|health| RaftHealth::from(&health));
     object(StatusCode::OK, &Id { raft, ..Id::from(&api.id().await) })
 }
@@ -25,13 +25,13 @@ pub(crate) async fn get_version() -> Reply {
     object(StatusCode::OK, &Version { version: env!("CARGO_PKG_VERSION").to_owned() })
 }
 
-pub(crate) async fn list_peers(State(api): Cluster, request: Request) -> Reply {
+pub(crate) async fn list_peers(Cluster(api): Cluster, request: Request) -> Reply {
     let with_silent = Query::parse(request.uri().query()).switch("all") == Some("true");
     let pages = api.peers(with_silent).map(|peer| peer.map(|peer| vec![peer]));
     ndjson::answer(pages, |peer, lines| push_line(&Id::from(peer), lines)).await
 }
 
-pub(crate) async fn post_peer(State(api): Cluster, body: Bytes) -> Answer {
+pub(crate) async fn post_peer(Cluster(api): Cluster, body: Bytes) -> Answer {
     let PeerAddBody { peer_id, addresses } =
         json::from_slice(&body).map_err(|_| bad_request("error decoding request body"))?;
     let peer = parse_peer_id(&peer_id).map_err(|_| bad_request("error decoding peer_id"))?;
@@ -41,7 +41,7 @@ pub(crate) async fn post_peer(State(api): Cluster, body: Bytes) -> Answer {
     Ok(object(StatusCode::OK, &Id::from(&api.add_peer(peer, addresses).await?)))
 }
 
-pub(crate) async fn delete_peer(State(api): Cluster, request: Request) -> Answer {
+pub(crate) async fn delete_peer(Cluster(api): Cluster, request: Request) -> Answer {
     let peer = peer_in(&request)?;
     // Require exactly `true`, so that a typo can neither revoke trust in the removed peer nor lose its copies.
     let query = Query::parse(request.uri().query());
@@ -50,12 +50,12 @@ pub(crate) async fn delete_peer(State(api): Cluster, request: Request) -> Answer
     Ok(empty(StatusCode::NO_CONTENT))
 }
 
-pub(crate) async fn promote_peer(State(api): Cluster, request: Request) -> Answer {
+pub(crate) async fn promote_peer(Cluster(api): Cluster, request: Request) -> Answer {
     api.set_voter(peer_in(&request)?, true).await?;
     Ok(empty(StatusCode::NO_CONTENT))
 }
 
-pub(crate) async fn demote_peer(State(api): Cluster, request: Request) -> Answer {
+pub(crate) async fn demote_peer(Cluster(api): Cluster, request: Request) -> Answer {
     api.set_voter(peer_in(&request)?, false).await?;
     Ok(empty(StatusCode::NO_CONTENT))
 }

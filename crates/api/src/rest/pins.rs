@@ -17,35 +17,35 @@ use crate::server::{
     admission::auth::caller,
     reply::{Reply, object},
 };
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use cluster_api_types::{Pin, Resolved, StoredPin, TextCache};
 use cluster_core::{
     Cid, PinKey, PinKindFilter, parse_cid,
     ports::{
         ClusterApi,
         cluster_api::{ApiError, IpfsPath, PinWish},
-        consensus::Etag,
+        consensus::{Etag, Precondition},
     },
 };
 use cluster_runtime::now;
 use http::{StatusCode, header, request::Parts};
 
-pub(crate) async fn post_pin(State(api): Cluster, request: Request) -> Answer {
+pub(crate) async fn post_pin(Cluster(api): Cluster, request: Request) -> Answer {
     let (head, _) = request.into_parts();
     pin(&*api, path::cid(&head.uri)?, &head).await
 }
 
-pub(crate) async fn post_path(State(api): Cluster, request: Request) -> Answer {
+pub(crate) async fn post_path(Cluster(api): Cluster, request: Request) -> Answer {
     let (head, _) = request.into_parts();
     pin(&*api, resolved(&*api, &head).await?, &head).await
 }
 
-pub(crate) async fn delete_pin(State(api): Cluster, request: Request) -> Answer {
+pub(crate) async fn delete_pin(Cluster(api): Cluster, request: Request) -> Answer {
     let (head, _) = request.into_parts();
     unpin(&*api, path::cid(&head.uri)?, &head).await
 }
 
-pub(crate) async fn delete_path(State(api): Cluster, request: Request) -> Answer {
+pub(crate) async fn delete_path(Cluster(api): Cluster, request: Request) -> Answer {
     let (head, _) = request.into_parts();
     unpin(&*api, resolved(&*api, &head).await?, &head).await
 }
@@ -107,7 +107,7 @@ pub(super) async fn replace(
     Ok((pin, etag, dropped.unwrap_or_default()))
 }
 
-pub(crate) async fn get_resolved(State(api): Cluster, head: Parts) -> Answer {
+pub(crate) async fn get_resolved(Cluster(api): Cluster, head: Parts) -> Answer {
     let path = parse_path(Query::parse(head.uri.query()).get("path").unwrap_or_default())?;
     Ok(object(StatusCode::OK, &Resolved { cid: (&api.resolve(path).await?).into() }))
 }
@@ -118,7 +118,14 @@ fn parse_path(text: &str) -> Result<IpfsPath, RestError> {
 
 async fn unpin(api: &dyn ClusterApi, cid: Cid, head: &Parts) -> Answer {
     let Conditions { precondition, request_id } = Conditions::parse(&head.headers).map_err(bad_request)?;
-    let pin = api.unpin(PinKey::from_cid(&cid), precondition, request_id, caller(head)).await?;
+    let (key, by) = (PinKey::from_cid(&cid), caller(head));
+    let pin = match Query::parse(head.uri.query()).get("force") {
+        Some("true") if precondition != Precondition::None => {
+            return Err(bad_request("force takes no precondition"));
+        }
+        Some("true") => api.tenants()?.unpin_by_force(key, by).await?,
+        _ => api.unpin(key, precondition, request_id, by).await?,
+    };
     Ok(object(StatusCode::OK, &Pin::from(&pin)))
 }
 

@@ -9,7 +9,7 @@ use super::{
     request::{path, query::Query},
 };
 use crate::server::reply::{empty, object};
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use cluster_api_types::{ContentHealth, Drain, Pin, RebalancePlan};
 use cluster_core::{
     PinKey,
@@ -20,11 +20,11 @@ use cluster_core::{
 };
 use http::StatusCode;
 
-pub(crate) async fn get_content_health(State(api): Cluster) -> Answer {
+pub(crate) async fn get_content_health(Cluster(api): Cluster) -> Answer {
     Ok(object(StatusCode::OK, &ContentHealth::from(api.content_health().await?)))
 }
 
-pub(crate) async fn list_counted_pins(State(api): Cluster, request: Request) -> Answer {
+pub(crate) async fn list_counted_pins(Cluster(api): Cluster, request: Request) -> Answer {
     let (head, _) = request.into_parts();
     let figure = match &*path::segment(&head.uri, 2)? {
         "at_factor" => Figure::AtFactor,
@@ -51,7 +51,7 @@ pub(crate) async fn list_counted_pins(State(api): Cluster, request: Request) -> 
     pages::answer(&Query::parse(head.uri.query()), [figure as u8; 8], read, write).await
 }
 
-pub(crate) async fn get_drain(State(api): Cluster, request: Request) -> Answer {
+pub(crate) async fn get_drain(Cluster(api): Cluster, request: Request) -> Answer {
     let peer = peer_in(&request)?;
     Ok(object(StatusCode::OK, &Drain::from(api.drain(peer).await?)))
 }
@@ -66,7 +66,7 @@ pub(crate) async fn delete_drain(cluster: Cluster, request: Request) -> Answer {
     give(cluster, Order::Undrain(peer)).await
 }
 
-pub(crate) async fn get_rebalance_plan(State(api): Cluster) -> Answer {
+pub(crate) async fn get_rebalance_plan(Cluster(api): Cluster) -> Answer {
     Ok(object(StatusCode::OK, &RebalancePlan::from(api.plan_rebalance().await?)))
 }
 
@@ -90,7 +90,7 @@ pub(crate) async fn post_resume(cluster: Cluster) -> Answer {
     give(cluster, Order::Resume).await
 }
 
-async fn give(State(api): Cluster, order: Order) -> Answer {
+async fn give(Cluster(api): Cluster, order: Order) -> Answer {
     api.order(order).await?;
     Ok(empty(StatusCode::NO_CONTENT))
 }

@@ -1,14 +1,14 @@
 //! The table of all endpoints of the REST API (reference/rest-api.md#endpoints).
 
 use super::{
-    add, bulk, cluster::Cluster, editing, errors, events, health, history, openapi, operator, peers, pins,
-    repairs, statuses, web_page,
+    add, bulk, cluster::Cluster, content, editing, errors, events, health, history, openapi, operator, peers,
+    pins, repairs, statuses, tenants, web_page,
 };
 use crate::server::{
-    admission::{Permission, token},
+    admission::{ForTenants, Permission, token},
     reply::Reply,
     request_body::BodyUse::{Streamed, Whole},
-    routes::{Endpoint, delete, get, patch, post},
+    routes::{Endpoint, delete, for_tenants, get, patch, post},
 };
 use axum::extract::Request;
 use cluster_core::{access::Scopes, ports::ClusterApi};
@@ -20,24 +20,7 @@ pub(crate) fn table() -> Vec<Endpoint<Arc<dyn ClusterApi>>> {
     let post_add = move |cluster: Cluster, request: Request| add::post_add(cluster, uploads.clone(), request);
     let post_token = async |request: Request| token::post_token(&request, errors::answer);
     let get_openapi = async || Reply::new(openapi::document(&table()).to_string().into());
-    let mut table = vec![
-        get("/id", Permission::READ, peers::get_id).operation("getId"),
-        get("/version", Permission::READ, peers::get_version).operation("getVersion"),
-        get("/peers", Permission::READ, peers::list_peers).operation("listPeers"),
-        post("/peers", Permission::ADMIN, peers::post_peer).operation("addPeer").body(Whole),
-        delete("/peers/{peer}", Permission::ADMIN, peers::delete_peer).operation("removePeer"),
-        post("/peers/{peer}/promote", Permission::ADMIN, peers::promote_peer).operation("promotePeer"),
-        post("/peers/{peer}/demote", Permission::ADMIN, peers::demote_peer).operation("demotePeer"),
-        get("/peers/{peer}/drain", Permission::READ, repairs::get_drain).operation("getDrain"),
-        post("/peers/{peer}/drain", Permission::ADMIN, repairs::post_drain).operation("drainPeer"),
-        delete("/peers/{peer}/drain", Permission::ADMIN, repairs::delete_drain).operation("undrainPeer"),
-        get("/rebalance/plan", Permission::READ, repairs::get_rebalance_plan).operation("planRebalance"),
-        post("/rebalance", Permission::ADMIN, repairs::post_rebalance).operation("rebalance"),
-        delete("/rebalance", Permission::ADMIN, repairs::delete_rebalance).operation("stopRebalance"),
-        post("/repair/pause", Permission::ADMIN, repairs::post_pause).operation("pauseRepairs"),
-        post("/repair/resume", Permission::ADMIN, repairs::post_resume).operation("resumeRepairs"),
-        get("/history", Permission::READ, history::get_history).operation("getHistory"),
-        post("/history/prune", Permission::ADMIN, history::post_prune).operation("pruneHistory"),
+    let mut own = vec![
         post("/add", Permission::PIN, post_add).operation("addContent").body(Streamed),
         get("/allocations", Permission::READ, pins::list_allocations).operation("listAllocations"),
         get("/allocations/{hash}", Permission::READ, pins::get_allocation).operation("getAllocation"),
@@ -58,8 +41,55 @@ pub(crate) fn table() -> Vec<Endpoint<Arc<dyn ClusterApi>>> {
         delete("/pins/ipfs/{*path}", Permission::UNPIN, pins::delete_path).operation("unpinIpfsPath"),
         delete("/pins/ipns/{*path}", Permission::UNPIN, pins::delete_path).operation("unpinIpnsPath"),
         delete("/pins/ipld/{*path}", Permission::UNPIN, pins::delete_path).operation("unpinIpldPath"),
-        post("/ipfs/gc", Permission::ADMIN, health::collect_garbage).operation("collectGarbage"),
+        get("/totals", Permission::READ, health::get_totals).operation("getTotals"),
+        get("/events", Permission::READ, events::list_events).operation("listEvents"),
+        get("/session", Permission::LOGIN, operator::get_session).operation("getSession"),
+        get("/tokens", Permission::ADMIN, operator::list_tokens).operation("listTokens"),
+        post("/tokens/{name}", Permission::ADMIN, operator::post_token).operation("createToken"),
+        delete("/tokens/{name}", Permission::ADMIN, operator::delete_token).operation("revokeToken"),
+        get("/audit", Permission::READ, operator::get_audit).operation("getAudit"),
+        get("/removed", Permission::READ, operator::list_removed).operation("listRemoved"),
+        post("/removed/{hash}/restore", Permission::PIN, operator::restore_pin).operation("restore"),
+        get("/tenants", Permission::READ, tenants::list_tenants).operation("listTenants"),
+        get("/tenants/{name}", Permission::READ, tenants::get_tenant).operation("getTenant"),
+        get("/tenants/{name}/tokens", Permission::ADMIN, operator::list_tokens).operation("listTenantTokens"),
+        post("/tenants/{name}/tokens/{token}", Permission::ADMIN, operator::post_token)
+            .operation("createTenantToken"),
+        delete("/tenants/{name}/tokens/{token}", Permission::ADMIN, operator::delete_token)
+            .operation("revokeTenantToken"),
+        get("/usage", Permission::READ, tenants::list_usage).operation("listUsage"),
+    ];
+    let mut shared = vec![
+        get("/id", Permission::READ, peers::get_id).operation("getId"),
+        get("/version", Permission::READ, peers::get_version).operation("getVersion"),
+        get("/peers", Permission::READ, peers::list_peers).operation("listPeers"),
         get("/health", Permission::Open, health::get_health).operation("getHealth"),
+        get("/openapi.json", Permission::READ, get_openapi).operation("getOpenApi"),
+        post("/token", Permission::LOGIN, post_token).operation("makeToken"),
+        get("/presence", Permission::AnyOf(Scopes::READ | Scopes::PIN), operator::list_presence)
+            .operation("listPresence"),
+        get("/resolve", Permission::READ, pins::get_resolved).operation("resolve"),
+        get("/blocks", Permission::READ, content::list_blocks).operation("listBlocks"),
+        get("/blocks/{hash}", Permission::READ, content::get_block).operation("getBlock"),
+        get("/entries/{hash}", Permission::READ, content::get_entries).operation("getEntries"),
+        get("/content/{hash}", Permission::READ, content::get_file).operation("getFile"),
+    ];
+    let refused = vec![
+        post("/peers", Permission::ADMIN, peers::post_peer).operation("addPeer").body(Whole),
+        delete("/peers/{peer}", Permission::ADMIN, peers::delete_peer).operation("removePeer"),
+        post("/peers/{peer}/promote", Permission::ADMIN, peers::promote_peer).operation("promotePeer"),
+        post("/peers/{peer}/demote", Permission::ADMIN, peers::demote_peer).operation("demotePeer"),
+        get("/peers/{peer}/drain", Permission::READ, repairs::get_drain).operation("getDrain"),
+        post("/peers/{peer}/drain", Permission::ADMIN, repairs::post_drain).operation("drainPeer"),
+        delete("/peers/{peer}/drain", Permission::ADMIN, repairs::delete_drain).operation("undrainPeer"),
+        get("/rebalance/plan", Permission::READ, repairs::get_rebalance_plan).operation("planRebalance"),
+        post("/rebalance", Permission::ADMIN, repairs::post_rebalance).operation("rebalance"),
+        delete("/rebalance", Permission::ADMIN, repairs::delete_rebalance).operation("stopRebalance"),
+        post("/repair/pause", Permission::ADMIN, repairs::post_pause).operation("pauseRepairs"),
+        post("/repair/resume", Permission::ADMIN, repairs::post_resume).operation("resumeRepairs"),
+        get("/history", Permission::READ, history::get_history).operation("getHistory"),
+        post("/history/prune", Permission::ADMIN, history::post_prune).operation("pruneHistory"),
+        post("/ipfs/gc", Permission::ADMIN, health::collect_garbage).operation("collectGarbage"),
         get("/health/content", Permission::READ, repairs::get_content_health).operation("getContentHealth"),
         get("/health/content/{figure}", Permission::READ, repairs::list_counted_pins)
             .operation("listCountedPins"),
@@ -70,38 +100,30 @@ pub(crate) fn table() -> Vec<Endpoint<Arc<dyn ClusterApi>>> {
         get("/health/bandwidth", Permission::READ, health::get_bandwidth).operation("getBandwidth"),
         get("/monitor/metrics", Permission::READ, health::list_metric_names).operation("listMetricNames"),
         get("/monitor/metrics/{name}", Permission::READ, health::list_metrics).operation("listMetrics"),
-        get("/totals", Permission::READ, health::get_totals).operation("getTotals"),
-        get("/events", Permission::READ, events::list_events).operation("listEvents"),
-        get("/openapi.json", Permission::READ, get_openapi).operation("getOpenApi"),
-        post("/token", Permission::LOGIN, post_token).operation("makeToken"),
-        get("/session", Permission::LOGIN, operator::get_session).operation("getSession"),
-        get("/tokens", Permission::ADMIN, operator::list_tokens).operation("listTokens"),
-        post("/tokens/{name}", Permission::ADMIN, operator::post_token).operation("createToken"),
-        delete("/tokens/{name}", Permission::ADMIN, operator::delete_token).operation("revokeToken"),
         post("/peers/invite", Permission::ADMIN, operator::post_invitation).operation("invite"),
-        get("/audit", Permission::READ, operator::get_audit).operation("getAudit"),
-        get("/removed", Permission::READ, operator::list_removed).operation("listRemoved"),
-        post("/removed/{hash}/restore", Permission::PIN, operator::restore_pin).operation("restore"),
-        get("/presence", Permission::AnyOf(Scopes::READ | Scopes::PIN), operator::list_presence)
-            .operation("listPresence"),
-        get("/resolve", Permission::READ, pins::get_resolved).operation("resolve"),
-        get("/blocks", Permission::READ, operator::list_blocks).operation("listBlocks"),
-        get("/blocks/{hash}", Permission::READ, operator::get_block).operation("getBlock"),
+        post("/tenants/{name}", Permission::ADMIN, tenants::post_tenant)
+            .operation("createTenant")
+            .body(Whole),
+        patch("/tenants/{name}", Permission::ADMIN, tenants::patch_tenant)
+            .operation("editTenant")
+            .body(Whole),
+        delete("/tenants/{name}", Permission::ADMIN, tenants::delete_tenant).operation("removeTenant"),
     ];
-    table.extend(["/ui", "/ui/", "/ui/{*file}"].map(|path| get(path, Permission::Open, web_page::get_file)));
+    shared.extend(["/ui", "/ui/", "/ui/{*file}"].map(|path| get(path, Permission::Open, web_page::get_file)));
     // When two routes match a request, Go IPFS Cluster picks the first, whereas axum picks the more specific one. So
     // these specific routes repeat the handlers that Go picks, which take `recover` or `ipfs` for a CID or a path.
-    table.extend([
+    own.extend([
         get("/pins/recover", Permission::READ, statuses::get_status),
         delete("/pins/recover", Permission::UNPIN, pins::delete_pin),
     ]);
     for path in ["/pins/ipfs/recover", "/pins/ipns/recover", "/pins/ipld/recover"] {
-        table.extend([
+        own.extend([
             post(path, Permission::PIN, statuses::recover_pin),
             delete(path, Permission::UNPIN, pins::delete_path),
         ]);
     }
-    table
+    let groups = [(ForTenants::Own, own), (ForTenants::Shared, shared), (ForTenants::Refused, refused)];
+    groups.into_iter().flat_map(|(treatment, endpoints)| for_tenants(treatment, endpoints)).collect()
 }
 
 #[cfg(test)]
@@ -115,6 +137,12 @@ mod tests {
     fn nameless(method: &str, path: &str) -> String {
         let parts = path.split('/').map(|part| if part.starts_with('{') { "{}" } else { part });
         format!("{method} {}", parts.collect::<Vec<_>>().join("/"))
+    }
+
+    #[test]
+    fn every_endpoint_says_how_it_treats_tenants() {
+        let undeclared = table().into_iter().filter(|endpoint| endpoint.tenants.is_none());
+        assert_eq!(Vec::from_iter(undeclared.map(|endpoint| endpoint.path)), [""; 0]);
     }
 
     #[test]

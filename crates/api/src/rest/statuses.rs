@@ -13,7 +13,7 @@ use super::{
     },
 };
 use crate::server::reply::{Reply, object};
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use cluster_api_types::{GlobalPinInfo, StatusLines, TextCache};
 use cluster_core::{PinKey, PinKindFilter, StatusFilter, ports::cluster_api::GlobalPinStatus};
 use futures_util::{StreamExt, stream};
@@ -68,13 +68,13 @@ pub(crate) async fn list_statuses(Readable(api): Readable, request: Request) -> 
     pages::answer(&query, digest, read, writer(verbose)).await
 }
 
-pub(crate) async fn recover_pin(State(api): Cluster, request: Request) -> Answer {
+pub(crate) async fn recover_pin(Cluster(api): Cluster, request: Request) -> Answer {
     let scope = Query::parse(request.uri().query()).scope();
     let status = api.recover(pin_key(request.uri())?, scope).await?;
     Ok(object(StatusCode::OK, &GlobalPinInfo::from(&status)))
 }
 
-pub(crate) async fn recover_all(State(api): Cluster, request: Request) -> Reply {
+pub(crate) async fn recover_all(Cluster(api): Cluster, request: Request) -> Reply {
     let scope = Query::parse(request.uri().query()).scope();
     ndjson::answer(api.recover_all(scope), writer(false)).await
 }

@@ -4,8 +4,10 @@ use super::errors;
 use crate::server::{admission::redirect, reply::Reply};
 use http::{HeaderValue, StatusCode, Uri, header};
 
-/// The page may load nothing from elsewhere, run no inline code, and stand in no frame.
-const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; \
+/// The page may load nothing from elsewhere, run no inline code, and stand in no frame. `data:` is for previews,
+/// whose sandboxed frames inherit this policy.
+const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; media-src data:; \
+                      connect-src 'self'; \
                       base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 #[derive(rust_embed::Embed)]

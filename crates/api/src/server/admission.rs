@@ -41,6 +41,29 @@ impl Permission {
     pub(crate) const ADMIN: Self = Self::AnyOf(Scopes::ADMIN);
 }
 
+/// How an endpoint treats a tenant's token (reference/tenants.md#what-a-tenant-can-call).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ForTenants {
+    /// It shows and changes only what is the tenant's.
+    Own,
+    /// It is the same for all, and tells nothing of anybody's pins.
+    Shared,
+    /// It is the operator's.
+    Refused,
+}
+
+/// Why a tenant's token gets 403 for what is [`ForTenants::Refused`].
+pub(crate) const ONLY_FOR_OPERATOR: &str =
+    "a tenant's token may not make this request: it is about the whole cluster";
+
+/// Who may call an endpoint, and what becomes of the body.
+#[derive(Clone, Copy)]
+pub(super) struct Rules {
+    pub(super) permission: Permission,
+    pub(super) tenants: ForTenants,
+    pub(super) body: BodyUse,
+}
+
 /// The settings that the layers of an API share.
 pub(crate) struct Admission {
     name: ApiName,
@@ -86,19 +109,19 @@ impl Admission {
 
 /// The layer around each endpoint. It is only one, because axum copies all inner layers for each layer of each request.
 pub(super) async fn admit(
-    State((admission, permission, body)): State<(Arc<Admission>, Permission, BodyUse)>,
+    State((admission, rules)): State<(Arc<Admission>, Rules)>,
     request: Request,
     next: Next,
 ) -> Reply {
     let is_options = request.method() == Method::OPTIONS;
-    let authorized = |request| authorize(&admission, permission, request, next);
-    let reply = request_body::within_limit((body, admission.error), request, authorized).await;
+    let authorized = |request| authorize(&admission, rules, request, next);
+    let reply = request_body::within_limit((rules.body, admission.error), request, authorized).await;
     add_headers(&admission, is_options, reply)
 }
 
 /// Refuses web pages and clients without the endpoint's permission.
-async fn authorize(admission: &Admission, permission: Permission, request: Request, next: Next) -> Reply {
-    let Permission::AnyOf(needed) = permission else {
+async fn authorize(admission: &Admission, rules: Rules, request: Request, next: Next) -> Reply {
+    let Permission::AnyOf(needed) = rules.permission else {
         return cors_and_redirects(admission, request, next).await;
     };
     let (mut head, body) = request.into_parts();
@@ -118,6 +141,9 @@ async fn authorize(admission: &Admission, permission: Permission, request: Reque
         Ok(by) => by,
         Err(refusal) => return *refusal,
     };
+    if by.tenant.is_some() && rules.tenants == ForTenants::Refused {
+        return forbidden(&head, ONLY_FOR_OPERATOR);
+    }
     if let Err(refusal) = by.check(needed, "make this request") {
         return forbidden(&head, &refusal.to_string());
     }

@@ -17,7 +17,11 @@ pub(crate) fn status(error: &ApiError) -> StatusCode {
         return StatusCode::INTERNAL_SERVER_ERROR;
     }
     match error.kind() {
-        _ if matches!(error, ApiError::NotAllowed(_)) => StatusCode::FORBIDDEN,
+        _ if matches!(error, ApiError::NotAllowed(_) | ApiError::NotForTenant(_))
+            || error.is_over_quota() =>
+        {
+            StatusCode::FORBIDDEN
+        }
         ErrorKind::Invalid => StatusCode::BAD_REQUEST,
         ErrorKind::NotFound => StatusCode::NOT_FOUND,
         ErrorKind::Gone => StatusCode::GONE,
@@ -38,11 +42,16 @@ pub(crate) fn status(error: &ApiError) -> StatusCode {
 /// Builds the response for an error, in the format of the API. Logs the error if something is wrong with this peer.
 pub(crate) fn answer(error: &ApiError, name: ApiName, form: ErrorForm) -> Reply {
     let status = status(error);
-    let text = ErrorChain(error).to_string();
     if status.is_server_error() && !is_refusal(error) {
-        api_name::log!(name, warn, error = %text, status = status.as_u16(), "a request failed");
+        api_name::log!(name, warn, error = %ErrorChain(error), status = status.as_u16(), "a request failed");
     }
-    let mut response = form(status, &text);
+    refusal(error, form)
+}
+
+/// Like [`answer`], but logs nothing.
+pub(crate) fn refusal(error: &ApiError, form: ErrorForm) -> Reply {
+    let status = status(error);
+    let mut response = form(status, &ErrorChain(error).to_string());
     if status == StatusCode::TOO_MANY_REQUESTS {
         response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from_static("1"));
     }

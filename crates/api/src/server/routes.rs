@@ -1,7 +1,7 @@
 //! Turns an API's table of endpoints into an axum router.
 
 use super::{
-    admission::{self, Admission, Permission},
+    admission::{self, Admission, ForTenants, Permission, Rules},
     request_body::BodyUse,
 };
 use axum::{
@@ -24,6 +24,8 @@ pub(crate) struct Endpoint<S> {
     /// `{name}` matches one segment, and `{*name}` the rest of the path.
     pub(crate) path: &'static str,
     pub(crate) permission: Permission,
+    /// Until it is [declared](for_tenants), tenants are refused.
+    pub(crate) tenants: Option<ForTenants>,
     /// The `operationId` of the endpoint's entry in the OpenAPI document.
     pub(crate) operation: Option<&'static str>,
     body: BodyUse,
@@ -62,10 +64,16 @@ pub(crate) fn delete<S: Shared, T: 'static>(
     Endpoint::new(Method::DELETE, path, permission, routing::delete(handler))
 }
 
+/// Declares how these endpoints treat a tenant's token.
+pub(crate) fn for_tenants<S>(treatment: ForTenants, mut endpoints: Vec<Endpoint<S>>) -> Vec<Endpoint<S>> {
+    endpoints.iter_mut().for_each(|endpoint| endpoint.tenants = Some(treatment));
+    endpoints
+}
+
 impl<S> Endpoint<S> {
     /// Creates an endpoint that ignores the body.
     fn new(method: Method, path: &'static str, permission: Permission, handler: MethodRouter<S>) -> Self {
-        Self { method, path, permission, operation: None, body: BodyUse::Ignored, handler }
+        Self { method, path, permission, tenants: None, operation: None, body: BodyUse::Ignored, handler }
     }
 
     pub(crate) fn operation(self, id: &'static str) -> Self {
@@ -81,29 +89,30 @@ impl<S> Endpoint<S> {
 /// layers as an endpoint that needs a login, so that a stranger learns nothing from them.
 pub(crate) fn router<S: Shared>(table: Vec<Endpoint<S>>, state: S, admission: Admission) -> Router {
     let (error, admission) = (admission.error, Arc::new(admission));
-    let admit =
-        |permission, body| from_fn_with_state((admission.clone(), permission, body), admission::admit);
+    let admit = |rules| from_fn_with_state((admission.clone(), rules), admission::admit);
+    let login = |body| admit(Rules { permission: Permission::LOGIN, tenants: ForTenants::Shared, body });
     let mut paths: BTreeMap<&str, Vec<Endpoint<S>>> = BTreeMap::new();
     for endpoint in table {
         paths.entry(endpoint.path).or_default().push(endpoint);
     }
     let not_found = move || async move { error(StatusCode::NOT_FOUND, "not found") };
-    let not_found = not_found.layer(admit(Permission::LOGIN, BodyUse::Ignored));
+    let not_found = not_found.layer(login(BodyUse::Ignored));
     let mut router = Router::new()
         .fallback(not_found.layer(from_fn_with_state(admission.clone(), admission::lead_to_page)));
     for (path, endpoints) in paths {
         let allowed =
             endpoints.iter().map(|endpoint| endpoint.method.as_str()).collect::<Vec<_>>().join(", ");
         let not_allowed = move || async move { (StatusCode::METHOD_NOT_ALLOWED, [(header::ALLOW, allowed)]) };
-        let not_allowed = |body| not_allowed.clone().layer(admit(Permission::LOGIN, body));
+        let not_allowed = |body| not_allowed.clone().layer(login(body));
         // axum would give HEAD to the handler of GET, but Go IPFS Cluster responds with 405.
         let mut methods = routing::any(not_allowed(BodyUse::Ignored)).head(not_allowed(BodyUse::Ignored));
         // `curl -T` uploads with PUT. Its user should learn that the method is wrong, not that the body is too large.
         if endpoints.iter().any(|endpoint| endpoint.body == BodyUse::Streamed) {
             methods = methods.put(not_allowed(BodyUse::Streamed));
         }
-        for Endpoint { permission, body, handler, .. } in endpoints {
-            methods = methods.merge(handler.route_layer(admit(permission, body)));
+        for Endpoint { permission, tenants, body, handler, .. } in endpoints {
+            let tenants = tenants.unwrap_or(ForTenants::Refused);
+            methods = methods.merge(handler.route_layer(admit(Rules { permission, tenants, body })));
         }
         router = router.route(path, methods);
     }

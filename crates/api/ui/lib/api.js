@@ -98,13 +98,14 @@ export async function* linesOf(response) {
 }
 
 /**
- * Reads a list, or its first `most` items.
+ * Reads a list, or its first `most` items. With a body, the list is the answer to it.
  * @template T @param {string} path @param {Options} [options]
  * @returns {Promise<{items: T[], next: string, more: boolean}>}
  */
 export async function list(path, options, most = Number.POSITIVE_INFINITY) {
+  const method = options?.body ? "POST" : "GET";
   // Browsers hide trailers, so only the end line tells a whole list from a broken one.
-  const response = await request("GET", path, { ...options, headers: { "X-Stream-End": "line" } });
+  const response = await request(method, path, { ...options, headers: { "X-Stream-End": "line" } });
   const next = response.headers.get("X-Next-Cursor") ?? "";
   const items = [];
   let whole = !response.headers.has("X-Stream-End") || response.status === 204;
@@ -117,4 +118,14 @@ export async function list(path, options, most = Number.POSITIVE_INFINITY) {
   }
   if (!whole) throw new ApiError(0, "The list was cut off.");
   return { items, next, more: false };
+}
+
+/** A link cannot carry the credentials, so the page reads the file. @param {string} path @param {string} name @param {Query} [query] */
+export async function download(path, name, query) {
+  const bytes = await (await request("GET", path, { query })).blob();
+  // The address has the page's origin. With this type, no browser shows what is there.
+  const href = URL.createObjectURL(bytes.slice(0, bytes.size, "application/octet-stream"));
+  Object.assign(document.createElement("a"), { href, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(href), 60_000);
+  return { text: `Downloaded ${name}` };
 }

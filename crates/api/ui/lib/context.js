@@ -3,12 +3,13 @@
 import { useContext } from "../vendor/hooks.js";
 import { createContext } from "../vendor/preact.js";
 
-/** @import { Health, Loaded, Notice, Scope, Session } from "./types.js" */
+/** @import { Health, Loaded, Notice, Scope, Session, Tenant } from "./types.js" */
 /**
  * @typedef {object} App
  * @property {Session} session
  * @property {(scope: Scope) => boolean} may
  * @property {Loaded<Health | undefined>} health
+ * @property {Loaded<Tenant | undefined>} account the tenant whose token has signed in
  * @property {number} tick grows whenever something may have changed
  * @property {() => void} refresh
  * @property {(notice: Notice) => void} notify

@@ -31,3 +31,6 @@ export function summarize(pin) {
     wanted: statuses.filter((status) => status !== "remote" && status !== "unpinned").length,
   };
 }
+
+/** The bytes of the content, once a peer has all of it. @param {PinStatus | undefined} pin */
+export const sizeOf = (pin) => Object.values(pin?.peer_map ?? {}).find((copy) => copy.size)?.size;

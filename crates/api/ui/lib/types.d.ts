@@ -12,6 +12,34 @@ export interface Session {
   has_password: boolean;
   gateway: string;
   gateway_url: string;
+  tenant?: string;
+}
+export interface Usage {
+  pins: number;
+  bytes: number;
+  bytes_with_copies: number;
+}
+export interface Tenant extends Usage {
+  name: string;
+  max_pins: number | null;
+  max_bytes: number | null;
+  replication: number | null;
+  max_requests: number | null;
+  suspended: boolean;
+  created: string;
+}
+export interface DayUsage extends Usage {
+  day: string;
+}
+export interface Entry {
+  name: string;
+  cid: string;
+  type: "file" | "folder" | "symlink" | "other";
+  size: number;
+}
+export interface Entries extends Pick<Entry, "type" | "size"> {
+  entries: Entry[];
+  more: boolean;
 }
 export interface Pin {
   cid: string;
@@ -125,6 +153,8 @@ export interface Token {
   created: string;
   expires: string;
   expired: boolean;
+  last_used: string;
+  tenant?: string;
 }
 export interface AuditEntry {
   time: string;
@@ -134,6 +164,7 @@ export interface AuditEntry {
   cid: string | null;
   name: string;
   detail: string;
+  tenant?: string;
   peer: string;
   peername: string;
 }

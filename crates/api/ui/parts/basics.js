@@ -13,6 +13,10 @@ const ICONS = {
   pins: "M9 4h6l-.5 6 3.5 4H6l3.5-4zM12 14v7",
   add: "M12 15V4M7.5 8.5 12 4l4.5 4.5M4 15v5h16v-5",
   tokens: "M11 12l9-9M16.5 6.5l3 3M12.5 15.5a4.5 4.5 0 1 1-9 0 4.5 4.5 0 0 1 9 0",
+  tenants: "M12 8a3 3 0 1 1-6 0 3 3 0 0 1 6 0M3 20a6 6 0 0 1 12 0M15.5 5.3a3 3 0 0 1 0 5.4M17.5 14.6A6 6 0 0 1 21 20",
+  usage: "M5 20v-7M12 20V4M19 20V9",
+  folder: "M3 6h6l2 2h10v11H3z",
+  file: "M6 3h8l4 4v14H6zM14 3v4h4",
   audit: "M12 7v5l3 2M21 12a9 9 0 1 1-18 0 9 9 0 0 1 18 0",
 };
 
@@ -65,6 +69,17 @@ export const facts = (pairs) =>
     "dl",
     { class: "facts" },
     pairs.map(([term, value]) => h("div", null, h("dt", null, foreign(term)), h("dd", null, value))),
+  );
+
+/** @param {Children} label @param {[string, () => unknown, unknown][]} steps each with its title, what it does, and whether it can */
+export const pager = (label, ...steps) =>
+  h(
+    "nav",
+    { class: "pager", "aria-label": "Pages" },
+    h("span", { class: "muted" }, label),
+    steps.map(([title, go, can]) =>
+      h("button", { type: "button", "aria-disabled": !can, onClick: () => can && go() }, title),
+    ),
   );
 
 /** @template T @param {Loaded<T>} state @param {(data: NonNullable<T>) => Children} show */

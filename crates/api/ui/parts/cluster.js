@@ -1,11 +1,12 @@
 // Pieces that show peers, problems and changes, shared by several views.
 
+import { queryString } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
 import { bytes, count, shortId } from "../lib/format.js";
 import { h } from "../vendor/preact.js";
 import { badge, foreign, warning } from "./basics.js";
 
-/** @import { Audit, AuditEntry, PeerContent, Problem } from "../lib/types.js" */
+/** @import { Audit, AuditEntry, PeerContent, Problem, Query, Session } from "../lib/types.js" */
 
 const NEARLY_FULL = 0.9;
 
@@ -22,17 +23,22 @@ export function peerBadge({ up, draining, retired }) {
   return badge(draining ? { label: "Draining", tone: "busy" } : { label: "Up", tone: "good" });
 }
 
-/** @param {PeerContent} peer */
-export function fill(peer, used = peer.bytes) {
-  if (!peer.up || !peer.capacity) return h("span", { class: "muted" }, "Not known");
-  const share = used / peer.capacity;
+/** @param {string} label @param {number} used @param {number} most @param {(value: number) => string} say */
+export function meter(label, used, most, say = bytes) {
+  const share = most ? used / most : 1;
   return h(
     "div",
     { class: "fill" },
-    h("progress", { class: share < NEARLY_FULL ? "" : "bad", value: share, "aria-label": `Fill of ${peerName(peer)}` }),
+    h("progress", { class: share < NEARLY_FULL ? "" : "bad", value: share, "aria-label": label }),
     h("span", null, `${Math.round(share * 100)}%`),
-    h("span", { class: "muted" }, `${bytes(used)} of ${bytes(peer.capacity)}`),
+    h("span", { class: "muted" }, `${say(used)} of ${say(most)}`),
   );
+}
+
+/** @param {PeerContent} peer */
+export function fill(peer, used = peer.bytes) {
+  if (!peer.up || !peer.capacity) return h("span", { class: "muted" }, "Not known");
+  return meter(`Fill of ${peerName(peer)}`, used, peer.capacity);
 }
 
 /** @param {Problem[] | null} problems */
@@ -51,8 +57,10 @@ export function problemList(problems) {
 }
 
 /** @param {AuditEntry} entry */
-export const actor = ({ by, token }) =>
-  by ? [foreign(by), token && h("span", { class: "muted" }, " (token)")] : h("span", { class: "muted" }, "anonymous");
+export const actor = ({ by, token, tenant }) =>
+  by
+    ? [foreign(by), token && h("span", { class: "muted" }, tenant ? ` (token of ${tenant})` : " (token)")]
+    : h("span", { class: "muted" }, "anonymous");
 
 /** @param {{audit: Audit}} props */
 export function AuditGaps({ audit }) {
@@ -65,14 +73,17 @@ export function AuditGaps({ audit }) {
 
 /**
  * Content is opened only at the gateway. On the API's origin, its scripts could act as the signed-in user.
- * @param {{cid: string, filename?: string}} props
+ * @param {Session} session @param {string} cid @param {Query} query
  */
-export function GatewayLink({ cid, filename }) {
-  const { gateway, gateway_url } = useApp().session;
+export function gatewayUrl({ gateway, gateway_url }, cid, query) {
   const port = gateway.match(/\/tcp\/(\d+)/)?.[1];
-  if (!gateway_url && !port) return null;
-  const url = new URL(`${gateway_url || `http://${location.hostname}:${port}`}/ipfs/${cid}`);
-  if (url.origin === location.origin) return null;
-  if (filename) url.searchParams.set("filename", filename);
-  return h("a", { class: "button", href: url.href, target: "_blank", rel: "noopener noreferrer" }, "Open in gateway");
+  if (!gateway_url && !port) return "";
+  const url = new URL(`${gateway_url || `http://${location.hostname}:${port}`}/ipfs/${cid}${queryString(query)}`);
+  return url.origin === location.origin ? "" : url.href;
+}
+
+/** @param {{cid: string, query?: Query, label?: string}} props */
+export function GatewayLink({ cid, query = {}, label = "Open in gateway" }) {
+  const href = gatewayUrl(useApp().session, cid, query);
+  return href ? h("a", { class: "button", href, target: "_blank", rel: "noopener noreferrer" }, label) : null;
 }

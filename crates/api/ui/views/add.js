@@ -9,7 +9,7 @@ import { GatewayLink } from "../parts/cluster.js";
 import { Form } from "../parts/forms.js";
 import { useEffect, useMemo, useRef, useState } from "../vendor/hooks.js";
 import { Fragment, h } from "../vendor/preact.js";
-import { editFrom, NewPinButton, optionFields, optionsFrom } from "./pin-forms.js";
+import { editFrom, NewPinButton, OptionFields, optionsFrom } from "./pin-forms.js";
 
 /** @import { Children, Pin } from "../lib/types.js" */
 /** @import { Entry } from "../lib/upload.js" */
@@ -161,7 +161,7 @@ function Upload({ picked, onEnd }) {
     h(
       Form,
       { submit: "Add and pin", onSubmit, onCancel },
-      optionFields(undefined, offered),
+      h(OptionFields, { name: offered }),
       hidden.length > 0 && !sending && h(HiddenFiles, { hidden, left, taken, onChange: setTaken }),
       progress,
     ),
@@ -187,7 +187,7 @@ export function Add() {
       h(
         "div",
         { class: "actions" },
-        h(GatewayLink, { cid, filename }),
+        h(GatewayLink, { cid, query: { filename } }),
         may("read") && h("a", { class: "button", href: `#/pins/${cid}` }, "Show pin"),
       ),
     ),

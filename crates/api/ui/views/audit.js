@@ -4,7 +4,7 @@ import { object } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
 import { looksLikeCid } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
-import { empty, foreign, heading, hint, loaded, pinLink, table, when } from "../parts/basics.js";
+import { empty, foreign, heading, loaded, pager, pinLink, table, when } from "../parts/basics.js";
 import { AuditGaps, actor, peerName } from "../parts/cluster.js";
 import { choice, field } from "../parts/forms.js";
 import { useState } from "../vendor/hooks.js";
@@ -45,31 +45,17 @@ export function AuditLog() {
       Pin: ({ cid, name }) => (cid ? pinLink({ cid, name }) : "–"),
       Through: (entry) => foreign(peerName(entry)),
     });
-    const pager = h(
-      "nav",
-      { class: "pager", "aria-label": "Pages" },
-      hint(oldest && `These are ${LIMIT} changes. There may be older ones.`),
-      h(
-        "button",
-        { type: "button", "aria-disabled": !until, onClick: () => setFilter({ search, since, until: "" }) },
-        "Newest",
-      ),
-      h(
-        "button",
-        {
-          type: "button",
-          "aria-disabled": !oldest,
-          onClick: () => oldest && setFilter({ search, since, until: oldest }),
-        },
-        "Older",
-      ),
+    const pages = pager(
+      oldest && `These are ${LIMIT} changes. There may be older ones.`,
+      ["Newest", () => setFilter({ search, since, until: "" }), until],
+      ["Older", () => setFilter({ search, since, until: oldest ?? "" }), oldest],
     );
     const advice =
       search || since ? "Try a longer period, or another name." : "Every change through the API will be listed here.";
     return [
       h(AuditGaps, { audit }),
       entries.length ? changes : empty("No changes found", advice),
-      (oldest || until) && pager,
+      (oldest || until) && pages,
     ];
   }
   return h(

@@ -79,7 +79,9 @@ function Moving({ health }) {
 
 function NewestPins() {
   const { tick, may } = useApp();
-  const page = useLoad("", tick, (signal) => readPage({ search: "", filter: "", cursor: "" }, signal));
+  const page = useLoad("", tick, (signal) =>
+    readPage({ search: "", filter: "", order: "newest", isTenant: false }, "", signal),
+  );
   const add = may("pin") && h("a", { class: "button primary", href: "#/add" }, "Add files");
   return card(
     "Newest pins",

@@ -2,7 +2,7 @@
 
 import { hasCode, object } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
-import { isTime, localTime } from "../lib/format.js";
+import { copies, isTime, localTime } from "../lib/format.js";
 import { hint } from "../parts/basics.js";
 import { DialogButton } from "../parts/dialog.js";
 import { Form, field } from "../parts/forms.js";
@@ -15,8 +15,10 @@ import { Fragment, h } from "../vendor/preact.js";
 /** @param {Pin} [pin] */
 const expiryOf = (pin) => (pin && isTime(pin.expire_at) ? localTime(pin.expire_at) : "");
 
-/** @param {Pin} [pin] the values to begin with */
-export function optionFields(pin, name = pin?.name) {
+/** @param {{pin?: Pin, name?: string}} props the values to begin with */
+export function OptionFields({ pin, name = pin?.name }) {
+  const { session, account } = useApp();
+  const most = account.data?.replication;
   /** @param {string} label @param {string} name @param {number | undefined} value */
   const factor = (label, name, value) =>
     field(label, { name, type: "number", min: -1, placeholder: "Default", defaultValue: value?.toString() });
@@ -30,12 +32,14 @@ export function optionFields(pin, name = pin?.name) {
       factor("Minimum copies", "min", pin?.replication_factor_min),
       factor("Maximum copies", "max", pin?.replication_factor_max),
     ),
-    hint("Enter -1 in both to keep a copy on every peer."),
+    most
+      ? hint(`You can have up to ${copies(most)}.`)
+      : !session.tenant && hint("Enter -1 in both to keep a copy on every peer."),
     field("Expires (optional)", { name: "expires", type: "datetime-local", step: 1, defaultValue: expiryOf(pin) }),
   );
 }
 
-/** What `optionFields` hold, as query parameters. @param {Values} value */
+/** What `OptionFields` hold, as query parameters. @param {Values} value */
 export function optionsFrom(value) {
   return {
     name: value("name"),
@@ -46,7 +50,7 @@ export function optionsFrom(value) {
   };
 }
 
-/** What was typed into `optionFields`, as an edit. @param {Values} value @param {string} offered the name that the form began with */
+/** What was typed into `OptionFields`, as an edit. @param {Values} value @param {string} offered the name that the form began with */
 export function editFrom(value, offered) {
   const options = optionsFrom(value);
   return {
@@ -82,7 +86,7 @@ function NewPin({ close }) {
     Form,
     { submit: "Pin", onSubmit, onCancel: close },
     field("CID or IPFS path", { name: "cid", required: true, pattern: ".*\\w.*" }),
-    optionFields(),
+    h(OptionFields, null),
   );
 }
 
@@ -124,7 +128,7 @@ export function EditPin(props) {
   return h(
     Form,
     { submit: "Save", onSubmit, onCancel: props.close },
-    optionFields(pin),
+    h(OptionFields, { pin }),
     !useApp().may("unpin") &&
       hint("Your token cannot lower the copies or bring the expiry forward: that needs the scope unpin."),
   );

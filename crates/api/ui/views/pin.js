@@ -4,12 +4,13 @@ import { hasCode, object, request } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
 import { bytes, count, factors } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
-import { stateOf, summarize } from "../lib/status.js";
+import { sizeOf, stateOf, summarize } from "../lib/status.js";
 import { badge, Copyable, card, empty, facts, foreign, heading, hint, loaded, table, when } from "../parts/basics.js";
-import { AuditGaps, actor, byName, GatewayLink, peerName } from "../parts/cluster.js";
+import { AuditGaps, actor, byName, peerName } from "../parts/cluster.js";
 import { DialogButton } from "../parts/dialog.js";
 import { Action } from "../parts/forms.js";
 import { Fragment, h } from "../vendor/preact.js";
+import { Content } from "./content.js";
 import { EditPin } from "./pin-forms.js";
 import { RestoreButton, restore } from "./removed.js";
 
@@ -29,7 +30,7 @@ async function readPin(cid, signal) {
 
 /** @param {Pin} pin @param {PinStatus | undefined} status */
 function options(pin, status) {
-  const size = Object.values(status?.peer_map ?? {}).find((copy) => copy.size)?.size;
+  const size = sizeOf(status);
   const metadata = Object.entries(pin.metadata ?? {});
   return h(
     "div",
@@ -94,7 +95,6 @@ function PinActions({ pin, tag, troubled }) {
   return h(
     Fragment,
     null,
-    h(GatewayLink, { cid: pin.cid }),
     may("pin") && troubled && h(Action, { label: "Retry", run: retry }),
     may("pin") &&
       pin.type === "pin" &&
@@ -103,9 +103,9 @@ function PinActions({ pin, tag, troubled }) {
   );
 }
 
-/** @param {{cid: string}} props */
-export function PinDetails({ cid }) {
-  const { tick, may } = useApp();
+/** @param {{cid: string, path: string}} props */
+export function PinDetails({ cid, path }) {
+  const { tick, may, session } = useApp();
   const stored = useLoad(cid, tick, (signal) => readPin(cid, signal));
   const status = useLoad(
     cid,
@@ -122,11 +122,16 @@ export function PinDetails({ cid }) {
   const troubled = Object.values(status.data?.peer_map ?? {}).some(
     (copy) => copy.error || stateOf(copy.status).tone === "bad",
   );
-  const gone = empty(
-    "This CID is not pinned",
-    "If it was unpinned in the last 7 days, it can be restored.",
-    may("pin") && h(RestoreButton, { cid }),
-  );
+  const failure = session.tenant && Object.values(status.data?.peer_map ?? {}).find((copy) => copy.error)?.error;
+  const forget = () => request("DELETE", `pins/${cid}`).then(() => ({ text: "The pin is removed from the list." }));
+  const gone = failure
+    ? empty("This pin has failed", foreign(failure), may("unpin") && h(Action, { label: "Remove", run: forget }))
+    : empty(
+        "This CID is not pinned",
+        "If it was unpinned in the last 7 days, it can be restored.",
+        may("pin") && h(RestoreButton, { cid }),
+      );
+  const isComplete = Boolean(status.data && summarize(status.data).held);
 
   return h(
     Fragment,
@@ -134,6 +139,7 @@ export function PinDetails({ cid }) {
     heading(foreign(pin ? pin.name || "Pin without a name" : "Pin"), pin && h(PinActions, { pin, tag, troubled })),
     h(Copyable, { label: "CID", text: cid }),
     loaded(stored, () => [
+      pin && h(Content, { key: path, root: cid, name: pin.name || cid, path, isComplete }),
       pin ? options(pin, status.data) : h("div", { class: "card" }, gone),
       card("Holders", loaded(status, holders)),
       card("History", loaded(audit, history)),

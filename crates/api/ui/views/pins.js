@@ -1,17 +1,35 @@
 // The pinset, page by page.
 
+import { list, object } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
+import { bytes, count, plain } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { FIGURES, readPage, readStatuses } from "../lib/pin-pages.js";
 import { linkTo } from "../lib/route.js";
-import { summarize } from "../lib/status.js";
-import { badge, empty, failure, heading, hint, identifier, loaded, pinLink, table, when } from "../parts/basics.js";
-import { choice, field } from "../parts/forms.js";
+import { sizeOf, summarize } from "../lib/status.js";
+import {
+  badge,
+  empty,
+  failure,
+  heading,
+  hint,
+  identifier,
+  loaded,
+  pager,
+  pinLink,
+  table,
+  when,
+} from "../parts/basics.js";
+import { Action, choice, field } from "../parts/forms.js";
 import { useEffect, useState } from "../vendor/hooks.js";
 import { Fragment, h } from "../vendor/preact.js";
 import { NewPinButton } from "./pin-forms.js";
+import { restore } from "./removed.js";
+import { quota } from "./usage.js";
 
-/** @import { Row } from "../lib/pin-pages.js" */
+/** @import { Row, Wanted } from "../lib/pin-pages.js" */
+/** @import { Totals } from "../lib/types.js" */
+/** @typedef {{selected: Map<string, number>, setSelected: (sizes: Map<string, number>) => void}} Selection */
 
 const TYPING_MS = 250;
 const FILTERS = {
@@ -20,23 +38,84 @@ const FILTERS = {
   pinning: "Pinning",
   queued: "Queued",
   pinned: "Pinned",
-  ...FIGURES,
 };
+const ORDERS = { newest: "Newest first", oldest: "Oldest first" };
+/** These read all pins for each page, which is too much for a whole cluster. */
+const TENANT_ORDERS = { ...ORDERS, name: "By name", largest: "Largest first" };
 
-/** @param {{rows: Row[]}} props */
-function PinTable({ rows }) {
+/** @param {string[]} cids */
+async function unpinAll(cids) {
+  const body = cids.map((cid) => `${JSON.stringify({ op: "unpin", cid })}\n`).join("");
+  /** @type {{cid: string, error?: string}[]} */
+  const outcomes = (await list("pins", { body })).items;
+  const [refused, done] = [outcomes.filter(({ error }) => error), outcomes.filter(({ error }) => !error)];
+  async function undo() {
+    for (const { cid } of done) await restore(cid);
+  }
+  const stays = refused[0] ? ` ${count(refused.length, "pin stays", "pins stay")}: ${refused[0].error}` : "";
+  return { text: `Unpinned ${count(done.length, "pin")}.${stays}`, failed: Boolean(stays), undo: done[0] && undo };
+}
+
+/** @param {Selection & {page: [string, number][]}} props */
+function SelectionBar({ page, selected, setSelected }) {
+  const { may } = useApp();
+  const checked = page.every(([cid]) => selected.has(cid));
+  const others = [...selected].filter(([cid]) => !page.some(([shown]) => shown === cid));
+  const onChange = () => setSelected(new Map(checked ? others : [...others, ...page]));
+  const size = [...selected.values()].reduce((sum, size) => sum + size, 0);
+  async function unpin() {
+    const notice = await unpinAll([...selected.keys()]);
+    setSelected(new Map());
+    return { ...notice, undo: may("pin") ? notice.undo : undefined };
+  }
+  return h(
+    "div",
+    { class: "heading selection" },
+    h("label", { class: "check" }, h("input", { type: "checkbox", checked, onChange }), "Select this page"),
+    selected.size > 0 &&
+      h(
+        "div",
+        { class: "actions" },
+        h("strong", null, `${count(selected.size, "pin")} selected, ${bytes(size)}`),
+        h("button", { type: "button", onClick: () => setSelected(new Map()) }, "Clear"),
+        may("unpin") && h(Action, { label: "Unpin selected", kind: "danger", run: unpin }),
+      ),
+  );
+}
+
+/** @param {Selection & {rows: Row[]}} props */
+function PinTable({ rows, selected, setSelected }) {
   const cids = rows.map(({ cid }) => cid).join(",");
   const statuses = useLoad(cids, useApp().tick, (signal) => readStatuses(cids, signal));
   const summaries = rows.map((row) => {
     const status = statuses.data?.find(({ cid }) => cid === row.cid);
-    return { ...row, summary: status && summarize(status) };
+    return { ...row, summary: status && summarize(status), size: sizeOf(status) ?? 0 };
   });
+  /** @param {Row & {size: number}} row */
+  function nameCell(row) {
+    const others = [...selected].filter(([cid]) => cid !== row.cid);
+    const checked = others.length < selected.size;
+    const onChange = () => setSelected(checked ? new Map(others) : new Map(others).set(row.cid, row.size));
+    const label = `Select ${plain(row.name.slice(0, 100)) || row.cid}`;
+    return h(
+      "div",
+      { class: "entry" },
+      h("input", { type: "checkbox", checked, onChange, "aria-label": label }),
+      pinLink(row),
+    );
+  }
   return h(
     Fragment,
     null,
     failure(statuses.error),
+    h(SelectionBar, {
+      page: summaries.map(({ cid, size }) => /** @type {[string, number]} */ ([cid, size])),
+      selected,
+      setSelected,
+    }),
     table(summaries, ({ cid }) => cid, {
-      Name: pinLink,
+      Name: nameCell,
+      Size: ({ size }) => (size ? bytes(size) : "–"),
       CID: ({ cid }) => identifier(cid),
       Status: ({ summary }) => badge(summary?.state ?? { label: "Asking…", tone: "plain" }),
       Copies: ({ summary, least }) => (summary ? `${summary.held} of ${Math.max(summary.wanted, least)}` : "–"),
@@ -45,89 +124,99 @@ function PinTable({ rows }) {
   );
 }
 
-/** @param {{search: string, filter: string}} props */
-function Pages({ search, filter }) {
+/** @param {Selection & {wanted: Wanted}} props */
+function Pages({ wanted, ...selection }) {
   const { tick, may } = useApp();
   // Cursors lead only forward, so the way back is remembered.
   const [cursors, setCursors] = useState(/** @type {string[]} */ ([]));
   const cursor = cursors.at(-1) ?? "";
-  const page = useLoad(cursor, tick, (signal) => readPage({ search, filter, cursor }, signal));
-  const next = page.data?.next;
+  const page = useLoad(cursor, tick, (signal) => readPage(wanted, cursor, signal));
+  const next = page.data?.next ?? "";
 
   function nothing() {
     if (next) return empty("No match so far", "Only a part of the pinset has been searched. Choose Next to search on.");
     if (cursor) return empty("No further pins", "This is the end of the list.");
-    if (search)
-      return empty("No pin matches", "Search for the beginning of a name, with its capitals, or for a whole CID.");
-    if (filter) return empty("No pin matches", "No pin has this status now.");
+    if (wanted.search) return empty("No pin matches", "Search for any part of a name, or for a whole CID.");
+    if (wanted.filter) return empty("No pin matches", "No pin has this status now.");
     return empty(
       "No pins yet",
       "Add files, or pin a CID that the peers can fetch.",
       may("pin") && h("a", { class: "button primary", href: "#/add" }, "Add files"),
     );
   }
-  const pager = h(
-    "nav",
-    { class: "pager", "aria-label": "Pages" },
-    h("span", { class: "muted" }, `Page ${cursors.length + 1}`),
-    h(
-      "button",
-      { type: "button", "aria-disabled": !cursor, onClick: () => setCursors(cursors.slice(0, -1)) },
-      "Previous",
-    ),
-    h(
-      "button",
-      { type: "button", "aria-disabled": !next, onClick: () => next && setCursors([...cursors, next]) },
-      "Next",
-    ),
+  const pages = pager(
+    `Page ${cursors.length + 1}`,
+    ["Previous", () => setCursors(cursors.slice(0, -1)), cursor],
+    ["Next", () => setCursors([...cursors, next]), next],
   );
   return h(
     "div",
     { class: "card" },
-    filter === "stuck" && hint("These pins wait for repairs. Those that no peer can help are among them."),
-    loaded(page, ({ rows }) => (rows.length ? h(PinTable, { rows }) : nothing())),
-    (cursor || next) && pager,
+    wanted.filter === "stuck" && hint("These pins wait for repairs. Those that no peer can help are among them."),
+    loaded(page, ({ rows }) => (rows.length ? h(PinTable, { rows, ...selection }) : nothing())),
+    (cursor || next) && pages,
   );
+}
+
+function PinsetTotal() {
+  const totals = useLoad(
+    "",
+    useApp().tick,
+    (signal) => /** @type {Promise<Totals>} */ (object("GET", "totals", { signal })),
+  );
+  return hint(totals.data ? `${count(totals.data.pins, "pin")} in all` : "…");
 }
 
 /** @param {{query: URLSearchParams}} props */
 export function Pins({ query }) {
-  const search = query.get("search") ?? "";
-  const filter = query.get("filter") ?? "";
+  const { may, session, account } = useApp();
+  const [search = "", filter = "", order = ""] = ["search", "filter", "order"].map((name) => query.get(name) ?? "");
+  const isTenant = Boolean(session.tenant);
   const [typed, setTyped] = useState(search);
+  const [selected, setSelected] = useState(/** @type {Map<string, number>} */ (new Map()));
+  /** @param {Record<string, string>} change */
+  const show = (change) => location.replace(linkTo("pins", { search, filter, order, ...change }));
   useEffect(() => setTyped((old) => (old.trim() === search ? old : search)), [search]);
   useEffect(() => {
     if (typed.trim() === search) return;
-    const timer = setTimeout(() => location.replace(linkTo("pins", { search: typed.trim(), filter })), TYPING_MS);
+    const timer = setTimeout(
+      () => location.replace(linkTo("pins", { search: typed.trim(), filter, order })),
+      TYPING_MS,
+    );
     return () => clearTimeout(timer);
-  }, [typed, search, filter]);
+  }, [typed, search, filter, order]);
 
+  const wanted = { search, filter, order: order || "newest", isTenant };
   return h(
     Fragment,
     null,
     heading(
       "Pins",
       h("a", { class: "button", href: "#/pins/removed" }, "Recently unpinned"),
-      useApp().may("pin") && h(NewPinButton, null),
+      may("pin") && h(NewPinButton, null),
     ),
+    isTenant ? account.data && quota(account.data) : h(PinsetTotal, null),
     h(
       "div",
       { class: "filters" },
       field("Search", {
         type: "search",
-        placeholder: "Beginning of a name, or a CID",
+        placeholder: "Part of a name, or a CID",
         value: typed,
         onInput: (event) => setTyped(event.currentTarget.value),
       }),
       choice(
         "Status",
-        {
-          value: filter,
-          onChange: (event) => location.replace(linkTo("pins", { search, filter: event.currentTarget.value })),
-        },
-        FILTERS,
+        { value: filter, onChange: (event) => show({ filter: event.currentTarget.value }) },
+        isTenant ? FILTERS : { ...FILTERS, ...FIGURES },
       ),
+      (isTenant || !(search || filter)) &&
+        choice(
+          "Order",
+          { value: wanted.order, onChange: (event) => show({ order: event.currentTarget.value }) },
+          isTenant ? TENANT_ORDERS : ORDERS,
+        ),
     ),
-    h(Pages, { key: `${filter} ${search}`, search, filter }),
+    h(Pages, { key: JSON.stringify(wanted), wanted, selected, setSelected }),
   );
 }

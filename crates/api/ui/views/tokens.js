@@ -17,10 +17,18 @@ const SCOPES = {
   unpin: "Unpin, lower the copies, set an earlier expiry.",
   admin: "Everything, including peers and tokens.",
 };
+const TENANT_SCOPES = {
+  ...SCOPES,
+  read: "See the tenant's pins and usage.",
+  admin: "Everything, including the tenant's tokens.",
+};
 const LIFETIMES = { "90d": "In 90 days", "1d": "In a day", "30d": "In 30 days", "365d": "In a year", "": "Never" };
 
-/** @param {{close: () => void}} props */
-function NewToken({ close }) {
+/** @param {string | undefined} tenant */
+const tokensOf = (tenant) => (tenant ? `tenants/${tenant}/tokens` : "tokens");
+
+/** @param {{tenant?: string, close: () => void}} props */
+function NewToken({ tenant, close }) {
   const [token, setToken] = useState("");
   if (token)
     return closable(
@@ -33,12 +41,14 @@ function NewToken({ close }) {
     const scope = Object.keys(SCOPES).filter(value).join(",");
     if (!scope) throw new Error("Choose at least one scope.");
     /** @type {{token: string}} */
-    const made = await object("POST", `tokens/${encodeURIComponent(value("name"))}`, {
+    const made = await object("POST", `${tokensOf(tenant)}/${encodeURIComponent(value("name"))}`, {
       query: { scope, expires: value("expires") },
     });
     setToken(made.token);
   }
-  const scopes = Object.entries(SCOPES).map(([scope, meaning]) => checkbox(scope, scope, meaning, scope === "read"));
+  const scopes = Object.entries(tenant ? TENANT_SCOPES : SCOPES).map(([scope, meaning]) =>
+    checkbox(scope, scope, meaning, scope === "read"),
+  );
   return h(
     Form,
     { submit: "Create", onSubmit, onCancel: close },
@@ -51,7 +61,7 @@ function NewToken({ close }) {
 }
 
 /** @param {Token} token */
-function revokeButton({ name }) {
+function revokeButton({ name, tenant }) {
   /** @param {() => void} close */
   const content = (close) =>
     h(
@@ -59,16 +69,27 @@ function revokeButton({ name }) {
       {
         submit: "Revoke token",
         onCancel: close,
-        onSubmit: () => request("DELETE", `tokens/${encodeURIComponent(name)}`).then(close),
+        onSubmit: () => request("DELETE", `${tokensOf(tenant)}/${encodeURIComponent(name)}`).then(close),
       },
       h("p", null, "Whatever uses this token loses access to every peer. This cannot be undone."),
     );
   return h(DialogButton, { label: "Revoke", kind: "danger", title: `Revoke ${name}`, content });
 }
 
-export function Tokens() {
-  const { tick, session } = useApp();
-  const tokens = useLoad("", tick, async (signal) => /** @type {Token[]} */ ((await list("tokens", { signal })).items));
+/** @param {{tenant?: string}} props */
+export function NewTokenButton({ tenant }) {
+  /** @param {() => void} close */
+  const content = (close) => h(NewToken, { tenant, close });
+  return h(DialogButton, { label: "Create a token", kind: "primary", title: "Create a token", content });
+}
+
+/** The tokens of a tenant, or those of the operator. @param {{tenant?: string}} props */
+export function TokenTable({ tenant }) {
+  const tokens = useLoad("", useApp().tick, async (signal) => {
+    /** @type {Token[]} */
+    const all = (await list(tokensOf(tenant), { signal })).items;
+    return all.filter((token) => token.tenant === tenant);
+  });
   /** @param {Token[]} all */
   function show(all) {
     if (!all.length)
@@ -82,26 +103,24 @@ export function Tokens() {
           scopes.map((scope) => h("code", { class: "tag" }, scope)),
         ),
       Created: ({ created }) => when(created),
+      "Last used": ({ last_used }) => when(last_used),
       Expires: ({ expires, expired }) => (expired ? badge({ label: "Expired", tone: "warn" }) : when(expires)),
       Actions: revokeButton,
     });
   }
+  return loaded(tokens, show);
+}
+
+export function Tokens() {
+  const { session } = useApp();
   return h(
     Fragment,
     null,
-    heading(
-      "Tokens",
-      h(DialogButton, {
-        label: "Create a token",
-        kind: "primary",
-        title: "Create a token",
-        content: (close) => h(NewToken, { close }),
-      }),
-    ),
+    heading("Tokens", h(NewTokenButton, { tenant: session.tenant })),
     !session.has_password &&
       warning(
         "This API has no password, so whoever reaches it can do everything without a token. Set basic_auth_credentials to close it.",
       ),
-    h("div", { class: "card" }, loaded(tokens, show)),
+    h("div", { class: "card" }, h(TokenTable, { tenant: session.tenant })),
   );
 }

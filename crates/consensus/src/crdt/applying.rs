@@ -3,6 +3,7 @@
 use super::{
     BlockId, CrdtBackend, CrdtInput, CrdtOutput, Floor, Mark, PinHistory, Undelivered,
     cleanup::Cleanup,
+    pending::elements,
     reconcile::Unfinished,
     rows::{ElementRow, OpenRemovalRow, WalkRow, decode_height, max_priority, next_walk},
     sealed_rows,
@@ -54,6 +55,10 @@ impl Backend for CrdtBackend {
         Ok(())
     }
 
+    fn hidden_versions(&self, staged: &Staged, key: &PinKey) -> Result<Vec<Vec<u8>>, StoreError> {
+        Ok(elements(staged, key)?.into_iter().filter_map(|(_, row)| row.value).collect())
+    }
+
     fn mark_repair(
         &self,
         staged: &Staged,
@@ -102,7 +107,9 @@ impl Backend for CrdtBackend {
                 self.pack_now = true;
                 Ok(())
             }
-            CrdtInput::Tables(change) => change.stage(mutation.staged),
+            CrdtInput::Tables(change) => {
+                change.stage(mutation.staged).map(|feed| mutation.changes.extend(feed))
+            }
             CrdtInput::Republish(pin_history) => {
                 for id in pin_history.blocks {
                     if mutation.staged.has(Tree::Merged, &id.0)? {

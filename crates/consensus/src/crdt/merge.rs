@@ -75,7 +75,7 @@ impl CrdtBackend {
             for (key, change) in changes_of(&block.delta, id, stamp) {
                 self.merge_key(mutation, Some(walk), &key, &change)?;
             }
-            self.merge_sealed(mutation.staged, &block.delta.sealed_rows)?;
+            self.merge_sealed(mutation, &block.delta.sealed_rows)?;
         }
         self.end_walks(mutation.staged)
     }

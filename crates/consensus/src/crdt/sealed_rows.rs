@@ -82,12 +82,16 @@ impl CrdtBackend {
     }
 
     /// Merges the rows of a block. A pin never waits for a key: without it, the rows come by comparison.
-    pub(super) fn merge_sealed(&self, staged: &mut Staged, sealed: &[Vec<u8>]) -> Result<(), StoreError> {
+    pub(super) fn merge_sealed(
+        &self,
+        mutation: &mut Mutation<'_>,
+        sealed: &[Vec<u8>],
+    ) -> Result<(), StoreError> {
         for (author, nonce, text) in sealed.iter().filter(|_| !self.is_follower).filter_map(|one| split(one))
         {
-            let keys = stored::staged_row::<Seals>(staged, &author)?;
+            let keys = stored::staged_row::<Seals>(mutation.staged, &author)?;
             if let Some(rows) = keys.and_then(|keys| keys.0.iter().find_map(|key| open(key, nonce, text))) {
-                Change::from(rows).stage(staged)?;
+                mutation.changes.extend(Change::from(rows).stage(mutation.staged)?);
             }
         }
         Ok(())

@@ -91,7 +91,7 @@ impl Backend for RaftBackend {
                 let gone = requests::trim(mutation.staged, total, mutation.now)?;
                 mutation.counters.sub(Counter::Requests, gone);
             }
-            RaftInput::Tables(change) => change.stage(mutation.staged)?,
+            RaftInput::Tables(change) => mutation.changes.extend(change.stage(mutation.staged)?),
             RaftInput::Applied(applied) => self.set_applied(mutation.staged, applied),
             RaftInput::Probe => {
                 let applied = self.applied.clone();

@@ -2,6 +2,7 @@
 
 use cluster_core::{
     Cid, PeerId, Pin, PinKey, ReplicationFactors, UnixMillis, UnixSeconds,
+    claims::Act,
     pinset::{Ordered, RowReader, RowWriter},
     ports::consensus::{Etag, Operation, OperationKind, Precondition, RequestId},
     tables::{Change, Rows},
@@ -13,7 +14,7 @@ use std::time::Duration;
 /// applied by the old rules. Version 1 was never released and is not supported.
 const VERSION: u8 = 4;
 
-/// The version of a proposal without rows of tables. 0.3.0 can apply it.
+/// The version of a proposal without rows of tables and claims. 0.3.0 can apply it.
 const WITHOUT_ROWS: u8 = 3;
 
 /// The version of a proposal that is no repair and names no allocations. Older releases can apply it.
@@ -109,8 +110,12 @@ impl Proposal {
         let Ordered { operation, replication } = &self.ordered;
         let names_peers = matches!(&operation.kind, OperationKind::Pin(pin) | OperationKind::PinUpdate { pin, .. } if !pin.named.is_empty());
         let start = match operation.is_repair || names_peers {
-            _ if !operation.rows.is_empty() => {
-                RowWriter::new(VERSION).byte(operation.is_repair.into()).bytes(&operation.rows.encode())
+            _ if !operation.rows.is_empty() || operation.claim.is_some() => {
+                let act = operation.claim.as_deref().map(Act::encode).unwrap_or_default();
+                RowWriter::new(VERSION)
+                    .byte(operation.is_repair.into())
+                    .bytes(&operation.rows.encode())
+                    .bytes(&act)
             }
             true => RowWriter::new(WITHOUT_ROWS).byte(operation.is_repair.into()),
             false => RowWriter::new(PLAIN),
@@ -165,6 +170,10 @@ fn read(bytes: &[u8]) -> Option<Proposal> {
     let mut row = RowReader::new(bytes, version)?;
     let is_repair = version > PLAIN && row.byte()? != 0;
     let rows = if version > WITHOUT_ROWS { Rows::decode(row.bytes()?)? } else { Rows::default() };
+    let claim = match if version > WITHOUT_ROWS { row.bytes()? } else { &[] } {
+        [] => None,
+        act => Some(Box::new(Act::decode(act)?)),
+    };
     let nonce = u64::from_be_bytes(row.fixed(8)?.try_into().ok()?);
     let last_term = row.int()?;
     let at = UnixMillis(row.int()?);
@@ -199,7 +208,7 @@ fn read(bytes: &[u8]) -> Option<Proposal> {
         _ => return None,
     };
     let operation =
-        Operation { precondition, request_id, expires_in, ranked_candidates, is_repair, rows, kind };
+        Operation { precondition, request_id, expires_in, ranked_candidates, is_repair, rows, claim, kind };
     row.is_empty().then_some(Proposal { ordered: Ordered { operation, replication }, at, nonce, last_term })
 }
 

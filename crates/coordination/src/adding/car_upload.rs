@@ -73,7 +73,7 @@ impl Upload {
             self.join_holders(&root).await?;
         }
         self.send(root_block).await?;
-        self.roots.push(root);
+        self.roots.push((root, None));
         self.report_entry(path, root.to_string(), size, bytes).await
     }
 

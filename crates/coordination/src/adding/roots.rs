@@ -1,6 +1,7 @@
 //! Pins the root CIDs of an upload.
 
 use super::Adding;
+use crate::pinning::Making;
 use cid::Cid;
 use cluster_core::{
     PeerId, Pin, PinKey,
@@ -18,15 +19,15 @@ impl Adding {
     /// has become of such pins.
     pub(super) async fn pin_roots(
         &self,
-        roots: &[Cid],
+        roots: &[(Cid, Option<u64>)],
         wish: &AddWish,
         allocations: &[PeerId],
         report: &mut AddedEntry,
     ) -> Result<(), ApiError> {
         let mut new: Vec<PinKey> = Vec::new();
         for root in roots {
-            let key = PinKey::from_cid(root);
-            let before = self.pinset.pin_of(key.clone()).await?.map(|(pin, _)| pin);
+            let key = PinKey::from_cid(&root.0);
+            let before = self.pinning.pin_seen_by(&wish.by, key.clone()).await?.map(|(pin, _)| pin);
             let pinned = self.pin_root(*root, wish, allocations, before.as_ref()).await;
             if let Err(error) = pinned {
                 for key in new {
@@ -52,7 +53,7 @@ impl Adding {
 
     async fn pin_root(
         &self,
-        root: Cid,
+        (root, size): (Cid, Option<u64>),
         wish: &AddWish,
         allocations: &[PeerId],
         before: Option<&Pin>,
@@ -67,7 +68,11 @@ impl Adding {
             }
         }
         pin.options.pin_update = None;
-        let operation = Operation { expires_in, ..Operation::new(OperationKind::Pin(Box::new(pin))) };
+        let mut operation = Operation { expires_in, ..Operation::new(OperationKind::Pin(Box::new(pin))) };
+        if let Some(owner) = &wish.by.tenant {
+            operation =
+                self.pinning.for_tenant(owner, operation, Making { size, ..Making::default() }).await?;
+        }
         Ok(self.pinning.submit_for(&wish.by, "add", operation).await?.0)
     }
 }

@@ -18,6 +18,7 @@ use cluster_core::{
         add_api::{AddFormat, AddInputError, AddPiece, AddReport, AddWish, AddedEntry, EntryAttributes},
         cluster_api::ApiError,
         content::{ContentBlock, UploadMessage},
+        tenant_api::Reservation,
     },
 };
 use cluster_unixfs::{Attributes, Block, Link, LongCid, Mtime, cid_format, symlink};
@@ -35,6 +36,8 @@ pub(super) type Pieces = BoxStream<'static, Result<AddPiece, AddInputError>>;
 pub(super) struct Upload {
     adding: Adding,
     pub(super) wish: AddWish,
+    /// For a tenant.
+    reservation: Option<Box<dyn Reservation>>,
     reports: mpsc::Sender<Result<AddReport, ApiError>>,
     /// The peers that get the blocks and the pin, chosen lazily on first use.
     destinations: Option<Destinations>,
@@ -42,8 +45,8 @@ pub(super) struct Upload {
     /// The CIDs of the last two blocks sent, used to skip duplicates. A file of zeros, for instance, yields the same
     /// block many times.
     sent: [Option<LongCid>; 2],
-    /// The roots of all top-level entries.
-    pub(super) roots: Vec<LongCid>,
+    /// The roots of all top-level entries, each with its size unless it is that of a CAR file, which may be a part.
+    pub(super) roots: Vec<(LongCid, Option<u64>)>,
     /// The most recently added entry, not yet reported to the client. The final entry must include the replica count,
     /// which is known only when the upload ends.
     last: Option<AddedEntry>,
@@ -53,14 +56,31 @@ impl Upload {
     pub(super) fn new(
         adding: Adding,
         wish: AddWish,
+        reservation: Option<Box<dyn Reservation>>,
         reports: mpsc::Sender<Result<AddReport, ApiError>>,
     ) -> Self {
         let (sent, roots) = ([None; 2], Vec::new());
-        Self { adding, wish, reports, destinations: None, delivery: None, sent, roots, last: None }
+        Self {
+            adding,
+            wish,
+            reservation,
+            reports,
+            destinations: None,
+            delivery: None,
+            sent,
+            roots,
+            last: None,
+        }
     }
 
     /// Imports the uploaded content and pins its roots.
     pub(super) async fn run(mut self, options: ImportOptions, pieces: Pieces) -> Result<(), ApiError> {
+        if let Some(owner) = self.wish.by.tenant.clone().filter(|_| !self.wish.only_hash && !self.wish.no_pin)
+        {
+            // Before the client has sent it all.
+            let quota = self.adding.roster.tenant(&owner)?.quota;
+            quota.check_pins(self.adding.pinset.usage(owner, 0).await?.pins)?;
+        }
         match self.wish.format {
             AddFormat::Files => self.add_files(&options, pieces).await?,
             AddFormat::Car => self.add_car(pieces).await?,
@@ -167,7 +187,7 @@ impl Upload {
         let path = if path.is_empty() { link.cid.to_string().into_bytes() } else { path };
         match folders {
             Some(folders) => folders.add(&path, link)?,
-            None => self.roots.push(link.cid),
+            None => self.roots.push((link.cid, Some(link.cumulative_size))),
         }
         self.report_added(path, link).await
     }
@@ -179,7 +199,7 @@ impl Upload {
             match made? {
                 Made::Block(block) => self.send([block]).await?,
                 Made::Folder(folder) => {
-                    root = Some(folder.link.cid);
+                    root = Some((folder.link.cid, Some(folder.link.cumulative_size)));
                     self.report_added(folder.path, &folder.link).await?;
                 }
             }
@@ -198,6 +218,9 @@ impl Upload {
                 continue;
             }
             self.sent = [Some(cid), self.sent[0]];
+            if let Some(reservation) = &mut self.reservation {
+                reservation.grow(data.len() as u64).await?;
+            }
             self.deliver(UploadMessage::Block(ContentBlock { cid, data })).await?;
         }
         Ok(())
@@ -275,14 +298,15 @@ impl Upload {
         if self.wish.only_hash {
             return self.report(AddReport::Added(last)).await;
         }
-        let pinned: Option<Vec<Cid>> = self.roots.iter().map(cid_format::shorten).collect();
+        let pinned: Option<Vec<_>> =
+            self.roots.iter().map(|(cid, size)| Some((cid_format::shorten(cid)?, *size))).collect();
         if pinned.is_none() && !self.wish.no_pin {
             let text = "an entry is so small that its CID holds the content, and this CID is too long to be pinned: use a lower inline-limit";
             return Err(ApiError::BadImport(text.to_owned()));
         }
         let destinations = self.destinations()?.clone();
         let is_partial = self.wish.format == AddFormat::Car;
-        for cid in self.roots.clone() {
+        for (cid, _) in self.roots.clone() {
             if self.delivery.is_some() || cid_format::inlined(&cid).is_none() {
                 self.deliver(UploadMessage::Root { cid, is_partial }).await?;
             }
@@ -296,6 +320,7 @@ impl Upload {
             let allocations = if destinations.everywhere { &[][..] } else { &destinations.allocations };
             self.adding.pin_roots(&roots, &self.wish, allocations, &mut last).await?;
         }
+        self.reservation = None;
         last.copies = Some(copies);
         self.report(AddReport::Added(last)).await
     }

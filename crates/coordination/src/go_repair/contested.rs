@@ -209,7 +209,7 @@ fn changes(store: &dyn Datastore, seen: u64, newest: u64) -> Result<Changes, Api
         match change.kind {
             ChangeKind::Pinned(_) => pins.push((change.key, false)),
             ChangeKind::Unpinned => pins.push((change.key, true)),
-            ChangeKind::Status(_) | ChangeKind::UnpinnedHere => {}
+            ChangeKind::Status(_) | ChangeKind::UnpinnedHere | ChangeKind::Claim { .. } => {}
         }
     }
     Ok(Changes { pins, upto })

@@ -9,6 +9,7 @@ use cluster_core::{
         operator_api::{AuditEntry, AuditQuery, AuditTrail},
         rpc::CallError,
     },
+    tables::Tenants,
     trust::Trust,
 };
 use cluster_runtime::{blocking, now};
@@ -34,9 +35,12 @@ impl Operator {
             }
             Question::Awaited => serde_json::to_vec(&Box::pin(self.contact.awaited()).await),
             Question::Hello { process } => serde_json::to_vec(&self.twins.on_hello(from, process)),
-            Question::Audit(_) | Question::Inventory(_) if !self.roster.is_trusted(&from) => {
+            Question::Audit(_) | Question::Inventory(_) | Question::TokenUses
+                if !self.roster.is_trusted(&from) =>
+            {
                 return Err(CallError::Refused { method: "Cluster.Ask" });
             }
+            Question::TokenUses => serde_json::to_vec(&self.token_uses.all()),
             Question::Inventory(inquiry) => {
                 serde_json::to_vec(&Box::pin(self.inventory.answer(inquiry)).await.map_err(call_failed)?)
             }
@@ -65,7 +69,13 @@ impl Operator {
         }
     }
 
-    pub(super) async fn gather_audit(&self, query: AuditQuery) -> Result<AuditTrail, ApiError> {
+    pub(super) async fn gather_audit(&self, mut query: AuditQuery) -> Result<AuditTrail, ApiError> {
+        let tenant = query.tenant.clone();
+        if let Some(row) =
+            tenant.as_ref().and_then(|name| self.roster.rows().get::<Tenants>(&name.parse().ok()?))
+        {
+            query.since = query.since.max(Some(row.created.0));
+        }
         let (limit, question, roster) = (query.limit, &Question::Audit(query), &self.roster);
         // Trusted peers that are silent are asked too, so that the answer names them as missing.
         let mut peers = roster.peers_to_call();
@@ -78,10 +88,12 @@ impl Operator {
         let asked = Vec::from_iter(peers.into_iter().map(ask));
         let (mut answers, mut trail) = (stream::iter(asked).buffered(ASKED_AT_ONCE), AuditTrail::default());
         while let Some((peer, answer)) = answers.next().await {
-            let Ok(entries) = answer else {
+            let Ok(mut entries) = answer else {
                 trail.missing.push(peer);
                 continue;
             };
+            // 0.3.0 knows no tenants, and answers with all entries.
+            entries.retain(|entry| tenant.as_ref().is_none_or(|tenant| *tenant == entry.tenant));
             let name = roster.last_ping(&peer).peername;
             trail.entries.extend(entries.into_iter().map(|entry| (entry, peer, name.clone())));
             trail.entries.sort_by_key(|(entry, ..)| Reverse(entry.time));

@@ -1,14 +1,22 @@
 //! Makes, finds and revokes tokens. Their hashes are in a table (reference/access.md#tokens).
 
-use crate::Tables;
+use super::token_uses::{self, Times, TokenUses};
+use crate::{Question, Tables};
 use cluster_core::{
+    UnixMillis,
     access::{self, Caller, Grant, Scopes, TOKEN_PREFIX},
-    ports::cluster_api::ApiError,
-    tables::{Rows, Tokens, Write},
+    claims::Owner,
+    ports::{
+        cluster_api::ApiError,
+        operator_api::{KnownToken, TokenName},
+    },
+    tables::{Rows, Tenants, Tokens, Write},
 };
 use cluster_runtime::now;
+use futures_util::future::join_all;
 use rand::distr::{Alphanumeric, SampleString};
-use std::time::Duration;
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use tokio::time::timeout;
 use zeroize::Zeroizing;
 
 /// Letters and digits after the prefix: 238 bits.
@@ -17,35 +25,88 @@ const LENGTH: usize = 40;
 /// A peer of 0.3.0 gets all rows in one message, so their number is limited while there is one.
 const MAX_BESIDE_0_3: usize = 1000;
 
-pub(super) fn caller_of(tables: &Tables, token: &str) -> Option<Caller> {
-    // The time that the search takes tells of the hash, which is of no use.
-    let found = tables.roster.token(&access::hash(token.as_bytes()));
-    let (name, grant, _) = found.filter(|(.., author)| tables.hears_of_deletions(author))?;
-    let caller = Caller { name: Some(name.into()), is_token: true, scopes: grant.scopes };
-    grant.expires.is_none_or(|end| now() < end).then_some(caller)
+/// All tokens are in the memory of every peer, and a tenant can make its own.
+const MAX_OF_TENANT: usize = 100;
+
+/// How long a list of tokens waits for a peer to say when it last took them.
+const USES_LIMIT: Duration = Duration::from_secs(2);
+
+/// Returns the key of a token's row. No name has a slash.
+fn row_key(TokenName { tenant, name }: &TokenName) -> String {
+    tenant.as_ref().map_or_else(|| name.clone(), |tenant| format!("{tenant}/{name}"))
 }
 
-pub(super) fn list(tables: &Tables) -> Vec<(String, Grant)> {
-    let rows = tables.roster.rows();
+fn name_in(key: &str) -> &str {
+    key.rsplit('/').next().unwrap_or(key)
+}
+
+pub(super) fn caller_of(tables: &Tables, uses: &Arc<TokenUses>, token: &str) -> Option<Caller> {
+    // The time that the search takes tells of the hash, which is of no use.
+    let found = tables.roster.token(&access::hash(token.as_bytes()));
+    let works = |(_, grant, author): &(_, Grant, _)| {
+        tables.hears_of_deletions(author) && grant.expires.is_none_or(|end| now() < end)
+    };
+    let (key, grant, _) = found.filter(works)?;
+    uses.note(&grant);
+    Some(Caller {
+        name: Some(name_in(&key).into()),
+        is_token: true,
+        scopes: grant.scopes,
+        tenant: grant.tenant,
+    })
+}
+
+pub(super) async fn list(tables: &Tables, uses: &TokenUses, tenant: Option<Owner>) -> Vec<KnownToken> {
+    let (roster, rows) = (&tables.roster, tables.roster.rows());
+    let existing = BTreeSet::from_iter(rows.list::<Tokens>().map(|(_, grant)| token_uses::key(&grant)));
+    uses.keep(|key| existing.contains(key));
+    let ask = async |peer| {
+        timeout(USES_LIMIT, Question::TokenUses.ask::<Times>(roster.local, &*roster.calls(peer))).await
+    };
+    let takers =
+        roster.heard().into_iter().filter(|peer| roster.is_rust_peer(peer) && roster.is_writer(peer));
+    let answers =
+        Vec::from_iter(join_all(Vec::from_iter(takers.map(ask))).await.into_iter().flatten().flatten());
+
     let honoured = rows.versions::<Tokens>().filter(|(.., author)| tables.hears_of_deletions(author));
-    honoured.filter_map(|(name, grant, _)| Some((name, grant?))).collect()
+    let known = honoured.filter_map(|(key, grant, _)| {
+        let grant = grant.filter(|grant| tenant.is_none() || grant.tenant == tenant)?;
+        let last_used = answers.iter().filter_map(|times| times.get(&token_uses::key(&grant))).max();
+        Some(KnownToken {
+            name: name_in(&key).to_owned(),
+            grant,
+            last_used: last_used.copied().map(UnixMillis),
+        })
+    });
+    known.collect()
 }
 
 pub(super) async fn create(
     tables: &Tables,
-    name: String,
+    name: TokenName,
     scopes: Scopes,
     lifetime: Option<Duration>,
 ) -> Result<Zeroizing<String>, ApiError> {
     let mut token = Zeroizing::new(TOKEN_PREFIX.to_owned());
     Alphanumeric.append_string(&mut rand::rng(), &mut token, LENGTH);
     let expires = lifetime.map(|lifetime| now().plus(lifetime));
-    let grant = Grant { hash: access::hash(token.as_bytes()), scopes, created: now(), expires };
+    let (key, TokenName { tenant, name }) = (row_key(&name), name);
+    let grant = Grant { hash: access::hash(token.as_bytes()), scopes, created: now(), expires, tenant };
     let roster = &tables.roster;
     let runs_0_3 = |peer: &cluster_core::PeerId| roster.is_writer(peer) && roster.tables_of(peer) == Some(0);
     let write = |known: &Rows| {
         let impossible = |cause| Err(ApiError::Impossible { what: "create the token", cause });
-        if known.has::<Tokens>(&name) {
+        if let Some(tenant) = &grant.tenant {
+            if known.get::<Tenants>(tenant).is_none_or(|tenant| tenant.removed.is_some()) {
+                return Err(ApiError::NotFound(format!("there is no tenant named {tenant}")));
+            }
+            if known.list::<Tokens>().filter(|(_, other)| other.tenant == grant.tenant).count()
+                >= MAX_OF_TENANT
+            {
+                return impossible(format!("a tenant can have {MAX_OF_TENANT} tokens; revoke one"));
+            }
+        }
+        if known.has::<Tokens>(&key) {
             impossible(format!("there is one named {name:?}; revoke it, or choose another name"))
         } else if let Some(peer) = roster.members().into_iter().find(runs_0_3)
             && known.keys::<Tokens>().count() >= MAX_BESIDE_0_3
@@ -55,16 +116,16 @@ pub(super) async fn create(
                 roster.name_of(&peer)
             ))
         } else {
-            Ok(vec![Write::put::<Tokens>(&name, &grant)])
+            Ok(vec![Write::put::<Tokens>(&key, &grant)])
         }
     };
     tables.write(write).await.map(|()| token)
 }
 
-pub(super) async fn revoke(tables: &Tables, name: String) -> Result<(), ApiError> {
-    let write = |known: &Rows| match known.has::<Tokens>(&name) {
-        true => Ok(vec![Write::delete::<Tokens>(&name)]),
-        false => Err(ApiError::NotFound(format!("there is no token named {name:?}"))),
+pub(super) async fn revoke(tables: &Tables, name: TokenName) -> Result<(), ApiError> {
+    let write = |known: &Rows| match known.has::<Tokens>(&row_key(&name)) {
+        true => Ok(vec![Write::delete::<Tokens>(&row_key(&name))]),
+        false => Err(ApiError::NotFound(format!("there is no token named {:?}", name.name))),
     };
     tables.write(write).await
 }

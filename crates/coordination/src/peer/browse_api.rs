@@ -1,12 +1,16 @@
 //! Extensions over Go IPFS Cluster: search, pagination, totals and the change feed.
 
 use super::Peer;
+use crate::pinset_reader::filtered;
 use cluster_core::{
     Pin, PinKey, PinKindFilter, StatusFilter,
-    pinset::search::{self, FoundPins, PinSearch},
+    pinset::{
+        ChangeKind,
+        search::{self, FoundPins, PinSearch},
+    },
     ports::{
         BoxFuture, BoxStream, BrowseApi,
-        browse_api::{EventPage, EventStart, FoundStatuses, Totals},
+        browse_api::{Event, EventPage, EventStart, FoundStatuses, Totals},
         cluster_api::{ApiError, Scope},
     },
 };
@@ -55,7 +59,11 @@ impl BrowseApi for Peer {
         start: EventStart,
         follow: bool,
     ) -> BoxFuture<'_, Result<BoxStream<'static, Result<EventPage, ApiError>>, ApiError>> {
-        Box::pin(self.pinset.changes(start, follow))
+        let of_pinset = |mut events: Vec<Event>| {
+            events.retain(|event| !matches!(event.change.kind, ChangeKind::Claim { .. }));
+            std::future::ready(Ok(events))
+        };
+        Box::pin(async move { Ok(filtered(self.pinset.changes(start, follow).await?, of_pinset)) })
     }
 }
 

@@ -1,11 +1,13 @@
 //! The cluster API's pin operations, and uploads.
 
-use super::Peer;
+use super::{Peer, tenant_view::TenantView};
+use crate::own_pins::OwnPins;
 use cluster_core::{
     Cid, Pin, PinKey, PinKindFilter, StatusFilter,
     access::Caller,
+    claims::Owner,
     ports::{
-        AddApi, BoxFuture, BoxStream, ClusterApi, OperatorApi,
+        AddApi, BoxFuture, BoxStream, ClusterApi, OperatorApi, TenantApi,
         add_api::{AddInputError, AddPiece, AddReport, AddWish},
         cluster_api::{ApiError, GlobalPinStatus, IpfsPath, PinWish, Scope},
         consensus::{Etag, Precondition, RequestId},
@@ -13,6 +15,7 @@ use cluster_core::{
     },
 };
 use cluster_names::{IpnsName, Resolved, Resolver};
+use std::sync::Arc;
 
 impl AddApi for Peer {
     fn add(
@@ -38,6 +41,16 @@ async fn without_name(names: &Resolver, named: &str) -> Result<String, IpfsError
 impl ClusterApi for Peer {
     fn operator(&self) -> Result<&dyn OperatorApi, ApiError> {
         Ok(&self.operator)
+    }
+
+    fn tenants(&self) -> Result<&dyn TenantApi, ApiError> {
+        Ok(&self.tenancy)
+    }
+
+    fn admit(self: Arc<Self>, name: &Owner) -> Result<Arc<dyn ClusterApi>, ApiError> {
+        let (owner, tenant) = (name.clone(), self.tenancy.admit(name)?);
+        let own = OwnPins { owner, tenant, pinset: self.pinset.clone(), status: self.status.clone() };
+        Ok(Arc::new(TenantView { peer: self, own }))
     }
 
     fn check_readable(&self) -> BoxFuture<'_, Result<(), ApiError>> {

@@ -1,10 +1,11 @@
 //! Changes of the pinset that a client asks for: checks what it may do, and notes it in the audit log
 //! (reference/access.md).
 
-use super::Pinning;
+use super::{Making, Pinning};
 use cluster_core::{
     Pin, PinKey,
     access::{Caller, Scopes, weakening},
+    claims::Act,
     pinset::removed,
     ports::{
         cluster_api::ApiError,
@@ -24,6 +25,12 @@ impl Pinning {
         action: &'static str,
         operation: Operation,
     ) -> Result<(Pin, Etag), ApiError> {
+        let operation = match &by.tenant {
+            Some(owner) if operation.claim.is_none() => {
+                Box::pin(self.for_tenant(owner, operation, Making::default())).await?
+            }
+            _ => operation,
+        };
         let made = match operation.kind {
             OperationKind::Unpin(_) => {
                 by.check(Scopes::UNPIN, "unpin")?;
@@ -48,7 +55,7 @@ impl Pinning {
             if self.roster.is_raft {
                 self.pinset.read_barrier().await?;
             }
-            let checked = self.check_not_weaker(by, &operation.kind).await?;
+            let checked = self.check_not_weaker(by, &operation).await?;
             // A repeated request must have the condition that it had the first time.
             if operation.precondition != Precondition::None || operation.request_id.is_some() {
                 return self.submit(operation).await;
@@ -65,11 +72,14 @@ impl Pinning {
     }
 
     /// Returns the condition that the pin is still as it was checked.
-    async fn check_not_weaker(&self, by: &Caller, kind: &OperationKind) -> Result<Precondition, ApiError> {
+    async fn check_not_weaker(&self, by: &Caller, operation: &Operation) -> Result<Precondition, ApiError> {
+        let kind = &operation.kind;
         let (OperationKind::Pin(wish) | OperationKind::PinUpdate { pin: wish, .. }) = kind else {
             return Ok(Precondition::None);
         };
-        let Some((current, etag)) = self.pinset.pin_of(wish.key()).await? else {
+        // A request with an ID of its own replaces nothing.
+        let is_new = matches!(operation.claim.as_deref(), Some(Act::Make { request: Some(_), .. }));
+        let Some((current, etag)) = self.pin_seen_by(by, wish.key()).await?.filter(|_| !is_new) else {
             return Ok(Precondition::IfAbsent);
         };
         let refused = match kind {
@@ -81,11 +91,19 @@ impl Pinning {
     }
 
     pub(crate) async fn restore(&self, key: PinKey, by: Caller) -> Result<Pin, ApiError> {
-        let wanted = key.clone();
-        let found =
-            self.pinset.read(move |store| Ok(removed::get(&*store.snapshot()?, &wanted, now())?)).await?;
-        let Some(removed::Removed { mut pin, .. }) = found else {
-            return Err(match self.pinset.pin_of(key.clone()).await? {
+        let (found, request) = match &by.tenant {
+            Some(owner) => {
+                self.unpinned_claim(owner, key.clone()).await?.map(|claim| (claim.pin, claim.request)).unzip()
+            }
+            None => {
+                let wanted = key.clone();
+                let found =
+                    self.pinset.read(move |store| Ok(removed::get(&*store.snapshot()?, &wanted, now())?));
+                (found.await?.map(|removed| removed.pin), None)
+            }
+        };
+        let Some(mut pin) = found else {
+            return Err(match self.pin_seen_by(&by, key.clone()).await? {
                 Some(_) => {
                     ApiError::Impossible { what: "restore the pin", cause: "it is in the pinset".to_owned() }
                 }
@@ -100,7 +118,10 @@ impl Pinning {
         // Otherwise the pin that this one once replaced would be kept for it again.
         pin.options.pin_update = None;
         let operation = Operation::new(OperationKind::Pin(Box::new(pin)));
-        let operation = Operation { precondition: Precondition::IfAbsent, ..operation };
+        let mut operation = Operation { precondition: Precondition::IfAbsent, ..operation };
+        if let Some(owner) = &by.tenant {
+            operation = self.for_tenant(owner, operation, Making { request, ..Making::default() }).await?;
+        }
         Ok(self.submit_for(&by, "restore", operation).await?.0)
     }
 }

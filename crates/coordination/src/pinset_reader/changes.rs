@@ -13,7 +13,7 @@ use cluster_core::{
 };
 use futures_util::{StreamExt, stream};
 use std::{sync::Arc, time::Duration};
-use tokio::sync::watch;
+use tokio::{sync::watch, time::Instant};
 
 /// Number of batches of pinset changes to fetch per store read. A batch holds at most a few thousand changes.
 const BATCHES: usize = 4;
@@ -54,6 +54,33 @@ impl PinsetReader {
         let pages: BoxStream<'static, _> = Box::pin(pages);
         Ok(pages)
     }
+}
+
+/// Passes on the events that `keep` returns. While it leaves out all, the client still hears where the feed is.
+pub(crate) fn filtered<F>(
+    pages: BoxStream<'static, Result<EventPage, ApiError>>,
+    keep: impl Fn(Vec<Event>) -> F + Send + Sync + 'static,
+) -> BoxStream<'static, Result<EventPage, ApiError>>
+where
+    F: Future<Output = Result<Vec<Event>, ApiError>> + Send,
+{
+    Box::pin(stream::try_unfold((pages, keep), async |(mut pages, keep)| {
+        let began = Instant::now();
+        while let Some(page) = pages.next().await {
+            let page = match page? {
+                EventPage::Changes(events) => {
+                    match (events.last().map(|last| last.position), keep(events).await?) {
+                        (_, kept) if !kept.is_empty() => EventPage::Changes(kept),
+                        (Some(position), _) if began.elapsed() >= QUIET => EventPage::Quiet(position),
+                        _ => continue,
+                    }
+                }
+                quiet => quiet,
+            };
+            return Ok(Some((page, (pages, keep))));
+        }
+        Ok(None)
+    }))
 }
 
 /// One client's cursor into the change feed.

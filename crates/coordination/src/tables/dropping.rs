@@ -31,9 +31,7 @@ impl Tables {
     async fn drop_what_is_due(&self, scope: Scope, has_told: &mut bool) -> Result<(), ApiError> {
         let roster = &self.roster;
         roster.check_may_write()?;
-        let is_in_touch = roster.last_ping(&roster.local).report.is_some_and(|report| !report.is_behind);
-        // One peer is enough.
-        if !is_in_touch || self.others().any(|peer| peer < roster.local && roster.is_writer(&peer)) {
+        if !self.is_first_writer() {
             return Ok(());
         }
         let writers = self.other_writers().await?;
@@ -78,7 +76,7 @@ impl Tables {
         Ok(writers)
     }
 
-    async fn exchange_all_with(&self, writers: &BTreeSet<PeerId>, scope: Scope) -> bool {
+    pub(super) async fn exchange_all_with(&self, writers: &BTreeSet<PeerId>, scope: Scope) -> bool {
         let exchanges = Vec::from_iter(writers.iter().map(|writer| self.exchange(*writer, scope)));
         let exchanged: Vec<_> = stream::iter(exchanges).buffer_unordered(ASKED_AT_ONCE).collect().await;
         exchanged.iter().all(|exchanged| *exchanged == Some(Exchanged::All))

@@ -5,26 +5,51 @@ use crate::inventory::Inquiry;
 use cluster_core::{
     PeerId, access,
     ports::cluster_api::ApiError,
-    tables::{Audience, Rows, SealKeys, Seals, Write, comparing::Scope, stored},
+    tables::{ALL, Audience, Rows, SealKeys, Seals, Write, comparing::Scope, stored},
 };
 use cluster_runtime::{random, round};
 use std::time::Duration;
+use tokio::time::Instant;
+
+/// How often the pings are searched for a writer that knows no claims. For each pin, that would cost as much as the pin.
+const CHECK_EVERY: Duration = Duration::from_secs(1);
 
 /// Blocks bring these rows at once, so a comparison finds only those that a peer has missed.
 const COMPARE_EVERY: Duration = Duration::from_secs(3);
 
 impl Tables {
-    /// Makes the [rows of an operation](cluster_core::ports::consensus::Operation::rows).
-    ///
-    /// # Errors
-    /// If this peer may not write, or a writer does not know the tables.
-    pub async fn rows_for_pin(&self, writes: Vec<Write>) -> Result<Rows, ApiError> {
-        self.check_may_write().await?;
-        match self.roster.is_raft {
-            true => self.pinset.read_barrier().await?,
-            false => self.renew_seal().await?,
+    /// Checks that this peer may change claims, and sees to it that their rows can travel with their pins.
+    pub(crate) async fn prepare_for_claims(&self) -> Result<(), ApiError> {
+        if self.state.claims_checked.lock().is_none_or(|at| at.elapsed() >= CHECK_EVERY) {
+            self.check_may_write().await?;
+            self.require_known_to_all(ALL.len()).await?;
+            *self.state.claims_checked.lock() = Some(Instant::now());
         }
-        self.stamp(writes).await
+        if self.roster.is_raft { Ok(()) } else { self.renew_seal().await }
+    }
+
+    /// Writes rows that are too many to be kept in memory. With the Merkle-CRDT, comparisons spread them.
+    pub(crate) async fn write_many(&self, writes: Vec<Write>) -> Result<(), ApiError> {
+        self.amend(self.stamp(writes).await?).await
+    }
+
+    /// Like [`Tables::write_many`], for rows that have their times.
+    pub(crate) async fn amend(&self, rows: Rows) -> Result<(), ApiError> {
+        if !rows.is_empty() {
+            self.prepare_for_claims().await?;
+            self.consensus.change_tables(rows.into()).await?;
+        }
+        Ok(())
+    }
+
+    /// Fetches the rows of the running writers. Returns whether this peer has all of them now.
+    pub(crate) async fn get_all_rows(&self) -> bool {
+        if self.roster.is_raft {
+            return self.pinset.read_barrier().await.is_ok() && self.reload().await.is_ok();
+        }
+        let writers = self.others().filter(|peer| self.roster.is_writer(peer)).collect();
+        self.exchange_all_with(&writers, Scope::Small).await
+            & self.exchange_all_with(&writers, Scope::WithPins).await
     }
 
     /// Makes a new key whenever a peer that has the last one may have lost its trust: by a row, or by the configuration.

@@ -4,9 +4,11 @@ use super::running;
 use crate::{Informers, measuring::measure};
 use cluster_core::{
     Pin, TrackerStatus,
+    claims::usage,
     pinset::{TrackerInput, TrackerRow},
     ports::{
         IpfsConnector,
+        datastore::{Snapshot, StoreError},
         ipfs_connector::{IpfsError, PinProgress, PinRequest, says_no_room},
     },
     tracker::{Action, InFlight, InFlightPin, Job, JobResult},
@@ -14,6 +16,7 @@ use cluster_core::{
 use cluster_runtime::TrackerPort;
 use parking_lot::Mutex;
 use std::sync::Arc;
+use tokio::sync::Notify;
 
 /// What every job needs.
 pub(super) struct Tools {
@@ -22,10 +25,21 @@ pub(super) struct Tools {
     pub(super) informers: Informers,
 }
 
+/// What is to be pinned.
+pub(super) struct Request {
+    pin: PinRequest,
+    /// After how many bytes the fetch is stopped, because no owner's quota has room for more.
+    room: Option<u64>,
+}
+
 /// The request is boxed, because a job's future is copied several times on its way to the runtime.
-pub(super) fn request_for(pin: Pin) -> Box<PinRequest> {
+pub(super) fn request_for(view: &dyn Snapshot, pin: Pin) -> Result<Box<Request>, StoreError> {
+    let room = if pin.is_claimed { usage::room(view, &pin.key())? } else { None };
     let Pin { cid, depth, options, .. } = pin;
-    Box::new(PinRequest { cid, depth, origins: options.origins, update_from: options.pin_update })
+    Ok(Box::new(Request {
+        pin: PinRequest { cid, depth, origins: options.origins, update_from: options.pin_update },
+        room,
+    }))
 }
 
 impl Tools {
@@ -33,7 +47,7 @@ impl Tools {
     pub(super) async fn perform(
         &self,
         job: &Job,
-        request: Option<Box<PinRequest>>,
+        request: Option<Box<Request>>,
         failed: Option<Box<TrackerRow>>,
         in_flight: &InFlight,
     ) -> JobResult {
@@ -43,17 +57,15 @@ impl Tools {
             // The pin was removed while this job was starting. The tracker is notified of the removal separately.
             (_, None) => Ok(JobResult::Cancelled),
             (Action::Check, Some(request)) => {
-                ipfs.pin_status(request.cid, request.depth).await.map(|status| {
-                    if status.satisfies(request.depth) {
+                ipfs.pin_status(request.pin.cid, request.pin.depth).await.map(|status| {
+                    if status.satisfies(request.pin.depth) {
                         JobResult::Done { size: 0 }
                     } else {
                         JobResult::Missing
                     }
                 })
             }
-            (Action::Pin, Some(request)) => {
-                self.pin(job, request, failed, in_flight).await.map(|size| JobResult::Done { size })
-            }
+            (Action::Pin, Some(request)) => self.pin(job, request, failed, in_flight).await,
         };
         result.unwrap_or_else(|error| {
             let status = match job.action {
@@ -66,34 +78,45 @@ impl Tools {
         })
     }
 
-    /// Returns the size of the content; 0 if the daemon has not reported it.
     async fn pin(
         &self,
         job: &Job,
-        request: Box<PinRequest>,
+        request: Box<Request>,
         failed: Option<Box<TrackerRow>>,
         in_flight: &InFlight,
-    ) -> Result<u64, IpfsError> {
-        let (key, depth) = (&job.key, request.depth);
+    ) -> Result<JobResult, IpfsError> {
+        let (key, depth, room) = (&job.key, request.pin.depth, request.room);
         if failed.as_ref().is_some_and(|row| row.is_damaged) {
             self.ipfs.mend(key.cid(), depth).await?;
             self.port.transition(TrackerInput::Verified { key: key.clone() }).await;
             tracing::info!(target: "pintracker", cid = %key, "mended a damaged copy");
         }
-        let last = Arc::new(Mutex::new(None));
-        let (started, in_flight, seen) = (job.clone(), in_flight.clone(), last.clone());
+        let (last, too_large) = (Arc::new(Mutex::new(None)), room.map(|_| Arc::new(Notify::new())));
+        let (started, in_flight, seen, stop) =
+            (job.clone(), in_flight.clone(), last.clone(), too_large.clone());
         let sink = Arc::new(move |progress: PinProgress| {
             let mut seen = seen.lock();
             let request = seen.get_or_insert_with(|| running(&started));
             request.progress = progress;
             in_flight.start(started.key.clone(), request.clone());
+            stop.iter().filter(|_| progress.bytes > room).for_each(|stop| stop.notify_one());
         });
         self.informers.on_pin_event();
-        let pinned = self.ipfs.pin(*request, sink).await;
+        let pinning = self.ipfs.pin(request.pin, sink);
+        let pinned = match too_large {
+            Some(too_large) => {
+                tokio::select! { biased; pinned = pinning => Some(pinned), () = too_large.notified() => None }
+            }
+            None => Some(pinning.await),
+        };
         self.informers.on_pin_event();
         let bytes =
             last.lock().as_ref().and_then(|request: &InFlightPin| request.progress.bytes).unwrap_or(0);
         self.informers.on_stored(bytes);
+        let Some(pinned) = pinned else {
+            self.port.transition(TrackerInput::Measured { key: key.clone(), size: bytes }).await;
+            return Ok(JobResult::Failed(usage::NO_ROOM.to_owned()));
+        };
         if pinned.as_ref().is_err_and(|error| says_no_room(&error.to_string())) {
             // The planner looks for a peer that has room for this size.
             let size = Box::pin(measure(&*self.ipfs, key.cid(), depth)).await.unwrap_or(0).max(bytes);
@@ -101,6 +124,6 @@ impl Tools {
             let is_news = failed.is_none_or(|row| !says_no_room(&row.error));
             self.informers.report(|report| report.misfits += u64::from(is_news || report.misfits == 0));
         }
-        pinned.map(|()| bytes)
+        pinned.map(|()| JobResult::Done { size: bytes })
     }
 }

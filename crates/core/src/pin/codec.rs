@@ -29,6 +29,8 @@ struct PinMessage {
     named: Vec<Vec<u8>>,
     #[prost(sfixed64, tag = "110")]
     created: i64,
+    #[prost(bool, tag = "111")]
+    is_claimed: bool,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -95,6 +97,7 @@ impl Pin {
             timestamp: self.timestamp.map_or(0, |t| t.0),
             named: self.named.iter().map(|p| p.to_bytes()).collect(),
             created: self.created.map_or(0, |t| t.0),
+            is_claimed: self.is_claimed,
         }
         .encode_to_vec()
     }
@@ -136,6 +139,7 @@ impl Pin {
             },
             timestamp: (message.timestamp != 0).then_some(UnixSeconds(message.timestamp)),
             created: (message.created > 0).then_some(UnixNanos(message.created)),
+            is_claimed: message.is_claimed,
         })
     }
 

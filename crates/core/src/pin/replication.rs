@@ -68,6 +68,13 @@ impl ReplicationFactors {
         usize::try_from(self.min).unwrap_or(0).max(1)
     }
 
+    /// Returns the higher of each factor. Every peer is more than any number.
+    #[must_use]
+    pub fn at_least(self, other: Self) -> Self {
+        let higher = |one: i32, two: i32| one.cast_unsigned().max(two.cast_unsigned()).cast_signed();
+        Self { min: higher(self.min, other.min), max: higher(self.max, other.max) }
+    }
+
     /// Fills in each unset (zero) factor from `defaults`.
     #[must_use]
     pub fn or(self, defaults: Self) -> Self {

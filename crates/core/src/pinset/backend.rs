@@ -48,6 +48,14 @@ pub trait Backend: Send {
         Ok(())
     }
 
+    /// Returns the encoded versions of a pin that have lost to the present one, but were never unpinned.
+    ///
+    /// # Errors
+    /// When the store fails.
+    fn hidden_versions(&self, _: &Staged, _key: &PinKey) -> Result<Vec<Vec<u8>>, StoreError> {
+        Ok(Vec::new())
+    }
+
     /// Records a change that passed validation (`plan`). Called before the pin's row is updated.
     ///
     /// # Errors

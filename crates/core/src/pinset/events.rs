@@ -47,6 +47,13 @@ pub enum ChangeKind {
     Status(TrackedState),
     /// The pin was removed from the pinset, and this peer has nothing left to unpin.
     UnpinnedHere,
+    /// A claim on the CID was made, changed or ended. Only its owner is told.
+    Claim {
+        /// The [number](crate::claims::Owner::number) of the owner.
+        owner: u64,
+        /// The tag of the pin that the owner has now, if it has one.
+        etag: Option<Etag>,
+    },
 }
 
 /// An entry in the change feed, describing a change to one pin.
@@ -77,6 +84,9 @@ impl EventBatch {
                 ChangeKind::Unpinned => row.byte(2),
                 ChangeKind::Status(state) => row.byte(3).byte(state.number()),
                 ChangeKind::UnpinnedHere => row.byte(4),
+                ChangeKind::Claim { owner, etag } => {
+                    row.byte(5).raw(&owner.to_be_bytes()).bytes(etag.as_ref().map_or(&[], |etag| &etag.0))
+                }
             }
             .bytes(change.key.as_bytes());
         }
@@ -95,6 +105,10 @@ impl EventBatch {
                 2 => ChangeKind::Unpinned,
                 3 => ChangeKind::Status(TrackedState::from_number(reader.byte()?)?),
                 4 => ChangeKind::UnpinnedHere,
+                5 => ChangeKind::Claim {
+                    owner: super::row_codec::read_be(reader.fixed(8)?)?,
+                    etag: reader.bytes()?.try_into().ok().map(Etag),
+                },
                 _ => return None,
             };
             changes.push(Change { key: PinKey::from_bytes(reader.bytes()?).ok()?, kind });
@@ -216,6 +230,8 @@ mod tests {
             ChangeKind::Unpinned,
             ChangeKind::Status(TrackedState::Pinned),
             ChangeKind::UnpinnedHere,
+            ChangeKind::Claim { owner: 7, etag: None },
+            ChangeKind::Claim { owner: u64::MAX, etag: Some(Etag([8; 16])) },
         ];
         let batch = EventBatch {
             time: UnixMillis(5),

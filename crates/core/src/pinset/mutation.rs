@@ -206,13 +206,21 @@ impl Mutation<'_> {
         // tracker row, so that it neither loses its place in the queue nor has its request cancelled.
         if let (Some(old), Some(before)) = (old, before) {
             let same_job = before.depth == pin.depth && before.kind == pin.kind;
+            let is_claimed = before.is_claimed || pin.is_claimed;
             if same_job && old.state.is_queued() && old.state.wants_pin() && state.wants_pin() {
-                return;
+                // The pin may have a new owner, whose turn comes sooner.
+                let signal = || TrackerSignal { key: key.clone(), row: Some(old.clone()) };
+                return self.signals.extend(is_claimed.then(signal));
             }
-            // When a repair gives the pin to another peer or takes it from one, this copy goes on counting.
+            // When a repair gives the pin to another peer or takes it from one, this copy goes on counting. So it does when
+            // a claim comes or goes, which the other owners are not to notice.
             let only_moves = (before.timestamp, &before.options) == (pin.timestamp, &pin.options)
                 && before.allocations != pin.allocations;
-            if same_job && only_moves && old.state == TrackedState::Pinned && state.wants_pin() {
+            if same_job
+                && (only_moves || is_claimed)
+                && old.state == TrackedState::Pinned
+                && state.wants_pin()
+            {
                 return;
             }
             if same_job && old.state == state && state == TrackedState::Remote {

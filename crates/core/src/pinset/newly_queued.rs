@@ -52,7 +52,7 @@ impl NewlyQueued {
                 match change.kind {
                     ChangeKind::Status(STATE) => drop(loaded.keys.insert(change.key)),
                     ChangeKind::Status(_) | ChangeKind::UnpinnedHere => drop(loaded.keys.remove(&change.key)),
-                    ChangeKind::Pinned(_) | ChangeKind::Unpinned => {}
+                    ChangeKind::Pinned(_) | ChangeKind::Unpinned | ChangeKind::Claim { .. } => {}
                 }
             }
         }

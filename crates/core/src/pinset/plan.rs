@@ -6,7 +6,7 @@ use crate::{
     Pin, PinDepth, PinKey, PinKind, PinMode, ReplicationFactors, UnixMillis,
     allocation::allocate,
     ports::{
-        consensus::{Operation, OperationKind, Precondition, Rejection},
+        consensus::{Etag, Operation, OperationKind, Precondition, Rejection},
         datastore::{StoreError, Tree},
     },
 };
@@ -44,12 +44,10 @@ pub fn plan(
     staged: &Staged,
     now: UnixMillis,
 ) -> Result<Result<Planned, Rejection>, StoreError> {
-    match (&operation.precondition, current_row) {
-        (Precondition::None, _) | (Precondition::IfAbsent, None) => {}
-        (Precondition::IfMatch(tag), Some(row)) if *tag == stored_pin::etag(row) => {}
-        (Precondition::IfMatch(_) | Precondition::IfAbsent, _) => {
-            return Ok(Err(Rejection::PreconditionFailed));
-        }
+    if operation.precondition != Precondition::None
+        && let Err(rejection) = check_precondition(&operation.precondition, current_row.map(stored_pin::etag))
+    {
+        return Ok(Err(rejection));
     }
     match &operation.kind {
         OperationKind::Unpin(_) => Ok(plan_unpin(current)),
@@ -66,6 +64,18 @@ pub fn plan(
             debug_assert_eq!(pin.key(), *key);
             Ok(plan_update(pin, &source, current, now))
         }
+    }
+}
+
+/// Checks a condition against the tag of what the operation would replace.
+pub(crate) fn check_precondition(
+    precondition: &Precondition,
+    current: Option<Etag>,
+) -> Result<(), Rejection> {
+    match (precondition, current) {
+        (Precondition::None, _) | (Precondition::IfAbsent, None) => Ok(()),
+        (Precondition::IfMatch(tag), Some(current)) if *tag == current => Ok(()),
+        (Precondition::IfMatch(_) | Precondition::IfAbsent, _) => Err(Rejection::PreconditionFailed),
     }
 }
 
@@ -165,6 +175,8 @@ fn plan_update(
 /// Dates `pin`, whose `created` is the time at which the request arrived, if the submitting peer gave one.
 fn set_times(pin: &mut Pin, current: Option<&Pin>, now: UnixMillis) {
     pin.timestamp = Some(now.seconds());
+    // What a client has copied from a derived pin is the operator's own.
+    pin.is_claimed = false;
     match current {
         // With both times in the same second, the pin needs only one row in the index by time.
         None => pin.timestamp = pin.timestamp.min(pin.created_second()),

@@ -71,7 +71,10 @@ pub fn page(view: &dyn Snapshot, cursor: &mut Cursor, now: UnixMillis) -> Result
     let mut found = Vec::new();
     for (key, row) in cursor.next_page_of(view, SWEPT_ROWS)? {
         if let Ok(key) = PinKey::from_bytes(&key[PREFIX.len()..]) {
-            found.extend(restorable(view, &key, &row, now)?);
+            // Its tenants can restore what only they had pinned.
+            let is_operators =
+                |Removed { pin, .. }: &Removed| !pin.is_claimed || !pin.options.name.is_empty();
+            found.extend(restorable(view, &key, &row, now)?.filter(is_operators));
         }
     }
     Ok(found)

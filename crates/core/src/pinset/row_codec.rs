@@ -31,6 +31,12 @@ impl RowWriter {
         self
     }
 
+    /// Appends an integer that may be absent.
+    #[must_use]
+    pub fn optional(self, value: Option<u64>) -> Self {
+        value.into_iter().fold(self.byte(value.is_some().into()), Self::int)
+    }
+
     /// Appends a length-prefixed byte string.
     #[must_use]
     pub fn bytes(self, bytes: &[u8]) -> Self {
@@ -81,6 +87,11 @@ impl<'a> RowReader<'a> {
             }
         }
         None
+    }
+
+    /// Reads what [`RowWriter::optional`] has written.
+    pub fn optional(&mut self) -> Option<Option<u64>> {
+        if self.byte()? == 0 { Some(None) } else { self.int().map(Some) }
     }
 
     /// Reads a length-prefixed byte string.

@@ -36,6 +36,8 @@ pub struct PinSearch {
     pub name: Option<String>,
     /// The name must begin with this.
     pub name_prefix: Option<String>,
+    /// The name must have this in it, whatever the case of its letters. No index helps with that.
+    pub name_part: Option<String>,
     /// Entries that the metadata must have.
     pub metadata: Vec<(String, String)>,
     /// Matches pins created at or after this time.
@@ -78,6 +80,10 @@ pub enum SearchOrder {
     Newest,
     /// Earliest first; pins without a time of creation are left out.
     Oldest,
+    /// By name. Only the claims of a tenant can be sorted so.
+    Name,
+    /// By size. Only the claims of a tenant can be sorted so.
+    Largest,
 }
 
 /// An error from fetching a page of search results.
@@ -86,6 +92,9 @@ pub enum SearchError {
     /// The store failed.
     #[error(transparent)]
     Store(#[from] StoreError),
+    /// The order needs all pins to be read.
+    #[error("only a tenant's pins can be sorted by name or size: order must be newest or oldest")]
+    Order,
     /// The index that the search needs is not complete yet.
     #[error(
         "cannot search pins by {index} yet: the index is still being built, with {done} of {pins} pins done; try \
@@ -107,6 +116,7 @@ impl Default for PinSearch {
             kinds: PinKindFilter::ALL,
             name: None,
             name_prefix: None,
+            name_part: None,
             metadata: Vec::new(),
             created_from: None,
             created_before: None,
@@ -129,6 +139,10 @@ impl PinSearch {
         self.kinds.matches(pin.kind)
             && self.name.as_ref().is_none_or(|name| *name == options.name)
             && self.name_prefix.as_ref().is_none_or(|prefix| options.name.starts_with(prefix.as_str()))
+            && self
+                .name_part
+                .as_ref()
+                .is_none_or(|part| options.name.to_lowercase().contains(&part.to_lowercase()))
             && self.metadata.iter().all(|(key, value)| options.metadata.get(key) == Some(value))
             && self.created_from.is_none_or(|from| created.is_some_and(|at| at >= from))
             && self.created_before.is_none_or(|before| created.is_some_and(|at| at < before))
@@ -202,6 +216,9 @@ pub fn page(
     after: Option<Vec<u8>>,
     limit: usize,
 ) -> Result<FoundPins, SearchError> {
+    if matches!(search.order, SearchOrder::Name | SearchOrder::Largest) {
+        return Err(SearchError::Order);
+    }
     let mut rows = Rows::open(snapshot, search, after)?;
     let mut found = FoundPins { pins: Vec::new(), next: None };
     let mut looked_at = 0;

@@ -2,14 +2,14 @@
 
 use super::{
     add_input_error::AddInputError,
-    consensus::{BarrierError, MembershipError, SubmitError},
+    consensus::{BarrierError, MembershipError, Rejection, SubmitError},
     datastore::StoreError,
     event_position::EventPosition,
     ipfs_error::IpfsError,
     rpc::CallError,
     swarm::ConnectError,
 };
-use crate::{ErrorKind, PeerId, pinset::search::SearchError};
+use crate::{ErrorKind, PeerId, pinset::search::SearchError, tenant::OverQuota};
 
 /// Why an API operation failed.
 #[derive(Debug, thiserror::Error)]
@@ -125,6 +125,15 @@ pub enum ApiError {
     /// The caller's token lacks a scope.
     #[error(transparent)]
     NotAllowed(#[from] crate::access::NotAllowed),
+    /// A tenant may not do this.
+    #[error("{0}")]
+    NotForTenant(String),
+    /// A tenant has passed its limit on requests.
+    #[error("too many requests: the limit is {limit} a second, and all of them are used")]
+    TooManyRequests {
+        /// Requests a second.
+        limit: u64,
+    },
     /// Something other than a pin or a peer does not exist.
     #[error("{0}")]
     NotFound(String),
@@ -133,7 +142,18 @@ pub enum ApiError {
     Stopping,
 }
 
+impl From<OverQuota> for ApiError {
+    fn from(refusal: OverQuota) -> Self {
+        Self::Submit(Rejection::from(refusal).into())
+    }
+}
+
 impl ApiError {
+    /// Returns whether a quota is the cause.
+    pub fn is_over_quota(&self) -> bool {
+        matches!(self, Self::Submit(SubmitError::Rejected(Rejection::OverQuota(_))))
+    }
+
     /// Classifies the error.
     pub fn kind(&self) -> ErrorKind {
         match self {
@@ -146,14 +166,15 @@ impl ApiError {
                 ErrorKind::Unavailable
             }
             Self::CannotRemovePeers | Self::Forgotten { .. } => ErrorKind::Internal,
-            Self::ForgetSelf => ErrorKind::Invalid,
+            Self::ForgetSelf | Self::Search(SearchError::Order) => ErrorKind::Invalid,
             Self::PinsAtRisk { .. } | Self::Impossible { .. } => ErrorKind::Conflict,
             Self::Search(SearchError::Store(e)) => e.kind(),
             Self::Search(SearchError::NotReady { .. }) => ErrorKind::Busy,
             Self::BadPosition | Self::BadImport(_) | Self::AddInput(_) => ErrorKind::Invalid,
             Self::EventsGone { .. } => ErrorKind::Gone,
             Self::NotPinned | Self::UnknownPeer(_) | Self::NotFound(_) => ErrorKind::NotFound,
-            Self::FollowerMode | Self::NotAllowed(_) => ErrorKind::Forbidden,
+            Self::FollowerMode | Self::NotAllowed(_) | Self::NotForTenant(_) => ErrorKind::Forbidden,
+            Self::TooManyRequests { .. } => ErrorKind::Busy,
             Self::Unsupported { .. } => ErrorKind::Unsupported,
             Self::Stopping => ErrorKind::Unavailable,
         }

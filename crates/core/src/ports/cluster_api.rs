@@ -18,12 +18,13 @@ use super::{
     operator_api::OperatorApi,
     repair_api::RepairApi,
     swarm::Traffic,
+    tenant_api::{ClaimApi, TenantApi},
 };
-use crate::{Metric, Pin, PinKey, PinKindFilter, StatusFilter, UnixMillis, access::Caller};
+use crate::{Metric, Pin, PinKey, PinKindFilter, StatusFilter, UnixMillis, access::Caller, claims::Owner};
 use cid::Cid;
 use libp2p_identity::PeerId;
 use multiaddr::Multiaddr;
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 /// The connections among cluster peers and among their IPFS daemons (reference/behaviour.md#the-connection-graph).
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -143,6 +144,27 @@ pub trait ClusterApi: MembershipApi + BrowseApi + AddApi + RepairApi {
     /// [`ApiError::Unsupported`] if the implementation has none.
     fn operator(&self) -> Result<&dyn OperatorApi, ApiError> {
         Err(ApiError::Unsupported { what: "this request" })
+    }
+
+    /// Returns the operations that manage tenants.
+    ///
+    /// # Errors
+    /// [`ApiError::Unsupported`] if the implementation has none.
+    fn tenants(&self) -> Result<&dyn TenantApi, ApiError> {
+        Err(ApiError::Unsupported { what: "this request" })
+    }
+
+    /// Counts a request of `tenant`, and returns the cluster as the tenant sees it: with its pins, and no others.
+    ///
+    /// # Errors
+    /// If the tenant is suspended, or has passed its limit on requests.
+    fn admit(self: Arc<Self>, _tenant: &Owner) -> Result<Arc<dyn ClusterApi>, ApiError> {
+        Err(ApiError::Unsupported { what: "a tenant's token" })
+    }
+
+    /// Returns the claims of the tenant, if this is the view that [`ClusterApi::admit`] has given.
+    fn own_claims(&self) -> Option<&dyn ClaimApi> {
+        None
     }
 
     /// Fails with [`ApiError::NotReady`] unless the pinset of this peer can be read. Just after the start, it waits for that.

@@ -9,8 +9,10 @@ pub use strong::{BarrierError, MembershipError};
 use super::{BoxFuture, History, history::Progress};
 use crate::{
     ErrorKind, Pin, PinKey,
+    claims::Act,
     ports::datastore::StoreError,
     tables::{Change, Rows},
+    tenant::OverQuota,
 };
 use cid::Cid;
 use libp2p_identity::PeerId;
@@ -103,6 +105,8 @@ pub struct Operation {
     pub is_repair: bool,
     /// Rows of tables that are written if the operation is applied, in the same change.
     pub rows: Rows,
+    /// What is done to the claims on the CID; `None` if the operator pins or unpins.
+    pub claim: Option<Box<Act>>,
 }
 
 impl Operation {
@@ -116,6 +120,7 @@ impl Operation {
             ranked_candidates: Vec::new(),
             is_repair: false,
             rows: Rows::default(),
+            claim: None,
         }
     }
 }
@@ -205,6 +210,12 @@ pub enum Rejection {
     /// The idempotency key was already used for a different request.
     #[error("this idempotency key was used before for another request: use a new one")]
     RequestMismatch,
+    /// The operator has asked to unpin a CID that these tenants have pinned.
+    #[error("tenants have pinned this CID: {0}. `pin rm --force` ends their pins too")]
+    Claimed(String),
+    /// The tenant has no room for the pin.
+    #[error(transparent)]
+    OverQuota(#[from] OverQuota),
     /// The encoded pin is too large to fit into a CRDT delta.
     #[error(
         "the pin's record is too large ({size} bytes, limit {limit}): shorten its name, metadata or origins"
@@ -223,7 +234,8 @@ impl Rejection {
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::NotPinned => ErrorKind::NotFound,
-            Self::PreconditionFailed => ErrorKind::Conflict,
+            Self::PreconditionFailed | Self::Claimed(_) => ErrorKind::Conflict,
+            Self::OverQuota(_) => ErrorKind::Forbidden,
             Self::RequestMismatch => ErrorKind::Mismatch,
             Self::TooLarge { .. } => ErrorKind::Invalid,
             Self::DifferentKind { .. }

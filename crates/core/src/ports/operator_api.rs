@@ -7,8 +7,9 @@ use super::{
     history::{HistoryReport, PruneOptions},
 };
 use crate::{
-    Multiaddr, PeerId, Pin, PinKey,
+    Multiaddr, PeerId, Pin, PinKey, UnixMillis,
     access::{Caller, Grant, Scopes},
+    claims::Owner,
     pinset::removed::Removed,
 };
 use bytes::Bytes;
@@ -34,6 +35,9 @@ pub struct AuditEntry {
     pub name: String,
     /// The replication factors and the expiry that the pin has got.
     pub detail: String,
+    /// The tenant whose pin or token it was.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub tenant: String,
 }
 
 /// Which entries of the audit log to return.
@@ -48,6 +52,8 @@ pub struct AuditQuery {
     pub since: Option<u64>,
     /// Only those up to this time.
     pub until: Option<u64>,
+    /// Only those of this tenant.
+    pub tenant: Option<String>,
     /// Only the newest so many.
     pub limit: usize,
 }
@@ -94,6 +100,26 @@ impl std::fmt::Debug for Invited {
     }
 }
 
+/// Names a token. Each tenant has names of its own.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TokenName {
+    /// Whose token it is; `None` for one of the operator.
+    pub tenant: Option<Owner>,
+    /// Its name.
+    pub name: String,
+}
+
+/// What is known of a token.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct KnownToken {
+    /// Its name.
+    pub name: String,
+    /// What it allows.
+    pub grant: Grant,
+    /// When one of the running peers last took it.
+    pub last_used: Option<UnixMillis>,
+}
+
 /// The operations.
 pub trait OperatorApi: Send + Sync + 'static {
     /// Returns whose token this is; `None` if it is unknown, revoked or expired. Does not block.
@@ -102,16 +128,16 @@ pub trait OperatorApi: Send + Sync + 'static {
     /// Makes a token that holds on all peers, and returns it. Only its hash is stored.
     fn create_token(
         &self,
-        name: String,
+        name: TokenName,
         scopes: Scopes,
         lifetime: Option<Duration>,
     ) -> BoxFuture<'_, Result<Zeroizing<String>, ApiError>>;
 
-    /// Lists the tokens by name, expired ones too.
-    fn tokens(&self) -> Vec<(String, Grant)>;
+    /// Lists all tokens or those of a tenant, by name, expired ones too.
+    fn tokens(&self, tenant: Option<Owner>) -> BoxFuture<'_, Vec<KnownToken>>;
 
     /// Revokes a token. All running peers know it when this returns.
-    fn revoke_token(&self, name: String) -> BoxFuture<'_, Result<(), ApiError>>;
+    fn revoke_token(&self, name: TokenName) -> BoxFuture<'_, Result<(), ApiError>>;
 
     /// Makes an invitation for a trusted member, or for a follower.
     fn invite(&self, follower: bool) -> BoxFuture<'_, Result<Invited, ApiError>>;
@@ -128,8 +154,8 @@ pub trait OperatorApi: Send + Sync + 'static {
     /// Reads the audit logs of all peers.
     fn audit(&self, query: AuditQuery) -> BoxFuture<'_, Result<AuditTrail, ApiError>>;
 
-    /// Streams the pins that can be restored, in key order.
-    fn removed(&self) -> BoxStream<'static, Result<Vec<Removed>, ApiError>>;
+    /// Streams the pins that can be restored, of the operator or of a tenant.
+    fn removed(&self, tenant: Option<Owner>) -> BoxStream<'static, Result<Vec<Removed>, ApiError>>;
 
     /// Pins a removed pin again, as it was.
     fn restore(&self, key: PinKey, by: Caller) -> BoxFuture<'_, Result<Pin, ApiError>>;

@@ -7,7 +7,7 @@ use super::{
     stored,
 };
 use crate::{
-    pinset::{RowReader, RowWriter, Staged},
+    pinset::{RowReader, RowWriter, Staged, events},
     ports::datastore::{Datastore, Durability, Snapshot, StoreError, Tree},
 };
 
@@ -34,29 +34,35 @@ impl Change {
         *self == Self::default()
     }
 
-    /// Stages the change.
+    /// Stages the change. Returns its entries for the change feed.
     ///
     /// # Errors
     /// When the store fails.
-    pub fn stage(&self, staged: &mut Staged) -> Result<(), StoreError> {
+    pub fn stage(&self, staged: &mut Staged) -> Result<Vec<events::Change>, StoreError> {
+        let mut feed = Vec::new();
         for spec in ALL {
-            let mut floor = stored::staged_floor(staged, spec)?;
-            let mut raised = self.floors.get(spec.prefix).cloned().unwrap_or_default();
             let is_ours =
                 |(name, _): &(&str, &Version)| Spec::of(name).is_some_and(|of| of.prefix == spec.prefix);
+            if !self.floors.contains_key(spec.prefix)
+                && !self.rows.iter().chain(self.gone.iter()).any(|row| is_ours(&row))
+            {
+                continue;
+            }
+            let mut floor = stored::staged_floor(staged, spec)?;
+            let mut raised = self.floors.get(spec.prefix).cloned().unwrap_or_default();
             for (name, theirs) in self.rows.iter().filter(is_ours) {
                 let ours = stored::staged_version(staged, name)?;
                 if let Some(new) = merged(name, ours.as_ref(), theirs)
                     && (ours.is_some() || !floor.covers(theirs))
                 {
-                    stored::replace(staged, name, ours.as_ref(), Some(&new))?;
+                    feed.extend(stored::replace(staged, name, ours.as_ref(), Some(&new))?);
                 }
                 // A tombstone can go only if the floor covers the row that it replaced, whoever wrote that.
                 raised.0.entry(theirs.marker.1).or_default();
             }
             for (name, gone) in self.gone.iter().filter(is_ours) {
                 if stored::staged_version(staged, name)?.as_ref() == Some(gone) {
-                    stored::replace(staged, name, Some(gone), None)?;
+                    feed.extend(stored::replace(staged, name, Some(gone), None)?);
                 }
             }
             if spec.tombstones == Tombstones::Dropped && floor.raise(&raised) {
@@ -66,7 +72,7 @@ impl Change {
                 stored::drop_tombstones(staged, spec, &floor)?;
             }
         }
-        Ok(())
+        Ok(feed)
     }
 
     /// Returns whether the rows and the floors are in the store, or were overtaken there.
@@ -126,5 +132,5 @@ impl Change {
 pub(crate) fn split_facts(staged: &mut Staged) -> Result<(), StoreError> {
     let rows = stored::facts_of_0_3(staged.committed())?;
     staged.delete(Tree::Requests, stored::FACTS_OF_0_3.to_vec());
-    Change::from(rows.unwrap_or_default()).stage(staged)
+    Change::from(rows.unwrap_or_default()).stage(staged).map(drop)
 }

@@ -1,7 +1,11 @@
 //! The part of `state check` that compares the index of the tables with their rows.
 
-use super::stored::{DEPTH, DIGEST, Indexed, decode_digest, decode_row, digest_key, is_sound};
+use super::stored::{DEPTH, DIGEST, Indexed, claim_in, decode_digest, decode_row, digest_key, is_sound};
 use crate::{
+    claims::{
+        Claim,
+        index::{COUNTS, Counts},
+    },
     pinset::ranges::RangeDigest,
     ports::datastore::{Cursor, MAX_PAGE, Snapshot, StoreError, Tree},
 };
@@ -13,16 +17,15 @@ pub(crate) fn check(
     mut report: impl FnMut(Tree, &[u8], &str),
 ) -> Result<(), StoreError> {
     let (mut digests, mut entries) = (BTreeMap::<_, RangeDigest>::new(), 0_i64);
-    let mut cursor = Cursor::all(Tree::Tables);
+    let (mut cursor, mut recount) = (Cursor::all(Tree::Tables), Recount::default());
     while !cursor.is_done() {
         for row in cursor.next_page_of(view, MAX_PAGE)? {
             if !is_sound(&row) {
                 report(Tree::Tables, &[], "a row cannot be read");
             }
-            let Some(indexed) = decode_row(&row).and_then(|(name, version)| Indexed::of(&name, &version))
-            else {
-                continue;
-            };
+            let Some((name, version)) = decode_row(&row) else { continue };
+            let Some(indexed) = Indexed::of(&name, &version) else { continue };
+            claim_in(&name, &version).into_iter().for_each(|claim| recount.add(claim));
             for key in indexed.keys {
                 match view.get(Tree::TableIndex, &key)? {
                     Some(_) => entries += 1,
@@ -38,7 +41,11 @@ pub(crate) fn check(
     let mut cursor = Cursor::all(Tree::TableIndex);
     while !cursor.is_done() {
         for (key, row) in cursor.next_page_of(view, MAX_PAGE)? {
-            if key.first() != Some(&DIGEST) {
+            if key.first() == Some(&COUNTS) {
+                if recount.counts.remove(&key) != Some(Counts::decode(Some(row))) {
+                    report(Tree::TableIndex, &[], "the usage of a tenant does not match its claims");
+                }
+            } else if key.first() != Some(&DIGEST) {
                 entries -= 1;
             } else if digests.remove(&key).is_none_or(|digest| Some(digest) != decode_digest(&row)) {
                 report(Tree::TableIndex, &key, "the digest does not match the rows");
@@ -46,8 +53,29 @@ pub(crate) fn check(
         }
     }
     digests.keys().for_each(|key| report(Tree::TableIndex, key, "the digest is missing"));
+    if recount.counts.values().any(|counts| *counts != Counts::default()) {
+        report(Tree::TableIndex, &[], "the usage of a tenant is missing");
+    }
     if entries != 0 {
         report(Tree::TableIndex, &[], &format!("{} rows belong to no row of a table", -entries));
     }
     Ok(())
+}
+
+/// Adds up the claims, which come by CID and owner.
+#[derive(Default)]
+struct Recount {
+    counts: BTreeMap<Vec<u8>, Counts>,
+    /// Those that have come of the last CID and owner.
+    own: Vec<Claim>,
+}
+
+impl Recount {
+    fn add(&mut self, claim: Claim) {
+        self.own.retain(|last| last.owner == claim.owner && last.pin.cid == claim.pin.cid);
+        let (counts, before) =
+            (self.counts.entry(Counts::key(&claim.owner)).or_default(), Counts::of(&self.own));
+        self.own.push(claim);
+        *counts = counts.replace(before, Counts::of(&self.own));
+    }
 }

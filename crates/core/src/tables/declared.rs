@@ -1,7 +1,12 @@
 //! The tables of a cluster.
 
 use super::{Audience, Row, SealKeys, Spec, Table, Tombstones, Version, Voucher};
-use crate::{PeerId, UnixMillis, access::Grant};
+use crate::{
+    PeerId, UnixMillis,
+    access::Grant,
+    claims::{self, Claim, Owner},
+    tenant::{DailyUsage, Tenant},
+};
 use crdts::CvRDT;
 
 macro_rules! tables {
@@ -52,8 +57,12 @@ tables! {
     Invitations "pass/": String => UnixMillis, Guarded, Dropped, later_wins;
     /// The keys with which each peer seals rows into its blocks.
     Seals "seal/": PeerId => SealKeys, Guarded, Kept, later_wins;
-    /// Who wants a pin kept: its CID, a slash, and the owner.
-    Claims "claim/": String => (), WithPins, Dropped, later_wins;
+    /// Who wants a pin kept, by CID, owner and request.
+    Claims "claim/": String => Claim, WithPins, Dropped, claims::merge;
+    /// The tenants, also removed ones.
+    Tenants "tenant/": Owner => Tenant, Guarded, Kept, later_wins;
+    /// What each tenant has used, by tenant and day.
+    UsageDays "usage/": String => DailyUsage, WithPins, Kept, later_wins;
 }
 
 /// How many of [`ALL`] a peer of 0.3.0 knows. It keeps them together in one row, its *facts*.

@@ -22,6 +22,11 @@ pub(super) fn read_version(from: &mut RowReader<'_>) -> Option<Version> {
     Some(LWWReg { val, marker: (from.int()?, PeerId::from_bytes(from.bytes()?).ok()?) })
 }
 
+/// Decodes a row of `Tree::Tables`.
+pub(crate) fn decode_version(row: &[u8]) -> Option<Version> {
+    read_version(&mut RowReader::new(row, VERSION)?)
+}
+
 pub(super) fn name_of<T: Table>(key: &T::Key) -> String {
     [T::SPEC.prefix, &key.text()].concat()
 }

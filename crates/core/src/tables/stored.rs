@@ -2,13 +2,14 @@
 //! what follows from them: the rows by bucket, the digests of the buckets, and the tombstones by time.
 
 use super::{
-    ALL, Audience, Floor, Floors, Rows, Spec, Table, Tombstones, Version, Write,
+    ALL, Audience, Claims, Floor, Floors, Rows, Spec, Table, Tombstones, Version, Write,
     floor::{dropping, is_covered},
-    rows::{VERSION, live, name_of, read_version, write_version},
+    rows::{VERSION, decode_version as decode, live, name_of, write_version},
 };
 use crate::{
     PeerId, UnixMillis,
-    pinset::{RowReader, RowWriter, Staged, ranges::RangeDigest},
+    claims::{self, Claim},
+    pinset::{RowReader, RowWriter, Staged, events, ranges::RangeDigest},
     ports::datastore::{Cursor, MAX_PAGE, Row, Snapshot, StoreError, Tree, prefix_end},
 };
 use sha2::{Digest as _, Sha256};
@@ -36,10 +37,6 @@ fn hash(bytes: &[u8]) -> u64 {
 
 fn encode(version: &Version) -> Vec<u8> {
     write_version(RowWriter::new(VERSION), version).finish()
-}
-
-fn decode(row: &[u8]) -> Option<Version> {
-    read_version(&mut RowReader::new(row, VERSION)?)
 }
 
 pub(super) fn decode_row((key, row): &Row) -> Option<(String, Version)> {
@@ -96,18 +93,23 @@ impl Indexed {
         if version.val.is_empty() && spec.tombstones == Tombstones::Dropped {
             keys.push([&tombstones_of(spec), &version.marker.0.to_be_bytes()[..], name.as_bytes()].concat());
         }
+        keys.extend(claim_in(name, version).iter().flat_map(claims::index::keys));
         let whole = write_version(RowWriter::new(VERSION).bytes(name.as_bytes()), version);
         Some(Self { keys, bucket, hash: hash(&whole.finish()) })
     }
 }
 
-/// Replaces the version `old` of a row by `new`, in the index too.
+pub(super) fn claim_in(name: &str, version: &Version) -> Option<Claim> {
+    name.starts_with(Claims::SPEC.prefix).then(|| live::<Claims>(version))?
+}
+
+/// Replaces the version `old` of a row by `new`, in the index too. Returns the entry for the change feed, if there is one.
 pub(super) fn replace(
     staged: &mut Staged,
     name: &str,
     old: Option<&Version>,
     new: Option<&Version>,
-) -> Result<(), StoreError> {
+) -> Result<Option<events::Change>, StoreError> {
     match new {
         Some(new) => staged.put(Tree::Tables, name.into(), encode(new)),
         None => staged.delete(Tree::Tables, name.into()),
@@ -132,26 +134,31 @@ pub(super) fn replace(
             }
         }
     }
-    Ok(())
+    let [old, new] = [old, new].map(|version| claim_in(name, version?));
+    claims::index::on_replaced(staged, old, new)
 }
 
 /// Overwrites or deletes whatever has `key` in [`Tree::Tables`], without merging. For a snapshot of Raft.
 ///
 /// # Errors
 /// When the store fails.
-pub fn overwrite(staged: &mut Staged, key: Vec<u8>, new: Option<&[u8]>) -> Result<(), StoreError> {
+pub fn overwrite(
+    staged: &mut Staged,
+    key: Vec<u8>,
+    new: Option<&[u8]>,
+) -> Result<Option<events::Change>, StoreError> {
     match (std::str::from_utf8(&key).ok().filter(|name| Spec::of(name).is_some()), new) {
         (Some(name), _) => {
             let old = staged_version(staged, name)?;
-            replace(staged, name, old.as_ref(), new.and_then(decode).as_ref())?;
+            return replace(staged, name, old.as_ref(), new.and_then(decode).as_ref());
         }
         (None, Some(floor)) => staged.put(Tree::Tables, key, floor.to_vec()),
         (None, None) => staged.delete(Tree::Tables, key),
     }
-    Ok(())
+    Ok(None)
 }
 
-pub(super) fn staged_version(staged: &Staged, name: &str) -> Result<Option<Version>, StoreError> {
+pub(crate) fn staged_version(staged: &Staged, name: &str) -> Result<Option<Version>, StoreError> {
     Ok(staged.get(Tree::Tables, name.as_bytes())?.and_then(|row| decode(&row)))
 }
 
@@ -163,7 +170,25 @@ pub fn staged_row<T: Table>(staged: &Staged, key: &T::Key) -> Result<Option<T::R
     Ok(staged_version(staged, &name_of::<T>(key))?.as_ref().and_then(live::<T>))
 }
 
-pub(super) fn version(view: &dyn Snapshot, name: &str) -> Result<Option<Version>, StoreError> {
+/// Reads the row under `key`.
+///
+/// # Errors
+/// When the store fails.
+pub fn row<T: Table>(view: &dyn Snapshot, key: &T::Key) -> Result<Option<T::Row>, StoreError> {
+    Ok(version(view, &name_of::<T>(key))?.as_ref().and_then(live::<T>))
+}
+
+/// Returns whether a table that drops its tombstones has ever had a row.
+pub(crate) fn was_written<T: Table>(staged: &Staged) -> Result<bool, StoreError> {
+    staged.has(Tree::Tables, &floor_key(&T::SPEC))
+}
+
+/// Like [`was_written`], for the claims in a snapshot.
+pub(crate) fn has_had_claims(view: &dyn Snapshot) -> Result<bool, StoreError> {
+    Ok(view.get(Tree::Tables, &floor_key(&Claims::SPEC))?.is_some())
+}
+
+pub(crate) fn version(view: &dyn Snapshot, name: &str) -> Result<Option<Version>, StoreError> {
     Ok(view.get(Tree::Tables, name.as_bytes())?.and_then(|row| decode(&row)))
 }
 
@@ -237,17 +262,24 @@ pub fn stamp(
     for Write { name, value } in writes {
         let mut latest = version(view, &name)?.map_or(0, |version| version.marker.0);
         if let Some(spec) = Spec::of(&name) {
-            let prefix = tombstones_of(spec);
-            let end = prefix_end(&prefix).unwrap_or_default();
-            let newest =
-                view.page_back(Tree::TableIndex, Bound::Included(&prefix), Bound::Excluded(&end), 1)?;
-            let deleted =
-                newest.first().and_then(|(key, _)| read_tombstone(&prefix, key)).map_or(0, |(time, _)| time);
+            let deleted = after_tombstones(view, spec)? - 1;
             latest = latest.max(deleted).max(floors.get(spec.prefix).map_or(0, Floor::highest));
         }
         rows.0.insert(name, Version { val: value, marker: (latest.saturating_add(1).max(now.0), author) });
     }
     Ok(rows)
+}
+
+/// Returns the first time after all tombstones of a table.
+pub(crate) fn after_tombstones(view: &dyn Snapshot, spec: &Spec) -> Result<u64, StoreError> {
+    let prefix = tombstones_of(spec);
+    let end = prefix_end(&prefix).unwrap_or_default();
+    let newest = view.page_back(Tree::TableIndex, Bound::Included(&prefix), Bound::Excluded(&end), 1)?;
+    Ok(newest
+        .first()
+        .and_then(|(key, _)| read_tombstone(&prefix, key))
+        .map_or(0, |(time, _)| time)
+        .saturating_add(1))
 }
 
 /// Makes `rows` win over what was staged since their [`stamp`], so that they follow each other as their pins do.

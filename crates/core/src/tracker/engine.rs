@@ -7,6 +7,7 @@ use super::{
     listing::Listing,
     releases::{self, Releases},
     retries::Retries,
+    shares::Shares,
 };
 use crate::ports::content::SMALL_PIN;
 use crate::{
@@ -16,6 +17,7 @@ use crate::{
         datastore::{Snapshot, StoreError, Tree},
         ipfs_connector::IpfsPin,
     },
+    tables::stored,
 };
 use std::{
     collections::{HashMap, HashSet},
@@ -32,6 +34,9 @@ const MAX_SETTLING: usize = 1024;
 /// Reading the daemon's pin listing pauses while this many pins have a running job or an uncommitted result. Higher
 /// than [`MAX_SETTLING`], because a listing yields results in bulk and the writer should be kept busy.
 const MAX_LISTED: usize = 4 * MAX_SETTLING;
+
+/// How many pins one event moves from the lanes to the queues of their owners, as after a restart.
+const MOVED_AT_ONCE: usize = 1024;
 
 #[derive(Debug, Clone, Copy)]
 struct Running {
@@ -52,6 +57,9 @@ pub struct Tracker {
     priority: Lane,
     normal: Lane,
     unpins: [Lane; 2],
+    shares: Shares,
+    /// Whether the owners of claims get the next free request, or else the lanes.
+    is_turn_of_shares: bool,
     retries: Retries,
     releases: Releases,
     catching_up: CatchingUp,
@@ -76,6 +84,8 @@ impl Tracker {
             priority: Lane::new(TrackedState::PinQueuedPriority),
             normal: Lane::new(TrackedState::PinQueued),
             unpins: [Lane::new(TrackedState::UnpinQueued), Lane::new(TrackedState::RemoteUnpinQueued)],
+            shares: Shares::default(),
+            is_turn_of_shares: false,
             retries: Retries::new(config.backoff),
             releases: Releases::new(),
             catching_up: CatchingUp::new(),
@@ -101,8 +111,12 @@ impl Tracker {
         view: &dyn Snapshot,
         commands: &mut Vec<TrackerCommand>,
     ) -> Result<(), StoreError> {
+        if !self.shares.is_on && (self.last_tick.is_none() || matches!(event, TrackerEvent::Tick { .. })) {
+            self.shares.is_on = stored::has_had_claims(view)?;
+            self.retries.goes_round = self.shares.is_on;
+        }
         match event {
-            TrackerEvent::Signal(signal) => self.on_signal(signal, commands),
+            TrackerEvent::Signal(signal) => self.on_signal(signal, view, commands)?,
             TrackerEvent::Finished { key, revision, result, random } => {
                 self.on_finished(&key, revision, result, random, now, view, commands)?;
             }
@@ -204,27 +218,30 @@ impl Tracker {
         self.running.contains_key(key) || self.settling.contains(key)
     }
 
-    fn on_signal(&mut self, signal: TrackerSignal, commands: &mut Vec<TrackerCommand>) {
+    fn on_signal(
+        &mut self,
+        signal: TrackerSignal,
+        view: &dyn Snapshot,
+        commands: &mut Vec<TrackerCommand>,
+    ) -> Result<(), StoreError> {
         let TrackerSignal { key, row } = signal;
         self.settling.remove(&key);
         if let Some(running) = self.running.get_mut(&key) {
             running.compare(&key, row.as_ref().map(|row| row.revision), commands);
         }
-        if let Some(row) = row {
-            self.enqueue(key, &row);
-        }
+        row.map_or(Ok(()), |row| self.enqueue(key, &row, view))
     }
 
     /// Adds a pin to the queue for its state, if that state has one.
-    fn enqueue(&mut self, key: PinKey, row: &TrackerRow) {
+    fn enqueue(&mut self, key: PinKey, row: &TrackerRow, view: &dyn Snapshot) -> Result<(), StoreError> {
         match row.state {
-            TrackedState::PinQueuedPriority => {
+            TrackedState::PinQueuedPriority | TrackedState::PinQueued => {
                 self.listing.on_queued();
-                self.priority.push(key);
-            }
-            TrackedState::PinQueued => {
-                self.listing.on_queued();
-                self.normal.push(key);
+                match row.state {
+                    _ if self.shares.take(view, &key)? => {}
+                    TrackedState::PinQueued => self.normal.push(key),
+                    _ => self.priority.push(key),
+                }
             }
             TrackedState::UnpinQueued => {
                 self.catching_up.on_removal();
@@ -240,6 +257,7 @@ impl Tracker {
             | TrackedState::Sharded
             | TrackedState::UnexpectedlyUnpinned => {}
         }
+        Ok(())
     }
 
     #[expect(clippy::too_many_arguments, reason = "the parts of one event")]
@@ -262,12 +280,12 @@ impl Tracker {
             self.listing.on_removed(&key);
         }
         if action == Action::Pin {
-            self.extra_pins = match result {
-                JobResult::Done { size: 1..=SMALL_PIN } => {
-                    self.config.more_small_pins.min(self.extra_pins + 1)
-                }
-                _ => self.extra_pins / 2,
+            let extra = |extra: usize| match result {
+                JobResult::Done { size: 1..=SMALL_PIN } => self.config.more_small_pins.min(extra + 1),
+                _ => extra / 2,
             };
+            self.shares.on_finished(&key, extra);
+            self.extra_pins = extra(self.extra_pins);
         }
         let transition = match (action, result) {
             _ if outdated => None,
@@ -298,7 +316,7 @@ impl Tracker {
                 // Keys are dropped from the queue if they come up while their job is running, so requeue the pin in
                 // case it still needs work.
                 if let Some(row) = read::tracker_row(view, &key)? {
-                    self.enqueue(key, &row);
+                    self.enqueue(key, &row, view)?;
                 }
             }
         }
@@ -379,14 +397,40 @@ impl Tracker {
             let Some(key) = next else { break };
             self.consider(key, Action::Unpin, now, view, commands)?;
         }
+        let mut moved = 0;
         while self.may_start(Action::Pin, self.config.concurrent_pins.saturating_add(self.extra_pins)) {
-            let Some(key) = self.next_pin(now, view)? else { break };
-            self.consider(key, Action::Pin, now, view, commands)?;
+            let is_turn_of_shares = std::mem::replace(&mut self.is_turn_of_shares, true);
+            if is_turn_of_shares && self.consider_share(now, view, commands)? {
+                self.is_turn_of_shares = false;
+                continue;
+            }
+            match if moved < MOVED_AT_ONCE { self.next_pin(now, view)? } else { None } {
+                Some(key) if self.shares.take(view, &key)? => moved += 1,
+                Some(key) => self.consider(key, Action::Pin, now, view, commands)?,
+                None if is_turn_of_shares => break,
+                None => {}
+            }
         }
         if self.settling.len() + releases::PAGE <= MAX_SETTLING && !self.catching_up.is_behind {
             commands.extend(self.releases.ask(now, view)?.map(TrackerCommand::Ask));
         }
         Ok(())
+    }
+
+    /// Dequeues a pin that has claims, and starts its job if it needs one. Returns `false` if no owner may start one.
+    fn consider_share(
+        &mut self,
+        now: UnixMillis,
+        view: &dyn Snapshot,
+        commands: &mut Vec<TrackerCommand>,
+    ) -> Result<bool, StoreError> {
+        let Some((owner, key)) = self.shares.pop(view, (self.config.concurrent_pins / 2).max(1))? else {
+            return Ok(false);
+        };
+        let before = self.count(Action::Pin);
+        self.consider(key.clone(), Action::Pin, now, view, commands)?;
+        self.shares.on_popped(owner, (self.count(Action::Pin) > before).then_some(key));
+        Ok(true)
     }
 
     /// Dequeues the next pin: due retries first, then the priority queue, then the normal queue. To avoid starvation,

@@ -19,11 +19,14 @@ pub(super) struct Retries {
     are_more: bool,
     /// Whether a retry has started since `due` was filled. If not, the store would give the same pins again.
     has_started: bool,
+    /// Whether each look goes on behind the last. The most overdue retries may all wait for the turn of one owner.
+    pub(super) goes_round: bool,
+    after: Option<Vec<u8>>,
 }
 
 impl Retries {
     pub(super) fn new(backoff: Backoff) -> Self {
-        Self { backoff, due: Vec::new(), are_more: false, has_started: false }
+        Self { backoff, due: Vec::new(), are_more: false, has_started: false, goes_round: false, after: None }
     }
 
     /// Returns the time at which to retry after `failures` failed attempts. `random` provides the jitter.
@@ -38,7 +41,10 @@ impl Retries {
     pub(super) fn look(&mut self, now: UnixMillis, view: &dyn Snapshot) -> Result<(), StoreError> {
         if self.due.is_empty() {
             let to = now.0.saturating_add(1).to_be_bytes();
-            let rows = view.page(Tree::ByNextAttempt, Bound::Unbounded, Bound::Excluded(&to), DUE_PAGE)?;
+            let after = self.after.take().filter(|after| after[..] < to[..]);
+            let from = after.as_deref().map_or(Bound::Unbounded, Bound::Excluded);
+            let rows = view.page(Tree::ByNextAttempt, from, Bound::Excluded(&to), DUE_PAGE)?;
+            self.after = rows.get(DUE_PAGE - 1).filter(|_| self.goes_round).map(|(key, _)| key.clone());
             self.due =
                 rows.iter().rev().filter_map(|(key, _)| PinKey::from_bytes(key.get(8..)?).ok()).collect();
             (self.are_more, self.has_started) = (rows.len() == DUE_PAGE, false);

@@ -155,7 +155,7 @@ fn a_search_finds_the_same_pins_as_a_full_scan() {
             };
             let mut times: Vec<Option<UnixSeconds>> = found.iter().map(time).collect();
             match search.order {
-                SearchOrder::Any => {}
+                SearchOrder::Any | SearchOrder::Name | SearchOrder::Largest => {}
                 SearchOrder::Oldest => assert!(times.is_sorted()),
                 SearchOrder::Newest => {
                     times.reverse();

@@ -8,7 +8,7 @@ use cluster_core::{
         datastore::{Batch, Datastore, Durability, Tree},
     },
     tables::{
-        Change, Claims, Drains, Invitations, Rows, Write,
+        Change, Drains, Invitations, Rows, Write,
         comparing::{Answer, Comparison, Question, Scope},
         stored,
     },
@@ -247,7 +247,11 @@ fn rows_follow_their_pin_whatever_their_times_and_a_refused_change_writes_none()
     let mut writer = crate::pinset::open(Arc::new(peer.store.clone()), peer.id);
     let [add, remove] = [OperationKind::Pin(Box::new(pin.clone())), OperationKind::Unpin(pin.key())];
     let with_row = |kind: &OperationKind, owner: &str, time| {
-        let write = Write::set::<Claims>(&owner.to_owned(), *kind == add);
+        let write = if *kind == add {
+            Write::put::<Invitations>(&owner.to_owned(), &END)
+        } else {
+            Write::delete::<Invitations>(&owner.to_owned())
+        };
         let rows = stored::stamp(&*peer.store.snapshot().unwrap(), vec![write], peer.id, UnixMillis(time));
         Operation { rows: rows.unwrap(), ..Operation::new(kind.clone()) }
     };
@@ -264,7 +268,7 @@ fn rows_follow_their_pin_whatever_their_times_and_a_refused_change_writes_none()
         let (_, outcome) = writer.commit(END).unwrap().outcomes.remove(0);
         assert_eq!(matches!(outcome, Outcome::Submit(Ok(_))), is_applied, "{outcome:?}");
         let stored = peer.tables().rows;
-        assert_eq!(Vec::from_iter(stored.keys::<Claims>()), owners);
+        assert_eq!(Vec::from_iter(stored.keys::<Invitations>()), owners);
         assert_eq!(stored.len(), rows);
     }
 }

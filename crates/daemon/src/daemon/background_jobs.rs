@@ -5,7 +5,7 @@ use super::{
     assembly::{Assembly, WorkerParts},
     content_metrics,
     joining::{self, Bootstrap},
-    raft_member, settings,
+    raft_member, settings, tenant_metrics,
 };
 use cluster_blockstore::{node_pins::NodePins, upkeep_job};
 use cluster_config::Prepared;
@@ -153,6 +153,7 @@ impl Assembly {
             interval: config.cluster.state_sync_interval,
         };
         jobs.run_until_stop("expiry", OnEnd::Stop, expiry.run());
+        jobs.run_until_stop("claims", OnEnd::Stop, self.peer.claim_upkeep.clone().run());
         if config.cluster.disable_repinning {
             tracing::warn!(
                 target: "planner",
@@ -165,6 +166,9 @@ impl Assembly {
             let job =
                 content_metrics::run(self.registry.clone(), self.peer.clone(), config.monitor.check_interval);
             jobs.run_until_stop("content health", OnEnd::Nothing, job);
+            let job =
+                tenant_metrics::run(self.registry.clone(), self.peer.clone(), config.monitor.check_interval);
+            jobs.run_until_stop("tenant usage", OnEnd::Nothing, job);
         }
     }
 

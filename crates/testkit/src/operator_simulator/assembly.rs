@@ -261,20 +261,14 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
     spawn(peer.contact.clone().watch());
     if !machine.is_follower {
         spawn(
-            Expiry {
-                store,
-                consensus: consensus.clone(),
-                network: ports,
-                contact,
-                local: machine.id,
-                interval: 10 * SECOND,
-            }
-            .run(),
+            Expiry { store, consensus, network: ports, contact, local: machine.id, interval: 10 * SECOND }
+                .run(),
         );
         spawn(peer.repairs.clone().plan());
+        spawn(peer.claim_upkeep.clone().run());
     }
     machine.state.lock().running =
-        Some(Arc::new(Running { host, peer: peer.clone(), consensus, link, trust, board, informers, inbox }));
+        Some(Arc::new(Running { host, peer: peer.clone(), link, trust, board, informers, inbox }));
     if let Some(through) = joins {
         while peer.membership.join(format!("/p2p/{through}").parse::<Multiaddr>()?).await.is_err() {
             sleep(2 * SECOND).await;

@@ -1,140 +1,185 @@
-//! The end of some runs: rows are written together with pins (reference/tables.md#rows-and-a-pin-in-one-change).
+//! What tenants do to a few CIDs that they share, and what the operator does to those.
 
 use super::{
-    faults,
     model::{Machine, World},
-    retiring,
-    verdict::{pins_of, tables_of, until_agreed},
+    promises::{Blocks, Due, PinPromise},
+    using::{self, Outcome, api_for, outcome, some_factors, stored_pin},
+    verdict::until_agreed,
 };
-use anyhow::{Context, Result, ensure};
 use cluster_core::{
     Cid, Pin, PinKey,
+    access::Caller,
+    claims::Owner,
     ports::{
-        Datastore,
-        consensus::{Etag, Operation, OperationKind, Precondition},
-        datastore::{MAX_PAGE, Tree},
+        ClusterApi,
+        cluster_api::{ApiError, PinWish},
+        consensus::Precondition,
     },
-    tables::{Claims, Write},
 };
+use cluster_runtime::now;
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
-use tokio::time::sleep;
 
-const OWNER: &str = "the-secret-owner";
-const NAME: &str = "claimed";
+/// No block may show this, because followers and Go peers get the blocks.
+pub(super) const SECRET: &str = "secret";
+
+/// The tenant with a quota of pins, and that quota.
+pub(super) const SMALL: (&str, u64) = ("secret-small", 2);
+
+/// The tenant that may be removed.
+const LEAVING: &str = "secret-leaving";
+
+pub(super) const TENANTS: [&str; 4] = ["secret-a", "secret-b", SMALL.0, LEAVING];
+
+const SHARED_CIDS: usize = 4;
+
+pub(super) async fn create_tenants(world: &World) -> Option<()> {
+    for name in TENANTS {
+        let (owner, max_pins) = (name.parse().ok()?, (name == SMALL.0).then_some(SMALL.1));
+        let edit =
+            Box::new(move |tenant: &mut cluster_core::tenant::Tenant| tenant.quota.max_pins = max_pins);
+        world.joined_writer()?.command(async |peer| peer.tenants()?.create(owner, edit).await).await;
+    }
+    until_agreed(world, 30).await.then_some(())
+}
+
+/// One act, or two on one CID at the same time.
+pub(super) async fn act(world: &Arc<World>) -> Option<()> {
+    let cids = BTreeSet::from_iter(world.promises.lock().claims.keys().map(|(cid, _)| *cid));
+    if cids.len() < SHARED_CIDS && (cids.is_empty() || world.chance(30)) {
+        return upload(world, world.pick(TENANTS[..2].iter())?.parse().ok()?).await;
+    }
+    let (cid, first) = (world.pick(cids)?, world.below(4) as usize);
+    let (one, other) = (TENANTS[first].parse().ok()?, TENANTS[(first + 1) % 4].parse().ok()?);
+    match world.below(100) {
+        0..45 => of_tenant(world, cid, one).await,
+        45..85 => tokio::join!(of_tenant(world, cid, one), of_tenant(world, cid, other)).0,
+        85..98 => of_operator(world, cid).await,
+        _ => remove_tenant(world).await,
+    }
+}
+
+fn caller(owner: &Owner) -> Caller {
+    Caller { tenant: Some(owner.clone()), ..Caller::default() }
+}
+
+async fn upload(world: &World, owner: Owner) -> Option<()> {
+    let cid = using::upload(world, &*world.writer()?, caller(&owner), world.bytes()).await?;
+    // The acts of `using` leave a pin in doubt alone.
+    let promise = PinPromise { is_in_doubt: true, ..PinPromise::of_upload(using::dag_of(world, &cid)?) };
+    let mut promises = world.promises.lock();
+    promises.pins.insert(cid, promise);
+    promises.change_claim(cid, owner, Due::Present);
+    Some(())
+}
+
+fn wish(pin: Pin, by: Caller) -> PinWish {
+    PinWish { pin, expires_in: None, precondition: Precondition::None, request_id: None, replaces: None, by }
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Act {
-    Claim,
-    Release,
-    /// A claim whose condition does not hold.
-    Fail,
+    Pin,
+    PinThatExpires,
+    /// A request of the Pinning Service API, which stands beside the tenant's other claims.
+    Request,
+    Unpin,
+    Undo,
 }
 
-/// Returns whether the change was acknowledged.
-async fn change(world: &World, machine: &Machine, cid: Cid, act: Act) -> bool {
-    let mut pin = Box::new(Pin::new(cid));
-    pin.options.name = NAME.to_owned();
-    let operation = match act {
-        Act::Claim => Operation::new(OperationKind::Pin(pin)),
-        Act::Release => Operation::new(OperationKind::Unpin(PinKey::from_cid(&cid))),
-        Act::Fail => {
-            let precondition = Precondition::IfMatch(Etag([0; 16]));
-            Operation { precondition, ..Operation::new(OperationKind::Pin(pin)) }
-        }
-    };
-    let Some(consensus) = machine.running().map(|running| running.consensus.clone()) else { return false };
-    let write = Write::set::<Claims>(&format!("{cid}/{OWNER}"), act != Act::Release);
+async fn submit(world: &World, machine: &Machine, cid: Cid, owner: &Owner, act: Act) -> Option<Outcome> {
+    let (mut pin, by, key) = (Pin::new(cid), caller(owner), PinKey::from_cid(&cid));
+    (pin.options.name, pin.options.replication) = (format!("{SECRET} name"), some_factors(world)?);
+    let expiry = now().plus(Duration::from_secs(5 + world.below(20))).seconds();
+    pin.options.expire_at = (act == Act::PinThatExpires).then_some(expiry);
     let answer = machine.command(async move |peer| {
-        let rows = peer.tables.rows_for_pin(vec![write]).await?;
-        Ok::<_, anyhow::Error>(consensus.submit(Operation { rows, ..operation }).await.map(drop)?)
+        let api = api_for(peer, &by)?;
+        match act {
+            Act::Pin | Act::PinThatExpires => api.pin(wish(pin, by)).await.map(drop),
+            Act::Request => api.own_claims().ok_or(ApiError::NotPinned)?.claim(pin, None, by).await.map(drop),
+            Act::Unpin => api.unpin(key, Precondition::None, None, by).await.map(drop),
+            Act::Undo => api.operator()?.restore(key, by).await.map(drop),
+        }
     });
-    let answer = answer.await.map(|answer| answer.map_err(|error| error.to_string()));
-    world.note("changes of a row and a pin", format_args!("{act:?} {cid} on {machine}: {answer:?}"));
-    matches!(answer, Some(Ok(())))
+    Some(outcome(world, answer.await))
 }
 
-fn new_cid(world: &World) -> Result<Cid> {
-    Ok(Cid::try_from([&[1, 0x55, 0x12, 32][..], &world.bytes::<32>()].concat())?)
-}
-
-/// Returns the CIDs that have a claim on `machine`, and those that have its pin.
-fn claims_and_pins(machine: &Machine) -> Result<[BTreeSet<Cid>; 2]> {
-    let rows = tables_of(machine)?.rows;
-    let claims = rows.keys::<Claims>().filter_map(|key| key.split_once('/')?.0.parse().ok());
-    let pins = pins_of(machine)?.into_iter().filter(|pin| pin.options.name == NAME).map(|pin| pin.cid);
-    Ok([claims.collect(), pins.collect()])
-}
-
-/// Looks at all writers every `pause`, for as long as `acts` run. A peer that `may_miss` changes may have a pin before its row.
-async fn watch(
-    world: &World,
-    may_miss: bool,
-    pause: Duration,
-    acts: impl Future<Output = Result<()>>,
-) -> Result<()> {
-    let looks = async {
-        loop {
-            for machine in world.members().iter().filter(|machine| !machine.is_follower) {
-                let [claims, pins] = claims_and_pins(machine)?;
-                ensure!(claims.is_subset(&pins), "a row has come without its pin: on {machine}");
-                ensure!(may_miss || pins == claims, "a pin has come without its row: on {machine}");
-            }
-            sleep(pause).await;
-        }
+async fn of_tenant(world: &World, cid: Cid, owner: Owner) -> Option<()> {
+    let acts = [
+        Act::Pin,
+        Act::Pin,
+        Act::Request,
+        Act::PinThatExpires,
+        Act::Unpin,
+        Act::Unpin,
+        Act::Unpin,
+        Act::Undo,
+    ];
+    let (machine, act) = (world.writer()?, world.pick(acts)?);
+    let (was, is_known) = {
+        let promises = world.promises.lock();
+        let was = promises.claims.get(&(cid, owner.clone())).map(|(due, _)| *due);
+        (was, promises.is_everywhere(&cid))
     };
-    tokio::select! { biased; failed = looks => failed, done = acts => done }
-}
-
-/// `come_to_rest` ends the faults.
-pub(super) async fn run(world: &Arc<World>, come_to_rest: impl Future<Output = Result<()>>) -> Result<()> {
-    let mut due = BTreeSet::new();
-    let without_faults = async {
-        for act in [Act::Claim, Act::Fail, Act::Claim, Act::Release, Act::Claim, Act::Release] {
-            let machine = world.joined_writer().context("no writer runs")?;
-            let known = world.pick(claims_and_pins(&machine)?[0].intersection(&due).copied());
-            let Some(cid) = (if act == Act::Release { known } else { Some(new_cid(world)?) }) else {
-                continue;
-            };
-            ensure!(
-                change(world, &machine, cid, act).await == (act != Act::Fail),
-                "{act:?} has the wrong outcome"
-            );
-            _ = if act == Act::Claim { due.insert(cid) } else { due.remove(&cid) };
-            world.pause(0..400).await;
+    // A change without an answer may take effect after later ones.
+    let is_in_doubt = |world: &World| world.promises.lock().claims_in_doubt.contains(&(cid, owner.clone()));
+    let outcome = submit(world, &machine, cid, &owner, act).await?;
+    world.note("acts of tenants", format_args!("{owner}: {act:?} {cid} on {machine}: {outcome:?}"));
+    let due = match (outcome, act) {
+        (Outcome::Refused, _) => return Some(()),
+        (Outcome::Unknown, _) => {
+            world.promises.lock().claims_in_doubt.insert((cid, owner.clone()));
+            Due::Either
         }
-        ensure!(until_agreed(world, 60).await, "the members differ after changes of rows and pins");
-        Ok(())
+        _ if is_in_doubt(world) || owner.as_str() == LEAVING => Due::Either,
+        (_, Act::Pin | Act::Request) => Due::Present,
+        (_, Act::Unpin) if is_known || world.setup.is_raft => Due::Absent,
+        (_, Act::PinThatExpires) if is_known && was.is_none_or(|due| due == Due::Absent) => Due::Absent,
+        _ => Due::Either,
     };
-    watch(world, false, Duration::from_millis(40), without_faults).await?;
-
-    let amid_faults = async {
-        for _ in 0..8 {
-            match world.below(8) {
-                0 | 1 => _ = faults::reboot(world),
-                2 => faults::partition(world),
-                3 if !world.setup.is_raft => _ = retiring::invite(world.clone()).await,
-                _ => {}
-            }
-            if let Some(machine) = world.joined_writer() {
-                let cid = new_cid(world)?;
-                due.extend(change(world, &machine, cid, Act::Claim).await.then_some(cid));
-            }
-            world.pause(0..2000).await;
-        }
-        Ok(())
-    };
-    watch(world, true, Duration::from_millis(100), amid_faults).await?;
-    watch(world, true, Duration::from_millis(100), come_to_rest).await?;
-
-    for machine in world.members() {
-        let [claims, pins] = claims_and_pins(&machine)?;
-        ensure!(machine.is_follower || claims == pins, "a pin stays without its row: on {machine}");
-        ensure!(due.is_subset(&pins), "an acknowledged change of a row and a pin is lost: on {machine}");
-        let view = machine.store().snapshot()?;
-        let blocks = view.prefix(Tree::Blocks, &[], MAX_PAGE)?;
-        let shows_owner = |block: &[u8]| block.windows(OWNER.len()).any(|part| part == OWNER.as_bytes());
-        ensure!(!blocks.iter().any(|(_, block)| shows_owner(block)), "a block shows a row: on {machine}");
-        ensure!(view.prefix(Tree::Meta, b"crdt/sealed/", 1)?.is_empty(), "rows wait for ever: on {machine}");
+    if outcome == Outcome::Acknowledged
+        && due == Due::Present
+        && !world.setup.is_raft
+        && stored_pin(&machine, &cid).is_none()
+    {
+        world.fail(format!("a claim is acknowledged without its pin: {cid} on {machine}"));
     }
-    Ok(())
+    world.promises.lock().change_claim(cid, owner, due);
+    Some(())
+}
+
+async fn of_operator(world: &World, cid: Cid) -> Option<()> {
+    let (machine, key, act) =
+        (world.writer()?, PinKey::from_cid(&cid), world.pick(["pin", "pin", "unpin", "unpin", "force"])?);
+    let mut pin = Pin::new(cid);
+    (pin.options.name, pin.options.replication) = ("of the operator".to_owned(), some_factors(world)?);
+    world.promises.lock().may_be_operators.extend((act == "pin").then_some(cid));
+    let answer = machine.command(async move |peer| match act {
+        "pin" => peer.pin(wish(pin, Caller::default())).await.map(drop),
+        "unpin" => peer.unpin(key, Precondition::None, None, Caller::default()).await.map(drop),
+        _ => peer.tenants()?.unpin_by_force(key, Caller::default()).await.map(drop),
+    });
+    let outcome = outcome(world, answer.await);
+    world.note("acts of the operator on claimed pins", format_args!("{act} {cid} on {machine}: {outcome:?}"));
+    (outcome != Outcome::Refused).then_some(())?;
+    let mut promises = world.promises.lock();
+    // A peer that has not heard of a claim lets the pin go. It comes back, but its blocks may be gone by then.
+    let may_miss_claims = !promises.is_everywhere(&cid) && !world.setup.is_raft;
+    promises.change(&cid, |pin| {
+        if act == "unpin" && may_miss_claims {
+            pin.blocks = Blocks::NotOwed;
+        }
+    });
+    for owner in TENANTS.iter().filter(|_| act == "force").filter_map(|name| name.parse::<Owner>().ok()) {
+        promises.claims_in_doubt.extend((outcome == Outcome::Unknown).then(|| (cid, owner.clone())));
+        let is_final = !may_miss_claims && !promises.claims_in_doubt.contains(&(cid, owner.clone()));
+        promises.change_claim(cid, owner, if is_final { Due::Absent } else { Due::Either });
+    }
+    Some(())
+}
+
+async fn remove_tenant(world: &World) -> Option<()> {
+    let (machine, name) = (world.writer()?, LEAVING.parse().ok()?);
+    machine.command(async |peer| peer.tenants()?.remove(name, true).await).await?.ok()?;
+    world.note("removed tenants", machine);
+    Some(())
 }

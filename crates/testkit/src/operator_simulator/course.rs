@@ -76,10 +76,7 @@ const COPIES: [Copying; 3] = [recovery::back_up, recovery::take_snapshot, recove
 pub(super) async fn play(seed: u64, trace: Trace) -> Result<Tally> {
     let world = World::new(seed, trace);
     world.say(format_args!("{:?}", world.setup));
-    let mut played = Box::pin(run(&world)).await;
-    if played.is_ok() && seed.is_multiple_of(3) {
-        played = Box::pin(claiming::run(&world, come_to_rest(&world))).await;
-    }
+    let played = Box::pin(run(&world)).await;
     // The machines and the world hold each other.
     std::mem::take(&mut *world.machines.lock()).iter().for_each(|machine| machine.stop());
     let failure = world.failure.lock().take();
@@ -104,6 +101,9 @@ async fn run(world: &Arc<World>) -> Result<()> {
     for _ in 0..FIRST_PINS {
         using::add(world.clone()).await;
     }
+    if world.setup.has_tenants {
+        claiming::create_tenants(world).await;
+    }
 
     let mut copies: Vec<Later> = Vec::new();
     for _ in 0..ACTS_IN_A_RUN {
@@ -121,6 +121,9 @@ async fn run(world: &Arc<World>) -> Result<()> {
                 let act = world.pick(ACTS.iter().flat_map(|(weight, act)| std::iter::repeat_n(act, *weight)));
                 act.context("no act")?(world.clone()).await;
             }
+        }
+        if world.setup.has_tenants {
+            Box::pin(claiming::act(world)).await;
         }
         world.pause(0..if world.chance(88) { 600 } else { 9_000 }).await;
     }

@@ -129,6 +129,7 @@ pub(super) fn lose_store(world: &World, machine: &Machine) {
         }
         if others.iter().all(|other| tables_of(other).ok() != tables_of(machine).ok()) {
             promises.tokens.iter_mut().for_each(|token| token.due = Due::Either);
+            promises.give_up_claims(|_| true);
         }
     }
     promises.on_lost_store();

@@ -7,7 +7,7 @@ use cluster_consensus::CrdtInbox;
 use cluster_coordination::{Informers, MetricsBoard, Peer};
 use cluster_core::{
     Cid, Keypair, PeerId,
-    ports::{Consensus, kept_blocks::KeptStream},
+    ports::kept_blocks::KeptStream,
     trust::{Trust, TrustSet},
 };
 use cluster_datastore::MemoryStore;
@@ -50,6 +50,7 @@ pub(super) struct Setup {
     pub(super) lists_trust: bool,
     /// Either machines go back to snapshots, or prunings are forced. Both together may lose a pin (reference/history.md).
     pub(super) has_snapshots: bool,
+    pub(super) has_tenants: bool,
     /// The share of machines with an embedded node, in percent.
     pub(super) nodes: u64,
 }
@@ -131,7 +132,6 @@ pub(super) struct Content {
 pub(super) struct Running {
     pub(super) host: Host,
     pub(super) peer: Arc<Peer>,
-    pub(super) consensus: Arc<dyn Consensus>,
     pub(super) link: Link,
     pub(super) trust: Arc<TrustSet>,
     pub(super) board: MetricsBoard,

@@ -3,7 +3,7 @@
 //! A change is *settled* once all members have had the same state for a while. Only a settled change must survive the loss
 //! of a store, and only a settled pin is sure to go when it is unpinned: of two concurrent changes, the pin wins.
 
-use cluster_core::{Cid, UnixMillis};
+use cluster_core::{Cid, UnixMillis, claims::Owner};
 use cluster_unixfs::LongCid;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -57,6 +57,12 @@ pub(super) struct Promises {
     pub(super) pins: BTreeMap<Cid, PinPromise>,
     /// A token's name is its place.
     pub(super) tokens: Vec<TokenPromise>,
+    /// Whether each tenant must have a live claim on a CID in the end, and when that was last changed.
+    pub(super) claims: BTreeMap<(Cid, Owner), (Due, Instant)>,
+    /// The claims of which a change has had no answer.
+    pub(super) claims_in_doubt: BTreeSet<(Cid, Owner)>,
+    /// The CIDs that the operator has pinned or imported at some time, among those of tenants.
+    pub(super) may_be_operators: BTreeSet<Cid>,
     /// The blocks of which a copy has rotted, or was on a machine that died. Nobody can have noticed in time.
     pub(super) excused: BTreeSet<LongCid>,
     /// Since when the members agree.
@@ -106,7 +112,22 @@ impl Promises {
             .iter_mut()
             .filter(|token| settled.is_none_or(|settled| token.changed >= settled))
             .for_each(|token| token.due = Due::Either);
+        self.give_up_claims(|changed| settled.is_none_or(|settled| changed >= settled));
         self.set_back = Some(Instant::now());
+    }
+
+    pub(super) fn give_up_claims(&mut self, is_lost: impl Fn(Instant) -> bool) {
+        let lost = Vec::from_iter(
+            self.claims.iter().filter(|(_, (_, at))| is_lost(*at)).map(|(key, _)| key.clone()),
+        );
+        lost.into_iter().for_each(|(cid, owner)| self.change_claim(cid, owner, Due::Either));
+    }
+
+    /// The pin and its blocks are owed for as long as any claim is.
+    pub(super) fn change_claim(&mut self, cid: Cid, owner: Owner, due: Due) {
+        self.claims.insert((cid, owner), (due, Instant::now()));
+        let is_owed = self.claims.iter().any(|((of, _), (due, _))| *of == cid && *due == Due::Present);
+        self.change(&cid, |pin| if is_owed { pin.due = Due::Present } else { pin.give_up() });
     }
 
     pub(super) fn change(&mut self, cid: &Cid, change: impl FnOnce(&mut PinPromise)) {
@@ -118,6 +139,20 @@ impl Promises {
 }
 
 impl PinPromise {
+    pub(super) fn of_upload(dag: Vec<LongCid>) -> Self {
+        let (due, blocks, changed) = (Due::Present, Blocks::Owed, Instant::now());
+        Self {
+            due,
+            blocks,
+            dag,
+            changed,
+            expires: None,
+            is_in_doubt: false,
+            vanished: None,
+            last_held: changed,
+        }
+    }
+
     pub(super) fn give_up(&mut self) {
         (self.due, self.blocks, self.is_in_doubt) = (Due::Either, Blocks::NotOwed, true);
     }

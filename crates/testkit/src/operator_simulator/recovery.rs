@@ -14,7 +14,7 @@ use super::{
 use anyhow::Result;
 use cluster_consensus::crdt::{CrdtBackend, Packing, UNDELIVERED_KEY};
 use cluster_core::{
-    Cid, Pin,
+    Cid, Pin, claims,
     pinset::{Input, Writer, format},
     ports::{ClusterApi, Datastore, consensus::AppliedOn, datastore::Tree, history::PruneOptions},
 };
@@ -128,16 +128,20 @@ pub(super) fn snapshot_of(
 }
 
 /// Replaces the store of a stopped peer, as `state import` does.
-fn import_into(machine: &Machine, pins: &[Pin]) -> Result<()> {
+fn import_into(world: &World, machine: &Machine, pins: &[Pin]) -> Result<()> {
     let store: MemoryStore = new_store(&machine.id)?;
     let backend = CrdtBackend::new(Packing::Immediate).in_run(random());
     let mut writer =
         Writer::open(Arc::new(store.clone()), backend, writer_config(machine.id, AppliedOn::Local))?;
+    let tables = tables_of(machine)?;
+    let recognise = claims::recogniser(&tables.rows);
     for pin in pins {
-        writer.stage(Input::Import(Box::new(pin.clone())), now());
+        let pin = recognise(Pin { is_claimed: false, ..pin.clone() });
+        world.promises.lock().may_be_operators.extend((!pin.is_claimed).then_some(pin.cid));
+        writer.stage(Input::Import(Box::new(pin)), now());
     }
     writer.commit_except(&[], now())?;
-    tables_of(machine)?.store(&store)?;
+    tables.store(&store)?;
     store.sync()?;
     machine.state.lock().folder.store = store;
     Ok(())
@@ -177,7 +181,7 @@ pub(super) fn export(world: &Arc<World>) -> Option<Later> {
             let machine = world.writer().filter(|machine| machine.stage() == Stage::Member)?;
             world.note(if is_whole_cluster { "imports into new clusters" } else { "imports" }, &machine);
             set_back(&world, &machine, &[]);
-            import_into(&machine, &pins).ok()?;
+            import_into(&world, &machine, &pins).ok()?;
             let others = Vec::from_iter(
                 world.members().into_iter().filter(|other| is_whole_cluster && other.id != machine.id),
             );
@@ -198,7 +202,7 @@ pub(super) fn export(world: &Arc<World>) -> Option<Later> {
             (until_agreed(&world, 20).await && machine.stage() == Stage::Member).then_some(())?;
             world.note("imports", &machine);
             set_back(&world, &machine, &[]);
-            import_into(&machine, &pins).ok()?;
+            import_into(&world, &machine, &pins).ok()?;
             on_import(&world, &pins, false);
             machine.start(&world, None);
             Some(())

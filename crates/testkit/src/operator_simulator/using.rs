@@ -5,31 +5,34 @@ use super::{
     promises::{Blocks, Due, PinPromise, TokenPromise},
 };
 use bytes::Bytes;
+use cluster_coordination::Peer;
 use cluster_core::{
     Cid, Pin, PinKey, PinOptions, ReplicationFactors,
     access::{Caller, Scopes},
     pinset::read,
     ports::{
-        AddApi, ClusterApi, Datastore, MembershipApi,
+        ClusterApi, Datastore, MembershipApi,
         add_api::{AddPiece, AddReport, AddWish, ImportChoices},
         cluster_api::{ApiError, PinWish, Scope},
         consensus::{Precondition, SubmitError},
+        operator_api::TokenName,
     },
 };
 use cluster_runtime::now;
+use cluster_unixfs::LongCid;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use std::{sync::Arc, time::Duration};
 use tokio::time::Instant;
 
 /// What became of a change.
-#[derive(Debug, PartialEq, Eq)]
-enum Outcome {
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Outcome {
     Acknowledged,
     Refused,
     Unknown,
 }
 
-fn outcome<T>(world: &World, answer: Option<Result<T, ApiError>>) -> Outcome {
+pub(super) fn outcome<T>(world: &World, answer: Option<Result<T, ApiError>>) -> Outcome {
     if let Some(Err(error)) = &answer {
         world.say(format_args!("  {error}"));
     }
@@ -61,39 +64,49 @@ pub(super) async fn add(world: Arc<World>) -> Option<()> {
 }
 
 pub(super) async fn add_through(world: &World, machine: &Machine) -> Option<()> {
+    let cid = upload(world, machine, Caller::default(), world.bytes()).await?;
+    let promise = PinPromise::of_upload(dag_of(world, &cid)?);
+    world.promises.lock().pins.insert(cid, promise);
+    Some(())
+}
+
+pub(super) fn some_factors(world: &World) -> Option<ReplicationFactors> {
     let (min, max) = world.pick([(1, 1), (1, 1), (1, 2), (2, 2), (-1, -1)])?;
+    Some(ReplicationFactors { min, max })
+}
+
+pub(super) fn dag_of(world: &World, cid: &Cid) -> Option<Vec<LongCid>> {
+    world.all().iter().map(|machine| machine.content.lock().below(cid)).max_by_key(Vec::len)
+}
+
+/// Returns the API as `by` sees it.
+pub(super) fn api_for(peer: Arc<Peer>, by: &Caller) -> Result<Arc<dyn ClusterApi>, ApiError> {
+    match &by.tenant {
+        Some(tenant) => peer.admit(tenant),
+        None => Ok(peer),
+    }
+}
+
+pub(super) async fn upload(world: &World, machine: &Machine, by: Caller, bytes: [u8; 96]) -> Option<Cid> {
+    let replication = some_factors(world)?;
     let wish = AddWish {
         import: ImportChoices {
             chunker: Some("size-32".to_owned()),
             cid_version: Some(1),
             ..ImportChoices::default()
         },
-        pin: PinOptions { replication: ReplicationFactors { min, max }, ..PinOptions::default() },
+        pin: PinOptions { replication, ..PinOptions::default() },
         is_local: world.chance(35),
+        by,
         ..AddWish::default()
     };
     let file = AddPiece::File { path: b"file".to_vec(), attributes: Default::default() };
-    let pieces =
-        stream::iter([file, AddPiece::Bytes(Bytes::copy_from_slice(&world.bytes::<96>()))].map(Ok)).boxed();
-    let reports =
-        machine.command(async |peer| peer.add(wish, pieces)?.try_collect::<Vec<_>>().await).await?.ok()?;
+    let pieces = stream::iter([file, AddPiece::Bytes(Bytes::copy_from_slice(&bytes))].map(Ok)).boxed();
+    let add = async |peer| api_for(peer, &wish.by)?.add(wish, pieces)?.try_collect::<Vec<_>>().await;
+    let reports = machine.command(add).await?.ok()?;
     let AddReport::Added(added) = reports.last()? else { return None };
-    let cid: Cid = added.cid.parse().ok()?;
-    world.note("adds", format_args!("{cid} through {machine}, {min}..{max}"));
-    let dag = world.all().iter().map(|machine| machine.content.lock().below(&cid)).max_by_key(Vec::len)?;
-    let (due, blocks, changed) = (Due::Present, Blocks::Owed, Instant::now());
-    let promise = PinPromise {
-        due,
-        blocks,
-        dag,
-        changed,
-        expires: None,
-        is_in_doubt: false,
-        vanished: None,
-        last_held: changed,
-    };
-    world.promises.lock().pins.insert(cid, promise);
-    Some(())
+    world.note("adds", format_args!("{} through {machine}, {replication:?}", added.cid));
+    added.cid.parse().ok()
 }
 
 /// Pins `cid` with the options that `edit` makes of those that `machine` knows. `then` notes what is due if that works.
@@ -148,6 +161,7 @@ pub(super) async fn rename_on(world: &World, machine: &Machine, cid: Cid) {
 /// Pins what only a daemon has, as the verdict of a drain advises.
 pub(super) async fn adopt(world: &World, machine: &Machine, cid: Cid) {
     world.note("adoptions", format_args!("{cid} on {machine}"));
+    world.promises.lock().may_be_operators.insert(cid);
     let replication = ReplicationFactors { min: 1, max: 1 };
     pin(
         world,
@@ -265,7 +279,9 @@ pub(super) async fn collect_on(world: &World, machine: &Machine) -> Option<()> {
 pub(super) async fn create_token(world: Arc<World>) -> Option<()> {
     let (machine, name) = (world.writer()?, world.promises.lock().tokens.len().to_string());
     let word = machine
-        .command(async |peer| peer.operator()?.create_token(name, Scopes::ALL, None).await)
+        .command(async |peer| {
+            peer.operator()?.create_token(TokenName { tenant: None, name }, Scopes::ALL, None).await
+        })
         .await
         .and_then(Result::ok);
     world.note("tokens", machine);
@@ -278,8 +294,11 @@ pub(super) async fn create_token(world: Arc<World>) -> Option<()> {
 pub(super) async fn revoke_token(world: Arc<World>) -> Option<()> {
     let live = Vec::from_iter(world.promises.lock().tokens.iter().map(|token| token.due == Due::Present));
     let (machine, place) = (world.writer()?, world.pick((0..live.len()).filter(|place| live[*place]))?);
-    let answer =
-        machine.command(async move |peer| peer.operator()?.revoke_token(place.to_string()).await).await;
+    let answer = machine
+        .command(async move |peer| {
+            peer.operator()?.revoke_token(TokenName { tenant: None, name: place.to_string() }).await
+        })
+        .await;
     world.note("revocations", format_args!("{place} on {machine}"));
     let token = &mut world.promises.lock().tokens[place];
     (token.due, token.changed) =

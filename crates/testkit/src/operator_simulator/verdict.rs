@@ -1,6 +1,7 @@
 //! Checks the promises: those about blocks all the time, and the others once all faults have ended.
 
 use super::{
+    claim_verdict,
     model::{Machine, Stage, World},
     network::rewire,
     promises::{Blocks, Due, PinPromise},
@@ -91,7 +92,7 @@ pub(super) async fn watch(world: Arc<World>) {
         sleep(LOOK_EVERY).await;
         rewire(&world);
         if look % 2 == 0
-            && let Err(error) = check_blocks(&world)
+            && let Err(error) = check_blocks(&world).and_then(|()| claim_verdict::look(&world))
         {
             return world.fail(format!("{error:#}"));
         }
@@ -220,6 +221,7 @@ pub(super) async fn judge(world: &World) -> Result<()> {
         let report = check::check(&machine.store(), &machine.id)?;
         ensure!(report.total_mismatches() == 0, "a store is inconsistent: {machine}: {report}");
     }
+    claim_verdict::judge(world)?;
     let judge = world.writer().context("no writer runs")?;
     let health = judge.command(async |peer| peer.content_health().await).await.context("no answer")??;
     // An add without an answer may have left a pin of which nothing was promised.

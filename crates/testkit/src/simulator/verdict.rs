@@ -239,7 +239,7 @@ fn judge_events(replica: &Replica, shown: &BTreeMap<Vec<u8>, Vec<u8>>) -> Result
                 ChangeKind::Unpinned => {
                     followed.remove(change.key.as_bytes());
                 }
-                ChangeKind::Status(_) | ChangeKind::UnpinnedHere => {}
+                ChangeKind::Status(_) | ChangeKind::UnpinnedHere | ChangeKind::Claim { .. } => {}
             }
         }
     }

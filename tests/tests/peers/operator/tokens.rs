@@ -1,29 +1,17 @@
 //! Tokens, their scopes, and the audit log.
 
-use super::{ctl, script};
+use super::{PINNING, PROXY, REST, ctl, script, send};
 use cluster_tests::{
     content_peer::{
         ContentPeer,
         Holder::{Kubo, Node},
     },
-    http::{Connection, Response},
-    one_peer::{files_below, identity_cid, port_in},
+    one_peer::{files_below, identity_cid},
 };
 use serde_json::Value;
 use std::fs;
 
-const REST: &str = "CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS";
-const PINNING: &str = "CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS";
-const PROXY: &str = "CLUSTER_IPFSPROXY_LISTENMULTIADDRESS";
 const SCOPES: [&str; 4] = ["read", "pin", "unpin", "admin"];
-
-/// `request` is method, path and body, with a space between them.
-fn send(peer: &ContentPeer, api: &str, token: &str, request: &str) -> Response {
-    let parts = Vec::from_iter(request.splitn(3, ' ').chain([""]));
-    let headers = [("Authorization", format!("Bearer {token}"))];
-    let mut connection = Connection::open(port_in(&peer.peer, api).unwrap()).unwrap();
-    connection.request_with_headers(parts[0], parts[1], &headers, parts[2].as_bytes()).unwrap()
-}
 
 fn create(peer: &ContentPeer, scopes: &str) -> String {
     peer.ctl(&["token", "create", "--scope", scopes, "--expires", "90d", &scopes.replace(',', "-")]).unwrap()
@@ -135,7 +123,8 @@ fn every_command_works_with_the_least_scope_that_the_manual_gives() {
         get | CID; watch | --no-follow; totals |; audit |; history |; health | content; health | graph; health | metrics
         health | alerts; health | crdt; health | bandwidth; rebalance --dry-run |; pin rm | --wait CID; pin ls | --removed
         pin restore | CID; pin rm | bafkqaaa; pin restore --since | 1h; token | create --scope read new; token | ls
-        token | revoke new; peers invite |; peers drain | --wait second; peers undrain | second; peers add | second
+        token | revoke new; tenant | create acme; tenant | edit --max-pins 1 acme; tenant | suspend acme; tenant | resume acme
+        tenant ls |; tenant usage |; tenant | rm acme; peers invite |; peers drain | --wait second; peers undrain | second; peers add | second
         repair | pause; repair | resume; rebalance | --wait; history prune | --dry-run; ipfs gc |
         peers rm | --forget second";
     for (command, arguments) in commands.split([';', '\n']).map(|line| line.split_once('|').unwrap()) {

@@ -7,9 +7,9 @@ use super::{
 };
 use cluster_api_types::{
     AddedOutput, Alert, AuditTrail, BandwidthByProtocol, BulkChange, BulkOutcome, ConnectGraph,
-    ContentHealth, ContentPresence, CrdtHealth, Drain, Event, GlobalPinInfo, GlobalRepoGc, History, Id,
-    Invitation, Metric, PeerAddBody, Pin, PinEdit, RaftHealth, RebalancePlan, RemovedPin, Resolved, Session,
-    StoredPin, Token, TokenInfo, Totals, Version,
+    ContentHealth, ContentPresence, CrdtHealth, DayUsage, Drain, Entries, Event, GlobalPinInfo, GlobalRepoGc,
+    History, Id, Invitation, Metric, PeerAddBody, Pin, PinEdit, RaftHealth, RebalancePlan, RemovedPin,
+    Resolved, Session, StoredPin, Tenant, TenantEdit, Token, TokenInfo, Totals, Version,
 };
 use schemars::SchemaGenerator;
 use serde_json::{Map, Value, json};
@@ -35,9 +35,10 @@ const PIN_OPTIONS: [Parameter; 16] = [
     IF_NONE_MATCH,
     IDEMPOTENCY_KEY,
 ];
-const SEARCH: [Parameter; 9] = [
+const SEARCH: [Parameter; 10] = [
     EXACT_NAME,
     NAME_PREFIX,
+    NAME_PART,
     METADATA_FILTER,
     CREATED_FROM,
     CREATED_BEFORE,
@@ -56,6 +57,7 @@ pub(super) fn all() -> impl Iterator<Item = (&'static str, Operation)> {
         ("health", health()),
         ("copies", copies()),
         ("access", access()),
+        ("tenants", tenants()),
     ];
     tagged
         .into_iter()
@@ -104,7 +106,7 @@ fn pins() -> Vec<Operation> {
         pin.json::<StoredPin>("The pin. It is stored durably.").header(ETAG).fails(&[404, 412, 422, 501])
     };
     let unpin = |id, summary, target| {
-        let unpin = operation(id, summary).takes(&[target, IF_MATCH, IDEMPOTENCY_KEY]);
+        let unpin = operation(id, summary).takes(&[target, FORCE_UNPIN, IF_MATCH, IDEMPOTENCY_KEY]);
         unpin.json::<Pin>("The removed pin.").fails(&[404, 412, 422, 501])
     };
     vec![
@@ -314,6 +316,17 @@ fn copies() -> Vec<Operation> {
                 |_| json!({ "application/octet-stream": { "schema": bytes() } }),
             )
             .fails(&[412]),
+        operation("getEntries", "See what a CID stands for, and list a folder")
+            .takes(&[CID, SKIP])
+            .json::<Entries>("Its type and size, and some entries.")
+            .fails(&[404]),
+        operation("getFile", "Read a file from the cluster")
+            .takes(&[CID, LENGTH])
+            .answers(
+                "Its bytes, as a download.",
+                |_| json!({ "application/octet-stream": { "schema": bytes() } }),
+            )
+            .fails(&[404]),
         operation("getBlock", "Read a block from the cluster")
             .takes(&[CID])
             .answers("The block.", |_| json!({ "application/vnd.ipld.raw": { "schema": bytes() } }))
@@ -337,8 +350,50 @@ fn access() -> Vec<Operation> {
             .json::<Invitation>("The invitation.")
             .fails(&[404, 412]),
         operation("getAudit", "See who has changed what")
-            .takes(&[AUDIT_CID, AUDIT_NAME, SINCE, UNTIL, AUDIT_LIMIT])
+            .takes(&[AUDIT_CID, AUDIT_NAME, TENANT, SINCE, UNTIL, AUDIT_LIMIT])
             .json::<AuditTrail>("The entries.")
             .fails(&[404, 412]),
+    ]
+}
+
+fn tenants() -> Vec<Operation> {
+    let settings = || body_of::<TenantEdit>("application/json");
+    vec![
+        operation("listTenants", "List the tenants, with what they use now")
+            .takes(&[TABLE_FORMAT])
+            .lines::<Tenant>("The tenants. A tenant gets itself."),
+        operation("getTenant", "See a tenant")
+            .takes(&[TENANT_NAME])
+            .json::<Tenant>("The tenant.")
+            .fails(&[404]),
+        operation("createTenant", "Make a tenant")
+            .takes(&[TENANT_NAME])
+            .body("Its limits.", settings())
+            .json::<Tenant>("The tenant.")
+            .fails(&[412]),
+        operation("editTenant", "Change, suspend or resume a tenant")
+            .takes(&[TENANT_NAME])
+            .body("What to change.", settings())
+            .json::<Tenant>("The tenant.")
+            .fails(&[404, 412]),
+        operation("removeTenant", "Remove a tenant and its tokens")
+            .takes(&[TENANT_NAME, FORCE_REMOVAL])
+            .nothing("Done.")
+            .fails(&[404, 412]),
+        operation("listTenantTokens", "List the tokens of a tenant")
+            .takes(&[TENANT_NAME])
+            .lines::<TokenInfo>("The tokens."),
+        operation("createTenantToken", "Make a token of a tenant")
+            .takes(&[TENANT_NAME, TENANT_TOKEN, SCOPE, EXPIRES])
+            .json::<Token>("The token.")
+            .fails(&[404, 412]),
+        operation("revokeTenantToken", "Revoke a token of a tenant")
+            .takes(&[TENANT_NAME, TENANT_TOKEN])
+            .nothing("Done.")
+            .fails(&[404, 412]),
+        operation("listUsage", "List the highest usage of each day")
+            .takes(&[TENANT, FROM_DAY, TO_DAY, TABLE_FORMAT])
+            .lines::<DayUsage>("One line for each tenant and day.")
+            .fails(&[404]),
     ]
 }

@@ -91,8 +91,11 @@ pub(super) const CREATED_FROM: Parameter =
     query("created-from", Time, "Only pins created at this time or later.");
 pub(super) const CREATED_BEFORE: Parameter =
     query("created-before", Time, "Only pins created before this time.");
-pub(super) const ORDER: Parameter =
-    query("order", OneOf(&["newest", "oldest"]), "Sort by the time of creation.");
+pub(super) const ORDER: Parameter = query(
+    "order",
+    OneOf(&["newest", "oldest", "name", "largest"]),
+    "Sort by the time of creation. A tenant can also sort by name or size.",
+);
 pub(super) const LIMIT: Parameter = query(
     "limit",
     Number(Some(1), Some(1000)),
@@ -258,3 +261,23 @@ pub(super) const WHOLE_PATH: Parameter = Parameter {
     is_required: true,
     ..query("path", Text, "A path that begins with /ipfs/, /ipns/ or /ipld/.")
 };
+pub(super) const NAME_PART: Parameter =
+    query("name-contains", Text, "Only pins whose name has this text in it, whatever its case.");
+pub(super) const FORCE_UNPIN: Parameter = query(
+    "force",
+    Text,
+    "With the exact value \"true\" and the scope admin, the pins of tenants on this CID end too.",
+);
+pub(super) const TENANT_NAME: Parameter = path("name", Text, "The name of a tenant.");
+pub(super) const TENANT: Parameter =
+    query("tenant", Text, "The name of a tenant. A tenant's token can name only its own.");
+pub(super) const FORCE_REMOVAL: Parameter =
+    query("force", Text, "With the exact value \"true\", its pins are unpinned.");
+pub(super) const FROM_DAY: Parameter =
+    query("from", Text, "The first day, such as 2026-01-01. The default gives 30 days.");
+pub(super) const TO_DAY: Parameter = query("to", Text, "The last day. The default is today.");
+pub(super) const TABLE_FORMAT: Parameter =
+    query("format", OneOf(&["json", "csv"]), "With csv, the answer is a table for a spreadsheet.");
+pub(super) const SKIP: Parameter = query("skip", Number(Some(0), None), "How many entries to leave out.");
+pub(super) const LENGTH: Parameter = query("length", Number(Some(0), None), "Only the first so many bytes.");
+pub(super) const TENANT_TOKEN: Parameter = path("token", Text, "The name of the token.");

@@ -12,7 +12,7 @@ use cluster_core::{
 pub(crate) enum PinSearchError {
     #[error("{name} must be a time such as 2026-01-31T12:00:00Z, not before 1970")]
     Time { name: &'static str },
-    #[error("order must be newest or oldest")]
+    #[error("order must be newest or oldest; a tenant can also give name or largest")]
     Order,
 }
 
@@ -31,6 +31,7 @@ pub(crate) fn search(query: &Query<'_>, kinds: PinKindFilter) -> Result<PinSearc
         kinds,
         name: text("name"),
         name_prefix: text("name-prefix"),
+        name_part: text("name-contains"),
         metadata: query.metadata().map(|(key, value)| (key.to_owned(), value.to_owned())).collect(),
         created_from: time("created-from")?,
         created_before: time("created-before")?,
@@ -38,6 +39,8 @@ pub(crate) fn search(query: &Query<'_>, kinds: PinKindFilter) -> Result<PinSearc
             None => SearchOrder::Any,
             Some("newest") => SearchOrder::Newest,
             Some("oldest") => SearchOrder::Oldest,
+            Some("name") => SearchOrder::Name,
+            Some("largest") => SearchOrder::Largest,
             Some(_) => return Err(PinSearchError::Order),
         },
         ..PinSearch::default()

@@ -3,6 +3,7 @@
 use super::token::{self, Authenticated};
 use crate::server::{
     credentials::Credentials,
+    error_status,
     reply::{ErrorForm, Reply},
 };
 use cluster_core::{
@@ -29,6 +30,15 @@ pub(crate) struct HasPassword;
 /// Returns who has sent a request that has passed [`Logins::log_in`].
 pub(crate) fn caller(head: &Parts) -> Caller {
     head.extensions.get().cloned().unwrap_or_default()
+}
+
+/// Is among the extensions of a tenant's request.
+#[derive(Clone)]
+struct TenantView(Arc<dyn ClusterApi>);
+
+/// Returns the cluster as the sender of a request sees it. `whole` is the operator's view.
+pub(crate) fn cluster_for(head: &Parts, whole: &Arc<dyn ClusterApi>) -> Arc<dyn ClusterApi> {
+    head.extensions.get().map_or(whole, |TenantView(view)| view).clone()
 }
 
 /// The users of an API, and the tokens of its cluster.
@@ -61,6 +71,11 @@ impl Logins {
             }
             (None, None) => return Ok(Caller::default()),
         };
+        if let Some((tenant, cluster)) = by.tenant.as_ref().zip(self.cluster.as_ref()) {
+            let view =
+                cluster.clone().admit(tenant).map_err(|refusal| error_status::refusal(&refusal, error))?;
+            head.extensions.insert(TenantView(view));
+        }
         if self.credentials.is_some() {
             head.extensions.insert(HasPassword);
         }

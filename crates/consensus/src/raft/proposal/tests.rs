@@ -1,4 +1,5 @@
 use super::*;
+use cluster_core::tenant::Quota;
 use cluster_core::{Multiaddr, PinDepth, PinKind};
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -60,6 +61,17 @@ fn proposal(random: &mut ChaCha8Rng) -> Proposal {
             .then(|| Duration::new(random.random(), random.random_range(0..1_000_000_000))),
         ranked_candidates: peers(random, 5),
         is_repair: random.random(),
+        claim: random.random_bool(0.3).then(|| {
+            let (owner, request, size) = ("ann".parse().unwrap(), Some(random.random()), None);
+            let quota = Quota { max_bytes: Some(random.random()), max_pins: None };
+            Box::new(match random.random_range(0..5) {
+                0 => Act::Make { owner, request, size, quota },
+                1 => Act::End { owner, request },
+                2 => Act::Fail { owner, cause: text(random, 20) },
+                3 => Act::Force,
+                _ => Act::Mend { knows_all: random.random() },
+            })
+        }),
         rows: (peers(random, 2).into_iter())
             .map(|peer| {
                 (format!("claim/{peer}"), cluster_core::tables::Version { val: vec![1], marker: (7, peer) })

@@ -61,7 +61,9 @@ fn add(
                 // too.
                 mutation.put_pin(&key, &stored_pin::pin(&key, row), stored_pin::value(row), None)?;
             }
-            Section::Tables => stored::overwrite(mutation.staged, key.to_vec(), Some(row))?,
+            Section::Tables => {
+                mutation.changes.extend(stored::overwrite(mutation.staged, key.to_vec(), Some(row))?)
+            }
             // 0.3.0 drops no row, so merging makes the tables equal.
             Section::Requests if key == stored::FACTS_OF_0_3 => {
                 Change::from(Rows::decode(row).unwrap_or_default()).stage(mutation.staged)?;
@@ -94,7 +96,9 @@ fn replace(
                 None => mutation.remove_pin(&key, &before),
             }
         }
-        Section::Tables => stored::overwrite(mutation.staged, key, new),
+        Section::Tables => {
+            stored::overwrite(mutation.staged, key, new).map(|feed| mutation.changes.extend(feed))
+        }
         Section::Requests => {
             match new {
                 Some(new) => mutation.staged.put(section.tree(), key, new.to_vec()),

@@ -11,19 +11,21 @@ use super::{
     Writer,
 };
 use crate::{
-    Pin, ReplicationFactors, UnixMillis,
+    Pin, PinKey, ReplicationFactors, UnixMillis,
+    claims::deciding::{Decided, Setting, decide, meets_claims},
     ports::{
         consensus::{Applied, AppliedOn, Etag, Operation, OperationKind, Rejection, RequestId},
         datastore::StoreError,
     },
-    tables::{Change, stored},
+    tables::{Change, Rows, stored},
 };
 
 impl<B: Backend> Writer<B> {
     /// Evaluates an operation and stages its change:
     ///
     /// 1. If its request ID was used before, the first outcome is returned and nothing changes.
-    /// 2. [`plan`] applies the rules of the pinset: it rejects the operation, or says which pin results.
+    /// 2. [`plan`] applies the rules of the pinset: it rejects the operation, or says which pin results. If the CID
+    ///    has claims, [`decide`] does that.
     /// 3. The backend records the change. The Merkle-CRDT, for instance, keeps it for the next delta.
     /// 4. The pin's row is staged, along with its indexes and other derived rows, and the operation's rows of tables.
     /// 5. The outcome is stored under the request ID.
@@ -48,26 +50,70 @@ impl<B: Backend> Writer<B> {
             OperationKind::Unpin(key) => key.clone(),
         };
         let before = Before::read(&self.staged, &key)?;
-        let planned = plan(
-            operation,
-            &key,
-            before.as_ref().map(|b| &b.pin),
-            before.as_ref().map(|b| b.row.as_slice()),
-            replication,
-            &self.staged,
-            now,
-        )?;
-        let mut planned = match planned {
-            Ok(planned) => planned,
+        let decided = match operation.claim.is_some()
+            || meets_claims(&self.staged, operation, before.as_ref())?
+        {
+            true => self.decide_on_claims(operation, &key, before.as_ref(), replication, now)?,
+            false => {
+                let (pin, row) = before.as_ref().map(|before| (&before.pin, &before.row[..])).unzip();
+                let planned = plan(operation, &key, pin, row, replication, &self.staged, now)?;
+                planned.map(|planned| Decided { planned: Some(planned), rows: Rows::default(), own: None })
+            }
+        };
+        let Decided { planned, rows, own } = match decided {
+            Ok(decided) => decided,
             Err(rejection) => return Ok(Err(rejection)),
         };
-        if operation.is_repair
-            && let (Planned::Put { value, .. }, Some(before)) = (&mut planned, &before)
-        {
-            self.backend.mark_repair(&self.staged, &key, before.value(), value)?;
+        let (mut pin, mut value) = match planned {
+            Some(planned) => self.stage_pin(&key, planned, before, operation.is_repair, now)?,
+            None => (Pin::new(key.cid()), Vec::new()),
+        };
+        if let Some(own) = own {
+            pin.allocations.truncate(usize::try_from(own.options.replication.max).unwrap_or(0));
+            (value, pin) = (own.encode(), Pin { allocations: pin.allocations, ..own });
+        }
+        for rows in [rows, stored::after_staged(&self.staged, &operation.rows)?] {
+            if !rows.is_empty() {
+                let ((mut mutation, backend), change) = (self.mutation(now), Change::from(rows));
+                mutation.changes.extend(change.stage(mutation.staged)?);
+                backend.accept_rows(&mut mutation, &key, &change.rows)?;
+            }
+        }
+        let answer = applied(pin, &value, applied_on, false);
+        if let (Some(id), Some(hash)) = (&operation.request_id, hash) {
+            self.remember(id, RequestRow { hash, key, value }, now);
+        }
+        Ok(Ok(answer))
+    }
+
+    fn decide_on_claims(
+        &self,
+        operation: &Operation,
+        key: &PinKey,
+        before: Option<&Before>,
+        defaults: ReplicationFactors,
+        now: UnixMillis,
+    ) -> Result<Result<Decided, Rejection>, StoreError> {
+        let hidden = before.map(|_| self.backend.hidden_versions(&self.staged, key)).transpose()?;
+        let hidden = hidden.iter().flatten().filter_map(|value| Pin::decode(key, value).ok()).collect();
+        let author = (self.config.applied_on == AppliedOn::Local).then_some(self.config.local);
+        decide(&Setting { staged: &self.staged, key, before, hidden, defaults, author, now }, operation)
+    }
+
+    /// Returns the pin that was stored or removed, also encoded.
+    fn stage_pin(
+        &mut self,
+        key: &PinKey,
+        mut planned: Planned,
+        before: Option<Before>,
+        is_repair: bool,
+        now: UnixMillis,
+    ) -> Result<(Pin, Vec<u8>), StoreError> {
+        if is_repair && let (Planned::Put { value, .. }, Some(before)) = (&mut planned, &before) {
+            self.backend.mark_repair(&self.staged, key, before.value(), value)?;
         }
         let change = Accepted {
-            key: &key,
+            key,
             value: match &planned {
                 Planned::Put { value, .. } => Some(value),
                 Planned::Remove => None,
@@ -76,28 +122,19 @@ impl<B: Backend> Writer<B> {
         };
         let (mut mutation, backend) = self.mutation(now);
         backend.accept(&mut mutation, change)?;
-        let (pin, value) = match planned {
-            Planned::Put { pin, value } => {
-                mutation.put_pin(&key, &pin, &value, before.as_ref())?;
+        Ok(match (planned, before) {
+            (Planned::Put { pin, value }, before) => {
+                mutation.put_pin(key, &pin, &value, before.as_ref())?;
                 (*pin, value)
             }
-            Planned::Remove => {
-                let Some(before) = before else { return Ok(Err(Rejection::NotPinned)) };
-                mutation.remove_pin(&key, &before)?;
+            (Planned::Remove, Some(before)) => {
+                mutation.remove_pin(key, &before)?;
                 let value = before.value().to_vec();
                 (before.pin, value)
             }
-        };
-        if !operation.rows.is_empty() {
-            let change = Change::from(stored::after_staged(mutation.staged, &operation.rows)?);
-            change.stage(mutation.staged)?;
-            backend.accept_rows(&mut mutation, &key, &change.rows)?;
-        }
-        let answer = applied(pin, &value, applied_on, false);
-        if let (Some(id), Some(hash)) = (&operation.request_id, hash) {
-            self.remember(id, RequestRow { hash, key, value }, now);
-        }
-        Ok(Ok(answer))
+            // No removal is planned without a pin.
+            (Planned::Remove, None) => (Pin::new(key.cid()), Vec::new()),
+        })
     }
 
     /// Stages an imported pin verbatim, skipping the validation that new pins go through.

@@ -1,0 +1,326 @@
+//! The cluster as one tenant sees it. The APIs use this in place of the peer, so their handlers need not know of tenants.
+
+use super::Peer;
+use crate::{own_pins::OwnPins, pinning::Making, pinset_reader::filtered};
+use cluster_core::{
+    Cid, Metric, Multiaddr, PeerId, Pin, PinKey, PinKind, PinKindFilter, StatusFilter, TrackerStatus,
+    access::Caller,
+    claims::Claim,
+    metric::PING,
+    pinset::search::{FoundPins, PinSearch},
+    ports::{
+        AddApi, BoxFuture, BoxStream, BrowseApi, ClaimApi, ClusterApi, MembershipApi, OperatorApi, RepairApi,
+        TenantApi,
+        add_api::{AddInputError, AddPiece, AddReport, AddWish},
+        browse_api::{EventPage, EventStart, FoundStatuses, Totals},
+        cluster_api::{
+            Alert, ApiError, ConnectGraph, GlobalPinStatus, IpfsPath, PeerInfo, PinWish, Removal, RepoGc,
+            Scope,
+        },
+        consensus::{CrdtHealth, Etag, Operation, OperationKind, Precondition, RaftHealth, RequestId},
+        ipfs_connector::RepoStat,
+        repair_api::{ContentHealth, Drain, Figure, Order, RebalancePlan},
+        swarm::Traffic,
+        tenant_api::Reservation,
+    },
+};
+use futures_util::{StreamExt, TryStreamExt, stream};
+use std::{cmp::Reverse, collections::BTreeMap, future::ready, sync::Arc};
+
+type Answer<'a, T> = BoxFuture<'a, Result<T, ApiError>>;
+type Pages<T> = BoxStream<'static, Result<Vec<T>, ApiError>>;
+
+#[derive(Clone)]
+pub(super) struct TenantView {
+    pub(super) peer: Arc<Peer>,
+    pub(super) own: OwnPins,
+}
+
+/// The routes refuse these already.
+macro_rules! refused {
+    ($($name:ident($($argument:ty),*) -> $answer:ty;)*) => {$(
+        fn $name(&self, $(_: $argument),*) -> Answer<'_, $answer> {
+            Box::pin(ready(Err(ApiError::NotForTenant("only the operator may do this".to_owned()))))
+        }
+    )*};
+}
+
+fn passing(mut statuses: Vec<GlobalPinStatus>, filter: StatusFilter) -> Vec<GlobalPinStatus> {
+    statuses.retain(|status| status.peers.iter().any(|peer| filter.matches(peer.status)));
+    statuses
+}
+
+impl TenantView {
+    async fn submit(
+        &self,
+        by: &Caller,
+        action: &'static str,
+        kind: OperationKind,
+        making: Making,
+    ) -> Result<Pin, ApiError> {
+        let operation = self.peer.pinning.for_tenant(&self.own.owner, Operation::new(kind), making).await?;
+        Ok(self.peer.pinning.submit_for(by, action, operation).await?.0)
+    }
+}
+
+impl ClusterApi for TenantView {
+    fn operator(&self) -> Result<&dyn OperatorApi, ApiError> {
+        self.peer.operator()
+    }
+
+    fn tenants(&self) -> Result<&dyn TenantApi, ApiError> {
+        self.peer.tenants()
+    }
+
+    fn own_claims(&self) -> Option<&dyn ClaimApi> {
+        Some(self)
+    }
+
+    fn check_readable(&self) -> Answer<'_, ()> {
+        self.peer.check_readable()
+    }
+
+    fn read_barrier(&self) -> Answer<'_, ()> {
+        self.peer.read_barrier()
+    }
+
+    fn pin(&self, wish: PinWish) -> Answer<'_, (Pin, Etag)> {
+        self.peer.pin(wish)
+    }
+
+    fn unpin(
+        &self,
+        key: PinKey,
+        precondition: Precondition,
+        id: Option<RequestId>,
+        by: Caller,
+    ) -> Answer<'_, Pin> {
+        self.peer.unpin(key, precondition, id, by)
+    }
+
+    fn resolve(&self, path: IpfsPath) -> Answer<'_, Cid> {
+        self.peer.resolve(path)
+    }
+
+    fn allocation(&self, key: PinKey) -> Answer<'_, (Pin, Etag)> {
+        Box::pin(async move {
+            let claim = self.own.pinset.shown_claim(&self.own.owner, key).await?;
+            let etag = claim.as_ref().map(Claim::etag);
+            self.own.pins(claim.into_iter().collect()).await?.pop().zip(etag).ok_or(ApiError::NotPinned)
+        })
+    }
+
+    fn allocations(&self, filter: PinKindFilter) -> Pages<Pin> {
+        let own = self.own.clone();
+        let pins = move |claims| {
+            let own = own.clone();
+            async move { own.pins(if filter.matches(PinKind::Data) { claims } else { Vec::new() }).await }
+        };
+        self.own.all().and_then(pins).boxed()
+    }
+
+    fn status(&self, key: PinKey, scope: Scope) -> Answer<'_, GlobalPinStatus> {
+        Box::pin(self.own.status(key.clone(), scope, self.peer.status(key, scope)))
+    }
+
+    fn status_all(&self, filter: StatusFilter, scope: Scope) -> Pages<GlobalPinStatus> {
+        let own = self.own.clone();
+        let statuses = move |claims| {
+            let own = own.clone();
+            async move { Ok(passing(own.statuses(claims, scope).await?, filter)) }
+        };
+        self.own.all().and_then(statuses).boxed()
+    }
+
+    fn recover(&self, key: PinKey, scope: Scope) -> Answer<'_, GlobalPinStatus> {
+        Box::pin(self.own.status(key.clone(), scope, self.peer.recover(key, scope)))
+    }
+
+    fn recover_all(&self, scope: Scope) -> Pages<GlobalPinStatus> {
+        let failed = StatusFilter::of(&[TrackerStatus::PinError, TrackerStatus::UnexpectedlyUnpinned]);
+        let view = self.clone();
+        let retry = move |failed: GlobalPinStatus| {
+            let view = view.clone();
+            async move { Ok(vec![view.recover(failed.pin.key(), scope).await?]) }
+        };
+        self.status_all(failed, scope)
+            .map_ok(|page| stream::iter(page).map(Ok))
+            .try_flatten()
+            .and_then(retry)
+            .boxed()
+    }
+}
+
+impl BrowseApi for TenantView {
+    fn search_pins(&self, search: PinSearch, after: Option<Vec<u8>>, limit: usize) -> Answer<'_, FoundPins> {
+        Box::pin(async move {
+            let (claims, next) = self.own.search(search, after, limit).await?;
+            Ok(FoundPins { pins: self.own.pins(claims).await?, next })
+        })
+    }
+
+    fn search_statuses(
+        &self,
+        search: PinSearch,
+        filter: StatusFilter,
+        scope: Scope,
+        after: Option<Vec<u8>>,
+        limit: usize,
+    ) -> Answer<'_, FoundStatuses> {
+        Box::pin(async move {
+            let (claims, next) = self.own.search(search, after, limit).await?;
+            Ok(FoundStatuses { statuses: passing(self.own.statuses(claims, scope).await?, filter), next })
+        })
+    }
+
+    fn pinset_at_once(&self, kinds: PinKindFilter) -> Pages<Pin> {
+        self.allocations(kinds)
+    }
+
+    fn totals(&self) -> Answer<'_, Totals> {
+        Box::pin(async move {
+            let (mut pages, mut pins, mut statuses, mut peers) =
+                (self.own.all(), 0, BTreeMap::new(), BTreeMap::new());
+            while let Some(claims) = pages.try_next().await? {
+                pins += claims.iter().filter(|claim| claim.is_live()).count() as u64;
+                for status in self.own.statuses(claims, Scope::Local).await? {
+                    status.peers.iter().for_each(|here| *statuses.entry(here.status).or_default() += 1);
+                    status.pin.allocations.iter().for_each(|peer| *peers.entry(*peer).or_default() += 1);
+                }
+            }
+            let kinds = (pins > 0).then_some((PinKind::Data, pins)).into_iter().collect();
+            Ok(Totals { kinds, statuses: statuses.into_iter().collect(), peers: peers.into_iter().collect() })
+        })
+    }
+
+    fn events(
+        &self,
+        start: EventStart,
+        follow: bool,
+    ) -> Answer<'_, BoxStream<'static, Result<EventPage, ApiError>>> {
+        Box::pin(async move {
+            let own = self.own.clone();
+            let pages = self.own.pinset.changes(start, follow).await?;
+            Ok(filtered(pages, move |events| own.clone().events(events)))
+        })
+    }
+}
+
+impl AddApi for TenantView {
+    fn add(
+        &self,
+        wish: AddWish,
+        pieces: BoxStream<'static, Result<AddPiece, AddInputError>>,
+    ) -> Result<BoxStream<'static, Result<AddReport, ApiError>>, ApiError> {
+        self.peer.add(wish, pieces)
+    }
+}
+
+impl ClaimApi for TenantView {
+    fn claims(&self, keys: Vec<PinKey>) -> Pages<Claim> {
+        if keys.is_empty() {
+            return self.own.requests();
+        }
+        let OwnPins { pinset, owner, .. } = self.own.clone();
+        Box::pin(stream::once(async move {
+            let mut claims = Vec::new();
+            for key in keys {
+                claims.extend(
+                    pinset.claims_on(key, Some(owner.clone())).await?.into_iter().filter(Claim::is_listed),
+                );
+            }
+            claims.sort_by_key(|claim| Reverse(claim.pin.created));
+            Ok(claims)
+        }))
+    }
+
+    fn claim(&self, pin: Pin, replaces: Option<Claim>, by: Caller) -> Answer<'_, Claim> {
+        Box::pin(async move {
+            let request = cluster_runtime::random().max(1);
+            let making = Making { request: Some(request), size: None, replaces: replaces.clone() };
+            let pin = self.submit(&by, "pin", OperationKind::Pin(pin.into()), making).await?;
+            if let Some(old) = replaces {
+                // Another request may have ended it already.
+                let is_gone = |error: &ApiError| error.kind() == cluster_core::ErrorKind::NotFound;
+                self.release(old, by)
+                    .await
+                    .or_else(|error| if is_gone(&error) { Ok(()) } else { Err(error) })?;
+            }
+            Ok(Claim { owner: self.own.owner.clone(), request, pin, size: None, end: None })
+        })
+    }
+
+    fn release(&self, claim: Claim, by: Caller) -> Answer<'_, ()> {
+        let making = Making { request: Some(claim.request), ..Making::default() };
+        Box::pin(async move {
+            self.submit(&by, "unpin", OperationKind::Unpin(claim.pin.key()), making).await.map(drop)
+        })
+    }
+
+    fn statuses(&self, claims: Vec<Claim>) -> Answer<'_, Vec<GlobalPinStatus>> {
+        Box::pin(self.own.statuses(claims, Scope::Cluster))
+    }
+
+    fn reserve(&self) -> Box<dyn Reservation> {
+        let OwnPins { owner, tenant, pinset, .. } = &self.own;
+        self.peer.pinning.reservations.begin(pinset, owner.clone(), tenant.quota)
+    }
+}
+
+impl MembershipApi for TenantView {
+    fn id(&self) -> BoxFuture<'_, PeerInfo> {
+        self.peer.id()
+    }
+
+    fn peers(&self, with_silent: bool) -> BoxStream<'static, Result<PeerInfo, ApiError>> {
+        self.peer.peers(with_silent)
+    }
+
+    fn raft_health(&self) -> Result<RaftHealth, ApiError> {
+        self.peer.raft_health()
+    }
+
+    /// Pings have the addresses that the Pinning Service API names as delegates.
+    fn metrics(&self, name: &str) -> Vec<Metric> {
+        if name == PING { self.peer.metrics(name) } else { Vec::new() }
+    }
+
+    fn repo_stats(&self) -> BoxFuture<'_, Vec<RepoStat>> {
+        Box::pin(async move {
+            let usage = self.own.pinset.usage(self.own.owner.clone(), 0).await.ok();
+            let storage_max = self.own.tenant.quota.max_bytes.unwrap_or(u64::MAX);
+            usage.map(|usage| RepoStat { repo_size: usage.bytes, storage_max }).into_iter().collect()
+        })
+    }
+
+    fn traffic(&self) -> Vec<(String, Traffic)> {
+        Vec::new()
+    }
+
+    fn alerts(&self) -> Vec<Alert> {
+        Vec::new()
+    }
+
+    fn metric_names(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    refused! {
+        add_peer(PeerId, Vec<Multiaddr>) -> PeerInfo;
+        remove_peer(PeerId, Removal) -> ();
+        connect_graph() -> ConnectGraph;
+        crdt_health() -> CrdtHealth;
+        set_voter(PeerId, bool) -> ();
+        collect_garbage(Scope) -> Vec<RepoGc>;
+    }
+}
+
+impl RepairApi for TenantView {
+    refused! {
+        content_health() -> ContentHealth;
+        counted_pins(Figure, Option<PinKey>, usize) -> FoundPins;
+        order(Order) -> ();
+        drain(PeerId) -> Drain;
+        plan_rebalance() -> RebalancePlan;
+    }
+}

@@ -1,0 +1,184 @@
+//! Makes, changes and removes tenants, and reports what they use (reference/tenants.md).
+
+mod request_limits;
+
+use crate::{Pinning, Tables, pages, pinset_reader::PinsetReader, roster::Roster};
+use cluster_core::{
+    Pin, PinKey,
+    access::{Caller, Scopes},
+    claims::{Act, Owner, usage},
+    ports::{
+        BoxFuture, BoxStream, TenantApi,
+        cluster_api::ApiError,
+        tenant_api::{Account, Edit, UsedOnDay},
+    },
+    tables::{Rows, Tenants, Tokens, Write},
+    tenant::{Day, Tenant},
+};
+use cluster_runtime::now;
+use request_limits::RequestLimits;
+use std::{collections::BTreeMap, sync::Arc};
+
+/// Implements [`TenantApi`].
+pub(crate) struct Tenancy {
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) pinset: Arc<PinsetReader>,
+    pub(crate) pinning: Arc<Pinning>,
+    pub(crate) tables: Arc<Tables>,
+    pub(crate) limits: RequestLimits,
+}
+
+fn existing(rows: &Rows, name: &Owner) -> Result<Tenant, ApiError> {
+    let found = rows.get::<Tenants>(name).filter(|tenant| tenant.removed.is_none());
+    found.ok_or_else(|| ApiError::NotFound(format!("there is no tenant named {name}")))
+}
+
+/// Returns the row of a tenant, and the revocation of all tokens with its name.
+fn without_tokens(rows: &Rows, name: &Owner, tenant: &Tenant) -> Vec<Write> {
+    let tokens = rows.list::<Tokens>().filter(|(_, grant)| grant.tenant.as_ref() == Some(name));
+    tokens
+        .map(|(key, _)| Write::delete::<Tokens>(&key))
+        .chain([Write::put::<Tenants>(name, tenant)])
+        .collect()
+}
+
+impl Tenancy {
+    /// Counts a request, or refuses it.
+    pub(crate) fn admit(&self, name: &Owner) -> Result<Tenant, ApiError> {
+        let tenant = self.roster.tenant(name)?;
+        match tenant.max_requests {
+            Some(limit) if !self.limits.take(name, limit) => Err(ApiError::TooManyRequests { limit }),
+            _ => Ok(tenant),
+        }
+    }
+
+    async fn account(&self, name: Owner) -> Result<Account, ApiError> {
+        let tenant = existing(&self.roster.rows(), &name)?;
+        let usage = self.pinset.usage(name.clone(), self.roster.members().len()).await?;
+        Ok(Account { name, tenant, usage })
+    }
+}
+
+impl TenantApi for Tenancy {
+    fn create(&self, name: Owner, edit: Edit) -> BoxFuture<'_, Result<Account, ApiError>> {
+        Box::pin(async move {
+            let left = self.pinset.usage(name.clone(), 0).await?.pins;
+            let write = |known: &Rows| {
+                let impossible = |cause| Err(ApiError::Impossible { what: "create the tenant", cause });
+                match known.get::<Tenants>(&name) {
+                    Some(Tenant { removed: None, .. }) => impossible(format!("there is one named {name}")),
+                    Some(_) if left > 0 => impossible(format!(
+                        "{left} pins of the last {name} are still being removed; try again soon"
+                    )),
+                    _ => {
+                        let mut tenant = Tenant { created: now(), ..Tenant::default() };
+                        edit(&mut tenant);
+                        Ok(without_tokens(known, &name, &tenant))
+                    }
+                }
+            };
+            self.tables.write(write).await?;
+            self.account(name).await
+        })
+    }
+
+    fn edit(&self, name: Owner, edit: Edit) -> BoxFuture<'_, Result<Account, ApiError>> {
+        Box::pin(async move {
+            let write = |known: &Rows| {
+                let mut tenant = existing(known, &name)?;
+                edit(&mut tenant);
+                Ok(vec![Write::put::<Tenants>(&name, &tenant)])
+            };
+            self.tables.write(write).await?;
+            self.account(name).await
+        })
+    }
+
+    fn remove(&self, name: Owner, force: bool) -> BoxFuture<'_, Result<(), ApiError>> {
+        Box::pin(async move {
+            // Another peer may have taken pins of which this one has not heard.
+            let is_known = force || self.tables.get_all_rows().await;
+            let pins = self.pinset.usage(name.clone(), 0).await?.pins;
+            let write = |known: &Rows| {
+                let tenant = Tenant { removed: Some(now()), ..existing(known, &name)? };
+                let doubt = match pins {
+                    0 if is_known => None,
+                    0 => Some("another peer may know of pins of it".to_owned()),
+                    pins => Some(format!("it has {pins} {}", if pins == 1 { "pin" } else { "pins" })),
+                };
+                doubt.filter(|_| !force).map_or(Ok(without_tokens(known, &name, &tenant)), |doubt| {
+                    let cause = format!("{doubt}. `tenant rm --force` unpins all that it has");
+                    Err(ApiError::Impossible { what: "remove the tenant", cause })
+                })
+            };
+            self.tables.write(write).await
+        })
+    }
+
+    fn accounts(&self, only: Option<Owner>) -> BoxFuture<'_, Result<Vec<Account>, ApiError>> {
+        if let Some(name) = only {
+            return Box::pin(async move { Ok(vec![self.account(name).await?]) });
+        }
+        let (rows, peers) = (self.roster.rows(), self.roster.members().len());
+        Box::pin(self.pinset.read(move |store| {
+            let view = store.snapshot()?;
+            let account =
+                |(name, tenant)| Ok(Account { usage: usage::now(&*view, &name, peers)?, name, tenant });
+            rows.list::<Tenants>().filter(|(_, tenant)| tenant.removed.is_none()).map(account).collect()
+        }))
+    }
+
+    fn usage_by_day(
+        &self,
+        only: Option<Owner>,
+        first: Day,
+        last: Day,
+    ) -> BoxStream<'static, Result<Vec<UsedOnDay>, ApiError>> {
+        let (rows, store, peers) =
+            (self.roster.rows(), self.pinset.store.clone(), self.roster.members().len());
+        let tenants = match only {
+            Some(name) => match rows.get::<Tenants>(&name) {
+                Some(tenant) => vec![(name, tenant)],
+                None => {
+                    return Box::pin(futures_util::stream::iter(
+                        [existing(&rows, &name).map(|_| Vec::new())],
+                    ));
+                }
+            },
+            None => rows.list::<Tenants>().collect(),
+        };
+        let (mut tenants, today) = (tenants.into_iter(), Day::of(now()));
+        pages::stream(move || {
+            let Some((name, tenant)) = tenants.next() else { return Ok(None) };
+            let (view, last) = (store.snapshot()?, last.min(tenant.removed.map_or(today, Day::of)));
+            let current = usage::now(&*view, &name, peers)?;
+            let days = usage::by_day(&*view, &name, first.max(Day::of(tenant.created)), last)?.into_iter();
+            Ok(Some(
+                days.map(|(day, peak)| {
+                    (name.clone(), day, if day == today { peak.at_least(current) } else { peak })
+                })
+                .collect(),
+            ))
+        })
+    }
+
+    fn unpin_by_force(&self, key: PinKey, by: Caller) -> BoxFuture<'_, Result<Pin, ApiError>> {
+        Box::pin(async move {
+            let claims = self.pinset.claims_on(key.clone(), None).await?;
+            let live = claims.into_iter().filter(|claim| claim.is_live() && !claim.owner.is_operator());
+            let ended = BTreeMap::from_iter(live.map(|claim| (claim.owner, claim.pin)));
+            if ended.is_empty() || by.tenant.is_some() {
+                return self.pinning.unpin(key, Default::default(), None, by).await;
+            }
+            by.check(Scopes::ADMIN, "end the pins of tenants")?;
+            let pin = self.pinning.act_on(key, Act::Force).await?;
+            self.pinning.audit.record_pin(&by, "unpin", &pin);
+            for (owner, pin) in ended {
+                let operator =
+                    Caller { name: Some("operator".into()), tenant: Some(owner), ..Caller::default() };
+                self.pinning.audit.record_pin(&operator, "unpin", &pin);
+            }
+            Ok(pin)
+        })
+    }
+}

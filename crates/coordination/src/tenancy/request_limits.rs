@@ -1,0 +1,39 @@
+//! Limits the requests a second of each tenant, with a token bucket that holds those of one second.
+
+use cluster_core::claims::Owner;
+use parking_lot::Mutex;
+use std::collections::HashMap;
+use tokio::time::Instant;
+
+#[derive(Default)]
+pub(crate) struct RequestLimits(Mutex<HashMap<Owner, (f64, Instant)>>);
+
+impl RequestLimits {
+    /// Returns whether one more request may be made now.
+    pub(super) fn take(&self, tenant: &Owner, limit: u64) -> bool {
+        let (mut buckets, now, limit) = (self.0.lock(), Instant::now(), limit as f64);
+        let (left, since) = buckets.entry(tenant.clone()).or_insert((limit, now));
+        *left = (*left + (now - std::mem::replace(since, now)).as_secs_f64() * limit).min(limit);
+        let is_allowed = *left >= 1.0;
+        *left -= f64::from(u8::from(is_allowed));
+        is_allowed
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::time::Duration;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_pause_saves_up_one_second_and_each_tenant_has_its_own() {
+        let (limits, [ann, bob]) =
+            (RequestLimits::default(), ["ann", "bob"].map(|name| name.parse().unwrap()));
+        let allowed = |tenant| (0..100).filter(|_| limits.take(tenant, 10)).count();
+        assert_eq!((allowed(&ann), allowed(&ann), allowed(&bob)), (10, 0, 10));
+        for (pause, expected) in [(350, 3), (60_000, 10)] {
+            tokio::time::advance(Duration::from_millis(pause)).await;
+            assert_eq!(allowed(&ann), expected);
+        }
+    }
+}

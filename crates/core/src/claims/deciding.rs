@@ -1,0 +1,356 @@
+//! Works out what an operation does to the claims on its CID, and to the pin that is derived from them. The pinset's writer runs
+//! this, so that with Raft all members decide alike, and no two requests to one peer can pass a quota together.
+
+use super::{
+    Act, Claim, End, Owner,
+    deriving::{derive, holds, raise},
+    index::{Counts, staged_claims},
+};
+use crate::{
+    PeerId, Pin, PinDepth, PinKey, PinKind, ReplicationFactors, ReplicationPolicy, UnixMillis,
+    allocation::allocate,
+    pinset::{
+        Staged,
+        mutation::Before,
+        plan::{Planned, check_precondition, plan},
+        stored_pin,
+    },
+    ports::{
+        consensus::{Operation, OperationKind, Rejection},
+        datastore::{StoreError, Tree},
+    },
+    tables::{Claims, Row, Rows, Table, Version, stored},
+    tenant::Quota,
+};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The most claims of one owner on one CID, because each change reads them all.
+const MAX_REQUESTS: usize = 100;
+
+/// The most bytes of a tenant's name, metadata and origins. The quota does not count them.
+const MAX_CLAIM: usize = 64 << 10;
+
+/// How many owners a refusal names.
+const NAMED_OWNERS: usize = 10;
+
+const FORCED: &str = "the operator of the cluster has removed this content";
+
+/// What the writer knows besides the operation.
+pub(crate) struct Setting<'a> {
+    pub(crate) staged: &'a Staged,
+    pub(crate) key: &'a PinKey,
+    pub(crate) before: Option<&'a Before>,
+    /// The versions of the pin that have lost to `before`, but were never unpinned.
+    pub(crate) hidden: Vec<Pin>,
+    pub(crate) defaults: ReplicationFactors,
+    /// This peer; `None` with Raft, where all members must write the same rows, and each has all earlier ones.
+    pub(crate) author: Option<PeerId>,
+    pub(crate) now: UnixMillis,
+}
+
+/// What an accepted operation changes.
+pub(crate) struct Decided {
+    /// `None` if there is no pin, before or after.
+    pub(crate) planned: Option<Planned>,
+    pub(crate) rows: Rows,
+    /// The pin as the owner who has asked sees it.
+    pub(crate) own: Option<Pin>,
+}
+
+/// Returns whether an operation without an [`Act`] meets claims. For a new pin, this reads nothing.
+pub(crate) fn meets_claims(
+    staged: &Staged,
+    operation: &Operation,
+    before: Option<&Before>,
+) -> Result<bool, StoreError> {
+    Ok(match (before, &operation.kind) {
+        (Some(before), _) if before.pin.is_claimed => !operation.is_repair,
+        (Some(_), OperationKind::Unpin(key)) if stored::was_written::<Claims>(staged)? => {
+            !staged_claims(staged, key, None)?.is_empty()
+        }
+        _ => false,
+    })
+}
+
+/// The outer error is a failure of the store.
+pub(crate) fn decide(
+    setting: &Setting<'_>,
+    operation: &Operation,
+) -> Result<Result<Decided, Rejection>, StoreError> {
+    let stored = staged_claims(setting.staged, setting.key, None)?;
+    let mut draft = Draft { setting, claims: stored.clone(), noted: BTreeSet::new(), own: None, wish: None };
+    draft.adopt_operators_pin();
+    let mut knows_all = setting.author.is_none();
+    let acted = match (operation.claim.as_deref(), &operation.kind) {
+        (Some(Act::Make { owner, request, size, quota }), OperationKind::Pin(pin)) => {
+            let used = Counts::decode(setting.staged.get(Tree::TableIndex, &Counts::key(owner))?);
+            let claim =
+                Claim { owner: owner.clone(), request: 0, pin: (**pin).clone(), size: *size, end: None };
+            draft.make(claim, *request, operation, (*quota, used))
+        }
+        (Some(Act::End { owner, request }), _) => draft.end(owner, *request, operation),
+        (Some(Act::Fail { owner, cause }), _) => {
+            draft.note_end(|claim| claim.owner == *owner && claim.size.is_none(), Some(cause));
+            Ok(())
+        }
+        (Some(Act::Mend { knows_all: has_heard }), _) => {
+            knows_all |= has_heard;
+            check_precondition(
+                &operation.precondition,
+                setting.before.map(|before| stored_pin::etag(&before.row)),
+            )
+        }
+        (Some(Act::Make { .. }), _) => Err(Rejection::NotUpdatable),
+        (None | Some(Act::Force), kind) => {
+            let (pin, row) = setting.before.map(|before| (&before.pin, &before.row[..])).unzip();
+            knows_all |= matches!(kind, OperationKind::Unpin(_));
+            let planned =
+                plan(operation, setting.key, pin, row, setting.defaults, setting.staged, setting.now)?;
+            planned.and_then(|planned| draft.for_operator(planned, operation.claim.is_some()))
+        }
+    };
+    if knows_all {
+        draft.note_end(|claim| claim.pin.is_expired_at(setting.now), None);
+    }
+    let pin = match acted.and_then(|()| draft.pin(operation, knows_all)) {
+        Ok(pin) => pin,
+        Err(rejection) => return Ok(Err(rejection)),
+    };
+    if pin.as_ref().is_none_or(|pin| !pin.is_claimed) {
+        draft.claims.retain(|claim| !claim.owner.is_operator());
+    }
+    let (rows, current) = (draft.rows(&stored)?, setting.before.map(|before| &before.pin));
+    let is_as_before =
+        pin.clone().map(|pin| Pin { timestamp: current.and_then(|pin| pin.timestamp), ..pin }).as_ref()
+            == current;
+    if rows.is_empty() && is_as_before && draft.wish.is_none() {
+        return Ok(Err(Rejection::PreconditionFailed));
+    }
+    let planned = match pin {
+        Some(pin) => Some(Planned::Put { value: pin.encode(), pin: Box::new(pin) }),
+        None => current.map(|_| Planned::Remove),
+    };
+    Ok(Ok(Decided { planned, rows, own: draft.own }))
+}
+
+/// The claims on the CID while the operation changes them.
+struct Draft<'a> {
+    setting: &'a Setting<'a>,
+    claims: Vec<Claim>,
+    /// The names of those that no client has changed. They keep their time: see [`merge`](super::merge).
+    noted: BTreeSet<String>,
+    own: Option<Pin>,
+    /// The pin that was asked for, with the peers that are to hold it if they are chosen already.
+    wish: Option<Pin>,
+}
+
+impl Draft<'_> {
+    fn current(&self) -> Option<&Pin> {
+        self.setting.before.map(|before| &before.pin)
+    }
+
+    fn put(&mut self, mut claim: Claim) {
+        (claim.pin.allocations, claim.pin.named, claim.pin.options.user_allocations) = Default::default();
+        self.claims.retain(|other| (&other.owner, other.request) != (&claim.owner, claim.request));
+        self.claims.push(claim);
+    }
+
+    fn put_operators(&mut self, pin: Pin) {
+        self.put(Claim { owner: Owner::operator(), request: 0, pin, size: None, end: None });
+    }
+
+    /// A pin of the operator has no row until a tenant shares it. With the Merkle-CRDT, it may also have lost to a claim that
+    /// another peer made at the same time.
+    fn adopt_operators_pin(&mut self) {
+        let row = self.claims.iter().find(|claim| claim.owner.is_operator()).map(|claim| claim.pin.timestamp);
+        let hidden = self.setting.hidden.iter().filter(|pin| !pin.is_claimed && Some(pin.timestamp) > row);
+        let shown = self.current().filter(|pin| !pin.is_claimed);
+        if let Some(pin) = shown.or(hidden.max_by_key(|pin| pin.timestamp)).cloned() {
+            self.put_operators(pin);
+        }
+    }
+
+    fn of<'a>(&'a self, owner: &'a Owner, request: Option<u64>) -> impl Iterator<Item = &'a Claim> {
+        let is_meant =
+            move |claim: &&Claim| claim.owner == *owner && request.is_none_or(|id| id == claim.request);
+        self.claims.iter().filter(is_meant)
+    }
+
+    fn make(
+        &mut self,
+        mut claim: Claim,
+        request: Option<u64>,
+        operation: &Operation,
+        (quota, used): (Quota, Counts),
+    ) -> Result<(), Rejection> {
+        let (owner, now) = (claim.owner.clone(), self.setting.now);
+        let shown = Claim::shown(self.of(&owner, request));
+        let replaced = shown.filter(|claim| claim.is_live());
+        check_precondition(&operation.precondition, replaced.map(Claim::etag))?;
+        claim.request = request.or(shown.map(|claim| claim.request)).unwrap_or(0);
+        let (length, pin) = (claim.pin.encode().len(), &mut claim.pin);
+        pin.options.replication.policy()?;
+        let is_recursive = |claim: &Claim| claim.is_live() && claim.pin.depth != PinDepth::DIRECT;
+        if pin.is_expired_at(now) {
+            return Err(Rejection::AlreadyExpired);
+        } else if length > MAX_CLAIM {
+            return Err(Rejection::TooLarge { size: length, limit: MAX_CLAIM });
+        } else if let Some(other) = self.current().filter(|other| other.kind != PinKind::Data) {
+            return Err(Rejection::DifferentKind { new: pin.kind.name(), was: other.kind.name() });
+        } else if pin.depth == PinDepth::DIRECT && self.of(&owner, None).any(is_recursive) {
+            return Err(Rejection::AlreadyRecursive { new: pin.depth.mode().name() });
+        } else if replaced.is_none()
+            && self.of(&owner, None).filter(|claim| claim.is_listed()).count() >= MAX_REQUESTS
+        {
+            return Err(Rejection::Inconsistent(
+                "there are 100 requests for this CID already: delete some of them",
+            ));
+        }
+        pin.timestamp = Some(now.seconds());
+        pin.created = replaced.map_or(pin.created, |old| old.pin.created);
+        let is_alike = |other: &&Claim| other.is_live() && other.pin.depth == claim.pin.depth;
+        let own_size = self.of(&owner, None).filter(is_alike).find_map(|other| other.size);
+        claim.size =
+            own_size.or(claim.size).or(self.claims.iter().filter(is_alike).find_map(|other| other.size));
+
+        let charged = Counts::of(self.of(&owner, None));
+        if replaced.is_none() {
+            quota.check_pins(used.pins)?;
+        }
+        let unknown = u64::from(charged.pins == 0);
+        quota
+            .check_bytes(used.bytes, claim.size.map_or(unknown, |size| size.saturating_sub(charged.bytes)))?;
+        self.wish = Some(claim.pin.clone());
+        // The pin never becomes direct again, so no claim of this owner may be charged for the root alone.
+        for other in self.claims.iter_mut().filter(|other| other.owner == owner && other.is_live()) {
+            if other.pin.depth != claim.pin.depth {
+                (other.pin.depth, other.size) = (claim.pin.depth, claim.size);
+            }
+        }
+        self.put(claim);
+        self.own = self.claims.last().map(|claim| claim.pin.clone());
+        Ok(())
+    }
+
+    /// The newest of the ended claims can be restored. The others are deleted, and so are those that had failed.
+    fn end(&mut self, owner: &Owner, request: Option<u64>, operation: &Operation) -> Result<(), Rejection> {
+        let shown = Claim::shown(self.of(owner, request)).cloned();
+        check_precondition(&operation.precondition, shown.as_ref().map(Claim::etag))?;
+        let shown = shown.ok_or(Rejection::NotPinned)?;
+        let is_meant = |claim: &Claim| request.is_none_or(|id| id == claim.request);
+        self.claims.retain(|claim| claim.owner != *owner || (claim.is_listed() && !is_meant(claim)));
+        self.own = Some(shown.pin.clone());
+        self.claims.push(Claim { end: Some(End { at: self.setting.now, failure: None }), ..shown });
+        Ok(())
+    }
+
+    fn note_end(&mut self, ends: impl Fn(&Claim) -> bool, failure: Option<&String>) {
+        for claim in self.claims.iter_mut().filter(|claim| claim.is_live() && ends(claim)) {
+            claim.end = Some(End { at: self.setting.now, failure: failure.cloned() });
+            self.noted.insert(claim.name());
+        }
+    }
+
+    fn for_operator(&mut self, planned: Planned, is_forced: bool) -> Result<(), Rejection> {
+        if let Planned::Put { pin, .. } = planned {
+            self.wish = Some((*pin).clone());
+            self.put_operators(*pin);
+            return Ok(());
+        }
+        self.claims.retain(|claim| !claim.owner.is_operator());
+        let holding = self.claims.iter().filter(|claim| holds(claim, self.setting.now));
+        let owners = BTreeSet::from_iter(holding.map(|claim| claim.owner.as_str()));
+        if !owners.is_empty() && !is_forced {
+            let named = Vec::from_iter(owners.iter().take(NAMED_OWNERS).copied()).join(", ");
+            return Err(Rejection::Claimed(match owners.len().saturating_sub(NAMED_OWNERS) {
+                0 => named,
+                more => format!("{named} and {more} more"),
+            }));
+        }
+        for claim in self.claims.iter_mut().filter(|claim| holds(claim, self.setting.now)) {
+            claim.end = Some(End { at: self.setting.now, failure: Some(FORCED.to_owned()) });
+        }
+        Ok(())
+    }
+
+    /// Returns the pin afterwards. Unless this peer `knows_all`, it may lack a claim that the present pin serves, so it takes
+    /// nothing from that pin.
+    fn pin(&self, operation: &Operation, knows_all: bool) -> Result<Option<Pin>, Rejection> {
+        let (now, current) = (self.setting.now, self.current());
+        let derived = derive(&self.claims, now);
+        let kept = current.filter(|pin| pin.is_claimed && !knows_all);
+        let Some(mut pin) = derived.or(kept.cloned()) else { return Ok(None) };
+        if let Some(kept) = kept {
+            raise(&mut pin, kept);
+            pin.is_claimed = true;
+        }
+        // The IPFS daemons would refuse to make a recursive pin direct.
+        pin.depth =
+            current.map(|pin| pin.depth).filter(|depth| *depth != PinDepth::DIRECT).unwrap_or(pin.depth);
+        pin.options.pin_update = self.wish.as_ref().or(current).and_then(|pin| pin.options.pin_update);
+        pin.created = current.or(self.wish.as_ref()).and_then(|pin| pin.created);
+        pin.timestamp = Some(now.seconds());
+
+        let is_operators = operation.claim.is_none();
+        let wish = self.wish.as_ref().filter(|wish| wish.options.replication == pin.options.replication);
+        let placed = wish.filter(|_| is_operators).or(current);
+        let (holders, named) =
+            placed.map(|pin| (pin.allocations.clone(), pin.named.clone())).unwrap_or_default();
+        pin.named = named;
+        if placed.is_some_and(|placed| placed.options.replication == pin.options.replication) {
+            pin.allocations = holders;
+            return Ok(Some(pin));
+        }
+        let mut ranked = holders.clone();
+        for peer in self.wish.iter().flat_map(|wish| &wish.allocations).chain(&operation.ranked_candidates) {
+            if !ranked.contains(peer) {
+                ranked.push(*peer);
+            }
+        }
+        let policy = pin.options.replication.policy()?;
+        pin.allocations = match (allocate(policy, &holders, &ranked), policy) {
+            (Ok(allocations), _) => allocations,
+            (Err(shortage), _) if self.wish.is_some() => return Err(shortage),
+            // The planner adds the copies that are missing.
+            (Err(_), ReplicationPolicy::Between { .. }) if !ranked.is_empty() => ranked,
+            (Err(shortage), _) => return current.cloned().map(Some).ok_or(shortage),
+        };
+        pin.named.retain(|peer| pin.allocations.contains(peer));
+        Ok(Some(pin))
+    }
+
+    /// Returns the rows that turn the `stored` claims into these.
+    fn rows(&self, stored: &[Claim]) -> Result<Rows, StoreError> {
+        let Setting { staged, author, now, .. } = *self.setting;
+        let old = BTreeMap::from_iter(stored.iter().map(|claim| ((&claim.owner, claim.request), claim)));
+        let changed =
+            self.claims.iter().filter(|claim| old.get(&(&claim.owner, claim.request)) != Some(claim));
+        let kept = BTreeSet::from_iter(self.claims.iter().map(|claim| (&claim.owner, claim.request)));
+        let deleted = stored.iter().filter(|claim| !kept.contains(&(&claim.owner, claim.request)));
+        let (mut noted, mut written) = (Vec::new(), Vec::new());
+        let time = match author {
+            Some(_) => stored::after_tombstones(staged.committed(), &Claims::SPEC)?.max(now.0),
+            None => now.0,
+        };
+        let marker = (time, author.unwrap_or_else(nobody));
+        for (name, val) in changed
+            .map(|claim| (claim.name(), claim.encode()))
+            .chain(deleted.map(|claim| (claim.name(), Vec::new())))
+        {
+            match stored::staged_version(staged, &name)?
+                .filter(|old| self.noted.contains(&name) && !old.val.is_empty())
+            {
+                Some(Version { marker, .. }) => noted.push((name, Version { val, marker })),
+                None => written.push((name, Version { val, marker })),
+            }
+        }
+        let written = stored::after_staged(staged, &written.into_iter().collect())?;
+        Ok(written.iter().map(|(name, version)| (name.to_owned(), version.clone())).chain(noted).collect())
+    }
+}
+
+/// The author of rows that all members of Raft write.
+fn nobody() -> PeerId {
+    // An empty identity hash is a valid ID, so the fallback is never used.
+    PeerId::from_bytes(&[0, 0]).unwrap_or_else(|_| PeerId::random())
+}

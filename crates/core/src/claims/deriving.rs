@@ -1,0 +1,94 @@
+//! The pin that follows from the claims on a CID.
+
+use super::Claim;
+use crate::{
+    Pin, PinDepth, UnixMillis,
+    tables::{Claims, Rows},
+};
+use std::collections::HashSet;
+
+/// A pin takes no more origins from the claims of tenants.
+const MAX_ORIGINS: usize = 32;
+
+/// Returns whether `claim` asks for a pin at `now`.
+pub(super) fn holds(claim: &Claim, now: UnixMillis) -> bool {
+    claim.is_live() && !claim.pin.is_expired_at(now)
+}
+
+/// Raises the factors, the depth and the lifetime of `pin` to those of `other`.
+pub(super) fn raise(pin: &mut Pin, other: &Pin) {
+    let options = &mut pin.options;
+    options.replication = options.replication.at_least(other.options.replication);
+    options.expire_at = options.expire_at.zip(other.options.expire_at).map(|(one, two)| one.max(two));
+    if other.depth != PinDepth::DIRECT {
+        pin.depth = PinDepth::RECURSIVE;
+    }
+}
+
+/// Derives the pin, without allocations and times; `None` if no claim holds. Only the operator's claim gives it a name and
+/// metadata, because followers and Go peers get the pin too.
+pub(super) fn derive(claims: &[Claim], now: UnixMillis) -> Option<Pin> {
+    let holding = || claims.iter().filter(|claim| holds(claim, now));
+    let mut pin = match holding().find(|claim| claim.owner.is_operator()) {
+        Some(own) => own.pin.clone(),
+        None => {
+            let first = &holding().next()?.pin;
+            let mut pin = Pin { depth: first.depth, ..Pin::new(first.cid) };
+            (pin.options.replication, pin.options.expire_at) =
+                (first.options.replication, first.options.expire_at);
+            pin
+        }
+    };
+    for claim in holding().filter(|claim| !claim.owner.is_operator()) {
+        raise(&mut pin, &claim.pin);
+        pin.is_claimed = true;
+        for origin in &claim.pin.options.origins {
+            if pin.options.origins.len() < MAX_ORIGINS && !pin.options.origins.contains(origin) {
+                pin.options.origins.push(origin.clone());
+            }
+        }
+    }
+    Some(pin)
+}
+
+/// How a pin differs from its claims.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Mismatch {
+    /// It is missing, or keeps the content less safely than a claim asks.
+    TooLittle,
+    /// It does more than is asked, or a claim has expired.
+    TooMuch,
+}
+
+/// Compares a pin with all claims on its CID.
+pub fn mismatch(pin: Option<&Pin>, claims: &[Claim], now: UnixMillis) -> Option<Mismatch> {
+    let has_leftover = |claim: &Claim| match claim.owner.is_operator() {
+        true if pin.is_none_or(|pin| !pin.is_claimed) => true,
+        _ => claim.is_live() && !holds(claim, now),
+    };
+    let is_too_much = match (pin, derive(claims, now)) {
+        (None, Some(_)) => return Some(Mismatch::TooLittle),
+        (Some(pin), Some(wanted)) if wanted.is_claimed => {
+            let mut raised = pin.clone();
+            raise(&mut raised, &wanted);
+            if !pin.is_claimed || raised != *pin {
+                return Some(Mismatch::TooLittle);
+            }
+            let kept = |pin: &Pin| (pin.options.replication, pin.options.expire_at, pin.options.name.clone());
+            kept(pin) != kept(&wanted) || pin.options.metadata != wanted.options.metadata
+        }
+        // Without any row, this peer has no evidence that the claims have ended.
+        (pin, _) => pin.is_some_and(|pin| pin.is_claimed) && !claims.is_empty(),
+    };
+    (is_too_much || claims.iter().any(has_leftover)).then_some(Mismatch::TooMuch)
+}
+
+/// Returns a function that marks the derived pins among those of an export, which does not tell them from the operator's.
+pub fn recogniser(rows: &Rows) -> impl Fn(Pin) -> Pin + use<> {
+    let of_tenants = rows.list::<Claims>().filter(|(_, claim)| claim.is_live() && !claim.owner.is_operator());
+    let claimed: HashSet<_> = of_tenants.map(|(_, claim)| claim.pin.key()).collect();
+    move |pin| {
+        let is_bare = pin.options.name.is_empty() && pin.options.metadata.is_empty();
+        Pin { is_claimed: pin.is_claimed || (is_bare && claimed.contains(&pin.key())), ..pin }
+    }
+}

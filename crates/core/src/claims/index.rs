@@ -1,0 +1,149 @@
+//! What follows from the rows of claims in `Tree::TableIndex`: each owner's lists and counters, and the times at which
+//! something is due (reference/state.md#trees).
+
+use super::{Claim, Owner};
+use crate::{
+    PinKey, UnixMillis,
+    pinset::{
+        RowReader, RowWriter, Staged,
+        events::{Change, ChangeKind},
+        removed::KEPT_FOR,
+    },
+    ports::datastore::{Row as StoredRow, StoreError, Tree},
+    tables::{Row, decode_version},
+    tenant::Usage,
+};
+
+/// Then the owner, a zero byte, the time of creation and the row's name.
+pub(crate) const LISTED: u8 = b'o';
+/// The same for the claims that were unpinned.
+pub(crate) const UNPINNED: u8 = b'r';
+/// Then the time at which a claim expires, or an ended one is to be deleted, and the row's name.
+pub(crate) const DUE: u8 = b'e';
+/// Then the owner. The value is a [`Counts`].
+pub(crate) const COUNTS: u8 = b'u';
+
+pub(crate) fn list_of(list: u8, owner: &Owner) -> Vec<u8> {
+    [&[list], owner.as_str().as_bytes(), &[0]].concat()
+}
+
+/// Returns the place of a claim in its owner's list, without [`list_of`].
+pub(crate) fn place(claim: &Claim) -> Vec<u8> {
+    [&claim.pin.created_at().0.to_be_bytes(), claim.name().as_bytes()].concat()
+}
+
+/// Returns when a live claim expires, or an ended one is to be deleted. The operator's stays as long as the pin.
+pub(super) fn due(claim: &Claim) -> Option<UnixMillis> {
+    match &claim.end {
+        None => claim.pin.options.expire_at.map(|at| at.millis()),
+        Some(end) => (!claim.owner.is_operator()).then(|| end.at.plus(KEPT_FOR)),
+    }
+}
+
+/// Lists the keys that a claim has in the index.
+pub(crate) fn keys(claim: &Claim) -> impl Iterator<Item = Vec<u8>> {
+    let list = list_of(if claim.is_listed() { LISTED } else { UNPINNED }, &claim.owner);
+    let due = due(claim).map(|at| [&[DUE], &at.0.to_be_bytes()[..], claim.name().as_bytes()].concat());
+    due.into_iter().chain([[list, place(claim)].concat()])
+}
+
+/// Decodes a row of `Tree::Tables`; `None` for a tombstone.
+pub(crate) fn decode(row: &[u8]) -> Option<Claim> {
+    Claim::decode(&decode_version(row)?.val)
+}
+
+/// Reads the claims on a CID, or those of one owner.
+pub(crate) fn staged_claims(
+    staged: &Staged,
+    key: &PinKey,
+    owner: Option<&Owner>,
+) -> Result<Vec<Claim>, StoreError> {
+    let rows: Vec<StoredRow> = staged.prefix(Tree::Tables, Claim::prefix(key, owner).as_bytes())?;
+    Ok(rows.iter().filter_map(|(_, row)| decode(row)).collect())
+}
+
+/// What the live claims of an owner add up to.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Counts {
+    pub(crate) pins: u64,
+    pub(crate) bytes: u64,
+    /// The bytes with copies of the claims that name a number of copies.
+    copied: u64,
+    /// The bytes of the others, whose copies follow the number of peers.
+    everywhere: u64,
+}
+
+impl Counts {
+    /// Counts an owner's claims on one CID. Its size is charged once.
+    pub(crate) fn of<'a>(own: impl IntoIterator<Item = &'a Claim>) -> Self {
+        let (mut pins, mut bytes, mut copies) = (0, 0, 0);
+        for claim in own.into_iter().filter(|claim| claim.is_live()) {
+            pins += 1;
+            bytes = claim.size.unwrap_or(0).max(bytes);
+            copies = claim.pin.options.replication.max.cast_unsigned().max(copies);
+        }
+        match copies {
+            u32::MAX => Self { pins, bytes, copied: 0, everywhere: bytes },
+            _ => Self { pins, bytes, copied: bytes.wrapping_mul(copies.into()), everywhere: 0 },
+        }
+    }
+
+    /// Returns these counts with `old` taken out, and `new` put in.
+    #[must_use]
+    pub(crate) fn replace(self, old: Self, new: Self) -> Self {
+        let sum = |of: fn(&Self) -> u64| of(&self).wrapping_sub(of(&old)).wrapping_add(of(&new));
+        Self {
+            pins: sum(|counts| counts.pins),
+            bytes: sum(|counts| counts.bytes),
+            copied: sum(|counts| counts.copied),
+            everywhere: sum(|counts| counts.everywhere),
+        }
+    }
+
+    pub(crate) fn usage(self, peers: usize) -> Usage {
+        let bytes_with_copies = self.everywhere.saturating_mul(peers as u64).saturating_add(self.copied);
+        Usage { pins: self.pins, bytes: self.bytes, bytes_with_copies }
+    }
+
+    pub(crate) fn key(owner: &Owner) -> Vec<u8> {
+        [&[COUNTS], owner.as_str().as_bytes()].concat()
+    }
+
+    /// A missing row counts nothing.
+    pub(crate) fn decode(row: Option<Vec<u8>>) -> Self {
+        let read = |row: Vec<u8>| {
+            let mut row = RowReader::new(&row, 1)?;
+            Some(Self { pins: row.int()?, bytes: row.int()?, copied: row.int()?, everywhere: row.int()? })
+        };
+        row.and_then(read).unwrap_or_default()
+    }
+
+    fn encode(self) -> Vec<u8> {
+        [self.pins, self.bytes, self.copied, self.everywhere]
+            .into_iter()
+            .fold(RowWriter::new(1), RowWriter::int)
+            .finish()
+    }
+}
+
+/// Updates the owner's counters for a row that was just staged. Returns what the owner's change feed says of it.
+pub(crate) fn on_replaced(
+    staged: &mut Staged,
+    old: Option<Claim>,
+    new: Option<Claim>,
+) -> Result<Option<Change>, StoreError> {
+    let Some(claim) = new.as_ref().or(old.as_ref()) else { return Ok(None) };
+    let (key, counts_key) = (claim.pin.key(), Counts::key(&claim.owner));
+    let own = staged_claims(staged, &key, Some(&claim.owner))?;
+    let before = Counts::of(own.iter().filter(|other| other.request != claim.request).chain(&old));
+    let counts = Counts::decode(staged.get(Tree::TableIndex, &counts_key)?).replace(before, Counts::of(&own));
+    match counts == Counts::default() {
+        true => staged.delete(Tree::TableIndex, counts_key),
+        false => staged.put(Tree::TableIndex, counts_key, counts.encode()),
+    }
+    let seen =
+        |claim: &Option<Claim>| claim.clone().filter(Claim::is_listed).map(|claim| (claim.pin, claim.end));
+    let etag = Claim::shown(&own).filter(|shown| shown.is_live()).map(Claim::etag);
+    let kind = ChangeKind::Claim { owner: claim.owner.number(), etag };
+    Ok((seen(&old) != seen(&new)).then_some(Change { key, kind }))
+}

@@ -1,0 +1,221 @@
+//! Reads claims: by CID, by owner, and by the time at which something is due. The cost follows the owner's claims, not the
+//! cluster's.
+
+use super::{
+    Claim, Owner,
+    index::{self, DUE, LISTED, UNPINNED, decode, list_of},
+};
+use crate::{
+    PinKey, UnixMillis,
+    pinset::search::{PinSearch, SearchOrder},
+    ports::datastore::{Cursor, MAX_PAGE, Row, Snapshot, StoreError, Tree, prefix_end},
+    tables::{Claims, Row as _, Rows, Table, Version, stored},
+};
+use std::{collections::BTreeMap, ops::Bound};
+
+/// How many claims a search looks at for one page, unless it sorts them.
+const MAX_LOOKED_AT: usize = 16_384;
+
+/// Some claims, and the position from which to read on if there may be more.
+pub type Page = (Vec<Claim>, Option<Vec<u8>>);
+
+/// Reads the claims on a CID, or those of one owner. Ended ones are included.
+///
+/// # Errors
+/// When the store fails.
+pub fn on(view: &dyn Snapshot, key: &PinKey, owner: Option<&Owner>) -> Result<Vec<Claim>, StoreError> {
+    let (mut cursor, mut claims) =
+        (Cursor::prefix(Tree::Tables, Claim::prefix(key, owner).as_bytes()), Vec::new());
+    while !cursor.is_done() {
+        claims.extend(cursor.next_page_of(view, MAX_PAGE)?.iter().filter_map(|(_, row)| decode(row)));
+    }
+    Ok(claims)
+}
+
+/// Reads the claim that `owner` sees as its pin of a CID. It may have failed.
+///
+/// # Errors
+/// When the store fails.
+pub fn shown(view: &dyn Snapshot, key: &PinKey, owner: &Owner) -> Result<Option<Claim>, StoreError> {
+    Ok(Claim::shown(&on(view, key, Some(owner))?).cloned())
+}
+
+/// Returns a cursor for [`next_keys`].
+pub fn cursor() -> Cursor {
+    Cursor::prefix(Tree::Tables, Claims::SPEC.prefix.as_bytes())
+}
+
+/// Reads the CIDs of the next `limit` claims of any owner.
+///
+/// # Errors
+/// When the store fails.
+pub fn next_keys(view: &dyn Snapshot, cursor: &mut Cursor, limit: usize) -> Result<Vec<PinKey>, StoreError> {
+    let rows = cursor.next_page_of(view, limit)?;
+    Ok(rows.iter().filter_map(|(_, row)| Some(decode(row)?.pin.key())).collect())
+}
+
+/// Reads the claims that rows of an index name from the byte `at` on.
+fn named(view: &dyn Snapshot, rows: &[Row], at: usize) -> Result<Vec<Claim>, StoreError> {
+    let names = Vec::from_iter(rows.iter().filter_map(|(key, _)| key.get(at..)));
+    Ok(view.get_many(Tree::Tables, &names)?.iter().flatten().filter_map(|row| decode(row)).collect())
+}
+
+fn page(
+    view: &dyn Snapshot,
+    list: &[u8],
+    is_backwards: bool,
+    after: Option<&[u8]>,
+    limit: usize,
+) -> Result<Page, StoreError> {
+    let (end, after, limit) = (
+        prefix_end(list).unwrap_or_default(),
+        after.map(|after| [list, after].concat()),
+        limit.min(MAX_PAGE),
+    );
+    let rows = match is_backwards {
+        true => view.page_back(
+            Tree::TableIndex,
+            Bound::Included(list),
+            Bound::Excluded(after.as_ref().unwrap_or(&end)),
+            limit,
+        )?,
+        false => view.page(
+            Tree::TableIndex,
+            Bound::Excluded(after.as_deref().unwrap_or(list)),
+            Bound::Excluded(&end),
+            limit,
+        )?,
+    };
+    let next = rows.last().filter(|_| rows.len() == limit).map(|(key, _)| key[list.len()..].to_vec());
+    Ok((named(view, &rows, list.len() + size_of::<u64>())?, next))
+}
+
+/// Reads the live and the failed claims of `owner`, by their time of creation.
+///
+/// # Errors
+/// When the store fails.
+pub fn listed(
+    view: &dyn Snapshot,
+    owner: &Owner,
+    newest_first: bool,
+    after: Option<&[u8]>,
+    limit: usize,
+) -> Result<Page, StoreError> {
+    page(view, &list_of(LISTED, owner), newest_first, after, limit)
+}
+
+/// Reads the claims that `owner` has unpinned, or that have expired.
+///
+/// # Errors
+/// When the store fails.
+pub fn unpinned(
+    view: &dyn Snapshot,
+    owner: &Owner,
+    after: Option<&[u8]>,
+    limit: usize,
+) -> Result<Page, StoreError> {
+    page(view, &list_of(UNPINNED, owner), false, after, limit)
+}
+
+/// Finds the claims that `owner` sees as its pins. A short or empty page does not mean that the search has ended.
+///
+/// # Errors
+/// When the store fails.
+pub fn search(
+    view: &dyn Snapshot,
+    owner: &Owner,
+    search: &PinSearch,
+    after: Option<Vec<u8>>,
+    limit: usize,
+) -> Result<Page, StoreError> {
+    let is_found = |claim: &Claim| {
+        Ok::<_, StoreError>(
+            search.matches(&claim.pin) && shown(view, &claim.pin.key(), owner)?.as_ref() == Some(claim),
+        )
+    };
+    if matches!(search.order, SearchOrder::Name | SearchOrder::Largest) {
+        return sorted(view, owner, search.order, after, limit, is_found);
+    }
+    let (mut found, mut next, mut looked_at) = (Vec::new(), after, 0);
+    while found.len() < limit && looked_at < MAX_LOOKED_AT {
+        let wanted = if looked_at == 0 { limit + 1 } else { MAX_PAGE };
+        let (claims, more) =
+            listed(view, owner, search.order == SearchOrder::Newest, next.as_deref(), wanted)?;
+        looked_at += wanted;
+        for claim in claims {
+            if found.len() == limit {
+                return Ok((found, next));
+            }
+            next = Some(index::place(&claim));
+            found.extend(is_found(&claim)?.then_some(claim));
+        }
+        next = more;
+        if next.is_none() {
+            break;
+        }
+    }
+    Ok((found, next))
+}
+
+/// No index has these orders, as it would make every pin dearer. So each page reads all claims of the owner.
+fn sorted(
+    view: &dyn Snapshot,
+    owner: &Owner,
+    order: SearchOrder,
+    after: Option<Vec<u8>>,
+    limit: usize,
+    is_found: impl Fn(&Claim) -> Result<bool, StoreError>,
+) -> Result<Page, StoreError> {
+    let (mut first, mut position) = (BTreeMap::<Vec<u8>, Claim>::new(), None);
+    loop {
+        let claims;
+        (claims, position) = listed(view, owner, false, position.as_deref(), MAX_PAGE)?;
+        for claim in claims {
+            let mut place = match order {
+                // Short enough for a cursor in a URL.
+                SearchOrder::Name => {
+                    claim.pin.options.name.to_lowercase().bytes().take(128).chain([0]).collect()
+                }
+                _ => (!claim.size.unwrap_or(0)).to_be_bytes().to_vec(),
+            };
+            place.extend(claim.pin.key().as_bytes());
+            let is_early =
+                first.len() <= limit || first.last_key_value().is_some_and(|(last, _)| place < *last);
+            if is_early && after.as_ref().is_none_or(|after| place > *after) && is_found(&claim)? {
+                first.insert(place, claim);
+                if first.len() > limit + 1 {
+                    first.pop_last();
+                }
+            }
+        }
+        if position.is_none() {
+            let next = first.keys().nth(limit.saturating_sub(1)).filter(|_| first.len() > limit).cloned();
+            return Ok((first.into_values().take(limit).collect(), next));
+        }
+    }
+}
+
+/// Reads the oldest of the claims that have expired, or whose end is old enough to be forgotten.
+///
+/// # Errors
+/// When the store fails.
+pub fn due(view: &dyn Snapshot, now: UnixMillis) -> Result<Vec<Claim>, StoreError> {
+    let to = [&[DUE], &now.0.to_be_bytes()[..]].concat();
+    let rows = view.page(Tree::TableIndex, Bound::Included(&[DUE]), Bound::Excluded(&to), MAX_PAGE)?;
+    named(view, &rows, to.len())
+}
+
+/// Makes the rows that give sizes to claims of `view`, and that delete others. They lose to what the owners do meanwhile.
+///
+/// # Errors
+/// When the store fails.
+pub fn amendments(view: &dyn Snapshot, sized: &[Claim], deleted: &[Claim]) -> Result<Rows, StoreError> {
+    let sized = sized.iter().map(|claim| (claim.name(), claim.encode()));
+    let mut rows = Vec::new();
+    for (name, val) in sized.chain(deleted.iter().map(|claim| (claim.name(), Vec::new()))) {
+        rows.extend(
+            stored::version(view, &name)?.map(|Version { marker, .. }| (name, Version { val, marker })),
+        );
+    }
+    Ok(rows.into_iter().collect())
+}

@@ -1,0 +1,77 @@
+//! API operations for tenants: managing them, and what only their own view of the cluster has (reference/tenants.md).
+
+use super::{BoxFuture, BoxStream, api_error::ApiError, pin_status::GlobalPinStatus};
+use crate::{
+    Pin, PinKey,
+    access::Caller,
+    claims::{Claim, Owner},
+    tenant::{Day, Tenant, Usage},
+};
+
+/// A tenant with its name, and what it uses now.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Account {
+    /// Its name.
+    pub name: Owner,
+    /// Its settings.
+    pub tenant: Tenant,
+    /// What it uses.
+    pub usage: Usage,
+}
+
+/// The highest usage of a tenant on a day.
+pub type UsedOnDay = (Owner, Day, Usage);
+
+/// Changes the settings of a tenant.
+pub type Edit = Box<dyn FnOnce(&mut Tenant) + Send>;
+
+/// Manages tenants. All running peers know of a change when it returns.
+pub trait TenantApi: Send + Sync + 'static {
+    /// Makes a tenant without limits, and applies `edit`.
+    fn create(&self, name: Owner, edit: Edit) -> BoxFuture<'_, Result<Account, ApiError>>;
+
+    /// Changes a tenant.
+    fn edit(&self, name: Owner, edit: Edit) -> BoxFuture<'_, Result<Account, ApiError>>;
+
+    /// Removes a tenant and its tokens. If it has pins, that needs `force`; they are unpinned soon after.
+    fn remove(&self, name: Owner, force: bool) -> BoxFuture<'_, Result<(), ApiError>>;
+
+    /// Lists all tenants by name, or `only` one, which must exist.
+    fn accounts(&self, only: Option<Owner>) -> BoxFuture<'_, Result<Vec<Account>, ApiError>>;
+
+    /// Streams the highest usage of each day from `first` to `last`, tenant by tenant. Removed tenants are included for the
+    /// days on which they existed.
+    fn usage_by_day(
+        &self,
+        only: Option<Owner>,
+        first: Day,
+        last: Day,
+    ) -> BoxStream<'static, Result<Vec<UsedOnDay>, ApiError>>;
+
+    /// Unpins a CID and ends all claims on it. Their owners see them as failed.
+    fn unpin_by_force(&self, key: PinKey, by: Caller) -> BoxFuture<'_, Result<Pin, ApiError>>;
+}
+
+/// Bytes of a tenant's quota that a running upload has taken. Dropping this gives them back.
+pub trait Reservation: Send + Sync {
+    /// Takes so many more bytes, or fails because the quota has no room for them.
+    fn grow(&mut self, bytes: u64) -> BoxFuture<'_, Result<(), ApiError>>;
+}
+
+/// The claims of one tenant. Unlike its pins, there can be several on one CID.
+pub trait ClaimApi: Send + Sync + 'static {
+    /// Streams the live and failed claims, newest first; only those on `keys`, unless there are none.
+    fn claims(&self, keys: Vec<PinKey>) -> BoxStream<'static, Result<Vec<Claim>, ApiError>>;
+
+    /// Makes a new claim, and then ends the one that it `replaces`. The quota need not have room for both.
+    fn claim(&self, pin: Pin, replaces: Option<Claim>, by: Caller) -> BoxFuture<'_, Result<Claim, ApiError>>;
+
+    /// Ends one claim.
+    fn release(&self, claim: Claim, by: Caller) -> BoxFuture<'_, Result<(), ApiError>>;
+
+    /// Asks the peers for the status of each claim. Answers in the same order.
+    fn statuses(&self, claims: Vec<Claim>) -> BoxFuture<'_, Result<Vec<GlobalPinStatus>, ApiError>>;
+
+    /// Begins to count an upload that goes past the peer, straight to its IPFS daemon.
+    fn reserve(&self) -> Box<dyn Reservation>;
+}

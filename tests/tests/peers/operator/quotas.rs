@@ -1,0 +1,147 @@
+//! The limits of a tenant, and its share of the queue.
+
+use super::{PINNING, PROXY, REST, answer, script, script_of, send, tenant, until_charged};
+use cluster_tests::{
+    content_peer::{
+        ContentPeer,
+        Holder::{self, Kubo, Node},
+    },
+    one_peer::made_up_cid,
+};
+
+const MIB: u64 = 1 << 20;
+
+#[test]
+fn sixteen_uploads_at_once_do_not_pass_a_nearly_full_quota() {
+    let peer = ContentPeer::start(Node, &[]).unwrap();
+    let token = tenant(&peer, "acme", "--max-bytes 8MiB");
+    let uploads = "head -c 4M /dev/urandom >first; ctl add -Q --raw-leaves first >/dev/null
+        for n in $(seq 16); do head -c 1M /dev/urandom >$n; done
+        for n in $(seq 16); do ctl add -Q --raw-leaves $n >$n.out 2>&1 && echo added & done; wait";
+    let added = script_of(&peer, &token, uploads).ok().lines().count() as u64;
+    let usage: serde_json::Value =
+        serde_json::from_str(&answer(&peer, REST, &token, "GET /tenants/acme").1).unwrap();
+    assert!((1..=3).contains(&added) && usage["pins"] == added + 1, "{added} were added: {usage}");
+    assert!(((4 + added) * MIB..=8 * MIB).contains(&usage["bytes"].as_u64().unwrap()), "{usage}");
+    let refusals = script(&peer, "cat *.out | grep -c 'over the quota: the limit is 8388608 bytes'").ok();
+    assert_eq!(refusals, (16 - added).to_string());
+    // What the refused uploads had reserved is free again.
+    script_of(&peer, &token, "head -c 900K /dev/urandom >last; ctl add last").ok();
+}
+
+#[test]
+fn each_api_refuses_in_its_own_form_with_limit_and_use() {
+    let peer = ContentPeer::start(Node, &[]).unwrap();
+    let token = tenant(&peer, "acme", "--max-pins 1 --replication 1");
+    let [first, cid] = [1, 2].map(|number| made_up_cid(number).unwrap());
+    for query in [
+        "replication=2".to_owned(),
+        "replication=-1".to_owned(),
+        format!("user-allocations={}", peer.peer.id()),
+    ] {
+        assert_eq!(answer(&peer, REST, &token, &format!("POST /pins/{first}?{query}")).0, 403, "{query}");
+    }
+    assert_eq!(answer(&peer, REST, &token, &format!("POST /pins/{first}")).0, 200);
+    let requests = [
+        (REST, format!("POST /pins/{cid}"), 403, "\"message\""),
+        (PINNING, format!(r#"POST /pins {{"cid":"{cid}"}}"#), 409, "INSUFFICIENT_FUNDS"),
+        (PROXY, format!("POST /api/v0/pin/add?arg={cid}"), 500, "\"Message\""),
+    ];
+    for (api, request, expected, form) in &requests {
+        let (status, body) = answer(&peer, api, &token, request);
+        assert!(
+            status == *expected
+                && body.contains(form)
+                && body.contains("the limit is 1 pins, and there are 1"),
+            "{status}: {body}"
+        );
+    }
+    assert_eq!(answer(&peer, REST, &token, &format!("POST /pins/{first}?name=edited")).0, 200);
+
+    peer.ctl(&["tenant", "edit", "acme", "--max-requests", "1"]).unwrap();
+    for (api, request, ..) in &requests {
+        let mut answers = std::iter::repeat_with(|| send(&peer, api, &token, request)).take(1000);
+        let refusal = answers.find(|answer| answer.status == 429).expect(request);
+        assert!(
+            refusal
+                .headers
+                .iter()
+                .any(|(name, value)| name.eq_ignore_ascii_case("retry-after") && value == "1")
+        );
+    }
+    assert_eq!(peer.rest("GET", "/id").unwrap().status, 200);
+}
+
+fn a_fetch_that_passes_the_quota_is_stopped(holder: Holder) {
+    let peer = ContentPeer::start(holder, &[]).unwrap();
+    let source = peer.add_peer(holder, &[]).unwrap();
+    let token = tenant(&peer, "acme", "--max-bytes 1MiB");
+    let add = |size| {
+        script(
+            &source,
+            &format!("head -c {size} /dev/urandom >file; ctl add -Q --local --no-pin --raw-leaves file"),
+        )
+        .ok()
+    };
+    let (small, large) = (add("200K"), add("12M"));
+    for cid in [&small, &large] {
+        assert_eq!(answer(&peer, PINNING, &token, &format!(r#"POST /pins {{"cid":"{cid}"}}"#)).0, 202);
+    }
+    until_charged(&peer, "acme", 1, 200 << 10);
+    let failed = answer(&peer, PINNING, &token, "GET /pins?status=failed").1;
+    assert!(
+        failed.contains(&large) && failed.contains("over the quota: the limit is 1048576 bytes"),
+        "{failed}"
+    );
+    assert!(script_of(&peer, &token, &format!("ctl status {large}")).out.contains("over the quota"));
+    peer.until("the large pin is gone", || Ok(!peer.ctl(&["pin", "ls"])?.contains(&large))).unwrap();
+    peer.until_pinned(&small).unwrap();
+}
+
+#[test]
+fn a_fetch_of_the_embedded_node_that_passes_the_quota_fails() {
+    a_fetch_that_passes_the_quota_is_stopped(Node);
+}
+
+#[test]
+fn a_fetch_of_kubo_that_passes_the_quota_fails() {
+    a_fetch_that_passes_the_quota_is_stopped(Kubo);
+}
+
+#[test]
+fn a_fetch_that_would_never_end_is_stopped_at_the_quota() {
+    let peer = ContentPeer::start(Node, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "1h")]).unwrap();
+    let token = tenant(&peer, "acme", "--max-bytes 1MiB");
+    let source = peer.add_peer(Kubo, &[]).unwrap();
+    script(&source, "head -c 12M /dev/urandom >file").ok();
+    let kubo = source.kubo.as_ref().unwrap();
+    let root = kubo.ipfs(&["add", "-Q", "--pin=false", source.path("file").to_str().unwrap()]).unwrap();
+    let refs = kubo.ipfs(&["refs", root.trim()]).unwrap();
+    kubo.ipfs(&["block", "rm", refs.lines().last().unwrap()]).unwrap();
+    assert_eq!(answer(&peer, REST, &token, &format!("POST /pins/{}", root.trim())).0, 200);
+    until_charged(&peer, "acme", 0, 0);
+    assert!(answer(&peer, REST, &token, "GET /pins").1.contains("over the quota"));
+}
+
+#[test]
+fn the_slow_pins_of_one_tenant_do_not_hold_up_the_pin_of_another() {
+    let peer = ContentPeer::start(Kubo, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "1h")]).unwrap();
+    let (slow, quick) = (tenant(&peer, "slow", ""), tenant(&peer, "quick", ""));
+    let lines: String =
+        (0..2000).map(|number| format!("{{\"cid\":\"{}\"}}\n", made_up_cid(number).unwrap())).collect();
+    assert_eq!(
+        answer(&peer, REST, &slow, &format!("POST /pins {lines}")).1.matches("\"code\":200").count(),
+        2000
+    );
+    peer.until("some are fetched", || Ok(answer(&peer, REST, &slow, "GET /pins?filter=pinning").0 == 200))
+        .unwrap();
+    let [own, plain] = [(); 2].map(|()| peer.kubo.as_ref().unwrap().add_random(1000).unwrap());
+    script_of(
+        &peer,
+        &quick,
+        &format!("ctl pin add --no-status {own}; CLUSTER_TOKEN= ctl pin add --no-status {plain}"),
+    )
+    .ok();
+    peer.until_pinned(&own).unwrap();
+    peer.until_pinned(&plain).unwrap();
+}
