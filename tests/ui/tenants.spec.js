@@ -45,7 +45,7 @@ test("a tenant finds, sorts and unpins its own pins, and sees its quota", async 
     .getByLabel("Choose files")
     .setInputFiles({ name: "big", mimeType: "text/plain", buffer: Buffer.alloc(5000) });
   await button(page, "Add and pin").click();
-  await expect(page.getByRole("status")).toContainText("over the quota: the limit is 10000 bytes");
+  await expect(page.getByRole("status")).toContainText("over the quota: the limit is 9.8 KiB, 7 KiB are in use");
 
   await link(page, "Usage").click();
   const saved = page.waitForEvent("download");

@@ -185,6 +185,14 @@ impl History for CrdtHistory {
         })
     }
 
+    fn let_catch_up(&self, peer: PeerId) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let Ok(question) = self.question_about_heads().await else { return };
+            let has = || async { self.status(peer, &question).await.map(|its| !its.has.contains(&false)) };
+            _ = until(HAND_OVER, has).await;
+        })
+    }
+
     fn is_whole(&self) -> BoxFuture<'_, Result<bool, StoreError>> {
         Box::pin(async move {
             // Later walks do not count: on a busy cluster there always are some.

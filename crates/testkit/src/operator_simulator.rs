@@ -43,8 +43,8 @@ pub fn run(seed: u64, trace: Trace) -> Result<Tally> {
 pub const SIMULATION: Simulation<Tally> = Simulation {
     command: "simulate-operator",
     about: "Simulates an operator who drains, removes, invites, restores, imports and prunes while disks fail and peers reboot \
-            or are cut off, and who destroys a peer whenever that is called safe. Odd seeds have tenants. Checks that \
+            or are cut off, and who destroys a peer whenever that is called safe. Three seeds of four have tenants. Checks that \
             nothing is lost or comes back",
-    seeds: 2000,
+    seeds: 3000,
     play: run,
 };

@@ -47,11 +47,11 @@ pub(crate) async fn get_session(Cluster(api): Cluster, head: Parts) -> Answer {
 
 /// Reads `/tokens/{name}` or `/tenants/{tenant}/tokens/{name}`. For a tenant's token, both mean its own.
 fn token_in(head: &Parts) -> Result<TokenName, RestError> {
+    let tenant = head.uri.path().starts_with("/tenants/").then(|| path::segment(&head.uri, 1)).transpose()?;
     // Whoever sends this must not get a token of the operator.
-    if Query::parse(head.uri.query()).get("tenant").is_some() {
+    if tenant.is_none() && Query::parse(head.uri.query()).get("tenant").is_some() {
         return Err(bad_request("the tokens of a tenant are below /tenants/{name}/tokens"));
     }
-    let tenant = head.uri.path().starts_with("/tenants/").then(|| path::segment(&head.uri, 1)).transpose()?;
     let name = path::segment(&head.uri, if tenant.is_some() { 3 } else { 1 })?.into();
     Ok(TokenName { tenant: reachable(head, tenant.as_deref())?, name })
 }

@@ -59,7 +59,7 @@ async fn a_search_without_a_limit_streams_all_pages() {
     }
     for (query, message) in [
         ("limit=0", "limit must be a number from 1 to 1000"),
-        ("order=up", "order must be newest or oldest"),
+        ("order=up", "order must be newest or oldest; a tenant can also give name or largest"),
         ("created-from=x", "created-from must be a time such as 2026-01-31T12:00:00Z, not before 1970"),
         (
             "cursor=x",

@@ -1,5 +1,7 @@
 // Requests to the REST API, and the credentials that go with them.
 
+import { withUnits } from "./format.js";
+
 /** @import { Query } from "./types.js" */
 /** @typedef {{query?: Query, headers?: Record<string, string>, body?: string, signal?: AbortSignal}} Options */
 
@@ -30,7 +32,7 @@ export function errorFrom(code, body) {
     const { message } = JSON.parse(body);
     const [, needed, there] = message.match(/not enough peers.*at least: (\d+).*candidates: (\d+)/) ?? [];
     const lack = `There are not enough peers for so many copies: ${needed} more would be needed, and ${there} can take one. Lower the minimum, or add a peer.`;
-    return new ApiError(code, needed ? lack : message);
+    return new ApiError(code, needed ? lack : withUnits(message));
   } catch {
     return new ApiError(code, `The server answered with status ${code}.`);
   }

@@ -28,6 +28,12 @@ export function bytes(value) {
   return `${number(Number((value / 1024 ** power).toFixed(1)))} ${UNITS[power]}`;
 }
 
+/** The peer gives the figures of a quota in bytes. @param {string} error */
+export const withUnits = (error) =>
+  /over the quota: the limit is \d+ bytes/.test(error)
+    ? error.replace(/(\d+)(?: bytes|(?= are| more))/g, (_, value) => bytes(Number(value)))
+    : error;
+
 /** @param {number} seconds */
 export function duration(seconds) {
   const [size, unit] = SPANS.find(([size]) => seconds >= size) ?? [1, "second"];

@@ -2,7 +2,7 @@
 
 import { hasCode, object, request } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
-import { bytes, count, factors } from "../lib/format.js";
+import { bytes, count, factors, withUnits } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { sizeOf, stateOf, summarize } from "../lib/status.js";
 import { badge, Copyable, card, empty, facts, foreign, heading, hint, loaded, table, when } from "../parts/basics.js";
@@ -115,7 +115,7 @@ export function PinDetails({ cid, path }) {
   const { pin, tag = "" } = stored.data ?? {};
   // Every peer searches its log for this, so it is read again only when the pin has changed.
   const audit = useLoad(
-    `${cid} ${tag}`,
+    `${cid} ${stored.data?.tag}`,
     0,
     async (signal) => stored.data && /** @type {Audit} */ (await object("GET", "audit", { query: { cid }, signal })),
   );
@@ -125,7 +125,11 @@ export function PinDetails({ cid, path }) {
   const failure = session.tenant && Object.values(status.data?.peer_map ?? {}).find((copy) => copy.error)?.error;
   const forget = () => request("DELETE", `pins/${cid}`).then(() => ({ text: "The pin is removed from the list." }));
   const gone = failure
-    ? empty("This pin has failed", foreign(failure), may("unpin") && h(Action, { label: "Remove", run: forget }))
+    ? empty(
+        "This pin has failed",
+        foreign(withUnits(failure)),
+        may("unpin") && h(Action, { label: "Remove", run: forget }),
+      )
     : empty(
         "This CID is not pinned",
         "If it was unpinned in the last 7 days, it can be restored.",
@@ -136,12 +140,15 @@ export function PinDetails({ cid, path }) {
   return h(
     Fragment,
     null,
-    heading(foreign(pin ? pin.name || "Pin without a name" : "Pin"), pin && h(PinActions, { pin, tag, troubled })),
+    heading(
+      foreign(pin ? pin.name || "Pin without a name" : status.data?.name || "Pin"),
+      pin && h(PinActions, { pin, tag, troubled }),
+    ),
     h(Copyable, { label: "CID", text: cid }),
     loaded(stored, () => [
       pin && h(Content, { key: path, root: cid, name: pin.name || cid, path, isComplete }),
       pin ? options(pin, status.data) : h("div", { class: "card" }, gone),
-      card("Holders", loaded(status, holders)),
+      !(failure && !pin) && card("Holders", loaded(status, holders)),
       card("History", loaded(audit, history)),
     ]),
   );

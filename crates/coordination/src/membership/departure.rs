@@ -141,6 +141,8 @@ impl Departure {
         let is_remote_writer =
             peer != self.roster.local && self.roster.is_writer(&peer) && !self.roster.is_foreign(&peer);
         if let Some(history) = self.contact.consensus.history().filter(|_| is_remote_writer) {
+            // Only in the blocks of others can a peer see that it was put back to a snapshot.
+            history.let_catch_up(peer).await;
             match history.history_of(peer).await {
                 // A comparison with a pruned history may show that it has pins to publish again.
                 Ok(its) => require(

@@ -71,6 +71,9 @@ pub trait History: Send + Sync + 'static {
     /// than 2 s.
     fn catch_up_with(&self, peer: PeerId) -> BoxFuture<'_, Result<bool, CallError>>;
 
+    /// Waits for some seconds at most until `peer` has all blocks that this peer has now.
+    fn let_catch_up(&self, peer: PeerId) -> BoxFuture<'_, ()>;
+
     /// Waits until the blocks that are known to be missing now have arrived. Returns false if that takes more than 2 s,
     /// or a reconciliation is unfinished.
     fn is_whole(&self) -> BoxFuture<'_, Result<bool, StoreError>>;

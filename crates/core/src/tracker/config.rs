@@ -11,6 +11,8 @@ pub struct TrackerConfig {
     pub concurrent_pins: usize,
     /// So many more pin requests may run while the pins turn out to be small, for a daemon that handles these in groups.
     pub more_small_pins: usize,
+    /// How many of the pin requests may be for the claims of one owner.
+    pub pins_of_one_owner: usize,
     /// Maximum number of concurrent unpin requests.
     pub concurrent_unpins: usize,
     /// Limit on the checks that run at the same time. A check asks the daemon whether it still has a pin.
@@ -32,6 +34,7 @@ impl Default for TrackerConfig {
         Self {
             concurrent_pins: 10,
             more_small_pins: 0,
+            pins_of_one_owner: 5,
             concurrent_unpins: 4,
             concurrent_checks: 2,
             backoff: Backoff { first: Duration::from_secs(5), max: Duration::from_secs(12 * 60) },

@@ -111,10 +111,6 @@ impl Tracker {
         view: &dyn Snapshot,
         commands: &mut Vec<TrackerCommand>,
     ) -> Result<(), StoreError> {
-        if !self.shares.is_on && (self.last_tick.is_none() || matches!(event, TrackerEvent::Tick { .. })) {
-            self.shares.is_on = stored::has_had_claims(view)?;
-            self.retries.goes_round = self.shares.is_on;
-        }
         match event {
             TrackerEvent::Signal(signal) => self.on_signal(signal, view, commands)?,
             TrackerEvent::Finished { key, revision, result, random } => {
@@ -405,7 +401,7 @@ impl Tracker {
                 continue;
             }
             match if moved < MOVED_AT_ONCE { self.next_pin(now, view)? } else { None } {
-                Some(key) if self.shares.take(view, &key)? => moved += 1,
+                Some(key) if self.has_claims(view)? && self.shares.take(view, &key)? => moved += 1,
                 Some(key) => self.consider(key, Action::Pin, now, view, commands)?,
                 None if is_turn_of_shares => break,
                 None => {}
@@ -417,6 +413,13 @@ impl Tracker {
         Ok(())
     }
 
+    /// Looks before each pin of a lane starts, so that not even the first claims can take all requests.
+    fn has_claims(&mut self, view: &dyn Snapshot) -> Result<bool, StoreError> {
+        self.shares.is_on = self.shares.is_on || stored::has_had_claims(view)?;
+        self.retries.goes_round = self.shares.is_on;
+        Ok(self.shares.is_on)
+    }
+
     /// Dequeues a pin that has claims, and starts its job if it needs one. Returns `false` if no owner may start one.
     fn consider_share(
         &mut self,
@@ -424,7 +427,7 @@ impl Tracker {
         view: &dyn Snapshot,
         commands: &mut Vec<TrackerCommand>,
     ) -> Result<bool, StoreError> {
-        let Some((owner, key)) = self.shares.pop(view, (self.config.concurrent_pins / 2).max(1))? else {
+        let Some((owner, key)) = self.shares.pop(view, self.config.pins_of_one_owner)? else {
             return Ok(false);
         };
         let before = self.count(Action::Pin);

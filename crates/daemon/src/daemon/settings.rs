@@ -53,6 +53,9 @@ pub(super) fn tracker(config: &Config) -> TrackerConfig {
         // IPFS daemon already has a pin.
         concurrent_pins: config.tracker.concurrent_pins.saturating_mul(2),
         more_small_pins: if config.embedded.is_some() { 200 } else { 0 },
+        // Half of what the daemon fetches at once. The embedded node takes all that the tracker starts.
+        pins_of_one_owner: (config.tracker.concurrent_pins / if config.embedded.is_some() { 1 } else { 2 })
+            .max(1),
         backoff: Backoff { first: FIRST_RETRY.min(max), max },
         ..TrackerConfig::default()
     }

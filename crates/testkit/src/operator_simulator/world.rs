@@ -15,7 +15,14 @@ impl World {
         let [batches, lists_trust, has_snapshots] =
             [30, 50, 60].map(|percent| !is_raft && dice.chance(percent));
         let (machines, links, promises, tally, failure, busy) = Default::default();
-        let setup = Setup { is_raft, batches, lists_trust, has_snapshots, has_tenants: seed % 2 == 1, nodes };
+        let setup = Setup {
+            is_raft,
+            batches,
+            lists_trust,
+            has_snapshots,
+            has_tenants: !seed.is_multiple_of(4),
+            nodes,
+        };
         Arc::new(Self {
             setup,
             trace,
