@@ -43,6 +43,7 @@ pub(crate) const UNKNOWN_NAME: &str = ". Check the name given with --host";
 /// verbatim.
 pub(crate) fn of_refusal(error: &ClientError) -> Option<&'static str> {
     match error {
+        ClientError::Server(error) if error.code == 401 && error.message.contains("revoked") => None,
         ClientError::Server(error) if error.code == 401 => Some(
             "give the user and password of the API with --basic-auth <user>:<password> or in CLUSTER_CREDENTIALS",
         ),

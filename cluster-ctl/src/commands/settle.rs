@@ -45,8 +45,10 @@ impl WaitOptions {
         let status = match seen {
             Some(status) => status,
             None => match settled(&session.client, &cid, self.target).await.map_err(Failure::from) {
-                // The change is made. The token just may not read its status.
-                Err(Failure::Call(error)) if error.code() == 403 => return Ok(session.output.object(pin)?),
+                // The change is made. The token just may not read its status, or not so soon.
+                Err(Failure::Call(error)) if matches!(error.code(), 403 | 429) => {
+                    return Ok(session.output.object(pin)?);
+                }
                 status => status?,
             },
         };

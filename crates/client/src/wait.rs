@@ -180,7 +180,11 @@ impl Client {
         let mut pauses = PAUSES_MS.into_iter().map(Duration::from_millis);
         loop {
             sleep(pauses.next().unwrap_or(POLL_EVERY)).await;
-            let info = self.progress(&wait.cid, wait.scope).await?;
+            let info = match self.progress(&wait.cid, wait.scope).await {
+                // A tenant's limit on requests, or a busy peer.
+                Err(error) if error.code() == 429 => continue,
+                answer => answer?,
+            };
             let progress = wait.progress(&info);
             on_progress(&progress);
             if progress.is_enough() {

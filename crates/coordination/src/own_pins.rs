@@ -168,6 +168,8 @@ impl OwnPins {
 
     /// Keeps the events of the tenant's claims, and the statuses of the CIDs that it has pinned.
     pub(crate) async fn events(self, events: Vec<Event>) -> Result<Vec<Event>, ApiError> {
+        // It may have been suspended since the stream began.
+        self.status.roster.tenant(&self.owner)?;
         let (owner, number) = (self.owner.clone(), self.owner.number());
         let own = read_store(&self.pinset.store, move |store| {
             let (view, mut own) = (store.snapshot()?, Vec::<Event>::new());

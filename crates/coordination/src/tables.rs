@@ -139,7 +139,10 @@ impl Tables {
             None => Ok(()),
             Some(peer) => Err(ApiError::Impossible {
                 what: "make the change",
-                cause: format!("{} is a Go peer or runs an older release", self.roster.name_of(&peer)),
+                cause: format!(
+                    "{} is a Go peer or runs an older release: the operator must upgrade or remove it",
+                    self.roster.name_of(&peer)
+                ),
             }),
         }
     }

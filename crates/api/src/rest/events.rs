@@ -6,6 +6,7 @@ use super::{
     ndjson::{self, push_line},
     request::query::Query,
 };
+use crate::server::admission::auth::CheckedToken;
 use axum::{Extension, extract::Request};
 use cluster_api_types::Event;
 use cluster_core::ports::browse_api::{EventPage, EventStart};
@@ -35,7 +36,9 @@ pub(crate) async fn list_events(
         Some(text) => EventStart::After(text.parse().map_err(bad_request)?),
     };
     let follow = query.get("follow") != Some("false");
-    let pages = api.events(start, follow).await?.map(|page| page.map(events_of));
+    let token = request.extensions().get::<CheckedToken>().cloned();
+    let is_allowed = move |_: &_| std::future::ready(token.as_ref().is_none_or(CheckedToken::still_works));
+    let pages = api.events(start, follow).await?.take_while(is_allowed).map(|page| page.map(events_of));
     // On shutdown, cut off only `follow` streams, whose clients reconnect and resume. Other clients would mistake a
     // truncated list of events for a complete one.
     let pages = pages.take_until(Box::pin(async move {

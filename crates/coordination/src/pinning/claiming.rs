@@ -41,7 +41,7 @@ impl Pinning {
             || options.replication.min.cast_unsigned() > most.max.cast_unsigned()
         {
             return Err(ApiError::NotForTenant(format!(
-                "a pin of this tenant may have at most {} copies",
+                "the replication factors of this tenant may be at most {}",
                 most.max
             )));
         }

@@ -3,7 +3,7 @@
 use super::running;
 use crate::{Informers, measuring::measure};
 use cluster_core::{
-    Pin, TrackerStatus,
+    Pin, PinDepth, TrackerStatus,
     claims::usage,
     pinset::{TrackerInput, TrackerRow},
     ports::{
@@ -30,15 +30,19 @@ pub(super) struct Request {
     pin: PinRequest,
     /// After how many bytes the fetch is stopped, because no owner's quota has room for more.
     room: Option<u64>,
+    /// Whether the daemon may have it pinned recursively, for a claim that has ended.
+    may_be_lowered: bool,
 }
 
 /// The request is boxed, because a job's future is copied several times on its way to the runtime.
 pub(super) fn request_for(view: &dyn Snapshot, pin: Pin) -> Result<Box<Request>, StoreError> {
+    let may_be_lowered = pin.is_claimed && pin.depth == PinDepth::DIRECT;
     let room = if pin.is_claimed { usage::room(view, &pin.key())? } else { None };
     let Pin { cid, depth, options, .. } = pin;
     Ok(Box::new(Request {
         pin: PinRequest { cid, depth, origins: options.origins, update_from: options.pin_update },
         room,
+        may_be_lowered,
     }))
 }
 
@@ -90,6 +94,12 @@ impl Tools {
             self.ipfs.mend(key.cid(), depth).await?;
             self.port.transition(TrackerInput::Verified { key: key.clone() }).await;
             tracing::info!(target: "pintracker", cid = %key, "mended a damaged copy");
+        }
+        // The daemon would refuse the direct pin, and go on keeping blocks that nobody is charged for.
+        if request.may_be_lowered
+            && self.ipfs.pin_status(key.cid(), PinDepth::RECURSIVE).await?.satisfies(PinDepth::RECURSIVE)
+        {
+            self.ipfs.unpin(key.cid()).await?;
         }
         let (last, too_large) = (Arc::new(Mutex::new(None)), room.map(|_| Arc::new(Notify::new())));
         let (started, in_flight, seen, stop) =

@@ -221,12 +221,6 @@ impl Draft<'_> {
         quota
             .check_bytes(used.bytes, claim.size.map_or(unknown, |size| size.saturating_sub(charged.bytes)))?;
         self.wish = Some(claim.pin.clone());
-        // The pin never becomes direct again, so no claim of this owner may be charged for the root alone.
-        for other in self.claims.iter_mut().filter(|other| other.owner == owner && other.is_live()) {
-            if other.pin.depth != claim.pin.depth {
-                (other.pin.depth, other.size) = (claim.pin.depth, claim.size);
-            }
-        }
         self.put(claim);
         self.own = self.claims.last().map(|claim| claim.pin.clone());
         Ok(())
@@ -284,9 +278,12 @@ impl Draft<'_> {
             raise(&mut pin, kept);
             pin.is_claimed = true;
         }
-        // The IPFS daemons would refuse to make a recursive pin direct.
-        pin.depth =
-            current.map(|pin| pin.depth).filter(|depth| *depth != PinDepth::DIRECT).unwrap_or(pin.depth);
+        // The tracker makes only a derived pin direct again. Its recursive claims may be yet to arrive here.
+        if let Some(current) = current.filter(|current| current.depth != PinDepth::DIRECT)
+            && !(knows_all && pin.is_claimed)
+        {
+            pin.depth = current.depth;
+        }
         pin.options.pin_update = self.wish.as_ref().or(current).and_then(|pin| pin.options.pin_update);
         pin.created = current.or(self.wish.as_ref()).and_then(|pin| pin.created);
         pin.timestamp = Some(now.seconds());

@@ -74,7 +74,9 @@ pub fn mismatch(pin: Option<&Pin>, claims: &[Claim], now: UnixMillis) -> Option<
             if !pin.is_claimed || raised != *pin {
                 return Some(Mismatch::TooLittle);
             }
-            let kept = |pin: &Pin| (pin.options.replication, pin.options.expire_at, pin.options.name.clone());
+            let kept = |pin: &Pin| {
+                (pin.options.replication, pin.options.expire_at, pin.depth, pin.options.name.clone())
+            };
             kept(pin) != kept(&wanted) || pin.options.metadata != wanted.options.metadata
         }
         // Without any row, this peer has no evidence that the claims have ended.

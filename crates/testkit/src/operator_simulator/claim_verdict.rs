@@ -1,11 +1,10 @@
 //! Checks claims against pins, counters and promises, without the code that derives and counts them.
 
 use super::{
-    claiming::{SECRET, SMALL},
+    machine::tables_of,
     model::{Machine, World},
-    promises::Due,
+    promises::{Due, SECRET, SMALL},
     using::stored_pin,
-    verdict::tables_of,
 };
 use anyhow::{Context, Result, ensure};
 use cluster_core::{

@@ -2,7 +2,7 @@
 
 use super::{
     model::{Machine, World},
-    promises::{Blocks, Due, PinPromise},
+    promises::{Blocks, Due, PinPromise, SECRET, SMALL},
     using::{self, Outcome, api_for, outcome, some_factors, stored_pin},
     verdict::until_agreed,
 };
@@ -19,16 +19,10 @@ use cluster_core::{
 use cluster_runtime::now;
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-/// No block may show this, because followers and Go peers get the blocks.
-pub(super) const SECRET: &str = "secret";
-
-/// The tenant with a quota of pins, and that quota.
-pub(super) const SMALL: (&str, u64) = ("secret-small", 2);
-
 /// The tenant that may be removed.
 const LEAVING: &str = "secret-leaving";
 
-pub(super) const TENANTS: [&str; 4] = ["secret-a", "secret-b", SMALL.0, LEAVING];
+const TENANTS: [&str; 4] = ["secret-a", "secret-b", SMALL.0, LEAVING];
 
 const SHARED_CIDS: usize = 4;
 

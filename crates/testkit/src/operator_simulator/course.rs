@@ -2,7 +2,7 @@
 
 use super::{
     claiming, faults,
-    machine::new_store,
+    machine::{new_store, tables_of},
     meetings,
     model::{Machine, Stage, Tally, World},
     network::rewire,
@@ -159,7 +159,7 @@ async fn come_to_rest(world: &Arc<World>) -> Result<()> {
 /// Ends the drains, and removes the machines that are gone. An order that was only in a store that is lost is given again.
 async fn finish_what_was_begun(world: &Arc<World>) -> Option<()> {
     let machine = world.joined_writer()?;
-    let rows = verdict::tables_of(&machine).ok()?.rows;
+    let rows = tables_of(&machine).ok()?.rows;
     let eldest = world.members().into_iter().find(|member| !member.is_follower)?.running()?;
     for other in world.all() {
         let peer = other.id;

@@ -1,11 +1,11 @@
 //! What goes wrong by itself.
 
 use super::{
+    machine::tables_of,
     model::{Machine, Stage, World},
     network::rewire,
     promises::{Blocks, Due, PinPromise},
     using::stored_pin,
-    verdict::tables_of,
 };
 use bytes::Bytes;
 use cluster_unixfs::LongCid;

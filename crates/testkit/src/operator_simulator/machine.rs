@@ -10,6 +10,7 @@ use cluster_core::{
     Keypair, PeerId,
     pinset::{events, format},
     ports::Datastore,
+    tables::Change,
     trust::Trust,
 };
 use cluster_datastore::MemoryStore;
@@ -46,6 +47,10 @@ pub(super) fn new_store(id: &PeerId) -> Result<MemoryStore> {
     events::begin_history(&store, 1)?;
     store.sync()?;
     Ok(store)
+}
+
+pub(super) fn tables_of(machine: &Machine) -> Result<Change> {
+    Ok(Change::of_store(&*machine.store().snapshot()?)?)
 }
 
 impl Machine {

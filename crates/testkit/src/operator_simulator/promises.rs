@@ -14,6 +14,12 @@ use tokio::time::Instant;
 /// How long the members must agree. It covers the time in which a peer learns that its blocks were delivered.
 const SETTLING: Duration = Duration::from_secs(3);
 
+/// No block may show this, because followers and Go peers get the blocks.
+pub(super) const SECRET: &str = "secret";
+
+/// The tenant with a quota of pins, and that quota.
+pub(super) const SMALL: (&str, u64) = ("secret-small", 2);
+
 /// Whether a pin or a token must be there in the end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Due {

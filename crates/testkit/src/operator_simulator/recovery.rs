@@ -3,13 +3,13 @@
 use super::{
     assembly::writer_config,
     faults::{cut_off, excuse, lose_store},
-    machine::new_store,
+    machine::{new_store, tables_of},
     model::{Machine, Stage, World},
     network::rewire,
     promises::{Blocks, Due, PinPromise},
     retiring::{drain, remove_gone},
     using::{add_through, unpin},
-    verdict::{pins_of, tables_of, until_agreed},
+    verdict::{pins_of, until_agreed},
 };
 use anyhow::Result;
 use cluster_consensus::crdt::{CrdtBackend, Packing, UNDELIVERED_KEY};
@@ -102,6 +102,7 @@ pub(super) fn snapshot_of(
             let hides = hidden_pruner.is_some();
             if hides || world.chance(80) {
                 while remove_gone(world.clone()).await.is_some() {}
+                machine.is_member().then_some(())?;
                 add_through(&world, &machine).await;
                 until_agreed(&world, 30).await;
                 let pruner = hidden_pruner.or_else(|| world.writer())?;

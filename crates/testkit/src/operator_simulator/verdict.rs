@@ -2,6 +2,7 @@
 
 use super::{
     claim_verdict,
+    machine::tables_of,
     model::{Machine, Stage, World},
     network::rewire,
     promises::{Blocks, Due, PinPromise},
@@ -255,8 +256,4 @@ fn trace_copies(world: &World, judge: &Machine) -> Result<()> {
         ));
     }
     Ok(())
-}
-
-pub(super) fn tables_of(machine: &Machine) -> Result<Change> {
-    Ok(Change::of_store(&*machine.store().snapshot()?)?)
 }

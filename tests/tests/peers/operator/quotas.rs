@@ -69,6 +69,8 @@ fn each_api_refuses_in_its_own_form_with_limit_and_use() {
                 .any(|(name, value)| name.eq_ignore_ascii_case("retry-after") && value == "1")
         );
     }
+    let limited = tenant(&peer, "limited", "--max-requests 1");
+    script_of(&peer, &limited, "ctl pin add --wait bafkqaaa").ok();
     assert_eq!(peer.rest("GET", "/id").unwrap().status, 200);
 }
 
@@ -144,4 +146,27 @@ fn the_slow_pins_of_one_tenant_do_not_hold_up_the_pin_of_another() {
     .ok();
     peer.until_pinned(&own).unwrap();
     peer.until_pinned(&plain).unwrap();
+}
+
+#[test]
+fn a_direct_pin_does_not_keep_what_nobody_is_charged_for() {
+    for holder in [Node, Kubo] {
+        let peer = ContentPeer::start(holder, &[]).unwrap();
+        let (whole, root) = (tenant(&peer, "whole", ""), tenant(&peer, "root", "--max-bytes 1KB"));
+        let cid = script_of(&peer, &whole, "head -c 800K /dev/urandom >file; ctl add -Q --wait file").ok();
+        script_of(&peer, &root, &format!("ctl pin add --mode direct --wait {cid}")).ok();
+        script_of(&peer, &whole, &format!("ctl pin rm --no-status {cid}")).ok();
+        peer.until("the pin is direct", || Ok(peer.ctl(&["pin", "ls"])?.contains("Direct"))).unwrap();
+        peer.until_pinned(&cid).unwrap();
+        let presence = || {
+            Ok::<_, anyhow::Error>(String::from_utf8(
+                peer.rest("GET", &format!("/presence?cids={cid}"))?.body,
+            )?)
+        };
+        peer.until("only the root is left", || {
+            Ok(peer.ctl(&["ipfs", "gc"]).is_ok() && !presence()?.contains("whole"))
+        })
+        .unwrap();
+        assert_eq!(peer.rest("GET", &format!("/blocks/{cid}")).unwrap().status, 200);
+    }
 }

@@ -112,6 +112,18 @@ fn a_tenant_has_its_own_tokens_events_and_expiry() {
     };
     assert_eq!((changes(&ann), changes(&bob)), ([1, 1], [1, 0]));
 
+    for end in ["token revoke --tenant ann watcher", "tenant suspend ann"] {
+        let watch = format!(
+            "token=$(ctl token create --tenant ann --scope read watcher); rm -f seen; mkfifo seen
+            curl -sN -H \"Authorization: Bearer $token\" http://127.0.0.1:{}/events >seen & exec 3<seen; read -r first <&3
+            CLUSTER_TOKEN={ann} ctl pin add --no-status --name \"{end}\" bafkqaaa >/dev/null; read -r second <&3; ctl {end} >/dev/null
+            CLUSTER_TOKEN={bob} ctl pin add --no-status --name \"{end}\" bafkqaaa >/dev/null; timeout 60 cat <&3",
+            port_in(&peer.peer, REST).unwrap()
+        );
+        script(&peer, &watch).ok();
+    }
+    script(&peer, "ctl pin rm --force --no-status bafkqaaa").ok();
+
     // An import tells the operator's pins from the derived ones.
     let only_his = script_of(&peer, &bob, "echo other >file; ctl add -Q file").ok();
     peer.peer.stop().unwrap();

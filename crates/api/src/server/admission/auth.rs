@@ -41,6 +41,17 @@ pub(crate) fn cluster_for(head: &Parts, whole: &Arc<dyn ClusterApi>) -> Arc<dyn 
     head.extensions.get().map_or(whole, |TenantView(view)| view).clone()
 }
 
+/// Is among the extensions of a request with a token of the cluster. A response without an end asks it again and again.
+#[derive(Clone)]
+pub(crate) struct CheckedToken(Arc<dyn ClusterApi>, Arc<str>);
+
+impl CheckedToken {
+    /// Returns `false` once the token is revoked or has expired.
+    pub(crate) fn still_works(&self) -> bool {
+        self.0.operator().is_ok_and(|operator| operator.caller_of(&self.1).is_some())
+    }
+}
+
 /// The users of an API, and the tokens of its cluster.
 pub(crate) struct Logins {
     pub(crate) credentials: Option<Credentials>,
@@ -61,6 +72,9 @@ impl Logins {
                 head.headers.remove(header::AUTHORIZATION);
                 let message = "unauthorized: the token is unknown, revoked or expired";
                 let known = self.operator().and_then(|operator| operator.caller_of(&token));
+                if let Some(cluster) = &self.cluster {
+                    head.extensions.insert(CheckedToken(cluster.clone(), token.into()));
+                }
                 known.ok_or_else(|| refuse(error(StatusCode::UNAUTHORIZED, message), &[BAD_TOKEN]))?
             }
             (None, Some(credentials)) => {
