@@ -227,7 +227,7 @@ impl Datastore for FjallStore {
 
     fn recent(&self, trees: &[Tree], key: &[u8]) -> Option<Vec<Vec<u8>>> {
         self.gate.without_waiting(|Opened { view, engine }| {
-            trees.iter().map(|tree| view.recent(Space::of(*tree), &engine.keys.key(*tree, key))).collect()
+            trees.iter().map(|tree| view.recent(*tree, &engine.keys.key(*tree, key))).collect()
         })
     }
 
@@ -273,7 +273,7 @@ impl Datastore for FjallStore {
                 engine.keys.write_key(write.tree, &write.key, &mut key);
                 let (space, key, value) =
                     (Space::of(write.tree), Slice::from(&key[..]), write.value.map(Slice::from));
-                if space.is_read_soon() {
+                if latest_rows::is_read_soon(write.tree) {
                     // If the commit fails, no view of this engine ever gets its number.
                     engine.latest.note(marker.number, key.clone(), value.clone());
                 }

@@ -84,7 +84,7 @@ figures! {
     KillAcks: "acked pins in the kills", "", Bar::None;
     TenantPinTime: "a tenant's pin over a plain one: time to the ack, c = 16", "x", Bar::AtMost(2.0);
     TenantPinCpu: "the same: CPU time until idle", "x", Bar::AtMost(2.0);
-    TenantListing: "a tenant's listing: among all tenants over alone", "x", Bar::AtMost(2.0);
+    TenantListing: "a tenant's listing: among all claims over among a tenth", "x", Bar::AtMost(2.0);
     TenantUsage: "the same for its usage", "x", Bar::AtMost(2.0);
     Import: "import", "s", Bar::AtMost(20.0);
     Export: "export", "s", Bar::AtMost(3.4);

@@ -334,9 +334,8 @@ impl Draft<'_> {
             .map(|claim| (claim.name(), claim.encode()))
             .chain(deleted.map(|claim| (claim.name(), Vec::new())))
         {
-            match stored::staged_version(staged, &name)?
-                .filter(|old| self.noted.contains(&name) && !old.val.is_empty())
-            {
+            let old = if self.noted.contains(&name) { stored::staged_version(staged, &name)? } else { None };
+            match old.filter(|old| !old.val.is_empty()) {
                 Some(Version { marker, .. }) => noted.push((name, Version { val, marker })),
                 None => written.push((name, Version { val, marker })),
             }

@@ -23,6 +23,46 @@ pub(crate) const DUE: u8 = b'e';
 /// Then the owner. The value is a [`Counts`].
 pub(crate) const COUNTS: u8 = b'u';
 
+/// Then the CID. The value is the name of its only claim, or empty if it has several. A range of rows costs many times as much
+/// to read as one row, and most CIDs have one claim.
+pub(crate) const ONLY: u8 = b'c';
+
+pub(crate) fn only_key(key: &PinKey) -> Vec<u8> {
+    [&[ONLY], key.as_bytes()].concat()
+}
+
+/// Reads the claims on a CID, or those of one owner. `scan` reads the rows of `Tree::Tables` that have a prefix.
+pub(super) fn read_claims(
+    key: &PinKey,
+    owner: Option<&Owner>,
+    get: impl Fn(Tree, &[u8]) -> Result<Option<Vec<u8>>, StoreError>,
+    scan: impl FnOnce(&[u8]) -> Result<Vec<StoredRow>, StoreError>,
+) -> Result<Vec<Claim>, StoreError> {
+    let rows = match get(Tree::TableIndex, &only_key(key))? {
+        None => Vec::new(),
+        Some(name) if !name.is_empty() => Vec::from_iter(get(Tree::Tables, &name)?),
+        Some(_) => scan(Claim::prefix(key, owner).as_bytes())?.into_iter().map(|(_, row)| row).collect(),
+    };
+    let is_meant = |claim: &Claim| owner.is_none_or(|owner| claim.owner == *owner);
+    Ok(rows.iter().filter_map(|row| decode(row)).filter(is_meant).collect())
+}
+
+/// Updates [`ONLY`] for a claim that was just added or deleted.
+fn note_number(staged: &mut Staged, claim: &Claim, is_added: bool) -> Result<(), StoreError> {
+    let key = claim.pin.key();
+    let names = match (staged.get(Tree::TableIndex, &only_key(&key))?, is_added) {
+        (None, true) => vec![claim.name()],
+        (Some(_), true) => vec![String::new()],
+        (_, false) => staged_claims(staged, &key, None)?.iter().map(Claim::name).collect(),
+    };
+    match &names[..] {
+        [] => staged.delete(Tree::TableIndex, only_key(&key)),
+        [only] => staged.put(Tree::TableIndex, only_key(&key), only.clone().into_bytes()),
+        _ => {}
+    }
+    Ok(())
+}
+
 pub(crate) fn list_of(list: u8, owner: &Owner) -> Vec<u8> {
     [&[list], owner.as_str().as_bytes(), &[0]].concat()
 }
@@ -58,8 +98,7 @@ pub(crate) fn staged_claims(
     key: &PinKey,
     owner: Option<&Owner>,
 ) -> Result<Vec<Claim>, StoreError> {
-    let rows: Vec<StoredRow> = staged.prefix(Tree::Tables, Claim::prefix(key, owner).as_bytes())?;
-    Ok(rows.iter().filter_map(|(_, row)| decode(row)).collect())
+    read_claims(key, owner, |tree, key| staged.get(tree, key), |prefix| staged.prefix(Tree::Tables, prefix))
 }
 
 /// What the live claims of an owner add up to.
@@ -133,6 +172,9 @@ pub(crate) fn on_replaced(
     new: Option<Claim>,
 ) -> Result<Option<Change>, StoreError> {
     let Some(claim) = new.as_ref().or(old.as_ref()) else { return Ok(None) };
+    if old.is_none() || new.is_none() {
+        note_number(staged, claim, old.is_none())?;
+    }
     let (key, counts_key) = (claim.pin.key(), Counts::key(&claim.owner));
     let own = staged_claims(staged, &key, Some(&claim.owner))?;
     let before = Counts::of(own.iter().filter(|other| other.request != claim.request).chain(&old));

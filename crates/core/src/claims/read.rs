@@ -24,12 +24,14 @@ pub type Page = (Vec<Claim>, Option<Vec<u8>>);
 /// # Errors
 /// When the store fails.
 pub fn on(view: &dyn Snapshot, key: &PinKey, owner: Option<&Owner>) -> Result<Vec<Claim>, StoreError> {
-    let (mut cursor, mut claims) =
-        (Cursor::prefix(Tree::Tables, Claim::prefix(key, owner).as_bytes()), Vec::new());
-    while !cursor.is_done() {
-        claims.extend(cursor.next_page_of(view, MAX_PAGE)?.iter().filter_map(|(_, row)| decode(row)));
-    }
-    Ok(claims)
+    let scan = |prefix: &[u8]| {
+        let (mut cursor, mut rows) = (Cursor::prefix(Tree::Tables, prefix), Vec::new());
+        while !cursor.is_done() {
+            rows.extend(cursor.next_page_of(view, MAX_PAGE)?);
+        }
+        Ok(rows)
+    };
+    index::read_claims(key, owner, |tree, key| view.get(tree, key), scan)
 }
 
 /// Reads the claim that `owner` sees as its pin of a CID. It may have failed.

@@ -4,7 +4,7 @@ use super::stored::{DEPTH, DIGEST, Indexed, claim_in, decode_digest, decode_row,
 use crate::{
     claims::{
         Claim,
-        index::{COUNTS, Counts},
+        index::{COUNTS, Counts, only_key},
     },
     pinset::ranges::RangeDigest,
     ports::datastore::{Cursor, MAX_PAGE, Snapshot, StoreError, Tree},
@@ -25,7 +25,16 @@ pub(crate) fn check(
             }
             let Some((name, version)) = decode_row(&row) else { continue };
             let Some(indexed) = Indexed::of(&name, &version) else { continue };
-            claim_in(&name, &version).into_iter().for_each(|claim| recount.add(claim));
+            if let Some(claim) = claim_in(&name, &version) {
+                let is_first = recount.own.last().is_none_or(|last| last.pin.cid != claim.pin.cid);
+                match view.get(Tree::TableIndex, &only_key(&claim.pin.key()))? {
+                    Some(only) if only.is_empty() || only == name.as_bytes() => {
+                        entries += i64::from(is_first)
+                    }
+                    _ => report(Tree::TableIndex, &[], "a claim cannot be found by its CID"),
+                }
+                recount.add(claim);
+            }
             for key in indexed.keys {
                 match view.get(Tree::TableIndex, &key)? {
                     Some(_) => entries += 1,

@@ -114,24 +114,29 @@ pub(super) fn replace(
         Some(new) => staged.put(Tree::Tables, name.into(), encode(new)),
         None => staged.delete(Tree::Tables, name.into()),
     }
-    for (version, sign) in [(old, u64::MAX), (new, 1)] {
-        let Some(indexed) = version.and_then(|version| Indexed::of(name, version)) else { continue };
-        for key in indexed.keys {
-            match sign {
-                1 => staged.put(Tree::TableIndex, key, Vec::new()),
-                _ => staged.delete(Tree::TableIndex, key),
-            }
-        }
-        for key in (1..=DEPTH).map(|length| digest_key(&indexed.bucket[..length])) {
-            let stored = staged.get(Tree::TableIndex, &key)?;
-            let mut digest = stored.and_then(|row| decode_digest(&row)).unwrap_or_default();
-            digest.add(RangeDigest { count: sign, sum: indexed.hash.wrapping_mul(sign) });
-            match digest.count {
-                0 => staged.delete(Tree::TableIndex, key),
-                _ => {
-                    staged.put(Tree::TableIndex, key, write_digest(RowWriter::new(VERSION), digest).finish())
-                }
-            }
+    let [before, after] = [old, new].map(|version| Indexed::of(name, version?));
+    let [old_keys, new_keys] =
+        [&before, &after].map(|indexed| indexed.as_ref().map_or(&[][..], |indexed| &indexed.keys));
+    for key in old_keys.iter().filter(|key| !new_keys.contains(key)) {
+        staged.delete(Tree::TableIndex, key.clone());
+    }
+    for key in new_keys.iter().filter(|key| !old_keys.contains(key)) {
+        staged.put(Tree::TableIndex, key.clone(), Vec::new());
+    }
+    let mut difference = RangeDigest::default();
+    for (indexed, sign) in [(&before, u64::MAX), (&after, 1)] {
+        indexed.iter().for_each(|indexed| {
+            difference.add(RangeDigest { count: sign, sum: indexed.hash.wrapping_mul(sign) })
+        });
+    }
+    let bucket = after.or(before).map(|indexed| indexed.bucket);
+    for key in bucket.iter().flat_map(|bucket| (1..=DEPTH).map(|length| digest_key(&bucket[..length]))) {
+        let stored = staged.get(Tree::TableIndex, &key)?;
+        let mut digest = stored.and_then(|row| decode_digest(&row)).unwrap_or_default();
+        digest.add(difference);
+        match digest.count {
+            0 => staged.delete(Tree::TableIndex, key),
+            _ => staged.put(Tree::TableIndex, key, write_digest(RowWriter::new(VERSION), digest).finish()),
         }
     }
     let [old, new] = [old, new].map(|version| claim_in(name, version?));

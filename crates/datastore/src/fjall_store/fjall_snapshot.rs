@@ -26,8 +26,8 @@ impl View {
     }
 
     /// Returns the value of a row, given its stored key, if it is among the rows that were written last.
-    pub(super) fn recent(&self, space: Space, key: &[u8]) -> Option<Vec<u8>> {
-        space.is_read_soon().then(|| self.engine.latest.get(self.commit, key))?
+    pub(super) fn recent(&self, tree: Tree, key: &[u8]) -> Option<Vec<u8>> {
+        super::latest_rows::is_read_soon(tree).then(|| self.engine.latest.get(self.commit, key))?
     }
 
     fn page(
@@ -77,7 +77,7 @@ impl Snapshot for FjallSnapshot {
     fn get(&self, tree: Tree, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
         let space = Space::of(tree);
         let (view, key) = (&self.0, self.0.engine.keys.key(tree, key));
-        if let Some(value) = view.recent(space, &key) {
+        if let Some(value) = view.recent(tree, &key) {
             return Ok(Some(value));
         }
         let value = view.snapshot.get(view.engine.space(space), key);

@@ -3,6 +3,7 @@
 //! A new pin and its tracker row are read three times within milliseconds of being written. Each search of a memtable
 //! follows some twenty pointers, most of them to memory that the processor has not cached.
 
+use cluster_core::ports::datastore::Tree;
 use fjall::Slice;
 use parking_lot::{Mutex, MutexGuard};
 use xxhash_rust::xxh3::xxh3_64;
@@ -12,6 +13,11 @@ const SLOTS: usize = 4096;
 
 /// Longer values are not cached, which bounds the cache's memory.
 const MAX_VALUE: usize = 1024;
+
+/// Returns whether the rows of a tree are usually looked up right after they are written.
+pub(super) fn is_read_soon(tree: Tree) -> bool {
+    matches!(tree, Tree::Pins | Tree::Tracker | Tree::Tables | Tree::TableIndex)
+}
 
 /// Holds the latest value of some keys. Every write to a key that is looked up here must be passed to
 /// [`LatestRows::note`], before any snapshot shows it.

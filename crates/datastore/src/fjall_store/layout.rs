@@ -50,11 +50,6 @@ impl Space {
         }
     }
 
-    /// Returns whether the rows of this keyspace are usually looked up right after they are written.
-    pub(super) fn is_read_soon(self) -> bool {
-        matches!(self, Self::Pins | Self::Tracker)
-    }
-
     /// Returns the keyspace's name in fjall. The names are stored on disk, so they must never change.
     pub(super) fn name(self) -> &'static str {
         match self {

@@ -6,11 +6,19 @@ use crate::bench::figures::{Figure, Results};
 use crate::bench::load::{Load, Until};
 use crate::bench::median::median;
 use crate::bench::procfs;
-use crate::bench::stage::{RunningPeer, Stage, until_idle};
+use crate::bench::stage::{RunningPeer, Stage, TRANSFER_LIMIT, until_idle};
+use crate::bench::{control::Server, peer::Peer};
 use crate::cids;
 use anyhow::{Context, Result, ensure};
+use cluster_client::api_types::core::{
+    PeerId,
+    access::{self, Grant, Scopes, TOKEN_PREFIX},
+    tables::Row,
+    tenant::{Quota, Tenant},
+};
+use data_encoding::BASE64;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use serde_json::{Value, json};
+use serde_json::json;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
@@ -28,12 +36,32 @@ async fn call(api: SocketAddr, request: &str, token: Option<&str>, body: &str) -
     Ok(answer)
 }
 
-/// Returns the tenant's token.
-async fn create(api: SocketAddr, number: u64) -> Result<String> {
-    let limits = json!({"max_bytes": 1_u64 << 40, "max_pins": 1 << 30}).to_string();
-    call(api, &format!("POST /tenants/t{number}"), None, &limits).await?;
-    let made = call(api, &format!("POST /tenants/t{number}/tokens/bench?scope=read,pin"), None, "").await?;
-    Ok(serde_json::from_str::<Value>(&made)?["token"].as_str().context("no token")?.to_owned())
+/// Starts a peer with `count` tenants, and returns their tokens. They are imported, because each request that makes one reads all.
+async fn start(stage: &Stage<'_>, count: u64) -> Result<(RunningPeer, Vec<String>)> {
+    let (mut lines, mut tokens, author) = (String::new(), Vec::new(), PeerId::random().to_string());
+    let tenant =
+        Tenant { quota: Quota { max_bytes: Some(1 << 40), max_pins: Some(1 << 30) }, ..Tenant::default() };
+    for name in (0..count).map(|number| format!("t{number}")) {
+        let token = format!("{TOKEN_PREFIX}{name}");
+        let (hash, scopes) = (access::hash(token.as_bytes()), Scopes::ALL);
+        let grant =
+            Grant { hash, scopes, created: tenant.created, expires: None, tenant: Some(name.parse()?) };
+        for (name, value) in
+            [(format!("tenant/{name}"), tenant.encode()), (format!("token/{name}/bench"), grant.encode())]
+        {
+            lines += &(json!({"name": name, "value": BASE64.encode(&value), "time": 1, "author": author})
+                .to_string()
+                + "\n");
+        }
+        tokens.push(token);
+    }
+    let stub = Server::stub(stage.settings.drain_delay)?;
+    let (peer, _) = Peer::create(stage.suite, stub.address(), stage.settings, &[]).await?;
+    let file = peer.scratch("tables");
+    std::fs::write(&file, lines)?;
+    peer.run(&["state", "import", "-f", "--tables", &file.to_string_lossy(), "/dev/null"], TRANSFER_LIMIT)
+        .await?;
+    Ok((RunningPeer { daemon: peer.start_and_wait().await?, peer, stub }, tokens))
 }
 
 async fn fill(api: SocketAddr, seed: u64, number: u64, token: &str) -> Result<()> {
@@ -75,35 +103,39 @@ async fn cost(one: &mut RunningPeer, load: Load) -> Result<[f64; 2]> {
 pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<()> {
     let (side, seed, tenants) =
         (stage.suite.side, stage.settings.seed, (stage.settings.pins() / PINS_OF_A_TENANT).max(2));
-    let (claims, mut one) = (tenants * PINS_OF_A_TENANT, stage.fresh().await?);
-    let (api, in_a_round) = (one.peer.api(), (claims / 50).max(1000));
-    one.stub.set_delay(stage.settings.drain_delay).await?;
+    let (claims, (mut one, tokens)) = (tenants * PINS_OF_A_TENANT, start(stage, tenants).await?);
+    let (api, in_a_round) = (one.peer.api(), (claims / 200).max(1000));
     one.stub.offer_blocks(seed, claims + 2 * ROUNDS * in_a_round).await?;
-    let mut tokens = vec![create(api, 0).await?];
-    fill(api, seed, 0, &tokens[0]).await?;
-    until_idle(&mut one.daemon).await?;
-    let alone = time_reads(api, &tokens[0]).await?;
-
-    let began = Instant::now();
-    for number in 1..tenants {
-        tokens.push(create(api, number).await?);
+    let (began, mut reads) = (Instant::now(), Vec::new());
+    // A tenth has outgrown the store's buffers already, so what follows shows the effect of the size alone.
+    for part in [0..tenants.div_ceil(10), tenants.div_ceil(10)..tenants] {
+        let fill = |number| fill(api, seed, number, &tokens[number as usize]);
+        stream::iter(part).map(Ok).try_for_each_concurrent(16, fill).await?;
+        until_idle(&mut one.daemon).await?;
+        reads.push(time_reads(api, &tokens[0]).await?);
     }
-    let created = began.elapsed().as_secs_f64();
-    let others = stream::iter((0..).zip(&tokens).skip(1)).map(Ok);
-    others.try_for_each_concurrent(16, |(number, token)| fill(api, seed, number, token)).await?;
-    let filled = (until_idle(&mut one.daemon).await? - began).as_secs_f64() - created;
+    let filled = began.elapsed().as_secs_f64();
     let listed = call(api, "GET /tenants", None, "").await?;
     let charged = format!("\"pins\":{PINS_OF_A_TENANT},\"bytes\":{},", 16 * PINS_OF_A_TENANT);
     ensure!(listed.matches(&charged).count() as u64 == tenants, "not all tenants are charged for their pins");
     let peak = procfs::peak_mib(one.daemon.id())?;
-    results.note(side, &format!("{tenants} tenants in {created:.0} s, {claims} claims pinned and charged in {filled:.0} s, RSS peak {peak:.0} MiB"));
+    results.note(
+        side,
+        &format!(
+            "{tenants} tenants, {claims} claims pinned and charged in {filled:.0} s, RSS peak {peak:.0} MiB"
+        ),
+    );
 
-    let among_all = time_reads(api, &tokens[0]).await?;
+    let (among_a_tenth, among_all) = (reads[0], reads[1]);
     for (figure, place) in [(Figure::TenantListing, 0), (Figure::TenantUsage, 1)] {
-        results.record(side, figure, among_all[place] / alone[place]);
+        results.record(side, figure, among_all[place] / among_a_tenth[place]);
     }
     let [listing, usage] = among_all.map(|seconds| seconds * 1e3);
     results.note(side, &format!("among all: listing {listing:.2} ms, usage {usage:.2} ms"));
+    let began = Instant::now();
+    call(api, "POST /tenants/another", None, "").await?;
+    results.note(side, &format!("one more tenant: {:.0?}", began.elapsed()));
+    one.stub.set_delay(stage.settings.delay).await?;
     for round in 0..ROUNDS {
         let (first, until) = (claims + 2 * round * in_a_round, Until::Count(in_a_round));
         let load = Load { first, until, warm_up: Duration::ZERO, ..stage.load(&one.peer, 16) };

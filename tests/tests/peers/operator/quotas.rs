@@ -158,15 +158,14 @@ fn a_direct_pin_does_not_keep_what_nobody_is_charged_for() {
         script_of(&peer, &whole, &format!("ctl pin rm --no-status {cid}")).ok();
         peer.until("the pin is direct", || Ok(peer.ctl(&["pin", "ls"])?.contains("Direct"))).unwrap();
         peer.until_pinned(&cid).unwrap();
-        let presence = || {
-            Ok::<_, anyhow::Error>(String::from_utf8(
-                peer.rest("GET", &format!("/presence?cids={cid}"))?.body,
-            )?)
+        let is_whole = || match &peer.kubo {
+            // Kubo keeps the blocks of a recent upload from its garbage collection.
+            Some(kubo) => !kubo.pins("direct").unwrap().contains(&cid),
+            None => {
+                peer.rest("GET", &format!("/content/{cid}")).is_ok_and(|file| file.body.len() == 800 << 10)
+            }
         };
-        peer.until("only the root is left", || {
-            Ok(peer.ctl(&["ipfs", "gc"]).is_ok() && !presence()?.contains("whole"))
-        })
-        .unwrap();
+        peer.until("only the root is kept", || Ok(peer.ctl(&["ipfs", "gc"]).is_ok() && !is_whole())).unwrap();
         assert_eq!(peer.rest("GET", &format!("/blocks/{cid}")).unwrap().status, 200);
     }
 }
