@@ -54,7 +54,13 @@ test("a token sees only what it may do, is named in the audit log, and ends when
 
   const guest = await context.newPage();
   await signIn(guest, peer, `pins/${cid}`, token);
-  await expect(guest.getByRole("navigation").getByRole("link")).toHaveText(["Overview", "Peers", "Pins", "Add"]);
+  await expect(guest.getByRole("navigation").getByRole("link")).toHaveText([
+    "Overview",
+    "Peers",
+    "Pins",
+    "Add",
+    "Tenants",
+  ]);
   await button(guest, "Edit").click();
   await expect(button(guest, "Unpin")).toBeHidden();
   await guest.getByLabel("Expires").fill("2099-01-01T00:00");
