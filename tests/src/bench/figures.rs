@@ -83,7 +83,7 @@ figures! {
     Lost: "acked pins lost in the kills", "", Bar::AtMost(0.0);
     KillAcks: "acked pins in the kills", "", Bar::None;
     TenantPinTime: "a tenant's pin over a plain one: time to the ack, c = 16", "x", Bar::AtMost(2.0);
-    TenantPinCpu: "the same: CPU time until it is pinned and charged", "x", Bar::None;
+    TenantPinCpu: "the same: CPU time until it is pinned and charged", "x", Bar::AtMost(2.0);
     TenantListing: "a tenant's listing: among all claims over among a tenth", "x", Bar::AtMost(2.0);
     TenantUsage: "the same for its usage", "x", Bar::AtMost(2.0);
     Import: "import", "s", Bar::AtMost(20.0);
