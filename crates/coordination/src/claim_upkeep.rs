@@ -21,6 +21,7 @@ use cluster_core::{
     },
     tables::Tenants,
     tenant::Day,
+    tracker::InFlight,
 };
 use cluster_runtime::{now, pause_after, round};
 use futures_util::{FutureExt, TryStreamExt, future::join_all};
@@ -40,6 +41,9 @@ const SECOND: Duration = Duration::from_secs(1);
 /// The pause between two passes. They find what a peer has missed while it was off, or what an import has done.
 const PASS_EVERY: Duration = Duration::from_mins(10);
 
+/// How long a change or a size waits for others, with which it shares a read or a write.
+const GATHER: Duration = Duration::from_millis(100);
+
 /// How many CIDs are examined or changed at a time.
 const PAGE: usize = 256;
 
@@ -58,6 +62,7 @@ pub struct ClaimUpkeep {
     pub(crate) contact: Arc<Contact>,
     pub(crate) ipfs: Arc<dyn IpfsConnector>,
     pub(crate) others: Arc<dyn ContentSource>,
+    pub(crate) in_flight: InFlight,
     pub(crate) work: Work,
 }
 
@@ -139,11 +144,15 @@ impl ClaimUpkeep {
                         }
                         kind => kind != ChangeKind::UnpinnedHere,
                     };
+                    let is_busy = events.len() >= PAGE;
                     let keys = events
                         .into_iter()
                         .filter(|event| matters(event.change.kind))
                         .map(|event| event.change.key);
                     self.examine(keys.collect()).await?;
+                    if !is_busy {
+                        sleep(GATHER).await;
+                    }
                 }
                 Ok(())
             };

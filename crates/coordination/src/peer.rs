@@ -177,6 +177,7 @@ impl Peer {
             contact: contact.clone(),
             ipfs: parts.ipfs.clone(),
             others: parts.others.clone(),
+            in_flight: parts.in_flight.clone(),
             work: Default::default(),
         });
         let operator = Operator {

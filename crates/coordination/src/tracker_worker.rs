@@ -235,9 +235,9 @@ struct Jobs {
 
 impl Jobs {
     fn new(parts: TrackerParts) -> Self {
-        let TrackerParts { ipfs, port, in_flight, informers, .. } = parts;
+        let TrackerParts { ipfs, port, in_flight, informers, store, .. } = parts;
         Self {
-            tools: Arc::new(Tools { ipfs, port, informers }),
+            tools: Arc::new(Tools { ipfs, port, informers, store }),
             in_flight,
             running: JoinMap::new(),
             outbox: VecDeque::new(),
@@ -247,8 +247,7 @@ impl Jobs {
     }
 
     fn start(&mut self, job: Job, view: &dyn Snapshot) {
-        let request = read::untagged_pin(view, &job.key)
-            .and_then(|pin| pin.map(|pin| request_for(view, pin)).transpose());
+        let request = read::untagged_pin(view, &job.key).map(|pin| pin.map(request_for));
         let request = request.map_err(|error| error.to_string());
         // Only unpins are marked in flight here. `perform` marks a pin once the IPFS daemon starts on it.
         if job.action == Action::Unpin {

@@ -227,7 +227,7 @@ impl Datastore for FjallStore {
 
     fn recent(&self, trees: &[Tree], key: &[u8]) -> Option<Vec<Vec<u8>>> {
         self.gate.without_waiting(|Opened { view, engine }| {
-            trees.iter().map(|tree| view.recent(*tree, &engine.keys.key(*tree, key))).collect()
+            trees.iter().map(|tree| view.recent(*tree, &engine.keys.key(*tree, key))?).collect()
         })
     }
 
@@ -257,6 +257,7 @@ impl Datastore for FjallStore {
         let (deleted, is_large) =
             (writes.iter().filter(deletes_index).count(), large_batch::is_large(&writes));
         let durability = if is_large { Durability::Flushed } else { durability };
+        engine.latest.begin(marker.number);
         let written = if is_large {
             engine.latest.clear();
             large_batch::commit(&engine, &self.folder, writes, marker.number)

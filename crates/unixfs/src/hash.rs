@@ -1,5 +1,7 @@
 //! The hash functions that Kubo accepts for new content.
 
+mod sha256;
+
 use crate::OptionsError;
 use ring::digest;
 use sha3::Digest as _;
@@ -39,9 +41,6 @@ const NAMES: &[(&str, u64)] = &[
 const BLAKE2B: u64 = 0xb201;
 /// Multihash code of blake2s with a 1-byte digest. Each following code adds one byte, up to 32.
 const BLAKE2S: u64 = 0xb241;
-
-/// With fewer blocks than this, too many SIMD lanes would be idle, and hashing them one by one is faster.
-const MIN_GROUP: usize = 4;
 
 impl HashFunction {
     /// The identity multihash, whose digest is the content itself.
@@ -90,21 +89,17 @@ impl HashFunction {
         self.0
     }
 
-    /// Returns how many blocks [`HashFunction::digests`] can hash at once on this processor.
+    /// Returns how many blocks [`HashFunction::digests`] can hash at once.
     pub(crate) fn lanes(self) -> usize {
-        if self == Self::SHA2_256 { tape_sha256::lane_width() } else { 1 }
+        if self == Self::SHA2_256 { sha256::LANES } else { 1 }
     }
 
     /// Hashes each of `blocks`, as [`HashFunction::digest`] does.
     pub(crate) fn digests(self, blocks: &[&[u8]]) -> Vec<Digest> {
-        // `tape_sha256` takes minutes to optimise, and is very slow without. So debug builds use it only in unit tests.
-        let is_slow = cfg!(all(debug_assertions, not(test)));
-        if is_slow || self.lanes().min(blocks.len()) < MIN_GROUP {
+        if self.lanes().min(blocks.len()) < sha256::MIN_GROUP {
             return blocks.iter().map(|block| self.digest(block)).collect();
         }
-        let mut digests = vec![[0; 32]; blocks.len()];
-        tape_sha256::hash_many(blocks, &mut digests);
-        digests.into_iter().map(Digest::new).collect()
+        sha256::digests(blocks).into_iter().map(Digest::new).collect()
     }
 
     /// Returns whether the hash of `data` begins with `digest`.

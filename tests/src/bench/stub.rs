@@ -6,7 +6,7 @@
 //! - `GET /stats` returns the number of pins and of each call.
 //! - `POST /delay?micros=N` changes the delay.
 //! - `POST /preload?seed=S&first=F&count=N` makes it treat these generated CIDs as recursively pinned.
-//! - `POST /blocks?seed=S&count=N` makes it answer `block/get` for these generated CIDs.
+//! - `POST /blocks?seed=S&count=N` gives it the blocks of these generated CIDs, for `block/get` and the progress of `pin/add`.
 
 mod delay;
 mod pins;
@@ -129,8 +129,12 @@ impl Stub {
             "pin/add" => {
                 let recursive = request.parameter("recursive").as_deref() != Some("false");
                 let mode = if recursive { Mode::Recursive } else { Mode::Direct };
-                self.state.lock().pins.add(cid, mode);
-                answer.json("200 OK", format!("{{\"Pins\":[\"{cid}\"]}}\n").as_bytes())
+                let mut state = self.state.lock();
+                state.pins.add(cid, mode);
+                // Like Kubo since 0.40, it counts the content that it has.
+                let count = |block: &[u8; 16]| format!("{{\"Progress\":1,\"Bytes\":{}}}\n", block.len());
+                let count = state.blocks.get(cid.as_bytes()).map(count).unwrap_or_default();
+                answer.json("200 OK", format!("{count}{{\"Pins\":[\"{cid}\"]}}\n").as_bytes())
             }
             "pin/update" => answer.json("200 OK", format!("{{\"Pins\":[\"{cid}\"]}}\n").as_bytes()),
             "pin/rm" => {

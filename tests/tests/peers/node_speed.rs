@@ -178,7 +178,14 @@ fn digest(peer: &ContentPeer, cid: &str) -> (u64, Vec<u8>) {
     .unwrap();
     let (mut stream, mut hash) = (BufReader::with_capacity(1 << 20, stream), Sha256::new());
     stream.by_ref().lines().find(|line| line.as_ref().unwrap().is_empty());
-    (io::copy(&mut stream, &mut hash).unwrap(), hash.finalize().to_vec())
+    let mut length = 0;
+    while let part @ [_, ..] = stream.fill_buf().unwrap() {
+        hash.update(part);
+        let read = part.len();
+        stream.consume(read);
+        length += read as u64;
+    }
+    (length, hash.finalize().to_vec())
 }
 
 #[test]

@@ -75,7 +75,7 @@ impl BlockStore {
         });
         let mut batch = Batch::new();
         if let Ok(blocks) = &walked {
-            report(progress);
+            report(PinProgress { total: progress.bytes, ..progress });
             for upload in uploads {
                 self.add_release_if_pinned(upload, blocks, &mut batch)?;
             }

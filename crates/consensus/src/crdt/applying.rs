@@ -33,6 +33,7 @@ impl Backend for CrdtBackend {
         self.open_removals = !staged.range(Tree::Frontier, OpenRemovalRow::PREFIX, 1)?.is_empty();
         self.pending_rows = counters.get(Counter::Pending);
         self.may_have_sealed = !staged.range(Tree::Meta, sealed_rows::WAITING, 1)?.is_empty();
+        self.has_stored_sealed = self.may_have_sealed;
         self.reported_waiting = self.pending_rows > 0;
         let view = staged.committed();
         (self.max_priority, self.next_walk) = (max_priority(view)?, next_walk(view)?);
@@ -144,6 +145,7 @@ impl Backend for CrdtBackend {
         self.has_stored_walks = !self.walks.is_empty();
         self.pack(mutation)?;
         self.may_have_sealed &= self.pending_rows > 0;
+        self.has_stored_sealed = self.may_have_sealed;
         if self.pending_rows > 0 || self.reported_waiting {
             self.reported_waiting = self.pending_rows > 0;
             let held = self.is_held();

@@ -47,6 +47,8 @@ pub struct CrdtBackend {
     pub(super) pending_rows: u64,
     /// Whether rows of tables may wait with a pending operation. If not, packing does not look for them.
     pub(super) may_have_sealed: bool,
+    /// The same when the current batch began. If not, the store has none.
+    pub(super) has_stored_sealed: bool,
     pub(super) head_heights: BTreeMap<BlockId, u64>,
     pub(super) walks: BTreeMap<u64, WalkRow>,
     /// Whether any walk was open when the current batch began. Without one, the store has no rows of missing blocks.
@@ -85,6 +87,7 @@ impl CrdtBackend {
             reported_waiting: false,
             pending_rows: 0,
             may_have_sealed: false,
+            has_stored_sealed: false,
             head_heights: BTreeMap::new(),
             walks: BTreeMap::new(),
             has_stored_walks: false,

@@ -62,7 +62,10 @@ impl CrdtBackend {
             && let Some(sealed) = seal(&mutation.local, &keys.0[0], rows)
         {
             let key = [WAITING, pin.as_bytes(), &Sha256::digest(&sealed)[..16]].concat();
-            mutation.staged.put(Tree::Meta, key, sealed);
+            match self.has_stored_sealed {
+                true => mutation.staged.put(Tree::Meta, key, sealed),
+                false => mutation.staged.put_transient(Tree::Meta, key, sealed),
+            }
             self.may_have_sealed = true;
         }
         Ok(())
@@ -72,7 +75,12 @@ impl CrdtBackend {
     pub(super) fn take_sealed(&self, staged: &mut Staged, pin: &PinKey) -> Result<Vec<Vec<u8>>, StoreError> {
         let (mut taken, mut size) = (Vec::new(), 0);
         if self.may_have_sealed {
-            for (key, sealed) in staged.prefix(Tree::Meta, &[WAITING, pin.as_bytes()].concat())? {
+            let prefix = [WAITING, pin.as_bytes()].concat();
+            let rows = match self.has_stored_sealed {
+                true => staged.prefix(Tree::Meta, &prefix)?,
+                false => staged.prefix_new(Tree::Meta, &prefix),
+            };
+            for (key, sealed) in rows {
                 staged.delete(Tree::Meta, key);
                 size += sealed.len();
                 taken.extend((size <= MAX_SEALED).then_some(sealed));

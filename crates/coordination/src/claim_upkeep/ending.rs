@@ -9,16 +9,22 @@ use cluster_core::{
 };
 use cluster_runtime::{now, pause_after, round};
 use futures_util::{StreamExt, TryStreamExt, stream};
+use std::sync::Arc;
 use tokio::time::{Instant, sleep};
 
 impl ClaimUpkeep {
     pub(super) async fn end_what_is_over(&self) {
-        let mut waits_since = None;
+        let (mut waits_since, mut removed) = (None, (Arc::default(), Vec::new()));
         loop {
             let mut pause = SECOND;
             if self.tables.is_first_writer() {
                 let began = Instant::now();
-                let left = round(self.of_removed_tenants()).await;
+                let rows = self.roster.rows();
+                if !Arc::ptr_eq(&rows, &removed.0) {
+                    let tenants = rows.list::<Tenants>().filter(|(_, tenant)| tenant.removed.is_some());
+                    removed = (rows.clone(), tenants.map(|(name, _)| name).collect());
+                }
+                let left = round(self.claims_of(removed.1.clone())).await;
                 pause = pause_after(began, pause);
                 log_failure(async { self.end_all(left?, &mut waits_since).await }.await);
                 log_failure(self.handle_due().await);
@@ -53,13 +59,12 @@ impl ClaimUpkeep {
         self.roster.rows().get::<Tenants>(name).is_some_and(|tenant| tenant.removed.is_some())
     }
 
-    /// Reads some of the claims that removed tenants still have.
-    async fn of_removed_tenants(&self) -> Result<Vec<Claim>, ApiError> {
-        let rows = self.roster.rows();
+    /// Reads some of the claims that these tenants have.
+    async fn claims_of(&self, tenants: Vec<Owner>) -> Result<Vec<Claim>, ApiError> {
         self.pinset
             .read(move |store| {
                 let (view, mut left) = (store.snapshot()?, Vec::new());
-                for (name, _) in rows.list::<Tenants>().filter(|(_, tenant)| tenant.removed.is_some()) {
+                for name in tenants {
                     left.extend(
                         read::listed(
                             &*view,

@@ -1,7 +1,7 @@
-//! Finds the size of content that a tenant has pinned by its CID, and charges it or fails the claim. The blocks are counted,
-//! because the sizes in links can lie.
+//! Finds the size of content that a tenant has pinned by its CID, and charges it or fails the claim. The sizes in links can
+//! lie, so the blocks are counted here, unless the fetch has done that.
 
-use super::{ClaimUpkeep, Found, PAGE, log_failure, stopped_at};
+use super::{ClaimUpkeep, Found, GATHER, PAGE, log_failure, stopped_at};
 use crate::any_block::read_block;
 use cluster_core::{
     PinDepth, PinKey,
@@ -17,12 +17,8 @@ use std::{
     collections::{BTreeSet, HashSet},
     hash::{BuildHasher, RandomState},
     ops::Bound::{Excluded, Unbounded},
-    time::Duration,
 };
 use tokio::time::{Instant, timeout_at};
-
-/// How long a size waits for others, with which it shares a write.
-const GATHER: Duration = Duration::from_millis(100);
 
 /// How many tenants are served at once. Each has one turn at a time, so that its pins are charged one after another.
 const TENANTS_AT_ONCE: usize = 64;
@@ -90,7 +86,7 @@ impl ClaimUpkeep {
             Ok(open)
         });
         let size_of = |(key, depth, known): (PinKey, PinDepth, Option<Size>)| async move {
-            let size = match known {
+            let size = match self.in_flight.take_size(&key, depth).map(Size::Exactly).or(known) {
                 Some(size) => size,
                 None => Size::Exactly(self.count_bytes(&key, depth).await?),
             };

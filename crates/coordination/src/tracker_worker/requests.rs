@@ -3,12 +3,12 @@
 use super::running;
 use crate::{Informers, measuring::measure};
 use cluster_core::{
-    Pin, PinDepth, TrackerStatus,
+    Pin, PinDepth, PinKey, TrackerStatus,
     claims::usage,
     pinset::{TrackerInput, TrackerRow},
     ports::{
-        IpfsConnector,
-        datastore::{Snapshot, StoreError},
+        Datastore, IpfsConnector,
+        content::SMALL_PIN,
         ipfs_connector::{IpfsError, PinProgress, PinRequest, says_no_room},
     },
     tracker::{Action, InFlight, InFlightPin, Job, JobResult},
@@ -23,27 +23,19 @@ pub(super) struct Tools {
     pub(super) ipfs: Arc<dyn IpfsConnector>,
     pub(super) port: Arc<dyn TrackerPort>,
     pub(super) informers: Informers,
+    pub(super) store: Arc<dyn Datastore>,
 }
 
 /// What is to be pinned.
 pub(super) struct Request {
     pin: PinRequest,
-    /// After how many bytes the fetch is stopped, because no owner's quota has room for more.
-    room: Option<u64>,
-    /// Whether the daemon may have it pinned recursively, for a claim that has ended.
-    may_be_lowered: bool,
+    is_claimed: bool,
 }
 
 /// The request is boxed, because a job's future is copied several times on its way to the runtime.
-pub(super) fn request_for(view: &dyn Snapshot, pin: Pin) -> Result<Box<Request>, StoreError> {
-    let may_be_lowered = pin.is_claimed && pin.depth == PinDepth::DIRECT;
-    let room = if pin.is_claimed { usage::room(view, &pin.key())? } else { None };
-    let Pin { cid, depth, options, .. } = pin;
-    Ok(Box::new(Request {
-        pin: PinRequest { cid, depth, origins: options.origins, update_from: options.pin_update },
-        room,
-        may_be_lowered,
-    }))
+pub(super) fn request_for(Pin { cid, depth, options, is_claimed, .. }: Pin) -> Box<Request> {
+    let pin = PinRequest { cid, depth, origins: options.origins, update_from: options.pin_update };
+    Box::new(Request { pin, is_claimed })
 }
 
 impl Tools {
@@ -89,39 +81,44 @@ impl Tools {
         failed: Option<Box<TrackerRow>>,
         in_flight: &InFlight,
     ) -> Result<JobResult, IpfsError> {
-        let (key, depth, room) = (&job.key, request.pin.depth, request.room);
+        let (key, depth, is_claimed) = (&job.key, request.pin.depth, request.is_claimed);
         if failed.as_ref().is_some_and(|row| row.is_damaged) {
             self.ipfs.mend(key.cid(), depth).await?;
             self.port.transition(TrackerInput::Verified { key: key.clone() }).await;
             tracing::info!(target: "pintracker", cid = %key, "mended a damaged copy");
         }
         // The daemon would refuse the direct pin, and go on keeping blocks that nobody is charged for.
-        if request.may_be_lowered
+        if is_claimed
+            && depth == PinDepth::DIRECT
             && self.ipfs.pin_status(key.cid(), PinDepth::RECURSIVE).await?.satisfies(PinDepth::RECURSIVE)
         {
             self.ipfs.unpin(key.cid()).await?;
         }
-        let (last, too_large) = (Arc::new(Mutex::new(None)), room.map(|_| Arc::new(Notify::new())));
-        let (started, in_flight, seen, stop) =
-            (job.clone(), in_flight.clone(), last.clone(), too_large.clone());
+        let (last, is_large) = (Arc::new(Mutex::new(None)), is_claimed.then(|| Arc::new(Notify::new())));
+        let (started, shown, seen, grown) = (job.clone(), in_flight.clone(), last.clone(), is_large.clone());
         let sink = Arc::new(move |progress: PinProgress| {
             let mut seen = seen.lock();
             let request = seen.get_or_insert_with(|| running(&started));
             request.progress = progress;
-            in_flight.start(started.key.clone(), request.clone());
-            stop.iter().filter(|_| progress.bytes > room).for_each(|stop| stop.notify_one());
+            shown.start(started.key.clone(), request.clone());
+            grown.iter().filter(|_| progress.bytes > Some(SMALL_PIN)).for_each(|grown| grown.notify_one());
         });
         self.informers.on_pin_event();
+        let progress =
+            || last.lock().as_ref().map(|request: &InFlightPin| request.progress).unwrap_or_default();
         let pinning = self.ipfs.pin(request.pin, sink);
-        let pinned = match too_large {
-            Some(too_large) => {
-                tokio::select! { biased; pinned = pinning => Some(pinned), () = too_large.notified() => None }
+        let pinned = match is_large {
+            Some(is_large) => {
+                let too_large = Box::pin(self.until_too_large(key, &is_large, || progress().bytes));
+                tokio::select! { biased; pinned = pinning => Some(pinned), () = too_large => None }
             }
             None => Some(pinning.await),
         };
         self.informers.on_pin_event();
-        let bytes =
-            last.lock().as_ref().and_then(|request: &InFlightPin| request.progress.bytes).unwrap_or(0);
+        let bytes = progress().bytes.unwrap_or(0);
+        if let Some(total) = progress().total.filter(|_| is_claimed) {
+            in_flight.note_size(key.clone(), depth, total);
+        }
         self.informers.on_stored(bytes);
         let Some(pinned) = pinned else {
             self.port.transition(TrackerInput::Measured { key: key.clone(), size: bytes }).await;
@@ -135,5 +132,22 @@ impl Tools {
             self.informers.report(|report| report.misfits += u64::from(is_news || report.misfits == 0));
         }
         pinned.map(|()| JobResult::Done { size: bytes })
+    }
+
+    /// Waits until no owner's quota has room for what was `fetched`. A small pin ends too soon to be worth a look.
+    async fn until_too_large(&self, key: &PinKey, has_grown: &Notify, fetched: impl Fn() -> Option<u64>) {
+        let mut room = Some(0);
+        loop {
+            has_grown.notified().await;
+            if room.is_some() && fetched() > room {
+                let Ok(now) = self.store.snapshot().and_then(|view| usage::room(&*view, key)) else {
+                    continue;
+                };
+                room = now;
+                if room.is_some() && fetched() > room {
+                    return;
+                }
+            }
+        }
     }
 }

@@ -19,7 +19,7 @@ use crate::{
         consensus::{Operation, OperationKind, Rejection},
         datastore::{StoreError, Tree},
     },
-    tables::{Claims, Row, Rows, Table, Version, stored},
+    tables::{Claims, Row, Rows, Version, stored},
     tenant::Quota,
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -46,6 +46,8 @@ pub(crate) struct Setting<'a> {
     /// This peer; `None` with Raft, where all members must write the same rows, and each has all earlier ones.
     pub(crate) author: Option<PeerId>,
     pub(crate) now: UnixMillis,
+    /// The earliest time that a new row may have.
+    pub(crate) not_before: u64,
 }
 
 /// What an accepted operation changes.
@@ -318,18 +320,14 @@ impl Draft<'_> {
 
     /// Returns the rows that turn the `stored` claims into these.
     fn rows(&self, stored: &[Claim]) -> Result<Rows, StoreError> {
-        let Setting { staged, author, now, .. } = *self.setting;
+        let Setting { staged, author, now, not_before, .. } = *self.setting;
         let old = BTreeMap::from_iter(stored.iter().map(|claim| ((&claim.owner, claim.request), claim)));
         let changed =
             self.claims.iter().filter(|claim| old.get(&(&claim.owner, claim.request)) != Some(claim));
         let kept = BTreeSet::from_iter(self.claims.iter().map(|claim| (&claim.owner, claim.request)));
         let deleted = stored.iter().filter(|claim| !kept.contains(&(&claim.owner, claim.request)));
         let (mut noted, mut written) = (Vec::new(), Vec::new());
-        let time = match author {
-            Some(_) => stored::after_tombstones(staged.committed(), &Claims::SPEC)?.max(now.0),
-            None => now.0,
-        };
-        let marker = (time, author.unwrap_or_else(nobody));
+        let marker = (not_before.max(now.0), author.unwrap_or_else(nobody));
         for (name, val) in changed
             .map(|claim| (claim.name(), claim.encode()))
             .chain(deleted.map(|claim| (claim.name(), Vec::new())))

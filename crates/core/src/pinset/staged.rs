@@ -131,6 +131,13 @@ impl Staged {
         self.range(tree, prefix, usize::MAX)
     }
 
+    /// Like [`Staged::prefix`], if the caller knows that the snapshot has no such rows.
+    pub fn prefix_new(&self, tree: Tree, prefix: &[u8]) -> Vec<Row> {
+        let from = self.writes(tree).range::<[u8], _>((Bound::Included(prefix), Bound::Unbounded));
+        let rows = from.take_while(|(key, _)| key.bytes.starts_with(prefix));
+        rows.filter_map(|(key, value)| Some((key.bytes.clone(), value.clone()?))).collect()
+    }
+
     /// Reads up to `limit` rows whose keys start with `prefix`, in key order.
     ///
     /// # Errors

@@ -93,6 +93,8 @@ pub struct Writer<B: Backend> {
     oldest_event: u64,
     /// The search index that is being built.
     unfinished: Option<SearchIndex>,
+    /// The first time after the committed tombstones of claims, once this batch has needed it.
+    after_tombstones: Option<u64>,
 }
 
 impl<B: Backend> std::fmt::Debug for Writer<B> {
@@ -129,6 +131,7 @@ impl<B: Backend> Writer<B> {
             stale: None,
             oldest_event: 0,
             unfinished: None,
+            after_tombstones: None,
         };
         writer.reload()?;
         Ok(writer)
@@ -143,6 +146,7 @@ impl<B: Backend> Writer<B> {
         self.mark_stale(|| "its rows are being read again".to_owned());
         self.clear_batch();
         self.staged.rebase(self.store.snapshot()?);
+        self.after_tombstones = None;
         let snapshot = self.store.snapshot()?;
         // Starting at 0 would step over every pruned batch that the engine has not merged away: seconds in a large store.
         self.oldest_event = events::trimmed(&*snapshot)?;

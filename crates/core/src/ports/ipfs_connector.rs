@@ -79,6 +79,8 @@ pub struct PinProgress {
     pub blocks: u64,
     /// Number of bytes fetched; `None` with Kubo versions before 0.40, which do not report it.
     pub bytes: Option<u64>,
+    /// The bytes of all distinct blocks, in the last report of a pin that has walked them all.
+    pub total: Option<u64>,
     /// Whether the pin is waiting for the daemon to finish a garbage collection, which blocks all pinning.
     pub waits_for_garbage_collection: bool,
 }

@@ -13,6 +13,8 @@ pub struct TrackerConfig {
     pub more_small_pins: usize,
     /// How many of the pin requests may be for the claims of one owner.
     pub pins_of_one_owner: usize,
+    /// So many more while its pins turn out to be small.
+    pub more_small_pins_of_one_owner: usize,
     /// Maximum number of concurrent unpin requests.
     pub concurrent_unpins: usize,
     /// Limit on the checks that run at the same time. A check asks the daemon whether it still has a pin.
@@ -35,6 +37,7 @@ impl Default for TrackerConfig {
             concurrent_pins: 10,
             more_small_pins: 0,
             pins_of_one_owner: 5,
+            more_small_pins_of_one_owner: 0,
             concurrent_unpins: 4,
             concurrent_checks: 2,
             backoff: Backoff { first: Duration::from_secs(5), max: Duration::from_secs(12 * 60) },

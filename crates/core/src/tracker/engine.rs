@@ -276,12 +276,12 @@ impl Tracker {
             self.listing.on_removed(&key);
         }
         if action == Action::Pin {
-            let extra = |extra: usize| match result {
-                JobResult::Done { size: 1..=SMALL_PIN } => self.config.more_small_pins.min(extra + 1),
+            let extra = |extra: usize, most: usize| match result {
+                JobResult::Done { size: 1..=SMALL_PIN } => most.min(extra + 1),
                 _ => extra / 2,
             };
-            self.shares.on_finished(&key, extra);
-            self.extra_pins = extra(self.extra_pins);
+            self.shares.on_finished(&key, |old| extra(old, self.config.more_small_pins_of_one_owner));
+            self.extra_pins = extra(self.extra_pins, self.config.more_small_pins);
         }
         let transition = match (action, result) {
             _ if outdated => None,

@@ -2,9 +2,14 @@
 //! even while the stored tracker row lags behind.
 
 use super::Action;
-use crate::{PinKey, TrackerStatus, UnixMillis, pinset::TrackerRow, ports::ipfs_connector::PinProgress};
+use crate::{
+    PinDepth, PinKey, TrackerStatus, UnixMillis, pinset::TrackerRow, ports::ipfs_connector::PinProgress,
+};
 use parking_lot::RwLock;
 use std::{collections::BTreeMap, sync::Arc};
+
+/// Followers take no sizes, and nobody takes that of an upload. What is forgotten is counted anew.
+const MAX_SIZES: usize = 16_384;
 
 /// An in-flight pin or unpin request.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -43,17 +48,21 @@ impl InFlightPin {
 /// A shared map of this peer's in-flight pin and unpin requests to IPFS; clones refer to the same map. The tracker's
 /// concurrency limits keep it small.
 #[derive(Debug, Clone, Default)]
-pub struct InFlight(Arc<RwLock<BTreeMap<PinKey, InFlightPin>>>);
+pub struct InFlight {
+    requests: Arc<RwLock<BTreeMap<PinKey, InFlightPin>>>,
+    /// What finished fetches have counted, until it is charged to the tenants.
+    sizes: Arc<RwLock<BTreeMap<PinKey, (PinDepth, u64)>>>,
+}
 
 impl InFlight {
     /// Registers an in-flight request for `key`, replacing any existing entry. Also used to update progress.
     pub fn start(&self, key: PinKey, request: InFlightPin) {
-        self.0.write().insert(key, request);
+        self.requests.write().insert(key, request);
     }
 
     /// Removes the in-flight request for `key`, unless it was started for a revision other than `revision`.
     pub fn end(&self, key: &PinKey, revision: u64) {
-        let mut requests = self.0.write();
+        let mut requests = self.requests.write();
         if requests.get(key).is_some_and(|request| request.revision == revision) {
             requests.remove(key);
         }
@@ -61,11 +70,25 @@ impl InFlight {
 
     /// Returns the running request of a pin.
     pub fn get(&self, key: &PinKey) -> Option<InFlightPin> {
-        self.0.read().get(key).cloned()
+        self.requests.read().get(key).cloned()
     }
 
     /// Returns all running requests, in key order.
     pub fn all(&self) -> BTreeMap<PinKey, InFlightPin> {
-        self.0.read().clone()
+        self.requests.read().clone()
+    }
+
+    /// Notes how many bytes a fetch to `depth` has counted, so that the content need not be read again.
+    pub fn note_size(&self, key: PinKey, depth: PinDepth, bytes: u64) {
+        let mut sizes = self.sizes.write();
+        if sizes.len() >= MAX_SIZES {
+            sizes.clear();
+        }
+        sizes.insert(key, (depth, bytes));
+    }
+
+    /// Takes out what [`InFlight::note_size`] has noted.
+    pub fn take_size(&self, key: &PinKey, depth: PinDepth) -> Option<u64> {
+        self.sizes.write().remove(key).filter(|(fetched, _)| *fetched == depth).map(|(_, bytes)| bytes)
     }
 }

@@ -8,3 +8,4 @@ mod search;
 mod staging;
 mod tables;
 mod tracker;
+mod usage;

@@ -47,15 +47,20 @@ pub(super) fn raft(prepared: &Prepared, raft: &RaftConfig) -> cluster_consensus:
 }
 
 pub(super) fn tracker(config: &Config) -> TrackerConfig {
-    let max = config.cluster.pin_recover_interval;
+    let (max, at_once) = (config.cluster.pin_recover_interval, config.tracker.concurrent_pins);
+    let (more_small_pins, pins_of_one_owner, more_small_pins_of_one_owner) = match config.embedded {
+        // The node takes all that the tracker starts.
+        Some(_) => (200, at_once, 200),
+        // Half of what Kubo fetches at once, and never all of it.
+        None => (0, at_once / 2, at_once / 3),
+    };
     TrackerConfig {
         // Double the configured value, because the tracker's limit also covers requests that only check whether the
         // IPFS daemon already has a pin.
-        concurrent_pins: config.tracker.concurrent_pins.saturating_mul(2),
-        more_small_pins: if config.embedded.is_some() { 200 } else { 0 },
-        // Half of what the daemon fetches at once. The embedded node takes all that the tracker starts.
-        pins_of_one_owner: (config.tracker.concurrent_pins / if config.embedded.is_some() { 1 } else { 2 })
-            .max(1),
+        concurrent_pins: at_once.saturating_mul(2),
+        more_small_pins,
+        pins_of_one_owner: pins_of_one_owner.max(1),
+        more_small_pins_of_one_owner,
         backoff: Backoff { first: FIRST_RETRY.min(max), max },
         ..TrackerConfig::default()
     }

@@ -2,6 +2,7 @@
 
 use super::engine::Engine;
 use super::failure::translate;
+use super::latest_rows::is_read_soon;
 use super::layout::Space;
 use super::many_keys;
 use cluster_core::ports::datastore::{MAX_PAGE, Row, Snapshot, StoreError, Tree};
@@ -25,9 +26,23 @@ impl View {
         Arc::new(Self { snapshot: engine.database.snapshot(), engine: Arc::clone(engine), commit })
     }
 
-    /// Returns the value of a row, given its stored key, if it is among the rows that were written last.
-    pub(super) fn recent(&self, tree: Tree, key: &[u8]) -> Option<Vec<u8>> {
-        super::latest_rows::is_read_soon(tree).then(|| self.engine.latest.get(self.commit, key))?
+    /// Returns what a stored key has, if it is among the rows that were written or looked up last.
+    pub(super) fn recent(&self, tree: Tree, key: &[u8]) -> Option<Option<Vec<u8>>> {
+        is_read_soon(tree).then(|| self.engine.latest.get(self.commit, key))?
+    }
+
+    /// Reads one row. If it `is_read_again` soon, it is cached.
+    fn get(&self, tree: Tree, key: &[u8], is_read_again: bool) -> Result<Option<Vec<u8>>, StoreError> {
+        let (space, key) = (Space::of(tree), self.engine.keys.key(tree, key));
+        if let Some(value) = self.recent(tree, &key) {
+            return Ok(value);
+        }
+        let value = self.snapshot.get(self.engine.space(space), &key);
+        let value = value.map_err(|error| translate(error, "read", &self.engine.folder_of(space)))?;
+        if is_read_again {
+            self.engine.latest.note_found(self.commit, &key, value.as_deref());
+        }
+        Ok(value.map(|bytes| bytes.to_vec()))
     }
 
     fn page(
@@ -75,19 +90,11 @@ pub(super) struct FjallSnapshot(pub(super) Arc<View>);
 
 impl Snapshot for FjallSnapshot {
     fn get(&self, tree: Tree, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
-        let space = Space::of(tree);
-        let (view, key) = (&self.0, self.0.engine.keys.key(tree, key));
-        if let Some(value) = view.recent(tree, &key) {
-            return Ok(Some(value));
-        }
-        let value = view.snapshot.get(view.engine.space(space), key);
-        value
-            .map(|value| value.map(|bytes| bytes.to_vec()))
-            .map_err(|error| translate(error, "read", &view.engine.folder_of(space)))
+        self.0.get(tree, key, is_read_soon(tree))
     }
 
     fn get_many(&self, tree: Tree, keys: &[&[u8]]) -> Result<Vec<Option<Vec<u8>>>, StoreError> {
-        many_keys::read(keys, |key| self.get(tree, key))
+        many_keys::read(keys, |key| self.0.get(tree, key, false))
     }
 
     fn page(

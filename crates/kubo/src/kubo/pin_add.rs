@@ -144,7 +144,13 @@ impl Kubo {
                     }
                     check_at = Instant::now() + check_interval;
                 }
-                LineMeaning::Pinned => return drain(&mut answer).await,
+                LineMeaning::Pinned => {
+                    // Kubo gives its final count just before.
+                    if watch.progress.bytes.is_some() {
+                        sink(PinProgress { total: watch.progress.bytes, ..watch.progress });
+                    }
+                    return drain(&mut answer).await;
+                }
             }
         }
         Err(answer.bad("it ended without saying that the pin is made"))
@@ -228,7 +234,7 @@ impl ProgressWatch {
         let grown = PinProgress {
             blocks: blocks.unwrap_or(0).max(self.progress.blocks),
             bytes: bytes.max(self.progress.bytes),
-            waits_for_garbage_collection: false,
+            ..PinProgress::default()
         };
         let grew = grown.blocks > self.progress.blocks
             || grown.bytes.unwrap_or(0) > self.progress.bytes.unwrap_or(0);

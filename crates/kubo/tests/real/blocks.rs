@@ -64,7 +64,7 @@ async fn codecs_and_hashes_may_differ_within_a_stream() {
     // Also upload blocks with unusual codecs and hash functions, including a codec unknown to the daemon.
     let data = b"anything".to_vec();
     let twice = Multihash::wrap(0x56, &Sha256::digest(Sha256::digest(&data))).unwrap();
-    let blake = Multihash::wrap(0xb220, &Blake2b::<U32>::digest(&data)).unwrap();
+    let blake = Multihash::wrap(0xb220, &<Blake2b<U32> as blake2::Digest>::digest(&data)).unwrap();
     let others = [Cid::new_v1(0x300_539, twice), Cid::new_v1(0x0129, blake)];
     let others = others.map(|cid| ContentBlock { cid: lengthen(&cid), data: data.clone().into() });
     put(&kubo, [&[folder.clone(), empty], &others[..]].concat()).await.unwrap();

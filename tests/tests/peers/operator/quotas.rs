@@ -1,6 +1,11 @@
 //! The limits of a tenant, and its share of the queue.
 
 use super::{PINNING, PROXY, REST, answer, script, script_of, send, tenant, until_charged};
+use crate::metrics::scrape;
+use cluster_testkit::{
+    ports::{free_ports, loopback},
+    service::Programs,
+};
 use cluster_tests::{
     content_peer::{
         ContentPeer,
@@ -8,6 +13,7 @@ use cluster_tests::{
     },
     one_peer::made_up_cid,
 };
+use std::time::Instant;
 
 const MIB: u64 = 1 << 20;
 
@@ -125,27 +131,81 @@ fn a_fetch_that_would_never_end_is_stopped_at_the_quota() {
     assert!(answer(&peer, REST, &token, "GET /pins").1.contains("over the quota"));
 }
 
+/// Nobody has the slow content, so each of its pins takes an hour.
+fn slow_pins_do_not_hold_up_the_pin_of_another(thousands: u64) {
+    let (program, patience) = (Programs::service_to_test().unwrap(), ("CLUSTER_IPFSHTTP_PINTIMEOUT", "1h"));
+    let mut peer = ContentPeer::start_program(&program, "crdt", Kubo, &[patience]).unwrap();
+    let (slow, quick) = (tenant(&peer, "slow", ""), tenant(&peer, "quick", ""));
+    for first in (0..thousands).map(|thousand| 1000 * thousand) {
+        let line = |number| format!("{{\"cid\":\"{}\"}}\n", made_up_cid(number).unwrap());
+        let lines: String = (first..first + 1000).map(line).collect();
+        let answers = answer(&peer, REST, &slow, &format!("POST /pins {lines}")).1;
+        assert_eq!(answers.matches("\"code\":200").count(), 1000);
+    }
+    // After a restart, the queues are found again in the store.
+    for is_restarted in [false, true] {
+        if is_restarted {
+            peer.peer.kill().unwrap();
+            peer.peer.start().unwrap();
+        }
+        peer.until("some are fetched", || {
+            Ok(peer.ctl(&["status", "--filter", "pinning"])?.contains("PINNING"))
+        })
+        .unwrap();
+        for (whose, token) in [("another tenant", &quick[..]), ("the operator", "")] {
+            let (cid, began) = (peer.kubo.as_ref().unwrap().add_random(1000).unwrap(), Instant::now());
+            script_of(&peer, token, &format!("ctl pin add --no-status {cid}")).ok();
+            peer.until_pinned(&cid).unwrap();
+            println!("a pin of {whose} has taken {:.1?}; after a restart: {is_restarted}", began.elapsed());
+        }
+    }
+}
+
 #[test]
 fn the_slow_pins_of_one_tenant_do_not_hold_up_the_pin_of_another() {
-    let peer = ContentPeer::start(Kubo, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "1h")]).unwrap();
-    let (slow, quick) = (tenant(&peer, "slow", ""), tenant(&peer, "quick", ""));
-    let lines: String =
-        (0..2000).map(|number| format!("{{\"cid\":\"{}\"}}\n", made_up_cid(number).unwrap())).collect();
-    assert_eq!(
-        answer(&peer, REST, &slow, &format!("POST /pins {lines}")).1.matches("\"code\":200").count(),
-        2000
-    );
-    peer.until("some are fetched", || Ok(answer(&peer, REST, &slow, "GET /pins?filter=pinning").0 == 200))
-        .unwrap();
-    let [own, plain] = [(); 2].map(|()| peer.kubo.as_ref().unwrap().add_random(1000).unwrap());
-    script_of(
-        &peer,
-        &quick,
-        &format!("ctl pin add --no-status {own}; CLUSTER_TOKEN= ctl pin add --no-status {plain}"),
-    )
-    .ok();
-    peer.until_pinned(&own).unwrap();
-    peer.until_pinned(&plain).unwrap();
+    slow_pins_do_not_hold_up_the_pin_of_another(2);
+}
+
+#[test]
+#[ignore = "takes minutes: cargo fair-queue"]
+fn a_million_slow_pins_do_not_hold_up_the_pin_of_another() {
+    slow_pins_do_not_hold_up_the_pin_of_another(1000);
+}
+
+#[test]
+fn a_pin_by_cid_is_charged_its_distinct_blocks_and_the_metrics_show_that() {
+    for holder in [Node, Kubo] {
+        let [port] = free_ports().unwrap();
+        let environment = [
+            ("CLUSTER_METRICS_ENABLESTATS", "true"),
+            ("CLUSTER_METRICS_PROMETHEUSENDPOINT", &loopback(port)),
+            ("CLUSTER_PUBSUBMON_CHECKINTERVAL", "200ms"),
+        ];
+        let peer = ContentPeer::start(holder, &environment).unwrap();
+        let token = tenant(&peer, "acme", "--max-bytes 1MiB --max-pins 7 --replication 2");
+        let add = |file| {
+            script(&peer, &format!("{file} >file; ctl add -Q --no-pin --raw-leaves --chunker size-1024 file"))
+                .ok()
+        };
+        let (fetched, held) = (add("head -c 8K /dev/zero"), add("yes | head -c 4K"));
+        // The first is counted by its fetch. The second is pinned already, so its blocks are read.
+        script(&peer, &format!("ctl pin add --wait {held}")).ok();
+        let mut bytes = 0;
+        for (pins, cid) in (1..).zip([fetched, held]) {
+            script_of(&peer, &token, &format!("ctl pin add --rmin 1 --no-status {cid}")).ok();
+            bytes += 1024 + peer.rest("GET", &format!("/blocks/{cid}")).unwrap().body.len() as u64;
+            until_charged(&peer, "acme", pins, bytes);
+        }
+        let shown = || {
+            let all = scrape(port);
+            ["pins", "bytes", "bytes_with_copies", "max_pins", "max_bytes"].map(|name| {
+                all.get(&format!("ipfscluster_tenant_{name}{{tenant=\"acme\"}}")).map(|value| *value as u64)
+            })
+        };
+        peer.until("the metrics show it", || Ok(shown() == [2, bytes, 2 * bytes, 7, MIB].map(Some))).unwrap();
+        peer.ctl(&["tenant", "rm", "--force", "acme"]).unwrap();
+        peer.until("the metrics are gone", || Ok(shown() == [None; 5])).unwrap();
+    }
 }
 
 #[test]

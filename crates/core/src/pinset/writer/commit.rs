@@ -131,6 +131,7 @@ impl<B: Backend> Writer<B> {
         let batch = self.staged.take();
         let is_synced = self.write(batch, synced)?;
         self.staged.rebase(self.store.snapshot()?);
+        self.after_tombstones = None;
         Ok((outputs, is_synced))
     }
 

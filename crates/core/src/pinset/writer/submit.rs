@@ -17,7 +17,7 @@ use crate::{
         consensus::{Applied, AppliedOn, Etag, Operation, OperationKind, Rejection, RequestId},
         datastore::StoreError,
     },
-    tables::{Change, Rows, stored},
+    tables::{Change, Claims, Rows, Table, stored},
 };
 
 impl<B: Backend> Writer<B> {
@@ -87,7 +87,7 @@ impl<B: Backend> Writer<B> {
     }
 
     fn decide_on_claims(
-        &self,
+        &mut self,
         operation: &Operation,
         key: &PinKey,
         before: Option<&Before>,
@@ -97,7 +97,11 @@ impl<B: Backend> Writer<B> {
         let hidden = before.map(|_| self.backend.hidden_versions(&self.staged, key)).transpose()?;
         let hidden = hidden.iter().flatten().filter_map(|value| Pin::decode(key, value).ok()).collect();
         let author = (self.config.applied_on == AppliedOn::Local).then_some(self.config.local);
-        decide(&Setting { staged: &self.staged, key, before, hidden, defaults, author, now }, operation)
+        if author.is_some() && self.after_tombstones.is_none() {
+            self.after_tombstones = Some(stored::after_tombstones(self.staged.committed(), &Claims::SPEC)?);
+        }
+        let (staged, not_before) = (&self.staged, self.after_tombstones.unwrap_or(0));
+        decide(&Setting { staged, key, before, hidden, defaults, author, now, not_before }, operation)
     }
 
     /// Returns the pin that was stored or removed, also encoded.
