@@ -10,7 +10,7 @@ use cluster_tests::content_peer::{ContentPeer, Holder};
 use sha2::{Digest, Sha256};
 use std::{
     fs,
-    io::{self, BufRead, BufReader, Read, Write},
+    io::{BufRead, BufReader, Read, Write},
     net::TcpStream,
     process::Command,
     thread,
