@@ -1,47 +1,41 @@
-//! A cluster for tests: several peers that share a secret, each with its own IPFS daemon.
+//! The fixture for tests of several peers. They share a secret, and each has its own IPFS daemon: a real one, or a mock.
 
-use crate::one_peer::{LIMIT, client_of, ipfs_path};
-use anyhow::{Result, bail};
+use crate::one_peer::{LIMIT, OnePeer, client_of, ipfs_path};
+use anyhow::{Result, anyhow, bail};
 use cluster_client::{
     Cid, Client, Lines, Scope, TrackerStatus,
     api_types::{GlobalPinInfo, Pin, PinOptions},
 };
 use cluster_testkit::{
     kubo::{Kubo, KuboBinary},
+    mock_kubo::MockKubo,
     service::{Programs, Service},
+    two_sides::TwoSides,
     waiting::pause_after,
 };
-use std::{collections::BTreeMap, fmt, fs::File, io::Read, path::PathBuf, time::Instant};
-
-/// One peer with its IPFS daemon.
-pub struct Member {
-    /// The peer.
-    pub peer: Service,
-    /// The IPFS daemon.
-    pub ipfs: Kubo,
-    /// A client of the peer.
-    pub client: Client,
-}
-
-impl Member {
-    /// Returns the peer's name.
-    pub fn name(&self) -> &str {
-        self.peer.base().file_name().and_then(|name| name.to_str()).unwrap_or_default()
-    }
-}
-
-impl fmt::Debug for Member {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Member").field("peer", &self.peer).finish_non_exhaustive()
-    }
-}
+use std::{
+    collections::BTreeMap,
+    fs::File,
+    io::Read,
+    path::{Path, PathBuf},
+    sync::Arc,
+    thread,
+    time::Instant,
+};
 
 /// The peers and their temporary folder.
 #[derive(Debug)]
-pub struct Cluster {
+pub struct Cluster<D = Kubo> {
     /// The peers. `members[0]` is the bootstrap peer for the others.
-    pub members: Vec<Member>,
-    folder: tempfile::TempDir,
+    pub members: Vec<OnePeer<D>>,
+    /// The `cluster-service` of the peers that are made from now on.
+    pub program: PathBuf,
+    /// Their arguments of `init`.
+    pub init: Vec<&'static str>,
+    /// Their cluster secret.
+    pub secret: String,
+    environment: Vec<(String, String)>,
+    folder: Arc<tempfile::TempDir>,
 }
 
 /// Generates a random cluster secret, which isolates the cluster from those of other tests.
@@ -55,64 +49,125 @@ pub fn random_secret() -> Result<String> {
 }
 
 impl Cluster {
-    /// Starts IPFS daemons and peers. `environment` sets variables for every peer.
+    /// Starts real Kubos and their peers. `environment` sets variables for every peer.
     ///
     /// # Errors
     /// When a process fails to start, or the peers do not see each other in time.
     pub async fn start(count: usize, environment: &[(&str, &str)]) -> Result<Self> {
-        Self::start_with(&KuboBinary::find_or_build(None)?, count, environment).await
-    }
-
-    /// Does the same as [`Cluster::start`] with a given `ipfs` program.
-    ///
-    /// # Errors
-    /// See [`Cluster::start`].
-    pub async fn start_with(binary: &KuboBinary, count: usize, environment: &[(&str, &str)]) -> Result<Self> {
-        Self::start_with_consensus(binary, "crdt", count, environment).await
-    }
-
-    /// Does the same as [`Cluster::start_with`] with a given consensus: `crdt` or `raft`.
-    ///
-    /// # Errors
-    /// See [`Cluster::start`].
-    pub async fn start_with_consensus(
-        binary: &KuboBinary,
-        consensus: &str,
-        count: usize,
-        environment: &[(&str, &str)],
-    ) -> Result<Self> {
-        let programs = Programs::build()?;
-        let secret = random_secret()?;
-        let folder = tempfile::tempdir()?;
-        let mut members: Vec<Member> = Vec::new();
-        for number in 0..count {
-            let name = format!("peer-{number}");
-            let mut variables = vec![
-                ("CLUSTER_SECRET", secret.as_str()),
-                ("CLUSTER_PEERNAME", &name),
-                ("CLUSTER_IPFSHTTP_CONNECTSWARMSDELAY", "100ms"),
-                ("CLUSTER_PEERWATCHINTERVAL", "500ms"),
-            ];
-            variables.extend(environment);
-            let ipfs = Kubo::start(binary)?;
-            let base = folder.path().join(&name);
-            let mut peer = Service::init_with(
-                &programs.service,
-                &["--consensus", consensus],
-                &base,
-                ipfs.api(),
-                &variables,
-            )?;
-            if let Some(first) = members.first() {
-                peer.join(&[first.peer.swarm_address()]);
-            }
-            peer.start()?;
-            let client = client_of(&peer).await?;
-            members.push(Member { peer, ipfs, client });
+        let soon = [("CLUSTER_IPFSHTTP_CONNECTSWARMSDELAY", "100ms"), ("CLUSTER_PEERWATCHINTERVAL", "500ms")];
+        let (mut cluster, binary) =
+            (Self::new(&[&soon, environment].concat())?, KuboBinary::find_or_build(None)?);
+        let daemons = thread::scope(|scope| {
+            let starting = Vec::from_iter((0..count).map(|_| scope.spawn(|| Kubo::start(&binary))));
+            Vec::from_iter(
+                starting.into_iter().map(|kubo| kubo.join().map_err(|_| anyhow!("a thread has panicked"))?),
+            )
+        });
+        for kubo in daemons {
+            let kubo = kubo?;
+            let mut member = cluster.make(&cluster.next_folder(), (kubo.api().to_owned(), kubo), &[]).await?;
+            member.peer.start()?;
+            cluster.members.push(member);
         }
-        let cluster = Self { members, folder };
         cluster.until_all_see(count).await?;
         Ok(cluster)
+    }
+
+    /// Adds `size` random bytes to the IPFS daemon of member `number`, without pinning them.
+    ///
+    /// # Errors
+    /// When the daemon fails.
+    pub fn add(&self, number: usize, size: u64) -> Result<Cid> {
+        self.members[number].add(size)
+    }
+}
+
+impl Cluster<MockKubo> {
+    /// Makes a peer in `folder`, without starting it or counting it as a member.
+    ///
+    /// # Errors
+    /// When `init` fails.
+    pub async fn make_in(&self, folder: &Path) -> Result<OnePeer<MockKubo>> {
+        let mock = MockKubo::start().await?;
+        self.make(folder, (mock.api(), mock), &[]).await
+    }
+
+    /// Adds a member, without starting it. With `machines`, it runs on the one that has its number.
+    ///
+    /// # Errors
+    /// When `init` fails.
+    pub async fn grow(&mut self, machines: Option<&TwoSides>) -> Result<&mut Service> {
+        let (number, folder) = (self.members.len(), self.next_folder());
+        let member = match machines {
+            None => self.make_in(&folder).await?,
+            Some(machines) => {
+                let (machine, mock) =
+                    (u8::try_from(number)?, MockKubo::bind((machines.host_address(), 0).into()).await?);
+                let rest = format!("/ip4/{}/tcp/9094", machines.control_address(machine));
+                let swarm = format!("/ip4/{}/tcp/9096", machines.address(machine));
+                let listen = [
+                    ("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS", &*rest),
+                    ("CLUSTER_LISTENMULTIADDRESS", &*swarm),
+                ];
+                let mut member = self.make(&folder, (mock.api(), mock), &listen).await?;
+                member.peer.launch_by(&machines.launcher(machine));
+                member.peer.set_arguments(&["--allow-open-api"]);
+                member
+            }
+        };
+        self.members.push(member);
+        Ok(&mut self.members[number].peer)
+    }
+}
+
+impl<D> Cluster<D> {
+    /// Prepares a cluster with the Merkle-CRDT and without members. `environment` sets variables for every peer.
+    ///
+    /// # Errors
+    /// When the programs cannot be built.
+    pub fn new(environment: &[(&str, &str)]) -> Result<Self> {
+        Ok(Self {
+            members: Vec::new(),
+            program: Programs::service_to_test()?,
+            init: vec!["--consensus", "crdt"],
+            secret: random_secret()?,
+            environment: environment
+                .iter()
+                .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))
+                .collect(),
+            folder: Arc::new(tempfile::tempdir()?),
+        })
+    }
+
+    fn next_folder(&self) -> PathBuf {
+        self.path(&format!("peer-{}", self.members.len()))
+    }
+
+    /// The peer is named after its folder, and joins the first member.
+    async fn make(
+        &self,
+        folder: &Path,
+        (api, ipfs): (String, D),
+        more: &[(&str, &str)],
+    ) -> Result<OnePeer<D>> {
+        let name = folder.file_name().unwrap_or_default().to_string_lossy();
+        let mut variables = vec![("CLUSTER_SECRET", &*self.secret), ("CLUSTER_PEERNAME", &*name)];
+        variables.extend(self.environment.iter().map(|(name, value)| (&**name, &**value)));
+        variables.extend(more);
+        let mut peer = Service::init_with(&self.program, &self.init, folder, &api, &variables)?;
+        peer.join(self.members.first().map(|first| first.peer.swarm_address()).as_slice());
+        Ok(OnePeer { client: client_of(&peer).await?, peer, ipfs, folder: self.folder.clone() })
+    }
+
+    /// Returns the logs of all members.
+    pub fn logs(&self) -> String {
+        Vec::from_iter(self.members.iter().map(|member| member.peer.log_text())).join("\n---\n")
+    }
+
+    /// Keeps the temporary folder after the test, and returns its path.
+    pub fn keep(&self) -> PathBuf {
+        std::mem::forget(self.folder.clone());
+        self.folder.path().to_owned()
     }
 
     /// Restarts a stopped member and replaces its API client, whose pooled connections are stale.
@@ -120,10 +175,7 @@ impl Cluster {
     /// # Errors
     /// When it does not start.
     pub async fn start_again(&mut self, number: usize) -> Result<()> {
-        let member = &mut self.members[number];
-        member.peer.start()?;
-        member.client = client_of(&member.peer).await?;
-        Ok(())
+        self.members[number].start_again().await
     }
 
     /// Waits until every running member sees `count` members.
@@ -161,7 +213,7 @@ impl Cluster {
     /// On timeout. The error includes each member's description and log.
     pub async fn converge<F>(&self, what: &str, look: F) -> Result<()>
     where
-        F: AsyncFn(&Member) -> Result<(bool, String)>,
+        F: AsyncFn(&OnePeer<D>) -> Result<(bool, String)>,
     {
         let began = Instant::now();
         loop {
@@ -179,12 +231,7 @@ impl Cluster {
                 return Ok(());
             }
             if began.elapsed() > LIMIT {
-                let logs = self.members.iter().map(|member| member.peer.log_text());
-                bail!(
-                    "timed out waiting for: {what}\n{}\n{}",
-                    views.join("\n"),
-                    logs.collect::<Vec<_>>().join("\n---\n")
-                );
+                bail!("timed out waiting for: {what}\n{}\n{}", views.join("\n"), self.logs());
             }
             tokio::time::sleep(pause_after(began.elapsed())).await;
         }
@@ -207,7 +254,7 @@ impl Cluster {
     ///
     /// # Errors
     /// When it does not answer.
-    pub async fn statuses(&self, member: &Member, cid: &Cid) -> Result<Vec<Option<TrackerStatus>>> {
+    pub async fn statuses(&self, member: &OnePeer<D>, cid: &Cid) -> Result<Vec<Option<TrackerStatus>>> {
         let info = member.client.status(cid, Scope::Cluster).await?;
         let by_peer: BTreeMap<String, TrackerStatus> = info
             .peer_map
@@ -216,14 +263,6 @@ impl Cluster {
             .map(|(peer, status)| (peer.to_string(), status.status))
             .collect();
         Ok(self.members.iter().map(|m| by_peer.get(m.peer.id()).copied()).collect())
-    }
-
-    /// Adds `size` random bytes to the IPFS daemon of member `number`, without pinning them.
-    ///
-    /// # Errors
-    /// When the daemon fails.
-    pub fn add(&self, number: usize, size: u64) -> Result<Cid> {
-        Ok(self.members[number].ipfs.add_random(size)?.parse()?)
     }
 
     /// Returns a path in the temporary folder.
@@ -253,8 +292,7 @@ impl Cluster {
     /// # Errors
     /// When it cannot be run or fails; the error includes its output.
     pub fn ctl(&self, number: usize, arguments: &[&str]) -> Result<String> {
-        let mut command = std::process::Command::new(Programs::build()?.ctl);
-        let output = command.args(["--host", self.members[number].peer.rest()]).args(arguments).output()?;
+        let output = self.members[number].ctl(arguments)?;
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         if !output.status.success() {
             bail!("cluster-ctl {arguments:?}: {}{}", text(&output.stdout), text(&output.stderr));

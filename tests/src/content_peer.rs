@@ -92,7 +92,8 @@ impl ContentPeer {
             environment,
         )?;
         self.until("the new peer is seen", || {
-            Ok(self.ctl(&["health", "metrics", "freespace"])?.contains(other.peer.id()))
+            Ok(String::from_utf8(self.rest("GET", "/monitor/metrics/freespace")?.body)?
+                .contains(other.peer.id()))
         })?;
         // With Raft, it has no vote until then.
         other.until("it has joined", || Ok(other.peer.log_text().contains("joined the cluster")))?;

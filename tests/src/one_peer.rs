@@ -16,6 +16,7 @@ use std::{
     fmt, fs,
     path::{Path, PathBuf},
     process::Output,
+    sync::Arc,
     time::{Duration, Instant},
 };
 
@@ -33,7 +34,7 @@ pub struct OnePeer<D> {
     pub ipfs: D,
     /// A client of the peer.
     pub client: Client,
-    folder: tempfile::TempDir,
+    pub(crate) folder: Arc<tempfile::TempDir>,
 }
 
 impl<D> fmt::Debug for OnePeer<D> {
@@ -85,14 +86,14 @@ impl OnePeer<MockKubo> {
 impl<D> OnePeer<D> {
     async fn beside(ipfs: D, api: &str, environment: &[(&str, &str)]) -> Result<Self> {
         let programs = Programs::build()?;
-        let folder = tempfile::tempdir()?;
+        let folder = Arc::new(tempfile::tempdir()?);
         let mut peer = Service::init(&programs.service, &folder.path().join("peer"), api, environment)?;
         peer.start()?;
         let client = client_of(&peer).await?;
         Ok(Self { peer, ipfs, client, folder })
     }
 
-    /// Restarts the stopped peer and replaces the API client, whose pooled connections are stale.
+    /// Starts the stopped peer and replaces the API client, whose pooled connections are stale.
     ///
     /// # Errors
     /// When the peer does not start.
@@ -100,6 +101,11 @@ impl<D> OnePeer<D> {
         self.peer.start()?;
         self.client = client_of(&self.peer).await?;
         Ok(())
+    }
+
+    /// Returns the name of the peer's folder.
+    pub fn name(&self) -> &str {
+        self.peer.base().file_name().and_then(|name| name.to_str()).unwrap_or_default()
     }
 
     /// Returns a path in the temporary folder.

@@ -22,19 +22,24 @@ use crate::{
     AnswerProblem, BodyFrames, ClientError, Connector, Credentials, Host, Lines, lines::read_whole, percent,
 };
 use bytes::Bytes;
-use cluster_api_types::{Error, StoredPin, StreamEnd, json};
+use cluster_api_types::{Error, StoredPin, StreamEnd, core::tenant::TOO_MANY_REQUESTS, json};
 use http::{HeaderValue, Method, StatusCode, header};
 use serde::{Serialize, de::DeserializeOwned};
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 /// The header with the cursor of the next page of a list.
 const NEXT_CURSOR: &str = "x-next-cursor";
+
+/// How often a call waits a second for a tenant's limit on requests.
+const MAX_WAITS: u32 = 60;
 
 /// A typed client of the REST API.
 ///
 /// Hosts are tried in their order. The client moves on to the next one only when a host cannot be reached or its
 /// connection fails before a response. The failed host may have carried out the request already; sending it again is
 /// harmless, because pinning, unpinning, adding or removing twice has the same effect as once.
+///
+/// A call that passes a tenant's limit on requests is sent again each second, for up to a minute. An upload is not.
 #[derive(Clone)]
 pub struct Client {
     pub(crate) hosts: Vec<Host>,
@@ -139,8 +144,18 @@ impl Client {
 
     /// Tries the hosts in turn until one answers. Returns an error if the response has an error status.
     async fn send(&self, call: Call) -> Result<Answer, ClientError> {
-        let (host, response) = self.exchange(&call).await?;
-        Answer::read(host, &call, response).await
+        let mut waits = 0..MAX_WAITS;
+        loop {
+            let (host, response) = self.exchange(&call).await?;
+            match Answer::read(host, &call, response).await {
+                Err(ClientError::Server(error))
+                    if error.message.starts_with(TOO_MANY_REQUESTS) && waits.next().is_some() =>
+                {
+                    tokio::time::sleep(Duration::from_secs(1)).await;
+                }
+                answer => return answer,
+            }
+        }
     }
 
     /// Returns the first host that answers, and its response, whatever the status.

@@ -44,10 +44,12 @@ fn without_tokens(rows: &Rows, name: &Owner, tenant: &Tenant) -> Vec<Write> {
 
 impl Tenancy {
     /// Counts a request, or refuses it.
-    pub(crate) fn admit(&self, name: &Owner) -> Result<Tenant, ApiError> {
+    pub(crate) fn admit(&self, name: &Owner, counts: bool) -> Result<Tenant, ApiError> {
         let tenant = self.roster.tenant(name)?;
         match tenant.max_requests {
-            Some(limit) if !self.limits.take(name, limit) => Err(ApiError::TooManyRequests { limit }),
+            Some(limit) if counts && !self.limits.take(name, limit) => {
+                Err(ApiError::TooManyRequests { limit })
+            }
             _ => Ok(tenant),
         }
     }

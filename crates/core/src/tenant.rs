@@ -96,6 +96,9 @@ pub enum OverQuota {
     },
 }
 
+/// How the refusal begins if a tenant passes its limit on requests. Such a request has had no effect.
+pub const TOO_MANY_REQUESTS: &str = "too many requests: the limit is";
+
 /// What a tenant uses.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Usage {

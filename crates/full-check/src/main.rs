@@ -114,6 +114,12 @@ impl Check {
             let needs = needs.iter().map(|name| Need::named(name)).collect::<Result<Vec<_>, _>>()?;
             suites.extend(self.can_run(&format!("cargo {alias}"), &needs).then(|| alias.to_owned()));
         }
+        if !is_gate && self.can_run("the web page", &[Need::named("node")?, Need::named("browser")?]) {
+            self.run(
+                "the web page",
+                Command::new("npm").args(["--prefix", "tests/ui", "test"]).current_dir(ROOT),
+            );
+        }
         suites.iter().for_each(|alias| self.run(&format!("cargo {alias}"), &mut cargo(&[alias])));
         Ok(())
     }

@@ -45,7 +45,7 @@ impl<'a> Watch<'a> {
     ///
     /// # Errors
     /// When it does not answer.
-    pub(super) fn standing_of(&mut self, cluster: &Cluster, peer: usize) -> Result<RaftStatus> {
+    pub(super) fn status_of(&mut self, cluster: &Cluster, peer: usize) -> Result<RaftStatus> {
         let (kills, mut connection) = self.connections.to(peer)?;
         let response = connection.request("GET", "/health/raft")?;
         self.connections.keep(peer, (kills, connection));
@@ -64,9 +64,9 @@ impl<'a> Watch<'a> {
     /// Returns the leader if a majority follows it. The peers are asked one after the other, so the result may be
     /// outdated.
     pub(super) fn leadership(&mut self, cluster: &Cluster) -> Option<Leadership> {
-        let running = (0..cluster.peers.len()).filter(|peer| cluster.runs(*peer));
+        let running = (0..cluster.all.members.len()).filter(|peer| cluster.runs(*peer));
         let statuses: Vec<(usize, RaftStatus)> =
-            running.filter_map(|peer| Some((peer, self.standing_of(cluster, peer).ok()?))).collect();
+            running.filter_map(|peer| Some((peer, self.status_of(cluster, peer).ok()?))).collect();
         let leaders = statuses.iter().filter(|(_, status)| status.leads);
         let (leader, RaftStatus { term, .. }) = leaders.max_by_key(|(_, status)| status.term)?;
         let follows = |status: &RaftStatus| status.term == *term && status.leader == Some(*leader);
@@ -75,7 +75,7 @@ impl<'a> Watch<'a> {
             .filter(|(peer, status)| peer != leader && follows(status) && status.is_ready)
             .map(|(peer, _)| *peer)
             .collect::<Vec<_>>();
-        let is_majority = followers.len() + 1 > cluster.peers.len() / 2;
+        let is_majority = followers.len() + 1 > cluster.all.members.len() / 2;
         is_majority.then_some(Leadership { leader: *leader, term: *term, followers })
     }
 
@@ -87,7 +87,7 @@ impl<'a> Watch<'a> {
             let followers = before.followers.iter().copied();
             followers.filter(|follower| reachable.contains(follower)).collect()
         };
-        let majority = cluster.peers.len() / 2 + 1;
+        let majority = cluster.all.members.len() / 2 + 1;
         before
             .followers
             .iter()
@@ -107,7 +107,7 @@ impl<'a> Watch<'a> {
         let reachable = cluster.reachable_from(left[0]);
         while Instant::now() < until {
             for peer in left {
-                let Ok(status) = self.standing_of(cluster, *peer) else { continue };
+                let Ok(status) = self.status_of(cluster, *peer) else { continue };
                 let is_here = status.leader.is_some_and(|leader| reachable.contains(&leader));
                 if status.term > before.term && is_here {
                     return Some(Instant::now());

@@ -34,7 +34,7 @@ pub(super) struct Nemesis<'a> {
 
 impl<'a> Nemesis<'a> {
     pub(super) fn new(cluster: &'a mut Cluster, apis: &'a RestApis, options: &'a StormOptions) -> Self {
-        let returns = vec![None; cluster.peers.len()];
+        let returns = vec![None; cluster.all.members.len()];
         Self {
             cluster,
             apis,
@@ -91,7 +91,7 @@ impl<'a> Nemesis<'a> {
     /// Kills one peer or, rarely, all of them, and returns the number killed. Usually skips the kill if it would leave
     /// the cluster without a majority.
     fn kill(&mut self, before: Option<&Leadership>, most: usize, is_first: bool) -> Result<usize> {
-        let count = self.cluster.peers.len();
+        let count = self.cluster.all.members.len();
         let running: Vec<usize> = (0..count).filter(|peer| self.cluster.runs(*peer)).collect();
         let is_bold = self.dice.chance(8);
         if running.is_empty() || (running.len() <= count / 2 + 1 && !is_bold) {
@@ -105,7 +105,7 @@ impl<'a> Nemesis<'a> {
             _ => vec![running[self.dice.index(running.len())]],
         };
         for peer in &victims {
-            self.cluster.peers[*peer].kill()?;
+            self.cluster.all.members[*peer].peer.kill()?;
             self.apis.killed(*peer);
             let pause = Duration::from_millis(20 + self.dice.below(2500));
             self.returns[*peer] = Some(Instant::now() + pause);
@@ -116,7 +116,7 @@ impl<'a> Nemesis<'a> {
 
     /// Divides the peers into two random sides for a while.
     fn partition(&mut self, before: Option<&Leadership>) -> Result<()> {
-        let count = self.cluster.peers.len();
+        let count = self.cluster.all.members.len();
         let mut is_right: Vec<bool> = Vec::new();
         while is_right.iter().all(|right| *right) || is_right.iter().all(|right| !*right) {
             is_right = (0..count).map(|_| self.dice.chance(50)).collect();
@@ -178,7 +178,7 @@ impl<'a> Nemesis<'a> {
     /// successor.
     fn settle(&mut self) -> Result<()> {
         let until = Instant::now() + SETTLING;
-        let majority = self.cluster.peers.len() / 2 + 1;
+        let majority = self.cluster.all.members.len() / 2 + 1;
         while Instant::now() < until
             && self
                 .watch
@@ -206,7 +206,7 @@ impl<'a> Nemesis<'a> {
         for peer in 0..self.returns.len() {
             if self.returns[peer].is_some_and(|at| at <= now) {
                 self.returns[peer] = None;
-                self.cluster.peers[peer].launch()?;
+                self.cluster.all.members[peer].peer.launch()?;
                 self.say(format_args!("started {peer}"));
             }
         }

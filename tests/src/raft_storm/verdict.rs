@@ -38,7 +38,7 @@ pub(super) fn until_all_healthy(cluster: &mut Cluster, apis: &RestApis) -> Resul
     loop {
         cluster.check_running()?;
         let count = apis.count();
-        let statuses: Vec<_> = (0..count).map(|peer| watch.standing_of(cluster, peer)).collect();
+        let statuses: Vec<_> = (0..count).map(|peer| watch.status_of(cluster, peer)).collect();
         let is_healthy = |leader: Option<usize>| {
             leader.is_some()
                 && statuses.iter().flatten().all(|s| s.is_ready && s.voters == count && s.leader == leader)
@@ -130,14 +130,14 @@ fn explain(load: &Load<'_>, lines: &BTreeSet<String>, summary: &mut StormSummary
 
 /// Stops the peers and compares their exports and stores.
 fn compare(cluster: &mut Cluster, summary: &mut StormSummary) -> Result<()> {
-    for peer in &mut cluster.peers {
+    for peer in cluster.all.members.iter_mut().map(|member| &mut member.peer) {
         peer.stop()?;
     }
     let mut first: Option<(String, StoredState)> = None;
-    for peer in 0..cluster.peers.len() {
+    for peer in 0..cluster.all.members.len() {
         let exported = cluster.command(peer, &["state", "export"])?;
         cluster.command(peer, &["state", "check"])?;
-        let stored = StoredState::read(cluster.peers[peer].base())?;
+        let stored = StoredState::read(cluster.all.members[peer].peer.base())?;
         let (export, state) = match &first {
             Some(first) => first,
             None => {

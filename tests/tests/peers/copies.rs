@@ -36,7 +36,8 @@ pub(crate) fn until_offers(peer: &ContentPeer, count: usize) {
 pub(crate) fn put(holder: &ContentPeer, seed: u64, size: usize) -> (String, Vec<u8>) {
     holder
         .until("the peer offers space", || {
-            Ok(holder.ctl(&["health", "metrics", "freespace"])?.contains(holder.peer.id()))
+            Ok(String::from_utf8(holder.rest("GET", "/monitor/metrics/freespace")?.body)?
+                .contains(holder.peer.id()))
         })
         .unwrap();
     fs::write(holder.path("file"), random_bytes(seed, size)).unwrap();

@@ -18,7 +18,7 @@ use cluster_tests::{
     follower::{Follower, NAME, published_by},
     one_peer::{ipfs_path, made_up_cid},
 };
-use peers::{Peers, change, until_same};
+use peers::{change, imported, joined, until_same, with_mocks};
 use std::path::PathBuf;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -31,7 +31,7 @@ async fn a_peer_from_before_the_pruning_brings_back_nothing_and_loses_nothing() 
     let holds = async |cluster: &Cluster, cids: [_; 2]| {
         let mut wanted = cids.map(|cid: cluster_client::Cid| cid.to_string());
         wanted.sort();
-        let look = async |member: &cluster_tests::cluster::Member| {
+        let look = async |member: &cluster_tests::one_peer::OnePeer<cluster_testkit::kubo::Kubo>| {
             let (pins, mut held) =
                 (Vec::from_iter(pinset(&member.client).await?.into_keys()), member.ipfs.pins("recursive")?);
             held.retain(|cid| [kept, removed, own].iter().any(|ours| ours.to_string() == *cid));
@@ -87,10 +87,10 @@ async fn a_peer_from_before_the_pruning_brings_back_nothing_and_loses_nothing() 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_newcomer_takes_the_state_and_later_the_blocks_until_they_are_pruned() {
-    let peers = Peers::new();
-    let mut first = peers.imported("first", 6000, 0).await;
+    let peers = with_mocks();
+    let mut first = imported(&peers, "first", 6000, 0).await;
     change(&first.client, BulkAction::Unpin, 0..500).await;
-    let second = peers.joined("second", &first).await;
+    let second = joined(&peers, "second", &first).await;
     until_same(&[&first.client, &second.client]).await;
     eventually("it has reconciled", || {
         second.peer.log_text().contains("the pinset has all that the other peer had")
@@ -111,9 +111,9 @@ async fn a_newcomer_takes_the_state_and_later_the_blocks_until_they_are_pruned()
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_half_done_reconciliation_unpins_nothing() {
-    let peers = Peers::new();
-    let (mut first, removed) = (peers.imported("first", 0, 0).await, made_up_cid(u64::MAX).unwrap());
-    let mut second = peers.joined("second", &first).await;
+    let peers = with_mocks();
+    let (mut first, removed) = (imported(&peers, "first", 0, 0).await, made_up_cid(u64::MAX).unwrap());
+    let mut second = joined(&peers, "second", &first).await;
     first.client.pin(&ipfs_path(&removed).unwrap(), &PinOptions::default()).await.unwrap();
     eventually("it is pinned", || second.ipfs.pinned(&removed) == Some(PinnedAs::Recursive)).await;
     second.peer.stop().unwrap();
@@ -123,14 +123,14 @@ async fn a_half_done_reconciliation_unpins_nothing() {
 
     // No kill can be timed to come between the removal and the end, so its traces are made here.
     cluster_testkit::stored::leave_half_a_reconciliation(second.peer.base()).unwrap();
-    second.start().await;
+    second.start_again().await.unwrap();
     second.client.unpin(&ipfs_path(&removed).unwrap()).await.unwrap();
     let own = made_up_cid(1).unwrap();
     second.client.pin(&ipfs_path(&own).unwrap(), &PinOptions::default()).await.unwrap();
     eventually("a later pin is carried out", || second.ipfs.pinned(&own).is_some()).await;
     assert!(second.client.crdt_health().await.unwrap().dirty);
     assert_eq!(second.ipfs.calls(Endpoint::PinRm), 0);
-    first.start().await;
+    first.start_again().await.unwrap();
     until_same(&[&first.client, &second.client]).await;
     eventually("it is unpinned", || second.ipfs.pinned(&removed).is_none()).await;
 }
@@ -140,16 +140,16 @@ async fn a_half_done_reconciliation_unpins_nothing() {
 #[ignore = "needs earlier-release"]
 async fn a_cluster_is_upgraded_peer_by_peer_and_pruned_only_then() {
     let before = PathBuf::from(std::env::var_os("CLUSTER_BEFORE_BIN").unwrap()).join("cluster-service");
-    let peers = Peers::new();
-    let mut first = peers.imported("first", 6000, 0).await;
-    let second = peers.joined("second", &first).await;
+    let mut peers = with_mocks();
+    let mut first = imported(&peers, "first", 6000, 0).await;
+    let second = joined(&peers, "second", &first).await;
     peers::until(&second, |history| {
         history.blocks > 0 && history.block_ids == 0 && history.reconciling.is_none()
     })
     .await;
     first.peer.stop().unwrap();
-    let mut old = peers.of("old", &before, Some(&second)).await;
-    old.start().await;
+    peers.program = before;
+    let mut old = joined(&peers, "old", &second).await;
     change(&second.client, BulkAction::Pin, 6000..6100).await;
     until_same(&[&second.client, &old.client]).await;
     change(&old.client, BulkAction::Unpin, 5950..6050).await;
@@ -164,12 +164,12 @@ async fn a_cluster_is_upgraded_peer_by_peer_and_pruned_only_then() {
     change(&second.client, BulkAction::Unpin, 6050..6100).await;
     peers::until(&second, |history| history.held_up_by.iter().all(|one| !one.cause.contains("whole"))).await;
     second.client.prune_history(force).await.unwrap();
-    old.start().await;
+    old.start_again().await.unwrap();
     eventually("it is warned of", || second.peer.log_text().contains("cannot get the whole pinset")).await;
     old.peer.stop().unwrap();
     old.peer.set_program(&Programs::build().unwrap().service);
-    old.start().await;
-    first.start().await;
+    old.start_again().await.unwrap();
+    first.start_again().await.unwrap();
     until_same(&[&first.client, &second.client, &old.client]).await;
     assert_eq!(pinset(&old.client).await.unwrap().len(), 5950);
     old.peer.stop().unwrap();

@@ -2,15 +2,11 @@
 //! sides are silently dropped.
 #![cfg(target_os = "linux")]
 
-use cluster_client::{Cid, Client, api_types::PinOptions};
-use cluster_testkit::{
-    mock_kubo::MockKubo,
-    service::{Programs, Service},
-    two_sides::TwoSides,
-};
+use cluster_client::{Cid, api_types::PinOptions};
+use cluster_testkit::{mock_kubo::MockKubo, two_sides::TwoSides};
 use cluster_tests::{
-    cluster::{pinset, random_secret},
-    one_peer::{client_of, ipfs_path, made_up_cid},
+    cluster::{Cluster, pinset},
+    one_peer::{OnePeer, made_up_cid},
 };
 use std::{
     collections::BTreeMap,
@@ -29,49 +25,25 @@ const LEFT: usize = 0;
 const RIGHT: usize = 2;
 
 /// Four peers, two on each side of the partition. Field order matters: the network must outlive the peers.
-struct Peers {
-    peers: Vec<Service>,
-    clients: Vec<Client>,
-    _mocks: Vec<MockKubo>,
-    _folder: tempfile::TempDir,
+struct Sides {
+    all: Cluster<MockKubo>,
     sides: TwoSides,
 }
 
-impl Peers {
+impl Sides {
     /// Starts the peers, each in its own network namespace.
     async fn start() -> Self {
-        let sides = TwoSides::build(2, 2).unwrap();
-        let programs = Programs::build().unwrap();
-        let secret = random_secret().unwrap();
-        let folder = tempfile::tempdir().unwrap();
-        let (mut peers, mut clients, mut mocks): (Vec<Service>, _, _) = (Vec::new(), Vec::new(), Vec::new());
-        for machine in 0..4 {
-            let mock = MockKubo::bind((sides.host_address(), 0).into()).await.unwrap();
-            let rest = format!("/ip4/{}/tcp/9094", sides.control_address(machine));
-            let swarm = format!("/ip4/{}/tcp/9096", sides.address(machine));
-            let variables = [
-                ("CLUSTER_SECRET", secret.as_str()),
-                ("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS", &rest),
-                ("CLUSTER_LISTENMULTIADDRESS", &swarm),
-                ("CLUSTER_MONITORPINGINTERVAL", "1s"),
-                ("CLUSTER_PUBSUBMON_CHECKINTERVAL", "1s"),
-                ("CLUSTER_IPFSHTTP_CONNECTSWARMSDELAY", "0s"),
-            ];
-            let base = folder.path().join(format!("peer-{machine}"));
-            let mut peer = Service::init(&programs.service, &base, &mock.api(), &variables).unwrap();
-            peer.launch_by(&sides.launcher(machine));
-            peer.set_arguments(&["--allow-open-api"]);
-            if let Some(first) = peers.first() {
-                peer.join(&[first.swarm_address()]);
-            }
-            peer.start().unwrap();
-            clients.push(client_of(&peer).await.unwrap());
-            peers.push(peer);
-            mocks.push(mock);
+        let variables = [
+            ("CLUSTER_MONITORPINGINTERVAL", "1s"),
+            ("CLUSTER_PUBSUBMON_CHECKINTERVAL", "1s"),
+            ("CLUSTER_IPFSHTTP_CONNECTSWARMSDELAY", "0s"),
+        ];
+        let mut made = Self { all: Cluster::new(&variables).unwrap(), sides: TwoSides::build(2, 2).unwrap() };
+        for _ in 0..4 {
+            made.all.grow(Some(&made.sides)).await.unwrap().start().unwrap();
         }
-        let all = Self { peers, clients, _mocks: mocks, _folder: folder, sides };
-        all.until_all_see(4).await;
-        all
+        made.until_all_see(4).await;
+        made
     }
 
     /// Polls every peer with `look` until the results satisfy `holds`.
@@ -84,29 +56,25 @@ impl Peers {
         let deadline = Instant::now() + LIMIT;
         loop {
             let mut views = Vec::new();
-            for number in 0..self.peers.len() {
+            for number in 0..self.all.members.len() {
                 views.push(look(number).await);
             }
             if holds(&views) {
                 return;
             }
             if Instant::now() > deadline {
-                let logs: Vec<String> = self.peers.iter().map(Service::log_text).collect();
-                panic!("timed out waiting for: {what}\n{views:#?}\n{}", logs.join("\n---\n"));
+                panic!("timed out waiting for: {what}\n{views:#?}\n{}", self.all.logs());
             }
             tokio::time::sleep(POLL).await;
         }
     }
 
     async fn until_all_see(&self, count: usize) {
-        let members = async |number: usize| {
-            self.clients[number].id().await.unwrap().cluster_peers.unwrap_or_default().len()
-        };
-        self.converge(&format!("{count} members"), members, |seen| seen.iter().all(|n| *n == count)).await;
+        self.all.until_all_see(count).await.unwrap();
     }
 
     async fn until_all_hold(&self, holds: impl Fn(&BTreeMap<String, String>) -> bool) {
-        let pins = async |number: usize| pinset(&self.clients[number]).await.unwrap();
+        let pins = async |number: usize| pinset(&self.all.members[number].client).await.unwrap();
         self.converge("equal pinsets", pins, |seen| {
             seen.iter().all(|pins| *pins == seen[0]) && holds(&seen[0])
         })
@@ -115,16 +83,16 @@ impl Peers {
 
     async fn pin(&self, number: usize, cid: &Cid, name: &str) {
         let named = PinOptions { name: name.into(), ..PinOptions::default() };
-        self.clients[number].pin(&ipfs_path(cid).unwrap(), &named).await.unwrap();
+        self.all.pin(number, cid, &named).await.unwrap();
     }
 
     async fn unpin(&self, number: usize, cid: &Cid) {
-        self.clients[number].unpin(&ipfs_path(cid).unwrap()).await.unwrap();
+        self.all.unpin(number, cid).await.unwrap();
     }
 
     /// Counts a peer's TCP connections to peers on the other side of the partition.
     fn connections_across(&self, number: usize) -> usize {
-        let table = format!("/proc/{}/net/tcp", self.peers[number].pid().unwrap());
+        let table = format!("/proc/{}/net/tcp", self.all.members[number].peer.pid().unwrap());
         let others = if number < RIGHT { RIGHT..4 } else { 0..RIGHT };
         let others: Vec<String> = others
             .map(|other| {
@@ -143,7 +111,7 @@ impl Peers {
     /// Stops all peers and checks that their `state export` outputs match.
     fn stop_and_compare(&mut self) {
         let mut exports = Vec::new();
-        for peer in &mut self.peers {
+        for OnePeer { peer, .. } in &mut self.all.members {
             peer.stop().unwrap();
             exports.push(peer.run(&["state", "export"]).unwrap());
             peer.run(&["state", "check"]).unwrap();
@@ -158,7 +126,7 @@ impl Peers {
 #[tokio::test]
 #[ignore = "needs root"]
 async fn both_sides_change_pins_during_a_partition_and_agree_afterwards() {
-    let mut peers = Peers::start().await;
+    let mut peers = Sides::start().await;
     let cid = |number| made_up_cid(number).unwrap();
     for number in 0..5 {
         peers.pin(usize::try_from(number).unwrap() % 4, &cid(number), "before").await;
@@ -213,7 +181,7 @@ async fn both_sides_change_pins_during_a_partition_and_agree_afterwards() {
 #[tokio::test]
 #[ignore = "needs root"]
 async fn peers_notice_dead_connections_and_replace_them() {
-    let mut peers = Peers::start().await;
+    let mut peers = Sides::start().await;
     let cid = |number| made_up_cid(number).unwrap();
     // Before the partition, every peer is connected to every other.
     let across = async |number: usize| peers.connections_across(number);
@@ -227,7 +195,7 @@ async fn peers_notice_dead_connections_and_replace_them() {
     // Each side still works on its own.
     for (number, pinned) in [(LEFT + 1, cid(1)), (RIGHT + 1, cid(2))] {
         assert_eq!(
-            pinset(&peers.clients[number]).await.unwrap().into_keys().collect::<Vec<_>>(),
+            pinset(&peers.all.members[number].client).await.unwrap().into_keys().collect::<Vec<_>>(),
             [pinned.to_string()]
         );
     }

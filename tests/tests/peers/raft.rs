@@ -1,27 +1,27 @@
 //! Tests Raft clusters of real processes. Acknowledged changes survive any kill, strong reads are up to date, members
 //! can be added and removed, and a single peer can continue after the others are lost.
 
-use super::raft_peers::{Peers, code};
+use super::raft_peers::{Raft, code};
 use cluster_client::{
     PeerId,
     api_types::{PeerText, PinOptions},
 };
 use cluster_tests::{
     cluster::pinset,
-    one_peer::{ipfs_path, made_up_cid},
+    one_peer::{OnePeer, ipfs_path, made_up_cid},
 };
 
 #[tokio::test]
 async fn acknowledged_pins_survive_the_kill_of_any_peer() {
-    everyone_is_killed(Peers::start(3).await).await;
+    everyone_is_killed(Raft::start(3).await).await;
 }
 
 #[tokio::test]
 async fn acknowledged_pins_survive_the_kill_of_any_peer_on_sled() {
-    everyone_is_killed(Peers::start_on(3, "sled").await).await;
+    everyone_is_killed(Raft::start_on(3, "sled").await).await;
 }
 
-async fn everyone_is_killed(mut cluster: Peers) {
+async fn everyone_is_killed(mut cluster: Raft) {
     let mut acked = 0u64;
     for round in 0..3 {
         for number in 0..3 {
@@ -29,12 +29,12 @@ async fn everyone_is_killed(mut cluster: Peers) {
             acked += 1;
         }
         let lost = if round == 1 { (cluster.leader(0).await + 1) % 3 } else { cluster.leader(0).await };
-        cluster.peers[lost].kill().unwrap();
+        cluster.members[lost].peer.kill().unwrap();
         cluster.pin_at_last((lost + 1) % 3, acked).await;
         acked += 1;
         let seen = pinset(&cluster.strong((lost + 2) % 3).await).await.unwrap();
         assert_eq!(seen.len() as u64, acked, "a strong read of another peer lacks an acknowledged pin");
-        cluster.peers[lost].start().unwrap();
+        cluster.members[lost].peer.start().unwrap();
         cluster.until_ready(3).await;
     }
     cluster.until_equal(acked as usize).await;
@@ -43,26 +43,26 @@ async fn everyone_is_killed(mut cluster: Peers) {
         assert_eq!(cluster.pinset(number).await, all);
     }
     // Kill all peers at once.
-    for peer in &mut cluster.peers {
+    for OnePeer { peer, .. } in &mut cluster.members {
         peer.kill().unwrap();
     }
-    for peer in &mut cluster.peers {
+    for OnePeer { peer, .. } in &mut cluster.members {
         peer.start().unwrap();
     }
     cluster.until_ready(3).await;
     assert_eq!(cluster.pinset(2).await, all);
-    for peer in &mut cluster.peers {
+    for OnePeer { peer, .. } in &mut cluster.members {
         peer.stop().unwrap();
     }
 }
 
 #[tokio::test]
 async fn without_a_majority_there_are_no_changes_and_no_strong_reads() {
-    let mut cluster = Peers::start(3).await;
+    let mut cluster = Raft::start(3).await;
     cluster.pin(0, 1).await.unwrap();
     cluster.until_equal(1).await;
     for number in [1, 2] {
-        cluster.peers[number].kill().unwrap();
+        cluster.members[number].peer.kill().unwrap();
     }
     let refused = cluster.pin(0, 2).await;
     assert!(matches!(code(refused), 429 | 500 | 503 | 504));
@@ -70,13 +70,13 @@ async fn without_a_majority_there_are_no_changes_and_no_strong_reads() {
     assert!(strong.is_err(), "a strong read without a majority: {strong:?}");
     assert_eq!(cluster.pinset(0).await.len(), 1, "local reads still work");
     // A peer that restarts without a quorum cannot know whether it is up to date, so it refuses all reads.
-    cluster.peers[0].kill().unwrap();
-    cluster.peers[0].start().unwrap();
+    cluster.members[0].peer.kill().unwrap();
+    cluster.members[0].peer.start().unwrap();
     let client = cluster.client(0).await;
     assert_eq!(code(client.allocations("").await.map(drop)), 503);
     assert_eq!(code(client.status_all("", cluster_client::Scope::Local).await.map(drop)), 503);
     assert!(!cluster.health(0).await.ready);
-    cluster.peers[1].start().unwrap();
+    cluster.members[1].peer.start().unwrap();
     cluster.until("two of three are ready", async |number| cluster.health(number).await.ready).await;
     // The request for pin 2 had an unknown outcome, so either both peers have the pin or neither does.
     cluster.pin(1, 3).await.unwrap();
@@ -87,13 +87,13 @@ async fn without_a_majority_there_are_no_changes_and_no_strong_reads() {
 
 #[tokio::test]
 async fn members_can_be_demoted_removed_and_added_again() {
-    let mut cluster = Peers::start(3).await;
+    let mut cluster = Raft::start(3).await;
     for number in 0..20 {
         cluster.pin(number as usize % 3, number).await.unwrap();
     }
     // Demote a member to non-voter, then promote it again.
     let client = cluster.client(0).await;
-    let id = |number: usize| cluster.peers[number].id().parse().unwrap();
+    let id = |number: usize| cluster.members[number].peer.id().parse().unwrap();
     client.set_voter(&id(2), false).await.unwrap();
     cluster.until_ready(2).await;
     client.set_voter(&id(2), true).await.unwrap();
@@ -102,26 +102,26 @@ async fn members_can_be_demoted_removed_and_added_again() {
     let gone = id(2);
     client.remove_peer(&gone, false).await.unwrap();
     client.remove_peer(&gone, false).await.unwrap();
-    cluster.peers[2].until_it_ends().unwrap();
-    assert!(cluster.peers[2].base().join("store.old.0").join("CURRENT").exists());
+    cluster.members[2].peer.until_it_ends().unwrap();
+    assert!(cluster.members[2].peer.base().join("store.old.0").join("CURRENT").exists());
     cluster.until_ready(2).await;
     let listed = client.id().await.unwrap().cluster_peers.unwrap();
     assert!(listed.iter().all(|peer| peer.to_string() != gone.to_string()) && listed.len() == 2);
     // The removed peer can rejoin.
-    cluster.peers[2].start().unwrap();
+    cluster.members[2].peer.start().unwrap();
     cluster.until_ready(3).await;
     cluster.until_equal(20).await;
     // With `--leave`, a member leaves the cluster when it stops.
-    cluster.peers[1].stop().unwrap();
-    cluster.peers[1].set_arguments(&["--leave"]);
-    cluster.peers[1].start().unwrap();
+    cluster.members[1].peer.stop().unwrap();
+    cluster.members[1].peer.set_arguments(&["--leave"]);
+    cluster.members[1].peer.start().unwrap();
     cluster.until_ready(3).await;
-    cluster.peers[1].stop().unwrap();
+    cluster.members[1].peer.stop().unwrap();
     cluster.until_ready(2).await;
     // The last member cannot be removed.
-    client.remove_peer(&cluster.peers[2].id().parse().unwrap(), false).await.unwrap();
-    cluster.peers[2].until_it_ends().unwrap();
-    let last = cluster.peers[0].id().parse().unwrap();
+    client.remove_peer(&cluster.members[2].peer.id().parse().unwrap(), false).await.unwrap();
+    cluster.members[2].peer.until_it_ends().unwrap();
+    let last = cluster.members[0].peer.id().parse().unwrap();
     let refused = client.remove_peer(&last, false).await;
     assert!(code(refused) >= 400);
     cluster.pin(0, 100).await.unwrap();
@@ -130,8 +130,8 @@ async fn members_can_be_demoted_removed_and_added_again() {
 
 #[tokio::test]
 async fn a_refused_removal_moves_no_pins() {
-    let cluster = Peers::start(2).await;
-    let id = |number: usize| cluster.peers[number].id().parse::<PeerId>().unwrap();
+    let cluster = Raft::start(2).await;
+    let id = |number: usize| cluster.members[number].peer.id().parse::<PeerId>().unwrap();
     let client = cluster.client(0).await;
     client.set_voter(&id(1), false).await.unwrap();
     let cid = made_up_cid(1).unwrap();
@@ -155,21 +155,24 @@ async fn a_refused_removal_moves_no_pins() {
 
 #[tokio::test]
 async fn a_single_peer_can_continue_after_the_majority_is_lost() {
-    let mut cluster = Peers::start(3).await;
+    let mut cluster = Raft::start(3).await;
     for number in 0..10 {
         cluster.pin(0, number).await.unwrap();
     }
     cluster.until_equal(10).await;
-    for peer in &mut cluster.peers {
+    for OnePeer { peer, .. } in &mut cluster.members {
         peer.kill().unwrap();
     }
     let recover = ["state", "raft", "recover-from-lost-majority", "--force"];
-    let said = cluster.peers[1].run(&recover).unwrap();
-    assert!(said.contains(cluster.peers[0].id()) && said.contains(cluster.peers[2].id()), "{said}");
-    let export = cluster.peers[1].base().join("pins-before-recovery.json");
+    let said = cluster.members[1].peer.run(&recover).unwrap();
+    assert!(
+        said.contains(cluster.members[0].peer.id()) && said.contains(cluster.members[2].peer.id()),
+        "{said}"
+    );
+    let export = cluster.members[1].peer.base().join("pins-before-recovery.json");
     assert_eq!(std::fs::read_to_string(export).unwrap().lines().count(), 10);
-    cluster.peers[1].join(&[]);
-    cluster.peers[1].start().unwrap();
+    cluster.members[1].peer.join(&[]);
+    cluster.members[1].peer.start().unwrap();
     cluster
         .until("the one left leads", async |number| {
             let health = cluster.health(number).await;
@@ -179,23 +182,23 @@ async fn a_single_peer_can_continue_after_the_majority_is_lost() {
     cluster.pin(1, 10).await.unwrap();
     assert_eq!(cluster.pinset(1).await.len(), 11);
     // If one of the lost peers comes back with its old store, it can neither rejoin nor disrupt the recovered cluster.
-    cluster.peers[0].start().unwrap();
+    cluster.members[0].peer.start().unwrap();
     cluster.pin(1, 11).await.unwrap();
     assert_eq!(cluster.pinset(1).await.len(), 12);
     assert!(!cluster.health(0).await.ready);
-    cluster.peers[0].stop().unwrap();
+    cluster.members[0].peer.stop().unwrap();
     // After `state cleanup`, the lost peer can rejoin.
-    cluster.peers[0].run(&["state", "cleanup", "--force"]).unwrap();
-    let address = cluster.peers[1].swarm_address().to_owned();
-    cluster.peers[0].join(&[&address]);
-    cluster.peers[0].start().unwrap();
+    cluster.members[0].peer.run(&["state", "cleanup", "--force"]).unwrap();
+    let address = cluster.members[1].peer.swarm_address().to_owned();
+    cluster.members[0].peer.join(&[&address]);
+    cluster.members[0].peer.start().unwrap();
     cluster.until_ready(2).await;
     cluster.until_equal(12).await;
 }
 
 #[tokio::test]
 async fn state_convert_changes_the_consensus_and_back() {
-    let mut cluster = Peers::start(0).await;
+    let mut cluster = Raft::start(0).await;
     cluster.add("crdt").await;
     cluster.start_last();
     for number in 0..50 {
@@ -203,9 +206,9 @@ async fn state_convert_changes_the_consensus_and_back() {
     }
     let pins = cluster.pinset(0).await;
     for consensus in ["raft", "crdt"] {
-        cluster.peers[0].stop().unwrap();
-        cluster.peers[0].run(&["state", "convert", consensus, "--force"]).unwrap();
-        cluster.peers[0].start().unwrap();
+        cluster.members[0].peer.stop().unwrap();
+        cluster.members[0].peer.run(&["state", "convert", consensus, "--force"]).unwrap();
+        cluster.members[0].peer.start().unwrap();
         let client = cluster.client(0).await;
         cluster
             .until("the pins are there", async |_| pinset(&client).await.is_ok_and(|found| found == pins))
@@ -217,31 +220,31 @@ async fn state_convert_changes_the_consensus_and_back() {
             cluster.start_last();
             cluster.until_ready(2).await;
             cluster.until_equal(pins.len()).await;
-            client.remove_peer(&cluster.peers[1].id().parse().unwrap(), false).await.unwrap();
-            cluster.peers[1].until_it_ends().unwrap();
+            client.remove_peer(&cluster.members[1].peer.id().parse().unwrap(), false).await.unwrap();
+            cluster.members[1].peer.until_it_ends().unwrap();
         }
         cluster.pin(0, 7).await.unwrap();
     }
     // A peer refuses a store that was created with a different consensus (CRDT or Raft).
-    cluster.peers[0].stop().unwrap();
-    let config = cluster.peers[0].base().join("service.toml");
+    cluster.members[0].peer.stop().unwrap();
+    let config = cluster.members[0].peer.base().join("service.toml");
     let crdt = std::fs::read_to_string(&config).unwrap();
-    let raft = std::fs::read_to_string(cluster.peers[0].base().join("service.toml.old")).unwrap();
+    let raft = std::fs::read_to_string(cluster.members[0].peer.base().join("service.toml.old")).unwrap();
     std::fs::write(&config, raft).unwrap();
-    let refused = cluster.peers[0].start().unwrap_err().to_string();
+    let refused = cluster.members[0].peer.start().unwrap_err().to_string();
     assert!(
         refused.contains("belongs to crdt consensus") && refused.contains("state convert raft"),
         "{refused}"
     );
     std::fs::write(&config, crdt).unwrap();
-    cluster.peers[0].start().unwrap();
+    cluster.members[0].peer.start().unwrap();
     assert_eq!(cluster.pinset(0).await, pins);
 }
 
 #[tokio::test]
 async fn pins_of_a_lost_member_are_repinned() {
-    let mut cluster = Peers::start(3).await;
-    let lost = PeerText::from(&cluster.peers[2].id().parse::<PeerId>().unwrap());
+    let mut cluster = Raft::start(3).await;
+    let lost = PeerText::from(&cluster.members[2].peer.id().parse::<PeerId>().unwrap());
     let cid = made_up_cid(1).unwrap();
     let options = PinOptions {
         replication_factor_min: 2,
@@ -263,7 +266,7 @@ async fn pins_of_a_lost_member_are_repinned() {
             && client.metrics("ping").await.is_ok_and(|pings| pings.len() == 3)
     };
     cluster.until("all know the pin and hear each other", hears_all).await;
-    cluster.peers[2].kill().unwrap();
+    cluster.members[2].peer.kill().unwrap();
     let goes_on = async |number: usize| {
         let held = cluster.client(number).await.allocation(&cid).await.unwrap().allocations.unwrap();
         held.len() == 2 && !held.contains(&lost)

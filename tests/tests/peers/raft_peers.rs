@@ -1,21 +1,17 @@
-//! Starts Raft clusters of real processes, each peer with a mock IPFS daemon.
+//! What tests of Raft do with a cluster whose IPFS daemons are mocks.
 
 use cluster_client::{
     Cid, Client, ClientError, Host,
     api_types::{PinOptions, RaftHealth},
 };
-use cluster_testkit::{
-    mock_kubo::MockKubo,
-    service::{Programs, Service},
-    waiting::holds_within,
-};
+use cluster_testkit::{mock_kubo::MockKubo, service::Service, waiting::holds_within};
 use cluster_tests::{
-    cluster::{pinset, random_secret},
+    cluster::{Cluster, pinset},
     one_peer::{client_of, ipfs_path, made_up_cid},
 };
 use std::{
     collections::BTreeMap,
-    path::Path,
+    ops::{Deref, DerefMut},
     time::{Duration, Instant},
 };
 
@@ -32,68 +28,59 @@ const VARIABLES: [(&str, &str); 7] = [
     ("CLUSTER_REPINGRACEPERIOD", "1s"),
 ];
 
-/// Peers, each with a mock IPFS daemon.
-pub(crate) struct Peers {
-    pub(crate) peers: Vec<Service>,
-    pub(crate) secret: String,
-    /// Engine for the stores of new peers.
-    engine: &'static str,
-    mocks: Vec<MockKubo>,
-    folder: tempfile::TempDir,
+pub(crate) struct Raft(Cluster<MockKubo>);
+
+impl Deref for Raft {
+    type Target = Cluster<MockKubo>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.0
+    }
 }
 
-impl Peers {
+impl DerefMut for Raft {
+    fn deref_mut(&mut self) -> &mut Self::Target {
+        &mut self.0
+    }
+}
+
+impl Raft {
     /// Starts a cluster: the first peer forms it, and the others join.
     pub(crate) async fn start(count: usize) -> Self {
         Self::start_on(count, "fjall").await
     }
 
     pub(crate) async fn start_on(count: usize, engine: &'static str) -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let (peers, mocks) = (Vec::new(), Vec::new());
-        let mut made = Self { peers, secret: random_secret().unwrap(), engine, mocks, folder };
+        let mut made = Self(Cluster::new(&VARIABLES).unwrap());
+        made.init.extend(["--datastore", engine]);
         for _ in 0..count {
             made.add("raft").await;
             made.start_last();
         }
         made.until_ready(count).await;
         // A newcomer shows as a voter one step before the change is complete. Until then, the old voters need their own majority.
-        let has_joined =
-            async |number: usize| number == 0 || made.peers[number].log_text().contains("joined the cluster");
+        let has_joined = async |number: usize| {
+            number == 0 || made.members[number].peer.log_text().contains("joined the cluster")
+        };
         made.until("all have joined", has_joined).await;
         made
     }
 
-    pub(crate) async fn add(&mut self, consensus: &str) -> &mut Service {
-        let base = self.folder.path().join(format!("peer-{}", self.peers.len()));
-        self.add_at(consensus, &base).await
-    }
-
-    pub(crate) async fn add_at(&mut self, consensus: &str, base: &Path) -> &mut Service {
-        let mock = MockKubo::start().await.unwrap();
-        let variables: Vec<(&str, &str)> =
-            VARIABLES.into_iter().chain([("CLUSTER_SECRET", self.secret.as_str())]).collect();
-        let program = &Programs::build().unwrap().service;
-        let arguments = ["--consensus", consensus, "--datastore", self.engine];
-        let mut peer = Service::init_with(program, &arguments, base, &mock.api(), &variables).unwrap();
-        if let Some(first) = self.peers.first() {
-            peer.join(&[first.swarm_address()]);
-        }
-        self.mocks.push(mock);
-        self.peers.push(peer);
-        self.peers.last_mut().unwrap()
+    pub(crate) async fn add(&mut self, consensus: &'static str) -> &mut Service {
+        self.init[1] = consensus;
+        self.grow(None).await.unwrap()
     }
 
     pub(crate) fn start_last(&mut self) {
-        self.peers.last_mut().unwrap().start().unwrap();
+        self.members.last_mut().unwrap().peer.start().unwrap();
     }
 
     pub(crate) async fn client(&self, number: usize) -> Client {
-        client_of(&self.peers[number]).await.unwrap()
+        client_of(&self.members[number].peer).await.unwrap()
     }
 
     pub(crate) async fn strong(&self, number: usize) -> Client {
-        let host = Host::parse(self.peers[number].rest()).unwrap();
+        let host = Host::parse(self.members[number].peer.rest()).unwrap();
         Client::builder(vec![host]).strong_consistency().build().await.unwrap()
     }
 
@@ -101,17 +88,12 @@ impl Peers {
         self.client(number).await.raft_health().await.unwrap()
     }
 
-    pub(crate) fn logs(&self) -> String {
-        let logs: Vec<String> = self.peers.iter().map(Service::log_text).collect();
-        logs.join("\n---\n")
-    }
-
     /// Waits until `look` returns true for every running peer.
     pub(crate) async fn until(&self, what: &str, look: impl AsyncFn(usize) -> bool) {
         let holds_for_all = async || {
             let mut holds = true;
-            for number in 0..self.peers.len() {
-                holds &= self.peers[number].pid().is_none() || look(number).await;
+            for number in 0..self.members.len() {
+                holds &= self.members[number].peer.pid().is_none() || look(number).await;
             }
             holds
         };
@@ -132,7 +114,7 @@ impl Peers {
     /// Asks peer `other` who the leader is, and returns the leader's index.
     pub(crate) async fn leader(&self, other: usize) -> usize {
         let leader = self.health(other).await.leader.unwrap().to_string();
-        self.peers.iter().position(|peer| peer.id() == leader).unwrap()
+        self.members.iter().position(|member| member.peer.id() == leader).unwrap()
     }
 
     pub(crate) async fn pin(&self, number: usize, cid: u64) -> Result<Cid, ClientError> {

@@ -2,7 +2,7 @@
 //! must say what to do, no acknowledged change may be lost, and the other peers must keep working.
 #![cfg(target_os = "linux")]
 
-use super::raft_peers::{LIMIT, Peers, code};
+use super::raft_peers::{LIMIT, Raft, code};
 use cluster_client::{ClientError, api_types::PinOptions};
 use cluster_testkit::{
     service::Service,
@@ -11,7 +11,7 @@ use cluster_testkit::{
 };
 use cluster_tests::{
     cluster::{pinset, random_secret},
-    one_peer::{ipfs_path, made_up_cid},
+    one_peer::{OnePeer, ipfs_path, made_up_cid},
 };
 use std::{
     fs,
@@ -35,13 +35,13 @@ fn assert_remedy(said: &str) {
 }
 
 /// Follows the advice in the damaged-store error: removes the member, cleans its state, and lets it rejoin.
-async fn join_again(cluster: &mut Peers, number: usize, through: usize) {
-    let id = cluster.peers[number].id().parse().unwrap();
+async fn join_again(cluster: &mut Raft, number: usize, through: usize) {
+    let id = cluster.members[number].peer.id().parse().unwrap();
     cluster.client(through).await.remove_peer(&id, false).await.unwrap();
-    cluster.peers[number].run(&["state", "cleanup", "--force"]).unwrap();
-    let address = cluster.peers[through].swarm_address().to_owned();
-    cluster.peers[number].join(&[&address]);
-    cluster.peers[number].start().unwrap();
+    cluster.members[number].peer.run(&["state", "cleanup", "--force"]).unwrap();
+    let address = cluster.members[through].peer.swarm_address().to_owned();
+    cluster.members[number].peer.join(&[&address]);
+    cluster.members[number].peer.start().unwrap();
 }
 
 fn copy(from: &Path, to: &Path) {
@@ -70,18 +70,18 @@ fn journal(base: &Path) -> PathBuf {
 
 #[tokio::test]
 async fn a_peer_with_a_damaged_raft_log_refuses_to_start() {
-    let mut cluster = Peers::start(3).await;
+    let mut cluster = Raft::start(3).await;
     for number in 0..12 {
         cluster.pin(0, number).await.unwrap();
     }
     cluster.until_equal(12).await;
     let lost = (cluster.leader(0).await + 1) % 3;
     let other = (lost + 1) % 3;
-    cluster.peers[lost].stop().unwrap();
-    let store = cluster.peers[lost].base().join("store");
-    let whole = cluster.peers[lost].base().join("whole");
+    cluster.members[lost].peer.stop().unwrap();
+    let store = cluster.members[lost].peer.base().join("store");
+    let whole = cluster.members[lost].peer.base().join("whole");
     copy(&store, &whole);
-    let entries = raft_entries(cluster.peers[lost].base()).unwrap();
+    let entries = raft_entries(cluster.members[lost].peer.base()).unwrap();
     let (last, middle) = (entries[entries.len() - 1], entries[entries.len() / 2]);
     for (index, damage) in [
         (last, Damage::Remove),
@@ -91,14 +91,14 @@ async fn a_peer_with_a_damaged_raft_log_refuses_to_start() {
         (last, Damage::Halve),
     ] {
         copy(&whole, &store);
-        damage_raft_entry(cluster.peers[lost].base(), index, damage).unwrap();
-        let said = refused(&mut cluster.peers[lost]);
+        damage_raft_entry(cluster.members[lost].peer.base(), index, damage).unwrap();
+        let said = refused(&mut cluster.members[lost].peer);
         let what = if damage == Damage::Remove { "is missing" } else { "cannot be read" };
         assert!(said.contains(&format!("entry {index} {what}")), "{damage:?} of {index}: {said}");
         assert_remedy(&said);
         // `recover-from-lost-majority` must reject the damaged Raft log too.
         let recovery = ["state", "raft", "recover-from-lost-majority", "--force"];
-        let recovered = cluster.peers[lost].command(&recovery).unwrap();
+        let recovered = cluster.members[lost].peer.command(&recovery).unwrap();
         assert!(!recovered.status.success());
         let said = String::from_utf8_lossy(&recovered.stderr).into_owned();
         assert!(said.contains(&format!("entry {index} {what}")), "{said}");
@@ -106,13 +106,13 @@ async fn a_peer_with_a_damaged_raft_log_refuses_to_start() {
     cluster.pin(other, 12).await.unwrap();
     // With the undamaged store restored, the peer starts.
     copy(&whole, &store);
-    cluster.peers[lost].start().unwrap();
+    cluster.members[lost].peer.start().unwrap();
     cluster.until_ready(3).await;
     cluster.until_equal(13).await;
     // With a damaged store, the peer can rejoin by following the advice in the error.
-    cluster.peers[lost].stop().unwrap();
-    damage_raft_entry(cluster.peers[lost].base(), middle, Damage::Remove).unwrap();
-    assert_remedy(&refused(&mut cluster.peers[lost]));
+    cluster.members[lost].peer.stop().unwrap();
+    damage_raft_entry(cluster.members[lost].peer.base(), middle, Damage::Remove).unwrap();
+    assert_remedy(&refused(&mut cluster.members[lost].peer));
     join_again(&mut cluster, lost, other).await;
     cluster.until_ready(3).await;
     cluster.until_equal(13).await;
@@ -120,20 +120,20 @@ async fn a_peer_with_a_damaged_raft_log_refuses_to_start() {
 
 #[tokio::test]
 async fn a_damaged_journal_is_refused_and_an_incomplete_last_batch_is_not() {
-    let mut cluster = Peers::start(3).await;
+    let mut cluster = Raft::start(3).await;
     for number in 0..12 {
         cluster.pin(0, number).await.unwrap();
     }
     cluster.until_equal(12).await;
     let lost = (cluster.leader(0).await + 1) % 3;
-    cluster.peers[lost].kill().unwrap();
-    let journal = journal(cluster.peers[lost].base());
+    cluster.members[lost].peer.kill().unwrap();
+    let journal = journal(cluster.members[lost].peer.base());
     let whole = fs::read(&journal).unwrap();
     let end = whole.iter().rposition(|byte| *byte != 0).unwrap() + 1;
     let mut damaged = whole.clone();
     damaged[end / 2] ^= 1;
     fs::write(&journal, &damaged).unwrap();
-    let said = refused(&mut cluster.peers[lost]);
+    let said = refused(&mut cluster.members[lost].peer);
     assert!(said.contains("damaged at") && said.contains(journal.to_str().unwrap()), "{said}");
     assert_remedy(&said);
     assert_eq!(fs::read(&journal).unwrap(), damaged, "the damaged journal was changed");
@@ -142,13 +142,13 @@ async fn a_damaged_journal_is_refused_and_an_incomplete_last_batch_is_not() {
     let begun = whole[..64.min(end)].to_vec();
     torn.splice(end..(end + begun.len()).min(torn.len()), begun);
     fs::write(&journal, &torn).unwrap();
-    cluster.peers[lost].start().unwrap();
+    cluster.members[lost].peer.start().unwrap();
     cluster.until_ready(3).await;
     cluster.until_equal(12).await;
     // With a damaged journal, the peer can rejoin by following the advice in the error.
-    cluster.peers[lost].kill().unwrap();
+    cluster.members[lost].peer.kill().unwrap();
     fs::write(&journal, &damaged).unwrap();
-    assert_remedy(&refused(&mut cluster.peers[lost]));
+    assert_remedy(&refused(&mut cluster.members[lost].peer));
     join_again(&mut cluster, lost, (lost + 1) % 3).await;
     cluster.until_ready(3).await;
     cluster.until_equal(12).await;
@@ -156,22 +156,22 @@ async fn a_damaged_journal_is_refused_and_an_incomplete_last_batch_is_not() {
 
 #[tokio::test]
 async fn a_peer_recovers_from_a_partly_received_snapshot_but_not_from_a_damaged_one() {
-    let mut cluster = Peers::start(3).await;
+    let mut cluster = Raft::start(3).await;
     cluster.pin(0, 0).await.unwrap();
     cluster.until_equal(1).await;
     let lost = (cluster.leader(0).await + 1) % 3;
     let other = (lost + 1) % 3;
-    cluster.peers[lost].stop().unwrap();
+    cluster.members[lost].peer.stop().unwrap();
     // Simulate a kill during a snapshot transfer: the peer requests the whole snapshot again.
-    leave_half_a_snapshot(cluster.peers[lost].base(), false).unwrap();
-    cluster.peers[lost].start().unwrap();
+    leave_half_a_snapshot(cluster.members[lost].peer.base(), false).unwrap();
+    cluster.members[lost].peer.start().unwrap();
     cluster.until_ready(3).await;
     cluster.until_equal(1).await;
     // Simulate a kill during the installation of a snapshot that has a damaged part. The pinset is half replaced, and
     // the installation cannot be finished.
-    cluster.peers[lost].stop().unwrap();
-    leave_half_a_snapshot(cluster.peers[lost].base(), true).unwrap();
-    let said = refused(&mut cluster.peers[lost]);
+    cluster.members[lost].peer.stop().unwrap();
+    leave_half_a_snapshot(cluster.members[lost].peer.base(), true).unwrap();
+    let said = refused(&mut cluster.members[lost].peer);
     assert!(said.contains("part 0 of a snapshot cannot be read"), "{said}");
     assert_remedy(&said);
     cluster.pin(other, 1).await.unwrap();
@@ -199,19 +199,19 @@ async fn the_first_peer_with_an_emptied_store_forms_no_cluster_of_its_own() {
 }
 
 async fn restart_with_empty_store(lost: usize, joins: bool) {
-    let mut cluster = Peers::start(3).await;
+    let mut cluster = Raft::start(3).await;
     for number in 0..5 {
         cluster.pin(0, number).await.unwrap();
     }
     cluster.until_equal(5).await;
     let other = (lost + 1) % 3;
-    cluster.peers[lost].kill().unwrap();
+    cluster.members[lost].peer.kill().unwrap();
     cluster.pin_at_last(other, 5).await;
-    cluster.peers[lost].run(&["state", "cleanup", "--force"]).unwrap();
-    let address = cluster.peers[other].swarm_address().to_owned();
+    cluster.members[lost].peer.run(&["state", "cleanup", "--force"]).unwrap();
+    let address = cluster.members[other].peer.swarm_address().to_owned();
     let addresses = [address.as_str()];
-    cluster.peers[lost].join(if joins { &addresses } else { &[] });
-    cluster.peers[lost].start().unwrap();
+    cluster.members[lost].peer.join(if joins { &addresses } else { &[] });
+    cluster.members[lost].peer.start().unwrap();
     cluster.until_ready(3).await;
     cluster.until_equal(6).await;
     cluster
@@ -219,27 +219,32 @@ async fn restart_with_empty_store(lost: usize, joins: bool) {
             cluster.health(number).await.members.iter().filter(|member| member.role == "voter").count() == 3
         })
         .await;
-    assert!(cluster.peers[lost].log_with("an empty store").contains("this peer started with an empty store"));
-    let log = cluster.peers[other].log_text() + &cluster.peers[(other + 1) % 3].log_text();
+    assert!(
+        cluster.members[lost]
+            .peer
+            .log_with("an empty store")
+            .contains("this peer started with an empty store")
+    );
+    let log = cluster.members[other].peer.log_text() + &cluster.members[(other + 1) % 3].peer.log_text();
     assert!(log.contains("another member restarted with an empty store"), "{log}");
     cluster.pin(lost, 6).await.unwrap();
     // The recovered peer votes again: with another peer killed, the cluster still has a majority.
-    cluster.peers[other].kill().unwrap();
+    cluster.members[other].peer.kill().unwrap();
     cluster.pin_at_last(lost, 7).await;
-    cluster.peers[other].start().unwrap();
+    cluster.members[other].peer.start().unwrap();
     cluster.until_ready(3).await;
     cluster.until_equal(8).await;
 }
 
 /// Pins with a long name, to fill the disk sooner.
-async fn pin_long(cluster: &Peers, number: usize, cid: u64) -> Result<(), ClientError> {
+async fn pin_long(cluster: &Raft, number: usize, cid: u64) -> Result<(), ClientError> {
     let cid = made_up_cid(cid).unwrap();
     let options = PinOptions { name: format!("{cid} ").repeat(100), ..PinOptions::default() };
     cluster.client(number).await.pin(&ipfs_path(&cid).unwrap(), &options).await.map(drop)
 }
 
 /// Pins through peer `through` until peer `full` reports a failure. Returns the acknowledged pins.
-async fn until_failed(cluster: &Peers, through: usize, full: usize, from: u64) -> Vec<u64> {
+async fn until_failed(cluster: &Raft, through: usize, full: usize, from: u64) -> Vec<u64> {
     let deadline = Instant::now() + LIMIT;
     let mut acknowledged = Vec::new();
     for cid in from.. {
@@ -254,7 +259,7 @@ async fn until_failed(cluster: &Peers, through: usize, full: usize, from: u64) -
     acknowledged
 }
 
-async fn all_there(cluster: &Peers, number: usize, acknowledged: &[u64]) {
+async fn all_there(cluster: &Raft, number: usize, acknowledged: &[u64]) {
     let there = cluster.pinset(number).await;
     for cid in acknowledged {
         let cid = made_up_cid(*cid).unwrap().to_string();
@@ -266,8 +271,9 @@ async fn all_there(cluster: &Peers, number: usize, acknowledged: &[u64]) {
 #[ignore = "needs root"]
 async fn a_voter_with_a_full_disk_pauses_and_the_others_continue() {
     let disk = SmallDisk::mount(160).unwrap();
-    let mut cluster = Peers::start(2).await;
-    cluster.add_at("raft", &disk.folder().join("peer")).await;
+    let mut cluster = Raft::start(2).await;
+    let on_disk = cluster.make_in(&disk.folder().join("peer")).await.unwrap();
+    cluster.members.push(on_disk);
     cluster.start_last();
     cluster.until_ready(3).await;
     let full = 2;
@@ -276,7 +282,7 @@ async fn a_voter_with_a_full_disk_pauses_and_the_others_continue() {
         if round == 1 {
             // Force peer `full` to lead by making it the only voter. It stays leader when the others become voters
             // again.
-            let id = |number: usize| cluster.peers[number].id().parse().unwrap();
+            let id = |number: usize| cluster.members[number].peer.id().parse().unwrap();
             let client = cluster.client(full).await;
             for (number, votes) in [(0, false), (1, false), (0, true), (1, true)] {
                 client.set_voter(&id(number), votes).await.unwrap();
@@ -313,8 +319,8 @@ async fn a_voter_with_a_full_disk_pauses_and_the_others_continue() {
         all_there(&cluster, full, &acknowledged).await;
     }
     // The acknowledged pins survive a kill, and no peer has the refused pins.
-    cluster.peers[full].kill().unwrap();
-    cluster.peers[full].start().unwrap();
+    cluster.members[full].peer.kill().unwrap();
+    cluster.members[full].peer.start().unwrap();
     cluster.until_ready(3).await;
     let all = pinset(&cluster.strong(0).await).await.unwrap();
     cluster.until_equal(all.len()).await;
@@ -322,13 +328,13 @@ async fn a_voter_with_a_full_disk_pauses_and_the_others_continue() {
     for round in 0..2 {
         assert!(!all.contains_key(&made_up_cid(7_000_000 + round).unwrap().to_string()));
     }
-    cluster.peers[full].stop().unwrap();
-    cluster.peers[full].run(&["state", "check"]).unwrap();
+    cluster.members[full].peer.stop().unwrap();
+    cluster.members[full].peer.run(&["state", "check"]).unwrap();
 }
 
 /// Starts two clusters of one peer each, with the same secret.
-async fn two_clusters() -> Peers {
-    let mut both = Peers::start(1).await;
+async fn two_clusters() -> Raft {
+    let mut both = Raft::start(1).await;
     let other = both.add("raft").await;
     other.join(&[]);
     both.start_last();
@@ -351,10 +357,10 @@ fn cluster_id_in(said: &str, behind: &str) -> String {
 async fn peers_of_different_clusters_refuse_each_other() {
     let mut both = two_clusters().await;
     let pins = [both.pinset(0).await, both.pinset(1).await];
-    both.peers[1].stop().unwrap();
-    let address = both.peers[0].swarm_address().to_owned();
-    both.peers[1].join(&[&address]);
-    both.peers[1].start().unwrap();
+    both.members[1].peer.stop().unwrap();
+    let address = both.members[0].peer.swarm_address().to_owned();
+    both.members[1].peer.join(&[&address]);
+    both.members[1].peer.start().unwrap();
     both.until("both report the other cluster", async |number| {
         let said = both.health(number).await.error;
         said.contains("data folder belongs to cluster") && said.contains("state cleanup")
@@ -368,7 +374,7 @@ async fn peers_of_different_clusters_refuse_each_other() {
     assert_eq!(cluster_id_in(&said[0], ours), cluster_id_in(&said[1], theirs));
     assert_ne!(ids, cluster_id_in(&said[1], theirs));
     both.until("the joining peer logs the failure", async |number| {
-        number == 0 || both.peers[1].log_text().contains("cannot join the cluster yet")
+        number == 0 || both.members[1].peer.log_text().contains("cannot join the cluster yet")
     })
     .await;
     // Each peer re-elects itself and carries on as a single-peer cluster.
@@ -381,13 +387,13 @@ async fn peers_of_different_clusters_refuse_each_other() {
         assert_eq!(both.pinset(number).await, *pins);
         both.pin(number, 1000 + number as u64).await.unwrap();
         assert_eq!(both.pinset(number).await.len(), 4);
-        let log = both.peers[number].log_text();
+        let log = both.members[number].peer.log_text();
         assert!(log.contains(theirs) && log.contains(&ids), "{log}");
     }
     // After following the advice in the error, the second peer can join the first.
-    both.peers[1].stop().unwrap();
-    both.peers[1].run(&["state", "cleanup", "--force"]).unwrap();
-    both.peers[1].start().unwrap();
+    both.members[1].peer.stop().unwrap();
+    both.members[1].peer.run(&["state", "cleanup", "--force"]).unwrap();
+    both.members[1].peer.start().unwrap();
     both.until_ready(2).await;
     both.until_equal(4).await;
     assert_eq!(both.pinset(1).await, both.pinset(0).await);
@@ -395,12 +401,12 @@ async fn peers_of_different_clusters_refuse_each_other() {
 
 #[tokio::test]
 async fn a_peer_with_another_secret_cannot_join_and_the_log_says_why() {
-    let mut both = Peers::start(1).await;
+    let mut both = Raft::start(1).await;
     both.secret = random_secret().unwrap();
     both.add("raft").await;
     both.start_last();
     both.until("both log the different secret", async |number| {
-        let log = both.peers[number].log_text();
+        let log = both.members[number].peer.log_text();
         log.contains("cluster.secret") && (number == 0 || log.contains("cannot join the cluster yet"))
     })
     .await;
@@ -411,12 +417,12 @@ async fn a_peer_with_another_secret_cannot_join_and_the_log_says_why() {
 
 #[tokio::test]
 async fn a_second_process_on_the_same_folder_is_refused() {
-    let mut cluster = Peers::start(1).await;
-    let second = cluster.peers[0].command(&["daemon"]).unwrap();
+    let mut cluster = Raft::start(1).await;
+    let second = cluster.members[0].peer.command(&["daemon"]).unwrap();
     let said = String::from_utf8_lossy(&second.stderr).into_owned();
     assert!(!second.status.success() && said.contains("someone else has the lock"), "{said}");
     cluster.pin(0, 1).await.unwrap();
-    cluster.peers[0].stop().unwrap();
+    cluster.members[0].peer.stop().unwrap();
 }
 
 /// A second process runs on a copy of a Raft follower's folder, while the follower is running.
@@ -432,27 +438,27 @@ async fn the_leader_and_its_copy_are_excluded_until_one_stops() {
 }
 
 async fn run_a_copy(leads: bool) {
-    let mut cluster = Peers::start(3).await;
+    let mut cluster = Raft::start(3).await;
     for number in 0..5 {
         cluster.pin(0, number).await.unwrap();
     }
     cluster.until_equal(5).await;
     // Copy every peer's store: which copy is needed depends on who becomes leader after the restart.
-    for peer in &mut cluster.peers {
+    for OnePeer { peer, .. } in &mut cluster.members {
         peer.stop().unwrap();
         copy(&peer.base().join("store"), &peer.base().join("copied"));
     }
-    for peer in &mut cluster.peers {
+    for OnePeer { peer, .. } in &mut cluster.members {
         peer.start().unwrap();
     }
     cluster.until_ready(3).await;
     let leader = cluster.leader(0).await;
     let twice = if leads { leader } else { (leader + 1) % 3 };
     let others = [(twice + 1) % 3, (twice + 2) % 3];
-    let base = cluster.peers[twice].base().to_owned();
+    let base = cluster.members[twice].peer.base().to_owned();
     let state = base.join("copied");
     let identity = serde_json::from_slice(&fs::read(base.join("identity.json")).unwrap()).unwrap();
-    let address = cluster.peers[others[0]].swarm_address().to_owned();
+    let address = cluster.members[others[0]].peer.swarm_address().to_owned();
     let twin = cluster.add("raft").await;
     twin.set_identity(&identity).unwrap();
     twin.join(&[&address]);
@@ -471,12 +477,12 @@ async fn run_a_copy(leads: bool) {
     // The peer that detected the duplicate identity also reports it, and logs an address.
     let said = cluster.health(others[0]).await.error + &cluster.health(others[1]).await.error;
     assert!(said.contains("two processes run with its identity"), "{said}");
-    assert!(said.contains(cluster.peers[twice].id()), "{said}");
-    let log = cluster.peers[others[0]].log_text() + &cluster.peers[others[1]].log_text();
+    assert!(said.contains(cluster.members[twice].peer.id()), "{said}");
+    let log = cluster.members[others[0]].peer.log_text() + &cluster.members[others[1]].peer.log_text();
     // Accept the address of either process: the peer is only sure to know the address of whichever sent the last
     // message.
     let ports = [twice, beside]
-        .map(|number| cluster.peers[number].swarm_address().split('/').nth(4).unwrap().to_owned());
+        .map(|number| cluster.members[number].peer.swarm_address().split('/').nth(4).unwrap().to_owned());
     let lines = log.lines().filter(|line| line.contains("two processes run with one identity"));
     assert!(lines.into_iter().any(|line| ports.iter().any(|port| line.contains(port))), "{ports:?}: {log}");
     for number in [twice, beside] {
@@ -489,10 +495,10 @@ async fn run_a_copy(leads: bool) {
     cluster.pin_at_last(others[0], 5).await;
     cluster.pin_at_last(others[1], 6).await;
     // Stop the process that runs with the duplicated identity, and restart the original peer.
-    cluster.peers[beside].stop().unwrap();
-    cluster.peers.pop();
-    cluster.peers[twice].stop().unwrap();
-    cluster.peers[twice].start().unwrap();
+    cluster.members[beside].peer.stop().unwrap();
+    cluster.members.pop();
+    cluster.members[twice].peer.stop().unwrap();
+    cluster.members[twice].peer.start().unwrap();
     cluster.until_ready(3).await;
     cluster.until_equal(7).await;
     cluster

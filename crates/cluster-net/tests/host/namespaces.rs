@@ -10,7 +10,7 @@ use tokio::{
 };
 
 /// The environment variable that tells a child test process which simulated machine (network namespace) it runs on.
-pub(crate) const MACHINE: &str = "CLUSTER_SWARM_TEST_MACHINE";
+pub(crate) const MACHINE: &str = "CLUSTER_NET_TEST_MACHINE";
 
 /// Builds a command that runs `program` in the network namespace of a simulated machine.
 pub(crate) fn command(machines: &TwoSides, machine: u8, program: &Path) -> Command {

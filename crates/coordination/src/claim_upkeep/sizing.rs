@@ -5,6 +5,7 @@ use super::{ClaimUpkeep, Found, GATHER, PAGE, log_failure, stopped_at};
 use crate::any_block::read_block;
 use cluster_core::{
     PinDepth, PinKey,
+    access::Caller,
     claims::{self, Act, Claim, Owner, usage},
     pinset::read,
     ports::{cluster_api::ApiError, datastore::Snapshot},
@@ -104,11 +105,19 @@ impl ClaimUpkeep {
                 self.pinset.read(move |store| decide(&*store.snapshot()?, &of, (quota, reserved), sizes));
             let (rows, failed) = decided.await?;
             self.tables.amend(rows).await?;
-            for (key, cause) in failed {
-                log_failure(
-                    self.pinning.act_on(key, Act::Fail { owner: owner.clone(), cause }).await.map(drop),
-                );
+            for (claim, cause) in failed {
+                log_failure(self.fail(claim, cause).await);
             }
+        }
+        Ok(())
+    }
+
+    /// Fails a claim, and brings back the one that it has replaced: an update that is too large must not cost the old version.
+    async fn fail(&self, Claim { owner, pin, .. }: Claim, cause: String) -> Result<(), ApiError> {
+        self.pinning.act_on(pin.key(), Act::Fail { owner: owner.clone(), cause }).await?;
+        if let Some(replaced) = pin.options.pin_update {
+            let by = Caller { tenant: Some(owner), ..Caller::default() };
+            self.pinning.restore(PinKey::from_cid(&replaced), by).await?;
         }
         Ok(())
     }
@@ -128,13 +137,13 @@ impl ClaimUpkeep {
     }
 }
 
-/// Returns the rows of the claims that fit into the quota, and the CIDs that do not, each with the cause.
+/// Returns the rows of the claims that fit into the quota, and a claim on each CID that does not, each with the cause.
 fn decide(
     view: &dyn Snapshot,
     owner: &Owner,
     (quota, reserved): (Quota, u64),
     sizes: Vec<Option<(PinKey, PinDepth, Size)>>,
-) -> Result<(Rows, Vec<(PinKey, String)>), ApiError> {
+) -> Result<(Rows, Vec<(Claim, String)>), ApiError> {
     let (mut used, mut sized, mut failed) =
         (usage::now(view, owner, 0)?.bytes + reserved, Vec::new(), Vec::new());
     for (key, depth, size) in sizes.into_iter().flatten() {
@@ -145,7 +154,7 @@ fn decide(
         own.retain(|claim| claim.size.is_none());
         match (quota.check_bytes(used, more), size) {
             _ if own.is_empty() => {}
-            (Err(refusal), _) => failed.push((key, refusal.to_string())),
+            (Err(refusal), _) => failed.extend(own.pop().map(|claim| (claim, refusal.to_string()))),
             (Ok(()), Size::Exactly(_)) => {
                 used += more;
                 sized.extend(own.into_iter().map(|claim| Claim { size: Some(bytes), ..claim }));

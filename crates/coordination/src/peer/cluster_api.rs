@@ -47,8 +47,8 @@ impl ClusterApi for Peer {
         Ok(&self.tenancy)
     }
 
-    fn admit(self: Arc<Self>, name: &Owner) -> Result<Arc<dyn ClusterApi>, ApiError> {
-        let (owner, tenant) = (name.clone(), self.tenancy.admit(name)?);
+    fn admit(self: Arc<Self>, name: &Owner, counts: bool) -> Result<Arc<dyn ClusterApi>, ApiError> {
+        let (owner, tenant) = (name.clone(), self.tenancy.admit(name, counts)?);
         let own = OwnPins { owner, tenant, pinset: self.pinset.clone(), status: self.status.clone() };
         Ok(Arc::new(TenantView { peer: self, own }))
     }

@@ -92,9 +92,8 @@ impl Pinning {
         if some_must_go {
             // Of the other holders, the earlier ones have had more time to fetch the content.
             let age = |peer: &PeerId| current.allocations.iter().position(|holder| holder == peer);
-            let standing =
-                |peer: &PeerId| (!complete.contains(peer)).then(|| age(peer).unwrap_or(usize::MAX));
-            ranked.sort_by_key(|peer| (!is_wanted(peer), standing(peer)));
+            let rank = |peer: &PeerId| (!complete.contains(peer)).then(|| age(peer).unwrap_or(usize::MAX));
+            ranked.sort_by_key(|peer| (!is_wanted(peer), rank(peer)));
         }
     }
 

@@ -34,7 +34,9 @@ pub(super) struct Request {
 
 /// The request is boxed, because a job's future is copied several times on its way to the runtime.
 pub(super) fn request_for(Pin { cid, depth, options, is_claimed, .. }: Pin) -> Box<Request> {
-    let pin = PinRequest { cid, depth, origins: options.origins, update_from: options.pin_update };
+    // Kubo reports no bytes during `pin/update`, so a quota could not stop it.
+    let update_from = options.pin_update.filter(|_| !is_claimed);
+    let pin = PinRequest { cid, depth, origins: options.origins, update_from };
     Box::new(Request { pin, is_claimed })
 }
 

@@ -1,6 +1,7 @@
 //! Whose a claim is.
 
-use crate::{access, tables::Key};
+use crate::tables::Key;
+use sha2::{Digest as _, Sha256};
 use std::{fmt, str::FromStr, sync::Arc};
 
 const MAX_NAME: usize = 64;
@@ -34,7 +35,7 @@ impl Owner {
 
     /// Returns the number that stands for the owner in the change feed.
     pub fn number(&self) -> u64 {
-        u64::from_be_bytes(access::hash(self.0.as_bytes()).first_chunk().copied().unwrap_or_default())
+        u64::from_be_bytes(Sha256::digest(self.0.as_bytes()).first_chunk().copied().unwrap_or_default())
     }
 
     pub(crate) fn read(stored: &[u8]) -> Option<Self> {

@@ -102,7 +102,7 @@ impl Liveness {
     }
 }
 
-/// The standing of each peer.
+/// Which peers are up, silent or lost.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct LivenessOfPeers(BTreeMap<PeerId, Liveness>);
 

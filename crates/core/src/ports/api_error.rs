@@ -9,7 +9,11 @@ use super::{
     rpc::CallError,
     swarm::ConnectError,
 };
-use crate::{ErrorKind, PeerId, pinset::search::SearchError, tenant::OverQuota};
+use crate::{
+    ErrorKind, PeerId,
+    pinset::search::SearchError,
+    tenant::{OverQuota, TOO_MANY_REQUESTS},
+};
 
 /// Why an API operation failed.
 #[derive(Debug, thiserror::Error)]
@@ -129,7 +133,7 @@ pub enum ApiError {
     #[error("{0}")]
     NotForTenant(String),
     /// A tenant has passed its limit on requests.
-    #[error("too many requests: the limit is {limit} a second, and all of them are used")]
+    #[error("{TOO_MANY_REQUESTS} {limit} a second, and all of them are used")]
     TooManyRequests {
         /// Requests a second.
         limit: u64,

@@ -157,8 +157,8 @@ pub trait ClusterApi: MembershipApi + BrowseApi + AddApi + RepairApi {
     /// Counts a request of `tenant`, and returns the cluster as the tenant sees it: with its pins, and no others.
     ///
     /// # Errors
-    /// If the tenant is suspended, or has passed its limit on requests.
-    fn admit(self: Arc<Self>, _tenant: &Owner) -> Result<Arc<dyn ClusterApi>, ApiError> {
+    /// If the tenant is suspended, or the request `counts` and passes its limit.
+    fn admit(self: Arc<Self>, _tenant: &Owner, _counts: bool) -> Result<Arc<dyn ClusterApi>, ApiError> {
         Err(ApiError::Unsupported { what: "a tenant's token" })
     }
 

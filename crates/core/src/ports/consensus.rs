@@ -1,8 +1,10 @@
 //! The interface to the consensus backend, through which peers agree on changes to the pinset.
 
+mod etag;
 mod raft_health;
 mod strong;
 
+pub use etag::Etag;
 pub use raft_health::{RaftHealth, RaftMember, RaftRole, RaftState};
 pub use strong::{BarrierError, MembershipError};
 
@@ -45,26 +47,6 @@ pub enum Precondition {
     IfMatch(Etag),
     /// The CID must not be in the pinset yet.
     IfAbsent,
-}
-
-/// Identifies a version of a pin: the first 16 bytes of the SHA-256 of the encoded pin. The same on all peers.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub struct Etag(pub [u8; 16]);
-
-impl Etag {
-    /// Computes the ETag of an encoded pin.
-    pub fn of(value: &[u8]) -> Self {
-        let digest = <sha2::Sha256 as sha2::Digest>::digest(value);
-        let mut tag = [0; 16];
-        tag.copy_from_slice(&digest[..16]);
-        Self(tag)
-    }
-}
-
-impl std::fmt::Display for Etag {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&data_encoding::HEXLOWER.encode(&self.0))
-    }
 }
 
 /// A caller's idempotency key: 1 to 255 bytes.

@@ -87,7 +87,7 @@ impl Assembly {
             OnEnd::Stop,
             raise_alerts(self.board.clone(), config.monitor.check_interval),
         );
-        jobs.run_until_stop("facts", OnEnd::Stop, self.peer.tables.clone().keep_up());
+        jobs.run_until_stop("tables", OnEnd::Stop, self.peer.tables.clone().keep_up());
         jobs.run_until_stop("contact", OnEnd::Stop, self.peer.contact.clone().watch());
         jobs.run_until_stop("twins", OnEnd::Stop, self.peer.twins.clone().run());
         jobs.run_until_stop("measuring", OnEnd::Stop, self.peer.measuring.clone().run());

@@ -9,6 +9,7 @@ use cluster_config::{Config, HttpsConfig};
 use cluster_coordination::{Counterparts, Peer, Topic};
 use cluster_core::{Multiaddr, UnixMillis, ports::BoxFuture, tables::Audience};
 use cluster_public_net::PublicNetwork;
+use cluster_runtime::now;
 use cluster_runtime::{OnEnd, Tasks};
 use multiaddr::Protocol;
 use prometheus::Registry;
@@ -118,7 +119,7 @@ pub(super) struct Https {
 
 impl Https {
     pub(super) fn open(settings: HttpsSettings, registry: &Registry) -> Result<Self, DaemonError> {
-        node_metrics::register_certificates(registry, settings.clone())?;
+        register_metrics(registry, settings.clone())?;
         let certificates =
             settings.files.is_none().then(|| Arc::new(Certificates::open(settings.acme.clone())));
         Ok(Self { settings, certificates })
@@ -220,4 +221,17 @@ fn addresses(served: &[ServedName], port: u16) -> Vec<Multiaddr> {
     };
     let web_socket = hosts().find(|one| !one.is_shared).map(|one| address(one, Protocol::Ws("/".into())));
     web_socket.into_iter().chain(hosts().next().map(|one| address(one, Protocol::Http))).collect()
+}
+
+fn register_metrics(registry: &Registry, https: HttpsSettings) -> prometheus::Result<()> {
+    let gauges: [node_metrics::Gauge<HttpsSettings>; 2] = [
+        ("overdue", "Certificates that are missing, or should have been renewed", |https| {
+            https.statuses().iter().filter(|status| https.is_overdue(status, now())).count() as u64
+        }),
+        ("seconds_left", "Time until the first certificate expires; 0 if one is missing", |https| {
+            let ends = https.statuses().into_iter().map(|status| status.validity.map_or(0, |it| it.until.0));
+            ends.min().unwrap_or(0).saturating_sub(now().0) / 1000
+        }),
+    ];
+    node_metrics::register_all(registry, "certificates", &gauges, move || https.clone())
 }

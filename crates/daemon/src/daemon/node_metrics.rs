@@ -1,13 +1,11 @@
-//! Prometheus metrics of the embedded node and the certificates, read on each scrape (reference/observability.md#metrics).
+//! Prometheus metrics of the embedded node, read on each scrape (reference/observability.md#metrics).
 
-use super::HttpsSettings;
 use cluster_blockstore::{Node, NodeFigures};
 use cluster_public_net::{PublicFigures, PublicNetwork};
-use cluster_runtime::now;
 use prometheus::{PullingGauge, Registry};
 
 /// A name, a help text, and how the value is taken from the figures.
-type Gauge<F> = (&'static str, &'static str, fn(F) -> u64);
+pub(super) type Gauge<F> = (&'static str, &'static str, fn(F) -> u64);
 
 pub(super) fn register(registry: &Registry, node: &Node) -> prometheus::Result<()> {
     let gauges: [Gauge<NodeFigures>; 3] = [
@@ -44,20 +42,7 @@ pub(super) fn register_public(registry: &Registry, network: &PublicNetwork) -> p
     register_all(registry, "public", &gauges, move || network.figures())
 }
 
-pub(super) fn register_certificates(registry: &Registry, https: HttpsSettings) -> prometheus::Result<()> {
-    let gauges: [Gauge<HttpsSettings>; 2] = [
-        ("overdue", "Certificates that are missing, or should have been renewed", |https| {
-            https.statuses().iter().filter(|status| https.is_overdue(status, now())).count() as u64
-        }),
-        ("seconds_left", "Time until the first certificate expires; 0 if one is missing", |https| {
-            let ends = https.statuses().into_iter().map(|status| status.validity.map_or(0, |it| it.until.0));
-            ends.min().unwrap_or(0).saturating_sub(now().0) / 1000
-        }),
-    ];
-    register_all(registry, "certificates", &gauges, move || https.clone())
-}
-
-fn register_all<F: 'static>(
+pub(super) fn register_all<F: 'static>(
     registry: &Registry,
     part: &str,
     gauges: &[Gauge<F>],

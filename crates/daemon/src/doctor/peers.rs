@@ -156,7 +156,7 @@ impl Report {
             let (min, max) = settings.replication;
             [
                 consensus,
-                format!("replication factors {min}..{max}"),
+                format!("replication_factor_min {min} and replication_factor_max {max}"),
                 format!("allocate_by {:?}", settings.allocate_by),
             ]
         };

@@ -82,7 +82,7 @@ pub(super) fn dag_of(world: &World, cid: &Cid) -> Option<Vec<LongCid>> {
 /// Returns the API as `by` sees it.
 pub(super) fn api_for(peer: Arc<Peer>, by: &Caller) -> Result<Arc<dyn ClusterApi>, ApiError> {
     match &by.tenant {
-        Some(tenant) => peer.admit(tenant),
+        Some(tenant) => peer.admit(tenant, true),
         None => Ok(peer),
     }
 }

@@ -4,75 +4,40 @@ use cluster_client::{
     Client,
     api_types::{BulkAction, History},
 };
-use cluster_testkit::{
-    mock_kubo::MockKubo,
-    service::{Programs, Service},
-    waiting,
-};
+use cluster_testkit::{mock_kubo::MockKubo, waiting};
 use cluster_tests::{
     bulk,
-    cluster::random_secret,
-    one_peer::{client_of, made_up_cid},
+    cluster::Cluster,
+    one_peer::{OnePeer, made_up_cid},
 };
 use serde_json::json;
-use std::{collections::BTreeMap, fs, ops::Range, path::Path};
+use std::{collections::BTreeMap, fs, ops::Range};
 
-pub(super) struct Peers {
-    secret: String,
-    pub(super) folder: tempfile::TempDir,
+type One = OnePeer<MockKubo>;
+
+pub(super) fn with_mocks() -> Cluster<MockKubo> {
+    Cluster::new(&[("CLUSTER_MONITORPINGINTERVAL", "2s")]).unwrap()
 }
 
-pub(super) struct One {
-    pub(super) peer: Service,
-    pub(super) client: Client,
-    pub(super) ipfs: MockKubo,
+/// Starts a peer with so many pins, each with so many `labels` in its metadata.
+pub(super) async fn imported(peers: &Cluster<MockKubo>, name: &str, pins: u64, labels: u8) -> One {
+    let mut one = peers.make_in(&peers.path(name)).await.unwrap();
+    let metadata = BTreeMap::from_iter((0..labels).map(|label| (label, "x")));
+    let line = |number| {
+        format!("{}\n", json!({"cid": made_up_cid(number).unwrap().to_string(), "metadata": metadata}))
+    };
+    let file = peers.path("pins.json");
+    fs::write(&file, String::from_iter((0..pins).map(line))).unwrap();
+    one.peer.run(&["state", "import", "--force", file.to_str().unwrap()]).unwrap();
+    one.peer.start().unwrap();
+    one
 }
 
-impl One {
-    pub(super) async fn start(&mut self) {
-        self.peer.start().unwrap();
-        self.client = client_of(&self.peer).await.unwrap();
-    }
-}
-
-impl Peers {
-    pub(super) fn new() -> Self {
-        Self { secret: random_secret().unwrap(), folder: tempfile::tempdir().unwrap() }
-    }
-
-    /// Makes a peer, without starting it.
-    pub(super) async fn of(&self, name: &str, program: &Path, joins: Option<&One>) -> One {
-        let variables = [
-            ("CLUSTER_SECRET", &*self.secret),
-            ("CLUSTER_PEERNAME", name),
-            ("CLUSTER_MONITORPINGINTERVAL", "2s"),
-        ];
-        let ipfs = MockKubo::start().await.unwrap();
-        let mut peer =
-            Service::init(program, &self.folder.path().join(name), &ipfs.api(), &variables).unwrap();
-        peer.join(joins.map(|other| other.peer.swarm_address()).as_slice());
-        One { client: client_of(&peer).await.unwrap(), peer, ipfs }
-    }
-
-    /// Starts a peer with so many pins, each with so many `labels` in its metadata.
-    pub(super) async fn imported(&self, name: &str, pins: u64, labels: u8) -> One {
-        let mut one = self.of(name, &Programs::build().unwrap().service, None).await;
-        let metadata = BTreeMap::from_iter((0..labels).map(|label| (label, "x")));
-        let line = |number| {
-            format!("{}\n", json!({"cid": made_up_cid(number).unwrap().to_string(), "metadata": metadata}))
-        };
-        let file = self.folder.path().join("pins.json");
-        fs::write(&file, String::from_iter((0..pins).map(line))).unwrap();
-        one.peer.run(&["state", "import", "--force", file.to_str().unwrap()]).unwrap();
-        one.start().await;
-        one
-    }
-
-    pub(super) async fn joined(&self, name: &str, other: &One) -> One {
-        let mut one = self.of(name, &Programs::build().unwrap().service, Some(other)).await;
-        one.start().await;
-        one
-    }
+pub(super) async fn joined(peers: &Cluster<MockKubo>, name: &str, other: &One) -> One {
+    let mut one = peers.make_in(&peers.path(name)).await.unwrap();
+    one.peer.join(&[other.peer.swarm_address()]);
+    one.peer.start().unwrap();
+    one
 }
 
 pub(super) async fn change(client: &Client, action: BulkAction, numbers: Range<u64>) {

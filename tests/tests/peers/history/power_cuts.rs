@@ -1,6 +1,6 @@
 //! Cuts the power of a peer while it takes the pinset as whole tables, and while it prunes. `HISTORY_CUTS` sets how often.
 
-use super::peers::{Peers, change, until, until_same};
+use super::peers::{change, imported, until, until_same, with_mocks};
 use cluster_client::{PruneOptions, api_types::BulkAction};
 use cluster_testkit::{
     powercut::{Disk, Event, EventKind, NameModel, Recorder, Recording, choose_cuts},
@@ -11,17 +11,17 @@ use std::{fs, process::Command};
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs strace"]
 async fn power_cuts_during_ingestion_and_pruning_lose_nothing() {
-    let (peers, program) = (Peers::new(), Programs::build().unwrap().service);
+    let (peers, program) = (with_mocks(), Programs::build().unwrap().service);
     // With the index of so much metadata, even the first answer makes a large batch.
-    let source = peers.imported("source", 2300, 45).await;
+    let source = imported(&peers, "source", 2300, 45).await;
     source.client.prune_history(PruneOptions::default()).await.unwrap();
 
     // The newcomer has pins of its own, which only its disk can give back.
-    let mut new = peers.of("new", &program, None).await;
-    new.start().await;
+    let mut new = peers.make_in(&peers.path("new")).await.unwrap();
+    new.start_again().await.unwrap();
     change(&new.client, BulkAction::Pin, 10_000..10_020).await;
     new.peer.stop().unwrap();
-    let (root, recorded) = (new.peer.base().canonicalize().unwrap(), peers.folder.path().join("recording"));
+    let (root, recorded) = (new.peer.base().canonicalize().unwrap(), peers.path("recording"));
     let mut command = Command::new(&program);
     command.arg("--config").arg(&root).args(["daemon", "--bootstrap", source.peer.swarm_address()]);
     // Without an IPFS daemon, so that the recording has little else.
@@ -53,7 +53,7 @@ async fn power_cuts_during_ingestion_and_pruning_lose_nothing() {
         new.peer.run(&["state", "check"]).unwrap();
         assert!(new.peer.run(&["state", "export"]).unwrap().contains(&own));
         new.peer.join(&[source.peer.swarm_address()]);
-        new.start().await;
+        new.start_again().await.unwrap();
         until_same(&[&source.client, &new.client]).await;
         assert_eq!(new.client.crdt_health().await.unwrap().elements, 2020);
         new.peer.kill().unwrap();

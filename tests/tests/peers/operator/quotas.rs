@@ -76,7 +76,9 @@ fn each_api_refuses_in_its_own_form_with_limit_and_use() {
         );
     }
     let limited = tenant(&peer, "limited", "--max-requests 1");
-    script_of(&peer, &limited, "ctl pin add --wait bafkqaaa").ok();
+    let there_and_back = "ctl pin add --wait bafkqaaa; seq 500 >file
+        ctl get -o copy $(ctl add -Q --chunker size-1000 file); cmp file copy";
+    script_of(&peer, &limited, there_and_back).ok();
     assert_eq!(peer.rest("GET", "/id").unwrap().status, 200);
 }
 
@@ -116,19 +118,52 @@ fn a_fetch_of_kubo_that_passes_the_quota_fails() {
     a_fetch_that_passes_the_quota_is_stopped(Kubo);
 }
 
+/// Adds a file of 12 MiB to the Kubo of `source`, and removes its last block.
+fn never_complete(source: &ContentPeer) -> String {
+    script(source, "head -c 12M /dev/urandom >large").ok();
+    let kubo = source.kubo.as_ref().unwrap();
+    let root = kubo.ipfs(&["add", "-Q", "--pin=false", source.path("large").to_str().unwrap()]).unwrap();
+    let refs = kubo.ipfs(&["refs", root.trim()]).unwrap();
+    kubo.ipfs(&["block", "rm", refs.lines().last().unwrap()]).unwrap();
+    root.trim().to_owned()
+}
+
 #[test]
 fn a_fetch_that_would_never_end_is_stopped_at_the_quota() {
     let peer = ContentPeer::start(Node, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "1h")]).unwrap();
-    let token = tenant(&peer, "acme", "--max-bytes 1MiB");
-    let source = peer.add_peer(Kubo, &[]).unwrap();
-    script(&source, "head -c 12M /dev/urandom >file").ok();
-    let kubo = source.kubo.as_ref().unwrap();
-    let root = kubo.ipfs(&["add", "-Q", "--pin=false", source.path("file").to_str().unwrap()]).unwrap();
-    let refs = kubo.ipfs(&["refs", root.trim()]).unwrap();
-    kubo.ipfs(&["block", "rm", refs.lines().last().unwrap()]).unwrap();
-    assert_eq!(answer(&peer, REST, &token, &format!("POST /pins/{}", root.trim())).0, 200);
+    let (token, source) = (tenant(&peer, "acme", "--max-bytes 1MiB"), peer.add_peer(Kubo, &[]).unwrap());
+    assert_eq!(answer(&peer, REST, &token, &format!("POST /pins/{}", never_complete(&source))).0, 200);
     until_charged(&peer, "acme", 0, 0);
     assert!(answer(&peer, REST, &token, "GET /pins").1.contains("over the quota"));
+}
+
+#[test]
+fn an_update_that_passes_the_quota_is_stopped_and_the_old_version_comes_back() {
+    for consensus in ["crdt", "raft"] {
+        let peer =
+            ContentPeer::start_with_consensus(consensus, Kubo, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "1h")])
+                .unwrap();
+        peer.until("tenants can be made", || Ok(peer.ctl(&["tenant", "create", "probe"]).is_ok())).unwrap();
+        let (token, large) = (tenant(&peer, "acme", "--max-bytes 1MiB --max-pins 1"), never_complete(&peer));
+        let old =
+            script_of(&peer, &token, "echo old >file; ctl add -Q --wait --raw-leaves --name site file").ok();
+        let listed: serde_json::Value =
+            serde_json::from_str(&answer(&peer, PINNING, &token, "GET /pins").1).unwrap();
+        let request = listed["results"][0]["requestid"].as_str().unwrap();
+        assert_eq!(
+            answer(&peer, PINNING, &token, &format!(r#"POST /pins/{request} {{"cid":"{large}"}}"#)).0,
+            202
+        );
+        let has = |status: &str, cid: &str| {
+            answer(&peer, PINNING, &token, &format!("GET /pins?status={status}")).1.contains(cid)
+        };
+        peer.until("the new one fails, and the old one is back", || {
+            Ok(has("failed", &large) && has("pinned", &old))
+        })
+        .unwrap();
+        until_charged(&peer, "acme", 1, 4);
+        assert!(answer(&peer, PINNING, &token, &format!("GET /pins/{request}")).1.contains("site"));
+    }
 }
 
 /// Nobody has the slow content, so each of its pins takes an hour.

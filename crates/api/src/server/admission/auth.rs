@@ -86,8 +86,9 @@ impl Logins {
             (None, None) => return Ok(Caller::default()),
         };
         if let Some((tenant, cluster)) = by.tenant.as_ref().zip(self.cluster.as_ref()) {
-            let view =
-                cluster.clone().admit(tenant).map_err(|refusal| error_status::refusal(&refusal, error))?;
+            // Clients ask for the version before an upload, which they could not send again.
+            let view = cluster.clone().admit(tenant, head.uri.path() != "/version");
+            let view = view.map_err(|refusal| error_status::refusal(&refusal, error))?;
             head.extensions.insert(TenantView(view));
         }
         if self.credentials.is_some() {
