@@ -39,7 +39,7 @@ const MAX_WAITS: u32 = 60;
 /// connection fails before a response. The failed host may have carried out the request already; sending it again is
 /// harmless, because pinning, unpinning, adding or removing twice has the same effect as once.
 ///
-/// A call that passes a tenant's limit on requests is sent again each second, for up to a minute. An upload is not.
+/// A call that passes a tenant's limit on requests is sent again each second, for up to a minute. An upload waits before it begins.
 #[derive(Clone)]
 pub struct Client {
     pub(crate) hosts: Vec<Host>,
@@ -144,16 +144,21 @@ impl Client {
 
     /// Tries the hosts in turn until one answers. Returns an error if the response has an error status.
     async fn send(&self, call: Call) -> Result<Answer, ClientError> {
+        self.until_admitted(&call).await?.1
+    }
+
+    /// Waits out a tenant's limit on requests. Returns the host that has answered, and its answer.
+    async fn until_admitted(&self, call: &Call) -> Result<(&Host, Result<Answer, ClientError>), ClientError> {
         let mut waits = 0..MAX_WAITS;
         loop {
-            let (host, response) = self.exchange(&call).await?;
-            match Answer::read(host, &call, response).await {
+            let (host, response) = self.exchange(call).await?;
+            match Answer::read(host, call, response).await {
                 Err(ClientError::Server(error))
                     if error.message.starts_with(TOO_MANY_REQUESTS) && waits.next().is_some() =>
                 {
                     tokio::time::sleep(Duration::from_secs(1)).await;
                 }
-                answer => return answer,
+                answer => return Ok((host, answer)),
             }
         }
     }

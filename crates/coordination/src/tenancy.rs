@@ -47,9 +47,7 @@ impl Tenancy {
     pub(crate) fn admit(&self, name: &Owner, counts: bool) -> Result<Tenant, ApiError> {
         let tenant = self.roster.tenant(name)?;
         match tenant.max_requests {
-            Some(limit) if counts && !self.limits.take(name, limit) => {
-                Err(ApiError::TooManyRequests { limit })
-            }
+            Some(limit) if !self.limits.take(name, limit, counts) => Err(ApiError::TooManyRequests { limit }),
             _ => Ok(tenant),
         }
     }

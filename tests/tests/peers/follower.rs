@@ -54,10 +54,6 @@ fn assert_own(all: &Cluster<MockKubo>, info: &GlobalPinInfo) {
     assert_eq!(peers, [all.members[FOLLOWER].peer.id()]);
 }
 
-fn status_in(info: &GlobalPinInfo) -> Option<TrackerStatus> {
-    info.peers().next().map(|(_, short)| short.status)
-}
-
 fn assert_refused<T: std::fmt::Debug>(result: Result<T, ClientError>) {
     let error = result.unwrap_err();
     assert_eq!((error.code(), error.to_object().message.as_str()), (500, REFUSAL));

@@ -119,8 +119,8 @@ impl Client {
     /// Finds the first reachable host. This also catches invalid credentials before the upload starts.
     async fn answering_host(&self) -> Result<crate::Host, ClientError> {
         let call = Call::new(Method::GET, "/version");
-        let (host, response) = self.exchange(&call).await?;
-        match Answer::read(host, &call, response).await {
+        let (host, answer) = self.until_admitted(&call).await?;
+        match answer {
             // A token may be allowed to add, and not to read.
             Err(error) if error.code() != 403 => Err(error),
             _ => Ok(host.clone()),

@@ -9,13 +9,13 @@ use tokio::time::Instant;
 pub(crate) struct RequestLimits(Mutex<HashMap<Owner, (f64, Instant)>>);
 
 impl RequestLimits {
-    /// Returns whether one more request may be made now.
-    pub(super) fn take(&self, tenant: &Owner, limit: u64) -> bool {
+    /// Returns whether one more request may be made now, and uses that up if it `counts`.
+    pub(super) fn take(&self, tenant: &Owner, limit: u64, counts: bool) -> bool {
         let (mut buckets, now, limit) = (self.0.lock(), Instant::now(), limit as f64);
         let (left, since) = buckets.entry(tenant.clone()).or_insert((limit, now));
         *left = (*left + (now - std::mem::replace(since, now)).as_secs_f64() * limit).min(limit);
         let is_allowed = *left >= 1.0;
-        *left -= f64::from(u8::from(is_allowed));
+        *left -= f64::from(u8::from(is_allowed && counts));
         is_allowed
     }
 }
@@ -29,7 +29,7 @@ mod tests {
     async fn a_pause_saves_up_one_second_and_each_tenant_has_its_own() {
         let (limits, [ann, bob]) =
             (RequestLimits::default(), ["ann", "bob"].map(|name| name.parse().unwrap()));
-        let allowed = |tenant| (0..100).filter(|_| limits.take(tenant, 10)).count();
+        let allowed = |tenant| (0..100).filter(|_| limits.take(tenant, 10, true)).count();
         assert_eq!((allowed(&ann), allowed(&ann), allowed(&bob)), (10, 0, 10));
         for (pause, expected) in [(350, 3), (60_000, 10)] {
             tokio::time::advance(Duration::from_millis(pause)).await;

@@ -157,7 +157,7 @@ pub trait ClusterApi: MembershipApi + BrowseApi + AddApi + RepairApi {
     /// Counts a request of `tenant`, and returns the cluster as the tenant sees it: with its pins, and no others.
     ///
     /// # Errors
-    /// If the tenant is suspended, or the request `counts` and passes its limit.
+    /// If the tenant is suspended, or has used up its limit on requests. A request adds to that only if it `counts`.
     fn admit(self: Arc<Self>, _tenant: &Owner, _counts: bool) -> Result<Arc<dyn ClusterApi>, ApiError> {
         Err(ApiError::Unsupported { what: "a tenant's token" })
     }

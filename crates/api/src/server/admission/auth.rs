@@ -86,7 +86,7 @@ impl Logins {
             (None, None) => return Ok(Caller::default()),
         };
         if let Some((tenant, cluster)) = by.tenant.as_ref().zip(self.cluster.as_ref()) {
-            // Clients ask for the version before an upload, which they could not send again.
+            // An upload cannot be sent again, so clients ask for the version until there is room for it.
             let view = cluster.clone().admit(tenant, head.uri.path() != "/version");
             let view = view.map_err(|refusal| error_status::refusal(&refusal, error))?;
             head.extensions.insert(TenantView(view));
