@@ -223,7 +223,14 @@ async fn events_come_in_order_and_a_returning_reader_misses_none() {
     assert_eq!(live.next().await.unwrap().unwrap().kind, "quiet");
     let new = BulkChange { cid: cid(PINS), ..BulkChange::default() };
     all(cluster.members[0].client.change(&[new]).await.unwrap()).await;
-    let event = tokio::time::timeout(Duration::from_secs(20), live.next()).await.unwrap().unwrap().unwrap();
+    let event = loop {
+        let event =
+            tokio::time::timeout(Duration::from_secs(20), live.next()).await.unwrap().unwrap().unwrap();
+        // The tracker may still be at work on the earlier pins.
+        if matches!(event.kind.as_str(), "pinned" | "unpinned" | "quiet") {
+            break event;
+        }
+    };
     assert_eq!((event.kind.as_str(), event.cid), ("pinned", Some(cid(PINS))));
 
     let shown = cluster.ctl(1, &["watch", "--cursor", "oldest", "--no-follow"]).unwrap();

@@ -77,8 +77,9 @@ async fn progress_is_reported_when_it_grows_with_and_without_bytes() {
         let (sink, seen) = collect();
         kubo.pin(request(cid(1), PinDepth::RECURSIVE), sink).await.unwrap();
         let seen = seen.lock().unwrap();
-        assert_eq!(seen.iter().map(|p| p.blocks).collect::<Vec<_>>(), [0, 1, 2, 3, 4]);
-        assert_eq!(seen.last().unwrap().bytes, last);
+        let on_the_way = seen.iter().filter(|p| p.total.is_none());
+        assert_eq!(on_the_way.map(|p| p.blocks).collect::<Vec<_>>(), [0, 1, 2, 3, 4]);
+        assert_eq!(seen.last().map(|p| (p.bytes, p.total)), Some((last, last)));
     }
 }
 

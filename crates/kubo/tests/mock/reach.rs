@@ -45,7 +45,7 @@ async fn use_it(kubo: &Kubo, mock: &MockKubo) {
     mock.script(Endpoint::PinAdd, Script::default().with_progress(3, Duration::from_millis(1), Some(7)));
     let (sink, seen) = collect();
     kubo.pin(request(cid(1), PinDepth::RECURSIVE), sink).await.unwrap();
-    assert_eq!(seen.lock().unwrap().len(), 4);
+    assert_eq!(seen.lock().unwrap().iter().filter(|report| report.total.is_none()).count(), 4);
     mock.seed((2..3_000).map(cid), PinnedAs::Recursive);
     let kind = cluster_core::ports::ipfs_connector::IpfsPinStatus::Recursive;
     assert_eq!(kubo.pin_ls(kind).filter(|pin| std::future::ready(pin.is_ok())).count().await, 2_999);

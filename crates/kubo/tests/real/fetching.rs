@@ -25,22 +25,23 @@ async fn numbers_grow_while_content_is_fetched() {
     let kubo = connector(&target, |c| c.pin_timeout = Duration::from_secs(10));
     let mut longest = 0;
     let mut attempts = 0;
-    let last = loop {
+    let (last, total) = loop {
         // On a busy machine the daemons may disconnect, stalling the pin. Reconnect and retry, as a cluster peer would.
         target.connect(&source).unwrap();
-        let (pinned, seen) = attempt(&kubo, cid).await;
+        let (pinned, mut seen) = attempt(&kubo, cid).await;
+        let total = seen.pop_if(|_| pinned.is_ok()).and_then(|report| report.total);
         assert!(seen.windows(2).all(|w| w[0].blocks < w[1].blocks && w[0].bytes < w[1].bytes), "{seen:?}");
         longest = longest.max(seen.len());
         attempts += 1;
         match pinned {
-            Ok(()) => break *seen.last().unwrap(),
+            Ok(()) => break (*seen.last().unwrap(), total),
             Err(IpfsError::Stalled { .. }) if attempts < 10 => {}
             Err(error) => panic!("{error} after {attempts} attempts: {seen:?}"),
         }
     };
     assert!(longest >= 2, "progress was reported {longest} times at most");
     assert!(last.blocks >= SIZE / BLOCK, "{last:?}");
-    assert!(last.bytes.unwrap() >= SIZE, "{last:?}");
+    assert!(last.bytes.unwrap() >= SIZE && total == last.bytes, "{last:?}, {total:?}");
     assert_eq!(kubo.pin_status(cid, PinDepth::RECURSIVE).await.unwrap(), IpfsPinStatus::Recursive);
 }
 
