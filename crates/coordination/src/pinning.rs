@@ -82,9 +82,10 @@ impl Pinning {
 
     /// Stores the allocations that this peer has chosen for `pin`, unless the pin has changed since it was read with `etag`.
     pub(crate) async fn repair(&self, pin: Pin, etag: Etag) -> Result<(), ApiError> {
+        // Members that know claims know repairs too. As a plain pin, this would make the operator an owner.
+        let is_repair = pin.is_claimed || self.roster.outdated_member().is_none();
         let operation = Operation::new(OperationKind::Pin(Box::new(pin)));
         let precondition = Precondition::IfMatch(etag);
-        let is_repair = self.roster.outdated_member().is_none();
         self.submit(Operation { precondition, is_repair, ..operation }).await.map(drop)
     }
 
