@@ -103,6 +103,12 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} uses over 80 % of the file descriptors that it may open: raise LimitNOFILE"}
 
+      - alert: ClusterNameLapses
+        expr: ipfscluster_names_lapsing > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $value }} published names are about to lapse: cluster-ctl name ls on {{ $labels.instance }} says why"}
+
       - alert: ClusterCertificateOverdue
         expr: ipfscluster_certificates_overdue > 0
         for: 1h

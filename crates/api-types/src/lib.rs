@@ -25,6 +25,7 @@ mod history;
 mod id;
 mod left_out;
 mod metric;
+mod name;
 mod names;
 mod operator;
 mod peer_address;
@@ -61,6 +62,7 @@ pub use graph::ConnectGraph;
 pub use history::{History, HistoryPeer, Reconciling};
 pub use id::{Id, IpfsId};
 pub use metric::{Alert, Metric};
+pub use name::{DomainStatus, Name, NameVersion};
 pub use operator::{
     AuditEntry, AuditTrail, ContentPresence, Invitation, Presence, RemovedPin, Resolved, Session, TokenInfo,
 };

@@ -49,5 +49,5 @@ pub(crate) fn status(_: &mut SchemaGenerator) -> Schema {
 }
 
 pub(crate) fn scopes(_: &mut SchemaGenerator) -> Schema {
-    json_schema!({ "type": "array", "items": one_of(&["read", "pin", "unpin", "admin"]) })
+    json_schema!({ "type": "array", "items": { "type": "string", "pattern": "^(read|pin|unpin|admin|publish:.+)$" } })
 }

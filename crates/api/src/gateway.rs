@@ -44,8 +44,7 @@ use axum::{
     handler::Handler,
     middleware::{Next, from_fn},
 };
-use cluster_core::ports::BoxFuture;
-use cluster_core::ports::{ContentBlocks, ContentSource};
+use cluster_core::ports::{BoxFuture, ContentBlocks, ContentSource};
 use cluster_names::{Denylist, NameError, PublicRouting, Resolver};
 use error::GatewayError;
 use http::{HeaderValue, Method, StatusCode, Version, request::Parts};
@@ -169,10 +168,13 @@ impl Gateway {
             subdomain::split(host, hosts).is_some()
                 || (is_for_gateway && subdomain::is_listed(host.name, hosts))
         };
-        let Some(host) = Host::of(head).filter(|host| self.parts.websites && !is_own(host)) else {
+        let Some(host) = Host::of(head).filter(|host| !is_own(host)) else {
             return route;
         };
         let Ok(domain) = host.name.parse() else { return route };
+        if !self.parts.websites && self.parts.names.assignment(&domain).is_none() {
+            return route;
+        }
         match self.parts.names.link(&domain).await {
             Ok(_) => Ok(Route::of_website(head, &host, domain)),
             // Without name servers, paths like `/ipfs/…` still work.

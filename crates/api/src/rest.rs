@@ -15,6 +15,7 @@ mod events;
 pub(crate) mod fuzzing;
 mod health;
 mod history;
+mod names;
 pub(crate) mod ndjson;
 mod openapi;
 mod operator;
@@ -32,8 +33,7 @@ use crate::server::{
     HttpServer, admission::Admission, api_name::ApiName, bind_error::BindError, config::ServerConfig,
     routes::router,
 };
-use cluster_core::ports::BoxFuture;
-use cluster_core::ports::ClusterApi;
+use cluster_core::ports::{BoxFuture, ClusterApi};
 use std::sync::Arc;
 
 impl HttpServer {

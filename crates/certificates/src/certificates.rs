@@ -7,7 +7,12 @@ use rustls::{
     server::{ClientHello, ResolvesServerCert},
     sign::CertifiedKey,
 };
-use std::{collections::VecDeque, fmt, fs, io, path::PathBuf, sync::Arc};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    fmt, fs, io,
+    path::PathBuf,
+    sync::Arc,
+};
 use tokio::sync::watch;
 use zeroize::Zeroizing;
 
@@ -26,7 +31,9 @@ pub struct ServedName {
 /// The certificates of a peer. As a resolver for TLS, it always gives the newest ones.
 pub struct Certificates {
     pub(crate) config: CertificatesConfig,
-    pub(crate) slots: Vec<Slot>,
+    pub(crate) slots: Vec<Arc<Slot>>,
+    /// Those of the domains that the cluster's names have, and the configuration lacks.
+    pub(crate) of_sites: Mutex<BTreeMap<String, Arc<Slot>>>,
     /// Tokens with their answers, the newest first.
     challenges: Mutex<VecDeque<(String, String)>>,
     served: watch::Sender<Vec<ServedName>>,
@@ -45,6 +52,14 @@ pub(crate) struct State {
 }
 
 impl Slot {
+    pub(crate) fn open(config: &CertificatesConfig, subject: Subject) -> Arc<Self> {
+        let state = State { certificate: config.read(&subject).map(Arc::new), ..State::default() };
+        if state.certificate.is_none() && config.file(&subject).exists() {
+            tracing::warn!(target: "https", names = %subject, "the stored certificate is damaged, or for other names; replacing it");
+        }
+        Arc::new(Self { subject, state: Mutex::new(state) })
+    }
+
     pub(crate) fn certificate(&self) -> Option<Arc<Certificate>> {
         self.state.lock().certificate.clone()
     }
@@ -53,15 +68,14 @@ impl Slot {
 impl Certificates {
     /// Reads the stored certificates. Those that are missing or damaged are ordered by [`Certificates::renew`].
     pub fn open(config: CertificatesConfig) -> Self {
-        let slot = |subject| {
-            let state = State { certificate: config.read(&subject).map(Arc::new), ..State::default() };
-            if state.certificate.is_none() && config.file(&subject).exists() {
-                tracing::warn!(target: "https", names = %subject, "the stored certificate is damaged, or for other names; replacing it");
-            }
-            Slot { subject, state: Mutex::new(state) }
-        };
-        let slots = config.subjects().into_iter().map(slot).collect();
-        Self { config, slots, challenges: Mutex::default(), served: watch::Sender::default() }
+        let slots = config.subjects().into_iter().map(|subject| Slot::open(&config, subject)).collect();
+        Self {
+            config,
+            slots,
+            of_sites: Mutex::default(),
+            challenges: Mutex::default(),
+            served: watch::Sender::default(),
+        }
     }
 
     /// Returns the names that have a valid certificate, in the order of the configuration.
@@ -102,7 +116,7 @@ impl Certificates {
 
     pub(crate) fn update_served(&self) {
         let mut served = Vec::new();
-        for Slot { subject, state } in &self.slots {
+        for Slot { subject, state } in self.slots.iter().map(|slot| &**slot) {
             let State { certificate, is_shared, .. } = state.lock().clone();
             if certificate.is_some_and(|certificate| certificate.validity.until > now()) {
                 served.extend(subject.0.iter().map(|name| ServedName { name: name.clone(), is_shared }));
@@ -118,10 +132,11 @@ impl ResolvesServerCert for Certificates {
         let wildcard = name.split_once('.').map(|(_, parent)| format!("*.{parent}")).unwrap_or_default();
         let exact = self.slots.iter().filter(|slot| slot.subject.0[0] == name);
         let wide = self.slots.iter().filter(|slot| slot.subject.0[0] == wildcard);
+        let of_site = self.of_sites.lock().get(name).cloned();
         let of_ips = self.slots.iter().filter(|slot| slot.subject.is_of_ips());
         // With another name's certificate, a client at least says what is wrong.
-        let mut best_first = exact.chain(wide).chain(of_ips).chain(&self.slots);
-        best_first.find_map(Slot::certificate).map(|certificate| certificate.key.clone())
+        let mut best_first = exact.chain(wide).chain(&of_site).chain(of_ips).chain(&self.slots);
+        best_first.find_map(|slot| slot.certificate()).map(|certificate| certificate.key.clone())
     }
 }
 

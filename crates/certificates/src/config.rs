@@ -7,7 +7,7 @@ use zeroize::Zeroizing;
 /// Settings for certificates from an authority.
 #[derive(Debug, Clone)]
 pub struct CertificatesConfig {
-    /// Domains, wildcards and IP addresses, in lower case. Nothing else is ever ordered.
+    /// Domains, wildcards and IP addresses, in lower case.
     pub names: Vec<String>,
     /// Each authority gets a folder in it.
     pub folder: PathBuf,

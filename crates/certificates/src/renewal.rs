@@ -4,11 +4,19 @@ use crate::{
     Certificates, OtherPeers,
     authority::{Authority, OrderError},
     certificates::Slot,
+    subject::Subject,
 };
 use cluster_core::{Backoff, go_duration, text::plain};
 use cluster_runtime::{now, random};
-use futures_util::future::join_all;
-use std::time::Duration;
+use futures_util::{
+    StreamExt,
+    future::{AbortHandle, abortable, join_all},
+    stream::FuturesUnordered,
+};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 use tokio::time::{Instant, sleep};
 
 /// The pauses after an order that the authority has refused. Let's Encrypt allows five failed checks in an hour.
@@ -24,11 +32,45 @@ const PAUSES_PER_LIFETIME: u32 = 30;
 const WHILE_DUE: Duration = Duration::from_secs(5);
 const OTHERWISE: Duration = Duration::from_mins(1);
 
+/// How often the domains of the sites are read.
+const SITES_EVERY: Duration = Duration::from_secs(2);
+
 impl Certificates {
-    /// Runs the job that gets and renews all certificates.
-    pub async fn renew(&self, others: &dyn OtherPeers) {
-        let authority = Authority::new(self, others);
-        join_all(self.slots.iter().map(|slot| self.keep(slot, &authority, others))).await;
+    /// Runs the job that gets and renews the certificates: those of the configuration, and one for each domain that `sites` lists.
+    pub async fn renew(&self, others: &dyn OtherPeers, sites: &(dyn Fn() -> BTreeSet<String> + Sync)) {
+        let authority = &Authority::new(self, others);
+        let listed = join_all(self.slots.iter().map(|slot| self.keep(slot, authority, others)));
+        let of_sites = async {
+            let (mut running, mut stops) = (FuturesUnordered::new(), BTreeMap::<String, AbortHandle>::new());
+            loop {
+                let wanted = sites();
+                self.of_sites.lock().retain(|domain, _| wanted.contains(domain));
+                stops.extract_if(.., |domain, _| !wanted.contains(domain)).for_each(|(_, stop)| stop.abort());
+                for domain in wanted.into_iter().filter(|domain| !self.is_listed(domain)) {
+                    stops.entry(domain).or_insert_with_key(|domain| {
+                        let slot = Slot::open(&self.config, Subject(vec![domain.clone()]));
+                        self.of_sites.lock().insert(domain.clone(), slot.clone());
+                        let (keeping, stop) = abortable(async move {
+                            // By then, the other peers know the domain too, and answer its challenge.
+                            sleep(2 * SITES_EVERY).await;
+                            self.keep(&slot, authority, others).await;
+                        });
+                        running.push(keeping);
+                        stop
+                    });
+                }
+                tokio::select! {
+                    Some(_) = running.next() => {}
+                    () = sleep(SITES_EVERY) => {}
+                }
+            }
+        };
+        tokio::join!(listed, of_sites);
+    }
+
+    fn is_listed(&self, domain: &str) -> bool {
+        let parent = domain.split_once('.').map(|(_, parent)| parent);
+        self.config.names.iter().any(|name| name == domain || name.strip_prefix("*.") == parent)
     }
 
     async fn keep(&self, slot: &Slot, authority: &Authority<'_>, others: &dyn OtherPeers) {

@@ -42,7 +42,10 @@ impl Certificates {
         let Ok(Question { directory, names, until, challenge }) = serde_json::from_value(question) else {
             return Value::Null;
         };
-        let Some(slot) = self.slots.iter().find(|slot| slot.subject.0 == names) else { return Value::Null };
+        let of_site = names.first().and_then(|name| self.of_sites.lock().get(name).cloned());
+        let Some(slot) = self.slots.iter().chain(&of_site).find(|slot| slot.subject.0 == names) else {
+            return Value::Null;
+        };
         challenge.into_iter().for_each(|(token, answer)| self.add_challenge(token, answer));
         slot.state.lock().is_shared = true;
         self.update_served();

@@ -19,7 +19,7 @@ use cluster_core::{
         consensus::Etag,
         datastore::{Snapshot, StoreError},
     },
-    tables::Tenants,
+    tables::{Tenants, stored},
     tenant::Day,
     tracker::InFlight,
 };
@@ -103,7 +103,7 @@ impl Found {
     fn without_size(&self) -> impl Iterator<Item = &Claim> {
         self.claims
             .iter()
-            .filter(|claim| claim.is_live() && claim.size.is_none() && !claim.owner.is_operator())
+            .filter(|claim| claim.is_live() && claim.size.is_none() && !claim.is_operators_pin())
     }
 }
 
@@ -113,10 +113,14 @@ fn stopped_at(row: &TrackerRow) -> Option<u64> {
 }
 
 impl ClaimUpkeep {
-    /// Runs the job. It does nothing until there is a tenant.
+    /// Runs the job. It does nothing until there is a tenant or a claim.
     pub fn run(self: Arc<Self>) -> BoxFuture<'static, ()> {
         Box::pin(async move {
-            while self.roster.rows().keys::<Tenants>().next().is_none() || !self.pinset.is_readable() {
+            let has_claims = || self.pinset.read(|store| Ok(stored::has_had_claims(&*store.snapshot()?)?));
+            while (self.roster.rows().keys::<Tenants>().next().is_none()
+                && !has_claims().await.unwrap_or(false))
+                || !self.pinset.is_readable()
+            {
                 sleep(SECOND).await;
             }
             let parts = [

@@ -90,10 +90,13 @@ impl Counterparts {
         cluster_runtime::blocking(move || answer(question)).await.map_err(call_failed)
     }
 
+    /// Returns whether strangers are kept out. Without a secret, trusting every peer means trusting whoever connects.
+    pub(crate) fn is_closed(&self) -> bool {
+        self.has_secret || !matches!(self.trust.effective(), Trust::Everyone)
+    }
+
     fn is_in(&self, audience: Audience, peer: &PeerId) -> bool {
-        // Without a secret, trusting every peer means trusting whoever connects.
-        let is_closed = self.has_secret || !matches!(self.trust.effective(), Trust::Everyone);
         audience == Audience::Open
-            || (is_closed && self.roster.is_writer(peer) && self.roster.is_admitted(peer))
+            || (self.is_closed() && self.roster.is_writer(peer) && self.roster.is_admitted(peer))
     }
 }

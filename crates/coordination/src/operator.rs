@@ -10,12 +10,12 @@ pub(crate) use token_uses::TokenUses;
 
 use crate::{
     Contact, Counterparts, OperatorConfig, Pinning, Pruning, Tables, Twins, any_block::read_block,
-    inventory::Inventory, own_pins, pages, pinset_reader::PinsetReader, roster::Roster,
+    inventory::Inventory, own_pins, pages, pinset_reader::PinsetReader, records::Records, roster::Roster,
 };
 use bytes::Bytes;
 use cluster_core::{
     Multiaddr, Pin, PinKey,
-    access::{Caller, Scopes},
+    access::{Caller, Rights},
     claims::Owner,
     pinset::removed::{self, Removed},
     ports::{
@@ -43,6 +43,7 @@ pub(crate) struct Operator {
     pub(crate) tables: Arc<Tables>,
     pub(crate) contact: Arc<Contact>,
     pub(crate) inventory: Arc<Inventory>,
+    pub(crate) records: Arc<Records>,
     pub(crate) counterparts: Arc<Counterparts>,
     pub(crate) twins: Arc<Twins>,
     pub(crate) trust: Arc<TrustSet>,
@@ -60,10 +61,10 @@ impl OperatorApi for Operator {
     fn create_token(
         &self,
         name: TokenName,
-        scopes: Scopes,
+        rights: Rights,
         lifetime: Option<Duration>,
     ) -> BoxFuture<'_, Result<Zeroizing<String>, ApiError>> {
-        Box::pin(tokens::create(&self.tables, name, scopes, lifetime))
+        Box::pin(tokens::create(&self.tables, name, rights, lifetime))
     }
 
     fn tokens(&self, tenant: Option<Owner>) -> BoxFuture<'_, Vec<KnownToken>> {

@@ -4,7 +4,10 @@ use crate::{Informers, IpfsWatch, MetricsBoard};
 use cluster_core::{
     ClusterSecret, Keypair, Multiaddr, PeerId, ReplicationFactors,
     planner::PlannerConfig,
-    ports::{Consensus, ContentSource, Datastore, HeadsExchange, IpfsConnector, Members, Network, Rpc},
+    ports::{
+        Consensus, ContentSource, Datastore, HeadsExchange, IpfsConnector, Members, Network, RecordRouting,
+        Rpc,
+    },
     tracker::InFlight,
     trust::TrustSet,
 };
@@ -76,8 +79,8 @@ pub struct PeerParts {
     pub ipfs: Arc<dyn IpfsConnector>,
     /// Supplies verified blocks from the other peers.
     pub others: Arc<dyn ContentSource>,
-    /// Resolves `/ipns/` paths for an embedded node. Kubo does that itself.
-    pub names: Option<Resolver>,
+    /// What names need.
+    pub names: NameParts,
     /// The daemon's last known identity.
     pub watch: IpfsWatch,
     /// Submits changes of a pin's tracking state to the pinset's writer thread.
@@ -98,6 +101,17 @@ pub struct PeerParts {
     /// Sequence number of the last batch committed to the store. Readers of the change feed watch it to learn
     /// of new changes.
     pub batches: watch::Receiver<u64>,
+}
+
+/// How a peer reaches DNS and the IPFS network.
+#[derive(Default)]
+pub struct NameParts {
+    /// Resolves names.
+    pub resolver: Resolver,
+    /// Whether it does so for the paths in requests too. Kubo does that itself.
+    pub resolves_paths: bool,
+    /// The network, if this peer is to announce records there.
+    pub routing: Option<Arc<dyn RecordRouting>>,
 }
 
 /// The settings of [`Contact`].

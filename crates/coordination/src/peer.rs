@@ -16,9 +16,11 @@ use crate::{
     health::Health,
     inventory::Inventory,
     membership::Departure,
+    naming::Naming,
     operator::{Operator, TokenUses},
     pinning::CompleteCopies,
     pinset_reader::PinsetReader,
+    records::Records,
     roster::Roster,
     status::{ClusterStatus, LocalStatus},
     tenancy::Tenancy,
@@ -54,6 +56,8 @@ pub struct Peer {
     pub counterparts: Arc<Counterparts>,
     /// Keeps pins, claims and usage in step.
     pub claim_upkeep: Arc<ClaimUpkeep>,
+    /// Publishes and follows names.
+    pub naming: Naming,
     operator: Operator,
     tenancy: Tenancy,
     adding: Adding,
@@ -180,7 +184,32 @@ impl Peer {
             in_flight: parts.in_flight.clone(),
             work: Default::default(),
         });
+        let records = Arc::new(Records {
+            roster: roster.clone(),
+            pinset: pinset.clone(),
+            tables: tables.clone(),
+            resolver: parts.names.resolver.clone(),
+            routing: parts.names.routing,
+            announced: Default::default(),
+        });
+        records.resolver.join(Arc::downgrade(&records) as _);
+        let adding = Adding { roster: roster.clone(), pinset: pinset.clone(), pinning: pinning.clone() };
+        let naming = Naming {
+            roster: roster.clone(),
+            pinset: pinset.clone(),
+            pinning: pinning.clone(),
+            tables: tables.clone(),
+            contact: contact.clone(),
+            status: status.clone(),
+            records: records.clone(),
+            adding: adding.clone(),
+            ipfs: parts.ipfs.clone(),
+            others: parts.others.clone(),
+            counterparts: counterparts.clone(),
+            state: Default::default(),
+        };
         let operator = Operator {
+            records,
             token_uses: TokenUses::open(&config.operator.audit_folder),
             counterparts: counterparts.clone(),
             contact: contact.clone(),
@@ -241,10 +270,10 @@ impl Peer {
             peername: config.peername,
             version: config.version,
         };
-        let adding = Adding { roster: roster.clone(), pinset: pinset.clone(), pinning: pinning.clone() };
         let go_repair =
             GoRepair { roster, pinset: pinset.clone(), consensus: parts.consensus, scratch: config.scratch };
-        let PeerParts { ipfs, names, informers, heads, .. } = parts;
+        let names = parts.names.resolves_paths.then_some(parts.names.resolver);
+        let PeerParts { ipfs, informers, heads, .. } = parts;
         Self {
             pinning,
             membership,
@@ -258,6 +287,7 @@ impl Peer {
             pruning,
             counterparts,
             claim_upkeep,
+            naming,
             operator,
             tenancy,
             adding,

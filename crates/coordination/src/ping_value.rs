@@ -40,6 +40,8 @@ pub struct PeerReport {
     pub(crate) guarded: u64,
     /// The digest of the tables whose rows are written with pins.
     pub(crate) with_pins: u64,
+    /// The digest of the public tables.
+    pub(crate) public: u64,
     /// The digest of all its rows, by which 0.3.0 compares them.
     pub(crate) facts: u32,
     /// Whether its IPFS daemon is an embedded node with an ID of its own.

@@ -36,6 +36,10 @@ pub enum Question {
     Awaited,
     /// About the tables. It and its answer are in Base64.
     Tables(String),
+    /// Has a key looked up on the IPFS network. Answered with its record in Base64 or `null`, and only to trusted peers.
+    FindRecord(String),
+    /// Has the stored record of a key announced. Answered with why that has failed or `null`, and only to trusted peers.
+    AnnounceRecord(String),
     /// For another part of the peer: see [`Counterparts`](crate::Counterparts).
     Counterpart {
         /// Says which part.

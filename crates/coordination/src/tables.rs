@@ -2,6 +2,7 @@
 
 mod dropping;
 mod exchanging;
+mod large;
 mod trusting;
 mod with_pins;
 
@@ -9,11 +10,11 @@ use crate::{Informers, IpfsWatch, MetricsBoard, pinset_reader::PinsetReader, ros
 use cluster_core::{
     Keypair, PeerId, access,
     ports::{Consensus, Network, cluster_api::ApiError},
-    tables::{Audience, KNOWN_TO_0_3, Rows, Table, Write, stored},
+    tables::{ALL, Audience, KNOWN_TO_0_3, Rows, Table, Write, comparing::Scope, stored},
     trust::TrustSet,
 };
 use cluster_runtime::{now, round};
-use futures_util::future::join3;
+use futures_util::future::{join, join3};
 use parking_lot::Mutex;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -115,8 +116,14 @@ impl Tables {
     }
 
     async fn stamp(&self, writes: Vec<Write>) -> Result<Rows, ApiError> {
-        self.require_known_to_all(writes.iter().map(|write| write.table_number() + 1).max().unwrap_or(0))
-            .await?;
+        // A peer that lacks a public row does no harm, so a Go peer that joins cannot keep names from being renewed.
+        let matters = |table: &usize| {
+            self.roster.is_raft || ALL.get(*table).is_none_or(|spec| spec.audience != Audience::Public)
+        };
+        self.require_known_to_all(
+            writes.iter().map(Write::table_number).filter(matters).max().map_or(0, |last| last + 1),
+        )
+        .await?;
         let (local, now) = (self.roster.local, now());
         self.pinset.read(move |store| Ok(stored::stamp(&*store.snapshot()?, writes, local, now)?)).await
     }
@@ -168,7 +175,8 @@ impl Tables {
                 tokio::time::sleep(COMPARE_EVERY).await;
             }
         };
-        join3(comparing, self.compare_with_pins(), self.drop_tombstones()).await;
+        let large = join(self.compare_large(Scope::WithPins), self.compare_large(Scope::Public));
+        join3(comparing, large, self.drop_tombstones()).await;
     }
 
     /// Hands the stored rows to the roster, if they have changed.

@@ -7,6 +7,7 @@ use cluster_core::{
     Pin, PinKey,
     access::{Caller, Scopes},
     claims::{Act, Owner, usage},
+    naming,
     ports::{
         BoxFuture, BoxStream, TenantApi,
         cluster_api::ApiError,
@@ -52,6 +53,10 @@ impl Tenancy {
         }
     }
 
+    async fn names_of(&self, name: Owner) -> Result<usize, ApiError> {
+        self.pinset.read(move |store| Ok(naming::read::labels(&*store.snapshot()?, &name)?.len())).await
+    }
+
     async fn account(&self, name: Owner) -> Result<Account, ApiError> {
         let tenant = existing(&self.roster.rows(), &name)?;
         let usage = self.pinset.usage(name.clone(), self.roster.members().len()).await?;
@@ -62,13 +67,14 @@ impl Tenancy {
 impl TenantApi for Tenancy {
     fn create(&self, name: Owner, edit: Edit) -> BoxFuture<'_, Result<Account, ApiError>> {
         Box::pin(async move {
-            let left = self.pinset.usage(name.clone(), 0).await?.pins;
+            let left =
+                self.pinset.usage(name.clone(), 0).await?.pins + self.names_of(name.clone()).await? as u64;
             let write = |known: &Rows| {
                 let impossible = |cause| Err(ApiError::Impossible { what: "create the tenant", cause });
                 match known.get::<Tenants>(&name) {
                     Some(Tenant { removed: None, .. }) => impossible(format!("there is one named {name}")),
                     Some(_) if left > 0 => impossible(format!(
-                        "{left} pins of the last {name} are still being removed; try again soon"
+                        "{left} pins or names of the last {name} are still being removed; try again soon"
                     )),
                     _ => {
                         let mut tenant = Tenant { created: now(), ..Tenant::default() };
@@ -99,9 +105,11 @@ impl TenantApi for Tenancy {
             // Another peer may have taken pins of which this one has not heard.
             let is_known = force || self.tables.get_all_rows().await;
             let pins = self.pinset.usage(name.clone(), 0).await?.pins;
+            let names = self.names_of(name.clone()).await?;
             let write = |known: &Rows| {
                 let tenant = Tenant { removed: Some(now()), ..existing(known, &name)? };
                 let doubt = match pins {
+                    _ if names > 0 => Some("it has names, whose keys would be deleted for good".to_owned()),
                     0 if is_known => None,
                     0 => Some("another peer may know of pins of it".to_owned()),
                     pins => Some(format!("it has {pins} {}", if pins == 1 { "pin" } else { "pins" })),
@@ -165,15 +173,15 @@ impl TenantApi for Tenancy {
     fn unpin_by_force(&self, key: PinKey, by: Caller) -> BoxFuture<'_, Result<Pin, ApiError>> {
         Box::pin(async move {
             let claims = self.pinset.claims_on(key.clone(), None).await?;
-            let live = claims.into_iter().filter(|claim| claim.is_live() && !claim.owner.is_operator());
+            let live = claims.into_iter().filter(|claim| claim.is_live() && !claim.is_operators_pin());
             let ended = BTreeMap::from_iter(live.map(|claim| (claim.owner, claim.pin)));
             if ended.is_empty() || by.tenant.is_some() {
                 return self.pinning.unpin(key, Default::default(), None, by).await;
             }
-            by.check(Scopes::ADMIN, "end the pins of tenants")?;
+            by.check(Scopes::ADMIN, "end the pins of tenants and names")?;
             let pin = self.pinning.act_on(key, Act::Force).await?;
             self.pinning.audit.record_pin(&by, "unpin", &pin);
-            for (owner, pin) in ended {
+            for (owner, pin) in ended.into_iter().filter(|(owner, _)| !owner.is_operator()) {
                 let operator =
                     Caller { name: Some("operator".into()), tenant: Some(owner), ..Caller::default() };
                 self.pinning.audit.record_pin(&operator, "unpin", &pin);

@@ -2,7 +2,7 @@
 
 use crate::{
     Pin, ReplicationFactors, UnixMillis,
-    claims::Owner,
+    claims::{Label, Owner},
     pinset::{RowReader, RowWriter},
     tables::Row,
 };
@@ -25,7 +25,9 @@ impl Scopes {
     pub const UNPIN: Self = Self(4);
     /// All else. Whoever has it has the other scopes too.
     pub const ADMIN: Self = Self(8);
-    /// All scopes.
+    /// Publish and roll back one name, which the token names.
+    pub const PUBLISH: Self = Self(16);
+    /// All scopes that reach beyond one name.
     pub const ALL: Self = Self(15);
 
     const NAMED: [(Self, &str); 4] =
@@ -56,9 +58,41 @@ impl FromStr for Scopes {
     fn from_str(list: &str) -> Result<Self, String> {
         list.split(',').map(str::trim).try_fold(Self(0), |all, name| {
             let scope = Self::NAMED.iter().find(|(_, known)| *known == name);
-            let unknown = || format!("{name:?} is no scope: choose among read, pin, unpin and admin");
+            let unknown =
+                || format!("{name:?} is no scope: choose among read, pin, unpin and admin, or publish:NAME");
             Ok(all | scope.ok_or_else(unknown)?.0)
         })
+    }
+}
+
+/// What a new token is to allow, as in `read,publish:blog`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Rights {
+    /// The scopes.
+    pub scopes: Scopes,
+    /// The name for [`Scopes::PUBLISH`].
+    pub publishes: Option<Label>,
+}
+
+impl FromStr for Rights {
+    type Err = String;
+
+    fn from_str(list: &str) -> Result<Self, String> {
+        let (mut scopes, mut publishes) = (Scopes(0), None);
+        for word in list.split(',') {
+            scopes = scopes
+                | match word.trim().strip_prefix("publish:") {
+                    None => word.parse()?,
+                    Some(_) if publishes.is_some() => {
+                        return Err("a token can be limited to only one name".to_owned());
+                    }
+                    Some(label) => {
+                        publishes = Some(label.parse::<Label>().map_err(|error| error.to_string())?);
+                        Scopes::PUBLISH
+                    }
+                };
+        }
+        Ok(Self { scopes, publishes })
     }
 }
 
@@ -73,11 +107,13 @@ pub struct Caller {
     pub scopes: Scopes,
     /// The tenant whose token it is. The scopes then reach only to what is that tenant's.
     pub tenant: Option<Owner>,
+    /// The name for [`Scopes::PUBLISH`].
+    pub publishes: Option<Label>,
 }
 
 impl Default for Caller {
     fn default() -> Self {
-        Self { name: None, is_token: false, scopes: Scopes::ALL, tenant: None }
+        Self { name: None, is_token: false, scopes: Scopes::ALL, tenant: None, publishes: None }
     }
 }
 
@@ -122,25 +158,37 @@ pub struct Grant {
     pub expires: Option<UnixMillis>,
     /// The tenant whose token it is.
     pub tenant: Option<Owner>,
+    /// The name for [`Scopes::PUBLISH`].
+    pub publishes: Option<Label>,
 }
 
 impl Row for Grant {
     fn encode(&self) -> Vec<u8> {
-        // 0.3.0 cannot read version 2. Otherwise it would take a tenant's token for the operator's.
-        let row = RowWriter::new(if self.tenant.is_some() { 2 } else { 1 });
+        // 0.3.0 reads only version 1. Otherwise it would take a tenant's token for the operator's.
+        let row = match &self.publishes {
+            Some(label) => RowWriter::new(3).bytes(label.as_str().as_bytes()),
+            None => RowWriter::new(if self.tenant.is_some() { 2 } else { 1 }),
+        };
         let row = row.raw(&self.hash).byte(self.scopes.0).int(self.created.0);
         let tenant = self.tenant.as_ref().map_or("", Owner::as_str);
         row.int(self.expires.map_or(0, |at| at.0)).raw(tenant.as_bytes()).finish()
     }
 
     fn decode(row: &[u8]) -> Option<Self> {
-        let version = *row.first().filter(|version| (1..=2).contains(*version))?;
+        let version = *row.first().filter(|version| (1..=3).contains(*version))?;
         let mut row = RowReader::new(row, version)?;
+        let publishes = if version == 3 { Label::read(row.bytes()?) } else { None };
         let (hash, scopes) = (row.fixed(32)?.try_into().ok()?, Scopes(row.byte()?));
         let (created, expires) = (UnixMillis(row.int()?), row.int()?);
-        let tenant =
-            if version == 2 { Some(std::str::from_utf8(row.rest()).ok()?.parse().ok()?) } else { None };
-        Some(Self { hash, scopes, created, expires: (expires > 0).then_some(UnixMillis(expires)), tenant })
+        let tenant = Some(Owner::read(row.rest())?).filter(|owner| !owner.is_operator());
+        Some(Self {
+            hash,
+            scopes,
+            created,
+            expires: (expires > 0).then_some(UnixMillis(expires)),
+            tenant,
+            publishes,
+        })
     }
 }
 

@@ -2,8 +2,9 @@
 
 use crate::{
     Pin, PinKey,
+    naming::Name,
     tables::{
-        Change,
+        Change, Row,
         comparing::{Answer, Question},
     },
 };
@@ -22,6 +23,9 @@ pub fn tables(bytes: &[u8]) {
     }
     if let Some(answer) = Answer::decode(bytes) {
         assert_eq!(Answer::decode(&answer.encode()), Some(answer));
+    }
+    if let Some(name) = Name::decode(bytes) {
+        assert_eq!(Name::decode(&name.encode()), Some(name));
     }
     if let Some(change) = Change::decode(bytes) {
         assert_eq!(Change::decode(&change.encode()), Some(change));

@@ -22,6 +22,7 @@ pub mod invitation;
 pub mod metric;
 pub mod monitor;
 pub mod named;
+pub mod naming;
 pub mod pasted;
 pub mod pin;
 pub mod pinset;

@@ -32,6 +32,8 @@ pub enum Audience {
     Guarded = 1,
     /// The same peers, for rows that are written together with pins. There may be millions, so they are not kept in memory.
     WithPins = 2,
+    /// Every peer of this suite, for rows that are too many to be kept in memory.
+    Public = 3,
 }
 
 /// What becomes of the mark that a row was deleted.

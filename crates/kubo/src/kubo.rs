@@ -9,6 +9,7 @@ mod pin_add;
 mod pin_ls;
 mod pin_rm;
 mod pin_update;
+mod records;
 mod resolve;
 mod swarm;
 mod verify;

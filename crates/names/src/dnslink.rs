@@ -2,7 +2,7 @@
 
 use crate::{Domain, IpnsName, name::Start};
 use cluster_core::ports::{BoxFuture, content::SourceError};
-use std::{collections::HashMap, str::FromStr, time::Duration};
+use std::{collections::HashMap, net::IpAddr, str::FromStr, time::Duration};
 
 /// Longer records are ignored, so that the cache of names stays small.
 const MAX_RECORD: usize = 4096;
@@ -14,6 +14,18 @@ pub type TxtRecord = (Vec<u8>, Duration);
 pub trait Dns: Send + Sync + 'static {
     /// Returns the TXT records of a fully qualified name. A name that does not exist has none.
     fn texts(&self, name: String) -> BoxFuture<'_, Result<Vec<TxtRecord>, SourceError>>;
+
+    /// Returns the IP addresses of a fully qualified name, as far as they can be found.
+    fn addresses(&self, _name: String) -> BoxFuture<'_, Vec<IpAddr>> {
+        Box::pin(async { Vec::new() })
+    }
+}
+
+/// No name exists.
+impl Dns for () {
+    fn texts(&self, _: String) -> BoxFuture<'_, Result<Vec<TxtRecord>, SourceError>> {
+        Box::pin(async { Ok(Vec::new()) })
+    }
 }
 
 /// Links that count instead of those in DNS. They are read from `<domain>:<path>,…`.

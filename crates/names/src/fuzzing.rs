@@ -1,6 +1,6 @@
 //! The fuzz targets. Any panic is a bug.
 
-use crate::{Denylist, FixedLinks, IpnsName, IpnsRecord, dnslink, record};
+use crate::{Denylist, FixedLinks, IpnsName, IpnsRecord, dnslink, key_file, record};
 use cluster_core::UnixMillis;
 use libp2p_identity::Keypair;
 use std::time::Duration;
@@ -11,7 +11,7 @@ pub type Target = (&'static str, fn(&[u8]));
 /// All fuzz targets in this crate.
 pub const TARGETS: [Target; 1] = [("names", names)];
 
-/// Reads the bytes as a record, as the signed data of a record, as a TXT record, as a name and as a denylist.
+/// Reads the bytes as a record, as the signed data of a record, as a key, as a TXT record, as a name and as a denylist.
 fn names(bytes: &[u8]) {
     let Ok(key) = Keypair::ed25519_from_bytes([7; 32]) else { return };
     let name = key.public().to_peer_id();
@@ -19,6 +19,11 @@ fn names(bytes: &[u8]) {
     // Anybody can sign anything.
     if bytes.first().is_some_and(|first| !first.is_ascii()) {
         _ = IpnsRecord::verify(name, &record::signed(&key, bytes.to_vec()), UnixMillis(0));
+    }
+    if let Ok(secret) = key_file::read(bytes)
+        && let Ok(pem) = key_file::to_pem(&secret)
+    {
+        assert!(key_file::read(pem.as_bytes()).is_ok());
     }
     _ = dnslink::choose(&[(bytes.to_vec(), Duration::ZERO)]);
     let text = String::from_utf8_lossy(bytes);

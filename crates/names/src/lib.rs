@@ -5,6 +5,7 @@ mod dnslink;
 #[cfg(feature = "fuzzing")]
 #[doc(hidden)]
 pub mod fuzzing;
+pub mod key_file;
 mod name;
 mod record;
 mod record_store;
@@ -16,5 +17,5 @@ pub use dnslink::{BadLink, Dns, FixedLinks, TxtRecord};
 pub use name::{Domain, IpnsName, NotAName};
 pub use record::{IpnsRecord, RecordError};
 pub use record_store::{KeepError, RecordStore};
-pub use resolver::{NameError, NameSources, Resolved, Resolver};
+pub use resolver::{ClusterNames, NameError, NameSources, Resolved, Resolver};
 pub use routing::{FoundPeer, PublicRouting};

@@ -86,7 +86,10 @@ fn as_bytes<S: Serializer>(bytes: &[u8], to: S) -> Result<S::Ok, S::Error> {
 /// Makes a record of version 2 around any `data`.
 pub(crate) fn signed(key: &Keypair, data: Vec<u8>) -> Vec<u8> {
     let signature = key.sign(&[SIGNED_PREFIX, &data].concat()).unwrap_or_default();
-    Entry { public_key: key.public().encode_protobuf(), signature, data, ..Entry::default() }.encode_to_vec()
+    // A short key is its own name.
+    let public_key = Some(key.public().encode_protobuf())
+        .filter(|public| public != key.public().to_peer_id().as_ref().digest());
+    Entry { public_key: public_key.unwrap_or_default(), signature, data, ..Entry::default() }.encode_to_vec()
 }
 
 impl IpnsRecord {
@@ -110,16 +113,26 @@ impl IpnsRecord {
         {
             return Err(RecordError::Signature);
         }
+        let record = Self::of_entry(name, bytes, &entry)?;
+        if record.valid_until() <= now { Err(RecordError::Expired) } else { Ok(record) }
+    }
+
+    /// Reads a record that a trusted peer has verified. It may have expired.
+    pub fn stored(name: PeerId, bytes: &[u8]) -> Option<Self> {
+        Self::of_entry(name, bytes, &Entry::decode(bytes).ok()?).ok()
+    }
+
+    fn of_entry(name: PeerId, bytes: &[u8], entry: &Entry) -> Result<Self, RecordError> {
         let data: Data<'_> =
             serde_ipld_dagcbor::from_slice(&entry.data).map_err(|_| RecordError::Malformed)?;
-        let Entry { ttl, ref value, sequence, ref validity, validity_type, .. } = entry;
+        let Entry { ttl, ref value, sequence, ref validity, validity_type, .. } = *entry;
         let has_v1 = !value.is_empty() || !entry.signature_v1.is_empty();
         if has_v1 && data != (Data { ttl, value, sequence, validity, validity_type }) {
             return Err(RecordError::Inconsistent);
         }
         let validity = str::from_utf8(data.validity).ok().filter(|_| data.validity_type == 0);
         let valid_until = validity.and_then(|text| OffsetDateTime::parse(text, &Rfc3339).ok());
-        let record = Self {
+        Ok(Self {
             name,
             bytes: Bytes::copy_from_slice(bytes),
             // Early records held a binary CID.
@@ -128,11 +141,26 @@ impl IpnsRecord {
             sequence: data.sequence,
             valid_until: valid_until.ok_or(RecordError::Malformed)?,
             ttl: Duration::from_nanos(data.ttl),
-        };
-        if record.valid_until() <= now { Err(RecordError::Expired) } else { Ok(record) }
+        })
     }
 
-    /// Makes the bytes of a record. A peer has no keys for names, so this serves tests. `valid_until` is in RFC 3339.
+    /// Signs a record that leads to `cid`.
+    pub fn issue(key: &Keypair, cid: &Cid, sequence: u64, until: UnixMillis, ttl: Duration) -> Option<Self> {
+        // With all nine decimals, as some readers expect.
+        let form = time::macros::format_description!(
+            "[year]-[month]-[day]T[hour]:[minute]:[second].[subsecond digits:9]Z"
+        );
+        let until = OffsetDateTime::from_unix_timestamp_nanos(i128::from(until.0) * 1_000_000)
+            .ok()?
+            .format(form)
+            .ok()?;
+        Self::stored(
+            key.public().to_peer_id(),
+            &Self::sign(key, &format!("/ipfs/{cid}"), sequence, &until, ttl),
+        )
+    }
+
+    /// Makes the bytes of a record. `valid_until` is in RFC 3339.
     pub fn sign(key: &Keypair, value: &str, sequence: u64, valid_until: &str, ttl: Duration) -> Vec<u8> {
         let (value, validity, ttl) = (value.as_bytes(), valid_until.as_bytes(), ttl.as_nanos() as u64);
         let data = Data { ttl, value, sequence, validity, validity_type: 0 };
@@ -142,6 +170,11 @@ impl IpnsRecord {
     /// Returns whether this record replaces `other`, a record of the same name.
     pub fn is_newer_than(&self, other: &Self) -> bool {
         (self.sequence, self.valid_until) > (other.sequence, other.valid_until)
+    }
+
+    /// Picks the one that replaces the others, among records of one name.
+    pub fn newest(records: impl IntoIterator<Item = Self>) -> Option<Self> {
+        records.into_iter().reduce(|best, next| if next.is_newer_than(&best) { next } else { best })
     }
 
     /// Returns the key whose name it is.
@@ -157,6 +190,16 @@ impl IpnsRecord {
     /// Returns the path that the name stands for. It has not been checked.
     pub fn value(&self) -> &str {
         &self.value
+    }
+
+    /// Returns the CID, if the path is no more than that.
+    pub fn cid(&self) -> Option<Cid> {
+        self.value.strip_prefix("/ipfs/")?.trim_end_matches('/').parse().ok()
+    }
+
+    /// Returns the sequence number.
+    pub fn sequence(&self) -> u64 {
+        self.sequence
     }
 
     /// Returns when the record expires.

@@ -25,7 +25,7 @@ pub enum KeepError {
 }
 
 /// The stored records.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct RecordStore {
     folder: PathBuf,
     records: RwLock<HashMap<PeerId, IpnsRecord>>,
@@ -58,6 +58,10 @@ impl RecordStore {
 
     pub(crate) fn get(&self, name: &PeerId, now: UnixMillis) -> Option<IpnsRecord> {
         self.records.read().get(name).filter(|record| record.valid_until() > now).cloned()
+    }
+
+    pub(crate) fn all(&self) -> Vec<IpnsRecord> {
+        self.records.read().values().cloned().collect()
     }
 
     /// Blocks until the record is on disk.

@@ -7,16 +7,36 @@ pub use sources::NameSources;
 
 use crate::{Denylist, Domain, IpnsName, IpnsRecord, KeepError, name::Start};
 use cache::Cache;
-use cluster_core::{PeerId, ports::content::LongCid};
+use cluster_core::{
+    PeerId,
+    naming::Assignment,
+    ports::{BoxFuture, content::LongCid},
+};
 use cluster_runtime::now;
 use sources::Answer;
-use std::{sync::Arc, time::Duration};
+use std::{
+    net::IpAddr,
+    sync::{Arc, OnceLock, Weak},
+    time::Duration,
+};
 
 /// How many names a chain may have. They can form a cycle.
 const MAX_CHAIN: usize = 32;
 
 /// How long following a whole chain may take.
 const CHAIN_LIMIT: Duration = Duration::from_secs(90);
+
+/// The records and domains that the peers of a cluster share.
+pub trait ClusterNames: Send + Sync + 'static {
+    /// Reads the newest record of a key from this peer's store.
+    fn record(&self, key: PeerId) -> BoxFuture<'_, Option<IpnsRecord>>;
+
+    /// Returns which name is served under a domain. Does not block.
+    fn assignment(&self, domain: &Domain) -> Option<Assignment>;
+
+    /// Passes a record on to the other peers, if this peer may.
+    fn share(&self, record: IpnsRecord) -> BoxFuture<'_, ()>;
+}
 
 /// Resolves IPNS names and domains.
 #[derive(Clone)]
@@ -25,7 +45,22 @@ pub struct Resolver {
     asks_strangers: bool,
     denylist: Denylist,
     cache: Option<Arc<Cache>>,
+    cluster: Arc<OnceLock<Weak<dyn ClusterNames>>>,
 }
+
+/// Knows only what its cluster shares.
+impl Default for Resolver {
+    fn default() -> Self {
+        Self::new(NameSources {
+            records: Default::default(),
+            fixed: Default::default(),
+            dns: Arc::new(()),
+            public: None,
+        })
+    }
+}
+
+type FindRecord<'a> = dyn Fn(PeerId) -> BoxFuture<'a, Result<IpnsRecord, NameError>> + Sync + 'a;
 
 /// The content that a name stands for.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -64,12 +99,27 @@ pub enum NameError {
 impl Resolver {
     /// Makes the resolver for the operator's requests. It always asks anew, also the public network if there is one.
     pub fn new(sources: NameSources) -> Self {
-        Self { sources: Arc::new(sources), asks_strangers: true, denylist: Denylist::default(), cache: None }
+        Self {
+            sources: Arc::new(sources),
+            asks_strangers: true,
+            denylist: Denylist::default(),
+            cache: None,
+            cluster: Arc::default(),
+        }
+    }
+
+    /// Adds the cluster to the sources of this resolver and of its clones.
+    pub fn join(&self, cluster: Weak<dyn ClusterNames>) {
+        _ = self.cluster.set(cluster);
+    }
+
+    fn cluster(&self) -> Option<Arc<dyn ClusterNames>> {
+        self.cluster.get()?.upgrade()
     }
 
     /// Makes a resolver for requests that anybody can send. It caches, limits its lookups, and obeys `denylist`.
     pub fn for_visitors(&self, denylist: Denylist, asks_strangers: bool) -> Self {
-        Self { sources: self.sources.clone(), asks_strangers, denylist, cache: Some(Arc::default()) }
+        Self { asks_strangers, denylist, cache: Some(Arc::default()), ..self.clone() }
     }
 
     /// Resolves `/ipns/<name>/<path>` as far as names go.
@@ -77,11 +127,29 @@ impl Resolver {
     /// # Errors
     /// When a name of the chain leads nowhere, or is denied.
     pub async fn resolve(&self, name: &IpnsName, path: &[u8]) -> Result<Resolved, NameError> {
-        let followed = tokio::time::timeout(CHAIN_LIMIT, Box::pin(self.follow(name, path))).await;
+        self.resolve_with(name, path, &|key| Box::pin(self.record(key))).await
+    }
+
+    /// Like [`Resolver::resolve`], with the caller's own way to find records.
+    ///
+    /// # Errors
+    /// The same.
+    pub async fn resolve_with(
+        &self,
+        name: &IpnsName,
+        path: &[u8],
+        find: &FindRecord<'_>,
+    ) -> Result<Resolved, NameError> {
+        let followed = tokio::time::timeout(CHAIN_LIMIT, Box::pin(self.follow(name, path, find))).await;
         followed.unwrap_or_else(|_| Err(NameError::NoAnswer(name.clone())))
     }
 
-    async fn follow(&self, first: &IpnsName, path: &[u8]) -> Result<Resolved, NameError> {
+    async fn follow(
+        &self,
+        first: &IpnsName,
+        path: &[u8],
+        find: &FindRecord<'_>,
+    ) -> Result<Resolved, NameError> {
         let (mut name, mut path, mut ttl) = (first.clone(), path.to_vec(), Duration::MAX);
         for _ in 0..MAX_CHAIN {
             if self.denylist.denies_name(&name, &path) {
@@ -90,7 +158,7 @@ impl Resolver {
             let (value, own_ttl) = match &name {
                 IpnsName::Domain(domain) => self.link(domain).await?,
                 IpnsName::Key(key) => {
-                    let record = self.record(*key).await?;
+                    let record = find(*key).await?;
                     (record.value().to_owned(), record.ttl(now()))
                 }
             };
@@ -106,11 +174,35 @@ impl Resolver {
         Err(NameError::Endless(first.clone()))
     }
 
+    /// Returns which name the cluster serves under a domain.
+    pub fn assignment(&self, domain: &Domain) -> Option<Assignment> {
+        self.cluster()?.assignment(domain)
+    }
+
+    /// Returns the path that a domain stands for, and its TTL.
+    ///
+    /// # Errors
+    /// As [`Resolver::dnslink`], unless the cluster serves a name under it.
+    pub async fn link(&self, domain: &Domain) -> Result<(String, Duration), NameError> {
+        let Some(Assignment { key, rests_on_dns }) = self.assignment(domain) else {
+            return self.dnslink(domain).await;
+        };
+        let in_dns = if rests_on_dns { self.dnslink(domain).await.ok() } else { None };
+        Ok(in_dns.unwrap_or_else(|| (format!("/ipns/{}", IpnsName::Key(key)), sources::FIXED_TTL)))
+    }
+
+    /// Returns the IP addresses of a domain, as far as they can be found.
+    pub async fn addresses(&self, domain: &Domain) -> Vec<IpAddr> {
+        tokio::time::timeout(sources::DNS_LIMIT, self.sources.dns.addresses(format!("{domain}.")))
+            .await
+            .unwrap_or_default()
+    }
+
     /// Returns the path in the DNSLink of a domain, and its TTL.
     ///
     /// # Errors
     /// When there is none, or the name servers do not answer.
-    pub async fn link(&self, domain: &Domain) -> Result<(String, Duration), NameError> {
+    pub async fn dnslink(&self, domain: &Domain) -> Result<(String, Duration), NameError> {
         if let Some(link) = self.sources.fixed_link(domain) {
             return Ok(link);
         }
@@ -127,7 +219,7 @@ impl Resolver {
     /// # Errors
     /// When there is none, or the key is denied.
     pub async fn record(&self, key: PeerId) -> Result<IpnsRecord, NameError> {
-        let (name, stored) = (IpnsName::Key(key), self.sources.records.get(&key, now()));
+        let (name, stored) = (IpnsName::Key(key), self.stored(key).await);
         if self.denylist.denies_name(&name, b"") {
             return Err(NameError::Denied(name));
         }
@@ -140,12 +232,33 @@ impl Resolver {
         }
     }
 
-    /// Stores a record. When this succeeds, it is on disk.
+    async fn stored(&self, key: PeerId) -> Option<IpnsRecord> {
+        let shared = async { self.cluster()?.record(key).await }.await;
+        IpnsRecord::newest(shared.into_iter().chain(self.sources.records.get(&key, now())))
+    }
+
+    /// Lists the records that this peer was sent. Some may have expired.
+    pub fn given(&self) -> Vec<IpnsRecord> {
+        self.sources.records.all()
+    }
+
+    /// Stores a record, and passes it on to the other peers. When this succeeds, it is on disk.
     ///
     /// # Errors
     /// When it is not the newest, or there is no room.
     pub async fn keep(&self, record: IpnsRecord) -> Result<(), KeepError> {
-        self.sources.keep(record).await
+        if self
+            .stored(record.name())
+            .await
+            .is_some_and(|known| known != record && !record.is_newer_than(&known))
+        {
+            return Err(KeepError::Outdated);
+        }
+        self.sources.keep(record.clone()).await?;
+        if let Some(cluster) = self.cluster() {
+            cluster.share(record).await;
+        }
+        Ok(())
     }
 
     async fn ask(&self, name: &IpnsName, is_stored: bool) -> Answer {

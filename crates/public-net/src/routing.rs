@@ -114,7 +114,7 @@ impl Routing {
         };
         let (of_servers, of_routers) = join(lookup, of_routers.take_until(enough).collect::<Vec<_>>()).await;
         let all = of_servers.iter().map(|(_, record)| record.clone()).chain(of_routers);
-        let newest = all.reduce(|best, next| if next.is_newer_than(&best) { next } else { best })?;
+        let newest = IpnsRecord::newest(all)?;
         let stale = of_servers.into_iter().filter(|(_, record)| newest.is_newer_than(record));
         tokio::spawn(put(self.dht.clone(), stale.filter_map(|(server, _)| server).collect(), newest.clone()));
         Some(newest)

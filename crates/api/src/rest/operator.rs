@@ -17,7 +17,7 @@ use cluster_api_types::{
 use cluster_core::{
     PinKey,
     access::Scopes,
-    claims::Owner,
+    claims::{Label, Owner},
     go_duration,
     ports::{
         cluster_api::ApiError,
@@ -37,7 +37,7 @@ pub(crate) async fn get_session(Cluster(api): Cluster, head: Parts) -> Answer {
         name: by.name.as_deref().unwrap_or_default().to_owned(),
         token: by.is_token,
         tenant: text_of(by.tenant),
-        scopes: names(if by.scopes.allow(Scopes::ADMIN) { Scopes::ALL } else { by.scopes }),
+        scopes: names(if by.scopes.allow(Scopes::ADMIN) { Scopes::ALL } else { by.scopes }, by.publishes),
         has_password: head.extensions.get::<HasPassword>().is_some(),
         gateway: api.operator()?.gateway().await.map(|address| address.to_string()).unwrap_or_default(),
         gateway_url: api.operator()?.gateway_url().unwrap_or_default().to_owned(),
@@ -60,7 +60,7 @@ pub(crate) async fn list_tokens(Cluster(api): Cluster, head: Parts) -> Answer {
     let tokens = api.operator()?.tokens(token_in(&head)?.tenant).await;
     let tokens = tokens.into_iter().map(|KnownToken { name, grant, last_used }| TokenInfo {
         name,
-        scopes: names(grant.scopes),
+        scopes: names(grant.scopes, grant.publishes),
         created: grant.created.into(),
         expires: grant.expires.map(Timestamp::from).unwrap_or_default(),
         expired: grant.expires.is_some_and(|end| end <= now()),
@@ -148,8 +148,13 @@ fn text_of(tenant: Option<Owner>) -> String {
     tenant.map(|tenant| tenant.to_string()).unwrap_or_default()
 }
 
-fn names(scopes: Scopes) -> Vec<String> {
-    scopes.names().into_iter().map(str::to_owned).collect()
+fn names(scopes: Scopes, publishes: Option<Label>) -> Vec<String> {
+    scopes
+        .names()
+        .into_iter()
+        .map(str::to_owned)
+        .chain(publishes.map(|label| format!("publish:{label}")))
+        .collect()
 }
 
 fn secret(value: &impl serde::Serialize) -> Reply {

@@ -1,8 +1,8 @@
 //! The table of all endpoints of the REST API (reference/rest-api.md#endpoints).
 
 use super::{
-    add, bulk, cluster::Cluster, content, editing, errors, events, health, history, openapi, operator, peers,
-    pins, repairs, statuses, tenants, web_page,
+    add, bulk, cluster::Cluster, content, editing, errors, events, health, history, names, openapi, operator,
+    peers, pins, repairs, statuses, tenants, web_page,
 };
 use crate::server::{
     admission::{ForTenants, Permission, token},
@@ -17,6 +17,12 @@ use std::sync::Arc;
 /// Returns the table of endpoints. A change of a pin is checked once more where it is made.
 pub(crate) fn table() -> Vec<Endpoint<Arc<dyn ClusterApi>>> {
     let uploads = add::Uploads::default();
+    let post_upload = {
+        let uploads = uploads.clone();
+        move |cluster: Cluster, request: Request| names::post_upload(cluster, uploads.clone(), request)
+    };
+    let [publish, read_or_publish] =
+        [Scopes::PIN, Scopes::READ].map(|scope| Permission::AnyOf(scope | Scopes::PUBLISH));
     let post_add = move |cluster: Cluster, request: Request| add::post_add(cluster, uploads.clone(), request);
     let post_token = async |request: Request| token::post_token(&request, errors::answer);
     let get_openapi = async || Reply::new(openapi::document(&table()).to_string().into());
@@ -43,7 +49,8 @@ pub(crate) fn table() -> Vec<Endpoint<Arc<dyn ClusterApi>>> {
         delete("/pins/ipld/{*path}", Permission::UNPIN, pins::delete_path).operation("unpinIpldPath"),
         get("/totals", Permission::READ, health::get_totals).operation("getTotals"),
         get("/events", Permission::READ, events::list_events).operation("listEvents"),
-        get("/session", Permission::LOGIN, operator::get_session).operation("getSession"),
+        get("/session", Permission::AnyOf(Scopes::ALL | Scopes::PUBLISH), operator::get_session)
+            .operation("getSession"),
         get("/tokens", Permission::ADMIN, operator::list_tokens).operation("listTokens"),
         post("/tokens/{name}", Permission::ADMIN, operator::post_token).operation("createToken"),
         delete("/tokens/{name}", Permission::ADMIN, operator::delete_token).operation("revokeToken"),
@@ -58,6 +65,24 @@ pub(crate) fn table() -> Vec<Endpoint<Arc<dyn ClusterApi>>> {
         delete("/tenants/{name}/tokens/{token}", Permission::ADMIN, operator::delete_token)
             .operation("revokeTenantToken"),
         get("/usage", Permission::READ, tenants::list_usage).operation("listUsage"),
+        get("/names", Permission::READ, names::list_names).operation("listNames"),
+        get("/names/{name}", read_or_publish, names::get_name).operation("getName"),
+        patch("/names/{name}", Permission::UNPIN, names::patch_name).operation("editName"),
+        delete("/names/{name}", Permission::ADMIN, names::delete_name).operation("removeName"),
+        get("/names/{name}/blocks", publish, names::list_blocks).operation("listNameBlocks"),
+        post("/names/{name}/publish", publish, names::post_version).operation("publish"),
+        post("/names/{name}/upload", publish, post_upload).operation("publishUpload").body(Streamed),
+        post("/names/{name}/rollback", publish, names::post_rollback).operation("rollBack"),
+        post("/names/{name}/export", Permission::ADMIN, names::post_export).operation("exportKey"),
+        post("/names/{name}/import", Permission::ADMIN, names::post_import)
+            .operation("importKey")
+            .body(Whole),
+        post("/names/{name}/domains/{domain}", Permission::ADMIN, names::post_domain).operation("addDomain"),
+        delete("/names/{name}/domains/{domain}", Permission::ADMIN, names::delete_domain)
+            .operation("removeDomain"),
+        get("/follows", Permission::READ, names::get_name).operation("getFollowed"),
+        post("/follows", Permission::PIN, names::post_follow).operation("follow"),
+        delete("/follows", Permission::UNPIN, names::delete_follow).operation("unfollow"),
     ];
     let mut shared = vec![
         get("/id", Permission::READ, peers::get_id).operation("getId"),

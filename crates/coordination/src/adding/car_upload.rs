@@ -21,6 +21,8 @@ struct Car {
     root_block: Option<Block>,
     /// Total size of the blocks so far, in bytes.
     bytes: u64,
+    /// Whether the last block is the root if the header names none.
+    may_end_with_root: bool,
 }
 
 impl Car {
@@ -28,6 +30,7 @@ impl Car {
     fn root(&self) -> Result<Option<LongCid>, ApiError> {
         match self.reader.roots() {
             None => Ok(None),
+            Some([]) if self.may_end_with_root => Ok(None),
             Some([root]) => Ok(Some(*root)),
             Some(_) => Err(malformed("only CAR files with a single root are supported")),
         }
@@ -41,7 +44,13 @@ impl Upload {
             match (piece?, &mut car) {
                 (AddPiece::File { path, .. }, None) => {
                     let reader = CarReader::new(MAX_BLOCK);
-                    car = Some(Car { path, reader, root_block: None, bytes: 0 });
+                    car = Some(Car {
+                        path,
+                        reader,
+                        root_block: None,
+                        bytes: 0,
+                        may_end_with_root: self.wish.is_version,
+                    });
                 }
                 (AddPiece::File { .. }, Some(_)) => {
                     return Err(malformed("only one CAR file can be added at a time"));
@@ -60,7 +69,8 @@ impl Upload {
         }
         let Some(car) = car else { return Ok(()) };
         let root = car.root()?;
-        let Car { path, reader, root_block, bytes } = car;
+        let Car { path, reader, root_block, bytes, .. } = car;
+        let root = root.or(root_block.as_ref().map(|last| last.cid));
         reader.finish().map_err(malformed)?;
         let root = root.ok_or_else(|| malformed("the CAR file has no header"))?;
         let inlined = cid_format::inlined(&root).map(<[u8]>::to_vec);
@@ -86,6 +96,8 @@ impl Upload {
             }
             if root == Some(block.cid) {
                 car.root_block = Some(block);
+            } else if root.is_none() {
+                self.send(car.root_block.replace(block)).await?;
             } else {
                 self.send([block]).await?;
             }

@@ -81,6 +81,9 @@ impl Upload {
             let quota = self.adding.roster.tenant(&owner)?.quota;
             quota.check_pins(self.adding.pinset.usage(owner, 0).await?.pins)?;
         }
+        if let Some(pin) = self.wish.beside {
+            self.join_holders(&pin).await?;
+        }
         match self.wish.format {
             AddFormat::Files => self.add_files(&options, pieces).await?,
             AddFormat::Car => self.add_car(pieces).await?,
@@ -295,6 +298,9 @@ impl Upload {
     /// Waits for the receivers to store all blocks, then pins the roots and reports the last entry.
     async fn finish(mut self) -> Result<(), ApiError> {
         let Some(mut last) = self.last.take() else { return Ok(()) };
+        if self.wish.is_version && self.roots.len() > 1 {
+            return Err(malformed("the upload must be one file or folder: add wrap-with-directory=true"));
+        }
         if self.wish.only_hash {
             return self.report(AddReport::Added(last)).await;
         }

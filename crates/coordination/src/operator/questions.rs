@@ -35,10 +35,24 @@ impl Operator {
             }
             Question::Awaited => serde_json::to_vec(&Box::pin(self.contact.awaited()).await),
             Question::Hello { process } => serde_json::to_vec(&self.twins.on_hello(from, process)),
-            Question::Audit(_) | Question::Inventory(_) | Question::TokenUses
+            Question::Audit(_)
+            | Question::Inventory(_)
+            | Question::TokenUses
+            | Question::FindRecord(_)
+            | Question::AnnounceRecord(_)
                 if !self.roster.is_trusted(&from) =>
             {
                 return Err(CallError::Refused { method: "Cluster.Ask" });
+            }
+            Question::FindRecord(key) => {
+                serde_json::to_vec(&self.records.find_here(key.parse().map_err(call_failed)?).await)
+            }
+            Question::AnnounceRecord(key) => {
+                // It goes on if the caller stops waiting.
+                let announcing = cluster_runtime::spawn(
+                    self.records.clone().announce_here(key.parse().map_err(call_failed)?),
+                );
+                serde_json::to_vec(&announcing.await.map_err(call_failed)?.err())
             }
             Question::TokenUses => serde_json::to_vec(&self.token_uses.all()),
             Question::Inventory(inquiry) => {

@@ -4,7 +4,7 @@ use super::token_uses::{self, Times, TokenUses};
 use crate::{Question, Tables};
 use cluster_core::{
     UnixMillis,
-    access::{self, Caller, Grant, Scopes, TOKEN_PREFIX},
+    access::{self, Caller, Grant, Rights, TOKEN_PREFIX},
     claims::Owner,
     ports::{
         cluster_api::ApiError,
@@ -53,6 +53,7 @@ pub(super) fn caller_of(tables: &Tables, uses: &Arc<TokenUses>, token: &str) -> 
         is_token: true,
         scopes: grant.scopes,
         tenant: grant.tenant,
+        publishes: grant.publishes,
     })
 }
 
@@ -84,14 +85,15 @@ pub(super) async fn list(tables: &Tables, uses: &TokenUses, tenant: Option<Owner
 pub(super) async fn create(
     tables: &Tables,
     name: TokenName,
-    scopes: Scopes,
+    Rights { scopes, publishes }: Rights,
     lifetime: Option<Duration>,
 ) -> Result<Zeroizing<String>, ApiError> {
     let mut token = Zeroizing::new(TOKEN_PREFIX.to_owned());
     Alphanumeric.append_string(&mut rand::rng(), &mut token, LENGTH);
     let expires = lifetime.map(|lifetime| now().plus(lifetime));
     let (key, TokenName { tenant, name }) = (row_key(&name), name);
-    let grant = Grant { hash: access::hash(token.as_bytes()), scopes, created: now(), expires, tenant };
+    let grant =
+        Grant { hash: access::hash(token.as_bytes()), scopes, created: now(), expires, tenant, publishes };
     let roster = &tables.roster;
     let runs_0_3 = |peer: &cluster_core::PeerId| roster.is_writer(peer) && roster.tables_of(peer) == Some(0);
     let write = |known: &Rows| {

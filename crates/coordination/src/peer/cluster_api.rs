@@ -7,7 +7,7 @@ use cluster_core::{
     access::Caller,
     claims::Owner,
     ports::{
-        AddApi, BoxFuture, BoxStream, ClusterApi, OperatorApi, TenantApi,
+        AddApi, BoxFuture, BoxStream, ClusterApi, NameApi, OperatorApi, TenantApi,
         add_api::{AddInputError, AddPiece, AddReport, AddWish},
         cluster_api::{ApiError, GlobalPinStatus, IpfsPath, PinWish, Scope},
         consensus::{Etag, Precondition, RequestId},
@@ -45,6 +45,10 @@ impl ClusterApi for Peer {
 
     fn tenants(&self) -> Result<&dyn TenantApi, ApiError> {
         Ok(&self.tenancy)
+    }
+
+    fn names(&self) -> Result<&dyn NameApi, ApiError> {
+        Ok(&self.naming)
     }
 
     fn admit(self: Arc<Self>, name: &Owner, counts: bool) -> Result<Arc<dyn ClusterApi>, ApiError> {

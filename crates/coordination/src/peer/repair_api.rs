@@ -13,7 +13,11 @@ use cluster_core::{
 
 impl RepairApi for Peer {
     fn content_health(&self) -> BoxFuture<'_, Result<ContentHealth, ApiError>> {
-        Box::pin(self.repairs.content_health())
+        Box::pin(async {
+            let mut health = self.repairs.content_health().await?;
+            health.problems.extend(self.naming.problem());
+            Ok(health)
+        })
     }
 
     fn counted_pins(

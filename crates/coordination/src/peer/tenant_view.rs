@@ -9,8 +9,8 @@ use cluster_core::{
     metric::PING,
     pinset::search::{FoundPins, PinSearch},
     ports::{
-        AddApi, BoxFuture, BoxStream, BrowseApi, ClaimApi, ClusterApi, MembershipApi, OperatorApi, RepairApi,
-        TenantApi,
+        AddApi, BoxFuture, BoxStream, BrowseApi, ClaimApi, ClusterApi, MembershipApi, NameApi, OperatorApi,
+        RepairApi, TenantApi,
         add_api::{AddInputError, AddPiece, AddReport, AddWish},
         browse_api::{EventPage, EventStart, FoundStatuses, Totals},
         cluster_api::{
@@ -70,6 +70,10 @@ impl ClusterApi for TenantView {
 
     fn tenants(&self) -> Result<&dyn TenantApi, ApiError> {
         self.peer.tenants()
+    }
+
+    fn names(&self) -> Result<&dyn NameApi, ApiError> {
+        self.peer.names()
     }
 
     fn own_claims(&self) -> Option<&dyn ClaimApi> {
@@ -218,16 +222,20 @@ impl AddApi for TenantView {
 
 impl ClaimApi for TenantView {
     fn claims(&self, keys: Vec<PinKey>) -> Pages<Claim> {
+        let is_request = |claim: &Claim| claim.is_listed() && claim.label.is_none();
         if keys.is_empty() {
-            return self.own.requests();
+            return self
+                .own
+                .requests()
+                .map_ok(move |page| page.into_iter().filter(is_request).collect())
+                .boxed();
         }
         let OwnPins { pinset, owner, .. } = self.own.clone();
         Box::pin(stream::once(async move {
             let mut claims = Vec::new();
             for key in keys {
-                claims.extend(
-                    pinset.claims_on(key, Some(owner.clone())).await?.into_iter().filter(Claim::is_listed),
-                );
+                claims
+                    .extend(pinset.claims_on(key, Some(owner.clone())).await?.into_iter().filter(is_request));
             }
             claims.sort_by_key(|claim| Reverse(claim.pin.created));
             Ok(claims)
@@ -246,7 +254,7 @@ impl ClaimApi for TenantView {
                     .await
                     .or_else(|error| if is_gone(&error) { Ok(()) } else { Err(error) })?;
             }
-            Ok(Claim { owner: self.own.owner.clone(), request, pin, size: None, end: None })
+            Ok(Claim { owner: self.own.owner.clone(), request, pin, size: None, end: None, label: None })
         })
     }
 

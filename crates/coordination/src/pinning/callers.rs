@@ -93,7 +93,9 @@ impl Pinning {
     pub(crate) async fn restore(&self, key: PinKey, by: Caller) -> Result<Pin, ApiError> {
         let (found, request) = match &by.tenant {
             Some(owner) => {
-                self.unpinned_claim(owner, key.clone()).await?.map(|claim| (claim.pin, claim.request)).unzip()
+                // A version of a name comes back as a plain pin.
+                let claim = self.unpinned_claim(owner, key.clone()).await?;
+                claim.map(|claim| (claim.pin, if claim.label.is_some() { 0 } else { claim.request })).unzip()
             }
             None => {
                 let wanted = key.clone();

@@ -59,7 +59,11 @@ impl Pinning {
     }
 
     async fn live_claim(&self, owner: &Owner, key: PinKey) -> Result<Option<Claim>, ApiError> {
-        Ok(self.pinset.shown_claim(owner, key).await?.filter(Claim::is_live))
+        Ok(self
+            .pinset
+            .shown_claim(owner, key)
+            .await?
+            .filter(|claim| claim.is_live() && claim.label.is_none()))
     }
 
     /// Finds the claim on `key` that `owner` can restore.
@@ -122,7 +126,7 @@ impl Pinning {
             let freed = old.size.filter(|_| own.iter().filter(|claim| claim.is_live()).count() == 1);
             quota.max_bytes = quota.max_bytes.map(|most| most.saturating_add(freed.unwrap_or(0)));
         }
-        let claim = Some(Act::Make { owner: owner.clone(), request, size, quota }.into());
+        let claim = Some(Act::Make { owner: owner.clone(), request, size, quota, label: None }.into());
         Ok(Operation { kind: OperationKind::Pin(pin), claim, ..operation })
     }
 

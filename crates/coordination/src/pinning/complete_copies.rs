@@ -34,7 +34,7 @@ impl CompleteCopies {
     }
 
     /// Returns those of `peers` that confirm a copy of `key`.
-    pub(super) async fn complete_among(self: &Arc<Self>, peers: &[PeerId], key: &PinKey) -> Vec<PeerId> {
+    pub(crate) async fn complete_among(self: &Arc<Self>, peers: &[PeerId], key: &PinKey) -> Vec<PeerId> {
         let heard = self.roster.heard();
         let answers = peers.iter().filter(|peer| heard.contains(peer)).map(|&peer| {
             let (sender, answer) = oneshot::channel();

@@ -11,7 +11,7 @@ use futures_util::{StreamExt, stream};
 use std::{collections::BTreeSet, time::Duration};
 
 /// How many peers are asked at once.
-const ASKED_AT_ONCE: usize = 32;
+pub(super) const ASKED_AT_ONCE: usize = 32;
 
 /// The shortest pause between two tries.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -24,6 +24,7 @@ impl Tables {
             // If this fails, the next round tries again.
             _ = self.drop_what_is_due(Scope::Small, &mut has_told).await;
             _ = self.drop_what_is_due(Scope::WithPins, &mut true).await;
+            _ = self.drop_what_is_due(Scope::Public, &mut true).await;
         }
     }
 

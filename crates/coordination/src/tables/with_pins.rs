@@ -5,17 +5,14 @@ use crate::inventory::Inquiry;
 use cluster_core::{
     PeerId, access,
     ports::cluster_api::ApiError,
-    tables::{ALL, Audience, Rows, SealKeys, Seals, Write, comparing::Scope, stored},
+    tables::{ALL, Rows, SealKeys, Seals, Write, comparing::Scope},
 };
-use cluster_runtime::{random, round};
+use cluster_runtime::random;
 use std::time::Duration;
 use tokio::time::Instant;
 
 /// How often the pings are searched for a writer that knows no claims. For each pin, that would cost as much as the pin.
 const CHECK_EVERY: Duration = Duration::from_secs(1);
-
-/// Blocks bring these rows at once, so a comparison finds only those that a peer has missed.
-const COMPARE_EVERY: Duration = Duration::from_secs(3);
 
 impl Tables {
     /// Checks that this peer may change claims, and sees to it that their rows can travel with their pins.
@@ -67,30 +64,6 @@ impl Tables {
             *sealed_for = open;
         }
         Ok(())
-    }
-
-    /// Runs the job that fetches the rows that no block has brought.
-    pub(super) async fn compare_with_pins(&self) {
-        if self.roster.is_raft || self.roster.is_follower {
-            return;
-        }
-        loop {
-            round(async {
-                let ours =
-                    self.pinset.read(|store| Ok(stored::summary(&*store.snapshot()?, Audience::WithPins)?));
-                let Ok(ours) = ours.await else { return };
-                self.informers.report(|report| report.with_pins = ours);
-                let differs = |peer: &PeerId| {
-                    let theirs = self.roster.last_ping(peer).report.map_or(0, |report| report.with_pins);
-                    theirs != 0 && theirs != ours && self.roster.is_writer(peer)
-                };
-                if let Some(peer) = self.others().filter(differs).min_by_key(|_| random()) {
-                    self.exchange(peer, Scope::WithPins).await;
-                }
-            })
-            .await;
-            tokio::time::sleep(COMPARE_EVERY).await;
-        }
     }
 
     /// Waits for all pins that `peer` has now, so that none of its rows is stored before its pin.

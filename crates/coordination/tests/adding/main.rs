@@ -103,7 +103,7 @@ impl Cluster {
             store: Arc::new(MemoryStore::new()),
             ipfs,
             others: Arc::new(cluster_content::Sources::new(None, Vec::new())),
-            names: None,
+            names: Default::default(),
             watch: IpfsWatch::default(),
             tracker: Arc::new(Unused),
             in_flight: InFlight::default(),

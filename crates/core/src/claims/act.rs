@@ -1,6 +1,6 @@
 //! What an operation does to the claims on its CID.
 
-use super::Owner;
+use super::{Owner, label::Label};
 use crate::{
     pinset::{RowReader, RowWriter},
     tenant::Quota,
@@ -20,12 +20,14 @@ pub enum Act {
         size: Option<u64>,
         /// What the owner may use afterwards.
         quota: Quota,
+        /// The name of which it keeps a version.
+        label: Option<Label>,
     },
     /// Ends claims for their owner.
     End {
         /// Whose they are.
         owner: Owner,
-        /// `None` for all that the owner has on the CID.
+        /// `None` for all that the owner has on the CID, but for those of its names.
         request: Option<u64>,
     },
     /// Ends an owner's claims whose size is not known yet.
@@ -49,8 +51,9 @@ impl Act {
     pub fn encode(&self) -> Vec<u8> {
         let of = |kind, owner: &Owner| RowWriter::new(1).byte(kind).bytes(owner.as_str().as_bytes());
         match self {
-            Self::Make { owner, request, size, quota } => {
-                quota.write(of(1, owner).optional(*request).optional(*size))
+            Self::Make { owner, request, size, quota, label } => {
+                let label = label.as_ref().map_or("", Label::as_str);
+                quota.write(of(1, owner).optional(*request).optional(*size)).raw(label.as_bytes())
             }
             Self::End { owner, request } => of(2, owner).optional(*request),
             Self::Fail { owner, cause } => of(3, owner).bytes(cause.as_bytes()),
@@ -70,6 +73,7 @@ impl Act {
                 request: from.optional()?,
                 size: from.optional()?,
                 quota: Quota::read(&mut from)?,
+                label: Label::read(from.rest()),
             },
             2 => Self::End { owner, request: from.optional()? },
             3 => Self::Fail { owner, cause: String::from_utf8(from.bytes()?.to_vec()).ok()? },

@@ -1,6 +1,6 @@
 //! A row of the table `Claims`.
 
-use super::Owner;
+use super::{Owner, label::Label};
 use crate::{
     Pin, PinKey, UnixMillis,
     pinset::{RowReader, RowWriter},
@@ -13,7 +13,7 @@ use crate::{
 pub struct Claim {
     /// Whose it is.
     pub owner: Owner,
-    /// Tells an owner's claims on one CID apart. Only the Pinning Service API makes several; the other APIs begin with 0.
+    /// Tells an owner's claims on one CID apart. Names and the Pinning Service API make several; the other APIs begin with 0.
     pub request: u64,
     /// The pin as the owner sees it, without allocations.
     pub pin: Pin,
@@ -21,6 +21,8 @@ pub struct Claim {
     pub size: Option<u64>,
     /// An ended claim stays for some days, so that its owner can see why it failed, or restore it.
     pub end: Option<End>,
+    /// The name of which it keeps a version. Only that name ends it.
+    pub label: Option<Label>,
 }
 
 /// How a claim has ended.
@@ -36,6 +38,11 @@ impl Claim {
     /// Returns whether it has not ended.
     pub fn is_live(&self) -> bool {
         self.end.is_none()
+    }
+
+    /// Returns whether it stands for a plain pin of the operator, which has a row only while there are other claims.
+    pub fn is_operators_pin(&self) -> bool {
+        self.owner.is_operator() && self.label.is_none()
     }
 
     /// Returns why it has failed, if it has.
@@ -56,7 +63,7 @@ impl Claim {
     /// Picks the claim that an owner sees as its pin of a CID: the newest live one, or else the newest failed one.
     pub fn shown<'a>(own: impl IntoIterator<Item = &'a Self>) -> Option<&'a Self> {
         let listed = own.into_iter().filter(|claim| claim.is_listed());
-        listed.max_by_key(|claim| (claim.is_live(), claim.pin.created, claim.request))
+        listed.max_by_key(|claim| (claim.is_live(), claim.label.is_none(), claim.pin.created, claim.request))
     }
 
     /// Returns the name of its row.
@@ -75,20 +82,27 @@ impl Claim {
 
 impl Row for Claim {
     fn encode(&self) -> Vec<u8> {
-        let row = RowWriter::new(1).optional(self.end.as_ref().map(|end| end.at.0)).optional(self.size);
+        let row = self
+            .label
+            .as_ref()
+            .map_or_else(|| RowWriter::new(1), |label| RowWriter::new(2).bytes(label.as_str().as_bytes()));
+        let row = row.optional(self.end.as_ref().map(|end| end.at.0)).optional(self.size);
         let row =
             row.bytes(self.failure().unwrap_or_default().as_bytes()).bytes(self.owner.as_str().as_bytes());
         row.int(self.request).bytes(self.pin.key().as_bytes()).raw(&self.pin.encode()).finish()
     }
 
     fn decode(row: &[u8]) -> Option<Self> {
-        let mut row = RowReader::new(row, 1)?;
+        let (label, mut row) = match RowReader::new(row, 2) {
+            Some(mut row) => (Label::read(row.bytes()?), row),
+            None => (None, RowReader::new(row, 1)?),
+        };
         let (ended, size) = (row.optional()?, row.optional()?);
         let failure = Some(std::str::from_utf8(row.bytes()?).ok()?).filter(|text| !text.is_empty());
         let end = ended.map(|at| End { at: UnixMillis(at), failure: failure.map(str::to_owned) });
         let (owner, request, key) =
             (Owner::read(row.bytes()?)?, row.int()?, PinKey::from_bytes(row.bytes()?).ok()?);
-        Some(Self { owner, request, pin: Pin::decode(&key, row.rest()).ok()?, size, end })
+        Some(Self { owner, request, pin: Pin::decode(&key, row.rest()).ok()?, size, end, label })
     }
 }
 

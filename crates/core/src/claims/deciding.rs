@@ -84,10 +84,16 @@ pub(crate) fn decide(
     draft.adopt_operators_pin();
     let mut knows_all = setting.author.is_none();
     let acted = match (operation.claim.as_deref(), &operation.kind) {
-        (Some(Act::Make { owner, request, size, quota }), OperationKind::Pin(pin)) => {
+        (Some(Act::Make { owner, request, size, quota, label }), OperationKind::Pin(pin)) => {
             let used = Counts::decode(setting.staged.get(Tree::TableIndex, &Counts::key(owner))?);
-            let claim =
-                Claim { owner: owner.clone(), request: 0, pin: (**pin).clone(), size: *size, end: None };
+            let claim = Claim {
+                owner: owner.clone(),
+                request: 0,
+                pin: (**pin).clone(),
+                size: *size,
+                end: None,
+                label: label.clone(),
+            };
             draft.make(claim, *request, operation, (*quota, used))
         }
         (Some(Act::End { owner, request }), _) => draft.end(owner, *request, operation),
@@ -119,7 +125,7 @@ pub(crate) fn decide(
         Err(rejection) => return Ok(Err(rejection)),
     };
     if pin.as_ref().is_none_or(|pin| !pin.is_claimed) {
-        draft.claims.retain(|claim| !claim.owner.is_operator());
+        draft.claims.retain(|claim| !claim.is_operators_pin());
     }
     let (rows, current) = (draft.rows(&stored)?, setting.before.map(|before| &before.pin));
     let is_as_before =
@@ -158,13 +164,13 @@ impl Draft<'_> {
     }
 
     fn put_operators(&mut self, pin: Pin) {
-        self.put(Claim { owner: Owner::operator(), request: 0, pin, size: None, end: None });
+        self.put(Claim { owner: Owner::operator(), request: 0, pin, size: None, end: None, label: None });
     }
 
     /// A pin of the operator has no row until a tenant shares it. With the Merkle-CRDT, it may also have lost to a claim that
     /// another peer made at the same time.
     fn adopt_operators_pin(&mut self) {
-        let row = self.claims.iter().find(|claim| claim.owner.is_operator()).map(|claim| claim.pin.timestamp);
+        let row = self.claims.iter().find(|claim| claim.is_operators_pin()).map(|claim| claim.pin.timestamp);
         let hidden = self.setting.hidden.iter().filter(|pin| !pin.is_claimed && Some(pin.timestamp) > row);
         let shown = self.current().filter(|pin| !pin.is_claimed);
         if let Some(pin) = shown.or(hidden.max_by_key(|pin| pin.timestamp)).cloned() {
@@ -178,6 +184,11 @@ impl Draft<'_> {
         self.claims.iter().filter(is_meant)
     }
 
+    /// Returns the claim that a request is about. That of a name is meant only by its number.
+    fn meant<'a>(&'a self, owner: &'a Owner, request: Option<u64>) -> Option<&'a Claim> {
+        Claim::shown(self.of(owner, request).filter(|claim| request.is_some() || claim.label.is_none()))
+    }
+
     fn make(
         &mut self,
         mut claim: Claim,
@@ -186,7 +197,7 @@ impl Draft<'_> {
         (quota, used): (Quota, Counts),
     ) -> Result<(), Rejection> {
         let (owner, now) = (claim.owner.clone(), self.setting.now);
-        let shown = Claim::shown(self.of(&owner, request));
+        let shown = self.meant(&owner, request);
         let replaced = shown.filter(|claim| claim.is_live());
         check_precondition(&operation.precondition, replaced.map(Claim::etag))?;
         claim.request = request.or(shown.map(|claim| claim.request)).unwrap_or(0);
@@ -202,6 +213,7 @@ impl Draft<'_> {
         } else if pin.depth == PinDepth::DIRECT && self.of(&owner, None).any(is_recursive) {
             return Err(Rejection::AlreadyRecursive { new: pin.depth.mode().name() });
         } else if replaced.is_none()
+            && !owner.is_operator()
             && self.of(&owner, None).filter(|claim| claim.is_listed()).count() >= MAX_REQUESTS
         {
             return Err(Rejection::Inconsistent(
@@ -230,10 +242,18 @@ impl Draft<'_> {
 
     /// The newest of the ended claims can be restored. The others are deleted, and so are those that had failed.
     fn end(&mut self, owner: &Owner, request: Option<u64>, operation: &Operation) -> Result<(), Rejection> {
-        let shown = Claim::shown(self.of(owner, request)).cloned();
+        let shown = self.meant(owner, request).cloned();
+        if shown.is_none()
+            && let Some(label) = self
+                .of(owner, request)
+                .filter(|claim| claim.is_listed())
+                .find_map(|claim| claim.label.as_ref())
+        {
+            return Err(Rejection::OfName(label.to_string()));
+        }
         check_precondition(&operation.precondition, shown.as_ref().map(Claim::etag))?;
         let shown = shown.ok_or(Rejection::NotPinned)?;
-        let is_meant = |claim: &Claim| request.is_none_or(|id| id == claim.request);
+        let is_meant = |claim: &Claim| request.map_or(claim.label.is_none(), |id| id == claim.request);
         self.claims.retain(|claim| claim.owner != *owner || (claim.is_listed() && !is_meant(claim)));
         self.own = Some(shown.pin.clone());
         self.claims.push(Claim { end: Some(End { at: self.setting.now, failure: None }), ..shown });
@@ -253,8 +273,12 @@ impl Draft<'_> {
             self.put_operators(*pin);
             return Ok(());
         }
-        self.claims.retain(|claim| !claim.owner.is_operator());
+        self.claims.retain(|claim| !claim.is_operators_pin());
         let holding = self.claims.iter().filter(|claim| holds(claim, self.setting.now));
+        let mut operators = holding.clone().filter(|claim| claim.owner.is_operator() && !is_forced);
+        if let Some(label) = operators.find_map(|claim| claim.label.as_ref()) {
+            return Err(Rejection::OfName(label.to_string()));
+        }
         let owners = BTreeSet::from_iter(holding.map(|claim| claim.owner.as_str()));
         if !owners.is_empty() && !is_forced {
             let named = Vec::from_iter(owners.iter().take(NAMED_OWNERS).copied()).join(", ");

@@ -25,21 +25,26 @@ pub(super) fn raise(pin: &mut Pin, other: &Pin) {
     }
 }
 
-/// Derives the pin, without allocations and times; `None` if no claim holds. Only the operator's claim gives it a name and
+/// Derives the pin, without allocations and times; `None` if no claim holds. Only the operator's claims give it a name and
 /// metadata, because followers and Go peers get the pin too.
 pub(super) fn derive(claims: &[Claim], now: UnixMillis) -> Option<Pin> {
     let holding = || claims.iter().filter(|claim| holds(claim, now));
-    let mut pin = match holding().find(|claim| claim.owner.is_operator()) {
+    let mut pin = match holding().find(|claim| claim.is_operators_pin()) {
         Some(own) => own.pin.clone(),
         None => {
             let first = &holding().next()?.pin;
             let mut pin = Pin { depth: first.depth, ..Pin::new(first.cid) };
             (pin.options.replication, pin.options.expire_at) =
                 (first.options.replication, first.options.expire_at);
+            if let Some(Claim { pin: Pin { options, .. }, .. }) =
+                holding().filter(|claim| claim.owner.is_operator()).min_by_key(|claim| claim.request)
+            {
+                (pin.options.name, pin.options.metadata) = (options.name.clone(), options.metadata.clone());
+            }
             pin
         }
     };
-    for claim in holding().filter(|claim| !claim.owner.is_operator()) {
+    for claim in holding().filter(|claim| !claim.is_operators_pin()) {
         raise(&mut pin, &claim.pin);
         pin.is_claimed = true;
         for origin in &claim.pin.options.origins {
@@ -62,7 +67,7 @@ pub enum Mismatch {
 
 /// Compares a pin with all claims on its CID.
 pub fn mismatch(pin: Option<&Pin>, claims: &[Claim], now: UnixMillis) -> Option<Mismatch> {
-    let has_leftover = |claim: &Claim| match claim.owner.is_operator() {
+    let has_leftover = |claim: &Claim| match claim.is_operators_pin() {
         true if pin.is_none_or(|pin| !pin.is_claimed) => true,
         _ => claim.is_live() && !holds(claim, now),
     };
@@ -87,10 +92,15 @@ pub fn mismatch(pin: Option<&Pin>, claims: &[Claim], now: UnixMillis) -> Option<
 
 /// Returns a function that marks the derived pins among those of an export, which does not tell them from the operator's.
 pub fn recogniser(rows: &Rows) -> impl Fn(Pin) -> Pin + use<> {
-    let of_tenants = rows.list::<Claims>().filter(|(_, claim)| claim.is_live() && !claim.owner.is_operator());
-    let claimed: HashSet<_> = of_tenants.map(|(_, claim)| claim.pin.key()).collect();
-    move |pin| {
-        let is_bare = pin.options.name.is_empty() && pin.options.metadata.is_empty();
-        Pin { is_claimed: pin.is_claimed || (is_bare && claimed.contains(&pin.key())), ..pin }
+    let live = rows
+        .list::<Claims>()
+        .map(|(_, claim)| claim)
+        .filter(|claim| claim.is_live() && !claim.is_operators_pin());
+    let marks = |pin: &Pin| (pin.key(), pin.options.name.clone(), pin.options.metadata.clone());
+    let derived: HashSet<_> =
+        live.filter_map(|claim| derive(&[claim], UnixMillis(0))).map(|pin| marks(&pin)).collect();
+    move |pin| Pin {
+        is_claimed: pin.is_claimed || (!derived.is_empty() && derived.contains(&marks(&pin))),
+        ..pin
     }
 }

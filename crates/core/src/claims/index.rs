@@ -20,6 +20,8 @@ pub(crate) const LISTED: u8 = b'o';
 pub(crate) const UNPINNED: u8 = b'r';
 /// Then the time at which a claim expires, or an ended one is to be deleted, and the row's name.
 pub(crate) const DUE: u8 = b'e';
+/// Then the row's name, for the listed claims of names.
+pub(crate) const OF_NAMES: u8 = b'n';
 /// Then the owner. The value is a [`Counts`].
 pub(crate) const COUNTS: u8 = b'u';
 
@@ -76,7 +78,7 @@ pub(crate) fn place(claim: &Claim) -> Vec<u8> {
 pub(super) fn due(claim: &Claim) -> Option<UnixMillis> {
     match &claim.end {
         None => claim.pin.options.expire_at.map(|at| at.millis()),
-        Some(end) => (!claim.owner.is_operator()).then(|| end.at.plus(KEPT_FOR)),
+        Some(end) => (!claim.is_operators_pin()).then(|| end.at.plus(KEPT_FOR)),
     }
 }
 
@@ -84,7 +86,9 @@ pub(super) fn due(claim: &Claim) -> Option<UnixMillis> {
 pub(crate) fn keys(claim: &Claim) -> impl Iterator<Item = Vec<u8>> {
     let list = list_of(if claim.is_listed() { LISTED } else { UNPINNED }, &claim.owner);
     let due = due(claim).map(|at| [&[DUE], &at.0.to_be_bytes()[..], claim.name().as_bytes()].concat());
-    due.into_iter().chain([[list, place(claim)].concat()])
+    let of_name =
+        (claim.label.is_some() && claim.is_listed()).then(|| [&[OF_NAMES], claim.name().as_bytes()].concat());
+    due.into_iter().chain(of_name).chain([[list, place(claim)].concat()])
 }
 
 /// Decodes a row of `Tree::Tables`; `None` for a tombstone.

@@ -35,6 +35,11 @@ pub struct AddWish {
     pub keeps_pin: bool,
     /// About how many bytes the upload has, if the client has said so.
     pub size: Option<u64>,
+    /// A pin with mostly the same content. Its holders get the blocks.
+    pub beside: Option<crate::Cid>,
+    /// Whether it is a version of a name. That has one root. A CAR file may end with it instead of naming it, so that its
+    /// sender can begin before it knows the root.
+    pub is_version: bool,
     /// Who adds.
     pub by: Caller,
 }

@@ -10,7 +10,7 @@ pub use super::{
 };
 
 use super::{
-    BoxFuture, BoxStream,
+    BoxFuture, BoxStream, NameApi,
     add_api::AddApi,
     browse_api::BrowseApi,
     consensus::{CrdtHealth, Etag, Precondition, RaftHealth, RequestId},
@@ -151,6 +151,14 @@ pub trait ClusterApi: MembershipApi + BrowseApi + AddApi + RepairApi {
     /// # Errors
     /// [`ApiError::Unsupported`] if the implementation has none.
     fn tenants(&self) -> Result<&dyn TenantApi, ApiError> {
+        Err(ApiError::Unsupported { what: "this request" })
+    }
+
+    /// Returns the operations on names.
+    ///
+    /// # Errors
+    /// [`ApiError::Unsupported`] if the implementation has none.
+    fn names(&self) -> Result<&dyn NameApi, ApiError> {
         Err(ApiError::Unsupported { what: "this request" })
     }
 

@@ -195,6 +195,11 @@ pub enum Rejection {
     /// The operator has asked to unpin a CID that these tenants have pinned.
     #[error("tenants have pinned this CID: {0}. `pin rm --force` ends their pins too")]
     Claimed(String),
+    /// An owner has asked to unpin a version of this name of its own.
+    #[error(
+        "this CID is a version of the name {0}: it stays until newer versions replace it, or `name rm` removes the name"
+    )]
+    OfName(String),
     /// The tenant has no room for the pin.
     #[error(transparent)]
     OverQuota(#[from] OverQuota),
@@ -216,7 +221,7 @@ impl Rejection {
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::NotPinned => ErrorKind::NotFound,
-            Self::PreconditionFailed | Self::Claimed(_) => ErrorKind::Conflict,
+            Self::PreconditionFailed | Self::Claimed(_) | Self::OfName(_) => ErrorKind::Conflict,
             Self::OverQuota(_) => ErrorKind::Forbidden,
             Self::RequestMismatch => ErrorKind::Mismatch,
             Self::TooLarge { .. } => ErrorKind::Invalid,

@@ -1,14 +1,14 @@
 //! API operations for those who run a cluster: tokens, invitations, the audit log, and getting pins and content back.
 
-use super::content::LongCid;
 use super::{
     BoxFuture, BoxStream,
     api_error::ApiError,
+    content::LongCid,
     history::{HistoryReport, PruneOptions},
 };
 use crate::{
     Multiaddr, PeerId, Pin, PinKey, UnixMillis,
-    access::{Caller, Grant, Scopes},
+    access::{Caller, Grant, Rights},
     claims::Owner,
     pinset::removed::Removed,
 };
@@ -129,7 +129,7 @@ pub trait OperatorApi: Send + Sync + 'static {
     fn create_token(
         &self,
         name: TokenName,
-        scopes: Scopes,
+        rights: Rights,
         lifetime: Option<Duration>,
     ) -> BoxFuture<'_, Result<Zeroizing<String>, ApiError>>;
 

@@ -70,6 +70,8 @@ pub enum Scope {
     Small,
     /// The tables whose rows are written together with pins.
     WithPins,
+    /// The public tables.
+    Public,
 }
 
 impl Scope {
@@ -82,6 +84,7 @@ impl Scope {
         match (self, with_guarded) {
             (Self::Small, false) => &[Audience::Open],
             (Self::Small, true) => &[Audience::Open, Audience::Guarded],
+            (Self::Public, _) => &[Audience::Public],
             (Self::WithPins, false) => &[],
             (Self::WithPins, true) => &[Audience::WithPins],
         }
@@ -94,8 +97,12 @@ impl Question {
     /// # Errors
     /// When the store fails.
     pub fn answer(&self, view: &dyn Snapshot, gives_guarded: bool) -> Result<Answer, StoreError> {
-        let is_with_pins = self.buckets.iter().any(|(bucket, _)| bucket[0] == Audience::WithPins as u8);
-        let given = if is_with_pins { Scope::WithPins } else { Scope::Small }.audiences(gives_guarded);
+        let scope = match self.buckets.first().map(|(bucket, _)| bucket[0]) {
+            Some(audience) if audience == Audience::WithPins as u8 => Scope::WithPins,
+            Some(audience) if audience == Audience::Public as u8 => Scope::Public,
+            _ => Scope::Small,
+        };
+        let given = scope.audiences(gives_guarded);
         let mut source =
             Source { gives_guarded, digest: RangeDigest::default(), floors: stored::floors(view)? };
         source.floors.retain(|table, _| Spec::of(table).is_some_and(|spec| given.contains(&spec.audience)));

@@ -5,6 +5,7 @@ use crate::{
     PeerId, UnixMillis,
     access::Grant,
     claims::{self, Claim, Owner},
+    naming::{self, Assignment, KeptRecord, Name},
     tenant::{DailyUsage, Tenant},
 };
 use crdts::CvRDT;
@@ -63,6 +64,12 @@ tables! {
     Tenants "tenant/": Owner => Tenant, Guarded, Kept, later_wins;
     /// What each tenant has used, by tenant and day.
     UsageDays "usage/": String => DailyUsage, WithPins, Kept, later_wins;
+    /// The names that are published or followed, with their private keys, by owner, label and public key.
+    Names "name/": String => Name, WithPins, Kept, naming::merge;
+    /// The IPNS records that the gateways serve, by key and sequence number.
+    Records "record/": String => KeptRecord, Public, Dropped, later_wins;
+    /// The domains under which the gateways serve names.
+    Domains "domain/": String => Assignment, Open, Kept, later_wins;
 }
 
 /// How many of [`ALL`] a peer of 0.3.0 knows. It keeps them together in one row, its *facts*.

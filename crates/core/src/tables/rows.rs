@@ -129,7 +129,9 @@ impl Rows {
     /// Leaves out the guarded rows.
     #[must_use]
     pub fn open(mut self) -> Self {
-        self.0.retain(|name, _| Spec::of(name).is_some_and(|spec| spec.audience == Audience::Open));
+        self.0.retain(|name, _| {
+            Spec::of(name).is_some_and(|spec| matches!(spec.audience, Audience::Open | Audience::Public))
+        });
         self
     }
 

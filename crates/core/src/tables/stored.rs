@@ -183,13 +183,35 @@ pub fn row<T: Table>(view: &dyn Snapshot, key: &T::Key) -> Result<Option<T::Row>
     Ok(version(view, &name_of::<T>(key))?.as_ref().and_then(live::<T>))
 }
 
+/// Decodes a row of [`Tree::Tables`]; `None` for a tombstone.
+pub(crate) fn typed<T: Table>((name, row): &Row) -> Option<(&str, T::Row)> {
+    Some((str::from_utf8(name).ok()?.strip_prefix(T::SPEC.prefix)?, live::<T>(&decode(row)?)?))
+}
+
+/// Makes tombstones for rows of `view`. They lose to whatever is written there meanwhile.
+///
+/// # Errors
+/// When the store fails.
+pub fn deletions<T: Table>(view: &dyn Snapshot, keys: &[T::Key]) -> Result<Rows, StoreError> {
+    let mut rows = Rows::default();
+    for name in keys.iter().map(name_of::<T>) {
+        if let Some(Version { marker: (time, author), .. }) = version(view, &name)? {
+            rows.0.insert(name, Version { val: Vec::new(), marker: (time.saturating_add(1), author) });
+        }
+    }
+    Ok(rows)
+}
+
 /// Returns whether a table that drops its tombstones has ever had a row.
 pub(crate) fn was_written<T: Table>(staged: &Staged) -> Result<bool, StoreError> {
     staged.has(Tree::Tables, &floor_key(&T::SPEC))
 }
 
-/// Like [`was_written`], for the claims in a snapshot.
-pub(crate) fn has_had_claims(view: &dyn Snapshot) -> Result<bool, StoreError> {
+/// Returns whether there has ever been a claim.
+///
+/// # Errors
+/// When the store fails.
+pub fn has_had_claims(view: &dyn Snapshot) -> Result<bool, StoreError> {
     Ok(view.get(Tree::Tables, &floor_key(&Claims::SPEC))?.is_some())
 }
 
@@ -311,7 +333,7 @@ pub fn all_rows(view: &dyn Snapshot) -> Result<Rows, StoreError> {
 /// # Errors
 /// When the store fails.
 pub fn small_tables(view: &dyn Snapshot) -> Result<Rows, StoreError> {
-    rows_of(view, ALL.iter().filter(|spec| spec.audience != Audience::WithPins))
+    rows_of(view, ALL.iter().filter(|spec| matches!(spec.audience, Audience::Open | Audience::Guarded)))
 }
 
 fn rows_of(view: &dyn Snapshot, tables: impl Iterator<Item = &'static Spec>) -> Result<Rows, StoreError> {

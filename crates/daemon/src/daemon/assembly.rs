@@ -8,7 +8,7 @@ use super::{
     https::{Https, HttpsSettings},
     inputs::Inputs,
     joining::Bootstrap,
-    listen,
+    listen, node_metrics,
     opened_content::OpenedContent,
     peer_metrics::PinsetMetrics,
     public::Public,
@@ -20,7 +20,7 @@ use cluster_blockstore::Node;
 use cluster_config::{GatewayConfig, Prepared};
 use cluster_consensus::StoredBlocks;
 use cluster_content::{ContentPeers, Sources};
-use cluster_coordination::{Informers, IpfsWatch, MetricsBoard, Peer, PeerParts};
+use cluster_coordination::{Informers, IpfsWatch, MetricsBoard, NameParts, Peer, PeerParts};
 use cluster_core::{
     PeerId,
     pinset::TrackerSignal,
@@ -177,7 +177,11 @@ impl Assembly {
         let others = Arc::new(Sources::new(Some(content_peers), Vec::new()));
         let parts = PeerParts {
             others: others.clone(),
-            names: content.node.is_some().then(|| names.clone()),
+            names: NameParts {
+                resolver: names.clone(),
+                resolves_paths: content.node.is_some(),
+                routing: content.records,
+            },
             consensus: consensus.port.clone(),
             members: consensus.members.clone(),
             key: prepared.identity.keypair().clone(),
@@ -201,6 +205,17 @@ impl Assembly {
             let in_touch = peer.contact.in_touch();
             node.keep_garbage_while(move || !*in_touch.borrow());
         }
+        let lapsing = Arc::downgrade(&peer);
+        node_metrics::register_all(
+            &registry,
+            "names",
+            &[(
+                "lapsing",
+                "Published names whose records are about to expire, or have expired",
+                |count| count,
+            )],
+            move || lapsing.upgrade().map_or(0, |peer| peer.naming.lapsing()),
+        )?;
         let drops = Drops { swarm: swarm.clone(), crdt: inbox, board: board.clone() };
         let worker_parts = WorkerParts { writer, tracker_feed, arrivals };
         let assembly = Self {

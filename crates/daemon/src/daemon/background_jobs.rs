@@ -123,6 +123,7 @@ impl Assembly {
             };
             jobs.run_until_stop("ipfs swarms", OnEnd::Stop, swarms.run());
         }
+        jobs.run_until_stop("names", OnEnd::Stop, self.peer.naming.clone().run());
         jobs.run_until_stop("denylists", OnEnd::Stop, self.denylists.clone().watch());
         if let Some(public) = &self.public {
             public.start_jobs(self.peer.counterparts.clone(), jobs);

@@ -9,8 +9,7 @@ use cluster_config::{Config, HttpsConfig};
 use cluster_coordination::{Counterparts, Peer, Topic};
 use cluster_core::{Multiaddr, UnixMillis, ports::BoxFuture, tables::Audience};
 use cluster_public_net::PublicNetwork;
-use cluster_runtime::now;
-use cluster_runtime::{OnEnd, Tasks};
+use cluster_runtime::{OnEnd, Tasks, now};
 use multiaddr::Protocol;
 use prometheus::Registry;
 use serde_json::Value;
@@ -180,10 +179,11 @@ impl Https {
             served = certificates.served();
             let (answering, others, mut in_touch) =
                 (certificates.clone(), peer.counterparts.clone(), peer.contact.in_touch());
+            let naming = peer.naming.clone();
             others.answer_with(TOPIC, move |question| answering.answer(question));
             jobs.run_until_stop("certificates", OnEnd::Stop, async move {
                 _ = timeout(MEETING_LIMIT, in_touch.wait_for(|in_touch| *in_touch)).await;
-                Box::pin(certificates.renew(&Others(others))).await;
+                Box::pin(certificates.renew(&Others(others), &|| naming.domains())).await;
             });
         }
         if let Some((public, port)) = public.zip(self.settings.config.port()) {

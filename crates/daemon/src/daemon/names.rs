@@ -1,10 +1,14 @@
-//! Gives the resolver of names its sources.
+//! Connects names to DNS and to the public network.
 
 use super::DaemonError;
+use bytes::Bytes;
 use cluster_config::Config;
-use cluster_core::ports::{BoxFuture, content::SourceError};
-use cluster_names::{Dns, NameSources, PublicRouting, RecordStore, Resolver, TxtRecord};
-use std::{path::Path, sync::Arc};
+use cluster_core::{
+    PeerId,
+    ports::{BoxFuture, RecordRouting, content::SourceError},
+};
+use cluster_names::{Dns, IpnsRecord, NameSources, PublicRouting, RecordStore, Resolver, TxtRecord};
+use std::{net::IpAddr, path::Path, sync::Arc};
 
 /// The folder of the IPNS records, below the peer's.
 pub(crate) const RECORDS_FOLDER: &str = "ipns-records";
@@ -29,9 +33,29 @@ impl Stored {
 struct SystemDns;
 
 impl Dns for SystemDns {
+    fn addresses(&self, name: String) -> BoxFuture<'_, Vec<IpAddr>> {
+        Box::pin(async {
+            tokio::net::lookup_host((name, 0)).await.into_iter().flatten().map(|found| found.ip()).collect()
+        })
+    }
+
     fn texts(&self, name: String) -> BoxFuture<'_, Result<Vec<TxtRecord>, SourceError>> {
         Box::pin(async {
             cluster_net::txt_records(name).await.map_err(|error| SourceError(error.to_string()))
         })
+    }
+}
+
+pub(super) struct PublicRecords(pub(super) Arc<dyn PublicRouting>);
+
+impl RecordRouting for PublicRecords {
+    fn find(&self, key: PeerId) -> BoxFuture<'_, Option<Bytes>> {
+        Box::pin(async move { Some(self.0.record(key).await?.bytes().clone()) })
+    }
+
+    fn put(&self, key: PeerId, record: Bytes) -> BoxFuture<'_, Result<(), SourceError>> {
+        let record =
+            IpnsRecord::stored(key, &record).ok_or_else(|| SourceError("the record is malformed".to_owned()));
+        Box::pin(async { self.0.publish(record?).await })
     }
 }

@@ -1,10 +1,10 @@
 //! A running peer's Kubo or embedded node, and its ties to the other peers.
 
-use super::{DaemonError, node_metrics, public::Public};
+use super::{DaemonError, names::PublicRecords, node_metrics, public::Public};
 use cluster_blockstore::Node;
 use cluster_config::Prepared;
 use cluster_content::{ContentPeers, FetchingConnector, Strangers};
-use cluster_core::ports::{ContentSource, Datastore, IpfsConnector};
+use cluster_core::ports::{ContentSource, Datastore, IpfsConnector, RecordRouting};
 use cluster_kubo::KuboMetrics;
 use cluster_names::Denylist;
 use cluster_net::{Swarm, Trusted};
@@ -16,6 +16,7 @@ pub(super) struct OpenedContent {
     own: Arc<dyn IpfsConnector>,
     pub(super) node: Option<Node>,
     pub(super) public: Option<Public>,
+    pub(super) records: Option<Arc<dyn RecordRouting>>,
     pub(super) gateways: Vec<Arc<dyn ContentSource>>,
 }
 
@@ -27,8 +28,10 @@ impl OpenedContent {
         registry: &Registry,
     ) -> Result<Self, DaemonError> {
         let Some(embedded) = &prepared.config.embedded else {
-            let kubo = content::kubo(prepared)?.with_metrics(KuboMetrics::register(registry)?);
-            return Ok(Self { own: Arc::new(kubo), node: None, public: None, gateways });
+            let kubo = Arc::new(content::kubo(prepared)?.with_metrics(KuboMetrics::register(registry)?));
+            // A follower has lent its Kubo's disk, and no more.
+            let records = (!prepared.config.cluster.follower_mode).then(|| kubo.clone() as _);
+            return Ok(Self { own: kubo, node: None, public: None, records, gateways });
         };
         let node = content::node(prepared, embedded).map_err(|error| {
             let folder = prepared.base.join(&embedded.folder);
@@ -43,7 +46,9 @@ impl OpenedContent {
             true => Some(Public::start(prepared, embedded, &node, denylist, registry).await?),
             false => None,
         };
-        Ok(Self { own: Arc::new(node.clone()), node: Some(node), public, gateways })
+        let records =
+            public.as_ref().map(|public| Arc::new(PublicRecords(Arc::new(public.network().clone()))) as _);
+        Ok(Self { own: Arc::new(node.clone()), node: Some(node), public, records, gateways })
     }
 
     /// Serves the content to other peers, and returns a connector whose pins get content from them.

@@ -5,11 +5,11 @@ use cluster_runtime::{blocking, now};
 use std::{io, sync::Arc, time::Duration};
 use tokio::time::timeout;
 
-const DNS_LIMIT: Duration = Duration::from_secs(5);
+pub(super) const DNS_LIMIT: Duration = Duration::from_secs(5);
 const PUBLIC_LIMIT: Duration = Duration::from_secs(60);
 
 /// The TTL of a link that is not from DNS.
-const FIXED_TTL: Duration = Duration::from_secs(60);
+pub(super) const FIXED_TTL: Duration = Duration::from_secs(60);
 
 /// Where names are looked up.
 pub struct NameSources {

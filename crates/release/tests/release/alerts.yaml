@@ -168,3 +168,15 @@ tests:
         exp_samples:
           - {labels: '{alertname="ClusterCertificateOverdue", instance="a"}', value: 1}
           - {labels: '{alertname="ClusterCertificateExpires", instance="a"}', value: 1}
+  - name: a name is not renewed
+    interval: 1m
+    input_series:
+      - {series: 'ipfscluster_names_lapsing{job="cluster", instance="a"}', values: 0 2x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 3m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="ClusterNameLapses", instance="a"}', value: 1}

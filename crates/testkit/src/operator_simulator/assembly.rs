@@ -14,11 +14,11 @@ use cluster_consensus::{
 use cluster_content::{ContentPeers, FetchingConnector, Sources};
 use cluster_coordination::{
     BlockRelease, ContactConfig, DiskInformer, Expiry, Informers, InformersConfig, InformersParts,
-    InformersWorker, IpfsWatch, LostPins, MetricsBoard, OperatorConfig, Peer, PeerConfig, PeerParts, PlaceOn,
-    Scrub, TrackerParts, TrackerWorker,
+    InformersWorker, IpfsWatch, LostPins, MetricsBoard, NameParts, OperatorConfig, Peer, PeerConfig,
+    PeerParts, PlaceOn, Scrub, TrackerParts, TrackerWorker,
 };
 use cluster_core::{
-    Backoff, Multiaddr, PeerId, ReplicationFactors,
+    Backoff, ClusterSecret, Multiaddr, PeerId, ReplicationFactors,
     metric::DiskMetric,
     pinset::{TrackerSignal, Writer, WriterConfig, mutation::LaneRule},
     planner::PlannerConfig,
@@ -171,7 +171,11 @@ fn settings(machine: &Machine, joins: bool) -> PeerConfig {
         contact: ContactConfig { patience: Duration::from_mins(10), announce_interval: ANNOUNCE, joins },
         scratch: std::env::temp_dir(),
         // No folder can be made there, so there is no audit log.
-        operator: OperatorConfig { audit_folder: "/dev/null".into(), ..OperatorConfig::default() },
+        operator: OperatorConfig {
+            audit_folder: "/dev/null".into(),
+            secret: Some(ClusterSecret::from_bytes([1; 32])),
+            ..OperatorConfig::default()
+        },
     }
 }
 
@@ -206,7 +210,7 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
         store: store.clone(),
         ipfs: ipfs.clone(),
         others: Arc::new(Sources::new(Some(peers), Vec::new())),
-        names: None,
+        names: NameParts { routing: world.setup.has_dht.then(|| ports.clone() as _), ..NameParts::default() },
         watch: watch.clone(),
         tracker: tracker.clone(),
         in_flight: in_flight.clone(),
@@ -259,6 +263,9 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
     spawn(BlockRelease { store: store.clone(), ipfs }.run());
     spawn(peer.tables.clone().keep_up());
     spawn(peer.contact.clone().watch());
+    if world.setup.has_names {
+        spawn(peer.naming.clone().run());
+    }
     if !machine.is_follower {
         spawn(
             Expiry { store, consensus, network: ports, contact, local: machine.id, interval: 10 * SECOND }

@@ -19,13 +19,13 @@ use cluster_core::{
 use cluster_runtime::now;
 use std::collections::BTreeMap;
 
-fn live_claims(machine: &Machine) -> Result<Vec<Claim>> {
+pub(super) fn live_claims(machine: &Machine) -> Result<Vec<Claim>> {
     let rows = tables_of(machine)?.rows;
     Ok(rows.list::<Claims>().map(|(_, claim)| claim).filter(Claim::is_live).collect())
 }
 
 /// The invariant: the pin has at least the factors and the lifetime of the claim.
-fn check_served(machine: &Machine, claim: &Claim) -> Result<()> {
+pub(super) fn check_served(machine: &Machine, claim: &Claim) -> Result<()> {
     let (cid, owner) = (claim.pin.cid, &claim.owner);
     let figures = |Pin { options, .. }: &Pin| {
         let factors = [options.replication.min, options.replication.max]

@@ -6,6 +6,7 @@ use super::{
     meetings,
     model::{Machine, Stage, Tally, World},
     network::rewire,
+    publishing,
     recovery::{self, Later},
     retiring, using, verdict,
 };
@@ -125,6 +126,9 @@ async fn run(world: &Arc<World>) -> Result<()> {
         if world.setup.has_tenants {
             Box::pin(claiming::act(world)).await;
         }
+        if world.setup.has_names && world.chance(50) {
+            publishing::act(world);
+        }
         world.pause(0..if world.chance(88) { 600 } else { 9_000 }).await;
     }
     come_to_rest(world).await
@@ -141,6 +145,7 @@ async fn come_to_rest(world: &Arc<World>) -> Result<()> {
         follower.stop();
         rewire(world);
         follower.state.lock().folder.store = new_store(&follower.id)?;
+        world.promises.lock().served.clear();
         follower.start(world, None);
     }
     let began = Instant::now();

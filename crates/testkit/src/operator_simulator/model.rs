@@ -11,6 +11,7 @@ use cluster_core::{
     trust::{Trust, TrustSet},
 };
 use cluster_datastore::MemoryStore;
+use cluster_names::IpnsRecord;
 use cluster_runtime::simulation::Host;
 use cluster_unixfs::LongCid;
 use parking_lot::Mutex;
@@ -51,6 +52,9 @@ pub(super) struct Setup {
     /// Either machines go back to snapshots, or prunings are forced. Both together may lose a pin (reference/history.md).
     pub(super) has_snapshots: bool,
     pub(super) has_tenants: bool,
+    pub(super) has_names: bool,
+    /// Whether the machines reach a DHT, also across partitions.
+    pub(super) has_dht: bool,
     /// The share of machines with an embedded node, in percent.
     pub(super) nodes: u64,
 }
@@ -65,6 +69,8 @@ pub(super) struct World {
     pub(super) links: Mutex<BTreeSet<(usize, usize)>>,
     pub(super) promises: Mutex<Promises>,
     pub(super) tally: Mutex<Tally>,
+    /// The best record of each key that was ever put into the DHT.
+    pub(super) dht: Mutex<BTreeMap<PeerId, IpnsRecord>>,
     /// The first promise that was broken.
     pub(super) failure: Mutex<Option<String>>,
     /// Each act that goes on in the background holds a clone.

@@ -3,7 +3,7 @@
 //! A change is *settled* once all members have had the same state for a while. Only a settled change must survive the loss
 //! of a store, and only a settled pin is sure to go when it is unpinned: of two concurrent changes, the pin wins.
 
-use cluster_core::{Cid, UnixMillis, claims::Owner};
+use cluster_core::{Cid, PeerId, UnixMillis, claims::Owner};
 use cluster_unixfs::LongCid;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -69,6 +69,11 @@ pub(super) struct Promises {
     pub(super) claims_in_doubt: BTreeSet<(Cid, Owner)>,
     /// The CIDs that the operator has pinned or imported at some time, among those of tenants.
     pub(super) may_be_operators: BTreeSet<Cid>,
+    /// What was published, with the key, the sequence number and the time of each acknowledgement.
+    pub(super) published: BTreeSet<Cid>,
+    pub(super) versions: Vec<(PeerId, u64, Instant)>,
+    /// The sequence number that each machine last served for a key.
+    pub(super) served: BTreeMap<(usize, PeerId), u64>,
     /// The blocks of which a copy has rotted, or was on a machine that died. Nobody can have noticed in time.
     pub(super) excused: BTreeSet<LongCid>,
     /// Since when the members agree.
@@ -120,9 +125,11 @@ impl Promises {
             .for_each(|token| token.due = Due::Either);
         self.give_up_claims(|changed| settled.is_none_or(|settled| changed >= settled));
         self.set_back = Some(Instant::now());
+        self.served.clear();
     }
 
     pub(super) fn give_up_claims(&mut self, is_lost: impl Fn(Instant) -> bool) {
+        self.versions.retain(|(.., at)| !is_lost(*at));
         let lost = Vec::from_iter(
             self.claims.iter().filter(|(_, (_, at))| is_lost(*at)).map(|(key, _)| key.clone()),
         );

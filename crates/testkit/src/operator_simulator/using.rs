@@ -8,7 +8,7 @@ use bytes::Bytes;
 use cluster_coordination::Peer;
 use cluster_core::{
     Cid, Pin, PinKey, PinOptions, ReplicationFactors,
-    access::{Caller, Scopes},
+    access::{Caller, Rights, Scopes},
     pinset::read,
     ports::{
         ClusterApi, Datastore, MembershipApi,
@@ -280,7 +280,13 @@ pub(super) async fn create_token(world: Arc<World>) -> Option<()> {
     let (machine, name) = (world.writer()?, world.promises.lock().tokens.len().to_string());
     let word = machine
         .command(async |peer| {
-            peer.operator()?.create_token(TokenName { tenant: None, name }, Scopes::ALL, None).await
+            peer.operator()?
+                .create_token(
+                    TokenName { tenant: None, name },
+                    Rights { scopes: Scopes::ALL, publishes: None },
+                    None,
+                )
+                .await
         })
         .await
         .and_then(Result::ok);

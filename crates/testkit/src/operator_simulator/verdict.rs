@@ -4,6 +4,7 @@ use super::{
     claim_verdict,
     machine::tables_of,
     model::{Machine, Stage, World},
+    name_verdict,
     network::rewire,
     promises::{Blocks, Due, PinPromise},
     using::stored_pin,
@@ -93,7 +94,9 @@ pub(super) async fn watch(world: Arc<World>) {
         sleep(LOOK_EVERY).await;
         rewire(&world);
         if look % 2 == 0
-            && let Err(error) = check_blocks(&world).and_then(|()| claim_verdict::look(&world))
+            && let Err(error) = name_verdict::look(&world)
+                .and_then(|()| check_blocks(&world))
+                .and_then(|()| claim_verdict::look(&world))
         {
             return world.fail(format!("{error:#}"));
         }
@@ -223,6 +226,7 @@ pub(super) async fn judge(world: &World) -> Result<()> {
         ensure!(report.total_mismatches() == 0, "a store is inconsistent: {machine}: {report}");
     }
     claim_verdict::judge(world)?;
+    name_verdict::judge(world)?;
     let judge = world.writer().context("no writer runs")?;
     let health = judge.command(async |peer| peer.content_health().await).await.context("no answer")??;
     // An add without an answer may have left a pin of which nothing was promised.

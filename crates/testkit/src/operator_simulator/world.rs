@@ -21,12 +21,15 @@ impl World {
             lists_trust,
             has_snapshots,
             has_tenants: !seed.is_multiple_of(4),
+            has_names: seed.is_multiple_of(3),
+            has_dht: !seed.is_multiple_of(9),
             nodes,
         };
         Arc::new(Self {
             setup,
             trace,
             began: Instant::now(),
+            dht: Mutex::default(),
             dice: Mutex::new(dice),
             machines,
             links,

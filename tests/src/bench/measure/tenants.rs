@@ -1,14 +1,19 @@
 //! Fills one peer with tenants and their claims. Measures a tenant's pin beside a plain one, and whether the other tenants slow
 //! down its listing and its usage.
 
-use crate::bench::connection::{Connection, bearer};
-use crate::bench::figures::{Figure, Results};
-use crate::bench::load::{Load, Until};
-use crate::bench::median::median;
-use crate::bench::procfs;
-use crate::bench::stage::{RunningPeer, Stage, TRANSFER_LIMIT, until_idle};
-use crate::bench::{control::Server, peer::Peer};
-use crate::cids;
+use crate::{
+    bench::{
+        connection::{Connection, bearer},
+        control::Server,
+        figures::{Figure, Results},
+        load::{Load, Until},
+        median::median,
+        peer::Peer,
+        procfs,
+        stage::{RunningPeer, Stage, TRANSFER_LIMIT, until_idle},
+    },
+    cids,
+};
 use anyhow::{Context, Result, ensure};
 use cluster_client::api_types::core::{
     PeerId,
@@ -19,8 +24,10 @@ use cluster_client::api_types::core::{
 use data_encoding::BASE64;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use serde_json::json;
-use std::net::SocketAddr;
-use std::time::{Duration, Instant};
+use std::{
+    net::SocketAddr,
+    time::{Duration, Instant},
+};
 
 const PINS_OF_A_TENANT: u64 = 100;
 const ROUNDS: u64 = 3;
@@ -44,8 +51,14 @@ async fn start(stage: &Stage<'_>, count: u64) -> Result<(RunningPeer, Vec<String
     for name in (0..count).map(|number| format!("t{number}")) {
         let token = format!("{TOKEN_PREFIX}{name}");
         let (hash, scopes) = (access::hash(token.as_bytes()), Scopes::ALL);
-        let grant =
-            Grant { hash, scopes, created: tenant.created, expires: None, tenant: Some(name.parse()?) };
+        let grant = Grant {
+            hash,
+            scopes,
+            created: tenant.created,
+            expires: None,
+            tenant: Some(name.parse()?),
+            publishes: None,
+        };
         for (name, value) in
             [(format!("tenant/{name}"), tenant.encode()), (format!("token/{name}/bench"), grant.encode())]
         {

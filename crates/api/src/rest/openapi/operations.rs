@@ -7,9 +7,10 @@ use super::{
 };
 use cluster_api_types::{
     AddedOutput, Alert, AuditTrail, BandwidthByProtocol, BulkChange, BulkOutcome, ConnectGraph,
-    ContentHealth, ContentPresence, CrdtHealth, DayUsage, Drain, Entries, Event, GlobalPinInfo, GlobalRepoGc,
-    History, Id, Invitation, Metric, PeerAddBody, Pin, PinEdit, RaftHealth, RebalancePlan, RemovedPin,
-    Resolved, Session, StoredPin, Tenant, TenantEdit, Token, TokenInfo, Totals, Version,
+    ContentHealth, ContentPresence, CrdtHealth, DayUsage, DomainStatus, Drain, Entries, Event, GlobalPinInfo,
+    GlobalRepoGc, History, Id, Invitation, Metric, Name, PeerAddBody, Pin, PinEdit, RaftHealth,
+    RebalancePlan, RemovedPin, Resolved, Session, StoredPin, Tenant, TenantEdit, Token, TokenInfo, Totals,
+    Version,
 };
 use schemars::SchemaGenerator;
 use serde_json::{Map, Value, json};
@@ -58,6 +59,7 @@ pub(super) fn all() -> impl Iterator<Item = (&'static str, Operation)> {
         ("copies", copies()),
         ("access", access()),
         ("tenants", tenants()),
+        ("names", names()),
     ];
     tagged
         .into_iter()
@@ -395,5 +397,54 @@ fn tenants() -> Vec<Operation> {
             .takes(&[TENANT, FROM_DAY, TO_DAY, TABLE_FORMAT])
             .lines::<DayUsage>("One line for each tenant and day.")
             .fails(&[404]),
+    ]
+}
+
+fn names() -> Vec<Operation> {
+    fn key() -> Value {
+        json!({ "application/octet-stream": { "schema": { "type": "string", "format": "binary" } } })
+    }
+    let of_name = |id, summary| operation(id, summary).takes(&[NAME, TENANT]).fails(&[404, 412]);
+    let of_followed = |id, summary| operation(id, summary).takes(&[FOLLOWED, TENANT]).fails(&[404, 412]);
+    let of_versions = [KEEP, REPLICATION, REPLICATION_MIN, REPLICATION_MAX, PIN_NAME, METADATA];
+    let with_settings = |id, summary| {
+        of_name(id, summary).takes(&[LIFETIME, TTL]).takes(&of_versions).json::<Name>("The name.")
+    };
+    vec![
+        operation("listNames", "List the published and the followed names")
+            .takes(&[TENANT])
+            .lines::<Name>("The names. The operator gets those of all tenants too."),
+        of_name("getName", "See a name with its versions").json::<Name>("The name."),
+        with_settings("editName", "Change the settings of a name"),
+        of_name("removeName", "Remove a name with its key, versions and domains")
+            .takes(&[DELETE_KEY])
+            .nothing("Done."),
+        of_name("listNameBlocks", "List the blocks that an upload can leave out")
+            .lines::<Resolved>("The blocks of the current version."),
+        with_settings("publish", "Publish what a path leads to, once it has its copies").takes(&[WHOLE_PATH]),
+        with_settings("publishUpload", "Upload a file or folder, and publish it once it has its copies")
+            .takes(&[ADD_FORMAT, WRAP_WITH_DIRECTORY, UPLOAD_SIZE])
+            .body(
+                "As for POST /add. A CAR file that names no root must end with it.",
+                json!({ "multipart/form-data": { "schema": { "type": "object" } } }),
+            ),
+        of_name("rollBack", "Publish an earlier version again").takes(&[VERSION]).json::<Name>("The name."),
+        of_name("exportKey", "Export the private key of a name")
+            .takes(&[KEY_FORMAT])
+            .answers("The key.", |_| key()),
+        of_name("importKey", "Make a name with a given key")
+            .takes(&[SEQUENCE])
+            .body("The key, in either format of Kubo.", key())
+            .json::<Name>("The name."),
+        of_name("addDomain", "Serve a name under a domain")
+            .takes(&[DOMAIN])
+            .json::<DomainStatus>("What DNS says of the domain."),
+        of_name("removeDomain", "Stop serving a name under a domain").takes(&[DOMAIN]).nothing("Done."),
+        of_followed("getFollowed", "See a followed name").json::<Name>("The name."),
+        of_followed("follow", "Keep whatever a name leads to")
+            .takes(&[EVERY])
+            .takes(&of_versions)
+            .json::<Name>("The name, just looked up."),
+        of_followed("unfollow", "Stop following a name, and unpin its versions").nothing("Done."),
     ]
 }

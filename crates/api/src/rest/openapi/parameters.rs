@@ -221,7 +221,7 @@ pub(super) const VERBOSE: Parameter =
 pub(super) const TOKEN_NAME: Parameter = path("name", Text, "The name of the token.");
 pub(super) const SCOPE: Parameter = Parameter {
     is_required: true,
-    ..query("scope", Text, "Comma-separated scopes: read, pin, unpin, admin.")
+    ..query("scope", Text, "Comma-separated scopes: read, pin, unpin, admin, publish:NAME.")
 };
 pub(super) const EXPIRES: Parameter = query("expires", Text, "How long the token works, such as 90d.");
 pub(super) const FOLLOWER: Parameter = query("follower", Flag, "Invite somebody who may only follow.");
@@ -281,3 +281,29 @@ pub(super) const TABLE_FORMAT: Parameter =
 pub(super) const SKIP: Parameter = query("skip", Number(Some(0), None), "How many entries to leave out.");
 pub(super) const LENGTH: Parameter = query("length", Number(Some(0), None), "Only the first so many bytes.");
 pub(super) const TENANT_TOKEN: Parameter = path("token", Text, "The name of the token.");
+pub(super) const NAME: Parameter = path("name", Text, "What its owner calls the name.");
+pub(super) const FOLLOWED: Parameter = Parameter {
+    is_required: true,
+    ..query("path", Text, "A key or a domain below /ipns/, perhaps with a path.")
+};
+pub(super) const DOMAIN: Parameter = path("domain", Text, "Such as www.example.org.");
+pub(super) const KEEP: Parameter = query(
+    "keep",
+    Number(Some(1), Some(100)),
+    "How many versions stay pinned: at first 10, or 1 of a followed name.",
+);
+pub(super) const LIFETIME: Parameter =
+    query("lifetime", Text, "For how long a record is valid: at first 48h.");
+pub(super) const TTL: Parameter = query("ttl", Text, "For how long a record may be cached: at first 1m.");
+pub(super) const EVERY: Parameter = query("every", Text, "How often the name is looked up: at first 5m.");
+pub(super) const VERSION: Parameter =
+    query("version", Number(Some(0), None), "A kept version. The default is the one before the current.");
+pub(super) const SEQUENCE: Parameter =
+    query("sequence", Number(Some(0), None), "The last sequence number that the key has signed.");
+pub(super) const KEY_FORMAT: Parameter = query(
+    "format",
+    OneOf(&["libp2p-protobuf-cleartext", "pem-pkcs8-cleartext"]),
+    "The first is the default.",
+);
+pub(super) const DELETE_KEY: Parameter =
+    query("force", Text, "Must be \"true\": the key is deleted for good.");

@@ -1,6 +1,5 @@
 use super::*;
-use cluster_core::tenant::Quota;
-use cluster_core::{Multiaddr, PinDepth, PinKind};
+use cluster_core::{Multiaddr, PinDepth, PinKind, tenant::Quota};
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
@@ -65,7 +64,7 @@ fn proposal(random: &mut ChaCha8Rng) -> Proposal {
             let (owner, request, size) = ("ann".parse().unwrap(), Some(random.random()), None);
             let quota = Quota { max_bytes: Some(random.random()), max_pins: None };
             Box::new(match random.random_range(0..5) {
-                0 => Act::Make { owner, request, size, quota },
+                0 => Act::Make { owner, request, size, quota, label: size.and("site".parse().ok()) },
                 1 => Act::End { owner, request },
                 2 => Act::Fail { owner, cause: text(random, 20) },
                 3 => Act::Force,

@@ -1,0 +1,198 @@
+//! Reads and writes the row of a name. Every change goes this way: store, sign, announce, and then let old versions go.
+
+use cluster_core::{
+    access,
+    naming::{Name, Secret, read},
+    ports::{
+        BoxFuture,
+        cluster_api::ApiError,
+        name_api::{NameEdit, NameRef},
+    },
+    tables::{self, Names, Write, stored},
+};
+use cluster_names::{IpnsName, IpnsRecord, key_file};
+use cluster_runtime::now;
+use tokio::sync::MutexGuard;
+
+use super::{Naming, impossible};
+use crate::records::row_key;
+
+/// A name without versions uses no quota, but it takes lookups.
+const MAX_OF_TENANT: u64 = 1000;
+
+type Edit<'a> = &'a (dyn Fn(&mut Name) -> Result<(), ApiError> + Sync);
+/// The name afterwards, and what the user should know.
+type Changed<'a> = BoxFuture<'a, Result<(Name, Option<String>), ApiError>>;
+
+pub(super) fn address(name: &Name) -> String {
+    name.key.map_or_else(|| name.label.to_string(), |key| format!("/ipns/{}", IpnsName::Key(key)))
+}
+
+pub(super) fn no_such_name(label: impl std::fmt::Display) -> ApiError {
+    ApiError::NotFound(format!("there is no name {label}: `cluster-ctl name ls` lists the names"))
+}
+
+impl Naming {
+    /// Checks that this peer may change names, and fetches what the running peers have changed.
+    pub(super) async fn catch_up(&self) -> Result<(), ApiError> {
+        self.tables.prepare_for_claims().await?;
+        if self.roster.is_departing() {
+            return impossible("change the name", "this peer is leaving the cluster; ask another peer");
+        }
+        self.tables.get_all_rows().await;
+        Ok(())
+    }
+
+    pub(super) async fn find(&self, name: &NameRef) -> Result<Option<Name>, ApiError> {
+        let NameRef { owner, label, suffix } = name.clone();
+        let all =
+            self.pinset.read(move |store| Ok(read::labelled(&*store.snapshot()?, &owner, &label)?)).await?;
+        Ok(all.into_iter().find(|name| address(name).ends_with(&suffix)))
+    }
+
+    pub(super) async fn existing(&self, name: &NameRef) -> Result<Name, ApiError> {
+        self.find(name).await?.ok_or_else(|| no_such_name(&name.label))
+    }
+
+    /// Reads the row of a name again. It may have been removed.
+    pub(super) async fn reread(&self, name: &Name) -> Result<Option<Name>, ApiError> {
+        let key = name.row_key();
+        self.pinset.read(move |store| Ok(stored::row::<Names>(&*store.snapshot()?, &key)?)).await
+    }
+
+    /// Makes a name that is not stored yet. Without a `secret`, it is followed.
+    pub(super) async fn draft(
+        &self,
+        NameRef { owner, label, suffix }: NameRef,
+        secret: Option<Secret>,
+    ) -> Result<Name, ApiError> {
+        const WHAT: &str = "make the name";
+        if !suffix.is_empty() {
+            return Err(no_such_name(format!("{label}~{suffix}")));
+        }
+        if secret.is_some() && !self.counterparts.is_closed() {
+            return impossible(
+                WHAT,
+                "whoever connects would get its key. Give the cluster a secret, or list its trusted_peers",
+            );
+        }
+        if !owner.is_operator() {
+            let most = self.roster.tenant(&owner)?.quota.max_pins.unwrap_or(u64::MAX).min(MAX_OF_TENANT);
+            let of = owner.clone();
+            let names =
+                self.pinset.read(move |store| Ok(read::labels(&*store.snapshot()?, &of)?.len())).await?;
+            if names as u64 >= most {
+                return Err(ApiError::NotForTenant(format!(
+                    "over the quota: the limit is {most} names, and there are {names}"
+                )));
+            }
+        }
+        let key =
+            secret.map(|secret| key_file::keypair(&secret).map(|key| (key.public().to_peer_id(), secret)));
+        let mut name =
+            Name::new(owner, label, key.transpose().or_else(|error| impossible(WHAT, error))?, now());
+        if let Some(removed) = self.reread(&name).await? {
+            let time = removed.next_time(now());
+            (name.life.since, name.settings.changed, name.problem.0) = (time, time, time);
+            name.merge(removed);
+        }
+        Ok(name)
+    }
+
+    /// Changes the settings in memory.
+    pub(super) fn apply(&self, edit: &NameEdit, name: &mut Name) -> Result<(), ApiError> {
+        let (mut new, NameEdit { keep, lifetime, ttl, pin }) = (name.settings.clone(), edit.clone());
+        (new.keep, new.lifetime, new.ttl) =
+            (keep.unwrap_or(new.keep), lifetime.unwrap_or(new.lifetime), ttl.unwrap_or(new.ttl));
+        if pin.replication != Default::default() {
+            new.replication = (pin.replication.min, pin.replication.max);
+        }
+        if !pin.name.is_empty() {
+            new.pin_name = pin.name;
+        }
+        if !pin.metadata.is_empty() {
+            new.metadata = pin.metadata;
+        }
+        if new != name.settings {
+            new.changed = name.next_time(now());
+            name.settings = new;
+            self.pin_options(name)?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn turn(&self, name: &Name) -> MutexGuard<'_, ()> {
+        let turns = &self.state.turns;
+        turns[usize::from(access::hash(name.label.as_str().as_bytes())[0]) % turns.len()].lock().await
+    }
+
+    /// Applies `edit` to the newest copy of `name`, which may be a draft.
+    pub(super) fn change<'a>(&'a self, name: &'a Name, edit: Edit<'a>) -> Changed<'a> {
+        Box::pin(async move {
+            let turn = self.turn(name).await;
+            let before = match self.reread(name).await? {
+                Some(stored) if stored.exists() => Some(stored),
+                Some(removed) if removed.life > name.life => return Err(no_such_name(&name.label)),
+                // Another request may have made it meanwhile, with another key.
+                _ => {
+                    self.find(&NameRef {
+                        owner: name.owner.clone(),
+                        label: name.label.clone(),
+                        suffix: String::new(),
+                    })
+                    .await?
+                }
+            };
+            let mut name = before.as_ref().unwrap_or(name).clone();
+            edit(&mut name)?;
+            name.trim();
+            if before.as_ref() == Some(&name) {
+                return Ok((name, None));
+            }
+            let has_moved = name.current() != before.as_ref().and_then(Name::current);
+            let mut writes = if has_moved { self.sign(&name).await? } else { Vec::new() };
+            writes.push(Write::put::<Names>(&name.row_key(), &name));
+            let rows = self.tables.store(writes).await?;
+            drop(turn);
+            self.tables.spread(&rows).await;
+            let note = match name.key.filter(|_| has_moved && name.exists()) {
+                Some(key) => self.records.announce(key).await,
+                None => None,
+            };
+            for claim in &before.as_ref().map(Name::claims).unwrap_or_default() - &name.claims() {
+                self.release(&name.owner, claim).await;
+            }
+            Ok((name, note))
+        })
+    }
+
+    /// Returns the writes that give the gateways a new record of the current version, or none at all if there is no version.
+    pub(super) async fn sign(&self, name: &Name) -> Result<Vec<Write>, ApiError> {
+        let Some(key) = name.key else { return Ok(Vec::new()) };
+        let Some((secret, version)) = name.life.secret.as_ref().zip(name.current()) else {
+            let stored = self.records.stored(key).await?;
+            return Ok(stored
+                .iter()
+                .map(|(record, _)| Write::delete::<tables::Records>(&row_key(record)))
+                .collect());
+        };
+        let (until, ttl) =
+            (now().plus(name.settings.lifetime), name.settings.ttl.min(name.settings.lifetime));
+        match key_file::keypair(secret)
+            .ok()
+            .and_then(|key| IpnsRecord::issue(&key, &version.cid, version.sequence, until, ttl))
+        {
+            Some(record) => self.records.writes(&record, until).await,
+            None => impossible("sign the record", "the stored key is damaged"),
+        }
+    }
+
+    pub(super) async fn remove_name(&self, name: &Name) -> Result<(), ApiError> {
+        self.unassign(name, None).await?;
+        let remove = |name: &mut Name| {
+            name.remove(now());
+            Ok(())
+        };
+        self.change(name, &remove).await.map(drop)
+    }
+}

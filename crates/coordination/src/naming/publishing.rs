@@ -1,0 +1,262 @@
+//! Publishes a version, and imports a key.
+
+use std::time::Duration;
+
+use cluster_core::{
+    Cid, PeerId,
+    access::Caller,
+    naming::{Ahead, Name, Secret, Version},
+    ports::{
+        BoxStream,
+        add_api::{AddReport, AddWish},
+        cluster_api::ApiError,
+        content::LongCid,
+        name_api::{NameEdit, NameRef, NameReport, NewContent},
+    },
+};
+use cluster_names::key_file;
+use cluster_runtime::{now, random, spawn};
+use cluster_unixfs::{Walk, cid_format};
+use futures_util::{StreamExt, TryStreamExt, future::try_join, stream};
+use tokio::{
+    sync::oneshot,
+    time::{Instant, sleep},
+};
+
+use super::{
+    LOOKUP_LIMIT, Naming,
+    changing::{address, no_such_name},
+    claiming::{ClaimId, Copies},
+    impossible,
+};
+use crate::any_block::read_block;
+
+/// How long the network is asked about a key that this process has published before.
+const SHORT_LOOKUP: Duration = Duration::from_secs(2);
+/// How long a publication waits for holders that have failed, and for those beyond the minimum.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+/// A version that is not signed yet.
+struct Candidate {
+    name: Name,
+    is_new: bool,
+    claim: ClaimId,
+    /// The peers that have got its blocks.
+    holders: Vec<PeerId>,
+    restores: Option<u64>,
+}
+
+pub(super) fn next_sequence(name: &Name) -> Result<u64, ApiError> {
+    // Kubo cannot read a higher one.
+    match name.sequence().checked_add(1).filter(|next| i64::try_from(*next).is_ok()) {
+        Some(next) => Ok(next),
+        None => impossible("publish", "the key has signed the highest sequence number that there is"),
+    }
+}
+
+impl Naming {
+    pub(super) async fn publish_version(
+        &self,
+        meant: NameRef,
+        content: NewContent,
+        edit: NameEdit,
+        by: Caller,
+    ) -> Result<NameReport, ApiError> {
+        self.catch_up().await?;
+        let (is_new, mut name) = match self.find(&meant).await? {
+            Some(name) => (false, name),
+            None if matches!(content, NewContent::Earlier(_)) => return Err(no_such_name(meant.label)),
+            None => (true, self.draft(meant, Some(key_file::generate())).await?),
+        };
+        self.apply(&edit, &mut name)?;
+        let (cid, holders, restores) = self.locate(&name, content, &by).await?;
+        let candidate = Candidate { name, is_new, claim: (cid, random().max(1)), holders, restores };
+        // In a task of its own, so that a client that goes away leaves no claim behind, and no step half done.
+        let (this, (_waiting, gone)) = (self.clone(), oneshot::channel());
+        let published = spawn(async move { Box::pin(this.make_current(candidate, edit, by, gone)).await });
+        published.await.map_err(|_| ApiError::Stopping)?
+    }
+
+    /// Returns the CID of `content`, the peers that it was sent to, and the version that it restores.
+    async fn locate(
+        &self,
+        name: &Name,
+        content: NewContent,
+        by: &Caller,
+    ) -> Result<(Cid, Vec<PeerId>, Option<u64>), ApiError> {
+        match content {
+            NewContent::Cid(cid) => Ok((cid, Vec::new(), None)),
+            NewContent::Earlier(number) => match name.earlier(number) {
+                Some(version) => Ok((version.cid, Vec::new(), version.restores.or(Some(version.sequence)))),
+                None => {
+                    let which =
+                        number.map_or("earlier version".to_owned(), |number| format!("version {number}"));
+                    Err(ApiError::NotFound(format!(
+                        "{} has no {which}: `cluster-ctl name history` lists those that are kept",
+                        name.label
+                    )))
+                }
+            },
+            NewContent::Upload(wish, pieces) => {
+                let by = Caller {
+                    tenant: Some(name.owner.clone()).filter(|owner| !owner.is_operator()),
+                    ..by.clone()
+                };
+                let (pin, beside) = (self.pin_options(name)?, name.current().map(|current| current.cid));
+                let wish = AddWish { pin, no_pin: true, is_version: true, beside, by, ..*wish };
+                match self
+                    .adding
+                    .add(wish, pieces)?
+                    .try_fold(None, |_, report| async { Ok(Some(report)) })
+                    .await?
+                {
+                    Some(AddReport::Added(root)) if let Ok(cid) = root.cid.parse() => {
+                        Ok((cid, root.allocations, None))
+                    }
+                    _ => Err(ApiError::BadImport("the upload has nothing that can be pinned".to_owned())),
+                }
+            }
+        }
+    }
+
+    async fn make_current(
+        &self,
+        candidate: Candidate,
+        edit: NameEdit,
+        by: Caller,
+        gone: oneshot::Receiver<()>,
+    ) -> Result<NameReport, ApiError> {
+        let Candidate { name, is_new, claim: claim @ (cid, request), holders, restores } = candidate;
+        let pin = self.claim(&name, claim, holders).await?;
+        let on_the_network = async {
+            let Some(key) = name.key.filter(|_| !is_new) else { return Ok(None) };
+            let limit = if self.state.published.lock().contains(&key) { SHORT_LOOKUP } else { LOOKUP_LIMIT };
+            Ok(self.records.find(key, limit).await)
+        };
+        let ready = tokio::select! {
+            biased;
+            _ = gone => Err(ApiError::Stopping),
+            ready = try_join(self.wait_for_copies(&name, claim), on_the_network) => ready,
+        };
+        if ready.is_err() {
+            self.release(&name.owner, claim).await;
+        }
+        let ((), newest) = ready?;
+        // Another peer may have published meanwhile.
+        self.tables.get_all_rows().await;
+        let add = |name: &mut Name| {
+            let settings = name.settings.clone();
+            self.apply(&edit, name)?;
+            if let Some(newest) = newest.as_ref().filter(|newest| newest.sequence() > name.sequence()) {
+                name.ahead = Ahead { sequence: newest.sequence(), until: newest.valid_until() };
+            }
+            let is_current =
+                name.current().is_some_and(|current| current.cid == cid && !name.versions[current]);
+            let is_served = newest.as_ref().is_some_and(|newest| newest.cid() == Some(cid));
+            if !is_current || !is_served || name.is_overtaken() || name.settings != settings {
+                let by = by.name.as_deref().unwrap_or_default().to_owned();
+                let (sequence, time) = (next_sequence(name)?, name.next_time(now()));
+                name.versions.insert(Version { sequence, time, cid, claim: request, restores, by }, false);
+                name.problem = (time, String::new());
+            }
+            Ok(())
+        };
+        let (name, mut note) = self.change(&name, &add).await?;
+        self.state.published.lock().extend(name.key);
+        if name.claims().contains(&claim) {
+            self.pinning.audit.record_pin(&by, if restores.is_some() { "rollback" } else { "publish" }, &pin);
+        } else {
+            self.release(&name.owner, claim).await;
+            note = Some("nothing has changed, so there is no new version".to_owned());
+        }
+        self.report(name, note).await
+    }
+
+    async fn wait_for_copies(&self, name: &Name, claim: ClaimId) -> Result<(), ApiError> {
+        let (began, mut claimed, mut stuck, mut enough) =
+            (Instant::now(), Instant::now(), Duration::ZERO, None);
+        loop {
+            let asked = Instant::now();
+            sleep((began.elapsed() / 4).clamp(Duration::from_millis(10), Duration::from_secs(1))).await;
+            match self.copies(name, claim).await? {
+                Copies::Enough { more_are_coming } => {
+                    if !more_are_coming || enough.get_or_insert(asked).elapsed() >= PATIENCE {
+                        return Ok(());
+                    }
+                }
+                Copies::Coming => {}
+                Copies::Stuck(cause) if stuck >= PATIENCE => return impossible("publish the version", cause),
+                Copies::Stuck(_) => stuck += asked.elapsed(),
+                Copies::Refused(cause) => return Err(ApiError::NotForTenant(cause)),
+            }
+            if claimed.elapsed() >= self.stray_age() / 2 {
+                claimed = Instant::now();
+                self.claim(name, claim, Vec::new()).await?;
+            }
+        }
+    }
+
+    /// Lists the blocks of the current version, if that is safe to build on.
+    pub(super) async fn blocks_of(
+        &self,
+        meant: NameRef,
+    ) -> Result<BoxStream<'static, Result<LongCid, ApiError>>, ApiError> {
+        let name = self.existing(&meant).await?;
+        let root = match name.current() {
+            Some(it) if matches!(self.copies(&name, (it.cid, it.claim)).await?, Copies::Enough { .. }) => {
+                it.cid
+            }
+            _ => return Ok(stream::empty().boxed()),
+        };
+        let next = |(this, mut walk): (Self, Walk)| async move {
+            let Some(cid) = walk.next() else { return Ok(None) };
+            // If links cannot be read, their blocks are only sent again.
+            if walk.needs_bytes_of(&cid) && !walk.follow_inlined(&cid).unwrap_or(true) {
+                _ = walk.follow(&cid, &read_block(&*this.ipfs, &*this.others, cid).await?);
+            }
+            Ok(Some((cid, (this, walk))))
+        };
+        Ok(stream::try_unfold((self.clone(), Walk::new(cid_format::lengthen(&root), true)), next).boxed())
+    }
+
+    pub(super) async fn import_key(
+        &self,
+        meant: NameRef,
+        secret: Secret,
+        sequence: u64,
+    ) -> Result<NameReport, ApiError> {
+        const WHAT: &str = "import the key";
+        self.catch_up().await?;
+        let draft = self.draft(meant, Some(secret)).await?;
+        let (owner, key) = (draft.owner.clone(), draft.key);
+        let labels = self
+            .pinset
+            .read(move |store| Ok(cluster_core::naming::read::labels(&*store.snapshot()?, &owner)?))
+            .await?;
+        if let Some((other, _)) = labels.into_iter().find(|other| other.1 == key && other.0 != draft.label) {
+            return impossible(WHAT, format!("the name {other} has it already"));
+        }
+        let go_on = |name: &mut Name| {
+            if name.key != key {
+                return impossible(
+                    WHAT,
+                    format!("{} exists, with the address {}. Choose another name", name.label, address(name)),
+                );
+            }
+            name.ahead = name.ahead.max(Ahead { sequence, ..Ahead::default() });
+            next_sequence(name).map(drop)
+        };
+        let (mut name, _) = self.change(&draft, &go_on).await?;
+        let newest = async { self.records.find(key?, LOOKUP_LIMIT).await }.await;
+        if let Some(newest) = &newest {
+            name = self.take_over(name, newest).await?;
+        }
+        let next = next_sequence(&name)?;
+        let note = match newest {
+            Some(record) => format!("its record leads to {}. The next version will be {next}", record.value()),
+            None if next > 1 => format!("the next version will be {next}"),
+            None => "no record of this key was found. If it has ever published, import it again with its last sequence number".to_owned(),
+        };
+        self.report(name, Some(note)).await
+    }
+}

@@ -1,0 +1,10 @@
+//! The rows of names that the cluster publishes or follows (ADR 0026): each name with its versions, the signed records that
+//! every gateway serves, and the domains.
+
+mod name;
+pub mod read;
+mod rows;
+
+pub use name::{Ahead, Found, Life, Name, Secret, Settings, Version};
+pub(crate) use rows::merge;
+pub use rows::{Assignment, KeptRecord};

@@ -1,0 +1,43 @@
+//! Finds and stores IPNS records through the daemon's DHT and routers.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use cluster_core::{
+    PeerId,
+    ports::{BoxFuture, RecordRouting, content::SourceError},
+};
+use data_encoding::BASE64;
+use serde::Deserialize;
+
+use super::Kubo;
+use crate::rpc::{Deadline, MAX_BODY};
+
+/// A walk through the public DHT can take a minute.
+const LIMIT: Duration = Duration::from_mins(2);
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Value {
+    extra: String,
+}
+
+impl RecordRouting for Kubo {
+    fn find(&self, key: PeerId) -> BoxFuture<'_, Option<Bytes>> {
+        Box::pin(async move {
+            let (path, deadline) = (format!("routing/get?arg=/ipns/{key}"), Deadline::within(LIMIT));
+            let body = self.rpc.open(&path, deadline).await.ok()?.whole(deadline, MAX_BODY).await.ok()?;
+            Some(BASE64.decode(serde_json::from_slice::<Value>(&body).ok()?.extra.as_bytes()).ok()?.into())
+        })
+    }
+
+    fn put(&self, key: PeerId, record: Bytes) -> BoxFuture<'_, Result<(), SourceError>> {
+        Box::pin(async move {
+            let (path, deadline) = (format!("routing/put?arg=/ipns/{key}"), Deadline::within(LIMIT));
+            let put = async {
+                self.rpc.upload(&path, deadline, vec![record], || ()).await?.whole(deadline, MAX_BODY).await
+            };
+            put.await.map(drop).map_err(|error| SourceError(error.to_string()))
+        })
+    }
+}

@@ -1,0 +1,128 @@
+//! Private keys in the two formats of `ipfs key export` (reference/names.md#keys).
+
+use cluster_core::{Keypair, naming::Secret};
+use data_encoding::BASE64;
+use pkcs8::{
+    AlgorithmIdentifierRef, ObjectIdentifier, PrivateKeyInfoRef,
+    der::{
+        Decode, Encode,
+        asn1::{AnyRef, OctetStringRef},
+        pem,
+    },
+};
+use prost::Message;
+
+const MAX_FILE: usize = 64 << 10;
+/// The types of keys, by their numbers in libp2p and in PKCS #8.
+const RSA: (u32, ObjectIdentifier) = (0, ObjectIdentifier::new_unwrap("1.2.840.113549.1.1.1"));
+const ED25519: (u32, ObjectIdentifier) = (1, ObjectIdentifier::new_unwrap("1.3.101.112"));
+/// In PKCS #8, the 32 bytes of an Ed25519 key are a byte string of their own.
+const SEED_PREFIX: [u8; 2] = [4, 32];
+
+/// Why a key cannot be read or written. It never shows a part of the key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum KeyError {
+    /// The file is no key that can sign.
+    #[error(
+        "this is no private key as `ipfs key export` writes it: Ed25519, secp256k1, or RSA of 2048 to 4096 bits, without a password"
+    )]
+    Unreadable,
+    /// PEM has no form for the key.
+    #[error("this type of key can be exported only as libp2p-protobuf-cleartext")]
+    NoPem,
+}
+
+#[derive(Message)]
+#[prost(skip_debug)]
+struct PrivateKey {
+    #[prost(uint32, required, tag = "1")]
+    kind: u32,
+    #[prost(bytes = "vec", required, tag = "2")]
+    data: Vec<u8>,
+}
+
+/// Makes a new Ed25519 key.
+pub fn generate() -> Secret {
+    // A simulation must take the same course each time.
+    let seeded = cluster_runtime::is_simulated().then(|| [0; 32].map(|_| cluster_runtime::random() as u8));
+    let key = seeded
+        .and_then(|seed| Keypair::ed25519_from_bytes(seed).ok())
+        .unwrap_or_else(Keypair::generate_ed25519);
+    Secret(key.to_protobuf_encoding().unwrap_or_default())
+}
+
+/// Makes a stored key ready to sign.
+///
+/// # Errors
+/// If it is none.
+pub fn keypair(secret: &Secret) -> Result<Keypair, KeyError> {
+    Keypair::from_protobuf_encoding(&secret.0).map_err(|_| KeyError::Unreadable)
+}
+
+/// Reads a file in either format.
+///
+/// # Errors
+/// If it has no usable key.
+pub fn read(file: &[u8]) -> Result<Secret, KeyError> {
+    let key = (file.len() <= MAX_FILE).then(|| from_pem(file).or_else(|| PrivateKey::decode(file).ok()));
+    let mut key = key.flatten().ok_or(KeyError::Unreadable)?;
+    // Old Kubos wrote the public half twice.
+    if key.kind == ED25519.0 && key.data.len() == 96 {
+        key.data.truncate(64);
+    }
+    let secret = Secret(key.encode_to_vec());
+    keypair(&secret).map(|_| secret)
+}
+
+/// Takes the text also with other line ends, indented, or in UTF-16.
+fn from_pem(file: &[u8]) -> Option<PrivateKey> {
+    let text =
+        String::from_iter(file.iter().filter(|byte| byte.is_ascii_graphic()).map(|byte| char::from(*byte)));
+    let (body, _) = text.split_once("-----BEGINPRIVATEKEY-----")?.1.split_once('-')?;
+    let der = BASE64.decode(body.as_bytes()).ok()?;
+    let info = PrivateKeyInfoRef::from_der(&der).ok()?;
+    let key = info.private_key.as_bytes();
+    if info.algorithm.oid == RSA.1 {
+        return Some(PrivateKey { kind: RSA.0, data: key.to_vec() });
+    }
+    let seed = key.strip_prefix(&SEED_PREFIX).filter(|_| info.algorithm.oid == ED25519.1)?;
+    let data = Keypair::ed25519_from_bytes(seed.to_vec()).ok()?.try_into_ed25519().ok()?.to_bytes().to_vec();
+    Some(PrivateKey { kind: ED25519.0, data })
+}
+
+/// Writes a key as `pem-pkcs8-cleartext`.
+///
+/// # Errors
+/// If it is neither Ed25519 nor RSA.
+pub fn to_pem(secret: &Secret) -> Result<String, KeyError> {
+    let write = |PrivateKey { kind, data }| {
+        let (oid, parameters, key) = match kind {
+            _ if kind == RSA.0 => (RSA.1, Some(AnyRef::NULL), data),
+            _ if kind == ED25519.0 => (ED25519.1, None, [&SEED_PREFIX, data.get(..32)?].concat()),
+            _ => return None,
+        };
+        let info = PrivateKeyInfoRef::new(
+            AlgorithmIdentifierRef { oid, parameters },
+            OctetStringRef::new(&key).ok()?,
+        );
+        pem::encode_string("PRIVATE KEY", pem::LineEnding::LF, &info.to_der().ok()?).ok()
+    };
+    PrivateKey::decode(&secret.0[..]).ok().and_then(write).ok_or(KeyError::NoPem)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_key_is_read_as_editors_save_it_and_never_in_part() {
+        let secret = generate();
+        let pem = to_pem(&secret).unwrap();
+        let utf16 = format!("\u{feff}{pem}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+        for file in [secret.0.clone(), pem.replace('\n', "\r\n  ").into_bytes(), utf16, pem.into_bytes()] {
+            assert_eq!(read(&file), Ok(secret.clone()));
+            assert_eq!(read(&file[..file.len() / 2]), Err(KeyError::Unreadable));
+        }
+        assert_eq!(read(b""), Err(KeyError::Unreadable));
+    }
+}
