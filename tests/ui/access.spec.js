@@ -59,6 +59,7 @@ test("a token sees only what it may do, is named in the audit log, and ends when
     "Peers",
     "Pins",
     "Add",
+    "Sites",
     "Tenants",
   ]);
   await button(guest, "Edit").click();

@@ -29,6 +29,9 @@ test("every view passes axe and fits the window, in light and dark, wide and on 
   await peer.call("POST", `tokens/${"w".repeat(64)}?scope=read,pin`);
   const token = await peer.tenant("acme", { max_bytes: 1 << 20, max_pins: 10 });
   await peer.add("own", {}, undefined, token);
+  const site = "W".repeat(64);
+  for (const version of [cid, await peer.add("next")])
+    await peer.call("POST", `names/${site}/publish?path=/ipfs/${version}`);
   await page.addInitScript(axe.source);
   await page.goto(`${peer.url}/ui/`);
   await expect(button(page, "Sign in")).toBeVisible();
@@ -43,6 +46,8 @@ test("every view passes axe and fits the window, in light and dark, wide and on 
     [`pins/${cid}`, "History"],
     ["pins/removed", "gone"],
     ["add", "Drop files"],
+    ["sites", "WWWW"],
+    [`sites?name=${site}`, "Roll back", "Add a domain"],
     ["tenants", "acme", "Create a tenant"],
     ["tenants?name=acme", "console"],
     ["tokens", "wwww", "Create a token"],

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect } from "@playwright/test";
-import { button, HOSTILE, link, SHOWN, signIn, test } from "./fixtures.js";
+import { button, drop, HOSTILE, link, SHOWN, signIn, test } from "./fixtures.js";
 
 /** Confirms the upload, and returns the link to it. @param {import("@playwright/test").Page} page @param {string} name */
 async function addAs(page, name) {
@@ -25,13 +25,7 @@ test("adds picked and dropped files and folders, and links to the gateway", asyn
   expect(picked.origin).not.toBe(peer.url);
   expect(await read(`${picked}/deep/${encodeURIComponent(HOSTILE)}`)).toBe("inner");
 
-  // Only a drop that the browser itself makes carries folders.
-  const browser = await page.context().newCDPSession(page);
-  const { x = 0, y = 0 } = (await page.getByText("Drop files").boundingBox()) ?? {};
-  const data = { items: [], files: [site, join(site, "deep.txt")], dragOperationsMask: 1 };
-  for (const type of /** @type {const} */ (["dragEnter", "dragOver", "drop"])) {
-    await browser.send("Input.dispatchDragEvent", { type, x, y, data });
-  }
+  await drop(page, site, join(site, "deep.txt"));
   const dropped = await addAs(page, "dropped");
   expect(await read(`${dropped}/deep.txt`)).toBe("outer");
   expect((await fetch(`${dropped}/site/deep/empty/`)).status).toBe(200);

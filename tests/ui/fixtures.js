@@ -60,3 +60,13 @@ export async function signIn(page, peer, view = "", token = undefined) {
   await page.keyboard.press("Enter");
   await expect(button(page, "Sign out")).toBeVisible();
 }
+
+/** Only a drop that the browser itself makes carries folders. @param {Page} page @param {string[]} files */
+export async function drop(page, ...files) {
+  const [browser, zone] = [await page.context().newCDPSession(page), page.locator(".drop strong")];
+  await zone.scrollIntoViewIfNeeded();
+  const { x = 0, y = 0 } = (await zone.boundingBox()) ?? {};
+  for (const type of /** @type {const} */ (["dragEnter", "dragOver", "drop"])) {
+    await browser.send("Input.dispatchDragEvent", { type, x, y, data: { items: [], files, dragOperationsMask: 1 } });
+  }
+}

@@ -17,6 +17,7 @@ test("a tenant finds, sorts and unpins its own pins, and sees its quota", async 
   await expect(page.getByRole("navigation", { name: "Views" }).getByRole("link")).toHaveText([
     "Pins",
     "Add",
+    "Sites",
     "Usage",
     "Tokens",
     "Audit",

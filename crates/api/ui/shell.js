@@ -5,6 +5,7 @@ import { AppContext } from "./lib/context.js";
 import { useLive } from "./lib/live.js";
 import { useLoad } from "./lib/load.js";
 import { useRoute } from "./lib/route.js";
+import { siteOfToken } from "./lib/sites.js";
 import { badge, empty, foreign, heading, icon } from "./parts/basics.js";
 import { NoticeBar } from "./parts/notice.js";
 import { useCallback, useEffect, useRef, useState } from "./vendor/hooks.js";
@@ -16,6 +17,7 @@ import { Peers } from "./views/peers.js";
 import { PinDetails } from "./views/pin.js";
 import { Pins } from "./views/pins.js";
 import { RemovedPins } from "./views/removed.js";
+import { Sites } from "./views/sites.js";
 import { TenantDetails, Tenants } from "./views/tenants.js";
 import { Tokens } from "./views/tokens.js";
 import { OwnUsage } from "./views/usage.js";
@@ -44,6 +46,7 @@ const VIEWS = [
   { path: "peers", title: "Peers", icon: "peers", scope: "read", only: "operator", show: () => h(Peers, null) },
   { path: "pins", title: "Pins", icon: "pins", scope: "read", show: pinViews },
   { path: "add", title: "Add", icon: "add", scope: "pin", show: () => h(Add, null) },
+  { path: "sites", title: "Sites", icon: "sites", scope: "read", show: ({ query }) => h(Sites, { query }) },
   { path: "usage", title: "Usage", icon: "usage", scope: "read", only: "tenant", show: () => h(OwnUsage, null) },
   { path: "tenants", title: "Tenants", icon: "tenants", scope: "read", only: "operator", show: tenantViews },
   { path: "tokens", title: "Tokens", icon: "tokens", scope: "admin", show: () => h(Tokens, null) },
@@ -77,15 +80,19 @@ export function Shell({ session, signOut }) {
       : undefined,
   );
 
-  const allowed = VIEWS.filter(({ scope, only }) => may(scope) && only !== (session.tenant ? "operator" : "tenant"));
-  const view = route.view ? allowed.find(({ path }) => path === route.view) : allowed[0];
+  const allowed = VIEWS.filter(
+    ({ path, scope, only }) =>
+      (may(scope) || (path === "sites" && siteOfToken(session))) && only !== (session.tenant ? "operator" : "tenant"),
+  );
+  // A token with a single view gets it, whichever view the last user has left open.
+  const view = route.view && allowed.length > 1 ? allowed.find(({ path }) => path === route.view) : allowed[0];
   const main = useRef(/** @type {HTMLElement | null} */ (null));
   useEffect(() => {
     document.title = `${view?.title ?? "Not available"} · IPFS Cluster`;
     // As after loading a page, keyboard and screen reader go on at the top of the new view.
     if (!main.current?.contains(document.activeElement)) main.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
-  }, [view, route.item]);
+  }, [view, route.item, route.query.get("name")]);
 
   const links = allowed.map((each) =>
     h("a", { href: `#/${each.path}`, "aria-current": each === view ? "page" : undefined }, icon(each.icon), each.title),

@@ -8,6 +8,9 @@ const SPANS = [
   [60, "minute"],
 ];
 
+/** The pattern for the name of a tenant or a site. */
+export const NAME = "[A-Za-z0-9][\\w.@\\-]{0,63}";
+
 /** @param {number} value */
 export const number = (value) => value.toLocaleString("en");
 

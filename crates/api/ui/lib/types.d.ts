@@ -1,6 +1,6 @@
 // The objects of the REST API, as far as the page reads them. See docs/reference/objects.md.
 
-export type Scope = "read" | "pin" | "unpin" | "admin";
+export type Scope = "read" | "pin" | "unpin" | "admin" | `publish:${string}`;
 export type Tone = "good" | "busy" | "warn" | "bad" | "plain";
 export type Children = import("preact").ComponentChildren;
 export type Query = Record<string, string | number | boolean | null | undefined>;
@@ -68,6 +68,34 @@ export interface PinStatus {
   name: string;
   created: string;
   peer_map: Record<string, Copy> | null;
+}
+/** The API calls this a name. */
+export interface Site {
+  name: string;
+  tenant: string;
+  address: string;
+  followed: boolean;
+  versions: Version[];
+  fetching: Version | null;
+  domains: string[];
+  keep: number;
+  ttl_seconds: number;
+  notes: string[];
+}
+export type SiteId = Pick<Site, "name" | "tenant">;
+export interface Version {
+  version: number;
+  cid: string;
+  time: string;
+  size: number | null;
+  restores: number | null;
+  by: string;
+  withdrawn: boolean;
+}
+export interface DomainStatus {
+  domain: string;
+  addresses: string[];
+  missing: string[];
 }
 export interface Removed {
   pin: Pin;

@@ -1,4 +1,4 @@
-// Collects the files that a user picks or drops, and sends them to POST /add.
+// Collects the files that a user picks or drops, and sends them to the peer.
 
 import { ApiError, commonHeaders, errorFrom, noAnswer, redirected, urlOf } from "./api.js";
 
@@ -9,8 +9,13 @@ import { ApiError, commonHeaders, errorFrom, noAnswer, redirected, urlOf } from 
 export const pickedEntries = (files) =>
   [...files].map((file) => ({ path: file.webkitRelativePath || file.name, content: file }));
 
+const FOLDER = "application/x-directory";
+
+/** @param {Entry} entry */
+export const isFile = ({ content }) => content.type !== FOLDER;
+
 /** @param {string} path @returns {Entry} */
-const emptyFolder = (path) => ({ path, content: new Blob([], { type: "application/x-directory" }) });
+const emptyFolder = (path) => ({ path, content: new Blob([], { type: FOLDER }) });
 
 /** @param {string} path */
 const folderOf = (path) => path.slice(0, Math.max(path.lastIndexOf("/"), 0));
@@ -73,29 +78,23 @@ export const sizeOf = (entries) => entries.reduce((sum, { content }) => sum + co
 
 /**
  * Uses XMLHttpRequest, because fetch does not report the progress of an upload.
- * @param {Entry[]} entries @param {Query} options @param {(share: number) => void} onProgress @param {AbortSignal} signal
- * @returns {Promise<Added>} the root
+ * @template T @param {string} endpoint @param {Entry[]} entries @param {Query} query
+ * @param {(share: number) => void} onProgress @param {AbortSignal} signal @returns {Promise<T>}
  */
-export function upload(entries, options, onProgress, signal) {
+export function send(endpoint, entries, query, onProgress, signal) {
   const form = new FormData();
   // Sorting keeps the entries of each folder together, as the peer needs them.
   for (const { path, content } of entries.toSorted((a, b) => (a.path < b.path ? -1 : 1))) {
     form.append("file", content, encodeURIComponent(path));
   }
-  // Without a stream, every failure is an HTTP status.
-  const query = {
-    ...options,
-    "wrap-with-directory": rootsOf(entries).length > 1,
-    "stream-channels": "false",
-    "keep-pin": true,
-  };
   return new Promise((resolve, reject) => {
+    signal.throwIfAborted();
     const xhr = new XMLHttpRequest();
-    xhr.open("POST", urlOf("add", query));
+    xhr.open("POST", urlOf(endpoint, query));
     for (const [name, value] of Object.entries(commonHeaders())) xhr.setRequestHeader(name, value);
     xhr.upload.onprogress = (event) => onProgress(event.loaded / event.total);
     xhr.onload = () => {
-      if (!new URL(xhr.responseURL).pathname.endsWith("/add")) reject(redirected());
+      if (!new URL(xhr.responseURL).pathname.endsWith(`/${endpoint}`)) reject(redirected());
       else if (xhr.status === 200) resolve(xhr.responseText);
       else reject(errorFrom(xhr.status, xhr.responseText));
     };
@@ -103,5 +102,20 @@ export function upload(entries, options, onProgress, signal) {
     xhr.onabort = () => reject(new ApiError(0, "The upload was cancelled."));
     signal.addEventListener("abort", () => xhr.abort());
     xhr.send(form);
-  }).then((body) => JSON.parse(body).at(-1));
+  }).then((body) => JSON.parse(body));
+}
+
+/**
+ * @param {Entry[]} entries @param {Query} options @param {(share: number) => void} onProgress @param {AbortSignal} signal
+ * @returns {Promise<Added>} the root
+ */
+export async function upload(entries, options, onProgress, signal) {
+  // Without a stream, every failure is an HTTP status.
+  const query = {
+    ...options,
+    "wrap-with-directory": rootsOf(entries).length > 1,
+    "stream-channels": "false",
+    "keep-pin": true,
+  };
+  return (await send("add", entries, query, onProgress, signal)).at(-1);
 }

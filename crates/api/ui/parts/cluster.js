@@ -73,12 +73,13 @@ export function AuditGaps({ audit }) {
 
 /**
  * Content is opened only at the gateway. On the API's origin, its scripts could act as the signed-in user.
- * @param {Session} session @param {string} cid @param {Query} query
+ * @param {Session} session @param {string} cid or an address below /ipns/ @param {Query} query
  */
 export function gatewayUrl({ gateway, gateway_url }, cid, query) {
   const port = gateway.match(/\/tcp\/(\d+)/)?.[1];
   if (!gateway_url && !port) return "";
-  const url = new URL(`${gateway_url || `http://${location.hostname}:${port}`}/ipfs/${cid}${queryString(query)}`);
+  const path = cid.startsWith("/ipns/") ? cid.split("/").map(encodeURIComponent).join("/") : `/ipfs/${cid}`;
+  const url = new URL(`${gateway_url || `http://${location.hostname}:${port}`}${path}${queryString(query)}`);
   return url.origin === location.origin ? "" : url.href;
 }
 

@@ -3,11 +3,12 @@
 import { object } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
 import { bytes, count, factors } from "../lib/format.js";
-import { droppedEntries, pickedEntries, rootsOf, select, sizeOf, upload } from "../lib/upload.js";
-import { Copyable, card, foreign, heading, hint, icon, warning } from "../parts/basics.js";
+import { rootsOf, select, sizeOf, upload } from "../lib/upload.js";
+import { Copyable, card, foreign, heading, hint, warning } from "../parts/basics.js";
 import { GatewayLink } from "../parts/cluster.js";
 import { Form } from "../parts/forms.js";
-import { useEffect, useMemo, useRef, useState } from "../vendor/hooks.js";
+import { DropZone, Progress } from "../parts/uploading.js";
+import { useMemo, useRef, useState } from "../vendor/hooks.js";
 import { Fragment, h } from "../vendor/preact.js";
 import { editFrom, NewPinButton, OptionFields, optionsFrom } from "./pin-forms.js";
 
@@ -16,37 +17,6 @@ import { editFrom, NewPinButton, OptionFields, optionsFrom } from "./pin-forms.j
 /** @typedef {{cid: string, name: string, size: number, filename?: string, note?: string}} Result */
 
 const MOST_HIDDEN = 200;
-
-/** @param {{onEntries: (entries: Entry[]) => void}} props */
-function DropZone({ onEntries }) {
-  const { notify } = useApp();
-  const [over, setOver] = useState(false);
-  /** @param {DragEvent} event */
-  function onDrop({ dataTransfer }) {
-    setOver(false);
-    if (dataTransfer)
-      droppedEntries(dataTransfer).then(onEntries, (error) => notify({ text: error.message, failed: true }));
-  }
-  /** @param {Event} event */
-  const onChange = (event) =>
-    onEntries(pickedEntries(/** @type {HTMLInputElement} */ (event.currentTarget).files ?? []));
-  /** @param {string} label @param {object} kind */
-  const picker = (label, kind) =>
-    h("label", { class: "button" }, label, h("input", { type: "file", class: "unseen", onChange, ...kind }));
-  return h(
-    "div",
-    { class: over ? "drop over" : "drop", onDrop, onDragOver: () => setOver(true), onDragLeave: () => setOver(false) },
-    icon("add"),
-    h("strong", null, "Drop files or folders here"),
-    hint("Several at once become one folder with one pin."),
-    h(
-      "div",
-      { class: "actions" },
-      picker("Choose files", { multiple: true }),
-      picker("Choose a folder", { webkitdirectory: true }),
-    ),
-  );
-}
 
 /** @param {{hidden: string[], left: string[], taken: string[], onChange: (taken: string[]) => void}} props */
 function HiddenFiles({ hidden, left, taken, onChange }) {
@@ -109,13 +79,6 @@ function Upload({ picked, onEnd }) {
   const [share, setShare] = useState(/** @type {number | undefined} */ (undefined));
   const stop = useRef(new AbortController());
   const sending = share !== undefined;
-  useEffect(() => {
-    if (!sending) return;
-    /** @param {Event} event */
-    const askFirst = (event) => event.preventDefault();
-    addEventListener("beforeunload", askFirst);
-    return () => removeEventListener("beforeunload", askFirst);
-  }, [sending]);
 
   const roots = rootsOf(entries);
   const size = sizeOf(entries);
@@ -148,14 +111,6 @@ function Upload({ picked, onEnd }) {
     stop.current.abort();
     onEnd();
   }
-  const progress =
-    sending &&
-    h(
-      "div",
-      { class: "fill" },
-      h("progress", { value: share, "aria-label": "Upload" }),
-      h("span", null, share < 1 ? `${bytes(Math.round(share * size))} of ${bytes(size)}` : "Storing the copies…"),
-    );
   return card(
     `${count(entries.length, "file")}, ${bytes(size)}`,
     h(
@@ -163,7 +118,7 @@ function Upload({ picked, onEnd }) {
       { submit: "Add and pin", onSubmit, onCancel },
       h(OptionFields, { name: offered }),
       hidden.length > 0 && !sending && h(HiddenFiles, { hidden, left, taken, onChange: setTaken }),
-      progress,
+      sending && h(Progress, { share, size, afterwards: "Storing the copies…" }),
     ),
   );
 }
@@ -196,7 +151,13 @@ export function Add() {
     Fragment,
     null,
     heading("Add", h(NewPinButton, null)),
-    entries.length ? h(Upload, { picked: entries, onEnd }) : h(DropZone, { onEntries: setEntries }),
+    entries.length
+      ? h(Upload, { picked: entries, onEnd })
+      : h(DropZone, {
+          title: "Drop files or folders here",
+          advice: "Several at once become one folder with one pin.",
+          onEntries: setEntries,
+        }),
     added.length > 0 && card("Added", h("ul", { class: "results" }, added)),
   );
 }

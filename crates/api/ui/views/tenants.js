@@ -2,7 +2,7 @@
 
 import { download, list, object, request } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
-import { bytes, count, number } from "../lib/format.js";
+import { bytes, count, NAME, number } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { linkTo } from "../lib/route.js";
 import { badge, empty, foreign, heading, hint, loaded, table, warning, when } from "../parts/basics.js";
@@ -18,7 +18,6 @@ import { Usage } from "./usage.js";
 
 const SHOWN = 100;
 const GIB = 1 << 30;
-const NAME = "[A-Za-z0-9][\\w.@\\-]{0,63}";
 
 /** Each limit with its label, and how many of its units the form counts as one. */
 const LIMITS = /** @type {const} */ ([

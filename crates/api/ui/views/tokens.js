@@ -2,6 +2,7 @@
 
 import { list, object, request } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
+import { NAME } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { badge, Copyable, empty, heading, hint, loaded, table, warning, when } from "../parts/basics.js";
 import { closable, DialogButton } from "../parts/dialog.js";
@@ -12,14 +13,14 @@ import { Fragment, h } from "../vendor/preact.js";
 /** @import { Token } from "../lib/types.js" */
 
 const SCOPES = {
-  read: "See pins, peers and health.",
+  read: "See pins, sites, peers and health.",
   pin: "Pin, add, retry and restore.",
   unpin: "Unpin, lower the copies, set an earlier expiry.",
   admin: "Everything, including peers and tokens.",
 };
 const TENANT_SCOPES = {
   ...SCOPES,
-  read: "See the tenant's pins and usage.",
+  read: "See the tenant's pins, sites and usage.",
   admin: "Everything, including the tenant's tokens.",
 };
 const LIFETIMES = { "90d": "In 90 days", "1d": "In a day", "30d": "In 30 days", "365d": "In a year", "": "Never" };
@@ -30,6 +31,7 @@ const tokensOf = (tenant) => (tenant ? `tenants/${tenant}/tokens` : "tokens");
 /** @param {{tenant?: string, close: () => void}} props */
 function NewToken({ tenant, close }) {
   const [token, setToken] = useState("");
+  const [publishes, setPublishes] = useState(false);
   if (token)
     return closable(
       close,
@@ -38,13 +40,18 @@ function NewToken({ tenant, close }) {
     );
   /** @param {import("../parts/forms.js").Values} value */
   async function onSubmit(value) {
-    const scope = Object.keys(SCOPES).filter(value).join(",");
+    const scope = [...Object.keys(SCOPES).filter(value), ...(publishes ? [`publish:${value("site")}`] : [])].join(",");
     if (!scope) throw new Error("Choose at least one scope.");
     /** @type {{token: string}} */
     const made = await object("POST", `${tokensOf(tenant)}/${encodeURIComponent(value("name"))}`, {
       query: { scope, expires: value("expires") },
     });
     setToken(made.token);
+  }
+  /** @param {Event} event */
+  function onChange(event) {
+    const { name, checked } = /** @type {HTMLInputElement} */ (event.target);
+    if (name === "publish") setPublishes(checked);
   }
   const scopes = Object.entries(tenant ? TENANT_SCOPES : SCOPES).map(([scope, meaning]) =>
     checkbox(scope, scope, meaning, scope === "read"),
@@ -55,7 +62,14 @@ function NewToken({ tenant, close }) {
     // A browser would take "." or ".." in the URL for a step in the path.
     field("Name", { name: "name", required: true, pattern: "(?!\\.\\.?$)[\\w.@\\-]{1,64}" }),
     hint("Up to 64 letters, digits and - _ . @. The audit log shows this name."),
-    h("fieldset", null, h("legend", null, "Scopes"), scopes),
+    h(
+      "fieldset",
+      { onChange },
+      h("legend", null, "Scopes"),
+      scopes,
+      checkbox("publish", "publish", "Publish and roll back one site. A build job needs no other scope."),
+    ),
+    publishes && field("Site to publish", { name: "site", required: true, pattern: NAME }),
     choice("Expires", { name: "expires" }, LIFETIMES),
   );
 }
