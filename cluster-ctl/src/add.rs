@@ -7,7 +7,7 @@ mod selection;
 mod source;
 mod survey;
 
-pub(crate) use pieces::{Pieces, pieces};
+pub(crate) use pieces::{PieceStream, Pieces, pieces};
 pub(crate) use selection::Selection;
 pub(crate) use source::Source;
 pub(crate) use survey::{Survey, survey};

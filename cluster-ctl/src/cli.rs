@@ -2,6 +2,7 @@
 
 mod add_args;
 mod hidden_text;
+mod name_args;
 mod operator_args;
 mod pin_args;
 mod search_args;
@@ -9,6 +10,9 @@ mod tenant_args;
 
 pub(crate) use add_args::{AddArgs, ImportArgs, SelectionArgs};
 pub(crate) use hidden_text::HiddenText;
+pub(crate) use name_args::{
+    DomainArgs, DomainCommand, KeyFormatArg, NameCommand, PublishArgs, SettingsArgs, WhichName,
+};
 pub(crate) use operator_args::{AuditArgs, GetArgs, HistoryCommand, TokenCommand};
 pub(crate) use pin_args::{PinAddArgs, PinCommand, PinEditArgs, PinUpdateArgs, WaitArgs};
 pub(crate) use search_args::{OrderArg, SearchArgs};
@@ -104,6 +108,15 @@ pub(crate) enum Command {
     ///
     /// Each block is checked against its CID. The result appears only when it is whole.
     Get(GetArgs),
+    /// Publish a folder, a file or a CID under an address that stays the same
+    ///
+    /// It sends what is new, waits for the minimum of copies, and prints the address. The first use makes the key.
+    ///
+    /// Hidden files are left out, except .well-known. The name remembers its settings.
+    Publish(PublishArgs),
+    /// List, roll back or remove names, and manage their keys and domains
+    #[command(subcommand)]
+    Name(NameCommand),
     /// Pin and unpin content, and list the pinset
     #[command(subcommand)]
     Pin(PinCommand),

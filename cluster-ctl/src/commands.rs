@@ -2,14 +2,18 @@
 
 mod access;
 mod add;
+mod follow;
 mod health;
 mod history;
+mod name_keys;
+mod names;
 mod parse;
 mod peer_names;
 mod peers;
 mod pin_many;
 mod pin_options;
 mod pins;
+mod publish;
 mod repairs;
 mod restore;
 mod search;
@@ -59,6 +63,8 @@ async fn dispatch(session: &mut Session, command: Command) -> Result<(), Failure
         Command::Id => peers::id(session).await,
         Command::Add(args) => add::add(session, *args).await,
         Command::Get(args) => crate::get::get(session, &parse::parse_path(&args.path)?, &args).await,
+        Command::Publish(args) => publish::publish(session, args).await,
+        Command::Name(command) => names::name(session, command).await,
         Command::Token(command) => access::token(session, command).await,
         Command::Tenant(command) => tenants::tenant(session, command).await,
         Command::Audit(args) => access::audit(session, args).await,

@@ -17,6 +17,7 @@ mod output;
 mod pin_list;
 mod program;
 mod progress;
+mod publish;
 mod relative_time;
 mod remedy;
 mod session;

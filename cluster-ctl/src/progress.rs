@@ -18,6 +18,9 @@ const SENDING_OF: &str =
 const DOWNLOADING: &str =
     "{spinner} {decimal_bytes} received and verified, {decimal_bytes_per_sec} ({elapsed})";
 const SENT: &str = "{spinner} all {decimal_bytes} sent, waiting for the peers to store them ({elapsed})";
+const READING_OF: &str =
+    "{spinner} {bar:20} {decimal_bytes} of {decimal_total_bytes} read, sending what is new, {eta} left";
+const READ: &str = "{spinner} all {decimal_bytes} read, waiting for the copies ({elapsed})";
 
 #[derive(Debug)]
 pub(crate) struct Progress {
@@ -64,7 +67,16 @@ impl Progress {
     /// Switches to showing upload progress. `total` is the upload size in bytes, if known. Returns a callback to call
     /// with the size of each chunk sent.
     pub(crate) fn measure(&self, total: Option<u64>) -> impl Fn(u64) + Send + 'static {
-        self.bar.set_style(style(if total.is_some() { SENDING_OF } else { SENDING }));
+        self.count_up_to(total, if total.is_some() { SENDING_OF } else { SENDING }, SENT)
+    }
+
+    /// Like [`Progress::measure`], if only some of what is read is sent.
+    pub(crate) fn measure_reading(&self, total: u64) -> impl Fn(u64) + use<> {
+        self.count_up_to(Some(total), READING_OF, READ)
+    }
+
+    fn count_up_to(&self, total: Option<u64>, during: &str, after: &'static str) -> impl Fn(u64) + use<> {
+        self.bar.set_style(style(during));
         self.bar.reset();
         if let Some(total) = total {
             self.bar.set_length(total);
@@ -73,7 +85,7 @@ impl Progress {
         move |bytes| {
             bar.inc(bytes);
             if total == Some(bar.position()) {
-                bar.set_style(style(SENT));
+                bar.set_style(style(after));
             }
         }
     }
@@ -116,7 +128,7 @@ mod tests {
 
     #[test]
     fn all_templates_are_valid() {
-        for template in [WAITING, RECEIVING, SENDING, SENDING_OF, SENT, DOWNLOADING] {
+        for template in [WAITING, RECEIVING, SENDING, SENDING_OF, SENT, DOWNLOADING, READING_OF, READ] {
             ProgressStyle::with_template(template).unwrap();
         }
     }

@@ -7,6 +7,7 @@ mod browse;
 mod health;
 mod history;
 mod id;
+mod names;
 mod pin;
 mod repairs;
 mod status;
@@ -15,6 +16,7 @@ mod tenants;
 pub(crate) use access::Restorable;
 pub(crate) use cluster_client::api_types::core::text::plain;
 pub(crate) use history::{Pruned, pruning_on};
+pub(crate) use names::{Address, Versions};
 pub(crate) use repairs::{Fills, amount, left_to_drain, problem_line};
 
 use std::{

@@ -13,7 +13,7 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
-type PieceStream = Pin<Box<dyn futures_util::Stream<Item = io::Result<AddPiece>> + Send>>;
+pub(crate) type PieceStream = Pin<Box<dyn futures_util::Stream<Item = io::Result<AddPiece>> + Send>>;
 
 /// The content to upload. If reading a source fails, the error is stored in `failure`, because the server can only
 /// report that the upload was interrupted.

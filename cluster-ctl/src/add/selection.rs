@@ -10,7 +10,15 @@ use walkdir::{DirEntry, WalkDir};
 pub(crate) struct Selection {
     rules: Gitignore,
     is_recursive: bool,
-    takes_hidden: bool,
+    hidden: TakenHidden,
+}
+
+/// Which hidden entries are uploaded.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum TakenHidden {
+    None,
+    WellKnown,
+    All,
 }
 
 impl Selection {
@@ -29,7 +37,21 @@ impl Selection {
             rules.add_line(None, rule).map_err(failed)?;
         }
         let rules = rules.build().map_err(failed)?;
-        Ok(Self { rules, is_recursive: args.recursive, takes_hidden: args.hidden })
+        let hidden = if args.hidden { TakenHidden::All } else { TakenHidden::None };
+        Ok(Self { rules, is_recursive: args.recursive, hidden })
+    }
+
+    /// Creates the selection of `publish`.
+    pub(crate) fn of_site() -> Self {
+        Self { rules: Gitignore::empty(), is_recursive: true, hidden: TakenHidden::WellKnown }
+    }
+
+    /// Says how to get the hidden entries that were left out.
+    pub(super) fn advice_on_hidden(&self) -> &'static str {
+        match self.hidden {
+            TakenHidden::WellKnown => "To include them, publish the CID from `add -r --hidden`",
+            TakenHidden::None | TakenHidden::All => "--hidden adds them, except those of --ignore",
+        }
     }
 
     pub(crate) fn is_recursive(&self) -> bool {
@@ -52,7 +74,10 @@ impl Selection {
         walk.sort_by_file_name().into_iter().filter_entry(move |entry| {
             let below = entry.path().strip_prefix(root).unwrap_or_else(|_| entry.path());
             let is_wanted = || !self.rules.matched(below, entry.file_type().is_dir()).is_ignore();
-            let is_hidden = !self.takes_hidden && entry.file_name().as_encoded_bytes().starts_with(b".");
+            let is_hidden = match (self.hidden, entry.file_name().as_encoded_bytes()) {
+                (TakenHidden::All, _) | (TakenHidden::WellKnown, b".well-known") => false,
+                (_, name) => name.starts_with(b"."),
+            };
             if entry.depth() > 0 && is_hidden && is_wanted() {
                 on_hidden(entry.path());
             }

@@ -16,6 +16,8 @@ const MAX_LISTED: usize = 20;
 pub(crate) struct Survey {
     /// Its size in bytes; `None` if that is not known beforehand, as for a pipe.
     pub(crate) total: Option<u64>,
+    /// Whether a file on the disk is among it.
+    pub(crate) has_files: bool,
     /// What the user may have expected to be added, and is not.
     pub(crate) notes: Vec<String>,
 }
@@ -26,7 +28,7 @@ pub(crate) struct Survey {
 /// When an entry cannot be read, or is neither a file, a folder nor a symbolic link. The error lists these entries.
 pub(crate) fn survey(sources: &[Source], selection: &Selection) -> Result<Survey, String> {
     let (mut total, mut problems, mut notes) = (Some(0), Vec::new(), Vec::new());
-    let mut hidden = Hidden::default();
+    let (mut hidden, mut has_files) = (Hidden::default(), false);
     for source in sources {
         let Source::Disk { path, .. } = source else {
             total = total.zip(size_of_stream(source)).map(|(total, size)| total + size);
@@ -39,6 +41,7 @@ pub(crate) fn survey(sources: &[Source], selection: &Selection) -> Result<Survey
             ));
         }
         for entry in selection.walk_noting(path, |path| hidden.add(path)) {
+            has_files |= entry.as_ref().is_ok_and(|entry| entry.file_type().is_file());
             match entry.map_err(|error| text(path, &error)).and_then(|entry| checked_size(&entry, selection))
             {
                 Ok(bytes) => total = total.map(|total| total + bytes),
@@ -47,7 +50,9 @@ pub(crate) fn survey(sources: &[Source], selection: &Selection) -> Result<Survey
         }
     }
     match problems.len() {
-        0 => Ok(Survey { total, notes: notes.into_iter().chain(hidden.note()).collect() }),
+        0 => {
+            Ok(Survey { total, has_files, notes: notes.into_iter().chain(hidden.note(selection)).collect() })
+        }
         1 => Err(problems.remove(0)),
         count => {
             let more = count.saturating_sub(MAX_LISTED);
@@ -87,13 +92,12 @@ impl Hidden {
         }
     }
 
-    fn note(&self) -> Option<String> {
+    fn note(&self, selection: &Selection) -> Option<String> {
         let more = self.count - self.named.len() as u64;
         let more = if more > 0 { format!(" and {more} more") } else { String::new() };
         let named = Vec::from_iter(self.named.iter().map(|path| shown(path))).join(", ");
-        (self.count > 0).then(|| {
-            format!("hidden, and left out: {named}{more}. --hidden adds them, except those of --ignore")
-        })
+        (self.count > 0)
+            .then(|| format!("hidden, and left out: {named}{more}. {}", selection.advice_on_hidden()))
     }
 }
 

@@ -34,7 +34,8 @@ pub(crate) enum TokenCommand {
         /// Make it a token of this tenant, which reaches only that tenant's pins and tokens
         #[arg(long, value_name = "name")]
         tenant: Option<String>,
-        /// Comma-separated list of what it may do: read, pin, unpin, admin [default with --tenant: read,pin,unpin]
+        /// Comma-separated list of what it may do: read, pin, unpin, admin, or publish:<name> to publish only that name
+        /// [default with --tenant: read,pin,unpin]
         #[arg(long, value_name = "scopes", required_unless_present = "tenant")]
         scope: Vec<String>,
         /// How long it works, such as 90d or 12h [default: for ever]

@@ -1,8 +1,14 @@
 //! Flags of the pin commands (reference/cluster-ctl.md#commands).
 
 use super::SearchArgs;
-use clap::{Args, Subcommand};
-use std::path::PathBuf;
+use clap::{Args, Subcommand, builder::NonEmptyStringValueParser};
+use cluster_client::go_duration::parse_with_days;
+use std::{path::PathBuf, time::Duration};
+
+// The flags that need --follow repeat its conflicts, because clap waives a need that is in conflict.
+const NOT_TO_FOLLOW: [&str; 7] =
+    ["from", "failed", "allocations", "mode", "expire_in", "no_status", "wait_limit"];
+const NOT_TO_UNFOLLOW: [&str; 5] = ["force", "no_status", "wait", "wait_timeout", "wait_limit"];
 
 /// Commands about pins.
 #[derive(Debug, Subcommand)]
@@ -64,6 +70,20 @@ pub(crate) struct PinAddArgs {
     /// With --from: write the failed pins to this file [default: <file>.failed]
     #[arg(long, value_name = "file", requires = "from")]
     pub(crate) failed: Option<PathBuf>,
+    /// Keep whatever the path /ipns/<key or domain> leads to, now and later
+    #[arg(long, conflicts_with_all = NOT_TO_FOLLOW)]
+    pub(crate) follow: bool,
+    /// With --follow: how often the name is looked up, such as 5m
+    #[arg(long, value_name = "duration", value_parser = parse_with_days)]
+    #[arg(requires = "follow", conflicts_with_all = NOT_TO_FOLLOW)]
+    pub(crate) every: Option<Duration>,
+    /// With --follow: how many versions stay pinned
+    #[arg(long, value_name = "count", requires = "follow", conflicts_with_all = NOT_TO_FOLLOW)]
+    pub(crate) keep: Option<u64>,
+    /// With --follow: the tenant for whom it is followed
+    #[arg(long, value_name = "name", value_parser = NonEmptyStringValueParser::new())]
+    #[arg(requires = "follow", conflicts_with_all = NOT_TO_FOLLOW)]
+    pub(crate) tenant: Option<String>,
     /// Set both replication factors; -1 means every peer
     #[arg(short = 'r', long, value_name = "count", default_value_t = 0)]
     pub(crate) replication: i32,
@@ -141,6 +161,13 @@ pub(crate) struct PinRmArgs {
     /// Also end the pins that tenants have of it; they see them as failed
     #[arg(long)]
     pub(crate) force: bool,
+    /// Stop following the path /ipns/<key or domain>, and unpin its versions
+    #[arg(long, conflicts_with_all = NOT_TO_UNFOLLOW)]
+    pub(crate) follow: bool,
+    /// With --follow: the tenant for whom it is followed
+    #[arg(long, value_name = "name", value_parser = NonEmptyStringValueParser::new())]
+    #[arg(requires = "follow", conflicts_with_all = NOT_TO_UNFOLLOW)]
+    pub(crate) tenant: Option<String>,
     #[command(flatten)]
     pub(crate) wait: WaitArgs,
 }

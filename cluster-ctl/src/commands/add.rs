@@ -36,7 +36,7 @@ pub(super) async fn add(session: &mut Session, args: AddArgs) -> Result<(), Fail
     session.output.progress().set_message("checking the files");
     let surveyed = (sources.clone(), selection.clone());
     let surveyed = tokio::task::spawn_blocking(move || survey(&surveyed.0, &surveyed.1)).await;
-    let Survey { total, notes } =
+    let Survey { total, notes, .. } =
         surveyed.map_err(|error| Failure::client("", error))?.map_err(|text| Failure::client("", text))?;
     notes.iter().for_each(|note| session.output.note(note));
     let sent = session.output.progress().measure(total);

@@ -1,6 +1,7 @@
 //! `pin add`, `pin rm`, `pin update` and `pin ls` (reference/cluster-ctl.md#commands).
 
 use super::{
+    follow::follow,
     parse::{parse_cid, parse_path},
     pin_many::pin_many,
     pin_options::{add_options, edit_options, report_dropped, update_options},
@@ -20,6 +21,9 @@ pub(super) async fn pin(session: &mut Session, command: PinCommand) -> Result<()
                 return pin_many(session, from, &args).await;
             }
             let path = parse_path(args.path.as_deref().unwrap_or_default())?;
+            if args.follow {
+                return follow(session, &path, &args).await;
+            }
             let waiting = WaitOptions::parse(&args.wait, TrackerStatus::Pinned)?;
             let options = add_options(&session.client, &args).await?;
             let pin = replace(session, &path, &options).await?;
@@ -33,6 +37,9 @@ pub(super) async fn pin(session: &mut Session, command: PinCommand) -> Result<()
         }
         PinCommand::Rm(args) => {
             let path = parse_path(&args.path)?;
+            if args.follow {
+                return Ok(session.client.names(args.tenant.as_deref()).unfollow(&path).await?);
+            }
             let waiting = WaitOptions::parse(&args.wait, TrackerStatus::Unpinned)?;
             let pin = if args.force {
                 session.client.unpin_by_force(&path).await?

@@ -6,6 +6,7 @@ mod arguments;
 mod fake_server;
 mod health;
 mod membership;
+mod names;
 mod pin_lists;
 mod pins;
 mod reads;

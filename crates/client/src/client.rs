@@ -4,6 +4,7 @@ mod add;
 mod browse;
 mod health;
 mod history;
+mod names;
 mod operator;
 mod page;
 mod peers;
@@ -14,6 +15,7 @@ mod tenants;
 pub use add::AddOptions;
 pub use browse::{Order, Search};
 pub use history::PruneOptions;
+pub use names::{KeyFormat, NameSettings, Names};
 pub use operator::AuditFilter;
 pub use page::Page;
 pub use tenants::UsageFilter;
@@ -57,6 +59,7 @@ pub(crate) struct Call {
     method: Method,
     target: String,
     body: Bytes,
+    body_type: &'static str,
     /// Whether the answer is to name the options that a replaced pin has lost.
     reports_dropped: bool,
 }
@@ -65,7 +68,7 @@ impl Call {
     fn new(method: Method, path: &str) -> Self {
         let mut target = String::with_capacity(path.len() + 16);
         percent::push_path(&mut target, path);
-        Self { method, target, body: Bytes::new(), reports_dropped: false }
+        Self { method, target, body: Bytes::new(), body_type: "application/json", reports_dropped: false }
     }
 
     fn segment(mut self, text: &str) -> Self {
@@ -115,17 +118,7 @@ impl Client {
 
     /// Sends a request and reads the response as one JSON object.
     async fn object<T: DeserializeOwned>(&self, call: Call) -> Result<T, ClientError> {
-        let answer = self.send(call).await?;
-        if answer.status != StatusCode::OK {
-            return Err(answer.fail(AnswerProblem::Status(answer.status)));
-        }
-        let Answer { host, request, body, .. } = answer;
-        let bytes = read_whole(body, &host, &request).await?;
-        json::from_slice(&bytes).map_err(|e| ClientError::Answer {
-            host,
-            request,
-            problem: AnswerProblem::Json(e.to_string()),
-        })
+        self.send(call).await?.into_object().await
     }
 
     /// Sends a request whose successful response has no body.
@@ -197,7 +190,7 @@ impl Client {
             request = request.header(StoredPin::HEADER, HeaderValue::from_static("true"));
         }
         if !call.body.is_empty() {
-            request = request.header(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
+            request = request.header(header::CONTENT_TYPE, HeaderValue::from_static(call.body_type));
         }
         Ok(request.body(call.body.clone())?)
     }
@@ -222,6 +215,24 @@ impl Answer {
             body: response.into_body(),
         };
         if status.as_u16() < 400 { Ok(answer) } else { Err(answer.into_error().await) }
+    }
+
+    fn if_ok(self) -> Result<Self, ClientError> {
+        if self.status == StatusCode::OK {
+            Ok(self)
+        } else {
+            Err(self.fail(AnswerProblem::Status(self.status)))
+        }
+    }
+
+    async fn into_object<T: DeserializeOwned>(self) -> Result<T, ClientError> {
+        let Self { host, request, body, .. } = self.if_ok()?;
+        let bytes = read_whole(body, &host, &request).await?;
+        json::from_slice(&bytes).map_err(|e| ClientError::Answer {
+            host,
+            request,
+            problem: AnswerProblem::Json(e.to_string()),
+        })
     }
 
     fn into_lines<T: DeserializeOwned>(self) -> Lines<T> {

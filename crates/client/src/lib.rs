@@ -31,16 +31,22 @@ mod tls_problem;
 mod wait;
 
 pub use builder::{BuildError, ClientBuilder};
-pub use client::{AddOptions, AuditFilter, Client, Order, Page, PruneOptions, Search, UsageFilter};
-pub use cluster_api_types as api_types;
-pub use cluster_api_types::core::{
-    Cid, Multiaddr, PeerId, PinKindFilter, PinMode, StatusFilter, TrackerStatus, go_duration, parse_cid,
-    ports::{
-        add_api::{AddFormat, AddPiece, EntryAttributes, ImportChoices},
-        cluster_api::{IpfsPath, Scope},
-    },
+pub use client::{
+    AddOptions, AuditFilter, Client, KeyFormat, NameSettings, Names, Order, Page, PruneOptions, Search,
+    UsageFilter,
 };
-pub use cluster_api_types::{PeerAddress, PeerAddressError, parse_peer_id};
+pub use cluster_api_types as api_types;
+pub use cluster_api_types::{
+    PeerAddress, PeerAddressError,
+    core::{
+        Cid, Multiaddr, PeerId, PinKindFilter, PinMode, StatusFilter, TrackerStatus, go_duration, parse_cid,
+        ports::{
+            add_api::{AddFormat, AddPiece, EntryAttributes, ImportChoices},
+            cluster_api::{IpfsPath, Scope},
+        },
+    },
+    parse_peer_id,
+};
 pub use connector::{BodyFrames, BoxFuture, Connector, TransportError, UploadBody};
 pub use contact_problem::ContactProblem;
 pub use credentials::Credentials;

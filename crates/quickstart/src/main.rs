@@ -1,6 +1,6 @@
 //! `cargo quickstart`: shows in one command what a cluster does. It starts three real peers, adds a folder through one, and
-//! opens it in the gateway of another. Then it kills a peer, which catches up after its restart. At last it kills one
-//! for good, and its copies come back.
+//! opens it in the gateway of another. Then it kills a peer, which catches up after its restart. It publishes, changes and
+//! rolls back a site. At last it kills a peer for good, and its copies come back.
 
 mod http;
 mod kubo;
@@ -78,11 +78,13 @@ fn show(options: &Options) -> Result<()> {
         show_election(&mut peers)?;
     }
 
+    let site = show_publishing(&peers, &setup.folder.join("site"))?;
     show_healing(&mut peers, &docs.join("reference"))?;
 
     println!("» what it looks like with cluster-ctl");
     print!("{}", peers[0].ctl(&["health", "content"])?);
     println!("\n  in a browser    http://{}/ipfs/{folder}/", peers[1].gateway);
+    println!("  the site        http://{}{site}/", peers[1].gateway);
     println!("  in a terminal   {} status", peers[0].ctl_line());
     println!("  data and logs   {}", setup.folder.display());
     if options.once {
@@ -94,6 +96,34 @@ fn show(options: &Options) -> Result<()> {
     loop {
         std::thread::park();
     }
+}
+
+/// Publishes, changes and rolls back a site, each through another peer. Returns its address.
+fn show_publishing(peers: &[Peer<'_>], folder: &Path) -> Result<String> {
+    let (first, second) = ("<h1>Hello</h1>", "<h1>Hello again</h1>");
+    fs::create_dir(folder)?;
+    let publish = |peer: &Peer<'_>, page: &str| {
+        fs::write(folder.join("index.html"), page)?;
+        peer.ctl(&["publish", "site", &folder.to_string_lossy()])
+    };
+    println!("» publishing a site through peer-0, and opening it at peer-1");
+    let address = publish(&peers[0], first)?.trim().to_owned();
+    let check = |peer: &Peer<'_>, page: &str| -> Result<()> {
+        if http::request("GET", &peer.gateway, &format!("{address}/"))? != page.as_bytes() {
+            return Err(format!("the gateway's {address} is not {page}").into());
+        }
+        println!("    http://{}{address}/: {page}", peer.gateway);
+        Ok(())
+    };
+    check(&peers[1], first)?;
+    println!("» changing it through peer-1, and opening the same address at peer-2");
+    publish(&peers[1], second)?;
+    check(&peers[2], second)?;
+    println!("» rolling it back through peer-2, and opening it at peer-0");
+    peers[2].ctl(&["name", "rollback", "site"])?;
+    check(&peers[0], first)?;
+    print!("{}", peers[0].ctl(&["name", "history", "site"])?);
+    Ok(address)
 }
 
 /// Puts the files of `folder` on two peers, kills one of these for good, and waits until the third has replaced it.

@@ -100,10 +100,20 @@ impl Client {
     where
         S: Stream<Item = io::Result<AddPiece>> + Send + 'static,
     {
-        let host = self.answering_host().await?;
         let query = options.to_query();
         let query = query.iter().map(|(key, value)| (key.as_str(), value.as_str()));
         let call = Call::new(Method::POST, "/add").query(query);
+        Ok(self.upload(call, size, pieces).await?.into_lines())
+    }
+
+    /// Sends `pieces` as a form to the first host that answers.
+    pub(super) async fn upload(
+        &self,
+        call: Call,
+        size: Option<u64>,
+        pieces: impl Stream<Item = io::Result<AddPiece>> + Send + 'static,
+    ) -> Result<Answer, ClientError> {
+        let host = self.answering_host().await?;
         let form = AddForm::new(pieces);
         let content_type = HeaderValue::try_from(form.content_type()).map_err(http::Error::from)?;
         let mut request = self.request(&call)?.map(|_| Box::pin(form) as UploadBody);
@@ -113,11 +123,14 @@ impl Client {
         }
         let response = self.connector.upload(&host, request).await;
         let response = response.map_err(|source| ClientError::Transport { host: host.clone(), source })?;
-        Ok(Answer::read(&host, &call, response).await?.into_lines())
+        Answer::read(&host, &call, response).await
     }
 
-    /// Finds the first reachable host. This also catches invalid credentials before the upload starts.
-    async fn answering_host(&self) -> Result<crate::Host, ClientError> {
+    /// Finds the first reachable host. That needs no scope.
+    ///
+    /// # Errors
+    /// [`ClientError`], also for invalid credentials.
+    pub async fn answering_host(&self) -> Result<crate::Host, ClientError> {
         let call = Call::new(Method::GET, "/version");
         let (host, answer) = self.until_admitted(&call).await?;
         match answer {

@@ -1,0 +1,96 @@
+//! The `name` commands (reference/cluster-ctl.md#names).
+
+use super::{name_keys, parse::parse_path, pin_options::parse_metadata, publish::roll_back};
+use crate::{
+    cli::{DomainArgs, DomainCommand, NameCommand, SettingsArgs, WhichName},
+    failure::Failure,
+    output::Output,
+    session::Session,
+    text::Versions,
+};
+use cluster_client::{
+    IpfsPath, NameSettings, Names,
+    api_types::{Name, PinOptions},
+};
+
+pub(super) async fn name(session: &mut Session, command: NameCommand) -> Result<(), Failure> {
+    match command {
+        NameCommand::Ls { tenant } => {
+            let names = session.client.names(tenant.as_deref()).list().await?;
+            session.print_all(names).await
+        }
+        NameCommand::History(which) => {
+            let name = match followed(&which)? {
+                Some(path) => names_of(session, &which).followed(&path).await?,
+                None => names_of(session, &which).get(&which.name).await?,
+            };
+            session.output.object(&Versions(&name))?;
+            print_notes(&mut session.output, &name);
+            Ok(())
+        }
+        NameCommand::Rollback { which, number } => roll_back(session, which, number).await,
+        NameCommand::Edit { which, settings, every } => {
+            edit(session, &which, &NameSettings { every, ..settings_of(settings)? }).await
+        }
+        NameCommand::Rm { which, force } => match followed(&which)? {
+            Some(path) => Ok(names_of(session, &which).unfollow(&path).await?),
+            None => name_keys::remove(session, &which, force).await,
+        },
+        NameCommand::Export { which, output, format } => {
+            name_keys::export(session, &which, &output, format).await
+        }
+        NameCommand::Import { which, file, sequence } => {
+            name_keys::import(session, &which, &file, sequence).await
+        }
+        NameCommand::Domain(DomainCommand::Add(DomainArgs { which, domain })) => {
+            let status = names_of(session, &which).add_domain(&which.name, &domain).await?;
+            Ok(session.output.object(&status)?)
+        }
+        NameCommand::Domain(DomainCommand::Rm(DomainArgs { which, domain })) => {
+            Ok(names_of(session, &which).remove_domain(&which.name, &domain).await?)
+        }
+    }
+}
+
+async fn edit(session: &mut Session, which: &WhichName, settings: &NameSettings) -> Result<(), Failure> {
+    let (names, refuse) = (names_of(session, which), |why| Err(Failure::client("editing the name", why)));
+    let name = match followed(which)? {
+        _ if *settings == NameSettings::default() => {
+            return refuse("nothing to change: give a flag such as --keep");
+        }
+        Some(_) if settings.lifetime.or(settings.ttl).is_some() => {
+            return refuse("only its publisher sets --lifetime and --ttl. A followed name takes --every");
+        }
+        None if settings.every.is_some() => return refuse("only a followed name takes --every"),
+        Some(path) => {
+            // An edit must not begin to follow.
+            names.followed(&path).await?;
+            names.follow(&path, settings).await?
+        }
+        None => names.edit(&which.name, settings).await?,
+    };
+    Ok(session.output.object(&name)?)
+}
+
+fn followed(which: &WhichName) -> Result<Option<IpfsPath>, Failure> {
+    which.name.starts_with("/ipns/").then(|| parse_path(&which.name)).transpose()
+}
+
+pub(super) fn names_of(session: &Session, which: &WhichName) -> Names {
+    session.client.names(which.tenant.as_deref())
+}
+
+pub(super) fn settings_of(args: SettingsArgs) -> Result<NameSettings, Failure> {
+    let pin = PinOptions {
+        replication_factor_min: args.replication.or(args.replication_min).unwrap_or_default(),
+        replication_factor_max: args.replication.or(args.replication_max).unwrap_or_default(),
+        name: args.pin_name.unwrap_or_default(),
+        metadata: parse_metadata(&args.metadata)?,
+        ..PinOptions::default()
+    };
+    Ok(NameSettings { keep: args.keep, lifetime: args.lifetime, ttl: args.ttl, every: None, pin })
+}
+
+pub(super) fn print_notes(output: &mut Output, name: &Name) {
+    name.notes.iter().for_each(|note| output.note(&format!("note: {note}")));
+}
