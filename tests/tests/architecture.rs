@@ -77,6 +77,7 @@ const MAP: &[(&str, &[&str])] = &[
         "testkit",
         &[
             "core",
+            "names",
             "unixfs",
             "runtime",
             "api-types",

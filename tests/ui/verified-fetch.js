@@ -3,21 +3,10 @@
 // It prints the title that the page shows, and the SHA-256 of its file `large`.
 
 import { createHash, X509Certificate } from "node:crypto";
-import { fileURLToPath } from "node:url";
 import { chromium } from "@playwright/test";
-import { build } from "esbuild";
+import { heliaScript } from "./helia-script.js";
 
 const [router = "", cid = "", way = "", issuer = ""] = process.argv.slice(2);
-
-const bundle = await build({
-  stdin: {
-    contents: 'export { createVerifiedFetch } from "@helia/verified-fetch"',
-    resolveDir: fileURLToPath(new URL(".", import.meta.url)),
-  },
-  bundle: true,
-  globalName: "helia",
-  write: false,
-});
 
 const key = new X509Certificate(issuer).publicKey.export({ type: "spki", format: "der" });
 const browser = await chromium.launch({
@@ -41,7 +30,7 @@ try {
     await page.routeWebSocket(/./, (socket) => socket.close());
   }
   await page.goto(app);
-  await page.addScriptTag({ content: bundle.outputFiles[0]?.text ?? "" });
+  await page.addScriptTag({ content: await heliaScript() });
   const hash = await page.evaluate(
     async ([router, cid]) => {
       const helia = /** @type {typeof import("@helia/verified-fetch")} */ (Reflect.get(window, "helia"));

@@ -15,6 +15,7 @@ pub mod kubo;
 #[cfg(feature = "many-peers")]
 pub mod many_peers;
 pub mod mock_kubo;
+pub mod name_author;
 pub mod name_server;
 pub mod operator_simulator;
 #[cfg(target_os = "linux")]

@@ -3,9 +3,13 @@
 mod denylists;
 mod doctor;
 mod editing;
+mod following;
 mod getting;
 mod inviting;
+mod name_keys;
+mod name_speed;
 mod passwords;
+mod publishing;
 mod quotas;
 mod restoring;
 mod tenant_routes;

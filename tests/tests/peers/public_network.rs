@@ -8,6 +8,7 @@ mod hostile;
 mod https;
 mod named_addresses;
 mod pebble;
+mod publishing;
 mod reach;
 mod speed;
 mod standing_alone;

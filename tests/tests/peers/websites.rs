@@ -25,7 +25,7 @@ async fn name_server(test: &str) -> Option<NameServer> {
     Some(NameServer::start().await.unwrap())
 }
 
-/// Returns a new key and its record for `cid`, made as the manual says.
+/// Returns a new key and its record for `cid`.
 pub(crate) fn signed_by_kubo(cid: &str) -> (String, Vec<u8>) {
     let binary = KuboBinary::find_or_build(None).unwrap();
     let kubo = Kubo::start(&binary).unwrap();
@@ -92,7 +92,31 @@ async fn a_site_is_served_and_pinned_under_its_domain() {
     node.until("the denylist applies", || Ok(get("site.example", "/").status == 410)).unwrap();
 }
 
-fn files_in(folder: &Path) -> Vec<PathBuf> {
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs namespaces"]
+async fn a_followed_dnslink_keeps_its_content_while_the_lookup_fails() {
+    let Some(names) = name_server("a_followed_dnslink_keeps_its_content_while_the_lookup_fails").await else {
+        return;
+    };
+    let node = ContentPeer::start(Holder::Node, &[]).unwrap();
+    let link = |text: &str| {
+        fs::write(node.path("file"), text).unwrap();
+        let cid = node.add(&node.path("file"), &["--no-pin"]).unwrap();
+        names.set("_dnslink.site.example", [Record::Txt(format!("dnslink=/ipfs/{cid}"))]);
+        cid
+    };
+    let body = |path| String::from_utf8(node.rest("GET", path).unwrap().body).unwrap();
+    let one = link("one");
+    node.ctl(&["pin", "add", "--follow", "--every", "1s", "--wait", "/ipns/site.example"]).unwrap();
+    names.set("_dnslink.site.example", []);
+    node.until("the failure is shown", || Ok(body("/names").contains("has no TXT record"))).unwrap();
+    assert!(body("/allocations").contains(&one));
+    let two = link("two");
+    node.until("the old version goes", || Ok(!body("/allocations").contains(&one))).unwrap();
+    assert!(body("/allocations").contains(&two) && body("/names").contains("\"notes\":[]"));
+}
+
+pub(crate) fn files_in(folder: &Path) -> Vec<PathBuf> {
     let paths = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
     paths.flat_map(|path| if path.is_dir() { files_in(&path) } else { vec![path] }).collect()
 }

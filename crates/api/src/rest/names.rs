@@ -60,10 +60,11 @@ fn name_in(head: &Parts, needed: &[Scopes]) -> Result<NameRef, RestError> {
     if by.publishes.as_ref() != Some(&name.label)
         || by.tenant.clone().unwrap_or_else(Owner::operator) != name.owner
     {
-        needed
-            .iter()
-            .try_for_each(|scope| by.check(*scope, "do this with this name"))
-            .map_err(ApiError::from)?;
+        let checked = needed.iter().try_for_each(|scope| by.check(*scope, "do this with this name"));
+        checked.map_err(|refusal| match &by.publishes {
+            Some(own) => ApiError::NotForTenant(format!("this token may publish only the name {own}")),
+            None => refusal.into(),
+        })?;
     }
     Ok(name)
 }

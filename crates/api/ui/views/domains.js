@@ -3,7 +3,7 @@
 import { object, request } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
 import { useLoad } from "../lib/load.js";
-import { endpoint, isOwn } from "../lib/sites.js";
+import { endpoint } from "../lib/sites.js";
 import { Copyable, hint, loaded, table, warning } from "../parts/basics.js";
 import { closable, DialogButton } from "../parts/dialog.js";
 import { Form, field } from "../parts/forms.js";
@@ -88,13 +88,12 @@ export function Domains({ site }) {
     return h(
       "div",
       { class: "actions" },
-      // If the operator added a tenant's domain again, it would no longer depend on the tenant's proof.
-      isOwn(session, site) &&
-        h(DialogButton, {
-          label: "Check DNS",
-          title: `DNS of ${domain}`,
-          content: (close) => h(DnsCheck, { site, domain, close }),
-        }),
+
+      h(DialogButton, {
+        label: "Check DNS",
+        title: `DNS of ${domain}`,
+        content: (close) => h(DnsCheck, { site, domain, close }),
+      }),
       h(DialogButton, { label: "Remove", kind: "danger", title: `Remove ${domain}`, content: removal }),
     );
   }

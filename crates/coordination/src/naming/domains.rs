@@ -51,8 +51,10 @@ impl Naming {
             link.ok().and_then(|(path, _)| IpnsName::key(path.strip_prefix("/ipns/")?.trim_end_matches('/')));
         let text =
             (linked != Some(key)).then(|| format!("_dnslink.{domain}. TXT \"dnslink={}\"", address(&name)));
-        let rests_on_dns = by.tenant.is_some();
-        if let Some(text) = text.as_ref().filter(|_| rests_on_dns) {
+        // Asking again only checks DNS. So a domain that the operator has granted needs no proof.
+        let before = resolver.assignment(&parsed).filter(|before| before.key == key);
+        let rests_on_dns = before.map_or(by.tenant.is_some(), |before| before.rests_on_dns);
+        if let Some(text) = text.as_ref().filter(|_| rests_on_dns && before.is_none()) {
             return impossible(
                 WHAT,
                 format!("prove that it is yours with this record in DNS, and try again: {text}"),
@@ -75,7 +77,9 @@ impl Naming {
             }
             Ok(vec![Write::put::<Domains>(&domain, &Assignment { key, rests_on_dns })])
         };
-        self.tables.write(write).await?;
+        if before.is_none() {
+            self.tables.write(write).await?;
+        }
         let host = addresses.is_empty().then(|| format!("{domain}. A <IP address of a peer with a gateway>"));
         Ok(DomainReport { domain, addresses, missing: host.into_iter().chain(text).collect() })
     }

@@ -44,15 +44,17 @@ impl Naming {
             Some(name) => name,
             None => self.draft(meant, None).await?,
         };
-        let settings = name.settings.clone();
+        let options = self.pin_options(&name).ok();
         self.apply(&edit, &mut name)?;
         let target = self.look_up(&name).await?;
         // Asking again retries a version that has failed, and gives the pin the new options.
-        let is_fine = name.settings == settings
+        let is_fine = self.pin_options(&name).ok() == options
             && name.fetching().is_none()
             && name.current().is_some_and(|it| !name.versions[it]);
         let name = match is_fine {
-            true => self.take_target(name, target).await?,
+            true => {
+                self.take_target(self.change(&name, &|name| self.apply(&edit, name)).await?.0, target).await?
+            }
             false => self.begin_to_fetch(&name, target, &edit).await?,
         };
         self.report(name, None).await

@@ -191,5 +191,7 @@ pub(crate) fn on_replaced(
         |claim: &Option<Claim>| claim.clone().filter(Claim::is_listed).map(|claim| (claim.pin, claim.end));
     let etag = Claim::shown(&own).filter(|shown| shown.is_live()).map(Claim::etag);
     let kind = ChangeKind::Claim { owner: claim.owner.number(), etag };
-    Ok((seen(&old) != seen(&new)).then_some(Change { key, kind }))
+    // A new peer can get a pin first, and then its claim only when that has ended. The upkeep must hear of it.
+    let is_news = seen(&old) != seen(&new) || (old.is_none() && staged.has(Tree::Pins, key.as_bytes())?);
+    Ok(is_news.then_some(Change { key, kind }))
 }

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod change_feed;
+mod claims;
 mod newly_queued;
 mod pinset;
 mod search;

@@ -18,10 +18,11 @@ fn no_route_of_any_api_reaches_the_pins_of_another_tenant() {
         answer(&peer, PINNING, &victim, &format!(r#"POST /pins {{"cid":"{kept}","name":"victim-request"}}"#))
             .1;
     let request = serde_json::from_str::<Value>(&made).unwrap()["requestid"].as_str().unwrap().to_owned();
-    until_charged(&peer, SECRET, 2, 13);
+    let address = script_of(&peer, &victim, &format!("ctl publish {SECRET} /ipfs/{kept}")).ok();
+    until_charged(&peer, SECRET, 3, 13);
     peer.until_pinned(&kept).unwrap();
     let seen_by_victim = || {
-        let rest = ["GET /allocations", "GET /removed", "GET /tenants"]
+        let rest = ["GET /allocations", "GET /removed", "GET /tenants", "GET /names"]
             .map(|request| answer(&peer, REST, &victim, request));
         (rest, answer(&peer, PINNING, &victim, &format!("GET /pins/{request}")).0)
     };
@@ -32,7 +33,8 @@ fn no_route_of_any_api_reaches_the_pins_of_another_tenant() {
         let (status, body) = answer(&peer, api, &intruder, request);
         // An error may repeat what the request has said.
         let leaks = |text: &str| body.contains(text) && !request.contains(text);
-        let names = ["victim-pin", "victim-request", "victim=", "\"victim\"", "victim,", &kept, &gone];
+        let names =
+            ["victim-pin", "victim-request", "victim=", "\"victim\"", "victim,", &kept, &gone, &address];
         assert!(!names.into_iter().any(leaks), "{request}: {body}");
         assert_eq!(seen_by_victim(), before, "{request}");
         // So that each request meets a CID that is not the intruder's.

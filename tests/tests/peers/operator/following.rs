@@ -1,0 +1,52 @@
+//! Names that somebody else signs (reference/names.md#following-a-name).
+
+use cluster_testkit::name_author::NameAuthor;
+use cluster_tests::content_peer::{ContentPeer, Holder::Node};
+
+use super::{
+    publishing::{TWO, json, page, until_pins},
+    script,
+};
+use crate::websites::put_record;
+
+#[test]
+fn a_followed_name_moves_only_forward_and_only_to_whole_content() {
+    let first = ContentPeer::start(Node, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "1s")]).unwrap();
+    let second = first.add_peer(Node, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "1s")]).unwrap();
+    let author = NameAuthor::default();
+    let address = format!("/ipns/{}", author.name());
+    let add =
+        |text| script(&first, &format!("printf {text} >file; ctl add -Q --raw-leaves --no-pin file")).ok();
+    let send = |peer, cid: &str, sequence, seconds| {
+        put_record(peer, &author.name(), &author.record(cid, sequence, seconds).unwrap())
+    };
+    let followed = || json(&second, &format!("/follows?path={address}"));
+    let until_noted =
+        |text| second.until(text, || Ok(followed()["notes"].to_string().contains(text))).unwrap();
+    let follow = format!("ctl pin add --follow --every 1s --wait {address}");
+
+    script(&second, &follow).fails_with("no valid record");
+    let (one, two) = (add("one"), TWO.to_owned());
+    assert_eq!(send(&first, &one, 5, 3600), 200);
+    assert_eq!(page(&second, &address), "one");
+    assert_ne!(send(&second, &two, 4, 3600), 200);
+    script(&second, &follow).ok();
+
+    assert_eq!(send(&first, &two, 6, 15), 200);
+    until_noted("cannot pin");
+    assert_eq!(followed()["versions"][0]["cid"], one);
+    until_pins(&second, 2);
+    assert_eq!(add("two"), two);
+    script(&first, &format!("ctl recover {two}")).ok();
+    second.until("the new version is current", || Ok(followed()["versions"][0]["cid"] == two)).unwrap();
+    until_pins(&second, 1);
+
+    // The newer record expires, and somebody sends the older one again.
+    until_noted("no valid record");
+    assert_eq!(send(&second, &one, 5, 3600), 200);
+    until_noted("only an older record");
+    script(&first, "ctl ipfs gc").ok();
+    assert_eq!(page(&second, &format!("/ipfs/{two}")), "two");
+    script(&first, &format!("ctl pin rm --follow {address}")).ok();
+    until_pins(&second, 0);
+}
