@@ -70,7 +70,7 @@ function DnsCheck({ site, domain, close }) {
 
 /** @param {{site: Site}} props */
 export function Domains({ site }) {
-  const { may, session } = useApp();
+  const { may } = useApp();
   /** @param {string} domain */
   function actions(domain) {
     /** @param {() => void} close */

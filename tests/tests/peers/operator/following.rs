@@ -32,7 +32,7 @@ fn a_followed_name_moves_only_forward_and_only_to_whole_content() {
     assert_ne!(send(&second, &two, 4, 3600), 200);
     script(&second, &follow).ok();
 
-    assert_eq!(send(&first, &two, 6, 15), 200);
+    assert_eq!(send(&first, &two, 6, 3600), 200);
     until_noted("cannot pin");
     assert_eq!(followed()["versions"][0]["cid"], one);
     until_pins(&second, 2);
@@ -41,7 +41,8 @@ fn a_followed_name_moves_only_forward_and_only_to_whole_content() {
     second.until("the new version is current", || Ok(followed()["versions"][0]["cid"] == two)).unwrap();
     until_pins(&second, 1);
 
-    // The newer record expires, and somebody sends the older one again.
+    // The newest record expires, and somebody sends an older one again.
+    assert_eq!(send(&first, &two, 7, 6), 200);
     until_noted("no valid record");
     assert_eq!(send(&second, &one, 5, 3600), 200);
     until_noted("only an older record");
