@@ -99,6 +99,23 @@ impl CidFormat {
     }
 }
 
+/// Reads a CID, and nothing around it. Refuses a long text at once, because decoding takes quadratic time in most bases.
+pub fn parse(text: &str) -> Option<LongCid> {
+    // This is enough for the longest CID in base 2.
+    (text.len() <= 1200 && !text.contains("/ipfs/")).then(|| text.parse().ok())?
+}
+
+/// Makes the CIDv1 of a block, with `length` bytes of its hash, or the usual number. `None` if [`matches`] would not
+/// accept such a hash.
+pub fn of_block(codec: u64, hash: HashFunction, length: Option<usize>, block: &[u8]) -> Option<LongCid> {
+    let Some(length) = length.filter(|_| hash != HashFunction::IDENTITY) else {
+        return CidFormat::new(Version::V1, hash).ok()?.cid(codec, block).ok();
+    };
+    let output =
+        (HashFunction::SHORTEST..=MAX_INLINED).contains(&length).then(|| hash.output(block, length))?;
+    Some(LongCid::new_v1(codec, Multihash::wrap(hash.code(), output.get(..length)?).ok()?))
+}
+
 /// Returns the data inlined in an identity CID, or `None` for any other CID.
 pub fn inlined<const S: usize>(cid: &CidGeneric<S>) -> Option<&[u8]> {
     (cid.hash().code() == HashFunction::IDENTITY.code()).then(|| cid.hash().digest())

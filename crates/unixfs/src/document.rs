@@ -3,8 +3,8 @@
 //!
 //! A *value* here is the rest of a block, from the first byte of that value on.
 
-mod cbor;
-mod json;
+pub(crate) mod cbor;
+pub(crate) mod json;
 
 use crate::{
     LongCid, Malformed,
@@ -12,7 +12,7 @@ use crate::{
     node::read_cid,
 };
 
-const BAD_LINK: Malformed = Malformed("a link has no valid CID");
+pub(crate) const BAD_LINK: Malformed = Malformed("a link has no valid CID");
 
 /// A codec of documents.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,18 +1,19 @@
-//! Fuzz targets that parse arbitrary bytes as a CAR file or DAG-PB node. Any panic indicates a bug.
+//! Fuzz targets that parse arbitrary bytes as a CAR file or as a block. Any panic indicates a bug.
 
 use crate::{
     Block, LongCid,
     car::CarReader,
-    cid_format::{DAG_CBOR, DAG_JOSE, DAG_JSON, DAG_PB},
+    cid_format::{CBOR, DAG_CBOR, DAG_JOSE, DAG_JSON, DAG_PB, JSON, RAW},
     links::links,
     read::{FolderReader, Resolver, Step, inspect},
+    value::Value,
 };
 
 /// A fuzz target: its name, and the function that reads the bytes.
 pub type Target = (&'static str, fn(&[u8]));
 
 /// All targets.
-pub const TARGETS: [Target; 2] = [("car", car), ("node", node)];
+pub const TARGETS: [Target; 3] = [("car", car), ("node", node), ("value", value)];
 
 /// Reads a CAR file as a whole and in small pieces, and checks that the results are equal.
 pub fn car(bytes: &[u8]) {
@@ -53,5 +54,18 @@ pub fn node(bytes: &[u8]) {
     let mut folder = FolderReader::new(&cid);
     if folder.supply(bytes.to_vec().into()).is_ok() {
         while let Ok(Step::Ready(_)) = folder.step() {}
+    }
+}
+
+/// Converts the bytes from each codec to each other. What a binary codec has written must come out the same again.
+pub fn value(bytes: &[u8]) {
+    const CODECS: [u64; 7] = [DAG_PB, DAG_CBOR, DAG_JOSE, CBOR, RAW, DAG_JSON, JSON];
+    for value in CODECS.into_iter().flat_map(|codec| Value::decode(codec, bytes)) {
+        for codec in CODECS {
+            let Ok(block) = value.clone().encode(codec) else { continue };
+            let again = Value::decode(codec, &block).and_then(|value| value.encode(codec));
+            // JSON cannot tell a large float from an integer, or some maps from links.
+            assert!(matches!(codec, DAG_JSON | JSON) || again == Ok(block), "{codec:#x}");
+        }
     }
 }

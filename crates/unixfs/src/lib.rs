@@ -67,6 +67,7 @@ mod options;
 pub mod read;
 mod symlink;
 mod tree;
+pub mod value;
 mod walk;
 
 pub use attributes::{Attributes, Mtime};

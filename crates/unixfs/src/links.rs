@@ -1,12 +1,13 @@
 //! The links from a block to other blocks, in every codec that has links.
 
 use crate::{
-    LongCid, Malformed,
+    Link, LongCid, Malformed,
     cid_format::{self, CBOR, DAG_PB, JSON, RAW},
     document::Codec,
     node::{DagNode, read_cid},
-    read::ReadError,
+    read::{FolderEntry, ReadError},
 };
+use bytes::Bytes;
 
 const OTHER_CODEC: Malformed =
     Malformed("its codec is not one of dag-pb, dag-cbor, dag-json, dag-jose, cbor, json and raw");
@@ -27,6 +28,17 @@ pub fn links(cid: &LongCid, block: &[u8]) -> Result<Vec<LongCid>, ReadError> {
     Ok(found)
 }
 
+/// Returns the links as `block` has them, also those to inlined blocks. Only dag-pb gives them names and sizes.
+///
+/// # Errors
+/// As [`links`].
+pub fn entries(cid: &LongCid, block: &[u8]) -> Result<Vec<FolderEntry>, ReadError> {
+    direct(cid, block, |cid, name, cumulative_size| FolderEntry {
+        name: Bytes::copy_from_slice(name),
+        link: Link { cid, cumulative_size },
+    })
+}
+
 /// Returns the size of the DAG below `block`, as far as the block says. Only dag-pb states the sizes of its links.
 pub fn stated_size(cid: &LongCid, block: &[u8]) -> u64 {
     let node = (cid.codec() == DAG_PB).then(|| DagNode::read(block).ok()).flatten().unwrap_or_default();
@@ -38,15 +50,30 @@ pub fn is_dag_pb_leaf(block: &[u8]) -> bool {
     DagNode::read(block).is_ok_and(|node| node.links.is_empty())
 }
 
-fn add_links(cid: &LongCid, block: &[u8], found: &mut Vec<LongCid>) -> Result<(), ReadError> {
-    let direct = match cid.codec() {
-        RAW | CBOR | JSON => return Ok(()),
-        DAG_PB => {
-            DagNode::read(block).map(|node| node.links.iter().filter_map(|link| read_cid(link.cid)).collect())
-        }
-        _ => Codec::of(cid).ok_or(OTHER_CODEC).and_then(|codec| codec.links(block)),
+/// Calls `make` with the CID, name and size of each link.
+fn direct<T>(
+    cid: &LongCid,
+    block: &[u8],
+    make: impl Fn(LongCid, &[u8], u64) -> T,
+) -> Result<Vec<T>, ReadError> {
+    let made = match cid.codec() {
+        RAW | CBOR | JSON => Ok(Vec::new()),
+        DAG_PB => DagNode::read(block).map(|node| {
+            let links = node.links.iter();
+            links
+                .filter_map(|link| Some(make(read_cid(link.cid)?, link.name, link.cumulative_size)))
+                .collect()
+        }),
+        _ => Codec::of(cid)
+            .ok_or(OTHER_CODEC)
+            .and_then(|codec| codec.links(block))
+            .map(|links| links.into_iter().map(|link| make(link, b"", 0)).collect()),
     };
-    for link in direct.map_err(|cause| ReadError::Malformed { cid: Box::new(*cid), cause })? {
+    made.map_err(|cause| ReadError::Malformed { cid: Box::new(*cid), cause })
+}
+
+fn add_links(cid: &LongCid, block: &[u8], found: &mut Vec<LongCid>) -> Result<(), ReadError> {
+    for link in direct(cid, block, |link, _, _| link)? {
         match cid_format::inlined(&link) {
             // The recursion ends soon, because an inlined block is shorter than its link.
             Some(inlined) => add_links(&link, inlined, found)?,

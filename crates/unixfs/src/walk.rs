@@ -67,7 +67,7 @@ impl Walk {
     }
 
     /// Lists the blocks that come next unless links are followed, so that they can be fetched early.
-    pub fn ahead(&self) -> impl Iterator<Item = LongCid> {
+    pub fn ahead(&self) -> impl ExactSizeIterator<Item = LongCid> {
         self.open.iter().rev().copied()
     }
 

@@ -115,28 +115,37 @@ impl CarReader {
     /// # Errors
     /// If the file is invalid; then nothing more can be read.
     pub fn next_block(&mut self) -> Result<Option<Block>, CarError> {
+        loop {
+            match self.next_block_or_inlined()? {
+                Some(block) if cid_format::inlined(&block.cid).is_some() => {}
+                other => return Ok(other),
+            }
+        }
+    }
+
+    /// Returns the next complete block, also if it has an identity CID.
+    ///
+    /// # Errors
+    /// As [`CarReader::next_block`].
+    pub fn next_block_or_inlined(&mut self) -> Result<Option<Block>, CarError> {
         while self.place != Place::Blocks {
             if !self.read_front()? {
                 return Ok(None);
             }
         }
-        loop {
-            let Some(mut part) = self.next_part(self.max_block + MAX_CID)? else { return Ok(None) };
-            let mut bytes = &part[..];
-            let cid = LongCid::read_bytes(&mut bytes).map_err(|_| CarError::Cid(self.blocks))?;
-            part.advance(part.len() - bytes.len());
-            if part.len() as u64 > self.max_block {
-                return Err(CarError::TooLong { length: part.len() as u64, limit: self.max_block });
-            }
-            match cid_format::matches(&cid, &part) {
-                None => return Err(CarError::HashFunction(cid.into())),
-                Some(false) => return Err(CarError::Content(cid.into())),
-                Some(true) => self.blocks += 1,
-            }
-            if cid_format::inlined(&cid).is_none() {
-                return Ok(Some(Block { cid, data: part }));
-            }
+        let Some(mut part) = self.next_part(self.max_block + MAX_CID)? else { return Ok(None) };
+        let mut bytes = &part[..];
+        let cid = LongCid::read_bytes(&mut bytes).map_err(|_| CarError::Cid(self.blocks))?;
+        part.advance(part.len() - bytes.len());
+        if part.len() as u64 > self.max_block {
+            return Err(CarError::TooLong { length: part.len() as u64, limit: self.max_block });
         }
+        match cid_format::matches(&cid, &part) {
+            None => return Err(CarError::HashFunction(cid.into())),
+            Some(false) => return Err(CarError::Content(cid.into())),
+            Some(true) => self.blocks += 1,
+        }
+        Ok(Some(Block { cid, data: part }))
     }
 
     /// Checks that the file is complete. Call this at the end of the input.

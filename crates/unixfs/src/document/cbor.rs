@@ -4,19 +4,19 @@ use super::BAD_LINK;
 use crate::{LongCid, Malformed, node::read_cid};
 
 /// The CBOR tag of a link.
-const LINK_TAG: u64 = 42;
+pub(crate) const LINK_TAG: u64 = 42;
 
 /// The beginning of a value. The values inside of it follow.
-enum Item<'a> {
+pub(crate) enum Item<'a> {
     Bytes(&'a [u8]),
     Text(&'a [u8]),
     List(u64),
     Map(u64),
     Tag(u64),
-    Other,
+    Scalar { first: u8, number: u64 },
 }
 
-fn take_item<'a>(rest: &mut &'a [u8]) -> Result<Item<'a>, Malformed> {
+pub(crate) fn take_item<'a>(rest: &mut &'a [u8]) -> Result<Item<'a>, Malformed> {
     const CUT_OFF: Malformed = Malformed("it is cut off");
     let first = *rest.split_off_first().ok_or(CUT_OFF)?;
     let mut take = |length: u64| rest.split_off(..usize::try_from(length).or(Err(CUT_OFF))?).ok_or(CUT_OFF);
@@ -33,7 +33,7 @@ fn take_item<'a>(rest: &mut &'a [u8]) -> Result<Item<'a>, Malformed> {
         4 => Item::List(number),
         5 => Item::Map(number),
         6 => Item::Tag(number),
-        _ => Item::Other,
+        _ => Item::Scalar { first, number },
     })
 }
 
@@ -49,7 +49,7 @@ fn take_values(rest: &mut &[u8], mut count: u64, links: &mut Vec<LongCid>) -> Re
                 1
             }
             Item::Tag(_) => 1,
-            Item::Bytes(_) | Item::Text(_) | Item::Other => 0,
+            Item::Bytes(_) | Item::Text(_) | Item::Scalar { .. } => 0,
         };
         count = (count - 1).saturating_add(inside);
     }
@@ -62,7 +62,7 @@ pub(super) fn links(mut block: &[u8]) -> Result<Vec<LongCid>, Malformed> {
     if block.is_empty() { Ok(links) } else { Err(Malformed("bytes follow its end")) }
 }
 
-pub(super) fn link(mut value: &[u8]) -> Option<LongCid> {
+pub(crate) fn link(mut value: &[u8]) -> Option<LongCid> {
     let Ok(Item::Tag(LINK_TAG)) = take_item(&mut value) else { return None };
     let Ok(Item::Bytes([0, cid @ ..]) | Item::Text([0, cid @ ..])) = take_item(&mut value) else {
         return None;

@@ -4,16 +4,16 @@ use super::BAD_LINK;
 use crate::{LongCid, Malformed};
 use serde::de::{DeserializeOwned, IgnoredAny};
 
-const NOT_JSON: Malformed = Malformed("it is not JSON");
+pub(crate) const NOT_JSON: Malformed = Malformed("it is not JSON");
 
-fn take<T: DeserializeOwned>(rest: &mut &[u8]) -> Option<T> {
+pub(crate) fn take<T: DeserializeOwned>(rest: &mut &[u8]) -> Option<T> {
     let mut values = serde_json::Deserializer::from_slice(rest).into_iter();
     let value = values.next()?.ok()?;
     *rest = rest.get(values.byte_offset()..)?;
     Some(value)
 }
 
-fn take_sign(rest: &mut &[u8], sign: u8) -> Option<()> {
+pub(crate) fn take_sign(rest: &mut &[u8], sign: u8) -> Option<()> {
     *rest = rest.trim_ascii_start().strip_prefix(&[sign])?;
     Some(())
 }
