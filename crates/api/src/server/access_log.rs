@@ -3,7 +3,7 @@
 pub(crate) mod file;
 
 use http::{Version, request::Parts};
-use std::net::IpAddr;
+use std::{borrow::Cow, net::IpAddr};
 use time::{OffsetDateTime, macros::format_description};
 
 /// Returns the line for a request, without the status and the size of the response.
@@ -16,8 +16,15 @@ pub(crate) fn request(remote: IpAddr, time: OffsetDateTime, head: &Parts) -> Str
         Some(path) if *version == Version::HTTP_2 => path.as_str(),
         _ => &uri.to_string(),
     };
+    let target = without_secret(target);
     // The user is omitted, as in Go IPFS Cluster.
     format!("{remote} - - [{time}] \"{method} {target} {version:?}\"")
+}
+
+/// Kubo's command line repeats its password or token in the query.
+fn without_secret(target: &str) -> Cow<'_, str> {
+    let Some((before, rest)) = target.split_once("api-auth=") else { return target.into() };
+    format!("{before}api-auth=hidden{}", rest.find('&').map_or("", |end| &rest[end..])).into()
 }
 
 #[cfg(test)]
@@ -33,6 +40,9 @@ mod tests {
         assert_eq!(
             line("/pins/ipfs/bafkqaaa?name=x", Version::HTTP_11),
             "127.0.0.1 - - [31/Jan/2026:10:20:30 +0000] \"POST /pins/ipfs/bafkqaaa?name=x HTTP/1.1\""
+        );
+        assert!(
+            line("/cat?api-auth=basic%3Aa%3Ab&arg=c", Version::HTTP_11).contains("?api-auth=hidden&arg=c ")
         );
         let http2 = line("https://127.0.0.1:9094/id?x=y", Version::HTTP_2);
         assert!(http2.ends_with("\"POST /id?x=y HTTP/2.0\""), "{http2}");
