@@ -6,6 +6,7 @@ mod behaviour;
 mod connections;
 mod dial_filter;
 mod dials;
+mod meter;
 mod reach;
 mod transport;
 mod web_socket;
@@ -55,6 +56,7 @@ pub(crate) struct Host {
     direct: Arc<Mutex<HashMap<PeerId, Stranger>>>,
     vouched: Vouched,
     dials: Arc<Semaphore>,
+    pub(crate) meter: Arc<meter::Meter>,
 }
 
 /// What the handles send to the worker.
@@ -116,8 +118,9 @@ impl Host {
     pub(crate) fn new(id: PeerId) -> (Self, Inbox) {
         let ((commands, received), (web_sockets, handed_over)) =
             (mpsc::channel(COMMANDS), mpsc::channel(HANDED_OVER));
-        let ((own, direct, vouched), dials) = (Default::default(), Arc::new(Semaphore::new(DIALS_AT_ONCE)));
-        (Self { id, commands, web_sockets, own, direct, vouched, dials }, Inbox(received, handed_over))
+        let ((own, direct, vouched, meter), dials) =
+            (Default::default(), Arc::new(Semaphore::new(DIALS_AT_ONCE)));
+        (Self { id, commands, web_sockets, own, direct, vouched, dials, meter }, Inbox(received, handed_over))
     }
 
     /// Returns a handle whose dials do not wait for those of the others.

@@ -1,5 +1,7 @@
 //! Starts the parts of the public host, and is their handle.
 
+mod swarm;
+
 use crate::{
     AnnouncedKeys, Backlog, DhtRecords, Holdings, PublicConfig, PublicError,
     announcer::Announcer,

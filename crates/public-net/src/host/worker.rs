@@ -21,7 +21,7 @@ use cluster_net_common::{
 };
 use futures_util::StreamExt;
 use libp2p::{
-    StreamProtocol, Swarm, TransportError,
+    StreamProtocol, Swarm, Transport, TransportError,
     core::{ConnectedPoint, transport::ListenerId},
     identify,
     identity::Keypair,
@@ -89,6 +89,9 @@ impl Worker {
         let descriptors = usize::try_from(descriptors::raise_limit() / 8).unwrap_or(usize::MAX);
         let max_connections = config.max_connections.min(descriptors);
         let (transport, relay) = transport::build(key, &host.vouched, WebSockets::new(handed_over))?;
+        let meter = host.meter.clone();
+        let transport =
+            Transport::boxed(Transport::map(transport, move |(peer, muxer), _| (peer, meter.count(muxer))));
         let autonat = AutoNat::default();
         let inbound = Inbound { bitswap: bitswap.clone(), autonat: autonat.clone(), dht: dht.clone() };
         let behaviour = Behaviour::new(key, config, max_connections, relay, inbound);
