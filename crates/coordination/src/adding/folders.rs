@@ -24,13 +24,13 @@ pub(super) enum Made {
 
 impl Folders {
     /// Creates a tree that wraps the whole upload in one directory.
-    pub(super) fn around_all(options: &Options) -> Self {
-        Self { item: None, tree: Tree::new(options, Attributes::default()) }
+    pub(super) fn around_all(options: &Options, attributes: Attributes) -> Self {
+        Self { item: None, tree: Tree::new(options, attributes) }
     }
 
     /// Creates a tree for the top-level item that contains `path`.
     pub(super) fn of_item(path: &[u8], options: &Options) -> Self {
-        Self { item: Some(item_of(path).to_vec()), ..Self::around_all(options) }
+        Self { item: Some(item_of(path).to_vec()), ..Self::around_all(options, Attributes::default()) }
     }
 
     /// Returns whether `path` belongs in this tree.

@@ -92,7 +92,8 @@ impl Upload {
     }
 
     async fn add_files(&mut self, options: &ImportOptions, mut pieces: Pieces) -> Result<(), ApiError> {
-        let mut folders = self.wish.wrap.then(|| Folders::around_all(&options.plain));
+        let mut folders =
+            self.wish.wrap.then(|| Folders::around_all(&options.plain, attributes_of(self.wish.wrapper)));
         let mut file: Option<UploadedFile> = None;
         while let Some(piece) = pieces.next().await {
             let piece = piece?;

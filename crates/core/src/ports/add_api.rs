@@ -29,6 +29,8 @@ pub struct AddWish {
     pub only_hash: bool,
     /// Whether to wrap the upload in an unnamed directory.
     pub wrap: bool,
+    /// The permissions and modification time of that directory.
+    pub wrapper: EntryAttributes,
     /// Whether to report how much of each file was read.
     pub progress: bool,
     /// Whether a root that is pinned already keeps its options.
