@@ -5,13 +5,13 @@
 
 mod address;
 mod answer;
-mod blocks;
+pub(crate) mod blocks;
 mod car;
 mod conditions;
 mod content;
 mod content_type;
-mod error;
-mod file;
+pub(crate) mod error;
+pub(crate) mod file;
 mod headers;
 mod listing;
 mod page;
@@ -21,9 +21,10 @@ mod redirects;
 mod request;
 mod route;
 mod routing;
+pub(crate) mod seen;
 mod subdomain;
-mod tar;
-mod target;
+pub(crate) mod tar;
+pub(crate) mod target;
 #[cfg(test)]
 mod tests;
 mod url_path;
@@ -60,6 +61,7 @@ const MAX_RESPONSES: usize = 256;
 const VISITOR_WAIT: Duration = Duration::from_secs(10);
 
 /// What the gateway serves, and under which hosts.
+#[derive(Clone)]
 pub struct GatewayParts {
     /// This peer's blocks.
     pub local: Arc<dyn ContentBlocks>,

@@ -7,7 +7,7 @@ use cluster_unixfs::{LongCid, cid_format};
 use std::sync::Arc;
 
 #[derive(Clone)]
-pub(super) struct Blocks {
+pub(crate) struct Blocks {
     parts: Arc<GatewayParts>,
     only_local: bool,
     /// The block that was read last. A file's root is read to choose the response, and again to send it.
@@ -15,11 +15,11 @@ pub(super) struct Blocks {
 }
 
 impl Blocks {
-    pub(super) fn new(parts: Arc<GatewayParts>, only_local: bool) -> Self {
+    pub(crate) fn new(parts: Arc<GatewayParts>, only_local: bool) -> Self {
         Self { parts, only_local, last: None }
     }
 
-    pub(super) async fn get(&mut self, cid: LongCid) -> Result<Bytes, GatewayError> {
+    pub(crate) async fn get(&mut self, cid: LongCid) -> Result<Bytes, GatewayError> {
         if let Some((_, block)) = self.last.as_ref().filter(|(last, _)| *last == cid) {
             return Ok(block.clone());
         }
@@ -61,7 +61,7 @@ impl Blocks {
     }
 
     /// Like [`Blocks::get`], for a CID that may hold its block itself.
-    pub(super) async fn get_any(&mut self, cid: &LongCid) -> Result<Bytes, GatewayError> {
+    pub(crate) async fn get_any(&mut self, cid: &LongCid) -> Result<Bytes, GatewayError> {
         match cid_format::inlined(cid) {
             Some(_) if self.parts.denylist.denies_block(cid) => Err(GatewayError::Denied),
             Some(inlined) => Ok(Bytes::copy_from_slice(inlined)),

@@ -6,6 +6,7 @@ use super::{
     error::GatewayError,
     headers::{set, set_file_name},
     request::{CAR_TYPE, CarOptions, GatewayRequest, Scope},
+    seen::Seen,
     target::Target,
 };
 use crate::server::reply::Reply;
@@ -18,10 +19,6 @@ use cluster_unixfs::{
 };
 use futures_util::{StreamExt, stream};
 use http::header;
-use std::{
-    collections::HashSet,
-    hash::{BuildHasher, RandomState},
-};
 
 /// A response remembers this many of the blocks that it has sent, in about 17 MiB. Later ones may be sent twice.
 const MAX_REMEMBERED_CIDS: usize = 900_000;
@@ -68,7 +65,7 @@ struct CarBody {
     path: Vec<LongCid>,
     below: Remaining,
     /// `None` if blocks are repeated.
-    sent: Option<Sent>,
+    sent: Option<Seen>,
     /// A failure that is reported once the blocks before it are sent.
     failure: Option<GatewayError>,
 }
@@ -78,24 +75,6 @@ enum Remaining {
     All(Walk),
     File(Box<FileReader>),
     Folder(FolderReader),
-}
-
-/// A set of CIDs, kept as hashes of 128 bits with keys that no client knows.
-#[derive(Default)]
-struct Sent {
-    keys: [RandomState; 2],
-    hashes: HashSet<[u64; 2]>,
-}
-
-impl Sent {
-    fn is_new(&mut self, cid: &LongCid) -> bool {
-        let hash = self.keys.each_ref().map(|key| key.hash_one(cid));
-        if self.hashes.len() < MAX_REMEMBERED_CIDS {
-            self.hashes.insert(hash)
-        } else {
-            !self.hashes.contains(&hash)
-        }
-    }
 }
 
 impl CarBody {
@@ -124,7 +103,13 @@ impl CarBody {
             }
         }
         path.reverse();
-        Ok(Self { blocks, path, below, sent: (!options.repeats).then(Sent::default), failure: None })
+        Ok(Self {
+            blocks,
+            path,
+            below,
+            sent: (!options.repeats).then(|| Seen::up_to(MAX_REMEMBERED_CIDS)),
+            failure: None,
+        })
     }
 
     async fn next_piece(&mut self) -> Result<Option<Bytes>, GatewayError> {

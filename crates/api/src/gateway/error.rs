@@ -11,7 +11,7 @@ use cluster_unixfs::{LongCid, read::ReadError};
 use http::{StatusCode, header};
 
 #[derive(Debug, thiserror::Error)]
-pub(super) enum GatewayError {
+pub(crate) enum GatewayError {
     #[error("this is the gateway of an IPFS Cluster peer: ask for /ipfs/<CID>")]
     NoContentPath,
     #[error("this path can only be read: use GET, HEAD or OPTIONS")]

@@ -62,9 +62,9 @@ pub(super) async fn of_dag(
     Ok(reply(Body::from_stream(stream::iter([Ok(first)]).chain(pieces)), part, size, &media_type))
 }
 
-pub(super) type Pieces = BoxStream<'static, Result<Bytes, GatewayError>>;
+pub(crate) type Pieces = BoxStream<'static, Result<Bytes, GatewayError>>;
 
-pub(super) fn pieces_of(root: &LongCid, bytes: Range<u64>, blocks: Blocks) -> Pieces {
+pub(crate) fn pieces_of(root: &LongCid, bytes: Range<u64>, blocks: Blocks) -> Pieces {
     let pieces = stream::try_unfold(
         (FileReader::new(root, bytes), ReadAhead::default(), blocks),
         async |(mut reader, mut ahead, mut blocks)| {

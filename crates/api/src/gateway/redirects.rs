@@ -13,7 +13,7 @@ pub(super) const MAX_FILE: u64 = 64 << 10;
 const MAX_TARGET: usize = 16 << 10;
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(super) enum RedirectsError {
+pub(crate) enum RedirectsError {
     #[error("could not parse _redirects: redirects file size cannot exceed {MAX_FILE} bytes")]
     TooLarge,
     #[error("could not parse _redirects: line {0}: {1}")]

@@ -12,7 +12,7 @@ use crate::server::reply::Reply;
 use axum::body::Body;
 use bytes::Bytes;
 use cluster_unixfs::{
-    LongCid,
+    LongCid, Mtime,
     read::{Content, FolderReader, Inspected, Step, inspect},
 };
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -49,18 +49,23 @@ pub(super) async fn answer(
     if let Some(reply) = version.short_answer(&request.head.headers) {
         return Ok(reply);
     }
-    let mut archive = Archive::new(blocks);
-    archive.add(vec![root.to_string().into()], root).await?;
+    let mut rest = pieces_of(root, root.to_string(), blocks).await?;
     // A failure within the first piece still gets its status.
-    let first = archive.next_piece().await?;
-    let rest = stream::try_unfold(archive, async |mut archive| {
-        Ok::<_, GatewayError>(archive.next_piece().await?.map(|piece| (piece, archive)))
-    });
+    let first = rest.try_next().await?;
     let mut reply = version.describe(Reply::new(Body::from_stream(stream::iter(first.map(Ok)).chain(rest))));
     set(&mut reply, header::CONTENT_TYPE, TAR_TYPE);
     set(&mut reply, header::X_CONTENT_TYPE_OPTIONS, "nosniff");
     set_file_name(&mut reply, true, &request.file_name.clone().unwrap_or_else(|| format!("{root}.tar")));
     Ok(reply)
+}
+
+/// Streams an archive in which `root` has this `name`.
+pub(crate) async fn pieces_of(root: LongCid, name: String, blocks: Blocks) -> Result<Pieces, GatewayError> {
+    let mut archive = Archive::new(blocks);
+    archive.add(vec![name.into()], root).await?;
+    Ok(Box::pin(stream::try_unfold(archive, async |mut archive| {
+        Ok(archive.next_piece().await?.map(|piece| (piece, archive)))
+    })))
 }
 
 type EntryPath = Vec<Bytes>;
@@ -136,6 +141,10 @@ impl Archive {
         header.set_gid(0);
         let mtime = attributes.mtime.map(|mtime| mtime.seconds.max(0).unsigned_abs());
         header.set_mtime(mtime.unwrap_or_else(|| cluster_runtime::now().seconds().0));
+        if let Some(Mtime { seconds: seconds @ 0.., nanos: nanos @ 1.. }) = attributes.mtime {
+            // The header has only seconds. Writing to memory cannot fail.
+            _ = self.out.append_pax_extensions([("mtime", format!("{seconds}.{nanos:09}").as_bytes())]);
+        }
         let name = OsStr::from_bytes(&text);
         let written = match &content {
             Content::Symlink(target) => self.out.append_link(&mut header, name, OsStr::from_bytes(target)),

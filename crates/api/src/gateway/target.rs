@@ -18,7 +18,20 @@ pub(super) struct Target {
     pub(super) ends_inside: bool,
 }
 
+/// A [`Target`] whose block is not read yet.
+pub(crate) struct Trail {
+    pub(crate) cid: LongCid,
+    proof: Vec<LongCid>,
+    pub(crate) roots: Vec<LongCid>,
+    ends_inside: bool,
+}
+
 pub(super) async fn follow(blocks: &mut Blocks, root: LongCid, path: &[u8]) -> Result<Target, GatewayError> {
+    let Trail { cid, proof, roots, ends_inside } = trace(blocks, root, path).await?;
+    Ok(Target { block: blocks.get_any(&cid).await?, cid, proof, roots, ends_inside })
+}
+
+pub(crate) async fn trace(blocks: &mut Blocks, root: LongCid, path: &[u8]) -> Result<Trail, GatewayError> {
     let (mut resolver, mut cid, mut roots, mut proof) =
         (Resolver::new(&root, path), root, vec![root], Vec::new());
     // A path through a raw block leads nowhere, like one through any other file.
@@ -37,13 +50,7 @@ pub(super) async fn follow(blocks: &mut Blocks, root: LongCid, path: &[u8]) -> R
                 roots.push(next);
             }
             Step::End => {
-                return Ok(Target {
-                    block: blocks.get_any(&cid).await?,
-                    cid,
-                    proof,
-                    roots,
-                    ends_inside: resolver.ends_inside(),
-                });
+                return Ok(Trail { cid, proof, roots, ends_inside: resolver.ends_inside() });
             }
         }
     }
