@@ -1,5 +1,8 @@
 //! Objects of Kubo's RPC, as the IPFS proxy reads and writes them (reference/ipfs-proxy.md).
 
+pub mod content;
+pub mod network;
+
 use crate::{CidText, left_out::is_zero};
 use serde::{Deserialize, Serialize};
 
@@ -108,7 +111,7 @@ pub struct PutBlock {
 }
 
 /// The daemon's response to `dag/put`.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct PutObject {
     /// The CID of the stored object.

@@ -16,7 +16,7 @@ mod rest;
 mod server;
 
 pub use gateway::GatewayParts;
-pub use proxy::{ProxyConfig, StartProxyError};
+pub use proxy::{NodeParts, ProxyConfig, StartProxyError};
 pub use server::{
     HttpServer, TakeWebSocket,
     api_name::ApiName,

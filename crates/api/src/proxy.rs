@@ -1,7 +1,7 @@
 //! The IPFS proxy (reference/ipfs-proxy.md): serves Kubo's RPC API, but applies pin operations to the cluster.
 //!
 //! `call` decides which requests are intercepted and handled through [`ClusterApi`]. `ipfs_daemon` proxies all other
-//! requests to the IPFS daemon unchanged.
+//! requests to the IPFS daemon unchanged. On a peer with an embedded node, `node` answers in the daemon's place.
 
 mod add;
 mod answer;
@@ -20,6 +20,7 @@ mod import_settings;
 mod ipfs_daemon;
 mod lines;
 mod metering;
+mod node;
 mod pin_list;
 mod pins;
 mod piped_arguments;
@@ -29,6 +30,8 @@ mod scopes;
 mod service;
 mod socket_connector;
 mod upstream;
+
+pub use node::NodeParts;
 
 use crate::{
     rest::add::Uploads,
@@ -54,7 +57,7 @@ use axum::{
     handler::Handler,
     middleware::from_fn_with_state,
 };
-use call::Call;
+use call::{Call, Put};
 use cluster_core::{
     Multiaddr, PeerId,
     access::Scopes,
@@ -65,6 +68,7 @@ use error::ProxyError;
 use http::{HeaderMap, HeaderValue, Method, StatusCode, header, request::Parts};
 use import_settings::KnownSettings;
 use ipfs_daemon::{IpfsDaemon, NodeError};
+use node::Node;
 use service::Service;
 use std::{sync::Arc, time::Duration};
 use upstream::Upstream;
@@ -124,13 +128,14 @@ struct Proxy {
 }
 
 impl HttpServer {
-    /// Binds the ports and sockets of the IPFS proxy.
+    /// Binds the ports and sockets of the IPFS proxy. `embedded` is the peer's node, if it has one.
     ///
     /// # Errors
     /// When an address is not valid or in use, or the access log cannot be used.
     pub fn bind_proxy(
         config: ProxyConfig,
         cluster: Arc<dyn ClusterApi>,
+        embedded: Option<NodeParts>,
     ) -> BoxFuture<'static, Result<Self, StartProxyError>> {
         Box::pin(async move {
             let credentials = config.server.credentials.clone();
@@ -148,6 +153,7 @@ impl HttpServer {
             let service = Service {
                 cluster,
                 daemon,
+                node: embedded.map(|parts| Arc::new(Node::new(parts))),
                 peer: config.peer,
                 uploads: Uploads::default(),
                 import_settings: KnownSettings::default(),
@@ -201,6 +207,8 @@ impl Service {
             Call::PinUpdate => pins::update(api, &head).await,
             Call::PinList => pin_list::list(api, &head).await,
             Call::Add => add::add(&self, &head, body).await,
+            Call::Put(Put::Files) if self.node.is_some() => add::add(&self, &head, body).await,
+            Call::Node(command) => command.answer(self, head, body).await,
             Call::Put(put) => put::put(self, put, head, body).await,
             Call::Import if caller(&head).tenant.is_some() => import::add_car(&self, &head, body).await,
             Call::Import => import::import(self, head, body).await,
@@ -216,7 +224,7 @@ async fn respond(State(proxy): State<Arc<Proxy>>, request: Request) -> Reply {
         Ok(by) => by,
         Err(refusal) => return with_own_headers(*refusal),
     };
-    let call = Call::of(&head);
+    let call = proxy.service.node.as_ref().and_then(|_| Call::of_node(&head)).or_else(|| Call::of(&head));
     // A tenant's `admin` is about its tokens, of which the proxy has no call.
     if by.tenant.is_some() && scopes::needed(call, &head) == Scopes::ADMIN {
         return with_own_headers(error::answer(StatusCode::FORBIDDEN, ONLY_FOR_OPERATOR));

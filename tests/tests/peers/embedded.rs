@@ -257,17 +257,19 @@ fn the_proxy_of_a_node_serves_kubos_command_line_and_refuses_the_rest_clearly() 
     assert_eq!(cid, hashed);
     node.until_pinned(&cid).unwrap();
     assert_eq!(ipfs(&["pin", "ls"]), format!("{cid} recursive"));
-    for other in [&["cat", &cid][..], &["swarm", "peers"], &["name", "publish", &cid]] {
+    for other in [&["block", "rm", &cid][..], &["swarm", "peers", "--latency"]] {
         assert!(ipfs(other).starts_with("Error: this peer has an embedded IPFS node"), "{}", ipfs(other));
     }
     let page = [("Origin", "https://page.example".to_owned())];
-    let from_page = Connection::open(port).unwrap().request_with_headers(
-        "POST",
-        &format!("/api/v0/pin/rm?arg={cid}"),
-        &page,
-        &[],
-    );
-    assert_eq!(from_page.unwrap().status, 403);
+    for call in ["pin/rm", "cat", "block/put"] {
+        let from_page = Connection::open(port).unwrap().request_with_headers(
+            "POST",
+            &format!("/api/v0/{call}?arg={cid}"),
+            &page,
+            &[],
+        );
+        assert_eq!(from_page.unwrap().status, 403);
+    }
 }
 
 #[test]

@@ -6,6 +6,7 @@ use super::{
     cid_base::CidBase,
     error::ProxyError,
     import_settings::ImportSettings,
+    node::attributes,
     service::Service,
 };
 use crate::{
@@ -43,15 +44,16 @@ const SHORT_NAMES: [(&str, &str); 7] = [
 ];
 
 pub(super) async fn add(service: &Service, head: &Parts, body: Body) -> Result<Reply, ProxyError> {
-    let form = Multipart::of(&head.headers)?;
     let arguments = Arguments::of(&head.uri);
+    let given = attributes::of_add(&arguments)?;
+    let form = Multipart::of(&head.headers)?;
     // A profile is a whole set of defaults, and takes the place of the daemon's.
     let settings = match arguments.text(&["profile"]) {
         Some(_) => ImportSettings::default(),
         None => service.import_settings.read(&service.daemon, &head.headers).await,
     };
     let AddQuery { mut wish, kept, is_streamed } = query(&arguments, &settings)?;
-    (wish.by, wish.size) = (caller(head), announced_size(&head.headers));
+    (wish.by, wish.size, wish.wrapper) = (caller(head), announced_size(&head.headers), given);
     let base = CidBase::of(&arguments)?;
     if let Some(name) = arguments.text(&["pin-name"]) {
         name.clone_into(&mut wish.pin.name);
@@ -61,7 +63,8 @@ pub(super) async fn add(service: &Service, head: &Parts, body: Body) -> Result<R
     let silence = BodyTimeout::of(&head.extensions);
     // Go IPFS Cluster leaves `only-hash` to Kubo, which always streams.
     let is_streamed = is_streamed || wish.only_hash;
-    let reports = service.cluster.add(wish, pieces(body, form, silence.max(SILENCE_LIMIT), kept))?;
+    let pieces = attributes::applied(given, pieces(body, form, silence.max(SILENCE_LIMIT), kept));
+    let reports = service.cluster.add(wish, pieces)?;
     let mut reply = match is_streamed {
         true => streamed(lines(driven(reports, permit, &head.extensions), base, is_silent)).await,
         false => whole(reports, base, permit).await?,

@@ -12,9 +12,13 @@ pub(super) struct Arguments {
 
 impl Arguments {
     pub(super) fn of(uri: &Uri) -> Self {
-        // Skip the command prefix, such as `/api/v0/pin/add`: five segments, counting the empty one before the first
-        // slash.
-        let after = uri.path().split('/').skip(5).filter(|text| !text.is_empty());
+        Self::after(2, uri)
+    }
+
+    /// Reads the arguments of a command whose name has so many `words`.
+    pub(super) fn after(words: usize, uri: &Uri) -> Self {
+        // `/api/v0` has three segments, counting the empty one before the first slash.
+        let after = uri.path().split('/').skip(3 + words).filter(|text| !text.is_empty());
         let in_path = after.map(|text| percent_decode_str(text).decode_utf8_lossy().into_owned()).collect();
         Self {
             in_path,
@@ -49,6 +53,11 @@ impl Arguments {
         }
     }
 
+    /// Returns an option that is an integer; `None` if it is missing or empty.
+    pub(super) fn number(&self, names: &[&'static str]) -> Result<Option<i64>, ProxyError> {
+        self.text(names).map(|text| integer(text).ok_or(ProxyError::Number(names[0]))).transpose()
+    }
+
     /// Fails if one of these options has a value that is not a boolean.
     pub(super) fn check_switches(&self, names: &[&'static str]) -> Result<(), ProxyError> {
         let invalid = names.iter().find(|name| self.has(name) && self.switch(&[name]).is_none());
@@ -64,6 +73,14 @@ impl Arguments {
         let mut found = self.in_query.iter().filter(|(name, _)| names.contains(&name.as_str()));
         found.next().map(|(_, value)| value.as_str())
     }
+}
+
+/// Reads an integer as Kubo does. Clients write modes in octal, with a leading zero.
+pub(super) fn integer(text: &str) -> Option<i64> {
+    let prefixes = [("0x", 16), ("0o", 8), ("0b", 2), ("0", 8), ("", 10)];
+    let split = |(prefix, radix)| Some((text.strip_prefix(prefix).filter(|rest| !rest.is_empty())?, radix));
+    let (digits, radix) = prefixes.into_iter().find_map(split)?;
+    i64::from_str_radix(digits, radix).ok()
 }
 
 #[cfg(test)]

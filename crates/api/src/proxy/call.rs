@@ -1,6 +1,6 @@
 //! Decides which Kubo RPC calls the proxy intercepts (reference/ipfs-proxy.md#calls-that-the-cluster-answers).
 
-use super::arguments::Arguments;
+use super::{arguments::Arguments, node::commands::Command};
 use http::{Method, request::Parts};
 
 /// A Kubo RPC call that the proxy intercepts instead of simply forwarding.
@@ -16,6 +16,8 @@ pub(super) enum Call {
     Import,
     RepoStat,
     CollectGarbage,
+    /// A call that the embedded node answers in the daemon's place.
+    Node(Command),
 }
 
 /// The calls that make the IPFS daemon store content which the cluster then pins.
@@ -35,12 +37,7 @@ const FOR_THE_DAEMON: [&str; 5] = ["to-files", "mode", "mtime", "mtime-nsecs", "
 impl Call {
     /// Identifies an intercepted call. Returns `None` if the request should be forwarded to the daemon.
     pub(super) fn of(head: &Parts) -> Option<Self> {
-        // Accept the same methods as Go IPFS Cluster, although the daemon itself accepts only POST.
-        if ![Method::POST, Method::GET, Method::PUT].contains(&head.method) {
-            return None;
-        }
-        let path = head.uri.path().strip_prefix("/api/v0/")?;
-        let mut names = path.split('/');
+        let mut names = Self::path(head)?.split('/');
         let name = (names.next()?, names.next().unwrap_or_default());
         let has_more = names.any(|name| !name.is_empty());
         let arguments = Arguments::of(&head.uri);
@@ -71,6 +68,17 @@ impl Call {
         }
     }
 
+    /// Identifies a call that an embedded node answers.
+    pub(super) fn of_node(head: &Parts) -> Option<Self> {
+        Command::of(Self::path(head)?).map(Self::Node)
+    }
+
+    fn path(head: &Parts) -> Option<&str> {
+        // Accept the same methods as Go IPFS Cluster, although the daemon itself accepts only POST.
+        let is_call = [Method::POST, Method::GET, Method::PUT].contains(&head.method);
+        head.uri.path().strip_prefix("/api/v0/").filter(|_| is_call)
+    }
+
     /// Returns the boolean options that the proxy reads itself, by their long and short names.
     pub(super) fn switches(self) -> &'static [&'static str] {
         match self {
@@ -78,7 +86,7 @@ impl Call {
             Self::PinUpdate => &["unpin"],
             Self::PinList => &["stream", "s", "names"],
             Self::Add | Self::Put(Put::Files) => &["silent", "empty-dirs", "E"],
-            Self::Put(_) | Self::Import => &[],
+            Self::Put(_) | Self::Import | Self::Node(_) => &[],
             Self::RepoStat => &["size-only", "s"],
             Self::CollectGarbage => &["stream-errors", "silent"],
         }

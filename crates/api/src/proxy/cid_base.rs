@@ -46,17 +46,17 @@ impl CidBase {
     pub(super) fn of(arguments: &Arguments) -> Result<Self, ProxyError> {
         let [name, upgrade] = Self::OPTIONS;
         arguments.check_switches(&[upgrade])?;
-        let base = arguments.text(&[name]).map(|given| {
-            let found = BASES.iter().find(|(name, prefix)| given == *name || given.chars().eq([*prefix]));
-            found
-                .and_then(|(_, prefix)| Base::from_code(*prefix).ok())
-                .ok_or_else(|| ProxyError::Base(given.to_owned()))
-        });
-        let base = base.transpose()?;
+        let base = arguments.text(&[name]).map(base_named).transpose()?;
         // Version 0 exists only in base58.
         let upgrades =
             arguments.switch(&[upgrade]).unwrap_or(base.is_some_and(|base| base != Base::Base58Btc));
         Ok(Self { base: base.unwrap_or(Self::USUAL.base), upgrades })
+    }
+
+    /// Writes CIDs as this one is written.
+    pub(super) fn like(cid: &str) -> Self {
+        let base = cid.chars().next().and_then(|prefix| Base::from_code(prefix).ok());
+        base.map_or(Self::USUAL, |base| Self { base, upgrades: true })
     }
 
     pub(super) fn write(self, cid: &Cid) -> String {
@@ -72,4 +72,12 @@ impl CidBase {
             _ => text,
         }
     }
+}
+
+/// Finds a base by its name or its prefix.
+pub(super) fn base_named(given: &str) -> Result<Base, ProxyError> {
+    let found = BASES.iter().find(|(name, prefix)| given == *name || given.chars().eq([*prefix]));
+    found
+        .and_then(|(_, prefix)| Base::from_code(*prefix).ok())
+        .ok_or_else(|| ProxyError::Base(given.to_owned()))
 }

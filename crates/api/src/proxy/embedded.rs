@@ -1,6 +1,6 @@
 //! Stands in for the IPFS daemon on a peer with an embedded node (reference/ipfs-proxy.md#with-an-embedded-node).
 
-use super::error;
+use super::{error, node::error::CallError};
 use crate::server::{
     admission::web_pages::is_desktop_app,
     reply::{Reply, object},
@@ -11,11 +11,7 @@ use std::collections::BTreeMap;
 /// The release of Kubo whose API the proxy follows. Kubo's command line asks for it before every other call.
 const VERSION: &str = concat!("0.43.0-ipfs-cluster-", env!("CARGO_PKG_VERSION"));
 
-const REFUSAL: &str = "this peer has an embedded IPFS node, so its proxy answers only add, pin add, pin rm, pin update, pin ls, \
-                       repo stat, repo gc and version. Read content through the gateway, and import a CAR file with \
-                       `cluster-ctl add --format car`. Other calls and options need Kubo";
-
-/// Answers a call that the cluster does not handle.
+/// Answers a call that neither the cluster nor the node handles.
 pub(super) fn answer(path: &str, headers: &HeaderMap) -> Reply {
     // Like Kubo by default: otherwise any web page could change the pinset through this machine's browser.
     if is_browser(headers) && !is_desktop_app(headers) {
@@ -27,7 +23,10 @@ pub(super) fn answer(path: &str, headers: &HeaderMap) -> Reply {
     match path {
         "/api/v0/version" => object(StatusCode::OK, &BTreeMap::from([("Version", VERSION)])),
         // Kubo's clients show the message only with this status.
-        _ => error::answer(StatusCode::INTERNAL_SERVER_ERROR, REFUSAL),
+        _ => {
+            let name = path.strip_prefix("/api/v0/").map_or(path.to_owned(), |call| call.replace('/', " "));
+            error::answer(StatusCode::INTERNAL_SERVER_ERROR, &CallError::LeftOut(name).to_string())
+        }
     }
 }
 

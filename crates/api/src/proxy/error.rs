@@ -1,6 +1,6 @@
 //! Error responses in Kubo's RPC format (reference/ipfs-proxy.md#errors).
 
-use super::ipfs_daemon::ForwardError;
+use super::{ipfs_daemon::ForwardError, node::error::CallError};
 use crate::{
     rest::{
         add::{multipart::MultipartError, query::AddQueryError},
@@ -33,6 +33,8 @@ pub(super) enum ProxyError {
     PinnedRecursively(String),
     #[error("could not convert the value of the option \"{0}\" to a boolean")]
     Switch(&'static str),
+    #[error("could not convert the value of the option \"{0}\" to an integer")]
+    Number(&'static str),
     #[error("unsupported multibase encoding: {0}")]
     Base(String),
     #[error("cannot read the IPFS daemon's setting Import.UnixFSHAMTDirectorySizeThreshold: {0}")]
@@ -58,6 +60,8 @@ pub(super) enum ProxyError {
     Daemon(#[from] ForwardError),
     #[error(transparent)]
     Api(#[from] ApiError),
+    #[error(transparent)]
+    Node(Box<CallError>),
 }
 
 impl ProxyError {

@@ -1,7 +1,13 @@
 //! The fuzz target of the IPFS proxy.
 
 use super::{
-    add, arguments::Arguments, call::Call, import_settings::ImportSettings, pin_list::Selection, pins,
+    add,
+    arguments::Arguments,
+    call::Call,
+    import_settings::ImportSettings,
+    node::{attributes, path::ContentPath},
+    pin_list::Selection,
+    pins,
 };
 use http::Request;
 
@@ -11,9 +17,9 @@ pub(crate) fn call(bytes: &[u8]) {
     let (head, ()) = request.into_parts();
     let arguments = Arguments::of(&head.uri);
     for text in arguments.plain() {
-        let _ = pins::path(&text);
+        let _ = (pins::path(&text), ContentPath::parse(&text));
     }
-    let _ = pins::wish(&head);
+    let _ = (pins::wish(&head), attributes::of_add(&arguments), Call::of_node(&head));
     match Call::of(&head) {
         Some(Call::PinList) => _ = Selection::of(&arguments),
         Some(Call::Add) => _ = add::query(&arguments, &ImportSettings::default()),

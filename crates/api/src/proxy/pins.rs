@@ -20,7 +20,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use http::{Response, request::Parts};
 
 /// Maximum number of concurrent pins or unpins per call. Running them concurrently lets the store batch the writes.
-const MAX_CONCURRENT: usize = 64;
+pub(super) const MAX_CONCURRENT: usize = 64;
 
 pub(super) async fn add(api: &dyn ClusterApi, head: &Parts, body: Body) -> Result<Reply, ProxyError> {
     let (mut wish, arguments) = (wish(head)?, Arguments::of(&head.uri));
@@ -112,14 +112,18 @@ pub(super) async fn resolve(api: &dyn ClusterApi, text: &str) -> Result<Cid, Pro
 
 /// Parses an IPFS path, a link such as `ipfs://<cid>/a`, or a path without its `/ipfs/`.
 pub(super) fn path(text: &str) -> Result<IpfsPath, ProxyError> {
+    Ok(IpfsPath::parse(&with_namespace(text))?)
+}
+
+pub(super) fn with_namespace(text: &str) -> String {
     let link = text.split_once(':').map(|(scheme, rest)| (scheme.to_ascii_lowercase(), rest));
-    Ok(IpfsPath::parse(&match link {
+    match link {
         Some((scheme, rest)) if ["ipfs", "ipns", "ipld"].contains(&scheme.as_str()) => {
             format!("/{scheme}/{}", rest.strip_prefix("//").unwrap_or(rest))
         }
         _ if text.starts_with('/') => text.to_owned(),
         _ => format!("/ipfs/{text}"),
-    })?)
+    }
 }
 
 /// Returns the paths to pin or unpin, from the URL and from the body, in which the `ipfs` CLI sends its stdin.

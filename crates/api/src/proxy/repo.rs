@@ -43,6 +43,9 @@ pub(super) async fn stat(service: &Service, api: &dyn ClusterApi, head: &Parts) 
 }
 
 async fn own_stat(service: &Service, client: &HeaderMap) -> Option<RepoStat> {
+    if let Some(node) = &service.node {
+        return Some(node.repo_stat());
+    }
     let client = client.get(AUTHORIZATION).map(|value| (AUTHORIZATION, value.clone()));
     let stat = async {
         let path = PathAndQuery::from_static("/api/v0/repo/stat");

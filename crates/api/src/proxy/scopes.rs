@@ -39,11 +39,19 @@ pub(super) fn needed(call: Option<Call>, head: &Parts) -> Scopes {
             Scopes::ADMIN
         }
         (Some(Call::PinAdd | Call::PinUpdate | Call::Add | Call::Put(_) | Call::Import), _) => Scopes::PIN,
+        (Some(Call::Node(command)), _) => for_daemon(command.name()),
+        (None, path) => for_daemon(path),
+    }
+}
+
+/// The embedded node needs the same scopes as the daemon that it stands in for.
+fn for_daemon(path: &str) -> Scopes {
+    match path {
         // Kubo's command line asks for this before every call.
-        (None, "version") => Scopes::ALL,
-        (None, path) if READING.contains(&path) => Scopes::READ,
-        (None, path) if STORING.contains(&path) => Scopes::PIN,
-        (None, _) => Scopes::ADMIN,
+        "version" => Scopes::ALL,
+        path if READING.contains(&path) => Scopes::READ,
+        path if STORING.contains(&path) => Scopes::PIN,
+        _ => Scopes::ADMIN,
     }
 }
 

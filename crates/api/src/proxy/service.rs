@@ -1,6 +1,6 @@
 //! The state that the handlers share.
 
-use super::{import_settings::KnownSettings, upstream::Upstream};
+use super::{import_settings::KnownSettings, node::Node, upstream::Upstream};
 use crate::rest::add::Uploads;
 use cluster_core::{PeerId, ports::ClusterApi};
 use std::sync::Arc;
@@ -10,6 +10,7 @@ use std::sync::Arc;
 pub(super) struct Service {
     pub(super) cluster: Arc<dyn ClusterApi>,
     pub(super) daemon: Upstream,
+    pub(super) node: Option<Arc<Node>>,
     pub(super) peer: PeerId,
     pub(super) uploads: Uploads,
     pub(super) import_settings: KnownSettings,

@@ -46,7 +46,7 @@ impl TestProxy {
         };
         change(&mut config);
         let api = Arc::new(FakeApi::default());
-        let server = HttpServer::bind_proxy(config, api.clone()).await.unwrap();
+        let server = HttpServer::bind_proxy(config, api.clone(), None).await.unwrap();
         let address = server.local_addrs()[0];
         let (stop, stopped) = oneshot::channel();
         tokio::spawn(server.serve(async { drop(stopped.await) }));

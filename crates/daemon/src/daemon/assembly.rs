@@ -15,7 +15,7 @@ use super::{
     raft_metrics::RaftMetrics,
     settings,
 };
-use cluster_api::{GatewayParts, HttpMetrics, HttpServer, ProxyConfig};
+use cluster_api::{GatewayParts, HttpMetrics, HttpServer, NodeParts, ProxyConfig};
 use cluster_blockstore::Node;
 use cluster_config::{GatewayConfig, Prepared};
 use cluster_consensus::StoredBlocks;
@@ -263,7 +263,12 @@ impl Assembly {
             let (settings, limits) = listen::proxy_config(proxy, base, config, prepared.identity.id());
             let server = settings.server.clone();
             let bind = async |server| {
-                HttpServer::bind_proxy(ProxyConfig { server, ..settings }, self.peer.clone()).await
+                HttpServer::bind_proxy(
+                    ProxyConfig { server, ..settings },
+                    self.peer.clone(),
+                    self.node_parts(prepared),
+                )
+                .await
             };
             let server = Https::bind_api(https, "ipfsproxy", server, bind).await?;
             servers.proxy = Some(server.with_limits(limits).with_metrics(metrics.clone()));
@@ -316,6 +321,18 @@ impl Assembly {
             websites: config.websites,
             routing_api: config.routing_api,
         }
+    }
+
+    fn node_parts(&self, prepared: &Prepared) -> Option<NodeParts> {
+        let node = self.node.clone()?;
+        Some(NodeParts {
+            // The proxy's clients are users, and Kubo would fetch for them too.
+            content: self.gateway_parts(&GatewayConfig { fetch_from_strangers: true, ..Default::default() }),
+            swarm: self.public_network().map(|network| Arc::new(network) as _),
+            agent: settings::AGENT,
+            folder: prepared.base.join(&prepared.config.embedded.as_ref()?.folder),
+            count_blocks: Box::new(move || node.figures().blocks),
+        })
     }
 
     /// Drops everything but the store.

@@ -1,0 +1,84 @@
+//! Permissions and times as Kubo's RPC has them: `mode` and `mtime` of `add`, and the modes in `ls`.
+
+use super::error::CallError;
+use crate::proxy::arguments::Arguments;
+use cluster_core::ports::{
+    BoxStream,
+    add_api::{AddInputError, AddPiece, EntryAttributes},
+};
+use cluster_unixfs::read::Content;
+use futures_util::{StreamExt, TryStreamExt, stream};
+
+/// The bits for set-user-ID, set-group-ID and sticky: in Unix, and in Go's `FileMode`.
+const SPECIAL_BITS: [(u32, u32); 3] = [(0o4000, 1 << 23), (0o2000, 1 << 22), (0o1000, 1 << 20)];
+
+type Upload = BoxStream<'static, Result<AddPiece, AddInputError>>;
+
+pub(super) fn go_mode(mode: u32, content: &Content) -> u32 {
+    let kind = match content {
+        Content::Folder => 1 << 31,
+        Content::Symlink(_) => 1 << 27,
+        Content::File(_) => 0,
+    };
+    SPECIAL_BITS
+        .iter()
+        .filter(|(unix, _)| mode & unix != 0)
+        .fold(kind | mode & 0o777, |all, (_, go)| all | go)
+}
+
+fn unix_mode(mode: u32) -> u32 {
+    SPECIAL_BITS.iter().filter(|(_, go)| mode & go != 0).fold(mode & 0o777, |all, (unix, _)| all | unix)
+}
+
+/// Reads those options of `add` that a peer with Kubo leaves to it. Returns the attributes that every entry gets.
+pub(in crate::proxy) fn of_add(arguments: &Arguments) -> Result<EntryAttributes, CallError> {
+    let refused = [
+        ("to-files", arguments.has("to-files")),
+        ("nocopy", arguments.switch(&["nocopy"]) == Some(true)),
+        ("empty-dirs=false", arguments.switch(&["empty-dirs", "E"]) == Some(false)),
+    ];
+    if let Some((option, _)) = refused.iter().find(|(_, is_asked)| *is_asked) {
+        return Err(CallError::left_out("add", option));
+    }
+    // For Kubo, 0 means that the option is not given.
+    let given = |name| arguments.number(&[name]).map(|number| number.filter(|number| *number != 0));
+    let mode =
+        given("mode")?.map(u32::try_from).transpose().or(Err(CallError::Usage("mode is out of range")))?;
+    let mtime = match (given("mtime")?, given("mtime-nsecs")?.unwrap_or(0)) {
+        (None, 0) => None,
+        (None, _) => {
+            return Err(CallError::Usage(r#"option "mtime-nsecs" requires "mtime" to be provided as well"#));
+        }
+        (Some(seconds), nanos @ 0..1_000_000_000) => Some((seconds, nanos as u32)),
+        _ => return Err(CallError::Usage("mtime nanoseconds must be in range [1, 999999999]")),
+    };
+    Ok(EntryAttributes { mode: mode.map(unix_mode), mtime })
+}
+
+/// Gives all entries these attributes, also the folders that are only named in the paths of others.
+pub(in crate::proxy) fn applied(given: EntryAttributes, upload: Upload) -> Upload {
+    if given == EntryAttributes::default() {
+        return upload;
+    }
+    let mut last = Vec::new();
+    let with_folders = upload.map_ok(move |mut piece| {
+        let (mut whole, mut known) = (Vec::new(), 0);
+        if let AddPiece::File { path, attributes }
+        | AddPiece::Folder { path, attributes }
+        | AddPiece::Symlink { path, attributes, .. } = &mut piece
+        {
+            *attributes = EntryAttributes {
+                mode: given.mode.or(attributes.mode),
+                mtime: given.mtime.or(attributes.mtime),
+            };
+            known = path.iter().zip(&last).take_while(|(new, old)| new == old).count();
+            (whole, last) = (path.clone(), [&path[..], b"/"].concat());
+        }
+        let ends = known..whole.len();
+        let folder = move |end: usize| {
+            (whole[end] == b'/').then(|| AddPiece::Folder { path: whole[..end].to_vec(), attributes: given })
+        };
+        stream::iter(ends.filter_map(folder).chain([piece]).map(Ok))
+    });
+    with_folders.try_flatten().boxed()
+}
