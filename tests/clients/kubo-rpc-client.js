@@ -1,5 +1,6 @@
 // kubo-rpc-client, or its predecessor ipfs-http-client, against an RPC of Kubo.
 // Arguments: the package, the RPC's URL, the multiaddress of another daemon, and a folder for files.
+// Without the multiaddress, it ends after the calls that an embedded node has.
 import { createServer } from 'node:http'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { all, bytes, use } from './use.js'
@@ -141,6 +142,11 @@ await use('dag.import without pins', () => all(ipfs.dag.import([car], { pinRoots
 await use('dag.import of no archive', () => all(ipfs.dag.import([encode('nothing')])))
 await use('pins of blocks and objects', () => pins({ type: 'recursive' }))
 
+// The node
+await use('keys of id', async () => Object.keys(await ipfs.id()))
+await use('stats.bw', async () => Object.keys(await first(ipfs.stats.bw())))
+if (!other) process.exit()
+
 // Files
 await use('files.mkdir', () => ipfs.files.mkdir('/a/b', { parents: true, cidVersion: 1 }))
 await use('files.write', () => ipfs.files.write('/a/b/c d.txt', 'text', { create: true, parents: true }))
@@ -174,7 +180,6 @@ await use('id of another', async () => Object.keys(await ipfs.id({ peerId: other
 await use('bitswap.stat', async () => Object.keys(await ipfs.bitswap.stat()))
 await use('bitswap.wantlist', async () => Array.isArray(await ipfs.bitswap.wantlist()))
 await use('bitswap.wantlistForPeer', async () => Array.isArray(await ipfs.bitswap.wantlistForPeer(other.split('/').at(-1))))
-await use('stats.bw', async () => Object.keys(await first(ipfs.stats.bw())))
 await use('repo.stat', async () => {
   const stat = await ipfs.repo.stat()
   return [Object.keys(stat), stat.numObjects > 20n, stat.repoSize > 3_000_000n, stat.storageMax, stat.version]

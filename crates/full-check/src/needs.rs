@@ -22,7 +22,7 @@ const fn tool(name: &'static str, remedy: &'static str, probe: &'static str) -> 
     Need { name, remedy, is_in_gate: true, probe }
 }
 
-static NEEDS: [Need; 20] = [
+static NEEDS: [Need; 21] = [
     given(
         "go-cluster",
         "CLUSTER_GO_BIN, a folder with the programs of Go IPFS Cluster 1.1.6",
@@ -96,6 +96,7 @@ static NEEDS: [Need; 20] = [
         "pebble, pebble-challtestsrv and curl",
         "command -v pebble && command -v pebble-challtestsrv && command -v curl",
     ),
+    tool("curl", "curl", "command -v curl"),
     tool("nginx", "nginx", "nginx -v"),
     tool("faketime", "faketime", "command -v faketime"),
     tool(

@@ -7,6 +7,7 @@ use cluster_testkit::{
     waiting::holds_within,
 };
 use cluster_tests::{
+    content_peer::{ContentPeer, Holder},
     http::Connection,
     one_peer::{LIMIT, OnePeer, port_in},
 };
@@ -39,6 +40,19 @@ const DIFFERENCES: [(&str, &str); 10] = [
     ("pin.ls of nothing", "{}"),
     // Kubo rejects a `pin update` whose target is already pinned, whereas the proxy accepts it.
     ("pin.update to another pin", "Qm"),
+];
+
+const REFUSED: &str = "does not support `";
+
+/// Where the embedded node differs from Kubo, besides that.
+const NODE_DIFFERENCES: &[(&str, &str)] = &[
+    ("block.rm", REFUSED),
+    ("refs.local", REFUSED),
+    // Kubo searches until the client gives up.
+    ("cat what nobody has", "ipld: could not find"),
+    // Kubo has one more header for each entry, with the nanoseconds of the current time.
+    ("get:", "3003904"),
+    ("dag.import of no archive", "the CAR file is cut off"),
 ];
 
 /// The interpreter and working folder for running the client test scripts written in one language.
@@ -125,6 +139,11 @@ async fn proxy_behaves_like_kubo(runner: Runner, script: &[&str], takes_url: boo
     };
     let (expected, printed) =
         tokio::join!(run(daemon.api(), &one.ipfs, "daemon"), run(&proxy, &daemon, "proxy"));
+    assert_same(&expected, &printed, &[], &one.peer.log_text());
+}
+
+/// Compares the outputs of a script. `more` are differences besides [`DIFFERENCES`]; a name stands for all that begin so.
+fn assert_same(expected: &str, printed: &str, more: &[(&str, &str)], log: &str) {
     let (expected, printed): (Vec<_>, Vec<_>) = (expected.lines().collect(), printed.lines().collect());
     assert!(expected.len() > 50, "{expected:?}");
     let mut differences = Vec::new();
@@ -134,11 +153,14 @@ async fn proxy_behaves_like_kubo(runner: Runner, script: &[&str], takes_url: boo
         let is_known = DIFFERENCES.iter().any(|(name, part)| {
             of_peer.strip_prefix(name).is_some_and(|rest| rest.starts_with(": ") && rest.contains(part))
         });
-        if !same && !is_known {
+        if !same
+            && !is_known
+            && !more.iter().any(|(name, part)| of_peer.starts_with(name) && of_peer.contains(part))
+        {
             differences.push(format!("Kubo:  {of_daemon}\nproxy: {of_peer}"));
         }
     }
-    assert!(differences.is_empty(), "{}\n{}", differences.join("\n"), one.peer.log_text());
+    assert!(differences.is_empty(), "{}\n{log}", differences.join("\n"));
     assert_eq!(printed.len(), expected.len(), "{printed:?}");
 }
 
@@ -161,6 +183,23 @@ async fn kubo_rpc_client_works_with_the_proxy() {
 async fn ipfs_http_client_works_with_the_proxy() {
     let node = Runner::node();
     proxy_behaves_like_kubo(node, &["kubo-rpc-client.js", "ipfs-http-client"], true).await;
+}
+
+#[tokio::test]
+#[ignore = "needs node"]
+async fn both_javascript_clients_work_with_an_embedded_node() {
+    let runner = Runner::node();
+    for client in ["kubo-rpc-client", "ipfs-http-client"] {
+        let kubo = Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap();
+        let peer = ContentPeer::start(Holder::Node, &[]).unwrap();
+        let proxy = port_in(&peer.peer, "CLUSTER_IPFSPROXY_LISTENMULTIADDRESS").unwrap().to_string();
+        let run = async |api: &str| {
+            let files = tempfile::tempdir().unwrap();
+            runner.run(&["kubo-rpc-client.js", client, &url(api), "", files.path().to_str().unwrap()]).await
+        };
+        let (expected, printed) = tokio::join!(run(kubo.api()), run(&proxy));
+        assert_same(&expected, &printed, NODE_DIFFERENCES, &peer.peer.log_text());
+    }
 }
 
 #[tokio::test]

@@ -37,6 +37,7 @@ mod migrating;
 mod moving_pins;
 mod names;
 mod nginx;
+mod node_rpc;
 mod node_speed;
 mod old_stores;
 mod one_peer;

@@ -8,6 +8,7 @@ mod getting;
 mod inviting;
 mod name_keys;
 mod name_speed;
+mod node_calls;
 mod passwords;
 mod publishing;
 mod quotas;

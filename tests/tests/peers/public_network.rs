@@ -10,6 +10,7 @@ mod named_addresses;
 mod pebble;
 mod publishing;
 mod reach;
+mod rpc;
 mod speed;
 mod standing_alone;
 

@@ -1,0 +1,41 @@
+//! The calls of the proxy that concern the public network.
+
+use super::{
+    closed_network::{ClosedNetwork, TCP, address_of, public_id, until},
+    provide_folder,
+};
+use crate::node_rpc::ipfs_function;
+use std::process::Command;
+
+#[test]
+#[ignore = "needs namespaces"]
+fn kubos_command_line_steers_the_public_host() {
+    let Some(network) = ClosedNetwork::enter("rpc::kubos_command_line_steers_the_public_host", TCP, 1) else {
+        return;
+    };
+    let (peer, stranger) = (network.peer(None, &[]), network.stranger());
+    let run = |text: &str| {
+        let output =
+            Command::new("bash").args(["-c", &format!("{}\n{text} 2>&1", ipfs_function(&peer))]).output();
+        String::from_utf8_lossy(&output.unwrap().stdout).trim().to_owned()
+    };
+    let (id, address) = (public_id(&peer), address_of(&stranger));
+    let other = address.rsplit('/').next().unwrap();
+    assert_eq!(run(&format!("ipfs swarm connect {address}")), format!("connect {other} success"));
+    assert!(run("ipfs swarm peers").lines().any(|line| line == address), "{}", run("ipfs swarm peers"));
+    assert_eq!(
+        run("ipfs id -f '<id> <pubkey>'"),
+        stranger.ipfs(&["id", "-f", "<id> <pubkey>", &id]).unwrap()
+    );
+
+    let (folder, _) = provide_folder(&stranger);
+    until("the provider is found", || run(&format!("ipfs routing findprovs -n 1 {folder}")) == other);
+    assert!(run(&format!("ipfs --offline cat {folder}/0")).contains("could not find"));
+    assert_eq!(run(&format!("ipfs cat {folder}/0 | wc -c")), "1500000");
+    assert!(run("ipfs stats bw | grep TotalIn").ends_with(" MB"));
+
+    assert!(run(&format!("ipfs routing provide {folder}")).ends_with("not found locally, cannot provide"));
+    let own = run("echo own | ipfs block put");
+    assert_eq!(run(&format!("ipfs routing provide -r {own}")), "");
+    until("a server names the peer", || network.providers(&own).contains(&id));
+}
