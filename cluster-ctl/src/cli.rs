@@ -1,6 +1,7 @@
 //! Commands and their flags (reference/cluster-ctl.md#global-flags, reference/cluster-ctl.md#commands).
 
 mod add_args;
+mod files_args;
 mod hidden_text;
 mod name_args;
 mod operator_args;
@@ -9,6 +10,7 @@ mod search_args;
 mod tenant_args;
 
 pub(crate) use add_args::{AddArgs, ImportArgs, SelectionArgs};
+pub(crate) use files_args::FilesCommand;
 pub(crate) use hidden_text::HiddenText;
 pub(crate) use name_args::{
     DomainArgs, DomainCommand, KeyFormatArg, NameCommand, PublishArgs, SettingsArgs, WhichName,
@@ -117,6 +119,9 @@ pub(crate) enum Command {
     /// List, roll back or remove names, and manage their keys and domains
     #[command(subcommand)]
     Name(NameCommand),
+    /// List, take over or remove the file systems that `ipfs files` has made
+    #[command(subcommand)]
+    Files(FilesCommand),
     /// Pin and unpin content, and list the pinset
     #[command(subcommand)]
     Pin(PinCommand),

@@ -2,6 +2,7 @@
 
 mod access;
 mod add;
+mod files;
 mod follow;
 mod health;
 mod history;
@@ -65,6 +66,7 @@ async fn dispatch(session: &mut Session, command: Command) -> Result<(), Failure
         Command::Get(args) => crate::get::get(session, &parse::parse_path(&args.path)?, &args).await,
         Command::Publish(args) => publish::publish(session, args).await,
         Command::Name(command) => names::name(session, command).await,
+        Command::Files(command) => files::files(session, command).await,
         Command::Token(command) => access::token(session, command).await,
         Command::Tenant(command) => tenants::tenant(session, command).await,
         Command::Audit(args) => access::audit(session, args).await,

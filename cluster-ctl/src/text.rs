@@ -4,6 +4,7 @@
 mod access;
 mod added;
 mod browse;
+mod files;
 mod health;
 mod history;
 mod id;

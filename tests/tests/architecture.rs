@@ -13,6 +13,7 @@ const MAP: &[(&str, &[&str])] = &[
     ("xsalsa20", &[]),
     ("runtime", &["core"]),
     ("names", &["unixfs", "runtime", "core"]),
+    ("files", &["unixfs", "core"]),
     ("api-types", &["core"]),
     ("datastore", &["runtime", "core"]),
     ("net-common", &["unixfs", "core"]),
@@ -39,8 +40,8 @@ const MAP: &[(&str, &[&str])] = &[
         ],
     ),
     ("logging", &["config", "api-types", "runtime", "core"]),
-    ("coordination", &["content", "names", "unixfs", "runtime", "core"]),
-    ("api", &["names", "api-types", "unixfs", "runtime", "core"]),
+    ("coordination", &["files", "content", "names", "unixfs", "runtime", "core"]),
+    ("api", &["files", "names", "api-types", "unixfs", "runtime", "core"]),
     (
         "daemon",
         &[
@@ -94,7 +95,10 @@ const MAP: &[(&str, &[&str])] = &[
         ],
     ),
     ("tests", &["testkit", "client"]),
-    ("fuzz", &["names", "core", "unixfs", "api-types", "net", "public-net", "consensus", "api", "config"]),
+    (
+        "fuzz",
+        &["files", "names", "core", "unixfs", "api-types", "net", "public-net", "consensus", "api", "config"],
+    ),
 ];
 
 /// Crates that `core` may not depend on, directly or indirectly.

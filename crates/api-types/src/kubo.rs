@@ -1,6 +1,7 @@
 //! Objects of Kubo's RPC, as the IPFS proxy reads and writes them (reference/ipfs-proxy.md).
 
 pub mod content;
+pub mod files;
 pub mod network;
 
 use crate::{CidText, left_out::is_zero};

@@ -1,7 +1,7 @@
 //! Predicates for serde's `skip_serializing_if`.
 
-pub(crate) fn is_zero(number: &u64) -> bool {
-    *number == 0
+pub(crate) fn is_zero<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 pub(crate) fn is_empty<T>(list: &Option<Vec<T>>) -> bool {

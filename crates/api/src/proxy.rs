@@ -57,7 +57,7 @@ use axum::{
     handler::Handler,
     middleware::from_fn_with_state,
 };
-use call::{Call, Put};
+use call::Call;
 use cluster_core::{
     Multiaddr, PeerId,
     access::Scopes,
@@ -207,7 +207,6 @@ impl Service {
             Call::PinUpdate => pins::update(api, &head).await,
             Call::PinList => pin_list::list(api, &head).await,
             Call::Add => add::add(&self, &head, body).await,
-            Call::Put(Put::Files) if self.node.is_some() => add::add(&self, &head, body).await,
             Call::Node(command) => command.answer(self, head, body).await,
             Call::Put(put) => put::put(self, put, head, body).await,
             Call::Import if caller(&head).tenant.is_some() => import::add_car(&self, &head, body).await,

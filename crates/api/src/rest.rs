@@ -11,6 +11,7 @@ mod content;
 mod editing;
 mod errors;
 mod events;
+mod files;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzzing;
 mod health;

@@ -2,6 +2,7 @@
 
 mod changes;
 mod public;
+mod roots;
 mod upload;
 
 use crate::{
@@ -16,6 +17,7 @@ use cluster_core::{
         BoxFuture, BoxStream, ContentBlocks, Datastore, IpfsConnector, KeptBlocks,
         content::UploadMessage,
         datastore::{Durability, StoreError},
+        files_api::KeptRoots,
         ipfs_connector::{
             ContentBlock, GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinStatus, PinRequest, ProgressSink,
             RepoStat,
@@ -193,6 +195,10 @@ impl ContentBlocks for Node {
 }
 
 impl KeptBlocks for Node {
+    fn roots(&self) -> Option<&dyn KeptRoots> {
+        Some(self)
+    }
+
     fn ended(&self) -> BoxFuture<'_, Result<Vec<KeptStream>>> {
         Box::pin(self.read(BlockStore::ended_uploads))
     }

@@ -25,6 +25,7 @@ mod pins;
 mod presence;
 mod put;
 mod resolve;
+mod roots;
 mod rows;
 mod space;
 mod unknown_pins;
@@ -51,8 +52,7 @@ use cluster_core::{
         ipfs_connector::IpfsError,
     },
 };
-use cluster_unixfs::LongCid;
-use cluster_unixfs::cid_format;
+use cluster_unixfs::{LongCid, cid_format};
 use collect::Collection;
 use packs::Packs;
 use parking_lot::{Mutex, MutexGuard};

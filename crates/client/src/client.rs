@@ -2,6 +2,7 @@
 
 mod add;
 mod browse;
+mod files;
 mod health;
 mod history;
 mod names;

@@ -43,6 +43,7 @@ pub use cluster_api_types::{
         ports::{
             add_api::{AddFormat, AddPiece, EntryAttributes, ImportChoices},
             cluster_api::{IpfsPath, Scope},
+            files_api::FilesSource,
         },
     },
     parse_peer_id,

@@ -1,9 +1,12 @@
 //! The files in which a peer notes who has changed what through it (reference/access.md#the-audit-log).
 
 use cluster_core::{
-    Pin,
+    Cid, Pin,
     access::Caller,
-    ports::operator_api::{AuditEntry, AuditQuery},
+    ports::{
+        files_api::FilesWish,
+        operator_api::{AuditEntry, AuditQuery},
+    },
 };
 use cluster_runtime::{PRIVATE, blocking, make_private_folder, now, spawn};
 use parking_lot::Mutex;
@@ -50,6 +53,10 @@ impl AuditLog {
         }
         let (cid, name) = (pin.cid.to_string(), cut(&pin.options.name));
         self.pins.append_soon(&AuditEntry { cid, name, detail, ..entry(by, action) });
+    }
+
+    pub(crate) fn record_files(&self, FilesWish { by, action, paths }: &FilesWish, root: &Cid) {
+        self.pins.append_soon(&AuditEntry { cid: root.to_string(), name: cut(paths), ..entry(by, action) });
     }
 
     pub(crate) fn record_request(&self, by: &Caller, request: &str) {

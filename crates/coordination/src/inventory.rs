@@ -6,10 +6,11 @@ mod leftovers;
 mod presence;
 mod slow;
 
-pub(crate) use inquiry::Inquiry;
-pub(crate) use inquiry::{Held, Root, Strays, Uploads};
+pub(crate) use inquiry::{Held, Inquiry, Root, Strays, Uploads};
 
-use crate::{Scrub, pages::PINS_PER_CALL, pinset_reader::PinsetReader, roster::Roster};
+use crate::{
+    Scrub, file_systems::LocalFiles, pages::PINS_PER_CALL, pinset_reader::PinsetReader, roster::Roster,
+};
 use cluster_content::{read_intact, salvage};
 use cluster_core::{
     Cid, PinKey,
@@ -48,6 +49,7 @@ pub(crate) struct Inventory {
     pub(crate) ipfs: Arc<dyn IpfsConnector>,
     pub(crate) others: Arc<dyn ContentSource>,
     pub(crate) tracker: Arc<dyn TrackerPort>,
+    pub(crate) files: Arc<LocalFiles>,
     pub(crate) work: Work,
 }
 

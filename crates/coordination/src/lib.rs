@@ -12,6 +12,7 @@ mod confirming;
 mod contact;
 mod counterparts;
 mod expiry;
+mod file_systems;
 mod gather;
 mod go_repair;
 mod health;
@@ -54,6 +55,7 @@ pub use confirming::Confirming;
 pub use contact::Contact;
 pub use counterparts::{Counterparts, Topic};
 pub use expiry::Expiry;
+pub use file_systems::FileSystems;
 pub use go_repair::GoRepair;
 pub use informers::{
     DiskInformer, Informers, InformersConfig, InformersParts, InformersWorker, PinqueueInformer, TagsInformer,

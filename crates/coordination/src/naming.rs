@@ -37,6 +37,8 @@ use crate::{
     pinset_reader::PinsetReader, records::Records, roster::Roster, status::ClusterStatus, tables::Tables,
 };
 
+pub(crate) use claiming::{ClaimId, Copies};
+
 /// How many names are read at a time.
 const PAGE: usize = 256;
 /// How long a lookup on the IPFS network may take.

@@ -13,6 +13,7 @@ use crate::{
     adding::Adding,
     audit_log::AuditLog,
     contact,
+    file_systems::{FileSystems, LocalFiles},
     health::Health,
     inventory::Inventory,
     membership::Departure,
@@ -25,7 +26,10 @@ use crate::{
     status::{ClusterStatus, LocalStatus},
     tenancy::Tenancy,
 };
-use cluster_core::ports::{HeadsExchange, IpfsConnector};
+use cluster_core::{
+    ports::{HeadsExchange, IpfsConnector},
+    tables::stored,
+};
 use cluster_names::Resolver;
 use std::sync::{Arc, Weak};
 
@@ -58,6 +62,8 @@ pub struct Peer {
     pub claim_upkeep: Arc<ClaimUpkeep>,
     /// Publishes and follows names.
     pub naming: Naming,
+    /// Keeps the file systems.
+    pub files: FileSystems,
     operator: Operator,
     tenancy: Tenancy,
     adding: Adding,
@@ -85,6 +91,10 @@ impl Peer {
 
     fn assemble(config: PeerConfig, parts: PeerParts, itself: Weak<Self>) -> Self {
         let roster = Arc::new(Roster::new(&config, &parts, itself));
+        // The first request may come before the job of the tables has run, and its token must work.
+        if let Ok(rows) = parts.store.snapshot().and_then(|view| stored::small_tables(&*view)) {
+            roster.set_rows(rows);
+        }
         let pinset = Arc::new(PinsetReader::new(&parts));
         let local_status = Arc::new(LocalStatus::new(&config, &parts));
         let status = Arc::new(ClusterStatus {
@@ -146,6 +156,7 @@ impl Peer {
             confirming: confirming.clone(),
         });
         let inventory = Arc::new(Inventory {
+            files: Arc::new(LocalFiles::new(parts.ipfs.clone())),
             roster: roster.clone(),
             pinset: pinset.clone(),
             consensus: parts.consensus.clone(),
@@ -208,6 +219,7 @@ impl Peer {
             counterparts: counterparts.clone(),
             state: Default::default(),
         };
+        let files = FileSystems { naming: naming.clone(), local: inventory.files.clone() };
         let operator = Operator {
             records,
             token_uses: TokenUses::open(&config.operator.audit_folder),
@@ -288,6 +300,7 @@ impl Peer {
             counterparts,
             claim_upkeep,
             naming,
+            files,
             operator,
             tenancy,
             adding,

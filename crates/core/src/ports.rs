@@ -9,6 +9,7 @@ pub mod consensus;
 pub mod content;
 pub mod datastore;
 mod event_position;
+pub mod files_api;
 pub mod history;
 pub mod ipfs_connector;
 mod ipfs_error;

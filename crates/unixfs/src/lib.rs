@@ -55,14 +55,14 @@ mod document;
 mod file;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
-mod hamt;
+pub mod hamt;
 mod hash;
 mod import_error;
 mod layout;
 mod leaf;
 pub mod links;
 mod long_cid;
-mod node;
+pub mod node;
 mod options;
 pub mod read;
 mod symlink;

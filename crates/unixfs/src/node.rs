@@ -3,8 +3,9 @@
 mod dag_pb;
 mod unixfs;
 
-pub(crate) use dag_pb::{DagNode, DagWriter, NodeLink, link_len, put_header, read_cid};
-pub(crate) use unixfs::{Kind, UnixFs};
+pub use dag_pb::{DagNode, DagWriter, NodeLink};
+pub(crate) use dag_pb::{link_len, put_header, read_cid};
+pub use unixfs::{Kind, UnixFs};
 
 /// An error while decoding a DAG-PB node or its UnixFS data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]

@@ -10,6 +10,7 @@ pub fn targets() -> impl Iterator<Item = Target> {
         cluster_core::fuzzing::TARGETS.as_slice(),
         cluster_unixfs::fuzzing::TARGETS.as_slice(),
         cluster_api_types::fuzzing::TARGETS.as_slice(),
+        cluster_files::fuzzing::TARGETS.as_slice(),
         cluster_names::fuzzing::TARGETS.as_slice(),
         cluster_consensus::fuzzing::TARGETS.as_slice(),
         cluster_api::fuzzing::TARGETS.as_slice(),

@@ -1,6 +1,8 @@
 //! The proxy of a peer with an embedded node, beside a real Kubo (reference/ipfs-proxy.md#with-an-embedded-node).
 
+mod files;
 mod manual;
+mod speed;
 
 use cluster_testkit::kubo::{Kubo, KuboBinary};
 use cluster_tests::{

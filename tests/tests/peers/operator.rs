@@ -3,6 +3,7 @@
 mod denylists;
 mod doctor;
 mod editing;
+mod file_systems;
 mod following;
 mod getting;
 mod inviting;

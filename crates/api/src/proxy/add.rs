@@ -6,7 +6,7 @@ use super::{
     cid_base::CidBase,
     error::ProxyError,
     import_settings::ImportSettings,
-    node::attributes,
+    node::{attributes, file_system::to_files::ToFiles},
     service::Service,
 };
 use crate::{
@@ -29,7 +29,7 @@ use cluster_core::{ErrorChain, ports::add_api::AddReport};
 use cluster_runtime::now;
 use futures_util::{Stream, StreamExt, stream};
 use http::{HeaderValue, Response, header::CONNECTION, request::Parts};
-use std::future::ready;
+use std::{future::ready, sync::Arc};
 use tokio::sync::OwnedSemaphorePermit;
 
 /// The short names of Kubo's options, and their long names.
@@ -43,7 +43,7 @@ const SHORT_NAMES: [(&str, &str); 7] = [
     ("w", "wrap-with-directory"),
 ];
 
-pub(super) async fn add(service: &Service, head: &Parts, body: Body) -> Result<Reply, ProxyError> {
+pub(super) async fn add(service: &Arc<Service>, head: &Parts, body: Body) -> Result<Reply, ProxyError> {
     let arguments = Arguments::of(&head.uri);
     let given = attributes::of_add(&arguments)?;
     let form = Multipart::of(&head.headers)?;
@@ -64,7 +64,11 @@ pub(super) async fn add(service: &Service, head: &Parts, body: Body) -> Result<R
     // Go IPFS Cluster leaves `only-hash` to Kubo, which always streams.
     let is_streamed = is_streamed || wish.only_hash;
     let pieces = attributes::applied(given, pieces(body, form, silence.max(SILENCE_LIMIT), kept));
-    let reports = service.cluster.add(wish, pieces)?;
+    let to_files = Box::pin(ToFiles::of(service, head, &wish)).await?;
+    let mut reports = service.cluster.add(wish, pieces)?;
+    if let Some(to_files) = to_files {
+        reports = to_files.follow(reports);
+    }
     let mut reply = match is_streamed {
         true => streamed(lines(driven(reports, permit, &head.extensions), base, is_silent)).await,
         false => whole(reports, base, permit).await?,

@@ -70,7 +70,8 @@ impl Call {
 
     /// Identifies a call that an embedded node answers.
     pub(super) fn of_node(head: &Parts) -> Option<Self> {
-        Command::of(Self::path(head)?).map(Self::Node)
+        let add = || (Self::of(head) == Some(Self::Put(Put::Files))).then_some(Self::Add);
+        Command::of(Self::path(head)?).map(Self::Node).or_else(add)
     }
 
     fn path(head: &Parts) -> Option<&str> {

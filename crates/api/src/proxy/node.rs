@@ -9,6 +9,7 @@ mod dag;
 mod dag_import;
 mod dag_walk;
 pub(super) mod error;
+pub(super) mod file_system;
 mod files;
 mod listing;
 mod multicodec;

@@ -39,7 +39,12 @@ pub(super) fn needed(call: Option<Call>, head: &Parts) -> Scopes {
             Scopes::ADMIN
         }
         (Some(Call::PinAdd | Call::PinUpdate | Call::Add | Call::Put(_) | Call::Import), _) => Scopes::PIN,
-        (Some(Call::Node(command)), _) => for_daemon(command.name()),
+        (Some(Call::Node(command)), _) => match command.name().strip_prefix("files/") {
+            Some("ls" | "read" | "stat") => Scopes::READ,
+            Some("rm") => Scopes::UNPIN,
+            Some(_) => Scopes::PIN,
+            None => for_daemon(command.name()),
+        },
         (None, path) => for_daemon(path),
     }
 }

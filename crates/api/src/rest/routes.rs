@@ -1,8 +1,8 @@
 //! The table of all endpoints of the REST API (reference/rest-api.md#endpoints).
 
 use super::{
-    add, bulk, cluster::Cluster, content, editing, errors, events, health, history, names, openapi, operator,
-    peers, pins, repairs, statuses, tenants, web_page,
+    add, bulk, cluster::Cluster, content, editing, errors, events, files, health, history, names, openapi,
+    operator, peers, pins, repairs, statuses, tenants, web_page,
 };
 use crate::server::{
     admission::{ForTenants, Permission, token},
@@ -65,6 +65,9 @@ pub(crate) fn table() -> Vec<Endpoint<Arc<dyn ClusterApi>>> {
         delete("/tenants/{name}/tokens/{token}", Permission::ADMIN, operator::delete_token)
             .operation("revokeTenantToken"),
         get("/usage", Permission::READ, tenants::list_usage).operation("listUsage"),
+        get("/files", Permission::READ, files::list_files).operation("listFiles"),
+        post("/files", Permission::ADMIN, files::post_files).operation("takeFiles"),
+        delete("/files/{peer}", Permission::ADMIN, files::delete_files).operation("removeFiles"),
         get("/names", Permission::READ, names::list_names).operation("listNames"),
         get("/names/{name}", read_or_publish, names::get_name).operation("getName"),
         patch("/names/{name}", Permission::UNPIN, names::patch_name).operation("editName"),

@@ -58,7 +58,7 @@ impl Node {
     }
 
     /// Stores a batch, and collects garbage if it needs the space.
-    async fn store_batch(&self, upload: Arc<Upload>, batch: Arc<[ContentBlock]>) -> Result<()> {
+    pub(super) async fn store_batch(&self, upload: Arc<Upload>, batch: Arc<[ContentBlock]>) -> Result<()> {
         loop {
             let (storing, batch, public) = (upload.clone(), batch.clone(), self.public_host());
             let put = self.write(move |store| {

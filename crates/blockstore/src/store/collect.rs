@@ -4,6 +4,7 @@
 //! pin needs. One of these stays if:
 //! * it was written after the collection began;
 //! * it belongs to a pin that is not counted, or to an upload or a pin that had begun before the collection;
+//! * it belongs to a file system;
 //! * a later upload or pin found it stored. Those use [`BlockStore::locate_and_keep`].
 //!
 //! The caller makes sure that no other collection or upkeep runs.
@@ -148,6 +149,7 @@ impl BlockStore {
             cancel.check()?;
             self.locate_and_keep(key).map(drop)
         })?;
+        self.mark_roots(cancel)?;
         let running = self.pinning.lock().walking.clone();
         running.iter().try_for_each(|pin| self.walk(pin, cancel, |_| Ok(())).map(drop))?;
         match self.count_pins(cancel)? {

@@ -111,7 +111,24 @@ impl BlockStore {
         let mut batch = upload.own_row(&root);
         batch.put(UPLOADS_BY_ROOT, root_key(&root, upload.number), []);
         self.commit(batch, Durability::Flushed)?;
-        // If another write has failed meanwhile, the index was reopened, and may have lost batches that were not synced.
+        self.check_batches(upload)?;
+        upload.is_complete.store(true, Relaxed);
+        Ok(())
+    }
+
+    /// Commits `batch`, which protects what is needed of `upload`, and releases that.
+    pub(super) fn hand_over(&self, upload: &Upload, batch: Batch, durability: Durability) -> Result<()> {
+        let mut packs = self.packs()?;
+        self.check_batches(upload)?;
+        packs.commit(batch, durability)?;
+        drop(packs);
+        // If the release fails, it is repeated as for an aborted upload.
+        upload.is_complete.store(self.release(upload.number).is_ok(), Relaxed);
+        Ok(())
+    }
+
+    /// If another write has failed meanwhile, the index was reopened, and may have lost batches that were not synced.
+    fn check_batches(&self, upload: &Upload) -> Result<()> {
         let mut batches = 0;
         for page in pages(&*self.index, batches_of(upload.number), PAGE) {
             batches += page?.len() as u64;
@@ -120,7 +137,6 @@ impl BlockStore {
             let cause = "a failed write to its index lost part of the upload".to_owned();
             return Err(IpfsError::Storage { cause });
         }
-        upload.is_complete.store(true, Relaxed);
         Ok(())
     }
 

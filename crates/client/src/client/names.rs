@@ -221,7 +221,7 @@ impl Names {
 }
 
 impl Call {
-    fn optional(self, key: &str, value: Option<impl ToString>) -> Self {
+    pub(super) fn optional(self, key: &str, value: Option<impl ToString>) -> Self {
         self.query(value.map(|value| value.to_string()).as_deref().map(|value| (key, value)))
     }
 

@@ -23,7 +23,7 @@ const EMPTY_FOLDER: &str = "QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn";
 
 impl Inventory {
     pub(super) async fn uploads(&self) -> Result<Uploads, ApiError> {
-        let is_arriving = Arc::strong_count(&self.work.uploads) > 1;
+        let is_arriving = Arc::strong_count(&self.work.uploads) > 1 || self.files.lack_copies().await?;
         let ended = match self.ipfs.kept_blocks() {
             Some(kept) => kept.ended().await?,
             None => Vec::new(),

@@ -120,7 +120,10 @@ impl Departure {
             return Ok(());
         }
         if let Some(Uploads { has_new, has_old }) = uploads {
-            require(!has_new, "the peer has just received an upload whose pin is yet to come")?;
+            require(
+                !has_new,
+                "the peer has just received an upload whose pin is yet to come, or its latest files lack copies",
+            )?;
             let all_answer = !has_old
                 || self.roster.is_raft
                 || self.contact.writers().await.values().all(|is_present| *is_present);

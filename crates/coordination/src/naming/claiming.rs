@@ -19,10 +19,10 @@ use cluster_runtime::now;
 use super::{Naming, PAGE};
 
 /// A CID, and the request of a claim on it.
-pub(super) type ClaimId = (Cid, u64);
+pub(crate) type ClaimId = (Cid, u64);
 
 /// How far the holders are with a version.
-pub(super) enum Copies {
+pub(crate) enum Copies {
     /// It has its minimum.
     Enough {
         more_are_coming: bool,
@@ -35,7 +35,7 @@ pub(super) enum Copies {
 }
 
 impl Naming {
-    pub(super) fn pin_options(
+    pub(crate) fn pin_options(
         &self,
         Name { owner, label, settings, .. }: &Name,
     ) -> Result<PinOptions, ApiError> {
@@ -101,12 +101,16 @@ impl Naming {
         _ = Box::pin(self.pinning.act_on(PinKey::from_cid(&cid), end)).await;
     }
 
-    async fn stored_claim(&self, name: &Name, (cid, request): ClaimId) -> Result<Option<Claim>, ApiError> {
+    pub(crate) async fn stored_claim(
+        &self,
+        name: &Name,
+        (cid, request): ClaimId,
+    ) -> Result<Option<Claim>, ApiError> {
         let own = self.pinset.claims_on(PinKey::from_cid(&cid), Some(name.owner.clone())).await?;
         Ok(own.into_iter().find(|claim| claim.request == request && claim.is_listed()))
     }
 
-    pub(super) async fn copies(&self, name: &Name, id: ClaimId) -> Result<Copies, ApiError> {
+    pub(crate) async fn copies(&self, name: &Name, id: ClaimId) -> Result<Copies, ApiError> {
         let Some(claim) = self.stored_claim(name, id).await? else {
             return Ok(Copies::Stuck("its pin is gone".to_owned()));
         };
@@ -157,6 +161,8 @@ impl Naming {
                 })
                 .await?;
             count += page.len();
+            // Those of a file system outlive its peer.
+            page.retain(|claim| claim.label.as_ref().is_none_or(|label| label.peer_of_files().is_none()));
             page.retain(|claim| claim.pin.timestamp.is_none_or(|made| now().since(made.millis()) > age));
             let suspects = self.strays(page).await?;
             // A claim can arrive before its version.

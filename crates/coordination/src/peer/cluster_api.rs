@@ -10,7 +10,8 @@ use cluster_core::{
         AddApi, BoxFuture, BoxStream, ClusterApi, NameApi, OperatorApi, TenantApi,
         add_api::{AddInputError, AddPiece, AddReport, AddWish},
         cluster_api::{ApiError, GlobalPinStatus, IpfsPath, PinWish, Scope},
-        consensus::{Etag, Precondition, RequestId},
+        consensus::{Etag, Precondition, Rejection, RequestId, SubmitError},
+        files_api::FilesApi,
         ipfs_connector::IpfsError,
     },
 };
@@ -47,6 +48,10 @@ impl ClusterApi for Peer {
         Ok(&self.tenancy)
     }
 
+    fn files(&self) -> Result<&dyn FilesApi, ApiError> {
+        Ok(&self.files)
+    }
+
     fn names(&self) -> Result<&dyn NameApi, ApiError> {
         Ok(&self.naming)
     }
@@ -76,7 +81,19 @@ impl ClusterApi for Peer {
         request_id: Option<RequestId>,
         by: Caller,
     ) -> BoxFuture<'_, Result<Pin, ApiError>> {
-        Box::pin(self.pinning.unpin(key, precondition, request_id, by))
+        Box::pin(async move {
+            let unpin =
+                || self.pinning.unpin(key.clone(), precondition.clone(), request_id.clone(), by.clone());
+            match unpin().await {
+                Err(refusal @ ApiError::Submit(SubmitError::Rejected(Rejection::OfName(_)))) => {
+                    let owner = by.tenant.clone().unwrap_or_else(Owner::operator);
+                    let cancelled = Box::pin(self.naming.cancel(owner, key.clone())).await?.ok_or(refusal)?;
+                    // The operator may have a plain pin of the CID too.
+                    Ok(unpin().await.unwrap_or(cancelled))
+                }
+                outcome => outcome,
+            }
+        })
     }
 
     fn resolve(&self, path: IpfsPath) -> BoxFuture<'_, Result<Cid, ApiError>> {

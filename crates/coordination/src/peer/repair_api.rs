@@ -16,6 +16,7 @@ impl RepairApi for Peer {
         Box::pin(async {
             let mut health = self.repairs.content_health().await?;
             health.problems.extend(self.naming.problem());
+            health.problems.extend(self.files.problem());
             Ok(health)
         })
     }

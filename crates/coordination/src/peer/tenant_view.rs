@@ -18,6 +18,7 @@ use cluster_core::{
             Scope,
         },
         consensus::{CrdtHealth, Etag, Operation, OperationKind, Precondition, RaftHealth, RequestId},
+        files_api::FilesApi,
         ipfs_connector::RepoStat,
         repair_api::{ContentHealth, Drain, Figure, Order, RebalancePlan},
         swarm::Traffic,
@@ -70,6 +71,10 @@ impl ClusterApi for TenantView {
 
     fn tenants(&self) -> Result<&dyn TenantApi, ApiError> {
         self.peer.tenants()
+    }
+
+    fn files(&self) -> Result<&dyn FilesApi, ApiError> {
+        self.peer.files()
     }
 
     fn names(&self) -> Result<&dyn NameApi, ApiError> {

@@ -18,6 +18,23 @@ impl Reservations {
         self.0.lock().get(owner).copied().unwrap_or(0)
     }
 
+    /// Takes bytes that were checked elsewhere.
+    pub(crate) fn hold(
+        self: &Arc<Self>,
+        pinset: &Arc<PinsetReader>,
+        owner: Owner,
+        bytes: u64,
+    ) -> Box<dyn Reservation> {
+        *self.0.lock().entry(owner.clone()).or_default() += bytes;
+        Box::new(Reserved {
+            all: self.clone(),
+            pinset: pinset.clone(),
+            owner,
+            quota: Quota::default(),
+            bytes,
+        })
+    }
+
     pub(crate) fn begin(
         self: &Arc<Self>,
         pinset: &Arc<PinsetReader>,

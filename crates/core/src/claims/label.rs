@@ -3,10 +3,11 @@
 use std::{fmt, str::FromStr, sync::Arc};
 
 use super::owner::Owner;
+use crate::PeerId;
 
 const MAX_PATH: usize = 512;
 
-/// A word for a name that is published, or the path below `/ipns/` of one that is followed.
+/// A word for a name that is published, the path below `/ipns/` of one that is followed, or `/files/<peer>`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Label(Arc<str>);
 
@@ -21,6 +22,16 @@ impl Label {
         let is_good =
             path.starts_with("/ipns/") && path.len() <= MAX_PATH && !path.contains(char::is_control);
         is_good.then(|| Self(path.into()))
+    }
+
+    /// Makes the label of a file system on `peer`.
+    pub fn of_files(peer: &PeerId) -> Self {
+        Self(format!("/files/{peer}").into())
+    }
+
+    /// Returns the peer, if this is the label of a file system.
+    pub fn peer_of_files(&self) -> Option<PeerId> {
+        self.0.strip_prefix("/files/")?.parse().ok()
     }
 
     /// Returns the text.

@@ -13,6 +13,7 @@ use super::{
     BoxFuture, BoxStream, NameApi,
     add_api::AddApi,
     browse_api::BrowseApi,
+    files_api::FilesApi,
     consensus::{CrdtHealth, Etag, Precondition, RaftHealth, RequestId},
     ipfs_connector::RepoStat,
     operator_api::OperatorApi,
@@ -151,6 +152,14 @@ pub trait ClusterApi: MembershipApi + BrowseApi + AddApi + RepairApi {
     /// # Errors
     /// [`ApiError::Unsupported`] if the implementation has none.
     fn tenants(&self) -> Result<&dyn TenantApi, ApiError> {
+        Err(ApiError::Unsupported { what: "this request" })
+    }
+
+    /// Returns the operations on file systems.
+    ///
+    /// # Errors
+    /// [`ApiError::Unsupported`] if the implementation has none.
+    fn files(&self) -> Result<&dyn FilesApi, ApiError> {
         Err(ApiError::Unsupported { what: "this request" })
     }
 

@@ -197,7 +197,9 @@ pub enum Rejection {
     Claimed(String),
     /// An owner has asked to unpin a version of this name of its own.
     #[error(
-        "this CID is a version of the name {0}: it stays until newer versions replace it, or `name rm` removes the name"
+        "this CID is a version of the {kind} {0}: it stays until newer versions replace it, or `{command} rm` removes the {kind}",
+        kind = if .0.starts_with("/files/") { "file system" } else { "name" },
+        command = if .0.starts_with("/files/") { "files" } else { "name" }
     )]
     OfName(String),
     /// The tenant has no room for the pin.

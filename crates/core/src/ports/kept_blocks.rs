@@ -1,7 +1,7 @@
 //! The interface for managing uploaded blocks that are protected from garbage collection until their content is pinned
 //! (reference/behaviour.md#blocks-on-their-way).
 
-use super::{BoxFuture, content::LongCid, ipfs_error::IpfsError};
+use super::{BoxFuture, content::LongCid, files_api::KeptRoots, ipfs_error::IpfsError};
 use crate::UnixMillis;
 
 /// A finished upload, whose blocks are protected from garbage collection until it is released.
@@ -22,6 +22,11 @@ pub trait KeptBlocks: Send + Sync + 'static {
 
     /// Releases an upload's blocks, so that garbage collection may remove any that are not pinned. Retry on error.
     fn release<'a>(&'a self, stream: &'a KeptStream) -> BoxFuture<'a, Result<(), IpfsError>>;
+
+    /// Returns the roots of the file systems. Kubo keeps its own.
+    fn roots(&self) -> Option<&dyn KeptRoots> {
+        None
+    }
 
     /// Returns whether a pin of the daemon is there only to protect an upload.
     fn is_guard(&self, _pin: LongCid) -> BoxFuture<'_, Result<bool, IpfsError>> {

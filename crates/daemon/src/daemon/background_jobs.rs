@@ -111,6 +111,7 @@ impl Assembly {
             };
             jobs.run_until_stop("node pins", OnEnd::Nothing, pins.clone().job());
             jobs.run_until_stop("node upkeep", OnEnd::Stop, upkeep_job::run(pins, self.peer.clone()));
+            jobs.run_until_stop("files", OnEnd::Stop, self.peer.files.clone().run());
         } else if let Some(delay) = config.ipfshttp.connect_swarms_delay {
             let swarms = IpfsSwarms {
                 local: prepared.identity.id(),

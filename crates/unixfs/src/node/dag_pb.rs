@@ -26,7 +26,7 @@ struct WrittenLink {
 
 /// Encodes a DAG-PB node incrementally, one link at a time.
 #[derive(Debug, Default)]
-pub(crate) struct DagWriter {
+pub struct DagWriter {
     bytes: Vec<u8>,
     /// The sum of the cumulative sizes of the links added so far.
     linked: u64,
@@ -34,14 +34,14 @@ pub(crate) struct DagWriter {
 
 impl DagWriter {
     /// Appends a link. The caller must add links sorted by name.
-    pub(crate) fn link(&mut self, name: &[&[u8]], cid: &[u8], cumulative_size: u64) {
+    pub fn link(&mut self, name: &[&[u8]], cid: &[u8], cumulative_size: u64) {
         let link = WrittenLink { cid: cid.to_vec(), name: name.concat(), cumulative_size };
         message::encode(LINK, &link, &mut self.bytes);
         self.linked = self.linked.saturating_add(cumulative_size);
     }
 
     /// Appends the `Data` field. Returns the encoded node and its cumulative size, which includes all linked blocks.
-    pub(crate) fn finish(mut self, data: &[u8]) -> (Vec<u8>, u64) {
+    pub fn finish(mut self, data: &[u8]) -> (Vec<u8>, u64) {
         put_header(&mut self.bytes, DATA, data.len());
         self.bytes.extend_from_slice(data);
         let cumulative_size = self.linked.saturating_add(self.bytes.len() as u64);
@@ -62,23 +62,27 @@ pub(crate) fn link_len(name: &[u8], cid: &[u8], cumulative_size: u64) -> usize {
 
 /// A decoded node.
 #[derive(Debug, Default, PartialEq)]
-pub(crate) struct DagNode<'a> {
-    pub(crate) links: Vec<NodeLink<'a>>,
-    pub(crate) data: &'a [u8],
+pub struct DagNode<'a> {
+    /// Its links, in their order.
+    pub links: Vec<NodeLink<'a>>,
+    /// Its field `Data`.
+    pub data: &'a [u8],
 }
 
 /// A link of a node.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct NodeLink<'a> {
+pub struct NodeLink<'a> {
     /// Bytes of a valid CID.
-    pub(crate) cid: &'a [u8],
-    pub(crate) name: &'a [u8],
-    pub(crate) cumulative_size: u64,
+    pub cid: &'a [u8],
+    /// Empty in a file.
+    pub name: &'a [u8],
+    /// What the link says of the size of all blocks below it.
+    pub cumulative_size: u64,
 }
 
 impl<'a> DagNode<'a> {
     /// Decodes a node as strictly as Kubo does: at most one `Data` field, either before or after all the links.
-    pub(crate) fn read(mut bytes: &'a [u8]) -> Result<Self, Malformed> {
+    pub fn read(mut bytes: &'a [u8]) -> Result<Self, Malformed> {
         let mut node = Self::default();
         let (mut has_data, mut links_ended) = (false, false);
         while !bytes.is_empty() {

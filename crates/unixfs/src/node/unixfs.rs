@@ -7,30 +7,37 @@ use prost::Message;
 
 /// The type of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) enum Kind {
+pub enum Kind {
     /// Raw file data, used for leaves in the trickle layout.
     #[default]
     Raw = 0,
+    /// A folder in one block.
     Folder = 1,
+    /// A file, or a part of one.
     File = 2,
+    /// A symlink.
     Symlink = 4,
     /// A HAMT shard of a large folder.
     Shard = 5,
 }
 
 /// A UnixFS message.
-#[derive(Debug, Default, PartialEq)]
-pub(crate) struct UnixFs {
-    pub(crate) kind: Kind,
-    pub(crate) data: Option<Bytes>,
-    pub(crate) file_size: Option<u64>,
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct UnixFs {
+    /// The type of the node.
+    pub kind: Kind,
+    /// Bytes of a file, a symlink's target, or the occupied slots of a shard.
+    pub data: Option<Bytes>,
+    /// The number of file bytes in and below the node.
+    pub file_size: Option<u64>,
     /// The number of file bytes under each of the node's links.
-    pub(crate) block_sizes: Vec<u64>,
+    pub block_sizes: Vec<u64>,
     /// The multihash code of the function that hashes entry names in a HAMT shard.
-    pub(crate) hash_type: Option<u64>,
+    pub hash_type: Option<u64>,
     /// The number of slots in a HAMT shard.
-    pub(crate) fanout: Option<u64>,
-    pub(crate) attributes: Attributes,
+    pub fanout: Option<u64>,
+    /// Permissions and modification time.
+    pub attributes: Attributes,
 }
 
 /// The protobuf form of [`UnixFs`].
@@ -63,11 +70,13 @@ struct UnixTime {
 }
 
 impl UnixFs {
-    pub(crate) fn new(kind: Kind, attributes: Attributes) -> Self {
+    /// Makes a message without content.
+    pub fn new(kind: Kind, attributes: Attributes) -> Self {
         Self { kind, attributes, ..Self::default() }
     }
 
-    pub(crate) fn into_bytes(self) -> Vec<u8> {
+    /// Encodes the message.
+    pub fn into_bytes(self) -> Vec<u8> {
         let Self { kind, data, file_size, block_sizes, hash_type, fanout, attributes } = self;
         let Attributes { mode, mtime } = attributes;
         let mtime =
@@ -77,7 +86,7 @@ impl UnixFs {
     }
 
     /// Decodes a UnixFS message, skipping unknown fields for forward compatibility.
-    pub(crate) fn read(bytes: Bytes) -> Result<Self, Malformed> {
+    pub fn read(bytes: Bytes) -> Result<Self, Malformed> {
         let Schema { kind, data, file_size, block_sizes, hash_type, fanout, mode, mtime } =
             Schema::decode(bytes).map_err(|_| Malformed("its data is not a UnixFS message"))?;
         let kind = match kind.ok_or(Malformed("it has no type"))? {

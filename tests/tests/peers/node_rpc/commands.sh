@@ -102,3 +102,10 @@ ipfs swarm peers
 ipfs stats bw | cut -d: -f1
 ipfs stats repo | cut -d: -f1
 for call in id stats/bw stats/repo; do rpc $call | grep -o '"\w*":'; done
+ipfs files stat / && ipfs files mkdir -p /a/b && seq 90000 | ipfs files write -e /a/f && ipfs files ls -l /a && ipfs files read -o 9 -n 9 /a/f
+ipfs files chmod 750 /a && ipfs files touch --mtime 99 /a && ipfs files chcid --cid-version 1 /a && ipfs files stat --with-local /a
+ipfs files cp /a/f /a/b/ && ipfs files mv /a/f /g && ipfs files flush /a && ipfs files ls -U / && ! ipfs files rm /a /none g /g /
+! ipfs files ls /none && ! ipfs files read /none && ! ipfs files read /a && ! ipfs files mkdir /a && ! ipfs files stat /a/b/f/x
+! ipfs files cp /none /x && ! ipfs files cp /a /a && ! ipfs files mv /none /x && ! ipfs files read -o 999999 /a/b/f
+mkdir -p mfs/in && echo 1 >mfs/in/1 && ln -s in mfs/link && ipfs add -rq --to-files /a/ mfs && ipfs add -q --pin=false --to-files /one mfs/in/1
+echo 2 >mfs/2 && ipfs add -q --to-files / mfs/2 mfs/in/1 && ipfs files stat /a/mfs/link && ipfs files stat --cid-base base32 --hash /

@@ -26,14 +26,13 @@ pub(super) fn go_mode(mode: u32, content: &Content) -> u32 {
         .fold(kind | mode & 0o777, |all, (_, go)| all | go)
 }
 
-fn unix_mode(mode: u32) -> u32 {
+pub(super) fn unix_mode(mode: u32) -> u32 {
     SPECIAL_BITS.iter().filter(|(_, go)| mode & go != 0).fold(mode & 0o777, |all, (unix, _)| all | unix)
 }
 
 /// Reads those options of `add` that a peer with Kubo leaves to it. Returns the attributes that every entry gets.
 pub(in crate::proxy) fn of_add(arguments: &Arguments) -> Result<EntryAttributes, CallError> {
     let refused = [
-        ("to-files", arguments.has("to-files")),
         ("nocopy", arguments.switch(&["nocopy"]) == Some(true)),
         ("empty-dirs=false", arguments.switch(&["empty-dirs", "E"]) == Some(false)),
     ];

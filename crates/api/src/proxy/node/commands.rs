@@ -3,6 +3,7 @@
 use super::{
     block, dag, dag_import,
     error::CallError,
+    file_system::{changing, reading, writing},
     files, listing, network,
     output::{Output, within},
     put, refs,
@@ -21,7 +22,7 @@ use tokio::time::Instant;
 
 type Handler = fn(Request) -> BoxFuture<'static, Result<Output, CallError>>;
 
-const COMMANDS: [(&str, Handler); 22] = [
+const COMMANDS: [(&str, Handler); 34] = [
     ("block/get", |request| Box::pin(block::get(request))),
     ("block/put", |request| Box::pin(put::block(request))),
     ("block/stat", |request| Box::pin(block::stat(request))),
@@ -32,6 +33,18 @@ const COMMANDS: [(&str, Handler); 22] = [
     ("dag/put", |request| Box::pin(put::document(request))),
     ("dag/resolve", |request| Box::pin(resolve::to_block(request))),
     ("dag/stat", |request| Box::pin(dag::stat(request))),
+    ("files/chcid", |request| Box::pin(changing::set_format(request))),
+    ("files/chmod", |request| Box::pin(changing::set_mode(request))),
+    ("files/cp", |request| Box::pin(changing::copy(request))),
+    ("files/flush", |request| Box::pin(changing::flush(request))),
+    ("files/ls", |request| Box::pin(reading::list(request))),
+    ("files/mkdir", |request| Box::pin(changing::make_folder(request))),
+    ("files/mv", |request| Box::pin(changing::rename(request))),
+    ("files/read", |request| Box::pin(reading::read(request))),
+    ("files/rm", |request| Box::pin(changing::remove(request))),
+    ("files/stat", |request| Box::pin(reading::stat(request))),
+    ("files/touch", |request| Box::pin(changing::touch(request))),
+    ("files/write", |request| Box::pin(writing::write(request))),
     ("get", |request| Box::pin(files::get(request))),
     ("id", |request| Box::pin(network::id(request))),
     ("ls", |request| Box::pin(listing::list(request))),
@@ -62,7 +75,7 @@ const REFUSED: [(&str, &[&str]); 11] = [
 ];
 
 /// These answer with content, whatever the option `encoding` says.
-const WITHOUT_ENCODING: [&str; 5] = ["block/get", "cat", "dag/export", "dag/get", "get"];
+const WITHOUT_ENCODING: [&str; 6] = ["block/get", "cat", "dag/export", "dag/get", "files/read", "get"];
 
 /// A row of [`COMMANDS`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

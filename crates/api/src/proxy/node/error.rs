@@ -41,6 +41,12 @@ pub(in crate::proxy) enum CallError {
     Limit { limit: usize, what: &'static str },
     #[error("connect {0} failure: {1}")]
     Connect(Box<PeerId>, SourceError),
+    #[error("offset was past end of file ({offset} > {size})")]
+    PastEnd { offset: u64, size: u64 },
+    #[error("{0}: {1}")]
+    During(String, Box<CallError>),
+    #[error(transparent)]
+    Files(Box<cluster_files::FilesError>),
     #[error("context deadline exceeded")]
     Late,
     #[error("the call was cancelled")]

@@ -78,7 +78,11 @@ pub(super) fn size_of(content: &Content) -> Option<u64> {
     }
 }
 
-async fn bytes_of(cid: LongCid, range: Range<u64>, mut blocks: Blocks) -> Result<Pieces, CallError> {
+pub(super) async fn bytes_of(
+    cid: LongCid,
+    range: Range<u64>,
+    mut blocks: Blocks,
+) -> Result<Pieces, CallError> {
     Ok(match inspect(&cid, &blocks.get_any(&cid).await?)?.content {
         Content::Symlink(target) => {
             stream::iter([Ok(target[range.start as usize..range.end as usize].to_vec().into())]).boxed()

@@ -7,10 +7,10 @@ use super::{
 };
 use cluster_api_types::{
     AddedOutput, Alert, AuditTrail, BandwidthByProtocol, BulkChange, BulkOutcome, ConnectGraph,
-    ContentHealth, ContentPresence, CrdtHealth, DayUsage, DomainStatus, Drain, Entries, Event, GlobalPinInfo,
-    GlobalRepoGc, History, Id, Invitation, Metric, Name, PeerAddBody, Pin, PinEdit, RaftHealth,
-    RebalancePlan, RemovedPin, Resolved, Session, StoredPin, Tenant, TenantEdit, Token, TokenInfo, Totals,
-    Version,
+    ContentHealth, ContentPresence, CrdtHealth, DayUsage, DomainStatus, Drain, Entries, Event, FilesRoot,
+    GlobalPinInfo, GlobalRepoGc, History, Id, Invitation, Metric, Name, PeerAddBody, Pin, PinEdit,
+    RaftHealth, RebalancePlan, RemovedPin, Resolved, Session, StoredPin, Tenant, TenantEdit, Token,
+    TokenInfo, Totals, Version,
 };
 use schemars::SchemaGenerator;
 use serde_json::{Map, Value, json};
@@ -60,6 +60,7 @@ pub(super) fn all() -> impl Iterator<Item = (&'static str, Operation)> {
         ("access", access()),
         ("tenants", tenants()),
         ("names", names()),
+        ("files", files()),
     ];
     tagged
         .into_iter()
@@ -397,6 +398,22 @@ fn tenants() -> Vec<Operation> {
             .takes(&[TENANT, FROM_DAY, TO_DAY, TABLE_FORMAT])
             .lines::<DayUsage>("One line for each tenant and day.")
             .fails(&[404]),
+    ]
+}
+
+fn files() -> Vec<Operation> {
+    vec![
+        operation("listFiles", "List the roots of the file systems of all peers")
+            .takes(&[TENANT])
+            .json::<Vec<FilesRoot>>("The roots. The operator gets those of all tenants too."),
+        operation("takeFiles", "Copy another file system into that of this peer")
+            .takes(&[FILES_FROM, FILES_ROOT, TENANT])
+            .fails(&[404, 412])
+            .json::<Resolved>("The new root."),
+        operation("removeFiles", "Unpin the file system of a peer that is gone")
+            .takes(&[PEER, TENANT])
+            .fails(&[404, 412])
+            .nothing("Done."),
     ]
 }
 

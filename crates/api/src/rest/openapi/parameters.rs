@@ -286,6 +286,8 @@ pub(super) const FOLLOWED: Parameter = Parameter {
     is_required: true,
     ..query("path", Text, "A key or a domain below /ipns/, perhaps with a path.")
 };
+pub(super) const FILES_FROM: Parameter = query("from", Text, "The ID of the peer whose files are taken.");
+pub(super) const FILES_ROOT: Parameter = query("root", Text, "The CID of a folder to take instead.");
 pub(super) const DOMAIN: Parameter = path("domain", Text, "Such as www.example.org.");
 pub(super) const KEEP: Parameter = query(
     "keep",

@@ -1,0 +1,35 @@
+//! Lists, takes over and removes file systems (reference/files.md#taking-over).
+
+use super::{
+    cluster::Cluster,
+    errors::{Answer, bad_request},
+    request::{path, query::Query},
+    tenants::tenant_meant,
+};
+use crate::server::reply::{empty, object};
+use cluster_api_types::{FilesRoot, Resolved, parse_peer_id};
+use cluster_core::{claims::Owner, parse_cid, ports::files_api::FilesSource};
+use http::{StatusCode, request::Parts};
+
+pub(crate) async fn list_files(Cluster(api): Cluster, head: Parts) -> Answer {
+    let roots = api.files()?.list(tenant_meant(&head)?).await?;
+    Ok(object(StatusCode::OK, &Vec::from_iter(roots.into_iter().map(FilesRoot::from))))
+}
+
+pub(crate) async fn post_files(Cluster(api): Cluster, head: Parts) -> Answer {
+    let (owner, query) =
+        (tenant_meant(&head)?.unwrap_or_else(Owner::operator), Query::parse(head.uri.query()));
+    let source = match (query.get("from"), query.get("root")) {
+        (Some(peer), None) => FilesSource::Peer(parse_peer_id(peer).map_err(bad_request)?),
+        (None, Some(cid)) => FilesSource::Root(parse_cid(cid).map_err(bad_request)?),
+        _ => return Err(bad_request("give either from=<peer ID> or root=<CID>")),
+    };
+    let root = api.files()?.take(owner, source).await?;
+    Ok(object(StatusCode::OK, &Resolved { cid: root.to_string().into() }))
+}
+
+pub(crate) async fn delete_files(Cluster(api): Cluster, head: Parts) -> Answer {
+    let peer = parse_peer_id(&path::segment(&head.uri, 1)?).map_err(bad_request)?;
+    api.files()?.forget(tenant_meant(&head)?.unwrap_or_else(Owner::operator), peer).await?;
+    Ok(empty(StatusCode::NO_CONTENT))
+}

@@ -1,0 +1,117 @@
+//! The file systems on this peer's embedded node (reference/files.md, ADR 0027).
+//!
+//! A `change` replaces the root of a `system` on this peer's disk. A job moves the claim after it (`claiming`), from which
+//! another peer can go on (`taking`).
+
+mod change;
+mod claiming;
+mod system;
+mod taking;
+
+use crate::Naming;
+use cluster_core::{
+    Cid, PeerId,
+    claims::Owner,
+    ports::{
+        BoxFuture, IpfsConnector,
+        cluster_api::ApiError,
+        files_api::{ClaimedRoot, FilesApi, FilesChange, FilesSource, FilesWish, KeptRoots},
+    },
+};
+use parking_lot::Mutex;
+use std::{collections::HashMap, sync::Arc};
+use system::{Root, System};
+use tokio::sync::OnceCell;
+
+type Answer<'a, T> = BoxFuture<'a, Result<T, ApiError>>;
+type ByOwner = Mutex<HashMap<Owner, Arc<System>>>;
+
+/// Implements [`FilesApi`].
+#[derive(Clone)]
+pub struct FileSystems {
+    /// The roots are kept as the versions of a name are.
+    pub(crate) naming: Naming,
+    pub(crate) local: Arc<LocalFiles>,
+}
+
+/// The file systems that this peer has.
+pub(crate) struct LocalFiles {
+    ipfs: Arc<dyn IpfsConnector>,
+    systems: OnceCell<ByOwner>,
+    /// Each running change holds a clone.
+    changes: Arc<()>,
+}
+
+fn impossible(cause: impl ToString) -> ApiError {
+    ApiError::Impossible { what: "use the file system", cause: cause.to_string() }
+}
+
+impl LocalFiles {
+    pub(crate) fn new(ipfs: Arc<dyn IpfsConnector>) -> Self {
+        Self { ipfs, systems: OnceCell::new(), changes: Arc::default() }
+    }
+
+    fn node(&self) -> Result<&dyn KeptRoots, ApiError> {
+        let roots = self.ipfs.kept_blocks().and_then(|kept| kept.roots());
+        roots.ok_or_else(|| impossible("this peer has no embedded IPFS node"))
+    }
+
+    async fn stored(&self) -> Result<HashMap<Owner, Root>, ApiError> {
+        let Ok(node) = self.node() else { return Ok(HashMap::new()) };
+        let roots = node.all().await?.into_iter().map(|(name, kept)| {
+            Some((if name.is_empty() { Owner::operator() } else { name.parse().ok()? }, Root::decode(&kept)?))
+        });
+        roots.collect::<Option<_>>().ok_or_else(|| impossible("a newer release has written its root"))
+    }
+
+    async fn by_owner(&self) -> Result<&ByOwner, ApiError> {
+        let read = || async {
+            let stored = self.stored().await?.into_iter();
+            Ok(Mutex::new(
+                stored.map(|(owner, root)| (owner.clone(), System::new(owner, Some(root)))).collect(),
+            ))
+        };
+        self.systems.get_or_try_init(read).await
+    }
+
+    /// Returns whether there is a change that only this peer may have.
+    pub(crate) async fn lack_copies(&self) -> Result<bool, ApiError> {
+        // In this order, a change that ends meanwhile is seen.
+        Ok(Arc::strong_count(&self.changes) > 1
+            || self.by_owner().await?.lock().values().any(|system| !system.state.lock().is_settled()))
+    }
+}
+
+impl FileSystems {
+    async fn open(&self, owner: Owner) -> Result<Arc<System>, ApiError> {
+        let systems = self.local.by_owner().await?;
+        let system = systems.lock().entry(owner.clone()).or_insert_with(|| System::new(owner, None)).clone();
+        self.clear_if_left(&system).await?;
+        Box::pin(self.recover(&system)).await.map(|()| system)
+    }
+}
+
+impl FilesApi for FileSystems {
+    fn root(&self, owner: Owner) -> Answer<'_, Option<Cid>> {
+        Box::pin(async move { Ok(self.open(owner).await?.root().map(|root| root.cid)) })
+    }
+
+    fn begin(&self, wish: FilesWish) -> Answer<'_, Box<dyn FilesChange>> {
+        Box::pin(async move {
+            let owner = wish.by.tenant.clone().unwrap_or_else(Owner::operator);
+            self.begin_change(owner, Some(wish), 0).await
+        })
+    }
+
+    fn list(&self, owner: Option<Owner>) -> Answer<'_, Vec<ClaimedRoot>> {
+        Box::pin(self.claimed(owner, None))
+    }
+
+    fn take(&self, owner: Owner, source: FilesSource) -> Answer<'_, Cid> {
+        Box::pin(self.take_over(owner, source))
+    }
+
+    fn forget(&self, owner: Owner, peer: PeerId) -> Answer<'_, ()> {
+        Box::pin(self.end_claims(owner, peer))
+    }
+}

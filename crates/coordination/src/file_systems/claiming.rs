@@ -1,0 +1,208 @@
+//! The job that claims new roots, and ends the claims on earlier ones once a later one has its copies.
+
+use super::{
+    FileSystems,
+    system::{Root, System},
+};
+use crate::naming::{ClaimId, Copies};
+use cluster_core::{
+    Pin, PinKey, UnixMillis,
+    claims::{Act, Label, Owner},
+    naming::Name,
+    ports::{
+        BoxFuture,
+        cluster_api::ApiError,
+        consensus::{Operation, OperationKind},
+        repair_api::Problem,
+    },
+    tenant::Quota,
+};
+use cluster_files::is_empty_root;
+use cluster_runtime::{now, round};
+use futures_util::{FutureExt, StreamExt, stream};
+use std::{sync::Arc, time::Duration};
+use tokio::time::{Instant, sleep};
+
+const TICK: Duration = Duration::from_millis(250);
+/// Each claim costs its holders a walk of the tree. So the next waits until changes have rested this long,
+const QUIET: Duration = Duration::from_millis(500);
+/// or for this long while they go on,
+const BUSY: Duration = Duration::from_secs(10);
+/// or for this long while the last one is being copied.
+const PATIENCE: Duration = Duration::from_mins(1);
+/// The last root that had its copies, the next one, which must get the time to finish, and the newest.
+const MAX_CLAIMS: usize = 3;
+const AT_ONCE: usize = 32;
+
+/// How far the claims are behind the changes.
+#[derive(Default)]
+pub(super) struct Progress {
+    /// The change after which nothing was left to do.
+    pub(super) settled: Option<UnixMillis>,
+    changed: Option<Instant>,
+    claimed: Option<Instant>,
+    next_look: Option<Instant>,
+    /// Why copies do not come.
+    problem: Option<String>,
+}
+
+impl Progress {
+    pub(super) fn on_change(&mut self) {
+        (self.changed, self.next_look) = (Some(Instant::now()), None);
+    }
+
+    fn may_claim(&self, is_copying: bool) -> bool {
+        match is_copying {
+            true => age(self.claimed) >= PATIENCE,
+            false => age(self.claimed) >= BUSY || age(self.changed) >= QUIET,
+        }
+    }
+}
+
+fn age(of: Option<Instant>) -> Duration {
+    of.map_or(PATIENCE, |at| at.elapsed())
+}
+
+impl FileSystems {
+    /// Runs the job.
+    pub fn run(self) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            loop {
+                sleep(TICK).await;
+                let Ok(systems) = self.local.by_owner().await else { continue };
+                let mut due = Vec::from_iter(systems.lock().values().cloned());
+                due.retain(|system| system.state.lock().progress.next_look <= Some(Instant::now()));
+                if self.naming.pinset.is_readable() {
+                    round(
+                        stream::iter(due).for_each_concurrent(AT_ONCE, |system| self.look_at(system).boxed()),
+                    )
+                    .await;
+                }
+            }
+        })
+    }
+
+    /// Names a file system whose changes get no copies.
+    pub(crate) fn problem(&self) -> Option<Problem> {
+        self.local.systems.get()?.lock().values().find_map(|system| {
+            let cause = system.state.lock().progress.problem.clone()?;
+            let whose = if system.owner.is_operator() { "the operator" } else { system.owner.as_str() };
+            Some(Problem::general(format!("the latest files of {whose} on this peer lack copies: {cause}")))
+        })
+    }
+
+    async fn look_at(&self, system: Arc<System>) {
+        let problem = self.tend(&system).boxed().await.unwrap_or_else(|error| Some(error.to_string()));
+        let mut state = system.state.lock();
+        let (is_settled, progress) = (state.is_settled(), &mut state.progress);
+        if let Some(cause) = problem.as_ref().filter(|_| progress.problem.is_none()) {
+            tracing::warn!(target: "cluster", tenant = %system.owner, cause, "a file system lacks copies; trying again");
+        }
+        let pause =
+            if is_settled { PATIENCE } else { BUSY.min(age(progress.changed.max(progress.claimed)) / 8) };
+        (progress.problem, progress.next_look) = (problem, Some(Instant::now() + pause));
+    }
+
+    /// Returns what [`Naming`](crate::Naming) needs to know of a file system.
+    pub(super) fn as_name(&self, owner: &Owner) -> Name {
+        Name::new(owner.clone(), Label::of_files(&self.naming.roster.local), None, now())
+    }
+
+    /// Takes the next step. Returns what holds up the copies.
+    async fn tend(&self, system: &Arc<System>) -> Result<Option<String>, ApiError> {
+        self.clear_if_left(system).await?;
+        let (Some(root), name) = (system.root(), self.as_name(&system.owner)) else { return Ok(None) };
+        let is_empty = is_empty_root(&root.cid);
+        let mut kept = Vec::new();
+        for id in root.claims.iter().filter(|_| !is_empty) {
+            if self.naming.stored_claim(&name, *id).await?.is_some() {
+                kept.push(*id);
+            }
+        }
+        let mut is_settled =
+            is_empty || (kept == [root.id()] && system.state.lock().progress.settled == Some(root.changed));
+        let (mut is_copying, mut problem, unchecked) = (false, None, if is_settled { 0 } else { kept.len() });
+        for place in (0..unchecked).rev() {
+            match self.naming.copies(&name, kept[place]).await? {
+                Copies::Enough { more_are_coming: false } => {
+                    is_settled |= kept[place] == root.id();
+                    kept.drain(..place);
+                    break;
+                }
+                // The operator has taken this root down.
+                Copies::Refused(_) => is_settled |= kept[place] == root.id(),
+                Copies::Stuck(cause) => problem = problem.or(Some(cause)),
+                _ => is_copying = true,
+            }
+        }
+        if kept.len() > MAX_CLAIMS {
+            kept.drain(MAX_CLAIMS - 1..kept.len() - 1);
+        }
+        let is_claimed = is_empty || kept.last() == Some(&root.id());
+        if kept != root.claims {
+            self.keep_only(system, &root, kept).await?;
+        }
+        system.state.lock().progress.settled = is_settled.then_some(root.changed);
+        if is_claimed {
+            let mut state = system.state.lock();
+            if state.root.as_ref().is_some_and(|now| now.changed == root.changed) {
+                state.unclaimed = None;
+            }
+        } else if system.state.lock().progress.may_claim(is_copying) {
+            self.claim(system, &name).await?;
+        }
+        Ok(problem)
+    }
+
+    async fn keep_only(&self, system: &Arc<System>, root: &Root, kept: Vec<ClaimId>) -> Result<(), ApiError> {
+        let ended = Vec::from_iter(root.claims.iter().copied().filter(|id| !kept.contains(id)));
+        for id in &ended {
+            self.release(&system.owner, *id).await?;
+        }
+        self.amend(system, |root| {
+            root.iter_mut().for_each(|root| root.claims.retain(|id| !ended.contains(id)))
+        })
+        .await
+        .map(drop)
+    }
+
+    pub(super) async fn release(&self, owner: &Owner, id: ClaimId) -> Result<(), ApiError> {
+        if self.naming.stored_claim(&self.as_name(owner), id).await?.is_some() {
+            let end = Act::End { owner: owner.clone(), request: Some(id.1) };
+            self.naming.pinning.act_on(PinKey::from_cid(&id.0), end).boxed().await?;
+        }
+        Ok(())
+    }
+
+    async fn claim(&self, system: &Arc<System>, name: &Name) -> Result<(), ApiError> {
+        // Noted first, so that a crash leaves no claim that nobody ends. This also flushes the root.
+        let note = |root: &mut Root| {
+            let id = root.id();
+            root.claims.retain(|other| *other != id);
+            root.claims.push(id);
+        };
+        let Some(root) = self.amend(system, |root| root.iter_mut().for_each(note)).await? else {
+            return Ok(());
+        };
+        let (naming, options) = (&self.naming, self.naming.pin_options(name)?);
+        // This peer has all blocks, and the holders so far have most.
+        let before = naming.pinset.pin_of(PinKey::from_cid(&root.claims[0].0)).await?;
+        let mut allocations = before.map_or_else(|| vec![naming.roster.local], |(pin, _)| pin.allocations);
+        let usable = naming.pinning.candidates(&[], &[]);
+        allocations.retain(|peer| usable.contains(peer) && !options.replication.is_everywhere());
+        let act = Act::Make {
+            owner: name.owner.clone(),
+            request: Some(root.changed.0),
+            size: Some(root.size),
+            // The change was checked, and is acknowledged.
+            quota: Quota::default(),
+            label: Some(name.label.clone()),
+        };
+        let pin = Pin { options, allocations, ..Pin::new(root.cid) };
+        let operation =
+            Operation { claim: Some(act.into()), ..Operation::new(OperationKind::Pin(pin.into())) };
+        naming.pinning.submit(operation).boxed().await?;
+        system.state.lock().progress.claimed = Some(Instant::now());
+        Ok(())
+    }
+}

@@ -1,0 +1,169 @@
+//! Goes on from a root that the cluster keeps: that of another peer, or this peer's own after it has lost its node.
+
+use super::{
+    FileSystems, impossible,
+    system::{Root, System},
+};
+use crate::{any_block::read_block, naming::Copies};
+use cluster_core::{
+    Cid, PeerId, UnixMillis,
+    claims::{Claim, Owner, read},
+    ports::{
+        cluster_api::ApiError,
+        datastore::{Durability, MAX_PAGE},
+        files_api::{ClaimedRoot, FilesSource},
+    },
+};
+use cluster_files::{Dag, FilesError, Source, Tree};
+use cluster_unixfs::cid_format::lengthen;
+use std::{sync::Arc, time::Duration};
+use tokio::time::Instant;
+
+/// While a file system has no root, its claim may be yet to arrive. A search reads the claims of all names.
+const SEARCH_EVERY: Duration = Duration::from_secs(1);
+
+fn root_of(claim: Claim) -> Option<ClaimedRoot> {
+    let peer = claim.label.as_ref().filter(|_| claim.is_live())?.peer_of_files()?;
+    Some(ClaimedRoot {
+        peer,
+        owner: claim.owner,
+        cid: claim.pin.cid,
+        size: claim.size?,
+        changed: UnixMillis(claim.request),
+    })
+}
+
+fn has_none(peer: PeerId) -> ApiError {
+    ApiError::NotFound(format!(
+        "the cluster keeps no such file system of {peer}: `cluster-ctl files ls` lists them"
+    ))
+}
+
+impl FileSystems {
+    pub(super) async fn claimed(
+        &self,
+        owner: Option<Owner>,
+        peer: Option<PeerId>,
+    ) -> Result<Vec<ClaimedRoot>, ApiError> {
+        let is_meant = move |root: &ClaimedRoot| {
+            owner.as_ref().is_none_or(|owner| *owner == root.owner)
+                && peer.is_none_or(|peer| peer == root.peer)
+        };
+        let roots = self.naming.pinset.read(move |store| {
+            let (view, mut cursor, mut roots) = (store.snapshot()?, read::of_names(), Vec::new());
+            while !cursor.is_done() {
+                roots.extend(
+                    read::next_of_names(&*view, &mut cursor, MAX_PAGE)?
+                        .into_iter()
+                        .filter_map(root_of)
+                        .filter(&is_meant),
+                );
+            }
+            roots.sort_by_key(|root| (root.owner.clone(), root.peer, root.changed));
+            Ok(roots)
+        });
+        roots.await
+    }
+
+    /// Takes a later root than the node has from this peer's own claims. Its blocks are read from their holders.
+    pub(super) async fn recover(&self, system: &Arc<System>) -> Result<(), ApiError> {
+        let (known, owner) = (system.root().map(|root| root.changed), &system.owner);
+        if system.state.lock().searched.is_some_and(|at| known.is_some() || at.elapsed() < SEARCH_EVERY) {
+            return Ok(());
+        }
+        let mut later = self.claimed(Some(owner.clone()), Some(self.naming.roster.local)).await?;
+        later.retain(|root| Some(root.changed) > known);
+        // The newest may have been lost with the node.
+        while let [_, .., newest] = &later[..]
+            && !matches!(
+                self.naming.copies(&self.as_name(owner), (newest.cid, newest.changed.0)).await?,
+                Copies::Enough { .. }
+            )
+        {
+            later.pop();
+        }
+        if let Some(ClaimedRoot { cid, size, changed, .. }) = later.pop() {
+            let found = Root {
+                cid,
+                size,
+                changed,
+                owner_since: self.tenant(owner)?.created,
+                claims: vec![(cid, changed.0)],
+            };
+            let take = |root: &mut Option<Root>| {
+                if root.as_ref().map(|root| root.changed) == known {
+                    *root = Some(found);
+                }
+            };
+            self.amend(system, take).await?;
+            system.state.lock().progress.on_change();
+            tracing::warn!(target: "cluster", tenant = %owner, %cid, "the node has lost the root of a file system; going on from the cluster's");
+        }
+        system.state.lock().searched = Some(Instant::now());
+        Ok(())
+    }
+
+    pub(super) async fn take_over(&self, owner: Owner, source: FilesSource) -> Result<Cid, ApiError> {
+        self.naming.tables.get_all_rows().await;
+        let roots = self.claimed(Some(owner.clone()), None).await?;
+        let (cid, earlier) = match source {
+            FilesSource::Root(cid) => (cid, None),
+            FilesSource::Peer(peer) => {
+                let mut its = roots.iter().filter(|root| root.peer == peer).map(|root| root.cid);
+                (its.next_back().ok_or_else(|| has_none(peer))?, its.next_back())
+            }
+        };
+        let paid = roots
+            .iter()
+            .find(|root| root.cid == cid && root.peer != self.naming.roster.local)
+            .map_or(0, |root| root.size);
+        let is_charged = !owner.is_operator();
+        let mut dag = Dag::new(self.blocks(), Some(self.begin_change(owner, None, paid).await?));
+        let taken = Box::pin(async move {
+            let folder = dag.fetch(&lengthen(&cid), is_charged).await?;
+            let mut tree = Tree::lock(dag).await?;
+            tree.merge(folder).await?;
+            tree.commit(Durability::Flushed).await
+        });
+        taken.await.map_err(|error| match (error, earlier) {
+            (FilesError::Api(error), _) => *error,
+            (FilesError::Source(error), Some(earlier)) => {
+                impossible(format!("{error}. If it is lost, take the root before: --root {earlier}"))
+            }
+            (error, _) => ApiError::BadImport(error.to_string()),
+        })
+    }
+
+    fn blocks(&self) -> Source {
+        let places = (self.naming.ipfs.clone(), self.naming.others.clone());
+        Box::new(move |cid| {
+            let (ipfs, others) = places.clone();
+            Box::pin(async move {
+                read_block(&*ipfs, &*others, cid).await.map_err(|error| FilesError::Source(error.into()))
+            })
+        })
+    }
+
+    pub(super) async fn end_claims(&self, owner: Owner, peer: PeerId) -> Result<(), ApiError> {
+        self.naming.tables.get_all_rows().await;
+        let mut roots = self.claimed(Some(owner.clone()), Some(peer)).await?;
+        if roots.is_empty() {
+            return Err(has_none(peer));
+        }
+        if peer == self.naming.roster.local && self.local.node().is_ok() {
+            let in_use = self.open(owner.clone()).await?.root().map(|root| root.claims).unwrap_or_default();
+            roots.retain(|root| !in_use.contains(&(root.cid, root.changed.0)));
+        } else if self.naming.roster.connected().contains(&peer) {
+            roots.clear();
+        }
+        if roots.is_empty() {
+            let cause =
+                "its peer runs, and would claim it again. Empty it there with `ipfs files rm`".to_owned();
+            return Err(ApiError::Impossible { what: "remove the file system", cause });
+        }
+        for root in roots {
+            self.release(&owner, (root.cid, root.changed.0)).await?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,107 @@
+//! The interfaces to Kubo's file system, of which each owner has one on each peer with an embedded node (reference/files.md).
+
+use super::{
+    BoxFuture, cluster_api::ApiError, content::ContentBlock, datastore::Durability, ipfs_error::IpfsError,
+};
+use crate::{Cid, PeerId, UnixMillis, access::Caller, claims::Owner};
+
+/// A root of a file system that the cluster keeps.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ClaimedRoot {
+    /// The peer on which the file system is.
+    pub peer: PeerId,
+    /// Whose it is.
+    pub owner: Owner,
+    /// Its top folder.
+    pub cid: Cid,
+    /// The cumulative size of that folder.
+    pub size: u64,
+    /// The time of the change that led to this root.
+    pub changed: UnixMillis,
+}
+
+/// What a file system takes over.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum FilesSource {
+    /// A folder.
+    Root(Cid),
+    /// The newest root that the same owner has from this peer.
+    Peer(PeerId),
+}
+
+/// A change that a client asks for.
+pub struct FilesWish {
+    /// Who asks.
+    pub by: Caller,
+    /// What the audit log calls it.
+    pub action: &'static str,
+    /// The paths that it concerns. Changes with the same paths wait for each other.
+    pub paths: String,
+}
+
+/// The file systems of this peer, and the roots of all.
+pub trait FilesApi: Send + Sync {
+    /// Returns the present root; `None` if nothing was ever written.
+    fn root(&self, owner: Owner) -> BoxFuture<'_, Result<Option<Cid>, ApiError>>;
+
+    /// Begins a change of the caller's file system.
+    fn begin(&self, wish: FilesWish) -> BoxFuture<'_, Result<Box<dyn FilesChange>, ApiError>>;
+
+    /// Lists the roots of `owner`, or of all owners. Those of one file system come oldest first.
+    fn list(&self, owner: Option<Owner>) -> BoxFuture<'_, Result<Vec<ClaimedRoot>, ApiError>>;
+
+    /// Fetches a folder, adds its entries to the top folder, and returns the new root. Idempotent.
+    fn take(&self, owner: Owner, source: FilesSource) -> BoxFuture<'_, Result<Cid, ApiError>>;
+
+    /// Ends the claims of the file system on `peer`.
+    fn forget(&self, owner: Owner, peer: PeerId) -> BoxFuture<'_, Result<(), ApiError>>;
+}
+
+/// A change of a file system. It has no effect unless it is committed.
+pub trait FilesChange: Send + Sync {
+    /// Stores blocks, and protects them while the change lasts.
+    fn put(&mut self, blocks: Vec<ContentBlock>) -> BoxFuture<'_, Result<(), ApiError>>;
+
+    /// Returns the root, and keeps other changes from replacing it.
+    fn lock(&mut self) -> BoxFuture<'_, Option<Cid>>;
+
+    /// Stores the last `blocks`, and sets the root with its cumulative size. If this is cancelled, it may still happen.
+    fn commit(
+        self: Box<Self>,
+        blocks: Vec<ContentBlock>,
+        root: (Cid, u64),
+        durability: Durability,
+    ) -> BoxFuture<'static, Result<(), ApiError>>;
+}
+
+/// A root whose blocks the node does not collect. Unlike a pin, it is replaced without a walk.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct KeptRoot {
+    /// The root.
+    pub cid: Cid,
+    /// Whatever the caller stores with it.
+    pub note: Vec<u8>,
+}
+
+/// The roots that the embedded node keeps, each under a name.
+pub trait KeptRoots: Send + Sync {
+    /// Reads them all.
+    fn all(&self) -> BoxFuture<'_, Result<Vec<(String, KeptRoot)>, IpfsError>>;
+
+    /// Begins to store the blocks of a new root.
+    fn stage(&self) -> Box<dyn StagedRoot>;
+}
+
+/// Blocks that are protected until this is dropped.
+pub trait StagedRoot: Send + Sync {
+    /// Verifies and stores blocks.
+    fn put(&self, blocks: Vec<ContentBlock>) -> BoxFuture<'_, Result<(), IpfsError>>;
+
+    /// Replaces or removes a root. Each of its blocks must have been put, or belong to the root before. Not cancel safe.
+    fn set(
+        &self,
+        name: String,
+        root: Option<KeptRoot>,
+        durability: Durability,
+    ) -> BoxFuture<'_, Result<(), IpfsError>>;
+}
