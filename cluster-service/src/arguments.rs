@@ -58,7 +58,7 @@ pub(crate) enum Verb {
     /// Export, import, back up or repair the pinset of a stopped peer
     #[command(subcommand)]
     State(StateVerb),
-    /// Back up the content of the embedded node, or move content between it and Kubo
+    /// Back up the content of the embedded node, move content between it and Kubo, or adopt a Kubo
     #[command(subcommand)]
     Ipfs(IpfsVerb),
     /// Print the version
@@ -258,6 +258,24 @@ pub(crate) enum StateVerb {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum IpfsVerb {
+    /// Take over the pins, files and names of a Kubo that is in no cluster. That Kubo and this peer must run
+    Adopt {
+        /// Kubo's folder, such as ~/.ipfs. It is only read
+        #[arg(value_name = "kubo-folder")]
+        folder: PathBuf,
+        /// Address of Kubo's RPC API, instead of the one in its folder
+        #[arg(long, value_name = "multiaddress")]
+        api: Option<String>,
+        /// Verify all blocks and print the space needed, but change nothing
+        #[arg(long)]
+        dry_run: bool,
+        /// Use Kubo's peer ID on the public network, from this peer's next start
+        #[arg(long)]
+        peer_id: bool,
+        /// Also make the pins of which Kubo has lost blocks, so that the cluster searches for those
+        #[arg(long)]
+        fetch_lost: bool,
+    },
     /// Copy the content of this peer's pins, and change the configuration to use the copy. Kubo must run
     Move {
         /// kubo or embedded
@@ -277,6 +295,9 @@ pub(crate) enum IpfsVerb {
 impl IpfsVerb {
     pub(crate) fn command(self, base: PathBuf) -> Command {
         let command = match self {
+            Self::Adopt { folder, api, dry_run, peer_id, fetch_lost } => {
+                IpfsCommand::Adopt(cluster_state::AdoptOptions { folder, api, dry_run, peer_id, fetch_lost })
+            }
             Self::Move { to } => IpfsCommand::Move(to),
             Self::Backup { folder } => IpfsCommand::Backup(folder),
             Self::TrustPinset => IpfsCommand::TrustPinset,

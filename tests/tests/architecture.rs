@@ -28,6 +28,9 @@ const MAP: &[(&str, &[&str])] = &[
     (
         "state",
         &[
+            "client",
+            "names",
+            "unixfs",
             "config",
             "content",
             "consensus",

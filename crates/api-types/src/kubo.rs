@@ -2,6 +2,7 @@
 
 pub mod content;
 pub mod files;
+pub mod keys;
 pub mod network;
 
 use crate::{CidText, left_out::is_zero};

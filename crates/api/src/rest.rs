@@ -16,7 +16,7 @@ mod files;
 pub(crate) mod fuzzing;
 mod health;
 mod history;
-mod names;
+pub(crate) mod names;
 pub(crate) mod ndjson;
 mod openapi;
 mod operator;

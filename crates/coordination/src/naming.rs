@@ -7,6 +7,7 @@ mod changing;
 mod claiming;
 mod domains;
 mod following;
+mod keys;
 mod publishing;
 mod renewing;
 mod reports;
@@ -21,7 +22,7 @@ use std::{
 use cluster_core::{
     PeerId, UnixMillis,
     access::Caller,
-    claims::Owner,
+    claims::{Label, Owner},
     naming::Secret,
     ports::{
         BoxFuture, BoxStream, ContentSource, IpfsConnector, NameApi,
@@ -127,6 +128,14 @@ impl NameApi for Naming {
 
     fn import(&self, name: NameRef, key: Secret, sequence: u64) -> Answer<'_, NameReport> {
         Box::pin(self.import_key(name, key, sequence))
+    }
+
+    fn create(&self, name: NameRef, key: Secret) -> Answer<'_, NameReport> {
+        Box::pin(self.create_name(name, key))
+    }
+
+    fn rename(&self, name: NameRef, label: Label) -> Answer<'_, NameReport> {
+        Box::pin(self.rename_to(name, label))
     }
 
     fn add_domain(&self, name: NameRef, domain: String, by: Caller) -> Answer<'_, DomainReport> {

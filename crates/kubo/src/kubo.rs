@@ -4,6 +4,7 @@ mod block_get;
 mod block_put;
 mod describe;
 mod garbage;
+pub(crate) mod inventory;
 mod origins;
 mod pin_add;
 mod pin_ls;

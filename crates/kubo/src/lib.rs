@@ -15,6 +15,6 @@ mod trustless_gateway;
 
 pub use api_secret::{ApiSecret, NotAnApiSecret};
 pub use config::{KuboConfig, KuboConfigError};
-pub use kubo::Kubo;
+pub use kubo::{Kubo, inventory::NamedPin};
 pub use metrics::KuboMetrics;
 pub use trustless_gateway::{BadGatewayUrl, GatewayUrl, TrustlessGateway};

@@ -1,6 +1,6 @@
 //! The fuzz targets. Any panic is a bug.
 
-use crate::{Denylist, FixedLinks, IpnsName, IpnsRecord, dnslink, key_file, record};
+use crate::{Denylist, FixedLinks, IpnsName, IpnsRecord, dnslink, key_file, level_db, record};
 use cluster_core::UnixMillis;
 use libp2p_identity::Keypair;
 use std::time::Duration;
@@ -11,7 +11,8 @@ pub type Target = (&'static str, fn(&[u8]));
 /// All fuzz targets in this crate.
 pub const TARGETS: [Target; 1] = [("names", names)];
 
-/// Reads the bytes as a record, as the signed data of a record, as a key, as a TXT record, as a name and as a denylist.
+/// Reads the bytes as a record, as the signed data of a record, as a key, as a file of LevelDB,
+/// as a TXT record, as a name and as a denylist.
 fn names(bytes: &[u8]) {
     let Ok(key) = Keypair::ed25519_from_bytes([7; 32]) else { return };
     let name = key.public().to_peer_id();
@@ -25,6 +26,7 @@ fn names(bytes: &[u8]) {
     {
         assert!(key_file::read(pem.as_bytes()).is_ok());
     }
+    level_db::read_in_all_ways(bytes);
     _ = dnslink::choose(&[(bytes.to_vec(), Duration::ZERO)]);
     let text = String::from_utf8_lossy(bytes);
     _ = text.parse::<FixedLinks>();

@@ -1,5 +1,9 @@
 //! Private keys in the two formats of `ipfs key export` (reference/names.md#keys).
 
+use aws_lc_rs::{
+    encoding::AsDer,
+    rsa::{self, KeySize},
+};
 use cluster_core::{Keypair, naming::Secret};
 use data_encoding::BASE64;
 use pkcs8::{
@@ -39,6 +43,24 @@ struct PrivateKey {
     kind: u32,
     #[prost(bytes = "vec", required, tag = "2")]
     data: Vec<u8>,
+}
+
+/// Makes a new RSA key, which can take seconds. `None` unless it is to have 2048, 3072 or 4096 bits.
+pub fn generate_rsa(bits: i64) -> Option<Secret> {
+    let size = match bits {
+        2048 => KeySize::Rsa2048,
+        3072 => KeySize::Rsa3072,
+        4096 => KeySize::Rsa4096,
+        _ => return None,
+    };
+    let der = rsa::KeyPair::generate(size).ok()?.as_der().ok()?;
+    let data = PrivateKeyInfoRef::from_der(der.as_ref()).ok()?.private_key.as_bytes().to_vec();
+    Some(Secret(PrivateKey { kind: RSA.0, data }.encode_to_vec()))
+}
+
+/// Makes a new secp256k1 key.
+pub fn generate_secp256k1() -> Secret {
+    Secret(Keypair::generate_secp256k1().to_protobuf_encoding().unwrap_or_default())
 }
 
 /// Makes a new Ed25519 key.

@@ -6,6 +6,7 @@ mod dnslink;
 #[doc(hidden)]
 pub mod fuzzing;
 pub mod key_file;
+pub mod level_db;
 mod name;
 mod record;
 mod record_store;

@@ -43,6 +43,8 @@ const MAX_ORIGINS: usize = 32;
 pub struct PublicParts {
     /// The key of the peer. The host derives its own from it.
     pub peer_key: Keypair,
+    /// A key that the host uses instead.
+    pub adopted_key: Option<Keypair>,
     /// The content.
     pub holdings: Arc<dyn Holdings>,
     /// What is neither served, nor announced, nor fetched.
@@ -193,9 +195,9 @@ async fn run(
     parts: PublicParts,
     started: oneshot::Sender<Result<PublicNetwork, PublicError>>,
 ) {
-    let PublicParts { peer_key, holdings, denylist, keys, records, stop } = parts;
+    let PublicParts { peer_key, adopted_key, holdings, denylist, keys, records, stop } = parts;
     let offered = Offered { holdings, denylist };
-    let key = match public_key(&peer_key) {
+    let key = match adopted_key.map_or_else(|| public_key(&peer_key), Ok) {
         Ok(key) => key,
         Err(error) => return drop(started.send(Err(error))),
     };

@@ -1,6 +1,7 @@
 //! Opens what a peer has stored, and carries out the commands that work on it while the peer is stopped: `state …` and
-//! `ipfs move`.
+//! `ipfs move`. `ipfs adopt` works through the REST API of a running peer.
 
+mod adoption;
 mod backup;
 mod backup_error;
 mod backup_files;
@@ -31,6 +32,7 @@ mod restore;
 mod table_file;
 mod trial;
 
+pub use adoption::{AdoptError, AdoptOptions, adopt, adopted_key};
 pub use backup_error::BackupError;
 pub use cleanup::run as put_aside;
 pub use command::{
@@ -40,12 +42,10 @@ pub use command::{
 pub use error::StateError;
 pub use go_store::BesideGo;
 pub use make_way::make_way;
-pub use move_content::MoveError;
-pub use move_content::run as move_content;
+pub use move_content::{MoveError, run as move_content};
 pub use online_export::run as export_from_running;
 pub use online_export_error::OnlineExportError;
-pub use opened::OpenedState;
-pub use opened::writer;
+pub use opened::{OpenedState, writer};
 pub use trial::try_stores;
 
 use cluster_config::Prepared;

@@ -21,13 +21,13 @@ const CONNECT_LIMIT: Duration = Duration::from_secs(10);
 const SILENCE_LIMIT: Duration = Duration::from_secs(60);
 
 /// The address at which this machine can reach the running peer's REST API.
-enum ApiAddress {
+pub(crate) enum ApiAddress {
     Port(SocketAddr),
     Socket(PathBuf),
 }
 
 impl ApiAddress {
-    fn of(rest: &HttpApiConfig) -> Option<Self> {
+    pub(crate) fn of(rest: &HttpApiConfig) -> Option<Self> {
         rest.http_listen_multiaddress.iter().find_map(Self::parse)
     }
 

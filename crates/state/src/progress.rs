@@ -63,6 +63,12 @@ impl Progress {
         Self { bar }
     }
 
+    /// Changes the text before the bar. Returns false if no bar is shown.
+    pub(crate) fn describe(&self, doing: String) -> bool {
+        self.bar.set_message(doing);
+        !self.bar.is_hidden()
+    }
+
     pub(crate) fn advance(&self, by: u64) {
         self.bar.inc(by);
     }

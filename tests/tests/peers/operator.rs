@@ -1,5 +1,6 @@
 //! Tests of what an operator does on an ordinary day: invite, get, restore, hand out tokens, audit, and ask the doctor.
 
+mod adopting;
 mod denylists;
 mod doctor;
 mod editing;
@@ -10,6 +11,7 @@ mod inviting;
 mod name_keys;
 mod name_speed;
 mod node_calls;
+mod node_names;
 mod passwords;
 mod publishing;
 mod quotas;

@@ -13,7 +13,14 @@ use http_body_util::BodyExt;
 const LIMIT: usize = 8 << 20;
 
 /// Returns the arguments, one per line. A body that is not a form has no arguments.
-pub(super) async fn read(head: &Parts, mut body: Body) -> Result<Vec<String>, ProxyError> {
+pub(super) async fn read(head: &Parts, body: Body) -> Result<Vec<String>, ProxyError> {
+    let text = parts(head, body).await?;
+    let text = String::from_utf8_lossy(&text);
+    Ok(text.lines().map(str::trim).filter(|line| !line.is_empty()).map(str::to_owned).collect())
+}
+
+/// Returns the parts of the form, each with a line end after it.
+pub(super) async fn parts(head: &Parts, mut body: Body) -> Result<Vec<u8>, ProxyError> {
     let kind = head.headers.get(CONTENT_TYPE).map_or(&b""[..], |kind| kind.as_bytes());
     if !kind.starts_with(b"multipart/") {
         return Ok(Vec::new());
@@ -47,6 +54,5 @@ pub(super) async fn read(head: &Parts, mut body: Body) -> Result<Vec<String>, Pr
             ));
         }
     }
-    let text = String::from_utf8_lossy(&text);
-    Ok(text.lines().map(str::trim).filter(|line| !line.is_empty()).map(str::to_owned).collect())
+    Ok(text)
 }

@@ -39,6 +39,9 @@ pub(super) fn needed(call: Option<Call>, head: &Parts) -> Scopes {
             Scopes::ADMIN
         }
         (Some(Call::PinAdd | Call::PinUpdate | Call::Add | Call::Put(_) | Call::Import), _) => Scopes::PIN,
+        // It depends on the name, and tenants have keys too. So these calls check the rest themselves.
+        (Some(Call::Node(command)), _) if command.name() == "name/publish" => Scopes::PIN | Scopes::PUBLISH,
+        (Some(Call::Node(command)), _) if command.name().starts_with("key/") => Scopes::ALL,
         (Some(Call::Node(command)), _) => match command.name().strip_prefix("files/") {
             Some("ls" | "read" | "stat") => Scopes::READ,
             Some("rm") => Scopes::UNPIN,
@@ -53,7 +56,7 @@ pub(super) fn needed(call: Option<Call>, head: &Parts) -> Scopes {
 fn for_daemon(path: &str) -> Scopes {
     match path {
         // Kubo's command line asks for this before every call.
-        "version" => Scopes::ALL,
+        "version" => Scopes::ALL | Scopes::PUBLISH,
         path if READING.contains(&path) => Scopes::READ,
         path if STORING.contains(&path) => Scopes::PIN,
         _ => Scopes::ADMIN,

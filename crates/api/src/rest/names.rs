@@ -38,11 +38,13 @@ use crate::server::{
 
 const KEEP: RangeInclusive<u64> = 1..=100;
 /// A record that lasts less could not be renewed in time.
-const LIFETIME: RangeInclusive<Duration> = Duration::from_secs(20)..=Duration::from_hours(24 * 3650);
-const TTL: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_hours(24);
+pub(crate) const LIFETIME: RangeInclusive<Duration> =
+    Duration::from_secs(20)..=Duration::from_hours(24 * 3650);
+pub(crate) const TTL: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_hours(24);
+pub(crate) const LEAST_LIFETIME_OF_TENANT: Duration = Duration::from_hours(1);
 /// A tenant's name is renewed or looked up no more often than this allows, because that is not charged.
 const SHORTEST_FOR_TENANT: [(&str, Duration); 2] =
-    [("lifetime", Duration::from_hours(1)), ("every", Duration::from_mins(1))];
+    [("lifetime", LEAST_LIFETIME_OF_TENANT), ("every", Duration::from_mins(1))];
 
 /// Reads `/names/{name}` or `/follows?path=…`, and checks that the caller has all `needed` scopes, or publishes this name.
 fn name_in(head: &Parts, needed: &[Scopes]) -> Result<NameRef, RestError> {
@@ -114,6 +116,7 @@ fn edit_in(head: &Parts) -> Result<NameEdit, RestError> {
     }
     let edit = NameEdit {
         keep: number(head, "keep")?,
+        sequence: None,
         lifetime: duration("lifetime", LIFETIME)?,
         ttl: duration(if head.uri.path() == "/follows" { "every" } else { "ttl" }, TTL)?,
         pin: PinOptions { replication, name, metadata, ..PinOptions::default() },

@@ -91,7 +91,11 @@ impl Naming {
             secret.map(|secret| key_file::keypair(&secret).map(|key| (key.public().to_peer_id(), secret)));
         let mut name =
             Name::new(owner, label, key.transpose().or_else(|error| impossible(WHAT, error))?, now());
-        if let Some(removed) = self.reread(&name).await? {
+        if let Some(mut removed) = self.reread(&name).await? {
+            // The row that a renaming has left still lists versions.
+            if !removed.exists() {
+                removed.remove(now());
+            }
             let time = removed.next_time(now());
             (name.life.since, name.settings.changed, name.problem.0) = (time, time, time);
             name.merge(removed);
@@ -101,7 +105,7 @@ impl Naming {
 
     /// Changes the settings in memory.
     pub(super) fn apply(&self, edit: &NameEdit, name: &mut Name) -> Result<(), ApiError> {
-        let (mut new, NameEdit { keep, lifetime, ttl, pin }) = (name.settings.clone(), edit.clone());
+        let (mut new, NameEdit { keep, lifetime, ttl, pin, .. }) = (name.settings.clone(), edit.clone());
         (new.keep, new.lifetime, new.ttl) =
             (keep.unwrap_or(new.keep), lifetime.unwrap_or(new.lifetime), ttl.unwrap_or(new.ttl));
         if pin.replication != Default::default() {

@@ -197,7 +197,7 @@ impl Naming {
                     .any(|name| name.claims().contains(&(claim.pin.cid, claim.request)));
                 strays.extend((!is_needed).then_some(claim));
             }
-            Ok(strays)
+            super::keys::without_renamed(&*view, strays)
         });
         strays.await
     }

@@ -150,8 +150,14 @@ impl Naming {
             if let Some(newest) = newest.as_ref().filter(|newest| newest.sequence() > name.sequence()) {
                 name.ahead = Ahead { sequence: newest.sequence(), until: newest.valid_until() };
             }
-            let is_current =
-                name.current().is_some_and(|current| current.cid == cid && !name.versions[current]);
+            if let Some(wanted) = edit.sequence {
+                if wanted <= name.sequence() {
+                    return impossible("publish", format!("the key has signed number {}", name.sequence()));
+                }
+                name.ahead.sequence = wanted - 1;
+            }
+            let is_current = edit.sequence.is_none()
+                && name.current().is_some_and(|current| current.cid == cid && !name.versions[current]);
             let is_served = newest.as_ref().is_some_and(|newest| newest.cid() == Some(cid));
             if !is_current || !is_served || name.is_overtaken() || name.settings != settings {
                 let by = by.name.as_deref().unwrap_or_default().to_owned();

@@ -35,6 +35,8 @@ pub struct NameEdit {
     pub lifetime: Option<Duration>,
     /// For how long a record may be cached, or how often a followed name is looked up.
     pub ttl: Option<Duration>,
+    /// For a publication only: the number of the new version, which must be higher than all before.
+    pub sequence: Option<u64>,
     /// The factors, name and metadata of the pins of new versions.
     pub pin: PinOptions,
 }
@@ -95,7 +97,7 @@ pub trait NameApi: Send + Sync + 'static {
     /// Waits until `content` has its minimum of copies, and makes it the current version. A new name gets a key.
     ///
     /// # Cancel safety
-    /// Dropping the future before the copies are there publishes nothing.
+    /// Once the content is uploaded, the publication goes on without its caller.
     fn publish(
         &self,
         name: NameRef,
@@ -118,6 +120,12 @@ pub trait NameApi: Send + Sync + 'static {
 
     /// Makes a name with this key. It goes on after `sequence`, or after the record on the network if that is higher.
     fn import(&self, name: NameRef, key: Secret, sequence: u64) -> Answer<'_, NameReport>;
+
+    /// Makes a name without a version. `key` must be new, because the network is not asked about it.
+    fn create(&self, name: NameRef, key: Secret) -> Answer<'_, NameReport>;
+
+    /// Gives a published name a label that is free. Its key, record, versions and domains stay.
+    fn rename(&self, name: NameRef, label: Label) -> Answer<'_, NameReport>;
 
     /// Has the gateways serve a name under `domain`. A tenant must have set its DNSLink.
     fn add_domain(&self, name: NameRef, domain: String, by: Caller) -> Answer<'_, DomainReport>;

@@ -6,7 +6,7 @@ use crate::{
 };
 use cluster_config::{ConfigError, ConvertError, IdentityError, LockError, OpenApiError};
 use cluster_core::ports::ipfs_connector::IpfsError;
-use cluster_state::{MoveError, OnlineExportError, StateError};
+use cluster_state::{AdoptError, MoveError, OnlineExportError, StateError};
 
 /// Why a command failed. Each message starts with the step that failed.
 #[derive(Debug, thiserror::Error)]
@@ -70,6 +70,9 @@ pub enum CommandError {
         /// Why the command failed.
         error: StateError,
     },
+    /// `ipfs adopt` failed.
+    #[error("adopting Kubo: {0}")]
+    Adopt(#[from] AdoptError),
     /// `ipfs move` failed.
     #[error("moving content: {0}")]
     Move(#[from] MoveError),

@@ -12,6 +12,8 @@ use std::path::{Path, PathBuf};
 pub enum IpfsCommand {
     /// Move the content of a stopped peer to Kubo or to the embedded node.
     Move(IpfsKind),
+    /// Let a running peer take over what a running Kubo holds.
+    Adopt(state::AdoptOptions),
     /// Copy the content of the embedded node to this new or empty folder. The peer may run.
     Backup(PathBuf),
     /// Let the embedded node of a stopped peer take the present pinset for complete.
@@ -21,6 +23,9 @@ pub enum IpfsCommand {
 pub(super) fn run(base: &Path, command: IpfsCommand, environment: &Environment) -> Result<(), CommandError> {
     match command {
         IpfsCommand::Move(to) => Ok(state::move_content(&prepare(base, environment)?, to, environment)?),
+        IpfsCommand::Adopt(options) => {
+            Ok(state::adopt(base, &Config::load(base, environment)?, &options, environment)?)
+        }
         IpfsCommand::Backup(folder) => back_up(base, &Config::load(base, environment)?, &folder)
             .map_err(|error| CommandError::Node { doing: "backing up content", error }),
         IpfsCommand::TrustPinset => trust_pinset(&prepare(base, environment)?)

@@ -11,6 +11,9 @@ use std::{path::PathBuf, time::Duration};
 /// An error while starting, running or stopping a peer.
 #[derive(Debug, thiserror::Error)]
 pub enum DaemonError {
+    /// The key that was taken over from a Kubo cannot be read.
+    #[error("loading the ID of the public node: {0}")]
+    AdoptedKey(Box<cluster_state::AdoptError>),
     /// Spawning a thread or installing a signal handler failed.
     #[error("cannot start threads or install signal handlers: {0}")]
     Runtime(std::io::Error),

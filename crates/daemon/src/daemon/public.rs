@@ -98,6 +98,8 @@ impl Public {
         let stop = CancellationToken::new();
         let parts = PublicParts {
             peer_key: prepared.identity.keypair().clone(),
+            adopted_key: cluster_state::adopted_key(base)
+                .map_err(|error| DaemonError::AdoptedKey(error.into()))?,
             holdings: Arc::new(NodeHoldings(node.clone())),
             denylist,
             keys: keys.clone(),

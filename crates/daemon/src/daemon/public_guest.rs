@@ -32,6 +32,7 @@ impl PublicGuest {
         let _stop = stop.clone().drop_guard();
         let parts = PublicParts {
             peer_key: Keypair::generate_ed25519(),
+            adopted_key: None,
             holdings: Arc::new(Nothing),
             denylist: Denylist::default(),
             keys: Arc::new(AnnouncedKeys::open(Arc::new(MemoryStore::new()))?),

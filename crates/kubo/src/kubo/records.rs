@@ -22,13 +22,22 @@ struct Value {
     extra: String,
 }
 
+impl Kubo {
+    /// Returns the valid record that the daemon has stored, without asking its network.
+    pub async fn stored_record(&self, key: PeerId) -> Option<Bytes> {
+        self.get_record(key, "&offline=true").await
+    }
+
+    async fn get_record(&self, key: PeerId, options: &str) -> Option<Bytes> {
+        let (path, deadline) = (format!("routing/get?arg=/ipns/{key}{options}"), Deadline::within(LIMIT));
+        let body = self.rpc.open(&path, deadline).await.ok()?.whole(deadline, MAX_BODY).await.ok()?;
+        Some(BASE64.decode(serde_json::from_slice::<Value>(&body).ok()?.extra.as_bytes()).ok()?.into())
+    }
+}
+
 impl RecordRouting for Kubo {
     fn find(&self, key: PeerId) -> BoxFuture<'_, Option<Bytes>> {
-        Box::pin(async move {
-            let (path, deadline) = (format!("routing/get?arg=/ipns/{key}"), Deadline::within(LIMIT));
-            let body = self.rpc.open(&path, deadline).await.ok()?.whole(deadline, MAX_BODY).await.ok()?;
-            Some(BASE64.decode(serde_json::from_slice::<Value>(&body).ok()?.extra.as_bytes()).ok()?.into())
-        })
+        Box::pin(self.get_record(key, ""))
     }
 
     fn put(&self, key: PeerId, record: Bytes) -> BoxFuture<'_, Result<(), SourceError>> {

@@ -75,6 +75,7 @@ async fn publish(world: &World) -> Option<()> {
         keep: Some(KEEP),
         lifetime: Some(LIFETIME),
         ttl: None,
+        sequence: None,
         pin: PinOptions { replication, ..PinOptions::default() },
     };
     let (before, began) = (world.dht.lock().clone(), Instant::now());

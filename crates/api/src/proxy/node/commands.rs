@@ -4,7 +4,7 @@ use super::{
     block, dag, dag_import,
     error::CallError,
     file_system::{changing, reading, writing},
-    files, listing, network,
+    files, keys, listing, names, network,
     output::{Output, within},
     put, refs,
     request::Request,
@@ -22,7 +22,7 @@ use tokio::time::Instant;
 
 type Handler = fn(Request) -> BoxFuture<'static, Result<Output, CallError>>;
 
-const COMMANDS: [(&str, Handler); 34] = [
+const COMMANDS: [(&str, Handler); 42] = [
     ("block/get", |request| Box::pin(block::get(request))),
     ("block/put", |request| Box::pin(put::block(request))),
     ("block/stat", |request| Box::pin(block::stat(request))),
@@ -47,7 +47,15 @@ const COMMANDS: [(&str, Handler); 34] = [
     ("files/write", |request| Box::pin(writing::write(request))),
     ("get", |request| Box::pin(files::get(request))),
     ("id", |request| Box::pin(network::id(request))),
+    ("key/gen", |request| Box::pin(keys::generate(request))),
+    ("key/import", |request| Box::pin(keys::import(request))),
+    ("key/list", |request| Box::pin(keys::list(request))),
+    ("key/ls", |request| Box::pin(keys::list(request))),
+    ("key/rename", |request| Box::pin(keys::rename(request))),
+    ("key/rm", |request| Box::pin(keys::remove(request))),
     ("ls", |request| Box::pin(listing::list(request))),
+    ("name/publish", |request| Box::pin(names::publish(request))),
+    ("name/resolve", |request| Box::pin(names::resolve(request))),
     ("pin/verify", |request| Box::pin(async { verify::verify(request) })),
     ("refs", |request| Box::pin(refs::list(request))),
     ("resolve", |request| Box::pin(resolve::to_path(request))),

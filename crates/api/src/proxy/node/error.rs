@@ -67,6 +67,8 @@ pub(in crate::proxy) enum CallError {
     Upload(#[from] AddInputError),
     #[error(transparent)]
     Io(#[from] std::io::Error),
+    #[error(transparent)]
+    Naming(#[from] super::keyring::NamingError),
     /// Keeps its own status.
     #[error(transparent)]
     Proxy(Box<ProxyError>),

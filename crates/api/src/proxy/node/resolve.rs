@@ -31,7 +31,7 @@ pub(super) async fn to_path(mut request: Request) -> Result<Output, CallError> {
     Ok(Output::object(&ResolvedPath { path }))
 }
 
-async fn one_step(
+pub(super) async fn one_step(
     name: IpnsName,
     names: &[String],
     Request { content, .. }: &Request,

@@ -1,0 +1,89 @@
+//! Asks a daemon that is being adopted what it holds. No call changes anything, or reaches its network.
+
+use super::Kubo;
+use crate::rpc::Deadline;
+use cluster_core::{PinMode, ports::ipfs_connector::IpfsError};
+use serde::Deserialize;
+use serde_json::Value;
+
+/// A pin as the daemon lists it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NamedPin {
+    /// Its CID, which may be too long for the pinset.
+    pub cid: String,
+    /// Its name; empty if it has none.
+    pub name: String,
+    /// Recursive or direct.
+    pub mode: PinMode,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Line {
+    cid: String,
+    #[serde(default)]
+    name: String,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Stat {
+    hash: String,
+    blocks: u64,
+}
+
+impl Kubo {
+    /// Returns the daemon's peer ID, and the name of its program.
+    ///
+    /// # Errors
+    /// If the daemon does not answer.
+    pub async fn id_and_agent(&self) -> Result<[String; 2], IpfsError> {
+        let id: Value = self.query("id").await?;
+        Ok(["ID", "AgentVersion"].map(|field| id[field].as_str().unwrap_or_default().to_owned()))
+    }
+
+    /// Lists the recursive and the direct pins, by their CIDs.
+    ///
+    /// # Errors
+    /// If the list is not complete.
+    pub async fn named_pins(&self) -> Result<Vec<NamedPin>, IpfsError> {
+        let (mut pins, deadline) = (Vec::new(), || Deadline::within(self.request_timeout));
+        for mode in [PinMode::Recursive, PinMode::Direct] {
+            let path = format!("pin/ls?stream=true&names=true&offline=true&type={}", mode.name());
+            let mut answer = self.rpc.open(&path, deadline()).await?;
+            while let Some(line) = answer.next_line(deadline()).await? {
+                let Line { cid, name } =
+                    serde_json::from_slice(&line).map_err(|error| answer.bad(error.to_string()))?;
+                pins.push(NamedPin { cid, name, mode });
+            }
+        }
+        pins.sort_by(|one, other| one.cid.cmp(&other.cid));
+        pins.dedup_by(|one, other| one.cid == other.cid);
+        Ok(pins)
+    }
+
+    /// Returns the root of the file system, unless that is empty.
+    ///
+    /// # Errors
+    /// If the daemon does not tell.
+    pub async fn files_root(&self) -> Result<Option<String>, IpfsError> {
+        let Stat { hash, blocks } = self.query("files/stat?arg=/&offline=true").await?;
+        Ok((blocks > 0).then_some(hash))
+    }
+
+    /// Returns the CID to which a path below `/ipfs/` leads; `None` if the stored blocks lead to none.
+    ///
+    /// # Errors
+    /// If the daemon does not answer.
+    pub async fn resolve_offline(&self, path: &str) -> Result<Option<String>, IpfsError> {
+        let path = String::from_iter(path.bytes().map(|byte| format!("%{byte:02X}")));
+        match self.query::<Value>(&format!("resolve?arg={path}&offline=true")).await {
+            Err(IpfsError::Api { .. }) => Ok(None),
+            answer => Ok(answer?["Path"]
+                .as_str()
+                .and_then(|path| path.strip_prefix("/ipfs/"))
+                .filter(|cid| !cid.contains('/'))
+                .map(str::to_owned)),
+        }
+    }
+}

@@ -1,0 +1,214 @@
+//! `ipfs adopt`: a running peer takes over the pins, files and names of a running Kubo (moving-from-kubo.md).
+//!
+//! The peer gets the blocks first and the pin second, so it never has to search for them. Each step can be repeated.
+
+mod copier;
+mod error;
+mod folder;
+mod journal;
+mod names;
+mod peer_id;
+mod pins;
+
+pub use error::AdoptError;
+pub use peer_id::adopted_key;
+
+use crate::online_export::ApiAddress;
+use cluster_client::{CertificateCheck, Client, ClientError, Credentials, FilesSource, Host};
+use cluster_config::{Config, Environment};
+use cluster_core::{PinMode, parse_cid};
+use cluster_kubo::{Kubo, NamedPin};
+use cluster_runtime::say;
+use copier::Copier;
+use folder::{Key, KuboFolder};
+use indicatif::HumanBytes;
+use journal::Journal;
+use std::{
+    cell::Cell,
+    fmt::Display,
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+/// The longest call is a publication, which waits for its copies.
+const CALL_LIMIT: Duration = Duration::from_hours(6);
+
+/// The arguments of `ipfs adopt`.
+#[derive(Debug, Clone)]
+pub struct AdoptOptions {
+    /// Kubo's folder.
+    pub folder: PathBuf,
+    /// The address of its RPC API, instead of the one in that folder.
+    pub api: Option<String>,
+    /// Only read, verify and count.
+    pub dry_run: bool,
+    /// Also take its peer ID.
+    pub peer_id: bool,
+    /// Also make the pins of which it has lost blocks.
+    pub fetch_lost: bool,
+}
+
+#[derive(PartialEq)]
+struct Holdings {
+    pins: Vec<NamedPin>,
+    files: Option<String>,
+    keys: Vec<Key>,
+}
+
+struct Adoption<'a> {
+    options: &'a AdoptOptions,
+    kubo: &'a Kubo,
+    peer: &'a Client,
+    copier: Copier<'a>,
+    journal: Journal,
+    /// How many pins, names and file systems are not safe in the cluster.
+    problems: Cell<u64>,
+    /// How many were adopted earlier, and have been removed since.
+    removed: Cell<u64>,
+}
+
+/// Lets the running peer of the folder `base` take over a Kubo.
+///
+/// # Errors
+/// Unless the cluster holds all that Kubo does.
+pub fn adopt(
+    base: &Path,
+    config: &Config,
+    options: &AdoptOptions,
+    environment: &Environment,
+) -> Result<(), AdoptError> {
+    let node = config.embedded.as_ref().ok_or(AdoptError::HasKubo)?;
+    let folder = KuboFolder::open(&options.folder)?;
+    if options.peer_id {
+        peer_id::check(base, node, &folder)?;
+    }
+    cluster_runtime::choose_tls_cryptography();
+    let runtime =
+        tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(AdoptError::Runtime)?;
+    runtime.block_on(Box::pin(async {
+        let (kubo, peer) =
+            (&folder.connect(options.api.as_deref()).await?, &connect(config, environment).await?);
+        let (copier, journal) =
+            (Copier::new(kubo, (!options.dry_run).then_some(peer)), Journal::open(base, folder.id)?);
+        Box::pin(
+            Adoption { options, kubo, peer, copier, journal, problems: 0.into(), removed: 0.into() }
+                .run(base, &folder),
+        )
+        .await
+    }))
+}
+
+async fn connect(config: &Config, environment: &Environment) -> Result<Client, AdoptError> {
+    let rest = config.restapi.as_ref().ok_or(AdoptError::NoApi)?;
+    let mut client = match ApiAddress::of(rest).ok_or(AdoptError::NoApi)? {
+        // The certificate was not issued for a local address.
+        ApiAddress::Port(address) if rest.ssl_cert_file.is_some() => {
+            Client::builder(vec![Host::Tcp(address)]).https(CertificateCheck::Off)
+        }
+        ApiAddress::Port(address) => Client::builder(vec![Host::Tcp(address)]),
+        ApiAddress::Socket(path) => Client::builder(vec![Host::Unix(path)]),
+    };
+    if let Some((user, password)) = rest.basic_auth_credentials.iter().flatten().next() {
+        client = client.credentials(Credentials::basic(user, password.expose()));
+    } else if let Some(token) = environment.text("CLUSTER_TOKEN") {
+        client = client.credentials(Credentials::bearer(token));
+    }
+    Ok(client.timeout(CALL_LIMIT).build().await?)
+}
+
+impl Adoption<'_> {
+    async fn run(&self, base: &Path, folder: &KuboFolder) -> Result<(), AdoptError> {
+        let (id, held) = (self.peer.id().await?.id, self.holdings(folder).await?);
+        let files = if held.files.is_some() { "a" } else { "an empty" };
+        say!(
+            "Kubo {} has {} pins, {} keys and {files} file system.",
+            folder.id,
+            held.pins.len(),
+            held.keys.len()
+        );
+        let pinned = Box::pin(self.adopt_pins(&held.pins, &id)).await?;
+        if let Some(root) = &held.files {
+            Box::pin(self.adopt_files(root, &id)).await?;
+        }
+        Box::pin(self.adopt_names(&held.keys)).await?;
+        let (blocks, bytes) = self.copier.totals();
+        if self.options.dry_run {
+            say!("verified {blocks} blocks. Each copy needs {} ({bytes} bytes).", HumanBytes(bytes));
+            let metrics = self.peer.metrics("freespace").await?;
+            if let Some(free) =
+                metrics.iter().find(|metric| metric.peer == id).and_then(|own| own.value.parse::<u64>().ok())
+            {
+                say!("this peer has room for {}.", HumanBytes(free));
+                if free < bytes {
+                    self.problem("the content", "it does not fit on this peer");
+                }
+            }
+        } else {
+            say!(
+                "verified and copied {blocks} blocks, {}. {pinned} pins have their copies.",
+                HumanBytes(bytes)
+            );
+            if self.options.peer_id {
+                peer_id::take(base, folder)?;
+            }
+            if self.holdings(folder).await? != held {
+                return Err(AdoptError::Changed);
+            }
+        }
+        self.conclude()
+    }
+
+    async fn holdings(&self, folder: &KuboFolder) -> Result<Holdings, AdoptError> {
+        Ok(Holdings {
+            pins: self.kubo.named_pins().await?,
+            files: self.kubo.files_root().await?,
+            keys: folder.keys(self.kubo).await?,
+        })
+    }
+
+    async fn adopt_files(&self, root: &str, id: &str) -> Result<(), AdoptError> {
+        let done = format!("files {root}");
+        let pin = NamedPin {
+            cid: root.to_owned(),
+            name: "the file system of Kubo".to_owned(),
+            mode: PinMode::Recursive,
+        };
+        if !self.journal.has(&done)
+            && self.hold_for_a_while(&pin, id).await?
+            && let Ok(cid) = parse_cid(root)
+            && self.unless_refused(&pin.name, self.peer.take_files(FilesSource::Root(cid)).await)?.is_some()
+        {
+            self.journal.note(&[done])?;
+            say!("adopted the file system {root}.");
+        }
+        Ok(())
+    }
+
+    fn conclude(&self) -> Result<(), AdoptError> {
+        match (self.problems.get(), self.removed.get()) {
+            (0, _) if self.options.dry_run => say!("nothing was changed."),
+            (0, 0) => say!("the cluster holds everything. Kubo may be stopped and deleted."),
+            (0, removed) => say!(
+                "the cluster holds everything but {removed} pins or keys that were removed from it since their adoption. To bring them back, \
+                 delete {}, and run the command again.",
+                self.journal.path.display()
+            ),
+            (problems, _) => return Err(AdoptError::Incomplete(problems)),
+        }
+        Ok(())
+    }
+
+    fn problem(&self, what: &str, why: impl Display) {
+        self.problems.update(|count| count + 1);
+        say!("cannot adopt {what}: {why}");
+    }
+
+    /// What the peer refuses does not hold up the rest.
+    fn unless_refused<T>(&self, what: &str, answer: Result<T, ClientError>) -> Result<Option<T>, AdoptError> {
+        if let Err(ClientError::Server(refusal)) = &answer {
+            self.problem(what, &refusal.message);
+            return Ok(None);
+        }
+        Ok(Some(answer?))
+    }
+}
