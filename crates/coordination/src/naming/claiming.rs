@@ -1,6 +1,7 @@
 //! The claims of versions, and their copies. Each version has a claim of its own, so a roll-back on one peer keeps content
 //! that another peer lets go at the same time.
 
+use cluster_core::allocation::allocate;
 use std::time::Duration;
 
 use cluster_core::{
@@ -99,6 +100,35 @@ impl Naming {
     pub(super) async fn release(&self, owner: &Owner, (cid, request): ClaimId) {
         let end = Act::End { owner: owner.clone(), request: Some(request) };
         _ = Box::pin(self.pinning.act_on(PinKey::from_cid(&cid), end)).await;
+    }
+
+    /// A claim leaves the holders of a known CID as they are, even if too few of them run. `wanted` peers come first.
+    pub(super) async fn replace_silent_holders(&self, cid: Cid, wanted: &[PeerId]) -> Option<()> {
+        let ((pin, etag), heard) =
+            (self.pinset.pin_of(PinKey::from_cid(&cid)).await.ok()??, self.roster.heard());
+        let mut usable = pin.allocations.clone();
+        usable.extend(self.pinning.candidates(wanted, &pin.allocations));
+        usable.retain(|peer| heard.contains(peer));
+        let allocations = allocate(pin.options.replication.policy().ok()?, &pin.allocations, &usable).ok()?;
+        allocations
+            .iter()
+            .any(|peer| !pin.allocations.contains(peer) && pin.named.is_empty())
+            .then_some(())?;
+        Box::pin(self.pinning.repair(Pin { allocations, ..pin }, etag)).await.ok()
+    }
+
+    /// Ends the claims of `owner` on a CID whose publications have not come to an end. Returns the pin of one.
+    pub(crate) async fn cancel(&self, owner: Owner, key: PinKey) -> Result<Option<Pin>, ApiError> {
+        self.tables.get_all_rows().await;
+        let mut own = self.pinset.claims_on(key, Some(owner)).await?;
+        own.retain(|claim| {
+            claim.is_listed() && claim.label.as_ref().is_some_and(|label| label.peer_of_files().is_none())
+        });
+        let (count, mut strays) = (own.len(), self.strays(own).await?);
+        for claim in &strays {
+            self.release(&claim.owner, (claim.pin.cid, claim.request)).await;
+        }
+        Ok(strays.pop().filter(|_| strays.len() + 1 == count).map(|claim| claim.pin))
     }
 
     pub(crate) async fn stored_claim(

@@ -18,10 +18,7 @@ use cluster_names::key_file;
 use cluster_runtime::{now, random, spawn};
 use cluster_unixfs::{Walk, cid_format};
 use futures_util::{StreamExt, TryStreamExt, future::try_join, stream};
-use tokio::{
-    sync::oneshot,
-    time::{Instant, sleep},
-};
+use tokio::time::{Instant, sleep};
 
 use super::{
     LOOKUP_LIMIT, Naming,
@@ -35,6 +32,9 @@ use crate::any_block::read_block;
 const SHORT_LOOKUP: Duration = Duration::from_secs(2);
 /// How long a publication waits for holders that have failed, and for those beyond the minimum.
 const PATIENCE: Duration = Duration::from_secs(10);
+
+/// Publications that get their copies sooner count as simultaneous.
+const OVERTAKEN_AFTER: Duration = Duration::from_secs(5);
 
 /// A version that is not signed yet.
 struct Candidate {
@@ -71,9 +71,9 @@ impl Naming {
         self.apply(&edit, &mut name)?;
         let (cid, holders, restores) = self.locate(&name, content, &by).await?;
         let candidate = Candidate { name, is_new, claim: (cid, random().max(1)), holders, restores };
-        // In a task of its own, so that a client that goes away leaves no claim behind, and no step half done.
-        let (this, (_waiting, gone)) = (self.clone(), oneshot::channel());
-        let published = spawn(async move { Box::pin(this.make_current(candidate, edit, by, gone)).await });
+        // In a task of its own, so that a client that goes away leaves no step half done.
+        let this = self.clone();
+        let published = spawn(async move { Box::pin(this.make_current(candidate, edit, by)).await });
         published.await.map_err(|_| ApiError::Stopping)?
     }
 
@@ -124,26 +124,25 @@ impl Naming {
         candidate: Candidate,
         edit: NameEdit,
         by: Caller,
-        gone: oneshot::Receiver<()>,
     ) -> Result<NameReport, ApiError> {
         let Candidate { name, is_new, claim: claim @ (cid, request), holders, restores } = candidate;
-        let pin = self.claim(&name, claim, holders).await?;
+        let pin = self.claim(&name, claim, holders.clone()).await?;
+        // If this fails, waiting for the copies tells why.
+        _ = self.replace_silent_holders(cid, &holders).await;
         let on_the_network = async {
             let Some(key) = name.key.filter(|_| !is_new) else { return Ok(None) };
             let limit = if self.state.published.lock().contains(&key) { SHORT_LOOKUP } else { LOOKUP_LIMIT };
             Ok(self.records.find(key, limit).await)
         };
-        let ready = tokio::select! {
-            biased;
-            _ = gone => Err(ApiError::Stopping),
-            ready = try_join(self.wait_for_copies(&name, claim), on_the_network) => ready,
-        };
+        let ready = try_join(self.wait_for_copies(&name, claim), on_the_network).await;
         if ready.is_err() {
             self.release(&name.owner, claim).await;
         }
         let ((), newest) = ready?;
         // Another peer may have published meanwhile.
         self.tables.get_all_rows().await;
+        let kept_as = async { self.stored_claim(&name, (cid, name.current()?.claim)).await.ok()? }.await;
+        let is_kept_alike = kept_as.is_some_and(|claim| claim.is_live() && claim.pin.options == pin.options);
         let add = |name: &mut Name| {
             let settings = name.settings.clone();
             self.apply(&edit, name)?;
@@ -159,7 +158,8 @@ impl Naming {
             let is_current = edit.sequence.is_none()
                 && name.current().is_some_and(|current| current.cid == cid && !name.versions[current]);
             let is_served = newest.as_ref().is_some_and(|newest| newest.cid() == Some(cid));
-            if !is_current || !is_served || name.is_overtaken() || name.settings != settings {
+            if !is_current || !is_kept_alike || !is_served || name.is_overtaken() || name.settings != settings
+            {
                 let by = by.name.as_deref().unwrap_or_default().to_owned();
                 let (sequence, time) = (next_sequence(name)?, name.next_time(now()));
                 name.versions.insert(Version { sequence, time, cid, claim: request, restores, by }, false);
@@ -175,7 +175,25 @@ impl Naming {
             self.release(&name.owner, claim).await;
             note = Some("nothing has changed, so there is no new version".to_owned());
         }
-        self.report(name, note).await
+        let newest = self
+            .reread(&name)
+            .await?
+            .and_then(|now| Some(now.current()?.cid))
+            .filter(|newest| *newest != cid);
+        let replaced =
+            newest.map(|newest| format!("another publication has replaced it already, with {newest}"));
+        self.report(name, replaced.or(note)).await
+    }
+
+    async fn is_replaced(&self, name: &Name) -> Result<bool, ApiError> {
+        let suffix = name.current().map(|_| address(name)).unwrap_or_default();
+        let now =
+            self.find(&NameRef { owner: name.owner.clone(), label: name.label.clone(), suffix }).await?;
+        let [before, after] =
+            [name.current(), now.as_ref().and_then(Name::current)].map(|it| it.map(|it| it.claim));
+        // A version from elsewhere that has just got its copies is older than this one.
+        Ok(after != before
+            && (after.is_none() || after != now.and_then(|now| Some(now.found?.version.claim))))
     }
 
     async fn wait_for_copies(&self, name: &Name, claim: ClaimId) -> Result<(), ApiError> {
@@ -184,6 +202,13 @@ impl Naming {
         loop {
             let asked = Instant::now();
             sleep((began.elapsed() / 4).clamp(Duration::from_millis(10), Duration::from_secs(1))).await;
+            // Whoever has begun it may have given up, and must not find a later version undone.
+            if began.elapsed() >= OVERTAKEN_AFTER && self.is_replaced(name).await? {
+                return impossible(
+                    "publish the version",
+                    "the name was changed while this version waited for its copies",
+                );
+            }
             match self.copies(name, claim).await? {
                 Copies::Enough { more_are_coming } => {
                     if !more_are_coming || enough.get_or_insert(asked).elapsed() >= PATIENCE {
@@ -193,9 +218,13 @@ impl Naming {
                 Copies::Coming => {}
                 Copies::Stuck(cause) if stuck >= PATIENCE => return impossible("publish the version", cause),
                 Copies::Stuck(_) => stuck += asked.elapsed(),
-                Copies::Refused(cause) => return Err(ApiError::NotForTenant(cause)),
+                Copies::Refused(cause) => {
+                    return Err(ApiError::NotForTenant(format!(
+                        "{cause}. Kept versions count in full; `name edit --keep` drops some"
+                    )));
+                }
             }
-            if claimed.elapsed() >= self.stray_age() / 2 {
+            if claimed.elapsed() >= self.stray_age() / 2 && self.stored_claim(name, claim).await?.is_some() {
                 claimed = Instant::now();
                 self.claim(name, claim, Vec::new()).await?;
             }

@@ -16,7 +16,7 @@ use crate::{
         stored_pin,
     },
     ports::{
-        consensus::{Operation, OperationKind, Rejection},
+        consensus::{Operation, OperationKind, Precondition, Rejection},
         datastore::{StoreError, Tree},
     },
     tables::{Claims, Row, Rows, Version, stored},
@@ -189,6 +189,12 @@ impl Draft<'_> {
         Claim::shown(self.of(owner, request).filter(|claim| request.is_some() || claim.label.is_none()))
     }
 
+    fn check_not_of_name(&self, owner: &Owner, request: Option<u64>) -> Result<(), Rejection> {
+        let label =
+            self.of(owner, request).filter(|claim| claim.is_listed()).find_map(|claim| claim.label.as_ref());
+        label.map_or(Ok(()), |label| Err(Rejection::OfName(label.to_string())))
+    }
+
     fn make(
         &mut self,
         mut claim: Claim,
@@ -199,6 +205,9 @@ impl Draft<'_> {
         let (owner, now) = (claim.owner.clone(), self.setting.now);
         let shown = self.meant(&owner, request);
         let replaced = shown.filter(|claim| claim.is_live());
+        if shown.is_none() && matches!(operation.precondition, Precondition::IfMatch(_)) {
+            self.check_not_of_name(&owner, request)?;
+        }
         check_precondition(&operation.precondition, replaced.map(Claim::etag))?;
         claim.request = request.or(shown.map(|claim| claim.request)).unwrap_or(0);
         let (length, pin) = (claim.pin.encode().len(), &mut claim.pin);
@@ -243,13 +252,8 @@ impl Draft<'_> {
     /// The newest of the ended claims can be restored. The others are deleted, and so are those that had failed.
     fn end(&mut self, owner: &Owner, request: Option<u64>, operation: &Operation) -> Result<(), Rejection> {
         let shown = self.meant(owner, request).cloned();
-        if shown.is_none()
-            && let Some(label) = self
-                .of(owner, request)
-                .filter(|claim| claim.is_listed())
-                .find_map(|claim| claim.label.as_ref())
-        {
-            return Err(Rejection::OfName(label.to_string()));
+        if shown.is_none() {
+            self.check_not_of_name(owner, request)?;
         }
         check_precondition(&operation.precondition, shown.as_ref().map(Claim::etag))?;
         let shown = shown.ok_or(Rejection::NotPinned)?;

@@ -1,5 +1,7 @@
 //! The operator publishes and rolls back one site, through any peer, while the other acts go on.
 
+use super::machine::tables_of;
+use cluster_core::tables::Names;
 use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
@@ -105,8 +107,12 @@ async fn publish(world: &World) -> Option<()> {
         return None;
     }
     let copies = world.all().iter().filter(|other| other.content.lock().pins.contains(&version.cid)).count();
+    let knows_later = |other: &Arc<_>| {
+        let stored = tables_of(other).ok().and_then(|tables| tables.rows.get::<Names>(&name.row_key()));
+        stored.is_some_and(|stored| stored.current() > Some(version))
+    };
     if copies < replication.needed()
-        && began.elapsed() < Duration::from_millis(500)
+        && !world.members().iter().any(knows_later)
         && promises.pins.values().all(|pin| pin.vanished < Some(began))
     {
         world.fail(format!("a version is published with {copies} copies: {}", version.cid));

@@ -41,8 +41,6 @@ fn the_rules_of_the_cluster_hold_for_the_calls_of_a_node() {
     let rules = format!(r"/ipfs/{HELLO}\n/ipfs/{parent}/b\n/ipns/far.example\n");
     script(&peer, &format!("mkdir -p peer/denylists; printf '{rules}' >peer/denylists/own.deny")).ok();
     peer.peer.stop().and_then(|()| peer.peer.start()).unwrap();
-    peer.until("it has read its tokens", || Ok(answer(&peer, PROXY, &admin, "POST /api/v0/id").0 == 200))
-        .unwrap();
     for call in
         "cat get ls refs resolve block/get block/stat dag/get dag/stat dag/resolve dag/export".split(' ')
     {

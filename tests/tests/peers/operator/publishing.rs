@@ -92,6 +92,39 @@ fn a_version_that_is_not_whole_is_never_served() {
 }
 
 #[test]
+fn a_publication_that_was_left_waiting_can_be_cancelled_and_undoes_no_later_one() {
+    let peer = ContentPeer::start(Node, &[]).unwrap();
+    let mut left =
+        cluster_tests::http::Connection::open(cluster_tests::one_peer::port_in(&peer.peer, REST).unwrap())
+            .unwrap();
+    for (text, pins) in [(format!("ctl pin rm --no-status {TWO}"), 0), (publish("one", ""), 1)] {
+        left.send("POST", &format!("/names/blog/publish?path=/ipfs/{TWO}")).unwrap();
+        until_pins(&peer, 1);
+        script(&peer, &text).ok();
+        let status = left.read_status().unwrap();
+        assert_eq!(left.read_rest(status).unwrap().status, 412);
+        until_pins(&peer, pins);
+    }
+}
+
+#[test]
+fn publishing_the_same_site_again_applies_its_factors_and_replaces_a_dead_holder() {
+    let quick = [("CLUSTER_MONITORPINGINTERVAL", "2s"), ("CLUSTER_DISK_METRICTTL", "4s")];
+    let first = ContentPeer::start(Node, &quick).unwrap();
+    let mut peers = vec![first.add_peer(Node, &quick).unwrap(), first.add_peer(Node, &quick).unwrap(), first];
+    script(&peers[2], &publish("one", "-r 1; ctl name edit blog -r 2; ctl publish blog public")).ok();
+    let cid = versions(&peers[2], "blog").remove(0).1;
+    let holder =
+        json(&peers[2], &format!("/allocations/{cid}"))["allocations"][1].as_str().unwrap().to_owned();
+    peers.retain(|peer| peer.peer.id() != holder);
+    let is_heard =
+        |metric: &str| json(&peers[0], &format!("/monitor/metrics/{metric}")).to_string().contains(&holder);
+    peers[0].until("the holder is silent", || Ok(!is_heard("ping") && !is_heard("freespace"))).unwrap();
+    script(&peers[0], &publish("one", "")).ok();
+    peers.iter().for_each(|peer| peer.until_pinned(&cid).unwrap());
+}
+
+#[test]
 fn the_commands_of_the_manual_work_and_a_build_job_can_do_nothing_else() {
     let peer = ContentPeer::start(
         Node,
