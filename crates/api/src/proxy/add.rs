@@ -25,7 +25,10 @@ use crate::{
 use axum::body::Body;
 use bytes::Bytes;
 use cluster_api_types::kubo::AddEvent;
-use cluster_core::{ErrorChain, ports::add_api::AddReport};
+use cluster_core::{
+    ErrorChain,
+    ports::add_api::{AddReport, EntryAttributes},
+};
 use cluster_runtime::now;
 use futures_util::{Stream, StreamExt, stream};
 use http::{HeaderValue, Response, header::CONNECTION, request::Parts};
@@ -70,8 +73,8 @@ pub(super) async fn add(service: &Arc<Service>, head: &Parts, body: Body) -> Res
         reports = to_files.follow(reports);
     }
     let mut reply = match is_streamed {
-        true => streamed(lines(driven(reports, permit, &head.extensions), base, is_silent)).await,
-        false => whole(reports, base, permit).await?,
+        true => streamed(lines(driven(reports, permit, &head.extensions), base, given, is_silent)).await,
+        false => whole(reports, base, given, permit).await?,
     };
     // Close the connection, so that the rest of a failed upload is not read as the next request.
     reply.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
@@ -101,6 +104,7 @@ pub(super) fn query(arguments: &Arguments, settings: &ImportSettings) -> Result<
 fn lines(
     reports: Reports,
     base: CidBase,
+    given: EntryAttributes,
     is_silent: bool,
 ) -> impl Stream<Item = Result<Bytes, String>> + Unpin + Send + 'static {
     let mut is_empty = true;
@@ -108,7 +112,7 @@ fn lines(
         let nothing_came = std::mem::take(&mut is_empty);
         ready(match report {
             Some(Ok(_)) if is_silent => None,
-            Some(Ok(report)) => Some(Ok(line(&event(report, base)))),
+            Some(Ok(report)) => Some(Ok(line(&event(report, base, given)))),
             Some(Err(error)) => Some(Err(ErrorChain(&error).to_string())),
             None => nothing_came.then(|| Err(ProxyError::NothingToAdd.to_string())),
         })
@@ -119,6 +123,7 @@ fn lines(
 async fn whole(
     mut reports: Reports,
     base: CidBase,
+    given: EntryAttributes,
     _permit: OwnedSemaphorePermit,
 ) -> Result<Reply, ProxyError> {
     let mut array = b"[".to_vec();
@@ -126,7 +131,7 @@ async fn whole(
         if array.len() > 1 {
             array.push(b',');
         }
-        array.extend_from_slice(line(&event(report?, base)).trim_ascii_end());
+        array.extend_from_slice(line(&event(report?, base, given)).trim_ascii_end());
         if array.len() > WHOLE_LIMIT {
             return Err(ProxyError::LongAnswer);
         }
@@ -138,7 +143,31 @@ async fn whole(
     Ok(Response::new(Body::from(array)))
 }
 
-fn event(report: AddReport, base: CidBase) -> AddEvent {
+/// An entry, with the attributes that the options have given it.
+#[derive(serde::Serialize)]
+#[serde(rename_all = "PascalCase")]
+struct Event {
+    #[serde(flatten)]
+    entry: AddEvent,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    mode: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    mtime: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    mtime_nsecs: Option<u32>,
+}
+
+fn event(report: AddReport, base: CidBase, given: EntryAttributes) -> Event {
+    let (mtime, nanos) = given.mtime.unzip();
+    Event {
+        entry: entry(report, base),
+        mode: given.mode.map(|mode| format!("0{mode:o}")),
+        mtime,
+        mtime_nsecs: nanos.filter(|nanos| *nanos > 0),
+    }
+}
+
+fn entry(report: AddReport, base: CidBase) -> AddEvent {
     let name = |path: Vec<u8>| String::from_utf8_lossy(&path).into_owned();
     match report {
         AddReport::Read { path, bytes } => AddEvent { name: name(path), bytes, ..AddEvent::default() },

@@ -124,7 +124,14 @@ impl FileSystems {
         let (mut is_copying, mut problem, unchecked) = (false, None, if is_settled { 0 } else { kept.len() });
         for place in (0..unchecked).rev() {
             match self.naming.copies(&name, kept[place]).await? {
-                Copies::Enough { more_are_coming: false } => {
+                // One copy may be the minimum. But an absent peer has the last root, and would drop it.
+                Copies::Enough { more_are_coming: false, copies: 1 }
+                    if place > 0 && self.wants_a_second_copy(&name).await =>
+                {
+                    self.naming.replace_silent_holders(kept[place].0, 2, &[]).await;
+                    problem = Some("only one of the peers that are to hold them runs".to_owned());
+                }
+                Copies::Enough { more_are_coming: false, .. } => {
                     is_settled |= kept[place] == root.id();
                     kept.drain(..place);
                     break;
@@ -152,6 +159,12 @@ impl FileSystems {
             self.claim(system, &name).await?;
         }
         Ok(problem)
+    }
+
+    async fn wants_a_second_copy(&self, name: &Name) -> bool {
+        self.naming.pin_options(name).is_ok_and(|options| options.replication.max != 1)
+            && !self.naming.roster.is_departing()
+            && !self.naming.contact.writers().await.is_empty()
     }
 
     async fn keep_only(&self, system: &Arc<System>, root: &Root, kept: Vec<ClaimId>) -> Result<(), ApiError> {

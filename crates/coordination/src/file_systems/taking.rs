@@ -151,7 +151,16 @@ impl FileSystems {
             return Err(has_none(peer));
         }
         if peer == self.naming.roster.local && self.local.node().is_ok() {
-            let in_use = self.open(owner.clone()).await?.root().map(|root| root.claims).unwrap_or_default();
+            let system = self.open(owner.clone()).await?;
+            // A root that is lost can be neither read nor emptied.
+            if let Some(root) = system.root()
+                && let Err(ApiError::NotFound(_)) =
+                    read_block(&*self.naming.ipfs, &*self.naming.others, lengthen(&root.cid)).await
+            {
+                self.release(&owner, root.id()).await?;
+                return self.amend(&system, |now| _ = now.take_if(|now| now.cid == root.cid)).await.map(drop);
+            }
+            let in_use = system.root().map(|root| root.claims).unwrap_or_default();
             roots.retain(|root| !in_use.contains(&(root.cid, root.changed.0)));
         } else if self.naming.roster.connected().contains(&peer) {
             roots.clear();

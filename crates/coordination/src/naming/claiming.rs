@@ -27,6 +27,7 @@ pub(crate) enum Copies {
     /// It has its minimum.
     Enough {
         more_are_coming: bool,
+        copies: usize,
     },
     Coming,
     /// Too few holders are at work, for this reason.
@@ -102,14 +103,15 @@ impl Naming {
         _ = Box::pin(self.pinning.act_on(PinKey::from_cid(&cid), end)).await;
     }
 
-    /// A claim leaves the holders of a known CID as they are, even if too few of them run. `wanted` peers come first.
-    pub(super) async fn replace_silent_holders(&self, cid: Cid, wanted: &[PeerId]) -> Option<()> {
+    /// A claim leaves the holders of a known CID as they are, even if fewer run than its minimum, or than `least`. `wanted` peers come first.
+    pub(crate) async fn replace_silent_holders(&self, cid: Cid, least: i32, wanted: &[PeerId]) -> Option<()> {
         let ((pin, etag), heard) =
             (self.pinset.pin_of(PinKey::from_cid(&cid)).await.ok()??, self.roster.heard());
         let mut usable = pin.allocations.clone();
         usable.extend(self.pinning.candidates(wanted, &pin.allocations));
         usable.retain(|peer| heard.contains(peer));
-        let allocations = allocate(pin.options.replication.policy().ok()?, &pin.allocations, &usable).ok()?;
+        let factors = pin.options.replication.at_least(ReplicationFactors { min: least, max: 0 });
+        let allocations = allocate(factors.policy().ok()?, &pin.allocations, &usable).ok()?;
         allocations
             .iter()
             .any(|peer| !pin.allocations.contains(peer) && pin.named.is_empty())
@@ -168,7 +170,9 @@ impl Naming {
         // Until its size is known, the claim can still fail.
         let is_charged = claim.size.is_some() || self.quota(name).max_bytes.is_none();
         Ok(match complete {
-            _ if complete >= needed && is_charged => Copies::Enough { more_are_coming: working > 0 },
+            _ if complete >= needed && is_charged => {
+                Copies::Enough { more_are_coming: working > 0, copies: complete }
+            }
             _ if complete + working >= needed => Copies::Coming,
             _ => Copies::Stuck(format!("it has {complete} of {needed} copies ({cause})")),
         })

@@ -128,7 +128,7 @@ impl Naming {
         let Candidate { name, is_new, claim: claim @ (cid, request), holders, restores } = candidate;
         let pin = self.claim(&name, claim, holders.clone()).await?;
         // If this fails, waiting for the copies tells why.
-        _ = self.replace_silent_holders(cid, &holders).await;
+        _ = self.replace_silent_holders(cid, 1, &holders).await;
         let on_the_network = async {
             let Some(key) = name.key.filter(|_| !is_new) else { return Ok(None) };
             let limit = if self.state.published.lock().contains(&key) { SHORT_LOOKUP } else { LOOKUP_LIMIT };
@@ -210,7 +210,7 @@ impl Naming {
                 );
             }
             match self.copies(name, claim).await? {
-                Copies::Enough { more_are_coming } => {
+                Copies::Enough { more_are_coming, .. } => {
                     if !more_are_coming || enough.get_or_insert(asked).elapsed() >= PATIENCE {
                         return Ok(());
                     }

@@ -82,14 +82,12 @@ impl ClusterApi for Peer {
         by: Caller,
     ) -> BoxFuture<'_, Result<Pin, ApiError>> {
         Box::pin(async move {
-            let unpin =
-                || self.pinning.unpin(key.clone(), precondition.clone(), request_id.clone(), by.clone());
-            match unpin().await {
+            let tenant = by.tenant.clone();
+            match self.pinning.unpin(key.clone(), precondition, request_id, by).await {
                 Err(refusal @ ApiError::Submit(SubmitError::Rejected(Rejection::OfName(_)))) => {
-                    let owner = by.tenant.clone().unwrap_or_else(Owner::operator);
-                    let cancelled = Box::pin(self.naming.cancel(owner, key.clone())).await?.ok_or(refusal)?;
-                    // The operator may have a plain pin of the CID too.
-                    Ok(unpin().await.unwrap_or(cancelled))
+                    Box::pin(self.naming.cancel(tenant.unwrap_or_else(Owner::operator), key))
+                        .await?
+                        .ok_or(refusal)
                 }
                 outcome => outcome,
             }

@@ -258,7 +258,9 @@ impl Draft<'_> {
         check_precondition(&operation.precondition, shown.as_ref().map(Claim::etag))?;
         let shown = shown.ok_or(Rejection::NotPinned)?;
         let is_meant = |claim: &Claim| request.map_or(claim.label.is_none(), |id| id == claim.request);
-        self.claims.retain(|claim| claim.owner != *owner || (claim.is_listed() && !is_meant(claim)));
+        self.claims.retain(|claim| {
+            claim.owner != *owner || claim.is_operators_pin() || (claim.is_listed() && !is_meant(claim))
+        });
         self.own = Some(shown.pin.clone());
         self.claims.push(Claim { end: Some(End { at: self.setting.now, failure: None }), ..shown });
         Ok(())
@@ -277,13 +279,20 @@ impl Draft<'_> {
             self.put_operators(*pin);
             return Ok(());
         }
-        self.claims.retain(|claim| !claim.is_operators_pin());
+        // The row stays while the pin does. Without it, an older version of the pin would count as the operator's again.
+        let own = self.claims.iter_mut().find(|claim| claim.is_operators_pin() && claim.is_live());
+        let had_pin = own.map(|own| own.end = Some(End { at: self.setting.now, failure: None })).is_some();
         let holding = self.claims.iter().filter(|claim| holds(claim, self.setting.now));
-        let mut operators = holding.clone().filter(|claim| claim.owner.is_operator() && !is_forced);
-        if let Some(label) = operators.find_map(|claim| claim.label.as_ref()) {
+        if !had_pin
+            && !is_forced
+            && let Some(label) =
+                holding.clone().find_map(|claim| claim.label.as_ref().filter(|_| claim.owner.is_operator()))
+        {
             return Err(Rejection::OfName(label.to_string()));
         }
-        let owners = BTreeSet::from_iter(holding.map(|claim| claim.owner.as_str()));
+        let owners = BTreeSet::from_iter(
+            holding.filter(|claim| !claim.owner.is_operator()).map(|claim| claim.owner.as_str()),
+        );
         if !owners.is_empty() && !is_forced {
             let named = Vec::from_iter(owners.iter().take(NAMED_OWNERS).copied()).join(", ");
             return Err(Rejection::Claimed(match owners.len().saturating_sub(NAMED_OWNERS) {
@@ -291,7 +300,7 @@ impl Draft<'_> {
                 more => format!("{named} and {more} more"),
             }));
         }
-        for claim in self.claims.iter_mut().filter(|claim| holds(claim, self.setting.now)) {
+        for claim in self.claims.iter_mut().filter(|claim| is_forced && holds(claim, self.setting.now)) {
             claim.end = Some(End { at: self.setting.now, failure: Some(FORCED.to_owned()) });
         }
         Ok(())

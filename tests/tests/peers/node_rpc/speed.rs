@@ -58,8 +58,7 @@ fn measure(port: u16, (file, size): (&str, u64), calls: u64) -> ([f64; 4], Vec<V
 #[test]
 #[ignore = "takes minutes: cargo rpc-speed"]
 fn the_node_is_faster_than_kubo() {
-    // Without optimisation, this only shows that the benchmark works.
-    let (size, calls) = if cfg!(debug_assertions) { (8 << 20, 200) } else { (1 << 30, 10_000) };
+    let (size, calls) = (1 << 30, 10_000);
     let Pair { ports, kubo, peer } = &Pair::start();
     let path = peer.path("large");
     write_random(&path, size).unwrap();
@@ -75,5 +74,5 @@ fn the_node_is_faster_than_kubo() {
         println!("| `{work}` | {kubo:.2} s | {node:.2} s | {:.1} |", kubo / node);
     }
     assert!(by_kubo == by_node, "the CIDs differ");
-    assert!(cfg!(debug_assertions) || of_kubo.iter().zip(of_node).all(|(kubo, node)| kubo / node >= BAR));
+    assert!(of_kubo.iter().zip(of_node).all(|(kubo, node)| kubo / node >= BAR));
 }

@@ -56,6 +56,38 @@ fn files_survive_a_crash_a_collection_and_the_loss_of_their_peer() {
 }
 
 #[test]
+fn a_change_while_the_other_peer_is_off_does_not_cost_the_older_files() {
+    let mut first = ContentPeer::start(Node, &[]).unwrap();
+    let mut second = first.add_peer(Node, &[]).unwrap();
+    let root = run(&first, "", "echo old | ipfs files write -e /old; ipfs files stat --hash /").ok();
+    second.until_pinned(&root).unwrap();
+    second.peer.stop().unwrap();
+    run(&first, "", "echo new | ipfs files write -e /new").ok();
+    first.until("it warns", || Ok(first.peer.log_text().contains("only one of the peers"))).unwrap();
+    first.peer.kill().unwrap();
+    script(&first, "rm -r peer/blocks").ok();
+    second.peer.start().and_then(|()| first.peer.start()).unwrap();
+    second.until("it collects", || Ok(run(&second, "", "ipfs repo gc").code == 0)).unwrap();
+    first
+        .until("it has the older files", || Ok(run(&first, "", "ipfs files read /old").out == "old"))
+        .unwrap();
+}
+
+#[test]
+fn a_file_system_that_is_lost_for_good_can_begin_anew() {
+    let mut peer = ContentPeer::start(Node, &[]).unwrap();
+    until_only(&peer, &run(&peer, "", "ipfs files mkdir /lost; ipfs files stat --hash /").ok());
+    peer.peer.kill().unwrap();
+    script(&peer, "rm -r peer/blocks").ok();
+    peer.peer.start().unwrap();
+    assert_eq!(
+        run(&peer, "", &format!("ctl files rm {} >&2; ipfs files mkdir /new; ipfs files ls", peer.peer.id()))
+            .ok(),
+        "new"
+    );
+}
+
+#[test]
 fn a_drain_waits_for_the_last_change() {
     let factors = [("CLUSTER_REPLICATIONFACTORMIN", "1"), ("CLUSTER_REPLICATIONFACTORMAX", "1")];
     let stays = ContentPeer::start_with_consensus("raft", Node, &factors).unwrap();

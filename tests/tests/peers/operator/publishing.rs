@@ -83,6 +83,15 @@ fn a_site_changes_on_all_gateways_with_raft() {
 }
 
 #[test]
+fn a_script_can_unpin_what_it_has_added_and_published() {
+    let peer = ContentPeer::start(Node, &[]).unwrap();
+    let deploy = "printf one >page; cid=$(ctl add -Q page); ctl publish blog /ipfs/$cid; (ctl pin rm --no-status $cid; ctl ipfs gc) >&2";
+    assert_eq!(page(&peer, &script(&peer, deploy).ok()), "one");
+    script(&peer, &publish("two", "--keep 1")).ok();
+    until_pins(&peer, 1);
+}
+
+#[test]
 fn a_version_that_is_not_whole_is_never_served() {
     let peer = ContentPeer::start(Node, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "1s")]).unwrap();
     let address = script(&peer, &publish("one", "")).ok();

@@ -81,6 +81,16 @@ async fn describe(request: &mut Request, name: &[u8], cid: &LongCid) -> Result<F
 }
 
 pub(in crate::proxy::node) async fn stat(mut request: Request) -> Result<Output, CallError> {
+    // The command line also sends the default format.
+    let has_format = request
+        .arguments
+        .text(&["format"])
+        .is_some_and(|format| !format.starts_with("<hash>\nSize: <size>\n"));
+    if u8::from(has_format) + u8::from(request.is_on(&["hash"])?) + u8::from(request.is_on(&["size"])?) > 1 {
+        return Err(CallError::Usage(
+            "format was set by multiple options. Only one format option is allowed",
+        ));
+    }
     let path = request.argument(0, "path")?;
     let (cid, block) = match name_of_content(&path) {
         Some(_) => request.block_at(&path).await?,
