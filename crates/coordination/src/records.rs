@@ -108,7 +108,10 @@ impl Records {
 
     /// Passes on the records that this peer was sent, and deletes the rows that are outdated.
     pub(crate) async fn tidy(&self) -> Result<(), ApiError> {
-        for record in self.resolver.given() {
+        // During an upgrade, a silent member of Raft may return with a release that knows no such rows.
+        let is_new = |member| self.roster.tables_of(&member).is_some_and(|known| known > 0);
+        let may_share = !self.roster.is_raft || self.roster.members().into_iter().all(is_new);
+        for record in self.resolver.given().into_iter().filter(|_| may_share) {
             self.keep_alive(&record).await?;
         }
         let mut cursor = read::records();

@@ -160,13 +160,17 @@ pub(super) async fn ask_health_of(world: &World, machine: &Machine) -> Option<()
         let is_due = |pin: &PinPromise| pin.due == Due::Present && promises.is_settled(pin.changed);
         Vec::from_iter(promises.pins.iter().filter(|(_, pin)| is_due(pin)).map(|(cid, _)| *cid))
     };
+    let published = world.promises.lock().published.clone();
     let health = machine.command(async |peer| peer.content_health().await).await?.ok()?;
+    // Publications go on meanwhile, and let older versions go.
+    name_verdict::look(world).unwrap_or_else(|error| world.fail(format!("{error:#}")));
+    let replaced = &published - &world.promises.lock().published;
     let is_safe = health.doubt.is_none() && health.census.below_minimum == 0;
     world.note(
         if is_safe { "times safe" } else { "times not safe or not known" },
         format_args!("{machine}: {:?}", health.doubt),
     );
-    for cid in settled.into_iter().filter(|_| is_safe && machine.is_member()) {
+    for cid in settled.into_iter().filter(|cid| is_safe && machine.is_member() && !replaced.contains(cid)) {
         if stored_pin(machine, &cid).is_none() {
             world.fail(format!("health is called safe by a peer that lacks a pin: {machine}, {cid}"));
         }
