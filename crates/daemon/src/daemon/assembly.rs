@@ -209,11 +209,9 @@ impl Assembly {
         node_metrics::register_all(
             &registry,
             "names",
-            &[(
-                "lapsing",
-                "Published names whose records are about to expire, or have expired",
-                |count| count,
-            )],
+            &[("lapsing", "Published names whose records are about to expire, or have expired", |count| {
+                count
+            })],
             move || lapsing.upgrade().map_or(0, |peer| peer.naming.lapsing()),
         )?;
         let drops = Drops { swarm: swarm.clone(), crdt: inbox, board: board.clone() };
