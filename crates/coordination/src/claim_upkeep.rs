@@ -208,7 +208,7 @@ impl ClaimUpkeep {
             }
             let can_size = row.is_some_and(|row| match &found.pin {
                 // Followers have no claims. If only they hold the pin, the writers read its blocks from them.
-                Some((pin, _)) if row.state == TrackedState::Remote => {
+                Some((pin, _)) if pin.is_remote_for(&self.roster.local) => {
                     let writers = writers.get_or_insert_with(|| self.roster.known_writers([]));
                     !pin.allocations.iter().any(|peer| writers.contains(peer))
                 }
