@@ -118,19 +118,21 @@ fn a_publication_that_was_left_waiting_can_be_cancelled_and_undoes_no_later_one(
 
 #[test]
 fn publishing_the_same_site_again_applies_its_factors_and_replaces_a_dead_holder() {
-    let quick = [("CLUSTER_MONITORPINGINTERVAL", "2s"), ("CLUSTER_DISK_METRICTTL", "4s")];
-    let first = ContentPeer::start(Node, &quick).unwrap();
-    let mut peers = vec![first.add_peer(Node, &quick).unwrap(), first.add_peer(Node, &quick).unwrap(), first];
-    script(&peers[2], &publish("one", "-r 1; ctl name edit blog -r 2; ctl publish blog public")).ok();
-    let cid = versions(&peers[2], "blog").remove(0).1;
-    let holder =
-        json(&peers[2], &format!("/allocations/{cid}"))["allocations"][1].as_str().unwrap().to_owned();
-    peers.retain(|peer| peer.peer.id() != holder);
-    let is_heard =
-        |metric: &str| json(&peers[0], &format!("/monitor/metrics/{metric}")).to_string().contains(&holder);
-    peers[0].until("the holder is silent", || Ok(!is_heard("ping") && !is_heard("freespace"))).unwrap();
-    script(&peers[0], &publish("one", "")).ok();
-    peers.iter().for_each(|peer| peer.until_pinned(&cid).unwrap());
+    let stays = ContentPeer::start(Node, &[]).unwrap();
+    let dies = stays
+        .add_peer(Node, &[("CLUSTER_MONITORPINGINTERVAL", "5s"), ("CLUSTER_DISK_METRICTTL", "10s")])
+        .unwrap();
+    script(&stays, &publish("one", "-r 1; ctl name edit blog -r 2; ctl publish blog public")).ok();
+    let (cid, dead) = (versions(&stays, "blog").remove(0).1, dies.peer.id().to_owned());
+    assert_eq!(json(&stays, &format!("/allocations/{cid}"))["replication_factor_min"], 2);
+    drop(dies);
+    let new = stays.add_peer(Node, &[]).unwrap();
+    for metric in ["ping", "freespace"] {
+        let has = |peer| json(&stays, &format!("/monitor/metrics/{metric}")).to_string().contains(peer);
+        stays.until("only the new peer is heard", || Ok(has(new.peer.id()) && !has(&dead))).unwrap();
+    }
+    script(&stays, &publish("one", "")).ok();
+    new.until_pinned(&cid).unwrap();
 }
 
 #[test]
