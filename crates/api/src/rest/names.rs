@@ -132,6 +132,9 @@ fn edit_in(head: &Parts) -> Result<NameEdit, RestError> {
 
 /// A new version lets an old one go.
 const CHANGING: &[Scopes] = &[Scopes::PIN, Scopes::UNPIN];
+/// The operations that need both.
+pub(super) const CHANGING_OPERATIONS: [&str; 6] =
+    ["editName", "listNameBlocks", "publish", "publishUpload", "rollBack", "follow"];
 
 fn reported(report: NameReport) -> Answer {
     Ok(object(StatusCode::OK, &Name::from(report)))

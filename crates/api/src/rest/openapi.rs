@@ -5,12 +5,13 @@ mod operation;
 mod operations;
 mod parameters;
 
+use super::names::CHANGING_OPERATIONS;
 use crate::server::{admission::Permission, routes::Endpoint};
 use schemars::{Schema, generate::SchemaSettings, transform::RecursiveTransform};
 use serde_json::{Value, json};
 
 const DESCRIPTION: &str = "The REST API of a cluster peer. It is compatible with that of Go IPFS Cluster, and adds to it. x-scopes \
-    lists the scopes of which a token needs one. x-tenants says whether a tenant's token \
+    lists the scopes of which a token needs one, unless it has all of x-scopes-together. x-tenants says whether a tenant's token \
     reaches only its own pins, gets the shared answer, or is refused. An answer with x-line-schema has one JSON object per line. Its trailer \
     X-Stream-Error reports errors; after one the list may be incomplete.";
 
@@ -56,6 +57,10 @@ pub(super) fn document<S>(table: &[Endpoint<S>]) -> Value {
         }
         match endpoint.permission {
             Permission::Open => described["security"] = json!([]),
+            _ if endpoint.operation.is_some_and(|id| CHANGING_OPERATIONS.contains(&id)) => {
+                described["x-scopes"] = json!(["admin"]);
+                described["x-scopes-together"] = json!(["pin", "unpin"]);
+            }
             Permission::AnyOf(scopes) => described["x-scopes"] = json!(scopes.names()),
         }
         paths[endpoint.path.replace("{*", "{")][endpoint.method.as_str().to_ascii_lowercase()] = described;

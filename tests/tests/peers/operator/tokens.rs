@@ -21,6 +21,7 @@ fn create(peer: &ContentPeer, scopes: &str) -> String {
 fn every_route_takes_exactly_the_scopes_that_it_declares() {
     let peer = ContentPeer::start(Kubo, &[]).unwrap();
     let tokens = SCOPES.map(|scope| (scope, create(&peer, scope)));
+    let both = create(&peer, "pin,unpin");
     let walk = |api, request: &str, needed: &[&str]| {
         for (scope, token) in &tokens {
             let is_allowed = *scope == "admin" || needed.contains(scope);
@@ -40,7 +41,13 @@ fn every_route_takes_exactly_the_scopes_that_it_declares() {
             assert!(method == "get" || path == "/token" || !needed.contains(&"read"), "{method} {path}");
             assert!(method != "delete" || !needed.contains(&"pin"), "{method} {path}");
             let path = path.replace(['{', '}'], "");
-            walk(REST, &format!("{} {path}?follow=false&cid=bafkqaaa", method.to_uppercase()), &needed);
+            // The wrong `keep` ends the request after its scopes are checked, and before any lookup.
+            let followed = if path == "/follows" { "&path=/ipns/site.example&keep=0" } else { "" };
+            let request = format!("{} {path}?follow=false&cid=bafkqaaa{followed}", method.to_uppercase());
+            walk(REST, &request, &needed);
+            if operation["x-scopes-together"].is_array() {
+                assert_ne!(send(&peer, REST, &both, &request).status, 403, "{request}");
+            }
         }
     }
     walk(REST, "GET /audit", &[]);
@@ -124,6 +131,8 @@ fn every_command_works_with_the_least_scope_that_the_manual_gives() {
         health | alerts; health | crdt; health | bandwidth; rebalance --dry-run |; pin rm | --wait CID; pin ls | --removed
         pin restore | CID; pin rm | bafkqaaa; pin restore --since | 1h; token | create --scope read new; token | ls
         token | revoke new; tenant | create acme; tenant | edit --max-pins 1 acme; tenant | suspend acme; tenant | resume acme
+        publish | blog file; name edit | --keep 2 blog; name rollback | blog 1; name ls |; name history | blog; files ls |
+        name export | -o key blog; name rm | --force blog; name import | blog key
         tenant ls |; tenant usage |; tenant | rm acme; peers invite |; peers drain | --wait second; peers undrain | second; peers add | second
         repair | pause; repair | resume; rebalance | --wait; history prune | --dry-run; ipfs gc |
         peers rm | --forget second";
