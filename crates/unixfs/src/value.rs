@@ -163,6 +163,11 @@ mod tests {
 
     #[test]
     fn depth_values_and_output_are_limited() {
+        // The gate does not optimise this test program, so the deepest document needs more than the usual stack.
+        std::thread::Builder::new().stack_size(64 << 20).spawn(check_limits).unwrap().join().unwrap();
+    }
+
+    fn check_limits() {
         let nested = |depth, inner: &str| ["[".repeat(depth), "]".repeat(depth)].join(inner).into_bytes();
         let deepest = Value::decode(DAG_JSON, &nested(MAX_DEPTH, "0")).unwrap().encode(DAG_CBOR).unwrap();
         assert_eq!(Value::decode(DAG_CBOR, &deepest).unwrap().encode(DAG_JSON), Ok(nested(MAX_DEPTH, "0")));
