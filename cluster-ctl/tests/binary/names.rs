@@ -48,7 +48,12 @@ async fn a_read_error_aborts_the_upload() {
     fs::write(site.path().join("a"), large).unwrap();
     fs::write(&last, "z").unwrap();
     let (report, mut is_whole) = tokio::sync::mpsc::channel(1);
-    let upload = move |body: Body| async move {
+        let upload = move |mut body: Body| async move {
+        // The request begins before the folder is listed. Bytes of the first file show that it is.
+        let mut bytes = 0;
+        while bytes < 64 << 10 {
+            bytes += body.frame().await.unwrap().unwrap().into_data().unwrap().len();
+        }
         fs::remove_file(last).unwrap();
         // The handler may be dropped with its connection.
         tokio::spawn(async move { report.send(body.collect().await.is_ok()).await }).await.unwrap().unwrap();
