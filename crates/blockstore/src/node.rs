@@ -190,7 +190,11 @@ impl ContentBlocks for Node {
     }
 
     fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<()>> {
-        Box::pin(self.store_upload(messages))
+        Box::pin(self.store_upload(messages, Durability::Flushed))
+    }
+
+    fn upload_unpinned(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<()>> {
+        Box::pin(self.store_upload(messages, Durability::Lazy))
     }
 }
 

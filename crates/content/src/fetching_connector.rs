@@ -320,6 +320,13 @@ impl ContentBlocks for FetchingConnector {
     fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<(), IpfsError>> {
         Box::pin(self.pieces.upload(messages))
     }
+
+    fn upload_unpinned(
+        &self,
+        messages: BoxStream<'static, UploadMessage>,
+    ) -> BoxFuture<'_, Result<(), IpfsError>> {
+        self.inner.upload_unpinned(messages)
+    }
 }
 
 impl IpfsConnector for FetchingConnector {

@@ -1,10 +1,11 @@
 //! Stores a stream of blocks in batches.
 
 use super::Node;
-use crate::store::{Result, Upload};
+use crate::store::{BlockStore, Result, Upload};
 use cluster_core::ports::{
     BoxStream,
     content::{ContentBlock, UploadMessage, UploadRoots},
+    datastore::Durability,
     ipfs_connector::IpfsError,
 };
 use cluster_unixfs::cid_format::shorten;
@@ -24,10 +25,14 @@ const BATCH_TIME: Duration = Duration::from_millis(500);
 const AT_ONCE: usize = 2;
 
 impl Node {
-    pub(super) async fn store_upload(&self, messages: BoxStream<'static, UploadMessage>) -> Result<()> {
+    pub(super) async fn store_upload(
+        &self,
+        messages: BoxStream<'static, UploadMessage>,
+        index: Durability,
+    ) -> Result<()> {
         let upload = Arc::new(self.store.begin_upload());
         let (mut messages, mut roots) = (messages.fuse(), UploadRoots::default());
-        let mut storing = FuturesUnordered::new();
+        let (mut storing, mut last) = (FuturesUnordered::new(), Vec::new());
         while !messages.is_done() {
             let (mut batch, mut bytes) = (Vec::new(), 0);
             let mut time_is_up = std::pin::pin!(tokio::time::sleep(BATCH_TIME));
@@ -45,8 +50,11 @@ impl Node {
                     () = &mut time_is_up, if !batch.is_empty() => break,
                 }
             }
-            if !batch.is_empty() {
-                storing.push(self.store_batch(upload.clone(), batch.into()));
+            if messages.is_done() && storing.is_empty() {
+                // A small upload takes one turn on another thread, not two.
+                last = batch;
+            } else if !batch.is_empty() {
+                storing.push(self.store_batch(upload.clone(), batch.into(), |_, _| Ok(())));
             }
             if storing.len() >= AT_ONCE {
                 storing.try_next().await?;
@@ -54,19 +62,31 @@ impl Node {
         }
         storing.try_collect::<()>().await?;
         let roots = roots.finish()?;
-        self.write(move |store| store.end_upload(&upload, &roots)).await
+        let end = move |store: &BlockStore, upload: &Upload| store.end_upload(upload, &roots, index);
+        match last.is_empty() {
+            true => self.write(move |store| end(store, &upload)).await,
+            false => self.store_batch(upload, last.into(), end).await,
+        }
     }
 
-    /// Stores a batch, and collects garbage if it needs the space.
-    pub(super) async fn store_batch(&self, upload: Arc<Upload>, batch: Arc<[ContentBlock]>) -> Result<()> {
+    /// Stores a batch, and collects garbage if it needs the space. Calls `then` once it is stored.
+    pub(super) async fn store_batch(
+        &self,
+        upload: Arc<Upload>,
+        batch: Arc<[ContentBlock]>,
+        then: impl FnOnce(&BlockStore, &Upload) -> Result<()> + Clone + Send + 'static,
+    ) -> Result<()> {
         loop {
+            let then = then.clone();
             let (storing, batch, public) = (upload.clone(), batch.clone(), self.public_host());
             let put = self.write(move |store| {
-                let need = store.put(&storing, &batch)?;
-                if let Some(host) = public.filter(|_| need.is_none()) {
+                if let Some(need) = store.put(&storing, &batch)? {
+                    return Ok(Some(need));
+                }
+                if let Some(host) = public {
                     host.on_stored(&batch.iter().filter_map(|block| shorten(&block.cid)).collect::<Vec<_>>());
                 }
-                Ok(need)
+                then(store, &storing).map(|()| None)
             });
             let Some(need) = put.await? else {
                 return Ok(());

@@ -79,7 +79,9 @@ impl BlockStore {
         let failed = |error| file_failed(&path, &error);
         let mut scan = Scan::open(&path, part).map_err(failed)?;
         let (mut batch, mut new, stamp) = (Batch::new(), HashSet::new(), self.due.stamp());
+        let mut found = Vec::new();
         while let Some(Record { offset, key, block }) = scan.next_record().map_err(failed)? {
+            found.push(key.to_vec());
             if new.contains(key) {
                 continue;
             }
@@ -95,8 +97,10 @@ impl BlockStore {
         }
         let (length, is_damaged) = scan.finish().map_err(failed)?;
         packs.grow(number, length);
-        // What a crash leaves after the end that the index knows was never part of a pin.
-        if is_damaged && meta_number(&*self.index, PINSET)?.is_none() {
+        if meta_number(&*self.index, PINSET)?.is_some() {
+            // What a crash leaves after the end that the index knows was never part of a pin. But a client may be about to pin it.
+            self.add_upload(&found, &mut batch);
+        } else if is_damaged {
             batch.put(META, READ_DAMAGE, []);
         }
         if !new.is_empty() && self.unknown_pins()?.is_none() {

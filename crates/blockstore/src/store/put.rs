@@ -3,11 +3,11 @@
 use super::{BlockStore, Result, ledger::Use, pack_file, rows, space::Need, uploads::Upload};
 use cluster_core::ports::{
     content::{ContentBlock, MAX_BLOCK},
-    datastore::Durability,
+    datastore::{Batch, Durability},
     ipfs_connector::IpfsError,
 };
 use cluster_unixfs::cid_format;
-use std::collections::HashSet;
+use std::{collections::HashSet, sync::atomic::Ordering::Relaxed};
 
 impl BlockStore {
     /// Verifies and stores `blocks`, and protects them as part of `upload`. They are durable once the upload has ended.
@@ -51,7 +51,9 @@ impl BlockStore {
         upload.forecast.lock().add(need);
         // The upload's row lists the stored blocks too.
         self.space.add_index_rows(keyed.len() - new.len());
-        let mut batch = upload.rows_of_batch(keyed.iter().map(|(key, _)| key.as_slice()));
+        upload.has_old_blocks.fetch_or(new.len() < keyed.len(), Relaxed);
+        let mut batch = Batch::new();
+        upload.add_rows(keyed.iter().map(|(key, _)| key.as_slice()), &mut batch);
         for (key, head, data) in new {
             packs.append(key, &head, data, Use::Held, &mut batch)?;
         }

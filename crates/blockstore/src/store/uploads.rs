@@ -14,7 +14,7 @@ use cluster_core::{
     pinset::RowWriter,
     ports::{
         Datastore,
-        datastore::{Batch, Cursor, Durability},
+        datastore::{Batch, Cursor, Durability, MAX_PAGE},
         ipfs_connector::IpfsError,
         kept_blocks::KeptStream,
     },
@@ -46,6 +46,8 @@ pub(crate) struct Upload {
     number: u64,
     batches: AtomicU64,
     is_complete: AtomicBool,
+    /// Whether it has found a block stored, which it has therefore not written to a pack.
+    pub(super) has_old_blocks: AtomicBool,
     pub(super) forecast: Mutex<Forecast>,
     running: Arc<Mutex<HashSet<u64>>>,
     aborted: Arc<Mutex<Vec<u64>>>,
@@ -68,22 +70,19 @@ impl Upload {
         *self.forecast.lock()
     }
 
-    /// Returns the rows that protect the blocks with `keys`.
-    pub(super) fn rows_of_batch<'a>(&self, keys: impl Iterator<Item = &'a [u8]>) -> Batch {
-        let mut batch = self.own_row(&[]);
+    /// Adds the rows that protect the blocks with `keys`.
+    pub(super) fn add_rows<'a>(&self, keys: impl Iterator<Item = &'a [u8]>, batch: &mut Batch) {
+        self.add_own_row(&[], batch);
         let key = [self.number, self.batches.fetch_add(1, Relaxed)].map(u64::to_be_bytes).concat();
         batch.put(UPLOADED, key, keys.fold(RowWriter::new(VERSION), RowWriter::bytes).finish());
-        batch
     }
 
-    fn own_row(&self, root: &[u8]) -> Batch {
-        let mut batch = Batch::new();
+    fn add_own_row(&self, root: &[u8], batch: &mut Batch) {
         batch.put(
             UPLOADS,
             self.number.to_be_bytes(),
             RowWriter::new(VERSION).int(cluster_runtime::now().0).bytes(root).finish(),
         );
-        batch
     }
 }
 
@@ -101,16 +100,30 @@ impl BlockStore {
         let number = self.uploads.next_number.fetch_add(1, Relaxed);
         self.uploads.running.lock().insert(number);
         let (running, aborted) = (self.uploads.running.clone(), self.uploads.aborted.clone());
-        let (batches, forecast) = Default::default();
-        Upload { number, batches, is_complete: false.into(), forecast, running, aborted }
+        let (batches, is_complete, has_old_blocks, forecast) = Default::default();
+        Upload { number, batches, is_complete, has_old_blocks, forecast, running, aborted }
+    }
+
+    /// Adds an ended upload of the blocks with `keys` to `batch`.
+    pub(super) fn add_upload(&self, keys: &[Vec<u8>], batch: &mut Batch) {
+        let upload = self.begin_upload();
+        upload.is_complete.store(true, Relaxed);
+        for keys in keys.chunks(MAX_PAGE) {
+            upload.add_rows(keys.iter().map(Vec::as_slice), batch);
+        }
     }
 
     /// Makes the upload durable, and notes its last root. A pin of that root releases it, if it holds all its blocks.
-    pub(crate) fn end_upload(&self, upload: &Upload, roots: &[LongCid]) -> Result<()> {
+    ///
+    /// The `index` may be lazy, because the packs are synced, and a start protects the blocks that it finds only there.
+    pub(crate) fn end_upload(&self, upload: &Upload, roots: &[LongCid], index: Durability) -> Result<()> {
         let root = roots.last().map(rows::key_of).ok_or(IpfsError::NoBlocks)?;
-        let mut batch = upload.own_row(&root);
+        let mut batch = Batch::new();
+        upload.add_own_row(&root, &mut batch);
         batch.put(UPLOADS_BY_ROOT, root_key(&root, upload.number), []);
-        self.commit(batch, Durability::Flushed)?;
+        let index = if upload.has_old_blocks.load(Relaxed) { Durability::Flushed } else { index };
+        self.commit(batch, index)?;
+        self.due.needs_sync.fetch_or(index == Durability::Lazy, Relaxed);
         self.check_batches(upload)?;
         upload.is_complete.store(true, Relaxed);
         Ok(())

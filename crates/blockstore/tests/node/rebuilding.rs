@@ -4,9 +4,12 @@ use super::{collect, damage, file, is_pinned, is_whole, open, packs, try_open};
 use cluster_blockstore::Node;
 use cluster_core::{
     PinDepth,
-    ports::{IpfsConnector, KeptBlocks, ipfs_connector::IpfsPinStatus},
+    ports::{
+        ContentBlocks, IpfsConnector, KeptBlocks, content::UploadMessage, ipfs_connector::IpfsPinStatus,
+    },
 };
 use cluster_testkit::content::{FileBlocks, pin};
+use futures_util::{StreamExt, stream};
 use std::{
     fs,
     io::Write,
@@ -46,6 +49,29 @@ async fn adopt(node: &Node, files: &[&FileBlocks]) {
 async fn assert_collects_nothing(node: &Node) {
     let refused = collect(node).await.unwrap_err().to_string();
     assert!(refused.contains("its index was built again"), "{refused}");
+}
+
+#[tokio::test]
+async fn unpinned_blocks_stay_protected_if_a_crash_takes_them_out_of_the_index() {
+    let folder = tempfile::tempdir().unwrap();
+    let [index, before] = ["index", "before"].map(|name| folder.path().join(name));
+    let (node, put) = (open(folder.path()), file(1, 3));
+    adopt(&node, &[]).await;
+    node.close().unwrap();
+    drop(node);
+    copy(&index, &before);
+    let node = open(folder.path());
+    node.upload_unpinned(stream::iter(put.blocks.clone()).map(UploadMessage::Block).boxed()).await.unwrap();
+    node.close().unwrap();
+    drop(node);
+    copy(&before, &index);
+
+    let node = open(folder.path());
+    adopt(&node, &[]).await;
+    assert_eq!(collect(&node).await.unwrap(), 0);
+    assert!(is_whole(&node, &put).await);
+    node.release(&node.ended().await.unwrap()[0]).await.unwrap();
+    assert_eq!(collect(&node).await.unwrap(), put.blocks.len());
 }
 
 #[tokio::test]

@@ -117,6 +117,15 @@ pub trait ContentBlocks: Send + Sync + 'static {
     /// garbage collection until they are [released](super::KeptBlocks). An upload without blocks is an error.
     fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<(), IpfsError>>;
 
+    /// Like `upload`, for blocks that no pin is about to need. It may save a sync: they survive a crash, but not a write to the
+    /// disk that fails in the next moment.
+    fn upload_unpinned(
+        &self,
+        messages: BoxStream<'static, UploadMessage>,
+    ) -> BoxFuture<'_, Result<(), IpfsError>> {
+        self.upload(messages)
+    }
+
     /// Uploads blocks of which the last is the root.
     fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), IpfsError>> {
         self.upload(blocks.map(UploadMessage::Block).boxed())

@@ -84,7 +84,7 @@ fn hash(request: &Request, option: &str) -> Result<HashFunction, CallError> {
 async fn put(request: &Request, recipe: Recipe) -> Result<Vec<(LongCid, usize)>, CallError> {
     let (wish, is_pinned) = (request.service.wish_to_keep(&request.head)?, request.is_on(&["pin"])?);
     let max_file = if recipe.input.is_some() { MAX_ENCODED } else { MAX_BLOCK };
-    let (stored, roots) = store(request, |mut storing| async move {
+    let (stored, roots) = store(request, is_pinned, |mut storing| async move {
         let (mut stored, mut roots) = (Vec::new(), Vec::new());
         while storing.next_file().await? {
             let (mut file, mut turn) = (Vec::new(), None);

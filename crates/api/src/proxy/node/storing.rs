@@ -48,6 +48,7 @@ pub(super) struct Storing<'a> {
 /// Runs `work`, and returns when its blocks are on disk. If it fails, they are garbage at once.
 pub(super) async fn store<'a, T, F>(
     request: &'a Request,
+    may_be_pinned: bool,
     work: impl FnOnce(Storing<'a>) -> F,
 ) -> Result<T, CallError>
 where
@@ -61,12 +62,10 @@ where
     let reservation = cluster_for(head, &service.cluster).own_claims().map(|claims| claims.reserve());
     let (node, mut messages) = mpsc::channel(BLOCKS_AHEAD);
     let stored = async {
-        match request
-            .content
-            .local
-            .upload(stream::poll_fn(move |context| messages.poll_recv(context)).boxed())
-            .await
-        {
+        let (local, messages) =
+            (&request.content.local, stream::poll_fn(move |context| messages.poll_recv(context)).boxed());
+        let upload = if may_be_pinned { local.upload(messages) } else { local.upload_unpinned(messages) };
+        match upload.await {
             Ok(()) | Err(IpfsError::NoBlocks) => Ok(()),
             Err(error) => Err(error.into()),
         }
