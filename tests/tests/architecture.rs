@@ -28,7 +28,8 @@ const MAP: &[(&str, &[&str])] = &[
     (
         "state",
         &[
-            "client",
+                        "files",
+"client",
             "names",
             "unixfs",
             "config",

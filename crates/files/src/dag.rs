@@ -12,6 +12,7 @@ use cluster_core::{
 use cluster_unixfs::{
     Link, LongCid, cid_format,
     links::{entries, stated_size},
+    read::{FolderEntry, FolderReader, Step},
 };
 use futures_util::future::try_join_all;
 use std::{
@@ -24,6 +25,9 @@ use std::{
 const BATCH: (usize, usize) = (4 << 20, 4096);
 /// How many decoded nodes are remembered. A command passes its path more than once.
 const REMEMBERED: usize = 8;
+/// How many shards may come between two entries. A sound folder has no more than it has levels.
+const MAX_EMPTY_SHARDS: usize = 64;
+
 const FETCHED_AT_ONCE: usize = 16;
 /// The most links that may wait to be fetched, and the most blocks that are told apart. Each limit takes about 300 MB.
 const MAX_FETCHED: (usize, usize) = (1_000_000, 28_000_000);
@@ -84,6 +88,22 @@ impl Dag {
         self.recent.truncate(REMEMBERED - 1);
         self.recent.push_front(loaded.clone());
         Ok(loaded)
+    }
+
+    /// Reads on in a folder.
+    ///
+    /// # Errors
+    /// If a block of it is missing or invalid.
+    pub async fn next_entry(&self, folder: &mut FolderReader) -> Result<Option<FolderEntry>> {
+        for _ in 0..MAX_EMPTY_SHARDS {
+            match folder.step()? {
+                Step::Need(cid) => folder.supply(self.block(&cid).await?)?,
+                Step::Ready(entry) if entry.name.is_empty() => return Err(Refused("an entry has no name")),
+                Step::Ready(entry) => return Ok(Some(entry)),
+                Step::End => return Ok(None),
+            }
+        }
+        Err(Refused("the folder has too many empty shards"))
     }
 
     /// Reads a node that is about to be replaced.

@@ -21,10 +21,10 @@ async fn edit(bytes: &[u8]) -> Result<()> {
     let (link, node) = tree.dag.load(&cid).await?;
     let _ = tree.dag.fetch(&cid, true).await;
     if node.is_folder() {
-        tree.merge(link).await?;
+        tree.merge(link, None).await?;
         tree.make_folder(&"/a/b".parse()?, format, true).await?;
         tree.rename(&"/a".parse()?, &"/c".parse()?).await?;
-        return tree.merge(link).await;
+        return tree.merge(link, None).await;
     }
     for (offset, truncates) in [(node.size(), false), (node.size() / 2, false), (1, true)] {
         let mut file =

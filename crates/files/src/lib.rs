@@ -10,8 +10,8 @@ mod folder;
 mod format;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
-#[cfg(any(test, feature = "fuzzing"))]
 mod memory;
+mod merge;
 mod node;
 mod path;
 mod shard;
@@ -24,6 +24,7 @@ pub use dag::{Dag, Source};
 pub use error::FilesError;
 pub use file_edit::FileEdit;
 pub use format::Format;
+pub use memory::Memory;
 pub use node::Node;
 pub use path::FilePath;
 pub use tree::{Tree, is_empty_root};

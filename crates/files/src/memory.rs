@@ -1,6 +1,6 @@
-//! A file system in memory, for tests and the fuzzer.
+//! A file system in memory.
 
-use crate::{Dag, FilesError};
+use crate::{Dag, Source};
 use bytes::Bytes;
 use cluster_core::{
     Cid,
@@ -13,8 +13,9 @@ use cluster_unixfs::LongCid;
 use parking_lot::Mutex;
 use std::{collections::HashMap, future::ready, sync::Arc};
 
+/// Keeps the blocks that commands write.
 #[derive(Clone, Default)]
-pub(crate) struct Memory(pub(crate) Arc<Mutex<Stored>>);
+pub struct Memory(pub(crate) Arc<Mutex<Stored>>);
 
 #[derive(Default)]
 pub(crate) struct Stored {
@@ -25,12 +26,23 @@ pub(crate) struct Stored {
 }
 
 impl Memory {
+    #[cfg(any(test, feature = "fuzzing"))]
     pub(crate) fn dag(&self) -> Dag {
+        self.over(Box::new(|_| Box::pin(ready(Err(crate::FilesError::Refused("no such block"))))))
+    }
+
+    /// Returns the blocks that were written.
+    pub fn take(&self) -> HashMap<LongCid, Bytes> {
+        std::mem::take(&mut self.0.lock().blocks)
+    }
+
+    /// Makes a DAG that writes here, and reads all other blocks from `below`.
+    pub fn over(&self, below: Source) -> Dag {
         let stored = self.0.clone();
         let source = move |cid| {
             let mut stored = stored.lock();
             stored.cost[0] += 1;
-            Box::pin(ready(stored.blocks.get(&cid).cloned().ok_or(FilesError::Refused("no such block")))) as _
+            stored.blocks.get(&cid).cloned().map_or_else(|| below(cid), |block| Box::pin(ready(Ok(block))))
         };
         Dag::new(Box::new(source), Some(Box::new(self.clone())))
     }

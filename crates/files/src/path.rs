@@ -40,7 +40,11 @@ impl FilePath {
         if self.means_folder() { self.join(name) } else { Ok(self.clone()) }
     }
 
-    pub(crate) fn join(&self, name: &str) -> Result<Self> {
+    /// Returns the path of an entry of this folder.
+    ///
+    /// # Errors
+    /// If it is too long.
+    pub fn join(&self, name: &str) -> Result<Self> {
         format!("{self}/{name}").parse()
     }
 }

@@ -2,20 +2,17 @@
 
 use crate::{
     Dag, FilePath,
-    FilesError::{Clash, Exists, Missing, NoFolder, Refused, Taken, ThroughFile},
+    FilesError::{Exists, Missing, NoFolder, Refused, Taken, ThroughFile},
     Format, Node, Result, folder,
+    merge::Merge,
 };
 use cluster_core::{Cid, ports::datastore::Durability};
 use cluster_unixfs::{
     Attributes, Link, LongCid,
     cid_format::{lengthen, shorten},
     node::Kind,
-    read::{FolderReader, Step},
 };
 use std::sync::Arc;
-
-/// The most entries that are merged into a folder that is not empty.
-const MAX_MERGED: usize = 100_000;
 
 /// One state of a file system. After a method has failed, it must not be committed.
 pub struct Tree {
@@ -182,28 +179,16 @@ impl Tree {
     }
 
     /// Adds the entries of a [fetched](Dag::fetch) folder to the top folder. An empty file system becomes that folder.
-    pub async fn merge(&mut self, other: Link) -> Result<()> {
+    /// If an `earlier` state of it was merged before, only what has changed since counts.
+    pub async fn merge(&mut self, other: Link, earlier: Option<LongCid>) -> Result<()> {
         if !self.dag.load(&other.cid).await?.1.is_folder() {
             return Err(NoFolder(other.cid.to_string()));
         }
-        let mut top = self.dag.take(&self.root).await?;
-        if top.entries.is_empty() || other.cid == self.root {
-            return self.set(&FilePath::default(), Some(other), None).await;
-        }
-        let mut reader = FolderReader::new(&other.cid);
-        // Reading a shard is a step too.
-        for _ in 0..2 * MAX_MERGED {
-            match reader.step()? {
-                Step::Need(cid) => reader.supply(self.dag.block(&cid).await?)?,
-                Step::Ready(entry) if entry.name.is_empty() => return Err(Refused("an entry has no name")),
-                Step::Ready(entry) => match folder::find(&mut self.dag, &top, &entry.name).await? {
-                    Some(cid) if cid == entry.link.cid => {}
-                    Some(_) => return Err(Clash(String::from_utf8_lossy(&entry.name).into_owned())),
-                    None => folder::set(&mut self.dag, &mut top, &entry.name, Some(&entry.link)).await?,
-                },
-                Step::End => return self.replace(&FilePath::default(), top).await,
-            }
-        }
-        Err(Refused("the folder has too many entries to be merged: use `ipfs files cp`"))
+        let top = self.dag.take(&self.root).await?;
+        let merged = match (top.entries.is_empty() && earlier.is_none()) || other.cid == self.root {
+            true => other,
+            false => Merge::new(&mut self.dag).folder(top, other.cid, earlier).await?,
+        };
+        self.set(&FilePath::default(), Some(merged), None).await
     }
 }

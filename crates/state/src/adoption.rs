@@ -4,6 +4,7 @@
 
 mod copier;
 mod error;
+mod files;
 mod folder;
 mod journal;
 mod names;
@@ -14,9 +15,8 @@ pub use error::AdoptError;
 pub use peer_id::adopted_key;
 
 use crate::online_export::ApiAddress;
-use cluster_client::{CertificateCheck, Client, ClientError, Credentials, FilesSource, Host};
+use cluster_client::{CertificateCheck, Client, ClientError, Credentials, Host};
 use cluster_config::{Config, Environment};
-use cluster_core::{PinMode, parse_cid};
 use cluster_kubo::{Kubo, NamedPin};
 use cluster_runtime::say;
 use copier::Copier;
@@ -27,6 +27,7 @@ use std::{
     cell::Cell,
     fmt::Display,
     path::{Path, PathBuf},
+    sync::Arc,
     time::Duration,
 };
 
@@ -57,7 +58,7 @@ struct Holdings {
 
 struct Adoption<'a> {
     options: &'a AdoptOptions,
-    kubo: &'a Kubo,
+    kubo: &'a Arc<Kubo>,
     peer: &'a Client,
     copier: Copier<'a>,
     journal: Journal,
@@ -87,7 +88,7 @@ pub fn adopt(
         tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(AdoptError::Runtime)?;
     runtime.block_on(Box::pin(async {
         let (kubo, peer) =
-            (&folder.connect(options.api.as_deref()).await?, &connect(config, environment).await?);
+            (&Arc::new(folder.connect(options.api.as_deref()).await?), &connect(config, environment).await?);
         let (copier, journal) =
             (Copier::new(kubo, (!options.dry_run).then_some(peer)), Journal::open(base, folder.id)?);
         Box::pin(
@@ -164,24 +165,6 @@ impl Adoption<'_> {
             files: self.kubo.files_root().await?,
             keys: folder.keys(self.kubo).await?,
         })
-    }
-
-    async fn adopt_files(&self, root: &str, id: &str) -> Result<(), AdoptError> {
-        let done = format!("files {root}");
-        let pin = NamedPin {
-            cid: root.to_owned(),
-            name: "the file system of Kubo".to_owned(),
-            mode: PinMode::Recursive,
-        };
-        if !self.journal.has(&done)
-            && self.hold_for_a_while(&pin, id).await?
-            && let Ok(cid) = parse_cid(root)
-            && self.unless_refused(&pin.name, self.peer.take_files(FilesSource::Root(cid)).await)?.is_some()
-        {
-            self.journal.note(&[done])?;
-            say!("adopted the file system {root}.");
-        }
-        Ok(())
     }
 
     fn conclude(&self) -> Result<(), AdoptError> {

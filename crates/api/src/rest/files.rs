@@ -19,9 +19,11 @@ pub(crate) async fn list_files(Cluster(api): Cluster, head: Parts) -> Answer {
 pub(crate) async fn post_files(Cluster(api): Cluster, head: Parts) -> Answer {
     let (owner, query) =
         (tenant_meant(&head)?.unwrap_or_else(Owner::operator), Query::parse(head.uri.query()));
-    let source = match (query.get("from"), query.get("root")) {
-        (Some(peer), None) => FilesSource::Peer(parse_peer_id(peer).map_err(bad_request)?),
-        (None, Some(cid)) => FilesSource::Root(parse_cid(cid).map_err(bad_request)?),
+    let cid = |name| query.get(name).map(parse_cid).transpose().map_err(bad_request);
+    let source = match (query.get("from"), cid("root")?, cid("since")?) {
+        (Some(peer), None, None) => FilesSource::Peer(parse_peer_id(peer).map_err(bad_request)?),
+        (None, Some(root), None) => FilesSource::Root(root),
+        (None, Some(root), Some(since)) => FilesSource::Changes { root, since },
         _ => return Err(bad_request("give either from=<peer ID> or root=<CID>")),
     };
     let root = api.files()?.take(owner, source).await?;

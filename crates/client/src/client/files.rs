@@ -31,14 +31,13 @@ impl Client {
         tenant: Option<&str>,
         source: FilesSource,
     ) -> Result<Resolved, ClientError> {
-        let (name, value) = match source {
-            FilesSource::Root(cid) => ("root", cid.to_string()),
-            FilesSource::Peer(peer) => ("from", peer.to_string()),
+        let (from, root, since) = match source {
+            FilesSource::Peer(peer) => (Some(peer), None, None),
+            FilesSource::Root(root) => (None, Some(root), None),
+            FilesSource::Changes { root, since } => (None, Some(root), Some(since)),
         };
-        self.object(
-            Call::new(Method::POST, "/files").query([(name, value.as_str())]).optional("tenant", tenant),
-        )
-        .await
+        let call = Call::new(Method::POST, "/files").optional("tenant", tenant);
+        self.object(call.optional("from", from).optional("root", root).optional("since", since)).await
     }
 
     /// Unpins the file system of a peer that is gone (`DELETE /files/{peer}`).

@@ -42,6 +42,8 @@ pub(super) struct Progress {
     changed: Option<Instant>,
     claimed: Option<Instant>,
     next_look: Option<Instant>,
+    /// Whether a change has got its copies since the start.
+    has_settled: bool,
     /// Why copies do not come.
     problem: Option<String>,
 }
@@ -49,6 +51,11 @@ pub(super) struct Progress {
 impl Progress {
     pub(super) fn on_change(&mut self) {
         (self.changed, self.next_look) = (Some(Instant::now()), None);
+    }
+
+    /// Returns whether this is the first change since the start that has got its copies.
+    fn on_settled(&mut self) -> bool {
+        self.claimed.is_some() && !std::mem::replace(&mut self.has_settled, true)
     }
 
     fn may_claim(&self, is_copying: bool) -> bool {
@@ -150,6 +157,9 @@ impl FileSystems {
             self.keep_only(system, &root, kept).await?;
         }
         system.state.lock().progress.settled = is_settled.then_some(root.changed);
+        if is_settled && system.state.lock().progress.on_settled() {
+            self.warn_of_other_roots(system).await?;
+        }
         if is_claimed {
             let mut state = system.state.lock();
             if state.root.as_ref().is_some_and(|now| now.changed == root.changed) {

@@ -103,14 +103,28 @@ impl FileSystems {
         Ok(())
     }
 
+    /// Logs the roots of this peer that its file system does not go on from: they arrived after a client had written to it.
+    pub(super) async fn warn_of_other_roots(&self, system: &System) -> Result<(), ApiError> {
+        let (owner, in_use) = (&system.owner, system.root().map(|root| root.claims).unwrap_or_default());
+        for ClaimedRoot { cid, changed, .. } in
+            self.claimed(Some(owner.clone()), Some(self.naming.roster.local)).await?
+        {
+            if !in_use.contains(&(cid, changed.0)) {
+                tracing::warn!(target: "cluster", tenant = %owner, %cid, "the cluster has another root of this peer's file system; `cluster-ctl files take --root` brings its files back");
+            }
+        }
+        Ok(())
+    }
+
     pub(super) async fn take_over(&self, owner: Owner, source: FilesSource) -> Result<Cid, ApiError> {
         self.naming.tables.get_all_rows().await;
         let roots = self.claimed(Some(owner.clone()), None).await?;
-        let (cid, earlier) = match source {
-            FilesSource::Root(cid) => (cid, None),
+        let (cid, earlier, since) = match source {
+            FilesSource::Root(cid) => (cid, None, None),
+            FilesSource::Changes { root, since } => (root, None, Some(lengthen(&since))),
             FilesSource::Peer(peer) => {
                 let mut its = roots.iter().filter(|root| root.peer == peer).map(|root| root.cid);
-                (its.next_back().ok_or_else(|| has_none(peer))?, its.next_back())
+                (its.next_back().ok_or_else(|| has_none(peer))?, its.next_back(), None)
             }
         };
         let paid = roots
@@ -122,7 +136,7 @@ impl FileSystems {
         let taken = Box::pin(async move {
             let folder = dag.fetch(&lengthen(&cid), is_charged).await?;
             let mut tree = Tree::lock(dag).await?;
-            tree.merge(folder).await?;
+            tree.merge(folder, since).await?;
             tree.commit(Durability::Flushed).await
         });
         taken.await.map_err(|error| match (error, earlier) {

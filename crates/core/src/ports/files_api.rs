@@ -25,6 +25,13 @@ pub struct ClaimedRoot {
 pub enum FilesSource {
     /// A folder.
     Root(Cid),
+    /// What is new or changed in a folder.
+    Changes {
+        /// The folder.
+        root: Cid,
+        /// An earlier state of it, which was taken before.
+        since: Cid,
+    },
     /// The newest root that the same owner has from this peer.
     Peer(PeerId),
 }

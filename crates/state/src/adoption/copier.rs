@@ -35,6 +35,8 @@ pub(super) struct Copier<'a> {
     peer: Option<&'a Client>,
     /// The copied blocks by a hash of their CIDs, each with whether it is known to have no links.
     seen: RefCell<HashMap<[u8; 32], bool>>,
+    /// The blocks that were made here, and that Kubo lacks.
+    pub(super) made: RefCell<HashMap<LongCid, Block>>,
     bytes: Cell<u64>,
     batch: RefCell<Vec<u8>>,
     told: Cell<Instant>,
@@ -54,6 +56,17 @@ impl fmt::Display for Loss {
     }
 }
 
+/// Reads a block, or says what is wrong with it.
+pub(super) async fn verified(kubo: &Kubo, cid: LongCid) -> Result<Result<Block, &'static str>, IpfsError> {
+    Ok(match kubo.get_block(cid).await {
+        Ok(Some(data)) if cid_format::matches(&cid, &data) == Some(true) => Ok(Block { cid, data }),
+        Ok(Some(_)) => Err("is damaged"),
+        Ok(None) => Err("is lost"),
+        Err(IpfsError::BadAnswer { .. }) => Err("is too large for the node"),
+        Err(error) => return Err(error),
+    })
+}
+
 fn fingerprint(cid: &LongCid) -> [u8; 32] {
     access::hash(&LongCid::new_v1(cid.codec(), *cid.hash()).to_bytes())
 }
@@ -64,6 +77,7 @@ impl<'a> Copier<'a> {
             kubo,
             peer,
             seen: RefCell::default(),
+            made: RefCell::default(),
             bytes: 0.into(),
             batch: RefCell::default(),
             told: Instant::now().into(),
@@ -107,13 +121,10 @@ impl<'a> Copier<'a> {
     }
 
     async fn read(&self, cid: LongCid) -> Result<Result<Block, &'static str>, IpfsError> {
-        Ok(match self.kubo.get_block(cid).await {
-            Ok(Some(data)) if cid_format::matches(&cid, &data) == Some(true) => Ok(Block { cid, data }),
-            Ok(Some(_)) => Err("is damaged"),
-            Ok(None) => Err("is lost"),
-            Err(IpfsError::BadAnswer { .. }) => Err("is too large for the node"),
-            Err(error) => return Err(error),
-        })
+        if let Some(block) = self.made.borrow().get(&cid) {
+            return Ok(Ok(block.clone()));
+        }
+        verified(self.kubo, cid).await
     }
 
     fn keep(&self, block: &Block) {

@@ -4,7 +4,7 @@ use super::error::{AdoptError, if_there};
 use cluster_core::PeerId;
 use cluster_runtime::PRIVATE;
 use std::{
-    collections::HashSet,
+    collections::HashMap,
     fs::{self, File},
     io::Write,
     os::unix::fs::OpenOptionsExt,
@@ -13,19 +13,29 @@ use std::{
 
 pub(super) struct Journal {
     pub(super) path: PathBuf,
-    earlier: HashSet<String>,
+    /// Each step with the number of its last line.
+    earlier: HashMap<String, usize>,
 }
 
 impl Journal {
     pub(super) fn open(base: &Path, kubo: PeerId) -> Result<Self, AdoptError> {
         let path = base.join(format!("adopted-{kubo}"));
         let file = if_there(&path, fs::read(&path))?.unwrap_or_default();
-        Ok(Self { earlier: String::from_utf8_lossy(&file).lines().map(str::to_owned).collect(), path })
+        Ok(Self {
+            earlier: String::from_utf8_lossy(&file).lines().map(str::to_owned).zip(0..).collect(),
+            path,
+        })
     }
 
     /// Returns whether an earlier run has noted this step.
     pub(super) fn has(&self, step: &str) -> bool {
-        self.earlier.contains(step)
+        self.earlier.contains_key(step)
+    }
+
+    /// Returns the rest of the last step that begins with `start`.
+    pub(super) fn last(&self, start: &str) -> Option<&str> {
+        let steps = self.earlier.iter().filter_map(|(step, line)| Some((line, step.strip_prefix(start)?)));
+        Some(steps.max()?.1)
     }
 
     /// Notes steps that the peer has acknowledged. One that a crash takes out of the file is only made again.

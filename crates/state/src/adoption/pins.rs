@@ -21,8 +21,8 @@ const PAGE_TIME: Duration = Duration::from_secs(10);
 /// How many statuses fit into one request.
 const STATUSES: usize = 64;
 /// For how long holders may fail while no other pin gets its copies.
-const PATIENCE: Duration = Duration::from_mins(1);
-const POLL: Duration = Duration::from_millis(200);
+pub(super) const PATIENCE: Duration = Duration::from_mins(1);
+pub(super) const POLL: Duration = Duration::from_millis(200);
 
 #[derive(Clone, Copy, PartialEq)]
 enum Term {

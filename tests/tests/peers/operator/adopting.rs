@@ -97,7 +97,10 @@ fn moves_in(pins: usize) {
     let mut peer = ContentPeer::start(Node, &factors).unwrap();
     peer.limit += Duration::from_millis(20 * pins as u64);
     let (other, kubo) = (peer.add_peer(Node, &factors).unwrap(), filled_kubo(&peer, pins));
-    let folder = || run(&peer, "find kubo -type f -exec cksum {} + | sort");
+    // Kubo writes the files directly in `blocks` by itself, some seconds after its last change.
+    let folder = || {
+        run(&peer, "find kubo -regex 'kubo/blocks/[^/][^/][^/]+' -prune -o -type f -exec cksum {} + | sort")
+    };
     let cluster = || run(&peer, "ctl pin ls | sort; ctl name ls | wc -l; cat peer/adopted-* || true");
     let (before, empty) = (folder(), cluster());
 
@@ -158,6 +161,36 @@ fn a_kubo_is_adopted_despite_a_kill_and_read_through_another_peer() {
 #[ignore = "takes minutes: cargo adopt-kubo"]
 fn ten_thousand_pins_move_in() {
     moves_in(10_000);
+}
+
+#[test]
+fn intact_files_are_taken_and_a_later_run_brings_only_what_kubo_has_changed() {
+    let peer = ContentPeer::start(Node, &[]).unwrap();
+    run(&peer, "kubo init --profile=test");
+    let _kubo = start_kubo(&peer);
+    run(
+        &peer,
+        r#"for name in lost edited gone; do echo "$name content" | kubo files write -p -e /a/b/$name; done
+                mv $(grep -rl 'lost content' kubo/blocks) block"#,
+    );
+    let ran = Ran::of(&mut adopt(&peer, &[]));
+    ran.fails_with("(problems: 1)");
+    assert!(ran.out.contains(r#"cannot adopt "/a/b/lost""#), "{ran:?}");
+    assert_eq!(run(&peer, "ipfs files ls /a/b"), "edited\ngone");
+
+    run(
+        &peer,
+        "kubo block put block; echo newer | kubo files write -t /a/b/edited
+        ipfs files rm /a/b/gone; echo ours | ipfs files write -e /a/b/own",
+    );
+    assert!(Ran::of(&mut adopt(&peer, &[])).ok().contains(VERDICT));
+    let read = || run(&peer, "for name in $(ipfs files ls /a/b); do ipfs files read /a/b/$name; done");
+    assert_eq!(read(), "newer\nlost content\nours");
+
+    run(&peer, "for program in kubo ipfs; do echo $program | $program files write -t /a/b/edited; done");
+    let ran = Ran::of(&mut adopt(&peer, &[]));
+    assert!(ran.out.contains("/a/b/edited exists with other content"), "{ran:?}");
+    assert_eq!(read(), "ipfs\nlost content\nours");
 }
 
 #[test]

@@ -407,7 +407,7 @@ fn files() -> Vec<Operation> {
             .takes(&[TENANT])
             .json::<Vec<FilesRoot>>("The roots. The operator gets those of all tenants too."),
         operation("takeFiles", "Copy another file system into that of this peer")
-            .takes(&[FILES_FROM, FILES_ROOT, TENANT])
+            .takes(&[FILES_FROM, FILES_ROOT, FILES_SINCE, TENANT])
             .fails(&[404, 412])
             .json::<Resolved>("The new root."),
         operation("removeFiles", "Unpin the file system of a peer that is gone")

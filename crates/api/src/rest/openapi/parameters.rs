@@ -288,6 +288,8 @@ pub(super) const FOLLOWED: Parameter = Parameter {
 };
 pub(super) const FILES_FROM: Parameter = query("from", Text, "The ID of the peer whose files are taken.");
 pub(super) const FILES_ROOT: Parameter = query("root", Text, "The CID of a folder to take instead.");
+pub(super) const FILES_SINCE: Parameter =
+    query("since", Text, "An earlier `root`. Only what is new or changed since then is taken.");
 pub(super) const DOMAIN: Parameter = path("domain", Text, "Such as www.example.org.");
 pub(super) const KEEP: Parameter = query(
     "keep",
