@@ -40,6 +40,13 @@ pub enum Question {
     FindRecord(String),
     /// Has the stored record of a key announced. Answered with why that has failed or `null`, and only to trusted peers.
     AnnounceRecord(String),
+    /// Has a writer keep and share a record that a follower was sent. Answered with `null`.
+    KeepRecord {
+        /// Its key.
+        key: String,
+        /// The record, in Base64.
+        record: String,
+    },
     /// For another part of the peer: see [`Counterparts`](crate::Counterparts).
     Counterpart {
         /// Says which part.

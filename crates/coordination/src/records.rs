@@ -1,6 +1,8 @@
 //! The IPNS records that all peers serve: stores them, and finds them on the IPFS network (reference/names.md#ipns-records).
 
 mod announcing;
+mod serving;
+mod sharing;
 
 use std::{sync::Arc, time::Duration};
 
@@ -56,7 +58,13 @@ impl Records {
             true => kept.since(now()) < row.until.since(now()) / 2,
             false => record.is_newer_than(old),
         });
-        let replaced = old.filter(|(old, _)| old.sequence() < record.sequence());
+        let mut replaced = old.filter(|(old, _)| old.sequence() < record.sequence());
+        if let Some((old, _)) = &replaced
+            && self.is_followed(old).await?
+        {
+            // The gateways may still need it. `tidy` decides.
+            replaced = None;
+        }
         let deletion = replaced.map(|(old, _)| Write::delete::<tables::Records>(&row_key(&old)));
         let writes = deletion.into_iter().chain([Write::put::<tables::Records>(&row_key(record), &row)]);
         Ok(writes.filter(|_| is_news && row.until > now()).collect())
@@ -106,31 +114,35 @@ impl Records {
         Some(BASE64.encode(&self.routing.as_ref()?.find(key).await?))
     }
 
-    /// Passes on the records that this peer was sent, and deletes the rows that are outdated.
+    /// Deletes the rows that are outdated.
     pub(crate) async fn tidy(&self) -> Result<(), ApiError> {
-        // During an upgrade, a silent member of Raft may return with a release that knows no such rows.
-        let is_new = |member| self.roster.tables_of(&member).is_some_and(|known| known > 0);
-        let may_share = !self.roster.is_raft || self.roster.members().into_iter().all(is_new);
-        for record in self.resolver.given().into_iter().filter(|_| may_share) {
-            self.keep_alive(&record).await?;
-        }
         let mut cursor = read::records();
         while !cursor.is_done() && self.tables.is_first_writer() {
-            let rows;
-            (rows, cursor) = self
+            let outdated;
+            (outdated, cursor) = self
                 .pinset
                 .read(move |store| {
                     let (view, mut outdated) = (store.snapshot()?, Vec::new());
                     for (key, row) in read::next_records(&*view, &mut cursor, PAGE)? {
-                        if row.until <= now() || read::record(&*view, &key)?.as_ref() != Some(&row) {
-                            outdated.extend(IpnsRecord::stored(key, &row.bytes).as_ref().map(row_key));
+                        let is_over = row.until <= now();
+                        if (is_over || read::record(&*view, &key)?.as_ref() != Some(&row))
+                            && let Some(record) = IpnsRecord::stored(key, &row.bytes)
+                        {
+                            let deletion = stored::deletions::<tables::Records>(&*view, &[row_key(&record)])?;
+                            outdated.push((record, is_over, deletion));
                         }
                     }
-                    Ok((stored::deletions::<tables::Records>(&*view, &outdated)?, cursor))
+                    Ok((outdated, cursor))
                 })
                 .await?;
+            let mut rows = Vec::new();
+            for (record, is_over, deletion) in outdated {
+                if is_over || !self.is_still_served(&record).await? {
+                    rows.extend(deletion.iter().map(|(name, version)| (name.to_owned(), version.clone())));
+                }
+            }
             if !rows.is_empty() {
-                self.tables.consensus.change_tables(rows.into()).await?;
+                self.tables.consensus.change_tables(tables::Rows::from_iter(rows).into()).await?;
             }
         }
         Ok(())
@@ -144,12 +156,16 @@ impl ClusterNames for Records {
         })
     }
 
+    fn served(&self, newest: IpnsRecord) -> BoxFuture<'_, IpnsRecord> {
+        Box::pin(async move { self.stand_in_for(&newest).await.unwrap_or(newest) })
+    }
+
     fn assignment(&self, domain: &Domain) -> Option<Assignment> {
         self.roster.rows().get::<Domains>(&domain.to_string())
     }
 
     fn share(&self, record: IpnsRecord) -> BoxFuture<'_, ()> {
-        // If this fails, `tidy` does it.
-        Box::pin(async move { _ = self.keep_alive(&record).await })
+        // If this fails, `share_given` does it.
+        Box::pin(async move { _ = self.pass_on(&record).await })
     }
 }

@@ -43,21 +43,21 @@ pub enum RecordError {
     Expired,
 }
 
-/// Only `data` is signed. Fields 1 to 6 are of version 1.
+/// Only `data` is signed. Fields 1 to 6 are of version 1. Some readers need its numbers also where they are 0.
 #[derive(Clone, PartialEq, Message)]
 struct Entry {
     #[prost(bytes = "vec", tag = "1")]
     value: Vec<u8>,
     #[prost(bytes = "vec", tag = "2")]
     signature_v1: Vec<u8>,
-    #[prost(uint64, tag = "3")]
-    validity_type: u64,
+    #[prost(uint64, optional, tag = "3")]
+    validity_type: Option<u64>,
     #[prost(bytes = "vec", tag = "4")]
     validity: Vec<u8>,
-    #[prost(uint64, tag = "5")]
-    sequence: u64,
-    #[prost(uint64, tag = "6")]
-    ttl: u64,
+    #[prost(uint64, optional, tag = "5")]
+    sequence: Option<u64>,
+    #[prost(uint64, optional, tag = "6")]
+    ttl: Option<u64>,
     #[prost(bytes = "vec", tag = "7")]
     public_key: Vec<u8>,
     #[prost(bytes = "vec", tag = "8")]
@@ -84,12 +84,17 @@ fn as_bytes<S: Serializer>(bytes: &[u8], to: S) -> Result<S::Ok, S::Error> {
 }
 
 /// Makes a record of version 2 around any `data`.
+#[cfg(feature = "fuzzing")]
 pub(crate) fn signed(key: &Keypair, data: Vec<u8>) -> Vec<u8> {
+    entry_of(key, data).encode_to_vec()
+}
+
+fn entry_of(key: &Keypair, data: Vec<u8>) -> Entry {
     let signature = key.sign(&[SIGNED_PREFIX, &data].concat()).unwrap_or_default();
     // A short key is its own name.
     let public_key = Some(key.public().encode_protobuf())
         .filter(|public| public != key.public().to_peer_id().as_ref().digest());
-    Entry { public_key: public_key.unwrap_or_default(), signature, data, ..Entry::default() }.encode_to_vec()
+    Entry { public_key: public_key.unwrap_or_default(), signature, data, ..Entry::default() }
 }
 
 impl IpnsRecord {
@@ -125,7 +130,8 @@ impl IpnsRecord {
     fn of_entry(name: PeerId, bytes: &[u8], entry: &Entry) -> Result<Self, RecordError> {
         let data: Data<'_> =
             serde_ipld_dagcbor::from_slice(&entry.data).map_err(|_| RecordError::Malformed)?;
-        let Entry { ttl, ref value, sequence, ref validity, validity_type, .. } = *entry;
+        let Entry { value, validity, .. } = entry;
+        let (ttl, sequence, validity_type) = (entry.ttl(), entry.sequence(), entry.validity_type());
         let has_v1 = !value.is_empty() || !entry.signature_v1.is_empty();
         if has_v1 && data != (Data { ttl, value, sequence, validity, validity_type }) {
             return Err(RecordError::Inconsistent);
@@ -160,11 +166,20 @@ impl IpnsRecord {
         )
     }
 
-    /// Makes the bytes of a record. `valid_until` is in RFC 3339.
+    /// Makes the bytes of a record, for readers of both versions. `valid_until` is in RFC 3339.
     pub fn sign(key: &Keypair, value: &str, sequence: u64, valid_until: &str, ttl: Duration) -> Vec<u8> {
         let (value, validity, ttl) = (value.as_bytes(), valid_until.as_bytes(), ttl.as_nanos() as u64);
         let data = Data { ttl, value, sequence, validity, validity_type: 0 };
-        signed(key, serde_ipld_dagcbor::to_vec(&data).unwrap_or_default())
+        Entry {
+            value: value.to_vec(),
+            signature_v1: key.sign(&[value, validity, b"EOL"].concat()).unwrap_or_default(),
+            validity_type: Some(0),
+            validity: validity.to_vec(),
+            sequence: Some(sequence),
+            ttl: Some(ttl),
+            ..entry_of(key, serde_ipld_dagcbor::to_vec(&data).unwrap_or_default())
+        }
+        .encode_to_vec()
     }
 
     /// Returns whether this record replaces `other`, a record of the same name.

@@ -60,6 +60,13 @@ impl RecordStore {
         self.records.read().get(name).filter(|record| record.valid_until() > now).cloned()
     }
 
+    /// Returns whether this name would leave less than half of the room to others.
+    pub(crate) fn passes_half(&self, name: &PeerId, now: UnixMillis) -> bool {
+        let records = self.records.read();
+        let valid = records.values().filter(|record| record.valid_until() > now);
+        !records.contains_key(name) && valid.count() >= MAX_RECORDS / 2
+    }
+
     pub(crate) fn all(&self) -> Vec<IpnsRecord> {
         self.records.read().values().cloned().collect()
     }

@@ -31,10 +31,13 @@ pub trait ClusterNames: Send + Sync + 'static {
     /// Reads the newest record of a key from this peer's store.
     fn record(&self, key: PeerId) -> BoxFuture<'_, Option<IpnsRecord>>;
 
+    /// Returns the record to serve content by: `newest`, or an earlier one while only that one's content is complete.
+    fn served(&self, newest: IpnsRecord) -> BoxFuture<'_, IpnsRecord>;
+
     /// Returns which name is served under a domain. Does not block.
     fn assignment(&self, domain: &Domain) -> Option<Assignment>;
 
-    /// Passes a record on to the other peers, if this peer may.
+    /// Passes a record on to the other peers.
     fn share(&self, record: IpnsRecord) -> BoxFuture<'_, ()>;
 }
 
@@ -127,7 +130,13 @@ impl Resolver {
     /// # Errors
     /// When a name of the chain leads nowhere, or is denied.
     pub async fn resolve(&self, name: &IpnsName, path: &[u8]) -> Result<Resolved, NameError> {
-        self.resolve_with(name, path, &|key| Box::pin(self.record(key))).await
+        // Whoever asks strangers can also get the missing blocks from them.
+        let cluster = &self.cluster().filter(|_| !self.asks_strangers);
+        let find = |key| async move {
+            let newest = self.record(key).await?;
+            Ok(if let Some(cluster) = cluster { cluster.served(newest).await } else { newest })
+        };
+        self.resolve_with(name, path, &|key| Box::pin(find(key))).await
     }
 
     /// Like [`Resolver::resolve`], with the caller's own way to find records.
@@ -259,6 +268,17 @@ impl Resolver {
             cluster.share(record).await;
         }
         Ok(())
+    }
+
+    /// Like [`Resolver::keep`], for a record that a follower was sent. Anybody may be a follower, so these get only half the room.
+    ///
+    /// # Errors
+    /// The same.
+    pub async fn keep_for_follower(&self, record: IpnsRecord) -> Result<(), KeepError> {
+        if self.sources.records.passes_half(&record.name(), now()) {
+            return Err(KeepError::Full);
+        }
+        self.keep(record).await
     }
 
     async fn ask(&self, name: &IpnsName, is_stored: bool) -> Answer {

@@ -6,6 +6,7 @@ mod closed_network;
 mod gateway;
 mod hostile;
 mod https;
+mod name_speed;
 mod named_addresses;
 mod pebble;
 mod publishing;

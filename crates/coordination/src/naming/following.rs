@@ -77,11 +77,23 @@ impl Naming {
     pub(super) fn is_lookup_due(&self, name: &Name) -> bool {
         let next = self.state.next_lookups.lock().get(&name.row_key()).copied();
         // The interval may have been shortened on another peer.
-        next.is_none_or(|next| next <= now() || next > now().plus(name.settings.ttl))
+        next.is_none_or(|(next, _)| next <= now() || next > now().plus(name.settings.ttl))
+    }
+
+    /// Makes the lookup due if the cluster was sent a newer record, because visitors get that version only once it is fetched.
+    pub(super) fn hasten_lookup(&self, name: &Name, stored: Option<&IpnsRecord>) {
+        let (known, sent) =
+            (records_of(name).first().map(IpnsRecord::sequence), stored.map_or(0, IpnsRecord::sequence));
+        if known.is_some_and(|known| sent > known) {
+            let mut lookups = self.state.next_lookups.lock();
+            if let Some(next) = lookups.get_mut(&name.row_key()).filter(|(_, tried)| sent > *tried) {
+                *next = (now(), sent);
+            }
+        }
     }
 
     async fn look_up(&self, name: &Name) -> Result<Target, ApiError> {
-        self.state.next_lookups.lock().insert(name.row_key(), now().plus(name.settings.ttl));
+        self.state.next_lookups.lock().entry(name.row_key()).or_default().0 = now().plus(name.settings.ttl);
         let unresolved = |cause: String| IpfsError::Unresolved { cause };
         let path = name.label.as_str().trim_start_matches("/ipns/");
         let (first, below) = path.split_once('/').unwrap_or((path, ""));

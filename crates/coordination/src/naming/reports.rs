@@ -16,6 +16,13 @@ use crate::pages;
 /// How much of its address tells a name from another with its label.
 const SUFFIX: usize = 8;
 
+/// Reads the newest record of a name's own key, or of the first key that it follows.
+pub(super) fn stored_record(view: &dyn Snapshot, name: &Name) -> Result<Option<IpnsRecord>, ApiError> {
+    let key = name.key.or(name.found.as_ref().and_then(|found| Some(found.records.first()?.0)));
+    let row = key.map(|key| read::record(view, &key)).transpose()?.flatten();
+    Ok(key.zip(row).and_then(|(key, row)| IpnsRecord::stored(key, &row.bytes)))
+}
+
 impl Naming {
     pub(super) fn reports(
         &self,
@@ -51,9 +58,7 @@ impl Naming {
         mut name: Name,
         domains: &BTreeMap<PeerId, Vec<String>>,
     ) -> Result<NameReport, ApiError> {
-        let key = name.key.or(name.found.as_ref().and_then(|found| Some(found.records.first()?.0)));
-        let row = key.map(|key| read::record(view, &key)).transpose()?.flatten();
-        let record = key.zip(row).and_then(|(key, row)| IpnsRecord::stored(key, &row.bytes));
+        let record = stored_record(view, &name)?;
         let (address, mut called, mut sizes) = (address(&name), name.label.to_string(), BTreeMap::new());
         for (cid, request) in name.claims() {
             let own = claims::read::on(view, &PinKey::from_cid(&cid), Some(&name.owner))?;

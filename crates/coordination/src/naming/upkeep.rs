@@ -16,6 +16,7 @@ use tokio::time::sleep;
 use super::{
     Answer, Naming, PAGE,
     renewing::{has_left, is_due},
+    reports::stored_record,
 };
 use crate::pages;
 
@@ -23,14 +24,17 @@ const SECOND: Duration = Duration::from_secs(1);
 /// How many names are worked on at once. Most of that is waiting for a lookup.
 const AT_ONCE: usize = 32;
 
-/// A name, and its stored record if it is published.
+/// A name, and its stored record.
 type Entry = (Name, Option<IpnsRecord>);
 
 impl Naming {
     /// Runs the jobs.
     pub fn run(self) -> BoxFuture<'static, ()> {
         Box::pin(async move {
-            let mut jobs = vec![self.repeat(SECOND, |this| this.records.announce_due().boxed())];
+            let mut jobs = vec![
+                self.repeat(SECOND, |this| this.records.announce_due().boxed()),
+                self.repeat(5 * SECOND, |this| this.records.share_given().boxed()),
+            ];
             if !self.roster.is_follower {
                 jobs.extend([
                     self.repeat(SECOND, |this| this.renew_all().boxed()),
@@ -62,8 +66,7 @@ impl Naming {
             }
             let (view, mut page) = (store.snapshot()?, Vec::new());
             for name in read::next_names(&*view, &mut cursor, PAGE)? {
-                let row = name.key.map(|key| read::record(&*view, &key)).transpose()?.flatten();
-                let record = name.key.zip(row).and_then(|(key, row)| IpnsRecord::stored(key, &row.bytes));
+                let record = stored_record(&*view, &name)?;
                 page.push((name, record));
             }
             Ok(Some(page))
@@ -116,11 +119,12 @@ impl Naming {
 
     async fn follow_all(&self) -> Result<usize, ApiError> {
         let (mut pages, mut count) = (self.entries(), 0);
-        self.state.next_lookups.lock().retain(|_, next| *next > now());
+        self.state.next_lookups.lock().retain(|_, (next, _)| *next > now());
         while self.tables.is_first_writer()
             && let Some(page) = pages.try_next().await?
         {
             count += page.len();
+            page.iter().for_each(|(name, record)| self.hasten_lookup(name, record.as_ref()));
             let is_due =
                 |name: &Name| name.key.is_none() && (name.fetching().is_some() || self.is_lookup_due(name));
             self.tend(page.into_iter().map(|(name, _)| name).filter(is_due).collect()).await;

@@ -54,6 +54,9 @@ impl Operator {
                 );
                 serde_json::to_vec(&announcing.await.map_err(call_failed)?.err())
             }
+            Question::KeepRecord { key, record } => {
+                serde_json::to_vec(&Box::pin(self.records.keep_here(&key, &record)).await?)
+            }
             Question::TokenUses => serde_json::to_vec(&self.token_uses.all()),
             Question::Inventory(inquiry) => {
                 serde_json::to_vec(&Box::pin(self.inventory.answer(inquiry)).await.map_err(call_failed)?)

@@ -10,6 +10,30 @@ use super::{
 use crate::websites::put_record;
 
 #[test]
+fn a_record_sent_to_a_follower_reaches_the_writer_and_is_followed_at_once() {
+    let mut writer = ContentPeer::start(Node, &[]).unwrap();
+    let follower = writer.add_peer(Node, &[("CLUSTER_FOLLOWERMODE", "true")]).unwrap();
+    let author = NameAuthor::default();
+    let address = format!("/ipns/{}", author.name());
+    let [one, two] = ["one", "two"]
+        .map(|text| script(&writer, &format!("printf {text} >file; ctl add -Q --no-pin file")).ok());
+    let send =
+        |cid, sequence| put_record(&follower, &author.name(), &author.record(cid, sequence, 3600).unwrap());
+    let until_served = |peer: &ContentPeer, text| {
+        peer.until(text, || Ok(peer.get(&address, &[])?.body == text.as_bytes())).unwrap()
+    };
+
+    writer.peer.stop().unwrap();
+    assert_eq!(send(&one, 1), 200);
+    writer.peer.start().unwrap();
+    until_served(&writer, "one");
+    script(&writer, &format!("ctl pin add --follow --every 1h --wait {address}")).ok();
+    assert_eq!(send(&two, 2), 200);
+    until_served(&writer, "two");
+    writer.until_pinned(&two).unwrap();
+}
+
+#[test]
 fn a_followed_name_moves_only_forward_and_only_to_whole_content() {
     let first = ContentPeer::start(Node, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "1s")]).unwrap();
     let second = first.add_peer(Node, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "1s")]).unwrap();
@@ -33,12 +57,15 @@ fn a_followed_name_moves_only_forward_and_only_to_whole_content() {
     script(&second, &follow).ok();
 
     assert_eq!(send(&first, &two, 6, 3600), 200);
+    assert_eq!([&first, &second].map(|peer| page(peer, &address)), ["one"; 2]);
     until_noted("cannot pin");
+    assert_eq!(page(&second, &address), "one");
     assert_eq!(followed()["versions"][0]["cid"], one);
     until_pins(&second, 2);
     assert_eq!(add("two"), two);
     script(&first, &format!("ctl recover {two}")).ok();
     second.until("the new version is current", || Ok(followed()["versions"][0]["cid"] == two)).unwrap();
+    assert_eq!([&first, &second].map(|peer| page(peer, &address)), ["two"; 2]);
     until_pins(&second, 1);
 
     // The newest record expires, and somebody sends an older one again.

@@ -1,4 +1,4 @@
-//! The benchmark of names, `cargo name-speed` (benchmarks.md#names).
+//! What a change of a site sends, `cargo name-speed` (benchmarks.md#names).
 
 use std::{
     fs, io,
@@ -8,16 +8,14 @@ use std::{
         atomic::{AtomicU64, Ordering::Relaxed},
     },
     thread,
-    time::{Duration, Instant},
+    time::Instant,
 };
 
-use cluster_client::api_types::Name;
 use cluster_testkit::content::random_bytes;
 use cluster_tests::{
     content_peer::{ContentPeer, Holder::Node},
     one_peer::port_in,
 };
-use std::time::UNIX_EPOCH;
 
 use super::{REST, publishing::json, script};
 
@@ -105,50 +103,4 @@ fn a_changed_file_goes_to_the_holders_of_the_site() {
 #[ignore = "takes minutes: cargo name-speed"]
 fn changing_one_of_ten_thousand_files_sends_under_a_hundredth() {
     change_one_file(10_000);
-}
-
-/// The records last 2 minutes instead of 48 hours.
-#[test]
-#[ignore = "takes minutes: cargo name-speed"]
-fn ten_thousand_names_are_renewed_in_time() {
-    const NAMES: usize = 10_000;
-    const CLIENTS: usize = 32;
-    let (first, began) = (ContentPeer::start(Node, &[]).unwrap(), Instant::now());
-    let publish = |number: usize| {
-        let cid = format!("f01550008{number:016x}");
-        let answer = first
-            .rest("POST", &format!("/names/site-{number}/publish?path=/ipfs/{cid}&lifetime=2m"))
-            .unwrap();
-        assert_eq!(answer.status, 200, "{}", String::from_utf8_lossy(&answer.body));
-    };
-    thread::scope(|scope| {
-        (0..CLIENTS)
-            .for_each(|client| _ = scope.spawn(move || (client..NAMES).step_by(CLIENTS).for_each(publish)))
-    });
-    println!("{NAMES} names published in {:.1?}", began.elapsed());
-    let second = first.add_peer(Node, &[]).unwrap();
-    let seconds_left = |peer: &ContentPeer| {
-        let list = String::from_utf8(peer.rest("GET", "/names").unwrap().body).unwrap();
-        let ends = list.lines().filter_map(|line| serde_json::from_str::<Name>(line).unwrap().expires);
-        Vec::from_iter(
-            ends.map(|end| end.unix_seconds() - UNIX_EPOCH.elapsed().unwrap().as_secs().cast_signed()),
-        )
-    };
-    second.until("it has all names", || Ok(seconds_left(&second).len() == NAMES)).unwrap();
-    for _ in 0..16 {
-        thread::sleep(Duration::from_secs(15));
-        let figures = [&first, &second].map(|peer| {
-            let (left, status) = (
-                seconds_left(peer),
-                fs::read_to_string(format!("/proc/{}/status", peer.peer.pid().unwrap())).unwrap(),
-            );
-            let memory: u64 =
-                status.split("RssAnon:").nth(1).unwrap().split_whitespace().next().unwrap().parse().unwrap();
-            (left.len(), left.into_iter().min().unwrap(), memory >> 10)
-        });
-        println!("on each peer: records, the least seconds left, MiB: {figures:?}");
-        assert!(
-            figures.iter().all(|(records, least, memory)| *records == NAMES && *least > 0 && *memory < 400)
-        );
-    }
 }
