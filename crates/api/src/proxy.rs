@@ -68,7 +68,7 @@ use error::ProxyError;
 use http::{HeaderMap, HeaderValue, Method, StatusCode, header, request::Parts};
 use import_settings::KnownSettings;
 use ipfs_daemon::{IpfsDaemon, NodeError};
-use node::Node;
+use node::{Node, common_options::CommonOptions};
 use service::Service;
 use std::{sync::Arc, time::Duration};
 use upstream::Upstream;
@@ -184,7 +184,8 @@ impl Proxy {
     /// Handles an intercepted call. `from_daemon` are headers for the response.
     async fn answer_call(&self, call: Call, head: Parts, body: Body, from_daemon: HeaderMap) -> Reply {
         let copied = self.copied.read(&self.service.daemon, &head.headers).await;
-        let answered = Box::pin(self.service.clone().answer(call, head, body)).await;
+        let options = CommonOptions::of(self.service.node.as_deref(), call, &head);
+        let answered = options.apply_to(Box::pin(self.service.clone().answer(call, head, body))).await;
         let mut reply = answered.unwrap_or_else(|error| error.reply());
         // Order matters: headers copied for the setting `extract_headers_extra` override all others.
         for headers in [from_daemon, copied] {
@@ -202,9 +203,9 @@ impl Service {
         Arguments::of(&head.uri).check_switches(call.switches())?;
         let api = &*cluster_for(&head, &self.cluster);
         match call {
-            Call::PinAdd => pins::add(api, &head, body).await,
+            Call::PinAdd => pins::add(&self, api, &head, body).await,
             Call::PinRemove => pins::remove(api, &head, body).await,
-            Call::PinUpdate => pins::update(api, &head).await,
+            Call::PinUpdate => pins::update(&self, api, &head).await,
             Call::PinList => pin_list::list(api, &head).await,
             Call::Add => add::add(&self, &head, body).await,
             Call::Node(command) => command.answer(self, head, body).await,

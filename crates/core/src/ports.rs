@@ -44,7 +44,7 @@ pub use members::Members;
 pub use name_api::NameApi;
 pub use operator_api::OperatorApi;
 pub use peer_set::PeerSet;
-pub use public_swarm::PublicSwarm;
+pub use public_swarm::{Introduction, PublicConnection, PublicSwarm};
 pub use raft::{RaftAnswers, RaftCalls};
 pub use record_routing::RecordRouting;
 pub use repair_api::RepairApi;

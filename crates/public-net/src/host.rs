@@ -15,7 +15,10 @@ mod worker;
 pub(crate) use addresses::{http_url, of_stranger};
 pub(crate) use worker::Worker;
 
-use cluster_core::{Multiaddr, PeerId, ports::BoxFuture};
+use cluster_core::{
+    Multiaddr, PeerId,
+    ports::{BoxFuture, PublicConnection},
+};
 use cluster_names::FoundPeer;
 use cluster_net_common::{
     addresses::is_relayed,
@@ -53,7 +56,7 @@ pub(crate) struct Host {
     web_sockets: mpsc::Sender<HandedOver>,
     own: Arc<watch::Sender<OwnAddresses>>,
     /// The peers to which there is a connection without a relay.
-    direct: Arc<Mutex<HashMap<PeerId, Stranger>>>,
+    direct: Arc<Mutex<HashMap<PeerId, PublicConnection>>>,
     vouched: Vouched,
     dials: Arc<Semaphore>,
     pub(crate) meter: Arc<meter::Meter>,
@@ -61,15 +64,6 @@ pub(crate) struct Host {
 
 /// What the handles send to the worker.
 pub(crate) struct Inbox(mpsc::Receiver<Command>, mpsc::Receiver<HandedOver>);
-
-/// A connected peer.
-#[derive(Debug, Clone)]
-pub(crate) struct Stranger {
-    /// The other end of its first connection.
-    pub(crate) remote: Multiaddr,
-    /// Where it says that it listens.
-    pub(crate) addresses: Vec<Multiaddr>,
-}
 
 /// The addresses of the host.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -145,7 +139,7 @@ impl Host {
         self.direct.lock().keys().copied().collect()
     }
 
-    pub(crate) fn stranger(&self, id: &PeerId) -> Option<Stranger> {
+    pub(crate) fn stranger(&self, id: &PeerId) -> Option<PublicConnection> {
         self.direct.lock().get(id).cloned()
     }
 

@@ -257,7 +257,7 @@ fn the_proxy_of_a_node_serves_kubos_command_line_and_refuses_the_rest_clearly() 
     assert_eq!(cid, hashed);
     node.until_pinned(&cid).unwrap();
     assert_eq!(ipfs(&["pin", "ls"]), format!("{cid} recursive"));
-    for other in [&["block", "rm", &cid][..], &["swarm", "peers", "--latency"]] {
+    for other in [&["block", "rm", &cid][..], &["swarm", "peers", "--streams"]] {
         assert!(ipfs(other).starts_with("Error: this peer has an embedded IPFS node"), "{}", ipfs(other));
     }
     let page = [("Origin", "https://page.example".to_owned())];

@@ -1,7 +1,9 @@
 //! The proxy of a peer with an embedded node, beside a real Kubo (reference/ipfs-proxy.md#with-an-embedded-node).
 
+mod endless;
 mod files;
 mod manual;
+mod options;
 mod speed;
 
 use cluster_testkit::kubo::{Kubo, KuboBinary};

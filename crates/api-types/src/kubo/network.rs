@@ -35,6 +35,15 @@ pub struct Connection {
     pub addr: String,
     /// Its peer ID.
     pub peer: String,
+    /// A duration, or `n/a`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub latency: Option<String>,
+    /// 1 for inbound, 2 for outbound.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub direction: Option<u8>,
+    /// What the peer says about itself.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub identify: Option<Identity>,
 }
 
 /// The answer to `swarm/connect`.

@@ -32,8 +32,10 @@ const RECORD: u64 = 512;
 /// Small files are sent together, in pieces of about this many bytes.
 const PIECE: usize = 64 * 1024;
 
-/// These bound the memory of a response: it holds a block for each open folder, and 8 bytes for each symbolic link.
+/// These bound the memory of a response: it holds a block for each open folder, 72 bytes for each of their links,
+/// and 8 bytes for each symbolic link.
 const MAX_DEPTH: usize = 64;
+const MAX_LINKS: usize = 500_000;
 const MAX_SYMLINKS: usize = 900_000;
 
 /// No file system takes longer paths.
@@ -153,6 +155,11 @@ impl Archive {
         written.map_err(|_| refused(&text, "has no form in TAR"))?;
         match content {
             Content::File(_) => self.file = Some((file::pieces_of(&cid, 0..size, self.blocks.clone()), size)),
+            Content::Folder
+                if self.folders.iter().map(|(_, open)| open.links_held()).sum::<usize>() > MAX_LINKS =>
+            {
+                return Err(refused(&text, "is below folders with too many links"));
+            }
             Content::Folder => self.folders.push((path, FolderReader::new(&cid))),
             Content::Symlink(_) => _ = self.symlinks.1.insert(self.symlinks.0.hash_one(&path[..])),
         }

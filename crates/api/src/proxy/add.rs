@@ -6,7 +6,7 @@ use super::{
     cid_base::CidBase,
     error::ProxyError,
     import_settings::ImportSettings,
-    node::{attributes, file_system::to_files::ToFiles},
+    node::{attributes, file_system::to_files::ToFiles, provide_wait::ProvideWait},
     service::Service,
 };
 use crate::{
@@ -68,9 +68,13 @@ pub(super) async fn add(service: &Arc<Service>, head: &Parts, body: Body) -> Res
     let is_streamed = is_streamed || wish.only_hash;
     let pieces = attributes::applied(given, pieces(body, form, silence.max(SILENCE_LIMIT), kept));
     let to_files = Box::pin(ToFiles::of(service, head, &wish)).await?;
+    let wait = ProvideWait::of(service, &arguments).filter(|_| !wish.only_hash);
     let mut reports = service.cluster.add(wish, pieces)?;
     if let Some(to_files) = to_files {
         reports = to_files.follow(reports);
+    }
+    if let Some(wait) = wait {
+        reports = wait.follow(reports);
     }
     let mut reply = match is_streamed {
         true => streamed(lines(driven(reports, permit, &head.extensions), base, given, is_silent)).await,

@@ -28,8 +28,16 @@ where
         Some(Err(text)) => return error::answer(StatusCode::INTERNAL_SERVER_ERROR, &text),
         first => first,
     };
-    let body = StreamBody::new(frames(stream::iter(first).chain(pieces)));
-    let mut reply = announced(Response::new(Body::new(body)));
+    chunked(frames(stream::iter(first).chain(pieces)))
+}
+
+/// Sends `lines` that tell of a failure themselves, so that its `summary` is only in the trailer.
+pub(super) fn failed(lines: Vec<Bytes>, summary: &str) -> Reply {
+    chunked(stream::iter(lines.into_iter().map(Frame::data).chain([trailer(summary)]).map(Ok)))
+}
+
+fn chunked(frames: impl Stream<Item = Result<Frame<Bytes>, Infallible>> + Send + 'static) -> Reply {
+    let mut reply = announced(Response::new(Body::new(StreamBody::new(frames))));
     reply.headers_mut().insert(CHUNKED_OUTPUT, HeaderValue::from_static("1"));
     reply
 }
@@ -48,12 +56,20 @@ where
             Some(Err(text)) => text,
             None => String::new(),
         };
-        // An object that breaks off shows the failure by itself.
-        let last = (is_line_whole && !text.is_empty()).then(|| Frame::data(line(&error::of(&text))));
-        let trailers = HeaderMap::from_iter([(STREAM_ERROR, stream_error::value(&text))]);
-        Some(([last, Some(Frame::trailers(trailers))], None))
+        Some((ending(&text, is_line_whole), None))
     });
     frames.flat_map(|frames| stream::iter(frames.into_iter().flatten().map(Ok)))
+}
+
+/// Returns the last frames of a stream. `text` is its error, or empty.
+pub(super) fn ending(text: &str, is_line_whole: bool) -> [Option<Frame<Bytes>>; 2] {
+    // An object that breaks off shows the failure by itself.
+    let last = (is_line_whole && !text.is_empty()).then(|| Frame::data(line(&error::of(text))));
+    [last, Some(trailer(text))]
+}
+
+fn trailer(text: &str) -> Frame<Bytes> {
+    Frame::trailers(HeaderMap::from_iter([(STREAM_ERROR, stream_error::value(text))]))
 }
 
 pub(super) fn line<T: serde::Serialize>(value: &T) -> Bytes {

@@ -5,6 +5,7 @@
 pub(super) mod attributes;
 mod block;
 pub(super) mod commands;
+pub(super) mod common_options;
 mod dag;
 mod dag_import;
 mod dag_walk;
@@ -19,6 +20,8 @@ mod names;
 mod network;
 mod output;
 pub(super) mod path;
+pub(super) mod pin_progress;
+pub(super) mod provide_wait;
 mod put;
 mod refs;
 mod request;
@@ -31,7 +34,8 @@ use crate::GatewayParts;
 use cluster_api_types::kubo::RepoStat;
 use cluster_core::ports::PublicSwarm;
 use error::CallError;
-use std::{path::PathBuf, sync::Arc};
+use parking_lot::Mutex;
+use std::{collections::BTreeSet, path::PathBuf, sync::Arc};
 use tokio::sync::Semaphore;
 
 /// How many large blocks are converted or compressed at once. Each may take a core, and 150 MB. Further ones wait.
@@ -64,6 +68,8 @@ pub(super) struct Node {
     offline: Arc<GatewayParts>,
     computing: Arc<Semaphore>,
     large_files: Semaphore,
+    /// The options that the log has named as not carried out.
+    warned_of: Mutex<BTreeSet<&'static str>>,
 }
 
 impl Node {
@@ -80,6 +86,7 @@ impl Node {
             offline,
             computing: Arc::new(Semaphore::new(COMPUTED_AT_ONCE)),
             large_files: Semaphore::new(LARGE_FILES_AT_ONCE),
+            warned_of: Mutex::default(),
         }
     }
 

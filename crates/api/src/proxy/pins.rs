@@ -1,11 +1,20 @@
 //! `pin/add`, `pin/rm` and `pin/update`, which change the pinset of the cluster.
 
-use super::{answer::line, arguments::Arguments, cid_base::CidBase, error::ProxyError, piped_arguments};
+use super::{
+    answer::{line, streamed},
+    arguments::Arguments,
+    cid_base::CidBase,
+    error::ProxyError,
+    node::{pin_progress, provide_wait::ProvideWait},
+    piped_arguments,
+    service::Service,
+};
 use crate::{
     rest::request::{pin_options, query::Query},
     server::{admission::auth::caller, reply::Reply},
 };
 use axum::body::Body;
+use bytes::Bytes;
 use cluster_api_types::{CidText, kubo::Pins};
 use cluster_core::{
     Cid, Pin, PinDepth, PinKey, PinKind,
@@ -16,13 +25,19 @@ use cluster_core::{
     },
 };
 use cluster_runtime::now;
+use cluster_unixfs::cid_format::lengthen;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use http::{Response, request::Parts};
 
 /// Maximum number of concurrent pins or unpins per call. Running them concurrently lets the store batch the writes.
 pub(super) const MAX_CONCURRENT: usize = 64;
 
-pub(super) async fn add(api: &dyn ClusterApi, head: &Parts, body: Body) -> Result<Reply, ProxyError> {
+pub(super) async fn add(
+    service: &Service,
+    api: &dyn ClusterApi,
+    head: &Parts,
+    body: Body,
+) -> Result<Reply, ProxyError> {
     let (mut wish, arguments) = (wish(head)?, Arguments::of(&head.uri));
     // Kubo requests a direct pin with `recursive=false`, Go IPFS Cluster with `type=direct`. Accept both.
     if arguments.switch(&["recursive", "r"]) == Some(false) || arguments.text(&["type"]) == Some("direct") {
@@ -33,15 +48,21 @@ pub(super) async fn add(api: &dyn ClusterApi, head: &Parts, body: Body) -> Resul
     }
     let (wish, base) = (&wish, CidBase::of(&arguments)?);
     let paths = paths(head, body).await?.into_iter();
-    all(
-        base,
-        paths.map(|path| async move {
-            let cid = resolve(api, &path).await?;
-            api.pin(of(wish, cid)).await?;
-            Ok(cid)
-        }),
-    )
-    .await
+    let cids = all(paths.map(|path| async move {
+        let cid = resolve(api, &path).await?;
+        api.pin(of(wish, cid)).await?;
+        Ok(cid)
+    }))
+    .await?;
+    if let Some(wait) = ProvideWait::of(service, &arguments) {
+        wait.until_found_or_warn(cids.iter().map(lengthen).collect()).await;
+    }
+    if let Some(node) = service.node.as_ref().filter(|_| arguments.switch(&["progress"]) == Some(true))
+        && let Some(progress) = pin_progress::count(node, &cids, wish.pin.depth).await
+    {
+        return Ok(streamed(stream::iter([Ok(progress), Ok(line_of(&cids, base))])).await);
+    }
+    Ok(pins(&cids, base))
 }
 
 pub(super) async fn remove(api: &dyn ClusterApi, head: &Parts, body: Body) -> Result<Reply, ProxyError> {
@@ -49,19 +70,21 @@ pub(super) async fn remove(api: &dyn ClusterApi, head: &Parts, body: Body) -> Re
     let (only_direct, base) =
         (arguments.switch(&["recursive", "r"]) == Some(false), CidBase::of(&arguments)?);
     let paths = paths(head, body).await?.into_iter();
-    all(
-        base,
-        paths.map(|path| async move {
-            let cid = resolve(api, &path).await?;
-            let precondition = if only_direct { while_direct(api, cid).await? } else { Precondition::None };
-            unpin(api, cid, precondition, head).await?;
-            Ok(cid)
-        }),
-    )
-    .await
+    let cids = all(paths.map(|path| async move {
+        let cid = resolve(api, &path).await?;
+        let precondition = if only_direct { while_direct(api, cid).await? } else { Precondition::None };
+        unpin(api, cid, precondition, head).await?;
+        Ok(cid)
+    }))
+    .await?;
+    Ok(pins(&cids, base))
 }
 
-pub(super) async fn update(api: &dyn ClusterApi, head: &Parts) -> Result<Reply, ProxyError> {
+pub(super) async fn update(
+    service: &Service,
+    api: &dyn ClusterApi,
+    head: &Parts,
+) -> Result<Reply, ProxyError> {
     let arguments = Arguments::of(&head.uri);
     let (plain, base) = (arguments.plain(), CidBase::of(&arguments)?);
     let from = resolve(api, plain.first().ok_or(ProxyError::Missing { name: "from-path" })?).await?;
@@ -76,6 +99,9 @@ pub(super) async fn update(api: &dyn ClusterApi, head: &Parts) -> Result<Reply, 
     api.pin(of(&wish, to)).await?;
     if arguments.switch(&["unpin"]) != Some(false) {
         unpin(api, from, Precondition::None, head).await?;
+    }
+    if let Some(wait) = ProvideWait::of(service, &arguments) {
+        wait.until_found_or_warn(vec![lengthen(&to)]).await;
     }
     Ok(pins(&[from, to], base))
 }
@@ -135,11 +161,9 @@ async fn paths(head: &Parts, body: Body) -> Result<Vec<String>, ProxyError> {
 
 /// Runs `changes` concurrently. Not atomic: if one fails, the earlier changes and some later ones still take effect.
 async fn all(
-    base: CidBase,
     changes: impl Iterator<Item: Future<Output = Result<Cid, ProxyError>>>,
-) -> Result<Reply, ProxyError> {
-    let cids: Vec<Cid> = stream::iter(changes).buffered(MAX_CONCURRENT).try_collect().await?;
-    Ok(pins(&cids, base))
+) -> Result<Vec<Cid>, ProxyError> {
+    stream::iter(changes).buffered(MAX_CONCURRENT).try_collect().await
 }
 
 /// Fails unless `cid` has a direct pin. Returns the condition that this pin has not changed since.
@@ -169,7 +193,9 @@ async fn unpin(
 }
 
 fn pins(cids: &[Cid], base: CidBase) -> Reply {
-    Response::new(Body::from(line(&Pins {
-        pins: cids.iter().map(|cid| CidText::from(base.write(cid))).collect(),
-    })))
+    Response::new(Body::from(line_of(cids, base)))
+}
+
+fn line_of(cids: &[Cid], base: CidBase) -> Bytes {
+    line(&Pins { pins: cids.iter().map(|cid| CidText::from(base.write(cid))).collect() })
 }

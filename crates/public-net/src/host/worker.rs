@@ -1,7 +1,7 @@
 //! The task that drives the libp2p swarm of the public host.
 
 use super::{
-    Command, Host, Inbox, OwnAddresses, Stranger,
+    Command, Host, Inbox, OwnAddresses,
     autonat::{self, AutoNat},
     behaviour::{Behaviour, BehaviourEvent, Inbound},
     connections::{Connection, Connections},
@@ -12,7 +12,10 @@ use super::{
     web_socket::WebSockets,
 };
 use crate::{PublicConfig, PublicError, dht};
-use cluster_core::{ErrorChain, Multiaddr, PeerId, ports::swarm::PeerEvent};
+use cluster_core::{
+    ErrorChain, Multiaddr, PeerId,
+    ports::{Introduction, PublicConnection, swarm::PeerEvent},
+};
 use cluster_net_common::{
     addresses::{ip, is_public, is_relayed, split},
     bitswap::{BITSWAP_PROTOCOLS, Bitswap},
@@ -238,6 +241,9 @@ impl Worker {
             BehaviourEvent::Ping(ping::Event { connection, result: Err(ping::Failure::Timeout), .. }) => {
                 self.swarm.close_connection(connection);
             }
+            BehaviourEvent::Ping(ping::Event { peer, result: Ok(latency), .. }) => {
+                self.host.direct.lock().entry(peer).and_modify(|known| known.latency = Some(latency));
+            }
             BehaviourEvent::Dcutr(event) => {
                 tracing::debug!(target: "public", peer = %event.remote_peer_id, result = ?event.result, "hole punching");
             }
@@ -250,6 +256,11 @@ impl Worker {
         let peer = of_stranger(id, info.listen_addrs.into_iter());
         if let Some(known) = self.host.direct.lock().get_mut(&id) {
             known.addresses.clone_from(&peer.addresses);
+            known.introduction = Arc::new(Introduction {
+                public_key: info.public_key.encode_protobuf(),
+                agent: info.agent_version,
+                protocols: info.protocols.iter().map(ToString::to_string).collect(),
+            });
         }
         if let Some(service) = self.dht.as_ref().filter(|_| serves(dht::PROTOCOL)) {
             service.on_server(peer.clone());
@@ -277,7 +288,9 @@ impl Worker {
             self.swarm.close_connection(id);
             return;
         }
-        let stranger = Stranger { remote: remote.clone(), addresses: Vec::new() };
+        let (latency, addresses, introduction) = Default::default();
+        let stranger =
+            PublicConnection { remote: remote.clone(), is_incoming, latency, addresses, introduction };
         let one = Connection { peer, remote, is_incoming, is_relayed, since: Instant::now(), used: None };
         self.connections.0.insert(id, one);
         if !is_relayed {

@@ -4,10 +4,11 @@ use super::PublicNetwork;
 use crate::{dht, host::NamedBy};
 use cluster_core::{
     Cid, Multiaddr, PeerId,
-    ports::{BoxFuture, PublicSwarm, content::SourceError, swarm::Traffic},
+    ports::{BoxFuture, PublicConnection, PublicSwarm, content::SourceError, swarm::Traffic},
 };
 use cluster_names::FoundPeer;
 use cluster_net_common::{addresses::split, bitswap::BITSWAP_PROTOCOLS};
+use futures_util::future::join_all;
 
 impl PublicSwarm for PublicNetwork {
     fn protocols(&self) -> Vec<String> {
@@ -19,9 +20,13 @@ impl PublicSwarm for PublicNetwork {
             .collect()
     }
 
-    fn connections(&self) -> Vec<(PeerId, Multiaddr)> {
+    fn connections(&self) -> Vec<(PeerId, PublicConnection)> {
         let host = &self.providers.host;
-        let connection = |id| host.stranger(&id).map(|peer| split(&peer.remote).unwrap_or((id, peer.remote)));
+        let connection = |id| {
+            let peer = host.stranger(&id)?;
+            let remote = split(&peer.remote).map_or(peer.remote, |(_, place)| place);
+            Some((id, PublicConnection { remote, ..peer }))
+        };
         host.peers().into_iter().filter_map(connection).collect()
     }
 
@@ -41,6 +46,22 @@ impl PublicSwarm for PublicNetwork {
     fn announce(&self, cid: Cid) -> BoxFuture<'_, ()> {
         let keys = self.keys.clone();
         Box::pin(async move { _ = cluster_runtime::blocking(move || keys.on_pinned(&cid)).await })
+    }
+
+    fn announce_now(&self, cid: Cid) -> BoxFuture<'_, Result<(), SourceError>> {
+        Box::pin(async move {
+            let (dht, key) = (&self.providers.routing.dht, cid.hash().to_bytes());
+            if !dht.servers.has_address() {
+                return Err(SourceError("this peer has no public address yet".to_owned()));
+            }
+            let servers = dht.closest(key.clone()).await.servers;
+            let taken =
+                join_all(servers.iter().map(|server| dht.servers.provide(server, vec![&key[..]]))).await;
+            taken
+                .contains(&true)
+                .then_some(())
+                .ok_or_else(|| SourceError("no server has taken the record".to_owned()))
+        })
     }
 
     fn traffic(&self) -> Traffic {

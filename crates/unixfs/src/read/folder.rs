@@ -44,6 +44,11 @@ impl FolderReader {
         Self { blocks: vec![(root.to_bytes().into(), Position::ROOT)], ready: VecDeque::new() }
     }
 
+    /// Returns for how many entries and shards it holds memory.
+    pub fn links_held(&self) -> usize {
+        self.blocks.len() + self.ready.capacity()
+    }
+
     /// Returns the next entry, or asks for the block needed to continue.
     ///
     /// # Errors

@@ -109,3 +109,9 @@ ipfs files cp /a/f /a/b/ && ipfs files mv /a/f /g && ipfs files flush /a && ipfs
 ! ipfs files cp /none /x && ! ipfs files cp /a /a && ! ipfs files mv /none /x && ! ipfs files read -o 999999 /a/b/f
 mkdir -p mfs/in && echo 1 >mfs/in/1 && ln -s in mfs/link && ipfs add -rq --to-files /a/ mfs && ipfs add -q --pin=false --to-files /one mfs/in/1
 echo 2 >mfs/2 && ipfs add -q --to-files / mfs/2 mfs/in/1 && ipfs files stat /a/mfs/link && ipfs files stat --cid-base base32 --hash /
+rpc 'files/rm?arg=/none&arg=/a'
+
+# Options
+ipfs swarm peers -v --identify
+NEW=$(seq 900 | ipfs --timeout=1m add -Q --pin=false -s size-1000 --fscache --fast-provide-dag) && ipfs --timeout=1m pin add --progress $NEW 2>/dev/null
+ipfs resolve --dht-timeout=1m --dht-record-count=16 $SITE/a.txt

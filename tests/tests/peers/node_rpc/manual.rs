@@ -51,7 +51,7 @@ pub(super) fn check_table(kubo: &Kubo, port: u16) {
     commands.insert("", common_options(&help));
     let table = MANUAL.lines().skip_while(|line| !line.starts_with("| command |")).skip(2);
     for row in table.take_while(|line| line.starts_with('|')) {
-        let [label, working, idle, refused] = [1, 2, 3, 4].map(|at| row.split('|').nth(at).unwrap());
+        let [label, working, refused] = [1, 2, 3].map(|at| row.split('|').nth(at).unwrap());
         if label.trim() == "refused commands" {
             for entry in quoted(refused) {
                 let below = commands
@@ -71,7 +71,7 @@ pub(super) fn check_table(kubo: &Kubo, port: u16) {
         let command = command.unwrap_or("ls");
         let mut unlisted = BTreeSet::from_iter(options.iter().map(|names| names[0]));
         wrong.extend(refusal(command, "").map(|_| format!("{command} is refused")));
-        for (cell, is_refused) in [(working, false), (idle, false), (refused, true)] {
+        for (cell, is_refused) in [(working, false), (refused, true)] {
             for entry in quoted(cell) {
                 let (name, value) = entry.split_once('=').unwrap_or((entry, ""));
                 unlisted.remove(name);

@@ -38,7 +38,8 @@ fn the_rules_of_the_cluster_hold_for_the_calls_of_a_node() {
     assert!(other.own_blocks(HELLO).is_err());
     drop(other);
 
-    let rules = format!(r"/ipfs/{HELLO}\n/ipfs/{parent}/b\n/ipns/far.example\n");
+    run(&peer, "", &format!("ipfs dag export {HELLO} >hello.car")).ok();
+    let rules = format!(r"/ipfs/{HELLO}\n/ipfs/{parent}/b\n/ipns/far.example\n/ipfs/f015500026869\n");
     script(&peer, &format!("mkdir -p peer/denylists; printf '{rules}' >peer/denylists/own.deny")).ok();
     peer.peer.stop().and_then(|()| peer.peer.start()).unwrap();
     for call in
@@ -52,6 +53,29 @@ fn the_rules_of_the_cluster_hold_for_the_calls_of_a_node() {
     let export = run(&peer, "", &format!("ipfs dag export {parent}"));
     assert!(export.code != 0 && !export.out.contains("hello"), "{export:?}");
     run(&peer, "", "echo hello | ipfs block put").fails_with("denylist");
+    denied_content_gets_no_path_or_name(&peer);
+}
+
+fn denied_content_gets_no_path_or_name(peer: &ContentPeer) {
+    script(peer, "mkdir in; echo hello >in/a; printf 'hello\\nmore' >part; printf hi >inlined").ok();
+    for command in [
+        "add --raw-leaves --to-files /a in/a",
+        "add --raw-leaves --to-files / -r in",
+        "add --raw-leaves --to-files / -s size-6 part",
+        "add --raw-leaves --to-files / --inline inlined",
+        "dag put --input-codec=raw --store-codec=raw in/a",
+        "dag import hello.car",
+        "files write -e --cid-version=1 /a in/a",
+        &format!("files cp /ipfs/{HELLO} /a"),
+        &format!("files stat /ipfs/{HELLO}"),
+        "files stat --with-local /ipfs/$(ipfs add -rQ --raw-leaves in)",
+        &format!("name publish --resolve=false {HELLO}"),
+        "name resolve far.example",
+    ] {
+        println!("{command}");
+        run(peer, "", &format!("ipfs {command}")).fails_with("denylist");
+    }
+    assert_eq!(run(peer, "", "ipfs files ls").ok(), "");
 }
 
 fn scopes_and_quotas_hold(peer: &ContentPeer) {

@@ -27,6 +27,16 @@ fn kubos_command_line_steers_the_public_host() {
         run("ipfs id -f '<id> <pubkey>'"),
         stranger.ipfs(&["id", "-f", "<id> <pubkey>", &id]).unwrap()
     );
+    until("the stranger has answered a ping", || {
+        run("ipfs swarm peers -v")
+            .lines()
+            .any(|line| line.starts_with(&address) && line.ends_with("s outbound"))
+    });
+    let key = stranger.ipfs(&["id", "-f", "<pubkey>"]).unwrap();
+    until("it has introduced itself", || {
+        let peers = run("ipfs swarm peers --identify --enc=json");
+        [&key, "kubo/", "/ipfs/bitswap"].iter().all(|text| peers.contains(text))
+    });
 
     let (folder, _) = provide_folder(&stranger);
     until("the provider is found", || run(&format!("ipfs routing findprovs -n 1 {folder}")) == other);
@@ -38,4 +48,17 @@ fn kubos_command_line_steers_the_public_host() {
     let own = run("echo own | ipfs block put");
     assert_eq!(run(&format!("ipfs routing provide -r {own}")), "");
     until("a server names the peer", || network.providers(&own).contains(&id));
+
+    // Without a pin, a block would wait in the queue.
+    let added = run("echo added | ipfs add -Q --pin=false --fast-provide-wait");
+    let pinned = run("echo pinned | ipfs block put");
+    assert!(run(&format!("ipfs pin add --fast-provide-wait {pinned}")).starts_with("pinned"));
+    let imported = run("echo imported | ipfs block put");
+    assert_eq!(
+        run(&format!("ipfs dag export {imported} | ipfs dag import --pin-roots=false --fast-provide-wait")),
+        ""
+    );
+    for root in [added, pinned, imported] {
+        assert!(network.providers(&root).contains(&id), "{root}");
+    }
 }

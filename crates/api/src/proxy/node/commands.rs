@@ -7,7 +7,7 @@ use super::{
     files, keys, listing, names, network,
     output::{Output, within},
     put, refs,
-    request::Request,
+    request::{OFFLINE, Request},
     resolve, routing, verify,
 };
 use crate::{
@@ -64,22 +64,18 @@ const COMMANDS: [(&str, Handler); 42] = [
     ("stats/bw", |request| Box::pin(async { network::bandwidth(request) })),
     ("stats/repo", |request| Box::pin(repo_stat(request))),
     ("swarm/connect", |request| Box::pin(network::connect(request))),
-    ("swarm/peers", |request| Box::pin(async move { Ok(network::peers(&request)) })),
+    ("swarm/peers", |request| Box::pin(async move { network::peers(&request) })),
 ];
 
 /// Each command with the long and the short name of an option. A switch that is off asks for nothing, and passes.
-const REFUSED: [(&str, &[&str]); 11] = [
-    ("dag/import", &["fast-provide-wait"]),
-    ("resolve", &["dht-record-count", "dhtrc"]),
-    ("resolve", &["dht-timeout", "dhtt"]),
+const REFUSED: [(&str, &[&str]); 7] = [
+    ("routing/findprovs", OFFLINE),
+    ("routing/provide", OFFLINE),
     ("routing/provide", &["verbose", "v"]),
     ("stats/bw", &["peer", "p"]),
     ("stats/bw", &["proto", "t"]),
-    ("swarm/peers", &["direction"]),
-    ("swarm/peers", &["identify"]),
-    ("swarm/peers", &["latency"]),
+    ("swarm/connect", OFFLINE),
     ("swarm/peers", &["streams"]),
-    ("swarm/peers", &["verbose", "v"]),
 ];
 
 /// These answer with content, whatever the option `encoding` says.

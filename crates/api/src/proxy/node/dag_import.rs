@@ -4,6 +4,7 @@ use super::{
     dag_walk::{DagWalk, MAX_DISTINCT},
     error::CallError,
     output::Output,
+    provide_wait::ProvideWait,
     request::Request,
     storing::{MAX_ROOTS, Storing, as_root, store},
 };
@@ -29,6 +30,7 @@ struct Files {
 }
 
 pub(super) async fn import(mut request: Request) -> Result<Output, CallError> {
+    request.arguments.check_switches(&["fast-provide-root", "fast-provide-dag", "fast-provide-wait"])?;
     let pins_roots = match (request.switch(&["pin-roots"])?, request.is_on(&["local-only"])?) {
         (Some(true), true) => {
             return Err(CallError::Usage("--local-only cannot be combined with --pin-roots=true"));
@@ -36,15 +38,22 @@ pub(super) async fn import(mut request: Request) -> Result<Output, CallError> {
         (given, is_partial) => given.unwrap_or(!is_partial),
     };
     let (wish, wants_stats) = (request.service.wish_to_keep(&request.head)?, request.is_on(&["stats"])?);
-    let Files { roots, leaves, stats } = store(&request, read_files).await?;
+    let Files { roots, leaves, stats } = store(&request, true, read_files).await?;
     request.go_offline();
     let mut lines = Vec::new();
+    let mut provided = roots.clone();
     for root in if pins_roots { roots } else { BTreeSet::new() } {
         let failure = pin_if_complete(root, &leaves, &wish, &mut request).await.err();
+        if failure.is_some() {
+            provided.remove(&root);
+        }
         let pin_error_msg = failure.map(|error| error.to_string()).unwrap_or_default();
         lines.push(line(&Imported {
             root: ImportedRoot { cid: Link { cid: root.to_string().into() }, pin_error_msg },
         }));
+    }
+    if let Some(wait) = ProvideWait::of(&request.service, &request.arguments) {
+        wait.until_found(Vec::from_iter(provided)).await?;
     }
     lines.extend(wants_stats.then(|| line(&ImportEnd { stats })));
     Ok(Output::lines(lines))

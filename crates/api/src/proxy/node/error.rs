@@ -41,6 +41,8 @@ pub(in crate::proxy) enum CallError {
     Limit { limit: usize, what: &'static str },
     #[error("connect {0} failure: {1}")]
     Connect(Box<PeerId>, SourceError),
+    #[error("{0}")]
+    Announce(SourceError),
     #[error("offset was past end of file ({offset} > {size})")]
     PastEnd { offset: u64, size: u64 },
     #[error("{0}: {1}")]

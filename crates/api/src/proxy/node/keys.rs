@@ -94,6 +94,10 @@ pub(super) async fn import(request: Request) -> Result<Output, CallError> {
     }
     file.0.pop().ok_or(ProxyError::Missing { name: "key" })?;
     let secret = key_file::read(&file.0).map_err(NamingError::Key)?;
+    let is_unusual = key_file::keypair(&secret).is_ok_and(|key| key.try_into_ecdsa().is_ok());
+    if !request.is_on(&["allow-any-key-type"])? && is_unusual {
+        return Err(CallError::Usage("an ECDSA key is imported only with --allow-any-key-type"));
+    }
     // First, because the key stays if the client leaves during the lookup.
     keys.audit(format!("key import {}", name.label))?;
     Ok(Output::object(&base.describe(keys.names.import(name, secret, 0).await?)))

@@ -4,9 +4,9 @@ use super::{
     error::CallError,
     keyring::{Keyring, NamingError, SELF},
     output::{Output, within},
-    path::{ContentPath, Root, below},
+    path::{ContentPath, Root},
     request::Request,
-    resolve::one_step,
+    resolve::{all_steps, lookup_deadline, one_step},
     storing::as_root,
 };
 use crate::{
@@ -23,9 +23,8 @@ use cluster_core::{
         name_api::{NameEdit, NameReport, NewContent},
     },
 };
-use cluster_names::{IpnsName, NameError, Resolved};
+use cluster_names::IpnsName;
 use std::{sync::Arc, time::Duration};
-use tokio::time::Instant;
 
 pub(super) async fn publish(mut request: Request) -> Result<Output, CallError> {
     check_options(&request)?;
@@ -56,6 +55,8 @@ fn check_options(request: &Request) -> Result<(), CallError> {
     if is_offline(request) && request.node.swarm().is_ok() {
         // A public node announces every record.
         Err(CallError::left_out("name/publish", "offline"))
+    } else if request.switch(&["v1compat"])? == Some(false) {
+        Err(CallError::left_out("name/publish", "v1compat=false"))
     } else if request.is_on(&["allow-offline"])? && request.is_on(&["allow-delegated"])? {
         Err(CallError::Usage("cannot use both --allow-offline and --allow-delegated flags"))
     } else {
@@ -124,12 +125,7 @@ fn edit_in(request: &Request, keys: &Keyring<'_>, name: Option<&Name>) -> Result
 }
 
 pub(super) async fn resolve(mut request: Request) -> Result<Output, CallError> {
-    // Kubo's command line always sends its default.
-    let is_count =
-        |(name, value): (&str, &str)| ["dht-record-count", "dhtrc"].contains(&name) && value != "16";
-    if request.arguments.options().any(is_count) {
-        return Err(CallError::left_out("name/resolve", "dht-record-count"));
-    }
+    let deadline = lookup_deadline("name/resolve", &request)?;
     let text = match request.arguments.plain().into_iter().next() {
         Some(text) if text.starts_with('/') || text.contains("://") => text,
         Some(name) => format!("/ipns/{name}"),
@@ -150,7 +146,6 @@ pub(super) async fn resolve(mut request: Request) -> Result<Output, CallError> {
         Arc::make_mut(&mut request.content).names = fresh;
     }
     let is_recursive = request.switch(&["recursive", "r"])? != Some(false);
-    let limit = request.duration(&["dht-timeout", "dhtt"])?.filter(|limit| !limit.is_zero());
     let lookup = async {
         let path = if is_recursive {
             all_steps(name, &names, &request).await
@@ -159,18 +154,11 @@ pub(super) async fn resolve(mut request: Request) -> Result<Output, CallError> {
         };
         Ok(path.map_err(|error| NamingError::Unresolved(error.into()))?)
     };
-    let path = within(limit.and_then(|limit| Instant::now().checked_add(limit)), Box::pin(lookup)).await?;
+    let path = within(deadline, Box::pin(lookup)).await?;
     let resolved = ResolvedPath { path };
     Ok(if request.is_on(&["stream", "s"])? {
         Output::lines(vec![line(&resolved)])
     } else {
         Output::object(&resolved)
     })
-}
-
-async fn all_steps(name: IpnsName, names: &[String], request: &Request) -> Result<String, NameError> {
-    let Resolved { root, path, .. } =
-        request.content.names.resolve(&name, names.join("/").as_bytes()).await?;
-    let path = (!path.is_empty()).then(|| String::from_utf8_lossy(&path).into_owned());
-    Ok(format!("/ipfs/{root}{}", below(path.as_slice())))
 }

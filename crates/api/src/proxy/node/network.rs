@@ -12,11 +12,18 @@ use crate::{
 };
 use cid::multibase;
 use cluster_api_types::kubo::network::{Bandwidth, Connection, Connections, Identity, Outcomes};
-use cluster_core::{Cid, Multiaddr, ports::ipfs_connector::IpfsId};
+use cluster_core::{
+    Cid, Multiaddr, PeerId, go_duration,
+    ports::{PublicConnection, ipfs_connector::IpfsId},
+};
 use cluster_names::IpnsName;
 use cluster_unixfs::cid_format::inlined;
 use multiaddr::Protocol;
 use std::{collections::BTreeMap, time::Duration};
+
+/// Kubo's numbers for who has opened a connection.
+const INBOUND: u8 = 1;
+const OUTBOUND: u8 = 2;
 
 pub(super) async fn id(Request { service, node, arguments, .. }: Request) -> Result<Output, CallError> {
     let IpfsId { id, addresses } = service.cluster.id().await.ipfs.map_err(std::io::Error::other)?;
@@ -42,13 +49,35 @@ pub(super) async fn id(Request { service, node, arguments, .. }: Request) -> Res
     Ok(Output::object(&identity))
 }
 
-pub(super) fn peers(request: &Request) -> Output {
+pub(super) fn peers(request: &Request) -> Result<Output, CallError> {
+    let is_verbose = request.is_on(&["verbose", "v"])?;
+    let wants = |name| request.is_on(&[name]).map(|is_on| is_on || is_verbose);
+    let (latency, direction, identify) = (wants("latency")?, wants("direction")?, wants("identify")?);
     let connections = request.node.parts.swarm.iter().flat_map(|swarm| swarm.connections());
-    let mut peers = Vec::from_iter(
-        connections.map(|(id, address)| Connection { addr: address.to_string(), peer: id.to_string() }),
-    );
+    let mut peers = Vec::from_iter(connections.map(|(id, known)| Connection {
+        addr: known.remote.to_string(),
+        peer: id.to_string(),
+        latency: latency.then(|| known.latency.map_or("n/a".to_owned(), go_duration::print)),
+        direction: direction.then_some(if known.is_incoming { INBOUND } else { OUTBOUND }),
+        identify: identify.then(|| identity_of(id, &known)),
+    }));
     peers.sort_by(|one, other| one.addr.cmp(&other.addr));
-    Output::object(&Connections { peers })
+    Ok(Output::object(&Connections { peers }))
+}
+
+fn identity_of(id: PeerId, PublicConnection { addresses, introduction, .. }: &PublicConnection) -> Identity {
+    // A stranger's text may end up in a terminal.
+    let printable = |text: &String| text.replace(char::is_control, "\u{fffd}");
+    let mut identity = Identity {
+        id: id.to_string(),
+        public_key: data_encoding::BASE64.encode(&introduction.public_key),
+        addresses: addresses.iter().map(|address| format!("{address}/p2p/{id}")).collect(),
+        agent_version: printable(&introduction.agent),
+        protocols: introduction.protocols.iter().map(printable).collect(),
+    };
+    identity.addresses.sort();
+    identity.protocols.sort();
+    identity
 }
 
 pub(super) async fn connect(request: Request) -> Result<Output, CallError> {

@@ -77,15 +77,19 @@ impl ContentPath {
         // There, Kubo takes the names for the fields of dag-pb, as in `Links/0/Hash`.
         let by_fields = || CallError::LeftOut("/ipld/<dag-pb>/<field>".to_owned());
         let trail = trace(blocks, root, &path).await.map_err(|error| match error {
-            GatewayError::Read(ReadError::NoEntry { folder, .. } | ReadError::NotAFolder(folder))
-                if self.is_ipld && folder.codec() == DAG_PB =>
-            {
-                by_fields()
-            }
+            GatewayError::Read(
+                ReadError::NoEntry { folder, .. }
+                | ReadError::NotAFolder(folder)
+                | ReadError::Malformed { cid: folder, .. },
+            ) if self.is_ipld && folder.codec() == DAG_PB => by_fields(),
             GatewayError::Read(ReadError::NoEntry { folder, name })
                 if folder.codec() != DAG_PB && self.names.last() == Some(&name) =>
             {
                 CallError::NoKey(name)
+            }
+            GatewayError::Read(ReadError::Malformed { cid, cause }) if cid.codec() == DAG_PB => {
+                let left_out = CallError::LeftOut("/ipfs/<dag-pb that is no UnixFS>/<name>".to_owned());
+                CallError::During(format!("{cid}: {cause}"), left_out.into())
             }
             other => other.into(),
         })?;

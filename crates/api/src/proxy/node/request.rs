@@ -18,6 +18,8 @@ use http::request::Parts;
 use parking_lot::Mutex;
 use std::{sync::Arc, time::Duration};
 
+pub(super) const OFFLINE: &[&str] = &["offline", "local", "L"];
+
 pub(super) struct Request {
     pub(super) service: Arc<Service>,
     pub(super) node: Arc<Node>,
@@ -38,7 +40,6 @@ impl Request {
         head: Parts,
         body: Body,
     ) -> Result<Self, ProxyError> {
-        const OFFLINE: &[&str] = &["offline", "local", "L"];
         let arguments = Arguments::after(command.split('/').count(), &head.uri);
         arguments.check_switches(OFFLINE)?;
         let content =

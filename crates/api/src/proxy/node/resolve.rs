@@ -2,7 +2,7 @@
 
 use super::{
     error::CallError,
-    output::Output,
+    output::{Output, within},
     path::{ContentPath, Found, Root, below},
     request::Request,
 };
@@ -11,24 +11,54 @@ use cluster_api_types::kubo::{
     Link,
     content::{ResolvedBlock, ResolvedPath},
 };
-use cluster_names::{IpnsName, NameError};
+use cluster_names::{IpnsName, NameError, Resolved};
+use futures_util::TryFutureExt;
+use tokio::time::Instant;
 
 pub(super) async fn to_path(mut request: Request) -> Result<Output, CallError> {
-    let text = request.first("name").await?;
+    let deadline = lookup_deadline("resolve", &request)?;
+    let mut text = request.first("name").await?;
     let ContentPath { root, root_text, names, is_ipld } = ContentPath::parse(&text)?;
     match root {
         Root::Name(name) if request.switch(&["recursive", "r"])? == Some(false) => {
-            return Ok(Output::object(&ResolvedPath { path: one_step(name, &names, &request).await? }));
+            let path = within(deadline, Box::pin(one_step(name, &names, &request)).err_into()).await?;
+            return Ok(Output::object(&ResolvedPath { path }));
+        }
+        Root::Name(name) => {
+            text = within(deadline, Box::pin(all_steps(name, &names, &request)).err_into()).await?
         }
         Root::Cid(_) if request.arguments.text(&["cid-base"]).is_none() => {
             request.base = CidBase::like(&root_text)
         }
-        _ => {}
+        Root::Cid(_) => {}
     }
     let Found { cid, inside } = request.find(&text).await?;
     let path =
         format!("/{}/{}{}", if is_ipld { "ipld" } else { "ipfs" }, request.text_of(&cid), below(&inside));
     Ok(Output::object(&ResolvedPath { path }))
+}
+
+/// Reads the options for the DHT.
+pub(super) fn lookup_deadline(command: &str, request: &Request) -> Result<Option<Instant>, CallError> {
+    // A lookup ends after 16 records, which is also Kubo's default.
+    let is_other_count =
+        |(name, value): (&str, &str)| ["dht-record-count", "dhtrc"].contains(&name) && value != "16";
+    if request.arguments.options().any(is_other_count) {
+        return Err(CallError::left_out(command, "dht-record-count"));
+    }
+    let limit = request.duration(&["dht-timeout", "dhtt"])?.filter(|limit| !limit.is_zero());
+    Ok(limit.and_then(|limit| Instant::now().checked_add(limit)))
+}
+
+pub(super) async fn all_steps(
+    name: IpnsName,
+    names: &[String],
+    request: &Request,
+) -> Result<String, NameError> {
+    let Resolved { root, path, .. } =
+        request.content.names.resolve(&name, names.join("/").as_bytes()).await?;
+    let path = (!path.is_empty()).then(|| String::from_utf8_lossy(&path).into_owned());
+    Ok(format!("/ipfs/{root}{}", below(path.as_slice())))
 }
 
 pub(super) async fn one_step(

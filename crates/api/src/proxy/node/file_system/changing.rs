@@ -3,7 +3,7 @@
 use super::{FLUSH, PARENTS, after, name_of_content, nothing, this_moment};
 use crate::{
     proxy::{
-        answer::line,
+        answer::{failed, line},
         error::ProxyError,
         node::{attributes::unix_mode, error::CallError, output::Output, request::Request},
     },
@@ -19,7 +19,6 @@ use cluster_unixfs::{
     Mtime,
     cid_format::{DAG_PB, RAW},
 };
-use futures_util::{StreamExt, stream};
 use std::collections::BTreeMap;
 
 type Outcome = Result<Output, CallError>;
@@ -99,8 +98,8 @@ pub(in crate::proxy::node) async fn remove(request: Request) -> Outcome {
     if failures.is_empty() {
         return Ok(nothing());
     }
-    let lines = failures.into_iter().map(Ok).chain([Err(CallError::Usage("can't remove some files"))]);
-    Ok(Output::Lines(stream::iter(lines).boxed()))
+    // The JavaScript clients show the whole body as the error.
+    Ok(Output::Whole(failed(failures, "can't remove some files")))
 }
 
 /// With `takes_folders`, the entry's block is not read, so that lost or denied content can be removed.

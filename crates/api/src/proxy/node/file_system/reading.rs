@@ -125,6 +125,7 @@ async fn measure(request: &Request, root: LongCid, block: Bytes) -> Result<(bool
     let (mut waiting, mut is_whole, mut bytes) = (entries(&root, &block)?, true, block.len() as u64);
     for _ in 0..MAX_DISTINCT {
         let Some(cid) = waiting.pop().map(|entry| entry.link.cid) else { return Ok((is_whole, bytes)) };
+        request.check_allowed(&cid)?;
         match request.content.local.get_block(cid).await? {
             Some(block) => {
                 bytes += block.len() as u64;

@@ -60,7 +60,11 @@ impl ToFiles {
     pub(in crate::proxy) fn follow(self: Box<Self>, reports: Reports) -> Reports {
         let batches = stream::try_unfold(Some((self, reports)), |state| async move {
             let Some((mut this, mut reports)) = state else { return Ok::<_, ApiError>(None) };
-            let passed = match reports.try_next().await? {
+            let report = reports.try_next().await?;
+            if let Some(AddReport::Added(entry)) = &report {
+                this.check_allowed(entry).map_err(failure)?;
+            }
+            let passed = match report {
                 Some(AddReport::Added(entry)) if !entry.path.contains(&b'/') => {
                     this.added.push(entry);
                     CallError::check_limit(this.added.len(), MAX_ROOTS, "entries").map_err(failure)?;
@@ -76,6 +80,11 @@ impl ToFiles {
             Ok(Some((passed, Some((this, reports)))))
         });
         batches.map_ok(|batch| stream::iter(batch).map(Ok)).try_flatten().boxed()
+    }
+
+    /// The copy checks only the blocks that it fetches, which inlined ones are not.
+    fn check_allowed(&self, entry: &AddedEntry) -> Result<(), CallError> {
+        cid_format::parse(&entry.cid).map_or(Ok(()), |cid| self.request.check_allowed(&cid))
     }
 
     async fn copy(&self) -> Result<(), CallError> {
