@@ -20,7 +20,6 @@ mod names;
 mod network;
 mod output;
 pub(super) mod path;
-pub(super) mod pin_progress;
 pub(super) mod provide_wait;
 mod put;
 mod refs;

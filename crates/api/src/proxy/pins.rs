@@ -1,20 +1,14 @@
 //! `pin/add`, `pin/rm` and `pin/update`, which change the pinset of the cluster.
 
 use super::{
-    answer::{line, streamed},
-    arguments::Arguments,
-    cid_base::CidBase,
-    error::ProxyError,
-    node::{pin_progress, provide_wait::ProvideWait},
-    piped_arguments,
-    service::Service,
+    answer::line, arguments::Arguments, cid_base::CidBase, error::ProxyError,
+    node::provide_wait::ProvideWait, piped_arguments, service::Service,
 };
 use crate::{
     rest::request::{pin_options, query::Query},
     server::{admission::auth::caller, reply::Reply},
 };
 use axum::body::Body;
-use bytes::Bytes;
 use cluster_api_types::{CidText, kubo::Pins};
 use cluster_core::{
     Cid, Pin, PinDepth, PinKey, PinKind,
@@ -56,11 +50,6 @@ pub(super) async fn add(
     .await?;
     if let Some(wait) = ProvideWait::of(service, &arguments) {
         wait.until_found_or_warn(cids.iter().map(lengthen).collect()).await;
-    }
-    if let Some(node) = service.node.as_ref().filter(|_| arguments.switch(&["progress"]) == Some(true))
-        && let Some(progress) = pin_progress::count(node, &cids, wish.pin.depth).await
-    {
-        return Ok(streamed(stream::iter([Ok(progress), Ok(line_of(&cids, base))])).await);
     }
     Ok(pins(&cids, base))
 }
@@ -193,9 +182,7 @@ async fn unpin(
 }
 
 fn pins(cids: &[Cid], base: CidBase) -> Reply {
-    Response::new(Body::from(line_of(cids, base)))
-}
-
-fn line_of(cids: &[Cid], base: CidBase) -> Bytes {
-    line(&Pins { pins: cids.iter().map(|cid| CidText::from(base.write(cid))).collect() })
+    Response::new(Body::from(line(&Pins {
+        pins: cids.iter().map(|cid| CidText::from(base.write(cid))).collect(),
+    })))
 }

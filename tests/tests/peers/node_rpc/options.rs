@@ -32,14 +32,11 @@ fn what_is_asked_for_is_done_or_named() {
         let got = text(&call.replace("CID", cid), None);
         assert!(got.contains(expected), "{call}: {got}");
     }
-    // On a busy machine, the count may end early.
-    let progress = format!("{{\"Bytes\":5,\"Progress\":1}}\n{{\"Pins\":[\"{cid}\"]}}\n");
-    peer.until("progress is told", || Ok(text(&format!("pin/add?arg={cid}&progress"), None) == progress))
-        .unwrap();
 
     for (option, value, is_named) in [
         ("encoding", "text", true),
         ("offline", "true", true),
+        ("progress", "true", true),
         ("timeout", "30", true),
         ("encoding", "json", false),
         ("offline", "false", false),

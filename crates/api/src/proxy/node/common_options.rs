@@ -43,6 +43,7 @@ impl CommonOptions {
         let options = [
             ("encoding", arguments.text(&["encoding", "enc"]).is_some_and(|name| name != "json")),
             ("offline", goes_online),
+            ("progress", matches!(call, Call::PinAdd) && arguments.switch(&["progress"]) == Some(true)),
             ("timeout", timeout.is_some() && limit.is_none()),
         ];
         let unmet =
