@@ -40,7 +40,7 @@ pub use pack_copy::back_up;
 pub(crate) use rows::NodePin;
 pub use space::NodeFigures;
 pub use unknown_pins::UnknownPins;
-pub(crate) use uploads::Upload;
+pub(crate) use uploads::{Ending, Upload};
 
 use crate::NodeConfig;
 use bytes::Bytes;

@@ -24,7 +24,7 @@ impl KeptRoots for Node {
 
 impl StagedRoot for Staged {
     fn put(&self, blocks: Vec<ContentBlock>) -> BoxFuture<'_, Result<()>> {
-        Box::pin(self.0.store_batch(self.1.clone(), blocks.into(), |_, _| Ok(())))
+        Box::pin(self.0.store_batch(self.1.clone(), blocks.into(), None))
     }
 
     fn set(&self, name: String, root: Option<KeptRoot>, durability: Durability) -> BoxFuture<'_, Result<()>> {

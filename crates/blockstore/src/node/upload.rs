@@ -1,7 +1,7 @@
 //! Stores a stream of blocks in batches.
 
 use super::Node;
-use crate::store::{BlockStore, Result, Upload};
+use crate::store::{Ending, Result, Upload};
 use cluster_core::ports::{
     BoxStream,
     content::{ContentBlock, UploadMessage, UploadRoots},
@@ -51,42 +51,38 @@ impl Node {
                 }
             }
             if messages.is_done() && storing.is_empty() {
-                // A small upload takes one turn on another thread, not two.
+                // A small upload takes one commit, not two.
                 last = batch;
             } else if !batch.is_empty() {
-                storing.push(self.store_batch(upload.clone(), batch.into(), |_, _| Ok(())));
+                storing.push(self.store_batch(upload.clone(), batch.into(), None));
             }
             if storing.len() >= AT_ONCE {
                 storing.try_next().await?;
             }
         }
         storing.try_collect::<()>().await?;
-        let roots = roots.finish()?;
-        let end = move |store: &BlockStore, upload: &Upload| store.end_upload(upload, &roots, index);
+        let ending = Ending { root: roots.finish()?.pop().ok_or(IpfsError::NoBlocks)?, index };
         match last.is_empty() {
-            true => self.write(move |store| end(store, &upload)).await,
-            false => self.store_batch(upload, last.into(), end).await,
+            true => self.write(move |store| store.end_upload(&upload, &ending)).await,
+            false => self.store_batch(upload, last.into(), Some(ending)).await,
         }
     }
 
-    /// Stores a batch, and collects garbage if it needs the space. Calls `then` once it is stored.
+    /// Stores a batch, and collects garbage if it needs the space.
     pub(super) async fn store_batch(
         &self,
         upload: Arc<Upload>,
         batch: Arc<[ContentBlock]>,
-        then: impl FnOnce(&BlockStore, &Upload) -> Result<()> + Clone + Send + 'static,
+        ending: Option<Ending>,
     ) -> Result<()> {
         loop {
-            let then = then.clone();
             let (storing, batch, public) = (upload.clone(), batch.clone(), self.public_host());
             let put = self.write(move |store| {
-                if let Some(need) = store.put(&storing, &batch)? {
-                    return Ok(Some(need));
-                }
-                if let Some(host) = public {
+                let need = store.put(&storing, &batch, ending.as_ref())?;
+                if let Some(host) = public.filter(|_| need.is_none()) {
                     host.on_stored(&batch.iter().filter_map(|block| shorten(&block.cid)).collect::<Vec<_>>());
                 }
-                then(store, &storing).map(|()| None)
+                Ok(need)
             });
             let Some(need) = put.await? else {
                 return Ok(());

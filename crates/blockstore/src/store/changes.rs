@@ -26,7 +26,7 @@ impl BlockStore {
         // The upload is never ended, so the upkeep releases it. By then the pins keep its blocks.
         let (upload, blocks) = (self.begin_upload(), Vec::from_iter(blocks.cloned()));
         if !blocks.is_empty() {
-            self.put(&upload, &blocks)?;
+            self.put(&upload, &blocks, None)?;
         }
         let results = Vec::from_iter(changes.iter().map(|(change, cancel)| match change {
             Change::Pin(pin, _, report) => self.pin(pin.cid, pin.depth, &**report, cancel, Durability::Lazy),

@@ -1,6 +1,12 @@
 //! Stores one batch of an upload.
 
-use super::{BlockStore, Result, ledger::Use, pack_file, rows, space::Need, uploads::Upload};
+use super::{
+    BlockStore, Result,
+    ledger::Use,
+    pack_file, rows,
+    space::Need,
+    uploads::{Ending, Upload},
+};
 use cluster_core::ports::{
     content::{ContentBlock, MAX_BLOCK},
     datastore::{Batch, Durability},
@@ -12,7 +18,12 @@ use std::{collections::HashSet, sync::atomic::Ordering::Relaxed};
 impl BlockStore {
     /// Verifies and stores `blocks`, and protects them as part of `upload`. They are durable once the upload has ended.
     /// If there is no room for them, stores nothing, and returns what they need.
-    pub(crate) fn put(&self, upload: &Upload, blocks: &[ContentBlock]) -> Result<Option<Need>> {
+    pub(crate) fn put(
+        &self,
+        upload: &Upload,
+        blocks: &[ContentBlock],
+        ending: Option<&Ending>,
+    ) -> Result<Option<Need>> {
         verify(blocks)?;
         self.check_folder()?;
         self.check_size(upload.forecast())?;
@@ -31,6 +42,9 @@ impl BlockStore {
         }
 
         let mut packs = self.packs()?;
+        if ending.is_some() {
+            self.check_batches(upload)?;
+        }
         let mut new = Vec::with_capacity(records.len());
         for record in records {
             if self.locate_and_keep(record.0)?.is_none() {
@@ -57,7 +71,11 @@ impl BlockStore {
         for (key, head, data) in new {
             packs.append(key, &head, data, Use::Held, &mut batch)?;
         }
-        packs.commit(batch, Durability::Lazy).map(|()| None)
+        match ending {
+            Some(ending) => self.commit_last(&mut packs, batch, upload, ending)?,
+            None => packs.commit(batch, Durability::Lazy)?,
+        }
+        Ok(None)
     }
 }
 

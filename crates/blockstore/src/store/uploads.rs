@@ -6,6 +6,7 @@ use super::{
     index_failed,
     ledger::Use,
     marks::Marks,
+    packs::Packs,
     pages,
     rows::{self, UPLOADED, UPLOADS, UPLOADS_BY_ROOT, VERSION},
 };
@@ -41,7 +42,7 @@ pub(super) struct Uploads {
     aborted: Arc<Mutex<Vec<u64>>>,
 }
 
-/// A running upload. It counts as aborted if it is dropped before [`BlockStore::end_upload`] has succeeded.
+/// A running upload. It counts as aborted if it is dropped before its [`Ending`] is stored.
 pub(crate) struct Upload {
     number: u64,
     batches: AtomicU64,
@@ -51,6 +52,15 @@ pub(crate) struct Upload {
     pub(super) forecast: Mutex<Forecast>,
     running: Arc<Mutex<HashSet<u64>>>,
     aborted: Arc<Mutex<Vec<u64>>>,
+}
+
+/// How an upload ends.
+#[derive(Clone, Copy)]
+pub(crate) struct Ending {
+    /// Its last root. A pin of that releases the upload, if it holds all its blocks.
+    pub(crate) root: LongCid,
+    /// This may be lazy, because the packs are synced, and a start protects the blocks that it finds only there.
+    pub(crate) index: Durability,
 }
 
 impl Uploads {
@@ -113,18 +123,26 @@ impl BlockStore {
         }
     }
 
-    /// Makes the upload durable, and notes its last root. A pin of that root releases it, if it holds all its blocks.
-    ///
-    /// The `index` may be lazy, because the packs are synced, and a start protects the blocks that it finds only there.
-    pub(crate) fn end_upload(&self, upload: &Upload, roots: &[LongCid], index: Durability) -> Result<()> {
-        let root = roots.last().map(rows::key_of).ok_or(IpfsError::NoBlocks)?;
-        let mut batch = Batch::new();
+    /// Makes an upload durable whose batches are all stored.
+    pub(crate) fn end_upload(&self, upload: &Upload, ending: &Ending) -> Result<()> {
+        let mut packs = self.packs()?;
+        self.check_batches(upload)?;
+        self.commit_last(&mut packs, Batch::new(), upload, ending)
+    }
+
+    pub(super) fn commit_last(
+        &self,
+        packs: &mut Packs,
+        mut batch: Batch,
+        upload: &Upload,
+        ending: &Ending,
+    ) -> Result<()> {
+        let root = rows::key_of(&ending.root);
         upload.add_own_row(&root, &mut batch);
         batch.put(UPLOADS_BY_ROOT, root_key(&root, upload.number), []);
-        let index = if upload.has_old_blocks.load(Relaxed) { Durability::Flushed } else { index };
-        self.commit(batch, index)?;
+        let index = if upload.has_old_blocks.load(Relaxed) { Durability::Flushed } else { ending.index };
+        packs.commit(batch, index)?;
         self.due.needs_sync.fetch_or(index == Durability::Lazy, Relaxed);
-        self.check_batches(upload)?;
         upload.is_complete.store(true, Relaxed);
         Ok(())
     }
@@ -141,7 +159,10 @@ impl BlockStore {
     }
 
     /// If another write has failed meanwhile, the index was reopened, and may have lost batches that were not synced.
-    fn check_batches(&self, upload: &Upload) -> Result<()> {
+    pub(super) fn check_batches(&self, upload: &Upload) -> Result<()> {
+        if upload.batches.load(Relaxed) == 0 {
+            return Ok(());
+        }
         let mut batches = 0;
         for page in pages(&*self.index, batches_of(upload.number), PAGE) {
             batches += page?.len() as u64;
