@@ -1,10 +1,11 @@
 //! The file systems on this peer's embedded node (reference/files.md, ADR 0027).
 //!
 //! A `change` replaces the root of a `system` on this peer's disk. A job moves the claim after it (`claiming`), from which
-//! another peer can go on (`taking`).
+//! another peer can go on (`taking`), and this one after a loss (`recovering`).
 
 mod change;
 mod claiming;
+mod recovering;
 mod system;
 mod taking;
 
@@ -83,11 +84,21 @@ impl LocalFiles {
 }
 
 impl FileSystems {
+    /// Runs the jobs.
+    pub fn run(self) -> BoxFuture<'static, ()> {
+        Box::pin(
+            async move { _ = futures_util::future::join(self.keep_claiming(), self.keep_recovering()).await },
+        )
+    }
+
     async fn open(&self, owner: Owner) -> Result<Arc<System>, ApiError> {
         let systems = self.local.by_owner().await?;
         let system = systems.lock().entry(owner.clone()).or_insert_with(|| System::new(owner, None)).clone();
         self.clear_if_left(&system).await?;
-        Box::pin(self.recover(&system)).await.map(|()| system)
+        if !system.state.lock().has_searched {
+            Box::pin(self.recover(&system)).await?;
+        }
+        Ok(system)
     }
 }
 

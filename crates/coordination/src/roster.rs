@@ -4,7 +4,7 @@ mod removals;
 
 use crate::{MetricsBoard, PeerConfig, PeerParts, PingValue, PlaceOn};
 use cluster_core::{
-    PeerId,
+    PeerId, Pin,
     access::Grant,
     claims::Owner,
     ports::{
@@ -302,6 +302,14 @@ impl Roster {
     pub(crate) fn may_confirm(&self, peer: &PeerId) -> bool {
         let any_may = self.is_follower || self.place_on == PlaceOn::Untrusted;
         self.is_admitted(peer) && (any_may || self.is_trusted(peer))
+    }
+
+    /// Lists the running peers whose word on a copy of `pin` counts.
+    pub(crate) fn running_holders(&self, pin: &Pin) -> Vec<PeerId> {
+        let mut peers = self.heard();
+        peers
+            .retain(|peer| pin.allocations.contains(peer) || (pin.is_everywhere() && self.may_confirm(peer)));
+        peers
     }
 }
 

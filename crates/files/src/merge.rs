@@ -39,6 +39,9 @@ impl<'a> Merge<'a> {
     ) -> BoxFuture<'_, Result<Link>> {
         Box::pin(async move {
             let (mut reader, earlier) = (FolderReader::new(&theirs), self.as_folder(earlier).await);
+            if earlier.as_ref().is_some_and(|earlier| earlier.message.attributes == ours.message.attributes) {
+                ours.message.attributes = self.dag.load(&theirs).await?.1.message.attributes;
+            }
             while let Some(FolderEntry { name, link }) = self.dag.next_entry(&mut reader).await? {
                 self.entries += 1;
                 if self.entries > MAX_ENTRIES {
@@ -62,7 +65,7 @@ impl<'a> Merge<'a> {
 
     /// Returns what an entry becomes that is new or changed on their side.
     async fn entry(&mut self, own: Option<LongCid>, theirs: Link, before: Option<LongCid>) -> Result<Link> {
-        let may_enter = before.is_some() && self.path.len() < MAX_DEPTH;
+        let may_enter = own.or(before).is_some() && self.path.len() < MAX_DEPTH;
         let their_folder = self.as_folder(may_enter.then_some(theirs.cid)).await;
         let our_folder = match own {
             Some(cid) => Some(self.dag.take(&cid).await?).filter(Node::is_folder),

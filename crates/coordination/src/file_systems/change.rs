@@ -156,6 +156,7 @@ impl Change {
             unclaimed,
             naming.pinning.reservations.hold(&naming.pinset, system.owner.clone(), unclaimed),
         ));
+        state.is_written = true;
         state.progress.on_change();
         Ok(())
     }

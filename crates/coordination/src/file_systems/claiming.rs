@@ -10,7 +10,6 @@ use cluster_core::{
     claims::{Act, Label, Owner},
     naming::Name,
     ports::{
-        BoxFuture,
         cluster_api::ApiError,
         consensus::{Operation, OperationKind},
         repair_api::Problem,
@@ -42,8 +41,6 @@ pub(super) struct Progress {
     changed: Option<Instant>,
     claimed: Option<Instant>,
     next_look: Option<Instant>,
-    /// Whether a change has got its copies since the start.
-    has_settled: bool,
     /// Why copies do not come.
     problem: Option<String>,
 }
@@ -51,11 +48,6 @@ pub(super) struct Progress {
 impl Progress {
     pub(super) fn on_change(&mut self) {
         (self.changed, self.next_look) = (Some(Instant::now()), None);
-    }
-
-    /// Returns whether this is the first change since the start that has got its copies.
-    fn on_settled(&mut self) -> bool {
-        self.claimed.is_some() && !std::mem::replace(&mut self.has_settled, true)
     }
 
     fn may_claim(&self, is_copying: bool) -> bool {
@@ -71,22 +63,17 @@ fn age(of: Option<Instant>) -> Duration {
 }
 
 impl FileSystems {
-    /// Runs the job.
-    pub fn run(self) -> BoxFuture<'static, ()> {
-        Box::pin(async move {
-            loop {
-                sleep(TICK).await;
-                let Ok(systems) = self.local.by_owner().await else { continue };
-                let mut due = Vec::from_iter(systems.lock().values().cloned());
-                due.retain(|system| system.state.lock().progress.next_look <= Some(Instant::now()));
-                if self.naming.pinset.is_readable() {
-                    round(
-                        stream::iter(due).for_each_concurrent(AT_ONCE, |system| self.look_at(system).boxed()),
-                    )
+    pub(super) async fn keep_claiming(&self) {
+        loop {
+            sleep(TICK).await;
+            let Ok(systems) = self.local.by_owner().await else { continue };
+            let mut due = Vec::from_iter(systems.lock().values().cloned());
+            due.retain(|system| system.state.lock().progress.next_look <= Some(Instant::now()));
+            if self.naming.pinset.is_readable() {
+                round(stream::iter(due).for_each_concurrent(AT_ONCE, |system| self.look_at(system).boxed()))
                     .await;
-                }
             }
-        })
+        }
     }
 
     /// Names a file system whose changes get no copies.
@@ -126,6 +113,17 @@ impl FileSystems {
                 kept.push(*id);
             }
         }
+        if !is_empty
+            && root.claims.contains(&root.id())
+            && !kept.contains(&root.id())
+            && system.state.lock().progress.changed.is_none()
+        {
+            // The folder may be from before a later root ended this claim.
+            self.recover(system).boxed().await?;
+            if system.root().as_ref() != Some(&root) {
+                return Ok(None);
+            }
+        }
         let mut is_settled =
             is_empty || (kept == [root.id()] && system.state.lock().progress.settled == Some(root.changed));
         let (mut is_copying, mut problem, unchecked) = (false, None, if is_settled { 0 } else { kept.len() });
@@ -157,9 +155,6 @@ impl FileSystems {
             self.keep_only(system, &root, kept).await?;
         }
         system.state.lock().progress.settled = is_settled.then_some(root.changed);
-        if is_settled && system.state.lock().progress.on_settled() {
-            self.warn_of_other_roots(system).await?;
-        }
         if is_claimed {
             let mut state = system.state.lock();
             if state.root.as_ref().is_some_and(|now| now.changed == root.changed) {

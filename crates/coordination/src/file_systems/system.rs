@@ -16,10 +16,10 @@ use cluster_core::{
 };
 use parking_lot::Mutex;
 use std::{
-    collections::HashMap,
+    collections::{BTreeSet, HashMap},
     sync::{Arc, Weak},
 };
-use tokio::{sync::OwnedMutexGuard, time::Instant};
+use tokio::sync::OwnedMutexGuard;
 
 type Turns = tokio::sync::Mutex<()>;
 pub(super) type Turn = OwnedMutexGuard<()>;
@@ -48,8 +48,12 @@ pub(super) struct State {
     pub(super) root: Option<Root>,
     /// Whether the disk may have another root, because the last write was not flushed, or has failed.
     is_unsure: bool,
-    /// When the cluster's claims were last searched for a newer root.
-    pub(super) searched: Option<Instant>,
+    /// Whether the cluster's claims were searched for a newer root.
+    pub(super) has_searched: bool,
+    /// Whether a client has changed it since the start.
+    pub(super) is_written: bool,
+    /// The claims on other roots that the log has named.
+    pub(super) logged: BTreeSet<UnixMillis>,
     pub(super) progress: Progress,
     /// The bytes that running changes have stored.
     pub(super) staged: u64,

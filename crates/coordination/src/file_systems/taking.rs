@@ -1,10 +1,7 @@
-//! Goes on from a root that the cluster keeps: that of another peer, or this peer's own after it has lost its node.
+//! Lists the roots that the cluster keeps, takes their files over, and gives them up.
 
-use super::{
-    FileSystems, impossible,
-    system::{Root, System},
-};
-use crate::{any_block::read_block, naming::Copies};
+use super::{FileSystems, impossible};
+use crate::any_block::read_block;
 use cluster_core::{
     Cid, PeerId, UnixMillis,
     claims::{Claim, Owner, read},
@@ -16,11 +13,6 @@ use cluster_core::{
 };
 use cluster_files::{Dag, FilesError, Source, Tree};
 use cluster_unixfs::cid_format::lengthen;
-use std::{sync::Arc, time::Duration};
-use tokio::time::Instant;
-
-/// While a file system has no root, its claim may be yet to arrive. A search reads the claims of all names.
-const SEARCH_EVERY: Duration = Duration::from_secs(1);
 
 fn root_of(claim: Claim) -> Option<ClaimedRoot> {
     let peer = claim.label.as_ref().filter(|_| claim.is_live())?.peer_of_files()?;
@@ -63,57 +55,6 @@ impl FileSystems {
             Ok(roots)
         });
         roots.await
-    }
-
-    /// Takes a later root than the node has from this peer's own claims. Its blocks are read from their holders.
-    pub(super) async fn recover(&self, system: &Arc<System>) -> Result<(), ApiError> {
-        let (known, owner) = (system.root().map(|root| root.changed), &system.owner);
-        if system.state.lock().searched.is_some_and(|at| known.is_some() || at.elapsed() < SEARCH_EVERY) {
-            return Ok(());
-        }
-        let mut later = self.claimed(Some(owner.clone()), Some(self.naming.roster.local)).await?;
-        later.retain(|root| Some(root.changed) > known);
-        // The newest may have been lost with the node.
-        while let [_, .., newest] = &later[..]
-            && !matches!(
-                self.naming.copies(&self.as_name(owner), (newest.cid, newest.changed.0)).await?,
-                Copies::Enough { .. }
-            )
-        {
-            later.pop();
-        }
-        if let Some(ClaimedRoot { cid, size, changed, .. }) = later.pop() {
-            let found = Root {
-                cid,
-                size,
-                changed,
-                owner_since: self.tenant(owner)?.created,
-                claims: vec![(cid, changed.0)],
-            };
-            let take = |root: &mut Option<Root>| {
-                if root.as_ref().map(|root| root.changed) == known {
-                    *root = Some(found);
-                }
-            };
-            self.amend(system, take).await?;
-            system.state.lock().progress.on_change();
-            tracing::warn!(target: "cluster", tenant = %owner, %cid, "the node has lost the root of a file system; going on from the cluster's");
-        }
-        system.state.lock().searched = Some(Instant::now());
-        Ok(())
-    }
-
-    /// Logs the roots of this peer that its file system does not go on from: they arrived after a client had written to it.
-    pub(super) async fn warn_of_other_roots(&self, system: &System) -> Result<(), ApiError> {
-        let (owner, in_use) = (&system.owner, system.root().map(|root| root.claims).unwrap_or_default());
-        for ClaimedRoot { cid, changed, .. } in
-            self.claimed(Some(owner.clone()), Some(self.naming.roster.local)).await?
-        {
-            if !in_use.contains(&(cid, changed.0)) {
-                tracing::warn!(target: "cluster", tenant = %owner, %cid, "the cluster has another root of this peer's file system; `cluster-ctl files take --root` brings its files back");
-            }
-        }
-        Ok(())
     }
 
     pub(super) async fn take_over(&self, owner: Owner, source: FilesSource) -> Result<Cid, ApiError> {

@@ -57,10 +57,7 @@ impl Records {
         let Some(key) = record.cid().as_ref().map(PinKey::from_cid) else { return true };
         let Ok(Some((pin, _))) = self.pinset.pin_of(key.clone()).await else { return false };
         let (roster, key) = (&self.roster, &key);
-        let mut holders = roster.heard();
-        holders.retain(|peer| {
-            pin.allocations.contains(peer) || (pin.is_everywhere() && roster.may_confirm(peer))
-        });
+        let mut holders = roster.running_holders(&pin);
         holders.sort_by_key(|peer| *peer != roster.local);
         let has_it = |peer| async move {
             roster

@@ -8,7 +8,7 @@ use super::{
 use crate::progress::Progress;
 use cluster_client::FilesSource;
 use cluster_core::{Cid, PinMode, parse_cid, ports::datastore::Durability};
-use cluster_files::{Dag, FilePath, FilesError, Memory, Tree};
+use cluster_files::{Dag, FilePath, FilesError, Memory, Tree, is_empty_root};
 use cluster_kubo::NamedPin;
 use cluster_runtime::say;
 use cluster_unixfs::{
@@ -37,20 +37,26 @@ async fn entries(dag: &Dag, path: &FilePath, cid: &Cid) -> Option<Vec<(FilePath,
 impl Adoption<'_> {
     pub(super) async fn adopt_files(&self, root: &str, id: &str) -> Result<(), AdoptError> {
         let since = self.journal.last(STEP).and_then(|cid| parse_cid(cid).ok());
-        let whole = parse_cid(root).inspect_err(|error| self.problem(WHAT, error)).ok();
-        let Some(whole) = whole.filter(|cid| Some(*cid) != since) else { return Ok(()) };
+        let Ok(whole) = parse_cid(root).inspect_err(|error| self.problem(WHAT, error)) else { return Ok(()) };
         let pin =
             |cid: Cid| NamedPin { cid: cid.to_string(), name: WHAT.to_owned(), mode: PinMode::Recursive };
-        let intact = Box::pin(self.intact_part(whole)).await?;
+        // The cluster may also have found what Kubo has lost.
+        let intact = if self.holds_all_of(&whole, id).await? {
+            Some(whole)
+        } else {
+            Box::pin(self.intact_part(whole)).await?
+        };
         if self.options.fetch_lost && intact != Some(whole) {
             Box::pin(self.hold_for_a_while(&pin(whole), id)).await?;
         }
-        let Some(root) = intact.filter(|cid| Some(*cid) != since) else { return Ok(()) };
+        let Some(root) = intact else { return Ok(()) };
         let source = since.map_or(FilesSource::Root(root), |since| FilesSource::Changes { root, since });
         if Box::pin(self.hold_for_a_while(&pin(root), id)).await?
             && let Some(taken) = self.unless_refused(WHAT, self.peer.take_files(source).await)?
         {
-            self.journal.note(&[format!("{STEP}{root}")])?;
+            if since != Some(root) {
+                self.journal.note(&[format!("{STEP}{root}")])?;
+            }
             self.wait_for_claim(&taken.cid).await?;
             say!("adopted the file system {root}.");
         }
@@ -59,6 +65,10 @@ impl Adoption<'_> {
 
     /// Another peer can take the files over only from a claim. If programs change them meanwhile, a later root gets it.
     async fn wait_for_claim(&self, root: &str) -> Result<(), AdoptError> {
+        if parse_cid(root).is_ok_and(|cid| is_empty_root(&cid)) {
+            self.removed.update(|count| count + 1);
+            return Ok(());
+        }
         let began = Instant::now();
         while began.elapsed() < PATIENCE / 4
             && self.peer.files(None).await?.iter().all(|kept| *kept.cid != *root)

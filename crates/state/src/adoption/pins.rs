@@ -104,6 +104,12 @@ impl Adoption<'_> {
         Ok(self.hold(std::slice::from_ref(pin), Term::Passing, id).await? == 1)
     }
 
+    /// Returns whether a recursive pin of `cid` has its copies.
+    pub(super) async fn holds_all_of(&self, cid: &Cid, id: &str) -> Result<bool, AdoptError> {
+        Ok(self.peer.allocation(cid).await.is_ok_and(|pin| pin.options.mode == PinMode::Recursive)
+            && matches!(copies(&self.peer.status(cid, Scope::Cluster).await?, id), Copies::All))
+    }
+
     async fn hold(&self, pins: &[NamedPin], term: Term, id: &str) -> Result<usize, AdoptError> {
         let (progress, mut rest, mut made) =
             (Progress::of_pins_to_store("reading", pins.len() as u64), pins.iter(), Vec::new());

@@ -165,7 +165,7 @@ fn ten_thousand_pins_move_in() {
 
 #[test]
 fn intact_files_are_taken_and_a_later_run_brings_only_what_kubo_has_changed() {
-    let peer = ContentPeer::start(Node, &[]).unwrap();
+    let mut peer = ContentPeer::start(Node, &[]).unwrap();
     run(&peer, "kubo init --profile=test");
     let _kubo = start_kubo(&peer);
     run(
@@ -177,6 +177,12 @@ fn intact_files_are_taken_and_a_later_run_brings_only_what_kubo_has_changed() {
     ran.fails_with("(problems: 1)");
     assert!(ran.out.contains(r#"cannot adopt "/a/b/lost""#), "{ran:?}");
     assert_eq!(run(&peer, "ipfs files ls /a/b"), "edited\ngone");
+
+    peer.peer.kill().unwrap();
+    run(&peer, "rm -r peer/blocks");
+    peer.peer.start().unwrap();
+    Ran::of(&mut adopt(&peer, &[])).fails_with("not everything");
+    assert_eq!(run(&peer, "ipfs files read /a/b/gone"), "gone content");
 
     run(
         &peer,

@@ -74,6 +74,42 @@ fn a_change_while_the_other_peer_is_off_does_not_cost_the_older_files() {
 }
 
 #[test]
+fn a_peer_from_an_old_copy_finds_its_later_files_when_their_holder_returns() {
+    let mut first = ContentPeer::start(Node, &[]).unwrap();
+    let mut second = first.add_peer(Node, &[]).unwrap();
+    let write = |peer: &ContentPeer, name: &str| {
+        run(peer, "", &format!("echo {name} | ipfs files write -ep /d/{name}; ipfs files stat --hash /")).ok()
+    };
+    let restart = |peer: &mut ContentPeer, meanwhile: &str| {
+        peer.peer.stop().unwrap();
+        script(peer, meanwhile).ok();
+        peer.peer.start().unwrap();
+    };
+    let list = |peer: &ContentPeer| run(peer, "", "ipfs files ls /d | xargs").out;
+    until_only(&second, &write(&first, "a"));
+    restart(&mut first, "cp -a peer old");
+    let later = write(&first, "b");
+    second.until_pinned(&later).unwrap();
+
+    for is_written in [false, true] {
+        second.peer.stop().unwrap();
+        restart(&mut first, "rm -r peer; cp -a old peer");
+        assert_eq!(list(&first), "a");
+        if is_written {
+            write(&first, "c");
+        }
+        second.peer.start().unwrap();
+        if is_written {
+            let names_it = |line: &str| line.contains("another root") && line.contains(&later);
+            first.until("it warns", || Ok(first.peer.log_text().lines().any(names_it))).unwrap();
+            first.until_pinned(&later).unwrap();
+            script(&first, &format!("ctl files take --root {later}")).ok();
+        }
+        first.until("it has all", || Ok(list(&first) == if is_written { "a b c" } else { "a b" })).unwrap();
+    }
+}
+
+#[test]
 fn a_file_system_that_is_lost_for_good_can_begin_anew() {
     let mut peer = ContentPeer::start(Node, &[]).unwrap();
     until_only(&peer, &run(&peer, "", "ipfs files mkdir /lost; ipfs files stat --hash /").ok());

@@ -43,6 +43,11 @@ impl CommonOptions {
         let options = [
             ("encoding", arguments.text(&["encoding", "enc"]).is_some_and(|name| name != "json")),
             ("offline", goes_online),
+            (
+                "pin-name",
+                arguments.text(&["pin-name"]).is_some() && arguments.switch(&["pin"]) == Some(false),
+            ),
+            ("type=indirect", arguments.text(&["type", "t"]) == Some("indirect")),
             ("progress", matches!(call, Call::PinAdd) && arguments.switch(&["progress"]) == Some(true)),
             ("timeout", timeout.is_some() && limit.is_none()),
         ];
