@@ -40,31 +40,29 @@ pub(crate) fn row_key(record: &IpnsRecord) -> String {
 }
 
 impl Records {
-    /// Reads the newest record of a key, which may have expired, and until when its row stays.
-    pub(crate) async fn stored(&self, key: PeerId) -> Result<Option<(IpnsRecord, UnixMillis)>, ApiError> {
+    /// Reads the newest record of a key, which may have expired, and its row.
+    pub(crate) async fn stored(&self, key: PeerId) -> Result<Option<(IpnsRecord, KeptRecord)>, ApiError> {
         let row = self.pinset.read(move |store| Ok(read::record(&*store.snapshot()?, &key)?)).await?;
-        Ok(row.and_then(|row| Some((IpnsRecord::stored(key, &row.bytes)?, row.until))))
+        Ok(row.and_then(|row| Some((IpnsRecord::stored(key, &row.bytes)?, row))))
     }
 
     /// Returns the writes that keep `record` at most `until` then; none if they would change too little, or go back.
+    /// `served` gets what the gateways serve by so far, and returns that for the new row.
     pub(crate) async fn writes(
         &self,
         record: &IpnsRecord,
         until: UnixMillis,
+        served: impl FnOnce(Vec<u8>) -> Vec<u8>,
     ) -> Result<Vec<Write>, ApiError> {
-        let row = KeptRecord { until: until.min(record.valid_until()), bytes: record.bytes().to_vec() };
         let old = self.stored(record.name()).await?;
+        let served = served(old.as_ref().map(|(_, row)| row.served.clone()).unwrap_or_default());
+        let row =
+            KeptRecord { until: until.min(record.valid_until()), bytes: record.bytes().to_vec(), served };
         let is_news = old.as_ref().is_none_or(|(old, kept)| match old == record {
-            true => kept.since(now()) < row.until.since(now()) / 2,
+            true => kept.until.since(now()) < row.until.since(now()) / 2,
             false => record.is_newer_than(old),
         });
-        let mut replaced = old.filter(|(old, _)| old.sequence() < record.sequence());
-        if let Some((old, _)) = &replaced
-            && self.is_followed(old).await?
-        {
-            // The gateways may still need it. `tidy` decides.
-            replaced = None;
-        }
+        let replaced = old.filter(|(old, _)| old.sequence() < record.sequence());
         let deletion = replaced.map(|(old, _)| Write::delete::<tables::Records>(&row_key(&old)));
         let writes = deletion.into_iter().chain([Write::put::<tables::Records>(&row_key(record), &row)]);
         Ok(writes.filter(|_| is_news && row.until > now()).collect())
@@ -72,7 +70,10 @@ impl Records {
 
     /// Has all peers serve a record that somebody else has signed.
     pub(crate) async fn keep_alive(&self, record: &IpnsRecord) -> Result<(), ApiError> {
-        let writes = self.writes(record, now().plus(LEASE)).await?;
+        self.store(self.writes(record, now().plus(LEASE), |served| served).await?).await
+    }
+
+    async fn store(&self, writes: Vec<Write>) -> Result<(), ApiError> {
         if !writes.is_empty() {
             self.tables.spread(&self.tables.store(writes).await?).await;
         }
@@ -114,38 +115,30 @@ impl Records {
         Some(BASE64.encode(&self.routing.as_ref()?.find(key).await?))
     }
 
-    /// Deletes the rows that are outdated.
-    pub(crate) async fn tidy(&self) -> Result<(), ApiError> {
-        let mut cursor = read::records();
+    /// Deletes the rows that are outdated. Returns the keys that are served as followed ones.
+    pub(crate) async fn tidy(&self) -> Result<Vec<PeerId>, ApiError> {
+        let (mut cursor, mut followed) = (read::records(), Vec::new());
         while !cursor.is_done() && self.tables.is_first_writer() {
-            let outdated;
-            (outdated, cursor) = self
+            let rows;
+            (rows, cursor, followed) = self
                 .pinset
                 .read(move |store| {
                     let (view, mut outdated) = (store.snapshot()?, Vec::new());
                     for (key, row) in read::next_records(&*view, &mut cursor, PAGE)? {
-                        let is_over = row.until <= now();
-                        if (is_over || read::record(&*view, &key)?.as_ref() != Some(&row))
-                            && let Some(record) = IpnsRecord::stored(key, &row.bytes)
-                        {
-                            let deletion = stored::deletions::<tables::Records>(&*view, &[row_key(&record)])?;
-                            outdated.push((record, is_over, deletion));
+                        if row.until <= now() || read::record(&*view, &key)?.as_ref() != Some(&row) {
+                            outdated.extend(IpnsRecord::stored(key, &row.bytes).as_ref().map(row_key));
+                        } else if !row.served.is_empty() {
+                            followed.push(key);
                         }
                     }
-                    Ok((outdated, cursor))
+                    Ok((stored::deletions::<tables::Records>(&*view, &outdated)?, cursor, followed))
                 })
                 .await?;
-            let mut rows = Vec::new();
-            for (record, is_over, deletion) in outdated {
-                if is_over || !self.is_still_served(&record).await? {
-                    rows.extend(deletion.iter().map(|(name, version)| (name.to_owned(), version.clone())));
-                }
-            }
             if !rows.is_empty() {
-                self.tables.consensus.change_tables(tables::Rows::from_iter(rows).into()).await?;
+                self.tables.consensus.change_tables(rows.into()).await?;
             }
         }
-        Ok(())
+        Ok(followed)
     }
 }
 
@@ -156,8 +149,8 @@ impl ClusterNames for Records {
         })
     }
 
-    fn served(&self, newest: IpnsRecord) -> BoxFuture<'_, IpnsRecord> {
-        Box::pin(async move { self.stand_in_for(&newest).await.unwrap_or(newest) })
+    fn served(&self, key: PeerId) -> BoxFuture<'_, Option<IpnsRecord>> {
+        Box::pin(async move { IpnsRecord::stored(key, &self.stored(key).await.ok()??.1.served) })
     }
 
     fn assignment(&self, domain: &Domain) -> Option<Assignment> {

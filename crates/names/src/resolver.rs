@@ -31,8 +31,8 @@ pub trait ClusterNames: Send + Sync + 'static {
     /// Reads the newest record of a key from this peer's store.
     fn record(&self, key: PeerId) -> BoxFuture<'_, Option<IpnsRecord>>;
 
-    /// Returns the record to serve content by: `newest`, or an earlier one while only that one's content is complete.
-    fn served(&self, newest: IpnsRecord) -> BoxFuture<'_, IpnsRecord>;
+    /// Returns the last record of a followed key whose content is complete. It may have expired.
+    fn served(&self, key: PeerId) -> BoxFuture<'_, Option<IpnsRecord>>;
 
     /// Returns which name is served under a domain. Does not block.
     fn assignment(&self, domain: &Domain) -> Option<Assignment>;
@@ -134,7 +134,7 @@ impl Resolver {
         let cluster = &self.cluster().filter(|_| !self.asks_strangers);
         let find = |key| async move {
             let newest = self.record(key).await?;
-            Ok(if let Some(cluster) = cluster { cluster.served(newest).await } else { newest })
+            Ok(async { cluster.as_ref()?.served(key).await }.await.unwrap_or(newest))
         };
         self.resolve_with(name, path, &|key| Box::pin(find(key))).await
     }

@@ -44,7 +44,16 @@ impl Destinations {
                 let candidates = pinning.candidates(&wish.pin.user_allocations, &[]);
                 let holders =
                     Vec::from_iter(holders.iter().filter(|peer| !departing.contains(peer)).copied());
-                (allocate(policy, &holders, &candidates).map_err(rejected)?, min)
+                // A peer that has just died is still a candidate, and each new version would go to the same holders.
+                let among_connected = wish.is_version.then(|| {
+                    let running = [roster.connected(), vec![roster.local]].concat();
+                    let of = |peers: &[PeerId]| {
+                        Vec::from_iter(peers.iter().copied().filter(|peer| running.contains(peer)))
+                    };
+                    allocate(policy, &of(&holders), &of(&candidates)).ok()
+                });
+                let among_all = || allocate(policy, &holders, &candidates).map_err(rejected);
+                (among_connected.flatten().map_or_else(among_all, Ok)?, min)
             }
         };
         if allocations.is_empty() {

@@ -108,9 +108,11 @@ impl Naming {
         let (mut new, NameEdit { keep, lifetime, ttl, pin, .. }) = (name.settings.clone(), edit.clone());
         (new.keep, new.lifetime, new.ttl) =
             (keep.unwrap_or(new.keep), lifetime.unwrap_or(new.lifetime), ttl.unwrap_or(new.ttl));
-        if pin.replication != Default::default() {
-            new.replication = (pin.replication.min, pin.replication.max);
-        }
+        let given_or = |given, kept| if given == 0 { kept } else { given };
+        new.replication = (
+            given_or(pin.replication.min, new.replication.0),
+            given_or(pin.replication.max, new.replication.1),
+        );
         if !pin.name.is_empty() {
             new.pin_name = pin.name;
         }
@@ -186,7 +188,7 @@ impl Naming {
             .ok()
             .and_then(|key| IpnsRecord::issue(&key, &version.cid, version.sequence, until, ttl))
         {
-            Some(record) => self.records.writes(&record, until).await,
+            Some(record) => self.records.writes(&record, until, |_| Vec::new()).await,
             None => impossible("sign the record", "the stored key is damaged"),
         }
     }

@@ -21,6 +21,11 @@ fn records_of(name: &Name) -> Vec<IpnsRecord> {
     records.filter_map(|(key, bytes)| IpnsRecord::stored(*key, bytes)).collect()
 }
 
+/// Returns whether a name is followed without a path. The copies of a part say nothing about the rest.
+pub(super) fn is_followed_whole(name: &Name) -> bool {
+    name.label.as_str().strip_prefix("/ipns/").is_some_and(|rest| !rest.contains('/'))
+}
+
 fn sequences(records: &[IpnsRecord]) -> Vec<(PeerId, u64)> {
     records.iter().map(|record| (record.name(), record.sequence())).collect()
 }
@@ -132,12 +137,15 @@ impl Naming {
         if !is_known || sequences(&records_of(&name)) != sequences(&target.records) {
             return self.begin_to_fetch(&name, target, &NameEdit::default()).await;
         }
-        if name.fetching().is_some() {
-            return Ok(name);
+        if let Some(version) = name.fetching() {
+            // The quota that has refused it may have been raised.
+            let claim = self.stored_claim(&name, (version.cid, version.claim)).await?;
+            return match claim.is_some_and(|claim| claim.may_be_retried()) {
+                true => self.begin_to_fetch(&name, target, &NameEdit::default()).await,
+                false => Ok(name),
+            };
         }
-        for record in &target.records {
-            self.records.keep_alive(record).await?;
-        }
+        self.keep_records(&name, &target.records).await?;
         self.note_problem(name, String::new()).await
     }
 
@@ -198,9 +206,7 @@ impl Naming {
             _ => return Ok(name),
         }
         // The gateways must lead to the new version before the old one goes.
-        for record in records_of(&name) {
-            self.records.keep_alive(&record).await?;
-        }
+        self.keep_records(&name, &records_of(&name)).await?;
         let take = |name: &mut Name| {
             if name.fetching() == Some(&version) {
                 name.versions.insert(version.clone(), false);
@@ -209,6 +215,16 @@ impl Naming {
             Ok(())
         };
         Ok(self.change(&name, &take).await?.0)
+    }
+
+    async fn keep_records(&self, name: &Name, records: &[IpnsRecord]) -> Result<(), ApiError> {
+        for record in records {
+            match is_followed_whole(name) {
+                true => self.records.serve(record).await?,
+                false => self.records.keep_alive(record).await?,
+            }
+        }
+        Ok(())
     }
 
     async fn note_problem(&self, name: Name, cause: String) -> Result<Name, ApiError> {

@@ -1,6 +1,6 @@
 //! The jobs of names. Each reads its table page by page, and then rests for a time that grows with the table.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use cluster_core::{
     go_duration,
@@ -15,6 +15,7 @@ use tokio::time::sleep;
 
 use super::{
     Answer, Naming, PAGE,
+    following::is_followed_whole,
     renewing::{has_left, is_due},
     reports::stored_record,
 };
@@ -133,10 +134,11 @@ impl Naming {
     }
 
     async fn tidy(&self) -> Result<usize, ApiError> {
-        log_failure(self.records.tidy().await);
         if !self.tables.is_first_writer() {
             return Ok(0);
         }
+        // Before the names, because a name is written before its record is served.
+        let (served, mut followed) = (self.records.tidy().await.unwrap_or_default(), BTreeSet::new());
         let is_left = |name: &Name| {
             self.roster.rows().get::<Tenants>(&name.owner).is_some_and(|tenant| tenant.removed.is_some())
         };
@@ -144,6 +146,8 @@ impl Naming {
         while let Some(page) = pages.try_next().await? {
             count += page.len();
             for (name, _) in page {
+                let found = name.found.iter().filter(|_| is_followed_whole(&name));
+                followed.extend(found.flat_map(|found| &found.records).map(|(key, _)| *key));
                 if !is_left(&name) {
                     log_failure(self.mend_claims(&name).await);
                 // Another peer may have made a new tenant that is called the same.
@@ -154,6 +158,9 @@ impl Naming {
                     log_failure(self.remove_name(&name).await);
                 }
             }
+        }
+        for key in served {
+            log_failure(self.records.release(key, followed.contains(&key), &self.pinning).await);
         }
         Ok(count + self.end_stray_claims().await?)
     }

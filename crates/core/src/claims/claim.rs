@@ -8,6 +8,8 @@ use crate::{
     tables::{Row, Version},
 };
 
+pub(super) const FORCED: &str = "the operator of the cluster has removed this content";
+
 /// An owner's wish to have a CID kept.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Claim {
@@ -48,6 +50,11 @@ impl Claim {
     /// Returns why it has failed, if it has.
     pub fn failure(&self) -> Option<&str> {
         self.end.as_ref()?.failure.as_deref()
+    }
+
+    /// Returns whether it has failed, and not because the operator has taken its content down.
+    pub fn may_be_retried(&self) -> bool {
+        self.failure().is_some_and(|cause| cause != FORCED)
     }
 
     /// Returns whether its owner finds it among the statuses: it is live, or has failed.

@@ -3,6 +3,7 @@
 
 use super::{
     Act, Claim, End, Owner,
+    claim::FORCED,
     deriving::{derive, holds, raise},
     index::{Counts, staged_claims},
 };
@@ -32,8 +33,6 @@ const MAX_CLAIM: usize = 64 << 10;
 
 /// How many owners a refusal names.
 const NAMED_OWNERS: usize = 10;
-
-const FORCED: &str = "the operator of the cluster has removed this content";
 
 /// What the writer knows besides the operation.
 pub(crate) struct Setting<'a> {

@@ -58,15 +58,10 @@ fn decode_record(row: &Row) -> Option<(PeerId, KeptRecord)> {
 
 /// Reads the record of `key` with the highest sequence number.
 pub fn record(view: &dyn Snapshot, key: &PeerId) -> Result<Option<KeptRecord>, StoreError> {
-    Ok(last_records(view, key, NEWEST_ROWS)?.into_iter().next())
-}
-
-/// Reads the records in the last `rows` rows of `key`, the newest first. Tombstones count as rows.
-pub fn last_records(view: &dyn Snapshot, key: &PeerId, rows: usize) -> Result<Vec<KeptRecord>, StoreError> {
     let [first, last] = [0, u64::MAX]
         .map(|sequence| [Records::SPEC.prefix, &record_key(key, sequence)].concat().into_bytes());
-    let rows = view.page_back(Tree::Tables, Bound::Included(&first), Bound::Included(&last), rows)?;
-    Ok(rows.iter().filter_map(stored::typed::<Records>).map(|(_, record)| record).collect())
+    let rows = view.page_back(Tree::Tables, Bound::Included(&first), Bound::Included(&last), NEWEST_ROWS)?;
+    Ok(rows.iter().find_map(stored::typed::<Records>).map(|(_, record)| record))
 }
 
 /// Returns a cursor over all records.

@@ -17,6 +17,8 @@ pub struct KeptRecord {
     pub until: UnixMillis,
     /// The record.
     pub bytes: Vec<u8>,
+    /// If the key is followed, its last record whose content is complete. Otherwise empty.
+    pub served: Vec<u8>,
 }
 
 /// Which name the gateways serve under a domain.
@@ -30,12 +32,12 @@ pub struct Assignment {
 
 impl Row for KeptRecord {
     fn encode(&self) -> Vec<u8> {
-        RowWriter::new(1).int(self.until.0).raw(&self.bytes).finish()
+        RowWriter::new(1).int(self.until.0).bytes(&self.served).raw(&self.bytes).finish()
     }
 
     fn decode(row: &[u8]) -> Option<Self> {
         let mut row = RowReader::new(row, 1)?;
-        Some(Self { until: time(&mut row)?, bytes: row.rest().to_vec() })
+        Some(Self { until: time(&mut row)?, served: row.bytes()?.to_vec(), bytes: row.rest().to_vec() })
     }
 }
 

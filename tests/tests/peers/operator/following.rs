@@ -17,8 +17,9 @@ fn a_record_sent_to_a_follower_reaches_the_writer_and_is_followed_at_once() {
     let address = format!("/ipns/{}", author.name());
     let [one, two] = ["one", "two"]
         .map(|text| script(&writer, &format!("printf {text} >file; ctl add -Q --no-pin file")).ok());
-    let send =
-        |cid, sequence| put_record(&follower, &author.name(), &author.record(cid, sequence, 3600).unwrap());
+    let send = |cid: &str, sequence| {
+        put_record(&follower, &author.name(), &author.record(cid, sequence, 3600).unwrap())
+    };
     let until_served = |peer: &ContentPeer, text| {
         peer.until(text, || Ok(peer.get(&address, &[])?.body == text.as_bytes())).unwrap()
     };
@@ -27,10 +28,30 @@ fn a_record_sent_to_a_follower_reaches_the_writer_and_is_followed_at_once() {
     assert_eq!(send(&one, 1), 200);
     writer.peer.start().unwrap();
     until_served(&writer, "one");
-    script(&writer, &format!("ctl pin add --follow --every 1h --wait {address}")).ok();
-    assert_eq!(send(&two, 2), 200);
+    script(&writer, &format!("ctl pin add --follow --every 1h -r 1 --wait {address}")).ok();
+    // Nobody has this content, and the follower holds neither version.
+    assert_eq!(send(TWO, 2), 200);
+    assert_eq!([&writer, &follower].map(|peer| page(peer, &address)), ["one"; 2]);
+    assert_eq!(send(&two, 3), 200);
     until_served(&writer, "two");
-    writer.until_pinned(&two).unwrap();
+    until_served(&follower, "two");
+
+    assert_eq!(send(TWO, 4), 200);
+    script(&writer, &format!("ctl pin rm --follow {address}")).ok();
+    writer.until("nothing is held back", || Ok(writer.get(&address, &[])?.status != 200)).unwrap();
+}
+
+#[test]
+fn following_an_own_name_does_not_delay_it() {
+    let peer = ContentPeer::start(Node, &[]).unwrap();
+    let publish =
+        |text, factors| script(&peer, &format!("printf {text} >file; ctl publish site file {factors}")).ok();
+    let address = publish("one", "--rmin 1 --rmax 3");
+    script(&peer, &format!("ctl pin add --follow --wait {address}")).ok();
+    publish("two", "--rmax 2");
+    assert_eq!(page(&peer, &address), "two");
+    script(&peer, "ctl name rm --force site").ok();
+    assert_ne!(peer.get(&address, &[]).unwrap().body, b"one");
 }
 
 #[test]

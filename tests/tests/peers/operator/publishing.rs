@@ -136,6 +136,16 @@ fn publishing_the_same_site_again_applies_its_factors_and_replaces_a_dead_holder
 }
 
 #[test]
+fn a_new_version_passes_over_a_holder_that_has_just_died() {
+    let stays = ContentPeer::start(Node, &[]).unwrap();
+    let dies = stays.add_peer(Node, &[]).unwrap();
+    script(&stays, &publish("one", "-r 2")).ok();
+    drop(dies);
+    let spare = stays.add_peer(Node, &[]).unwrap();
+    assert_eq!(page(&spare, &script(&stays, &publish("two", "")).ok()), "two");
+}
+
+#[test]
 fn the_commands_of_the_manual_work_and_a_build_job_can_do_nothing_else() {
     let peer = ContentPeer::start(
         Node,
