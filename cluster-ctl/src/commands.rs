@@ -7,6 +7,7 @@ mod follow;
 mod health;
 mod history;
 mod name_keys;
+mod name_options;
 mod names;
 mod parse;
 mod peer_names;

@@ -28,8 +28,8 @@ const MAP: &[(&str, &[&str])] = &[
     (
         "state",
         &[
-                        "files",
-"client",
+            "files",
+            "client",
             "names",
             "unixfs",
             "config",

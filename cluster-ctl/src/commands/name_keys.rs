@@ -1,6 +1,6 @@
 //! The commands that touch the key of a name: `name export`, `name import` and `name rm`.
 
-use super::names::{names_of, print_notes};
+use super::name_options::{names_of, print_notes};
 use crate::{
     cli::{KeyFormatArg, WhichName},
     failure::Failure,

@@ -1,17 +1,18 @@
 //! The `name` commands (reference/cluster-ctl.md#names).
 
-use super::{name_keys, parse::parse_path, pin_options::parse_metadata, publish::roll_back};
+use super::{
+    name_keys,
+    name_options::{names_of, print_notes, settings_of},
+    parse::parse_path,
+    publish::roll_back,
+};
 use crate::{
-    cli::{DomainArgs, DomainCommand, NameCommand, SettingsArgs, WhichName},
+    cli::{DomainArgs, DomainCommand, NameCommand, WhichName},
     failure::Failure,
-    output::Output,
     session::Session,
     text::Versions,
 };
-use cluster_client::{
-    IpfsPath, NameSettings, Names,
-    api_types::{Name, PinOptions},
-};
+use cluster_client::{IpfsPath, NameSettings};
 
 pub(super) async fn name(session: &mut Session, command: NameCommand) -> Result<(), Failure> {
     match command {
@@ -74,23 +75,4 @@ async fn edit(session: &mut Session, which: &WhichName, settings: &NameSettings)
 
 fn followed(which: &WhichName) -> Result<Option<IpfsPath>, Failure> {
     which.name.starts_with("/ipns/").then(|| parse_path(&which.name)).transpose()
-}
-
-pub(super) fn names_of(session: &Session, which: &WhichName) -> Names {
-    session.client.names(which.tenant.as_deref())
-}
-
-pub(super) fn settings_of(args: SettingsArgs) -> Result<NameSettings, Failure> {
-    let pin = PinOptions {
-        replication_factor_min: args.replication.or(args.replication_min).unwrap_or_default(),
-        replication_factor_max: args.replication.or(args.replication_max).unwrap_or_default(),
-        name: args.pin_name.unwrap_or_default(),
-        metadata: parse_metadata(&args.metadata)?,
-        ..PinOptions::default()
-    };
-    Ok(NameSettings { keep: args.keep, lifetime: args.lifetime, ttl: args.ttl, every: None, pin })
-}
-
-pub(super) fn print_notes(output: &mut Output, name: &Name) {
-    name.notes.iter().for_each(|note| output.note(&format!("note: {note}")));
 }

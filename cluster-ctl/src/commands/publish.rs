@@ -1,7 +1,7 @@
 //! The `publish` and `name rollback` commands (reference/cluster-ctl.md#names).
 
 use super::{
-    names::{print_notes, settings_of},
+    name_options::{print_notes, settings_of},
     parse::parse_path,
 };
 use crate::{

@@ -48,7 +48,7 @@ async fn a_read_error_aborts_the_upload() {
     fs::write(site.path().join("a"), large).unwrap();
     fs::write(&last, "z").unwrap();
     let (report, mut is_whole) = tokio::sync::mpsc::channel(1);
-        let upload = move |mut body: Body| async move {
+    let upload = move |mut body: Body| async move {
         // The request begins before the folder is listed. Bytes of the first file show that it is.
         let mut bytes = 0;
         while bytes < 64 << 10 {

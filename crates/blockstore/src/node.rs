@@ -17,12 +17,12 @@ use cluster_core::{
         BoxFuture, BoxStream, ContentBlocks, Datastore, IpfsConnector, KeptBlocks,
         content::UploadMessage,
         datastore::{Durability, StoreError},
-        files_api::KeptRoots,
         ipfs_connector::{
             ContentBlock, GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinStatus, PinRequest, ProgressSink,
             RepoStat,
         },
         kept_blocks::KeptStream,
+        kept_roots::KeptRoots,
     },
 };
 use cluster_unixfs::LongCid;

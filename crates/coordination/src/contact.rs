@@ -6,7 +6,7 @@ mod watching;
 
 use crate::{
     ContactConfig, Informers, Tables,
-    inventory::Inquiry,
+    inquiry::Inquiry,
     pinset_reader::PinsetReader,
     question::{Question, is_unknown},
     roster::{REMOVED, Roster},

@@ -5,6 +5,7 @@
 
 mod change;
 mod claiming;
+mod progress;
 mod recovering;
 mod system;
 mod taking;
@@ -16,7 +17,8 @@ use cluster_core::{
     ports::{
         BoxFuture, IpfsConnector,
         cluster_api::ApiError,
-        files_api::{ClaimedRoot, FilesApi, FilesChange, FilesSource, FilesWish, KeptRoots},
+        files_api::{ClaimedRoot, FilesApi, FilesChange, FilesSource, FilesWish},
+        kept_roots::KeptRoots,
     },
 };
 use parking_lot::Mutex;

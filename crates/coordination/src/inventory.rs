@@ -1,15 +1,17 @@
 //! Answers what this peer really holds and has not sent, whatever is allocated to it. Verdicts rest on these answers
 //! (reference/wire-protocol.md#questions).
 
-mod inquiry;
 mod leftovers;
 mod presence;
 mod slow;
 
-pub(crate) use inquiry::{Held, Inquiry, Root, Strays, Uploads};
-
 use crate::{
-    Scrub, file_systems::LocalFiles, pages::PINS_PER_CALL, pinset_reader::PinsetReader, roster::Roster,
+    Scrub,
+    file_systems::LocalFiles,
+    inquiry::{Held, Inquiry, Root, Strays, Uploads},
+    pages::PINS_PER_CALL,
+    pinset_reader::PinsetReader,
+    roster::Roster,
 };
 use cluster_content::{read_intact, salvage};
 use cluster_core::{

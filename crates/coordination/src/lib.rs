@@ -17,6 +17,7 @@ mod gather;
 mod go_repair;
 mod health;
 mod informers;
+mod inquiry;
 mod inventory;
 mod ipfs_swarms;
 mod ipfs_watch;

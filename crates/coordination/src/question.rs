@@ -1,7 +1,7 @@
 //! The call `Cluster.Ask`, whose question and answer are JSON (reference/wire-protocol.md#questions).
 
 use crate::{
-    inventory::Inquiry,
+    inquiry::Inquiry,
     roster::{Roster, call_failed},
 };
 use cluster_core::{

@@ -15,6 +15,7 @@ pub mod ipfs_connector;
 mod ipfs_error;
 mod ipfs_path;
 pub mod kept_blocks;
+pub mod kept_roots;
 mod long_cid;
 pub mod members;
 pub mod name_api;

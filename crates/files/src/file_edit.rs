@@ -5,7 +5,7 @@ use crate::{
     FilesError::Refused,
     Format, Node, Result,
     node::Entry,
-    trickle::{LEAVES, Trickle},
+    trickle::{LEAVES, Trickle, part_of},
 };
 use bytes::{Buf, Bytes, BytesMut};
 use cluster_core::ports::BoxFuture;
@@ -15,7 +15,6 @@ use cluster_unixfs::{Link, Mtime, cid_format::RAW, node::Kind};
 const PIECE: usize = 2 << 20;
 /// The most zeros between the end of a file and a write. They cost the client nothing.
 const MAX_GAP: u64 = 16 << 30;
-const MAX_LEVELS: usize = 32;
 
 /// A file that is being written. Its methods fail if a block is missing or malformed, or cannot be stored.
 pub struct FileEdit<'a> {
@@ -128,16 +127,6 @@ impl<'a> FileEdit<'a> {
 /// Renews the modification time, if there is one.
 fn touch(node: &mut Node, now: Mtime) {
     node.message.attributes.mtime = node.message.attributes.mtime.and(Some(now));
-}
-
-/// Reads what a link of a node at `level` of its file leads to.
-pub(crate) async fn part_of(dag: &mut Dag, node: &Node, place: usize, level: usize) -> Result<Node> {
-    let part = dag.take(&node.entries[place].cid()).await?;
-    part.check_file()?;
-    let is_sound = level < MAX_LEVELS && part.size() == node.message.block_sizes[place];
-    is_sound
-        .then_some(part)
-        .ok_or(Refused("the file is nested too deeply, or the sizes in its blocks disagree"))
 }
 
 /// Takes as many of `bytes` as `node` has from `offset` on.

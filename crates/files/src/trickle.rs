@@ -2,12 +2,13 @@
 //!
 //! When Kubo appends, it counts depths otherwise than when it adds a file. The CIDs depend on that, so this does too.
 
-use crate::{Dag, Format, Node, Result, file_edit::part_of, node::Entry};
+use crate::{Dag, FilesError::Refused, Format, Node, Result, node::Entry};
 use bytes::Bytes;
 use cluster_core::ports::BoxFuture;
 use cluster_unixfs::{Link, node::Kind};
 
 pub(crate) const LEAVES: usize = 174;
+const MAX_LEVELS: usize = 32;
 const REPEATS: usize = 4;
 const CHUNK: usize = 256 << 10;
 static ZEROS: [u8; 4096] = [0; 4096];
@@ -118,4 +119,14 @@ impl Trickle<'_> {
         let size = part.size();
         self.dag.save(part).await.map(|link| node.push_part(&link, size))
     }
+}
+
+/// Reads what a link of a node at `level` of its file leads to.
+pub(crate) async fn part_of(dag: &mut Dag, node: &Node, place: usize, level: usize) -> Result<Node> {
+    let part = dag.take(&node.entries[place].cid()).await?;
+    part.check_file()?;
+    let is_sound = level < MAX_LEVELS && part.size() == node.message.block_sizes[place];
+    is_sound
+        .then_some(part)
+        .ok_or(Refused("the file is nested too deeply, or the sizes in its blocks disagree"))
 }

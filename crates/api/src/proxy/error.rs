@@ -1,6 +1,6 @@
 //! Error responses in Kubo's RPC format (reference/ipfs-proxy.md#errors).
 
-use super::{ipfs_daemon::ForwardError, node::error::CallError};
+use super::ipfs_daemon::ForwardError;
 use crate::{
     rest::{
         add::{multipart::MultipartError, query::AddQueryError},
@@ -60,8 +60,8 @@ pub(super) enum ProxyError {
     Daemon(#[from] ForwardError),
     #[error(transparent)]
     Api(#[from] ApiError),
-    #[error(transparent)]
-    Node(Box<CallError>),
+    #[error("{0}")]
+    Node(String),
 }
 
 impl ProxyError {

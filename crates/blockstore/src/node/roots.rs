@@ -6,7 +6,7 @@ use cluster_core::ports::{
     BoxFuture,
     content::ContentBlock,
     datastore::Durability,
-    files_api::{KeptRoot, KeptRoots, StagedRoot},
+    kept_roots::{KeptRoot, KeptRoots, StagedRoot},
 };
 use std::sync::Arc;
 

@@ -9,7 +9,7 @@ use cluster_core::{
     pinset::RowWriter,
     ports::{
         datastore::{Batch, Cursor, Durability},
-        files_api::KeptRoot,
+        kept_roots::KeptRoot,
     },
 };
 

@@ -12,7 +12,8 @@ use cluster_core::{
         cluster_api::ApiError,
         content::ContentBlock,
         datastore::Durability,
-        files_api::{FilesChange, FilesWish, StagedRoot},
+        files_api::{FilesChange, FilesWish},
+        kept_roots::StagedRoot,
     },
     tenant::Tenant,
 };

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::naming::{ClaimId, Copies};
 use cluster_core::{
-    Pin, PinKey, UnixMillis,
+    Pin, PinKey,
     claims::{Act, Label, Owner},
     naming::Name,
     ports::{
@@ -23,44 +23,9 @@ use std::{sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep};
 
 const TICK: Duration = Duration::from_millis(250);
-/// Each claim costs its holders a walk of the tree. So the next waits until changes have rested this long,
-const QUIET: Duration = Duration::from_millis(500);
-/// or for this long while they go on,
-const BUSY: Duration = Duration::from_secs(10);
-/// or for this long while the last one is being copied.
-const PATIENCE: Duration = Duration::from_mins(1);
 /// The last root that had its copies, the next one, which must get the time to finish, and the newest.
 const MAX_CLAIMS: usize = 3;
 const AT_ONCE: usize = 32;
-
-/// How far the claims are behind the changes.
-#[derive(Default)]
-pub(super) struct Progress {
-    /// The change after which nothing was left to do.
-    pub(super) settled: Option<UnixMillis>,
-    changed: Option<Instant>,
-    claimed: Option<Instant>,
-    next_look: Option<Instant>,
-    /// Why copies do not come.
-    problem: Option<String>,
-}
-
-impl Progress {
-    pub(super) fn on_change(&mut self) {
-        (self.changed, self.next_look) = (Some(Instant::now()), None);
-    }
-
-    fn may_claim(&self, is_copying: bool) -> bool {
-        match is_copying {
-            true => age(self.claimed) >= PATIENCE,
-            false => age(self.claimed) >= BUSY || age(self.changed) >= QUIET,
-        }
-    }
-}
-
-fn age(of: Option<Instant>) -> Duration {
-    of.map_or(PATIENCE, |at| at.elapsed())
-}
 
 impl FileSystems {
     pub(super) async fn keep_claiming(&self) {
@@ -92,9 +57,7 @@ impl FileSystems {
         if let Some(cause) = problem.as_ref().filter(|_| progress.problem.is_none()) {
             tracing::warn!(target: "cluster", tenant = %system.owner, cause, "a file system lacks copies; trying again");
         }
-        let pause =
-            if is_settled { PATIENCE } else { BUSY.min(age(progress.changed.max(progress.claimed)) / 8) };
-        (progress.problem, progress.next_look) = (problem, Some(Instant::now() + pause));
+        progress.on_look(is_settled, problem);
     }
 
     /// Returns what [`Naming`](crate::Naming) needs to know of a file system.

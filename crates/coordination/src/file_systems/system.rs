@@ -1,6 +1,6 @@
 //! One owner's file system on this peer, and what is stored of it.
 
-use super::{FileSystems, claiming::Progress, impossible};
+use super::{FileSystems, impossible, progress::Progress};
 use crate::naming::ClaimId;
 use cluster_core::{
     Cid, UnixMillis,
@@ -9,7 +9,7 @@ use cluster_core::{
     ports::{
         cluster_api::ApiError,
         datastore::Durability,
-        files_api::{KeptRoot, StagedRoot},
+        kept_roots::{KeptRoot, StagedRoot},
         tenant_api::Reservation,
     },
     tables::Tenants,

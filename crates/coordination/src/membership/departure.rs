@@ -6,7 +6,7 @@ mod copies;
 use crate::{
     Confirming, Contact, Pinning,
     contact::Changes,
-    inventory::{Held, Inquiry, Strays, Uploads},
+    inquiry::{Held, Inquiry, Strays, Uploads},
     pages::PINS_PER_CALL,
     pinset_reader::PinsetReader,
     roster::Roster,

@@ -2,7 +2,7 @@
 //! (reference/copies.md#removing-a-peer).
 
 use super::{Leaving, Membership, Purpose, Risk};
-use crate::{contact::Changes, inventory::Inquiry, roster::Roster};
+use crate::{contact::Changes, inquiry::Inquiry, roster::Roster};
 use cluster_core::{
     PeerId,
     ports::{

@@ -1,16 +1,17 @@
 //! The claims of versions, and their copies. Each version has a claim of its own, so a roll-back on one peer keeps content
 //! that another peer lets go at the same time.
 
-use cluster_core::allocation::allocate;
 use std::time::Duration;
 
 use cluster_core::{
     Cid, PeerId, Pin, PinKey, PinOptions, ReplicationFactors, TrackerStatus,
+    allocation::allocate,
     claims::{self, Act, Claim, Owner},
     naming::{Name, read},
     ports::{
         cluster_api::{ApiError, Scope},
         consensus::{Operation, OperationKind, Precondition, Rejection, SubmitError},
+        datastore::Snapshot,
     },
     tables::Tenants,
     tenant::Quota,
@@ -231,7 +232,7 @@ impl Naming {
                     .any(|name| name.claims().contains(&(claim.pin.cid, claim.request)));
                 strays.extend((!is_needed).then_some(claim));
             }
-            super::keys::without_renamed(&*view, strays)
+            without_renamed(&*view, strays)
         });
         strays.await
     }
@@ -263,4 +264,18 @@ impl Naming {
         }
         Ok(())
     }
+}
+
+/// Leaves out the claims that a name needs under another label than theirs.
+fn without_renamed(view: &dyn Snapshot, mut claims: Vec<Claim>) -> Result<Vec<Claim>, ApiError> {
+    let mut cursor = read::names_of(None);
+    while !claims.is_empty() && !cursor.is_done() {
+        for name in read::next_names(view, &mut cursor, PAGE)? {
+            let needed = name.claims();
+            claims.retain(|claim| {
+                claim.owner != name.owner || !needed.contains(&(claim.pin.cid, claim.request))
+            });
+        }
+    }
+    Ok(claims)
 }

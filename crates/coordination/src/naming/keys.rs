@@ -3,18 +3,17 @@
 use cluster_core::{
     PinKey,
     claims::{Act, Claim, Label},
-    naming::{Life, Name, Secret, read},
+    naming::{Life, Name, Secret},
     ports::{
         cluster_api::ApiError,
         consensus::{Operation, OperationKind, Precondition},
-        datastore::Snapshot,
         name_api::{NameRef, NameReport},
     },
     tables::{Names, Write},
 };
 use cluster_runtime::now;
 
-use super::{Naming, PAGE, claiming::ClaimId, impossible};
+use super::{Naming, claiming::ClaimId, impossible};
 
 impl Naming {
     pub(super) async fn create_name(&self, meant: NameRef, secret: Secret) -> Result<NameReport, ApiError> {
@@ -98,18 +97,4 @@ impl Naming {
         };
         Box::pin(self.pinning.submit(operation)).await.map(drop)
     }
-}
-
-/// Leaves out the claims that a name needs under another label than theirs.
-pub(super) fn without_renamed(view: &dyn Snapshot, mut claims: Vec<Claim>) -> Result<Vec<Claim>, ApiError> {
-    let mut cursor = read::names_of(None);
-    while !claims.is_empty() && !cursor.is_done() {
-        for name in read::next_names(view, &mut cursor, PAGE)? {
-            let needed = name.claims();
-            claims.retain(|claim| {
-                claim.owner != name.owner || !needed.contains(&(claim.pin.cid, claim.request))
-            });
-        }
-    }
-    Ok(claims)
 }

@@ -1,7 +1,7 @@
 //! Asks the peers whether the content of pins is still there (reference/copies.md#restoring-pins).
 
 use super::Operator;
-use crate::inventory::{Inquiry, Root};
+use crate::inquiry::{Inquiry, Root};
 use cluster_core::{
     PeerId, Pin, PinKey,
     pinset::{read, removed},

@@ -2,7 +2,7 @@
 
 use super::Repairs;
 use crate::{
-    inventory::Inquiry,
+    inquiry::Inquiry,
     membership::{Leaving, Purpose, Risk},
 };
 use cluster_core::{

@@ -2,7 +2,7 @@
 
 use super::Repairs;
 use crate::{
-    inventory::{Inquiry, Root},
+    inquiry::{Inquiry, Root},
     question::NO_SUCH_METHOD,
     status::PinCall,
 };

@@ -1,7 +1,7 @@
 //! Rows that are written together with a pin (reference/tables.md#rows-and-a-pin-in-one-change).
 
 use super::Tables;
-use crate::inventory::Inquiry;
+use crate::inquiry::Inquiry;
 use cluster_core::{
     PeerId, access,
     ports::cluster_api::ApiError,

@@ -1,8 +1,6 @@
 //! The interfaces to Kubo's file system, of which each owner has one on each peer with an embedded node (reference/files.md).
 
-use super::{
-    BoxFuture, cluster_api::ApiError, content::ContentBlock, datastore::Durability, ipfs_error::IpfsError,
-};
+use super::{BoxFuture, api_error::ApiError, content::ContentBlock, datastore::Durability};
 use crate::{Cid, PeerId, UnixMillis, access::Caller, claims::Owner};
 
 /// A root of a file system that the cluster keeps.
@@ -79,36 +77,4 @@ pub trait FilesChange: Send + Sync {
         root: (Cid, u64),
         durability: Durability,
     ) -> BoxFuture<'static, Result<(), ApiError>>;
-}
-
-/// A root whose blocks the node does not collect. Unlike a pin, it is replaced without a walk.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct KeptRoot {
-    /// The root.
-    pub cid: Cid,
-    /// Whatever the caller stores with it.
-    pub note: Vec<u8>,
-}
-
-/// The roots that the embedded node keeps, each under a name.
-pub trait KeptRoots: Send + Sync {
-    /// Reads them all.
-    fn all(&self) -> BoxFuture<'_, Result<Vec<(String, KeptRoot)>, IpfsError>>;
-
-    /// Begins to store the blocks of a new root.
-    fn stage(&self) -> Box<dyn StagedRoot>;
-}
-
-/// Blocks that are protected until this is dropped.
-pub trait StagedRoot: Send + Sync {
-    /// Verifies and stores blocks.
-    fn put(&self, blocks: Vec<ContentBlock>) -> BoxFuture<'_, Result<(), IpfsError>>;
-
-    /// Replaces or removes a root. Each of its blocks must have been put, or belong to the root before. Not cancel safe.
-    fn set(
-        &self,
-        name: String,
-        root: Option<KeptRoot>,
-        durability: Durability,
-    ) -> BoxFuture<'_, Result<(), IpfsError>>;
 }

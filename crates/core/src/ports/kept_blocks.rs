@@ -1,7 +1,7 @@
 //! The interface for managing uploaded blocks that are protected from garbage collection until their content is pinned
 //! (reference/behaviour.md#blocks-on-their-way).
 
-use super::{BoxFuture, content::LongCid, files_api::KeptRoots, ipfs_error::IpfsError};
+use super::{BoxFuture, content::LongCid, ipfs_error::IpfsError, kept_roots::KeptRoots};
 use crate::UnixMillis;
 
 /// A finished upload, whose blocks are protected from garbage collection until it is released.

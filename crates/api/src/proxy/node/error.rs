@@ -5,7 +5,7 @@ use cluster_core::{
     PeerId,
     ports::{add_api::AddInputError, cluster_api::ApiError, content::SourceError, ipfs_connector::IpfsError},
 };
-use cluster_names::NameError;
+use cluster_names::{NameError, key_file::KeyError};
 use cluster_unixfs::{LongCid, OptionsError, car::CarError, read::ReadError, value::ValueError};
 
 #[derive(Debug, thiserror::Error)]
@@ -70,10 +70,33 @@ pub(in crate::proxy) enum CallError {
     #[error(transparent)]
     Io(#[from] std::io::Error),
     #[error(transparent)]
-    Naming(#[from] super::keyring::NamingError),
+    Naming(#[from] NamingError),
     /// Keeps its own status.
     #[error(transparent)]
     Proxy(Box<ProxyError>),
+}
+
+/// Why a call about names or keys fails, in the words that programs know from Kubo.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::proxy) enum NamingError {
+    #[error("cannot {0} key with name 'self'")]
+    OwnKey(&'static str),
+    #[error("key with name '{0}' already exists")]
+    Exists(String),
+    #[error("no key named {0} was found")]
+    Unknown(String),
+    #[error("invalid key name {name:?}: {why}")]
+    Label { name: String, why: String },
+    #[error("unrecognized {0}: {1}")]
+    Unrecognized(&'static str, String),
+    #[error("{option} must be a duration from {least} to {most}")]
+    Duration { option: &'static str, least: String, most: String },
+    #[error("ttl ({0}) must not be greater than lifetime ({1})")]
+    LongTtl(String, String),
+    #[error("could not resolve name: {0}")]
+    Unresolved(Box<NameError>),
+    #[error(transparent)]
+    Key(#[from] KeyError),
 }
 
 impl CallError {
@@ -122,7 +145,7 @@ impl From<CallError> for ProxyError {
     fn from(error: CallError) -> Self {
         match error {
             CallError::Proxy(error) => *error,
-            other => Self::Node(other.into()),
+            other => Self::Node(other.to_string()),
         }
     }
 }

@@ -1,6 +1,9 @@
 //! The published names of the caller, seen as Kubo's keys (reference/ipfs-proxy.md#names-and-keys).
 
-use super::{error::CallError, request::Request};
+use super::{
+    error::{CallError, NamingError},
+    request::Request,
+};
 use crate::server::admission::auth::caller;
 use cluster_core::{
     access::{Caller, Scopes},
@@ -11,34 +14,10 @@ use cluster_core::{
         name_api::{NameRef, NameReport},
     },
 };
-use cluster_names::{NameError, key_file::KeyError};
 use futures_util::TryStreamExt;
 
 /// The key that is meant if none is named.
 pub(super) const SELF: &str = "self";
-
-/// Why a call about names or keys fails, in the words that programs know from Kubo.
-#[derive(Debug, thiserror::Error)]
-pub(in crate::proxy) enum NamingError {
-    #[error("cannot {0} key with name 'self'")]
-    OwnKey(&'static str),
-    #[error("key with name '{0}' already exists")]
-    Exists(String),
-    #[error("no key named {0} was found")]
-    Unknown(String),
-    #[error("invalid key name {name:?}: {why}")]
-    Label { name: String, why: String },
-    #[error("unrecognized {0}: {1}")]
-    Unrecognized(&'static str, String),
-    #[error("{option} must be a duration from {least} to {most}")]
-    Duration { option: &'static str, least: String, most: String },
-    #[error("ttl ({0}) must not be greater than lifetime ({1})")]
-    LongTtl(String, String),
-    #[error("could not resolve name: {0}")]
-    Unresolved(Box<NameError>),
-    #[error(transparent)]
-    Key(#[from] KeyError),
-}
 
 pub(super) struct Keyring<'a> {
     cluster: &'a dyn ClusterApi,

@@ -1,8 +1,8 @@
 //! `key/gen`, `key/import`, `key/list`, `key/rename` and `key/rm`.
 
 use super::{
-    error::CallError,
-    keyring::{Keyring, NamingError, SELF},
+    error::{CallError, NamingError},
+    keyring::{Keyring, SELF},
     multicodec::LIBP2P_KEY,
     output::Output,
     request::Request,

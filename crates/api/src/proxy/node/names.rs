@@ -1,8 +1,8 @@
 //! `name/publish` and `name/resolve`.
 
 use super::{
-    error::CallError,
-    keyring::{Keyring, NamingError, SELF},
+    error::{CallError, NamingError},
+    keyring::{Keyring, SELF},
     output::{Output, within},
     path::{ContentPath, Root},
     request::Request,

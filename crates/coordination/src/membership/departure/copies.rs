@@ -2,7 +2,7 @@
 
 use super::{Departure, Leaving, Purpose, Risk, Stop};
 use crate::{
-    inventory::{Held, Inquiry, Root},
+    inquiry::{Held, Inquiry, Root},
     pages::PINS_PER_CALL,
     pinning::CHANGED_AT_ONCE,
     status::PinCall,

@@ -56,11 +56,11 @@ impl Root {
         PinKey::from_cid(&self.cid)
     }
 
-    pub(super) fn depth(&self) -> PinDepth {
+    pub(crate) fn depth(&self) -> PinDepth {
         if self.is_direct { PinDepth::DIRECT } else { PinDepth::RECURSIVE }
     }
 
-    pub(super) fn on_daemon(&self) -> IpfsPin {
+    pub(crate) fn on_daemon(&self) -> IpfsPin {
         IpfsPin { cid: self.cid, status: IpfsPinStatus::of(self.depth()) }
     }
 }

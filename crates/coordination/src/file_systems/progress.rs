@@ -1,0 +1,46 @@
+//! When the next root of a file system is claimed.
+
+use cluster_core::UnixMillis;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// Each claim costs its holders a walk of the tree. So the next waits until changes have rested this long,
+const QUIET: Duration = Duration::from_millis(500);
+/// or for this long while they go on,
+const BUSY: Duration = Duration::from_secs(10);
+/// or for this long while the last one is being copied.
+const PATIENCE: Duration = Duration::from_mins(1);
+
+/// How far the claims are behind the changes.
+#[derive(Default)]
+pub(super) struct Progress {
+    /// The change after which nothing was left to do.
+    pub(super) settled: Option<UnixMillis>,
+    pub(super) changed: Option<Instant>,
+    pub(super) claimed: Option<Instant>,
+    pub(super) next_look: Option<Instant>,
+    /// Why copies do not come.
+    pub(super) problem: Option<String>,
+}
+
+impl Progress {
+    pub(super) fn on_look(&mut self, is_settled: bool, problem: Option<String>) {
+        let pause = if is_settled { PATIENCE } else { BUSY.min(age(self.changed.max(self.claimed)) / 8) };
+        (self.problem, self.next_look) = (problem, Some(Instant::now() + pause));
+    }
+
+    pub(super) fn on_change(&mut self) {
+        (self.changed, self.next_look) = (Some(Instant::now()), None);
+    }
+
+    pub(super) fn may_claim(&self, is_copying: bool) -> bool {
+        match is_copying {
+            true => age(self.claimed) >= PATIENCE,
+            false => age(self.claimed) >= BUSY || age(self.changed) >= QUIET,
+        }
+    }
+}
+
+fn age(of: Option<Instant>) -> Duration {
+    of.map_or(PATIENCE, |at| at.elapsed())
+}
