@@ -23,7 +23,7 @@ use cluster_core::{
     PeerId, UnixMillis,
     access::Caller,
     claims::{Label, Owner},
-    naming::Secret,
+    naming::{Ahead, Secret},
     ports::{
         BoxFuture, BoxStream, ContentSource, IpfsConnector, NameApi,
         cluster_api::ApiError,
@@ -68,8 +68,8 @@ pub(crate) struct State {
     turns: [tokio::sync::Mutex<()>; 32],
     /// The keys that this process has published. Of the others, its store may be an old backup.
     published: Mutex<HashSet<PeerId>>,
-    /// When each followed name is looked up next, by the key of its row; and the last sequence number that has hastened that.
-    next_lookups: Mutex<HashMap<String, (UnixMillis, u64)>>,
+    /// When each followed name is looked up next, by the key of its row; and the last record that has hastened that.
+    next_lookups: Mutex<HashMap<String, (UnixMillis, Ahead)>>,
     /// How many names are about to lapse, and what is wrong with the first.
     lapsing: Mutex<(u64, String)>,
 }

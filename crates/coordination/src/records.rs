@@ -125,7 +125,9 @@ impl Records {
                 .read(move |store| {
                     let (view, mut outdated) = (store.snapshot()?, Vec::new());
                     for (key, row) in read::next_records(&*view, &mut cursor, PAGE)? {
-                        if row.until <= now() || read::record(&*view, &key)?.as_ref() != Some(&row) {
+                        // The next record of a followed key inherits `served`.
+                        let is_over = row.until <= now() && row.served.is_empty();
+                        if is_over || read::record(&*view, &key)?.as_ref() != Some(&row) {
                             outdated.extend(IpnsRecord::stored(key, &row.bytes).as_ref().map(row_key));
                         } else if !row.served.is_empty() {
                             followed.push(key);

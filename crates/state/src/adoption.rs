@@ -172,7 +172,7 @@ impl Adoption<'_> {
             (0, _) if self.options.dry_run => say!("nothing was changed."),
             (0, 0) => say!("the cluster holds everything. Kubo may be stopped and deleted."),
             (0, removed) => say!(
-                "the cluster holds everything but {removed} pins, keys or file systems that were removed from it since their adoption. To bring them back, \
+                "the cluster holds everything but {removed} pins, keys or files that were removed from it since their adoption. To bring them back, \
                  delete {}, and run the command again.",
                 self.journal.path.display()
             ),

@@ -9,6 +9,7 @@ use cluster_core::{
     ports::{cluster_api::ApiError, files_api::ClaimedRoot},
 };
 use cluster_runtime::round;
+use cluster_unixfs::cid_format::lengthen;
 use std::{sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep};
 
@@ -52,7 +53,10 @@ impl FileSystems {
             claimed.iter().enumerate().rev().filter(|(_, it)| may_move && Some(it.changed) > known)
         {
             // The newest may have been lost with the node. But a root that cannot be read yet is better than an empty one.
-            let is_usable = (place == 0 && known.is_none()) || self.has_a_copy(&later.cid).await?;
+            // If only the index was lost, the blocks are here before their pins are.
+            let is_usable = (known.is_none()
+                && (place == 0 || self.naming.ipfs.has_block(lengthen(&later.cid)).await?))
+                || self.has_a_copy(&later.cid).await?;
             if is_usable && self.is_left_over(system, later).await? {
                 let ClaimedRoot { cid, size, changed, .. } = *later;
                 let found = Root {
@@ -75,7 +79,7 @@ impl FileSystems {
         }
         for other in claimed {
             if self.is_left_over(system, other).await? && system.state.lock().logged.insert(other.changed) {
-                tracing::warn!(target: "cluster", tenant = %owner, cid = %other.cid, "the cluster has another root of this peer's file system; `cluster-ctl files take --root` brings its files back");
+                tracing::warn!(target: "cluster", tenant = %owner, cid = %other.cid, "the cluster has another root of this peer's file system; `cluster-ctl files take --root` brings its files back, and `files rm` unpins it");
             }
         }
         Ok(())

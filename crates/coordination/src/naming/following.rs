@@ -2,7 +2,7 @@
 
 use cluster_core::{
     Cid, PeerId,
-    naming::{Ahead, Found, Name, Version},
+    naming::{Ahead, Found, Name, Version, read},
     ports::{
         cluster_api::ApiError,
         ipfs_connector::IpfsError,
@@ -87,9 +87,11 @@ impl Naming {
 
     /// Makes the lookup due if the cluster was sent a newer record, because visitors get that version only once it is fetched.
     pub(super) fn hasten_lookup(&self, name: &Name, stored: Option<&IpnsRecord>) {
-        let (known, sent) =
-            (records_of(name).first().map(IpnsRecord::sequence), stored.map_or(0, IpnsRecord::sequence));
-        if known.is_some_and(|known| sent > known) {
+        if let Some((known, sent)) = records_of(name).first().zip(stored)
+            && sent.is_newer_than(known)
+            && sent.value() != known.value()
+        {
+            let sent = Ahead { sequence: sent.sequence(), until: sent.valid_until() };
             let mut lookups = self.state.next_lookups.lock();
             if let Some(next) = lookups.get_mut(&name.row_key()).filter(|(_, tried)| sent > *tried) {
                 *next = (now(), sent);
@@ -219,6 +221,16 @@ impl Naming {
 
     async fn keep_records(&self, name: &Name, records: &[IpnsRecord]) -> Result<(), ApiError> {
         for record in records {
+            // `name rm` may have deleted a later record while this one's content was fetched.
+            let (key, sequence) = (record.name(), record.sequence());
+            if self.records.stored(key).await?.is_none()
+                && self
+                    .pinset
+                    .read(move |store| Ok(read::had_later_record(&*store.snapshot()?, &key, sequence)?))
+                    .await?
+            {
+                continue;
+            }
             match is_followed_whole(name) {
                 true => self.records.serve(record).await?,
                 false => self.records.keep_alive(record).await?,

@@ -58,10 +58,19 @@ fn decode_record(row: &Row) -> Option<(PeerId, KeptRecord)> {
 
 /// Reads the record of `key` with the highest sequence number.
 pub fn record(view: &dyn Snapshot, key: &PeerId) -> Result<Option<KeptRecord>, StoreError> {
-    let [first, last] = [0, u64::MAX]
-        .map(|sequence| [Records::SPEC.prefix, &record_key(key, sequence)].concat().into_bytes());
-    let rows = view.page_back(Tree::Tables, Bound::Included(&first), Bound::Included(&last), NEWEST_ROWS)?;
+    let rows = rows_from(view, key, 0)?;
     Ok(rows.iter().find_map(stored::typed::<Records>).map(|(_, record)| record))
+}
+
+/// Returns whether `key` has a record with a higher number than `sequence`, or had one until lately.
+pub fn had_later_record(view: &dyn Snapshot, key: &PeerId, sequence: u64) -> Result<bool, StoreError> {
+    Ok(sequence < u64::MAX && !rows_from(view, key, sequence + 1)?.is_empty())
+}
+
+fn rows_from(view: &dyn Snapshot, key: &PeerId, sequence: u64) -> Result<Vec<Row>, StoreError> {
+    let [first, last] = [sequence, u64::MAX]
+        .map(|sequence| [Records::SPEC.prefix, &record_key(key, sequence)].concat().into_bytes());
+    view.page_back(Tree::Tables, Bound::Included(&first), Bound::Included(&last), NEWEST_ROWS)
 }
 
 /// Returns a cursor over all records.

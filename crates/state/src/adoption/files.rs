@@ -6,9 +6,9 @@ use super::{
     pins::{PATIENCE, POLL},
 };
 use crate::progress::Progress;
-use cluster_client::FilesSource;
+use cluster_client::{FilesSource, IpfsPath};
 use cluster_core::{Cid, PinMode, parse_cid, ports::datastore::Durability};
-use cluster_files::{Dag, FilePath, FilesError, Memory, Tree, is_empty_root};
+use cluster_files::{Dag, FilePath, FilesError, Memory, Tree};
 use cluster_kubo::NamedPin;
 use cluster_runtime::say;
 use cluster_unixfs::{
@@ -57,18 +57,29 @@ impl Adoption<'_> {
             if since != Some(root) {
                 self.journal.note(&[format!("{STEP}{root}")])?;
             }
+            if since.is_some() {
+                Box::pin(self.count_removed(&root, &taken.cid)).await;
+            }
             self.wait_for_claim(&taken.cid).await?;
             say!("adopted the file system {root}.");
         }
         Ok(())
     }
 
+    /// Counts the entries of Kubo's top folder that the file system with the root `ours` has no more.
+    async fn count_removed(&self, root: &Cid, ours: &str) {
+        let dag = self.dag_of_kubo(&Memory::default());
+        for (path, _) in entries(&dag, &FilePath::default(), root).await.unwrap_or_default() {
+            if let Ok(path) = IpfsPath::parse(&format!("/ipfs/{ours}{path}"))
+                && self.peer.resolve(&path).await.is_err()
+            {
+                self.removed.update(|count| count + 1);
+            }
+        }
+    }
+
     /// Another peer can take the files over only from a claim. If programs change them meanwhile, a later root gets it.
     async fn wait_for_claim(&self, root: &str) -> Result<(), AdoptError> {
-        if parse_cid(root).is_ok_and(|cid| is_empty_root(&cid)) {
-            self.removed.update(|count| count + 1);
-            return Ok(());
-        }
         let began = Instant::now();
         while began.elapsed() < PATIENCE / 4
             && self.peer.files(None).await?.iter().all(|kept| *kept.cid != *root)
@@ -78,17 +89,22 @@ impl Adoption<'_> {
         Ok(())
     }
 
-    /// Copies the file system, reports each entry that lacks blocks, and returns a root without those. They are common, because
-    /// Kubo's `files cp` fetches nothing.
-    async fn intact_part(&self, root: Cid) -> Result<Option<Cid>, AdoptError> {
-        let (memory, kubo) = (Memory::default(), self.kubo.clone());
-        let dag = memory.over(Box::new(move |cid| {
+    fn dag_of_kubo(&self, memory: &Memory) -> Dag {
+        let kubo = self.kubo.clone();
+        memory.over(Box::new(move |cid| {
             let kubo = kubo.clone();
             Box::pin(async move {
                 let block = verified(&kubo, cid).await.map_err(|error| FilesError::Source(error.into()))?;
                 Ok(block.map_err(|fault| FilesError::Source(format!("the block {cid} {fault}").into()))?.data)
             })
-        }));
+        }))
+    }
+
+    /// Copies the file system, reports each entry that lacks blocks, and returns a root without those. They are common, because
+    /// Kubo's `files cp` fetches nothing.
+    async fn intact_part(&self, root: Cid) -> Result<Option<Cid>, AdoptError> {
+        let memory = Memory::default();
+        let dag = self.dag_of_kubo(&memory);
         let losses = self.find_losses(&dag, root).await?;
         losses.iter().for_each(|(path, loss)| {
             self.problem(&format!("{:?} of the file system", path.to_string()), loss)

@@ -193,6 +193,10 @@ fn intact_files_are_taken_and_a_later_run_brings_only_what_kubo_has_changed() {
     let read = || run(&peer, "for name in $(ipfs files ls /a/b); do ipfs files read /a/b/$name; done");
     assert_eq!(read(), "newer\nlost content\nours");
 
+    run(&peer, "ipfs files mv /a /moved");
+    assert!(Ran::of(&mut adopt(&peer, &[])).ok().contains("everything but 1 "));
+    run(&peer, "ipfs files mv /moved /a");
+
     run(&peer, "for program in kubo ipfs; do echo $program | $program files write -t /a/b/edited; done");
     let ran = Ran::of(&mut adopt(&peer, &[]));
     assert!(ran.out.contains("/a/b/edited exists with other content"), "{ran:?}");

@@ -47,10 +47,12 @@ fn following_an_own_name_does_not_delay_it() {
     let publish =
         |text, factors| script(&peer, &format!("printf {text} >file; ctl publish site file {factors}")).ok();
     let address = publish("one", "--rmin 1 --rmax 3");
-    script(&peer, &format!("ctl pin add --follow --wait {address}")).ok();
+    script(&peer, &format!("ctl pin add --follow {address}")).ok();
     publish("two", "--rmax 2");
     assert_eq!(page(&peer, &address), "two");
     script(&peer, "ctl name rm --force site").ok();
+    let has_a_version = || Ok(json(&peer, &format!("/follows?path={address}"))["versions"][0].is_object());
+    peer.until("it has fetched", has_a_version).unwrap();
     assert_ne!(peer.get(&address, &[]).unwrap().body, b"one");
 }
 
@@ -93,9 +95,28 @@ fn a_followed_name_moves_only_forward_and_only_to_whole_content() {
     assert_eq!(send(&first, &two, 7, 6), 200);
     until_noted("no valid record");
     assert_eq!(send(&second, &one, 5, 3600), 200);
-    until_noted("only an older record");
+    assert_ne!(script(&second, &follow).code, 0);
+    assert_eq!(page(&second, &address), "two");
     script(&first, "ctl ipfs gc").ok();
     assert_eq!(page(&second, &format!("/ipfs/{two}")), "two");
     script(&first, &format!("ctl pin rm --follow {address}")).ok();
     until_pins(&second, 0);
+}
+
+#[test]
+fn an_older_record_does_not_move_a_followed_path() {
+    let (peer, author) = (ContentPeer::start(Node, &[]).unwrap(), NameAuthor::default());
+    let path = format!("/ipns/{}/file", author.name());
+    let send = |text, sequence, seconds| {
+        let cid = script(&peer, &format!("printf {text} >file; ctl add -Qw --no-pin file")).ok();
+        assert_eq!(put_record(&peer, &author.name(), &author.record(&cid, sequence, seconds).unwrap()), 200);
+    };
+    let notes = || json(&peer, &format!("/follows?path={path}"))["notes"].to_string();
+    let until_noted = |text| peer.until(text, || Ok(notes().contains(text))).unwrap();
+    send("new", 6, 3600);
+    script(&peer, &format!("ctl pin add --follow --every 1s --wait {path}")).ok();
+    send("new", 7, 6);
+    until_noted("no valid record");
+    send("old", 5, 3600);
+    until_noted("only an older record");
 }
