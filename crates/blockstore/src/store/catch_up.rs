@@ -9,7 +9,7 @@ use super::{
     meta_number, pack_file,
     pack_scan::{Record, Scan},
     packs::Packs,
-    rows::{self, META, PINS_UNKNOWN, PINSET, READ_DAMAGE, RECOUNT},
+    rows::{self, LAZY_UPLOADS, META, PINS_UNKNOWN, PINSET, READ_DAMAGE, RECOUNT},
 };
 use cluster_core::ports::datastore::{Batch, Durability};
 use std::{
@@ -97,10 +97,12 @@ impl BlockStore {
         }
         let (length, is_damaged) = scan.finish().map_err(failed)?;
         packs.grow(number, length);
-        if meta_number(&*self.index, PINSET)?.is_some() {
-            // What a crash leaves after the end that the index knows was never part of a pin. But a client may be about to pin it.
+        if self.row(META, LAZY_UPLOADS)?.is_some() {
+            // A client may have been told that these are stored, and be about to pin them.
             self.add_upload(&found, &mut batch);
-        } else if is_damaged {
+        }
+        // What a crash leaves after the end that the index knows was never part of a pin.
+        if is_damaged && meta_number(&*self.index, PINSET)?.is_none() {
             batch.put(META, READ_DAMAGE, []);
         }
         if !new.is_empty() && self.unknown_pins()?.is_none() {

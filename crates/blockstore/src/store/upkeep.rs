@@ -31,8 +31,6 @@ const RESTORE_EVERY: Duration = Duration::from_mins(10);
 pub(super) struct PendingUpkeep {
     /// Whether pins were removed whose blocks the ledger does not show as unpinned yet.
     has_unpins: AtomicBool,
-    /// Whether an upload has ended without a sync of the index.
-    pub(super) needs_sync: AtomicBool,
     /// Whether a walk of the pins that are not counted may find something new.
     has_uncounted: AtomicBool,
     /// Whether the last such walk found a pin that holds up all collections.
@@ -58,7 +56,6 @@ impl PendingUpkeep {
     pub(super) fn new() -> Self {
         Self {
             has_unpins: true.into(),
-            needs_sync: false.into(),
             has_uncounted: true.into(),
             is_blocked: false.into(),
             has_reported: false.into(),
@@ -108,7 +105,7 @@ fn run_if(is_due: &AtomicBool, work: impl FnOnce() -> Result<()>) -> Result<()> 
 impl BlockStore {
     pub(crate) fn upkeep(&self, cancel: &Cancel) -> Result<Vec<Cid>> {
         self.check_folder()?;
-        run_if(&self.due.needs_sync, || self.commit(Batch::new(), Durability::Flushed))?;
+        self.sync_lazy_uploads()?;
         // A pack stays listed while it is verified, so that no pin is confirmed meanwhile.
         let next_suspect = || self.due.suspect_packs.lock().front().copied();
         while let Some(pack) = next_suspect() {

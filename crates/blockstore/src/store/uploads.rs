@@ -8,7 +8,7 @@ use super::{
     marks::Marks,
     packs::Packs,
     pages,
-    rows::{self, UPLOADED, UPLOADS, UPLOADS_BY_ROOT, VERSION},
+    rows::{self, LAZY_UPLOADS, META, UPLOADED, UPLOADS, UPLOADS_BY_ROOT, VERSION},
 };
 use cluster_core::{
     UnixMillis,
@@ -140,11 +140,20 @@ impl BlockStore {
         let root = rows::key_of(&ending.root);
         upload.add_own_row(&root, &mut batch);
         batch.put(UPLOADS_BY_ROOT, root_key(&root, upload.number), []);
-        let index = if upload.has_old_blocks.load(Relaxed) { Durability::Flushed } else { ending.index };
+        let mut index = if upload.has_old_blocks.load(Relaxed) { Durability::Flushed } else { ending.index };
+        if index == Durability::Lazy && self.row(META, LAZY_UPLOADS)?.is_none() {
+            batch.put(META, LAZY_UPLOADS, []);
+            index = Durability::Flushed;
+        }
         packs.commit(batch, index)?;
-        self.due.needs_sync.fetch_or(index == Durability::Lazy, Relaxed);
         upload.is_complete.store(true, Relaxed);
         Ok(())
+    }
+
+    pub(super) fn sync_lazy_uploads(&self) -> Result<()> {
+        let mut batch = Batch::new();
+        batch.delete(META, LAZY_UPLOADS);
+        self.row(META, LAZY_UPLOADS)?.map_or(Ok(()), |_| self.commit(batch, Durability::Flushed))
     }
 
     /// Commits `batch`, which protects what is needed of `upload`, and releases that.

@@ -55,22 +55,24 @@ async fn assert_collects_nothing(node: &Node) {
 async fn unpinned_blocks_stay_protected_if_a_crash_takes_them_out_of_the_index() {
     let folder = tempfile::tempdir().unwrap();
     let [index, before] = ["index", "before"].map(|name| folder.path().join(name));
-    let (node, put) = (open(folder.path()), file(1, 3));
-    adopt(&node, &[]).await;
-    node.close().unwrap();
-    drop(node);
+    let (synced, put) = (file(1, 3), file(2, 3));
+    let upload = async |file: &FileBlocks| {
+        let node = open(folder.path());
+        node.upload_unpinned(stream::iter(file.blocks.clone()).map(UploadMessage::Block).boxed())
+            .await
+            .unwrap();
+        node.close().unwrap();
+    };
+    upload(&synced).await;
     copy(&index, &before);
-    let node = open(folder.path());
-    node.upload_unpinned(stream::iter(put.blocks.clone()).map(UploadMessage::Block).boxed()).await.unwrap();
-    node.close().unwrap();
-    drop(node);
+    upload(&put).await;
     copy(&before, &index);
 
     let node = open(folder.path());
     adopt(&node, &[]).await;
     assert_eq!(collect(&node).await.unwrap(), 0);
     assert!(is_whole(&node, &put).await);
-    node.release(&node.ended().await.unwrap()[0]).await.unwrap();
+    node.release(&node.ended().await.unwrap()[1]).await.unwrap();
     assert_eq!(collect(&node).await.unwrap(), put.blocks.len());
 }
 
