@@ -190,11 +190,11 @@ impl ContentBlocks for Node {
     }
 
     fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<()>> {
-        Box::pin(self.store_upload(messages, Durability::Flushed))
+        Box::pin(self.store_upload(messages))
     }
 
     fn upload_unpinned(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<()>> {
-        Box::pin(self.store_upload(messages, Durability::Lazy))
+        Box::pin(self.store_unpinned(messages))
     }
 }
 

@@ -24,6 +24,7 @@ mod packs;
 mod pins;
 mod presence;
 mod put;
+mod put_log;
 mod resolve;
 mod roots;
 mod rows;
@@ -40,7 +41,7 @@ pub use pack_copy::back_up;
 pub(crate) use rows::NodePin;
 pub use space::NodeFigures;
 pub use unknown_pins::UnknownPins;
-pub(crate) use uploads::{Ending, Upload};
+pub(crate) use uploads::Upload;
 
 use crate::NodeConfig;
 use bytes::Bytes;
@@ -57,6 +58,7 @@ use collect::Collection;
 use packs::Packs;
 use parking_lot::{Mutex, MutexGuard};
 use pins::Pinning;
+use put_log::PutLog;
 use rows::{LOCATIONS, Location, META};
 use space::Space;
 use std::{
@@ -75,6 +77,7 @@ pub(crate) struct BlockStore {
     folder: PathBuf,
     /// Held by whoever writes to a pack or to the index.
     packs: Mutex<Packs>,
+    log: PutLog,
     space: Arc<Space>,
     /// Also held by whoever changes a pin.
     pinning: Mutex<Pinning>,
@@ -86,12 +89,14 @@ pub(crate) struct BlockStore {
 
 impl BlockStore {
     pub(crate) fn close(&self) -> Result<()> {
+        self.close_log();
         let _packs = self.packs.lock();
         self.index.close().map_err(index_failed)
     }
 
     pub(crate) fn has(&self, cid: &LongCid) -> Result<bool> {
-        Ok(cid_format::inlined(cid).is_some() || self.locate(&rows::key_of(cid))?.is_some())
+        let key = rows::key_of(cid);
+        Ok(cid_format::inlined(cid).is_some() || self.log.get(&key).is_some() || self.locate(&key)?.is_some())
     }
 
     pub(crate) fn get(&self, cid: &LongCid) -> Result<Option<Bytes>> {
@@ -99,6 +104,9 @@ impl BlockStore {
             return Ok(Some(Bytes::copy_from_slice(inlined)));
         }
         let key = rows::key_of(cid);
+        if let Some(logged) = self.log.get(&key) {
+            return Ok(Some(logged));
+        }
         self.locate(&key)?.map_or(Ok(None), |location| self.read(&key, location))
     }
 
@@ -145,6 +153,11 @@ impl BlockStore {
                 None => return Ok(None),
             }
         }
+    }
+
+    /// Comes before a block is stored, so that adding content again repairs it.
+    fn drop_if_damaged(&self, key: &[u8]) -> Result<()> {
+        self.locate(key)?.map_or(Ok(()), |location| self.read(key, location).map(drop))
     }
 
     /// Locks the packs. After a failed write, first reloads their state from the index.

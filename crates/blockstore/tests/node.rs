@@ -5,6 +5,8 @@
 mod garbage;
 #[path = "node/rebuilding.rs"]
 mod rebuilding;
+#[path = "node/small_puts.rs"]
+mod small_puts;
 
 use cluster_blockstore::{Node, NodeConfig};
 use cluster_core::{

@@ -165,7 +165,7 @@ impl Workload for ClusterWorkload {
         }
         let mut peers = Peers::start(self.launch(root)?)?;
         peers.until_readable(self.ports())?;
-        put_load(&self.ports(), self.requests / 2, seed ^ 0x5eed, false, &Clock::default())?;
+        put_load(&self.ports(), self.requests / 2, seed ^ 0x5eed, None, &Clock::default())?;
         peers.kill()?;
         self.read_all(root)
     }
@@ -180,7 +180,7 @@ impl Workload for ClusterWorkload {
             Ok(())
         })?;
         let clock = Clock::default();
-        put_load(&self.ports(), self.requests, seed, false, &clock)?;
+        put_load(&self.ports(), self.requests, seed, None, &clock)?;
         ensure!(clock.acknowledged() > self.requests / 2, "less than half of the requests succeeded");
         Ok(())
     }

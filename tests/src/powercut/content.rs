@@ -24,13 +24,33 @@ pub(super) fn new_file(dice: &mut Dice) -> Result<(String, Vec<u8>)> {
 /// Sends a request to add `bytes`. The status of the response comes only when all is done, and the peer then closes the
 /// connection.
 pub(super) fn send_add(connection: &mut Connection, options: &str, bytes: &[u8]) -> Result<()> {
+    send_file(connection, &format!("/add?stream-channels=false&chunker=size-{CHUNK}&{options}"), bytes)
+}
+
+/// Stores a file without a pin, one block after the other.
+pub(super) fn put_blocks(proxy: u16, bytes: &[u8]) -> Result<()> {
+    for block in FileBlocks::of(bytes, CHUNK)?.blocks {
+        let mut connection = Connection::open(proxy)?;
+        send_file(&mut connection, "/api/v0/block/put", &block.data)?;
+        read_success(&mut connection)?;
+    }
+    Ok(())
+}
+
+pub(super) fn read_success(connection: &mut Connection) -> Result<()> {
+    let status = connection.read_status()?;
+    let response = connection.read_rest(status)?;
+    ensure!(status == 200, "storing without a pin: {status} {}", String::from_utf8_lossy(&response.body));
+    Ok(())
+}
+
+fn send_file(connection: &mut Connection, path: &str, bytes: &[u8]) -> Result<()> {
     let part = "--border\r\nContent-Disposition: form-data; name=\"file\"; filename=\"f\"\r\n\
                 Content-Type: application/octet-stream\r\n\r\n";
     let form = [part.as_bytes(), bytes, b"\r\n--border--\r\n"].concat();
-    let path = format!("/add?stream-channels=false&chunker=size-{CHUNK}&{options}");
     connection.send_as(
         "POST",
-        &path,
+        path,
         &[("Content-Type", "multipart/form-data; boundary=border".to_owned())],
         &form,
     )

@@ -79,7 +79,7 @@ pub fn kill_often(program: &PeerProgram, options: &KillOptions) -> Result<KillSu
         program.init(folder.path())?;
         let plans = (0..CLIENTS).map(|client| {
             let part = summary.kills * CLIENTS + client;
-            Plan::new(options.seed, part, program.has_content())
+            Plan::new(options.seed, part)
         });
         let mut plans: Vec<Plan> = plans.collect();
         let mut state = State::new();
@@ -119,10 +119,10 @@ fn one_kill(
     after: u64,
 ) -> Result<(Vec<Operation>, u64)> {
     let mut peer = program.start(root).context("before a kill")?;
-    let (clock, port) = (Clock::default(), peer.port());
+    let (clock, port, proxy) = (Clock::default(), peer.port(), peer.proxy);
     let done: Result<Vec<Done>> = std::thread::scope(|scope| {
         let clock = &clock;
-        let start = |plan| scope.spawn(move || work(port, plan, usize::MAX, clock));
+        let start = |plan| scope.spawn(move || work(port, proxy, plan, usize::MAX, clock));
         let threads: Vec<_> = plans.iter_mut().map(start).collect();
         let deadline = Instant::now() + LOAD_LIMIT;
         while (clock.acknowledged() as u64) < after && Instant::now() < deadline {

@@ -30,25 +30,27 @@ pub(super) struct Plan {
     seed: u64,
     made: u64,
     own: Vec<String>,
-    /// Whether each pin is for content that the client has added.
-    has_content: bool,
 }
 
 impl Plan {
-    pub(super) fn new(seed: u64, client: usize, has_content: bool) -> Self {
-        Self { dice: Dice::part(seed, client as u64), client, seed, made: 0, own: Vec::new(), has_content }
+    pub(super) fn new(seed: u64, client: usize) -> Self {
+        Self { dice: Dice::part(seed, client as u64), client, seed, made: 0, own: Vec::new() }
     }
 
-    /// Sends the next request. With content, it may first collect garbage, or add the file that the request pins.
-    fn send_next(&mut self, connection: &mut Connection, before: &mut impl FnMut(&Request)) -> Result<()> {
+    /// Sends the next request. With the `proxy` of an embedded node, each pin is for a file that the client stores first, and
+    /// it may collect garbage.
+    fn send_next(
+        &mut self,
+        connection: &mut Connection,
+        proxy: Option<u16>,
+        before: &mut impl FnMut(&Request),
+    ) -> Result<()> {
         let mut send = |request: Request, connection: &mut Connection| {
             before(&request);
             let (method, path) = request.parts();
             connection.send(method, &path)
         };
-        if !self.has_content {
-            return send(self.next_request(), connection);
-        }
+        let Some(proxy) = proxy else { return send(self.next_request(), connection) };
         connection.reopen()?;
         if self.dice.chance(10) {
             content::collect_garbage(connection)?;
@@ -63,12 +65,12 @@ impl Plan {
         let request = Request { name: Some(format!("n{cid}")), cid };
         if self.dice.chance(25) {
             content::send_add(connection, "no-pin=true", &bytes)?;
-            let status = connection.read_status()?;
-            anyhow::ensure!(
-                connection.read_rest(status)?.status == 200,
-                "adding without a pin: status {status}"
-            );
+            content::read_success(connection)?;
             connection.reopen()?;
+            return send(request, connection);
+        }
+        if self.dice.chance(33) {
+            content::put_blocks(proxy, &bytes)?;
             return send(request, connection);
         }
         before(&request);
@@ -147,7 +149,7 @@ impl Clock {
 pub(super) type Done = (Vec<Operation>, Option<anyhow::Error>);
 
 /// Sends `count` requests from `plan` over one connection, stopping at the first error.
-pub(super) fn work(port: u16, plan: &mut Plan, count: usize, clock: &Clock) -> Done {
+pub(super) fn work(port: u16, proxy: Option<u16>, plan: &mut Plan, count: usize, clock: &Clock) -> Done {
     let mut operations = Vec::new();
     let mut connection = match Connection::open(port) {
         Ok(connection) => connection,
@@ -155,8 +157,8 @@ pub(super) fn work(port: u16, plan: &mut Plan, count: usize, clock: &Clock) -> D
     };
     for _ in 0..count {
         let mut begun = None;
-        let sent =
-            plan.send_next(&mut connection, &mut |request| begun = Some((request.clone(), clock.tick())));
+        let sent = plan
+            .send_next(&mut connection, proxy, &mut |request| begun = Some((request.clone(), clock.tick())));
         let Some((request, requested)) = begun else { return (operations, sent.err()) };
         let outcome = sent.and_then(|()| read_answer(&mut connection, &request, clock));
         let answer = *outcome.as_ref().unwrap_or(&Answer::Unknown);
@@ -176,14 +178,14 @@ pub(super) fn put_load(
     ports: &[u16],
     requests: usize,
     seed: u64,
-    has_content: bool,
+    proxy: Option<u16>,
     clock: &Clock,
 ) -> Result<()> {
     let each = requests.div_ceil(CLIENTS);
     let done: Vec<Done> = std::thread::scope(|scope| {
         let start = |client: usize| {
             let port = ports[client % ports.len()];
-            scope.spawn(move || work(port, &mut Plan::new(seed, client, has_content), each, clock))
+            scope.spawn(move || work(port, proxy, &mut Plan::new(seed, client), each, clock))
         };
         let threads: Vec<_> = (0..CLIENTS).map(start).collect();
         threads.into_iter().map(|thread| thread.join()).collect::<Result<_, _>>()
@@ -221,7 +223,7 @@ mod tests {
     #[test]
     fn a_seed_always_gives_the_same_requests() {
         let requests = |seed| {
-            let mut plan = Plan::new(seed, 3, false);
+            let mut plan = Plan::new(seed, 3);
             (0..100).map(|_| plan.next_request()).collect::<Vec<_>>()
         };
         assert_eq!(requests(5), requests(5));

@@ -101,7 +101,6 @@ impl PeerProgram {
         let [swarm] = free_ports()?;
         command.env("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS", loopback(port));
         command.env("CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS", loopback(0));
-        command.env("CLUSTER_IPFSPROXY_LISTENMULTIADDRESS", loopback(0));
         command.env(GATEWAY_VARIABLE, loopback(0));
         command.env("CLUSTER_LISTENMULTIADDRESS", loopback(swarm));
         // A closed port: the test is about the pinset, not about Kubo.
@@ -116,23 +115,23 @@ impl PeerProgram {
     }
 
     /// Builds the command line that starts the peer's daemon.
-    pub(super) fn daemon(&self, root: &Path, port: u16) -> Result<Command> {
+    pub(super) fn daemon(&self, root: &Path, port: u16, proxy: u16) -> Result<Command> {
         let mut command = self.command(root, port)?;
-        command.arg("daemon");
+        command.arg("daemon").env("CLUSTER_IPFSPROXY_LISTENMULTIADDRESS", loopback(proxy));
         Ok(command)
     }
 
     /// Starts a peer with the data folder `root` and waits until its API responds.
     pub(super) fn start(&self, root: &Path) -> Result<Peer> {
-        let [port, gateway] = free_ports()?;
+        let [port, gateway, proxy] = free_ports()?;
         let log = tempfile::NamedTempFile::new()?;
-        let mut command = self.daemon(root, port)?;
+        let mut command = self.daemon(root, port, proxy)?;
         command
             .env(GATEWAY_VARIABLE, loopback(gateway))
             .stdout(Stdio::null())
             .stderr(File::create(log.path())?);
         let child = command.spawn().context("cannot start cluster-service")?;
-        let mut peer = Peer { child, port, gateway, log };
+        let mut peer = Peer { child, port, gateway, proxy: self.has_content().then_some(proxy), log };
         let deadline = Instant::now() + START_LIMIT;
         while let Err(error) = peer.id() {
             if let Some(status) = peer.child.try_wait()? {
@@ -182,6 +181,8 @@ pub(super) struct Peer {
     child: Child,
     port: u16,
     gateway: u16,
+    /// The port of the proxy, if an embedded node is behind it.
+    pub(super) proxy: Option<u16>,
     log: tempfile::NamedTempFile,
 }
 

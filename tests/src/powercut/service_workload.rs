@@ -28,13 +28,14 @@ pub struct ServiceWorkload {
     /// The number of requests to send to the peer in each traced run.
     requests: usize,
     port: AtomicU16,
+    proxy: AtomicU16,
     read_backs: AtomicUsize,
 }
 
 impl ServiceWorkload {
     /// Creates a workload. `requests` is the number of requests to send in each traced run.
     pub fn new(program: PeerProgram, requests: usize) -> Self {
-        Self { program, requests, port: AtomicU16::new(0), read_backs: AtomicUsize::new(0) }
+        Self { program, requests, port: 0.into(), proxy: 0.into(), read_backs: 0.into() }
     }
 }
 
@@ -50,22 +51,17 @@ impl Workload for ServiceWorkload {
             return Ok(State::new());
         }
         let mut peer = self.program.start(root)?;
-        put_load(
-            &[peer.port()],
-            self.requests / 2,
-            seed ^ 0x5eed,
-            self.program.has_content(),
-            &Clock::default(),
-        )?;
+        put_load(&[peer.port()], self.requests / 2, seed ^ 0x5eed, peer.proxy, &Clock::default())?;
         let state = peer.pins();
         peer.kill()?;
         state
     }
 
     fn command(&self, root: &Path) -> Result<Command> {
-        let [port] = free_ports()?;
+        let [port, proxy] = free_ports()?;
+        self.proxy.store(proxy, Ordering::SeqCst);
         self.port.store(port, Ordering::SeqCst);
-        self.program.daemon(root, port)
+        self.program.daemon(root, port, proxy)
     }
 
     fn drive(&self, program: &mut Running, seed: u64) -> Result<()> {
@@ -78,7 +74,8 @@ impl Workload for ServiceWorkload {
             std::thread::sleep(Duration::from_millis(5));
         }
         let clock = Clock::default();
-        put_load(&[port], self.requests, seed, self.program.has_content(), &clock)?;
+        let proxy = self.program.has_content().then(|| self.proxy.load(Ordering::SeqCst));
+        put_load(&[port], self.requests, seed, proxy, &clock)?;
         ensure!(clock.acknowledged() > self.requests / 2, "less than half of the requests succeeded");
         Ok(())
     }

@@ -1,15 +1,17 @@
 //! Stores a stream of blocks in batches.
 
 use super::Node;
-use crate::store::{Ending, Result, Upload};
+use crate::store::{Result, Upload};
 use cluster_core::ports::{
     BoxStream,
     content::{ContentBlock, UploadMessage, UploadRoots},
-    datastore::Durability,
     ipfs_connector::IpfsError,
 };
-use cluster_unixfs::cid_format::shorten;
-use futures_util::{StreamExt, TryStreamExt, stream::FuturesUnordered};
+use cluster_unixfs::{LongCid, cid_format::shorten};
+use futures_util::{
+    StreamExt, TryStreamExt,
+    stream::{self, FuturesUnordered},
+};
 use std::{sync::Arc, time::Duration};
 
 /// A batch is stored once it has this many bytes. Each batch costs one sync of the disk.
@@ -25,11 +27,25 @@ const BATCH_TIME: Duration = Duration::from_millis(500);
 const AT_ONCE: usize = 2;
 
 impl Node {
-    pub(super) async fn store_upload(
-        &self,
-        messages: BoxStream<'static, UploadMessage>,
-        index: Durability,
-    ) -> Result<()> {
+    /// Takes the way through the put log, if the upload is a single small block.
+    pub(super) async fn store_unpinned(&self, messages: BoxStream<'static, UploadMessage>) -> Result<()> {
+        let mut messages = messages.fuse();
+        let first: Vec<_> = messages.by_ref().take(2).collect().await;
+        if let [UploadMessage::Block(block)] = &first[..] {
+            let (block, public) = (block.clone(), self.public_host());
+            let put = self.write(move |store| {
+                let is_stored = store.put_in_log(&block)?;
+                public.filter(|_| is_stored).inspect(|host| host.on_stored(shorten(&block.cid).as_slice()));
+                Ok(is_stored)
+            });
+            if put.await? {
+                return Ok(());
+            }
+        }
+        self.store_upload(stream::iter(first).chain(messages).boxed()).await
+    }
+
+    pub(super) async fn store_upload(&self, messages: BoxStream<'static, UploadMessage>) -> Result<()> {
         let upload = Arc::new(self.store.begin_upload());
         let (mut messages, mut roots) = (messages.fuse(), UploadRoots::default());
         let (mut storing, mut last) = (FuturesUnordered::new(), Vec::new());
@@ -61,10 +77,10 @@ impl Node {
             }
         }
         storing.try_collect::<()>().await?;
-        let ending = Ending { root: roots.finish()?.pop().ok_or(IpfsError::NoBlocks)?, index };
+        let root = roots.finish()?.pop().ok_or(IpfsError::NoBlocks)?;
         match last.is_empty() {
-            true => self.write(move |store| store.end_upload(&upload, &ending)).await,
-            false => self.store_batch(upload, last.into(), Some(ending)).await,
+            true => self.write(move |store| store.end_upload(&upload, &root)).await,
+            false => self.store_batch(upload, last.into(), Some(root)).await,
         }
     }
 
@@ -73,12 +89,12 @@ impl Node {
         &self,
         upload: Arc<Upload>,
         batch: Arc<[ContentBlock]>,
-        ending: Option<Ending>,
+        last_root: Option<LongCid>,
     ) -> Result<()> {
         loop {
             let (storing, batch, public) = (upload.clone(), batch.clone(), self.public_host());
             let put = self.write(move |store| {
-                let need = store.put(&storing, &batch, ending.as_ref())?;
+                let need = store.put(&storing, &batch, last_root.as_ref())?;
                 if let Some(host) = public.filter(|_| need.is_none()) {
                     host.on_stored(&batch.iter().filter_map(|block| shorten(&block.cid)).collect::<Vec<_>>());
                 }

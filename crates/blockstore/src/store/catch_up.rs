@@ -9,7 +9,7 @@ use super::{
     meta_number, pack_file,
     pack_scan::{Record, Scan},
     packs::Packs,
-    rows::{self, LAZY_UPLOADS, META, PINS_UNKNOWN, PINSET, READ_DAMAGE, RECOUNT},
+    rows::{self, META, PINS_UNKNOWN, PINSET, READ_DAMAGE, RECOUNT},
 };
 use cluster_core::ports::datastore::{Batch, Durability};
 use std::{
@@ -39,6 +39,10 @@ impl BlockStore {
             }
         }
         Ok(false)
+    }
+
+    pub(super) fn knows_all_packs(&self) -> Result<bool> {
+        Ok(self.unknown_parts(&self.packs.lock())?.is_empty())
     }
 
     pub(super) fn catch_up(&self) -> Result<()> {
@@ -79,9 +83,7 @@ impl BlockStore {
         let failed = |error| file_failed(&path, &error);
         let mut scan = Scan::open(&path, part).map_err(failed)?;
         let (mut batch, mut new, stamp) = (Batch::new(), HashSet::new(), self.due.stamp());
-        let mut found = Vec::new();
         while let Some(Record { offset, key, block }) = scan.next_record().map_err(failed)? {
-            found.push(key.to_vec());
             if new.contains(key) {
                 continue;
             }
@@ -97,10 +99,6 @@ impl BlockStore {
         }
         let (length, is_damaged) = scan.finish().map_err(failed)?;
         packs.grow(number, length);
-        if self.row(META, LAZY_UPLOADS)?.is_some() {
-            // A client may have been told that these are stored, and be about to pin them.
-            self.add_upload(&found, &mut batch);
-        }
         // What a crash leaves after the end that the index knows was never part of a pin.
         if is_damaged && meta_number(&*self.index, PINSET)?.is_none() {
             batch.put(META, READ_DAMAGE, []);

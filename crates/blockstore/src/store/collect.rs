@@ -85,6 +85,8 @@ impl BlockStore {
     /// Removes all blocks that are neither pinned nor being added, and passes them to `report`.
     pub(crate) fn collect(&self, report: &dyn Fn(Vec<LongCid>), cancel: &Cancel) -> Result<()> {
         self.check_pins_are_known()?;
+        // Or else a block that was put again would be reported as removed. A full disk must not prevent the collection.
+        _ = self.empty_log();
         self.restore_lost(cancel)?;
         self.remove_garbage(u64::MAX, report, cancel)?;
         self.compact(cancel)

@@ -7,6 +7,7 @@ use super::{
     pack_file,
     packs::Packs,
     pages,
+    put_log::PutLog,
     rows::{self, FORMAT, LEDGER, LOCATIONS, LOST, Location, META, PINS, RECOUNT, UNCOUNTED, UPLOADS},
     space::Space,
     upkeep::PendingUpkeep,
@@ -89,7 +90,16 @@ impl BlockStore {
         let packs = Mutex::new(Packs::open(&folder, index.clone(), space.clone())?);
         let (uploads, due) = (Uploads::open(&*index)?, PendingUpkeep::new());
         let (pinning, collection) = (Mutex::default(), Mutex::default());
-        let store = Self { config, index, folder, packs, space, pinning, uploads, collection, due };
+        let log = PutLog::open(&folder)?;
+        let store = Self { config, index, folder, packs, log, space, pinning, uploads, collection, due };
+        // A full disk must not keep the content from being read. Each write tries the index again.
+        if let Some(error) = store.packs().err()
+            && store.knows_all_packs()?
+            && !index_folder.join(CONDEMNED).exists()
+        {
+            tracing::warn!(target: "node", %error, "can read content, but not store any");
+            return Ok(store);
+        }
         match store.is_outdated()? {
             true => {
                 Err(condemn_index(&index_folder, "its index and its packs were copied at different times"))

@@ -3,7 +3,7 @@
 //! Packs only grow, until one is deleted. By then its blocks are in another pack, which a plain copy of the folder may have
 //! passed or never listed. So the copy is complete only after a round in which no listed pack has vanished.
 
-use super::{Result, file_failed, open::PACKS_FOLDER, pack_file};
+use super::{Result, file_failed, open::PACKS_FOLDER, pack_file, put_log};
 use cluster_core::ports::ipfs_connector::IpfsError;
 use std::{
     collections::BTreeMap,
@@ -25,12 +25,16 @@ const LOG_EVERY: Duration = Duration::from_secs(5);
 /// When `to` is not empty, or a disk fails.
 pub fn back_up(from: &Path, to: &Path) -> Result<u64> {
     let (from, partial) = (from.join(PACKS_FOLDER), to.join(PARTIAL));
-    let mut listed = list_until_stable(&from)?;
+    // Nothing is created if there is no node.
+    pack_file::list(&from)?;
     if fs::read_dir(to).is_ok_and(|mut entries| entries.next().is_some()) {
         let cause = format!("{} is not empty: name a new folder for each backup", to.display());
         return Err(IpfsError::Storage { cause });
     }
     cluster_runtime::make_private_folder(&partial).map_err(|error| file_failed(&partial, &error))?;
+    // First, because its blocks move to the packs.
+    let log = copy(&from.join(put_log::NAME), &partial.join(put_log::NAME))?;
+    let mut listed = list_until_stable(&from)?;
     let (mut copied, mut logged) = (BTreeMap::new(), Instant::now());
     loop {
         let mut has_vanished = false;
@@ -55,7 +59,7 @@ pub fn back_up(from: &Path, to: &Path) -> Result<u64> {
         .and_then(|folder| folder.sync_all())
         .and_then(|()| fs::rename(&partial, to.join(PACKS_FOLDER)))
         .and_then(|()| cluster_runtime::sync_parent(&partial));
-    finished.map(|()| copied.values().sum()).map_err(|error| file_failed(&partial, &error))
+    finished.map(|()| copied.values().chain(&log).sum()).map_err(|error| file_failed(&partial, &error))
 }
 
 /// One listing can miss both a pack that is deleted meanwhile and the new pack that has its blocks.
@@ -70,7 +74,7 @@ fn list_until_stable(folder: &Path) -> Result<BTreeMap<u64, u64>> {
     }
 }
 
-/// Copies a pack and returns its length; `None` if it is gone.
+/// Copies a file and returns its length; `None` if it is gone.
 fn copy(from: &Path, to: &Path) -> Result<Option<u64>> {
     let mut source = match File::open(from) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),

@@ -48,10 +48,7 @@ impl Scan {
         for offset in self.rest.clone() {
             let is_after_damage = self.damaged > 0 || offset > self.rest.start;
             let Some((key, block)) = parse(self.bytes_at(offset)?) else { continue };
-            // This may be the inside of a block, where anybody could have put a record with a right checksum.
-            if is_after_damage
-                && !rows::cid_of(key).is_ok_and(|cid| cid_format::match_each([(&cid, block)]) == [true])
-            {
+            if is_after_damage && !matches(key, block) {
                 continue;
             }
             let (key_length, length) = (key.len(), HEADER + key.len() + block.len());
@@ -110,8 +107,14 @@ fn lengths(record: &[u8]) -> Option<(usize, usize)> {
     (key > 0 && block <= MAX_BLOCK).then_some((key.into(), block))
 }
 
+/// Checks a block against its multihash. A record that was searched for may be the inside of a block, where anybody could have
+/// put one with a right checksum.
+pub(super) fn matches(key: &[u8], block: &[u8]) -> bool {
+    rows::cid_of(key).is_ok_and(|cid| cid_format::match_each([(&cid, block)]) == [true])
+}
+
 /// Returns the multihash and the block of the record at the start of `bytes`, if that is intact.
-fn parse(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
+pub(super) fn parse(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     let (key_length, length) = lengths(bytes)?;
     let (head, block) = bytes.get(..HEADER + key_length + length)?.split_at(HEADER + key_length);
     let key = &head[HEADER..];

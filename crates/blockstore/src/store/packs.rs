@@ -65,6 +65,8 @@ impl Packs {
             has_commit_failed: false,
             reloads: 0,
         };
+        // After `kill -9`, the index may show a deletion that a power cut could still undo.
+        packs.has_commit_failed = packs.index.sync().is_err();
         packs.load()?;
         packs.first_own = packs.next_number;
         Ok(packs)
@@ -88,7 +90,7 @@ impl Packs {
             // Drop the buffer without writing it.
             drop(self.open.take().map(|(_, file)| file.into_parts()));
             self.reloads += 1;
-            self.index.recover().map_err(index_failed)?;
+            self.index.recover().and_then(|()| self.index.sync()).map_err(index_failed)?;
             self.load()?;
             self.drop_uncommitted()?;
             self.ledger = Ledger::default();
@@ -104,8 +106,6 @@ impl Packs {
     }
 
     fn load(&mut self) -> Result<()> {
-        // After `kill -9`, the index may show a deletion that a power cut could still undo.
-        self.index.sync().map_err(index_failed)?;
         let rows = all_rows(&*self.index, Cursor::all(PACKS))?.into_iter();
         self.all = rows
             .map(|(key, row)| Ok((rows::number_in(&key)?, Pack::decode(&row)?)))

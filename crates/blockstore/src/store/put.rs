@@ -1,28 +1,22 @@
 //! Stores one batch of an upload.
 
-use super::{
-    BlockStore, Result,
-    ledger::Use,
-    pack_file, rows,
-    space::Need,
-    uploads::{Ending, Upload},
-};
+use super::{BlockStore, Result, ledger::Use, pack_file, rows, space::Need, uploads::Upload};
 use cluster_core::ports::{
     content::{ContentBlock, MAX_BLOCK},
     datastore::{Batch, Durability},
     ipfs_connector::IpfsError,
 };
-use cluster_unixfs::cid_format;
-use std::{collections::HashSet, sync::atomic::Ordering::Relaxed};
+use cluster_unixfs::{LongCid, cid_format};
+use std::collections::HashSet;
 
 impl BlockStore {
     /// Verifies and stores `blocks`, and protects them as part of `upload`. They are durable once the upload has ended.
-    /// If there is no room for them, stores nothing, and returns what they need.
+    /// With `last_root`, it ends now. If there is no room for them, stores nothing, and returns what they need.
     pub(crate) fn put(
         &self,
         upload: &Upload,
         blocks: &[ContentBlock],
-        ending: Option<&Ending>,
+        last_root: Option<&LongCid>,
     ) -> Result<Option<Need>> {
         verify(blocks)?;
         self.check_folder()?;
@@ -34,15 +28,12 @@ impl BlockStore {
         let keyed: Vec<_> = stored.map(|block| (rows::key_of(&block.cid), &block.data)).collect();
         let mut records = Vec::with_capacity(keyed.len());
         for (key, data) in &keyed {
-            // Reading a stored copy drops it if it is damaged. So adding content again repairs it.
-            if let Some(location) = self.locate(key)? {
-                self.read(key, location)?;
-            }
+            self.drop_if_damaged(key)?;
             records.push((key, pack_file::head(key, data), data));
         }
 
         let mut packs = self.packs()?;
-        if ending.is_some() {
+        if last_root.is_some() {
             self.check_batches(upload)?;
         }
         let mut new = Vec::with_capacity(records.len());
@@ -65,21 +56,20 @@ impl BlockStore {
         upload.forecast.lock().add(need);
         // The upload's row lists the stored blocks too.
         self.space.add_index_rows(keyed.len() - new.len());
-        upload.has_old_blocks.fetch_or(new.len() < keyed.len(), Relaxed);
         let mut batch = Batch::new();
         upload.add_rows(keyed.iter().map(|(key, _)| key.as_slice()), &mut batch);
         for (key, head, data) in new {
             packs.append(key, &head, data, Use::Held, &mut batch)?;
         }
-        match ending {
-            Some(ending) => self.commit_last(&mut packs, batch, upload, ending)?,
+        match last_root {
+            Some(root) => upload.commit_last(&mut packs, batch, root)?,
             None => packs.commit(batch, Durability::Lazy)?,
         }
         Ok(None)
     }
 }
 
-fn verify(blocks: &[ContentBlock]) -> Result<()> {
+pub(super) fn verify(blocks: &[ContentBlock]) -> Result<()> {
     let matches = cid_format::match_each(blocks.iter().map(|block| (&block.cid, &block.data[..])));
     for (ContentBlock { cid, data }, matches) in blocks.iter().zip(matches) {
         let cause = match matches {

@@ -48,8 +48,6 @@ pub(super) const RECOUNT: &[u8] = b"damage";
 pub(super) const PINS_UNKNOWN: &[u8] = b"pins-unknown";
 /// Exists while the pins are unknown, if a pack that was read for the index is damaged.
 pub(super) const READ_DAMAGE: &[u8] = b"read-damage";
-/// Is there while uploads may end without a sync of the index.
-pub(super) const LAZY_UPLOADS: &[u8] = b"lazy-uploads";
 /// The ID of the pinset that the node's pins come from.
 pub(super) const PINSET: &[u8] = b"pinset";
 /// The pack that was verified last, and when.

@@ -138,6 +138,11 @@ impl Space {
         self.measure_index(index).and_then(|()| self.shortfall(index, need))
     }
 
+    /// Returns whether the disk has room for `need`, if that may take all reserves.
+    pub(super) fn fits_on_disk(&self, need: Need) -> Result<bool> {
+        disk(&self.folder).map(|(_, available)| available >= need.bytes + need.blocks * ROW_BYTES)
+    }
+
     /// Returns whether half of the reserve is gone, as when the limit was lowered or others have filled the disk.
     pub(super) fn is_overdrawn(&self) -> Result<bool> {
         self.used_and_limit().map(|(used, limit)| used > limit + self.pack_size)
@@ -165,6 +170,8 @@ impl BlockStore {
     /// Garbage counts as free: it goes as soon as somebody asks for its space, and nobody asks a full peer.
     pub(crate) fn repo_stat(&self) -> Result<RepoStat> {
         self.check_folder()?;
+        // The upkeep reports a failure.
+        _ = self.empty_log();
         self.release_aborted();
         self.space.measure_index(&*self.index)?;
         let (garbage, (used, limit)) = (self.collectable_bytes()?, self.space.used_and_limit()?);

@@ -105,7 +105,6 @@ fn run_if(is_due: &AtomicBool, work: impl FnOnce() -> Result<()>) -> Result<()> 
 impl BlockStore {
     pub(crate) fn upkeep(&self, cancel: &Cancel) -> Result<Vec<Cid>> {
         self.check_folder()?;
-        self.sync_lazy_uploads()?;
         // A pack stays listed while it is verified, so that no pin is confirmed meanwhile.
         let next_suspect = || self.due.suspect_packs.lock().front().copied();
         while let Some(pack) = next_suspect() {
@@ -131,6 +130,7 @@ impl BlockStore {
                 made?;
             }
         }
+        self.empty_log()?;
         // The lists of uncounted and of removed pins leave deletion markers behind. A failure shows at the next write.
         _ = self.index.tidy();
         Ok(std::mem::take(&mut *self.due.broken.lock()))

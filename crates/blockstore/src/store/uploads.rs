@@ -8,14 +8,14 @@ use super::{
     marks::Marks,
     packs::Packs,
     pages,
-    rows::{self, LAZY_UPLOADS, META, UPLOADED, UPLOADS, UPLOADS_BY_ROOT, VERSION},
+    rows::{self, UPLOADED, UPLOADS, UPLOADS_BY_ROOT, VERSION},
 };
 use cluster_core::{
     UnixMillis,
     pinset::RowWriter,
     ports::{
         Datastore,
-        datastore::{Batch, Cursor, Durability, MAX_PAGE},
+        datastore::{Batch, Cursor, Durability},
         ipfs_connector::IpfsError,
         kept_blocks::KeptStream,
     },
@@ -42,25 +42,14 @@ pub(super) struct Uploads {
     aborted: Arc<Mutex<Vec<u64>>>,
 }
 
-/// A running upload. It counts as aborted if it is dropped before its [`Ending`] is stored.
+/// A running upload. It counts as aborted if it is dropped before its end is stored.
 pub(crate) struct Upload {
     number: u64,
     batches: AtomicU64,
     is_complete: AtomicBool,
-    /// Whether it has found a block stored, which it has therefore not written to a pack.
-    pub(super) has_old_blocks: AtomicBool,
     pub(super) forecast: Mutex<Forecast>,
     running: Arc<Mutex<HashSet<u64>>>,
     aborted: Arc<Mutex<Vec<u64>>>,
-}
-
-/// How an upload ends.
-#[derive(Clone, Copy)]
-pub(crate) struct Ending {
-    /// Its last root. A pin of that releases the upload, if it holds all its blocks.
-    pub(crate) root: LongCid,
-    /// This may be lazy, because the packs are synced, and a start protects the blocks that it finds only there.
-    pub(crate) index: Durability,
 }
 
 impl Uploads {
@@ -87,6 +76,19 @@ impl Upload {
         batch.put(UPLOADED, key, keys.fold(RowWriter::new(VERSION), RowWriter::bytes).finish());
     }
 
+    /// Commits `batch` with the upload's end. A pin of `last_root` releases the upload, if it holds all its blocks.
+    pub(super) fn commit_last(&self, packs: &mut Packs, mut batch: Batch, last_root: &LongCid) -> Result<()> {
+        self.add_end(&rows::key_of(last_root), &mut batch);
+        packs.commit(batch, Durability::Flushed)?;
+        self.is_complete.store(true, Relaxed);
+        Ok(())
+    }
+
+    fn add_end(&self, root: &[u8], batch: &mut Batch) {
+        self.add_own_row(root, batch);
+        batch.put(UPLOADS_BY_ROOT, root_key(root, self.number), []);
+    }
+
     fn add_own_row(&self, root: &[u8], batch: &mut Batch) {
         batch.put(
             UPLOADS,
@@ -110,50 +112,23 @@ impl BlockStore {
         let number = self.uploads.next_number.fetch_add(1, Relaxed);
         self.uploads.running.lock().insert(number);
         let (running, aborted) = (self.uploads.running.clone(), self.uploads.aborted.clone());
-        let (batches, is_complete, has_old_blocks, forecast) = Default::default();
-        Upload { number, batches, is_complete, has_old_blocks, forecast, running, aborted }
+        let (batches, is_complete, forecast) = Default::default();
+        Upload { number, batches, is_complete, forecast, running, aborted }
     }
 
-    /// Adds an ended upload of the blocks with `keys` to `batch`.
-    pub(super) fn add_upload(&self, keys: &[Vec<u8>], batch: &mut Batch) {
+    /// Adds an ended upload of one block to `batch`.
+    pub(super) fn add_upload_of(&self, key: &[u8], batch: &mut Batch) {
         let upload = self.begin_upload();
         upload.is_complete.store(true, Relaxed);
-        for keys in keys.chunks(MAX_PAGE) {
-            upload.add_rows(keys.iter().map(Vec::as_slice), batch);
-        }
+        upload.add_rows([key].into_iter(), batch);
+        upload.add_end(key, batch);
     }
 
     /// Makes an upload durable whose batches are all stored.
-    pub(crate) fn end_upload(&self, upload: &Upload, ending: &Ending) -> Result<()> {
+    pub(crate) fn end_upload(&self, upload: &Upload, last_root: &LongCid) -> Result<()> {
         let mut packs = self.packs()?;
         self.check_batches(upload)?;
-        self.commit_last(&mut packs, Batch::new(), upload, ending)
-    }
-
-    pub(super) fn commit_last(
-        &self,
-        packs: &mut Packs,
-        mut batch: Batch,
-        upload: &Upload,
-        ending: &Ending,
-    ) -> Result<()> {
-        let root = rows::key_of(&ending.root);
-        upload.add_own_row(&root, &mut batch);
-        batch.put(UPLOADS_BY_ROOT, root_key(&root, upload.number), []);
-        let mut index = if upload.has_old_blocks.load(Relaxed) { Durability::Flushed } else { ending.index };
-        if index == Durability::Lazy && self.row(META, LAZY_UPLOADS)?.is_none() {
-            batch.put(META, LAZY_UPLOADS, []);
-            index = Durability::Flushed;
-        }
-        packs.commit(batch, index)?;
-        upload.is_complete.store(true, Relaxed);
-        Ok(())
-    }
-
-    pub(super) fn sync_lazy_uploads(&self) -> Result<()> {
-        let mut batch = Batch::new();
-        batch.delete(META, LAZY_UPLOADS);
-        self.row(META, LAZY_UPLOADS)?.map_or(Ok(()), |_| self.commit(batch, Durability::Flushed))
+        upload.commit_last(&mut packs, Batch::new(), last_root)
     }
 
     /// Commits `batch`, which protects what is needed of `upload`, and releases that.
@@ -234,6 +209,7 @@ impl BlockStore {
     /// Returns the ended uploads whose last root is `root`.
     pub(super) fn uploads_of(&self, root: &LongCid) -> Result<Vec<u64>> {
         let root = rows::key_of(root);
+        self.index_if_logged(&root)?;
         let found = all_rows(&*self.index, Cursor::prefix(UPLOADS_BY_ROOT, &root))?;
         found.iter().map(|(key, _)| rows::number_in(&key[root.len()..])).collect()
     }

@@ -4,12 +4,9 @@ use super::{collect, damage, file, is_pinned, is_whole, open, packs, try_open};
 use cluster_blockstore::Node;
 use cluster_core::{
     PinDepth,
-    ports::{
-        ContentBlocks, IpfsConnector, KeptBlocks, content::UploadMessage, ipfs_connector::IpfsPinStatus,
-    },
+    ports::{IpfsConnector, KeptBlocks, ipfs_connector::IpfsPinStatus},
 };
 use cluster_testkit::content::{FileBlocks, pin};
-use futures_util::{StreamExt, stream};
 use std::{
     fs,
     io::Write,
@@ -41,7 +38,7 @@ async fn add(folder: &Path, files: &[&FileBlocks]) {
     node.close().unwrap();
 }
 
-async fn adopt(node: &Node, files: &[&FileBlocks]) {
+pub(super) async fn adopt(node: &Node, files: &[&FileBlocks]) {
     let mut roots = Some(files.iter().map(|file| (file.root, PinDepth::RECURSIVE)).collect());
     node.adopt_pins(1, move || Ok(roots.take())).await.unwrap();
 }
@@ -49,31 +46,6 @@ async fn adopt(node: &Node, files: &[&FileBlocks]) {
 async fn assert_collects_nothing(node: &Node) {
     let refused = collect(node).await.unwrap_err().to_string();
     assert!(refused.contains("its index was built again"), "{refused}");
-}
-
-#[tokio::test]
-async fn unpinned_blocks_stay_protected_if_a_crash_takes_them_out_of_the_index() {
-    let folder = tempfile::tempdir().unwrap();
-    let [index, before] = ["index", "before"].map(|name| folder.path().join(name));
-    let (synced, put) = (file(1, 3), file(2, 3));
-    let upload = async |file: &FileBlocks| {
-        let node = open(folder.path());
-        node.upload_unpinned(stream::iter(file.blocks.clone()).map(UploadMessage::Block).boxed())
-            .await
-            .unwrap();
-        node.close().unwrap();
-    };
-    upload(&synced).await;
-    copy(&index, &before);
-    upload(&put).await;
-    copy(&before, &index);
-
-    let node = open(folder.path());
-    adopt(&node, &[]).await;
-    assert_eq!(collect(&node).await.unwrap(), 0);
-    assert!(is_whole(&node, &put).await);
-    node.release(&node.ended().await.unwrap()[1]).await.unwrap();
-    assert_eq!(collect(&node).await.unwrap(), put.blocks.len());
 }
 
 #[tokio::test]

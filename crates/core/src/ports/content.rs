@@ -117,8 +117,7 @@ pub trait ContentBlocks: Send + Sync + 'static {
     /// garbage collection until they are [released](super::KeptBlocks). An upload without blocks is an error.
     fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<(), IpfsError>>;
 
-    /// Like `upload`, for blocks that no pin is about to need. It may save a sync: they survive a crash, but not a write to the
-    /// disk that fails in the next moment.
+    /// Like `upload`, for blocks that no pin is about to need. It is as safe, but may put off work that a pin would wait for.
     fn upload_unpinned(
         &self,
         messages: BoxStream<'static, UploadMessage>,
