@@ -6,7 +6,11 @@ use super::{
     cid_base::CidBase,
     error::ProxyError,
     import_settings::ImportSettings,
-    node::{attributes, file_system::to_files::ToFiles, provide_wait::ProvideWait},
+    node::{
+        attributes::{self, SentAttributes},
+        file_system::to_files::ToFiles,
+        provide_wait::ProvideWait,
+    },
     service::Service,
 };
 use crate::{
@@ -15,7 +19,7 @@ use crate::{
             SILENCE_LIMIT, announced_size,
             answer::{Reports, WHOLE_LIMIT, driven},
             multipart::Multipart,
-            pieces::pieces,
+            pieces::{KeptAttributes, pieces},
             query::AddQuery,
         },
         request::query::Query,
@@ -25,10 +29,7 @@ use crate::{
 use axum::body::Body;
 use bytes::Bytes;
 use cluster_api_types::kubo::AddEvent;
-use cluster_core::{
-    ErrorChain,
-    ports::add_api::{AddReport, EntryAttributes},
-};
+use cluster_core::{ErrorChain, ports::add_api::AddReport};
 use cluster_runtime::now;
 use futures_util::{Stream, StreamExt, stream};
 use http::{HeaderValue, Response, header::CONNECTION, request::Parts};
@@ -66,7 +67,13 @@ pub(super) async fn add(service: &Arc<Service>, head: &Parts, body: Body) -> Res
     let silence = BodyTimeout::of(&head.extensions);
     // Go IPFS Cluster leaves `only-hash` to Kubo, which always streams.
     let is_streamed = is_streamed || wish.only_hash;
-    let pieces = attributes::applied(given, pieces(body, form, silence.max(SILENCE_LIMIT), kept));
+    let (sent, silence) = (SentAttributes::default(), silence.max(SILENCE_LIMIT));
+    let pieces = match service.node {
+        Some(_) => {
+            attributes::applied(given, sent.note(pieces(body, form, silence, KeptAttributes::ALL), kept))
+        }
+        None => pieces(body, form, silence, kept),
+    };
     let to_files = Box::pin(ToFiles::of(service, head, &wish)).await?;
     let wait = ProvideWait::of(service, &arguments).filter(|_| !wish.only_hash);
     let mut reports = service.cluster.add(wish, pieces)?;
@@ -77,8 +84,8 @@ pub(super) async fn add(service: &Arc<Service>, head: &Parts, body: Body) -> Res
         reports = wait.follow(reports);
     }
     let mut reply = match is_streamed {
-        true => streamed(lines(driven(reports, permit, &head.extensions), base, given, is_silent)).await,
-        false => whole(reports, base, given, permit).await?,
+        true => streamed(lines(driven(reports, permit, &head.extensions), base, sent, is_silent)).await,
+        false => whole(reports, base, sent, permit).await?,
     };
     // Close the connection, so that the rest of a failed upload is not read as the next request.
     reply.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
@@ -108,7 +115,7 @@ pub(super) fn query(arguments: &Arguments, settings: &ImportSettings) -> Result<
 fn lines(
     reports: Reports,
     base: CidBase,
-    given: EntryAttributes,
+    sent: SentAttributes,
     is_silent: bool,
 ) -> impl Stream<Item = Result<Bytes, String>> + Unpin + Send + 'static {
     let mut is_empty = true;
@@ -116,7 +123,7 @@ fn lines(
         let nothing_came = std::mem::take(&mut is_empty);
         ready(match report {
             Some(Ok(_)) if is_silent => None,
-            Some(Ok(report)) => Some(Ok(line(&event(report, base, given)))),
+            Some(Ok(report)) => Some(Ok(line(&event(report, base, &sent)))),
             Some(Err(error)) => Some(Err(ErrorChain(&error).to_string())),
             None => nothing_came.then(|| Err(ProxyError::NothingToAdd.to_string())),
         })
@@ -127,7 +134,7 @@ fn lines(
 async fn whole(
     mut reports: Reports,
     base: CidBase,
-    given: EntryAttributes,
+    sent: SentAttributes,
     _permit: OwnedSemaphorePermit,
 ) -> Result<Reply, ProxyError> {
     let mut array = b"[".to_vec();
@@ -135,7 +142,7 @@ async fn whole(
         if array.len() > 1 {
             array.push(b',');
         }
-        array.extend_from_slice(line(&event(report?, base, given)).trim_ascii_end());
+        array.extend_from_slice(line(&event(report?, base, &sent)).trim_ascii_end());
         if array.len() > WHOLE_LIMIT {
             return Err(ProxyError::LongAnswer);
         }
@@ -147,7 +154,7 @@ async fn whole(
     Ok(Response::new(Body::from(array)))
 }
 
-/// An entry, with the attributes that the options have given it.
+/// An entry, with its attributes.
 #[derive(serde::Serialize)]
 #[serde(rename_all = "PascalCase")]
 struct Event {
@@ -161,7 +168,8 @@ struct Event {
     mtime_nsecs: Option<u32>,
 }
 
-fn event(report: AddReport, base: CidBase, given: EntryAttributes) -> Event {
+fn event(report: AddReport, base: CidBase, sent: &SentAttributes) -> Event {
+    let given = sent.take(&report).unwrap_or_default();
     let (mtime, nanos) = given.mtime.unzip();
     Event {
         entry: entry(report, base),

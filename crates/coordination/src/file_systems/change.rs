@@ -111,10 +111,10 @@ impl Change {
                 quota.check_pins(used.pins)?;
             }
             let ours = own + self.paid + state.unclaimed.as_ref().map_or(0, |(bytes, _)| *bytes);
-            quota.check_bytes(
-                (used.bytes + naming.pinning.reservations.of(owner)).saturating_sub(ours),
-                size,
-            )?;
+            let others = (used.bytes + naming.pinning.reservations.of(owner)).saturating_sub(ours);
+            // Only the sum decides. The refusal of a change that grows names the growth.
+            let before = if size > ours { ours } else { 0 };
+            quota.check_bytes(others + before, size - before)?;
         }
         Ok(size.saturating_sub(own))
     }

@@ -109,6 +109,9 @@ ipfs files cp /a/f /a/b/ && ipfs files mv /a/f /g && ipfs files flush /a && ipfs
 ! ipfs files cp /none /x && ! ipfs files cp /a /a && ! ipfs files mv /none /x && ! ipfs files read -o 999999 /a/b/f
 mkdir -p mfs/in && echo 1 >mfs/in/1 && ln -s in mfs/link && ipfs add -rq --to-files /a/ mfs && ipfs add -q --pin=false --to-files /one mfs/in/1
 echo 2 >mfs/2 && ipfs add -q --to-files / mfs/2 mfs/in/1 && ipfs files stat /a/mfs/link && ipfs files stat --cid-base base32 --hash /
+for to in /two /one /one/ /no/ /no/x; do ! ipfs add -q --to-files $to mfs/2 mfs/in/1 2>&1 | grep Error; done
+rpc 'add?preserve-mode=true&mtime=5' -H 'Content-Type: multipart/form-data; boundary=b' --data-binary $'--b\r\nContent-Disposition: form-data; name="file?mode=0640&mtime=99"; filename="f"\r\nContent-Type: application/octet-stream\r\n\r\nhi\r\n--b--\r\n'
+! ipfs resolve /ipns/bafyaajaiaejcaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa
 rpc 'files/rm?arg=/none&arg=/a'
 
 # Options

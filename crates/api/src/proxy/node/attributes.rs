@@ -1,13 +1,15 @@
 //! Permissions and times as Kubo's RPC has them: `mode` and `mtime` of `add`, and the modes in `ls`.
 
 use super::error::CallError;
-use crate::proxy::arguments::Arguments;
+use crate::{proxy::arguments::Arguments, rest::add::pieces::KeptAttributes};
 use cluster_core::ports::{
     BoxStream,
-    add_api::{AddInputError, AddPiece, EntryAttributes},
+    add_api::{AddInputError, AddPiece, AddReport, EntryAttributes},
 };
 use cluster_unixfs::read::Content;
 use futures_util::{StreamExt, TryStreamExt, stream};
+use parking_lot::Mutex;
+use std::{collections::HashMap, sync::Arc};
 
 /// The bits for set-user-ID, set-group-ID and sticky: in Unix, and in Go's `FileMode`.
 const SPECIAL_BITS: [(u32, u32); 3] = [(0o4000, 1 << 23), (0o2000, 1 << 22), (0o1000, 1 << 20)];
@@ -54,6 +56,41 @@ pub(in crate::proxy) fn of_add(arguments: &Arguments) -> Result<EntryAttributes,
     Ok(EntryAttributes { mode: mode.map(unix_mode), mtime })
 }
 
+/// What the client has sent with the top entries of an upload, until they are reported. Kubo's answer repeats it, stored or not.
+#[derive(Default)]
+pub(in crate::proxy) struct SentAttributes(Arc<Mutex<HashMap<Vec<u8>, EntryAttributes>>>);
+
+impl SentAttributes {
+    /// Notes the attributes as they pass, and leaves only the `kept` ones in the upload.
+    pub(in crate::proxy) fn note(&self, upload: Upload, kept: KeptAttributes) -> Upload {
+        let by_path = self.0.clone();
+        Box::pin(upload.map_ok(move |mut piece| {
+            if let Some((path, attributes)) = entry_of(&mut piece) {
+                if *attributes != EntryAttributes::default() && !path.contains(&b'/') {
+                    by_path.lock().insert(path.to_vec(), *attributes);
+                }
+                *attributes = kept.of(*attributes);
+            }
+            piece
+        }))
+    }
+
+    pub(in crate::proxy) fn take(&self, report: &AddReport) -> Option<EntryAttributes> {
+        let AddReport::Added(entry) = report else { return None };
+        // An entry without a name is named after its CID.
+        self.0.lock().remove(if entry.path == entry.cid.as_bytes() { &[][..] } else { &entry.path[..] })
+    }
+}
+
+fn entry_of(piece: &mut AddPiece) -> Option<(&[u8], &mut EntryAttributes)> {
+    match piece {
+        AddPiece::File { path, attributes }
+        | AddPiece::Folder { path, attributes }
+        | AddPiece::Symlink { path, attributes, .. } => Some((path, attributes)),
+        AddPiece::Bytes(_) => None,
+    }
+}
+
 /// Gives all entries these attributes, also the folders that are only named in the paths of others.
 pub(in crate::proxy) fn applied(given: EntryAttributes, upload: Upload) -> Upload {
     if given == EntryAttributes::default() {
@@ -62,16 +99,13 @@ pub(in crate::proxy) fn applied(given: EntryAttributes, upload: Upload) -> Uploa
     let mut last = Vec::new();
     let with_folders = upload.map_ok(move |mut piece| {
         let (mut whole, mut known) = (Vec::new(), 0);
-        if let AddPiece::File { path, attributes }
-        | AddPiece::Folder { path, attributes }
-        | AddPiece::Symlink { path, attributes, .. } = &mut piece
-        {
+        if let Some((path, attributes)) = entry_of(&mut piece) {
             *attributes = EntryAttributes {
                 mode: given.mode.or(attributes.mode),
                 mtime: given.mtime.or(attributes.mtime),
             };
             known = path.iter().zip(&last).take_while(|(new, old)| new == old).count();
-            (whole, last) = (path.clone(), [&path[..], b"/"].concat());
+            (whole, last) = (path.to_vec(), [path, b"/"].concat());
         }
         let ends = known..whole.len();
         let folder = move |end: usize| {

@@ -29,6 +29,12 @@ pub(in crate::proxy) enum CallError {
     NotHere(Box<LongCid>),
     #[error("key not found: {0:?}")]
     NoKey(String),
+    #[error("peer ID represented as CIDv1 require libp2p-key multicodec: retry with /ipns/{0}")]
+    KeyCodec(Box<LongCid>),
+    #[error("MFS destination is a file: only one entry can be copied to {0:?}")]
+    OneDestination(String),
+    #[error("to-files: MFS destination {0:?} is not a directory")]
+    NoDestination(String),
     #[error("this dag node is a directory")]
     Folder,
     #[error("unknown multicodec: {0:?}")]
@@ -59,7 +65,7 @@ pub(in crate::proxy) enum CallError {
     Content(Box<GatewayError>),
     #[error(transparent)]
     Read(#[from] ReadError),
-    #[error(transparent)]
+    #[error("could not resolve name: {0}")]
     Name(#[from] NameError),
     #[error(transparent)]
     Value(#[from] ValueError),
@@ -93,8 +99,6 @@ pub(in crate::proxy) enum NamingError {
     Duration { option: &'static str, least: String, most: String },
     #[error("ttl ({0}) must not be greater than lifetime ({1})")]
     LongTtl(String, String),
-    #[error("could not resolve name: {0}")]
-    Unresolved(Box<NameError>),
     #[error(transparent)]
     Key(#[from] KeyError),
 }

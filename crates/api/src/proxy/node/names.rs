@@ -152,7 +152,7 @@ pub(super) async fn resolve(mut request: Request) -> Result<Output, CallError> {
         } else {
             one_step(name, &names, &request).await
         };
-        Ok(path.map_err(|error| NamingError::Unresolved(error.into()))?)
+        Ok(path?)
     };
     let path = within(deadline, Box::pin(lookup)).await?;
     let resolved = ResolvedPath { path };

@@ -1,6 +1,6 @@
 //! Reads the paths in arguments, and follows them.
 
-use super::error::CallError;
+use super::{error::CallError, multicodec::LIBP2P_KEY};
 use crate::{
     GatewayParts,
     gateway::{blocks::Blocks, error::GatewayError, target::trace},
@@ -54,7 +54,12 @@ impl ContentPath {
         let no_cid = || invalid(if text.starts_with('/') { "invalid cid" } else { SHORT });
         let root = match namespace {
             "ipfs" | "ipld" => Root::Cid(cid_format::parse(first).ok_or_else(no_cid)?),
-            "ipns" => Root::Name(first.parse().map_err(|_| invalid("neither an IPNS key nor a domain"))?),
+            "ipns" => Root::Name(first.parse().map_err(|_| match cid_format::parse(first) {
+                Some(cid) if cid.codec() != LIBP2P_KEY => {
+                    CallError::KeyCodec(LongCid::new_v1(LIBP2P_KEY, *cid.hash()).into())
+                }
+                _ => invalid("neither an IPNS key nor a domain"),
+            })?),
             _ => return Err(invalid("unknown namespace")),
         };
         let names = names.iter().map(ToString::to_string).collect();

@@ -25,6 +25,14 @@ pub(crate) struct KeptAttributes {
     pub(crate) mtime: bool,
 }
 
+impl KeptAttributes {
+    pub(crate) const ALL: Self = Self { mode: true, mtime: true };
+
+    pub(crate) fn of(self, sent: EntryAttributes) -> EntryAttributes {
+        EntryAttributes { mode: sent.mode.filter(|_| self.mode), mtime: sent.mtime.filter(|_| self.mtime) }
+    }
+}
+
 /// Lazily parses `body` into a stream of pieces. The stream fails if the client is idle for longer than `silence`.
 pub(crate) fn pieces(
     body: Body,
@@ -111,11 +119,8 @@ impl Reader {
     }
 
     fn begin(&mut self, head: PartHead) -> Option<AddPiece> {
-        let PartHead { kind, path, attributes: EntryAttributes { mode, mtime } } = head;
-        let attributes = EntryAttributes {
-            mode: mode.filter(|_| self.kept.mode),
-            mtime: mtime.filter(|_| self.kept.mtime),
-        };
+        let PartHead { kind, path, attributes } = head;
+        let attributes = self.kept.of(attributes);
         let (part, piece) = match kind {
             PartKind::File => (Part::File, Some(AddPiece::File { path, attributes })),
             PartKind::Folder => (Part::Ignored(0), Some(AddPiece::Folder { path, attributes })),

@@ -15,7 +15,7 @@ use cluster_core::ports::{
     add_api::{AddReport, AddWish, AddedEntry},
     cluster_api::ApiError,
 };
-use cluster_files::{FilePath, Tree};
+use cluster_files::{FilePath, FilesError, Tree};
 use cluster_unixfs::cid_format;
 use futures_util::{FutureExt, StreamExt, TryStreamExt, stream};
 use http::request::Parts;
@@ -50,8 +50,14 @@ impl ToFiles {
             .parse::<FilePath>()
             .map_err(|error| after("to-files", error))?;
         let checked = request.tree().await?.check_parent(&to.for_entry("any")?).await;
-        checked.map_err(|error| {
-            after(format!("to-files: MFS destination directory \"{to}\" does not exist"), error)
+        checked.map_err(|error| match error {
+            FilesError::NoFolder(folder) => CallError::NoDestination(folder),
+            _ if !to.means_folder() => {
+                let parent = to.parent().to_string();
+                let parent = parent.trim_end_matches('/');
+                after(format!("to-files: MFS destination parent \"{to}\" \"{parent}\" does not exist"), error)
+            }
+            _ => after(format!("to-files: MFS destination directory \"{to}\" does not exist"), error),
         })?;
         Ok(Some(Box::new(Self { request, to, added: Vec::new() })))
     }
@@ -93,10 +99,6 @@ impl ToFiles {
         for AddedEntry { path, cid, .. } in added {
             if path.is_empty() || path == cid.as_bytes() {
                 return Err(CallError::Usage("cannot add unnamed files to MFS"));
-            } else if added.len() > 1 && !to.means_folder() {
-                return Err(CallError::Usage(
-                    "MFS destination is a file: only one entry can be copied to it",
-                ));
             }
             let cid = cid_format::parse(cid).ok_or_else(|| CallError::invalid("CID", cid))?;
             links.push((to.for_entry(&String::from_utf8_lossy(path))?, dag.fetch(&cid, true).await?));
@@ -106,6 +108,10 @@ impl ToFiles {
             tree.insert(&path, link, None)
                 .await
                 .map_err(|error| after(format!("cannot put node in path \"{path}\""), error))?;
+            // Only now, because Kubo reports a taken name first.
+            if added.len() > 1 && !to.means_folder() {
+                return Err(CallError::OneDestination(to.to_string()));
+            }
         }
         request.commit(tree).await.map(drop)
     }
