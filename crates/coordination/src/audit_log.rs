@@ -151,11 +151,12 @@ impl Rotated {
 
     /// Returns how many bytes were waiting before.
     fn queue(&self, entry: &AuditEntry) -> usize {
-        let mut line = serde_json::to_vec(entry).unwrap_or_default();
-        line.push(b'\n');
         let mut waiting = self.waiting.lock();
-        waiting.extend_from_slice(&line);
-        waiting.len() - line.len()
+        let before = waiting.len();
+        // Strings and numbers cannot fail to be written to memory.
+        _ = serde_json::to_writer(&mut *waiting, entry);
+        waiting.push(b'\n');
+        before
     }
 
     fn flush(&self) {

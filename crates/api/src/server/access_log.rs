@@ -3,22 +3,27 @@
 pub(crate) mod file;
 
 use http::{Version, request::Parts};
-use std::{borrow::Cow, net::IpAddr};
-use time::{OffsetDateTime, macros::format_description};
+use std::{borrow::Cow, fmt::Write as _, net::IpAddr};
+use time::OffsetDateTime;
+
+/// The bytes of a whole line without its target, at most. Growing the line would take longer than writing it.
+const AROUND_TARGET: usize = 128;
 
 /// Returns the line for a request, without the status and the size of the response.
 pub(crate) fn request(remote: IpAddr, time: OffsetDateTime, head: &Parts) -> String {
     let Parts { method, uri, version, .. } = head;
-    let format = format_description!("[day]/[month repr:short]/[year]:[hour]:[minute]:[second] +0000");
-    let time = time.format(format).unwrap_or_default();
+    let ((year, month, day), (hour, minute, second)) = (time.to_calendar_date(), time.to_hms());
     // HTTP/2 requests include scheme and host, but tools that read this log format expect only the path.
     let target = match uri.path_and_query() {
-        Some(path) if *version == Version::HTTP_2 => path.as_str(),
+        Some(path) if *version == Version::HTTP_2 || uri.authority().is_none() => path.as_str(),
         _ => &uri.to_string(),
     };
     let target = without_secret(target);
+    let mut line = String::with_capacity(target.len() + AROUND_TARGET);
     // The user is omitted, as in Go IPFS Cluster.
-    format!("{remote} - - [{time}] \"{method} {target} {version:?}\"")
+    _ = write!(line, "{remote} - - [{day:02}/{month:.3}/{year}:{hour:02}:{minute:02}:{second:02} +0000] ");
+    _ = write!(line, "\"{method} {target} {version:?}\"");
+    line
 }
 
 /// Kubo's command line repeats its password or token in the query.

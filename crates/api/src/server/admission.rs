@@ -17,9 +17,13 @@ use axum::{
     extract::{Request, State},
     middleware::Next,
 };
-use cluster_core::{access::Scopes, ports::ClusterApi};
+use cluster_core::{
+    access::{Caller, Scopes},
+    ports::ClusterApi,
+};
 use cors::Cors;
 use http::{HeaderName, HeaderValue, Method, StatusCode, header, request::Parts};
+use http_body::Body as _;
 use std::sync::Arc;
 use web_pages::{Effect, WebPages};
 
@@ -114,21 +118,45 @@ pub(super) async fn admit(
     next: Next,
 ) -> Reply {
     let is_options = request.method() == Method::OPTIONS;
-    let authorized = |request| authorize(&admission, rules, request, next);
-    let reply = request_body::within_limit((rules.body, admission.error), request, authorized).await;
+    let reply = match request.body().is_end_stream() {
+        true => authorize(&admission, rules, request, next).await,
+        // Boxed, because axum copies this function's future several times for each request.
+        false => {
+            let authorized = |request| authorize(&admission, rules, request, next);
+            Box::pin(request_body::within_limit((rules.body, admission.error), request, authorized)).await
+        }
+    };
     add_headers(&admission, is_options, reply)
 }
 
 /// Refuses web pages and clients without the endpoint's permission.
 async fn authorize(admission: &Admission, rules: Rules, request: Request, next: Next) -> Reply {
-    let Permission::AnyOf(needed) = rules.permission else {
-        return cors_and_redirects(admission, request, next).await;
+    let (request, by) = match check_caller(admission, rules, request) {
+        Ok(checked) => checked,
+        Err(refusal) => return *refusal,
     };
+    let audited = by
+        .filter(|_| rules.permission == Permission::ADMIN && !request.method().is_safe())
+        .map(|by| (by, format!("{} {}", request.method(), request.uri().path())));
+    let reply = cors_and_redirects(admission, request, next).await;
+    if let Some((by, request)) = audited.filter(|_| reply.status().is_success()) {
+        admission.logins.record(&by, request);
+    }
+    reply
+}
+
+/// Returns the request and its caller, who is not known on an open endpoint.
+fn check_caller(
+    admission: &Admission,
+    rules: Rules,
+    request: Request,
+) -> Result<(Request, Option<Caller>), Box<Reply>> {
+    let Permission::AnyOf(needed) = rules.permission else { return Ok((request, None)) };
     let (mut head, body) = request.into_parts();
     let forbidden = |head: &Parts, message: &str| {
         let mut reply = (admission.error)(StatusCode::FORBIDDEN, message);
         admission.cors.decorate(&head.method, head.headers.get(header::ORIGIN), reply.headers_mut());
-        reply
+        Err(Box::new(reply))
     };
     // This comes first, so that a stranger's page cannot make the browser ask for the password.
     if let Err(unlisted) = admission.web_pages.check(&head, Effect::of_method(&head)) {
@@ -137,23 +165,14 @@ async fn authorize(admission: &Admission, rules: Rules, request: Request, next: 
             &unlisted.message(&format!("{}.cors_allowed_origins", admission.name.section())),
         );
     }
-    let by = match admission.logins.log_in(&mut head, admission.error) {
-        Ok(by) => by,
-        Err(refusal) => return *refusal,
-    };
+    let by = admission.logins.log_in(&mut head, admission.error)?;
     if by.tenant.is_some() && rules.tenants == ForTenants::Refused {
         return forbidden(&head, ONLY_FOR_OPERATOR);
     }
     if let Err(refusal) = by.check(needed, "make this request") {
         return forbidden(&head, &refusal.to_string());
     }
-    let audited = (needed == Scopes::ADMIN && !head.method.is_safe())
-        .then(|| format!("{} {}", head.method, head.uri.path()));
-    let reply = cors_and_redirects(admission, Request::from_parts(head, body), next).await;
-    if let Some(request) = audited.filter(|_| reply.status().is_success()) {
-        admission.logins.record(&by, request);
-    }
-    reply
+    Ok((Request::from_parts(head, body), Some(by)))
 }
 
 /// The layer that leads a browser from `/` of the REST API to the web page. Programs get 404 there, as in Go IPFS Cluster.

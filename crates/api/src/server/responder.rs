@@ -21,6 +21,7 @@ use hyper::body::Incoming;
 use opentelemetry::trace::FutureExt as _;
 use std::{
     convert::Infallible,
+    fmt::Write as _,
     net::IpAddr,
     pin::Pin,
     sync::Arc,
@@ -135,12 +136,12 @@ impl http_body::Body for RecordedBody {
 
 impl Drop for RecordedBody {
     fn drop(&mut self) {
-        let Self { responder, status, bytes, .. } = &*self;
+        let Self { responder, status, bytes, began, log_line, .. } = self;
         if let Some(metrics) = &responder.metrics {
-            metrics.on_response(*status, *bytes, self.began.elapsed());
+            metrics.on_response(*status, *bytes, began.elapsed());
         }
-        let Some(request) = &self.log_line else { return };
-        let line = format!("{request} {status} {bytes}");
+        let Some(mut line) = log_line.take() else { return };
+        _ = write!(line, " {status} {bytes}");
         match &responder.log {
             Some(file) => file.push(&line),
             None => responder.name.log_request(&line),
