@@ -18,6 +18,7 @@ pub mod error_kind;
 pub mod fuzzing;
 pub mod gathering;
 pub mod go_duration;
+pub mod inventory;
 pub mod invitation;
 pub mod metric;
 pub mod monitor;
