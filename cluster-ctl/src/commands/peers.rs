@@ -42,17 +42,28 @@ pub(super) async fn peers(session: &mut Session, command: PeersCommand) -> Resul
             }
             Ok(())
         }
-        PeersCommand::Rm { peer, forget, force: true } => {
-            Ok(session.client.force_remove_peer(&find(&peer).await?, forget).await?)
-        }
-        PeersCommand::Rm { peer, forget, force: false } => {
-            Ok(session.client.remove_peer(&find(&peer).await?, forget).await?)
-        }
+        PeersCommand::Rm { peer, forget, force } => remove(session, &find(&peer).await?, forget, force).await,
         PeersCommand::Drain { peer, wait } => repairs::drain(session, &find(&peer).await?, wait).await,
         PeersCommand::Undrain { peer } => Ok(session.client.undrain(&find(&peer).await?).await?),
         PeersCommand::Promote { peer } => Ok(session.client.set_voter(&find(&peer).await?, true).await?),
         PeersCommand::Demote { peer } => Ok(session.client.set_voter(&find(&peer).await?, false).await?),
     }
+}
+
+async fn remove(session: &mut Session, peer: &PeerId, forget: bool, force: bool) -> Result<(), Failure> {
+    // First, because the contacted peer may be the one that goes. A Go peer has no such list.
+    let roots = session.client.files(None).await.unwrap_or_default();
+    match force {
+        true => session.client.force_remove_peer(peer, forget).await?,
+        false => session.client.remove_peer(peer, forget).await?,
+    }
+    if roots.iter().any(|root| root.peer.as_str() == peer.to_string()) {
+        session.output.note(&format!(
+            "the peer had files (MFS): `cluster-ctl files take {peer}` takes them over. If it was silent or removed by force, \
+             it is not known whether newer files are left behind on its disk"
+        ));
+    }
+    Ok(())
 }
 
 const PARSING: &str = "parsing address";

@@ -51,6 +51,9 @@ impl Text for ContentHealth {
         }
         match self.survives_losses {
             None => {}
+            Some(0) if self.single_copy == 0 => {
+                writeln!(out, "survives the loss of 0 peers: see the problems below")?
+            }
             Some(0) => writeln!(
                 out,
                 "survives the loss of 0 peers: a single copy is all there is of {}",

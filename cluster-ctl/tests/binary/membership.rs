@@ -85,7 +85,8 @@ async fn a_successful_removal_prints_nothing() {
         failed.out,
         "{\n    \"code\": 500,\n    \"message\": \"crdt consensus component cannot remove peers\"\n}\n"
     );
-    assert_eq!(server.requests(), [line.to_owned(), format!("{line}?forget=true"), line.to_owned()]);
+    let removals = Vec::from_iter(server.requests().into_iter().filter(|request| request != "GET /files"));
+    assert_eq!(removals, [line.to_owned(), format!("{line}?forget=true"), line.to_owned()]);
 }
 
 #[tokio::test]

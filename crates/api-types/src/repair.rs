@@ -125,14 +125,11 @@ pub struct RebalancePlan {
 
 impl From<core::ContentHealth> for ContentHealth {
     fn from(health: core::ContentHealth) -> Self {
-        let census = health.census;
+        let (census, doubt) = (health.census, health.doubt.or(health.silent_state));
         Self {
-            safe: census.below_minimum == 0 && health.doubt.is_none(),
-            survives_losses: census
-                .survives_losses()
-                .filter(|_| health.doubt.is_none())
-                .map(|losses| losses as u64),
-            not_known: health.doubt,
+            safe: census.below_minimum == 0 && doubt.is_none(),
+            survives_losses: census.survives_losses().filter(|_| doubt.is_none()).map(|losses| losses as u64),
+            not_known: doubt,
             at_factor: census.at_factor,
             below_factor: census.below_factor,
             below_minimum: census.below_minimum,

@@ -94,6 +94,14 @@ impl Node {
         self.read(BlockStore::unknown_pins).await
     }
 
+    /// Lists the blocks of the uploads that wait for their pins, as raw CIDs.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub async fn uploaded_blocks(&self) -> Result<Vec<LongCid>> {
+        self.read(BlockStore::uploaded_blocks).await
+    }
+
     /// Makes collections and the upkeep wait until the result is dropped, as they should until [`Node::adopt_pins`] has run.
     pub fn defer_collections(&self) -> impl Send + use<> {
         self.deferral.clone().try_write_owned()
@@ -205,6 +213,10 @@ impl KeptBlocks for Node {
 
     fn ended(&self) -> BoxFuture<'_, Result<Vec<KeptStream>>> {
         Box::pin(self.read(BlockStore::ended_uploads))
+    }
+
+    fn ended_roots(&self) -> BoxFuture<'_, Result<Vec<(LongCid, UnixMillis)>>> {
+        Box::pin(self.write(BlockStore::ended_roots))
     }
 
     fn release<'a>(&'a self, stream: &'a KeptStream) -> BoxFuture<'a, Result<()>> {

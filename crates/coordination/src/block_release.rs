@@ -116,7 +116,7 @@ impl BlockRelease {
 }
 
 /// Lists the roots of an upload that can be pinned.
-pub(crate) fn roots_of(stream: &KeptStream) -> impl Iterator<Item = Cid> {
+fn roots_of(stream: &KeptStream) -> impl Iterator<Item = Cid> {
     stream.roots.iter().filter_map(shorten)
 }
 

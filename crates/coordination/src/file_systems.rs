@@ -5,6 +5,7 @@
 
 mod change;
 mod claiming;
+mod inventory;
 mod progress;
 mod recovering;
 mod system;

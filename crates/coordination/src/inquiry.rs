@@ -31,6 +31,8 @@ pub enum Inquiry {
     Presence(Vec<Root>),
     /// Answered with the uploads that have no pin yet.
     Uploads,
+    /// Answered with the state that the pinset does not show.
+    LocalState,
     /// Answered with the daemon's pins that are not in the pinset.
     Strays,
     /// Has the peer fetch and keep all blocks of a pin that any peer has. Answered with the others.

@@ -1,15 +1,21 @@
 //! Answers what this peer really holds and has not sent, whatever is allocated to it. Verdicts rest on these answers
 //! (reference/wire-protocol.md#questions).
 
+mod kubo_copies;
 mod leftovers;
+mod local_state;
 mod presence;
 mod slow;
+
+pub(crate) use kubo_copies::{Exposure, KuboCopies};
+pub(crate) use local_state::{FreshRoot, LocalState, LocalStates, is_in_pinset};
 
 use crate::{
     Scrub,
     file_systems::LocalFiles,
     inquiry::{Held, Inquiry, Root, Strays, Uploads},
     pages::PINS_PER_CALL,
+    pinning::Reservations,
     pinset_reader::PinsetReader,
     roster::Roster,
 };
@@ -52,6 +58,7 @@ pub(crate) struct Inventory {
     pub(crate) others: Arc<dyn ContentSource>,
     pub(crate) tracker: Arc<dyn TrackerPort>,
     pub(crate) files: Arc<LocalFiles>,
+    pub(crate) reservations: Arc<Reservations>,
     pub(crate) work: Work,
 }
 
@@ -92,6 +99,7 @@ impl Inventory {
             }
             Inquiry::Presence(roots) => json!(self.presence(roots).await),
             Inquiry::Uploads => json!(self.uploads().await?),
+            Inquiry::LocalState => json!(self.local_state().await?),
             Inquiry::Strays => json!(self.work.strays.get((), async move { this.strays().await }).await?),
             Inquiry::Salvage(root) => {
                 let salvage = async move {

@@ -4,11 +4,13 @@ mod departure;
 mod forgetting;
 mod joining;
 mod removing;
+mod silent_peer;
 
 pub(crate) use departure::{Departure, Leaving, Purpose, Risk};
 
 use crate::{
     Contact, MetricsBoard, Pinning, Tables,
+    file_systems::FileSystems,
     roster::{Roster, call_failed},
 };
 use cluster_core::{
@@ -30,6 +32,7 @@ pub struct Membership {
     pub(crate) pinning: Arc<Pinning>,
     pub(crate) departure: Arc<Departure>,
     pub(crate) contact: Arc<Contact>,
+    pub(crate) files: FileSystems,
     pub(crate) tables: Arc<Tables>,
     /// The list of members; `None` with the Merkle-CRDT.
     pub(crate) members: Option<Arc<dyn Members>>,

@@ -163,6 +163,7 @@ impl Peer {
             ipfs: parts.ipfs.clone(),
             others: parts.others.clone(),
             tracker: parts.tracker.clone(),
+            reservations: pinning.reservations.clone(),
             work: Default::default(),
         });
         let twins = Arc::new(Twins::new(roster.clone(), config.ping_interval));
@@ -182,6 +183,7 @@ impl Peer {
             pinset: pinset.clone(),
             pinning: pinning.clone(),
             tables: tables.clone(),
+            contact: contact.clone(),
             limits: Default::default(),
         };
         let claim_upkeep = Arc::new(ClaimUpkeep {
@@ -246,6 +248,7 @@ impl Peer {
             status: status.clone(),
             tables: tables.clone(),
             departure: departure.clone(),
+            files: files.clone(),
             contact: contact.clone(),
             twins: twins.clone(),
             members: parts.members.clone(),
@@ -261,6 +264,7 @@ impl Peer {
             roster: roster.clone(),
             pinning: pinning.clone(),
             departure,
+            files: files.clone(),
             contact: contact.clone(),
             tables: tables.clone(),
             members: parts.members,

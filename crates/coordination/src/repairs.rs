@@ -6,11 +6,13 @@ mod draining;
 mod living;
 mod orders;
 mod planning;
+mod state_health;
 mod survey;
 
 use crate::{
-    Contact, Informers, MetricsBoard, Pinning, Tables, Twins, confirming::Confirming, membership::Departure,
-    pinset_reader::PinsetReader, roster::Roster, status::ClusterStatus,
+    Contact, Informers, MetricsBoard, Pinning, Tables, Twins, confirming::Confirming,
+    file_systems::FileSystems, membership::Departure, pinset_reader::PinsetReader, roster::Roster,
+    status::ClusterStatus,
 };
 use cluster_core::{
     planner::{PlannerConfig, Progress},
@@ -29,6 +31,7 @@ pub struct Repairs {
     pub(crate) tables: Arc<Tables>,
     pub(crate) departure: Arc<Departure>,
     pub(crate) contact: Arc<Contact>,
+    pub(crate) files: FileSystems,
     pub(crate) twins: Arc<Twins>,
     /// The list of members; `None` with the Merkle-CRDT.
     pub(crate) members: Option<Arc<dyn Members>>,

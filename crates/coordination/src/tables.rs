@@ -3,6 +3,7 @@
 mod dropping;
 mod exchanging;
 mod large;
+mod replicas;
 mod trusting;
 mod with_pins;
 

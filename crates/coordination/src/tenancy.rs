@@ -1,8 +1,9 @@
 //! Makes, changes and removes tenants, and reports what they use (reference/tenants.md).
 
+mod removal;
 mod request_limits;
 
-use crate::{Pinning, Tables, pages, pinset_reader::PinsetReader, roster::Roster};
+use crate::{Contact, Pinning, Tables, pages, pinset_reader::PinsetReader, roster::Roster};
 use cluster_core::{
     Pin, PinKey,
     access::{Caller, Scopes},
@@ -26,6 +27,7 @@ pub(crate) struct Tenancy {
     pub(crate) pinset: Arc<PinsetReader>,
     pub(crate) pinning: Arc<Pinning>,
     pub(crate) tables: Arc<Tables>,
+    pub(crate) contact: Arc<Contact>,
     pub(crate) limits: RequestLimits,
 }
 
@@ -102,22 +104,11 @@ impl TenantApi for Tenancy {
 
     fn remove(&self, name: Owner, force: bool) -> BoxFuture<'_, Result<(), ApiError>> {
         Box::pin(async move {
-            // Another peer may have taken pins of which this one has not heard.
-            let is_known = force || self.tables.get_all_rows().await;
-            let pins = self.pinset.usage(name.clone(), 0).await?.pins;
-            let names = self.names_of(name.clone()).await?;
+            if !force {
+                Box::pin(removal::require_empty(&self.contact, &name)).await?;
+            }
             let write = |known: &Rows| {
-                let tenant = Tenant { removed: Some(now()), ..existing(known, &name)? };
-                let doubt = match pins {
-                    _ if names > 0 => Some("it has names, whose keys would be deleted for good".to_owned()),
-                    0 if is_known => None,
-                    0 => Some("another peer may know of pins of it".to_owned()),
-                    pins => Some(format!("it has {pins} {}", if pins == 1 { "pin" } else { "pins" })),
-                };
-                doubt.filter(|_| !force).map_or(Ok(without_tokens(known, &name, &tenant)), |doubt| {
-                    let cause = format!("{doubt}. `tenant rm --force` unpins all that it has");
-                    Err(ApiError::Impossible { what: "remove the tenant", cause })
-                })
+                Ok(without_tokens(known, &name, &Tenant { removed: Some(now()), ..existing(known, &name)? }))
             };
             self.tables.write(write).await
         })

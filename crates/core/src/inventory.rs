@@ -1,5 +1,15 @@
 //! The kinds of state of which a peer can be the only holder (ADR 0029).
 
+use crate::{
+    naming,
+    ports::datastore::{MAX_PAGE, Snapshot, StoreError},
+};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// The empty folder that `ipfs init` pins. It is nobody's data.
+pub const KUBO_INITIAL_PIN: &str = "QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn";
+
 /// A kind of state that can be lost with one peer.
 ///
 /// Every procedure that gives a verdict, copies state or deletes it goes through [`StateKind::ALL`], and matches without a
@@ -25,7 +35,7 @@ pub enum StateKind {
 }
 
 impl StateKind {
-    /// All kinds.
+    /// All kinds. State only ever turns into an earlier kind, as an upload into a change and that into a pin.
     pub const ALL: [Self; 8] = [
         Self::Pins,
         Self::SurplusCopies,
@@ -36,4 +46,40 @@ impl StateKind {
         Self::KuboMfs,
         Self::KuboKeys,
     ];
+}
+
+/// What a Kubo holds besides pins.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct KuboState {
+    /// The root of its MFS, unless that is empty.
+    pub mfs_root: Option<String>,
+    /// The names of its IPNS keys, by their peer IDs. Every Kubo has `self`, which counts only while it has a valid record.
+    pub keys: BTreeMap<String, String>,
+}
+
+impl KuboState {
+    /// Leaves out the keys that the cluster has too.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn without_imported_keys(mut self, view: &dyn Snapshot) -> Result<Self, StoreError> {
+        let mut cursor = naming::read::names_of(None);
+        while !self.keys.is_empty() && !cursor.is_done() {
+            for name in naming::read::next_names(view, &mut cursor, MAX_PAGE)? {
+                if let Some(key) = name.key {
+                    self.keys.remove(&key.to_string());
+                }
+            }
+        }
+        Ok(self)
+    }
+
+    /// Lists the names of the first keys, for a message.
+    pub fn key_names(&self) -> String {
+        const NAMED: usize = 10;
+        let names = self.keys.values().take(NAMED).map(|name| format!("{name:?}"));
+        let more = (self.keys.len() > NAMED).then(|| format!("and {} more", self.keys.len() - NAMED));
+        Vec::from_iter(names.chain(more)).join(", ")
+    }
 }

@@ -5,6 +5,7 @@ mod block_put;
 mod describe;
 mod garbage;
 pub(crate) mod inventory;
+mod mfs;
 mod origins;
 mod pin_add;
 mod pin_ls;

@@ -17,6 +17,7 @@ pub use peer_id::adopted_key;
 use crate::online_export::ApiAddress;
 use cluster_client::{CertificateCheck, Client, ClientError, Credentials, Host};
 use cluster_config::{Config, Environment};
+use cluster_core::inventory::StateKind;
 use cluster_kubo::{Kubo, NamedPin};
 use cluster_runtime::say;
 use copier::Copier;
@@ -127,11 +128,26 @@ impl Adoption<'_> {
             held.pins.len(),
             held.keys.len()
         );
-        let pinned = Box::pin(self.adopt_pins(&held.pins, &id)).await?;
-        if let Some(root) = &held.files {
-            Box::pin(self.adopt_files(root, &id)).await?;
+        let mut pinned = 0;
+        for kind in StateKind::ALL {
+            match kind {
+                StateKind::Pins => pinned = Box::pin(self.adopt_pins(&held.pins, &id)).await?,
+                // To Kubo, they are pins like any other.
+                StateKind::SurplusCopies => {}
+                // Kubo cannot tell them from its cache.
+                StateKind::UnpinnedUploads => {
+                    say!("unpinned blocks outside the file system are left behind: pin what you need.")
+                }
+                // Only a cluster peer has them.
+                StateKind::UnsentChanges | StateKind::MfsRoots | StateKind::GuardedTables => {}
+                StateKind::KuboMfs => {
+                    if let Some(root) = &held.files {
+                        Box::pin(self.adopt_files(root, &id)).await?;
+                    }
+                }
+                StateKind::KuboKeys => Box::pin(self.adopt_names(&held.keys)).await?,
+            }
         }
-        Box::pin(self.adopt_names(&held.keys)).await?;
         let (blocks, bytes) = self.copier.totals();
         if self.options.dry_run {
             say!("verified {blocks} blocks. Each copy needs {} ({bytes} bytes).", HumanBytes(bytes));
@@ -170,7 +186,9 @@ impl Adoption<'_> {
     fn conclude(&self) -> Result<(), AdoptError> {
         match (self.problems.get(), self.removed.get()) {
             (0, _) if self.options.dry_run => say!("nothing was changed."),
-            (0, 0) => say!("the cluster holds everything. Kubo may be stopped and deleted."),
+            (0, 0) => say!(
+                "the cluster holds all pins, files and keys. Unless you need its unpinned blocks, Kubo may be stopped and deleted."
+            ),
             (0, removed) => say!(
                 "the cluster holds everything but {removed} pins, keys or files that were removed from it since their adoption. To bring them back, \
                  delete {}, and run the command again.",

@@ -3,30 +3,19 @@
 //!
 //! Nothing is deleted, and the configuration changes last. So the command can be interrupted, and goes on where it was.
 
-use crate::{BesideGo, OpenedState, StateError, content, progress::Progress};
+mod transfer;
+
+use crate::{BesideGo, OpenedState, StateError, content};
 use cluster_config::{
     Config, ConsensusKind, EmbeddedConfig, Environment, GatewayConfig, IpfsKind, Prepared, RewriteError,
 };
-use cluster_content::{Unavailable, copy_content};
 use cluster_core::{
-    Cid, Pin,
-    pinset::{TrackedState, counters::Counters, read::TrackedCursor},
-    ports::{
-        Datastore, IpfsConnector,
-        content::LongCid,
-        ipfs_connector::{IpfsError, PinRequest},
-    },
+    Cid,
+    ports::{IpfsConnector, content::LongCid, ipfs_connector::IpfsError},
 };
 use cluster_datastore::EngineKind;
 use cluster_kubo::KuboConfigError;
-use futures_util::{StreamExt, TryStreamExt, stream};
-use std::sync::Arc;
-
-/// Number of pins that are copied at once.
-const AT_ONCE: usize = 4;
-
-/// Number of pins that are read from the store at a time.
-const PAGE: usize = 1024;
+use transfer::Transfer;
 
 /// Why content was not moved. The peer goes on as before.
 #[derive(Debug, thiserror::Error)]
@@ -81,12 +70,11 @@ pub fn run(prepared: &Prepared, to: IpfsKind, environment: &Environment) -> Resu
     let opened = OpenedState::open(prepared, BesideGo::Refuse)?;
     let runtime =
         tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(MoveError::Runtime)?;
-    let kubo: Arc<dyn IpfsConnector> = Arc::new(content::kubo(prepared)?);
+    let kubo = content::kubo(prepared)?;
     runtime.block_on(kubo.id())?;
     let node = content::node(prepared, &embedded)?;
-    let inside: Arc<dyn IpfsConnector> = Arc::new(node.clone());
-    let (from, target) = if to == IpfsKind::Embedded { (kubo, inside) } else { (inside, kubo) };
-    let pins = runtime.block_on(copy_all(&*opened.store, &from, &target))?;
+    let transfer = Transfer::new(&*opened.store, kubo, node.clone(), to);
+    let (left, pins) = (runtime.block_on(Box::pin(transfer.run()))?, transfer.pins.get());
     node.close()?;
     opened.store.close().map_err(StateError::from)?;
 
@@ -96,21 +84,25 @@ pub fn run(prepared: &Prepared, to: IpfsKind, environment: &Environment) -> Resu
         // Kubo has a gateway of its own on the same port.
         config.gateway.take_if(|gateway| to == IpfsKind::Kubo && *gateway == GatewayConfig::default());
     })?;
-    match to {
-        IpfsKind::Embedded => eprintln!(
-            "moved {pins} pins to {}. The peer needs Kubo no longer. Kubo still has its copy, and any pins that are not the \
-             cluster's.{}",
-            folder.display(),
-            if config.gateway.is_none() {
-                " To read content over HTTP, add the section [api.gateway]."
-            } else {
-                ""
-            }
+    let folder = folder.display();
+    match (to, left.is_empty()) {
+        (IpfsKind::Embedded, true) => eprintln!(
+            "moved {pins} pins to {folder}. The peer needs Kubo no longer. Kubo still has its copy, and any blocks that \
+             programs have stored there without a pin."
         ),
-        IpfsKind::Kubo => eprintln!(
-            "moved {pins} pins to Kubo. To free the space of the old copy, delete {}.",
-            folder.display()
-        ),
+        (IpfsKind::Embedded, false) => {
+            eprintln!("moved {pins} pins to {folder}. Keep Kubo, because this is left behind:")
+        }
+        (IpfsKind::Kubo, true) => {
+            eprintln!("moved {pins} pins to Kubo. To free the space of the old copy, delete {folder}.")
+        }
+        (IpfsKind::Kubo, false) => {
+            eprintln!("moved {pins} pins to Kubo. Keep {folder}, because this is left behind:")
+        }
+    }
+    left.iter().for_each(|what| eprintln!("  > {what}"));
+    if to == IpfsKind::Embedded && config.gateway.is_none() {
+        eprintln!("To read content over HTTP, add the section [api.gateway].");
     }
     Ok(())
 }
@@ -125,71 +117,4 @@ fn new_node(prepared: &Prepared, environment: &Environment) -> Result<EmbeddedCo
         environment,
     );
     Ok(initial?.embedded.unwrap_or_default())
-}
-
-/// Copies the pins that are allocated to this peer, and returns how many are whole.
-async fn copy_all(
-    store: &dyn Datastore,
-    from: &Arc<dyn IpfsConnector>,
-    to: &Arc<dyn IpfsConnector>,
-) -> Result<u64, MoveError> {
-    let counters = store.snapshot().and_then(|view| Counters::load(&*view)).map_err(StateError::from)?;
-    let progress = Progress::of_pins_to_store("moving", counters.pins());
-    let (mut cursor, mut whole) = (TrackedCursor::all(), 0);
-    loop {
-        let page = cursor.next_page(store, PAGE).map_err(StateError::from)?;
-        if page.is_empty() {
-            return Ok(whole);
-        }
-        let copies = page.into_iter().map(async |tracked| {
-            let state = tracked.row.state;
-            let is_whole = match tracked.pin.filter(|_| state == TrackedState::Pinned || state.wants_pin()) {
-                Some(pin) => {
-                    let is_whole = copy(&pin, state, from, to).await?;
-                    if !is_whole {
-                        tracing::warn!(target: "node", cid = %pin.cid, "this pin is not complete yet; the peer will fetch the rest");
-                    }
-                    is_whole
-                }
-                None => false,
-            };
-            progress.advance(1);
-            Ok::<_, MoveError>(u64::from(is_whole))
-        });
-        whole = stream::iter(copies)
-            .buffer_unordered(AT_ONCE)
-            .try_fold(whole, async |sum, one| Ok(sum + one))
-            .await?;
-    }
-}
-
-/// Copies what there is of a pin, and pins it if it is whole. A pin that was still waiting need not be.
-async fn copy(
-    pin: &Pin,
-    state: TrackedState,
-    from: &Arc<dyn IpfsConnector>,
-    to: &Arc<dyn IpfsConnector>,
-) -> Result<bool, MoveError> {
-    if to.pin_status(pin.cid, pin.depth).await?.satisfies(pin.depth) {
-        return Ok(true);
-    }
-    match copy_content(pin.cid, pin.depth, from.clone(), to.clone()).await? {
-        Some(Unavailable { cid, failure }) if state == TrackedState::Pinned || failure.is_some() => {
-            let why = failure.map_or_else(|| "it is not stored".to_owned(), |failure| failure.0);
-            Err(MoveError::Incomplete { root: pin.cid.into(), block: cid.into(), why })
-        }
-        Some(_) => Ok(false),
-        None => {
-            let request =
-                PinRequest { cid: pin.cid, depth: pin.depth, origins: Vec::new(), update_from: None };
-            match to.pin(request, Arc::new(drop)).await {
-                Err(IpfsError::BadContent { .. } | IpfsError::Api { .. })
-                    if state != TrackedState::Pinned =>
-                {
-                    Ok(false)
-                }
-                pinned => Ok(pinned.map(|()| true)?),
-            }
-        }
-    }
 }

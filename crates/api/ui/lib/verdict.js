@@ -25,7 +25,9 @@ export function judge({
   }
   const survives = survives_losses
     ? `It survives the loss of ${count(survives_losses, "peer", "peers")}.`
-    : `It survives the loss of 0 peers: ${count(single_copy, "pin has", "pins have")} a single copy.`;
+    : single_copy
+      ? `It survives the loss of 0 peers: ${count(single_copy, "pin has", "pins have")} a single copy.`
+      : "It survives the loss of 0 peers: see the problems below.";
   if (below_factor) {
     const reason = `Every pin has its minimum, but ${count(below_factor, "pin is", "pins are")} below the replication factor. ${survives}`;
     return { tone: "warn", title: "Your content is safe, but copies are missing", reason };

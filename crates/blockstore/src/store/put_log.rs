@@ -79,6 +79,10 @@ impl PutLog {
         Ok(Self { file: Mutex::new(LogFile { path, open: None, end }), blocks: RwLock::new(blocks) })
     }
 
+    pub(super) fn keys(&self) -> Vec<Vec<u8>> {
+        self.blocks.read().keys().cloned().collect()
+    }
+
     /// Ask this before the index: a block leaves the log only after it has entered that.
     pub(super) fn get(&self, key: &[u8]) -> Option<Bytes> {
         self.blocks.read().get(key).cloned()

@@ -172,6 +172,26 @@ impl BlockStore {
         Ok(ended)
     }
 
+    /// Lists the last root of each complete upload that no pin holds, as a raw CID, with the upload's end.
+    pub(crate) fn ended_roots(&self) -> Result<Vec<(LongCid, UnixMillis)>> {
+        // The log has no times. If it cannot be emptied, as on a full disk, the drain that asks must still get an answer.
+        _ = self.empty_log();
+        let mut roots = Vec::new();
+        for (_, row) in all_rows(&*self.index, Cursor::all(UPLOADS))? {
+            let (time, root) = rows::decode(&row, |row| row.int().zip(row.bytes()))?;
+            if !root.is_empty() {
+                roots.push((rows::cid_of(root)?, UnixMillis(time)));
+            }
+        }
+        Ok(roots)
+    }
+
+    pub(crate) fn uploaded_blocks(&self) -> Result<Vec<LongCid>> {
+        let mut cids = self.log.keys().iter().map(|key| rows::cid_of(key)).collect::<Result<Vec<_>>>()?;
+        self.visit_uploaded(Cursor::all(UPLOADED), |key| rows::cid_of(key).map(|cid| cids.push(cid)))?;
+        Ok(cids)
+    }
+
     /// Releases the aborted uploads. No pin will come for them, and they may have taken all space. What was fetched for a
     /// pin stays, because that pin reaches it. The rest counts as the oldest garbage: nobody will want it back.
     pub(super) fn release_aborted(&self) {

@@ -12,7 +12,6 @@ use cluster_core::{
     ports::{
         cluster_api::ApiError,
         consensus::{Operation, OperationKind},
-        repair_api::Problem,
     },
     tenant::Quota,
 };
@@ -39,15 +38,6 @@ impl FileSystems {
                     .await;
             }
         }
-    }
-
-    /// Names a file system whose changes get no copies.
-    pub(crate) fn problem(&self) -> Option<Problem> {
-        self.local.systems.get()?.lock().values().find_map(|system| {
-            let cause = system.state.lock().progress.problem.clone()?;
-            let whose = if system.owner.is_operator() { "the operator" } else { system.owner.as_str() };
-            Some(Problem::general(format!("the latest files of {whose} on this peer lack copies: {cause}")))
-        })
     }
 
     async fn look_at(&self, system: Arc<System>) {

@@ -85,6 +85,10 @@ impl Root {
 }
 
 impl State {
+    pub(super) fn is_changing(&self) -> bool {
+        self.staged > 0 || self.busy_paths.values().any(|turns| turns.strong_count() > 0)
+    }
+
     pub(super) fn is_settled(&self) -> bool {
         self.root.as_ref().is_none_or(|root| Some(root.changed) == self.progress.settled)
     }

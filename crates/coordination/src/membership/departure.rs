@@ -7,6 +7,7 @@ use crate::{
     Confirming, Contact, Pinning,
     contact::Changes,
     inquiry::{Held, Inquiry, Strays, Uploads},
+    inventory::{Exposure, KuboCopies, LocalState, LocalStates},
     pages::PINS_PER_CALL,
     pinset_reader::PinsetReader,
     roster::Roster,
@@ -14,6 +15,7 @@ use crate::{
 };
 use cluster_core::{
     Cid, PeerId, StatusFilter, TrackerStatus,
+    inventory::StateKind,
     ports::{cluster_api::ApiError, repair_api::Problem, rpc::CallError},
 };
 use futures_util::TryStreamExt;
@@ -48,6 +50,10 @@ pub(crate) struct Risk {
     pub(crate) copying: u64,
     /// The pins that only its IPFS daemon has, and that are not in the pinset.
     pub(crate) unknown_pins: Vec<Cid>,
+    /// Other state that only it has, and that waiting does not copy.
+    pub(crate) left_behind: Vec<String>,
+    /// The same for state that does not hold up a removal, because Kubo is a program of its own and keeps it.
+    pub(crate) left_in_kubo: Vec<String>,
     /// Why there may be more.
     pub(crate) doubt: Option<String>,
     /// The pins that have lost blocks, and of which other peers have all the rest.
@@ -55,6 +61,14 @@ pub(crate) struct Risk {
 }
 
 impl Risk {
+    fn note_kubo(&mut self, purpose: Purpose, state: Option<Exposure>) {
+        let only_here = state.filter(|state| state.copies == 1).map(|state| state.cause);
+        match purpose {
+            Purpose::SwitchOff => self.left_behind.extend(only_here),
+            Purpose::Removal => self.left_in_kubo.extend(only_here),
+        }
+    }
+
     /// Says what to do about the pins that are not in the pinset.
     pub(crate) fn unknown_pins_problem(&self) -> Option<Problem> {
         let cause = "only this peer has them, and they are not in the pinset. `cluster-ctl pin add` has them copied; \
@@ -108,26 +122,38 @@ impl Departure {
     }
 
     async fn examine(&self, leaving: Leaving, risk: &mut Risk) -> Result<(), Stop> {
-        // In this order, an upload is either seen here, or its pin is among the changes.
-        let uploads = match leaving.is_daemon_down {
-            true => None,
-            false => Inquiry::Uploads.put::<Uploads>(&self.roster, leaving.peer).await?,
+        let (roster, peer) = (&*self.roster, leaving.peer);
+        let answer = match LocalState::ask(roster, peer).await {
+            Err(CallError::Failed { .. }) if leaving.is_daemon_down => None,
+            answer => answer?,
         };
-        self.secure_changes(leaving.peer).await?;
-        self.count_replaced(leaving.peer, risk).await?;
-        self.count_pins(leaving, risk).await?;
+        let (has_answered, state) = (answer.is_some(), answer.unwrap_or_default());
+        let others = match state.kubo.mfs_root.is_some() || !state.kubo.keys.is_empty() {
+            true => LocalStates::of_writers(&self.contact).await,
+            false => LocalStates::default(),
+        };
+        let (kubo, mut pending) = (KuboCopies { roster, peer, state: &state, others: &others }, None);
+        // Backwards, so that what moves on meanwhile is still seen: an upload as a change, and that as a pin.
+        for kind in StateKind::ALL.into_iter().rev() {
+            match kind {
+                StateKind::KuboKeys => risk.note_kubo(leaving.purpose, kubo.of_keys()),
+                StateKind::KuboMfs => risk.note_kubo(leaving.purpose, kubo.of_mfs()),
+                StateKind::GuardedTables if !has_answered => {}
+                StateKind::GuardedTables => self.secure_tables(peer, &state, risk).await?,
+                StateKind::MfsRoots => {
+                    pending = state.fresh_roots.first().map(|root| root.describe("the peer"))
+                }
+                StateKind::UnpinnedUploads => pending = pending.or(self.pending_upload(leaving).await?),
+                StateKind::UnsentChanges => self.secure_changes(peer).await?,
+                StateKind::SurplusCopies => self.count_replaced(peer, risk).await?,
+                StateKind::Pins => self.count_pins(leaving, risk).await?,
+            }
+        }
+        // Only now: a root may wait for the holders that counting the pins has added.
         if risk.at_risk > 0 {
             return Ok(());
-        }
-        if let Some(Uploads { has_new, has_old }) = uploads {
-            require(
-                !has_new,
-                "the peer has just received an upload whose pin is yet to come, or its latest files lack copies",
-            )?;
-            let all_answer = !has_old
-                || self.roster.is_raft
-                || self.contact.writers().await.values().all(|is_present| *is_present);
-            require(all_answer, "the peer keeps an upload whose pin may be on a peer that is silent")?;
+        } else if let Some(doubt) = pending {
+            return Err(Stop::Doubt(doubt));
         }
         // Kubo is a program of its own, and keeps its other pins when the peer beside it is removed.
         if leaving.purpose == Purpose::SwitchOff
@@ -136,6 +162,57 @@ impl Departure {
             risk.unknown_pins = self.only_strays(leaving).await?;
         }
         Ok(())
+    }
+
+    /// Says why an upload to the peer may still get a pin.
+    async fn pending_upload(&self, leaving: Leaving) -> Result<Option<String>, Stop> {
+        if leaving.is_daemon_down {
+            return Ok(None);
+        }
+        let Some(Uploads { has_new, has_old }) = Inquiry::Uploads.put(&self.roster, leaving.peer).await?
+        else {
+            return Ok(None);
+        };
+        let doubt = if has_new {
+            "the peer has just received an upload whose pin is yet to come, or its latest files lack copies"
+        } else if has_old
+            && !self.roster.is_raft
+            && self.contact.writers().await.values().any(|is_present| !is_present)
+        {
+            "the peer keeps an upload whose pin may be on a peer that is silent"
+        } else {
+            return Ok(None);
+        };
+        Ok(Some(doubt.to_owned()))
+    }
+
+    /// Gets the guarded tables of `peer` to a peer that stays, by way of this one.
+    async fn secure_tables(&self, peer: PeerId, state: &LocalState, risk: &mut Risk) -> Result<(), Stop> {
+        let (roster, tables) = (&self.roster, &self.contact.tables);
+        if !roster.is_writer(&peer) {
+            return Ok(());
+        }
+        // Raft's log brings them. A peer of 0.4.0 does not say whether it has any, so that is not asked first.
+        let have_arrived = roster.is_raft || tables.count_replicas(vec![peer]).await == 1;
+        require(have_arrived, "the peer has tokens, tenants or keys that have not arrived here yet")?;
+        let mut heirs = roster.staying();
+        heirs.retain(|heir| roster.is_writer(heir) && !roster.is_foreign(heir));
+        if heirs.contains(&roster.local)
+            || !(state.has_guarded_rows
+                || LocalState::ask(roster, roster.local).await?.is_some_and(|own| own.has_guarded_rows))
+        {
+            return Ok(());
+        }
+        if heirs.is_empty() {
+            let cause = "no running peer that stays has the tokens, tenants, claims and keys of names; followers and Go peers \
+                         do not get them. Start or add a trusted peer, or save them with `cluster-ctl backup`";
+            risk.left_behind.push(cause.to_owned());
+            return Ok(());
+        }
+        require(
+            tables.count_replicas(heirs).await > 0,
+            "no peer that stays has stored the latest tokens, tenants and keys",
+        )
     }
 
     /// Gets all that `peer` has acknowledged onto the disk of a peer that stays, and all that the others have into this

@@ -13,7 +13,7 @@ use cluster_core::{
     tables::{Drains, VoteSuspended},
 };
 use futures_util::future::join_all;
-use std::{sync::Arc, time::Duration};
+use std::{fmt::Display, sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep, timeout};
 
 /// How long a removal waits without any copy becoming complete.
@@ -55,6 +55,11 @@ async fn tell(roster: &Roster, number: u64, peer: Option<PeerId>) {
         .await;
 }
 
+fn refused(cause: impl Display) -> ApiError {
+    let cause = format!("{cause}. `peers rm --force` removes the peer regardless");
+    ApiError::Impossible { what: "remove the peer", cause }
+}
+
 impl Membership {
     pub(crate) async fn remove(
         &self,
@@ -73,6 +78,13 @@ impl Membership {
         // A follower only stops listening to the peer, and Raft refuses to remove its last voter.
         let is_checked = !force && !self.roster.is_follower && voters != [peer];
         let leaving = if is_checked { self.if_running(peer).await } else { None };
+        if is_checked
+            && leaving.is_none()
+            && self.roster.is_admitted(&peer)
+            && let Some(obstacle) = self.obstacle_if_silent(peer).await?
+        {
+            return Err(refused(obstacle));
+        }
         match leaving {
             Some(leaving) => drop(self.copy_from(leaving, &notice).await?),
             // What it can still hand over is not lost.
@@ -147,7 +159,11 @@ impl Membership {
     /// are removed at the same time cannot vouch for each other, and pins that have arrived meanwhile are found.
     async fn take_pins_from(&self, leaving: Leaving, notice: &Notice) -> Result<(), ApiError> {
         self.pinning.take_pins_from(leaving.peer).await?;
-        for damaged in self.copy_from(leaving, notice).await?.damaged {
+        let risk = self.copy_from(leaving, notice).await?;
+        for what in risk.left_in_kubo {
+            tracing::warn!(target: "cluster", what, "a peer is removed whose Kubo is still needed");
+        }
+        for damaged in risk.damaged {
             let (cid, cause) = (damaged.example.unwrap_or_default(), damaged.cause);
             tracing::error!(target: "cluster", %cid, cause, "a peer is removed whose copy of a pin was damaged");
         }
@@ -159,10 +175,6 @@ impl Membership {
     /// # Errors
     /// If that is not so or not known, and does not get better. The copies that were begun go on.
     async fn copy_from(&self, leaving: Leaving, notice: &Notice) -> Result<Risk, ApiError> {
-        let refused = |cause: String| ApiError::Impossible {
-            what: "remove the peer",
-            cause: format!("{cause}. `peers rm --force` removes the peer regardless"),
-        };
         let (mut fewest, mut since) = (u64::MAX, Instant::now());
         loop {
             notice.give().await;
@@ -173,6 +185,9 @@ impl Membership {
                     "pins that need this peer: {}, such as {}; {}",
                     unknown.pins, risk.unknown_pins[0], unknown.cause
                 )));
+            }
+            if !risk.left_behind.is_empty() {
+                return Err(refused(risk.left_behind.join("; ")));
             }
             match &risk.doubt {
                 Some(doubt) if since.elapsed() >= PATIENCE => {

@@ -16,7 +16,6 @@ impl RepairApi for Peer {
         Box::pin(async {
             let mut health = self.repairs.content_health().await?;
             health.problems.extend(self.naming.problem());
-            health.problems.extend(self.files.problem());
             Ok(health)
         })
     }

@@ -7,15 +7,27 @@ use cluster_core::{
     tenant::Quota,
 };
 use parking_lot::Mutex;
-use std::{collections::HashMap, sync::Arc};
+use std::{
+    collections::HashMap,
+    sync::{Arc, Weak},
+};
 
 #[derive(Default)]
-pub(crate) struct Reservations(Mutex<HashMap<Owner, u64>>);
+pub(crate) struct Reservations {
+    bytes: Mutex<HashMap<Owner, u64>>,
+    /// The owner of each running upload, with a quota or without.
+    uploads: Mutex<Vec<Weak<Owner>>>,
+}
 
 impl Reservations {
+    /// Lists the owners of the running uploads.
+    pub(crate) fn uploading(&self) -> Vec<Owner> {
+        self.uploads.lock().iter().filter_map(Weak::upgrade).map(Arc::unwrap_or_clone).collect()
+    }
+
     /// Returns what all uploads of `owner` have taken.
     pub(crate) fn of(&self, owner: &Owner) -> u64 {
-        self.0.lock().get(owner).copied().unwrap_or(0)
+        self.bytes.lock().get(owner).copied().unwrap_or(0)
     }
 
     /// Takes bytes that were checked elsewhere.
@@ -25,13 +37,14 @@ impl Reservations {
         owner: Owner,
         bytes: u64,
     ) -> Box<dyn Reservation> {
-        *self.0.lock().entry(owner.clone()).or_default() += bytes;
+        *self.bytes.lock().entry(owner.clone()).or_default() += bytes;
         Box::new(Reserved {
             all: self.clone(),
             pinset: pinset.clone(),
             owner,
             quota: Quota::default(),
             bytes,
+            _upload: None,
         })
     }
 
@@ -41,7 +54,17 @@ impl Reservations {
         owner: Owner,
         quota: Quota,
     ) -> Box<dyn Reservation> {
-        Box::new(Reserved { all: self.clone(), pinset: pinset.clone(), owner, quota, bytes: 0 })
+        let (upload, mut uploads) = (Arc::new(owner.clone()), self.uploads.lock());
+        uploads.retain(|other| other.strong_count() > 0);
+        uploads.push(Arc::downgrade(&upload));
+        Box::new(Reserved {
+            all: self.clone(),
+            pinset: pinset.clone(),
+            owner,
+            quota,
+            bytes: 0,
+            _upload: Some(upload),
+        })
     }
 }
 
@@ -51,6 +74,7 @@ struct Reserved {
     owner: Owner,
     quota: Quota,
     bytes: u64,
+    _upload: Option<Arc<Owner>>,
 }
 
 impl Reservation for Reserved {
@@ -60,7 +84,7 @@ impl Reservation for Reserved {
                 return Ok(());
             }
             let used = self.pinset.usage(self.owner.clone(), 0).await?.bytes;
-            let mut all = self.all.0.lock();
+            let mut all = self.all.bytes.lock();
             let reserved = all.entry(self.owner.clone()).or_default();
             if let Err(refusal) = self.quota.check_bytes(used + *reserved - self.bytes, self.bytes + bytes) {
                 // At once, so that the next upload is not refused for this one's sake.
@@ -75,7 +99,7 @@ impl Reservation for Reserved {
 
 impl Drop for Reserved {
     fn drop(&mut self) {
-        let mut all = self.all.0.lock();
+        let mut all = self.all.bytes.lock();
         let left = all.remove(&self.owner).unwrap_or(0) - self.bytes;
         all.extend((left > 0).then(|| (self.owner.clone(), left)));
     }

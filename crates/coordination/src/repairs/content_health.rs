@@ -5,6 +5,7 @@ use super::{Repairs, living::Living, survey::Answers};
 use crate::{
     contact::Changes,
     gather::{Source, merge},
+    inventory::LocalStates,
 };
 use cluster_core::{
     PeerId, PinKey, StatusFilter, TrackerStatus, go_duration,
@@ -42,7 +43,9 @@ fn assigned(counters: &Counters, peer: &PeerId) -> u64 {
 impl Repairs {
     pub(crate) async fn content_health(&self) -> Result<ContentHealth, ApiError> {
         self.require_overview("judge the copies").await?;
+        let states = LocalStates::of_writers(&self.contact).await;
         let may_be_behind = self.contact.catch_up(Changes::Sent).await.err();
+        let other_state = Box::pin(self.state_health(&states)).await?;
         let (counters, mut sets) = self.counters_and_sets().await?;
         let situation = self.situation(&counters);
         let mut answers = self.ask(&situation, |_| true).await;
@@ -91,9 +94,10 @@ impl Repairs {
 
         let progress = self.progress_in(&situation, &answers);
         problems.extend(self.problems_of_planner(&situation, &progress));
-        Ok(ContentHealth {
+        let mut health = ContentHealth {
             census,
             doubt: may_be_behind.or(losses).or(self.twins_problem().map(|twins| twins.cause)),
+            silent_state: None,
             moving_copies: progress.copies,
             moving_bytes: progress.bytes,
             stuck: progress.stuck.iter().map(|stuck| stuck.pins).sum(),
@@ -102,7 +106,9 @@ impl Repairs {
             is_paused: situation.is_paused,
             is_rebalancing: situation.is_rebalancing,
             peers: situation.peers.keys().map(|peer| self.describe(*peer, &counters, &answers)).collect(),
-        })
+        };
+        other_state.add_to(&mut health);
+        Ok(health)
     }
 
     /// Asks for the surplus copies, unless all allocated copies are there.

@@ -182,6 +182,6 @@ impl Repairs {
             lacks_majority.then(|| Problem::general(no_majority)),
             self.twins_problem(),
         ];
-        problems.into_iter().flatten().collect()
+        problems.into_iter().flatten().chain(risk.left_behind.iter().map(Problem::general)).collect()
     }
 }

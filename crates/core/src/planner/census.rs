@@ -11,6 +11,8 @@ pub struct Census {
     pub below_minimum: u64,
     /// The pins by the number of their living copies. The last entry also has those with more.
     by_copies: [u64; 32],
+    /// The fewest copies of any state that is no pin.
+    other_copies: Option<usize>,
 }
 
 impl Census {
@@ -31,6 +33,11 @@ impl Census {
         }
     }
 
+    /// Notes state that is no pin, such as keys, and is on so many peers.
+    pub fn count_other_state(&mut self, copies: usize) {
+        self.other_copies = Some(self.other_copies.map_or(copies, |fewest| fewest.min(copies)));
+    }
+
     /// Returns the number of pins without a living copy.
     pub fn no_copy(&self) -> u64 {
         self.by_copies[0]
@@ -41,9 +48,13 @@ impl Census {
         self.by_copies[1]
     }
 
-    /// Returns how many peers can be lost at once, whichever they are, so that every pin keeps a copy. `None` without
-    /// pins, or if a pin has no copy now.
+    /// Returns how many peers can be lost at once, whichever they are, so that every pin and all other state keeps a
+    /// copy. `None` without pins, or if a pin has no copy now.
     pub fn survives_losses(&self) -> Option<usize> {
-        self.by_copies.iter().position(|pins| *pins > 0)?.checked_sub(1)
+        self.by_copies
+            .iter()
+            .position(|pins| *pins > 0)?
+            .min(self.other_copies.unwrap_or(usize::MAX))
+            .checked_sub(1)
     }
 }

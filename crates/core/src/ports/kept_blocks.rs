@@ -2,7 +2,7 @@
 //! (reference/behaviour.md#blocks-on-their-way).
 
 use super::{BoxFuture, content::LongCid, ipfs_error::IpfsError, kept_roots::KeptRoots};
-use crate::UnixMillis;
+use crate::{UnixMillis, inventory::KuboState};
 
 /// A finished upload, whose blocks are protected from garbage collection until it is released.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -20,12 +20,28 @@ pub trait KeptBlocks: Send + Sync + 'static {
     /// Lists the finished uploads that have not been released, including those from before a restart.
     fn ended(&self) -> BoxFuture<'_, Result<Vec<KeptStream>, IpfsError>>;
 
+    /// Lists the roots of these uploads, each with its upload's end. Only the multihash of a root is sure to be right.
+    fn ended_roots(&self) -> BoxFuture<'_, Result<Vec<(LongCid, UnixMillis)>, IpfsError>> {
+        Box::pin(async move {
+            let ended = self.ended().await?;
+            Ok(ended
+                .iter()
+                .flat_map(|upload| upload.roots.iter().map(|root| (*root, upload.ended)))
+                .collect())
+        })
+    }
+
     /// Releases an upload's blocks, so that garbage collection may remove any that are not pinned. Retry on error.
     fn release<'a>(&'a self, stream: &'a KeptStream) -> BoxFuture<'a, Result<(), IpfsError>>;
 
     /// Returns the roots of the file systems. Kubo keeps its own.
     fn roots(&self) -> Option<&dyn KeptRoots> {
         None
+    }
+
+    /// Reads Kubo's own MFS root and keys. The embedded node has none.
+    fn kubo_state(&self) -> BoxFuture<'_, Result<KuboState, IpfsError>> {
+        Box::pin(std::future::ready(Ok(KuboState::default())))
     }
 
     /// Returns whether a pin of the daemon is there only to protect an upload.

@@ -50,6 +50,8 @@ pub struct ContentHealth {
     pub census: Census,
     /// Why the census may be incomplete or out of date.
     pub doubt: Option<String>,
+    /// What only a silent peer may have. The verdict is then not known, though the census is right.
+    pub silent_state: Option<String>,
     /// Copies that the planner has in flight.
     pub moving_copies: u64,
     /// Their bytes.

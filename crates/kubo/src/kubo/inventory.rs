@@ -1,8 +1,8 @@
-//! Asks a daemon that is being adopted what it holds. No call changes anything, or reaches its network.
+//! Asks a daemon what it holds. No call changes anything, or reaches its network.
 
 use super::Kubo;
 use crate::rpc::Deadline;
-use cluster_core::{PinMode, ports::ipfs_connector::IpfsError};
+use cluster_core::{PinMode, inventory::KuboState, ports::ipfs_connector::IpfsError};
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -32,7 +32,40 @@ struct Stat {
     blocks: u64,
 }
 
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct KeyList {
+    keys: Vec<Key>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Key {
+    name: String,
+    id: String,
+}
+
+pub(super) fn escaped(argument: &str) -> String {
+    argument.bytes().map(|byte| format!("%{byte:02X}")).collect()
+}
+
 impl Kubo {
+    pub(super) async fn own_state(&self) -> Result<KuboState, IpfsError> {
+        let mut state = match self.files_root().await {
+            // Another implementation of the API, which only pins.
+            Err(IpfsError::Http { status: 404, .. }) => return Ok(KuboState::default()),
+            root => KuboState { mfs_root: root?, ..KuboState::default() },
+        };
+        for Key { name, id } in self.query::<KeyList>("key/list?ipns-base=b58mh").await?.keys {
+            let is_unused = match id.parse() {
+                Ok(key) if name == "self" => self.stored_record(key).await.is_none(),
+                _ => false,
+            };
+            state.keys.extend((!is_unused).then_some((id, name)));
+        }
+        Ok(state)
+    }
+
     /// Returns the daemon's peer ID, and the name of its program.
     ///
     /// # Errors
@@ -76,7 +109,7 @@ impl Kubo {
     /// # Errors
     /// If the daemon does not answer.
     pub async fn resolve_offline(&self, path: &str) -> Result<Option<String>, IpfsError> {
-        let path = String::from_iter(path.bytes().map(|byte| format!("%{byte:02X}")));
+        let path = escaped(path);
         match self.query::<Value>(&format!("resolve?arg={path}&offline=true")).await {
             Err(IpfsError::Api { .. }) => Ok(None),
             answer => Ok(answer?["Path"]

@@ -106,6 +106,8 @@ pub(crate) fn perform(call: &Call, state: &mut State) -> Result<Piece, String> {
         Endpoint::SwarmConnect => "{\"Strings\":[\"connect success\"]}\n".to_owned(),
         Endpoint::SwarmPeers => state.peers.clone().unwrap_or_else(|| "{\"Peers\":null}\n".to_owned()),
         Endpoint::RepoGc => state.garbage.clone(),
+        Endpoint::FilesStat => r#"{"Hash":"bafyaabakaieac","Blocks":0}"#.to_owned(),
+        Endpoint::KeyList => r#"{"Keys":[]}"#.to_owned(),
         Endpoint::Other => return Err(format!("the mock does not know {arg}")),
     };
     Ok(Piece { bytes: text.into(), next: None })

@@ -37,6 +37,10 @@ pub enum Endpoint {
     SwarmPeers,
     /// `repo/gc`.
     RepoGc,
+    /// `files/stat` of an MFS that is always empty.
+    FilesStat,
+    /// `key/list`, which lists none.
+    KeyList,
     /// Any other endpoint. The mock treats the URL path as the call's argument.
     Other,
 }
@@ -64,6 +68,8 @@ impl Endpoint {
             "swarm/connect" => Self::SwarmConnect,
             "swarm/peers" => Self::SwarmPeers,
             "repo/gc" => Self::RepoGc,
+            "files/stat" => Self::FilesStat,
+            "key/list" => Self::KeyList,
             _ => Self::Other,
         }
     }

@@ -2,10 +2,13 @@
 
 use super::batch::{DAG_CBOR, GUARD_MARK};
 use crate::kubo::Kubo;
-use cluster_core::ports::{
-    BoxFuture,
-    ipfs_connector::IpfsError,
-    kept_blocks::{KeptBlocks, KeptStream},
+use cluster_core::{
+    inventory::KuboState,
+    ports::{
+        BoxFuture,
+        ipfs_connector::IpfsError,
+        kept_blocks::{KeptBlocks, KeptStream},
+    },
 };
 use cluster_unixfs::LongCid;
 
@@ -17,6 +20,10 @@ impl KeptBlocks for Kubo {
                 None => Ok(Vec::new()),
             }
         })
+    }
+
+    fn kubo_state(&self) -> BoxFuture<'_, Result<KuboState, IpfsError>> {
+        Box::pin(self.own_state())
     }
 
     fn is_guard(&self, pin: LongCid) -> BoxFuture<'_, Result<bool, IpfsError>> {
