@@ -10,7 +10,7 @@ pub(crate) enum TenantCommand {
     ///
     /// Then give it a token: "token create --tenant <name>".
     Create {
-        /// Up to 64 letters, digits and the signs - _ . @
+        /// Up to 64 letters, digits and the signs - _ . @; or the ID of an orphan, whose data it gets
         #[arg(value_name = "name")]
         name: String,
         #[command(flatten)]
@@ -18,7 +18,7 @@ pub(crate) enum TenantCommand {
     },
     /// Change some limits of a tenant, and keep the others
     ///
-    /// Pins that it has stay as they are, even if they are above the new limits.
+    /// A new --replication applies to its existing pins too. A lower quota removes nothing.
     Edit {
         /// The tenant
         #[arg(value_name = "name")]
@@ -34,6 +34,9 @@ pub(crate) enum TenantCommand {
         /// Print a table for a spreadsheet
         #[arg(long, conflicts_with = "name")]
         csv: bool,
+        /// List the unknown owners of data instead, as after a lost store. "tenant create" and "tenant rm" take their IDs
+        #[arg(long, conflicts_with_all = ["name", "csv"])]
+        orphans: bool,
     },
     /// Show the highest usage of each day
     Usage {

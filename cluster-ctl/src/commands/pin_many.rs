@@ -32,7 +32,7 @@ pub(super) async fn pin_many(session: &mut Session, from: &Path, args: &PinAddAr
     let options = add_options(&session.client, args).await?;
     let mut list = open(from).map_err(reading)?;
     let mut failures = Failures::new(from, args.failed.clone())?;
-    let mut pinned = 0_u64;
+    let (mut pinned, mut skipped) = (0_u64, 0_u64);
     loop {
         let entries: io::Result<Vec<Entry>> = list.by_ref().take(PINS_PER_REQUEST).collect();
         let entries = entries.map_err(reading)?;
@@ -52,9 +52,12 @@ pub(super) async fn pin_many(session: &mut Session, from: &Path, args: &PinAddAr
                 }
             }
         }
-        pinned += pin_cids(session, cids, &mut failures).await?;
+        pinned += pin_cids(session, cids, &mut skipped, &mut failures).await?;
         pinned += pin_paths(session, &paths, &mut failures).await?;
         session.output.progress().set_message(format!("{pinned} pinned, {} failed", failures.count));
+    }
+    if skipped > 0 {
+        session.output.note(&format!("skipped {skipped} that the export has only for tenants, names or MFS"));
     }
     session.output.object(&format!("pinned {pinned}, failed {}", failures.count))?;
     failures.finish()
@@ -64,13 +67,19 @@ pub(super) async fn pin_many(session: &mut Session, from: &Path, args: &PinAddAr
 async fn pin_cids(
     session: &mut Session,
     batch: Vec<Listed>,
+    skipped: &mut u64,
     failures: &mut Failures,
 ) -> Result<u64, Failure> {
     if batch.is_empty() {
         return Ok(0);
     }
+    let is_export = batch.iter().all(|pin| pin.is_exported);
     let (lines, batch): (Vec<_>, Vec<_>) = batch.into_iter().map(|pin| (pin.line, pin.change)).unzip();
-    let mut outcomes = session.client.replace_pins(&batch).await?;
+    let mut outcomes = if is_export {
+        session.client.pin_exported(&batch).await?
+    } else {
+        session.client.replace_pins(&batch).await?
+    };
     let (mut answered, mut pinned) = (0, 0);
     while let Some(outcome) = outcomes.next().await {
         let outcome = outcome?;
@@ -81,6 +90,8 @@ async fn pin_cids(
         if outcome.code == 200 {
             pinned += 1;
             report_dropped(&mut session.output, &batch[at].cid, &outcome.dropped);
+        } else if outcome.code == 204 {
+            *skipped += 1;
         } else {
             failures.add(&batch[at], lines[at], &outcome.error)?;
         }

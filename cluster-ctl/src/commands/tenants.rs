@@ -11,7 +11,12 @@ pub(super) async fn tenant(session: &mut Session, command: TenantCommand) -> Res
     let client = session.client.clone();
     let suspended = |is_so| TenantEdit { suspended: Some(is_so), ..TenantEdit::default() };
     let tenant = match command {
-        TenantCommand::Create { name, limits } => client.create_tenant(&name, &edit_of(&limits)).await?,
+        TenantCommand::Create { name, limits } => {
+            let tenant = client.create_tenant(&name, &edit_of(&limits)).await?;
+            note_orphans(session, &name).await;
+            tenant
+        }
+        TenantCommand::Ls { orphans: true, .. } => return session.print_all(client.orphans().await?).await,
         TenantCommand::Edit { name, limits } => client.edit_tenant(&name, &edit_of(&limits)).await?,
         TenantCommand::Suspend { name } => client.edit_tenant(&name, &suspended(true)).await?,
         TenantCommand::Resume { name } => client.edit_tenant(&name, &suspended(false)).await?,
@@ -31,6 +36,17 @@ pub(super) async fn tenant(session: &mut Session, command: TenantCommand) -> Res
         }
     };
     Ok(session.output.object(&tenant)?)
+}
+
+/// Whoever creates a tenant again after a lost store expects its files.
+async fn note_orphans(session: &mut Session, name: &str) -> Option<()> {
+    let mut orphans = session.client.orphans().await.ok()?;
+    loop {
+        let id = orphans.next().await?.ok()?.name;
+        if id.starts_with(&format!("{name}@@")) {
+            session.output.note(&format!("the files of an earlier {name} are kept as the orphan {id}. `files ls --tenant {id}` shows their roots, and `files take --tenant {name} --root <CID>` gives them to this tenant"));
+        }
+    }
 }
 
 fn edit_of(limits: &LimitArgs) -> TenantEdit {

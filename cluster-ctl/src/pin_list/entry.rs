@@ -29,6 +29,8 @@ pub(crate) struct Listed {
     pub(crate) line: Option<u64>,
     /// In place of the CID it can have an IPFS path, or any other text, which the peer will reject.
     pub(crate) change: BulkChange,
+    /// Whether it is from a cluster's export or listing, which also has the pins of other owners.
+    pub(crate) is_exported: bool,
 }
 
 /// A piece of a list.
@@ -43,7 +45,7 @@ pub(crate) type Entries = Box<dyn Iterator<Item = io::Result<Entry>> + Send>;
 
 impl Entry {
     pub(super) fn pin(line: Option<u64>, change: BulkChange) -> Self {
-        Self::Pin(Box::new(Listed { line, change }))
+        Self::Pin(Box::new(Listed { line, change, is_exported: false }))
     }
 }
 

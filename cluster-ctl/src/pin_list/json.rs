@@ -1,7 +1,7 @@
 //! Reads lists in JSON: this cluster's own, those of an IPFS daemon, and those of pinning services.
 
 use super::{
-    entry::{Entries, Entry, ListError, pin},
+    entry::{Entries, Entry, ListError, Listed, pin},
     header::{CID_NAMES, NAME_NAMES, VAGUE_CID_NAMES, position},
 };
 use crate::link::Link;
@@ -27,13 +27,21 @@ pub(super) fn entries(input: impl Read + Send + 'static) -> Entries {
     let values = serde_json::Deserializer::from_reader(BufReader::new(input)).into_iter::<Value>();
     let mut walk = Walk::default();
     // `None` marks the end. Only there is it known whether pages are missing.
-    Box::new(values.map(Some).chain(iter::once(None)).zip(1..).flat_map(move |(value, number)| match value {
-        None => walk.notes().map(|note| Ok(Entry::Note(note))).collect(),
-        Some(Err(error)) => vec![Err(error.into())],
-        Some(Ok(value)) => match walk.value(value) {
-            Ok(()) => walk.pins.drain(..).map(|pin| Ok(Entry::pin(None, pin))).collect(),
-            Err(cause) => vec![Err(ListError::NotAPin { number, cause }.into())],
-        },
+    Box::new(values.map(Some).chain(iter::once(None)).zip(1..).flat_map(move |(value, number)| {
+        match value {
+            None => walk.notes().map(|note| Ok(Entry::Note(note))).collect(),
+            Some(Err(error)) => vec![Err(error.into())],
+            Some(Ok(value)) => match walk.value(value) {
+                Ok(()) => walk
+                    .pins
+                    .drain(..)
+                    .map(|change| {
+                        Ok(Entry::Pin(Listed { line: None, change, is_exported: walk.is_export }.into()))
+                    })
+                    .collect(),
+                Err(cause) => vec![Err(ListError::NotAPin { number, cause }.into())],
+            },
+        }
     }))
 }
 
@@ -47,6 +55,7 @@ struct Walk {
     unpinned: u64,
     /// The largest `count` of a page. It includes the pages that follow.
     announced: u64,
+    is_export: bool,
 }
 
 impl Walk {
@@ -98,6 +107,7 @@ impl Walk {
 
     fn pin(&mut self, cid: &str, mut object: Map<String, Value>) -> Result<(), String> {
         object.retain(|_, value| !value.is_null());
+        self.is_export |= object.contains_key("max_depth");
         // Pinata also lists what its user has unpinned.
         if object.contains_key("date_unpinned") {
             self.listed += 1;

@@ -32,9 +32,9 @@ pub struct Tenant {
 }
 
 impl From<&Account> for Tenant {
-    fn from(Account { name, tenant, usage }: &Account) -> Self {
+    fn from(Account { name, tenant, usage, .. }: &Account) -> Self {
         Self {
-            name: name.to_string(),
+            name: name.clone(),
             pins: usage.pins,
             bytes: usage.bytes,
             bytes_with_copies: usage.bytes_with_copies,
@@ -103,7 +103,7 @@ pub struct DayUsage {
 impl From<&UsedOnDay> for DayUsage {
     fn from((tenant, day, usage): &UsedOnDay) -> Self {
         Self {
-            tenant: tenant.to_string(),
+            tenant: tenant.clone(),
             day: Timestamp::from(day.start())
                 .to_string()
                 .chars()

@@ -12,7 +12,7 @@ mod upload;
 mod uploaded_file;
 mod window;
 
-use crate::{Pinning, pinset_reader::PinsetReader, roster::Roster};
+use crate::{Pinning, claims::ClaimService, pinset_reader::PinsetReader, roster::Roster};
 use cluster_core::ports::{
     BoxStream,
     add_api::{AddFormat, AddInputError, AddPiece, AddReport, AddWish},
@@ -34,6 +34,7 @@ pub(crate) struct Adding {
     pub(crate) roster: Arc<Roster>,
     pub(crate) pinset: Arc<PinsetReader>,
     pub(crate) pinning: Arc<Pinning>,
+    pub(crate) claims: Arc<ClaimService>,
 }
 
 impl Adding {
@@ -51,8 +52,9 @@ impl Adding {
         let options = ImportOptions::new(&wish.import, &wish.folder_sharding)?;
         let mut reservation = None;
         if let Some(owner) = wish.by.tenant.clone().filter(|_| !wish.only_hash) {
-            let tenant = self.roster.tenant(&owner)?;
-            self.pinning.limit_options(&tenant, &mut wish.pin)?;
+            let tenant = self.claims.settings(&owner);
+            self.claims.check_options(&owner, &wish.pin)?;
+            wish.pin.replication = self.claims.factors(&owner, wish.pin.replication);
             // That would be a way to choose a peer.
             wish.is_local = false;
             reservation = Some(self.pinning.reservations.begin(&self.pinset, owner, tenant.quota));

@@ -26,6 +26,8 @@ const FILES: usize = 16;
 /// Longer names of pins and paths of requests are cut, so that a few requests cannot push all others out.
 const MAX_TEXT: usize = 256;
 
+/// A tenant can have a token with the same name as one of the operator.
+const BY_OPERATOR: &str = "by the operator";
 /// How long the lines for pins are gathered. A write waits while the store syncs on the same file system, and no answer should.
 const GATHER: Duration = Duration::from_millis(5);
 
@@ -51,6 +53,9 @@ impl AuditLog {
         if let Some(at) = pin.options.expire_at {
             detail += &format!(", expires in {}s", at.0.saturating_sub(now().seconds().0));
         }
+        if by.acts_for.is_some() {
+            detail += &format!(", {BY_OPERATOR}");
+        }
         let (cid, name) = (pin.cid.to_string(), cut(&pin.options.name));
         self.pins.append_soon(&AuditEntry { cid, name, detail, ..entry(by, action) });
     }
@@ -74,13 +79,15 @@ impl AuditLog {
 
 fn entry(by: &Caller, action: &str) -> AuditEntry {
     let name = by.name.as_deref().unwrap_or_default().to_owned();
-    let tenant = by.tenant.as_ref().map(ToString::to_string).unwrap_or_default();
+    let tenant =
+        by.tenant.as_ref().or(by.acts_for.as_ref()).map(|id| id.as_str().to_owned()).unwrap_or_default();
     AuditEntry {
         time: now().0,
         by: name,
         token: by.is_token,
         tenant,
         action: cut(action),
+        detail: if by.acts_for.is_some() { BY_OPERATOR.to_owned() } else { String::new() },
         ..AuditEntry::default()
     }
 }

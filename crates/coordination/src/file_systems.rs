@@ -11,12 +11,12 @@ mod recovering;
 mod system;
 mod taking;
 
-use crate::Naming;
+use crate::{Contact, claims::ClaimService};
 use cluster_core::{
     Cid, PeerId,
     claims::Owner,
     ports::{
-        BoxFuture, IpfsConnector,
+        BoxFuture, ContentSource, IpfsConnector,
         cluster_api::ApiError,
         files_api::{ClaimedRoot, FilesApi, FilesChange, FilesSource, FilesWish},
         kept_roots::KeptRoots,
@@ -33,8 +33,9 @@ type ByOwner = Mutex<HashMap<Owner, Arc<System>>>;
 /// Implements [`FilesApi`].
 #[derive(Clone)]
 pub struct FileSystems {
-    /// The roots are kept as the versions of a name are.
-    pub(crate) naming: Naming,
+    pub(crate) claims: Arc<ClaimService>,
+    pub(crate) contact: Arc<Contact>,
+    pub(crate) others: Arc<dyn ContentSource>,
     pub(crate) local: Arc<LocalFiles>,
 }
 
@@ -62,9 +63,11 @@ impl LocalFiles {
 
     async fn stored(&self) -> Result<HashMap<Owner, Root>, ApiError> {
         let Ok(node) = self.node() else { return Ok(HashMap::new()) };
-        let roots = node.all().await?.into_iter().map(|(name, kept)| {
-            Some((if name.is_empty() { Owner::operator() } else { name.parse().ok()? }, Root::decode(&kept)?))
-        });
+        let roots = node
+            .all()
+            .await?
+            .into_iter()
+            .map(|(name, kept)| Some((Owner::read(name.as_bytes())?, Root::decode(&kept)?)));
         roots.collect::<Option<_>>().ok_or_else(|| impossible("a newer release has written its root"))
     }
 
@@ -94,10 +97,20 @@ impl FileSystems {
         )
     }
 
+    async fn system(&self, owner: Owner) -> Result<Arc<System>, ApiError> {
+        Ok(self
+            .local
+            .by_owner()
+            .await?
+            .lock()
+            .entry(owner.clone())
+            .or_insert_with(|| System::new(owner, None))
+            .clone())
+    }
+
     async fn open(&self, owner: Owner) -> Result<Arc<System>, ApiError> {
-        let systems = self.local.by_owner().await?;
-        let system = systems.lock().entry(owner.clone()).or_insert_with(|| System::new(owner, None)).clone();
-        self.clear_if_left(&system).await?;
+        let system = self.system(owner).await?;
+        self.follow_owner(&system).await?;
         if !system.state.lock().has_searched {
             Box::pin(self.recover(&system)).await?;
         }
@@ -111,10 +124,7 @@ impl FilesApi for FileSystems {
     }
 
     fn begin(&self, wish: FilesWish) -> Answer<'_, Box<dyn FilesChange>> {
-        Box::pin(async move {
-            let owner = wish.by.tenant.clone().unwrap_or_else(Owner::operator);
-            self.begin_change(owner, Some(wish), 0).await
-        })
+        Box::pin(async move { self.begin_change(wish.by.owner(), Some(wish), false).await })
     }
 
     fn list(&self, owner: Option<Owner>) -> Answer<'_, Vec<ClaimedRoot>> {

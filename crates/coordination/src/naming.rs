@@ -34,11 +34,9 @@ use cluster_core::{
 use parking_lot::Mutex;
 
 use crate::{
-    adding::Adding, contact::Contact, counterparts::Counterparts, pinning::Pinning,
-    pinset_reader::PinsetReader, records::Records, roster::Roster, status::ClusterStatus, tables::Tables,
+    adding::Adding, claims::ClaimService, contact::Contact, counterparts::Counterparts, pinning::Pinning,
+    pinset_reader::PinsetReader, records::Records, roster::Roster, tables::Tables,
 };
-
-pub(crate) use claiming::{ClaimId, Copies};
 
 /// How many names are read at a time.
 const PAGE: usize = 256;
@@ -51,9 +49,10 @@ pub struct Naming {
     pub(crate) roster: Arc<Roster>,
     pub(crate) pinset: Arc<PinsetReader>,
     pub(crate) pinning: Arc<Pinning>,
+    pub(crate) claims: Arc<ClaimService>,
     pub(crate) tables: Arc<Tables>,
     pub(crate) contact: Arc<Contact>,
-    pub(crate) status: Arc<ClusterStatus>,
+
     pub(crate) records: Arc<Records>,
     pub(crate) adding: Adding,
     pub(crate) ipfs: Arc<dyn IpfsConnector>,

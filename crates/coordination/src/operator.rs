@@ -10,7 +10,8 @@ pub(crate) use token_uses::TokenUses;
 
 use crate::{
     Contact, Counterparts, OperatorConfig, Pinning, Pruning, Tables, Twins, any_block::read_block,
-    inventory::Inventory, own_pins, pages, pinset_reader::PinsetReader, records::Records, roster::Roster,
+    claims::ClaimService, inventory::Inventory, own_pins, pages, pinset_reader::PinsetReader,
+    records::Records, roster::Roster,
 };
 use bytes::Bytes;
 use cluster_core::{
@@ -25,7 +26,6 @@ use cluster_core::{
         history::{HistoryReport, PruneOptions},
         operator_api::{AuditQuery, AuditTrail, Invited, KnownToken, Presence, TokenName},
     },
-    tables::Tenants,
     trust::TrustSet,
 };
 use cluster_runtime::now;
@@ -39,6 +39,7 @@ pub(crate) struct Operator {
     pub(crate) roster: Arc<Roster>,
     pub(crate) pinset: Arc<PinsetReader>,
     pub(crate) pinning: Arc<Pinning>,
+    pub(crate) claims: Arc<ClaimService>,
     pub(crate) pruning: Arc<Pruning>,
     pub(crate) tables: Arc<Tables>,
     pub(crate) contact: Arc<Contact>,
@@ -97,7 +98,7 @@ impl OperatorApi for Operator {
 
     fn removed(&self, tenant: Option<Owner>) -> BoxStream<'static, Result<Vec<Removed>, ApiError>> {
         if let Some(owner) = tenant {
-            let since = self.roster.rows().get::<Tenants>(&owner).unwrap_or_default().created;
+            let since = self.claims.settings(&owner).data_since;
             return own_pins::removed(self.pinset.store.clone(), owner, since);
         }
         let (store, mut cursor) = (self.pinset.store.clone(), removed::cursor());
@@ -108,7 +109,7 @@ impl OperatorApi for Operator {
     }
 
     fn restore(&self, key: PinKey, by: Caller) -> BoxFuture<'_, Result<Pin, ApiError>> {
-        Box::pin(self.pinning.restore(key, by))
+        Box::pin(self.claims.restore(key, by))
     }
 
     fn presence(&self, keys: Vec<PinKey>) -> BoxFuture<'_, Result<Vec<Presence>, ApiError>> {

@@ -170,12 +170,12 @@ impl OwnPins {
     pub(crate) async fn events(self, events: Vec<Event>) -> Result<Vec<Event>, ApiError> {
         // It may have been suspended since the stream began.
         self.status.roster.tenant(&self.owner)?;
-        let (owner, number) = (self.owner.clone(), self.owner.number());
+        let (owner, number, since) = (self.owner.clone(), self.owner.number(), self.tenant.data_since);
         let own = read_store(&self.pinset.store, move |store| {
             let (view, mut own) = (store.snapshot()?, Vec::<Event>::new());
             for event in events {
                 let is_own = match event.change.kind {
-                    ChangeKind::Claim { owner, .. } => owner == number,
+                    ChangeKind::Claim { owner, .. } => owner == number && event.time >= since,
                     ChangeKind::Status(state) if !state.is_removed() => {
                         read::shown(&*view, &event.change.key, &owner)?.is_some_and(|claim| {
                             claim.is_live() && claim.pin.created_at().millis() <= event.time
@@ -212,12 +212,8 @@ pub(crate) fn removed(
 ) -> BoxStream<'static, Result<Vec<Removed>, ApiError>> {
     let claims = paged(store, move |view, after| {
         let ((claims, next), mut gone) = (read::unpinned(view, &owner, after.as_deref(), PAGE)?, Vec::new());
-        for claim in claims {
-            gone.extend(
-                read::shown(view, &claim.pin.key(), &owner)?
-                    .is_none_or(|own| !own.is_live())
-                    .then_some(claim),
-            );
+        for claim in claims.into_iter().filter(Claim::is_request) {
+            gone.extend(read::own_pin(view, &claim.pin.key(), &owner)?.is_none().then_some(claim));
         }
         Ok((gone, next))
     });

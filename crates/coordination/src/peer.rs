@@ -12,6 +12,7 @@ use crate::{
     PeerParts, Pinning, Pruning, Repairs, Tables, Twins,
     adding::Adding,
     audit_log::AuditLog,
+    claims::ClaimService,
     contact,
     file_systems::{FileSystems, LocalFiles},
     health::Health,
@@ -64,6 +65,7 @@ pub struct Peer {
     pub naming: Naming,
     /// Keeps the file systems.
     pub files: FileSystems,
+    claims: Arc<ClaimService>,
     operator: Operator,
     tenancy: Tenancy,
     adding: Adding,
@@ -106,8 +108,8 @@ impl Peer {
         let confirming = Confirming { roster: roster.clone(), watch: parts.watch.clone() };
         // From the first ping on, so that nobody takes this peer for an older release.
         parts.informers.report(|report| {
-            (report.tables, report.is_behind, report.follower) =
-                (cluster_core::tables::ALL.len(), true, config.follower)
+            report.announce_capabilities();
+            (report.is_behind, report.follower) = (true, config.follower);
         });
         let tables = Arc::new(Tables {
             roster: roster.clone(),
@@ -134,8 +136,14 @@ impl Peer {
             typical_size: Default::default(),
             arrivals: Default::default(),
             audit: AuditLog::new(&config.operator.audit_folder),
-            tables: tables.clone(),
             reservations: Default::default(),
+        });
+        let claims = Arc::new(ClaimService {
+            roster: roster.clone(),
+            pinset: pinset.clone(),
+            pinning: pinning.clone(),
+            tables: tables.clone(),
+            status: status.clone(),
         });
         let contact = Arc::new(Contact {
             config: config.contact,
@@ -179,6 +187,7 @@ impl Peer {
             answerers: Default::default(),
         });
         let tenancy = Tenancy {
+            claims: claims.clone(),
             roster: roster.clone(),
             pinset: pinset.clone(),
             pinning: pinning.clone(),
@@ -189,7 +198,7 @@ impl Peer {
         let claim_upkeep = Arc::new(ClaimUpkeep {
             roster: roster.clone(),
             pinset: pinset.clone(),
-            pinning: pinning.clone(),
+            claims: claims.clone(),
             tables: tables.clone(),
             contact: contact.clone(),
             ipfs: parts.ipfs.clone(),
@@ -206,14 +215,19 @@ impl Peer {
             announced: Default::default(),
         });
         records.resolver.join(Arc::downgrade(&records) as _);
-        let adding = Adding { roster: roster.clone(), pinset: pinset.clone(), pinning: pinning.clone() };
+        let adding = Adding {
+            claims: claims.clone(),
+            roster: roster.clone(),
+            pinset: pinset.clone(),
+            pinning: pinning.clone(),
+        };
         let naming = Naming {
+            claims: claims.clone(),
             roster: roster.clone(),
             pinset: pinset.clone(),
             pinning: pinning.clone(),
             tables: tables.clone(),
             contact: contact.clone(),
-            status: status.clone(),
             records: records.clone(),
             adding: adding.clone(),
             ipfs: parts.ipfs.clone(),
@@ -221,8 +235,14 @@ impl Peer {
             counterparts: counterparts.clone(),
             state: Default::default(),
         };
-        let files = FileSystems { naming: naming.clone(), local: inventory.files.clone() };
+        let files = FileSystems {
+            claims: claims.clone(),
+            contact: contact.clone(),
+            others: parts.others.clone(),
+            local: inventory.files.clone(),
+        };
         let operator = Operator {
+            claims: claims.clone(),
             records,
             token_uses: TokenUses::open(&config.operator.audit_folder),
             counterparts: counterparts.clone(),
@@ -305,6 +325,7 @@ impl Peer {
             claim_upkeep,
             naming,
             files,
+            claims,
             operator,
             tenancy,
             adding,

@@ -1,7 +1,12 @@
 //! The payload of the `ping` metric, the heartbeat that marks a peer as a member
 //! (reference/behaviour.md#metrics-of-peers).
 
-use cluster_core::{Multiaddr, PeerId, UnixMillis, planner::Candidacy, ports::ipfs_connector::IpfsId};
+use cluster_core::{
+    Multiaddr, PeerId, UnixMillis,
+    capability::{Capabilities, Capability},
+    planner::Candidacy,
+    ports::ipfs_connector::IpfsId,
+};
 use multiaddr::Protocol;
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
@@ -33,8 +38,10 @@ pub struct PeerReport {
     pub(crate) ipfs_down: bool,
     /// Number of pins that have not fitted on it since its start.
     pub(crate) misfits: u64,
-    /// How many tables it knows; 0 from 0.3.0.
-    pub(crate) tables: usize,
+    /// What 0.4.0 sends and reads in place of the capabilities: its number of tables.
+    tables: usize,
+    #[serde(serialize_with = "write_names", deserialize_with = "read_names")]
+    capabilities: Capabilities,
     /// The digests of its open and its guarded tables.
     pub(crate) open: u64,
     pub(crate) guarded: u64,
@@ -54,7 +61,24 @@ pub struct PeerReport {
     pub(crate) follower: bool,
 }
 
+fn write_names<S: serde::Serializer>(set: &Capabilities, to: S) -> Result<S::Ok, S::Error> {
+    to.collect_seq(set.names())
+}
+
+fn read_names<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Capabilities, D::Error> {
+    Ok(Capabilities::from_names(&Vec::deserialize(from)?))
+}
+
 impl PeerReport {
+    pub(crate) fn announce_capabilities(&mut self) {
+        const TABLES_OF_0_4: usize = 17;
+        (self.tables, self.capabilities) = (TABLES_OF_0_4, Capabilities::ALL);
+    }
+
+    pub(crate) fn has(&self, capability: Capability) -> bool {
+        self.capabilities.has(capability) || (self.tables > 0 && Capabilities::OF_0_4.has(capability))
+    }
+
     pub(crate) fn offer(&mut self, candidacy: Option<Candidacy>) {
         (self.plans_since, self.never_heals) =
             candidacy.map_or((0, false), |offer| (offer.since.0, offer.never_heals));

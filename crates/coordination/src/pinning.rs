@@ -1,27 +1,24 @@
 //! Changes the pinset: pins, unpins, and chooses the peers that hold a pin.
 
 mod arrivals;
-mod callers;
-mod claiming;
+
 mod complete_copies;
 mod handing_over;
 mod placing;
 mod reservations;
 mod retiring;
 
-pub(crate) use claiming::Making;
 pub(crate) use complete_copies::CompleteCopies;
 pub(crate) use reservations::Reservations;
 
-use crate::{MetricsBoard, Tables, audit_log::AuditLog, pinset_reader::PinsetReader, roster::Roster};
+use crate::{MetricsBoard, audit_log::AuditLog, pinset_reader::PinsetReader, roster::Roster};
 use arrivals::Arrivals;
 use cluster_core::{
-    Pin, PinKey, PinOptions, ReplicationFactors, ReplicationPolicy,
-    access::Caller,
+    Pin, PinOptions, ReplicationFactors, ReplicationPolicy,
     ports::{
         Consensus,
-        cluster_api::{ApiError, PinWish},
-        consensus::{Etag, Operation, OperationKind, Precondition, RequestId, SubmitError},
+        cluster_api::ApiError,
+        consensus::{Etag, Operation, OperationKind, Precondition, SubmitError},
     },
 };
 use handing_over::HandOvers;
@@ -44,42 +41,11 @@ pub struct Pinning {
     pub(crate) typical_size: AtomicU64,
     pub(crate) arrivals: Arrivals,
     pub(crate) audit: AuditLog,
-    pub(crate) tables: Arc<Tables>,
+
     pub(crate) reservations: Arc<Reservations>,
 }
 
 impl Pinning {
-    pub(crate) async fn pin(&self, mut wish: PinWish) -> Result<(Pin, Etag), ApiError> {
-        if wish.by.tenant.is_some() {
-            wish.pin.allocations.clear();
-        }
-        let kind = match wish.pin.options.pin_update {
-            Some(from) if from != wish.pin.cid => OperationKind::PinUpdate { pin: Box::new(wish.pin), from },
-            same => {
-                wish.pin.options.pin_update = wish.replaces.or(same);
-                OperationKind::Pin(Box::new(wish.pin))
-            }
-        };
-        let operation = Operation {
-            precondition: wish.precondition,
-            request_id: wish.request_id,
-            expires_in: wish.expires_in,
-            ..Operation::new(kind)
-        };
-        self.submit_for(&wish.by, "pin", operation).await
-    }
-
-    pub(crate) async fn unpin(
-        &self,
-        key: PinKey,
-        precondition: Precondition,
-        request_id: Option<RequestId>,
-        by: Caller,
-    ) -> Result<Pin, ApiError> {
-        let operation = Operation { precondition, request_id, ..Operation::new(OperationKind::Unpin(key)) };
-        Ok(self.submit_for(&by, "unpin", operation).await?.0)
-    }
-
     /// Stores the allocations that this peer has chosen for `pin`, unless the pin has changed since it was read with `etag`.
     pub(crate) async fn repair(&self, pin: Pin, etag: Etag) -> Result<(), ApiError> {
         // Members that know claims know repairs too. As a plain pin, this would make the operator an owner.
@@ -102,15 +68,15 @@ impl Pinning {
             }
         }
         let applied = match &operation.kind {
-            _ if operation.claim.is_some() => Box::pin(self.submit_claim(operation)).await?,
             OperationKind::Pin(pin) if !self.is_everywhere(pin) && pin.allocations.is_empty() => {
                 Box::pin(self.submit_placed(&pin.clone(), operation)).await?
             }
             // These operations need no candidate peers: the pin is on every peer or names its allocations, an update copies
-            // the existing allocations, and an unpin drops them.
-            OperationKind::Pin(_) | OperationKind::PinUpdate { .. } | OperationKind::Unpin(_) => {
-                self.consensus.submit(operation).await?
-            }
+            // the existing allocations, an unpin drops them, and a change of claims brings its own.
+            OperationKind::Pin(_)
+            | OperationKind::PinUpdate { .. }
+            | OperationKind::Unpin(_)
+            | OperationKind::Claim(_) => self.consensus.submit(operation).await?,
         };
         // Asked only now: a peer that begins to depart later is asked for this change.
         if !is_repair && self.roster.is_departing() && !Box::pin(self.hand_over()).await {

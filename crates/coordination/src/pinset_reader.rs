@@ -155,7 +155,7 @@ impl PinsetReader {
         })
     }
 
-    /// Like [`PinsetReader::pins`], but all pages come from one snapshot of the store.
+    /// Streams the lines of an export, all from one snapshot of the store.
     pub(crate) fn pins_at_once(
         &self,
         kinds: PinKindFilter,
@@ -170,7 +170,8 @@ impl PinsetReader {
                 return Ok(None);
             }
             let rows = cursor.next_page_of(&**snapshot, PAGE)?;
-            Ok(Some(read::decode_pins(rows).into_iter().filter(|pin| kinds.matches(pin.kind)).collect()))
+            let pins = read::decode_pins(rows).into_iter().filter(|pin| kinds.matches(pin.kind));
+            Ok(Some(pins.map(|pin| claims::exports::exported(&**snapshot, pin)).collect::<Result<_, _>>()?))
         })
     }
 }

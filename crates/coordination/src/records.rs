@@ -8,6 +8,7 @@ use std::{sync::Arc, time::Duration};
 
 use cluster_core::{
     PeerId, UnixMillis,
+    capability::Capability,
     naming::{Assignment, KeptRecord, read},
     ports::{BoxFuture, RecordRouting, cluster_api::ApiError},
     tables::{self, Domains, Write, stored},
@@ -88,7 +89,7 @@ impl Records {
             let ping = roster.last_ping(peer);
             match ping.report {
                 _ if *peer == roster.local => self.routing.is_some(),
-                Some(report) if report.tables > 0 => {
+                Some(report) if report.has(Capability::Names) => {
                     report.public_node || !(ping.has_node(peer) || report.follower)
                 }
                 _ => false,

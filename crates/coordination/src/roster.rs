@@ -6,6 +6,7 @@ use crate::{MetricsBoard, PeerConfig, PeerParts, PingValue, PlaceOn};
 use cluster_core::{
     PeerId, Pin,
     access::Grant,
+    capability::Capability,
     claims::Owner,
     ports::{
         Consensus, Network, PeerCalls, PeerSet, Rpc, cluster_api::ApiError, consensus::RaftRole,
@@ -160,11 +161,12 @@ impl Roster {
         !self.is_raft || self.members().iter().all(keeps)
     }
 
-    /// Returns how many tables `peer` knew at its last ping, which is 0 for 0.3.0; `None` if it sent no report.
-    pub(crate) fn tables_of(&self, peer: &PeerId) -> Option<usize> {
-        match *peer == self.local {
-            true => Some(cluster_core::tables::ALL.len()),
-            false => self.last_ping(peer).report.map(|report| report.tables),
+    /// Returns whether `peer` had a capability at its last ping; `None` if it was not heard, or is a Go peer.
+    pub(crate) fn has(&self, peer: &PeerId, capability: Capability) -> Option<bool> {
+        if *peer == self.local {
+            Some(true)
+        } else {
+            self.last_ping(peer).report.map(|report| report.has(capability))
         }
     }
 

@@ -10,8 +10,9 @@ mod with_pins;
 use crate::{Informers, IpfsWatch, MetricsBoard, pinset_reader::PinsetReader, roster::Roster};
 use cluster_core::{
     Keypair, PeerId, access,
+    capability::Capability,
     ports::{Consensus, Network, cluster_api::ApiError},
-    tables::{ALL, Audience, KNOWN_TO_0_3, Rows, Table, Write, comparing::Scope, stored},
+    tables::{Audience, Rows, Table, Write, comparing::Scope, stored},
     trust::TrustSet,
 };
 use cluster_runtime::{now, round};
@@ -117,42 +118,36 @@ impl Tables {
     }
 
     async fn stamp(&self, writes: Vec<Write>) -> Result<Rows, ApiError> {
-        // A peer that lacks a public row does no harm, so a Go peer that joins cannot keep names from being renewed.
-        let matters = |table: &usize| {
-            self.roster.is_raft || ALL.get(*table).is_none_or(|spec| spec.audience != Audience::Public)
-        };
-        self.require_known_to_all(
-            writes.iter().map(Write::table_number).filter(matters).max().map_or(0, |last| last + 1),
-        )
-        .await?;
+        // A peer that lacks a public row does no harm, so it cannot keep names from being renewed.
+        let tables = writes
+            .iter()
+            .filter_map(Write::table)
+            .filter(|spec| self.roster.is_raft || spec.audience != Audience::Public);
+        let mut needed =
+            Vec::from_iter(tables.map(|spec| spec.capability).filter(|needed| *needed != Capability::Facts));
+        needed.dedup();
+        for capability in needed {
+            self.require(capability).await?;
+        }
         let (local, now) = (self.roster.local, now());
         self.pinset.read(move |store| Ok(stored::stamp(&*store.snapshot()?, writes, local, now)?)).await
     }
 
-    /// Fails unless all writers know the first `needed` tables. Those of 0.3.0 may be used beside any peer.
-    async fn require_known_to_all(&self, needed: usize) -> Result<(), ApiError> {
+    /// Fails if a writer of this suite lacks `capability`. Go peers never get rows, and nothing tells their followers from their writers.
+    pub(crate) async fn require(&self, capability: Capability) -> Result<(), ApiError> {
+        let roster = &self.roster;
         // A peer that has just joined counts as heard until its first ping comes, or is overdue.
-        while needed > KNOWN_TO_0_3 && self.others().any(|peer| self.metrics.ping_value(&peer).is_none()) {
+        while self.others().any(|peer| self.metrics.ping_value(&peer).is_none() && roster.is_writer(&peer)) {
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
-        let lacks = |peer: &PeerId| self.roster.tables_of(peer).unwrap_or(0).max(KNOWN_TO_0_3) < needed;
-        let away = self.roster.members().into_iter().filter(|peer| self.roster.tables_of(peer).is_some());
-        match self
-            .roster
-            .heard()
-            .into_iter()
-            .chain(away)
-            .find(|peer| self.roster.is_writer(peer) && lacks(peer))
-        {
-            None => Ok(()),
-            Some(peer) => Err(ApiError::Impossible {
-                what: "make the change",
-                cause: format!(
-                    "{} is a Go peer or runs an older release: the operator must upgrade or remove it",
-                    self.roster.name_of(&peer)
-                ),
-            }),
-        }
+        let lacks = |peer: &PeerId| roster.is_writer(peer) && roster.has(peer, capability) == Some(false);
+        roster.heard().into_iter().chain(roster.members()).find(lacks).map_or(Ok(()), |peer| {
+            let cause = format!(
+                "{} runs an older release: the operator must upgrade or remove it",
+                roster.name_of(&peer)
+            );
+            Err(ApiError::Impossible { what: "make the change", cause })
+        })
     }
 
     /// Returns whether this peer would hear it if a guarded row of `author` were deleted. If not, it must not honour the row.
@@ -208,10 +203,20 @@ impl Tables {
 
     /// Returns whether this peer does the work for which one writer is enough.
     pub(crate) fn is_first_writer(&self) -> bool {
+        self.is_first_with(Capability::TableSync)
+    }
+
+    /// Like [`Tables::is_first_writer`], for work that needs `capability`.
+    pub(crate) fn is_first_with(&self, capability: Capability) -> bool {
         let roster = &self.roster;
         roster.check_may_write().is_ok()
             && roster.last_ping(&roster.local).report.is_some_and(|report| !report.is_behind)
-            && !self.others().any(|peer| peer < roster.local && roster.is_writer(&peer))
+            && !self.others().any(|peer| {
+                peer < roster.local
+                    && roster.is_writer(&peer)
+                    && !roster.is_foreign(&peer)
+                    && roster.has(&peer, capability) != Some(false)
+            })
     }
 
     fn others(&self) -> impl Iterator<Item = PeerId> {

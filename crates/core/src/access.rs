@@ -107,17 +107,31 @@ pub struct Caller {
     pub scopes: Scopes,
     /// The tenant whose token it is. The scopes then reach only to what is that tenant's.
     pub tenant: Option<Owner>,
+    /// The tenant that a request of the operator is about. It appears in that tenant's audit log.
+    pub acts_for: Option<Owner>,
     /// The name for [`Scopes::PUBLISH`].
     pub publishes: Option<Label>,
 }
 
 impl Default for Caller {
     fn default() -> Self {
-        Self { name: None, is_token: false, scopes: Scopes::ALL, tenant: None, publishes: None }
+        Self {
+            name: None,
+            is_token: false,
+            scopes: Scopes::ALL,
+            tenant: None,
+            acts_for: None,
+            publishes: None,
+        }
     }
 }
 
 impl Caller {
+    /// Returns whose claims the caller's requests change.
+    pub fn owner(&self) -> Owner {
+        self.tenant.clone().unwrap_or(Owner::Operator)
+    }
+
     /// Checks that the caller has one of the `needed` scopes, in order to do `what`.
     ///
     /// # Errors

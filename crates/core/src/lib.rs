@@ -8,6 +8,7 @@ pub mod access;
 pub mod allocation;
 pub mod backoff;
 pub mod byte_size;
+pub mod capability;
 pub mod claims;
 pub mod closest;
 pub mod direct_host;

@@ -15,6 +15,7 @@ mod input;
 pub mod mutation;
 pub mod newly_queued;
 mod ownership;
+pub(crate) mod placement;
 pub mod plan;
 mod position;
 pub mod ranges;

@@ -21,7 +21,7 @@ pub use rows::{Rows, Version, Write};
 pub use seal_keys::SealKeys;
 pub use trusting::Voucher;
 
-use crate::PeerId;
+use crate::{PeerId, capability::Capability};
 
 /// Who may have the rows of a table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -52,6 +52,8 @@ pub struct Spec {
     pub prefix: &'static str,
     /// Who may have its rows.
     pub audience: Audience,
+    /// What the writers must know before it is written.
+    pub capability: Capability,
     /// What becomes of its tombstones.
     pub tombstones: Tombstones,
     /// Merges another version of a row into the first. It must be commutative, associative and idempotent.
@@ -61,12 +63,8 @@ pub struct Spec {
 impl Spec {
     /// Returns the table of the row called `name`; `None` if only a later release knows it.
     pub fn of(name: &str) -> Option<&'static Self> {
-        ALL.get(Self::number_of(name)?)
-    }
-
-    fn number_of(name: &str) -> Option<usize> {
         let prefix = name.find('/').map_or(name, |slash| &name[..=slash]);
-        ALL.iter().position(|spec| spec.prefix == prefix)
+        ALL.iter().find(|spec| spec.prefix == prefix)
     }
 }
 

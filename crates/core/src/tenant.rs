@@ -19,8 +19,12 @@ pub struct Tenant {
     pub max_requests: Option<u64>,
     /// Whether its tokens are refused.
     pub is_suspended: bool,
-    /// When it was made. What an earlier tenant of its name did before then is not shown to it.
+    /// When it was made.
     pub created: UnixMillis,
+    /// Older data under its ID is not its own, because 0.4.0 gave an ID again with the name. 0 for later tenants.
+    pub data_since: UnixMillis,
+    /// When `replication` last changed. That applies to the existing claims.
+    pub replication_changed: Option<UnixMillis>,
     /// When it was removed. The row stays, so that its pins are known to have no owner.
     pub removed: Option<UnixMillis>,
 }
@@ -150,18 +154,28 @@ pub struct DailyUsage {
 impl Row for Tenant {
     fn encode(&self) -> Vec<u8> {
         let row = self.quota.write(RowWriter::new(1)).optional(self.replication).optional(self.max_requests);
-        row.byte(self.is_suspended.into()).int(self.created.0).optional(self.removed.map(|at| at.0)).finish()
+        let row =
+            row.byte(self.is_suspended.into()).int(self.created.0).optional(self.removed.map(|at| at.0));
+        row.int(self.data_since.0).optional(self.replication_changed.map(|at| at.0)).finish()
     }
 
     fn decode(row: &[u8]) -> Option<Self> {
         let mut row = RowReader::new(row, 1)?;
+        let (quota, replication, max_requests) = (Quota::read(&mut row)?, row.optional()?, row.optional()?);
+        let (is_suspended, created, removed) =
+            (row.byte()? != 0, UnixMillis(row.int()?), row.optional()?.map(UnixMillis));
+        // A row of 0.4.0 ends here.
+        let (data_since, replication_changed) =
+            (row.int().map_or(created, UnixMillis), row.optional().flatten().map(UnixMillis));
         Some(Self {
-            quota: Quota::read(&mut row)?,
-            replication: row.optional()?,
-            max_requests: row.optional()?,
-            is_suspended: row.byte()? != 0,
-            created: UnixMillis(row.int()?),
-            removed: row.optional()?.map(UnixMillis),
+            quota,
+            replication,
+            max_requests,
+            is_suspended,
+            created,
+            data_since,
+            replication_changed,
+            removed,
         })
     }
 }

@@ -68,6 +68,7 @@ pub(crate) fn write_pins(
     while !cursor.is_done() {
         lines.clear();
         for pin in read::decode_pins(cursor.next_page_of(&*snapshot, PAGE)?) {
+            let pin = cluster_core::claims::exports::exported(&*snapshot, pin)?;
             count += 1;
             progress.advance(1);
             json::to_line(&Pin::from_core(&pin, &mut cache), &mut lines).map_err(|e| out.failed(e.into()))?;

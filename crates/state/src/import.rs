@@ -14,13 +14,15 @@ use crate::{
 };
 use cluster_config::Prepared;
 use cluster_core::{
-    Pin, claims,
+    Pin,
+    claims::exports,
     ports::datastore::{Cursor, Datastore, Tree},
-    tables::Change,
+    tables::{Change, Claims, stored},
 };
 use cluster_datastore::BuildPurpose;
 use cluster_runtime::Sorter;
 use std::{
+    collections::HashMap,
     fs::File,
     io::{self, Read},
     path::Path,
@@ -66,11 +68,29 @@ fn import(
     drop(progress);
     let progress = Progress::of_pins_to_store("importing", total);
     let tables = [tables_of(old.store.as_deref()), Change::from(rows.unwrap_or_default())];
-    let [kept, given] = tables.each_ref().map(|tables| claims::recogniser(&tables.rows));
-    let pins = sorter.finish().map_err(sort_failed)?.map(|row| {
-        progress.advance(1);
-        row.map(|(key, value)| given(kept(Pin::decode_lossy(&key, &value)))).map_err(sort_failed)
-    });
+    let mut given = HashMap::<_, Vec<_>>::new();
+    tables[1]
+        .rows
+        .list::<Claims>()
+        .for_each(|(_, claim)| given.entry(claim.pin.key()).or_default().push(claim));
+    let view = old
+        .store
+        .as_ref()
+        .and_then(|old| old.snapshot().ok())
+        .filter(|view| !given.is_empty() || stored::has_had_claims(&**view).unwrap_or(false));
+    let view = view
+        .map_or_else(|| (!given.is_empty()).then(|| store.snapshot()).transpose(), |view| Ok(Some(view)))?;
+    let classify = move |pin: Pin| {
+        let Some(view) = &view else { return Some(pin) };
+        let claims = given.get(&pin.key()).cloned().unwrap_or_default();
+        // An import is the remedy for a damaged store, so damage must not stop it.
+        exports::imported(&**view, pin.clone(), claims, cluster_runtime::now()).unwrap_or(Some(pin))
+    };
+    let pins =
+        sorter.finish().map_err(sort_failed)?.inspect(|_| progress.advance(1)).filter_map(move |row| {
+            row.map(|(key, value)| classify(Pin::decode_lossy(&key, &value))).transpose()
+        });
+    let pins = pins.map(|pin| pin.map_err(sort_failed));
     let count = fill(prepared, prepared.config.consensus.kind(), &store, &old.path, pins)?;
     tables.into_iter().try_for_each(|tables| tables.store(&*store))?;
     drop((store, progress));

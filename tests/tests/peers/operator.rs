@@ -12,6 +12,7 @@ mod name_keys;
 mod name_speed;
 mod node_calls;
 mod node_names;
+mod ownership;
 mod passwords;
 mod publishing;
 mod quotas;

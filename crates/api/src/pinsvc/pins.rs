@@ -68,7 +68,10 @@ pub(super) async fn replace_pin(State(service): Shared, head: Parts, body: Bytes
     }
     let key = request_id(&head.uri)?;
     let requested = Requested::read(&body)?;
-    let old = find(api, key.clone()).await?;
+    let mut old = find(api, key.clone()).await?;
+    if old.is_claimed {
+        old = api.own_pin(key.clone()).await?.0;
+    }
     let is_other = requested.cid != old.cid;
     let reply = request(api, requested.in_place_of(&old), is_other.then_some(old.cid), &head).await?;
     if is_other {

@@ -85,9 +85,14 @@ pub(super) async fn update(
     }
     let mut wish = wish(head)?;
     wish.pin.options.pin_update = Some(from);
-    api.pin(of(&wish, to)).await?;
-    if arguments.switch(&["unpin"]) != Some(false) {
-        unpin(api, from, Precondition::None, head).await?;
+    let unpins = arguments.switch(&["unpin"]) != Some(false);
+    if let Some(claims) = api.own_claims().filter(|_| unpins) {
+        claims.update(of(&wish, to)).await?;
+    } else {
+        api.pin(of(&wish, to)).await?;
+        if unpins {
+            unpin(api, from, Precondition::None, head).await?;
+        }
     }
     if let Some(wait) = ProvideWait::of(service, &arguments) {
         wait.until_found_or_warn(vec![lengthen(&to)]).await;

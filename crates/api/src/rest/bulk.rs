@@ -11,6 +11,7 @@ use super::{
     request::{
         conditions::parse_etag_text,
         pin_options::{self, error::PinOptionsError},
+        query::Query,
     },
 };
 use crate::server::{
@@ -26,6 +27,7 @@ use cluster_api_types::{
 use cluster_core::{
     ErrorChain, Pin, PinKey, PinOptions,
     access::{Caller, Scopes},
+    claims::exports,
     ports::{
         ClusterApi,
         cluster_api::{ApiError, PinWish},
@@ -42,6 +44,14 @@ use tokio_util::sync::CancellationToken;
 /// Maximum time to wait for the first body bytes of an `Expect: 100-continue` request before responding.
 const CONTINUE_LIMIT: Duration = Duration::from_secs(1);
 
+#[derive(Clone, Copy)]
+struct Mode {
+    /// See [`pins::replace`].
+    reports_dropped: bool,
+    /// Whether the lines come from an export, which also has the pins of other owners.
+    is_export: bool,
+}
+
 pub(crate) async fn post_changes(
     Cluster(api): Cluster,
     Extension(stopping): Extension<CancellationToken>,
@@ -50,11 +60,14 @@ pub(crate) async fn post_changes(
     let (head, body) = request.into_parts();
     let mut lines = Lines::new(body, BodyTimeout::of(&head.extensions), stopping);
     let (by, mut first) = (caller(&head), Vec::new());
-    let asks = head.headers.contains_key(StoredPin::HEADER);
+    let mode = Mode {
+        reports_dropped: head.headers.contains_key(StoredPin::HEADER),
+        is_export: Query::parse(head.uri.query()).get("export") == Some("true"),
+    };
     if !(by.scopes.allow(Scopes::PIN) && by.scopes.allow(Scopes::UNPIN)) {
         // A request that begins with nothing but refused changes is refused as a whole.
         let group = tokio::time::timeout(CONTINUE_LIMIT, lines.group()).await.unwrap_or_default();
-        first = make(&api, &by, asks, group).await;
+        first = make(&api, &by, mode, group).await;
         if !first.is_empty() && first.iter().all(|outcome| outcome.code == StatusCode::FORBIDDEN) {
             return errors::answer(StatusCode::FORBIDDEN, &first[0].error);
         }
@@ -67,15 +80,14 @@ pub(crate) async fn post_changes(
         let (api, by) = (api.clone(), by.clone());
         async move {
             let group = lines.group().await;
-            if group.is_empty() { None } else { Some((Ok(make(&api, &by, asks, group).await), lines)) }
+            if group.is_empty() { None } else { Some((Ok(make(&api, &by, mode, group).await), lines)) }
         }
     });
     ndjson::follow(stream::iter((!first.is_empty()).then_some(Ok(first))).chain(outcomes).boxed(), push_line)
 }
 
-/// Applies a group of changes concurrently. Changes to the same CID are applied in order. `asks` is that of
-/// [`pins::replace`].
-async fn make(api: &Arc<dyn ClusterApi>, by: &Caller, asks: bool, lines: Vec<Line>) -> Vec<BulkOutcome> {
+/// Applies a group of changes concurrently. Changes to the same CID are applied in order.
+async fn make(api: &Arc<dyn ClusterApi>, by: &Caller, mode: Mode, lines: Vec<Line>) -> Vec<BulkOutcome> {
     let mut outcomes = Vec::with_capacity(lines.len());
     let (mut running, mut keys) = (Vec::new(), HashSet::new());
     for (number, line) in lines {
@@ -86,7 +98,7 @@ async fn make(api: &Arc<dyn ClusterApi>, by: &Caller, asks: bool, lines: Vec<Lin
             outcomes.extend(join_all(running.drain(..)).await);
             keys = HashSet::from([change.key.clone()]);
         }
-        running.push(outcome(api, by, asks, number, change));
+        running.push(outcome(api, by, mode, number, change));
     }
     outcomes.extend(join_all(running).await);
     outcomes
@@ -95,7 +107,7 @@ async fn make(api: &Arc<dyn ClusterApi>, by: &Caller, asks: bool, lines: Vec<Lin
 async fn outcome(
     api: &Arc<dyn ClusterApi>,
     by: &Caller,
-    asks: bool,
+    mode: Mode,
     line: u64,
     change: Result<Change, LineError>,
 ) -> BulkOutcome {
@@ -106,8 +118,8 @@ async fn outcome(
         }
     };
     let cid = change.cid.clone();
-    match change.make(&**api, by.clone(), asks).await {
-        Ok(outcome) => BulkOutcome { line, cid, code: StatusCode::OK.as_u16(), ..outcome },
+    match change.make(&**api, by.clone(), mode).await {
+        Ok(outcome) => BulkOutcome { line, cid, code: outcome.code.max(StatusCode::OK.as_u16()), ..outcome },
         Err(error) => {
             let code = error_status::status(&error).as_u16();
             BulkOutcome { line, cid, code, error: ErrorChain(&error).to_string(), ..BulkOutcome::default() }
@@ -205,13 +217,17 @@ impl Change {
     }
 
     /// Applies the change. The outcome has only what is known of the new pin.
-    async fn make(self, api: &dyn ClusterApi, by: Caller, asks: bool) -> Result<BulkOutcome, ApiError> {
+    async fn make(self, api: &dyn ClusterApi, by: Caller, mode: Mode) -> Result<BulkOutcome, ApiError> {
         let Self { key, pin, expires_in, precondition, request_id, .. } = self;
         let Some(pin) = pin else {
             return api.unpin(key, precondition, request_id, by).await.map(|_| BulkOutcome::default());
         };
+        let is_export = mode.is_export || pin.options.metadata.contains_key(exports::DERIVED);
+        let Some(pin) = (if is_export { api.own_part_of_export(pin).await? } else { Some(pin) }) else {
+            return Ok(BulkOutcome { code: StatusCode::NO_CONTENT.as_u16(), ..BulkOutcome::default() });
+        };
         let wish = PinWish { pin, expires_in, precondition, request_id, replaces: None, by };
-        let (_, etag, dropped) = pins::replace(api, wish, asks).await?;
+        let (_, etag, dropped) = pins::replace(api, wish, mode.reports_dropped).await?;
         Ok(BulkOutcome { etag: Some(etag.to_string()), dropped, ..BulkOutcome::default() })
     }
 }

@@ -36,7 +36,14 @@ pub(crate) async fn patch_pin(Cluster(api): Cluster, head: Parts, body: Bytes) -
         if api.raft_health().is_ok() {
             api.read_barrier().await?;
         }
-        let (current, etag) = api.allocation(key.clone()).await?;
+        let (current, etag) = match api.own_pin(key.clone()).await {
+            // Only others have pinned it, so the operator's claim begins with the defaults.
+            Err(ApiError::NotPinned) => api
+                .allocation(key.clone())
+                .await
+                .map(|(pin, etag)| (if pin.is_claimed { Pin::new(pin.cid) } else { pin }, etag))?,
+            own => own?,
+        };
         let precondition = Precondition::IfMatch(etag);
         if expected != Precondition::None && expected != precondition {
             break;

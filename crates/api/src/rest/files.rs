@@ -12,13 +12,15 @@ use cluster_core::{claims::Owner, parse_cid, ports::files_api::FilesSource};
 use http::{StatusCode, request::Parts};
 
 pub(crate) async fn list_files(Cluster(api): Cluster, head: Parts) -> Answer {
-    let roots = api.files()?.list(tenant_meant(&head)?).await?;
-    Ok(object(StatusCode::OK, &Vec::from_iter(roots.into_iter().map(FilesRoot::from))))
+    let roots = api.files()?.list(tenant_meant(&*api, &head)?).await?;
+    let tenants = api.tenants()?;
+    let roots = roots.into_iter().map(|root| FilesRoot { tenant: tenants.label(&root.owner), ..root.into() });
+    Ok(object(StatusCode::OK, &Vec::from_iter(roots)))
 }
 
 pub(crate) async fn post_files(Cluster(api): Cluster, head: Parts) -> Answer {
     let (owner, query) =
-        (tenant_meant(&head)?.unwrap_or_else(Owner::operator), Query::parse(head.uri.query()));
+        (tenant_meant(&*api, &head)?.unwrap_or(Owner::Operator), Query::parse(head.uri.query()));
     let cid = |name| query.get(name).map(parse_cid).transpose().map_err(bad_request);
     let source = match (query.get("from"), cid("root")?, cid("since")?) {
         (Some(peer), None, None) => FilesSource::Peer(parse_peer_id(peer).map_err(bad_request)?),
@@ -32,6 +34,6 @@ pub(crate) async fn post_files(Cluster(api): Cluster, head: Parts) -> Answer {
 
 pub(crate) async fn delete_files(Cluster(api): Cluster, head: Parts) -> Answer {
     let peer = parse_peer_id(&path::segment(&head.uri, 1)?).map_err(bad_request)?;
-    api.files()?.forget(tenant_meant(&head)?.unwrap_or_else(Owner::operator), peer).await?;
+    api.files()?.forget(tenant_meant(&*api, &head)?.unwrap_or(Owner::Operator), peer).await?;
     Ok(empty(StatusCode::NO_CONTENT))
 }

@@ -47,8 +47,8 @@ const SHORTEST_FOR_TENANT: [(&str, Duration); 2] =
     [("lifetime", LEAST_LIFETIME_OF_TENANT), ("every", Duration::from_mins(1))];
 
 /// Reads `/names/{name}` or `/follows?path=…`, and checks that the caller has all `needed` scopes, or publishes this name.
-fn name_in(head: &Parts, needed: &[Scopes]) -> Result<NameRef, RestError> {
-    let (owner, by) = (tenant_meant(head)?.unwrap_or_else(Owner::operator), caller(head));
+fn name_in(api: &dyn ClusterApi, head: &Parts, needed: &[Scopes]) -> Result<NameRef, RestError> {
+    let (owner, by) = (tenant_meant(api, head)?.unwrap_or(Owner::Operator), caller(head));
     let name = if head.uri.path() == "/follows" {
         let label = Query::parse(head.uri.query()).get("path").and_then(followed);
         let label = label
@@ -59,9 +59,7 @@ fn name_in(head: &Parts, needed: &[Scopes]) -> Result<NameRef, RestError> {
         let (label, suffix) = text.split_once('~').unwrap_or((&text, ""));
         NameRef { owner, label: label.parse().map_err(bad_request)?, suffix: suffix.to_owned() }
     };
-    if by.publishes.as_ref() != Some(&name.label)
-        || by.tenant.clone().unwrap_or_else(Owner::operator) != name.owner
-    {
+    if by.publishes.as_ref() != Some(&name.label) || by.owner() != name.owner {
         let checked = needed.iter().try_for_each(|scope| by.check(*scope, "do this with this name"));
         checked.map_err(|refusal| match &by.publishes {
             Some(own) => ApiError::NotForTenant(format!("this token may publish only the name {own}")),
@@ -147,24 +145,26 @@ fn audit(api: &dyn ClusterApi, head: &Parts, action: &str, name: &NameRef) -> Re
 }
 
 pub(crate) async fn list_names(Cluster(api): Cluster, head: Parts) -> Answer {
-    let pages =
-        api.names()?.list(tenant_meant(&head)?).map_ok(|page| page.into_iter().map(Name::from).collect());
+    let pages = api
+        .names()?
+        .list(tenant_meant(&*api, &head)?)
+        .map_ok(|page| page.into_iter().map(Name::from).collect());
     Ok(ndjson::answer(pages.boxed(), push_line).await)
 }
 
 pub(crate) async fn get_name(Cluster(api): Cluster, head: Parts) -> Answer {
-    reported(api.names()?.get(name_in(&head, &[Scopes::READ])?).await?)
+    reported(api.names()?.get(name_in(&*api, &head, &[Scopes::READ])?).await?)
 }
 
 pub(crate) async fn list_blocks(Cluster(api): Cluster, head: Parts) -> Answer {
-    let blocks = api.names()?.blocks(name_in(&head, CHANGING)?).await?;
+    let blocks = api.names()?.blocks(name_in(&*api, &head, CHANGING)?).await?;
     let lines = blocks.map_ok(|cid| Resolved { cid: CidText::from(cid.to_string()) });
     Ok(ndjson::answer(lines.ready_chunks(1024).map(|page| page.into_iter().collect()).boxed(), push_line)
         .await)
 }
 
 pub(crate) async fn post_version(Cluster(api): Cluster, head: Parts) -> Answer {
-    let (name, edit) = (name_in(&head, CHANGING)?, edit_in(&head)?);
+    let (name, edit) = (name_in(&*api, &head, CHANGING)?, edit_in(&head)?);
     let path = IpfsPath::parse(Query::parse(head.uri.query()).get("path").unwrap_or_default());
     let content = NewContent::Cid(api.resolve(path.map_err(bad_request)?).await?);
     reported(api.names()?.publish(name, content, edit, caller(&head)).await?)
@@ -172,7 +172,7 @@ pub(crate) async fn post_version(Cluster(api): Cluster, head: Parts) -> Answer {
 
 pub(crate) async fn post_upload(Cluster(api): Cluster, uploads: Uploads, request: Request) -> Answer {
     let (head, body) = request.into_parts();
-    let (name, edit) = (name_in(&head, CHANGING)?, edit_in(&head)?);
+    let (name, edit) = (name_in(&*api, &head, CHANGING)?, edit_in(&head)?);
     let form = Multipart::of(&head.headers).map_err(bad_request)?;
     let AddQuery { mut wish, kept, .. } =
         AddQuery::parse(&Query::parse(head.uri.query()), now()).map_err(bad_request)?;
@@ -194,18 +194,18 @@ pub(crate) async fn post_upload(Cluster(api): Cluster, uploads: Uploads, request
 }
 
 pub(crate) async fn post_rollback(Cluster(api): Cluster, head: Parts) -> Answer {
-    let (name, content) = (name_in(&head, CHANGING)?, NewContent::Earlier(number(&head, "version")?));
+    let (name, content) = (name_in(&*api, &head, CHANGING)?, NewContent::Earlier(number(&head, "version")?));
     reported(api.names()?.publish(name, content, NameEdit::default(), caller(&head)).await?)
 }
 
 pub(crate) async fn patch_name(Cluster(api): Cluster, head: Parts) -> Answer {
-    let name = name_in(&head, CHANGING)?;
+    let name = name_in(&*api, &head, CHANGING)?;
     let report = api.names()?.edit(name.clone(), edit_in(&head)?).await?;
     audit(&*api, &head, "edit", &name).and(reported(report))
 }
 
 pub(crate) async fn delete_name(Cluster(api): Cluster, head: Parts) -> Answer {
-    let name = name_in(&head, &[])?;
+    let name = name_in(&*api, &head, &[])?;
     if Query::parse(head.uri.query()).get("force") != Some("true") {
         let address = api.names()?.get(name).await?.address;
         let cause = format!(
@@ -218,7 +218,7 @@ pub(crate) async fn delete_name(Cluster(api): Cluster, head: Parts) -> Answer {
 }
 
 pub(crate) async fn post_export(Cluster(api): Cluster, head: Parts) -> Answer {
-    let secret = api.names()?.export(name_in(&head, &[])?).await?;
+    let secret = api.names()?.export(name_in(&*api, &head, &[])?).await?;
     let file = match Query::parse(head.uri.query()).get("format") {
         None | Some("libp2p-protobuf-cleartext") => secret.0.clone(),
         Some("pem-pkcs8-cleartext") => key_file::to_pem(&secret).map_err(bad_request)?.into_bytes(),
@@ -233,7 +233,7 @@ pub(crate) async fn post_export(Cluster(api): Cluster, head: Parts) -> Answer {
 }
 
 pub(crate) async fn post_import(Cluster(api): Cluster, head: Parts, body: Bytes) -> Answer {
-    let (name, secret) = (name_in(&head, &[])?, key_file::read(&body).map_err(bad_request)?);
+    let (name, secret) = (name_in(&*api, &head, &[])?, key_file::read(&body).map_err(bad_request)?);
     reported(api.names()?.import(name, secret, number(&head, "sequence")?.unwrap_or(0)).await?)
 }
 
@@ -248,23 +248,24 @@ fn domain_in(head: &Parts) -> Result<String, RestError> {
 }
 
 pub(crate) async fn post_domain(Cluster(api): Cluster, head: Parts) -> Answer {
-    let report = api.names()?.add_domain(name_in(&head, &[])?, domain_in(&head)?, caller(&head)).await?;
+    let report =
+        api.names()?.add_domain(name_in(&*api, &head, &[])?, domain_in(&head)?, caller(&head)).await?;
     Ok(object(StatusCode::OK, &DomainStatus::from(report)))
 }
 
 pub(crate) async fn delete_domain(Cluster(api): Cluster, head: Parts) -> Answer {
-    api.names()?.remove_domain(name_in(&head, &[])?, domain_in(&head)?).await?;
+    api.names()?.remove_domain(name_in(&*api, &head, &[])?, domain_in(&head)?).await?;
     Ok(empty(StatusCode::NO_CONTENT))
 }
 
 pub(crate) async fn post_follow(Cluster(api): Cluster, head: Parts) -> Answer {
-    let name = name_in(&head, CHANGING)?;
+    let name = name_in(&*api, &head, CHANGING)?;
     let report = api.names()?.follow(name.clone(), edit_in(&head)?).await?;
     audit(&*api, &head, "follow", &name).and(reported(report))
 }
 
 pub(crate) async fn delete_follow(Cluster(api): Cluster, head: Parts) -> Answer {
-    let name = name_in(&head, &[])?;
+    let name = name_in(&*api, &head, &[])?;
     api.names()?.remove(name.clone()).await?;
     audit(&*api, &head, "unfollow", &name).map(|()| empty(StatusCode::NO_CONTENT))
 }

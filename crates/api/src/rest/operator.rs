@@ -20,6 +20,7 @@ use cluster_core::{
     claims::{Label, Owner},
     go_duration,
     ports::{
+        ClusterApi,
         cluster_api::ApiError,
         operator_api::{AuditQuery, KnownToken, TokenName},
     },
@@ -46,18 +47,19 @@ pub(crate) async fn get_session(Cluster(api): Cluster, head: Parts) -> Answer {
 }
 
 /// Reads `/tokens/{name}` or `/tenants/{tenant}/tokens/{name}`. For a tenant's token, both mean its own.
-fn token_in(head: &Parts) -> Result<TokenName, RestError> {
+fn token_in(api: &dyn ClusterApi, head: &Parts) -> Result<TokenName, RestError> {
     let tenant = head.uri.path().starts_with("/tenants/").then(|| path::segment(&head.uri, 1)).transpose()?;
     // Whoever sends this must not get a token of the operator.
     if tenant.is_none() && Query::parse(head.uri.query()).get("tenant").is_some() {
         return Err(bad_request("the tokens of a tenant are below /tenants/{name}/tokens"));
     }
     let name = path::segment(&head.uri, if tenant.is_some() { 3 } else { 1 })?.into();
-    Ok(TokenName { tenant: reachable(head, tenant.as_deref())?, name })
+    Ok(TokenName { tenant: reachable(api, head, tenant.as_deref())?, name })
 }
 
 pub(crate) async fn list_tokens(Cluster(api): Cluster, head: Parts) -> Answer {
-    let tokens = api.operator()?.tokens(token_in(&head)?.tenant).await;
+    let tokens = api.operator()?.tokens(token_in(&*api, &head)?.tenant).await;
+    let tenants = api.tenants()?;
     let tokens = tokens.into_iter().map(|KnownToken { name, grant, last_used }| TokenInfo {
         name,
         scopes: names(grant.scopes, grant.publishes),
@@ -65,13 +67,13 @@ pub(crate) async fn list_tokens(Cluster(api): Cluster, head: Parts) -> Answer {
         expires: grant.expires.map(Timestamp::from).unwrap_or_default(),
         expired: grant.expires.is_some_and(|end| end <= now()),
         last_used: last_used.map(Timestamp::from).unwrap_or_default(),
-        tenant: text_of(grant.tenant),
+        tenant: grant.tenant.map(|owner| tenants.label(&owner)).unwrap_or_default(),
     });
     Ok(ndjson::answer(stream::iter([Ok(tokens.collect())]), push_line).await)
 }
 
 pub(crate) async fn post_token(Cluster(api): Cluster, head: Parts) -> Answer {
-    let (name, query) = (token_in(&head)?, Query::parse(head.uri.query()));
+    let (name, query) = (token_in(&*api, &head)?, Query::parse(head.uri.query()));
     if name.name.len() > MAX_NAME
         || !name.name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.@".contains(c))
     {
@@ -86,7 +88,7 @@ pub(crate) async fn post_token(Cluster(api): Cluster, head: Parts) -> Answer {
 }
 
 pub(crate) async fn delete_token(Cluster(api): Cluster, head: Parts) -> Answer {
-    api.operator()?.revoke_token(token_in(&head)?).await?;
+    api.operator()?.revoke_token(token_in(&*api, &head)?).await?;
     Ok(empty(StatusCode::NO_CONTENT))
 }
 
@@ -112,7 +114,7 @@ pub(crate) async fn get_audit(Cluster(api): Cluster, head: Parts) -> Answer {
     let limit = limit.ok_or_else(|| bad_request("limit must be a number from 1 to 1000"))?;
     let (name, since, until) =
         (query.get("name").map(str::to_owned), time(&query, "since")?, time(&query, "until")?);
-    let tenant = tenant_meant(&head)?.map(|tenant| tenant.to_string());
+    let tenant = tenant_meant(&*api, &head)?.map(|tenant| tenant.as_str().to_owned());
     let trail = api.operator()?.audit(AuditQuery { cid, name, since, until, tenant, limit }).await?;
     Ok(object(StatusCode::OK, &AuditTrail::from(trail)))
 }

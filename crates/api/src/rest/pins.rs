@@ -73,7 +73,9 @@ pub(crate) async fn list_allocations(Readable(api): Readable, request: Request) 
 }
 
 pub(crate) async fn get_allocation(Readable(api): Readable, request: Request) -> Answer {
-    let (pin, etag) = api.allocation(path::pin_key(request.uri())?).await?;
+    let (key, is_own) =
+        (path::pin_key(request.uri())?, Query::parse(request.uri().query()).get("own") == Some("true"));
+    let (pin, etag) = if is_own { api.own_pin(key) } else { api.allocation(key) }.await?;
     Ok(tagged(&Pin::from(&pin), &etag))
 }
 
@@ -97,9 +99,7 @@ pub(super) async fn replace(
     asks: bool,
 ) -> Result<(cluster_core::Pin, Etag, Vec<String>), ApiError> {
     let before = match asks {
-        true => {
-            api.allocation(wish.pin.key()).await.ok().map(|(before, _)| (before, wish.pin.options.clone()))
-        }
+        true => api.own_pin(wish.pin.key()).await.ok().map(|(before, _)| (before, wish.pin.options.clone())),
         false => None,
     };
     let (pin, etag) = api.pin(wish).await?;

@@ -14,8 +14,8 @@ use axum::body::Body;
 use bytes::Bytes;
 use cluster_api_types::{DayUsage, Tenant, TenantEdit, Timestamp, json};
 use cluster_core::{
-    claims::Owner,
-    ports::{BoxStream, cluster_api::ApiError, tenant_api::Edit},
+    claims::{Owner, TenantName},
+    ports::{BoxStream, ClusterApi, cluster_api::ApiError, tenant_api::Edit},
     tenant::Day,
 };
 use cluster_runtime::now;
@@ -28,22 +28,30 @@ const MAX_DAYS: u64 = 3660;
 const MAX_REPLICATION: u64 = 10_000;
 
 /// Returns the tenant that a request is about: the sender's own, or the one that the operator names in the query.
-pub(super) fn tenant_meant(head: &Parts) -> Result<Option<Owner>, RestError> {
-    reachable(head, Query::parse(head.uri.query()).get("tenant"))
+pub(super) fn tenant_meant(api: &dyn ClusterApi, head: &Parts) -> Result<Option<Owner>, RestError> {
+    reachable(api, head, Query::parse(head.uri.query()).get("tenant"))
 }
 
 /// Returns the sender's own tenant, or the one that the operator has `named`.
-pub(super) fn reachable(head: &Parts, named: Option<&str>) -> Result<Option<Owner>, RestError> {
-    match (caller(head).tenant, named.map(str::parse::<Owner>).transpose().map_err(bad_request)?) {
-        (Some(own), Some(named)) if own != named => {
+pub(super) fn reachable(
+    api: &dyn ClusterApi,
+    head: &Parts,
+    named: Option<&str>,
+) -> Result<Option<Owner>, RestError> {
+    match (caller(head).tenant, named.map(str::parse::<TenantName>).transpose().map_err(bad_request)?) {
+        (Some(own), Some(named)) if own.name() != named && named.as_id().as_ref() != Some(&own) => {
             Err(ApiError::NotForTenant(format!("this token reaches only what belongs to the tenant {own}"))
                 .into())
         }
-        (own, named) => Ok(own.or(named)),
+        // An unknown name stands for a tenant that has nothing, and can be given nothing.
+        (None, Some(named)) => {
+            Ok(Some(api.tenants()?.resolve(&named).unwrap_or_else(|_| named.with_number(u64::MAX))))
+        }
+        (own, _) => Ok(own),
     }
 }
 
-fn name_in(head: &Parts) -> Result<Owner, RestError> {
+fn name_in(head: &Parts) -> Result<TenantName, RestError> {
     path::segment(&head.uri, 1)?.parse().map_err(bad_request)
 }
 
@@ -70,23 +78,29 @@ pub(crate) async fn post_tenant(Cluster(api): Cluster, head: Parts, body: Bytes)
 }
 
 pub(crate) async fn patch_tenant(Cluster(api): Cluster, head: Parts, body: Bytes) -> Answer {
-    let account = api.tenants()?.edit(name_in(&head)?, edit_in(&head, &body)?).await?;
+    let (tenants, edit) = (api.tenants()?, edit_in(&head, &body)?);
+    let account = tenants.edit(tenants.resolve(&name_in(&head)?)?, edit).await?;
     Ok(object(StatusCode::OK, &Tenant::from(&account)))
 }
 
 pub(crate) async fn delete_tenant(Cluster(api): Cluster, head: Parts) -> Answer {
     let force = Query::parse(head.uri.query()).get("force") == Some("true");
-    api.tenants()?.remove(name_in(&head)?, force).await?;
+    api.tenants()?.remove(api.tenants()?.resolve(&name_in(&head)?)?, force).await?;
     Ok(empty(StatusCode::NO_CONTENT))
 }
 
 pub(crate) async fn get_tenant(Cluster(api): Cluster, head: Parts) -> Answer {
-    let accounts = api.tenants()?.accounts(reachable(&head, Some(name_in(&head)?.as_str()))?).await?;
+    let accounts =
+        api.tenants()?.accounts(reachable(&*api, &head, Some(&path::segment(&head.uri, 1)?))?).await?;
     Ok(object(StatusCode::OK, &accounts.first().map(Tenant::from)))
 }
 
 pub(crate) async fn list_tenants(Cluster(api): Cluster, head: Parts) -> Answer {
-    let tenants = api.tenants()?.accounts(caller(&head).tenant).await?.iter().map(Tenant::from).collect();
+    let accounts = match (caller(&head).tenant, Query::parse(head.uri.query()).get("orphans")) {
+        (None, Some("true")) => api.tenants()?.orphans(),
+        (own, _) => api.tenants()?.accounts(own),
+    };
+    let tenants = accounts.await?.iter().map(Tenant::from).collect();
     let row = |tenant: &Tenant| {
         let Tenant { name, pins, bytes, bytes_with_copies, suspended, .. } = tenant;
         let [max_pins, max_bytes] = [tenant.max_pins, tenant.max_bytes]
@@ -114,7 +128,7 @@ pub(crate) async fn list_usage(Cluster(api): Cluster, head: Parts) -> Answer {
     if last.0.checked_sub(first.0).is_none_or(|days| days >= MAX_DAYS) {
         return Err(bad_request("from must not be after to, nor more than ten years before it"));
     }
-    let (tenants, only) = (api.tenants()?, tenant_meant(&head)?);
+    let (tenants, only) = (api.tenants()?, tenant_meant(&*api, &head)?);
     let days =
         tenants.usage_by_day(only, first, last).map_ok(|days| days.iter().map(DayUsage::from).collect());
     let row = |DayUsage { tenant, day, pins, bytes, bytes_with_copies }: &DayUsage| {

@@ -165,7 +165,13 @@ fn check_caller(
             &unlisted.message(&format!("{}.cors_allowed_origins", admission.name.section())),
         );
     }
-    let by = admission.logins.log_in(&mut head, admission.error)?;
+    let mut by = admission.logins.log_in(&mut head, admission.error)?;
+    if by.tenant.is_none()
+        && let Some(tenant) = admission.logins.tenant_concerned(&head)
+    {
+        by.acts_for = Some(tenant);
+        head.extensions.insert(by.clone());
+    }
     if by.tenant.is_some() && rules.tenants == ForTenants::Refused {
         return forbidden(&head, ONLY_FOR_OPERATOR);
     }

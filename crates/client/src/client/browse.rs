@@ -156,7 +156,7 @@ impl Client {
     /// # Errors
     /// [`ClientError`] when the whole request fails. If a single change fails, its outcome says why.
     pub async fn change(&self, changes: &[BulkChange]) -> Result<Lines<BulkOutcome>, ClientError> {
-        self.send_changes(changes, false).await
+        self.send_changes(changes, Call::new(Method::POST, "/pins")).await
     }
 
     /// Like [`Client::change`]. The outcome of a pin that replaces another also names the options that it has lost.
@@ -164,13 +164,23 @@ impl Client {
     /// # Errors
     /// As [`Client::change`].
     pub async fn replace_pins(&self, changes: &[BulkChange]) -> Result<Lines<BulkOutcome>, ClientError> {
-        self.send_changes(changes, true).await
+        self.send_changes(changes, Call { reports_dropped: true, ..Call::new(Method::POST, "/pins") }).await
+    }
+
+    /// Like [`Client::replace_pins`], for lines of an export. Those that belong to tenants, names or MFS get the code 204, and
+    /// are not pinned.
+    ///
+    /// # Errors
+    /// As [`Client::change`].
+    pub async fn pin_exported(&self, changes: &[BulkChange]) -> Result<Lines<BulkOutcome>, ClientError> {
+        let call = Call::new(Method::POST, "/pins").query([("export", "true")]);
+        self.send_changes(changes, Call { reports_dropped: true, ..call }).await
     }
 
     async fn send_changes(
         &self,
         changes: &[BulkChange],
-        reports_dropped: bool,
+        call: Call,
     ) -> Result<Lines<BulkOutcome>, ClientError> {
         let mut body = Vec::new();
         for change in changes {
@@ -180,7 +190,7 @@ impl Client {
                 body.truncate(start);
             }
         }
-        self.stream(Call { body: body.into(), reports_dropped, ..Call::new(Method::POST, "/pins") }).await
+        self.stream(Call { body: body.into(), ..call }).await
     }
 }
 

@@ -66,6 +66,14 @@ impl Client {
         self.object(Call::new(Method::GET, &format!("/allocations/{cid}"))).await
     }
 
+    /// Like [`Client::allocation`], but as the caller has requested the pin, without what the claims of others add.
+    ///
+    /// # Errors
+    /// [`ClientError`]; code 404 also when only others have pinned the CID.
+    pub async fn own_pin(&self, cid: &Cid) -> Result<Pin, ClientError> {
+        self.object(Call::new(Method::GET, &format!("/allocations/{cid}")).query([("own", "true")])).await
+    }
+
     /// Lists the pinset (`GET /allocations`); `filter` is a comma-separated list of pin types, empty for all.
     ///
     /// # Errors

@@ -71,6 +71,14 @@ impl Client {
         self.stream(Call::new(Method::GET, "/tenants")).await
     }
 
+    /// Lists the owners that have data, but are not known as tenants, with their IDs as names (`GET /tenants?orphans=true`).
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn orphans(&self) -> Result<Lines<Tenant>, ClientError> {
+        self.stream(Call::new(Method::GET, "/tenants").query([("orphans", "true")])).await
+    }
+
     /// Like [`Client::tenants`], as CSV.
     ///
     /// # Errors

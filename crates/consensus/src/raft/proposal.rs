@@ -2,7 +2,7 @@
 
 use cluster_core::{
     Cid, PeerId, Pin, PinKey, ReplicationFactors, UnixMillis, UnixSeconds,
-    claims::Act,
+    claims::{ClaimChange, Rules},
     pinset::{Ordered, RowReader, RowWriter},
     ports::consensus::{Etag, Operation, OperationKind, Precondition, RequestId},
     tables::{Change, Rows},
@@ -12,7 +12,9 @@ use std::time::Duration;
 /// Version of both the proposal encoding and the rules for applying a proposal. Members running different releases must
 /// derive the same pinset from the same log, so any rule change needs a new version, and older proposals must still be
 /// applied by the old rules. Version 1 was never released and is not supported.
-const VERSION: u8 = 4;
+const VERSION: u8 = 5;
+/// The version of a proposal with rows of tables, or with a change of claims by [`Rules::V1`]. 0.4.0 can apply it.
+const CLAIMS_V1: u8 = 4;
 
 /// The version of a proposal without rows of tables and claims. 0.3.0 can apply it.
 const WITHOUT_ROWS: u8 = 3;
@@ -109,13 +111,17 @@ impl Proposal {
     pub fn encode(&self) -> Result<Vec<u8>, ProposalError> {
         let Ordered { operation, replication } = &self.ordered;
         let names_peers = matches!(&operation.kind, OperationKind::Pin(pin) | OperationKind::PinUpdate { pin, .. } if !pin.named.is_empty());
+        let claim = operation.kind.claim();
         let start = match operation.is_repair || names_peers {
-            _ if !operation.rows.is_empty() || operation.claim.is_some() => {
-                let act = operation.claim.as_deref().map(Act::encode).unwrap_or_default();
-                RowWriter::new(VERSION)
-                    .byte(operation.is_repair.into())
-                    .bytes(&operation.rows.encode())
-                    .bytes(&act)
+            _ if !operation.rows.is_empty() || claim.is_some() => {
+                RowWriter::new(if claim.is_some_and(|claim| claim.rules == Rules::V2) {
+                    VERSION
+                } else {
+                    CLAIMS_V1
+                })
+                .byte(operation.is_repair.into())
+                .bytes(&operation.rows.encode())
+                .bytes(&claim.map(ClaimChange::encode).unwrap_or_default())
             }
             true => RowWriter::new(WITHOUT_ROWS).byte(operation.is_repair.into()),
             false => RowWriter::new(PLAIN),
@@ -137,12 +143,12 @@ impl Proposal {
             Some(lifetime) => row.byte(1).int(lifetime.as_secs()).int(u64::from(lifetime.subsec_nanos())),
         };
         row = write_peers(row, &operation.ranked_candidates);
-        row = match &operation.kind {
-            OperationKind::Pin(pin) => write_pin(row.byte(PIN), pin),
-            OperationKind::PinUpdate { pin, from } => {
+        row = match (&operation.kind, operation.kind.pin()) {
+            (OperationKind::PinUpdate { pin, from }, _) => {
                 write_pin(row.byte(PIN_UPDATE).bytes(&from.to_bytes()), pin)
             }
-            OperationKind::Unpin(key) => row.byte(UNPIN).bytes(key.as_bytes()),
+            (_, Some(pin)) => write_pin(row.byte(PIN), pin),
+            (kind, None) => row.byte(UNPIN).bytes(kind.key().as_bytes()),
         };
         let bytes = row.finish();
         if bytes.len() > MAX_PROPOSAL {
@@ -170,10 +176,7 @@ fn read(bytes: &[u8]) -> Option<Proposal> {
     let mut row = RowReader::new(bytes, version)?;
     let is_repair = version > PLAIN && row.byte()? != 0;
     let rows = if version > WITHOUT_ROWS { Rows::decode(row.bytes()?)? } else { Rows::default() };
-    let claim = match if version > WITHOUT_ROWS { row.bytes()? } else { &[] } {
-        [] => None,
-        act => Some(Box::new(Act::decode(act)?)),
-    };
+    let claim = if version > WITHOUT_ROWS { row.bytes()? } else { &[] };
     let nonce = u64::from_be_bytes(row.fixed(8)?.try_into().ok()?);
     let last_term = row.int()?;
     let at = UnixMillis(row.int()?);
@@ -198,7 +201,7 @@ fn read(bytes: &[u8]) -> Option<Proposal> {
         _ => return None,
     };
     let ranked_candidates = read_peers(&mut row, MAX_CANDIDATES)?;
-    let kind = match row.byte()? {
+    let mut kind = match row.byte()? {
         PIN => OperationKind::Pin(Box::new(read_pin(&mut row)?)),
         PIN_UPDATE => {
             let from = row.bytes().and_then(read_cid)?;
@@ -207,8 +210,12 @@ fn read(bytes: &[u8]) -> Option<Proposal> {
         UNPIN => OperationKind::Unpin(PinKey::from_bytes(row.bytes()?).ok()?),
         _ => return None,
     };
+    if !claim.is_empty() {
+        let rules = if version > CLAIMS_V1 { Rules::V2 } else { Rules::V1 };
+        kind = OperationKind::Claim(ClaimChange::decode(claim, rules, kind.key(), kind.pin())?.into());
+    }
     let operation =
-        Operation { precondition, request_id, expires_in, ranked_candidates, is_repair, rows, claim, kind };
+        Operation { precondition, request_id, expires_in, ranked_candidates, is_repair, rows, kind };
     row.is_empty().then_some(Proposal { ordered: Ordered { operation, replication }, at, nonce, last_term })
 }
 

@@ -27,7 +27,7 @@ pub(super) struct Destinations {
 impl Destinations {
     /// Chooses the destinations by allocating a pin with the options in `wish`. `holders` have it already.
     pub(super) fn choose(
-        Adding { roster, pinning, .. }: &Adding,
+        Adding { roster, pinning, claims, .. }: &Adding,
         wish: &AddWish,
         holders: &[PeerId],
     ) -> Result<Self, ApiError> {
@@ -41,7 +41,10 @@ impl Destinations {
                 (admitted.filter(|peer| !departing.contains(peer)).collect(), 1)
             }
             ReplicationPolicy::Between { min, .. } => {
-                let candidates = pinning.candidates(&wish.pin.user_allocations, &[]);
+                let candidates = match wish.by.tenant.is_some() || wish.is_version {
+                    true => claims.candidates(),
+                    false => pinning.candidates(&wish.pin.user_allocations, &[]),
+                };
                 let holders =
                     Vec::from_iter(holders.iter().filter(|peer| !departing.contains(peer)).copied());
                 // A peer that has just died is still a candidate, and each new version would go to the same holders.

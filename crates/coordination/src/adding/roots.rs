@@ -1,7 +1,7 @@
 //! Pins the root CIDs of an upload.
 
 use super::Adding;
-use crate::pinning::Making;
+use crate::claims::Details;
 use cid::Cid;
 use cluster_core::{
     PeerId, Pin, PinKey,
@@ -20,20 +20,23 @@ impl Adding {
     pub(super) async fn pin_roots(
         &self,
         roots: &[(Cid, Option<u64>)],
+        uploaded: u64,
         wish: &AddWish,
         allocations: &[PeerId],
         report: &mut AddedEntry,
     ) -> Result<(), ApiError> {
+        // Nothing says how the bytes are divided among several roots.
+        let uploaded = if let [(_, None)] = roots { uploaded } else { 0 };
         let mut new: Vec<PinKey> = Vec::new();
         for root in roots {
             let key = PinKey::from_cid(&root.0);
-            let before = self.pinning.pin_seen_by(&wish.by, key.clone()).await?.map(|(pin, _)| pin);
-            let pinned = self.pin_root(*root, wish, allocations, before.as_ref()).await;
+            let before = self.claims.own_pin(wish.by.owner(), key.clone()).await?.map(|(pin, _)| pin);
+            let pinned = self.pin_root(*root, uploaded, wish, allocations, before.as_ref()).await;
             if let Err(error) = pinned {
                 for key in new {
                     // Whoever may add may take back a pin that this upload has made.
                     let by = Caller { scopes: Scopes::UNPIN, ..wish.by.clone() };
-                    if let Err(error) = self.pinning.unpin(key.clone(), Precondition::None, None, by).await {
+                    if let Err(error) = self.claims.unpin(key.clone(), Precondition::None, None, by).await {
                         tracing::warn!(
                             target: "adder", cid = %key, %error,
                             "cannot remove a pin left behind by a failed upload; remove it with `cluster-ctl pin rm`"
@@ -54,6 +57,7 @@ impl Adding {
     async fn pin_root(
         &self,
         (root, size): (Cid, Option<u64>),
+        uploaded: u64,
         wish: &AddWish,
         allocations: &[PeerId],
         before: Option<&Pin>,
@@ -68,11 +72,8 @@ impl Adding {
             }
         }
         pin.options.pin_update = None;
-        let mut operation = Operation { expires_in, ..Operation::new(OperationKind::Pin(Box::new(pin))) };
-        if let Some(owner) = &wish.by.tenant {
-            operation =
-                self.pinning.for_tenant(owner, operation, Making { size, ..Making::default() }).await?;
-        }
-        Ok(self.pinning.submit_for(&wish.by, "add", operation).await?.0)
+        let operation = Operation { expires_in, ..Operation::new(OperationKind::Pin(Box::new(pin))) };
+        let details = Details { size, uploaded, receivers: allocations.to_vec(), ..Details::default() };
+        Ok(self.claims.request(&wish.by, "add", operation, details).await?.0)
     }
 }

@@ -45,6 +45,7 @@ pub(super) struct Upload {
     /// The CIDs of the last two blocks sent, used to skip duplicates. A file of zeros, for instance, yields the same
     /// block many times.
     sent: [Option<LongCid>; 2],
+    sent_bytes: u64,
     /// The roots of all top-level entries, each with its size unless it is that of a CAR file, which may be a part.
     pub(super) roots: Vec<(LongCid, Option<u64>)>,
     /// The most recently added entry, not yet reported to the client. The final entry must include the replica count,
@@ -68,6 +69,7 @@ impl Upload {
             destinations: None,
             delivery: None,
             sent,
+            sent_bytes: 0,
             roots,
             last: None,
         }
@@ -222,6 +224,7 @@ impl Upload {
                 continue;
             }
             self.sent = [Some(cid), self.sent[0]];
+            self.sent_bytes += data.len() as u64;
             if let Some(reservation) = &mut self.reservation {
                 reservation.grow(data.len() as u64).await?;
             }
@@ -325,7 +328,7 @@ impl Upload {
         }
         if let Some(roots) = pinned.filter(|_| !self.wish.no_pin) {
             let allocations = if destinations.everywhere { &[][..] } else { &destinations.allocations };
-            self.adding.pin_roots(&roots, &self.wish, allocations, &mut last).await?;
+            self.adding.pin_roots(&roots, self.sent_bytes, &self.wish, allocations, &mut last).await?;
         }
         self.reservation = None;
         last.copies = Some(copies);

@@ -15,6 +15,7 @@ use cluster_core::{
         files_api::{FilesChange, FilesWish},
         kept_roots::StagedRoot,
     },
+    tables::Tenants,
     tenant::Tenant,
 };
 use cluster_files::is_empty_root;
@@ -35,31 +36,34 @@ struct Change {
     wish: Option<FilesWish>,
     staged: Box<dyn StagedRoot>,
     staged_bytes: u64,
-    /// The bytes that it brings in, and that the tenant is charged for already.
-    paid: u64,
+    /// Whether it takes over a root that the owner has on another peer, and that was admitted there.
+    is_admitted: bool,
     turn: Option<Turn>,
     _running: (Arc<()>, Option<Turn>),
 }
 
 impl FileSystems {
-    pub(super) fn tenant(&self, owner: &Owner) -> Result<Tenant, ApiError> {
-        if owner.is_operator() { Ok(Tenant::default()) } else { self.naming.roster.tenant(owner) }
+    /// A suspension is checked where a token is, so the operator can still move a suspended tenant's files.
+    fn tenant(&self, owner: &Owner) -> Result<Tenant, ApiError> {
+        let exists = owner.is_operator() || self.claims.roster.rows().has::<Tenants>(owner);
+        let tenant = Some(self.claims.settings(owner)).filter(|tenant| exists && tenant.removed.is_none());
+        tenant.ok_or_else(|| ApiError::NotForTenant(format!("the tenant {owner} does not exist")))
     }
 
     pub(super) async fn begin_change(
         &self,
         owner: Owner,
         wish: Option<FilesWish>,
-        paid: u64,
+        is_admitted: bool,
     ) -> Result<Box<dyn FilesChange>, ApiError> {
         // First, so that a drain either sees this change or refuses it.
         let (running, staged) = (self.local.changes.clone(), self.local.node()?.stage());
-        if self.naming.roster.is_departing() {
+        if self.claims.roster.is_departing() {
             return Err(impossible(
                 "this peer is leaving the cluster; `cluster-ctl files take` moves its files to another",
             ));
         }
-        self.naming.tables.prepare_for_claims().await?;
+        self.claims.tables.prepare_for_claims().await?;
         let (tenant, system) = (self.tenant(&owner)?, self.open(owner).await?);
         let at_paths = match &wish {
             Some(wish) => Some(system.turns_at(&wish.paths).lock_owned().await),
@@ -73,7 +77,7 @@ impl FileSystems {
             wish,
             staged,
             staged_bytes: 0,
-            paid,
+            is_admitted,
             turn: None,
             _running: (running, at_paths),
         }))
@@ -83,12 +87,12 @@ impl FileSystems {
 impl Change {
     /// Checks that the file system may have `size` bytes. Returns how many of them must be reserved until it is claimed.
     async fn check_quota(&self, size: u64) -> Result<u64, ApiError> {
-        let (quota, naming) = (self.tenant.quota, &self.files.naming);
+        let (quota, service) = (self.tenant.quota, &self.files.claims);
         if quota.max_bytes.or(quota.max_pins).is_none() {
             return Ok(0);
         }
         let (owner, system) = (&self.system.owner, self.system.clone());
-        let counted = naming.pinset.read(move |store| {
+        let counted = service.pinset.read(move |store| {
             // A claim is noted before it is made, and until it has ended.
             let noted = || system.root().map(|root| root.claims).unwrap_or_default();
             let (before, view, mut own) = (noted(), store.snapshot()?, 0);
@@ -96,22 +100,20 @@ impl Change {
             for cid in BTreeSet::from_iter(ids.iter().map(|(cid, _)| *cid)) {
                 let mut claims = read::on(&*view, &PinKey::from_cid(&cid), Some(&system.owner))?;
                 claims.retain(Claim::is_live);
-                if claims.iter().all(|claim| claim.label.is_some() && ids.contains(&(cid, claim.request))) {
+                if claims.iter().all(|claim| ids.contains(&(cid, claim.request))) {
                     own += claims.iter().filter_map(|claim| claim.size).max().unwrap_or(0);
                 }
             }
             Ok((usage::now(&*view, &system.owner, 0)?, own))
         });
         let (used, own) = counted.await?;
-        if self.wish.as_ref().is_none_or(|wish| wish.action != REMOVAL) {
+        if !self.is_admitted && self.wish.as_ref().is_none_or(|wish| wish.action != REMOVAL) {
             let state = self.system.state.lock();
-            if self.paid == 0
-                && state.root.as_ref().is_none_or(|root| root.claims.is_empty() && is_empty_root(&root.cid))
-            {
+            if state.root.as_ref().is_none_or(|root| root.claims.is_empty() && is_empty_root(&root.cid)) {
                 quota.check_pins(used.pins)?;
             }
-            let ours = own + self.paid + state.unclaimed.as_ref().map_or(0, |(bytes, _)| *bytes);
-            let others = (used.bytes + naming.pinning.reservations.of(owner)).saturating_sub(ours);
+            let ours = own + state.unclaimed.as_ref().map_or(0, |(bytes, _)| *bytes);
+            let others = (used.bytes + service.pinning.reservations.of(owner)).saturating_sub(ours);
             // Only the sum decides. The refusal of a change that grows names the growth.
             let before = if size > ours { ours } else { 0 };
             quota.check_bytes(others + before, size - before)?;
@@ -126,7 +128,7 @@ impl Change {
         durability: Durability,
     ) -> Result<(), ApiError> {
         let Self { files, system, staged, tenant, .. } = self;
-        let (old, naming) = (system.root(), &files.naming);
+        let (old, service) = (system.root(), &files.claims);
         let is_new = old.as_ref().map_or_else(|| !is_empty_root(&cid), |old| old.cid != cid);
         if size > MAX_SIZE {
             return Err(impossible("it would be larger than 4 PiB"));
@@ -150,12 +152,12 @@ impl Change {
         };
         files.store(system, &**staged, Some(root), durability).await?;
         if let Some(wish) = &self.wish {
-            naming.pinning.audit.record_files(wish, &cid);
+            service.pinning.audit.record_files(wish, &cid);
         }
         let mut state = system.state.lock();
         state.unclaimed = Some((
             unclaimed,
-            naming.pinning.reservations.hold(&naming.pinset, system.owner.clone(), unclaimed),
+            service.pinning.reservations.hold(&service.pinset, system.owner.clone(), unclaimed),
         ));
         state.is_written = true;
         state.progress.on_change();

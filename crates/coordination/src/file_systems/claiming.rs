@@ -4,19 +4,15 @@ use super::{
     FileSystems,
     system::{Root, System},
 };
-use crate::naming::{ClaimId, Copies};
+use crate::claims::Copies;
 use cluster_core::{
     Pin, PinKey,
-    claims::{Act, Label, Owner},
-    naming::Name,
-    ports::{
-        cluster_api::ApiError,
-        consensus::{Operation, OperationKind},
-    },
-    tenant::Quota,
+    claims::{Admission, Claim, ClaimId, Source},
+    ports::{cluster_api::ApiError, consensus::Precondition},
+    tables::Tenants,
 };
 use cluster_files::is_empty_root;
-use cluster_runtime::{now, round};
+use cluster_runtime::round;
 use futures_util::{FutureExt, StreamExt, stream};
 use std::{sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep};
@@ -33,7 +29,7 @@ impl FileSystems {
             let Ok(systems) = self.local.by_owner().await else { continue };
             let mut due = Vec::from_iter(systems.lock().values().cloned());
             due.retain(|system| system.state.lock().progress.next_look <= Some(Instant::now()));
-            if self.naming.pinset.is_readable() {
+            if self.claims.pinset.is_readable() {
                 round(stream::iter(due).for_each_concurrent(AT_ONCE, |system| self.look_at(system).boxed()))
                     .await;
             }
@@ -50,19 +46,14 @@ impl FileSystems {
         progress.on_look(is_settled, problem);
     }
 
-    /// Returns what [`Naming`](crate::Naming) needs to know of a file system.
-    pub(super) fn as_name(&self, owner: &Owner) -> Name {
-        Name::new(owner.clone(), Label::of_files(&self.naming.roster.local), None, now())
-    }
-
     /// Takes the next step. Returns what holds up the copies.
     async fn tend(&self, system: &Arc<System>) -> Result<Option<String>, ApiError> {
-        self.clear_if_left(system).await?;
-        let (Some(root), name) = (system.root(), self.as_name(&system.owner)) else { return Ok(None) };
-        let is_empty = is_empty_root(&root.cid);
+        self.follow_owner(system).await?;
+        let (Some(root), owner) = (system.root(), &system.owner) else { return Ok(None) };
+        let (is_empty, factors) = (is_empty_root(&root.cid), self.claims.factors(owner, Default::default()));
         let mut kept = Vec::new();
         for id in root.claims.iter().filter(|_| !is_empty) {
-            if self.naming.stored_claim(&name, *id).await?.is_some() {
+            if self.claims.get(owner, *id).await?.is_some() {
                 kept.push(*id);
             }
         }
@@ -81,12 +72,12 @@ impl FileSystems {
             is_empty || (kept == [root.id()] && system.state.lock().progress.settled == Some(root.changed));
         let (mut is_copying, mut problem, unchecked) = (false, None, if is_settled { 0 } else { kept.len() });
         for place in (0..unchecked).rev() {
-            match self.naming.copies(&name, kept[place]).await? {
+            match self.claims.copies(owner, kept[place]).await? {
                 // One copy may be the minimum. But an absent peer has the last root, and would drop it.
                 Copies::Enough { more_are_coming: false, copies: 1 }
-                    if place > 0 && self.wants_a_second_copy(&name).await =>
+                    if place > 0 && self.wants_a_second_copy(factors.max).await =>
                 {
-                    self.naming.replace_silent_holders(kept[place].0, 2, &[]).await;
+                    self.claims.ensure_holders(kept[place].0, 2, &[]).await?;
                     problem = Some("only one of the peers that are to hold them runs".to_owned());
                 }
                 Copies::Enough { more_are_coming: false, .. } => {
@@ -96,7 +87,14 @@ impl FileSystems {
                 }
                 // The operator has taken this root down.
                 Copies::Refused(_) => is_settled |= kept[place] == root.id(),
-                Copies::Stuck(cause) => problem = problem.or(Some(cause)),
+                Copies::Stuck(cause) => {
+                    problem = problem.or(Some(cause));
+                    self.claims.ensure_holders(kept[place].0, factors.needed(), &[]).await?;
+                    if self.is_as_safe_as(kept[place], &kept[..place]).await? {
+                        kept.drain(..place);
+                        break;
+                    }
+                }
                 _ => is_copying = true,
             }
         }
@@ -114,21 +112,30 @@ impl FileSystems {
                 state.unclaimed = None;
             }
         } else if system.state.lock().progress.may_claim(is_copying) {
-            self.claim(system, &name).await?;
+            self.claim(system).await?;
         }
         Ok(problem)
     }
 
-    async fn wants_a_second_copy(&self, name: &Name) -> bool {
-        self.naming.pin_options(name).is_ok_and(|options| options.replication.max != 1)
-            && !self.naming.roster.is_departing()
-            && !self.naming.contact.writers().await.is_empty()
+    /// With too few peers, no root gets its minimum. One still outdates those that have no more holders than it has copies.
+    async fn is_as_safe_as(&self, (cid, _): ClaimId, earlier: &[ClaimId]) -> Result<bool, ApiError> {
+        let copies = self.claims.complete_holders(&cid).await?.len();
+        let pins = self
+            .claims
+            .pinset
+            .pins_of(earlier.iter().map(|(cid, _)| PinKey::from_cid(cid)).collect())
+            .await?;
+        Ok(copies > 0 && pins.iter().all(|(pin, _)| (1..=copies).contains(&pin.allocations.len())))
+    }
+
+    async fn wants_a_second_copy(&self, max_factor: i32) -> bool {
+        max_factor != 1 && !self.claims.roster.is_departing() && !self.contact.writers().await.is_empty()
     }
 
     async fn keep_only(&self, system: &Arc<System>, root: &Root, kept: Vec<ClaimId>) -> Result<(), ApiError> {
         let ended = Vec::from_iter(root.claims.iter().copied().filter(|id| !kept.contains(id)));
         for id in &ended {
-            self.release(&system.owner, *id).await?;
+            self.claims.end(&system.owner, *id).await?;
         }
         self.amend(system, |root| {
             root.iter_mut().for_each(|root| root.claims.retain(|id| !ended.contains(id)))
@@ -137,15 +144,13 @@ impl FileSystems {
         .map(drop)
     }
 
-    pub(super) async fn release(&self, owner: &Owner, id: ClaimId) -> Result<(), ApiError> {
-        if self.naming.stored_claim(&self.as_name(owner), id).await?.is_some() {
-            let end = Act::End { owner: owner.clone(), request: Some(id.1) };
-            self.naming.pinning.act_on(PinKey::from_cid(&id.0), end).boxed().await?;
+    async fn claim(&self, system: &Arc<System>) -> Result<(), ApiError> {
+        let (claims, owner) = (&self.claims, &system.owner);
+        let is_orphan = !owner.is_operator() && !claims.roster.rows().has::<Tenants>(owner);
+        if is_orphan && !*self.contact.in_touch().borrow() {
+            // The tenant's row may be on its way.
+            return Ok(());
         }
-        Ok(())
-    }
-
-    async fn claim(&self, system: &Arc<System>, name: &Name) -> Result<(), ApiError> {
         // Noted first, so that a crash leaves no claim that nobody ends. This also flushes the root.
         let note = |root: &mut Root| {
             let id = root.id();
@@ -155,24 +160,20 @@ impl FileSystems {
         let Some(root) = self.amend(system, |root| root.iter_mut().for_each(note)).await? else {
             return Ok(());
         };
-        let (naming, options) = (&self.naming, self.naming.pin_options(name)?);
-        // This peer has all blocks, and the holders so far have most.
-        let before = naming.pinset.pin_of(PinKey::from_cid(&root.claims[0].0)).await?;
-        let mut allocations = before.map_or_else(|| vec![naming.roster.local], |(pin, _)| pin.allocations);
-        let usable = naming.pinning.candidates(&[], &[]);
-        allocations.retain(|peer| usable.contains(peer) && !options.replication.is_everywhere());
-        let act = Act::Make {
-            owner: name.owner.clone(),
-            request: Some(root.changed.0),
-            size: Some(root.size),
-            // The change was checked, and is acknowledged.
-            quota: Quota::default(),
-            label: Some(name.label.clone()),
-        };
-        let pin = Pin { options, allocations, ..Pin::new(root.cid) };
-        let operation =
-            Operation { claim: Some(act.into()), ..Operation::new(OperationKind::Pin(pin.into())) };
-        naming.pinning.submit(operation).boxed().await?;
+        // The holders so far have most blocks. This peer has all, so it needs no room for them.
+        let mut pin =
+            Pin { allocations: claims.holders_for_successor(&root.claims[0].0).await?, ..Pin::new(root.cid) };
+        let (local, source) = (claims.roster.local, Source::Mfs(claims.roster.local));
+        if pin.allocations.is_empty() && claims.roster.may_hold()(&local) && !claims.roster.is_departing() {
+            pin.allocations.push(local);
+        }
+        pin.options.name = source.to_string();
+        let claim =
+            Claim { request: root.changed.0, size: Some(root.size), source, ..claims.draft(owner, pin) };
+        claims.put(claim, Admission::Admitted, Precondition::None).boxed().await?;
+        if is_orphan {
+            tracing::warn!(target: "cluster", owner = owner.full_id(), cid = %root.cid, "keeping the MFS of an unknown tenant: see `cluster-ctl tenant ls --orphans`");
+        }
         system.state.lock().progress.claimed = Some(Instant::now());
         Ok(())
     }

@@ -4,16 +4,13 @@ use super::{
     FileSystems,
     system::{Root, System},
 };
-use cluster_core::{
-    Cid, PinKey,
-    ports::{cluster_api::ApiError, files_api::ClaimedRoot},
-};
+use cluster_core::ports::{cluster_api::ApiError, files_api::ClaimedRoot};
 use cluster_runtime::round;
 use cluster_unixfs::cid_format::lengthen;
 use std::{sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep};
 
-/// A search reads the claims of all names, so the pause grows with its length.
+/// A search reads the claims of all MFS roots, so the pause grows with its length.
 const SEARCH_EVERY: Duration = Duration::from_secs(1);
 const PAUSE_FACTOR: u32 = 50;
 
@@ -27,7 +24,7 @@ impl FileSystems {
                 continue;
             };
             let began = Instant::now();
-            let all = round(self.claimed(None, Some(self.naming.roster.local))).await.unwrap_or_default();
+            let all = round(self.claimed(None, Some(self.claims.roster.local))).await.unwrap_or_default();
             pause = SEARCH_EVERY + (began.elapsed() * PAUSE_FACTOR).min(Duration::from_secs(30));
             for claimed in all.chunk_by(|one, next| one.owner == next.owner) {
                 let Some(system) = systems.lock().get(&claimed[0].owner).cloned() else { continue };
@@ -38,7 +35,7 @@ impl FileSystems {
     }
 
     pub(super) async fn recover(&self, system: &Arc<System>) -> Result<(), ApiError> {
-        let claimed = self.claimed(Some(system.owner.clone()), Some(self.naming.roster.local)).await?;
+        let claimed = self.claimed(Some(system.owner.clone()), Some(self.claims.roster.local)).await?;
         Box::pin(self.recover_from(system, &claimed)).await?;
         system.state.lock().has_searched = true;
         Ok(())
@@ -55,15 +52,15 @@ impl FileSystems {
             // The newest may have been lost with the node. But a root that cannot be read yet is better than an empty one.
             // If only the index was lost, the blocks are here before their pins are.
             let is_usable = (known.is_none()
-                && (place == 0 || self.naming.ipfs.has_block(lengthen(&later.cid)).await?))
-                || self.has_a_copy(&later.cid).await?;
+                && (place == 0 || self.local.ipfs.has_block(lengthen(&later.cid)).await?))
+                || !self.claims.complete_holders(&later.cid).await?.is_empty();
             if is_usable && self.is_left_over(system, later).await? {
                 let ClaimedRoot { cid, size, changed, .. } = *later;
                 let found = Root {
                     cid,
                     size,
                     changed,
-                    owner_since: self.tenant(owner)?.created,
+                    owner_since: self.claims.settings(owner).created,
                     claims: vec![(cid, changed.0)],
                 };
                 let take = |root: &mut Option<Root>| {
@@ -90,13 +87,6 @@ impl FileSystems {
         // In this order, because a claim is noted until it has ended.
         let id = (other.cid, other.changed.0);
         Ok(system.root().is_none_or(|root| !root.claims.contains(&id))
-            && self.naming.stored_claim(&self.as_name(&system.owner), id).await?.is_some())
-    }
-
-    async fn has_a_copy(&self, cid: &Cid) -> Result<bool, ApiError> {
-        let key = PinKey::from_cid(cid);
-        let Some((pin, _)) = self.naming.pinset.pin_of(key.clone()).await? else { return Ok(false) };
-        let holders = self.naming.roster.running_holders(&pin);
-        Ok(!self.naming.pinning.copies.complete_among(&holders, &key).await.is_empty())
+            && self.claims.get(&system.owner, id).await?.is_some())
     }
 }

@@ -1,10 +1,10 @@
 //! One owner's file system on this peer, and what is stored of it.
 
 use super::{FileSystems, impossible, progress::Progress};
-use crate::naming::ClaimId;
+
 use cluster_core::{
     Cid, UnixMillis,
-    claims::Owner,
+    claims::{ClaimId, Owner},
     pinset::{RowReader, RowWriter},
     ports::{
         cluster_api::ApiError,
@@ -12,7 +12,6 @@ use cluster_core::{
         kept_roots::{KeptRoot, StagedRoot},
         tenant_api::Reservation,
     },
-    tables::Tenants,
 };
 use parking_lot::Mutex;
 use std::{
@@ -30,7 +29,7 @@ pub(super) struct Root {
     pub(super) size: u64,
     /// It grows with each change, and numbers the claim on this root.
     pub(super) changed: UnixMillis,
-    /// When the tenant was made. A later one with the same name does not inherit.
+    /// When the tenant was made. See [`Tenant::data_since`](cluster_core::tenant::Tenant).
     pub(super) owner_since: UnixMillis,
     /// The claims on this root and on those that led to it, oldest first. No others are ended by themselves.
     pub(super) claims: Vec<ClaimId>,
@@ -133,7 +132,7 @@ impl FileSystems {
                 ));
             }
         }
-        staged.set(system.owner.to_string(), root.as_ref().map(Root::encode), durability).await?;
+        staged.set(system.owner.as_str().to_owned(), root.as_ref().map(Root::encode), durability).await?;
         let mut state = system.state.lock();
         (state.root, state.is_unsure) = (root, durability == Durability::Lazy);
         Ok(())
@@ -155,14 +154,23 @@ impl FileSystems {
         stored.await.map_err(impossible)?
     }
 
-    /// Drops the root of a removed tenant. Its claims end with all its others.
-    pub(super) async fn clear_if_left(&self, system: &Arc<System>) -> Result<(), ApiError> {
-        let Some(tenant) = self.naming.roster.rows().get::<Tenants>(&system.owner) else { return Ok(()) };
-        let is_left = |root: &Root| (tenant.created, tenant.removed.is_some()) > (root.owner_since, false);
-        if system.root().as_ref().is_some_and(is_left) {
-            self.amend(system, |root| _ = root.take_if(|root| is_left(root))).await?;
-            system.state.lock().unclaimed = None;
+    /// Drops the root once its tenant is recorded as removed. If 0.4.0 has given the ID again, the root becomes an orphan.
+    pub(super) async fn follow_owner(&self, system: &Arc<System>) -> Result<(), ApiError> {
+        let tenant = self.claims.settings(&system.owner);
+        let is_older = |root: &Root| root.owner_since < tenant.data_since;
+        let is_removed = |root: &Root| {
+            tenant.removed.is_some() && (tenant.data_since.0 == 0 || root.owner_since == tenant.created)
+        };
+        let Some(old) = system.root().filter(|root| is_older(root) || is_removed(root)) else {
+            return Ok(());
+        };
+        if is_older(&old) {
+            let orphan = self.system(system.owner.name().with_number(old.owner_since.0.max(1))).await?;
+            self.amend(&orphan, |root| _ = root.get_or_insert(Root { claims: Vec::new(), ..old.clone() }))
+                .await?;
         }
+        self.amend(system, |root| _ = root.take_if(|root| root.owner_since == old.owner_since)).await?;
+        system.state.lock().unclaimed = None;
         Ok(())
     }
 }

@@ -4,10 +4,10 @@ use super::{FileSystems, impossible};
 use crate::any_block::read_block;
 use cluster_core::{
     Cid, PeerId, UnixMillis,
-    claims::{Claim, Owner, read},
+    claims::{self, Claim, Owner, read},
     ports::{
         cluster_api::ApiError,
-        datastore::{Durability, MAX_PAGE},
+        datastore::Durability,
         files_api::{ClaimedRoot, FilesSource},
     },
 };
@@ -15,7 +15,7 @@ use cluster_files::{Dag, FilesError, Source, Tree};
 use cluster_unixfs::cid_format::lengthen;
 
 fn root_of(claim: Claim) -> Option<ClaimedRoot> {
-    let peer = claim.label.as_ref().filter(|_| claim.is_live())?.peer_of_files()?;
+    let claims::Source::Mfs(peer) = claim.source else { return None };
     Some(ClaimedRoot {
         peer,
         owner: claim.owner,
@@ -37,28 +37,24 @@ impl FileSystems {
         owner: Option<Owner>,
         peer: Option<PeerId>,
     ) -> Result<Vec<ClaimedRoot>, ApiError> {
-        let is_meant = move |root: &ClaimedRoot| {
-            owner.as_ref().is_none_or(|owner| *owner == root.owner)
-                && peer.is_none_or(|peer| peer == root.peer)
-        };
-        let roots = self.naming.pinset.read(move |store| {
-            let (view, mut cursor, mut roots) = (store.snapshot()?, read::of_names(), Vec::new());
-            while !cursor.is_done() {
-                roots.extend(
-                    read::next_of_names(&*view, &mut cursor, MAX_PAGE)?
-                        .into_iter()
-                        .filter_map(root_of)
-                        .filter(&is_meant),
-                );
-            }
-            roots.sort_by_key(|root| (root.owner.clone(), root.peer, root.changed));
-            Ok(roots)
-        });
-        roots.await
+        let claims = self
+            .claims
+            .pinset
+            .read(move |store| Ok(read::of_mfs(&*store.snapshot()?, owner.as_ref())?))
+            .await?;
+        let mut roots = Vec::from_iter(claims.into_iter().filter_map(root_of));
+        roots.retain(|root| peer.is_none_or(|peer| peer == root.peer));
+        roots.sort_by_key(|root| (root.owner.clone(), root.peer, root.changed));
+        Ok(roots)
     }
 
     pub(super) async fn take_over(&self, owner: Owner, source: FilesSource) -> Result<Cid, ApiError> {
-        self.naming.tables.get_all_rows().await;
+        if let FilesSource::Peer(peer) = source
+            && self.claims.tables.sync_rows().await.is_err()
+        {
+            // Otherwise this might take an old root, and `files rm` would then unpin the newest.
+            self.claims.tables.sync_rows_except(peer).await?;
+        }
         let roots = self.claimed(Some(owner.clone()), None).await?;
         let (cid, earlier, since) = match source {
             FilesSource::Root(cid) => (cid, None, None),
@@ -68,12 +64,9 @@ impl FileSystems {
                 (its.next_back().ok_or_else(|| has_none(peer))?, its.next_back(), None)
             }
         };
-        let paid = roots
-            .iter()
-            .find(|root| root.cid == cid && root.peer != self.naming.roster.local)
-            .map_or(0, |root| root.size);
+        let is_admitted = roots.iter().any(|root| root.cid == cid);
         let is_charged = !owner.is_operator();
-        let mut dag = Dag::new(self.blocks(), Some(self.begin_change(owner, None, paid).await?));
+        let mut dag = Dag::new(self.blocks(), Some(self.begin_change(owner, None, is_admitted).await?));
         let taken = Box::pin(async move {
             let folder = dag.fetch(&lengthen(&cid), is_charged).await?;
             let mut tree = Tree::lock(dag).await?;
@@ -90,7 +83,7 @@ impl FileSystems {
     }
 
     fn blocks(&self) -> Source {
-        let places = (self.naming.ipfs.clone(), self.naming.others.clone());
+        let places = (self.local.ipfs.clone(), self.others.clone());
         Box::new(move |cid| {
             let (ipfs, others) = places.clone();
             Box::pin(async move {
@@ -100,24 +93,24 @@ impl FileSystems {
     }
 
     pub(super) async fn end_claims(&self, owner: Owner, peer: PeerId) -> Result<(), ApiError> {
-        self.naming.tables.get_all_rows().await;
+        self.claims.tables.sync_rows_except(peer).await?;
         let mut roots = self.claimed(Some(owner.clone()), Some(peer)).await?;
         if roots.is_empty() {
             return Err(has_none(peer));
         }
-        if peer == self.naming.roster.local && self.local.node().is_ok() {
+        if peer == self.claims.roster.local && self.local.node().is_ok() {
             let system = self.open(owner.clone()).await?;
             // A root that is lost can be neither read nor emptied.
             if let Some(root) = system.root()
                 && let Err(ApiError::NotFound(_)) =
-                    read_block(&*self.naming.ipfs, &*self.naming.others, lengthen(&root.cid)).await
+                    read_block(&*self.local.ipfs, &*self.others, lengthen(&root.cid)).await
             {
-                self.release(&owner, root.id()).await?;
+                self.claims.end(&owner, root.id()).await?;
                 return self.amend(&system, |now| _ = now.take_if(|now| now.cid == root.cid)).await.map(drop);
             }
             let in_use = system.root().map(|root| root.claims).unwrap_or_default();
             roots.retain(|root| !in_use.contains(&(root.cid, root.changed.0)));
-        } else if self.naming.roster.connected().contains(&peer) {
+        } else if self.claims.roster.connected().contains(&peer) {
             roots.clear();
         }
         if roots.is_empty() {
@@ -126,7 +119,7 @@ impl FileSystems {
             return Err(ApiError::Impossible { what: "remove the file system", cause });
         }
         for root in roots {
-            self.release(&owner, (root.cid, root.changed.0)).await?;
+            self.claims.end(&owner, (root.cid, root.changed.0)).await?;
         }
         Ok(())
     }

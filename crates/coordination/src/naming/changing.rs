@@ -39,7 +39,7 @@ impl Naming {
         if self.roster.is_departing() {
             return impossible("change the name", "this peer is leaving the cluster; ask another peer");
         }
-        self.tables.get_all_rows().await;
+        self.tables.prefetch_rows().await;
         Ok(())
     }
 
@@ -113,6 +113,7 @@ impl Naming {
             given_or(pin.replication.min, new.replication.0),
             given_or(pin.replication.max, new.replication.1),
         );
+        self.claims.check_options(&name.owner, &pin)?;
         if !pin.name.is_empty() {
             new.pin_name = pin.name;
         }

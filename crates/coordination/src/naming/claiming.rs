@@ -4,129 +4,78 @@
 use std::time::Duration;
 
 use cluster_core::{
-    Cid, PeerId, Pin, PinKey, PinOptions, ReplicationFactors, TrackerStatus,
-    allocation::allocate,
-    claims::{self, Act, Claim, Owner},
+    PeerId, Pin, PinKey, PinOptions, ReplicationFactors,
+    claims::{self, Action, Admission, Claim, Owner, Source},
     naming::{Name, read},
     ports::{
-        cluster_api::{ApiError, Scope},
-        consensus::{Operation, OperationKind, Precondition, Rejection, SubmitError},
+        cluster_api::ApiError,
+        consensus::{Precondition, Rejection, SubmitError},
         datastore::Snapshot,
     },
-    tables::Tenants,
     tenant::Quota,
 };
 use cluster_runtime::now;
 
 use super::{Naming, PAGE};
-
-/// A CID, and the request of a claim on it.
-pub(crate) type ClaimId = (Cid, u64);
-
-/// How far the holders are with a version.
-pub(crate) enum Copies {
-    /// It has its minimum.
-    Enough {
-        more_are_coming: bool,
-        copies: usize,
-    },
-    Coming,
-    /// Too few holders are at work, for this reason.
-    Stuck(String),
-    /// The cluster has ended the claim, for this reason.
-    Refused(String),
-}
+pub(super) use crate::claims::Copies;
+pub(super) use cluster_core::claims::ClaimId;
 
 impl Naming {
+    /// Returns the options of a new version's pin.
     pub(crate) fn pin_options(
         &self,
         Name { owner, label, settings, .. }: &Name,
     ) -> Result<PinOptions, ApiError> {
-        let mut options = PinOptions {
-            replication: ReplicationFactors { min: settings.replication.0, max: settings.replication.1 },
-            name: if settings.pin_name.is_empty() { label.to_string() } else { settings.pin_name.clone() },
-            metadata: settings.metadata.clone(),
-            ..PinOptions::default()
-        };
-        match owner.is_operator() {
-            true => options.replication = self.pinning.factors(&options),
-            false => self.pinning.limit_options(&self.roster.tenant(owner)?, &mut options)?,
-        }
-        options.replication.policy().map_err(|error| SubmitError::Rejected(Rejection::from(error)))?;
-        Ok(options)
+        let replication = self
+            .claims
+            .factors(owner, ReplicationFactors { min: settings.replication.0, max: settings.replication.1 });
+        replication.policy().map_err(|error| SubmitError::Rejected(Rejection::from(error)))?;
+        let name = if settings.pin_name.is_empty() { label.to_string() } else { settings.pin_name.clone() };
+        Ok(PinOptions { replication, name, metadata: settings.metadata.clone(), ..PinOptions::default() })
     }
 
-    fn quota(&self, name: &Name) -> Quota {
-        self.roster.rows().get::<Tenants>(&name.owner).unwrap_or_default().quota
-    }
-
-    /// Makes a claim, or makes it young again. Unless `holders` are given, those of the current version are preferred,
-    /// because they have most of the blocks.
+    /// Makes a claim, or renews its time. Unless `holders` are given, those of the current version are preferred.
     pub(super) async fn claim(
         &self,
         name: &Name,
-        (cid, request): ClaimId,
+        id @ (cid, request): ClaimId,
         mut holders: Vec<PeerId>,
     ) -> Result<Pin, ApiError> {
         if let Some(current) = name.current().filter(|_| holders.is_empty()) {
-            holders = self
-                .pinset
-                .pin_of(PinKey::from_cid(&current.cid))
-                .await?
-                .map(|(pin, _)| pin.allocations)
-                .unwrap_or_default();
-            let usable = self.pinning.candidates(&[], &[]);
-            holders.retain(|peer| usable.contains(peer));
+            holders = self.claims.holders_for_successor(&current.cid).await?;
         }
-        let options = self.pin_options(name)?;
-        holders.retain(|_| !options.replication.is_everywhere());
-        let mut quota = self.quota(name);
-        // What is kept already needs no room.
-        if name.versions.iter().any(|(version, is_withdrawn)| version.cid == cid && !is_withdrawn) {
-            quota = Quota { max_bytes: None, max_pins: quota.max_pins.map(|most| most.saturating_add(1)) };
-        }
-        let act = Act::Make {
-            owner: name.owner.clone(),
-            request: Some(request),
-            size: None,
-            quota,
-            label: Some(name.label.clone()),
+        let pin = Pin { options: self.pin_options(name)?, allocations: holders, ..Pin::new(cid) };
+        let mut claim = Claim {
+            request,
+            source: Source::of_name(name.label.clone()),
+            ..self.claims.draft(&name.owner, pin)
         };
-        let pin = Pin { options, allocations: holders, ..Pin::new(cid) };
-        let operation =
-            Operation { claim: Some(act.into()), ..Operation::new(OperationKind::Pin(pin.into())) };
-        Ok(Box::pin(self.pinning.submit(operation)).await?.0)
+        let mut quota = self.claims.settings(&name.owner).quota;
+        // What is kept already needs no room.
+        let is_kept = name.versions.iter().any(|(version, is_withdrawn)| version.cid == cid && !is_withdrawn);
+        if is_kept {
+            quota = Quota { max_bytes: None, max_pins: quota.max_pins.map(|most| most.saturating_add(1)) };
+            let earlier = self.pinset.claims_on(claim.pin.key(), Some(name.owner.clone())).await?;
+            claim.size = earlier.iter().filter(|it| it.source.label().is_some()).find_map(|it| it.size);
+        }
+        let admission = if is_kept && name.claims().contains(&id) {
+            Admission::Admitted
+        } else {
+            Admission::Check(quota)
+        };
+        self.claims.put(claim, admission, Precondition::None).await
     }
 
     /// Ends a claim. If that fails, [`Naming::end_stray_claims`] does it later.
-    pub(super) async fn release(&self, owner: &Owner, (cid, request): ClaimId) {
-        let end = Act::End { owner: owner.clone(), request: Some(request) };
-        _ = Box::pin(self.pinning.act_on(PinKey::from_cid(&cid), end)).await;
-    }
-
-    /// A claim leaves the holders of a known CID as they are, even if fewer run than its minimum, or than `least`. `wanted` peers come first.
-    pub(crate) async fn replace_silent_holders(&self, cid: Cid, least: i32, wanted: &[PeerId]) -> Option<()> {
-        let ((pin, etag), heard) =
-            (self.pinset.pin_of(PinKey::from_cid(&cid)).await.ok()??, self.roster.heard());
-        let mut usable = pin.allocations.clone();
-        usable.extend(self.pinning.candidates(wanted, &pin.allocations));
-        usable.retain(|peer| heard.contains(peer));
-        let factors = pin.options.replication.at_least(ReplicationFactors { min: least, max: 0 });
-        let allocations = allocate(factors.policy().ok()?, &pin.allocations, &usable).ok()?;
-        allocations
-            .iter()
-            .any(|peer| !pin.allocations.contains(peer) && pin.named.is_empty())
-            .then_some(())?;
-        Box::pin(self.pinning.repair(Pin { allocations, ..pin }, etag)).await.ok()
+    pub(super) async fn release(&self, owner: &Owner, id: ClaimId) {
+        _ = self.claims.end(owner, id).await;
     }
 
     /// Ends the claims of `owner` on a CID whose publications have not come to an end. Returns the pin of one.
     pub(crate) async fn cancel(&self, owner: Owner, key: PinKey) -> Result<Option<Pin>, ApiError> {
-        self.tables.get_all_rows().await;
+        self.tables.sync_rows().await?;
         let mut own = self.pinset.claims_on(key, Some(owner)).await?;
-        own.retain(|claim| {
-            claim.is_listed() && claim.label.as_ref().is_some_and(|label| label.peer_of_files().is_none())
-        });
+        own.retain(|claim| claim.is_listed() && claim.source.label().is_some());
         let (count, mut strays) = (own.len(), self.strays(own).await?);
         for claim in &strays {
             self.release(&claim.owner, (claim.pin.cid, claim.request)).await;
@@ -134,49 +83,12 @@ impl Naming {
         Ok(strays.pop().filter(|_| strays.len() + 1 == count).map(|claim| claim.pin))
     }
 
-    pub(crate) async fn stored_claim(
-        &self,
-        name: &Name,
-        (cid, request): ClaimId,
-    ) -> Result<Option<Claim>, ApiError> {
-        let own = self.pinset.claims_on(PinKey::from_cid(&cid), Some(name.owner.clone())).await?;
-        Ok(own.into_iter().find(|claim| claim.request == request && claim.is_listed()))
+    pub(crate) async fn stored_claim(&self, name: &Name, id: ClaimId) -> Result<Option<Claim>, ApiError> {
+        self.claims.get(&name.owner, id).await
     }
 
     pub(crate) async fn copies(&self, name: &Name, id: ClaimId) -> Result<Copies, ApiError> {
-        let Some(claim) = self.stored_claim(name, id).await? else {
-            return Ok(Copies::Stuck("its pin is gone".to_owned()));
-        };
-        if let Some(cause) = claim.failure() {
-            return Ok(Copies::Refused(cause.to_owned()));
-        }
-        let (key, needed) = (claim.pin.key(), claim.pin.options.replication.needed());
-        let status = Box::pin(self.status.status(key.clone(), Scope::Cluster)).await?;
-        let (mut pinned, mut working, mut cause) = (Vec::new(), 0, "too few of its holders run".to_owned());
-        // Anybody may follow a pin that is on every peer. Only the word of a peer that was chosen, or is trusted, counts.
-        let counts = |peer: &PeerId| {
-            status.pin.allocations.contains(peer)
-                || (status.pin.is_everywhere() && self.roster.may_confirm(peer))
-        };
-        for holder in status.peers.iter().filter(|holder| counts(&holder.peer)) {
-            match holder.status {
-                TrackerStatus::Pinned => pinned.push(holder.peer),
-                _ if !holder.error.is_empty() => {
-                    cause = format!("{}: {}", self.roster.name_of(&holder.peer), holder.error)
-                }
-                _ => working += 1,
-            }
-        }
-        let complete = self.pinning.copies.complete_among(&pinned, &key).await.len();
-        // Until its size is known, the claim can still fail.
-        let is_charged = claim.size.is_some() || self.quota(name).max_bytes.is_none();
-        Ok(match complete {
-            _ if complete >= needed && is_charged => {
-                Copies::Enough { more_are_coming: working > 0, copies: complete }
-            }
-            _ if complete + working >= needed => Copies::Coming,
-            _ => Copies::Stuck(format!("it has {complete} of {needed} copies ({cause})")),
-        })
+        self.claims.copies(&name.owner, id).await
     }
 
     /// For how long a claim may be without a version. A publication that waits longer makes its claim young again.
@@ -196,22 +108,19 @@ impl Naming {
                 })
                 .await?;
             count += page.len();
-            // Those of a file system outlive its peer.
-            page.retain(|claim| claim.label.as_ref().is_none_or(|label| label.peer_of_files().is_none()));
+
             page.retain(|claim| claim.pin.timestamp.is_none_or(|made| now().since(made.millis()) > age));
             let suspects = self.strays(page).await?;
             // A claim can arrive before its version.
-            if suspects.is_empty() || !self.contact.has_heard_all().await || !self.tables.get_all_rows().await
+            if suspects.is_empty()
+                || !self.contact.has_heard_all().await
+                || self.tables.sync_rows().await.is_err()
             {
                 continue;
             }
             for claim in self.strays(suspects).await? {
-                let operation = Operation {
-                    precondition: Precondition::IfMatch(claim.etag()),
-                    claim: Some(Act::End { owner: claim.owner, request: Some(claim.request) }.into()),
-                    ..Operation::new(OperationKind::Unpin(claim.pin.key()))
-                };
-                self.pinning.submit(operation).await?;
+                let end = Action::End { owner: claim.owner.clone(), request: Some(claim.request) };
+                self.claims.apply(claim.pin.key(), end, Precondition::IfMatch(claim.etag())).await?;
             }
         }
         Ok(count)
@@ -222,8 +131,8 @@ impl Naming {
             let (view, mut strays) = (store.snapshot()?, Vec::new());
             for claim in claims {
                 let names = claim
-                    .label
-                    .as_ref()
+                    .source
+                    .label()
                     .map(|label| read::labelled(&*view, &claim.owner, label))
                     .transpose()?;
                 let is_needed = names
@@ -251,7 +160,7 @@ impl Naming {
                     self.change(name, &withdraw).await?;
                 }
                 None => {
-                    self.tables.get_all_rows().await;
+                    self.tables.sync_rows().await?;
                     let is_kept = self
                         .reread(name)
                         .await?

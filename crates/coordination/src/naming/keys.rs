@@ -1,12 +1,11 @@
 //! Makes a name without a version, and gives a name another label.
 
 use cluster_core::{
-    PinKey,
-    claims::{Act, Claim, Label},
+    claims::{Admission, Claim, Label, Source},
     naming::{Life, Name, Secret},
     ports::{
         cluster_api::ApiError,
-        consensus::{Operation, OperationKind, Precondition},
+        consensus::Precondition,
         name_api::{NameRef, NameReport},
     },
     tables::{Names, Write},
@@ -73,28 +72,15 @@ impl Naming {
         self.report(new, None).await
     }
 
-    async fn relabel(&self, name: &Name, (cid, request): ClaimId) -> Result<(), ApiError> {
-        let own = self.pinset.claims_on(PinKey::from_cid(&cid), Some(name.owner.clone())).await?;
-        let Some(claim) = own.into_iter().find(|claim| claim.request == request && claim.is_live()) else {
+    async fn relabel(&self, name: &Name, id: ClaimId) -> Result<(), ApiError> {
+        let Some(mut claim) = self.claims.get(&name.owner, id).await?.filter(Claim::is_live) else {
             return Ok(());
         };
         let precondition = Precondition::IfMatch(claim.etag());
-        let Claim { owner, mut pin, size, label, .. } = claim;
-        if label.is_some_and(|old| old.as_str() == pin.options.name) {
-            pin.options.name = name.label.to_string();
+        if claim.source.to_string() == claim.pin.options.name {
+            claim.pin.options.name = name.label.to_string();
         }
-        let act = Act::Make {
-            owner,
-            request: Some(request),
-            size,
-            quota: Default::default(),
-            label: Some(name.label.clone()),
-        };
-        let operation = Operation {
-            precondition,
-            claim: Some(act.into()),
-            ..Operation::new(OperationKind::Pin(pin.into()))
-        };
-        Box::pin(self.pinning.submit(operation)).await.map(drop)
+        claim.source = Source::Name(name.label.clone());
+        self.claims.put(claim, Admission::Admitted, precondition).await.map(drop)
     }
 }

@@ -128,7 +128,7 @@ impl Naming {
         let Candidate { name, is_new, claim: claim @ (cid, request), holders, restores } = candidate;
         let pin = self.claim(&name, claim, holders.clone()).await?;
         // If this fails, waiting for the copies tells why.
-        _ = self.replace_silent_holders(cid, 1, &holders).await;
+        _ = self.claims.ensure_holders(cid, pin.options.replication.needed(), &holders).await;
         let on_the_network = async {
             let Some(key) = name.key.filter(|_| !is_new) else { return Ok(None) };
             let limit = if self.state.published.lock().contains(&key) { SHORT_LOOKUP } else { LOOKUP_LIMIT };
@@ -140,7 +140,7 @@ impl Naming {
         }
         let ((), newest) = ready?;
         // Another peer may have published meanwhile.
-        self.tables.get_all_rows().await;
+        self.tables.prefetch_rows().await;
         let kept_as = async { self.stored_claim(&name, (cid, name.current()?.claim)).await.ok()? }.await;
         let is_kept_alike = kept_as.is_some_and(|claim| claim.is_live() && claim.pin.options == pin.options);
         let add = |name: &mut Name| {

@@ -77,7 +77,7 @@ impl Naming {
     /// Fetches what the other peers know of these names, and then works on them.
     async fn tend(&self, names: Vec<Name>) {
         if !names.is_empty() {
-            self.tables.get_all_rows().await;
+            self.tables.prefetch_rows().await;
         }
         let tend = |name| async move {
             match self.reread(&name).await?.filter(Name::exists) {
@@ -152,7 +152,7 @@ impl Naming {
                     log_failure(self.mend_claims(&name).await);
                 // Another peer may have made a new tenant that is called the same.
                 } else if self.contact.has_heard_all().await
-                    && self.tables.get_all_rows().await
+                    && self.tables.sync_rows().await.is_ok()
                     && is_left(&name)
                 {
                     log_failure(self.remove_name(&name).await);

@@ -91,7 +91,7 @@ impl Operator {
         if let Some(row) =
             tenant.as_ref().and_then(|name| self.roster.rows().get::<Tenants>(&name.parse().ok()?))
         {
-            query.since = query.since.max(Some(row.created.0));
+            query.since = query.since.max(Some(row.data_since.0));
         }
         let (limit, question, roster) = (query.limit, &Question::Audit(query), &self.roster);
         // Trusted peers that are silent are asked too, so that the answer names them as missing.
@@ -111,6 +111,11 @@ impl Operator {
             };
             // 0.3.0 knows no tenants, and answers with all entries.
             entries.retain(|entry| tenant.as_ref().is_none_or(|tenant| *tenant == entry.tenant));
+            for entry in &mut entries {
+                if let Ok(owner) = entry.tenant.parse() {
+                    entry.tenant = crate::tenancy::label(&roster.rows(), &owner);
+                }
+            }
             let name = roster.last_ping(&peer).peername;
             trail.entries.extend(entries.into_iter().map(|entry| (entry, peer, name.clone())));
             trail.entries.sort_by_key(|(entry, ..)| Reverse(entry.time));

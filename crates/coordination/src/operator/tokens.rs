@@ -5,6 +5,7 @@ use crate::{Question, Tables};
 use cluster_core::{
     UnixMillis,
     access::{self, Caller, Grant, Rights, TOKEN_PREFIX},
+    capability::Capability,
     claims::Owner,
     ports::{
         cluster_api::ApiError,
@@ -33,7 +34,7 @@ const USES_LIMIT: Duration = Duration::from_secs(2);
 
 /// Returns the key of a token's row. No name has a slash.
 fn row_key(TokenName { tenant, name }: &TokenName) -> String {
-    tenant.as_ref().map_or_else(|| name.clone(), |tenant| format!("{tenant}/{name}"))
+    tenant.as_ref().map_or_else(|| name.clone(), |tenant| format!("{}/{name}", tenant.as_str()))
 }
 
 fn name_in(key: &str) -> &str {
@@ -53,6 +54,7 @@ pub(super) fn caller_of(tables: &Tables, uses: &Arc<TokenUses>, token: &str) -> 
         is_token: true,
         scopes: grant.scopes,
         tenant: grant.tenant,
+        acts_for: None,
         publishes: grant.publishes,
     })
 }
@@ -95,7 +97,9 @@ pub(super) async fn create(
     let grant =
         Grant { hash: access::hash(token.as_bytes()), scopes, created: now(), expires, tenant, publishes };
     let roster = &tables.roster;
-    let runs_0_3 = |peer: &cluster_core::PeerId| roster.is_writer(peer) && roster.tables_of(peer) == Some(0);
+    let runs_0_3 = |peer: &cluster_core::PeerId| {
+        roster.is_writer(peer) && roster.has(peer, Capability::TableSync) == Some(false)
+    };
     let write = |known: &Rows| {
         let impossible = |cause| Err(ApiError::Impossible { what: "create the token", cause });
         if let Some(tenant) = &grant.tenant {

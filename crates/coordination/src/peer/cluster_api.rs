@@ -5,7 +5,7 @@ use crate::own_pins::OwnPins;
 use cluster_core::{
     Cid, Pin, PinKey, PinKindFilter, StatusFilter,
     access::Caller,
-    claims::Owner,
+    claims::{Owner, exports},
     ports::{
         AddApi, BoxFuture, BoxStream, ClusterApi, NameApi, OperatorApi, TenantApi,
         add_api::{AddInputError, AddPiece, AddReport, AddWish},
@@ -71,7 +71,7 @@ impl ClusterApi for Peer {
     }
 
     fn pin(&self, wish: PinWish) -> BoxFuture<'_, Result<(Pin, Etag), ApiError>> {
-        Box::pin(self.pinning.pin(wish))
+        Box::pin(self.claims.pin(wish, Default::default()))
     }
 
     fn unpin(
@@ -82,12 +82,10 @@ impl ClusterApi for Peer {
         by: Caller,
     ) -> BoxFuture<'_, Result<Pin, ApiError>> {
         Box::pin(async move {
-            let tenant = by.tenant.clone();
-            match self.pinning.unpin(key.clone(), precondition, request_id, by).await {
-                Err(refusal @ ApiError::Submit(SubmitError::Rejected(Rejection::OfName(_)))) => {
-                    Box::pin(self.naming.cancel(tenant.unwrap_or_else(Owner::operator), key))
-                        .await?
-                        .ok_or(refusal)
+            let owner = by.owner();
+            match self.claims.unpin(key.clone(), precondition, request_id, by).await {
+                Err(refusal @ ApiError::Submit(SubmitError::Rejected(Rejection::KeptBy(_)))) => {
+                    Box::pin(self.naming.cancel(owner, key)).await?.ok_or(refusal)
                 }
                 outcome => outcome,
             }
@@ -107,6 +105,17 @@ impl ClusterApi for Peer {
 
     fn allocation(&self, key: PinKey) -> BoxFuture<'_, Result<(Pin, Etag), ApiError>> {
         Box::pin(async move { self.pinset.pin_of(key).await?.ok_or(ApiError::NotPinned) })
+    }
+
+    fn own_pin(&self, key: PinKey) -> BoxFuture<'_, Result<(Pin, Etag), ApiError>> {
+        Box::pin(async move { self.claims.own_pin(Owner::Operator, key).await?.ok_or(ApiError::NotPinned) })
+    }
+
+    fn own_part_of_export(&self, line: Pin) -> BoxFuture<'_, Result<Option<Pin>, ApiError>> {
+        Box::pin(self.pinset.read(|store| {
+            Ok(exports::imported(&*store.snapshot()?, line, Vec::new(), cluster_runtime::now())?
+                .filter(|pin| !pin.is_claimed))
+        }))
     }
 
     fn allocations(&self, filter: PinKindFilter) -> BoxStream<'static, Result<Vec<Pin>, ApiError>> {

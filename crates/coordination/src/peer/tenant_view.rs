@@ -1,7 +1,7 @@
 //! The cluster as one tenant sees it. The APIs use this in place of the peer, so their handlers need not know of tenants.
 
 use super::Peer;
-use crate::{own_pins::OwnPins, pinning::Making, pinset_reader::filtered};
+use crate::{claims::Details, own_pins::OwnPins, pinset_reader::filtered};
 use cluster_core::{
     Cid, Metric, Multiaddr, PeerId, Pin, PinKey, PinKind, PinKindFilter, StatusFilter, TrackerStatus,
     access::Caller,
@@ -17,7 +17,7 @@ use cluster_core::{
             Alert, ApiError, ConnectGraph, GlobalPinStatus, IpfsPath, PeerInfo, PinWish, Removal, RepoGc,
             Scope,
         },
-        consensus::{CrdtHealth, Etag, Operation, OperationKind, Precondition, RaftHealth, RequestId},
+        consensus::{CrdtHealth, Etag, Precondition, RaftHealth, RequestId},
         files_api::FilesApi,
         ipfs_connector::RepoStat,
         repair_api::{ContentHealth, Drain, Figure, Order, RebalancePlan},
@@ -49,19 +49,6 @@ macro_rules! refused {
 fn passing(mut statuses: Vec<GlobalPinStatus>, filter: StatusFilter) -> Vec<GlobalPinStatus> {
     statuses.retain(|status| status.peers.iter().any(|peer| filter.matches(peer.status)));
     statuses
-}
-
-impl TenantView {
-    async fn submit(
-        &self,
-        by: &Caller,
-        action: &'static str,
-        kind: OperationKind,
-        making: Making,
-    ) -> Result<Pin, ApiError> {
-        let operation = self.peer.pinning.for_tenant(&self.own.owner, Operation::new(kind), making).await?;
-        Ok(self.peer.pinning.submit_for(by, action, operation).await?.0)
-    }
 }
 
 impl ClusterApi for TenantView {
@@ -227,7 +214,7 @@ impl AddApi for TenantView {
 
 impl ClaimApi for TenantView {
     fn claims(&self, keys: Vec<PinKey>) -> Pages<Claim> {
-        let is_request = |claim: &Claim| claim.is_listed() && claim.label.is_none();
+        let is_request = |claim: &Claim| claim.is_listed() && claim.is_request();
         if keys.is_empty() {
             return self
                 .own
@@ -247,27 +234,38 @@ impl ClaimApi for TenantView {
         }))
     }
 
-    fn claim(&self, pin: Pin, replaces: Option<Claim>, by: Caller) -> Answer<'_, Claim> {
+    fn claim(&self, mut pin: Pin, old: Option<Claim>, by: Caller) -> Answer<'_, Claim> {
         Box::pin(async move {
-            let request = cluster_runtime::random().max(1);
-            let making = Making { request: Some(request), size: None, replaces: replaces.clone() };
-            let pin = self.submit(&by, "pin", OperationKind::Pin(pin.into()), making).await?;
-            if let Some(old) = replaces {
-                // Another request may have ended it already.
-                let is_gone = |error: &ApiError| error.kind() == cluster_core::ErrorKind::NotFound;
-                self.release(old, by)
-                    .await
-                    .or_else(|error| if is_gone(&error) { Ok(()) } else { Err(error) })?;
-            }
-            Ok(Claim { owner: self.own.owner.clone(), request, pin, size: None, end: None, label: None })
+            let (claims, request, replaces) =
+                (&self.peer.claims, cluster_runtime::random().max(1), pin.options.pin_update.take());
+            pin.options.replication = claims.factors(&self.own.owner, pin.options.replication);
+            let new = PinWish {
+                pin,
+                expires_in: None,
+                precondition: Precondition::None,
+                request_id: None,
+                replaces,
+                by,
+            };
+            let pin = match old {
+                Some(old) => Box::pin(claims.replace(old, new, Some(request))).await?,
+                None => claims.pin(new, Details { request: Some(request), ..Details::default() }).await?.0,
+            };
+            Ok(Claim { request, ..Claim::new(self.own.owner.clone(), pin) })
+        })
+    }
+
+    fn update(&self, new: PinWish) -> Answer<'_, ()> {
+        Box::pin(async move {
+            let from = PinKey::from_cid(&new.pin.options.pin_update.ok_or(ApiError::NotPinned)?);
+            let old = self.own.pinset.shown_claim(&self.own.owner, from).await?.filter(Claim::is_request);
+            Box::pin(self.peer.claims.replace(old.ok_or(ApiError::NotPinned)?, new, None)).await.map(drop)
         })
     }
 
     fn release(&self, claim: Claim, by: Caller) -> Answer<'_, ()> {
-        let making = Making { request: Some(claim.request), ..Making::default() };
-        Box::pin(async move {
-            self.submit(&by, "unpin", OperationKind::Unpin(claim.pin.key()), making).await.map(drop)
-        })
+        let details = Details { request: Some(claim.request), ..Details::default() };
+        Box::pin(async move { self.peer.claims.release(&by, &claim, details).await })
     }
 
     fn statuses(&self, claims: Vec<Claim>) -> Answer<'_, Vec<GlobalPinStatus>> {

@@ -15,7 +15,7 @@ pub(crate) struct Arrivals(Mutex<Option<i64>>);
 impl Arrivals {
     /// Returns the time for a request that arrives now. There is none until all of Raft's members are known to keep it:
     /// an older one would store other bytes than the rest.
-    pub(super) fn next(&self, roster: &Roster) -> Option<UnixNanos> {
+    pub(crate) fn next(&self, roster: &Roster) -> Option<UnixNanos> {
         if self.0.lock().is_none() && !roster.all_keep_created() {
             return None;
         }

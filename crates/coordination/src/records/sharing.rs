@@ -18,7 +18,8 @@ impl Records {
     /// Passes on those that the others still lack. Returns how many records there are.
     pub(crate) async fn share_given(&self) -> Result<usize, ApiError> {
         // During an upgrade, a silent member of Raft may return with a release that knows no such rows.
-        let is_new = |member| self.roster.tables_of(&member).is_some_and(|known| known > 0);
+        let is_new =
+            |member| self.roster.has(&member, cluster_core::capability::Capability::Names) == Some(true);
         let may_share = !self.roster.is_raft || self.roster.members().into_iter().all(is_new);
         let given = if may_share { self.resolver.given() } else { Vec::new() };
         for record in given.iter().filter(|record| record.valid_until() > now()) {

@@ -3,6 +3,7 @@
 use super::{Tables, exchanging::Exchanged};
 use cluster_core::{
     PeerId, UnixMillis,
+    capability::Capability,
     ports::cluster_api::ApiError,
     tables::{Change, Retired, comparing::Scope, stored},
 };
@@ -47,7 +48,7 @@ impl Tables {
             return Ok(());
         }
         let is_safe = match roster.is_raft {
-            true => writers.iter().all(|member| roster.tables_of(member).is_some_and(|known| known > 0)),
+            true => writers.iter().all(|member| roster.has(member, Capability::TableSync) == Some(true)),
             // After the first round, each has the tombstones, and writes only above the floor. The second fetches what it
             // has written until then.
             false => {

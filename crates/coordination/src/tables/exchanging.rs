@@ -7,6 +7,7 @@ use crate::{
 };
 use cluster_core::{
     PeerId,
+    capability::Capability,
     ports::{cluster_api::ApiError, rpc::CallError},
     tables::{
         Audience, Change, Rows,
@@ -48,9 +49,9 @@ impl Tables {
         let differs = |peer: &PeerId| {
             let Some(theirs) = self.roster.last_ping(peer).report else { return false };
             let shares_guarded = !self.roster.is_follower && self.roster.is_writer(peer);
-            match theirs.tables {
+            match theirs.has(Capability::TableSync) {
                 _ if theirs.follower && !self.roster.is_trusted(peer) => false,
-                0 => theirs.facts != ours.facts,
+                false => theirs.facts != ours.facts,
                 _ if theirs.open != ours.open => true,
                 _ => shares_guarded && (theirs.guarded != ours.guarded || !self.hears_of_deletions(peer)),
             }

@@ -4,6 +4,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 use cluster_core::{
     PeerId,
+    capability::Capability,
     ports::cluster_api::ApiError,
     tables::{Audience, Rows, Write, comparing::Scope, stored},
 };
@@ -37,13 +38,15 @@ impl Tables {
             // Apart, because the others wait there for their pins.
             self.tell(peer, public.clone()).await;
             // Only a ping says whether a trusted peer is a follower.
-            if public != rows && roster.tables_of(&peer).is_some() && roster.is_writer(&peer) {
+            if public != rows && roster.last_ping(&peer).report.is_some() && roster.is_writer(&peer) {
                 self.tell(peer, rows.clone()).await;
             }
         };
         let mut peers = BTreeSet::from_iter(roster.heard().into_iter().chain(roster.connected()));
         peers.retain(|peer| {
-            *peer != roster.local && !roster.is_foreign(peer) && roster.tables_of(peer) != Some(0)
+            *peer != roster.local
+                && !roster.is_foreign(peer)
+                && roster.has(peer, Capability::TableSync) != Some(false)
         });
         stream::iter(peers).for_each_concurrent(ASKED_AT_ONCE, tell).await;
     }

@@ -4,8 +4,9 @@ use super::Tables;
 use crate::inquiry::Inquiry;
 use cluster_core::{
     PeerId, access,
+    capability::Capability,
     ports::cluster_api::ApiError,
-    tables::{ALL, Rows, SealKeys, Seals, Write, comparing::Scope},
+    tables::{Rows, SealKeys, Seals, Write, comparing::Scope},
 };
 use cluster_runtime::random;
 use std::time::Duration;
@@ -19,7 +20,7 @@ impl Tables {
     pub(crate) async fn prepare_for_claims(&self) -> Result<(), ApiError> {
         if self.state.claims_checked.lock().is_none_or(|at| at.elapsed() >= CHECK_EVERY) {
             self.check_may_write().await?;
-            self.require_known_to_all(ALL.len()).await?;
+            self.require(Capability::Claims).await?;
             *self.state.claims_checked.lock() = Some(Instant::now());
         }
         if self.roster.is_raft { Ok(()) } else { self.renew_seal().await }
@@ -39,14 +40,29 @@ impl Tables {
         Ok(())
     }
 
-    /// Fetches the rows of the running writers. Returns whether this peer has all of them now.
-    pub(crate) async fn get_all_rows(&self) -> bool {
+    /// Fetches the rows of the running writers. Whoever acts because a row is missing needs this to succeed.
+    pub(crate) async fn sync_rows(&self) -> Result<(), ApiError> {
+        self.sync_rows_except(self.roster.local).await
+    }
+
+    /// Like [`Tables::sync_rows`], without a peer that may have just died.
+    pub(crate) async fn sync_rows_except(&self, lost: PeerId) -> Result<(), ApiError> {
         if self.roster.is_raft {
-            return self.pinset.read_barrier().await.is_ok() && self.reload().await.is_ok();
+            self.pinset.read_barrier().await?;
+            return self.reload().await;
         }
-        let writers = self.others().filter(|peer| self.roster.is_writer(peer)).collect();
-        self.exchange_all_with(&writers, Scope::Small).await
-            & self.exchange_all_with(&writers, Scope::WithPins).await
+        let writers = self.others().filter(|peer| *peer != lost && self.roster.is_writer(peer)).collect();
+        let has_all = self.exchange_all_with(&writers, Scope::Small).await
+            & self.exchange_all_with(&writers, Scope::WithPins).await;
+        let cause = "a writer does not answer; try again soon".to_owned();
+        has_all.then_some(()).ok_or(ApiError::Impossible { what: "sync the tables", cause })
+    }
+
+    /// Fetches what rows it can, before a change that merges with those that arrive later.
+    pub(crate) async fn prefetch_rows(&self) {
+        if let Err(error) = self.sync_rows().await {
+            tracing::debug!(target: "cluster", %error, "going on with the rows that this peer has");
+        }
     }
 
     /// Makes a new key whenever a peer that has the last one may have lost its trust: by a row, or by the configuration.

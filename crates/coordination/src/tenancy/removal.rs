@@ -11,7 +11,7 @@ use cluster_core::{claims::Owner, inventory::StateKind, naming, ports::cluster_a
 pub(super) async fn require_empty(contact: &Contact, owner: &Owner) -> Result<(), ApiError> {
     let Contact { roster, pinset, tables, .. } = contact;
     let (states, id) = (LocalStates::of_writers(contact).await, owner.as_str());
-    let is_synced = tables.get_all_rows().await;
+    let is_synced = tables.sync_rows().await.is_ok();
     let on_a_peer = |what: &str, has: &dyn Fn(&LocalState) -> bool| {
         let (peer, _) = states.answered.iter().find(|(_, state)| has(state))?;
         Some(format!("{what} on {}", roster.name_of(peer)))

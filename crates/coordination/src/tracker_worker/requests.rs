@@ -4,8 +4,8 @@ use super::running;
 use crate::{Informers, measuring::measure};
 use cluster_core::{
     Pin, PinDepth, PinKey, TrackerStatus,
-    claims::usage,
-    pinset::{TrackerInput, TrackerRow},
+    claims::{self, Mismatch, usage},
+    pinset::{TrackerInput, TrackerRow, read},
     ports::{
         Datastore, IpfsConnector,
         content::SMALL_PIN,
@@ -51,6 +51,9 @@ impl Tools {
     ) -> JobResult {
         let ipfs = &self.ipfs;
         let result = match (job.action, request) {
+            (Action::Unpin, _) if self.is_still_claimed(&job.key) => Ok(JobResult::Failed(
+                "a claim still wants this content, so its pin will come back".to_owned(),
+            )),
             (Action::Unpin, _) => ipfs.unpin(job.key.cid()).await.map(|()| JobResult::Done { size: 0 }),
             // The pin was removed while this job was starting. The tracker is notified of the removal separately.
             (_, None) => Ok(JobResult::Cancelled),
@@ -74,6 +77,16 @@ impl Tools {
             tracing::warn!(target: "pintracker", cid = %job.key, %status, %error, "a request to the IPFS daemon failed");
             JobResult::Failed(error.to_string())
         })
+    }
+
+    /// A Go peer, or one that lacks a claim, can remove the pin that the claim needs. An unreadable store keeps the content.
+    fn is_still_claimed(&self, key: &PinKey) -> bool {
+        let is_claimed = self.store.snapshot().and_then(|view| {
+            let claims = claims::read::on(&*view, key, None)?;
+            Ok(claims::mismatch(None, &claims, cluster_runtime::now()) == Some(Mismatch::TooLittle)
+                && read::pin(&*view, key)?.is_none())
+        });
+        is_claimed.unwrap_or(true)
     }
 
     async fn pin(

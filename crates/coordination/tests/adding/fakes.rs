@@ -270,7 +270,7 @@ impl Consensus for Pins {
                 self.unpinned.lock().unwrap().push(key.clone());
                 Pin::new(key.cid())
             }
-            OperationKind::PinUpdate { .. } => unexpected(),
+            OperationKind::PinUpdate { .. } | OperationKind::Claim(_) => unexpected(),
         };
         let applied = Applied { pin, etag: Etag([0; 16]), durability: AppliedOn::Local, repeated: false };
         Box::pin(async { Ok(applied) })

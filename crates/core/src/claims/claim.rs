@@ -1,16 +1,21 @@
 //! A row of the table `Claims`.
 
-use super::{Owner, label::Label};
+use super::{Owner, Source};
 use crate::{
-    Pin, PinKey, UnixMillis,
+    Cid, Pin, PinKey, ReplicationFactors, UnixMillis,
     pinset::{RowReader, RowWriter},
     ports::consensus::Etag,
     tables::{Row, Version},
+    tenant::Tenant,
 };
+use prost::Message;
 
 pub(super) const FORCED: &str = "the operator of the cluster has removed this content";
 
-/// An owner's wish to have a CID kept.
+/// Identifies one of an owner's claims: the CID and [`Claim::request`].
+pub type ClaimId = (Cid, u64);
+
+/// Says that an owner wants a CID kept.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Claim {
     /// Whose it is.
@@ -23,8 +28,21 @@ pub struct Claim {
     pub size: Option<u64>,
     /// An ended claim stays for some days, so that its owner can see why it failed, or restore it.
     pub end: Option<End>,
-    /// The name of which it keeps a version. Only that name ends it.
-    pub label: Option<Label>,
+    /// What has made it.
+    pub source: Source,
+    /// The bytes that were admitted with an upload that may be only a part. They are charged until the size is known.
+    pub uploaded: u64,
+    /// Whether the tenant has asked for fewer copies than it may have.
+    pub has_own_factors: bool,
+}
+
+/// Fields that follow the encoded pin, where 0.4.0 skips them.
+#[derive(Message)]
+struct Extension {
+    #[prost(uint64, tag = "120")]
+    uploaded: u64,
+    #[prost(bool, tag = "121")]
+    has_own_factors: bool,
 }
 
 /// How a claim has ended.
@@ -37,6 +55,61 @@ pub struct End {
 }
 
 impl Claim {
+    /// Makes the live claim of a request, with the number 0.
+    pub fn new(owner: Owner, pin: Pin) -> Self {
+        Self {
+            owner,
+            request: 0,
+            pin,
+            size: None,
+            end: None,
+            source: Source::Request,
+            uploaded: 0,
+            has_own_factors: false,
+        }
+    }
+
+    /// Makes the claim that keeps this one's content until `successor` is complete. Its number is the complement of this one's.
+    #[must_use]
+    pub fn replaced_by(&self, successor: Cid) -> Self {
+        Self { request: !self.request, source: Source::Replaced(successor), ..self.clone() }
+    }
+
+    /// Returns what tells it from its owner's other claims.
+    pub fn id(&self) -> ClaimId {
+        (self.pin.cid, self.request)
+    }
+
+    /// Returns whether its source is [`Source::Request`].
+    pub fn is_request(&self) -> bool {
+        self.source == Source::Request
+    }
+
+    /// Returns whether its source is [`Source::Replaced`].
+    pub fn is_replaced(&self) -> bool {
+        matches!(self.source, Source::Replaced(_))
+    }
+
+    /// Returns whether its size is still to be found.
+    pub fn needs_size(&self) -> bool {
+        self.is_live() && self.size.is_none() && !self.is_operators_pin()
+    }
+
+    /// Returns the bytes that it is charged.
+    pub fn charged(&self) -> u64 {
+        self.size.unwrap_or(self.uploaded)
+    }
+
+    /// Returns the factors that it is to get because the replication of its `tenant` has changed.
+    pub fn new_factors(&self, tenant: &Tenant, defaults: ReplicationFactors) -> Option<ReplicationFactors> {
+        let (changed, new, old) =
+            (tenant.replication_changed?, tenant.factors(defaults), self.pin.options.replication);
+        // The defaults can differ between peers, and a change of them applies only to new pins.
+        let applies = tenant.replication.is_some() || self.pin.timestamp <= Some(changed.seconds());
+        let keeps_own = self.has_own_factors && old.max.cast_unsigned() < new.max.cast_unsigned();
+        (applies && !keeps_own && old.max != new.max).then_some(new)
+    }
+
     /// Returns whether it has not ended.
     pub fn is_live(&self) -> bool {
         self.end.is_none()
@@ -44,7 +117,7 @@ impl Claim {
 
     /// Returns whether it stands for a plain pin of the operator, which has a row only while there are other claims.
     pub fn is_operators_pin(&self) -> bool {
-        self.owner.is_operator() && self.label.is_none()
+        self.owner.is_operator() && self.is_request()
     }
 
     /// Returns why it has failed, if it has.
@@ -69,8 +142,8 @@ impl Claim {
 
     /// Picks the claim that an owner sees as its pin of a CID: the newest live one, or else the newest failed one.
     pub fn shown<'a>(own: impl IntoIterator<Item = &'a Self>) -> Option<&'a Self> {
-        let listed = own.into_iter().filter(|claim| claim.is_listed());
-        listed.max_by_key(|claim| (claim.is_live(), claim.label.is_none(), claim.pin.created, claim.request))
+        let listed = own.into_iter().filter(|claim| claim.is_listed() && !claim.is_replaced());
+        listed.max_by_key(|claim| (claim.is_live(), claim.is_request(), claim.pin.created, claim.request))
     }
 
     /// Returns the name of its row.
@@ -81,7 +154,7 @@ impl Claim {
     /// Returns how the names of the claims on a CID begin, or those of one owner among them.
     pub(crate) fn prefix(key: &PinKey, owner: Option<&Owner>) -> String {
         match owner {
-            Some(owner) => format!("claim{}/{owner}/", key.to_datastore_key()),
+            Some(owner) => format!("claim{}/{}/", key.to_datastore_key(), owner.as_str()),
             None => format!("claim{}/", key.to_datastore_key()),
         }
     }
@@ -89,27 +162,32 @@ impl Claim {
 
 impl Row for Claim {
     fn encode(&self) -> Vec<u8> {
-        let row = self
-            .label
-            .as_ref()
-            .map_or_else(|| RowWriter::new(1), |label| RowWriter::new(2).bytes(label.as_str().as_bytes()));
+        let row = match &self.source {
+            Source::Request => RowWriter::new(1),
+            source => RowWriter::new(2).bytes(source.to_string().as_bytes()),
+        };
         let row = row.optional(self.end.as_ref().map(|end| end.at.0)).optional(self.size);
         let row =
             row.bytes(self.failure().unwrap_or_default().as_bytes()).bytes(self.owner.as_str().as_bytes());
-        row.int(self.request).bytes(self.pin.key().as_bytes()).raw(&self.pin.encode()).finish()
+        let extension = Extension { uploaded: self.uploaded, has_own_factors: self.has_own_factors };
+        let row = row.int(self.request).bytes(self.pin.key().as_bytes());
+        row.raw(&self.pin.encode()).raw(&extension.encode_to_vec()).finish()
     }
 
     fn decode(row: &[u8]) -> Option<Self> {
-        let (label, mut row) = match RowReader::new(row, 2) {
-            Some(mut row) => (Label::read(row.bytes()?), row),
-            None => (None, RowReader::new(row, 1)?),
+        let (source, mut row) = match RowReader::new(row, 2) {
+            Some(mut row) => (Source::read(row.bytes()?), row),
+            None => (Source::Request, RowReader::new(row, 1)?),
         };
         let (ended, size) = (row.optional()?, row.optional()?);
         let failure = Some(std::str::from_utf8(row.bytes()?).ok()?).filter(|text| !text.is_empty());
         let end = ended.map(|at| End { at: UnixMillis(at), failure: failure.map(str::to_owned) });
         let (owner, request, key) =
             (Owner::read(row.bytes()?)?, row.int()?, PinKey::from_bytes(row.bytes()?).ok()?);
-        Some(Self { owner, request, pin: Pin::decode(&key, row.rest()).ok()?, size, end, label })
+        let rest = row.rest();
+        let (pin, Extension { uploaded, has_own_factors }) =
+            (Pin::decode(&key, rest).ok()?, Extension::decode(rest).ok()?);
+        Some(Self { owner, request, pin, size, end, source, uploaded, has_own_factors })
     }
 }
 

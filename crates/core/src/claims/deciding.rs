@@ -2,17 +2,17 @@
 //! this, so that with Raft all members decide alike, and no two requests to one peer can pass a quota together.
 
 use super::{
-    Act, Claim, End, Owner,
+    Action, Admission, Claim, End, Owner, Rules,
     claim::FORCED,
     deriving::{derive, holds, raise},
     index::{Counts, staged_claims},
 };
 use crate::{
-    PeerId, Pin, PinDepth, PinKey, PinKind, ReplicationFactors, ReplicationPolicy, UnixMillis,
-    allocation::allocate,
+    PeerId, Pin, PinDepth, PinKey, PinKind, ReplicationFactors, UnixMillis,
     pinset::{
         Staged,
         mutation::Before,
+        placement,
         plan::{Planned, check_precondition, plan},
         stored_pin,
     },
@@ -58,13 +58,14 @@ pub(crate) struct Decided {
     pub(crate) own: Option<Pin>,
 }
 
-/// Returns whether an operation without an [`Act`] meets claims. For a new pin, this reads nothing.
+/// Returns whether an operation meets claims. For a new pin, this reads nothing.
 pub(crate) fn meets_claims(
     staged: &Staged,
     operation: &Operation,
     before: Option<&Before>,
 ) -> Result<bool, StoreError> {
     Ok(match (before, &operation.kind) {
+        (_, OperationKind::Claim(_)) => true,
         (Some(before), _) if before.pin.is_claimed => !operation.is_repair,
         (Some(_), OperationKind::Unpin(key)) if stored::was_written::<Claims>(staged)? => {
             !staged_claims(staged, key, None)?.is_empty()
@@ -79,58 +80,47 @@ pub(crate) fn decide(
     operation: &Operation,
 ) -> Result<Result<Decided, Rejection>, StoreError> {
     let stored = staged_claims(setting.staged, setting.key, None)?;
-    let mut draft = Draft { setting, claims: stored.clone(), noted: BTreeSet::new(), own: None, wish: None };
+    let (change, current) = (operation.kind.claim(), setting.before.map(|before| &before.pin));
+    let (rules, noted) = (change.map_or(Rules::V1, |change| change.rules), BTreeSet::new());
+    let mut draft = Draft { setting, rules, claims: stored.clone(), noted, own: None, requested: None };
     draft.adopt_operators_pin();
-    let mut knows_all = setting.author.is_none();
-    let acted = match (operation.claim.as_deref(), &operation.kind) {
-        (Some(Act::Make { owner, request, size, quota, label }), OperationKind::Pin(pin)) => {
-            let used = Counts::decode(setting.staged.get(Tree::TableIndex, &Counts::key(owner))?);
-            let claim = Claim {
-                owner: owner.clone(),
-                request: 0,
-                pin: (**pin).clone(),
-                size: *size,
-                end: None,
-                label: label.clone(),
-            };
-            draft.make(claim, *request, operation, (*quota, used))
+    let (mut is_synced, row) = (setting.author.is_none(), setting.before.map(|before| &before.row[..]));
+    let acted = match change.map(|change| &change.action) {
+        Some(Action::Put { claim, request, admission }) => {
+            let used = Counts::decode(setting.staged.get(Tree::TableIndex, &Counts::key(&claim.owner))?);
+            draft.make((**claim).clone(), *request, operation, (*admission, used))
         }
-        (Some(Act::End { owner, request }), _) => draft.end(owner, *request, operation),
-        (Some(Act::Fail { owner, cause }), _) => {
+        Some(Action::End { owner, request }) => draft.end(owner, *request, operation),
+        Some(Action::Fail { owner, cause }) => {
             draft.note_end(|claim| claim.owner == *owner && claim.size.is_none(), Some(cause));
             Ok(())
         }
-        (Some(Act::Mend { knows_all: has_heard }), _) => {
-            knows_all |= has_heard;
-            check_precondition(
-                &operation.precondition,
-                setting.before.map(|before| stored_pin::etag(&before.row)),
-            )
+        Some(Action::Reconcile { is_synced: has_synced }) => {
+            is_synced |= has_synced;
+            check_precondition(&operation.precondition, row.map(stored_pin::etag))
         }
-        (Some(Act::Make { .. }), _) => Err(Rejection::NotUpdatable),
-        (None | Some(Act::Force), kind) => {
-            let (pin, row) = setting.before.map(|before| (&before.pin, &before.row[..])).unzip();
-            knows_all |= matches!(kind, OperationKind::Unpin(_));
-            let planned =
-                plan(operation, setting.key, pin, row, setting.defaults, setting.staged, setting.now)?;
-            planned.and_then(|planned| draft.for_operator(planned, operation.claim.is_some()))
+        None | Some(Action::Force) => {
+            is_synced |= operation.kind.pin().is_none();
+            plan(operation, setting.key, current, row, setting.defaults, setting.staged, setting.now)?
+                .and_then(|planned| draft.for_operator(planned, change.is_some()))
         }
     };
-    if knows_all {
+    if is_synced {
         draft.note_end(|claim| claim.pin.is_expired_at(setting.now), None);
     }
-    let pin = match acted.and_then(|()| draft.pin(operation, knows_all)) {
+    let place = |pin| placement::of_derived(pin, current, draft.requested.as_ref(), operation);
+    let pin = match acted.and_then(|()| draft.pin(is_synced).map(place).transpose()) {
         Ok(pin) => pin,
         Err(rejection) => return Ok(Err(rejection)),
     };
     if pin.as_ref().is_none_or(|pin| !pin.is_claimed) {
         draft.claims.retain(|claim| !claim.is_operators_pin());
     }
-    let (rows, current) = (draft.rows(&stored)?, setting.before.map(|before| &before.pin));
+    let rows = draft.rows(&stored)?;
     let is_as_before =
         pin.clone().map(|pin| Pin { timestamp: current.and_then(|pin| pin.timestamp), ..pin }).as_ref()
             == current;
-    if rows.is_empty() && is_as_before && draft.wish.is_none() {
+    if rows.is_empty() && is_as_before && draft.requested.is_none() {
         return Ok(Err(Rejection::PreconditionFailed));
     }
     let planned = match pin {
@@ -143,12 +133,13 @@ pub(crate) fn decide(
 /// The claims on the CID while the operation changes them.
 struct Draft<'a> {
     setting: &'a Setting<'a>,
+    rules: Rules,
     claims: Vec<Claim>,
     /// The names of those that no client has changed. They keep their time: see [`merge`](super::merge).
     noted: BTreeSet<String>,
     own: Option<Pin>,
     /// The pin that was asked for, with the peers that are to hold it if they are chosen already.
-    wish: Option<Pin>,
+    requested: Option<Pin>,
 }
 
 impl Draft<'_> {
@@ -163,7 +154,7 @@ impl Draft<'_> {
     }
 
     fn put_operators(&mut self, pin: Pin) {
-        self.put(Claim { owner: Owner::operator(), request: 0, pin, size: None, end: None, label: None });
+        self.put(Claim::new(Owner::Operator, pin));
     }
 
     /// A pin of the operator has no row until a tenant shares it. With the Merkle-CRDT, it may also have lost to a claim that
@@ -183,15 +174,18 @@ impl Draft<'_> {
         self.claims.iter().filter(is_meant)
     }
 
-    /// Returns the claim that a request is about. That of a name is meant only by its number.
+    /// Returns the claim that a change is about. Without a number, that is a user's request.
     fn meant<'a>(&'a self, owner: &'a Owner, request: Option<u64>) -> Option<&'a Claim> {
-        Claim::shown(self.of(owner, request).filter(|claim| request.is_some() || claim.label.is_none()))
+        match request {
+            Some(_) => self.of(owner, request).find(|claim| claim.is_listed()),
+            None => Claim::shown(self.of(owner, None).filter(|claim| claim.is_request())),
+        }
     }
 
-    fn check_not_of_name(&self, owner: &Owner, request: Option<u64>) -> Result<(), Rejection> {
-        let label =
-            self.of(owner, request).filter(|claim| claim.is_listed()).find_map(|claim| claim.label.as_ref());
-        label.map_or(Ok(()), |label| Err(Rejection::OfName(label.to_string())))
+    /// Refuses a change of what the owner sees as a pin, but has not requested.
+    fn check_source(&self, owner: &Owner, request: Option<u64>) -> Result<(), Rejection> {
+        Claim::shown(self.of(owner, request))
+            .map_or(Ok(()), |claim| Err(Rejection::KeptBy(claim.source.clone().into())))
     }
 
     fn make(
@@ -199,66 +193,96 @@ impl Draft<'_> {
         mut claim: Claim,
         request: Option<u64>,
         operation: &Operation,
-        (quota, used): (Quota, Counts),
+        (admission, used): (Admission, Counts),
     ) -> Result<(), Rejection> {
         let (owner, now) = (claim.owner.clone(), self.setting.now);
         let shown = self.meant(&owner, request);
         let replaced = shown.filter(|claim| claim.is_live());
         if shown.is_none() && matches!(operation.precondition, Precondition::IfMatch(_)) {
-            self.check_not_of_name(&owner, request)?;
+            self.check_source(&owner, request)?;
         }
         check_precondition(&operation.precondition, replaced.map(Claim::etag))?;
         claim.request = request.or(shown.map(|claim| claim.request)).unwrap_or(0);
         let (length, pin) = (claim.pin.encode().len(), &mut claim.pin);
         pin.options.replication.policy()?;
-        let is_recursive = |claim: &Claim| claim.is_live() && claim.pin.depth != PinDepth::DIRECT;
+
         if pin.is_expired_at(now) {
             return Err(Rejection::AlreadyExpired);
         } else if length > MAX_CLAIM {
             return Err(Rejection::TooLarge { size: length, limit: MAX_CLAIM });
         } else if let Some(other) = self.current().filter(|other| other.kind != PinKind::Data) {
             return Err(Rejection::DifferentKind { new: pin.kind.name(), was: other.kind.name() });
-        } else if pin.depth == PinDepth::DIRECT && self.of(&owner, None).any(is_recursive) {
-            return Err(Rejection::AlreadyRecursive { new: pin.depth.mode().name() });
-        } else if replaced.is_none()
-            && !owner.is_operator()
-            && self.of(&owner, None).filter(|claim| claim.is_listed()).count() >= MAX_REQUESTS
-        {
-            return Err(Rejection::Inconsistent(
-                "there are 100 requests for this CID already: delete some of them",
-            ));
         }
         pin.timestamp = Some(now.seconds());
         pin.created = replaced.map_or(pin.created, |old| old.pin.created);
-        let is_alike = |other: &&Claim| other.is_live() && other.pin.depth == claim.pin.depth;
-        let own_size = self.of(&owner, None).filter(is_alike).find_map(|other| other.size);
-        claim.size =
-            own_size.or(claim.size).or(self.claims.iter().filter(is_alike).find_map(|other| other.size));
-
-        let charged = Counts::of(self.of(&owner, None));
-        if replaced.is_none() {
-            quota.check_pins(used.pins)?;
+        claim.size = self.known_size(&claim);
+        if let Admission::Check(quota) = admission {
+            self.admit(&claim, replaced.is_none(), quota, used)?;
         }
-        let unknown = u64::from(charged.pins == 0);
-        quota
-            .check_bytes(used.bytes, claim.size.map_or(unknown, |size| size.saturating_sub(charged.bytes)))?;
-        self.wish = Some(claim.pin.clone());
+        if let Some(old) = replaced.filter(|_| self.rules == Rules::V2).cloned() {
+            claim.uploaded = claim.uploaded.max(old.uploaded);
+            if old.pin.options.replication == claim.pin.options.replication {
+                claim.has_own_factors = old.has_own_factors;
+            }
+            // The recursive pin can still fail for its size.
+            if old.pin.depth == PinDepth::DIRECT && claim.pin.depth != PinDepth::DIRECT && claim.needs_size()
+            {
+                self.put(old.replaced_by(old.pin.cid));
+            }
+        }
+        self.requested = Some(claim.pin.clone());
         self.put(claim);
         self.own = self.claims.last().map(|claim| claim.pin.clone());
         Ok(())
+    }
+
+    /// The size of an upload or an MFS root counts a repeated block each time, so it holds only for that owner and source.
+    fn known_size(&self, claim: &Claim) -> Option<u64> {
+        let is_v1 = self.rules == Rules::V1;
+        let mut alike =
+            self.claims.iter().filter(|other| other.is_live() && other.pin.depth == claim.pin.depth);
+        let mut own = alike
+            .clone()
+            .filter(|other| other.owner == claim.owner && (is_v1 || other.source == claim.source));
+        own.find_map(|other| other.size)
+            .or(claim.size)
+            .or(alike.find_map(|other| other.size).filter(|_| is_v1))
+    }
+
+    fn admit(&self, claim: &Claim, is_new: bool, quota: Quota, used: Counts) -> Result<(), Rejection> {
+        let (own, depth) = (|| self.of(&claim.owner, None), claim.pin.depth);
+        if depth == PinDepth::DIRECT && own().any(|other| other.is_live() && other.pin.depth != depth) {
+            return Err(Rejection::AlreadyRecursive { new: depth.mode().name() });
+        }
+        if is_new {
+            if !claim.owner.is_operator() && own().filter(|claim| claim.is_listed()).count() >= MAX_REQUESTS {
+                return Err(Rejection::Inconsistent(
+                    "there are 100 requests for this CID already: delete some of them",
+                ));
+            }
+            quota.check_pins(if self.rules == Rules::V1 { used.pins } else { used.usage(0).pins })?;
+        }
+        let charged = Counts::of(own());
+        let unknown = u64::from(claim.size.is_none() && charged.pins == 0);
+        Ok(quota.check_bytes(used.bytes, claim.charged().saturating_sub(charged.bytes).max(unknown))?)
     }
 
     /// The newest of the ended claims can be restored. The others are deleted, and so are those that had failed.
     fn end(&mut self, owner: &Owner, request: Option<u64>, operation: &Operation) -> Result<(), Rejection> {
         let shown = self.meant(owner, request).cloned();
         if shown.is_none() {
-            self.check_not_of_name(owner, request)?;
+            self.check_source(owner, request)?;
         }
         check_precondition(&operation.precondition, shown.as_ref().map(Claim::etag))?;
         let shown = shown.ok_or(Rejection::NotPinned)?;
-        let is_meant = |claim: &Claim| request.map_or(claim.label.is_none(), |id| id == claim.request);
+        let is_meant = |claim: &Claim| request.map_or(claim.is_request(), |id| id == claim.request);
+        // What the cluster retires must not displace what the user can restore.
+        let keeps_requests = self.rules == Rules::V2 && !shown.is_request();
         self.claims.retain(|claim| {
-            claim.owner != *owner || claim.is_operators_pin() || (claim.is_listed() && !is_meant(claim))
+            claim.owner != *owner
+                || claim.is_operators_pin()
+                || (claim.is_listed() && !is_meant(claim))
+                || (keeps_requests && claim.is_request())
         });
         self.own = Some(shown.pin.clone());
         self.claims.push(Claim { end: Some(End { at: self.setting.now, failure: None }), ..shown });
@@ -274,7 +298,7 @@ impl Draft<'_> {
 
     fn for_operator(&mut self, planned: Planned, is_forced: bool) -> Result<(), Rejection> {
         if let Planned::Put { pin, .. } = planned {
-            self.wish = Some((*pin).clone());
+            self.requested = Some((*pin).clone());
             self.put_operators(*pin);
             return Ok(());
         }
@@ -284,16 +308,15 @@ impl Draft<'_> {
         let holding = self.claims.iter().filter(|claim| holds(claim, self.setting.now));
         if !had_pin
             && !is_forced
-            && let Some(label) =
-                holding.clone().find_map(|claim| claim.label.as_ref().filter(|_| claim.owner.is_operator()))
+            && let Some(own) = holding.clone().find(|claim| claim.owner.is_operator())
         {
-            return Err(Rejection::OfName(label.to_string()));
+            return Err(Rejection::KeptBy(own.source.clone().into()));
         }
         let owners = BTreeSet::from_iter(
-            holding.filter(|claim| !claim.owner.is_operator()).map(|claim| claim.owner.as_str()),
+            holding.filter(|claim| !claim.owner.is_operator()).map(|claim| claim.owner.to_string()),
         );
         if !owners.is_empty() && !is_forced {
-            let named = Vec::from_iter(owners.iter().take(NAMED_OWNERS).copied()).join(", ");
+            let named = Vec::from_iter(owners.iter().take(NAMED_OWNERS).cloned()).join(", ");
             return Err(Rejection::Claimed(match owners.len().saturating_sub(NAMED_OWNERS) {
                 0 => named,
                 more => format!("{named} and {more} more"),
@@ -305,53 +328,28 @@ impl Draft<'_> {
         Ok(())
     }
 
-    /// Returns the pin afterwards. Unless this peer `knows_all`, it may lack a claim that the present pin serves, so it takes
+    /// Derives the pin, without holders. Unless this peer `is_synced`, it may lack a claim that the present pin serves, so it takes
     /// nothing from that pin.
-    fn pin(&self, operation: &Operation, knows_all: bool) -> Result<Option<Pin>, Rejection> {
+    fn pin(&self, is_synced: bool) -> Option<Pin> {
         let (now, current) = (self.setting.now, self.current());
         let derived = derive(&self.claims, now);
-        let kept = current.filter(|pin| pin.is_claimed && !knows_all);
-        let Some(mut pin) = derived.or(kept.cloned()) else { return Ok(None) };
+        let kept = current.filter(|pin| pin.is_claimed && !is_synced);
+        let mut pin = derived.or(kept.cloned())?;
         if let Some(kept) = kept {
             raise(&mut pin, kept);
             pin.is_claimed = true;
         }
         // The tracker makes only a derived pin direct again. Its recursive claims may be yet to arrive here.
         if let Some(current) = current.filter(|current| current.depth != PinDepth::DIRECT)
-            && !(knows_all && pin.is_claimed)
+            && !(is_synced && pin.is_claimed)
         {
             pin.depth = current.depth;
         }
-        pin.options.pin_update = self.wish.as_ref().or(current).and_then(|pin| pin.options.pin_update);
-        pin.created = current.or(self.wish.as_ref()).and_then(|pin| pin.created);
+        pin.options.pin_update = self.requested.as_ref().or(current).and_then(|pin| pin.options.pin_update);
+        pin.created = current.or(self.requested.as_ref()).and_then(|pin| pin.created);
         pin.timestamp = Some(now.seconds());
 
-        let is_operators = operation.claim.is_none();
-        let wish = self.wish.as_ref().filter(|wish| wish.options.replication == pin.options.replication);
-        let placed = wish.filter(|_| is_operators).or(current);
-        let (holders, named) =
-            placed.map(|pin| (pin.allocations.clone(), pin.named.clone())).unwrap_or_default();
-        pin.named = named;
-        if placed.is_some_and(|placed| placed.options.replication == pin.options.replication) {
-            pin.allocations = holders;
-            return Ok(Some(pin));
-        }
-        let mut ranked = holders.clone();
-        for peer in self.wish.iter().flat_map(|wish| &wish.allocations).chain(&operation.ranked_candidates) {
-            if !ranked.contains(peer) {
-                ranked.push(*peer);
-            }
-        }
-        let policy = pin.options.replication.policy()?;
-        pin.allocations = match (allocate(policy, &holders, &ranked), policy) {
-            (Ok(allocations), _) => allocations,
-            (Err(shortage), _) if self.wish.is_some() => return Err(shortage),
-            // The planner adds the copies that are missing.
-            (Err(_), ReplicationPolicy::Between { .. }) if !ranked.is_empty() => ranked,
-            (Err(shortage), _) => return current.cloned().map(Some).ok_or(shortage),
-        };
-        pin.named.retain(|peer| pin.allocations.contains(peer));
-        Ok(Some(pin))
+        Some(pin)
     }
 
     /// Returns the rows that turn the `stored` claims into these.

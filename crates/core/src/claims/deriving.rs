@@ -1,11 +1,7 @@
 //! The pin that follows from the claims on a CID.
 
 use super::Claim;
-use crate::{
-    Pin, PinDepth, UnixMillis,
-    tables::{Claims, Rows},
-};
-use std::collections::HashSet;
+use crate::{Pin, PinDepth, UnixMillis};
 
 /// A pin takes no more origins from the claims of tenants.
 const MAX_ORIGINS: usize = 32;
@@ -88,19 +84,4 @@ pub fn mismatch(pin: Option<&Pin>, claims: &[Claim], now: UnixMillis) -> Option<
         (pin, _) => pin.is_some_and(|pin| pin.is_claimed) && !claims.is_empty(),
     };
     (is_too_much || claims.iter().any(has_leftover)).then_some(Mismatch::TooMuch)
-}
-
-/// Returns a function that marks the derived pins among those of an export, which does not tell them from the operator's.
-pub fn recogniser(rows: &Rows) -> impl Fn(Pin) -> Pin + use<> {
-    let live = rows
-        .list::<Claims>()
-        .map(|(_, claim)| claim)
-        .filter(|claim| claim.is_live() && !claim.is_operators_pin());
-    let marks = |pin: &Pin| (pin.key(), pin.options.name.clone(), pin.options.metadata.clone());
-    let derived: HashSet<_> =
-        live.filter_map(|claim| derive(&[claim], UnixMillis(0))).map(|pin| marks(&pin)).collect();
-    move |pin| Pin {
-        is_claimed: pin.is_claimed || (!derived.is_empty() && derived.contains(&marks(&pin))),
-        ..pin
-    }
 }

@@ -1,13 +1,14 @@
 //! What follows from the rows of claims in `Tree::TableIndex`: each owner's lists and counters, and the times at which
 //! something is due (reference/state.md#trees).
 
-use super::{Claim, Owner};
+use super::{Claim, Owner, Source, mismatch};
 use crate::{
-    PinKey, UnixMillis,
+    Pin, PinKey, UnixMillis,
     pinset::{
         RowReader, RowWriter, Staged,
         events::{Change, ChangeKind},
-        removed::KEPT_FOR,
+        mutation::Before,
+        removed::{self, KEPT_FOR},
     },
     ports::datastore::{Row as StoredRow, StoreError, Tree},
     tables::{Row, decode_version},
@@ -22,12 +23,75 @@ pub(crate) const UNPINNED: u8 = b'r';
 pub(crate) const DUE: u8 = b'e';
 /// Then the row's name, for the listed claims of names.
 pub(crate) const OF_NAMES: u8 = b'n';
+/// Then the owner, a zero byte and the row's name, for the live claims of MFS roots.
+pub(crate) const OF_MFS: u8 = b'f';
+/// Then the CID, if the upkeep has work to do for it: see [`is_pending`].
+pub(crate) const PENDING: u8 = b'p';
 /// Then the owner. The value is a [`Counts`].
 pub(crate) const COUNTS: u8 = b'u';
 
 /// Then the CID. The value is the name of its only claim, or empty if it has several. A range of rows costs many times as much
 /// to read as one row, and most CIDs have one claim.
 pub(crate) const ONLY: u8 = b'c';
+
+/// A CID with so many claims always counts as pending. Otherwise storing them would take quadratic time.
+const CROWDED: usize = 64;
+
+pub(crate) fn pending_key(key: &PinKey) -> Vec<u8> {
+    [&[PENDING], key.as_bytes()].concat()
+}
+
+/// Returns whether a pin differs from its claims, or one of them waits for its size or its successor. Expiry is in [`DUE`].
+pub(crate) fn is_pending(pin: Option<&Pin>, claims: &[Claim]) -> bool {
+    claims.iter().any(|claim| claim.needs_size() || (claim.is_live() && claim.is_replaced()))
+        || mismatch(pin, claims, UnixMillis(0)).is_some()
+}
+
+/// Updates [`PENDING`] after a change of a derived pin or of a claim.
+pub(crate) fn update_pending(staged: &mut Staged, key: &PinKey) -> Result<(), StoreError> {
+    let mut is_crowded = false;
+    let scan = |prefix: &[u8]| {
+        staged.range(Tree::Tables, prefix, CROWDED).inspect(|rows| is_crowded = rows.len() == CROWDED)
+    };
+    let claims = read_claims(key, None, |tree, key| staged.get(tree, key), scan)?;
+    let (pin, entry) = (Before::read(staged, key)?.map(|stored| stored.pin), pending_key(key));
+    match (is_crowded || is_pending(pin.as_ref(), &claims), staged.has(Tree::TableIndex, &entry)?) {
+        (true, false) => staged.put_transient(Tree::TableIndex, entry, Vec::new()),
+        (false, true) => staged.delete(Tree::TableIndex, entry),
+        _ => {}
+    }
+    Ok(())
+}
+
+/// Brings the entries of a claim from store format 9 to 10. Idempotent.
+pub(crate) fn reindex(staged: &mut Staged, claim: &Claim) -> Result<(), StoreError> {
+    let key = claim.pin.key();
+    if !claim.is_request() {
+        staged.delete(Tree::TableIndex, [&[OF_NAMES], claim.name().as_bytes()].concat());
+        keys(claim).for_each(|entry| staged.put(Tree::TableIndex, entry, Vec::new()));
+    }
+    // During an upgrade, 0.4.0 has stored claims of newer peers without counting what is new. All of those are pending.
+    if !staged.has(Tree::TableIndex, &pending_key(&key))? {
+        for own in staged_claims(staged, &key, None)?.chunk_by(|one, next| one.owner == next.owner) {
+            let old = Vec::from_iter(own.iter().map(|it| Claim {
+                source: Source::Request,
+                uploaded: 0,
+                ..it.clone()
+            }));
+            recount(staged, &own[0].owner, Counts::of(&old), Counts::of(own))?;
+        }
+    }
+    update_pending(staged, &key)
+}
+
+fn recount(staged: &mut Staged, owner: &Owner, old: Counts, new: Counts) -> Result<(), StoreError> {
+    let key = Counts::key(owner);
+    match Counts::decode(staged.get(Tree::TableIndex, &key)?).replace(old, new) {
+        counts if counts == Counts::default() => staged.delete(Tree::TableIndex, key),
+        counts => staged.put(Tree::TableIndex, key, counts.encode()),
+    }
+    Ok(())
+}
 
 pub(crate) fn only_key(key: &PinKey) -> Vec<u8> {
     [&[ONLY], key.as_bytes()].concat()
@@ -86,9 +150,13 @@ pub(super) fn due(claim: &Claim) -> Option<UnixMillis> {
 pub(crate) fn keys(claim: &Claim) -> impl Iterator<Item = Vec<u8>> {
     let list = list_of(if claim.is_listed() { LISTED } else { UNPINNED }, &claim.owner);
     let due = due(claim).map(|at| [&[DUE], &at.0.to_be_bytes()[..], claim.name().as_bytes()].concat());
-    let of_name =
-        (claim.label.is_some() && claim.is_listed()).then(|| [&[OF_NAMES], claim.name().as_bytes()].concat());
-    due.into_iter().chain(of_name).chain([[list, place(claim)].concat()])
+    let by_source = match claim.source {
+        Source::Name(_) | Source::Followed(_) => claim.is_listed().then(|| vec![OF_NAMES]),
+        Source::Mfs(_) => claim.is_live().then(|| list_of(OF_MFS, &claim.owner)),
+        Source::Request | Source::Replaced(_) => None,
+    };
+    let by_source = by_source.map(|list| [list, claim.name().into_bytes()].concat());
+    due.into_iter().chain(by_source).chain([[list, place(claim)].concat()])
 }
 
 /// Decodes a row of `Tree::Tables`; `None` for a tombstone.
@@ -114,21 +182,26 @@ pub(crate) struct Counts {
     copied: u64,
     /// The bytes of the others, whose copies follow the number of peers.
     everywhere: u64,
+    /// How many of the pins, and of the bytes, are only kept for a successor.
+    pub(crate) replaced: u64,
+    pub(crate) replaced_bytes: u64,
 }
 
 impl Counts {
     /// Counts an owner's claims on one CID. Its size is charged once.
     pub(crate) fn of<'a>(own: impl IntoIterator<Item = &'a Claim>) -> Self {
-        let (mut pins, mut bytes, mut copies) = (0, 0, 0);
-        for claim in own.into_iter().filter(|claim| claim.is_live()) {
-            pins += 1;
-            bytes = claim.size.unwrap_or(0).max(bytes);
-            copies = claim.pin.options.replication.max.cast_unsigned().max(copies);
-        }
-        match copies {
-            u32::MAX => Self { pins, bytes, copied: 0, everywhere: bytes },
-            _ => Self { pins, bytes, copied: bytes.wrapping_mul(copies.into()), everywhere: 0 },
-        }
+        let live = Vec::from_iter(own.into_iter().filter(|claim| claim.is_live()));
+        let bytes = live.iter().map(|claim| claim.charged()).max().unwrap_or(0);
+        let (copied, everywhere) =
+            match live.iter().map(|claim| claim.pin.options.replication.max.cast_unsigned()).max() {
+                Some(u32::MAX) => (0, bytes),
+                copies => (bytes.wrapping_mul(copies.unwrap_or(0).into()), 0),
+            };
+        let replaced =
+            Vec::from_iter(live.iter().filter(|claim| claim.is_replaced()).map(|claim| !claim.request));
+        let all_go = live.iter().all(|claim| claim.is_replaced() || replaced.contains(&claim.request));
+        let (pins, replaced) = (live.len() as u64, replaced.len() as u64);
+        Self { pins, bytes, copied, everywhere, replaced, replaced_bytes: if all_go { bytes } else { 0 } }
     }
 
     /// Returns these counts with `old` taken out, and `new` put in.
@@ -140,12 +213,14 @@ impl Counts {
             bytes: sum(|counts| counts.bytes),
             copied: sum(|counts| counts.copied),
             everywhere: sum(|counts| counts.everywhere),
+            replaced: sum(|counts| counts.replaced),
+            replaced_bytes: sum(|counts| counts.replaced_bytes),
         }
     }
 
     pub(crate) fn usage(self, peers: usize) -> Usage {
         let bytes_with_copies = self.everywhere.saturating_mul(peers as u64).saturating_add(self.copied);
-        Usage { pins: self.pins, bytes: self.bytes, bytes_with_copies }
+        Usage { pins: self.pins.saturating_sub(self.replaced), bytes: self.bytes, bytes_with_copies }
     }
 
     pub(crate) fn key(owner: &Owner) -> Vec<u8> {
@@ -154,15 +229,14 @@ impl Counts {
 
     /// A missing row counts nothing.
     pub(crate) fn decode(row: Option<Vec<u8>>) -> Self {
-        let read = |row: Vec<u8>| {
-            let mut row = RowReader::new(&row, 1)?;
-            Some(Self { pins: row.int()?, bytes: row.int()?, copied: row.int()?, everywhere: row.int()? })
-        };
-        row.and_then(read).unwrap_or_default()
+        let mut row = row.as_deref().and_then(|row| RowReader::new(row, 1));
+        let [pins, bytes, copied, everywhere, replaced, replaced_bytes] =
+            std::array::from_fn(|_| row.as_mut().and_then(RowReader::int).unwrap_or(0));
+        Self { pins, bytes, copied, everywhere, replaced, replaced_bytes }
     }
 
     fn encode(self) -> Vec<u8> {
-        [self.pins, self.bytes, self.copied, self.everywhere]
+        [self.pins, self.bytes, self.copied, self.everywhere, self.replaced, self.replaced_bytes]
             .into_iter()
             .fold(RowWriter::new(1), RowWriter::int)
             .finish()
@@ -179,18 +253,19 @@ pub(crate) fn on_replaced(
     if old.is_none() || new.is_none() {
         note_number(staged, claim, old.is_none())?;
     }
-    let (key, counts_key) = (claim.pin.key(), Counts::key(&claim.owner));
+    let key = claim.pin.key();
     let own = staged_claims(staged, &key, Some(&claim.owner))?;
     let before = Counts::of(own.iter().filter(|other| other.request != claim.request).chain(&old));
-    let counts = Counts::decode(staged.get(Tree::TableIndex, &counts_key)?).replace(before, Counts::of(&own));
-    match counts == Counts::default() {
-        true => staged.delete(Tree::TableIndex, counts_key),
-        false => staged.put(Tree::TableIndex, counts_key, counts.encode()),
+    recount(staged, &claim.owner, before, Counts::of(&own))?;
+    update_pending(staged, &key)?;
+    if let Some(Claim { pin, end: Some(end), .. }) = new.as_ref().filter(|new| new.is_operators_pin()) {
+        removed::put(staged, &key, &pin.encode(), end.at);
     }
     let seen =
         |claim: &Option<Claim>| claim.clone().filter(Claim::is_listed).map(|claim| (claim.pin, claim.end));
     let etag = Claim::shown(&own).filter(|shown| shown.is_live()).map(Claim::etag);
-    let kind = ChangeKind::Claim { owner: claim.owner.number(), etag };
+    // Only the upkeep is to hear of a claim that its owner does not see.
+    let kind = ChangeKind::Claim { owner: if claim.is_replaced() { 0 } else { claim.owner.number() }, etag };
     // A new peer can get a pin first, and then its claim only when that has ended. The upkeep must hear of it.
     let is_news = seen(&old) != seen(&new) || (old.is_none() && staged.has(Tree::Pins, key.as_bytes())?);
     Ok(is_news.then_some(Change { key, kind }))

@@ -1,13 +1,11 @@
 //! What an owner calls one of its names.
 
+use super::owner::is_name;
 use std::{fmt, str::FromStr, sync::Arc};
-
-use super::owner::Owner;
-use crate::PeerId;
 
 const MAX_PATH: usize = 512;
 
-/// A word for a name that is published, the path below `/ipns/` of one that is followed, or `/files/<peer>`.
+/// A word for a name that is published, or the path below `/ipns/` of one that is followed.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Label(Arc<str>);
 
@@ -22,16 +20,6 @@ impl Label {
         let is_good =
             path.starts_with("/ipns/") && path.len() <= MAX_PATH && !path.contains(char::is_control);
         is_good.then(|| Self(path.into()))
-    }
-
-    /// Makes the label of a file system on `peer`.
-    pub fn of_files(peer: &PeerId) -> Self {
-        Self(format!("/files/{peer}").into())
-    }
-
-    /// Returns the peer, if this is the label of a file system.
-    pub fn peer_of_files(&self) -> Option<PeerId> {
-        self.0.strip_prefix("/files/")?.parse().ok()
     }
 
     /// Returns the text.
@@ -49,7 +37,7 @@ impl FromStr for Label {
     type Err = BadLabel;
 
     fn from_str(word: &str) -> Result<Self, BadLabel> {
-        word.parse::<Owner>().map(|_| Self(word.into())).map_err(|_| BadLabel)
+        is_name(word).then(|| Self(word.into())).ok_or(BadLabel)
     }
 }
 

@@ -1,59 +1,85 @@
 //! Reads claims: by CID, by owner, and by the time at which something is due. The cost follows the owner's claims, not the
-//! cluster's.
+//! cluster's. All functions fail when the store does.
 
 use super::{
     Claim, Owner,
     index::{self, DUE, LISTED, UNPINNED, decode, list_of},
 };
 use crate::{
-    PinKey, UnixMillis,
-    pinset::search::{PinSearch, SearchOrder},
+    Pin, PinKey, UnixMillis,
+    pinset::{
+        self,
+        search::{PinSearch, SearchOrder},
+    },
+    ports::consensus::Etag,
     ports::datastore::{Cursor, MAX_PAGE, Row, Snapshot, StoreError, Tree, prefix_end},
-    tables::{Claims, Row as _, Rows, Table, Version, stored},
+    tables::{Row as _, Rows, Version, stored},
 };
 use std::{collections::BTreeMap, ops::Bound};
 
 /// How many claims a search looks at for one page, unless it sorts them.
 const MAX_LOOKED_AT: usize = 16_384;
 
+/// Key of the row in [`Tree::Meta`] that shows that all members of Raft once knew [`Rules::V2`](super::Rules).
+pub const USES_V2: &[u8] = b"claims/v2";
+
 /// Some claims, and the position from which to read on if there may be more.
 pub type Page = (Vec<Claim>, Option<Vec<u8>>);
 
 /// Reads the claims on a CID, or those of one owner. Ended ones are included.
-///
-/// # Errors
-/// When the store fails.
 pub fn on(view: &dyn Snapshot, key: &PinKey, owner: Option<&Owner>) -> Result<Vec<Claim>, StoreError> {
-    let scan = |prefix: &[u8]| {
-        let (mut cursor, mut rows) = (Cursor::prefix(Tree::Tables, prefix), Vec::new());
-        while !cursor.is_done() {
-            rows.extend(cursor.next_page_of(view, MAX_PAGE)?);
-        }
-        Ok(rows)
-    };
-    index::read_claims(key, owner, |tree, key| view.get(tree, key), scan)
+    index::read_claims(key, owner, |tree, key| view.get(tree, key), |prefix| all(view, Tree::Tables, prefix))
+}
+
+fn all(view: &dyn Snapshot, tree: Tree, prefix: &[u8]) -> Result<Vec<Row>, StoreError> {
+    let (mut cursor, mut rows) = (Cursor::prefix(tree, prefix), Vec::new());
+    while !cursor.is_done() {
+        rows.extend(cursor.next_page_of(view, MAX_PAGE)?);
+    }
+    Ok(rows)
 }
 
 /// Reads the claim that `owner` sees as its pin of a CID. It may have failed.
-///
-/// # Errors
-/// When the store fails.
 pub fn shown(view: &dyn Snapshot, key: &PinKey, owner: &Owner) -> Result<Option<Claim>, StoreError> {
     Ok(Claim::shown(&on(view, key, Some(owner))?).cloned())
 }
 
-/// Returns a cursor for [`next_keys`].
-pub fn cursor() -> Cursor {
-    Cursor::prefix(Tree::Tables, Claims::SPEC.prefix.as_bytes())
+/// Reads the pin as `owner` has requested it, with the tag for a precondition. Nothing in its options comes from others.
+pub fn own_pin(view: &dyn Snapshot, key: &PinKey, owner: &Owner) -> Result<Option<(Pin, Etag)>, StoreError> {
+    let own = || shown(view, key, owner).map(|own| own.filter(|claim| claim.is_live() && claim.is_request()));
+    if !owner.is_operator() {
+        return Ok(own()?.map(|claim| (claim.pin.clone(), claim.etag())));
+    }
+    Ok(match pinset::read::pin(view, key)? {
+        Some((Pin { is_claimed: true, allocations, named, .. }, etag)) => {
+            own()?.map(|claim| (Pin { allocations, named, ..claim.pin }, etag))
+        }
+        plain => plain,
+    })
 }
 
-/// Reads the CIDs of the next `limit` claims of any owner.
-///
-/// # Errors
-/// When the store fails.
-pub fn next_keys(view: &dyn Snapshot, cursor: &mut Cursor, limit: usize) -> Result<Vec<PinKey>, StoreError> {
-    let rows = cursor.next_page_of(view, limit)?;
-    Ok(rows.iter().filter_map(|(_, row)| Some(decode(row)?.pin.key())).collect())
+/// Lists the owners that have live claims.
+pub fn owners(view: &dyn Snapshot) -> Result<Vec<Owner>, StoreError> {
+    Ok(all(view, Tree::TableIndex, &[index::COUNTS])?
+        .iter()
+        .filter_map(|(key, _)| Owner::read(&key[1..]))
+        .collect())
+}
+
+/// Reads the live claims on the MFS roots of `owner`, or of all owners.
+pub fn of_mfs(view: &dyn Snapshot, owner: Option<&Owner>) -> Result<Vec<Claim>, StoreError> {
+    let prefix = owner.map_or(vec![index::OF_MFS], |owner| list_of(index::OF_MFS, owner));
+    let mut rows = all(view, Tree::TableIndex, &prefix)?;
+    rows.iter_mut().for_each(|(key, _)| _ = key.drain(..key.iter().position(|byte| *byte == 0).unwrap_or(0)));
+    named(view, &rows, 1)
+}
+
+/// Reads the next `limit` CIDs for which the upkeep has work.
+pub fn pending(view: &dyn Snapshot, after: Option<&PinKey>, limit: usize) -> Result<Vec<PinKey>, StoreError> {
+    let start = Cursor::prefix(Tree::TableIndex, &[index::PENDING]);
+    let rows =
+        after.map(index::pending_key).into_iter().fold(start, Cursor::after).next_page_of(view, limit)?;
+    Ok(rows.iter().filter_map(|(key, _)| PinKey::from_bytes(&key[1..]).ok()).collect())
 }
 
 /// Returns a cursor for [`next_of_names`].
@@ -62,9 +88,6 @@ pub fn of_names() -> Cursor {
 }
 
 /// Reads the next `limit` live or failed claims that belong to names.
-///
-/// # Errors
-/// When the store fails.
 pub fn next_of_names(
     view: &dyn Snapshot,
     cursor: &mut Cursor,
@@ -110,9 +133,6 @@ fn page(
 }
 
 /// Reads the live and the failed claims of `owner`, by their time of creation.
-///
-/// # Errors
-/// When the store fails.
 pub fn listed(
     view: &dyn Snapshot,
     owner: &Owner,
@@ -124,9 +144,6 @@ pub fn listed(
 }
 
 /// Reads the claims that `owner` has unpinned, or that have expired.
-///
-/// # Errors
-/// When the store fails.
 pub fn unpinned(
     view: &dyn Snapshot,
     owner: &Owner,
@@ -137,9 +154,6 @@ pub fn unpinned(
 }
 
 /// Finds the claims that `owner` sees as its pins. A short or empty page does not mean that the search has ended.
-///
-/// # Errors
-/// When the store fails.
 pub fn search(
     view: &dyn Snapshot,
     owner: &Owner,
@@ -215,26 +229,23 @@ fn sorted(
 }
 
 /// Reads the oldest of the claims that have expired, or whose end is old enough to be forgotten.
-///
-/// # Errors
-/// When the store fails.
 pub fn due(view: &dyn Snapshot, now: UnixMillis) -> Result<Vec<Claim>, StoreError> {
     let to = [&[DUE], &now.0.to_be_bytes()[..]].concat();
     let rows = view.page(Tree::TableIndex, Bound::Included(&[DUE]), Bound::Excluded(&to), MAX_PAGE)?;
     named(view, &rows, to.len())
 }
 
-/// Makes the rows that give sizes to claims of `view`, and that delete others. They lose to what the owners do meanwhile.
-///
-/// # Errors
-/// When the store fails.
-pub fn amendments(view: &dyn Snapshot, sized: &[Claim], deleted: &[Claim]) -> Result<Rows, StoreError> {
-    let sized = sized.iter().map(|claim| (claim.name(), claim.encode()));
+/// Makes the rows that change claims of `view`, and that delete others. They lose to what the owners do meanwhile.
+pub fn amendments(view: &dyn Snapshot, changed: &[Claim], deleted: &[Claim]) -> Result<Rows, StoreError> {
+    let changed = changed.iter().map(|claim| (claim, claim.encode()));
     let mut rows = Vec::new();
-    for (name, val) in sized.chain(deleted.iter().map(|claim| (claim.name(), Vec::new()))) {
-        rows.extend(
-            stored::version(view, &name)?.map(|Version { marker, .. }| (name, Version { val, marker })),
-        );
+    for (claim, val) in changed.chain(deleted.iter().map(|claim| (claim, Vec::new()))) {
+        let Some(Version { val: old, marker: (time, author) }) = stored::version(view, &claim.name())? else {
+            continue;
+        };
+        // Sizes and deletions win a tie, but new options do not.
+        let step = u64::from(Claim::decode(&old).is_some_and(|old| old.pin != claim.pin));
+        rows.push((claim.name(), Version { val, marker: (time.saturating_add(step), author) }));
     }
     Ok(rows.into_iter().collect())
 }

@@ -1,11 +1,11 @@
-//! What tenants use, now and by day (reference/tenants.md#usage).
+//! What tenants use, now and by day (reference/tenants.md#usage). All functions fail when the store does.
 
 use super::{Owner, index::Counts, read};
 use crate::{
     PinKey,
     ports::datastore::{Row, Snapshot, StoreError, Tree},
     tables::{Row as _, Table, Tenants, UsageDays, Write, decode_version, stored},
-    tenant::{DailyUsage, Day, Usage},
+    tenant::{DailyUsage, Day, Quota, Usage},
 };
 use std::ops::Bound;
 
@@ -13,31 +13,41 @@ use std::ops::Bound;
 pub const NO_ROOM: &str = "the content is larger than what is left of the quota";
 
 /// Reads what `owner` uses in a cluster of so many `peers`.
-///
-/// # Errors
-/// When the store fails.
 pub fn now(view: &dyn Snapshot, owner: &Owner, peers: usize) -> Result<Usage, StoreError> {
     Ok(Counts::decode(view.get(Tree::TableIndex, &Counts::key(owner))?).usage(peers))
 }
 
+/// Reads the quota of `owner`. For a replacement, it includes the bytes that replaced pins will free, up to twice the limit.
+pub fn quota(view: &dyn Snapshot, owner: &Owner, is_replacement: bool) -> Result<Quota, StoreError> {
+    let mut quota = stored::row::<Tenants>(view, owner)?.unwrap_or_default().quota;
+    if is_replacement {
+        let counts = Counts::decode(view.get(Tree::TableIndex, &Counts::key(owner))?);
+        quota.max_bytes = quota.max_bytes.map(|limit| limit.saturating_add(counts.replaced_bytes.min(limit)));
+        // Room for the old claim and its stand-in, unless unfinished replacements pile up.
+        let has_room = |limit: u64| counts.replaced <= limit.max(100);
+        quota.max_pins =
+            quota.max_pins.map(|limit| if has_room(limit) { limit.saturating_add(2) } else { 0 });
+    }
+    Ok(quota)
+}
+
 /// Returns how many bytes of a pin's content may be fetched before no owner has room for it; `None` if there is no such limit.
-///
-/// # Errors
-/// When the store fails.
 pub fn room(view: &dyn Snapshot, key: &PinKey) -> Result<Option<u64>, StoreError> {
     let claims = read::on(view, key, None)?;
     // Without any row, the claims have not arrived yet.
     let mut most = claims.first().map(|_| 0);
     for claim in claims.iter().filter(|claim| claim.is_live()) {
-        let limit = stored::row::<Tenants>(view, &claim.owner)?.and_then(|tenant| tenant.quota.max_bytes);
+        let limit = quota(view, &claim.owner, claim.pin.options.pin_update.is_some())?.max_bytes;
         let Some(limit) = limit.filter(|_| claim.size.is_none()) else { return Ok(None) };
-        most = most.max(Some(limit.saturating_sub(now(view, &claim.owner, 0)?.bytes)));
+        most = most.max(Some(
+            limit.saturating_sub(now(view, &claim.owner, 0)?.bytes).saturating_add(claim.uploaded),
+        ));
     }
     Ok(most)
 }
 
 fn key(owner: &Owner, day: Day) -> String {
-    format!("{owner}/{:06}", day.0)
+    format!("{}/{:06}", owner.as_str(), day.0)
 }
 
 /// Reads the rows of `owner` from `day` back, newest first.
@@ -61,9 +71,6 @@ fn back_from(
 }
 
 /// Returns the row that notes `usage` for `today`; `None` if the rows say that already.
-///
-/// # Errors
-/// When the store fails.
 pub fn note(
     view: &dyn Snapshot,
     owner: &Owner,
@@ -77,9 +84,6 @@ pub fn note(
 }
 
 /// Reads the highest usage of `owner` on each day from `first` to `last`, which may be at most 4,000 days apart.
-///
-/// # Errors
-/// When the store fails.
 pub fn by_day(
     view: &dyn Snapshot,
     owner: &Owner,

@@ -152,7 +152,12 @@ impl Name {
 
     /// Returns the key of its row. Two peers that are apart can give one label two keys, and neither may get lost.
     pub fn row_key(&self) -> String {
-        format!("{}/{} {}", self.owner, self.label, self.key.map(PeerId::to_base58).unwrap_or_default())
+        format!(
+            "{}/{} {}",
+            self.owner.as_str(),
+            self.label,
+            self.key.map(PeerId::to_base58).unwrap_or_default()
+        )
     }
 
     /// Returns whether it has not been removed.

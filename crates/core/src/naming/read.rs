@@ -15,7 +15,7 @@ const NEWEST_ROWS: usize = 4;
 
 /// Returns a cursor over the names of `owner`, or of all.
 pub fn names_of(owner: Option<&Owner>) -> Cursor {
-    let owner = owner.map(|owner| format!("{owner}/")).unwrap_or_default();
+    let owner = owner.map(|owner| format!("{}/", owner.as_str())).unwrap_or_default();
     Cursor::prefix(Tree::Tables, [Names::SPEC.prefix, &owner].concat().as_bytes())
 }
 
@@ -27,7 +27,7 @@ pub fn next_names(view: &dyn Snapshot, cursor: &mut Cursor, limit: usize) -> Res
 
 /// Reads the names with this label, oldest first. There is only one, unless two peers have made it while they were apart.
 pub fn labelled(view: &dyn Snapshot, owner: &Owner, label: &Label) -> Result<Vec<Name>, StoreError> {
-    let prefix = format!("{}{owner}/{label} ", Names::SPEC.prefix);
+    let prefix = format!("{}{}/{label} ", Names::SPEC.prefix, owner.as_str());
     let (mut cursor, mut names) = (Cursor::prefix(Tree::Tables, prefix.as_bytes()), Vec::new());
     while !cursor.is_done() {
         names

@@ -192,7 +192,7 @@ mod tests {
 
     fn site() -> Name {
         let key = Some((PeerId::random(), Secret(vec![7; 68])));
-        with(Name::new(Owner::operator(), "site".parse().unwrap(), key, UnixMillis(1)), [version(1, 2, 1)])
+        with(Name::new(Owner::Operator, "site".parse().unwrap(), key, UnixMillis(1)), [version(1, 2, 1)])
     }
 
     fn merged(one: &Name, other: &Name) -> Name {

@@ -12,6 +12,7 @@ use super::{
 };
 use crate::{
     Pin, PinKey, PinKind, UnixMillis,
+    claims::index::update_pending,
     ports::{
         consensus::Etag,
         datastore::{StoreError, Tree},
@@ -116,6 +117,9 @@ impl Mutation<'_> {
             before.is_some() || unpinning.any(|state| self.counters.get(Counter::State(state)) > 0);
         let old = if may_have_row { self.tracker_row(key)? } else { None };
         self.track(key, pin, old.as_ref(), before.map(|b| &b.pin));
+        if pin.is_claimed || before.is_some_and(|before| before.pin.is_claimed) {
+            update_pending(self.staged, key)?;
+        }
         pin.options.pin_update.map_or(Ok(()), |from| self.add_successor(&PinKey::from_cid(&from), key))
     }
 
@@ -142,6 +146,9 @@ impl Mutation<'_> {
         self.unindex(key, &before.pin);
         self.changes.push(Change { key: key.clone(), kind: ChangeKind::Unpinned });
         self.keep_removed(key, before)?;
+        if before.pin.is_claimed {
+            update_pending(self.staged, key)?;
+        }
         self.untrack(key, &before.pin)
     }
 

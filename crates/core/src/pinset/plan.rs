@@ -1,10 +1,9 @@
 //! Validates an operation against the pinset and computes the resulting pin (reference/behaviour.md#taking-in-a-pin).
 
 use super::staged::Staged;
-use super::stored_pin;
+use super::{placement, stored_pin};
 use crate::{
     Pin, PinDepth, PinKey, PinKind, PinMode, ReplicationFactors, UnixMillis,
-    allocation::allocate,
     ports::{
         consensus::{Etag, Operation, OperationKind, Precondition, Rejection},
         datastore::{StoreError, Tree},
@@ -50,7 +49,8 @@ pub fn plan(
         return Ok(Err(rejection));
     }
     match &operation.kind {
-        OperationKind::Unpin(_) => Ok(plan_unpin(current)),
+        // Of the changes of claims, only a forced removal is planned like a plain operation.
+        OperationKind::Unpin(_) | OperationKind::Claim(_) => Ok(plan_unpin(current)),
         OperationKind::Pin(pin) => Ok(plan_pin(pin, operation, current, defaults, now)),
         OperationKind::PinUpdate { pin, from } if *from == pin.cid => {
             Ok(plan_pin(pin, operation, current, defaults, now))
@@ -98,7 +98,7 @@ fn plan_pin(
 ) -> Result<Planned, Rejection> {
     let mut pin = wish.clone();
     pin.options.replication = pin.options.replication.or(defaults);
-    let policy = pin.options.replication.policy()?;
+    pin.options.replication.policy()?;
     if pin.is_everywhere() {
         pin.allocations.clear();
     }
@@ -111,17 +111,7 @@ fn plan_pin(
     if !operation.is_repair {
         set_times(&mut pin, current, now);
     }
-    // Skip allocation for uploaded content, whose pin already lists the peers that received the blocks, and for meta
-    // pins, which no peer holds.
-    if pin.allocations.is_empty() && pin.kind != PinKind::Meta {
-        let held = current.map(|c| c.allocations.as_slice()).unwrap_or_default();
-        pin.allocations = allocate(policy, held, &operation.ranked_candidates)?;
-    }
-    if let Some(current) = current.filter(|_| pin.options.user_allocations.is_empty()) {
-        pin.named.clone_from(&current.named);
-    }
-    pin.named.retain(|peer| pin.allocations.contains(peer));
-    put(pin)
+    put(placement::of_requested(pin, current, operation)?)
 }
 
 /// Checks whether `pin` may replace `current`. Some of these checks involve only `pin`, but to match Go IPFS Cluster

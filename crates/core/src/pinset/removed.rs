@@ -1,11 +1,13 @@
 //! Keeps removed pins for a while, so that they can be restored (reference/copies.md#restoring-pins).
 
 use super::{
+    Staged,
     mutation::{Before, Mutation},
     row_codec::{RowReader, RowWriter},
 };
 use crate::{
     Pin, PinKey, PinKind, UnixMillis,
+    claims::{self, index::staged_claims},
     ports::datastore::{Cursor, Snapshot, StoreError, Tree},
 };
 use std::time::Duration;
@@ -46,7 +48,7 @@ fn restorable(
     now: UnixMillis,
 ) -> Result<Option<Removed>, StoreError> {
     let Some((at, value)) = recent(row, now) else { return Ok(None) };
-    let is_back = view.get(Tree::Pins, key.as_bytes())?.is_some();
+    let is_back = claims::read::own_pin(view, key, &claims::Owner::Operator)?.is_some();
     Ok(Pin::decode(key, value).ok().filter(|_| !is_back).map(|pin| Removed { pin, at }))
 }
 
@@ -71,13 +73,16 @@ pub fn page(view: &dyn Snapshot, cursor: &mut Cursor, now: UnixMillis) -> Result
     let mut found = Vec::new();
     for (key, row) in cursor.next_page_of(view, SWEPT_ROWS)? {
         if let Ok(key) = PinKey::from_bytes(&key[PREFIX.len()..]) {
-            // Its tenants can restore what only they had pinned.
-            let is_operators =
-                |Removed { pin, .. }: &Removed| !pin.is_claimed || !pin.options.name.is_empty();
-            found.extend(restorable(view, &key, &row, now)?.filter(is_operators));
+            // Nobody has asked for a derived pin. Tenants restore their own claims.
+            found.extend(restorable(view, &key, &row, now)?.filter(|removed| !removed.pin.is_claimed));
         }
     }
     Ok(found)
+}
+
+/// Records the removal of a pin, whose encoding is `value`.
+pub(crate) fn put(staged: &mut Staged, key: &PinKey, value: &[u8], at: UnixMillis) {
+    staged.put(Tree::Meta, row_key(key), RowWriter::new(VERSION).int(at.0).raw(value).finish());
 }
 
 impl Mutation<'_> {
@@ -94,11 +99,20 @@ impl Mutation<'_> {
                 }
             }
         }
-        self.staged.put(
-            Tree::Meta,
-            own,
-            RowWriter::new(VERSION).int(self.now.0).raw(before.value()).finish(),
-        );
+        if !before.pin.is_claimed {
+            put(self.staged, key, before.value(), self.now);
+            return Ok(());
+        }
+        // A derived pin is kept for its holders, and must not displace what the operator can restore.
+        let claims = staged_claims(self.staged, key, Some(&claims::Owner::Operator))?;
+        let claimed = claims.into_iter().find(|claim| claim.is_operators_pin() && claim.is_live());
+        let earlier = self.staged.get(Tree::Meta, &own)?.and_then(|row| {
+            let (at, value) = recent(&row, self.now)?;
+            Some((Pin::decode(key, value).ok().filter(|pin| !pin.is_claimed)?, at))
+        });
+        let (pin, at) =
+            claimed.map(|claim| (claim.pin, self.now)).or(earlier).unwrap_or((before.pin.clone(), self.now));
+        put(self.staged, key, &Pin { allocations: before.pin.allocations.clone(), ..pin }.encode(), at);
         Ok(())
     }
 }

@@ -69,14 +69,21 @@ pub fn hash(operation: &Operation) -> [u8; 32] {
             part(&peer.to_bytes());
         }
     };
-    match &operation.kind {
-        OperationKind::Pin(p) => pin(p),
-        OperationKind::PinUpdate { pin: p, from } => {
+    let tag = match (&operation.kind, operation.kind.pin()) {
+        (OperationKind::PinUpdate { pin: p, from }, _) => {
             pin(p);
             part(&from.to_bytes());
+            2
         }
-        OperationKind::Unpin(key) => part(key.as_bytes()),
-    }
+        (_, Some(p)) => {
+            pin(p);
+            1
+        }
+        (kind, None) => {
+            part(kind.key().as_bytes());
+            3
+        }
+    };
     for (name, version) in operation.rows.iter() {
         part(name.as_bytes());
         part(&version.val);
@@ -86,11 +93,7 @@ pub fn hash(operation: &Operation) -> [u8; 32] {
         Precondition::IfMatch(etag) => part(&etag.0),
         Precondition::IfAbsent => part(b"absent"),
     }
-    let tag = match &operation.kind {
-        OperationKind::Pin(_) => 1u8,
-        OperationKind::PinUpdate { .. } => 2,
-        OperationKind::Unpin(_) => 3,
-    };
+
     hash.update([tag]);
     hash.finalize().into()
 }

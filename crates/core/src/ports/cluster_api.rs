@@ -208,6 +208,17 @@ pub trait ClusterApi: MembershipApi + BrowseApi + AddApi + RepairApi {
     /// Looks up a pin and its ETag. (The REST API calls pinset entries "allocations".)
     fn allocation(&self, key: PinKey) -> BoxFuture<'_, Result<(Pin, Etag), ApiError>>;
 
+    /// Like [`ClusterApi::allocation`], but as the caller has requested the pin, without what other claims add to it. Whatever
+    /// copies or changes a pin begins here.
+    fn own_pin(&self, key: PinKey) -> BoxFuture<'_, Result<(Pin, Etag), ApiError>> {
+        self.allocation(key)
+    }
+
+    /// Returns what the caller is to pin for a line of an export; `None` if the line was derived from claims.
+    fn own_part_of_export(&self, line: Pin) -> BoxFuture<'_, Result<Option<Pin>, ApiError>> {
+        Box::pin(std::future::ready(Ok(Some(line))))
+    }
+
     /// Streams all pins whose type matches `filter`, in chunks.
     fn allocations(&self, filter: PinKindFilter) -> BoxStream<'static, Result<Vec<Pin>, ApiError>>;
 

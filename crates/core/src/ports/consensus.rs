@@ -11,7 +11,7 @@ pub use strong::{BarrierError, MembershipError};
 use super::{BoxFuture, History, history::Progress};
 use crate::{
     ErrorKind, Pin, PinKey,
-    claims::Act,
+    claims::{Action, ClaimChange, Source},
     ports::datastore::StoreError,
     tables::{Change, Rows},
     tenant::OverQuota,
@@ -35,6 +35,33 @@ pub enum OperationKind {
     },
     /// Remove a pin.
     Unpin(PinKey),
+    /// Change the claims on a CID, and the pin that is derived from them.
+    Claim(Box<ClaimChange>),
+}
+
+impl OperationKind {
+    /// Returns the key of the pin that changes.
+    pub fn key(&self) -> PinKey {
+        match self {
+            Self::Pin(pin) | Self::PinUpdate { pin, .. } => pin.key(),
+            Self::Unpin(key) => key.clone(),
+            Self::Claim(change) => change.key.clone(),
+        }
+    }
+
+    /// Returns the pin that is requested, if any.
+    pub fn pin(&self) -> Option<&Pin> {
+        match (self, self.claim().map(|change| &change.action)) {
+            (Self::Pin(pin) | Self::PinUpdate { pin, .. }, _) => Some(pin),
+            (_, Some(Action::Put { claim, .. })) => Some(&claim.pin),
+            _ => None,
+        }
+    }
+
+    /// Returns the change of claims, if this is one.
+    pub fn claim(&self) -> Option<&ClaimChange> {
+        if let Self::Claim(change) = self { Some(change) } else { None }
+    }
 }
 
 /// A condition that must be true when the operation is applied.
@@ -87,8 +114,6 @@ pub struct Operation {
     pub is_repair: bool,
     /// Rows of tables that are written if the operation is applied, in the same change.
     pub rows: Rows,
-    /// What is done to the claims on the CID; `None` if the operator pins or unpins.
-    pub claim: Option<Box<Act>>,
 }
 
 impl Operation {
@@ -102,7 +127,6 @@ impl Operation {
             ranked_candidates: Vec::new(),
             is_repair: false,
             rows: Rows::default(),
-            claim: None,
         }
     }
 }
@@ -195,13 +219,13 @@ pub enum Rejection {
     /// The operator has asked to unpin a CID that these tenants have pinned.
     #[error("tenants have pinned this CID: {0}. `pin rm --force` ends their pins too")]
     Claimed(String),
-    /// An owner has asked to unpin a version of this name of its own.
+    /// An owner has asked to unpin a version of one of its names, or a root of its MFS.
     #[error(
         "this CID is a version of the {kind} {0}: it stays until newer versions replace it, or `{command} rm` removes the {kind}",
-        kind = if .0.starts_with("/files/") { "file system" } else { "name" },
-        command = if .0.starts_with("/files/") { "files" } else { "name" }
+        kind = if .0.label().is_none() { "file system" } else { "name" },
+        command = if .0.label().is_none() { "files" } else { "name" }
     )]
-    OfName(String),
+    KeptBy(Box<Source>),
     /// The tenant has no room for the pin.
     #[error(transparent)]
     OverQuota(#[from] OverQuota),
@@ -223,7 +247,7 @@ impl Rejection {
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::NotPinned => ErrorKind::NotFound,
-            Self::PreconditionFailed | Self::Claimed(_) | Self::OfName(_) => ErrorKind::Conflict,
+            Self::PreconditionFailed | Self::Claimed(_) | Self::KeptBy(_) => ErrorKind::Conflict,
             Self::OverQuota(_) => ErrorKind::Forbidden,
             Self::RequestMismatch => ErrorKind::Mismatch,
             Self::TooLarge { .. } => ErrorKind::Invalid,

@@ -1,18 +1,20 @@
 //! API operations for tenants: managing them, and what only their own view of the cluster has (reference/tenants.md).
 
-use super::{BoxFuture, BoxStream, api_error::ApiError, pin_status::GlobalPinStatus};
+use super::{BoxFuture, BoxStream, api_error::ApiError, cluster_api::PinWish, pin_status::GlobalPinStatus};
 use crate::{
     Pin, PinKey,
     access::Caller,
-    claims::{Claim, Owner},
+    claims::{Claim, Owner, TenantName},
     tenant::{Day, Tenant, Usage},
 };
 
 /// A tenant with its name, and what it uses now.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Account {
-    /// Its name.
-    pub name: Owner,
+    /// Its ID.
+    pub owner: Owner,
+    /// See [`TenantApi::label`].
+    pub name: String,
     /// Its settings.
     pub tenant: Tenant,
     /// What it uses.
@@ -20,21 +22,33 @@ pub struct Account {
 }
 
 /// The highest usage of a tenant on a day.
-pub type UsedOnDay = (Owner, Day, Usage);
+pub type UsedOnDay = (String, Day, Usage);
 
 /// Changes the settings of a tenant.
 pub type Edit = Box<dyn FnOnce(&mut Tenant) + Send>;
 
 /// Manages tenants. All running peers know of a change when it returns.
 pub trait TenantApi: Send + Sync + 'static {
-    /// Makes a tenant without limits, and applies `edit`.
-    fn create(&self, name: Owner, edit: Edit) -> BoxFuture<'_, Result<Account, ApiError>>;
+    /// Finds the tenant that has a name, or else the last one that had it. An ID stands for itself.
+    ///
+    /// # Errors
+    /// If no tenant ever had the name.
+    fn resolve(&self, name: &TenantName) -> Result<Owner, ApiError>;
+
+    /// Returns the name of `owner` if that [resolves](TenantApi::resolve) to it, and otherwise its ID.
+    fn label(&self, owner: &Owner) -> String;
+
+    /// Lists the owners that have claims, but are not known as tenants.
+    fn orphans(&self) -> BoxFuture<'_, Result<Vec<Account>, ApiError>>;
+
+    /// Makes a tenant without limits, and applies `edit`. With the ID of an orphan as its name, it gets that orphan's data.
+    fn create(&self, name: TenantName, edit: Edit) -> BoxFuture<'_, Result<Account, ApiError>>;
 
     /// Changes a tenant.
-    fn edit(&self, name: Owner, edit: Edit) -> BoxFuture<'_, Result<Account, ApiError>>;
+    fn edit(&self, owner: Owner, edit: Edit) -> BoxFuture<'_, Result<Account, ApiError>>;
 
-    /// Removes a tenant and its tokens. If it has pins, that needs `force`; they are unpinned soon after.
-    fn remove(&self, name: Owner, force: bool) -> BoxFuture<'_, Result<(), ApiError>>;
+    /// Removes a tenant and its tokens, or an orphan. If it has pins, that needs `force`; they are unpinned soon after.
+    fn remove(&self, owner: Owner, force: bool) -> BoxFuture<'_, Result<(), ApiError>>;
 
     /// Lists all tenants by name, or `only` one, which must exist.
     fn accounts(&self, only: Option<Owner>) -> BoxFuture<'_, Result<Vec<Account>, ApiError>>;
@@ -65,6 +79,9 @@ pub trait ClaimApi: Send + Sync + 'static {
 
     /// Makes a new claim, and then ends the one that it `replaces`. The quota need not have room for both.
     fn claim(&self, pin: Pin, replaces: Option<Claim>, by: Caller) -> BoxFuture<'_, Result<Claim, ApiError>>;
+
+    /// Pins `request`, and then unpins its `pin_update`, like [`ClaimApi::claim`].
+    fn update(&self, request: PinWish) -> BoxFuture<'_, Result<(), ApiError>>;
 
     /// Ends one claim.
     fn release(&self, claim: Claim, by: Caller) -> BoxFuture<'_, Result<(), ApiError>>;

@@ -3,10 +3,11 @@
 use super::stored::{DEPTH, DIGEST, Indexed, claim_in, decode_digest, decode_row, digest_key, is_sound};
 use crate::{
     claims::{
-        Claim,
-        index::{COUNTS, Counts, only_key},
+        self, Claim,
+        index::{COUNTS, Counts, PENDING, is_pending, only_key, pending_key},
     },
     pinset::ranges::RangeDigest,
+    pinset::read,
     ports::datastore::{Cursor, MAX_PAGE, Snapshot, StoreError, Tree},
 };
 use std::collections::BTreeMap;
@@ -33,6 +34,16 @@ pub(crate) fn check(
                     }
                     _ => report(Tree::TableIndex, &[], "a claim cannot be found by its CID"),
                 }
+                let key = claim.pin.key();
+                if is_first
+                    && view.get(Tree::TableIndex, &pending_key(&key))?.is_none()
+                    && is_pending(
+                        read::untagged_pin(view, &key)?.as_ref(),
+                        &claims::read::on(view, &key, None)?,
+                    )
+                {
+                    report(Tree::TableIndex, &[], "a claim is missing from the work of the upkeep");
+                }
                 recount.add(claim);
             }
             for key in indexed.keys {
@@ -54,6 +65,8 @@ pub(crate) fn check(
                 if recount.counts.remove(&key) != Some(Counts::decode(Some(row))) {
                     report(Tree::TableIndex, &[], "the usage of a tenant does not match its claims");
                 }
+            } else if key.first() == Some(&PENDING) {
+                // A spare entry costs only a read.
             } else if key.first() != Some(&DIGEST) {
                 entries -= 1;
             } else if digests.remove(&key).is_none_or(|digest| Some(digest) != decode_digest(&row)) {

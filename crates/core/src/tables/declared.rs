@@ -4,6 +4,7 @@ use super::{Audience, Row, SealKeys, Spec, Table, Tombstones, Version, Voucher};
 use crate::{
     PeerId, UnixMillis,
     access::Grant,
+    capability::Capability,
     claims::{self, Claim, Owner},
     naming::{self, Assignment, KeptRecord, Name},
     tenant::{DailyUsage, Tenant},
@@ -11,7 +12,7 @@ use crate::{
 use crdts::CvRDT;
 
 macro_rules! tables {
-    ($($(#[$doc:meta])* $name:ident $prefix:literal: $key:ty => $row:ty, $audience:ident, $tombstones:ident, $merge:path;)*) => {
+    ($($(#[$doc:meta])* $name:ident $prefix:literal: $key:ty => $row:ty, $audience:ident, $tombstones:ident, $merge:path, $capability:ident;)*) => {
         $(
             $(#[$doc])*
             #[derive(Debug)]
@@ -25,6 +26,7 @@ macro_rules! tables {
                     audience: Audience::$audience,
                     tombstones: Tombstones::$tombstones,
                     merge: $merge,
+                    capability: Capability::$capability,
                 };
             }
         )*
@@ -34,46 +36,43 @@ macro_rules! tables {
     };
 }
 
-// A new table goes at the end: peers tell each other how many of these they know.
+// A new table gets a new capability, so that the older features go on during an upgrade.
 tables! {
     /// The peers whose pins are to move to others.
-    Drains "drains/": PeerId => (), Open, Kept, later_wins;
+    Drains "drains/": PeerId => (), Open, Kept, later_wins, Facts;
     /// The peers that are learners of Raft only because they drain.
-    VoteSuspended "vote-suspended/": PeerId => (), Open, Kept, later_wins;
+    VoteSuspended "vote-suspended/": PeerId => (), Open, Kept, later_wins, Facts;
     /// The peers that were removed with `peers rm --forget`. Nobody trusts them, whatever else says so.
-    Retired "retired/": PeerId => (), Open, Kept, later_wins;
+    Retired "retired/": PeerId => (), Open, Kept, later_wins, Facts;
     /// The peers that are followers although they are trusted, so that nobody waits for their changes.
-    Follows "follows/": PeerId => (), Open, Kept, later_wins;
+    Follows "follows/": PeerId => (), Open, Kept, later_wins, Facts;
     /// The peers that are trusted, even if `trusted_peers` does not name them.
-    Trusted "trusted/": PeerId => Voucher, Open, Kept, later_wins;
+    Trusted "trusted/": PeerId => Voucher, Open, Kept, later_wins, Facts;
     /// In `trusted_peers`, `*` stands only for the peers in [`Trusted`].
-    OnlyListedTrusted "only-listed-trusted": () => (), Open, Kept, later_wins;
+    OnlyListedTrusted "only-listed-trusted": () => (), Open, Kept, later_wins, Facts;
     /// The planner is to change nothing.
-    Paused "paused": () => (), Open, Kept, later_wins;
+    Paused "paused": () => (), Open, Kept, later_wins, Facts;
     /// The planner is to even out the fill of the peers.
-    Rebalancing "rebalancing": () => (), Open, Kept, later_wins;
+    Rebalancing "rebalancing": () => (), Open, Kept, later_wins, Facts;
     /// The tokens, by name.
-    Tokens "token/": String => Grant, Guarded, Dropped, later_wins;
+    Tokens "token/": String => Grant, Guarded, Dropped, later_wins, Facts;
     /// When each invitation ends, by the hash of its pass.
-    Invitations "pass/": String => UnixMillis, Guarded, Dropped, later_wins;
+    Invitations "pass/": String => UnixMillis, Guarded, Dropped, later_wins, Facts;
     /// The keys with which each peer seals rows into its blocks.
-    Seals "seal/": PeerId => SealKeys, Guarded, Kept, later_wins;
+    Seals "seal/": PeerId => SealKeys, Guarded, Kept, later_wins, Claims;
     /// Who wants a pin kept, by CID, owner and request.
-    Claims "claim/": String => Claim, WithPins, Dropped, claims::merge;
+    Claims "claim/": String => Claim, WithPins, Dropped, claims::merge, Claims;
     /// The tenants, also removed ones.
-    Tenants "tenant/": Owner => Tenant, Guarded, Kept, later_wins;
+    Tenants "tenant/": Owner => Tenant, Guarded, Kept, later_wins, Claims;
     /// What each tenant has used, by tenant and day.
-    UsageDays "usage/": String => DailyUsage, WithPins, Kept, later_wins;
+    UsageDays "usage/": String => DailyUsage, WithPins, Kept, later_wins, Claims;
     /// The names that are published or followed, with their private keys, by owner, label and public key.
-    Names "name/": String => Name, WithPins, Kept, naming::merge;
+    Names "name/": String => Name, WithPins, Kept, naming::merge, Names;
     /// The IPNS records that the gateways serve, by key and sequence number.
-    Records "record/": String => KeptRecord, Public, Dropped, later_wins;
+    Records "record/": String => KeptRecord, Public, Dropped, later_wins, Names;
     /// The domains under which the gateways serve names.
-    Domains "domain/": String => Assignment, Open, Kept, later_wins;
+    Domains "domain/": String => Assignment, Open, Kept, later_wins, Names;
 }
-
-/// How many of [`ALL`] a peer of 0.3.0 knows. It keeps them together in one row, its *facts*.
-pub const KNOWN_TO_0_3: usize = 10;
 
 /// The version with the greater time and author wins.
 fn later_wins(ours: &mut Version, theirs: Version) {

@@ -1,8 +1,9 @@
 //! Rows of any tables, in memory and on the wire.
 
-use super::{ALL, Audience, KNOWN_TO_0_3, Key, Row, Spec, Table};
+use super::{Audience, Key, Row, Spec, Table};
 use crate::{
     PeerId,
+    capability::Capability,
     pinset::{RowReader, RowWriter},
 };
 use crdts::LWWReg;
@@ -54,9 +55,9 @@ impl Write {
         if is_in { Self::put::<T>(key, &()) } else { Self::delete::<T>(key) }
     }
 
-    /// Returns the place of the row's table in [`ALL`].
-    pub fn table_number(&self) -> usize {
-        Spec::number_of(&self.name).unwrap_or(ALL.len())
+    /// Returns the row's table.
+    pub fn table(&self) -> Option<&'static Spec> {
+        Spec::of(&self.name)
     }
 }
 
@@ -97,6 +98,15 @@ impl Rows {
     /// Lists the rows of a table.
     pub fn list<T: Table>(&self) -> impl Iterator<Item = (T::Key, T::Row)> {
         self.versions::<T>().filter_map(|(key, row, _)| Some((key, row?)))
+    }
+
+    /// Lists the rows of a table whose keys begin with `start`.
+    pub fn starting_with<T: Table>(&self, start: &str) -> impl Iterator<Item = (T::Key, T::Row)> {
+        let prefix = [T::SPEC.prefix, start].concat();
+        let within = self.0.range(prefix.clone()..).take_while(move |(name, _)| name.starts_with(&prefix));
+        within.filter_map(|(name, version)| {
+            T::Key::parse(&name[T::SPEC.prefix.len()..]).zip(live::<T>(version))
+        })
     }
 
     /// Lists the keys of a table's rows.
@@ -143,7 +153,7 @@ impl Rows {
     /// Leaves out the tables that 0.3.0 does not know.
     #[must_use]
     pub fn known_to_0_3(mut self) -> Self {
-        self.0.retain(|name, _| Spec::number_of(name).is_some_and(|number| number < KNOWN_TO_0_3));
+        self.0.retain(|name, _| Spec::of(name).is_some_and(|spec| spec.capability == Capability::Facts));
         self
     }
 

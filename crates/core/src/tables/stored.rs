@@ -336,6 +336,16 @@ pub fn small_tables(view: &dyn Snapshot) -> Result<Rows, StoreError> {
     rows_of(view, ALL.iter().filter(|spec| matches!(spec.audience, Audience::Open | Audience::Guarded)))
 }
 
+/// Reads the rows of one small table.
+pub(crate) fn table<T: Table>(view: &dyn Snapshot) -> Result<Rows, StoreError> {
+    rows_of(view, Spec::of(T::SPEC.prefix).into_iter())
+}
+
+/// Returns the time up to which a table has dropped tombstones.
+pub(crate) fn floor_time<T: Table>(view: &dyn Snapshot) -> Result<UnixMillis, StoreError> {
+    Ok(UnixMillis(floors(view)?.get(T::SPEC.prefix).map_or(0, Floor::highest)))
+}
+
 fn rows_of(view: &dyn Snapshot, tables: impl Iterator<Item = &'static Spec>) -> Result<Rows, StoreError> {
     let mut rows = Rows::default();
     for mut cursor in tables.map(|spec| Cursor::prefix(Tree::Tables, spec.prefix.as_bytes())) {

@@ -13,7 +13,7 @@ use cluster_datastore::MemoryStore;
 fn a_claim_that_arrives_ended_is_in_the_change_feed_if_its_pin_is_still_there() {
     let (store, pin) = (MemoryStore::new(), Pin::new("bafkqaaa".parse().unwrap()));
     let (key, end) = (pin.key(), Some(End { at: UnixMillis(1), failure: None }));
-    let claim = Claim { owner: "acme".parse().unwrap(), request: 0, pin, size: None, end, label: None };
+    let claim = Claim { end, ..Claim::new("acme".parse().unwrap(), pin) };
     let write = Write::put::<Claims>(&"AFKQAAA/acme/0".to_owned(), &claim);
     let change = Change::from(
         stored::stamp(&*store.snapshot().unwrap(), vec![write], PeerId::random(), UnixMillis(1)).unwrap(),

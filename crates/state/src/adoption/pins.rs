@@ -145,7 +145,7 @@ impl Adoption<'_> {
             self.problem(&called(pin), "this CID is too long for the pinset");
             return Ok(None);
         };
-        let there = match self.peer.allocation(&cid).await {
+        let there = match self.peer.own_pin(&cid).await {
             Err(error) if error.code() == 404 => None,
             found => Some(found?.options),
         };

@@ -28,7 +28,8 @@ const SHARED_CIDS: usize = 4;
 
 pub(super) async fn create_tenants(world: &World) -> Option<()> {
     for name in TENANTS {
-        let (owner, max_pins) = (name.parse().ok()?, (name == SMALL.0).then_some(SMALL.1));
+        let (owner, max_pins) =
+            (name.parse::<Owner>().ok()?.full_id().parse().ok()?, (name == SMALL.0).then_some(SMALL.1));
         let edit =
             Box::new(move |tenant: &mut cluster_core::tenant::Tenant| tenant.quota.max_pins = max_pins);
         world.joined_writer()?.command(async |peer| peer.tenants()?.create(owner, edit).await).await;

@@ -81,7 +81,8 @@ pub(super) fn judge(world: &World) -> Result<()> {
             "a publication is lost: {sequence} of {key}"
         );
     }
-    let claims = Vec::from_iter(live_claims(machine)?.into_iter().filter(|claim| claim.label.is_some()));
+    let claims =
+        Vec::from_iter(live_claims(machine)?.into_iter().filter(|claim| claim.source.label().is_some()));
     let claimed = BTreeSet::from_iter(claims.iter().map(|claim| (claim.pin.cid, claim.request)));
     ensure!(claimed.is_superset(&kept), "a version has no claim: {:?}", &kept - &claimed);
     ensure!(claimed.is_subset(&kept), "a claim stays without a version: {:?}", &claimed - &kept);

@@ -72,7 +72,7 @@ async fn publish(world: &World) -> Option<()> {
         true => NewContent::Earlier(None),
         false => NewContent::Upload(AddWish { import, ..AddWish::default() }.into(), pieces.boxed()),
     };
-    let meant = NameRef { owner: Owner::operator(), label: "site".parse().ok()?, suffix: String::new() };
+    let meant = NameRef { owner: Owner::Operator, label: "site".parse().ok()?, suffix: String::new() };
     let edit = NameEdit {
         keep: Some(KEEP),
         lifetime: Some(LIFETIME),

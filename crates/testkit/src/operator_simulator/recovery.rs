@@ -135,9 +135,10 @@ fn import_into(world: &World, machine: &Machine, pins: &[Pin]) -> Result<()> {
     let mut writer =
         Writer::open(Arc::new(store.clone()), backend, writer_config(machine.id, AppliedOn::Local))?;
     let tables = tables_of(machine)?;
-    let recognise = claims::recogniser(&tables.rows);
+    let view = machine.state.lock().folder.store.snapshot()?;
     for pin in pins {
-        let pin = recognise(Pin { is_claimed: false, ..pin.clone() });
+        let line = Pin { is_claimed: false, ..pin.clone() };
+        let Some(pin) = claims::exports::imported(&*view, line, Vec::new(), now())? else { continue };
         world.promises.lock().may_be_operators.extend((!pin.is_claimed).then_some(pin.cid));
         writer.stage(Input::Import(Box::new(pin)), now());
     }

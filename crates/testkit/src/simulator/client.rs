@@ -87,10 +87,7 @@ impl Clients {
             return request;
         }
         let kind = self.kind(chance, now);
-        let key = match &kind {
-            OperationKind::Pin(pin) | OperationKind::PinUpdate { pin, .. } => pin.key(),
-            OperationKind::Unpin(key) => key.clone(),
-        };
+        let key = kind.key();
         let mut operation = Operation::new(kind);
         operation.precondition = match chance.index(8) {
             0 => Precondition::IfAbsent,

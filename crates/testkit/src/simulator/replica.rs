@@ -18,7 +18,6 @@ use std::{collections::BTreeMap, path::Path, sync::Arc, time::Duration};
 
 /// An input that the writer has added to the current batch.
 #[derive(Debug)]
-#[expect(clippy::large_enum_variant, reason = "nearly all items are requests")]
 pub(super) enum Item {
     Request {
         ticket: Ticket,

@@ -94,7 +94,7 @@ impl Request {
 
     /// Opens the file system as it is now, without holding up changes.
     async fn tree_in(&self, dag: Dag) -> Result<Tree, CallError> {
-        let owner = caller(&self.head).tenant.unwrap_or_else(Owner::operator);
+        let owner = caller(&self.head).tenant.unwrap_or(Owner::Operator);
         Ok(Tree::at(dag, self.service.cluster.files()?.root(owner).await?))
     }
 

@@ -29,12 +29,7 @@ pub(super) struct Keyring<'a> {
 impl<'a> Keyring<'a> {
     pub(super) fn of(request: &'a Request) -> Result<Self, CallError> {
         let (cluster, by) = (&*request.service.cluster, caller(&request.head));
-        Ok(Self {
-            cluster,
-            names: cluster.names()?,
-            owner: by.tenant.clone().unwrap_or_else(Owner::operator),
-            by,
-        })
+        Ok(Self { cluster, names: cluster.names()?, owner: by.tenant.clone().unwrap_or(Owner::Operator), by })
     }
 
     /// Checks that the caller has all `needed` scopes.

@@ -166,7 +166,7 @@ fn pins() -> Vec<Operation> {
             .header(NEXT_CURSOR)
             .fails(&[501]),
         operation("getAllocation", "Get one entry of the pinset")
-            .takes(&[CID, CONSISTENCY])
+            .takes(&[CID, CONSISTENCY, OWN])
             .json::<Pin>("The pin.")
             .header(ETAG)
             .fails(&[404, 501]),
@@ -177,6 +177,7 @@ fn pins() -> Vec<Operation> {
             .header(NEXT_CURSOR)
             .fails(&[501]),
         operation("change", "Make many changes")
+            .takes(&[EXPORT])
             .takes(&[REPORT_DROPPED])
             .body(
                 "One JSON object per line. Read the answer while you send.",
@@ -363,7 +364,7 @@ fn tenants() -> Vec<Operation> {
     let settings = || body_of::<TenantEdit>("application/json");
     vec![
         operation("listTenants", "List the tenants, with what they use now")
-            .takes(&[TABLE_FORMAT])
+            .takes(&[TABLE_FORMAT, ORPHANS])
             .lines::<Tenant>("The tenants. A tenant gets itself."),
         operation("getTenant", "See a tenant")
             .takes(&[TENANT_NAME])

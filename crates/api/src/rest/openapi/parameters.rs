@@ -77,8 +77,20 @@ pub(super) const TYPE_FILTER: Parameter = query(
 pub(super) const AT_ONCE: Parameter = query(
     "at-once",
     Text,
-    "With the exact value \"true\", the answer is a consistent snapshot of the pinset.",
+    "With the exact value \"true\", the answer is an export: a consistent snapshot of the pinset, in which derived pins are marked.",
 );
+pub(super) const OWN: Parameter = query(
+    "own",
+    Text,
+    "With \"true\", the pin as the caller has requested it, without what other claims add.",
+);
+pub(super) const EXPORT: Parameter = query(
+    "export",
+    Text,
+    "With \"true\", lines that were derived from claims are skipped, with the code 204.",
+);
+pub(super) const ORPHANS: Parameter =
+    query("orphans", Text, "With \"true\", the owners that have data, but are not known as tenants.");
 pub(super) const EXACT_NAME: Parameter = query("name", Text, "Only pins with exactly this name.");
 pub(super) const NAME_PREFIX: Parameter =
     query("name-prefix", Text, "Only pins whose name begins with this text.");

@@ -8,6 +8,7 @@ use crate::server::{
 };
 use cluster_core::{
     access::{Caller, TOKEN_PREFIX},
+    claims::Owner,
     ports::{ClusterApi, OperatorApi},
 };
 use http::{HeaderMap, HeaderValue, Method, StatusCode, header, request::Parts};
@@ -96,6 +97,21 @@ impl Logins {
         }
         head.extensions.insert(by.clone());
         Ok(by)
+    }
+
+    /// Returns the existing tenant that a change is about.
+    pub(crate) fn tenant_concerned(&self, head: &Parts) -> Option<Owner> {
+        let mut path = head.uri.path().split('/').skip(1).filter(|_| !head.method.is_safe());
+        let name = match (path.next()?, path.next(), path.next()) {
+            ("tenants", _, None) if head.method == Method::POST => return None,
+            ("tenants", name, _) => percent_encoding::percent_decode_str(name?).decode_utf8_lossy().parse(),
+            ("names" | "follows" | "files", ..) => form_urlencoded::parse(head.uri.query()?.as_bytes())
+                .find(|(key, _)| key == "tenant")?
+                .1
+                .parse(),
+            _ => return None,
+        };
+        self.cluster.as_ref()?.tenants().ok()?.resolve(&name.ok()?).ok()
     }
 
     /// Writes a request to the audit log.

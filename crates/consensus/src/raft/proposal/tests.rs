@@ -40,8 +40,30 @@ fn pin(random: &mut ChaCha8Rng) -> Pin {
     pin
 }
 
+fn claim_change(random: &mut ChaCha8Rng) -> ClaimChange {
+    use cluster_core::claims::{Action, Admission, Claim, Source};
+    let mut claim = Box::new(Claim::new("ann@@00000000000000a7".parse().unwrap(), pin(random)));
+    let (key, owner, request) = (claim.pin.key(), claim.owner.clone(), Some(random.random()));
+    let (mut rules, mut admission) =
+        (Rules::V1, Admission::Check(Quota { max_bytes: Some(random.random()), max_pins: None }));
+    if random.random() {
+        (rules, admission) = (Rules::V2, Admission::Admitted);
+        (claim.source, claim.uploaded, claim.has_own_factors) =
+            (Source::Replaced(cid(random)), random.random(), true);
+    }
+    let action = match random.random_range(0..5) {
+        0 => Action::Put { claim, request, admission },
+        1 => Action::End { owner, request },
+        2 => Action::Fail { owner, cause: text(random, 20) },
+        3 => Action::Force,
+        _ => Action::Reconcile { is_synced: random.random() },
+    };
+    ClaimChange { key, action, rules }
+}
+
 fn proposal(random: &mut ChaCha8Rng) -> Proposal {
-    let kind = match random.random_range(0..3) {
+    let kind = match random.random_range(0..4) {
+        3 => OperationKind::Claim(claim_change(random).into()),
         0 => OperationKind::Pin(Box::new(pin(random))),
         1 => OperationKind::PinUpdate { pin: Box::new(pin(random)), from: cid(random) },
         _ => OperationKind::Unpin(PinKey::from_cid(&cid(random))),
@@ -60,17 +82,7 @@ fn proposal(random: &mut ChaCha8Rng) -> Proposal {
             .then(|| Duration::new(random.random(), random.random_range(0..1_000_000_000))),
         ranked_candidates: peers(random, 5),
         is_repair: random.random(),
-        claim: random.random_bool(0.3).then(|| {
-            let (owner, request, size) = ("ann".parse().unwrap(), Some(random.random()), None);
-            let quota = Quota { max_bytes: Some(random.random()), max_pins: None };
-            Box::new(match random.random_range(0..5) {
-                0 => Act::Make { owner, request, size, quota, label: size.and("site".parse().ok()) },
-                1 => Act::End { owner, request },
-                2 => Act::Fail { owner, cause: text(random, 20) },
-                3 => Act::Force,
-                _ => Act::Mend { knows_all: random.random() },
-            })
-        }),
+
         rows: (peers(random, 2).into_iter())
             .map(|peer| {
                 (format!("claim/{peer}"), cluster_core::tables::Version { val: vec![1], marker: (7, peer) })

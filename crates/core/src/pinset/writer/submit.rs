@@ -12,10 +12,14 @@ use super::{
 };
 use crate::{
     Pin, PinKey, ReplicationFactors, UnixMillis,
-    claims::deciding::{Decided, Setting, decide, meets_claims},
+    claims::{
+        Rules,
+        deciding::{Decided, Setting, decide, meets_claims},
+        read::USES_V2,
+    },
     ports::{
-        consensus::{Applied, AppliedOn, Etag, Operation, OperationKind, Rejection, RequestId},
-        datastore::StoreError,
+        consensus::{Applied, AppliedOn, Etag, Operation, Rejection, RequestId},
+        datastore::{StoreError, Tree},
     },
     tables::{Change, Claims, Rows, Table, stored},
 };
@@ -45,14 +49,9 @@ impl<B: Backend> Writer<B> {
             }
             return Ok(Ok(applied(Pin::decode_lossy(&row.key, &row.value), &row.value, applied_on, true)));
         }
-        let key = match &operation.kind {
-            OperationKind::Pin(pin) | OperationKind::PinUpdate { pin, .. } => pin.key(),
-            OperationKind::Unpin(key) => key.clone(),
-        };
+        let key = operation.kind.key();
         let before = Before::read(&self.staged, &key)?;
-        let decided = match operation.claim.is_some()
-            || meets_claims(&self.staged, operation, before.as_ref())?
-        {
+        let decided = match meets_claims(&self.staged, operation, before.as_ref())? {
             true => self.decide_on_claims(operation, &key, before.as_ref(), replication, now)?,
             false => {
                 let (pin, row) = before.as_ref().map(|before| (&before.pin, &before.row[..])).unzip();
@@ -99,6 +98,9 @@ impl<B: Backend> Writer<B> {
         let author = (self.config.applied_on == AppliedOn::Local).then_some(self.config.local);
         if author.is_some() && self.after_tombstones.is_none() {
             self.after_tombstones = Some(stored::after_tombstones(self.staged.committed(), &Claims::SPEC)?);
+        }
+        if author.is_none() && operation.kind.claim().is_some_and(|change| change.rules == Rules::V2) {
+            self.staged.put(Tree::Meta, USES_V2.to_vec(), Vec::new());
         }
         let (staged, not_before) = (&self.staged, self.after_tombstones.unwrap_or(0));
         decide(&Setting { staged, key, before, hidden, defaults, author, now, not_before }, operation)

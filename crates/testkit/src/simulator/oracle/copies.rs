@@ -26,6 +26,7 @@ impl Copies {
     /// Notes a client's request, whatever becomes of it. After a request to unpin, nothing is promised for that CID.
     pub(crate) fn on_request(&mut self, operation: &Operation) {
         let (key, minimum) = match &operation.kind {
+            OperationKind::Claim(_) => unreachable!("only the operator simulator changes claims"),
             OperationKind::Unpin(key) => (key.clone(), 0),
             // The factors come from another pin.
             OperationKind::PinUpdate { pin, .. } => (pin.key(), 1),

@@ -53,10 +53,7 @@ impl Model {
                 false => Expected::Mismatch,
             };
         }
-        let key = match &operation.kind {
-            OperationKind::Pin(pin) | OperationKind::PinUpdate { pin, .. } => pin.key(),
-            OperationKind::Unpin(key) => key.clone(),
-        };
+        let key = operation.kind.key();
         let shown = self.shown(key.as_bytes());
         let holds = match (&operation.precondition, &shown) {
             (Precondition::None, _) => true,
@@ -68,6 +65,7 @@ impl Model {
             return Expected::PreconditionFailed;
         }
         let value = match &operation.kind {
+            OperationKind::Claim(_) => unreachable!("only the operator simulator changes claims"),
             OperationKind::Unpin(key) => {
                 let Some(value) = shown else { return Expected::NotPinned };
                 self.remove(key.as_bytes());

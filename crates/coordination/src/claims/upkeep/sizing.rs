@@ -1,16 +1,14 @@
 //! Finds the size of content that a tenant has pinned by its CID, and charges it or fails the claim. The sizes in links can
 //! lie, so the blocks are counted here, unless the fetch has done that.
 
-use super::{ClaimUpkeep, Found, GATHER, PAGE, log_failure, stopped_at};
-use crate::any_block::read_block;
+use super::{ClaimUpkeep, Found, GATHER, PAGE, stopped_at};
+use crate::{any_block::read_block, claims::unless_outdated};
 use cluster_core::{
     PinDepth, PinKey,
-    access::Caller,
-    claims::{self, Act, Claim, Owner, usage},
+    claims::{self, Action, Claim, Owner, usage},
     pinset::read,
     ports::{cluster_api::ApiError, datastore::Snapshot},
-    tables::{Rows, Tenants},
-    tenant::Quota,
+    tables::Rows,
 };
 use cluster_unixfs::{Walk, cid_format};
 use futures_util::{StreamExt, stream, stream::FuturesUnordered};
@@ -21,6 +19,7 @@ use std::{
 };
 use tokio::time::{Instant, timeout_at};
 
+const JOB: &str = "charge the size of a pin";
 /// How many tenants are served at once. Each has one turn at a time, so that its pins are charged one after another.
 const TENANTS_AT_ONCE: usize = 64;
 
@@ -36,7 +35,7 @@ enum Size {
 
 impl ClaimUpkeep {
     pub(super) async fn find_sizes(&self) {
-        let (mut running, mut busy, mut last) = (FuturesUnordered::new(), BTreeSet::new(), Owner::operator());
+        let (mut running, mut busy, mut last) = (FuturesUnordered::new(), BTreeSet::new(), Owner::Operator);
         loop {
             while running.len() < TENANTS_AT_ONCE
                 && let Some((owner, keys)) = self.next_turn(&last, &busy)
@@ -48,7 +47,7 @@ impl ClaimUpkeep {
             tokio::select! {
                 biased;
                 Some((outcome, owner)) = running.next() => {
-                    log_failure(outcome);
+                    self.work.failures.report(JOB, outcome);
                     busy.remove(&owner);
                 }
                 () = self.work.has_sizing.notified() => {}
@@ -78,11 +77,10 @@ impl ClaimUpkeep {
                 else {
                     continue;
                 };
-                let alike =
-                    found.claims.iter().filter(|claim| claim.pin.depth == depth).find_map(|claim| claim.size);
+
                 let stopped = read::tracker_row(&*view, &found.key)?.as_ref().and_then(stopped_at);
                 let stopped = stopped.filter(|_| depth != PinDepth::DIRECT).map(Size::AtLeast);
-                open.push((found.key, depth, stopped.or(alike.map(Size::Exactly))));
+                open.push((found.key, depth, stopped));
             }
             Ok(open)
         });
@@ -99,25 +97,25 @@ impl ClaimUpkeep {
             while let Ok(Some(size)) = timeout_at(end, counted.next()).await {
                 sizes.push(size);
             }
-            let quota = self.roster.rows().get::<Tenants>(owner).unwrap_or_default().quota;
-            let (of, reserved) = (owner.clone(), self.pinning.reservations.of(owner));
-            let decided =
-                self.pinset.read(move |store| decide(&*store.snapshot()?, &of, (quota, reserved), sizes));
+
+            let (of, reserved) = (owner.clone(), self.claims.pinning.reservations.of(owner));
+            let decided = self.pinset.read(move |store| decide(&*store.snapshot()?, &of, reserved, sizes));
             let (rows, failed) = decided.await?;
             self.tables.amend(rows).await?;
             for (claim, cause) in failed {
-                log_failure(self.fail(claim, cause).await);
+                self.work.failures.report(JOB, self.fail(claim, cause).await);
             }
         }
         Ok(())
     }
 
-    /// Fails a claim, and brings back the one that it has replaced: an update that is too large must not cost the old version.
+    /// What the claim was to replace is shown again at once, before a client can delete the failed request.
     async fn fail(&self, Claim { owner, pin, .. }: Claim, cause: String) -> Result<(), ApiError> {
-        self.pinning.act_on(pin.key(), Act::Fail { owner: owner.clone(), cause }).await?;
-        if let Some(replaced) = pin.options.pin_update {
-            let by = Caller { tenant: Some(owner), ..Caller::default() };
-            self.pinning.restore(PinKey::from_cid(&replaced), by).await?;
+        let fail = Action::Fail { owner: owner.clone(), cause };
+        unless_outdated(self.claims.apply(pin.key(), fail, Default::default()).await)?;
+        let replaced = PinKey::from_cid(&pin.options.pin_update.unwrap_or(pin.cid));
+        for old in self.pinset.claims_on(replaced, Some(owner)).await?.into_iter().filter(Claim::is_live) {
+            Box::pin(self.claims.finish_replacement(&old, false)).await?;
         }
         Ok(())
     }
@@ -141,17 +139,19 @@ impl ClaimUpkeep {
 fn decide(
     view: &dyn Snapshot,
     owner: &Owner,
-    (quota, reserved): (Quota, u64),
+    reserved: u64,
     sizes: Vec<Option<(PinKey, PinDepth, Size)>>,
 ) -> Result<(Rows, Vec<(Claim, String)>), ApiError> {
     let (mut used, mut sized, mut failed) =
         (usage::now(view, owner, 0)?.bytes + reserved, Vec::new(), Vec::new());
     for (key, depth, size) in sizes.into_iter().flatten() {
         let mut own = claims::read::on(view, &key, Some(owner))?;
-        own.retain(|claim| claim.is_live() && claim.pin.depth == depth);
+        own.retain(Claim::is_live);
         let (Size::Exactly(bytes) | Size::AtLeast(bytes)) = size;
-        let more = bytes.saturating_sub(own.iter().filter_map(|claim| claim.size).max().unwrap_or(0));
-        own.retain(|claim| claim.size.is_none());
+        let more = bytes.saturating_sub(own.iter().map(Claim::charged).max().unwrap_or(0));
+        own.retain(|claim| claim.size.is_none() && claim.pin.depth == depth);
+        let quota =
+            usage::quota(view, owner, own.iter().any(|claim| claim.pin.options.pin_update.is_some()))?;
         match (quota.check_bytes(used, more), size) {
             _ if own.is_empty() => {}
             (Err(refusal), _) => failed.extend(own.pop().map(|claim| (claim, refusal.to_string()))),

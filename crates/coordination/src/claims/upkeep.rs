@@ -1,13 +1,14 @@
 //! The job that keeps pins, claims and usage in step (reference/tenants.md#what-the-peers-do-by-themselves).
 //!
-//! It examines a CID when the change feed names it, and all CIDs with claims in a slow pass. What it finds goes to `sizing`,
-//! which every holder runs, or to `mending`, which one writer is enough for.
+//! It examines a CID when the change feed names it, or the index of pending work does. What it finds goes to `sizing`,
+//! which every holder runs, or to `reconciling`, which one writer is enough for.
 
-mod ending;
-mod mending;
+mod reconciling;
 mod sizing;
+mod tenants;
 
-use crate::{Contact, Pinning, Tables, pinset_reader::PinsetReader, roster::Roster};
+use super::ClaimService;
+use crate::{Contact, Tables, job_failures::JobFailures, pinset_reader::PinsetReader, roster::Roster};
 use cluster_core::{
     Pin, PinKey,
     claims::{self, Claim, Mismatch, Owner, usage},
@@ -28,7 +29,10 @@ use futures_util::{FutureExt, TryStreamExt, future::join_all};
 use parking_lot::Mutex;
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
     time::Duration,
 };
 use tokio::{
@@ -38,7 +42,7 @@ use tokio::{
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// The pause between two passes. They find what a peer has missed while it was off, or what an import has done.
+/// The pause between two passes over the index. They find what a peer has missed while it was off, or what an import has done.
 const PASS_EVERY: Duration = Duration::from_mins(10);
 
 /// How long a change or a size waits for others, with which it shares a read or a write.
@@ -57,7 +61,7 @@ const NOTE_EVERY: Duration = Duration::from_mins(1);
 pub struct ClaimUpkeep {
     pub(crate) roster: Arc<Roster>,
     pub(crate) pinset: Arc<PinsetReader>,
-    pub(crate) pinning: Arc<Pinning>,
+    pub(crate) claims: Arc<ClaimService>,
     pub(crate) tables: Arc<Tables>,
     pub(crate) contact: Arc<Contact>,
     pub(crate) ipfs: Arc<dyn IpfsConnector>,
@@ -68,10 +72,13 @@ pub struct ClaimUpkeep {
 
 #[derive(Default)]
 pub(crate) struct Work {
-    to_mend: Mutex<BTreeSet<PinKey>>,
+    to_reconcile: Mutex<BTreeSet<PinKey>>,
     to_size: Mutex<BTreeMap<Owner, BTreeSet<PinKey>>>,
     has_sizing: Notify,
     needs_pass: Notify,
+    /// Whether the change feed has begun anew.
+    has_missed_changes: AtomicBool,
+    failures: JobFailures,
 }
 
 impl Work {
@@ -101,9 +108,11 @@ impl Found {
     }
 
     fn without_size(&self) -> impl Iterator<Item = &Claim> {
-        self.claims
-            .iter()
-            .filter(|claim| claim.is_live() && claim.size.is_none() && !claim.is_operators_pin())
+        self.claims.iter().filter(|claim| claim.needs_size())
+    }
+
+    fn replaced(&self) -> impl Iterator<Item = &Claim> {
+        self.claims.iter().filter(|claim| claim.is_live() && claim.is_replaced())
     }
 }
 
@@ -126,8 +135,8 @@ impl ClaimUpkeep {
             let parts = [
                 self.follow_changes().boxed(),
                 self.make_passes().boxed(),
-                self.mend().boxed(),
-                self.end_what_is_over().boxed(),
+                self.reconcile().boxed(),
+                self.follow_tenants().boxed(),
                 self.note_usage().boxed(),
                 self.find_sizes().boxed(),
             ];
@@ -140,6 +149,7 @@ impl ClaimUpkeep {
             let followed = async {
                 let mut pages = self.pinset.changes(EventStart::Now, true).await?;
                 self.work.needs_pass.notify_one();
+                self.work.has_missed_changes.store(true, Relaxed);
                 while let Some(page) = pages.try_next().await? {
                     let EventPage::Changes(events) = page else { continue };
                     let matters = |kind| match kind {
@@ -160,7 +170,7 @@ impl ClaimUpkeep {
                 }
                 Ok(())
             };
-            log_failure(followed.await);
+            self.work.failures.report("follow the changes of claims", followed.await);
             sleep(SECOND).await;
         }
     }
@@ -169,22 +179,24 @@ impl ClaimUpkeep {
         loop {
             _ = timeout(PASS_EVERY, self.work.needs_pass.notified()).await;
             let pass = async {
-                let mut cursor = claims::read::cursor();
-                while !cursor.is_done() {
+                let mut after = None;
+                loop {
                     let began = Instant::now();
-                    let keys;
-                    (keys, cursor) = self
+                    let keys = self
                         .pinset
                         .read(move |store| {
-                            Ok((claims::read::next_keys(&*store.snapshot()?, &mut cursor, PAGE)?, cursor))
+                            Ok(claims::read::pending(&*store.snapshot()?, after.as_ref(), PAGE)?)
                         })
                         .await?;
+                    after = keys.last().cloned();
+                    if after.is_none() {
+                        return Ok(());
+                    }
                     self.examine(keys.into_iter().collect()).await?;
                     sleep(pause_after(began, Duration::ZERO)).await;
                 }
-                Ok(())
             };
-            log_failure(pass.await);
+            self.work.failures.report("read the pending claims", pass.await);
             sleep(SECOND).await;
         }
     }
@@ -201,16 +213,20 @@ impl ClaimUpkeep {
             Ok(all)
         });
         let (work, examined) = (&self.work, examined.await?);
-        let mut writers = None;
+        let (mut writers, mut outdated) = (None, Vec::new());
         for (mismatch, row, found) in examined {
-            if mismatch.is_some() {
-                work.add(&mut work.to_mend.lock(), found.key.clone());
+            outdated
+                .extend(found.claims.iter().any(|claim| self.is_outdated(claim)).then(|| found.key.clone()));
+            if mismatch.is_some() || found.replaced().next().is_some() {
+                work.add(&mut work.to_reconcile.lock(), found.key.clone());
             }
             let can_size = row.is_some_and(|row| match &found.pin {
-                // Followers have no claims. If only they hold the pin, the writers read its blocks from them.
+                // Followers and Go peers have no claims. If only they hold the pin, the writers read its blocks from them.
                 Some((pin, _)) if pin.is_remote_for(&self.roster.local) => {
                     let writers = writers.get_or_insert_with(|| self.roster.known_writers([]));
-                    !pin.allocations.iter().any(|peer| writers.contains(peer))
+                    !pin.allocations
+                        .iter()
+                        .any(|peer| writers.contains(peer) && !self.roster.is_foreign(peer))
                 }
                 _ => row.state == TrackedState::Pinned || stopped_at(&row).is_some(),
             });
@@ -219,7 +235,7 @@ impl ClaimUpkeep {
                 work.has_sizing.notify_one();
             }
         }
-        Ok(())
+        self.apply_settings(outdated).await
     }
 
     async fn note_usage(&self) {
@@ -240,15 +256,8 @@ impl ClaimUpkeep {
                 Ok(())
             };
             if self.tables.is_first_writer() {
-                log_failure(round(noted).await);
+                self.work.failures.report("record the usage of tenants", round(noted).await);
             }
         }
-    }
-}
-
-/// What has failed is found again.
-fn log_failure(outcome: Result<(), ApiError>) {
-    if let Err(error) = outcome {
-        tracing::debug!(target: "cluster", %error, "cannot keep the claims of tenants up to date; trying again");
     }
 }
