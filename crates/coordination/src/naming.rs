@@ -9,33 +9,32 @@ mod domains;
 mod following;
 mod keys;
 mod publishing;
+mod reconciling;
 mod renewing;
 mod reports;
 mod upkeep;
 
-use std::{
-    collections::{HashMap, HashSet},
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::HashSet, sync::Arc, time::Duration};
 
 use cluster_core::{
     PeerId, UnixMillis,
     access::Caller,
     claims::{Label, Owner},
-    naming::{Ahead, Secret},
+    naming::Secret,
     ports::{
         BoxFuture, BoxStream, ContentSource, IpfsConnector, NameApi,
         cluster_api::ApiError,
         content::LongCid,
         name_api::{DomainReport, NameEdit, NameRef, NameReport, NewContent},
     },
+    tables::Watch,
 };
 use parking_lot::Mutex;
 
 use crate::{
-    adding::Adding, claims::ClaimService, contact::Contact, counterparts::Counterparts, pinning::Pinning,
-    pinset_reader::PinsetReader, records::Records, roster::Roster, tables::Tables,
+    adding::Adding, claims::ClaimService, contact::Contact, counterparts::Counterparts,
+    job_failures::JobFailures, pinning::Pinning, pinset_reader::PinsetReader, records::Records,
+    roster::Roster, tables::Tables,
 };
 
 /// How many names are read at a time.
@@ -67,8 +66,9 @@ pub(crate) struct State {
     turns: [tokio::sync::Mutex<()>; 32],
     /// The keys that this process has published. Of the others, its store may be an old backup.
     published: Mutex<HashSet<PeerId>>,
-    /// When each followed name is looked up next, by the key of its row; and the last record that has hastened that.
-    next_lookups: Mutex<HashMap<String, (UnixMillis, Ahead)>>,
+    /// Up to when followed names were looked up, and the records as they were then.
+    followed: Mutex<(UnixMillis, Watch)>,
+    failures: JobFailures,
     /// How many names are about to lapse, and what is wrong with the first.
     lapsing: Mutex<(u64, String)>,
 }
@@ -117,7 +117,10 @@ impl NameApi for Naming {
     fn remove(&self, name: NameRef) -> Answer<'_, ()> {
         Box::pin(async move {
             self.catch_up().await?;
-            self.remove_name(&self.existing(&name).await?).await
+            match self.find(&name).await? {
+                Some(name) => self.remove_name(&name).await,
+                None => self.remove_unowned_record(name).await,
+            }
         })
     }
 
@@ -143,7 +146,8 @@ impl NameApi for Naming {
 
     fn remove_domain(&self, name: NameRef, domain: String) -> Answer<'_, ()> {
         Box::pin(async move {
-            match self.unassign(&self.existing(&name).await?, Some(&domain)).await? {
+            let name = self.existing(&name).await?;
+            match self.remove_domains(&|other, to| other == domain && to.is_of(&name)).await? {
                 0 => Err(ApiError::NotFound(format!("{} is not served under {domain}", name.label))),
                 _ => Ok(()),
             }

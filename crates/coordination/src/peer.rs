@@ -213,6 +213,7 @@ impl Peer {
             resolver: parts.names.resolver.clone(),
             routing: parts.names.routing,
             announced: Default::default(),
+            outbox: Default::default(),
         });
         records.resolver.join(Arc::downgrade(&records) as _);
         let adding = Adding {

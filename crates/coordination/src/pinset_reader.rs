@@ -19,7 +19,7 @@ use cluster_core::{
         BoxStream, Consensus, Datastore, HeadsExchange,
         cluster_api::ApiError,
         consensus::Etag,
-        datastore::{Cursor, Tree},
+        datastore::{Cursor, Snapshot, StoreError, Tree},
     },
     tenant::Usage,
 };
@@ -80,6 +80,14 @@ impl PinsetReader {
         read: impl FnOnce(&dyn Datastore) -> Result<T, ApiError> + Send + 'static,
     ) -> Result<T, ApiError> {
         read_store(&self.store, read).await
+    }
+
+    /// Like [`PinsetReader::read`], on one snapshot.
+    pub(crate) async fn view<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&dyn Snapshot) -> Result<T, StoreError> + Send + 'static,
+    ) -> Result<T, ApiError> {
+        self.read(|store| Ok(read(&*store.snapshot()?)?)).await
     }
 
     /// Reads the pin under a key, if there is one.

@@ -9,23 +9,29 @@ use std::{sync::Arc, time::Duration};
 use cluster_core::{
     PeerId, UnixMillis,
     capability::Capability,
-    naming::{Assignment, KeptRecord, read},
-    ports::{BoxFuture, RecordRouting, cluster_api::ApiError},
+    naming::{Assignment, KeptRecord, Name, index::List, read},
+    ports::{
+        BoxFuture, RecordRouting,
+        cluster_api::ApiError,
+        datastore::{Snapshot, StoreError},
+    },
     tables::{self, Domains, Write, stored},
 };
-use cluster_names::{ClusterNames, Domain, IpnsRecord, Resolver};
+use cluster_names::{ClusterNames, Domain, IpnsRecord, KeepError, Resolver, outbox};
 use cluster_runtime::{now, random};
 use data_encoding::BASE64;
 use futures_util::future::join_all;
 use tokio::time::timeout;
 
-use crate::{pinset_reader::PinsetReader, question::Question, roster::Roster, tables::Tables};
+use crate::{
+    pinning::Pinning, pinset_reader::PinsetReader, question::Question, roster::Roster, tables::Tables,
+};
 
-/// A record of others may be valid for centuries. It is kept only this long after somebody last wanted it.
+/// A followed record may be valid for centuries. It is kept only this long after its last lookup.
 const LEASE: Duration = Duration::from_hours(7 * 24);
 /// How many peers look a key up. One may be cut off from the network.
 const FINDERS: usize = 3;
-const PAGE: usize = 256;
+const DELETED_AT_ONCE: usize = 1024;
 
 pub(crate) struct Records {
     pub(crate) roster: Arc<Roster>,
@@ -34,16 +40,26 @@ pub(crate) struct Records {
     pub(crate) resolver: Resolver,
     pub(crate) routing: Option<Arc<dyn RecordRouting>>,
     pub(crate) announced: announcing::Announced,
+    /// Held while the outbox is written.
+    pub(crate) outbox: Arc<tokio::sync::Mutex<()>>,
 }
 
-pub(crate) fn row_key(record: &IpnsRecord) -> String {
+/// Reads the newest valid record of a key, which may still be on its way into the table.
+fn newest_valid(view: &dyn Snapshot, key: PeerId) -> Result<Option<IpnsRecord>, StoreError> {
+    let shared = read::record(view, &key)?.and_then(|row| IpnsRecord::stored(key, &row.bytes));
+    Ok(IpnsRecord::newest(
+        shared.into_iter().chain(outbox::get(view, key)?).filter(|it| it.valid_until() > now()),
+    ))
+}
+
+fn row_key(record: &IpnsRecord) -> String {
     read::record_key(&record.name(), record.sequence())
 }
 
 impl Records {
     /// Reads the newest record of a key, which may have expired, and its row.
     pub(crate) async fn stored(&self, key: PeerId) -> Result<Option<(IpnsRecord, KeptRecord)>, ApiError> {
-        let row = self.pinset.read(move |store| Ok(read::record(&*store.snapshot()?, &key)?)).await?;
+        let row = self.pinset.view(move |view| read::record(view, &key)).await?;
         Ok(row.and_then(|row| Some((IpnsRecord::stored(key, &row.bytes)?, row))))
     }
 
@@ -60,6 +76,7 @@ impl Records {
         let row =
             KeptRecord { until: until.min(record.valid_until()), bytes: record.bytes().to_vec(), served };
         let is_news = old.as_ref().is_none_or(|(old, kept)| match old == record {
+            true if row.until == record.valid_until() => kept.until < row.until,
             true => kept.until.since(now()) < row.until.since(now()) / 2,
             false => record.is_newer_than(old),
         });
@@ -74,7 +91,7 @@ impl Records {
         self.store(self.writes(record, now().plus(LEASE), |served| served).await?).await
     }
 
-    async fn store(&self, writes: Vec<Write>) -> Result<(), ApiError> {
+    pub(crate) async fn store(&self, writes: Vec<Write>) -> Result<(), ApiError> {
         if !writes.is_empty() {
             self.tables.spread(&self.tables.store(writes).await?).await;
         }
@@ -116,40 +133,41 @@ impl Records {
         Some(BASE64.encode(&self.routing.as_ref()?.find(key).await?))
     }
 
-    /// Deletes the rows that are outdated. Returns the keys that are served as followed ones.
-    pub(crate) async fn tidy(&self) -> Result<Vec<PeerId>, ApiError> {
-        let (mut cursor, mut followed) = (read::records(), Vec::new());
-        while !cursor.is_done() && self.tables.is_first_writer() {
-            let rows;
-            (rows, cursor, followed) = self
-                .pinset
-                .read(move |store| {
-                    let (view, mut outdated) = (store.snapshot()?, Vec::new());
-                    for (key, row) in read::next_records(&*view, &mut cursor, PAGE)? {
-                        // The next record of a followed key inherits `served`.
-                        let is_over = row.until <= now() && row.served.is_empty();
-                        if is_over || read::record(&*view, &key)?.as_ref() != Some(&row) {
-                            outdated.extend(IpnsRecord::stored(key, &row.bytes).as_ref().map(row_key));
-                        } else if !row.served.is_empty() {
-                            followed.push(key);
-                        }
-                    }
-                    Ok((stored::deletions::<tables::Records>(&*view, &outdated)?, cursor, followed))
-                })
-                .await?;
-            if !rows.is_empty() {
-                self.tables.consensus.change_tables(rows.into()).await?;
-            }
+    /// Deletes the rows that are outdated, and releases those that are held back. Returns how many of those there are.
+    pub(crate) async fn expire(&self, pinning: &Pinning) -> Result<usize, ApiError> {
+        if !self.tables.is_first_writer() {
+            return Ok(0);
         }
-        Ok(followed)
+        let read = self.pinset.view(|view| {
+            let (mut outdated, mut held_back) = (Vec::new(), Vec::new());
+            for row in List::Expiries.before(view, now())? {
+                let Some((key, _)) = read::split_record_key(&row) else { continue };
+                if read::record(view, &key)?.filter(|it| !it.served.is_empty())
+                    == stored::row::<tables::Records>(view, &row)?
+                {
+                    let is_followed =
+                        read::names_with(view, List::Following, &key)?.iter().any(Name::is_followed_whole);
+                    held_back.push((key, is_followed));
+                } else if outdated.len() < DELETED_AT_ONCE {
+                    outdated.push(row);
+                }
+            }
+            Ok((stored::deletions::<tables::Records>(view, &outdated)?, held_back))
+        });
+        let (deletions, held_back) = read.await?;
+        if !deletions.is_empty() {
+            self.tables.consensus.change_tables(deletions.into()).await?;
+        }
+        for (key, is_followed) in &held_back {
+            self.release(*key, *is_followed, pinning).await?;
+        }
+        Ok(held_back.len())
     }
 }
 
 impl ClusterNames for Records {
     fn record(&self, key: PeerId) -> BoxFuture<'_, Option<IpnsRecord>> {
-        Box::pin(async move {
-            Some(self.stored(key).await.ok()??.0).filter(|record| record.valid_until() > now())
-        })
+        Box::pin(async move { self.pinset.view(move |view| newest_valid(view, key)).await.ok()? })
     }
 
     fn served(&self, key: PeerId) -> BoxFuture<'_, Option<IpnsRecord>> {
@@ -160,8 +178,7 @@ impl ClusterNames for Records {
         self.roster.rows().get::<Domains>(&domain.to_string())
     }
 
-    fn share(&self, record: IpnsRecord) -> BoxFuture<'_, ()> {
-        // If this fails, `share_given` does it.
-        Box::pin(async move { _ = self.pass_on(&record).await })
+    fn keep(&self, record: IpnsRecord) -> BoxFuture<'_, Result<(), KeepError>> {
+        Box::pin(self.accept(record, KeepError::MAX_KEYS))
     }
 }

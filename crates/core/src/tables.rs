@@ -10,6 +10,7 @@ mod rows;
 mod seal_keys;
 pub mod stored;
 mod trusting;
+mod watch;
 
 pub use change::Change;
 pub(crate) use change::split_facts;
@@ -20,6 +21,7 @@ pub(crate) use rows::decode_version;
 pub use rows::{Rows, Version, Write};
 pub use seal_keys::SealKeys;
 pub use trusting::Voucher;
+pub use watch::Watch;
 
 use crate::{PeerId, capability::Capability};
 

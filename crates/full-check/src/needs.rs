@@ -22,7 +22,7 @@ const fn tool(name: &'static str, remedy: &'static str, probe: &'static str) -> 
     Need { name, remedy, is_in_gate: true, probe }
 }
 
-static NEEDS: [Need; 21] = [
+static NEEDS: [Need; 22] = [
     given(
         "go-cluster",
         "CLUSTER_GO_BIN, a folder with the programs of Go IPFS Cluster 1.1.6",
@@ -37,6 +37,11 @@ static NEEDS: [Need; 21] = [
         "last-release",
         "CLUSTER_LAST_BIN, a folder with cluster-service 0.3.0",
         r#"test -x "$CLUSTER_LAST_BIN/cluster-service""#,
+    ),
+    given(
+        "release-0.4",
+        "CLUSTER_0_4_BIN, a folder with cluster-service 0.4.0",
+        r#"test -x "$CLUSTER_0_4_BIN/cluster-service""#,
     ),
     given(
         "gateway-suite",

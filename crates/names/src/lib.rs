@@ -8,8 +8,8 @@ pub mod fuzzing;
 pub mod key_file;
 pub mod level_db;
 mod name;
+pub mod outbox;
 mod record;
-mod record_store;
 mod resolver;
 mod routing;
 
@@ -17,6 +17,5 @@ pub use denylist::{Denylist, DenylistError, DenylistFolders};
 pub use dnslink::{BadLink, Dns, FixedLinks, TxtRecord};
 pub use name::{Domain, IpnsName, NotAName};
 pub use record::{IpnsRecord, RecordError};
-pub use record_store::{KeepError, RecordStore};
-pub use resolver::{ClusterNames, NameError, NameSources, Resolved, Resolver};
+pub use resolver::{ClusterNames, KeepError, NameError, NameSources, Resolved, Resolver};
 pub use routing::{FoundPeer, PublicRouting};

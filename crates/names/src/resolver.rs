@@ -5,18 +5,18 @@ mod sources;
 
 pub use sources::NameSources;
 
-use crate::{Denylist, Domain, IpnsName, IpnsRecord, KeepError, name::Start};
+use crate::{Denylist, Domain, IpnsName, IpnsRecord, name::Start};
 use cache::Cache;
 use cluster_core::{
     PeerId,
     naming::Assignment,
-    ports::{BoxFuture, content::LongCid},
+    ports::{BoxFuture, cluster_api::ApiError, content::LongCid},
 };
 use cluster_runtime::now;
 use sources::Answer;
 use std::{
     net::IpAddr,
-    sync::{Arc, OnceLock, Weak},
+    sync::{Arc, Weak},
     time::Duration,
 };
 
@@ -37,8 +37,27 @@ pub trait ClusterNames: Send + Sync + 'static {
     /// Returns which name is served under a domain. Does not block.
     fn assignment(&self, domain: &Domain) -> Option<Assignment>;
 
-    /// Passes a record on to the other peers.
-    fn share(&self, record: IpnsRecord) -> BoxFuture<'_, ()>;
+    /// Stores a record, and passes it on to the other peers. When this succeeds, it is on disk.
+    fn keep(&self, record: IpnsRecord) -> BoxFuture<'_, Result<(), KeepError>>;
+}
+
+/// Why a record is not kept.
+#[derive(Debug, thiserror::Error)]
+pub enum KeepError {
+    /// It is not the newest.
+    #[error("this peer has a record of this name that is at least as new")]
+    Outdated,
+    /// There is no room for another name.
+    #[error("this peer keeps the records of {} names already", Self::MAX_KEYS)]
+    Full,
+    /// The store failed.
+    #[error("cannot write the record: {0}")]
+    Store(#[from] ApiError),
+}
+
+impl KeepError {
+    /// Anybody can make keys, so a peer takes only so many.
+    pub const MAX_KEYS: usize = 1000;
 }
 
 /// Resolves IPNS names and domains.
@@ -48,14 +67,13 @@ pub struct Resolver {
     asks_strangers: bool,
     denylist: Denylist,
     cache: Option<Arc<Cache>>,
-    cluster: Arc<OnceLock<Weak<dyn ClusterNames>>>,
 }
 
 /// Knows only what its cluster shares.
 impl Default for Resolver {
     fn default() -> Self {
         Self::new(NameSources {
-            records: Default::default(),
+            cluster: Default::default(),
             fixed: Default::default(),
             dns: Arc::new(()),
             public: None,
@@ -102,22 +120,12 @@ pub enum NameError {
 impl Resolver {
     /// Makes the resolver for the operator's requests. It always asks anew, also the public network if there is one.
     pub fn new(sources: NameSources) -> Self {
-        Self {
-            sources: Arc::new(sources),
-            asks_strangers: true,
-            denylist: Denylist::default(),
-            cache: None,
-            cluster: Arc::default(),
-        }
+        Self { sources: Arc::new(sources), asks_strangers: true, denylist: Denylist::default(), cache: None }
     }
 
     /// Adds the cluster to the sources of this resolver and of its clones.
     pub fn join(&self, cluster: Weak<dyn ClusterNames>) {
-        _ = self.cluster.set(cluster);
-    }
-
-    fn cluster(&self) -> Option<Arc<dyn ClusterNames>> {
-        self.cluster.get()?.upgrade()
+        _ = self.sources.cluster.set(cluster);
     }
 
     /// Makes a resolver for requests that anybody can send. It caches, limits its lookups, and obeys `denylist`.
@@ -131,7 +139,7 @@ impl Resolver {
     /// When a name of the chain leads nowhere, or is denied.
     pub async fn resolve(&self, name: &IpnsName, path: &[u8]) -> Result<Resolved, NameError> {
         // Whoever asks strangers can also get the missing blocks from them.
-        let cluster = &self.cluster().filter(|_| !self.asks_strangers);
+        let cluster = &self.sources.cluster().filter(|_| !self.asks_strangers);
         let find = |key| async move {
             let newest = self.record(key).await?;
             Ok(async { cluster.as_ref()?.served(key).await }.await.unwrap_or(newest))
@@ -185,7 +193,7 @@ impl Resolver {
 
     /// Returns which name the cluster serves under a domain.
     pub fn assignment(&self, domain: &Domain) -> Option<Assignment> {
-        self.cluster()?.assignment(domain)
+        self.sources.cluster()?.assignment(domain)
     }
 
     /// Returns the path that a domain stands for, and its TTL.
@@ -193,7 +201,7 @@ impl Resolver {
     /// # Errors
     /// As [`Resolver::dnslink`], unless the cluster serves a name under it.
     pub async fn link(&self, domain: &Domain) -> Result<(String, Duration), NameError> {
-        let Some(Assignment { key, rests_on_dns }) = self.assignment(domain) else {
+        let Some(Assignment { key, rests_on_dns, .. }) = self.assignment(domain) else {
             return self.dnslink(domain).await;
         };
         let in_dns = if rests_on_dns { self.dnslink(domain).await.ok() } else { None };
@@ -228,7 +236,7 @@ impl Resolver {
     /// # Errors
     /// When there is none, or the key is denied.
     pub async fn record(&self, key: PeerId) -> Result<IpnsRecord, NameError> {
-        let (name, stored) = (IpnsName::Key(key), self.stored(key).await);
+        let (name, stored) = (IpnsName::Key(key), async { self.sources.cluster()?.record(key).await }.await);
         if self.denylist.denies_name(&name, b"") {
             return Err(NameError::Denied(name));
         }
@@ -241,44 +249,12 @@ impl Resolver {
         }
     }
 
-    async fn stored(&self, key: PeerId) -> Option<IpnsRecord> {
-        let shared = async { self.cluster()?.record(key).await }.await;
-        IpnsRecord::newest(shared.into_iter().chain(self.sources.records.get(&key, now())))
-    }
-
-    /// Lists the records that this peer was sent. Some may have expired.
-    pub fn given(&self) -> Vec<IpnsRecord> {
-        self.sources.records.all()
-    }
-
-    /// Stores a record, and passes it on to the other peers. When this succeeds, it is on disk.
+    /// Calls [`ClusterNames::keep`].
     ///
     /// # Errors
-    /// When it is not the newest, or there is no room.
+    /// When the record is not the newest, or there is no room.
     pub async fn keep(&self, record: IpnsRecord) -> Result<(), KeepError> {
-        if self
-            .stored(record.name())
-            .await
-            .is_some_and(|known| known != record && !record.is_newer_than(&known))
-        {
-            return Err(KeepError::Outdated);
-        }
-        self.sources.keep(record.clone()).await?;
-        if let Some(cluster) = self.cluster() {
-            cluster.share(record).await;
-        }
-        Ok(())
-    }
-
-    /// Like [`Resolver::keep`], for a record that a follower was sent. Anybody may be a follower, so these get only half the room.
-    ///
-    /// # Errors
-    /// The same.
-    pub async fn keep_for_follower(&self, record: IpnsRecord) -> Result<(), KeepError> {
-        if self.sources.records.passes_half(&record.name(), now()) {
-            return Err(KeepError::Full);
-        }
-        self.keep(record).await
+        self.sources.cluster().ok_or(ApiError::Stopping)?.keep(record).await
     }
 
     async fn ask(&self, name: &IpnsName, is_stored: bool) -> Answer {

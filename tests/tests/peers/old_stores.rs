@@ -1,4 +1,5 @@
 //! Tests that the stores of earlier releases open whole, and go on working. `tests/stores/README.md` describes them.
+//! Those with tenants are opened in `operator/upgrading.rs`.
 
 use cluster_client::api_types::PinOptions;
 use cluster_testkit::{
@@ -14,14 +15,14 @@ use data_encoding::{BASE64, HEXLOWER};
 use std::{fs, path::Path};
 
 /// Returns the identity to which the stores belong: the Ed25519 key whose seed is all zeros.
-fn owner() -> serde_json::Value {
+pub(crate) fn owner() -> serde_json::Value {
     let public = "3b6a27bcceb6a42d62a3a8d02a6f0d73653215771de243a63ac048a18b59da29";
     let pair = HEXLOWER.decode(format!("08011240{}{public}", "00".repeat(32)).as_bytes()).unwrap();
     let id = "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN";
     serde_json::json!({ "id": id, "private_key": BASE64.encode(&pair) })
 }
 
-fn copy_store(from: &Path, to: &Path) {
+pub(crate) fn copy_store(from: &Path, to: &Path) {
     for file in files_below(from).unwrap() {
         let copy = to.join(file.strip_prefix(from).unwrap());
         // Git keeps no empty folders, such as that for the tables of a keyspace without rows.

@@ -21,6 +21,7 @@ mod tenant_routes;
 mod tenants;
 mod tokens;
 mod typing;
+mod upgrading;
 
 use cluster_testkit::service::{Programs, Service};
 use cluster_tests::{

@@ -100,7 +100,7 @@ impl GatewayError {
                 StatusCode::INTERNAL_SERVER_ERROR
             }
         };
-        if let Self::Keep(KeepError::Disk(error)) = self {
+        if let Self::Keep(KeepError::Store(error)) = self {
             tracing::warn!(target: "gateway", %error, "cannot store an IPNS record");
             return plain(status, "cannot store the record; this peer's log says why");
         }

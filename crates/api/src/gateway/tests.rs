@@ -4,13 +4,16 @@ use super::*;
 use bytes::Bytes;
 use cluster_core::{
     PeerId,
+    naming::Assignment,
     ports::{
         BoxFuture, BoxStream,
         content::{SourceError, UploadMessage},
         ipfs_connector::IpfsError,
     },
 };
-use cluster_names::{Dns, FoundPeer, IpnsName, IpnsRecord, NameSources, RecordStore, TxtRecord};
+use cluster_names::{
+    ClusterNames, Dns, Domain, FoundPeer, IpnsName, IpnsRecord, KeepError, NameSources, TxtRecord,
+};
 use cluster_unixfs::LongCid;
 use futures_util::stream;
 use http::Response;
@@ -118,6 +121,26 @@ impl PublicRouting for Holder {
     }
 }
 
+impl ClusterNames for Holder {
+    fn record(&self, key: PeerId) -> BoxFuture<'_, Option<IpnsRecord>> {
+        PublicRouting::record(self, key)
+    }
+
+    fn served(&self, _: PeerId) -> BoxFuture<'_, Option<IpnsRecord>> {
+        Box::pin(async { None })
+    }
+
+    fn assignment(&self, _: &Domain) -> Option<Assignment> {
+        None
+    }
+
+    fn keep(&self, record: IpnsRecord) -> BoxFuture<'_, Result<(), KeepError>> {
+        let mut records = self.records.lock();
+        let is_new = !records.iter().any(|kept| kept.name() == record.name() && kept.is_newer_than(&record));
+        Box::pin(std::future::ready(is_new.then(|| records.push(record)).ok_or(KeepError::Outdated)))
+    }
+}
+
 #[derive(Default)]
 struct Setup {
     own: Arc<Holder>,
@@ -127,21 +150,19 @@ struct Setup {
     fetches: bool,
 }
 
-struct Client(Arc<Gateway>, #[expect(dead_code, reason = "it holds the records")] tempfile::TempDir);
+struct Client(Arc<Gateway>, #[expect(dead_code, reason = "it holds the records")] Arc<dyn ClusterNames>);
 
 impl Setup {
     fn start(&self) -> Client {
-        let (folder, outside) = (tempfile::tempdir().unwrap(), &self.outside);
-        let (records, fixed) =
-            (RecordStore::open(folder.path().into()).unwrap(), self.links.parse().unwrap());
+        let (cluster, outside): (Arc<dyn ClusterNames>, _) = (Arc::new(Holder::default()), &self.outside);
         let parts = GatewayParts {
             local: self.own.clone(),
             others: Arc::new(Holder::default()),
             strangers: self.fetches.then(|| outside.clone() as _),
             public: Some(outside.clone()),
             names: Resolver::new(NameSources {
-                records,
-                fixed,
+                cluster: Arc::downgrade(&cluster).into(),
+                fixed: self.links.parse().unwrap(),
                 dns: outside.clone(),
                 public: Some(outside.clone()),
             }),
@@ -150,7 +171,7 @@ impl Setup {
             websites: true,
             routing_api: true,
         };
-        Client(Gateway::new(parts), folder)
+        Client(Gateway::new(parts), cluster)
     }
 }
 

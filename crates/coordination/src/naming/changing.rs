@@ -1,21 +1,21 @@
 //! Reads and writes the row of a name. Every change goes this way: store, sign, announce, and then let old versions go.
 
 use cluster_core::{
-    access,
-    naming::{Name, Secret, read},
+    PeerId, access,
+    claims::Owner,
+    naming::{Name, Secret, index::List, read},
     ports::{
         BoxFuture,
         cluster_api::ApiError,
         name_api::{NameEdit, NameRef},
     },
-    tables::{self, Names, Write, stored},
+    tables::{Names, Tenants, Write, stored},
 };
 use cluster_names::{IpnsName, IpnsRecord, key_file};
 use cluster_runtime::now;
 use tokio::sync::MutexGuard;
 
 use super::{Naming, impossible};
-use crate::records::row_key;
 
 /// A name without versions uses no quota, but it takes lookups.
 const MAX_OF_TENANT: u64 = 1000;
@@ -45,8 +45,7 @@ impl Naming {
 
     pub(super) async fn find(&self, name: &NameRef) -> Result<Option<Name>, ApiError> {
         let NameRef { owner, label, suffix } = name.clone();
-        let all =
-            self.pinset.read(move |store| Ok(read::labelled(&*store.snapshot()?, &owner, &label)?)).await?;
+        let all = self.pinset.view(move |view| read::labelled(view, &owner, &label)).await?;
         Ok(all.into_iter().find(|name| address(name).ends_with(&suffix)))
     }
 
@@ -57,7 +56,7 @@ impl Naming {
     /// Reads the row of a name again. It may have been removed.
     pub(super) async fn reread(&self, name: &Name) -> Result<Option<Name>, ApiError> {
         let key = name.row_key();
-        self.pinset.read(move |store| Ok(stored::row::<Names>(&*store.snapshot()?, &key)?)).await
+        self.pinset.view(move |view| stored::row::<Names>(view, &key)).await
     }
 
     /// Makes a name that is not stored yet. Without a `secret`, it is followed.
@@ -173,15 +172,16 @@ impl Naming {
         })
     }
 
-    /// Returns the writes that give the gateways a new record of the current version, or none at all if there is no version.
+    /// Returns the writes that give the gateways a new record of the current version. Without a version they delete
+    /// the record, unless another owner publishes or follows the key.
     pub(super) async fn sign(&self, name: &Name) -> Result<Vec<Write>, ApiError> {
         let Some(key) = name.key else { return Ok(Vec::new()) };
         let Some((secret, version)) = name.life.secret.as_ref().zip(name.current()) else {
-            let stored = self.records.stored(key).await?;
-            return Ok(stored
+            let users = self.names_with(key).await?;
+            let is_needed = users
                 .iter()
-                .map(|(record, _)| Write::delete::<tables::Records>(&row_key(record)))
-                .collect());
+                .any(|it| it.owner != name.owner && !self.is_removed(&it.owner) && !it.claims().is_empty());
+            return if is_needed { Ok(Vec::new()) } else { self.records.deletion(key).await };
         };
         let (until, ttl) =
             (now().plus(name.settings.lifetime), name.settings.ttl.min(name.settings.lifetime));
@@ -194,8 +194,40 @@ impl Naming {
         }
     }
 
+    /// Reads the names of all owners that publish or follow `key`.
+    pub(super) async fn names_with(&self, key: PeerId) -> Result<Vec<Name>, ApiError> {
+        self.pinset
+            .view(move |view| {
+                Ok([
+                    read::names_with(view, List::Publishing, &key)?,
+                    read::names_with(view, List::Following, &key)?,
+                ]
+                .concat())
+            })
+            .await
+    }
+
+    pub(super) fn is_removed(&self, owner: &Owner) -> bool {
+        self.roster.rows().get::<Tenants>(owner).is_some_and(|tenant| tenant.removed.is_some())
+    }
+
+    /// Lets the operator delete a record that a gateway was sent, to make room for others. The label is its key.
+    pub(super) async fn remove_unowned_record(&self, meant: NameRef) -> Result<(), ApiError> {
+        let writes = match IpnsName::key(meant.label.as_str()).filter(|_| meant.owner.is_operator()) {
+            Some(key) if self.names_with(key).await?.is_empty() => self.records.deletion(key).await?,
+            _ => Vec::new(),
+        };
+        if writes.is_empty() { Err(no_such_name(meant.label)) } else { self.records.store(writes).await }
+    }
+
     pub(super) async fn remove_name(&self, name: &Name) -> Result<(), ApiError> {
-        self.unassign(name, None).await?;
+        if let Some(key) = name.key {
+            let mut others = self.names_with(key).await?;
+            others.retain(|other| other.row_key() != name.row_key() && !self.is_removed(&other.owner));
+            // A domain of 0.4.0 names no owner, so it goes with the last name that it may belong to.
+            self.remove_domains(&|_, to| to.is_of(name) && !others.iter().any(|other| to.is_of(other)))
+                .await?;
+        }
         let remove = |name: &mut Name| {
             name.remove(now());
             Ok(())

@@ -1,22 +1,18 @@
 //! The claims of versions, and their copies. Each version has a claim of its own, so a roll-back on one peer keeps content
 //! that another peer lets go at the same time.
 
-use std::time::Duration;
-
 use cluster_core::{
     PeerId, Pin, PinKey, PinOptions, ReplicationFactors,
-    claims::{self, Action, Admission, Claim, Owner, Source},
-    naming::{Name, read},
+    claims::{Admission, Claim, Owner, Source},
+    naming::{Name, index},
     ports::{
         cluster_api::ApiError,
         consensus::{Precondition, Rejection, SubmitError},
-        datastore::Snapshot,
     },
     tenant::Quota,
 };
-use cluster_runtime::now;
 
-use super::{Naming, PAGE};
+use super::Naming;
 pub(super) use crate::claims::Copies;
 pub(super) use cluster_core::claims::ClaimId;
 
@@ -54,7 +50,12 @@ impl Naming {
         // What is kept already needs no room.
         let is_kept = name.versions.iter().any(|(version, is_withdrawn)| version.cid == cid && !is_withdrawn);
         if is_kept {
-            quota = Quota { max_bytes: None, max_pins: quota.max_pins.map(|most| most.saturating_add(1)) };
+            // If it takes the place of the oldest version, even a lowered quota has no say.
+            let adds_a_pin = (name.versions.len() as u64) < name.settings.keep;
+            quota = Quota {
+                max_bytes: None,
+                max_pins: quota.max_pins.filter(|_| adds_a_pin).map(|most| most.saturating_add(1)),
+            };
             let earlier = self.pinset.claims_on(claim.pin.key(), Some(name.owner.clone())).await?;
             claim.size = earlier.iter().filter(|it| it.source.label().is_some()).find_map(|it| it.size);
         }
@@ -66,7 +67,7 @@ impl Naming {
         self.claims.put(claim, admission, Precondition::None).await
     }
 
-    /// Ends a claim. If that fails, [`Naming::end_stray_claims`] does it later.
+    /// Ends a claim. If that fails, [`Naming::reconcile`] does it later.
     pub(super) async fn release(&self, owner: &Owner, id: ClaimId) {
         _ = self.claims.end(owner, id).await;
     }
@@ -76,11 +77,16 @@ impl Naming {
         self.tables.sync_rows().await?;
         let mut own = self.pinset.claims_on(key, Some(owner)).await?;
         own.retain(|claim| claim.is_listed() && claim.source.label().is_some());
-        let (count, mut strays) = (own.len(), self.strays(own).await?);
-        for claim in &strays {
-            self.release(&claim.owner, (claim.pin.cid, claim.request)).await;
+        let mut pins = Vec::new();
+        for claim in own {
+            let (is_needed, claim) =
+                self.pinset.view(|view| Ok((index::is_needed(view, &claim)?, claim))).await?;
+            if !is_needed {
+                self.release(&claim.owner, claim.id()).await;
+            }
+            pins.push((!is_needed).then_some(claim.pin));
         }
-        Ok(strays.pop().filter(|_| strays.len() + 1 == count).map(|claim| claim.pin))
+        Ok(pins.into_iter().reduce(Option::and).flatten())
     }
 
     pub(crate) async fn stored_claim(&self, name: &Name, id: ClaimId) -> Result<Option<Claim>, ApiError> {
@@ -90,101 +96,4 @@ impl Naming {
     pub(crate) async fn copies(&self, name: &Name, id: ClaimId) -> Result<Copies, ApiError> {
         self.claims.copies(&name.owner, id).await
     }
-
-    /// For how long a claim may be without a version. A publication that waits longer makes its claim young again.
-    pub(super) fn stray_age(&self) -> Duration {
-        self.tables.tombstone_age.max(Duration::from_mins(1))
-    }
-
-    /// Ends the claims that a crash or a merge has left without a version. Returns how many claims it has read.
-    pub(super) async fn end_stray_claims(&self) -> Result<usize, ApiError> {
-        let (mut cursor, mut count, age) = (claims::read::of_names(), 0, self.stray_age());
-        while !cursor.is_done() {
-            let mut page;
-            (page, cursor) = self
-                .pinset
-                .read(move |store| {
-                    Ok((claims::read::next_of_names(&*store.snapshot()?, &mut cursor, PAGE)?, cursor))
-                })
-                .await?;
-            count += page.len();
-
-            page.retain(|claim| claim.pin.timestamp.is_none_or(|made| now().since(made.millis()) > age));
-            let suspects = self.strays(page).await?;
-            // A claim can arrive before its version.
-            if suspects.is_empty()
-                || !self.contact.has_heard_all().await
-                || self.tables.sync_rows().await.is_err()
-            {
-                continue;
-            }
-            for claim in self.strays(suspects).await? {
-                let end = Action::End { owner: claim.owner.clone(), request: Some(claim.request) };
-                self.claims.apply(claim.pin.key(), end, Precondition::IfMatch(claim.etag())).await?;
-            }
-        }
-        Ok(count)
-    }
-
-    async fn strays(&self, claims: Vec<Claim>) -> Result<Vec<Claim>, ApiError> {
-        let strays = self.pinset.read(move |store| {
-            let (view, mut strays) = (store.snapshot()?, Vec::new());
-            for claim in claims {
-                let names = claim
-                    .source
-                    .label()
-                    .map(|label| read::labelled(&*view, &claim.owner, label))
-                    .transpose()?;
-                let is_needed = names
-                    .iter()
-                    .flatten()
-                    .any(|name| name.claims().contains(&(claim.pin.cid, claim.request)));
-                strays.extend((!is_needed).then_some(claim));
-            }
-            without_renamed(&*view, strays)
-        });
-        strays.await
-    }
-
-    /// Makes the claims again that got lost, but not those that the operator has ended.
-    pub(super) async fn mend_claims(&self, name: &Name) -> Result<(), ApiError> {
-        for (version, _) in name.versions.iter().filter(|(_, is_withdrawn)| !**is_withdrawn) {
-            let id = (version.cid, version.claim);
-            match self.stored_claim(name, id).await? {
-                Some(claim) if claim.is_live() => {}
-                Some(_) => {
-                    let withdraw = |name: &mut Name| {
-                        name.versions.entry(version.clone()).and_modify(|is_withdrawn| *is_withdrawn = true);
-                        Ok(())
-                    };
-                    self.change(name, &withdraw).await?;
-                }
-                None => {
-                    self.tables.sync_rows().await?;
-                    let is_kept = self
-                        .reread(name)
-                        .await?
-                        .is_some_and(|name| name.exists() && name.versions.get(version) == Some(&false));
-                    if is_kept && self.stored_claim(name, id).await?.is_none() {
-                        self.claim(name, id, Vec::new()).await?;
-                    }
-                }
-            }
-        }
-        Ok(())
-    }
-}
-
-/// Leaves out the claims that a name needs under another label than theirs.
-fn without_renamed(view: &dyn Snapshot, mut claims: Vec<Claim>) -> Result<Vec<Claim>, ApiError> {
-    let mut cursor = read::names_of(None);
-    while !claims.is_empty() && !cursor.is_done() {
-        for name in read::next_names(view, &mut cursor, PAGE)? {
-            let needed = name.claims();
-            claims.retain(|claim| {
-                claim.owner != name.owner || !needed.contains(&(claim.pin.cid, claim.request))
-            });
-        }
-    }
-    Ok(claims)
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use cluster_core::{
     PeerId,
     access::Caller,
-    naming::{Assignment, Name},
+    naming::Assignment,
     ports::{
         cluster_api::ApiError,
         name_api::{DomainReport, NameRef},
@@ -19,18 +19,20 @@ use super::{Naming, changing::address, impossible};
 /// Each domain takes a certificate.
 const MAX_FOR_TENANT: usize = 10;
 
+pub(super) type DomainsByKey = BTreeMap<PeerId, Vec<(String, Assignment)>>;
+
 impl Naming {
     /// Lists the domains for which this peer is to have certificates. A follower cannot get any: nobody answers its challenges.
     pub fn domains(&self) -> BTreeSet<String> {
         self.roster.rows().keys::<Domains>().filter(|_| !self.roster.is_follower).collect()
     }
 
-    pub(super) fn domains_by_key(&self) -> BTreeMap<PeerId, Vec<String>> {
+    pub(super) fn domains_by_key(&self) -> DomainsByKey {
         let mut all = BTreeMap::<_, Vec<_>>::new();
         self.roster
             .rows()
             .list::<Domains>()
-            .for_each(|(domain, to)| all.entry(to.key).or_default().push(domain));
+            .for_each(|(domain, to)| all.entry(to.key).or_default().push((domain, to)));
         all
     }
 
@@ -52,7 +54,7 @@ impl Naming {
         let text =
             (linked != Some(key)).then(|| format!("_dnslink.{domain}. TXT \"dnslink={}\"", address(&name)));
         // Asking again only checks DNS. So a domain that the operator has granted needs no proof.
-        let before = resolver.assignment(&parsed).filter(|before| before.key == key);
+        let before = resolver.assignment(&parsed).filter(|before| before.is_of(&name));
         let rests_on_dns = before.map_or(by.tenant.is_some(), |before| before.rests_on_dns);
         if let Some(text) = text.as_ref().filter(|_| rests_on_dns && before.is_none()) {
             return impossible(
@@ -61,8 +63,9 @@ impl Naming {
             );
         }
         let write = |known: &Rows| {
-            if text.is_some()
-                && let Some(other) = known.get::<Domains>(&domain).filter(|other| other.key != key)
+            // DNS cannot decide between two owners of one key.
+            if let Some(other) = known.get::<Domains>(&domain).filter(|other| !other.is_of(&name))
+                && (text.is_some() || other.key == key)
             {
                 return impossible(
                     WHAT,
@@ -70,12 +73,15 @@ impl Naming {
                 );
             }
             if rests_on_dns
-                && known.list::<Domains>().filter(|(other, to)| to.key == key && *other != domain).count()
+                && known.list::<Domains>().filter(|(other, to)| to.is_of(&name) && *other != domain).count()
                     >= MAX_FOR_TENANT
             {
                 return impossible(WHAT, format!("a tenant's name can have {MAX_FOR_TENANT} domains"));
             }
-            Ok(vec![Write::put::<Domains>(&domain, &Assignment { key, rests_on_dns })])
+            Ok(vec![Write::put::<Domains>(
+                &domain,
+                &Assignment { key, rests_on_dns, owner: Some(name.owner.number()) },
+            )])
         };
         if before.is_none() {
             self.tables.write(write).await?;
@@ -84,13 +90,40 @@ impl Naming {
         Ok(DomainReport { domain, addresses, missing: host.into_iter().chain(text).collect() })
     }
 
-    /// Takes all domains from a name, or `only` one. Returns how many it had.
-    pub(super) async fn unassign(&self, name: &Name, only: Option<&String>) -> Result<usize, ApiError> {
-        let mut domains = name.key.and_then(|key| self.domains_by_key().remove(&key)).unwrap_or_default();
-        domains.retain(|domain| only.is_none_or(|only| only == domain));
-        if !domains.is_empty() {
-            self.tables.write(|_| Ok(domains.iter().map(Write::delete::<Domains>).collect())).await?;
+    /// Removes the domains that are meant, and returns their number.
+    pub(super) async fn remove_domains(
+        &self,
+        is_meant: &(dyn Fn(&str, &Assignment) -> bool + Sync),
+    ) -> Result<usize, ApiError> {
+        self.rewrite_domains(&|domain, to| is_meant(&domain, &to).then(|| Write::delete::<Domains>(&domain)))
+            .await
+    }
+
+    /// Writes the owner into the domains that 0.4.0 has given to `key`. Once a second owner imports it, nobody can tell.
+    pub(super) async fn record_domain_owner(&self, key: PeerId) -> Result<(), ApiError> {
+        let names = self.names_with(key).await?;
+        let with_owner =
+            |domain, to: Assignment| match Vec::from_iter(names.iter().filter(|name| to.is_of(name)))[..] {
+                [only] if to.owner.is_none() => Some(Write::put::<Domains>(
+                    &domain,
+                    &Assignment { owner: Some(only.owner.number()), ..to },
+                )),
+                _ => None,
+            };
+        self.rewrite_domains(&with_owner).await.map(drop)
+    }
+
+    async fn rewrite_domains(
+        &self,
+        write: &(dyn Fn(String, Assignment) -> Option<Write> + Sync),
+    ) -> Result<usize, ApiError> {
+        let writes = |known: &Rows| {
+            Vec::from_iter(known.list::<Domains>().filter_map(|(domain, to)| write(domain, to)))
+        };
+        let count = writes(&self.roster.rows()).len();
+        if count > 0 {
+            self.tables.write(|known| Ok(writes(known))).await?;
         }
-        Ok(domains.len())
+        Ok(count)
     }
 }

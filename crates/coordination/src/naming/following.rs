@@ -5,25 +5,27 @@ use cluster_core::{
     naming::{Ahead, Found, Name, Version, read},
     ports::{
         cluster_api::ApiError,
+        datastore::{Snapshot, StoreError},
         ipfs_connector::IpfsError,
         name_api::{NameEdit, NameRef, NameReport},
     },
 };
-use cluster_names::{IpnsName, IpnsRecord, NameError, Resolved};
+use cluster_names::{ClusterNames, IpnsName, IpnsRecord, NameError, Resolved};
 use cluster_runtime::{now, random};
 use cluster_unixfs::cid_format;
 use parking_lot::Mutex;
 
-use super::{LOOKUP_LIMIT, Naming, claiming::Copies, impossible};
+use super::{LOOKUP_LIMIT, Naming, claiming::Copies, impossible, reports::stored_record};
 
 fn records_of(name: &Name) -> Vec<IpnsRecord> {
     let records = name.found.iter().flat_map(|found| &found.records);
     records.filter_map(|(key, bytes)| IpnsRecord::stored(*key, bytes)).collect()
 }
 
-/// Returns whether a name is followed without a path. The copies of a part say nothing about the rest.
-pub(super) fn is_followed_whole(name: &Name) -> bool {
-    name.label.as_str().strip_prefix("/ipns/").is_some_and(|rest| !rest.contains('/'))
+/// Returns whether the cluster was sent a newer record. Visitors get that version only once it is fetched, so its lookup cannot wait.
+pub(super) fn is_superseded(view: &dyn Snapshot, name: &Name) -> Result<bool, StoreError> {
+    let both = records_of(name).into_iter().next().zip(stored_record(view, name)?);
+    Ok(both.is_some_and(|(known, sent)| sent.is_newer_than(&known) && sent.value() != known.value()))
 }
 
 fn sequences(records: &[IpnsRecord]) -> Vec<(PeerId, u64)> {
@@ -66,11 +68,15 @@ impl Naming {
     }
 
     /// Looks a followed name up if that is due, and makes a version current that has got its copies.
-    pub(super) async fn tend_followed(&self, mut name: Name) -> Result<(), ApiError> {
+    pub(super) async fn advance_followed(&self, mut is_due: bool, mut name: Name) -> Result<(), ApiError> {
         if name.fetching().is_some() {
             name = self.take_if_complete(name).await?;
+            // A record may have come before this peer knew of the name.
+            let taken = name.clone();
+            is_due |= name.fetching().is_none()
+                && self.pinset.view(move |view| is_superseded(view, &taken)).await?;
         }
-        if self.is_lookup_due(&name)
+        if is_due
             && let Err(error) =
                 async { self.take_target(name.clone(), self.look_up(&name).await?).await }.await
         {
@@ -79,28 +85,7 @@ impl Naming {
         Ok(())
     }
 
-    pub(super) fn is_lookup_due(&self, name: &Name) -> bool {
-        let next = self.state.next_lookups.lock().get(&name.row_key()).copied();
-        // The interval may have been shortened on another peer.
-        next.is_none_or(|(next, _)| next <= now() || next > now().plus(name.settings.ttl))
-    }
-
-    /// Makes the lookup due if the cluster was sent a newer record, because visitors get that version only once it is fetched.
-    pub(super) fn hasten_lookup(&self, name: &Name, stored: Option<&IpnsRecord>) {
-        if let Some((known, sent)) = records_of(name).first().zip(stored)
-            && sent.is_newer_than(known)
-            && sent.value() != known.value()
-        {
-            let sent = Ahead { sequence: sent.sequence(), until: sent.valid_until() };
-            let mut lookups = self.state.next_lookups.lock();
-            if let Some(next) = lookups.get_mut(&name.row_key()).filter(|(_, tried)| sent > *tried) {
-                *next = (now(), sent);
-            }
-        }
-    }
-
     async fn look_up(&self, name: &Name) -> Result<Target, ApiError> {
-        self.state.next_lookups.lock().entry(name.row_key()).or_default().0 = now().plus(name.settings.ttl);
         let unresolved = |cause: String| IpfsError::Unresolved { cause };
         let path = name.label.as_str().trim_start_matches("/ipns/");
         let (first, below) = path.split_once('/').unwrap_or((path, ""));
@@ -135,6 +120,12 @@ impl Naming {
     }
 
     async fn take_target(&self, name: Name, target: Target) -> Result<Name, ApiError> {
+        // The kept version is served only while its key has a valid record, however long a quota refuses the next.
+        for record in &target.records {
+            if self.records.served(record.name()).await.is_some() {
+                self.records.keep_alive(record).await?;
+            }
+        }
         let is_known = name.fetching().or(name.current()).is_some_and(|newest| newest.cid == target.cid);
         if !is_known || sequences(&records_of(&name)) != sequences(&target.records) {
             return self.begin_to_fetch(&name, target, &NameEdit::default()).await;
@@ -224,14 +215,11 @@ impl Naming {
             // `name rm` may have deleted a later record while this one's content was fetched.
             let (key, sequence) = (record.name(), record.sequence());
             if self.records.stored(key).await?.is_none()
-                && self
-                    .pinset
-                    .read(move |store| Ok(read::had_later_record(&*store.snapshot()?, &key, sequence)?))
-                    .await?
+                && self.pinset.view(move |view| read::had_later_record(view, &key, sequence)).await?
             {
                 continue;
             }
-            match is_followed_whole(name) {
+            match name.is_followed_whole() {
                 true => self.records.serve(record).await?,
                 false => self.records.keep_alive(record).await?,
             }

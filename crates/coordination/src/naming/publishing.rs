@@ -263,16 +263,14 @@ impl Naming {
         const WHAT: &str = "import the key";
         self.catch_up().await?;
         let draft = self.draft(meant, Some(secret)).await?;
-        let (owner, key) = (draft.owner.clone(), draft.key);
-        let labels = self
-            .pinset
-            .read(move |store| Ok(cluster_core::naming::read::labels(&*store.snapshot()?, &owner)?))
-            .await?;
-        if let Some((other, _)) = labels.into_iter().find(|other| other.1 == key && other.0 != draft.label) {
-            return impossible(WHAT, format!("the name {other} has it already"));
+        let Some(key) = draft.key else { return Err(no_such_name(draft.label)) };
+        let is_twin = |it: &Name| it.owner == draft.owner && it.key == draft.key && it.label != draft.label;
+        if let Some(other) = self.names_with(key).await?.into_iter().find(is_twin) {
+            return impossible(WHAT, format!("the name {} has it already", other.label));
         }
+        self.record_domain_owner(key).await?;
         let go_on = |name: &mut Name| {
-            if name.key != key {
+            if name.key != draft.key {
                 return impossible(
                     WHAT,
                     format!("{} exists, with the address {}. Choose another name", name.label, address(name)),
@@ -282,7 +280,7 @@ impl Naming {
             next_sequence(name).map(drop)
         };
         let (mut name, _) = self.change(&draft, &go_on).await?;
-        let newest = async { self.records.find(key?, LOOKUP_LIMIT).await }.await;
+        let newest = self.records.find(key, LOOKUP_LIMIT).await;
         if let Some(newest) = &newest {
             name = self.take_over(name, newest).await?;
         }

@@ -41,7 +41,7 @@ pub(super) fn is_due(name: &Name, record: Option<&IpnsRecord>) -> bool {
 }
 
 impl Naming {
-    pub(super) async fn tend_published(&self, name: Name) -> Result<(), ApiError> {
+    pub(super) async fn renew(&self, name: Name) -> Result<(), ApiError> {
         let Some(key) = name.key else { return Ok(()) };
         // A fetch must not hold up the renewal.
         let mut name = self.take_if_complete(name.clone()).await.unwrap_or(name);

@@ -3,21 +3,26 @@
 use std::collections::BTreeMap;
 
 use cluster_core::{
-    PeerId, PinKey,
+    PinKey,
     claims::{self, Owner},
     naming::{Name, Secret, read},
-    ports::{BoxStream, cluster_api::ApiError, datastore::Snapshot, name_api::NameReport},
+    ports::{
+        BoxStream,
+        cluster_api::ApiError,
+        datastore::{Snapshot, StoreError},
+        name_api::NameReport,
+    },
 };
 use cluster_names::IpnsRecord;
 
-use super::{Naming, PAGE, changing::address};
+use super::{Naming, PAGE, changing::address, domains::DomainsByKey};
 use crate::pages;
 
 /// How much of its address tells a name from another with its label.
 const SUFFIX: usize = 8;
 
 /// Reads the newest record of a name's own key, or of the first key that it follows.
-pub(super) fn stored_record(view: &dyn Snapshot, name: &Name) -> Result<Option<IpnsRecord>, ApiError> {
+pub(super) fn stored_record(view: &dyn Snapshot, name: &Name) -> Result<Option<IpnsRecord>, StoreError> {
     let key = name.key.or(name.found.as_ref().and_then(|found| Some(found.records.first()?.0)));
     let row = key.map(|key| read::record(view, &key)).transpose()?.flatten();
     Ok(key.zip(row).and_then(|(key, row)| IpnsRecord::stored(key, &row.bytes)))
@@ -56,7 +61,7 @@ impl Naming {
         &self,
         view: &dyn Snapshot,
         mut name: Name,
-        domains: &BTreeMap<PeerId, Vec<String>>,
+        domains: &DomainsByKey,
     ) -> Result<NameReport, ApiError> {
         let record = stored_record(view, &name)?;
         let (address, mut called, mut sizes) = (address(&name), name.label.to_string(), BTreeMap::new());
@@ -82,7 +87,8 @@ impl Naming {
         }
         notes.extend(Some(name.problem.1.clone()).filter(|cause| !cause.is_empty()));
         name.life.secret = Some(Secret::default());
-        let domains = name.key.and_then(|key| domains.get(&key)).cloned().unwrap_or_default();
+        let domains = name.key.and_then(|key| domains.get(&key)).into_iter().flatten();
+        let domains = domains.filter(|(_, to)| to.is_of(&name)).map(|(domain, _)| domain.clone()).collect();
         Ok(NameReport {
             name,
             called,

@@ -1,168 +1,170 @@
-//! The jobs of names. Each reads its table page by page, and then rests for a time that grows with the table.
+//! The jobs of names. Each reads from an index what is due (`cluster_core::naming::index`).
 
 use std::{collections::BTreeSet, time::Duration};
 
 use cluster_core::{
     go_duration,
-    naming::{Name, read},
-    ports::{BoxFuture, BoxStream, cluster_api::ApiError, repair_api::Problem},
-    tables::Tenants,
+    naming::{
+        Name,
+        index::{self, List},
+        read,
+    },
+    ports::{BoxFuture, cluster_api::ApiError, repair_api::Problem},
+    tables::{Names, Tenants, stored},
 };
 use cluster_names::IpnsRecord;
 use cluster_runtime::{now, round};
-use futures_util::{FutureExt, StreamExt, TryStreamExt, future::join_all, stream};
+use futures_util::{FutureExt, StreamExt, future::join_all, stream};
 use tokio::time::sleep;
 
 use super::{
     Answer, Naming, PAGE,
-    following::is_followed_whole,
+    following::is_superseded,
     renewing::{has_left, is_due},
     reports::stored_record,
 };
-use crate::pages;
 
 const SECOND: Duration = Duration::from_secs(1);
 /// How many names are worked on at once. Most of that is waiting for a lookup.
 const AT_ONCE: usize = 32;
-
-/// A name, and its stored record.
-type Entry = (Name, Option<IpnsRecord>);
 
 impl Naming {
     /// Runs the jobs.
     pub fn run(self) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             let mut jobs = vec![
-                self.repeat(SECOND, |this| this.records.announce_due().boxed()),
-                self.repeat(5 * SECOND, |this| this.records.share_given().boxed()),
+                self.repeat("announce IPNS records", SECOND, |this| this.records.announce_due().boxed()),
+                self.repeat("share IPNS records", 5 * SECOND, |this| this.records.flush_outbox().boxed()),
             ];
             if !self.roster.is_follower {
                 jobs.extend([
-                    self.repeat(SECOND, |this| this.renew_all().boxed()),
+                    self.repeat("renew names", SECOND, |this| this.renew_due().boxed()),
                     // Apart, so that slow lookups of followed names let no published one lapse.
-                    self.repeat(SECOND, |this| this.follow_all().boxed()),
-                    self.repeat(5 * SECOND, |this| this.tidy().boxed()),
+                    self.repeat("follow names", SECOND, |this| this.follow_due().boxed()),
+                    self.repeat("expire IPNS records", 5 * SECOND, |this| {
+                        this.records.expire(&this.pinning).boxed()
+                    }),
+                    self.repeat("reconcile names and claims", 5 * SECOND, |this| this.reconcile().boxed()),
+                    self.repeat("remove a tenant's names", 5 * SECOND, |this| this.purge_tenants().boxed()),
                 ]);
             }
             join_all(jobs).await;
         })
     }
 
-    /// `pass` returns how many rows it has read. The `pause` is for each thousand of them.
-    async fn repeat(&self, pause: Duration, pass: fn(&Self) -> Answer<'_, usize>) {
+    /// `pass` returns how many rows were due. The `pause` is for each thousand of them, because those that fail stay due.
+    async fn repeat(&self, job: &'static str, pause: Duration, pass: fn(&Self) -> Answer<'_, usize>) {
         let mut rows = 0;
         loop {
             sleep(pause * (1 + (rows / 1000) as u32)).await;
             if self.pinset.is_readable() {
-                log_failure(round(pass(self)).await.map(|read| rows = read));
+                self.state.failures.report(job, round(pass(self)).await.map(|due| rows = due));
             }
         }
     }
 
-    fn entries(&self) -> BoxStream<'static, Result<Vec<Entry>, ApiError>> {
-        let (store, mut cursor) = (self.pinset.store.clone(), read::names_of(None));
-        pages::stream(move || {
-            if cursor.is_done() {
-                return Ok(None);
-            }
-            let (view, mut page) = (store.snapshot()?, Vec::new());
-            for name in read::next_names(&*view, &mut cursor, PAGE)? {
-                let record = stored_record(&*view, &name)?;
-                page.push((name, record));
-            }
-            Ok(Some(page))
-        })
-    }
-
-    /// Fetches what the other peers know of these names, and then works on them.
-    async fn tend(&self, names: Vec<Name>) {
-        if !names.is_empty() {
-            self.tables.prefetch_rows().await;
-        }
-        let tend = |name| async move {
-            match self.reread(&name).await?.filter(Name::exists) {
-                Some(name) if name.key.is_some() => self.tend_published(name).boxed().await,
-                Some(name) => self.tend_followed(name).boxed().await,
-                None => Ok(()),
-            }
+    /// Fetches what the other peers know of the names in these rows, and then works on them.
+    pub(super) async fn for_each_name<'a>(
+        &'a self,
+        job: &'static str,
+        rows: BTreeSet<String>,
+        work: &(dyn Fn(Name) -> Answer<'a, ()> + Sync),
+    ) {
+        let one = |row| async move {
+            let name = self.pinset.view(move |view| stored::row::<Names>(view, &row)).await?;
+            if let Some(name) = name.filter(Name::exists) { work(name).await } else { Ok(()) }
         };
-        stream::iter(names).for_each_concurrent(AT_ONCE, |name| tend(name).map(log_failure)).await;
+        for page in Vec::from_iter(rows).chunks(PAGE) {
+            // A silent peer must not let names lapse, and what is written merges with what it has.
+            self.tables.prefetch_rows().await;
+            let report = |outcome| self.state.failures.report(job, outcome);
+            stream::iter(page.to_vec()).for_each_concurrent(AT_ONCE, |row| one(row).map(report)).await;
+        }
     }
 
-    async fn renew_all(&self) -> Result<usize, ApiError> {
-        let (mut pages, mut count, mut lapsing) = (self.entries(), 0, (0, String::new()));
-        while let Some(page) = pages.try_next().await? {
-            count += page.len();
-            let (is_first, is_in_touch) = (self.tables.is_first_writer(), *self.contact.in_touch().borrow());
-            let mut due = Vec::new();
-            for (name, record) in page.into_iter().filter(|(name, _)| name.key.is_some()) {
-                if let Some(cause) = self.why_lapsing(&name, record.as_ref()) {
+    async fn renew_due(&self) -> Result<usize, ApiError> {
+        let (this, is_first, is_in_touch) =
+            (self.clone(), self.tables.is_first_writer(), *self.contact.in_touch().borrow());
+        let read = self.pinset.view(move |view| {
+            let (mut rows, mut due, mut lapsing) =
+                (List::Renewals.before(view, now())?, BTreeSet::new(), (0, String::new()));
+            for key in this.records.lapsing_on_the_network() {
+                rows.extend(List::Publishing.under(view, &key.to_bytes())?);
+            }
+            for row in &rows {
+                let Some(name) = stored::row::<Names>(view, row)? else { continue };
+                let record = stored_record(view, &name)?;
+                if let Some(cause) = this.why_lapsing(&name, record.as_ref()) {
                     let tenant =
                         if name.owner.is_operator() { String::new() } else { format!(" of {}", name.owner) };
                     lapsing = (lapsing.0 + 1, format!("{}{tenant}: {cause}", name.label));
                 }
                 // The others step in if the first writer runs, but gets nothing done.
                 let is_ours = is_in_touch && (is_first || has_left(&name, record.as_ref(), 2));
-                due.extend(
-                    (is_ours && (is_due(&name, record.as_ref()) || name.fetching().is_some()))
-                        .then_some(name),
-                );
+                if is_ours && (is_due(&name, record.as_ref()) || name.fetching().is_some()) {
+                    due.insert(row.clone());
+                }
             }
-            // At once, because renewals that fail may take long.
-            if lapsing.0 > self.lapsing() {
-                self.state.lapsing.lock().clone_from(&lapsing);
-            }
-            self.tend(due).await;
-        }
-        *self.state.lapsing.lock() = lapsing;
+            *this.state.lapsing.lock() = lapsing;
+            Ok((rows.len(), due))
+        });
+        let (count, due) = read.await?;
+        self.for_each_name("renew a name", due, &|name| self.renew(name).boxed()).await;
         Ok(count)
     }
 
-    async fn follow_all(&self) -> Result<usize, ApiError> {
-        let (mut pages, mut count) = (self.entries(), 0);
-        self.state.next_lookups.lock().retain(|_, (next, _)| *next > now());
-        while self.tables.is_first_writer()
-            && let Some(page) = pages.try_next().await?
-        {
-            count += page.len();
-            page.iter().for_each(|(name, record)| self.hasten_lookup(name, record.as_ref()));
-            let is_due =
-                |name: &Name| name.key.is_none() && (name.fetching().is_some() || self.is_lookup_due(name));
-            self.tend(page.into_iter().map(|(name, _)| name).filter(is_due).collect()).await;
-        }
-        Ok(count)
-    }
-
-    async fn tidy(&self) -> Result<usize, ApiError> {
+    async fn follow_due(&self) -> Result<usize, ApiError> {
+        // After a failure, or a time in which another peer did this, all are looked up.
+        let (since, mut watch) = std::mem::take(&mut *self.state.followed.lock());
         if !self.tables.is_first_writer() {
             return Ok(0);
         }
-        // Before the names, because a name is written before its record is served.
-        let (served, mut followed) = (self.records.tidy().await.unwrap_or_default(), BTreeSet::new());
-        let is_left = |name: &Name| {
-            self.roster.rows().get::<Tenants>(&name.owner).is_some_and(|tenant| tenant.removed.is_some())
-        };
-        let (mut pages, mut count) = (self.entries(), 0);
-        while let Some(page) = pages.try_next().await? {
-            count += page.len();
-            for (name, _) in page {
-                let found = name.found.iter().filter(|_| is_followed_whole(&name));
-                followed.extend(found.flat_map(|found| &found.records).map(|(key, _)| *key));
-                if !is_left(&name) {
-                    log_failure(self.mend_claims(&name).await);
-                // Another peer may have made a new tenant that is called the same.
-                } else if self.contact.has_heard_all().await
-                    && self.tables.sync_rows().await.is_ok()
-                    && is_left(&name)
-                {
-                    log_failure(self.remove_name(&name).await);
+        let (state, until) = (self.state.clone(), now());
+        let read = self.pinset.view(move |view| {
+            let mut lookups = index::lookups(view, since, until)?;
+            for key in read::changed_records(view, &mut watch)? {
+                for name in read::names_with(view, List::Following, &key)? {
+                    lookups.extend(is_superseded(view, &name)?.then(|| name.row_key()));
                 }
             }
+            let due = &List::Fetching.under(view, &[])? | &lookups;
+            *state.followed.lock() = (until, watch);
+            Ok((due.len(), due, lookups))
+        });
+        let (count, due, lookups) = read.await?;
+        let follow = |name: Name| self.advance_followed(lookups.contains(&name.row_key()), name).boxed();
+        self.for_each_name("follow a name", due, &follow).await;
+        Ok(count)
+    }
+
+    /// Removes the names and the domains of removed tenants. Those of unknown owners stay.
+    async fn purge_tenants(&self) -> Result<usize, ApiError> {
+        if !self.tables.is_first_writer() {
+            return Ok(0);
         }
-        for key in served {
-            log_failure(self.records.release(key, followed.contains(&key), &self.pinning).await);
-        }
-        Ok(count + self.end_stray_claims().await?)
+        let known = self.roster.rows();
+        let owners = BTreeSet::from_iter(
+            known.list::<Tenants>().filter_map(|(owner, it)| it.removed.map(|_| owner.number())),
+        );
+        self.remove_domains(&|_, to| to.owner.is_some_and(|owner| owners.contains(&owner))).await?;
+        let count = owners.len();
+        let read = self
+            .pinset
+            .view(move |view| owners.iter().map(|it| List::Owned.under(view, &it.to_be_bytes())).collect());
+        let rows: Vec<_> = read.await?;
+        let remove = |name: Name| async move {
+            // A peer of 0.4.0 gives no random IDs, and may have made a new tenant with this one.
+            let is_sure = name.owner.as_str() != name.owner.to_string()
+                || (self.contact.has_heard_all().await
+                    && self.tables.sync_rows().await.is_ok()
+                    && self.is_removed(&name.owner));
+            if is_sure { self.remove_name(&name).await } else { Ok(()) }
+        };
+        self.for_each_name("remove a tenant's name", rows.into_iter().flatten().collect(), &|name| {
+            remove(name).boxed()
+        })
+        .await;
+        Ok(count)
     }
 
     pub(super) fn why_lapsing(&self, name: &Name, record: Option<&IpnsRecord>) -> Option<String> {
@@ -193,12 +195,5 @@ impl Naming {
                 Some(Problem::general(format!("{count} names are about to lapse, such as {which}")))
             }
         }
-    }
-}
-
-/// What has failed is found again.
-fn log_failure(outcome: Result<(), ApiError>) {
-    if let Err(error) = outcome {
-        tracing::debug!(target: "cluster", %error, "cannot keep a name up to date; trying again");
     }
 }

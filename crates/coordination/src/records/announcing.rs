@@ -2,14 +2,14 @@
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
-use cluster_core::{Backoff, PeerId, UnixMillis, naming::read, ports::cluster_api::ApiError};
-use cluster_names::{ClusterNames, IpnsName, IpnsRecord};
+use cluster_core::{Backoff, PeerId, UnixMillis, naming::read, ports::cluster_api::ApiError, tables::Watch};
+use cluster_names::{ClusterNames, IpnsName};
 use cluster_runtime::now;
 use futures_util::{StreamExt, future::join_all, stream};
 use parking_lot::Mutex;
 use tokio::time::timeout;
 
-use super::{PAGE, Records};
+use super::Records;
 use crate::question::Question;
 
 /// The DHT forgets a record after this time, whatever its expiry.
@@ -24,7 +24,10 @@ const ASKED: usize = 16;
 
 /// What this process has announced.
 #[derive(Default)]
-pub(crate) struct Announced(Mutex<HashMap<PeerId, Attempt>>);
+pub(crate) struct Announced {
+    attempts: Mutex<HashMap<PeerId, Attempt>>,
+    watch: Mutex<Watch>,
+}
 
 #[derive(Clone, Copy, Default)]
 struct Attempt {
@@ -64,7 +67,8 @@ impl Records {
     pub(crate) async fn announce_here(self: Arc<Self>, key: PeerId) -> Result<(), String> {
         let routing = self.routing.as_ref().ok_or("the peer is not on the IPFS network")?;
         let record = self.record(key).await.ok_or("the peer has not got the record yet")?;
-        let note = |change: &dyn Fn(&mut Attempt)| change(self.announced.0.lock().entry(key).or_default());
+        let note =
+            |change: &dyn Fn(&mut Attempt)| change(self.announced.attempts.lock().entry(key).or_default());
         note(&|attempt| {
             (attempt.record, attempt.next) = ((record.sequence(), record.valid_until()), now().plus(EVERY))
         });
@@ -72,44 +76,58 @@ impl Records {
         let lasts = record.valid_until().since(now()).min(DHT_REMEMBERS);
         note(&|attempt| match &outcome {
             Ok(()) => (attempt.failures, attempt.lapses) = (0, Some(now().plus(lasts * 3 / 4))),
-            Err(error) => {
+            Err(_) => {
                 attempt.failures += 1;
                 attempt.next = now().plus(RETRY.after(attempt.failures));
-                tracing::debug!(target: "cluster", name = %IpnsName::Key(key), %error, "cannot announce a record");
             }
         });
         outcome.map_err(|error| error.0)
     }
 
-    /// Announces the records that are new or due. Returns how many rows it has read.
+    /// Announces the records that are new or due. Returns their number, or one of the failures.
     pub(crate) async fn announce_due(self: &Arc<Self>) -> Result<usize, ApiError> {
-        let (mut cursor, mut count) = (read::records(), 0);
-        while !cursor.is_done() && self.routing.is_some() {
-            let page;
-            (page, cursor) = self
-                .pinset
-                .read(move |store| Ok((read::next_records(&*store.snapshot()?, &mut cursor, PAGE)?, cursor)))
-                .await?;
-            count += page.len();
-            let is_due = |record: &IpnsRecord| {
-                let last = self.announced.0.lock().get(&record.name()).copied();
-                last.is_none_or(|last| {
-                    last.record < (record.sequence(), record.valid_until()) || last.next <= now()
-                })
-            };
-            let records = page.into_iter().filter_map(|(key, row)| IpnsRecord::stored(key, &row.bytes));
-            let due = Vec::from_iter(records.filter(is_due).map(|record| record.name()));
-            stream::iter(due)
-                .for_each_concurrent(AT_ONCE, |key| async move { _ = self.clone().announce_here(key).await })
-                .await;
+        if self.routing.is_none() {
+            return Ok(0);
         }
-        // Only the entry of a deleted record is so long overdue.
-        self.announced.0.lock().retain(|_, last| last.next.plus(DHT_REMEMBERS) > now());
-        Ok(count)
+        let (Announced { attempts, watch }, failure) = (&self.announced, &Mutex::new(None));
+        let mut seen = std::mem::take(&mut *watch.lock());
+        let (mut keys, seen) =
+            self.pinset.view(|view| Ok((read::changed_records(view, &mut seen)?, seen))).await?;
+        *watch.lock() = seen;
+        let began = now();
+        keys.extend(attempts.lock().iter().filter(|(_, last)| last.next <= began).map(|(key, _)| *key));
+        let announce = |key| async move {
+            let Some(record) = self.record(key).await else {
+                attempts.lock().remove(&key);
+                return;
+            };
+            let last = attempts.lock().get(&key).copied().unwrap_or_default();
+            if (last.record < (record.sequence(), record.valid_until()) || last.next <= now())
+                && let Err(cause) = self.clone().announce_here(key).await
+            {
+                *failure.lock() = Some(format!("{}: {cause}", IpnsName::Key(key)));
+            }
+        };
+        let count = keys.len();
+        stream::iter(keys).for_each_concurrent(AT_ONCE, announce).await;
+        failure
+            .lock()
+            .take()
+            .map_or(Ok(count), |cause| Err(ApiError::Impossible { what: "reach the IPFS network", cause }))
+    }
+
+    /// Lists the keys of which [`Records::lapses_on_the_network`] is true.
+    pub(crate) fn lapsing_on_the_network(&self) -> Vec<PeerId> {
+        let (attempts, now) = (self.announced.attempts.lock(), now());
+        attempts
+            .iter()
+            .filter(|(_, last)| last.lapses.is_some_and(|at| at <= now))
+            .map(|(key, _)| *key)
+            .collect()
     }
 
     /// Returns whether the network is about to forget a record that it once took from this peer.
     pub(crate) fn lapses_on_the_network(&self, key: &PeerId) -> bool {
-        self.announced.0.lock().get(key).and_then(|last| last.lapses).is_some_and(|at| at <= now())
+        self.announced.attempts.lock().get(key).and_then(|last| last.lapses).is_some_and(|at| at <= now())
     }
 }

@@ -21,8 +21,8 @@ pub(crate) const LISTED: u8 = b'o';
 pub(crate) const UNPINNED: u8 = b'r';
 /// Then the time at which a claim expires, or an ended one is to be deleted, and the row's name.
 pub(crate) const DUE: u8 = b'e';
-/// Then the row's name, for the listed claims of names.
-pub(crate) const OF_NAMES: u8 = b'n';
+/// Only in store format 9: then the row's name, for the listed claims of names.
+const OF_NAMES: u8 = b'n';
 /// Then the owner, a zero byte and the row's name, for the live claims of MFS roots.
 pub(crate) const OF_MFS: u8 = b'f';
 /// Then the CID, if the upkeep has work to do for it: see [`is_pending`].
@@ -150,11 +150,8 @@ pub(super) fn due(claim: &Claim) -> Option<UnixMillis> {
 pub(crate) fn keys(claim: &Claim) -> impl Iterator<Item = Vec<u8>> {
     let list = list_of(if claim.is_listed() { LISTED } else { UNPINNED }, &claim.owner);
     let due = due(claim).map(|at| [&[DUE], &at.0.to_be_bytes()[..], claim.name().as_bytes()].concat());
-    let by_source = match claim.source {
-        Source::Name(_) | Source::Followed(_) => claim.is_listed().then(|| vec![OF_NAMES]),
-        Source::Mfs(_) => claim.is_live().then(|| list_of(OF_MFS, &claim.owner)),
-        Source::Request | Source::Replaced(_) => None,
-    };
+    let by_source =
+        (matches!(claim.source, Source::Mfs(_)) && claim.is_live()).then(|| list_of(OF_MFS, &claim.owner));
     let by_source = by_source.map(|list| [list, claim.name().into_bytes()].concat());
     due.into_iter().chain(by_source).chain([[list, place(claim)].concat()])
 }

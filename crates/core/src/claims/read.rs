@@ -82,20 +82,6 @@ pub fn pending(view: &dyn Snapshot, after: Option<&PinKey>, limit: usize) -> Res
     Ok(rows.iter().filter_map(|(key, _)| PinKey::from_bytes(&key[1..]).ok()).collect())
 }
 
-/// Returns a cursor for [`next_of_names`].
-pub fn of_names() -> Cursor {
-    Cursor::prefix(Tree::TableIndex, &[index::OF_NAMES])
-}
-
-/// Reads the next `limit` live or failed claims that belong to names.
-pub fn next_of_names(
-    view: &dyn Snapshot,
-    cursor: &mut Cursor,
-    limit: usize,
-) -> Result<Vec<Claim>, StoreError> {
-    named(view, &cursor.next_page_of(view, limit)?, 1)
-}
-
 /// Reads the claims that rows of an index name from the byte `at` on.
 fn named(view: &dyn Snapshot, rows: &[Row], at: usize) -> Result<Vec<Claim>, StoreError> {
     let names = Vec::from_iter(rows.iter().filter_map(|(key, _)| key.get(at..)));

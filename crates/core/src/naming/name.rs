@@ -165,6 +165,11 @@ impl Name {
         self.life.secret.is_some()
     }
 
+    /// Returns whether it is followed without a path. The copies of a part say nothing about the rest.
+    pub fn is_followed_whole(&self) -> bool {
+        self.label.as_str().strip_prefix("/ipns/").is_some_and(|rest| !rest.contains('/'))
+    }
+
     /// Returns what it stands for now.
     pub fn current(&self) -> Option<&Version> {
         self.versions.keys().next_back().filter(|_| self.exists())

@@ -1,17 +1,18 @@
 //! Reads names and records. All functions fail when the store does.
 
-use std::ops::Bound;
+use std::{collections::BTreeSet, ops::Bound};
 
-use super::{name::Name, rows::KeptRecord};
+use super::{
+    index::{List, row_of},
+    name::Name,
+    rows::KeptRecord,
+};
 use crate::{
     PeerId,
     claims::{Label, Owner},
-    ports::datastore::{Cursor, MAX_PAGE, Row, Snapshot, StoreError, Tree},
-    tables::{Names, Records, Table, stored},
+    ports::datastore::{Cursor, MAX_PAGE, Snapshot, StoreError, Tree},
+    tables::{Audience, Names, Records, Table, Watch, stored},
 };
-
-/// How many rows of a key are read to find its newest record. Tombstones of higher sequence numbers are rare.
-const NEWEST_ROWS: usize = 4;
 
 /// Returns a cursor over the names of `owner`, or of all.
 pub fn names_of(owner: Option<&Owner>) -> Cursor {
@@ -51,38 +52,38 @@ pub fn record_key(key: &PeerId, sequence: u64) -> String {
     format!("{key}/{sequence:016x}")
 }
 
-fn decode_record(row: &Row) -> Option<(PeerId, KeptRecord)> {
-    let (name, record) = stored::typed::<Records>(row)?;
-    Some((name.split_once('/')?.0.parse().ok()?, record))
+/// Reverses [`record_key`].
+pub fn split_record_key(row: &str) -> Option<(PeerId, u64)> {
+    let (key, sequence) = row.split_once('/')?;
+    key.parse().ok().zip(u64::from_str_radix(sequence, 16).ok())
+}
+
+/// Reads the names, of any owner, that are [`List::Publishing`] or [`List::Following`] a key.
+pub fn names_with(view: &dyn Snapshot, list: List, key: &PeerId) -> Result<Vec<Name>, StoreError> {
+    list.under(view, &key.to_bytes())?
+        .iter()
+        .filter_map(|row| stored::row::<Names>(view, row).transpose())
+        .collect()
 }
 
 /// Reads the record of `key` with the highest sequence number.
 pub fn record(view: &dyn Snapshot, key: &PeerId) -> Result<Option<KeptRecord>, StoreError> {
-    let rows = rows_from(view, key, 0)?;
-    Ok(rows.iter().find_map(stored::typed::<Records>).map(|(_, record)| record))
+    let newest = view.prefix(Tree::TableIndex, &List::Sequences.prefix(&key.to_bytes()), 1)?.pop();
+    newest.map_or(Ok(None), |(entry, _)| stored::row::<Records>(view, &row_of(&entry)))
 }
 
 /// Returns whether `key` has a record with a higher number than `sequence`, or had one until lately.
 pub fn had_later_record(view: &dyn Snapshot, key: &PeerId, sequence: u64) -> Result<bool, StoreError> {
-    Ok(sequence < u64::MAX && !rows_from(view, key, sequence + 1)?.is_empty())
+    let [own, last] =
+        [sequence, u64::MAX].map(|it| [Records::SPEC.prefix, &record_key(key, it)].concat().into_bytes());
+    Ok(own < last && !view.page(Tree::Tables, Bound::Excluded(&own), Bound::Included(&last), 1)?.is_empty())
 }
 
-fn rows_from(view: &dyn Snapshot, key: &PeerId, sequence: u64) -> Result<Vec<Row>, StoreError> {
-    let [first, last] = [sequence, u64::MAX]
-        .map(|sequence| [Records::SPEC.prefix, &record_key(key, sequence)].concat().into_bytes());
-    view.page_back(Tree::Tables, Bound::Included(&first), Bound::Included(&last), NEWEST_ROWS)
-}
-
-/// Returns a cursor over all records.
-pub fn records() -> Cursor {
-    Cursor::prefix(Tree::Tables, Records::SPEC.prefix.as_bytes())
-}
-
-/// Reads up to `limit` records.
-pub fn next_records(
-    view: &dyn Snapshot,
-    cursor: &mut Cursor,
-    limit: usize,
-) -> Result<Vec<(PeerId, KeptRecord)>, StoreError> {
-    Ok(cursor.next_page_of(view, limit)?.iter().filter_map(decode_record).collect())
+/// Lists the keys whose records may have changed since `watch` was last used.
+pub fn changed_records(view: &dyn Snapshot, watch: &mut Watch) -> Result<BTreeSet<PeerId>, StoreError> {
+    let mut keys = BTreeSet::new();
+    watch.changes(view, Audience::Public, |rows| {
+        keys.extend(rows.versions::<Records>().filter_map(|(row, ..)| Some(split_record_key(&row)?.0)));
+    })?;
+    Ok(keys)
 }

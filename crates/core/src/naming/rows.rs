@@ -28,6 +28,17 @@ pub struct Assignment {
     pub key: PeerId,
     /// Whether it rests on a DNSLink, and so gives way to another one.
     pub rests_on_dns: bool,
+    /// The [number](Owner::number) of the name's owner, since followers get this row. Rows of 0.4.0 have none.
+    pub owner: Option<u64>,
+}
+
+impl Assignment {
+    /// Returns whether the domain is that of `name`. Two owners can have one key.
+    pub fn is_of(&self, name: &Name) -> bool {
+        // Only a tenant's domain rests on DNS.
+        let may_be = !(self.rests_on_dns && name.owner.is_operator());
+        name.key == Some(self.key) && self.owner.map_or(may_be, |owner| owner == name.owner.number())
+    }
 }
 
 impl Row for KeptRecord {
@@ -43,12 +54,13 @@ impl Row for KeptRecord {
 
 impl Row for Assignment {
     fn encode(&self) -> Vec<u8> {
-        RowWriter::new(1).byte(self.rests_on_dns.into()).bytes(&self.key.to_bytes()).finish()
+        let row = RowWriter::new(1).byte(self.rests_on_dns.into()).bytes(&self.key.to_bytes());
+        self.owner.into_iter().fold(row, RowWriter::int).finish()
     }
 
     fn decode(row: &[u8]) -> Option<Self> {
         let mut row = RowReader::new(row, 1)?;
-        Some(Self { rests_on_dns: row.byte()? != 0, key: key(&mut row)? })
+        Some(Self { rests_on_dns: row.byte()? != 0, key: key(&mut row)?, owner: row.int() })
     }
 }
 

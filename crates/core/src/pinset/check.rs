@@ -71,9 +71,9 @@ impl fmt::Display for CheckReport {
 /// # Errors
 /// When the store fails.
 pub fn check(store: &dyn Datastore, local: &PeerId) -> Result<CheckReport, StoreError> {
-    let snapshot = store.long_snapshot()?;
+    let view = super::Staged::new(store.long_snapshot()?);
     let mut checker = Checker {
-        snapshot: &*snapshot,
+        snapshot: view.committed(),
         report: CheckReport::default(),
         counted: Counters::default(),
         fingerprint: Fingerprint::default(),
@@ -92,7 +92,7 @@ pub fn check(store: &dyn Datastore, local: &PeerId) -> Result<CheckReport, Store
     checker.logs()?;
     checker.published()?;
     checker.totals()?;
-    crate::tables::check(&*snapshot, |tree, key, what| checker.report.add(tree, key, what))?;
+    crate::tables::check(&view, |tree, key, what| checker.report.add(tree, key, what))?;
     Ok(checker.report)
 }
 

@@ -28,7 +28,8 @@ use std::{ops::Bound, path::Path};
 ///   the result of a scrub.
 /// * 8: digests of key ranges. The Merkle-CRDT's rows may have stamps, and its history may be pruned.
 /// * 9: the tables, in place of the one row with the facts of the cluster.
-pub const FORMAT: u32 = 9;
+/// * 10: the index of the tables says what is due for names, IPNS records and claims.
+pub const FORMAT: u32 = 10;
 
 /// Key of the row in [`Tree::Meta`] that a migration leaves if the Merkle-CRDT has yet to go through its blocks.
 pub const UNREAD_BLOCKS_KEY: &[u8] = b"migration/blocks";
@@ -55,6 +56,7 @@ const MIGRATIONS: &[MigrationStep] = &[
     count_holders,
     digest_ranges,
     split_facts,
+    reindex_tables,
 ];
 
 fn read_int(store: &dyn Datastore, key: &[u8]) -> Result<Option<u64>, StoreError> {
@@ -268,4 +270,17 @@ fn split_facts(
     crate::tables::split_facts(&mut staged)?;
     *batch = staged.take();
     Ok(None)
+}
+
+/// Format 9 → 10: adds to the index of the tables.
+fn reindex_tables(
+    store: &dyn Datastore,
+    after: Option<Vec<u8>>,
+    batch: &mut Batch,
+) -> Result<Option<Vec<u8>>, StoreError> {
+    let mut staged = Staged::new(store.snapshot()?);
+    let mut rows = after.into_iter().fold(Cursor::all(Tree::Tables), Cursor::after).next_page(store, STEP)?;
+    rows.iter().try_for_each(|row| crate::tables::stored::reindex(&mut staged, row))?;
+    *batch = staged.take();
+    Ok(rows.pop().map(|(key, _)| key))
 }

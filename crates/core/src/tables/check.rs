@@ -6,17 +6,16 @@ use crate::{
         self, Claim,
         index::{COUNTS, Counts, PENDING, is_pending, only_key, pending_key},
     },
-    pinset::ranges::RangeDigest,
-    pinset::read,
-    ports::datastore::{Cursor, MAX_PAGE, Snapshot, StoreError, Tree},
+    naming::due,
+    pinset::{Staged, ranges::RangeDigest, read},
+    ports::datastore::{Cursor, MAX_PAGE, StoreError, Tree},
 };
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Reports each mismatch with its tree and, for a digest, its key: the names of guarded rows must not reach a log.
-pub(crate) fn check(
-    view: &dyn Snapshot,
-    mut report: impl FnMut(Tree, &[u8], &str),
-) -> Result<(), StoreError> {
+pub(crate) fn check(staged: &Staged, mut report: impl FnMut(Tree, &[u8], &str)) -> Result<(), StoreError> {
+    // Several rows share an entry that says what is due.
+    let (view, mut shared) = (staged.committed(), BTreeSet::new());
     let (mut digests, mut entries) = (BTreeMap::<_, RangeDigest>::new(), 0_i64);
     let (mut cursor, mut recount) = (Cursor::all(Tree::Tables), Recount::default());
     while !cursor.is_done() {
@@ -46,7 +45,9 @@ pub(crate) fn check(
                 }
                 recount.add(claim);
             }
-            for key in indexed.keys {
+            let due =
+                due::entries(staged, &indexed.subjects)?.into_iter().filter(|key| shared.insert(key.clone()));
+            for key in indexed.keys.into_iter().chain(due) {
                 match view.get(Tree::TableIndex, &key)? {
                     Some(_) => entries += 1,
                     None => report(Tree::TableIndex, &[], "a row is missing"),

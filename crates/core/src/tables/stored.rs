@@ -9,11 +9,12 @@ use super::{
 use crate::{
     PeerId, UnixMillis,
     claims::{self, Claim},
+    naming::{self, due},
     pinset::{RowReader, RowWriter, Staged, events, ranges::RangeDigest},
     ports::datastore::{Cursor, MAX_PAGE, Row, Snapshot, StoreError, Tree, prefix_end},
 };
 use sha2::{Digest as _, Sha256};
-use std::ops::Bound;
+use std::{collections::BTreeSet, ops::Bound};
 
 /// Key of the row in [`Tree::Requests`] in which 0.3.0 keeps all tables. Its snapshots for Raft have it too.
 pub const FACTS_OF_0_3: &[u8] = b"facts";
@@ -81,6 +82,7 @@ fn read_tombstone<'a>(prefix: &[u8], key: &'a [u8]) -> Option<(u64, &'a str)> {
 /// What one version of a row adds to the index.
 pub(super) struct Indexed {
     pub(super) keys: Vec<Vec<u8>>,
+    pub(super) subjects: Vec<due::Subject>,
     pub(super) bucket: [u8; DEPTH],
     pub(super) hash: u64,
 }
@@ -93,9 +95,11 @@ impl Indexed {
         if version.val.is_empty() && spec.tombstones == Tombstones::Dropped {
             keys.push([&tombstones_of(spec), &version.marker.0.to_be_bytes()[..], name.as_bytes()].concat());
         }
-        keys.extend(claim_in(name, version).iter().flat_map(claims::index::keys));
+        let claim = claim_in(name, version);
+        let (of_naming, subjects) = naming::index::entries(name, &version.val, claim.as_ref());
+        keys.extend(claim.iter().flat_map(claims::index::keys).chain(of_naming));
         let whole = write_version(RowWriter::new(VERSION).bytes(name.as_bytes()), version);
-        Some(Self { keys, bucket, hash: hash(&whole.finish()) })
+        Some(Self { keys, subjects, bucket, hash: hash(&whole.finish()) })
     }
 }
 
@@ -110,11 +114,13 @@ pub(super) fn replace(
     old: Option<&Version>,
     new: Option<&Version>,
 ) -> Result<Option<events::Change>, StoreError> {
+    let [before, after] = [old, new].map(|version| Indexed::of(name, version?));
+    let subjects = || before.iter().chain(&after).flat_map(|indexed| &indexed.subjects);
+    let was_due = due::entries(staged, subjects())?;
     match new {
         Some(new) => staged.put(Tree::Tables, name.into(), encode(new)),
         None => staged.delete(Tree::Tables, name.into()),
     }
-    let [before, after] = [old, new].map(|version| Indexed::of(name, version?));
     let [old_keys, new_keys] =
         [&before, &after].map(|indexed| indexed.as_ref().map_or(&[][..], |indexed| &indexed.keys));
     for key in old_keys.iter().filter(|key| !new_keys.contains(key)) {
@@ -123,6 +129,8 @@ pub(super) fn replace(
     for key in new_keys.iter().filter(|key| !old_keys.contains(key)) {
         staged.put(Tree::TableIndex, key.clone(), Vec::new());
     }
+    let is_due = due::entries(staged, subjects())?;
+    swap_entries(staged, &was_due - &is_due, &is_due - &was_due);
     let mut difference = RangeDigest::default();
     for (indexed, sign) in [(&before, u64::MAX), (&after, 1)] {
         indexed.iter().for_each(|indexed| {
@@ -141,6 +149,23 @@ pub(super) fn replace(
     }
     let [old, new] = [old, new].map(|version| claim_in(name, version?));
     claims::index::on_replaced(staged, old, new)
+}
+
+fn swap_entries(staged: &mut Staged, old: BTreeSet<Vec<u8>>, new: BTreeSet<Vec<u8>>) {
+    old.into_iter().for_each(|key| staged.delete(Tree::TableIndex, key));
+    new.into_iter().for_each(|key| staged.put(Tree::TableIndex, key, Vec::new()));
+}
+
+/// Gives a stored row the entries that format 10 adds to the index. Rows may come in any order, and twice.
+pub(crate) fn reindex(staged: &mut Staged, row: &Row) -> Result<(), StoreError> {
+    let Some((name, version)) = decode_row(row) else { return Ok(()) };
+    let claim = claim_in(&name, &version);
+    let (keys, subjects) = naming::index::entries(&name, &version.val, claim.as_ref());
+    let was_due = due::entries(staged, &subjects)?;
+    swap_entries(staged, was_due, keys.into_iter().collect());
+    let is_due = due::entries(staged, &subjects)?;
+    swap_entries(staged, BTreeSet::new(), is_due);
+    claim.map_or(Ok(()), |claim| claims::index::reindex(staged, &claim))
 }
 
 /// Overwrites or deletes whatever has `key` in [`Tree::Tables`], without merging. For a snapshot of Raft.

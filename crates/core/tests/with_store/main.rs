@@ -3,6 +3,7 @@
 
 mod change_feed;
 mod claims;
+mod naming;
 mod newly_queued;
 mod pinset;
 mod search;

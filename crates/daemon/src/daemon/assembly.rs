@@ -8,7 +8,7 @@ use super::{
     https::{Https, HttpsSettings},
     inputs::Inputs,
     joining::Bootstrap,
-    listen, node_metrics,
+    listen, names, node_metrics,
     opened_content::OpenedContent,
     peer_metrics::PinsetMetrics,
     public::Public,
@@ -29,7 +29,7 @@ use cluster_core::{
     tracker::InFlight,
     trust::TrustSet,
 };
-use cluster_names::{DenylistFolders, PublicRouting, Resolver};
+use cluster_names::{DenylistFolders, PublicRouting, Resolver, outbox};
 use cluster_net::{Swarm, SwarmParts, Trusted};
 use cluster_public_net::PublicNetwork;
 use cluster_runtime::{Feed, Tasks, WorkerThread};
@@ -99,7 +99,7 @@ impl Assembly {
     ) -> Result<(Self, WorkerParts), DaemonError> {
         let config = &prepared.config;
         let id = prepared.identity.id();
-        let Inputs { forgotten: (forgotten_file, forgotten), denylists, names, gateways } =
+        let Inputs { forgotten: (forgotten_file, forgotten), denylists, links, gateways } =
             Inputs::read(&prepared.base, config, id).map_err(|mut errors| errors.remove(0))?;
         let trust = settings::trust(&config.consensus, &bootstrap.trusted_peers());
         if config.consensus.crdt().is_some() {
@@ -146,7 +146,8 @@ impl Assembly {
             informers.report_public_node();
         }
         let routing = content.public.as_ref().map(|public| Arc::new(public.network().clone()) as _);
-        let names = names.resolver(routing.clone());
+        outbox::migrate(&*opened.store, &prepared.base.join(names::RECORDS_FOLDER), cluster_runtime::now());
+        let names = names::resolver(links, routing.clone());
         if let Some(node) = &content.node {
             cluster_blockstore::node_pins::await_next_second(node).await;
         }

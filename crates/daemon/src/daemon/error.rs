@@ -56,14 +56,6 @@ pub enum DaemonError {
     /// A store of the public host cannot be opened.
     #[error("opening the folder `{0}`, which may be deleted: {1}")]
     PublicStore(&'static str, StoreError),
-    /// The stored IPNS records cannot be read.
-    #[error("reading the IPNS records in {}: {cause}", path.display())]
-    Records {
-        /// Their folder.
-        path: PathBuf,
-        /// Why they cannot be read.
-        cause: std::io::Error,
-    },
     /// The variable with fixed DNSLinks is not valid.
     #[error("reading IPFS_NS_MAP: {0}")]
     FixedLinks(#[from] cluster_names::BadLink),

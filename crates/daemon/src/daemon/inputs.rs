@@ -1,11 +1,11 @@
 //! Reads and checks what a start needs besides its stores and ports. A start and the doctor both use it.
 
-use super::{DaemonError, HttpsSettings, forgotten_file::ForgottenFile, listen, names};
+use super::{DaemonError, HttpsSettings, forgotten_file::ForgottenFile, listen};
 use cluster_api::ApiName;
 use cluster_config::Config;
 use cluster_core::{PeerId, ports::ContentSource};
 use cluster_kubo::TrustlessGateway;
-use cluster_names::DenylistFolders;
+use cluster_names::{DenylistFolders, FixedLinks};
 use cluster_net::SwarmError;
 use multiaddr::Protocol;
 use std::{collections::BTreeSet, path::Path, sync::Arc};
@@ -14,7 +14,7 @@ use std::{collections::BTreeSet, path::Path, sync::Arc};
 pub(crate) struct Inputs {
     pub(super) forgotten: (ForgottenFile, BTreeSet<PeerId>),
     pub(crate) denylists: DenylistFolders,
-    pub(super) names: names::Stored,
+    pub(super) links: FixedLinks,
     /// The gateways outside the cluster.
     pub(super) gateways: Vec<Arc<dyn ContentSource>>,
 }
@@ -30,13 +30,18 @@ impl Inputs {
         let gateways = urls.map(|url| Ok(Arc::new(TrustlessGateway::new(url.clone())?) as _));
         let gateways = gateways.collect::<Result<_, _>>().map_err(DaemonError::Gateways);
         let mut errors = check_listeners(base, config, id);
-        match (forgotten, denylists, names::Stored::read(config, base), gateways) {
-            (Ok(forgotten), Ok(denylists), Ok(names), Ok(gateways)) if errors.is_empty() => {
-                Ok(Self { forgotten, denylists, names, gateways })
+        match (
+            forgotten,
+            denylists,
+            config.fixed_links.parse::<FixedLinks>().map_err(DaemonError::from),
+            gateways,
+        ) {
+            (Ok(forgotten), Ok(denylists), Ok(links), Ok(gateways)) if errors.is_empty() => {
+                Ok(Self { forgotten, denylists, links, gateways })
             }
-            (forgotten, denylists, names, gateways) => {
+            (forgotten, denylists, links, gateways) => {
                 errors.extend(
-                    [forgotten.err(), denylists.err(), names.err(), gateways.err()].into_iter().flatten(),
+                    [forgotten.err(), denylists.err(), links.err(), gateways.err()].into_iter().flatten(),
                 );
                 Err(errors)
             }

@@ -1,33 +1,18 @@
 //! Connects names to DNS and to the public network.
 
-use super::DaemonError;
 use bytes::Bytes;
-use cluster_config::Config;
 use cluster_core::{
     PeerId,
     ports::{BoxFuture, RecordRouting, content::SourceError},
 };
-use cluster_names::{Dns, IpnsRecord, NameSources, PublicRouting, RecordStore, Resolver, TxtRecord};
-use std::{net::IpAddr, path::Path, sync::Arc};
+use cluster_names::{Dns, FixedLinks, IpnsRecord, NameSources, PublicRouting, Resolver, TxtRecord};
+use std::{net::IpAddr, sync::Arc};
 
-/// The folder of the IPNS records, below the peer's.
+/// Where releases up to 0.4.0 keep IPNS records, below the peer's folder.
 pub(crate) const RECORDS_FOLDER: &str = "ipns-records";
 
-/// The sources that the peer has by itself.
-pub(super) struct Stored(NameSources);
-
-impl Stored {
-    pub(super) fn read(config: &Config, base: &Path) -> Result<Self, DaemonError> {
-        let path = base.join(RECORDS_FOLDER);
-        let records =
-            RecordStore::open(path.clone()).map_err(|cause| DaemonError::Records { path, cause })?;
-        let fixed = config.fixed_links.parse()?;
-        Ok(Self(NameSources { records, fixed, dns: Arc::new(SystemDns), public: None }))
-    }
-
-    pub(super) fn resolver(self, public: Option<Arc<dyn PublicRouting>>) -> Resolver {
-        Resolver::new(NameSources { public, ..self.0 })
-    }
+pub(super) fn resolver(fixed: FixedLinks, public: Option<Arc<dyn PublicRouting>>) -> Resolver {
+    Resolver::new(NameSources { cluster: Default::default(), fixed, dns: Arc::new(SystemDns), public })
 }
 
 struct SystemDns;

@@ -31,7 +31,7 @@ async fn read(file: PublicFile<'_>, config: &Config, base: &Path) -> Result<Vec<
     guest.joined().await;
     let network = &guest.network;
     let (root, path) = if file.namespace == "ipns" {
-        let resolver = names::Stored::read(config, base)?.resolver(Some(Arc::new(network.clone())));
+        let resolver = names::resolver(config.fixed_links.parse()?, Some(Arc::new(network.clone())));
         let Resolved { root, path, .. } = resolver.resolve(&file.root.parse()?, file.path.as_bytes()).await?;
         (root, path)
     } else {

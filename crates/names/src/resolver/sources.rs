@@ -1,8 +1,11 @@
 //! Asks DNS or the public network about one name.
 
-use crate::{Dns, Domain, FixedLinks, IpnsName, IpnsRecord, KeepError, PublicRouting, RecordStore, dnslink};
-use cluster_runtime::{blocking, now};
-use std::{io, sync::Arc, time::Duration};
+use crate::{ClusterNames, Dns, Domain, FixedLinks, IpnsName, IpnsRecord, PublicRouting, dnslink};
+use cluster_runtime::now;
+use std::{
+    sync::{Arc, OnceLock, Weak},
+    time::Duration,
+};
 use tokio::time::timeout;
 
 pub(super) const DNS_LIMIT: Duration = Duration::from_secs(5);
@@ -13,8 +16,8 @@ pub(super) const FIXED_TTL: Duration = Duration::from_secs(60);
 
 /// Where names are looked up.
 pub struct NameSources {
-    /// The records that this peer was given.
-    pub records: RecordStore,
+    /// The cluster, after [`Resolver::join`](super::Resolver::join).
+    pub cluster: OnceLock<Weak<dyn ClusterNames>>,
     /// Links that count instead of those in DNS.
     pub fixed: FixedLinks,
     /// The name servers.
@@ -52,15 +55,17 @@ impl NameSources {
         self.fixed.0.get(domain).map(|path| (path.clone(), FIXED_TTL))
     }
 
-    pub(super) async fn ask(self: &Arc<Self>, name: &IpnsName) -> Answer {
+    pub(super) async fn ask(&self, name: &IpnsName) -> Answer {
         match (name, &self.public) {
             (IpnsName::Domain(domain), _) => self.ask_dns(domain).await,
             (IpnsName::Key(_), None) => Answer::Nothing,
             (IpnsName::Key(key), Some(public)) => match timeout(PUBLIC_LIMIT, public.record(*key)).await {
                 Ok(Some(record)) => {
                     // Otherwise a restart would bring the older record back.
-                    if self.records.get(key, now()).is_some_and(|kept| record.is_newer_than(&kept)) {
-                        _ = self.keep(record.clone()).await;
+                    if let Some(cluster) = self.cluster()
+                        && cluster.record(*key).await.is_some_and(|kept| record.is_newer_than(&kept))
+                    {
+                        _ = cluster.keep(record.clone()).await;
                     }
                     Answer::Record(record.into())
                 }
@@ -83,8 +88,7 @@ impl NameSources {
         }
     }
 
-    pub(super) async fn keep(self: &Arc<Self>, record: IpnsRecord) -> Result<(), KeepError> {
-        let sources = self.clone();
-        blocking(move || sources.records.keep(record, now())).await.map_err(io::Error::other)?
+    pub(super) fn cluster(&self) -> Option<Arc<dyn ClusterNames>> {
+        self.cluster.get()?.upgrade()
     }
 }

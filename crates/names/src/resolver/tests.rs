@@ -1,5 +1,5 @@
 use super::*;
-use crate::{Dns, RecordStore, TxtRecord};
+use crate::{Dns, TxtRecord};
 use cluster_core::ports::{BoxFuture, content::SourceError};
 use parking_lot::Mutex;
 use std::collections::HashMap;
@@ -34,10 +34,10 @@ impl Dns for Zone {
 }
 
 fn resolver(fixed: &str) -> (Resolver, Arc<Zone>) {
-    let (zone, records) = (Arc::new(Zone::default()), RecordStore::open("/nowhere".into()).unwrap());
+    let (zone, cluster) = (Arc::new(Zone::default()), Default::default());
     (
         Resolver::new(NameSources {
-            records,
+            cluster,
             fixed: fixed.parse().unwrap(),
             dns: zone.clone(),
             public: None,

@@ -4,7 +4,7 @@ use super::{PROXY, Ran, answer, script, script_of, tenant, until_charged};
 use crate::node_rpc::ipfs_function;
 use cluster_tests::content_peer::{ContentPeer, Holder::Node};
 
-fn run(peer: &ContentPeer, token: &str, text: &str) -> Ran {
+pub(super) fn run(peer: &ContentPeer, token: &str, text: &str) -> Ran {
     script_of(peer, token, &format!("set -o pipefail\n{}\n{text}", ipfs_function(peer)))
 }
 

@@ -5,27 +5,29 @@ use cluster_tests::content_peer::{ContentPeer, Holder::Node};
 
 use super::{
     publishing::{TWO, json, page, until_pins},
-    script,
+    script, script_of, tenant,
 };
 use crate::websites::put_record;
 
 #[test]
 fn a_record_sent_to_a_follower_reaches_the_writer_and_is_followed_at_once() {
     let mut writer = ContentPeer::start(Node, &[]).unwrap();
-    let follower = writer.add_peer(Node, &[("CLUSTER_FOLLOWERMODE", "true")]).unwrap();
+    let mut follower = writer.add_peer(Node, &[("CLUSTER_FOLLOWERMODE", "true")]).unwrap();
     let author = NameAuthor::default();
     let address = format!("/ipns/{}", author.name());
     let [one, two] = ["one", "two"]
         .map(|text| script(&writer, &format!("printf {text} >file; ctl add -Q --no-pin file")).ok());
-    let send = |cid: &str, sequence| {
-        put_record(&follower, &author.name(), &author.record(cid, sequence, 3600).unwrap())
-    };
     let until_served = |peer: &ContentPeer, text| {
         peer.until(text, || Ok(peer.get(&address, &[])?.body == text.as_bytes())).unwrap()
     };
 
     writer.peer.stop().unwrap();
-    assert_eq!(send(&one, 1), 200);
+    assert_eq!(put_record(&follower, &author.name(), &author.record(&one, 1, 3600).unwrap()), 200);
+    follower.peer.kill().and_then(|()| follower.peer.start()).unwrap();
+    assert_eq!(follower.get(&format!("/routing/v1/ipns/{}", author.name()), &[]).unwrap().status, 200);
+    let send = |cid: &str, sequence| {
+        put_record(&follower, &author.name(), &author.record(cid, sequence, 3600).unwrap())
+    };
     writer.peer.start().unwrap();
     until_served(&writer, "one");
     script(&writer, &format!("ctl pin add --follow --every 1h -r 1 --wait {address}")).ok();
@@ -119,4 +121,44 @@ fn an_older_record_does_not_move_a_followed_path() {
     until_noted("no valid record");
     send("old", 5, 3600);
     until_noted("only an older record");
+}
+
+#[test]
+fn a_flood_of_records_displaces_none_and_the_operator_can_make_room() {
+    let mut peer = ContentPeer::start(Node, &[]).unwrap();
+    let send = |peer: &ContentPeer, by: &NameAuthor, sequence| {
+        put_record(peer, &by.name(), &by.record(TWO, sequence, 3600).unwrap())
+    };
+    let [first, late] = [(); 2].map(|()| NameAuthor::default());
+    assert_eq!(send(&peer, &first, 2), 200);
+    (1..1000).for_each(|_| assert_eq!(send(&peer, &NameAuthor::default(), 1), 200));
+    peer.peer.kill().and_then(|()| peer.peer.start()).unwrap();
+    assert_eq!([1, 2, 3].map(|sequence| send(&peer, &first, sequence)), [409, 200, 200]);
+    assert_eq!(send(&peer, &late, 1), 507);
+    let remove = format!("ctl name rm --force {}", first.name());
+    script_of(&peer, &tenant(&peer, "acme", ""), &remove).fails_with("there is no name");
+    script(&peer, &remove).ok();
+    assert_eq!(send(&peer, &late, 1), 200);
+}
+
+#[test]
+fn a_suspension_or_a_lowered_quota_does_not_take_a_followed_name_down() {
+    let (peer, author) = (ContentPeer::start(Node, &[]).unwrap(), NameAuthor::default());
+    let (address, acme) = (format!("/ipns/{}", author.name()), tenant(&peer, "acme", ""));
+    let send = |text, sequence| {
+        let cid = script(&peer, &format!("printf {text} >file; ctl add -Q --no-pin file")).ok();
+        assert_eq!(put_record(&peer, &author.name(), &author.record(&cid, sequence, 3600).unwrap()), 200);
+    };
+    send("one", 1);
+    script_of(&peer, &acme, &format!("echo a >a; ctl add a; ctl pin add --follow --wait {address}")).ok();
+    script(&peer, "ctl tenant suspend acme").ok();
+    send("two", 2);
+    let followed = || json(&peer, &format!("/follows?tenant=acme&path={address}"));
+    peer.until("it moves on", || Ok(followed()["versions"][0]["version"] == 2)).unwrap();
+    send("two", 3);
+    script(&peer, &format!("ctl tenant edit acme --max-pins 1 --max-bytes 1; ctl name edit --tenant acme --every 1s {address}")).ok();
+    peer.until("the same content needs no room", || Ok(followed()["versions"][0]["version"] == 3)).unwrap();
+    send("three", 4);
+    peer.until("new content does", || Ok(followed()["notes"].to_string().contains("quota"))).unwrap();
+    assert_eq!(page(&peer, &address), "two");
 }

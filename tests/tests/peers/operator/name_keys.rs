@@ -8,7 +8,7 @@ use data_encoding::{BASE64, HEXLOWER};
 
 use super::{
     publishing::{json, page, publish},
-    script,
+    script, script_of, tenant,
 };
 use crate::websites::files_in;
 
@@ -102,4 +102,37 @@ fn the_key_is_in_no_followers_folder_and_in_no_log_export_or_answer() {
             assert_eq!((has_key(pins.as_bytes()), has_key(&fs::read(tables).unwrap())), (false, may_have_it));
         }
     }
+}
+
+#[test]
+fn owners_of_one_key_do_not_touch_each_others_domains_or_record() {
+    let peer = ContentPeer::start(
+        Node,
+        &[
+            ("IPFS_NS_MAP", "a.example:/ipfs/bafkqaaa,b.example:/ipfs/bafkqaaa"),
+            ("CLUSTER_GATEWAY_WEBSITES", "false"),
+        ],
+    )
+    .unwrap();
+    let [acme, fan] = ["acme", "fan"].map(|name| tenant(&peer, name, ""));
+    let address = script(&peer, &publish("one", "; ctl name export blog -o key")).ok();
+    script_of(&peer, &acme, "ctl name import blog key").ok();
+    script(&peer, "ctl name domain add blog a.example; ctl name domain add --tenant acme blog b.example")
+        .ok();
+    let listed =
+        ["", "?tenant=acme"].map(|query| json(&peer, &format!("/names/blog{query}"))["domains"].to_string());
+    assert_eq!(listed, [r#"["a.example"]"#, r#"["b.example"]"#]);
+    script_of(&peer, &acme, "ctl name domain rm blog a.example").fails_with("not served");
+    script(&peer, "ctl name domain add blog b.example").fails_with("Remove it from that name first");
+
+    peer.until("it has a version", || Ok(json(&peer, "/names/blog?tenant=acme")["versions"][0].is_object()))
+        .unwrap();
+    let serves = |host| peer.get("/", &[("Host", host)]).unwrap().body == b"one";
+    script(&peer, "ctl name rm --force blog").ok();
+    assert_eq!(["a.example", "b.example"].map(serves), [false, true]);
+    script_of(&peer, &fan, &format!("ctl pin add --follow --wait {address}")).ok();
+    script(&peer, "ctl name import blog key; ctl tenant rm --force acme").ok();
+    peer.until("its domain is gone", || Ok(!serves("b.example"))).unwrap();
+    script(&peer, "ctl name rm --force blog; ctl ipfs gc").ok();
+    assert_eq!(page(&peer, &address), "one", "a tenant follows it");
 }
