@@ -59,7 +59,7 @@ fn a_reused_name_inherits_nothing_and_the_operator_shows_in_the_audit_log() {
     script_of(&peer, &old, "ctl audit | grep publish | grep 'by the operator'").ok();
     peer.ctl(&["tenant", "rm", "--force", "acme"]).unwrap();
     let new = tenant(&peer, "acme", "");
-    script_of(&peer, &new, "ctl name export payroll").fails_with("no name");
+    script_of(&peer, &new, "ctl name export -o key payroll").fails_with("no name");
     [&cid, &root].into_iter().for_each(|cid| until_gone(&peer, cid));
     let seen =
         "ctl pin ls; ctl pin ls --removed; ctl name ls; ctl audit; ctl watch --cursor oldest --no-follow";
