@@ -58,7 +58,7 @@ impl ClaimService {
                 return Ok(stored);
             }
         }
-        self.pinset.read(move |store| Ok(read::own_pin(&*store.snapshot()?, &key, &owner)?)).await
+        self.pinset.view(move |view| read::own_pin(view, &key, &owner)).await
     }
 
     /// Makes or overwrites the claim with the number of `claim`.

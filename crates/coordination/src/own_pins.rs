@@ -44,9 +44,7 @@ impl OwnPins {
         limit: usize,
     ) -> Result<read::Page, ApiError> {
         let owner = self.owner.clone();
-        self.pinset
-            .read(move |store| Ok(read::search(&*store.snapshot()?, &owner, &search, after, limit.max(1))?))
-            .await
+        self.pinset.view(move |view| read::search(view, &owner, &search, after, limit.max(1))).await
     }
 
     /// Streams all of them.

@@ -190,7 +190,7 @@ impl Peer {
             claims: claims.clone(),
             roster: roster.clone(),
             pinset: pinset.clone(),
-            pinning: pinning.clone(),
+
             tables: tables.clone(),
             contact: contact.clone(),
             limits: Default::default(),

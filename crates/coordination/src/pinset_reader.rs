@@ -98,7 +98,7 @@ impl PinsetReader {
             return Ok(Some(found));
         }
         let wanted = key.clone();
-        if let Some(found) = self.read(move |store| Ok(read::pin(&*store.snapshot()?, &wanted)?)).await? {
+        if let Some(found) = self.view(move |view| read::pin(view, &wanted)).await? {
             return Ok(Some(found));
         }
         // If they made it on another peer, it arrives at about the same time as their request.
@@ -108,12 +108,12 @@ impl PinsetReader {
 
     /// Reads those of `keys` that are in the pinset.
     pub(crate) async fn pins_of(&self, keys: Vec<PinKey>) -> Result<Vec<(Pin, Etag)>, ApiError> {
-        self.read(move |store| Ok(read::pins(&*store.snapshot()?, &keys)?)).await
+        self.view(move |view| read::pins(view, &keys)).await
     }
 
     /// Reads the claims on a CID, or those of one owner.
     pub(crate) async fn claims_on(&self, key: PinKey, owner: Option<Owner>) -> Result<Vec<Claim>, ApiError> {
-        self.read(move |store| Ok(claims::read::on(&*store.snapshot()?, &key, owner.as_ref())?)).await
+        self.view(move |view| claims::read::on(view, &key, owner.as_ref())).await
     }
 
     /// Reads the claim that `owner` sees as its pin of a CID. It may have failed.
@@ -123,12 +123,12 @@ impl PinsetReader {
 
     /// Reads what `owner` uses in a cluster of so many `peers`.
     pub(crate) async fn usage(&self, owner: Owner, peers: usize) -> Result<Usage, ApiError> {
-        self.read(move |store| Ok(claims::usage::now(&*store.snapshot()?, &owner, peers)?)).await
+        self.view(move |view| claims::usage::now(view, &owner, peers)).await
     }
 
     /// Lists the peers to which a pin is allocated.
     pub(crate) async fn holders(&self) -> Result<Vec<PeerId>, ApiError> {
-        let counters = self.read(|store| Ok(Counters::load(&*store.snapshot()?)?)).await?;
+        let counters = self.view(|view| Counters::load(view)).await?;
         let peer = |(counter, _)| if let Counter::Peer(peer) = counter { Some(peer) } else { None };
         Ok(counters.iter().filter_map(peer).collect())
     }

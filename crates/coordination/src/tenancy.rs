@@ -3,9 +3,7 @@
 mod removal;
 mod request_limits;
 
-use crate::{
-    Contact, Pinning, Tables, claims::ClaimService, pages, pinset_reader::PinsetReader, roster::Roster,
-};
+use crate::{Contact, Tables, claims::ClaimService, pages, pinset_reader::PinsetReader, roster::Roster};
 use cluster_core::{
     Pin, PinKey,
     access::{Caller, Scopes},
@@ -27,16 +25,20 @@ use std::{collections::BTreeMap, sync::Arc};
 pub(crate) struct Tenancy {
     pub(crate) roster: Arc<Roster>,
     pub(crate) pinset: Arc<PinsetReader>,
-    pub(crate) pinning: Arc<Pinning>,
+
     pub(crate) claims: Arc<ClaimService>,
     pub(crate) tables: Arc<Tables>,
     pub(crate) contact: Arc<Contact>,
     pub(crate) limits: RequestLimits,
 }
 
-fn existing(rows: &Rows, name: &Owner) -> Result<Tenant, ApiError> {
-    let found = rows.get::<Tenants>(name).filter(|tenant| tenant.removed.is_none());
-    found.ok_or_else(|| ApiError::NotFound(format!("there is no tenant named {name}")))
+fn no_such_tenant(name: impl std::fmt::Display) -> ApiError {
+    ApiError::NotFound(format!("there is no tenant named {name}"))
+}
+
+fn existing(rows: &Rows, owner: &Owner) -> Result<Tenant, ApiError> {
+    let found = rows.get::<Tenants>(owner).filter(|tenant| tenant.removed.is_none());
+    found.ok_or_else(|| no_such_tenant(owner))
 }
 
 /// Two peers that are apart can give one name to two tenants. It then stands for the older one.
@@ -63,35 +65,48 @@ pub(crate) fn label(rows: &Rows, owner: &Owner) -> String {
 }
 
 /// Returns the row of a tenant, and the revocation of all tokens with its ID.
-fn without_tokens(rows: &Rows, name: &Owner, tenant: &Tenant) -> Vec<Write> {
-    let tokens = rows.list::<Tokens>().filter(|(_, grant)| grant.tenant.as_ref() == Some(name));
+fn without_tokens(rows: &Rows, owner: &Owner, tenant: &Tenant) -> Vec<Write> {
+    let tokens = rows.list::<Tokens>().filter(|(_, grant)| grant.tenant.as_ref() == Some(owner));
     tokens
         .map(|(key, _)| Write::delete::<Tokens>(&key))
-        .chain([Write::put::<Tenants>(name, tenant)])
+        .chain([Write::put::<Tenants>(owner, tenant)])
         .collect()
 }
 
 impl Tenancy {
     /// Counts a request, or refuses it.
-    pub(crate) fn admit(&self, name: &Owner, counts: bool) -> Result<Tenant, ApiError> {
-        let tenant = self.roster.tenant(name)?;
+    pub(crate) fn admit(&self, owner: &Owner, counts: bool) -> Result<Tenant, ApiError> {
+        let tenant = self.roster.tenant(owner)?;
         match tenant.max_requests {
-            Some(limit) if !self.limits.take(name, limit, counts) => Err(ApiError::TooManyRequests { limit }),
+            Some(limit) if !self.limits.take(owner, limit, counts) => {
+                Err(ApiError::TooManyRequests { limit })
+            }
             _ => Ok(tenant),
         }
     }
 
-    async fn account(&self, name: Owner) -> Result<Account, ApiError> {
-        let tenant = existing(&self.roster.rows(), &name)?;
-        let usage = self.pinset.usage(name.clone(), self.roster.members().len()).await?;
-        Ok(Account { name: self.label(&name), owner: name, tenant, usage })
+    async fn accounts_of(&self, tenants: Vec<(Owner, Tenant)>) -> Result<Vec<Account>, ApiError> {
+        let (rows, peers) = (self.roster.rows(), self.roster.members().len());
+        let accounts = self.pinset.view(move |view| {
+            let account = |(owner, tenant)| {
+                let (usage, name) = (usage::now(view, &owner, peers)?, label(&rows, &owner));
+                Ok(Account { owner, name, tenant, usage })
+            };
+            tenants.into_iter().map(account).collect()
+        });
+        accounts.await
+    }
+
+    async fn account(&self, owner: Owner) -> Result<Account, ApiError> {
+        let tenant = existing(&self.roster.rows(), &owner)?;
+        Ok(self.accounts_of(vec![(owner, tenant)]).await?.swap_remove(0))
     }
 }
 
 impl TenantApi for Tenancy {
     fn resolve(&self, name: &TenantName) -> Result<Owner, ApiError> {
         let found = name.as_id().or_else(|| Some(resolve(&self.roster.rows(), name)?.0));
-        found.ok_or_else(|| ApiError::NotFound(format!("there is no tenant named {name}")))
+        found.ok_or_else(|| no_such_tenant(name))
     }
 
     fn label(&self, owner: &Owner) -> String {
@@ -99,23 +114,11 @@ impl TenantApi for Tenancy {
     }
 
     fn orphans(&self) -> BoxFuture<'_, Result<Vec<Account>, ApiError>> {
-        let (rows, peers) = (self.roster.rows(), self.roster.members().len());
-        Box::pin(self.pinset.read(move |store| {
-            let view = store.snapshot()?;
-            let account = |owner: Owner| {
-                Ok(Account {
-                    usage: usage::now(&*view, &owner, peers)?,
-                    name: owner.full_id(),
-                    owner,
-                    tenant: Tenant::default(),
-                })
-            };
-            read::owners(&*view)?
-                .into_iter()
-                .filter(|owner| !owner.is_operator() && !rows.has::<Tenants>(owner))
-                .map(account)
-                .collect()
-        }))
+        Box::pin(async move {
+            let mut owners = self.pinset.view(read::owners).await?;
+            owners.retain(|owner| !owner.is_operator() && !self.roster.rows().has::<Tenants>(owner));
+            self.accounts_of(owners.into_iter().map(|owner| (owner, Tenant::default())).collect()).await
+        })
     }
 
     fn create(&self, name: TenantName, edit: Edit) -> BoxFuture<'_, Result<Account, ApiError>> {
@@ -149,58 +152,47 @@ impl TenantApi for Tenancy {
         })
     }
 
-    fn edit(&self, name: Owner, edit: Edit) -> BoxFuture<'_, Result<Account, ApiError>> {
+    fn edit(&self, owner: Owner, edit: Edit) -> BoxFuture<'_, Result<Account, ApiError>> {
         Box::pin(async move {
             let write = |known: &Rows| {
-                let mut tenant = existing(known, &name)?;
+                let mut tenant = existing(known, &owner)?;
                 let before = tenant.replication;
                 edit(&mut tenant);
                 if tenant.replication != before {
                     tenant.replication_changed = Some(now());
                 }
-                Ok(vec![Write::put::<Tenants>(&name, &tenant)])
+                Ok(vec![Write::put::<Tenants>(&owner, &tenant)])
             };
             self.tables.write(write).await?;
-            self.account(name).await
+            self.account(owner).await
         })
     }
 
-    fn remove(&self, name: Owner, force: bool) -> BoxFuture<'_, Result<(), ApiError>> {
+    fn remove(&self, owner: Owner, force: bool) -> BoxFuture<'_, Result<(), ApiError>> {
         Box::pin(async move {
             if !force {
-                Box::pin(removal::require_empty(&self.contact, &name)).await?;
+                Box::pin(removal::require_empty(&self.contact, &owner)).await?;
             }
-            let has_data = self.pinset.usage(name.clone(), 0).await?.pins > 0;
+            let has_data = self.pinset.usage(owner.clone(), 0).await?.pins > 0;
             let write = |known: &Rows| {
-                let is_orphan = has_data && !known.has::<Tenants>(&name);
+                let is_orphan = has_data && !known.has::<Tenants>(&owner);
                 let tenant = if is_orphan {
                     Tenant { created: now(), ..Tenant::default() }
                 } else {
-                    existing(known, &name)?
+                    existing(known, &owner)?
                 };
-                Ok(without_tokens(known, &name, &Tenant { removed: Some(now()), ..tenant }))
+                Ok(without_tokens(known, &owner, &Tenant { removed: Some(now()), ..tenant }))
             };
             self.tables.write(write).await
         })
     }
 
     fn accounts(&self, only: Option<Owner>) -> BoxFuture<'_, Result<Vec<Account>, ApiError>> {
-        if let Some(name) = only {
-            return Box::pin(async move { Ok(vec![self.account(name).await?]) });
+        if let Some(owner) = only {
+            return Box::pin(async move { Ok(vec![self.account(owner).await?]) });
         }
-        let (rows, peers) = (self.roster.rows(), self.roster.members().len());
-        Box::pin(self.pinset.read(move |store| {
-            let view = store.snapshot()?;
-            let account = |(owner, tenant)| {
-                Ok(Account {
-                    usage: usage::now(&*view, &owner, peers)?,
-                    name: label(&rows, &owner),
-                    owner,
-                    tenant,
-                })
-            };
-            by_name(&rows).into_iter().filter(|(_, tenant)| tenant.removed.is_none()).map(account).collect()
-        }))
+        let all = by_name(&self.roster.rows()).into_iter();
+        Box::pin(self.accounts_of(all.filter(|(_, tenant)| tenant.removed.is_none()).collect()))
     }
 
     fn usage_by_day(
@@ -211,17 +203,11 @@ impl TenantApi for Tenancy {
     ) -> BoxStream<'static, Result<Vec<UsedOnDay>, ApiError>> {
         let (rows, store, peers) =
             (self.roster.rows(), self.pinset.store.clone(), self.roster.members().len());
-        let tenants = match only {
-            Some(name) => match rows.get::<Tenants>(&name) {
-                Some(tenant) => vec![(name, tenant)],
-                None => {
-                    return Box::pin(futures_util::stream::iter(
-                        [existing(&rows, &name).map(|_| Vec::new())],
-                    ));
-                }
-            },
-            None => by_name(&rows),
-        };
+        let mut tenants = by_name(&rows);
+        tenants.retain(|(owner, _)| only.as_ref().is_none_or(|only| only == owner));
+        if let Some(owner) = only.filter(|_| tenants.is_empty()) {
+            return Box::pin(futures_util::stream::iter([Err(no_such_tenant(owner))]));
+        }
         let (mut tenants, today) = (tenants.into_iter(), Day::of(now()));
         pages::stream(move || {
             let Some((name, tenant)) = tenants.next() else { return Ok(None) };
@@ -248,11 +234,11 @@ impl TenantApi for Tenancy {
             }
             by.check(Scopes::ADMIN, "end the pins of tenants and names")?;
             let pin = self.claims.apply(key, Action::Force, Default::default()).await?;
-            self.pinning.audit.record_pin(&by, "unpin", &pin);
+            self.claims.pinning.audit.record_pin(&by, "unpin", &pin);
             for (owner, pin) in ended.into_iter().filter(|(owner, _)| !owner.is_operator()) {
                 let operator =
                     Caller { name: Some("operator".into()), tenant: Some(owner), ..Caller::default() };
-                self.pinning.audit.record_pin(&operator, "unpin", &pin);
+                self.claims.pinning.audit.record_pin(&operator, "unpin", &pin);
             }
             Ok(pin)
         })

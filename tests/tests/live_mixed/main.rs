@@ -13,6 +13,7 @@
 mod agreement;
 mod book;
 mod chaos;
+mod claims;
 mod followed;
 mod meshes;
 mod recorded;

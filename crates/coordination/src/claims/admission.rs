@@ -95,10 +95,7 @@ impl ClaimService {
             }
             if is_replacement {
                 let owner = owner.clone();
-                quota = self
-                    .pinset
-                    .read(move |store| Ok(usage::quota(&*store.snapshot()?, &owner, true)?))
-                    .await?;
+                quota = self.pinset.view(move |view| usage::quota(view, &owner, true)).await?;
             }
             (claim.pin.allocations, claim.pin.created) =
                 (details.receivers.clone(), self.pinning.arrivals.next(&self.roster));

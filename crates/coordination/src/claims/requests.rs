@@ -177,8 +177,7 @@ impl ClaimService {
                 cause: "it is in the pinset".to_owned(),
             });
         }
-        let removed =
-            self.pinset.read(move |store| Ok(removed::get(&*store.snapshot()?, &wanted, now())?)).await?;
+        let removed = self.pinset.view(move |view| removed::get(view, &wanted, now())).await?;
         let (may_hold, leaving) = (self.roster.may_hold(), self.roster.departing());
         let mut holders = removed.as_ref().map(|removed| removed.pin.allocations.clone()).unwrap_or_default();
         holders.retain(|peer| may_hold(peer) && !leaving.contains(peer));
@@ -192,7 +191,7 @@ impl ClaimService {
             ))
         };
         let Claim { mut pin, request, size, .. } = found.ok_or_else(unknown)?;
-        if pin.is_claimed {
+        if std::mem::take(&mut pin.is_claimed) {
             pin.options = PinOptions {
                 name: pin.options.name,
                 metadata: pin.options.metadata,

@@ -111,6 +111,10 @@ impl Found {
         self.claims.iter().filter(|claim| claim.needs_size())
     }
 
+    fn needs_reconciling(&self) -> bool {
+        self.mismatch().is_some() || self.replaced().next().is_some()
+    }
+
     fn replaced(&self) -> impl Iterator<Item = &Claim> {
         self.claims.iter().filter(|claim| claim.is_live() && claim.is_replaced())
     }
@@ -125,7 +129,7 @@ impl ClaimUpkeep {
     /// Runs the job. It does nothing until there is a tenant or a claim.
     pub fn run(self: Arc<Self>) -> BoxFuture<'static, ()> {
         Box::pin(async move {
-            let has_claims = || self.pinset.read(|store| Ok(stored::has_had_claims(&*store.snapshot()?)?));
+            let has_claims = || self.pinset.view(stored::has_had_claims);
             while (self.roster.rows().keys::<Tenants>().next().is_none()
                 && !has_claims().await.unwrap_or(false))
                 || !self.pinset.is_readable()
@@ -184,9 +188,7 @@ impl ClaimUpkeep {
                     let began = Instant::now();
                     let keys = self
                         .pinset
-                        .read(move |store| {
-                            Ok(claims::read::pending(&*store.snapshot()?, after.as_ref(), PAGE)?)
-                        })
+                        .view(move |view| claims::read::pending(view, after.as_ref(), PAGE))
                         .await?;
                     after = keys.last().cloned();
                     if after.is_none() {
@@ -208,16 +210,16 @@ impl ClaimUpkeep {
                 let Some(found) = Found::read(&*view, key)? else { continue };
                 let row =
                     found.without_size().next().map(|_| read::tracker_row(&*view, &found.key)).transpose()?;
-                all.push((found.mismatch(), row.flatten(), found));
+                all.push((row.flatten(), found));
             }
             Ok(all)
         });
         let (work, examined) = (&self.work, examined.await?);
         let (mut writers, mut outdated) = (None, Vec::new());
-        for (mismatch, row, found) in examined {
+        for (row, found) in examined {
             outdated
                 .extend(found.claims.iter().any(|claim| self.is_outdated(claim)).then(|| found.key.clone()));
-            if mismatch.is_some() || found.replaced().next().is_some() {
+            if found.needs_reconciling() {
                 work.add(&mut work.to_reconcile.lock(), found.key.clone());
             }
             let can_size = row.is_some_and(|row| match &found.pin {

@@ -37,11 +37,7 @@ impl FileSystems {
         owner: Option<Owner>,
         peer: Option<PeerId>,
     ) -> Result<Vec<ClaimedRoot>, ApiError> {
-        let claims = self
-            .claims
-            .pinset
-            .read(move |store| Ok(read::of_mfs(&*store.snapshot()?, owner.as_ref())?))
-            .await?;
+        let claims = self.claims.pinset.view(move |view| read::of_mfs(view, owner.as_ref())).await?;
         let mut roots = Vec::from_iter(claims.into_iter().filter_map(root_of));
         roots.retain(|root| peer.is_none_or(|peer| peer == root.peer));
         roots.sort_by_key(|root| (root.owner.clone(), root.peer, root.changed));

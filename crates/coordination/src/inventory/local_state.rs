@@ -36,7 +36,7 @@ const ASKED_AT_ONCE: usize = 32;
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct LocalState {
-    /// Whether `batching` holds acknowledged changes back.
+    /// Whether `batching` holds acknowledged changes back, or IPNS records wait in the outbox.
     pub(crate) has_unsent_changes: bool,
     /// The IDs of the owners with a running upload or change of their MFS.
     pub(crate) uploading: Vec<String>,
@@ -153,7 +153,8 @@ impl Inventory {
         });
         let ((has_pending, has_names), kubo) = (stored.await?, self.kubo_state().await);
         Ok(LocalState {
-            has_unsent_changes: has_pending && !self.roster.is_raft,
+            has_unsent_changes: (has_pending && !self.roster.is_raft)
+                || !self.pinset.read(|store| Ok(cluster_names::outbox::keys(store)?)).await?.is_empty(),
             uploading: uploading.iter().map(|owner| owner.as_str().to_owned()).collect(),
             has_new_uploads,
             fresh_roots,

@@ -1,9 +1,9 @@
-//! The claims of versions, and their copies. Each version has a claim of its own, so a roll-back on one peer keeps content
+//! The claims of versions. Each version has a claim of its own, so a roll-back on one peer keeps content
 //! that another peer lets go at the same time.
 
 use cluster_core::{
     PeerId, Pin, PinKey, PinOptions, ReplicationFactors,
-    claims::{Admission, Claim, Owner, Source},
+    claims::{Admission, Claim, ClaimId, Owner, Source},
     naming::{Name, index},
     ports::{
         cluster_api::ApiError,
@@ -13,8 +13,6 @@ use cluster_core::{
 };
 
 use super::Naming;
-pub(super) use crate::claims::Copies;
-pub(super) use cluster_core::claims::ClaimId;
 
 impl Naming {
     /// Returns the options of a new version's pin.
@@ -69,7 +67,7 @@ impl Naming {
 
     /// Ends a claim. If that fails, [`Naming::reconcile`] does it later.
     pub(super) async fn release(&self, owner: &Owner, id: ClaimId) {
-        _ = self.claims.end(owner, id).await;
+        self.state.failures.report("end the claim of a version", self.claims.end(owner, id).await);
     }
 
     /// Ends the claims of `owner` on a CID whose publications have not come to an end. Returns the pin of one.
@@ -87,13 +85,5 @@ impl Naming {
             pins.push((!is_needed).then_some(claim.pin));
         }
         Ok(pins.into_iter().reduce(Option::and).flatten())
-    }
-
-    pub(crate) async fn stored_claim(&self, name: &Name, id: ClaimId) -> Result<Option<Claim>, ApiError> {
-        self.claims.get(&name.owner, id).await
-    }
-
-    pub(crate) async fn copies(&self, name: &Name, id: ClaimId) -> Result<Copies, ApiError> {
-        self.claims.copies(&name.owner, id).await
     }
 }

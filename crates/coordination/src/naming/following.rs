@@ -15,7 +15,8 @@ use cluster_runtime::{now, random};
 use cluster_unixfs::cid_format;
 use parking_lot::Mutex;
 
-use super::{LOOKUP_LIMIT, Naming, claiming::Copies, impossible, reports::stored_record};
+use super::{LOOKUP_LIMIT, Naming, impossible, reports::stored_record};
+use crate::claims::Copies;
 
 fn records_of(name: &Name) -> Vec<IpnsRecord> {
     let records = name.found.iter().flat_map(|found| &found.records);
@@ -132,7 +133,7 @@ impl Naming {
         }
         if let Some(version) = name.fetching() {
             // The quota that has refused it may have been raised.
-            let claim = self.stored_claim(&name, (version.cid, version.claim)).await?;
+            let claim = self.claims.get(&name.owner, (version.cid, version.claim)).await?;
             return match claim.is_some_and(|claim| claim.may_be_retried()) {
                 true => self.begin_to_fetch(&name, target, &NameEdit::default()).await,
                 false => Ok(name),
@@ -190,7 +191,7 @@ impl Naming {
     /// Makes the found version current if it has its copies.
     pub(super) async fn take_if_complete(&self, name: Name) -> Result<Name, ApiError> {
         let Some(version) = name.fetching().cloned() else { return Ok(name) };
-        match self.copies(&name, (version.cid, version.claim)).await? {
+        match self.claims.copies(&name.owner, (version.cid, version.claim)).await? {
             Copies::Enough { .. } => {}
             // The first cause stays, or each attempt would write the row.
             Copies::Stuck(cause) | Copies::Refused(cause) if name.problem.1.is_empty() => {

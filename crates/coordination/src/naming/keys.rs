@@ -1,6 +1,7 @@
 //! Makes a name without a version, and gives a name another label.
 
 use cluster_core::{
+    claims::ClaimId,
     claims::{Admission, Claim, Label, Source},
     naming::{Life, Name, Secret},
     ports::{
@@ -12,7 +13,7 @@ use cluster_core::{
 };
 use cluster_runtime::now;
 
-use super::{Naming, claiming::ClaimId, impossible};
+use super::{Naming, impossible};
 
 impl Naming {
     pub(super) async fn create_name(&self, meant: NameRef, secret: Secret) -> Result<NameReport, ApiError> {

@@ -5,6 +5,7 @@ use std::time::Duration;
 use cluster_core::{
     Cid, PeerId,
     access::Caller,
+    claims::ClaimId,
     naming::{Ahead, Name, Secret, Version},
     ports::{
         BoxStream,
@@ -23,10 +24,10 @@ use tokio::time::{Instant, sleep};
 use super::{
     LOOKUP_LIMIT, Naming,
     changing::{address, no_such_name},
-    claiming::{ClaimId, Copies},
     impossible,
 };
 use crate::any_block::read_block;
+use crate::claims::Copies;
 
 /// How long the network is asked about a key that this process has published before.
 const SHORT_LOOKUP: Duration = Duration::from_secs(2);
@@ -141,7 +142,7 @@ impl Naming {
         let ((), newest) = ready?;
         // Another peer may have published meanwhile.
         self.tables.prefetch_rows().await;
-        let kept_as = async { self.stored_claim(&name, (cid, name.current()?.claim)).await.ok()? }.await;
+        let kept_as = async { self.claims.get(&name.owner, (cid, name.current()?.claim)).await.ok()? }.await;
         let is_kept_alike = kept_as.is_some_and(|claim| claim.is_live() && claim.pin.options == pin.options);
         let add = |name: &mut Name| {
             let settings = name.settings.clone();
@@ -209,7 +210,7 @@ impl Naming {
                     "the name was changed while this version waited for its copies",
                 );
             }
-            match self.copies(name, claim).await? {
+            match self.claims.copies(&name.owner, claim).await? {
                 Copies::Enough { more_are_coming, .. } => {
                     if !more_are_coming || enough.get_or_insert(asked).elapsed() >= PATIENCE {
                         return Ok(());
@@ -224,7 +225,9 @@ impl Naming {
                     )));
                 }
             }
-            if claimed.elapsed() >= self.stray_age() / 2 && self.stored_claim(name, claim).await?.is_some() {
+            if claimed.elapsed() >= self.stray_age() / 2
+                && self.claims.get(&name.owner, claim).await?.is_some()
+            {
                 claimed = Instant::now();
                 self.claim(name, claim, Vec::new()).await?;
             }
@@ -238,7 +241,12 @@ impl Naming {
     ) -> Result<BoxStream<'static, Result<LongCid, ApiError>>, ApiError> {
         let name = self.existing(&meant).await?;
         let root = match name.current() {
-            Some(it) if matches!(self.copies(&name, (it.cid, it.claim)).await?, Copies::Enough { .. }) => {
+            Some(it)
+                if matches!(
+                    self.claims.copies(&name.owner, (it.cid, it.claim)).await?,
+                    Copies::Enough { .. }
+                ) =>
+            {
                 it.cid
             }
             _ => return Ok(stream::empty().boxed()),

@@ -62,7 +62,7 @@ impl Naming {
                 name.versions.entry(version.clone()).and_modify(|is_withdrawn| *is_withdrawn = true);
                 Ok(())
             };
-            match self.stored_claim(&name, id).await? {
+            match self.claims.get(&name.owner, id).await? {
                 Some(claim) if !claim.is_live() => drop(self.change(&name, &withdraw).await?),
                 // The version may have been dropped just now.
                 None if self.reread(&name).await?.is_some_and(|name| name.claims().contains(&id)) => {

@@ -85,7 +85,7 @@ impl ClusterApi for Peer {
             let owner = by.owner();
             match self.claims.unpin(key.clone(), precondition, request_id, by).await {
                 Err(refusal @ ApiError::Submit(SubmitError::Rejected(Rejection::KeptBy(_)))) => {
-                    Box::pin(self.naming.cancel(owner, key)).await?.ok_or(refusal)
+                    Box::pin(self.naming.cancel(owner, key)).await.ok().flatten().ok_or(refusal)
                 }
                 outcome => outcome,
             }

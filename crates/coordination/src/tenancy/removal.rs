@@ -41,7 +41,7 @@ pub(super) async fn require_empty(contact: &Contact, owner: &Owner) -> Result<()
             .or_else(|| on_a_peer("it may have new files", &|state| state.has_unlisted_content)),
             StateKind::GuardedTables => {
                 let owner = owner.clone();
-                let names = pinset.read(move |store| Ok(naming::read::labels(&*store.snapshot()?, &owner)?));
+                let names = pinset.view(move |view| naming::read::labels(view, &owner));
                 (!names.await?.is_empty())
                     .then(|| "it has names, whose keys would be deleted for good".to_owned())
             }

@@ -64,10 +64,7 @@ impl ClaimUpkeep {
         let found = self.pinset.read(move |store| {
             let (view, mut all) = (store.snapshot()?, Vec::new());
             for key in keys {
-                all.extend(
-                    Found::read(&*view, key)?
-                        .filter(|found| found.mismatch().is_some() || found.replaced().next().is_some()),
-                );
+                all.extend(Found::read(&*view, key)?.filter(Found::needs_reconciling));
             }
             Ok(all)
         });
@@ -84,10 +81,7 @@ impl ClaimUpkeep {
                 // The former holders have kept the content.
                 None => {
                     let key = found.key.clone();
-                    let removed = self
-                        .pinset
-                        .read(move |store| Ok(removed::get(&*store.snapshot()?, &key, now())?))
-                        .await?;
+                    let removed = self.pinset.view(move |view| removed::get(view, &key, now())).await?;
                     (
                         Precondition::IfAbsent,
                         removed

@@ -50,10 +50,8 @@ impl ClaimUpkeep {
         while let Some(after) = position {
             let (owner, began) = (owner.clone(), Instant::now());
             let claims;
-            (claims, position) = self
-                .pinset
-                .read(move |store| Ok(read::listed(&*store.snapshot()?, &owner, false, Some(&after), PAGE)?))
-                .await?;
+            (claims, position) =
+                self.pinset.view(move |view| read::listed(view, &owner, false, Some(&after), PAGE)).await?;
             sleep(pause_after(began, Default::default())).await;
             self.apply_settings(
                 claims.iter().filter(|claim| self.is_outdated(claim)).map(|claim| claim.pin.key()).collect(),
@@ -74,12 +72,15 @@ impl ClaimUpkeep {
         if keys.is_empty() || !self.tables.is_first_with(Capability::ClaimsV2) {
             return Ok(());
         }
+        // A peer of 0.4.0 may have given the ID of a removed tenant again.
+        if self.tables.require(Capability::ClaimsV2).await.is_err() {
+            self.tables.sync_rows().await?;
+        }
         let service = self.claims.clone();
         let found = self.pinset.read(move |store| {
             let (view, mut changed, mut ended) = (store.snapshot()?, Vec::new(), Vec::new());
             for key in keys {
                 for mut claim in read::on(&*view, &key, None)?.into_iter().filter(Claim::is_listed) {
-                    // From the same snapshot, because 0.4.0 can give the ID of a removed tenant again.
                     let tenant = stored::row::<Tenants>(&*view, &claim.owner)?.unwrap_or_default();
                     if tenant.removed.is_some() {
                         ended.push(claim);
