@@ -25,10 +25,10 @@ use std::{collections::BTreeMap, time::Duration};
 use tokio::time::timeout;
 
 /// A peer that takes longer to answer counts as silent.
-const ANSWER_LIMIT: Duration = Duration::from_secs(8);
+const ANSWER_LIMIT: Duration = Duration::from_secs(5);
 
 /// Shorter than that, so that a Kubo that hangs does not silence its peer.
-const KUBO_LIMIT: Duration = Duration::from_secs(5);
+const KUBO_LIMIT: Duration = Duration::from_secs(3);
 
 const ASKED_AT_ONCE: usize = 32;
 

@@ -45,6 +45,17 @@ impl Repairs {
         }));
         // A daemon that is down is reported as such, and its loss is counted already.
         kubos.retain(|kubo| !roster.last_ping(&kubo.peer).report.is_some_and(|report| report.ipfs_down));
+        // A peer that drains acknowledges nothing that only it has.
+        let (mut silent, leaving) = (states.silent.clone(), roster.leaving());
+        silent.retain(|peer| !leaving.contains(peer));
+        health.problems.extend(silent.first().map(|peer| {
+            let more =
+                if silent.len() > 1 { format!(" and {} more", silent.len() - 1) } else { String::new() };
+            let who = roster.name_of(peer) + &more;
+            Problem::general(format!(
+                "no answer from {who}: it is not known whether changes, files or keys exist only there"
+            ))
+        }));
         for kind in StateKind::ALL {
             let exposures = match kind {
                 // The census counts these.
@@ -58,7 +69,7 @@ impl Repairs {
                 }
                 StateKind::MfsRoots => {
                     self.count_fresh_roots(states, &mut health).await?;
-                    health.silent_state = self.silent_mfs(&states.silent).await?;
+                    health.silent_state = self.silent_mfs(&silent).await?;
                     only_on(|state| state.has_unlisted_content, "new files or uploads that lack copies")
                 }
                 StateKind::GuardedTables => Vec::from_iter(self.exposure_of_tables(states).await),
@@ -92,14 +103,13 @@ impl Repairs {
         Ok(())
     }
 
-    /// Names a silent peer that is known to serve an MFS. One that drains has stopped taking changes.
+    /// Names a silent peer that is known to serve an MFS.
     async fn silent_mfs(&self, silent: &[PeerId]) -> Result<Option<String>, ApiError> {
         if silent.is_empty() {
             return Ok(None);
         }
-        let (roots, leaving) = (self.files.list(None).await?, self.roster.leaving());
-        let peer =
-            roots.iter().map(|root| root.peer).find(|peer| silent.contains(peer) && !leaving.contains(peer));
+        let roots = self.files.list(None).await?;
+        let peer = roots.iter().map(|root| root.peer).find(|peer| silent.contains(peer));
         Ok(peer.map(|peer| {
             format!(
                 "{} is silent, and may have newer files (MFS) than `cluster-ctl files ls` shows. Start it, or if it is gone \
