@@ -7,6 +7,7 @@ mod editing;
 mod file_systems;
 mod following;
 mod getting;
+mod inventory;
 mod inviting;
 mod name_keys;
 mod name_speed;
