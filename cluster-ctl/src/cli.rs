@@ -15,7 +15,7 @@ pub(crate) use hidden_text::HiddenText;
 pub(crate) use name_args::{
     DomainArgs, DomainCommand, KeyFormatArg, NameCommand, PublishArgs, SettingsArgs, WhichName,
 };
-pub(crate) use operator_args::{AuditArgs, GetArgs, HistoryCommand, TokenCommand};
+pub(crate) use operator_args::{AuditArgs, BackupArgs, GetArgs, HistoryCommand, TokenCommand};
 pub(crate) use pin_args::{PinAddArgs, PinCommand, PinEditArgs, PinUpdateArgs, WaitArgs};
 pub(crate) use search_args::{OrderArg, SearchArgs};
 pub(crate) use tenant_args::{LimitArgs, TenantCommand};
@@ -163,6 +163,12 @@ pub(crate) enum Command {
         #[arg(long, conflicts_with = "wait")]
         stop: bool,
     },
+    /// Back up everything except content into one encrypted file
+    ///
+    /// It has the pins, tenants, tokens, claims, and the names with their keys. "cluster-service state restore" takes it.
+    ///
+    /// Without a passphrase or a recipient, its key is derived from the cluster secret.
+    Backup(BackupArgs),
     /// Pause or resume healing, drains and rebalancing
     #[command(subcommand)]
     Repair(RepairCommand),

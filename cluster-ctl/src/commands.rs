@@ -2,6 +2,7 @@
 
 mod access;
 mod add;
+mod backup;
 mod files;
 mod follow;
 mod health;
@@ -65,6 +66,7 @@ async fn dispatch(session: &mut Session, command: Command) -> Result<(), Failure
         Command::Id => peers::id(session).await,
         Command::Add(args) => add::add(session, *args).await,
         Command::Get(args) => crate::get::get(session, &parse::parse_path(&args.path)?, &args).await,
+        Command::Backup(args) => backup::backup(session, &args).await,
         Command::Publish(args) => publish::publish(session, args).await,
         Command::Name(command) => names::name(session, command).await,
         Command::Files(command) => files::files(session, command).await,

@@ -5,12 +5,13 @@ mod attributes;
 mod blocks;
 mod car;
 mod files;
-mod interruption;
 mod plan;
 mod read_ahead;
 mod staging;
 
-use crate::{cli::GetArgs, descriptors::is_descriptor, failure::Failure, session::Session, text::plain};
+use crate::{
+    cli::GetArgs, descriptors::is_descriptor, failure::Failure, interruption, session::Session, text::plain,
+};
 use blocks::Blocks;
 use cluster_client::{IpfsPath, parse_cid};
 use cluster_unixfs::{

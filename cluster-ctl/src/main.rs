@@ -10,6 +10,7 @@ mod exit;
 mod failure;
 mod get;
 mod hosts;
+mod interruption;
 #[cfg(feature = "libp2p")]
 mod libp2p;
 mod link;

@@ -3,6 +3,7 @@
 
 mod access;
 mod added;
+mod backup;
 mod browse;
 mod files;
 mod health;

@@ -228,12 +228,18 @@ pub(crate) enum StateVerb {
         #[arg(value_name = "folder")]
         folder: PathBuf,
     },
-    /// Replace the state by a backup of this peer
+    /// Replace the state by a file of "cluster-ctl backup", or by this peer's "state backup"
     Restore {
         /// Do not ask for confirmation
         #[arg(long, short)]
         force: bool,
-        /// The backup's folder, or its manifest
+        /// Decrypt with the private key of age in this file [default: the key of the cluster secret]
+        #[arg(long, short, value_name = "path")]
+        identity: Option<PathBuf>,
+        /// Decrypt with the passphrase in this file [default: the one in CLUSTER_BACKUP_PASSPHRASE, or ask]
+        #[arg(long, value_name = "path")]
+        passphrase_file: Option<PathBuf>,
+        /// The backup's file, or its folder
         #[arg(value_name = "backup")]
         source: PathBuf,
     },
@@ -422,7 +428,9 @@ impl StateVerb {
             }
             Self::Cleanup { force } => StateCommand::Cleanup(StateCleanup { force }),
             Self::Backup { folder } => StateCommand::Backup(StateBackup { folder }),
-            Self::Restore { force, source } => StateCommand::Restore(StateRestore { source, force }),
+            Self::Restore { force, identity, passphrase_file, source } => {
+                StateCommand::Restore(StateRestore { source, identity, passphrase_file, force })
+            }
             Self::Check => StateCommand::Check,
             Self::Convert { force, consensus } => StateCommand::Convert(StateConvert { consensus, force }),
             Self::Raft(RaftVerb::RecoverFromLostMajority { export, force }) => {

@@ -14,6 +14,7 @@ const MAP: &[(&str, &[&str])] = &[
     ("runtime", &["core"]),
     ("names", &["unixfs", "runtime", "core"]),
     ("files", &["unixfs", "core"]),
+    ("backup", &["core"]),
     ("api-types", &["core"]),
     ("datastore", &["runtime", "core"]),
     ("net-common", &["unixfs", "core"]),
@@ -28,6 +29,7 @@ const MAP: &[(&str, &[&str])] = &[
     (
         "state",
         &[
+            "backup",
             "files",
             "client",
             "names",
@@ -44,7 +46,7 @@ const MAP: &[(&str, &[&str])] = &[
         ],
     ),
     ("logging", &["config", "api-types", "runtime", "core"]),
-    ("coordination", &["files", "content", "names", "unixfs", "runtime", "core"]),
+    ("coordination", &["backup", "files", "content", "names", "unixfs", "runtime", "core"]),
     ("api", &["files", "names", "api-types", "unixfs", "runtime", "core"]),
     (
         "daemon",
@@ -77,7 +79,7 @@ const MAP: &[(&str, &[&str])] = &[
     ("same-features", &[]),
     ("service", &["daemon", "state", "config", "cli", "same-features"]),
     ("follow", &["daemon", "config", "client", "cli"]),
-    ("ctl", &["client", "net", "cli", "unixfs", "same-features"]),
+    ("ctl", &["backup", "client", "net", "cli", "unixfs", "same-features"]),
     (
         "testkit",
         &[
@@ -198,6 +200,8 @@ fn the_two_programs_share_the_build_of_their_libraries() {
             .args([
                 "tree",
                 "--offline",
+                // Otherwise a library that macros use too is listed with only one of its two sets of dependencies.
+                "--target=host-tuple",
                 "--edges=normal,build",
                 "--prefix=none",
                 "--format={p} {f}",

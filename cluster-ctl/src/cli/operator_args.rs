@@ -1,4 +1,4 @@
-//! Flags of `get`, `token`, `audit` and `history` (reference/cluster-ctl.md#commands).
+//! Flags of `get`, `backup`, `token`, `audit` and `history` (reference/cluster-ctl.md#commands).
 
 use clap::{Args, Subcommand};
 use std::path::PathBuf;
@@ -18,6 +18,26 @@ pub(crate) struct GetArgs {
     /// Replace existing files, and begin even if the disk seems too small
     #[arg(long)]
     pub(crate) force: bool,
+}
+
+/// Flags of `backup`.
+#[derive(Debug, Args)]
+pub(crate) struct BackupArgs {
+    /// Where to write it; an existing file is replaced once the new one is verified
+    #[arg(value_name = "file")]
+    pub(crate) file: PathBuf,
+    /// Encrypt to this public key of age; may be repeated
+    #[arg(short = 'r', long, value_name = "age1…", group = "key")]
+    pub(crate) recipient: Vec<String>,
+    /// Ask for a passphrase, and encrypt with it
+    #[arg(short = 'p', long, group = "key")]
+    pub(crate) passphrase: bool,
+    /// Encrypt with the passphrase in this file [default: the one in CLUSTER_BACKUP_PASSPHRASE]
+    #[arg(long, value_name = "path", group = "key")]
+    pub(crate) passphrase_file: Option<PathBuf>,
+    /// If the backup would be incomplete, write nothing and exit with status 4
+    #[arg(long)]
+    pub(crate) require_complete: bool,
 }
 
 /// Commands about tokens.

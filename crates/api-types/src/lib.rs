@@ -14,6 +14,7 @@ pub mod kubo;
 pub mod pinsvc;
 
 mod added;
+mod backup;
 mod bandwidth;
 mod bulk;
 mod crdt_health;
@@ -51,6 +52,7 @@ mod totals;
 mod version;
 
 pub use added::AddedOutput;
+pub use backup::BackupPreview;
 pub use bandwidth::{Bandwidth, BandwidthByProtocol};
 pub use bulk::{BulkAction, BulkChange, BulkLineError, BulkOutcome};
 pub use cluster_core as core;

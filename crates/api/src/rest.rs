@@ -4,6 +4,7 @@
 //! the result into a response.
 
 pub(crate) mod add;
+mod backup;
 mod bulk;
 mod cluster;
 mod consistency;

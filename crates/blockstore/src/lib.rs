@@ -15,4 +15,4 @@ pub mod upkeep_job;
 pub use config::NodeConfig;
 pub use node::Node;
 pub use public_host::PublicHost;
-pub use store::{NodeFigures, UnknownPins, back_up, check_format};
+pub use store::{NodeFigures, UnknownPins, back_up, check_format, last_written};

@@ -67,6 +67,10 @@ enum NotReady {
         "the pinset has no pin that is older than the index, so it is not the one that the content belongs to"
     )]
     Unrelated,
+    #[error(
+        "the pinset is from a backup that is older than the content, so it may lack later pins and MFS writes"
+    )]
+    Outdated,
     #[error(transparent)]
     Store(#[from] StoreError),
     #[error(transparent)]
@@ -115,6 +119,9 @@ impl NodePins {
             }
             if !is_same {
                 self.find_surplus_copies().await?;
+                if self.read(pin_adoption::is_older_than_content).await? {
+                    return Err(NotReady::Outdated);
+                }
             }
         }
         Ok(pin_adoption::adopt(&self.node, self.store.clone(), id).await?)

@@ -37,7 +37,7 @@ mod walk;
 pub(crate) use cancel::Cancel;
 pub(crate) use changes::Change;
 pub use open::check_format;
-pub use pack_copy::back_up;
+pub use pack_copy::{back_up, last_written};
 pub(crate) use rows::NodePin;
 pub use space::NodeFigures;
 pub use unknown_pins::UnknownPins;

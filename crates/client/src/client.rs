@@ -1,6 +1,7 @@
 //! The client, and its failover between hosts.
 
 mod add;
+mod backup;
 mod browse;
 mod files;
 mod health;
@@ -14,6 +15,7 @@ mod repairs;
 mod tenants;
 
 pub use add::AddOptions;
+pub use backup::BackupDownload;
 pub use browse::{Order, Search};
 pub use history::PruneOptions;
 pub use names::{KeyFormat, NameSettings, Names};

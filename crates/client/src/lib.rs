@@ -32,14 +32,16 @@ mod wait;
 
 pub use builder::{BuildError, ClientBuilder};
 pub use client::{
-    AddOptions, AuditFilter, Client, KeyFormat, NameSettings, Names, Order, Page, PruneOptions, Search,
-    UsageFilter,
+    AddOptions, AuditFilter, BackupDownload, Client, KeyFormat, NameSettings, Names, Order, Page,
+    PruneOptions, Search, UsageFilter,
 };
 pub use cluster_api_types as api_types;
 pub use cluster_api_types::{
     PeerAddress, PeerAddressError,
     core::{
-        Cid, Multiaddr, PeerId, PinKindFilter, PinMode, StatusFilter, TrackerStatus, go_duration, parse_cid,
+        Cid, Multiaddr, PeerId, PinKindFilter, PinMode, StatusFilter, TrackerStatus,
+        backup::BackupKeys,
+        go_duration, parse_cid,
         ports::{
             add_api::{AddFormat, AddPiece, EntryAttributes, ImportChoices},
             cluster_api::{IpfsPath, Scope},

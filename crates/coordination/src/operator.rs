@@ -1,5 +1,7 @@
 //! What those who run a cluster ask of a peer: tokens, invitations, the audit log, and getting pins and content back.
 
+mod backup;
+mod backup_gaps;
 mod inviting;
 mod presence;
 mod questions;
@@ -10,13 +12,14 @@ pub(crate) use token_uses::TokenUses;
 
 use crate::{
     Contact, Counterparts, OperatorConfig, Pinning, Pruning, Tables, Twins, any_block::read_block,
-    claims::ClaimService, inventory::Inventory, own_pins, pages, pinset_reader::PinsetReader,
-    records::Records, roster::Roster,
+    claims::ClaimService, file_systems::FileSystems, inventory::Inventory, own_pins, pages,
+    pinset_reader::PinsetReader, records::Records, roster::Roster,
 };
 use bytes::Bytes;
 use cluster_core::{
     Multiaddr, Pin, PinKey,
     access::{Caller, Rights},
+    backup::{Backup, BackupKeys, Contents},
     claims::Owner,
     pinset::removed::{self, Removed},
     ports::{
@@ -44,6 +47,7 @@ pub(crate) struct Operator {
     pub(crate) tables: Arc<Tables>,
     pub(crate) contact: Arc<Contact>,
     pub(crate) inventory: Arc<Inventory>,
+    pub(crate) files: FileSystems,
     pub(crate) records: Arc<Records>,
     pub(crate) counterparts: Arc<Counterparts>,
     pub(crate) twins: Arc<Twins>,
@@ -90,6 +94,14 @@ impl OperatorApi for Operator {
 
     fn prune(&self, options: PruneOptions) -> BoxFuture<'_, Result<HistoryReport, ApiError>> {
         Box::pin(self.pruning.prune(options))
+    }
+
+    fn backup(&self, keys: BackupKeys) -> BoxFuture<'_, Result<Backup, ApiError>> {
+        Box::pin(self.back_up(keys))
+    }
+
+    fn backup_preview(&self) -> BoxFuture<'_, Result<(Contents, Vec<String>), ApiError>> {
+        Box::pin(self.preview_backup())
     }
 
     fn audit(&self, query: AuditQuery) -> BoxFuture<'_, Result<AuditTrail, ApiError>> {

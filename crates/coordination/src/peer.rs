@@ -244,6 +244,7 @@ impl Peer {
         };
         let operator = Operator {
             claims: claims.clone(),
+            files: files.clone(),
             records,
             token_uses: TokenUses::open(&config.operator.audit_folder),
             counterparts: counterparts.clone(),

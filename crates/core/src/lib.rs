@@ -7,6 +7,7 @@
 pub mod access;
 pub mod allocation;
 pub mod backoff;
+pub mod backup;
 pub mod byte_size;
 pub mod capability;
 pub mod claims;

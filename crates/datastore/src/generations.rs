@@ -138,6 +138,20 @@ impl Generations {
         open_engine(&self.root.join(self.current_name()?), self.options)
     }
 
+    /// Like [`Generations::current`], but with the engine that wrote the store. For a command that replaces it.
+    ///
+    /// # Errors
+    /// If that engine is unknown, or cannot open the store.
+    pub fn current_of_any_engine(&self) -> Result<Arc<dyn Datastore>, OpenError> {
+        let opened = self.current();
+        if let Err(OpenError::OtherEngine { path, found, .. }) = &opened
+            && let Ok(engine) = EngineKind::parse(found)
+        {
+            return open_engine(path, StoreOptions { engine, ..self.options });
+        }
+        opened
+    }
+
     /// Creates an empty generation next to the current one, for the caller to fill.
     ///
     /// # Errors

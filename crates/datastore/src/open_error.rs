@@ -13,8 +13,8 @@ pub enum OpenError {
     /// The store was created by a different storage engine from the configured one.
     #[error(
         "cannot open the store at {path}: it uses the engine {found:?}, but {configured:?} is configured. Change \
-         the configuration back. To switch engines, run `state export` with the old configuration, then `state \
-         import` with the new one"
+         the configuration back. To switch engines, run `state backup` with the old configuration, then `state \
+         restore` with the new one"
     )]
     OtherEngine {
         /// Folder of the store.

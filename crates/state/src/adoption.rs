@@ -14,8 +14,8 @@ mod pins;
 pub use error::AdoptError;
 pub use peer_id::adopted_key;
 
-use crate::online_export::ApiAddress;
-use cluster_client::{CertificateCheck, Client, ClientError, Credentials, Host};
+use crate::running_peer;
+use cluster_client::{Client, ClientError};
 use cluster_config::{Config, Environment};
 use cluster_core::inventory::StateKind;
 use cluster_kubo::{Kubo, NamedPin};
@@ -101,20 +101,7 @@ pub fn adopt(
 }
 
 async fn connect(config: &Config, environment: &Environment) -> Result<Client, AdoptError> {
-    let rest = config.restapi.as_ref().ok_or(AdoptError::NoApi)?;
-    let mut client = match ApiAddress::of(rest).ok_or(AdoptError::NoApi)? {
-        // The certificate was not issued for a local address.
-        ApiAddress::Port(address) if rest.ssl_cert_file.is_some() => {
-            Client::builder(vec![Host::Tcp(address)]).https(CertificateCheck::Off)
-        }
-        ApiAddress::Port(address) => Client::builder(vec![Host::Tcp(address)]),
-        ApiAddress::Socket(path) => Client::builder(vec![Host::Unix(path)]),
-    };
-    if let Some((user, password)) = rest.basic_auth_credentials.iter().flatten().next() {
-        client = client.credentials(Credentials::basic(user, password.expose()));
-    } else if let Some(token) = environment.text("CLUSTER_TOKEN") {
-        client = client.credentials(Credentials::bearer(token));
-    }
+    let client = running_peer::client(config, environment).ok_or(AdoptError::NoApi)?;
     Ok(client.timeout(CALL_LIMIT).build().await?)
 }
 

@@ -3,6 +3,7 @@
 use crate::{
     BackupError, BesideGo, OpenedState, StateError,
     backup_files::{Checksummed, FORMAT, MANIFEST, Manifest, ManifestFile, ROWS, write_row},
+    left_behind::{self, Stored},
     progress::Progress,
 };
 use cluster_config::Prepared;
@@ -36,6 +37,7 @@ pub(crate) fn run(prepared: &Prepared, folder: &Path) -> Result<(), StateError> 
         // Best-effort cleanup: without a manifest, a leftover file cannot be mistaken for a backup.
         let _ = fs::remove_file(&path);
     })?;
+    let stored = Stored::read(&*opened.store)?;
     opened.store.close()?;
     let size = file.size;
     let manifest = Manifest {
@@ -50,6 +52,7 @@ pub(crate) fn run(prepared: &Prepared, folder: &Path) -> Result<(), StateError> 
     let mut text = serde_json::to_vec_pretty(&manifest).map_err(|error| failed(error.into()))?;
     text.push(b'\n');
     replace_file(&folder.join(MANIFEST), PRIVATE, &text).map_err(failed)?;
+    left_behind::after_store_backup(&stored, &prepared.config);
     tracing::info!(target: "service", rows, bytes = size, "state backed up");
     Ok(())
 }

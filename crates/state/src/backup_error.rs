@@ -5,6 +5,20 @@ use std::path::PathBuf;
 /// An error while writing or restoring a backup. The peer's state is left unchanged.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
+    /// The file of `cluster-ctl backup` cannot be read.
+    #[error("cannot restore {path}, and nothing was changed: {source}")]
+    Unreadable {
+        /// The file.
+        path: PathBuf,
+        /// What is wrong with it.
+        source: cluster_backup::ReadError,
+    },
+    /// The key for that file cannot be had.
+    #[error(transparent)]
+    Key(#[from] cluster_backup::KeyError),
+    /// That file must not reach a follower's store.
+    #[error("a follower keeps no tenants, tokens or keys: restore the backup on a trusted peer")]
+    Follower,
     /// The folder for the backup is not empty.
     #[error("the backup folder {path} is not empty: choose a new or empty folder")]
     NotEmpty {

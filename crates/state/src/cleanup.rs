@@ -1,7 +1,9 @@
 //! `state cleanup`: removes the state. The IPFS daemon keeps its pins: this peer forgets them without unpinning them.
 
 use crate::{
-    StateError, go_store, old_states,
+    StateError, go_store,
+    left_behind::{self, Stored},
+    old_states,
     opened::{OldState, make_ready},
 };
 use cluster_config::Prepared;
@@ -15,8 +17,15 @@ pub fn run(prepared: &Prepared) -> Result<(), StateError> {
     make_ready(&*store, &old.path, &prepared.identity.id())?;
     go_store::accept_empty(&*store)?;
     drop(store);
+    let stored = old.store.as_deref().and_then(|store| Stored::read(store).ok()).unwrap_or_default();
     old.close()?;
-    finish(prepared, building)?;
+    // A stopped peer cannot know whether another has them, and a private key cannot be made again.
+    if stored.contents.tenants + stored.contents.names > 0 {
+        finish_keeping(prepared, building)?;
+    } else {
+        finish(prepared, building)?;
+    }
+    left_behind::after_cleanup(&stored);
     tracing::info!(target: "service", "state removed");
     Ok(())
 }
@@ -26,6 +35,11 @@ pub(crate) fn finish(prepared: &Prepared, building: Building) -> Result<(), Stat
     if prepared.config.consensus.raft().is_none() {
         return Ok(building.finish()?);
     }
+    finish_keeping(prepared, building)
+}
+
+/// Switches to the newly built store, and moves the old one aside.
+pub(crate) fn finish_keeping(prepared: &Prepared, building: Building) -> Result<(), StateError> {
     let place = old_states::make_room(prepared)?;
     building.finish_keeping(&place)?;
     tracing::info!(target: "service", "the previous state is kept in {}", place.display());

@@ -142,8 +142,12 @@ pub struct StateBackup {
 /// The arguments of `state restore`.
 #[derive(Debug, Clone)]
 pub struct StateRestore {
-    /// Folder of the backup, or its manifest.
+    /// File of `cluster-ctl backup`; or folder of `state backup`, or its manifest.
     pub source: PathBuf,
+    /// File with private keys of age.
+    pub identity: Option<PathBuf>,
+    /// File with the passphrase.
+    pub passphrase_file: Option<PathBuf>,
     /// Do not ask for confirmation.
     pub force: bool,
 }

@@ -5,22 +5,22 @@
 
 use crate::{
     BesideGo, StateError,
-    fill::fill,
-    go_store, old_states,
-    opened::{OpenedState, make_ready, tables_of},
+    fill::fill_from_rows,
+    go_store,
+    left_behind::{self, Stored},
+    old_states,
+    opened::{OpenedState, make_ready},
     progress::Progress,
 };
 use cluster_config::{Config, ConsensusKind, Environment, Prepared};
-use cluster_consensus::raft::unapplied_changes;
 use cluster_core::{
-    Pin,
-    pinset::{counters::Counters, read},
-    ports::datastore::{Cursor, Datastore, Snapshot, Tree},
+    backup,
+    ports::datastore::{Cursor, Datastore, Row, Snapshot, Tree},
     tables::{Change, OnlyListedTrusted, Write, stored},
 };
 use cluster_datastore::{BuildPurpose, EngineKind};
 
-/// Number of pins to read from the store per page.
+/// Number of rows to read from the store per page.
 const PAGE: usize = 256;
 
 pub(crate) fn run(prepared: &Prepared, wanted: ConsensusKind) -> Result<(), StateError> {
@@ -38,9 +38,9 @@ pub(crate) fn run(prepared: &Prepared, wanted: ConsensusKind) -> Result<(), Stat
 }
 
 fn convert(prepared: &Prepared, opened: OpenedState, wanted: ConsensusKind) -> Result<(), StateError> {
-    match unapplied_changes(&*opened.store)? {
-        0 => {}
-        changes => return Err(StateError::Behind { changes }),
+    let stored = Stored::read(&*opened.store)?;
+    if stored.unapplied > 0 {
+        return Err(StateError::Behind { changes: stored.unapplied });
     }
     let building = opened.generations.build(BuildPurpose::Convert { consensus: wanted.name().to_owned() })?;
     let store = building.store()?;
@@ -48,11 +48,10 @@ fn convert(prepared: &Prepared, opened: OpenedState, wanted: ConsensusKind) -> R
     go_store::accept_empty(&*store)?;
     let count = {
         let view = opened.store.long_snapshot()?;
-        let total = Counters::load(&*view)?.pins();
-        let progress = Progress::of_pins_to_store("converting", total);
-        fill(prepared, wanted, &store, &opened.path, pins(&*view).inspect(|_| progress.advance(1)))?
+        let rows = backup::parts().into_iter().flat_map(|(tree, cursor)| rows(&*view, tree, cursor));
+        let progress = Progress::of_pins_to_store("converting", stored.contents.pins);
+        fill_from_rows(prepared, wanted, &store, &opened.path, rows, &progress)?
     };
-    tables_of(Some(&*opened.store)).store(&*store)?;
     if wanted == ConsensusKind::Raft {
         trust_all_members(prepared, &*store)?;
     }
@@ -60,6 +59,7 @@ fn convert(prepared: &Prepared, opened: OpenedState, wanted: ConsensusKind) -> R
     opened.store.close()?;
     let place = old_states::make_room(prepared)?;
     building.finish_keeping(&place)?;
+    left_behind::after_conversion(&stored);
     tracing::info!(
         target: "service", pins = count,
         "converted the state to {} consensus; the previous state is kept in {}", wanted.name(), place.display()
@@ -68,7 +68,7 @@ fn convert(prepared: &Prepared, opened: OpenedState, wanted: ConsensusKind) -> R
 }
 
 /// Raft has no followers: whoever has the secret can join, and is then trusted.
-fn trust_all_members(prepared: &Prepared, store: &dyn Datastore) -> Result<(), StateError> {
+pub(crate) fn trust_all_members(prepared: &Prepared, store: &dyn Datastore) -> Result<(), StateError> {
     let view = store.snapshot()?;
     if stored::small_tables(&*view)?.has::<OnlyListedTrusted>(&()) {
         let writes = vec![Write::delete::<OnlyListedTrusted>(&())];
@@ -82,12 +82,15 @@ fn trust_all_members(prepared: &Prepared, store: &dyn Datastore) -> Result<(), S
     Ok(())
 }
 
-/// Reads all pins, page by page.
-fn pins(view: &dyn Snapshot) -> impl Iterator<Item = Result<Pin, StateError>> {
-    let mut cursor = Cursor::all(Tree::Pins);
+/// Reads the rows of `cursor`, page by page.
+fn rows(
+    view: &dyn Snapshot,
+    tree: Tree,
+    mut cursor: Cursor,
+) -> impl Iterator<Item = Result<(Tree, Row), StateError>> {
     let pages = std::iter::from_fn(move || (!cursor.is_done()).then(|| cursor.next_page_of(view, PAGE)));
-    pages.flat_map(|page| match page {
-        Ok(page) => read::decode_pins(page).into_iter().map(Ok).collect(),
+    pages.flat_map(move |page| match page {
+        Ok(page) => page.into_iter().map(|row| Ok((tree, row))).collect(),
         Err(error) => vec![Err(error.into())],
     })
 }

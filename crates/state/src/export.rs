@@ -2,12 +2,12 @@
 
 use crate::{
     BesideGo, OpenedState, StateError, StateExport,
+    left_behind::{self, Stored},
     output::{self, Output},
     progress::Progress,
 };
 use cluster_api_types::{Pin, TextCache, json};
 use cluster_config::Prepared;
-use cluster_consensus::raft::unapplied_changes;
 use cluster_core::{
     pinset::{counters::Counters, read},
     ports::datastore::{Cursor, Datastore, Tree},
@@ -28,18 +28,17 @@ pub(crate) fn run(prepared: &Prepared, options: &StateExport) -> Result<(), Stat
         return Err(StateError::File { action: "write", path: tables.clone(), source });
     }
     let opened = OpenedState::open(prepared, BesideGo::Refuse)?;
-    let ahead = unapplied_changes(&*opened.store)?;
-    if ahead > 0 {
-        tracing::warn!(
-            target: "service", changes = ahead,
-            "the export may be incomplete: it omits changes that are still pending in the Raft log. They will be \
-             applied or discarded once the peer is running and the cluster has a leader"
-        );
-    }
     let file = options.file.as_deref();
     let count = output::write(file, |out| write_pins(&*opened.store, out, file))?;
     if let Some(file) = &options.tables {
         crate::table_file::write(&*opened.store, file, options.guarded)?;
+    }
+    // The pins of a store with damaged tables are still worth having.
+    match Stored::read(&*opened.store) {
+        Ok(stored) => left_behind::after_export(&stored, options.tables.is_some() && options.guarded),
+        Err(error) => {
+            eprintln!("warning: the export leaves out the tables, which cannot be counted: {error}")
+        }
     }
     opened.store.close()?;
     tracing::info!(target: "service", pins = count, "state exported");

@@ -1,9 +1,9 @@
-//! Writes a whole pinset to an empty store, for `state import` and `state convert`.
+//! Writes a whole pinset to an empty store, for `state import`, `state restore` and `state convert`.
 //!
 //! All rows are written in the order of their keys, in batches that the store writes as whole tables. In any other order,
 //! it would write each row again and again while it merges its tables, and the more often the larger the pinset is.
 
-use crate::{StateError, opened::writer};
+use crate::{StateError, opened::writer, progress::Progress};
 use cluster_config::{ConsensusKind, Prepared};
 use cluster_consensus::{
     crdt::{CrdtBackend, Packing},
@@ -11,8 +11,9 @@ use cluster_consensus::{
 };
 use cluster_core::{
     Pin,
-    pinset::{Backend, Input, Writer},
-    ports::datastore::{BULK_BYTES, Batch, Datastore, Durability, Tree},
+    pinset::{Backend, Input, Staged, Writer, read},
+    ports::datastore::{BULK_BYTES, Batch, Datastore, Durability, Row, Tree},
+    tables::stored,
 };
 use cluster_runtime::{Sorter, now};
 use std::{io, path::Path, sync::Arc};
@@ -46,6 +47,34 @@ pub(crate) fn fill(
             Ok(count)
         }
     }
+}
+
+/// Like [`fill`], from the rows that [`cluster_core::backup::parts`] lists. Indexes and usage are computed anew.
+pub(crate) fn fill_from_rows(
+    prepared: &Prepared,
+    consensus: ConsensusKind,
+    store: &Arc<dyn Datastore>,
+    scratch: &Path,
+    rows: impl Iterator<Item = Result<(Tree, Row), StateError>>,
+    progress: &Progress,
+) -> Result<u64, StateError> {
+    let mut rows = rows.peekable();
+    let pins = std::iter::from_fn(|| rows.next_if(|row| matches!(row, Ok((Tree::Pins, _))))?.ok());
+    let pins = pins.flat_map(|(_, row)| read::decode_pins(vec![row])).inspect(|_| progress.advance(1));
+    let count = fill(prepared, consensus, store, scratch, pins.map(Ok))?;
+    while rows.peek().is_some() {
+        let mut staged = Staged::new(store.snapshot()?);
+        while staged.bytes() < BULK_BYTES
+            && let Some(row) = rows.next()
+        {
+            match row? {
+                (Tree::Tables, (key, value)) => _ = stored::overwrite(&mut staged, key, Some(&value))?,
+                (tree, (key, value)) => staged.put(tree, key, value),
+            }
+        }
+        store.commit(staged.take(), Durability::Lazy)?;
+    }
+    Ok(count)
 }
 
 /// Makes the error for a sort whose temporary file in `scratch` failed.

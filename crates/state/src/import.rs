@@ -106,7 +106,7 @@ fn import(
 
 /// Exports the pins of `store`, if it has any, to a new file in `folder`. Earlier such files stay: the next import may
 /// be as wrong as this one.
-fn keep_pins(store: &dyn Datastore, folder: &Path) -> Result<(), StateError> {
+pub(crate) fn keep_pins(store: &dyn Datastore, folder: &Path) -> Result<(), StateError> {
     let first = store.snapshot().and_then(|view| Cursor::all(Tree::Pins).next_page_of(&*view, 1));
     if first.is_ok_and(|rows| rows.is_empty()) {
         return Ok(());

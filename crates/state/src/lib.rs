@@ -18,6 +18,7 @@ mod export;
 mod fill;
 mod go_store;
 mod import;
+mod left_behind;
 mod make_way;
 mod move_content;
 mod old_states;
@@ -29,6 +30,9 @@ mod pin_reader;
 mod progress;
 mod raft_recovery;
 mod restore;
+mod restore_file;
+mod running_peer;
+mod sequences;
 mod table_file;
 mod trial;
 
@@ -41,6 +45,7 @@ pub use command::{
 };
 pub use error::StateError;
 pub use go_store::BesideGo;
+pub use left_behind::after_content_backup;
 pub use make_way::make_way;
 pub use move_content::{MoveError, run as move_content};
 pub use online_export::run as export_from_running;

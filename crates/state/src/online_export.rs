@@ -1,11 +1,11 @@
 //! `state export` for a running peer: fetches a consistent snapshot of the pinset through the REST API.
 
 use crate::{
-    OnlineExportError, StateError, StateExport,
+    OnlineExportError, StateError, StateExport, left_behind,
     output::{self, Output},
     progress::Progress,
 };
-use cluster_config::{Config, HttpApiConfig};
+use cluster_config::{Config, Environment, HttpApiConfig};
 use cluster_core::{ErrorChain, Multiaddr};
 use http_body_util::BodyExt;
 use multiaddr::Protocol;
@@ -63,7 +63,7 @@ impl std::fmt::Display for ApiAddress {
 ///
 /// # Errors
 /// The peer's REST API cannot be used. An existing output file is left unchanged.
-pub fn run(config: &Config, options: &StateExport) -> Result<(), StateError> {
+pub fn run(config: &Config, options: &StateExport, environment: &Environment) -> Result<(), StateError> {
     let Some((rest, place)) = config.restapi.as_ref().and_then(|rest| Some((rest, ApiAddress::of(rest)?)))
     else {
         return Err(OnlineExportError::NoApi.into());
@@ -74,7 +74,9 @@ pub fn run(config: &Config, options: &StateExport) -> Result<(), StateError> {
     output::write(file, |out| {
         let progress = Progress::of_pins("exporting", None, file);
         runtime.block_on(write_pins(rest, &place, out, &progress))
-    })
+    })?;
+    left_behind::after_online_export(config, environment);
+    Ok(())
 }
 
 async fn write_pins(

@@ -11,7 +11,7 @@ use cluster_core::{
     },
     tables::Change,
 };
-use cluster_datastore::{Generations, StoreOptions};
+use cluster_datastore::{Generations, OpenError, StoreOptions};
 use std::{
     ops::Bound,
     path::{Path, PathBuf},
@@ -111,6 +111,13 @@ impl OldState {
     pub(crate) fn open(prepared: &Prepared) -> Result<Self, StateError> {
         match OpenedState::open_any(prepared, BesideGo::Ignore) {
             Ok(OpenedState { generations, store, path }) => {
+                Ok(Self { generations, path, store: Some(store) })
+            }
+            Err(StateError::Open(OpenError::OtherEngine { .. })) => {
+                let path = prepared.base.join(&prepared.config.datastore.folder);
+                let generations = Generations::open(&path, options(&prepared.config))?;
+                let store = generations.current_of_any_engine()?;
+                make_ready(&*store, &path, &prepared.identity.id())?;
                 Ok(Self { generations, path, store: Some(store) })
             }
             Err(damaged) if damaged.is_damage() => {

@@ -1,4 +1,4 @@
-//! `state restore`: restores a backup, including the CRDT heads and blocks, so that the peer keeps its history.
+//! `state restore`: restores the folder of `state backup`, including the CRDT heads and blocks, so that the peer keeps its history.
 //!
 //! The rows are written to a new store, which replaces the current one only once it has all rows. Of the current store,
 //! only the tables are kept, if they can be read.
@@ -11,20 +11,26 @@ use crate::{
     backup_files::Backup,
     cleanup,
     opened::{make_ready, options, tables_of},
+    restore_file, sequences,
 };
 use cluster_config::Prepared;
 use cluster_consensus::raft;
 use cluster_core::{
+    UnixMillis,
     pinset::format,
     ports::datastore::{BULK_BYTES, Batch, Durability, StoreError, Tree},
 };
 use cluster_datastore::{BuildPurpose, Generations};
+use std::{fs::File, io::Read, path::Path};
 
 /// Estimated overhead per row in addition to its key and value, in bytes.
 const ROW: usize = 32;
 
 pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), StateError> {
     let source = &restore.source;
+    if !is_folder_backup(source) {
+        return restore_file::run(prepared, restore);
+    }
     let backup = Backup::open(source)?;
     let peer = prepared.identity.id();
     if backup.manifest.peer != peer.to_string() {
@@ -39,7 +45,7 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
 
     let path = prepared.base.join(&prepared.config.datastore.folder);
     let generations = Generations::open(&path, options(&prepared.config))?;
-    let current = generations.current().ok();
+    let current = generations.current_of_any_engine().ok();
     let tables = tables_of(current.as_deref());
     // It may well be damaged, which is why it is replaced.
     drop(current.map(|store| store.close()));
@@ -64,6 +70,7 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
     make_ready(&*store, &path, &peer)?;
     format::forget_releases(&*store)?;
     tables.store(&*store)?;
+    sequences::reserve(&*store, peer, UnixMillis(backup.manifest.created_unix_ms))?;
     if was_member {
         raft::create_cluster(&*store, peer)?;
         tracing::warn!(
@@ -77,4 +84,12 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
     cleanup::finish(prepared, building)?;
     tracing::info!(target: "service", rows = backup.manifest.rows, "state restored");
     Ok(())
+}
+
+/// Returns whether `source` is a folder or a JSON manifest. A pipe is not looked into, as that would consume it.
+fn is_folder_backup(source: &Path) -> bool {
+    let mut first = [0];
+    let is_read =
+        source.is_file() && File::open(source).and_then(|mut file| file.read_exact(&mut first)).is_ok();
+    source.is_dir() || (is_read && first == *b"{")
 }

@@ -83,14 +83,16 @@ fn follow_the_guide(peer: &mut ContentPeer, is_alone: bool) -> Machine {
     fs::remove_dir_all(peer.peer.base()).unwrap();
 
     machine.run(&section.next("cp -Rp").unwrap()).unwrap();
-    let (import, start, join) = (
-        section.next("state import").unwrap(),
+    let (restore, start, join) = (
+        section.next("state restore").unwrap(),
         section.next("daemon").unwrap(),
         section.next("--bootstrap").unwrap(),
     );
+    let trust = section.next("trust-pinset").unwrap();
     section.end().unwrap();
     if is_alone {
-        machine.run(&import).unwrap();
+        machine.run(&restore).unwrap();
+        machine.run(&trust).unwrap();
     }
     machine.set("OTHER", fs::read_to_string(peer.path("other")).unwrap_or_default());
     machine.start(if is_alone { &start } else { &join }).unwrap();
@@ -99,7 +101,7 @@ fn follow_the_guide(peer: &mut ContentPeer, is_alone: bool) -> Machine {
         peer.until_pinned(&file.0).unwrap();
         assert!(has(peer, file), "{}", machine.log());
     }
-    assert!(machine.log().contains("built the index from the packs"), "{}", machine.log());
+    assert!(is_alone || machine.log().contains("built the index from the packs"), "{}", machine.log());
     machine
 }
 

@@ -121,7 +121,7 @@ pub(crate) async fn list_blocks(Cluster(api): Cluster, head: Parts) -> Answer {
 }
 
 /// A block may be a web page. No browser may show it, because it would run with the origin of this API.
-fn never_shown(body: Body, media_type: &'static str) -> Reply {
+pub(super) fn never_shown(body: Body, media_type: &'static str) -> Reply {
     let mut reply = Reply::new(body);
     for (name, value) in [
         (header::CONTENT_TYPE, media_type),

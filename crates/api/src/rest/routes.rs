@@ -1,8 +1,8 @@
 //! The table of all endpoints of the REST API (reference/rest-api.md#endpoints).
 
 use super::{
-    add, bulk, cluster::Cluster, content, editing, errors, events, files, health, history, names, openapi,
-    operator, peers, pins, repairs, statuses, tenants, web_page,
+    add, backup, bulk, cluster::Cluster, content, editing, errors, events, files, health, history, names,
+    openapi, operator, peers, pins, repairs, statuses, tenants, web_page,
 };
 use crate::server::{
     admission::{ForTenants, Permission, token},
@@ -115,6 +115,8 @@ pub(crate) fn table() -> Vec<Endpoint<Arc<dyn ClusterApi>>> {
         delete("/rebalance", Permission::ADMIN, repairs::delete_rebalance).operation("stopRebalance"),
         post("/repair/pause", Permission::ADMIN, repairs::post_pause).operation("pauseRepairs"),
         post("/repair/resume", Permission::ADMIN, repairs::post_resume).operation("resumeRepairs"),
+        get("/backup", Permission::ADMIN, backup::get_backup).operation("previewBackup"),
+        post("/backup", Permission::ADMIN, backup::post_backup).operation("backUp"),
         get("/history", Permission::READ, history::get_history).operation("getHistory"),
         post("/history/prune", Permission::ADMIN, history::post_prune).operation("pruneHistory"),
         post("/ipfs/gc", Permission::ADMIN, health::collect_garbage).operation("collectGarbage"),

@@ -4,13 +4,13 @@
 //! passed or never listed. So the copy is complete only after a round in which no listed pack has vanished.
 
 use super::{Result, file_failed, open::PACKS_FOLDER, pack_file, put_log};
-use cluster_core::ports::ipfs_connector::IpfsError;
+use cluster_core::{UnixMillis, ports::ipfs_connector::IpfsError};
 use std::{
     collections::BTreeMap,
     fs::{self, File},
     io,
     path::Path,
-    time::{Duration, Instant},
+    time::{Duration, Instant, UNIX_EPOCH},
 };
 
 /// The name of the copy until it is complete.
@@ -62,6 +62,13 @@ pub fn back_up(from: &Path, to: &Path) -> Result<u64> {
     finished.map(|()| copied.values().chain(&log).sum()).map_err(|error| file_failed(&partial, &error))
 }
 
+/// Returns when the node or the copy in `folder` last stored a block, at the latest; `None` if it has none. Blocks.
+pub fn last_written(folder: &Path) -> Option<UnixMillis> {
+    let files = fs::read_dir(folder.join(PACKS_FOLDER)).ok()?;
+    let newest = files.filter_map(|file| fs::metadata(file.ok()?.path()).ok()?.modified().ok()).max()?;
+    Some(UnixMillis(newest.duration_since(UNIX_EPOCH).ok()?.as_millis() as u64))
+}
+
 /// One listing can miss both a pack that is deleted meanwhile and the new pack that has its blocks.
 fn list_until_stable(folder: &Path) -> Result<BTreeMap<u64, u64>> {
     let mut before = pack_file::list(folder)?;
@@ -82,6 +89,8 @@ fn copy(from: &Path, to: &Path) -> Result<Option<u64>> {
     };
     let copied = File::create(to).and_then(|mut copy| {
         let length = io::copy(&mut source, &mut copy)?;
+        // For `last_written`. A file system that refuses this makes the content look newer, which is the safe side.
+        _ = source.metadata().and_then(|found| copy.set_modified(found.modified()?));
         copy.sync_all().map(|()| Some(length))
     });
     copied.map_err(|error| IpfsError::Storage {

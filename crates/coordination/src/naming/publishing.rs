@@ -49,7 +49,7 @@ struct Candidate {
 
 pub(super) fn next_sequence(name: &Name) -> Result<u64, ApiError> {
     // Kubo cannot read a higher one.
-    match name.sequence().checked_add(1).filter(|next| i64::try_from(*next).is_ok()) {
+    match name.sequence().max(name.reserved).checked_add(1).filter(|next| i64::try_from(*next).is_ok()) {
         Some(next) => Ok(next),
         None => impossible("publish", "the key has signed the highest sequence number that there is"),
     }
@@ -162,7 +162,7 @@ impl Naming {
             if !is_current || !is_kept_alike || !is_served || name.is_overtaken() || name.settings != settings
             {
                 let by = by.name.as_deref().unwrap_or_default().to_owned();
-                let (sequence, time) = (next_sequence(name)?, name.next_time(now()));
+                let (sequence, time) = (edit.sequence.unwrap_or(next_sequence(name)?), name.next_time(now()));
                 name.versions.insert(Version { sequence, time, cid, claim: request, restores, by }, false);
                 name.problem = (time, String::new());
             }

@@ -32,6 +32,9 @@ pub struct Name {
     pub(super) floor: (u64, UnixMillis),
     /// The newest record that was signed elsewhere.
     pub ahead: Ahead,
+    /// The highest sequence number that may have been signed after a backup that was restored. Only the next version skips to
+    /// it, so that a later record that still exists wins over the restored one.
+    pub reserved: u64,
     /// The newest version that was signed elsewhere, or set in DNS.
     pub found: Option<Found>,
     /// When the cause was noted that keeps it from being up to date, and that cause. It is empty if all is well.
@@ -145,6 +148,7 @@ impl Name {
             versions: BTreeMap::new(),
             floor: Default::default(),
             ahead: Ahead::default(),
+            reserved: 0,
             found: None,
             problem: Default::default(),
         }
@@ -256,6 +260,7 @@ impl Name {
         raise(&mut self.life, other.life);
         raise(&mut self.settings, other.settings);
         raise(&mut self.ahead, other.ahead);
+        raise(&mut self.reserved, other.reserved);
         raise(&mut self.found, other.found);
         raise(&mut self.problem, other.problem);
         for (version, is_withdrawn) in other.versions {

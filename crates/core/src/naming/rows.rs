@@ -81,7 +81,9 @@ impl Row for Name {
                 to.bytes(&key.to_bytes()).bytes(record)
             })
         });
-        to.int(self.problem.0.0).bytes(self.problem.1.as_bytes()).finish()
+        let to = to.int(self.problem.0.0).bytes(self.problem.1.as_bytes());
+        // Otherwise the row is that of 0.4.0, which members of Raft with that release must compute too.
+        if self.reserved > 0 { to.int(self.reserved).finish() } else { to.finish() }
     }
 
     fn decode(row: &[u8]) -> Option<Self> {
@@ -102,6 +104,7 @@ impl Row for Name {
             ahead: Ahead { sequence: from.int()?, until: time(from)? },
             found: read_all(from, read_found)?.pop(),
             problem: (time(from)?, text(from)?),
+            reserved: from.int().unwrap_or(0),
         })
     }
 }

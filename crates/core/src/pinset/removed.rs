@@ -16,7 +16,9 @@ use std::time::Duration;
 pub const KEPT_FOR: Duration = Duration::from_hours(7 * 24);
 
 const VERSION: u8 = 1;
-const PREFIX: &[u8] = b"removed/";
+
+/// How the keys of the rows in [`Tree::Meta`] begin.
+pub const PREFIX: &[u8] = b"removed/";
 
 /// One removal in 256 looks at this many rows, and deletes the old ones. So they cannot pile up, and need no index.
 const SWEPT_ROWS: usize = 1024;

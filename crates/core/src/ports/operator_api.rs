@@ -9,6 +9,7 @@ use super::{
 use crate::{
     Multiaddr, PeerId, Pin, PinKey, UnixMillis,
     access::{Caller, Grant, Rights},
+    backup::{Backup, BackupKeys, Contents},
     claims::Owner,
     pinset::removed::Removed,
 };
@@ -150,6 +151,12 @@ pub trait OperatorApi: Send + Sync + 'static {
 
     /// Begins to prune the history on all peers. Returns the report from before.
     fn prune(&self, options: PruneOptions) -> BoxFuture<'_, Result<HistoryReport, ApiError>>;
+
+    /// Catches up with the other writers, and streams one snapshot of the pins and tables.
+    fn backup(&self, keys: BackupKeys) -> BoxFuture<'_, Result<Backup, ApiError>>;
+
+    /// Counts what this peer's store has, and names what else is on this peer. It asks no other peer.
+    fn backup_preview(&self) -> BoxFuture<'_, Result<(Contents, Vec<String>), ApiError>>;
 
     /// Reads the audit logs of all peers.
     fn audit(&self, query: AuditQuery) -> BoxFuture<'_, Result<AuditTrail, ApiError>>;

@@ -21,7 +21,7 @@ fn move_state_aside(prepared: &Prepared) {
         Ok(None) => {}
         Ok(Some(place)) => eprintln!(
             "the existing pinset was created with a different consensus or datastore setting, so it was moved to \
-             {}. The peer will start with an empty pinset.",
+             {}. The peer will start with an empty pinset, and without tenants, tokens and names.",
             place.display()
         ),
         Err(error) => eprintln!("cannot move the existing state aside: {error}"),

@@ -26,16 +26,22 @@ pub(super) fn run(base: &Path, command: IpfsCommand, environment: &Environment) 
         IpfsCommand::Adopt(options) => {
             Ok(state::adopt(base, &Config::load(base, environment)?, &options, environment)?)
         }
-        IpfsCommand::Backup(folder) => back_up(base, &Config::load(base, environment)?, &folder)
+        IpfsCommand::Backup(folder) => back_up(base, &Config::load(base, environment)?, &folder, environment)
             .map_err(|error| CommandError::Node { doing: "backing up content", error }),
         IpfsCommand::TrustPinset => trust_pinset(&prepare(base, environment)?)
             .map_err(|error| CommandError::Node { doing: "trusting the pinset", error }),
     }
 }
 
-fn back_up(base: &Path, config: &Config, folder: &Path) -> Result<(), NodeCommandError> {
+fn back_up(
+    base: &Path,
+    config: &Config,
+    folder: &Path,
+    environment: &Environment,
+) -> Result<(), NodeCommandError> {
     let embedded = config.embedded.as_ref().ok_or(NodeCommandError::HasKubo)?;
     let bytes = cluster_blockstore::back_up(&base.join(&embedded.folder), folder)?;
+    state::after_content_backup(config, environment);
     tracing::info!(target: "service", bytes, "content backed up");
     Ok(())
 }
@@ -48,6 +54,7 @@ fn trust_pinset(prepared: &Prepared) -> Result<(), NodeCommandError> {
         tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(StateError::Thread)?;
     let node = content::node(prepared, embedded)?;
     runtime.block_on(pin_adoption::adopt(&node, opened.store.clone(), id))?;
+    pin_adoption::set_older_than_content(&*opened.store, false).map_err(StateError::from)?;
     node.close()?;
     opened.store.close().map_err(StateError::from)?;
     eprintln!("the node knows its pins. All other blocks are garbage.");

@@ -6,9 +6,9 @@ use super::{
     parameters::*,
 };
 use cluster_api_types::{
-    AddedOutput, Alert, AuditTrail, BandwidthByProtocol, BulkChange, BulkOutcome, ConnectGraph,
-    ContentHealth, ContentPresence, CrdtHealth, DayUsage, DomainStatus, Drain, Entries, Event, FilesRoot,
-    GlobalPinInfo, GlobalRepoGc, History, Id, Invitation, Metric, Name, PeerAddBody, Pin, PinEdit,
+    AddedOutput, Alert, AuditTrail, BackupPreview, BandwidthByProtocol, BulkChange, BulkOutcome,
+    ConnectGraph, ContentHealth, ContentPresence, CrdtHealth, DayUsage, DomainStatus, Drain, Entries, Event,
+    FilesRoot, GlobalPinInfo, GlobalRepoGc, History, Id, Invitation, Metric, Name, PeerAddBody, Pin, PinEdit,
     RaftHealth, RebalancePlan, RemovedPin, Resolved, Session, StoredPin, Tenant, TenantEdit, Token,
     TokenInfo, Totals, Version,
 };
@@ -255,6 +255,16 @@ fn health() -> Vec<Operation> {
         operation("listMetrics", "List the last metric of each peer")
             .takes(&[METRIC_NAME])
             .json::<Vec<Metric>>("The metrics."),
+        operation("previewBackup", "Count what this peer would put into a backup")
+            .json::<BackupPreview>("The counts."),
+        operation("backUp", "Back up everything except content")
+            .takes(&[RECIPIENTS, TO_CLUSTER_SECRET])
+            .answers(
+                "The file, encrypted with age.",
+                |_| json!({ "application/octet-stream": { "schema": bytes() } }),
+            )
+            .header(("X-Backup-Complete", "false if the file's manifest names something that it lacks."))
+            .fails(&[412]),
         operation("getHistory", "See what the history of the pinset costs, and what holds up its pruning")
             .json::<History>("The history.")
             .fails(&[412]),

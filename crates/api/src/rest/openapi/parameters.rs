@@ -245,6 +245,10 @@ pub(super) const SINCE: Parameter = query("since", Text, "An age such as 10m, or
 pub(super) const UNTIL: Parameter = query("until", Text, "An age such as 10m, or a time.");
 pub(super) const AUDIT_LIMIT: Parameter =
     query("limit", Number(Some(1), Some(1000)), "How many of the newest entries. The default is 100.");
+pub(super) const RECIPIENTS: Parameter =
+    query("recipients", Text, "Comma-separated list of public keys of age.");
+pub(super) const TO_CLUSTER_SECRET: Parameter =
+    query("cluster-secret", Flag, "Let the cluster secret decrypt it too. The default without recipients.");
 pub(super) const DRY_RUN: Parameter = query("dry-run", Flag, "Only find out whether it would be refused.");
 pub(super) const FORCE_PRUNE: Parameter =
     query("force", Flag, "Do not wait for trusted peers that are away or behind.");

@@ -5,7 +5,7 @@ use signal_hook::low_level::emulate_default_handler;
 use tokio::signal::unix::{SignalKind, signal};
 
 /// Runs `work`. At a signal, it is dropped, and then the program ends as it would have.
-pub(super) async fn guard<T>(work: impl Future<Output = T>) -> T {
+pub(crate) async fn guard<T>(work: impl Future<Output = T>) -> T {
     let kinds = [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup(), SignalKind::quit()];
     let listen = |kind: SignalKind| Some((kind.as_raw_value(), signal(kind).ok()?));
     let mut signals = Vec::from_iter(kinds.into_iter().filter(|kind| !is_ignored(*kind)).filter_map(listen));

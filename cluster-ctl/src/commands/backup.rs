@@ -1,0 +1,112 @@
+//! The command `backup` (`docs/backup.md`).
+//!
+//! The peer encrypts, also to a key that lives only as long as this command. With that key, the file is read back before it
+//! replaces an earlier one, and is encrypted again under a passphrase, which thus never leaves this machine.
+
+use crate::{
+    cli::BackupArgs,
+    failure::{Failure, eprint_line},
+    interruption,
+    session::Session,
+};
+use cluster_backup::{Encrypted, Identity, Manifest, Passphrase, ReadError, Writer, parse_recipient};
+use cluster_client::BackupKeys;
+use std::{
+    fmt::Display,
+    fs::File,
+    io::{self, BufReader, Seek, Write},
+    path::{Path, PathBuf},
+};
+use tempfile::NamedTempFile;
+
+fn failed(problem: impl Display) -> Failure {
+    Failure::client("backing up", problem)
+}
+
+pub(super) async fn backup(session: &mut Session, args: &BackupArgs) -> Result<(), Failure> {
+    // Checked here too, so that a private key that is given by mistake is not sent.
+    args.recipient.iter().try_for_each(|text| parse_recipient(text).map(drop)).map_err(failed)?;
+    let passphrase = if args.passphrase {
+        session.output.progress().end();
+        Some(Passphrase::ask_new().map_err(failed)?)
+    } else if args.recipient.is_empty() {
+        Passphrase::given(args.passphrase_file.as_deref()).map_err(failed)?
+    } else {
+        None
+    };
+    interruption::guard(save(session, args, passphrase)).await
+}
+
+async fn save(
+    session: &mut Session,
+    args: &BackupArgs,
+    passphrase: Option<Passphrase>,
+) -> Result<(), Failure> {
+    let unwritable = |error: io::Error| failed(format!("cannot write {}: {error}", args.file.display()));
+    let path = destination(&args.file).map_err(unwritable)?;
+    let folder = path.parent().unwrap_or(&path);
+    // A temporary file has the mode 0600.
+    let new = NamedTempFile::with_prefix_in(".backup-", folder).map_err(unwritable)?;
+    let out = new.reopen().map_err(unwritable)?;
+    let (mut received, rewrite) = match passphrase {
+        Some(passphrase) => (tempfile::tempfile_in(folder).map_err(unwritable)?, Some((passphrase, out))),
+        None => (out, None),
+    };
+    let identity = Identity::generate();
+    let keys = BackupKeys {
+        recipients: args.recipient.iter().cloned().chain([identity.recipient().to_string()]).collect(),
+        cluster_secret: args.recipient.is_empty() && rewrite.is_none(),
+    };
+    session.output.progress().set_message("backing up");
+    let mut download = session.client.backup(&keys).await?;
+    while let Some(chunk) = download.chunk().await? {
+        received.write_all(&chunk).map_err(unwritable)?;
+    }
+    let verified =
+        tokio::task::spawn_blocking(|| verify(received, identity, rewrite)).await.map_err(failed)?;
+    let manifest = verified.map_err(|error| failed(format!("the download is discarded: {error}")))?;
+    session.output.progress().end();
+    manifest.lacks.iter().for_each(|what| eprint_line(&format!("warning: the backup lacks {what}")));
+    if args.require_complete && !manifest.lacks.is_empty() {
+        eprint_line(&"nothing was written");
+        return Err(Failure::NotKnown);
+    }
+    new.as_file().sync_all().map_err(unwritable)?;
+    new.persist(&path).map_err(|error| unwritable(error.error))?;
+    File::open(folder).and_then(|folder| folder.sync_all()).map_err(unwritable)?;
+    if keys.cluster_secret {
+        session.output.note(
+            &"encrypted under the cluster secret: a restore needs it, and whoever has it, such as a follower, can read the \
+             file. --recipient or --passphrase-file chooses another key",
+        );
+    }
+    Ok(session.output.object(&manifest)?)
+}
+
+/// Resolves links, so that the rename replaces their target.
+fn destination(file: &Path) -> io::Result<PathBuf> {
+    if file == Path::new("-") || file.metadata().is_ok_and(|found| !found.is_file()) {
+        return Err(io::Error::other("a backup needs a regular file"));
+    }
+    file.canonicalize().or_else(|_| std::path::absolute(file))
+}
+
+/// Reads the download to its end. With `rewrite`, it also copies it to that file, under that passphrase.
+fn verify(
+    mut received: File,
+    identity: Identity,
+    rewrite: Option<(Passphrase, File)>,
+) -> Result<Manifest, ReadError> {
+    received.rewind()?;
+    let mut rows = Encrypted::open(BufReader::new(received))?.with_identities(&[identity])?;
+    let begin = |(passphrase, out)| Writer::with_passphrase(passphrase, &rows.manifest, out);
+    let mut copy = rewrite.map(begin).transpose()?;
+    for row in &mut rows {
+        let (tree, row) = row?;
+        if let Some(copy) = &mut copy {
+            copy.push(tree, &row)?;
+        }
+    }
+    copy.map(Writer::finish).transpose()?;
+    Ok(rows.manifest)
+}

@@ -1,0 +1,95 @@
+//! The X25519 keys of age.
+
+use bech32::{FromBase32, ToBase32, Variant};
+use cluster_core::{ClusterSecret, text};
+use sha2::{Digest, Sha256};
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+};
+use zeroize::Zeroizing;
+
+pub use age::x25519::Recipient;
+
+/// Keeps the derived key apart from other uses of the secret. Old backups depend on it, so it never changes.
+const CONTEXT: &str = "ipfs-cluster-rs backup key 1";
+
+/// Why there is no key. No message repeats the input.
+#[derive(Debug, thiserror::Error)]
+pub enum KeyError {
+    /// A file with a key or a passphrase cannot be read.
+    #[error("cannot read {0}: {1}")]
+    File(PathBuf, #[source] io::Error),
+    /// The text is no private key.
+    #[error("not an age identity: expected a line that begins with AGE-SECRET-KEY-1, as `age-keygen` writes")]
+    NoIdentity,
+    /// The text is no public key.
+    #[error("a recipient must be an X25519 public key of age, which begins with age1")]
+    NoRecipient,
+    /// The passphrase is empty, or no text.
+    #[error("the passphrase is empty, or not UTF-8")]
+    Empty,
+    /// A passphrase is needed, and nobody can be asked.
+    #[error("cannot ask for the passphrase ({0}): give --passphrase-file, or set CLUSTER_BACKUP_PASSPHRASE")]
+    Prompt(#[source] io::Error),
+    /// The passphrase was not repeated.
+    #[error("the two passphrases differ")]
+    Mismatch,
+}
+
+/// A private key.
+pub struct Identity(pub(crate) age::x25519::Identity);
+
+impl Identity {
+    /// Makes a random key.
+    pub fn generate() -> Self {
+        Self(age::x25519::Identity::generate())
+    }
+
+    /// Derives the key that all peers of a cluster share.
+    ///
+    /// # Errors
+    /// Only if age changes how it writes keys.
+    pub fn of_cluster(secret: &ClusterSecret) -> Result<Self, KeyError> {
+        // age takes a key only as text.
+        let key = Sha256::new_with_prefix(CONTEXT).chain_update(secret.expose()).finalize();
+        let text = bech32::encode("age-secret-key-", key.as_slice().to_base32(), Variant::Bech32);
+        Self::parse(&Zeroizing::new(text.or(Err(KeyError::NoIdentity))?))
+    }
+
+    /// Reads the keys in a file of `age-keygen`.
+    ///
+    /// # Errors
+    /// The file cannot be read, or has something other than keys and comments.
+    pub fn read_all(file: &Path) -> Result<Vec<Self>, KeyError> {
+        let text = read_secret(file)?;
+        let lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
+        lines.map(Self::parse).collect()
+    }
+
+    /// Returns the public key.
+    pub fn recipient(&self) -> Recipient {
+        self.0.to_public()
+    }
+
+    fn parse(text: &str) -> Result<Self, KeyError> {
+        text.parse().map(Self).or(Err(KeyError::NoIdentity))
+    }
+}
+
+/// Parses a public key.
+///
+/// # Errors
+/// It is malformed, or a point of low order, at which age would panic.
+pub fn parse_recipient(text: &str) -> Result<Recipient, KeyError> {
+    let point =
+        bech32::decode(text).ok().and_then(|(_, data, _)| Vec::from_base32(&data).ok()?.try_into().ok());
+    let is_sound = point.is_some_and(|point| x25519_dalek::x25519([1; 32], point) != [0; 32]);
+    text.parse().ok().filter(|_| is_sound).ok_or(KeyError::NoRecipient)
+}
+
+pub(crate) fn read_secret(file: &Path) -> Result<Zeroizing<String>, KeyError> {
+    let failed = |error| KeyError::File(file.to_owned(), error);
+    let bytes = Zeroizing::new(fs::read(file).map_err(failed)?);
+    Ok(text::decode(&bytes).map_err(|error| failed(io::Error::other(error.to_string())))?.into_owned().into())
+}

@@ -1,0 +1,15 @@
+//! The file of `cluster-ctl backup`: a manifest and rows of the store, encrypted with age (reference/state.md#cluster-backups).
+
+mod keys;
+mod manifest;
+mod passphrase;
+mod reader;
+#[cfg(test)]
+mod tests;
+mod writer;
+
+pub use keys::{Identity, KeyError, Recipient, parse_recipient};
+pub use manifest::Manifest;
+pub use passphrase::Passphrase;
+pub use reader::{Encrypted, ReadError, Reader};
+pub use writer::Writer;

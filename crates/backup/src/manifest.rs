@@ -1,0 +1,51 @@
+//! The first line of a backup.
+
+use cluster_core::{PeerId, UnixMillis, backup::Contents, pinset::format};
+use serde::{Deserialize, Serialize};
+
+/// The version of the file's layout.
+const FORMAT: u64 = 1;
+
+/// Describes a backup.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Manifest {
+    pub(crate) format: u64,
+    pub(crate) store_format: u32,
+    /// When the snapshot was taken, in milliseconds since 1970.
+    pub created_unix_ms: u64,
+    /// The peer that took it.
+    pub peer: String,
+    /// The other writers that it knew.
+    pub other_peers: Vec<String>,
+    /// What the backup has.
+    #[serde(flatten)]
+    pub contents: Contents,
+    /// What it lacks besides content. It is complete if this is empty.
+    pub lacks: Vec<String>,
+}
+
+impl Manifest {
+    /// Describes a backup by this release.
+    pub fn new(
+        peer: PeerId,
+        others: &[PeerId],
+        now: UnixMillis,
+        contents: Contents,
+        lacks: Vec<String>,
+    ) -> Self {
+        Self {
+            format: FORMAT,
+            store_format: format::FORMAT,
+            created_unix_ms: now.0,
+            peer: peer.to_string(),
+            other_peers: others.iter().map(PeerId::to_string).collect(),
+            contents,
+            lacks,
+        }
+    }
+
+    /// Returns whether this release can read the rows. Those of a later one can still be checked for damage.
+    pub fn is_supported(&self) -> bool {
+        self.format <= FORMAT && self.store_format <= format::FORMAT
+    }
+}

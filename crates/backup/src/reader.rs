@@ -1,0 +1,128 @@
+//! Reads a backup. age authenticates each chunk and the end, so damage and truncation need no checksum of ours.
+
+use crate::{Identity, Manifest, Passphrase};
+use age::{DecryptError, Decryptor, stream::StreamReader};
+use cluster_core::ports::datastore::{Row, Tree};
+use std::io::{self, BufRead, BufReader, ErrorKind, Read};
+
+/// The longest manifest, key or value, in bytes.
+const MAX_PART: u32 = 64 << 20;
+
+/// The most work that a file may demand of scrypt, as a power of two. It is that of the `age` program. The library's default
+/// follows the speed of the machine, so a busy one would refuse a sound backup.
+const MAX_WORK_FACTOR: u8 = 22;
+
+/// Why a backup cannot be read.
+#[derive(Debug, thiserror::Error)]
+pub enum ReadError {
+    /// It is something else.
+    #[error("it is not a file of `cluster-ctl backup`, or its beginning is damaged")]
+    NoBackup,
+    /// None of the keys fits.
+    #[error(
+        "it is encrypted to another key: give --identity, or set CLUSTER_SECRET to the secret that the cluster had then"
+    )]
+    WrongKey,
+    /// The passphrase does not fit.
+    #[error("the passphrase is wrong")]
+    WrongPassphrase,
+    /// It is not as it was written.
+    #[error("it is truncated or damaged")]
+    Damaged,
+    /// The disk has failed.
+    #[error(transparent)]
+    Io(io::Error),
+}
+
+impl From<io::Error> for ReadError {
+    fn from(error: io::Error) -> Self {
+        match error.kind() {
+            ErrorKind::UnexpectedEof | ErrorKind::InvalidData => Self::Damaged,
+            _ => Self::Io(error),
+        }
+    }
+}
+
+/// A backup of which only the header is read.
+pub struct Encrypted<R>(Decryptor<R>);
+
+impl<R: BufRead> Encrypted<R> {
+    /// Reads the header.
+    ///
+    /// # Errors
+    /// The input is not encrypted with age.
+    pub fn open(input: R) -> Result<Self, ReadError> {
+        Decryptor::new_buffered(input).map(Self).map_err(|error| match error {
+            DecryptError::Io(error) => error.into(),
+            _ => ReadError::NoBackup,
+        })
+    }
+
+    /// Returns whether a passphrase opens it, and no identity.
+    pub fn needs_passphrase(&self) -> bool {
+        self.0.is_scrypt()
+    }
+
+    /// Opens it with one of `identities`.
+    ///
+    /// # Errors
+    /// None fits, or the manifest cannot be read.
+    pub fn with_identities(self, identities: &[Identity]) -> Result<Reader<R>, ReadError> {
+        Reader::new(self.0.decrypt(identities.iter().map(|identity| &identity.0 as _)), ReadError::WrongKey)
+    }
+
+    /// Opens it with a passphrase.
+    ///
+    /// # Errors
+    /// It does not fit, or the manifest cannot be read.
+    pub fn with_passphrase(self, passphrase: Passphrase) -> Result<Reader<R>, ReadError> {
+        let mut identity = age::scrypt::Identity::new(passphrase.0);
+        identity.set_max_work_factor(MAX_WORK_FACTOR);
+        Reader::new(self.0.decrypt(std::iter::once(&identity as _)), ReadError::WrongPassphrase)
+    }
+}
+
+/// Yields the rows of a backup. The file is whole only if they end without an error.
+pub struct Reader<R> {
+    /// Describes the backup.
+    pub manifest: Manifest,
+    input: BufReader<StreamReader<R>>,
+}
+
+impl<R: Read> Reader<R> {
+    fn new(input: Result<StreamReader<R>, DecryptError>, wrong_key: ReadError) -> Result<Self, ReadError> {
+        let mut input = BufReader::new(input.map_err(|error| match error {
+            DecryptError::NoMatchingKeys | DecryptError::DecryptionFailed => wrong_key,
+            _ => ReadError::Damaged,
+        })?);
+        let mut line = Vec::new();
+        (&mut input).take(MAX_PART.into()).read_until(b'\n', &mut line)?;
+        Ok(Self { manifest: serde_json::from_slice(&line).or(Err(ReadError::NoBackup))?, input })
+    }
+
+    fn read_row(&mut self) -> Result<Option<(Tree, Row)>, ReadError> {
+        let Some(&number) = self.input.fill_buf()?.first() else { return Ok(None) };
+        self.input.consume(1);
+        let tree = Tree::ALL.into_iter().find(|tree| tree.number() == number).ok_or(ReadError::Damaged)?;
+        let (mut key, mut value) = (self.make_room()?, self.make_room()?);
+        self.input.read_exact(&mut key)?;
+        self.input.read_exact(&mut value)?;
+        Ok(Some((tree, (key, value))))
+    }
+
+    /// Reads a length, and returns a buffer of that size.
+    fn make_room(&mut self) -> Result<Vec<u8>, ReadError> {
+        let mut bytes = [0; 4];
+        self.input.read_exact(&mut bytes)?;
+        let length = u32::from_le_bytes(bytes);
+        (length <= MAX_PART).then(|| vec![0; length as usize]).ok_or(ReadError::Damaged)
+    }
+}
+
+impl<R: Read> Iterator for Reader<R> {
+    type Item = Result<(Tree, Row), ReadError>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        self.read_row().transpose()
+    }
+}

@@ -1,0 +1,54 @@
+use crate::{Encrypted, Identity, Manifest, ReadError, Writer, parse_recipient};
+use cluster_core::{
+    ClusterSecret, PeerId, UnixMillis,
+    backup::Contents,
+    ports::datastore::{Row, Tree},
+};
+
+/// age encrypts so many bytes at a time, and adds a tag to them.
+const CHUNK: usize = 64 << 10;
+const TAG: usize = 16;
+
+fn key(secret: u8) -> Identity {
+    Identity::of_cluster(&ClusterSecret::from_bytes([secret; 32])).unwrap()
+}
+
+fn read(file: &[u8], secret: u8) -> Result<Vec<(Tree, Row)>, ReadError> {
+    Encrypted::open(file)?.with_identities(&[key(secret)])?.collect()
+}
+
+#[test]
+fn only_a_whole_file_with_the_right_key_is_read() {
+    let manifest = Manifest::new(PeerId::random(), &[], UnixMillis(1), Contents::default(), Vec::new());
+    assert!(manifest.is_supported() && !Manifest { format: 2, ..manifest.clone() }.is_supported());
+    // The first row ends with the first chunk, so a file without the second has only sound chunks and rows.
+    let filling = CHUNK - serde_json::to_vec(&manifest).unwrap().len() - 1 - 10;
+    let rows = [(Tree::Pins, (vec![1], vec![2; filling])), (Tree::Tables, (vec![3], Vec::new()))];
+    let mut writer = Writer::to_recipients(&[key(1).recipient()], &manifest, Vec::new()).unwrap();
+    rows.iter().for_each(|(tree, row)| writer.push(*tree, row).unwrap());
+    let file = writer.finish().unwrap();
+
+    assert_eq!(read(&file, 1).unwrap(), rows);
+    assert!(matches!(read(&file, 2), Err(ReadError::WrongKey)));
+    for place in [0, 30, CHUNK / 2, file.len() - 10 - TAG, file.len() - 1] {
+        assert!(read(&file[..place], 1).is_err(), "cut at {place}");
+        let mut flipped = file.clone();
+        flipped[place] ^= 1;
+        assert!(read(&flipped, 1).is_err(), "flipped at {place}");
+    }
+    assert!(read(&[&file[..], b"more"].concat(), 1).is_err());
+}
+
+#[test]
+fn a_recipient_of_low_order_is_refused() {
+    let zero = bech32::encode("age", bech32::ToBase32::to_base32(&[0; 32]), bech32::Variant::Bech32).unwrap();
+    assert!(parse_recipient(&zero).is_err() && parse_recipient(&key(1).recipient().to_string()).is_ok());
+}
+
+#[test]
+fn the_key_of_a_cluster_secret_never_changes() {
+    assert_eq!(
+        key(1).recipient().to_string(),
+        "age1gfvdxyqrkq2ywvca8gllefg0uphnta2lsvrwemlaczyrl3rr2p8s793m4r"
+    );
+}

@@ -1,0 +1,44 @@
+//! Backups of the cluster. A Go peer, and one before 0.5.0, answers with code 404.
+
+use super::{Answer, Call, Client};
+use crate::{BackupKeys, ClientError};
+use bytes::Bytes;
+use cluster_api_types::BackupPreview;
+use http::Method;
+
+/// The encrypted file of a backup, as it arrives.
+pub struct BackupDownload(Answer);
+
+impl BackupDownload {
+    /// Returns the next bytes; `None` at the end.
+    ///
+    /// # Errors
+    /// The download has broken off.
+    pub async fn chunk(&mut self) -> Result<Option<Bytes>, ClientError> {
+        let Answer { host, body, .. } = &mut self.0;
+        let frame = std::future::poll_fn(|cx| body.as_mut().poll_next(cx)).await.transpose();
+        let frame = frame.map_err(|source| ClientError::Transport { host: host.clone(), source })?;
+        Ok(frame.and_then(|frame| frame.into_data().ok()))
+    }
+}
+
+impl Client {
+    /// Backs up everything except content (`POST /backup`). The manifest in the file names what it lacks.
+    ///
+    /// # Errors
+    /// [`ClientError`]; code 412 if a key cannot be used.
+    pub async fn backup(&self, keys: &BackupKeys) -> Result<BackupDownload, ClientError> {
+        let recipients = keys.recipients.iter().map(|recipient| ("recipients", recipient.as_str()));
+        let query =
+            recipients.chain([("cluster-secret", if keys.cluster_secret { "true" } else { "false" })]);
+        self.send(Call::new(Method::POST, "/backup").query(query)).await?.if_ok().map(BackupDownload)
+    }
+
+    /// Counts what the peer would put into a backup (`GET /backup`).
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn backup_preview(&self) -> Result<BackupPreview, ClientError> {
+        self.object(Call::new(Method::GET, "/backup")).await
+    }
+}

@@ -1,0 +1,117 @@
+//! Brings into this peer's store what a backup needs, and names what stays outside (ADR 0029).
+
+use super::{Operator, backup::impossible};
+use crate::{
+    contact::Changes,
+    inventory::{LocalState, LocalStates},
+};
+use cluster_core::{
+    UnixMillis,
+    inventory::StateKind,
+    pinset::counters::Counters,
+    ports::{cluster_api::ApiError, files_api::FilesApi},
+};
+use cluster_runtime::now;
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+/// An MFS that keeps changing is claimed every 10 s.
+const CLAIM_LIMIT: Duration = Duration::from_secs(12);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+/// What is known of the state outside this peer's store.
+#[derive(Default)]
+struct Gaps {
+    /// With only the fresh roots that have no claim here.
+    states: LocalStates,
+    /// Why changes of the pinset may be missing.
+    behind: Option<String>,
+    /// Why rows of the tables may be missing.
+    unsynced: Option<String>,
+}
+
+impl Operator {
+    /// Gets what the writers have acknowledged so far. Returns what the store still lacks.
+    pub(super) async fn catch_up_for_backup(&self) -> Result<Vec<String>, ApiError> {
+        let began = now();
+        let mut states = LocalStates::of_writers(&self.contact).await;
+        let deadline = Instant::now() + CLAIM_LIMIT;
+        while !self.drop_claimed(&mut states, began).await? && Instant::now() < deadline {
+            sleep(POLL_INTERVAL).await;
+        }
+        let behind = self.contact.catch_up(Changes::All).await.err();
+        // An empty file must not replace yesterday's backup.
+        if let Some(cause) = &behind
+            && self.pinset.read(|store| Ok(Counters::load(&*store.snapshot()?)?.pins() == 0)).await?
+        {
+            return Err(impossible(cause));
+        }
+        let unsynced = self.tables.sync_rows().await.err().map(|error| error.to_string());
+        self.drop_claimed(&mut states, began).await?;
+        Ok(self.describe(&Gaps { states, behind, unsynced }))
+    }
+
+    /// Returns what this peer has outside its store.
+    pub(super) async fn local_gaps(&self) -> Result<Vec<String>, ApiError> {
+        let (began, local, mut gaps) = (now(), self.roster.local, Gaps::default());
+        gaps.states.answered.extend(LocalState::ask(&self.roster, local).await?.map(|state| (local, state)));
+        self.drop_claimed(&mut gaps.states, began).await?;
+        Ok(self.describe(&gaps))
+    }
+
+    /// Drops the fresh roots that have a claim, or a claimed successor from after `began`. Returns whether none is left.
+    async fn drop_claimed(&self, states: &mut LocalStates, began: UnixMillis) -> Result<bool, ApiError> {
+        for claimed in self.files.list(None).await? {
+            if let Some(state) = states.answered.get_mut(&claimed.peer) {
+                state.fresh_roots.retain(|root| {
+                    root.owner != claimed.owner.as_str()
+                        || (claimed.changed <= began && root.cid != claimed.cid.to_string())
+                });
+            }
+        }
+        Ok(states.answered.values().all(|state| state.fresh_roots.is_empty()))
+    }
+
+    fn describe(&self, Gaps { states, behind, unsynced }: &Gaps) -> Vec<String> {
+        let answered = || states.answered.iter().map(|(peer, state)| (self.roster.name_of(peer), state));
+        let mut lacks = Vec::new();
+        for kind in StateKind::ALL {
+            match kind {
+                StateKind::Pins => lacks.extend(behind.iter().map(|cause| format!("any pins that have not arrived: {cause}"))),
+                // These are content.
+                StateKind::SurplusCopies | StateKind::UnpinnedUploads => {}
+                // The others have sent theirs.
+                StateKind::UnsentChanges => lacks.extend(states.silent.iter().map(|peer| {
+                    format!("any changes and files (MFS) that only {} has: it does not answer", self.roster.name_of(peer))
+                })),
+                StateKind::MfsRoots => {
+                    for (peer, state) in answered() {
+                        lacks.extend(state.fresh_roots.iter().map(|root| {
+                            let whose = root.tenant().map_or_else(|| "the operator".to_owned(), |owner| owner.to_string());
+                            format!("the root {} of the file system (MFS) of {whose} on {peer}, which has no claim yet", root.cid)
+                        }));
+                        if state.has_unlisted_content {
+                            lacks.push(format!("any new files (MFS) on {peer}, whose release does not list them"));
+                        }
+                    }
+                }
+                StateKind::GuardedTables => {
+                    lacks.extend(unsynced.iter().map(|cause| format!("any tenants, tokens and keys that are not synced: {cause}")));
+                }
+                StateKind::KuboMfs => lacks.extend(answered().filter_map(|(peer, state)| match &state.kubo_error {
+                    Some(error) => Some(format!("any files (MFS) and keys that the Kubo of {peer} has of its own: {error}")),
+                    None => {
+                        let root = state.kubo.mfs_root.as_ref()?;
+                        Some(format!("the file system (MFS) of the Kubo of {peer}: `cluster-ctl pin add {root}` includes it"))
+                    }
+                })),
+                StateKind::KuboKeys => {
+                    lacks.extend(answered().filter(|(_, state)| !state.kubo.keys.is_empty()).map(|(peer, state)| {
+                        format!("the keys {} of the Kubo of {peer}: `ipfs key export` saves them", state.kubo.key_names())
+                    }));
+                }
+            }
+        }
+        lacks
+    }
+}

@@ -1,0 +1,164 @@
+//! `state restore` with the file of `cluster-ctl backup` (`docs/backup.md`).
+//!
+//! The file has no history, so any peer can take it, and begins a new one as after an import. The new store replaces the current
+//! one only after the end of the file is authenticated.
+
+use crate::{
+    BackupError, StateError, StateRestore, cleanup,
+    convert::trust_all_members,
+    fill::fill_from_rows,
+    go_store,
+    import::keep_pins,
+    opened::{make_ready, options, tables_of},
+    progress::Progress,
+    sequences,
+};
+use cluster_backup::{Encrypted, Identity, Manifest, Passphrase, ReadError, Reader};
+use cluster_blockstore::pin_adoption;
+use cluster_config::{ConsensusKind, Prepared};
+use cluster_core::{
+    UnixMillis,
+    pinset::removed,
+    ports::datastore::{Datastore, Row, Tree},
+    tables::{Change, OnlyListedTrusted, Retired, Trusted, Voucher, Write, stored},
+};
+use cluster_datastore::{BuildPurpose, Generations};
+use cluster_runtime::now;
+use std::{fs::File, io::BufReader};
+
+pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), StateError> {
+    let (config, source) = (&prepared.config, &restore.source);
+    if config.cluster.follower_mode {
+        return Err(BackupError::Follower.into());
+    }
+    let reader = decrypt(prepared, restore)?;
+    let manifest = reader.manifest.clone();
+    if !manifest.is_supported() {
+        return Err(
+            BackupError::Newer { path: source.clone(), written_by: format!("on {}", manifest.peer) }.into()
+        );
+    }
+    let path = prepared.base.join(&config.datastore.folder);
+    let had_store = path.exists();
+    let generations = Generations::open(&path, options(config))?;
+    let building = generations.build(BuildPurpose::Restore { source: source.display().to_string() })?;
+    let store = building.store()?;
+    make_ready(&*store, &path, &prepared.identity.id())?;
+    go_store::accept_empty(&*store)?;
+    let rows = checked(reader).map(|row| row.map_err(|error| unreadable(restore, error).into()));
+    let progress = Progress::of_pins_to_store("restoring", manifest.contents.pins);
+    let pins = fill_from_rows(prepared, config.consensus.kind(), &store, &path, rows, &progress)?;
+    drop(progress);
+
+    // It may well be damaged, which is why it is replaced.
+    let old = generations.current_of_any_engine().ok();
+    let later = tables_of(old.as_deref());
+    let has_later_tables = !later.is_empty();
+    later.store(&*store)?;
+    let created = UnixMillis(manifest.created_unix_ms);
+    sequences::reserve(&*store, prepared.identity.id(), created)?;
+    if let Some(old) = old {
+        keep_pins(&*old, &prepared.base)?;
+        _ = old.close();
+    }
+    match config.consensus.kind() {
+        ConsensusKind::Crdt => trust_itself(prepared, &*store)?,
+        ConsensusKind::Raft => trust_all_members(prepared, &*store)?,
+    }
+    let has_later_content = config.embedded.as_ref().is_some_and(|node| {
+        cluster_blockstore::last_written(&prepared.base.join(&node.folder)) > Some(created)
+    });
+    pin_adoption::set_older_than_content(&*store, has_later_content)?;
+    drop(store);
+    if had_store {
+        cleanup::finish_keeping(prepared, building)?;
+    } else {
+        building.finish()?;
+    }
+    tracing::info!(target: "service", pins, "state restored");
+    report(prepared, &manifest, has_later_tables);
+    Ok(())
+}
+
+fn unreadable(restore: &StateRestore, source: ReadError) -> BackupError {
+    BackupError::Unreadable { path: restore.source.clone(), source }
+}
+
+fn decrypt(prepared: &Prepared, restore: &StateRestore) -> Result<Reader<BufReader<File>>, BackupError> {
+    let unreadable = |error| unreadable(restore, error);
+    let file = File::open(&restore.source).map_err(|error| unreadable(error.into()))?;
+    let file = Encrypted::open(BufReader::new(file)).map_err(unreadable)?;
+    if file.needs_passphrase() {
+        let passphrase =
+            Passphrase::given(restore.passphrase_file.as_deref())?.map_or_else(Passphrase::ask, Ok)?;
+        return file.with_passphrase(passphrase).map_err(unreadable);
+    }
+    let mut identities = restore.identity.as_deref().map(Identity::read_all).transpose()?.unwrap_or_default();
+    identities.extend(prepared.config.cluster.secret.as_ref().map(Identity::of_cluster).transpose()?);
+    file.with_identities(&identities).map_err(unreadable)
+}
+
+/// Refuses rows that no peer writes, or not in this order: they would leave a store that contradicts itself.
+fn checked(rows: Reader<BufReader<File>>) -> impl Iterator<Item = Result<(Tree, Row), ReadError>> {
+    let mut last = (0, Vec::new());
+    rows.map(move |row| {
+        let (tree, row) = row?;
+        let part = match tree {
+            Tree::Pins => 1,
+            Tree::Tables => 2,
+            Tree::Meta if row.0.starts_with(removed::PREFIX) => 3,
+            _ => return Err(ReadError::Damaged),
+        };
+        let before = std::mem::replace(&mut last, (part, row.0.clone()));
+        (before < last).then_some((tree, row)).ok_or(ReadError::Damaged)
+    })
+}
+
+/// A new identity is not on the restored list of trusted peers, so those that get the list from it would stop listening to it.
+fn trust_itself(prepared: &Prepared, store: &dyn Datastore) -> Result<(), StateError> {
+    let (view, local) = (store.snapshot()?, prepared.identity.id());
+    let rows = stored::small_tables(&*view)?;
+    if rows.has::<OnlyListedTrusted>(&()) && !rows.has::<Trusted>(&local) && !rows.has::<Retired>(&local) {
+        let writes = vec![Write::put::<Trusted>(&local, &Voucher::new(&local, prepared.identity.keypair()))];
+        Change::from(stored::stamp(&*view, writes, local, now())?).store(store)?;
+    }
+    Ok(())
+}
+
+fn report(prepared: &Prepared, manifest: &Manifest, has_later_tables: bool) {
+    let created = cluster_api_types::Timestamp::from(UnixMillis(manifest.created_unix_ms));
+    let guarded = manifest.contents.guarded().map(|list| format!(", {list}")).unwrap_or_default();
+    eprintln!("restored the backup of {created} (pins: {}{guarded})", manifest.contents.pins);
+    manifest.lacks.iter().for_each(|what| eprintln!("warning: the backup lacks {what}"));
+    eprintln!("pins that were made later are not listed, but their content is not unpinned");
+    if has_later_tables {
+        eprintln!(
+            "later changes of tenants, tokens, claims and names are kept from the replaced store, removals too. To undo \
+             them, run `state cleanup` and restore again"
+        );
+    }
+    if manifest.contents.tokens > 0 {
+        eprintln!(
+            "warning: tokens that were revoked since then may work again: check `cluster-ctl token ls`"
+        );
+    }
+    let local = prepared.identity.id().to_string();
+    if manifest.peer != local && !manifest.other_peers.contains(&local) {
+        eprintln!(
+            "this peer is new to the backup, which is from {}. For each peer that is gone, run `cluster-ctl files take` and \
+             `cluster-ctl peers rm --forget`",
+            manifest.peer
+        );
+    }
+    if !manifest.other_peers.is_empty() {
+        let otherwise = match prepared.config.consensus.kind() {
+            ConsensusKind::Crdt => {
+                "a store that is left merges with this one, which brings back pins that were removed since"
+            }
+            ConsensusKind::Raft => {
+                "this is the only member of a new Raft cluster, and each further restore founds another"
+            }
+        };
+        eprintln!("on the other peers, run `state cleanup`, and start them with --bootstrap: {otherwise}");
+    }
+}
