@@ -84,6 +84,8 @@ const MAP: &[(&str, &[&str])] = &[
         "testkit",
         &[
             "core",
+            "backup",
+            "files",
             "names",
             "unixfs",
             "runtime",

@@ -5,7 +5,9 @@
 //! and the Merkle-CRDT or Raft. The network, the disks and the IPFS daemon are simulated; the daemon behaves like the
 //! embedded node or like Kubo. `promises` says what must hold, and `verdict` checks it.
 //!
-//! A new feature joins as an entry of `course::ACTS`.
+//! Every third seed takes the course of `hosting`, which is about what tenants own.
+//!
+//! A new feature joins as an entry of `course::ACTS` or `hosting::ACTS`.
 
 mod assembly;
 mod calls;
@@ -13,6 +15,7 @@ mod claim_verdict;
 mod claiming;
 mod course;
 mod faults;
+mod hosting;
 mod ipfs;
 mod machine;
 mod meetings;
@@ -45,8 +48,8 @@ pub fn run(seed: u64, trace: Trace) -> Result<Tally> {
 pub const SIMULATION: Simulation<Tally> = Simulation {
     command: "simulate-operator",
     about: "Simulates an operator who drains, removes, invites, restores, imports and prunes while disks fail and peers reboot \
-            or are cut off, and who destroys a peer whenever that is called safe. Three seeds of four have tenants. Checks that \
-            nothing is lost or comes back",
+            or are cut off, and who destroys a peer whenever that is called safe. Every third seed is about tenants, MFS and \
+            backups. Checks that nothing is lost or comes back",
     seeds: 3000,
     play: run,
 };

@@ -133,7 +133,7 @@ async fn raft(link: &Link, signals: FeedSender<TrackerSignal>) -> Result<Agreeme
         RaftNode::start(config, RaftParts { store, pinset: pinset.clone(), calls: Arc::new(link.clone()) })
             .await?;
     link.serve_raft(node.clone());
-    if link.machine.number == 0 {
+    if link.machine.number == 0 && link.machine.state.lock().joins.is_none() {
         node.initialize(&[local]).await?;
     }
     let port = RaftConsensus::new(node.clone());
@@ -146,6 +146,10 @@ async fn raft(link: &Link, signals: FeedSender<TrackerSignal>) -> Result<Agreeme
         ready: node.ready(),
         start: Box::new(|_| Ok(())),
     })
+}
+
+pub(super) fn cluster_secret() -> ClusterSecret {
+    ClusterSecret::from_bytes([1; 32])
 }
 
 fn settings(machine: &Machine, joins: bool) -> PeerConfig {
@@ -173,7 +177,7 @@ fn settings(machine: &Machine, joins: bool) -> PeerConfig {
         // No folder can be made there, so there is no audit log.
         operator: OperatorConfig {
             audit_folder: "/dev/null".into(),
-            secret: Some(ClusterSecret::from_bytes([1; 32])),
+            secret: Some(cluster_secret()),
             ..OperatorConfig::default()
         },
     }
@@ -263,8 +267,11 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
     spawn(BlockRelease { store: store.clone(), ipfs }.run());
     spawn(peer.tables.clone().keep_up());
     spawn(peer.contact.clone().watch());
-    if world.setup.has_names {
+    if world.setup.has_names || world.setup.is_hosting {
         spawn(peer.naming.clone().run());
+    }
+    if world.setup.is_hosting {
+        spawn(peer.files.clone().run());
     }
     if !machine.is_follower {
         spawn(

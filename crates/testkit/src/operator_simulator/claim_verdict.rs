@@ -8,7 +8,7 @@ use super::{
 };
 use anyhow::{Context, Result, ensure};
 use cluster_core::{
-    Pin,
+    Pin, ReplicationFactors,
     claims::{Claim, usage},
     ports::{
         Datastore,
@@ -42,7 +42,16 @@ pub(super) fn check_served(machine: &Machine, claim: &Claim) -> Result<()> {
 /// With Raft, the invariant and the quota of pins hold at every moment.
 pub(super) fn look(world: &World) -> Result<()> {
     for machine in world.members().iter().filter(|_| world.setup.has_tenants && world.setup.is_raft) {
-        let claims = live_claims(machine)?;
+        let (mut claims, rows) = (live_claims(machine)?, tables_of(machine)?.rows);
+        // A tenant's new replication reaches its claims first and their pins next, so only `judge` checks those factors.
+        for claim in &mut claims {
+            if rows
+                .get::<Tenants>(&claim.owner)
+                .is_some_and(|tenant| tenant.replication_changed > Some(tenant.created))
+            {
+                claim.pin.options.replication = ReplicationFactors { min: 1, max: 1 };
+            }
+        }
         claims
             .iter()
             .filter(|claim| !claim.pin.is_expired_at(now()))

@@ -1,10 +1,10 @@
 //! The course of one run: a cluster is set up, the acts follow each other at random, and then all comes to rest.
 
 use super::{
-    claiming, faults,
-    machine::{new_store, tables_of},
+    claiming, faults, hosting,
+    machine::new_store,
     meetings,
-    model::{Machine, Stage, Tally, World},
+    model::{Machine, Tally, World},
     network::rewire,
     publishing,
     recovery::{self, Later},
@@ -14,19 +14,15 @@ use crate::simulation::Trace;
 use anyhow::{Context, Result, bail};
 use cluster_core::{
     Keypair,
-    ports::{BoxFuture, ClusterApi, RepairApi, repair_api::Order},
-    tables::{Drains, Retired},
+    ports::{BoxFuture, ClusterApi},
     trust::Trust,
 };
 use cluster_runtime::spawn;
 use std::{future::ready, sync::Arc, time::Duration};
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 
 const FIRST_PINS: usize = 6;
 const ACTS_IN_A_RUN: usize = 30;
-
-/// How long the cluster may take to keep its promises once all faults have ended.
-const REST_LIMIT: Duration = Duration::from_mins(5);
 
 type Act = fn(Arc<World>) -> BoxFuture<'static, Option<()>>;
 
@@ -99,6 +95,9 @@ async fn run(world: &Arc<World>) -> Result<()> {
         && retiring::invite(world.clone()).await.is_some()
     {}
     sleep(Duration::from_secs(3)).await;
+    if world.setup.is_hosting {
+        return Box::pin(hosting::run(world)).await;
+    }
     for _ in 0..FIRST_PINS {
         using::add(world.clone()).await;
     }
@@ -148,49 +147,5 @@ async fn come_to_rest(world: &Arc<World>) -> Result<()> {
         world.promises.lock().served.clear();
         follower.start(world, None);
     }
-    let began = Instant::now();
-    loop {
-        finish_what_was_begun(world).await;
-        sleep(Duration::from_secs(4)).await;
-        match verdict::judge(world).await {
-            Err(error) if began.elapsed() < REST_LIMIT && world.failure.lock().is_none() => {
-                world.say(format_args!("not yet: {error:#}"))
-            }
-            judged => return judged,
-        }
-    }
-}
-
-/// Ends the drains, and removes the machines that are gone. An order that was only in a store that is lost is given again.
-async fn finish_what_was_begun(world: &Arc<World>) -> Option<()> {
-    let machine = world.joined_writer()?;
-    let rows = tables_of(&machine).ok()?.rows;
-    let eldest = world.members().into_iter().find(|member| !member.is_follower)?.running()?;
-    for other in world.all() {
-        let peer = other.id;
-        // A removed peer's voucher proves nothing, so whom only it knew of must be invited anew (reference/access.md).
-        let is_orphan = other.inviter.is_some_and(|inviter| eldest.trust.is_retired(&inviter));
-        if other.is_member() && !other.is_follower && is_orphan && !eldest.trust.is_trusted(&peer) {
-            faults::destroy_unasked(world, &other);
-        }
-        let through = other.state.lock().joins.and_then(|through| world.machine(&through));
-        if other.is_member() && through.is_some_and(|through| through.id != machine.id) {
-            other.stop();
-            other.state.lock().joins = Some(machine.id);
-            other.start(world, None);
-        }
-        if other.is_member() && rows.has::<Drains>(&peer) {
-            machine.command(async move |api| api.order(Order::Undrain(peer)).await).await;
-        }
-        let is_forgotten = world
-            .members()
-            .iter()
-            .any(|member| member.running().is_some_and(|running| running.trust.is_forgotten(&peer)));
-        if other.stage() == Stage::Removed && !(is_forgotten && rows.has::<Retired>(&peer)) {
-            other.stop();
-            other.state.lock().stage = Stage::Gone;
-        }
-    }
-    while retiring::remove_gone(world.clone()).await.is_some() {}
-    Some(())
+    retiring::eventually(world, || verdict::judge(world)).await
 }

@@ -8,15 +8,18 @@ use cluster_core::{
     ports::{
         BoxFuture, BoxStream, ContentBlocks, IpfsConnector, KeptBlocks,
         content::{UploadMessage, UploadRoots},
+        datastore::Durability,
         ipfs_connector::{
             ContentBlock, GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinStatus, PinProgress, PinRequest,
             ProgressSink, RepoStat,
         },
         kept_blocks::KeptStream,
+        kept_roots::{KeptRoot, KeptRoots, StagedRoot},
     },
 };
 use cluster_unixfs::{LongCid, cid_format::lengthen, links::links};
 use futures_util::{StreamExt, stream};
+use parking_lot::Mutex;
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use tokio::time::Instant;
 
@@ -51,13 +54,21 @@ impl Content {
         [root].into_iter().chain(below.unwrap_or_default()).collect()
     }
 
+    fn size_of(&self, root: &Cid) -> u64 {
+        self.below(root).iter().filter_map(|cid| self.blocks.get(cid)).map(|data| data.len() as u64).sum()
+    }
+
+    /// Returns whether a pin keeps `block` here.
+    pub(super) fn has_pinned(&self, block: &LongCid) -> bool {
+        self.intact(block).is_some() && self.pins.iter().any(|root| self.below(root).contains(block))
+    }
+
     fn collect_garbage(&mut self) {
-        let roots = Vec::from_iter(self.pins.union(&self.unfinished));
+        let roots = self.pins.union(&self.unfinished).chain(self.mfs_roots.values().map(|root| &root.cid));
         // Neither kind collects while it cannot tell what a pin needs.
         if self.pins.iter().all(|root| self.intact(&lengthen(root)).is_some()) {
             let uploaded = self.uploads.iter().flat_map(|(_, blocks)| blocks.clone());
-            let needed =
-                BTreeSet::from_iter(roots.into_iter().flat_map(|root| self.below(root)).chain(uploaded));
+            let needed = BTreeSet::from_iter(roots.flat_map(|root| self.below(root)).chain(uploaded));
             self.blocks.retain(|cid, _| needed.contains(cid));
         }
     }
@@ -134,6 +145,42 @@ impl KeptBlocks for Daemon {
         let id = released.id.clone();
         self.with(move |content| content.uploads.retain(|(upload, _)| upload.id != id))
     }
+
+    fn roots(&self) -> Option<&dyn KeptRoots> {
+        self.is_node.then_some(self)
+    }
+}
+
+impl KeptRoots for Daemon {
+    fn all(&self) -> Reply<'_, Vec<(String, KeptRoot)>> {
+        self.with(|content| Vec::from_iter(content.mfs_roots.clone()))
+    }
+
+    fn stage(&self) -> Box<dyn StagedRoot> {
+        Box::new(Staged { daemon: Self::new(&self.world, &self.machine), blocks: Mutex::default() })
+    }
+}
+
+/// Its blocks reach the disk together with their root, so no collection takes them before.
+struct Staged {
+    daemon: Daemon,
+    blocks: Mutex<Vec<ContentBlock>>,
+}
+
+impl StagedRoot for Staged {
+    fn put(&self, blocks: Vec<ContentBlock>) -> Reply<'_, ()> {
+        self.blocks.lock().extend(blocks);
+        self.daemon.with(|_| ())
+    }
+
+    fn set(&self, name: String, root: Option<KeptRoot>, _: Durability) -> Reply<'_, ()> {
+        let blocks = std::mem::take(&mut *self.blocks.lock());
+        self.daemon.with(move |content| {
+            content.blocks.extend(blocks.into_iter().map(|block| (block.cid, block.data)));
+            content.mfs_roots.remove(&name);
+            content.mfs_roots.extend(root.map(|root| (name, root)));
+        })
+    }
 }
 
 impl IpfsConnector for Daemon {
@@ -161,7 +208,8 @@ impl IpfsConnector for Daemon {
                     .map(|cid| Err(IpfsError::MissingBlock(Box::new(*cid)))));
                 if let Some(ended) = content {
                     if ended.is_ok() {
-                        progress(PinProgress { blocks: 1, bytes: Some(100), ..PinProgress::default() });
+                        let bytes = Some(self.machine.content.lock().size_of(&root));
+                        progress(PinProgress { blocks: 1, bytes, ..PinProgress::default() });
                     }
                     return ended;
                 }

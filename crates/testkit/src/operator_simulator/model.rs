@@ -7,7 +7,7 @@ use cluster_consensus::CrdtInbox;
 use cluster_coordination::{Informers, MetricsBoard, Peer};
 use cluster_core::{
     Cid, Keypair, PeerId,
-    ports::kept_blocks::KeptStream,
+    ports::{kept_blocks::KeptStream, kept_roots::KeptRoot},
     trust::{Trust, TrustSet},
 };
 use cluster_datastore::MemoryStore;
@@ -45,6 +45,8 @@ impl fmt::Display for Tally {
 /// What kind of cluster a seed has.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Setup {
+    /// Whether the run takes the course of `hosting`.
+    pub(super) is_hosting: bool,
     pub(super) is_raft: bool,
     pub(super) batches: bool,
     /// Whether a follower was invited, so that only listed peers are trusted.
@@ -132,6 +134,7 @@ pub(super) struct Content {
     pub(super) pins: BTreeSet<Cid>,
     pub(super) unfinished: BTreeSet<Cid>,
     pub(super) uploads: Vec<(KeptStream, Vec<LongCid>)>,
+    pub(super) mfs_roots: BTreeMap<String, KeptRoot>,
 }
 
 /// The parts of a running peer that the network and the operator reach.

@@ -128,8 +128,14 @@ pub(super) fn snapshot_of(
     }))
 }
 
+/// Returns the lines of `state export`.
+pub(super) fn export_of(machine: &Machine) -> Result<Vec<Pin>> {
+    let view = machine.store().snapshot()?;
+    pins_of(machine)?.into_iter().map(|pin| Ok(claims::exports::exported(&*view, pin)?)).collect()
+}
+
 /// Replaces the store of a stopped peer, as `state import` does.
-fn import_into(world: &World, machine: &Machine, pins: &[Pin]) -> Result<()> {
+pub(super) fn import_into(world: &World, machine: &Machine, pins: &[Pin]) -> Result<()> {
     let store: MemoryStore = new_store(&machine.id)?;
     let backend = CrdtBackend::new(Packing::Immediate).in_run(random());
     let mut writer =
@@ -139,7 +145,9 @@ fn import_into(world: &World, machine: &Machine, pins: &[Pin]) -> Result<()> {
     for pin in pins {
         let line = Pin { is_claimed: false, ..pin.clone() };
         let Some(pin) = claims::exports::imported(&*view, line, Vec::new(), now())? else { continue };
-        world.promises.lock().may_be_operators.extend((!pin.is_claimed).then_some(pin.cid));
+        // A peer that is behind cannot recognise a derived pin. In `hosting`, it has caught up.
+        let is_excused = !pin.is_claimed && !world.setup.is_hosting;
+        world.promises.lock().may_be_operators.extend(is_excused.then_some(pin.cid));
         writer.stage(Input::Import(Box::new(pin)), now());
     }
     writer.commit_except(&[], now())?;
@@ -174,7 +182,7 @@ fn on_import(world: &World, pins: &[Pin], is_whole_cluster: bool) {
 }
 
 pub(super) fn export(world: &Arc<World>) -> Option<Later> {
-    let mut pins = pins_of(&*world.writer()?).ok()?;
+    let mut pins = export_of(&*world.writer()?).ok()?;
     pins.retain(|pin| pin.options.expire_at.is_none());
     Some(Box::new(move |world| {
         Box::pin(async move {

@@ -2,23 +2,29 @@
 
 use super::{
     faults::{self, pick_leaving},
+    machine::tables_of,
     model::{Machine, Stage, World},
     promises::{Blocks, Due},
     using,
     verdict::ask_health_of,
 };
+use anyhow::Result;
 use cluster_coordination::{PeerSettings, Question};
 use cluster_core::{
     Keypair,
     invitation::Invitation,
     ports::{ClusterApi, MembershipApi, RepairApi, cluster_api::Removal, repair_api::Order},
+    tables::{Drains, Retired},
     trust::Trust,
 };
 use std::{sync::Arc, time::Duration};
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 /// How long the operator waits for a drain.
 const PATIENCE: Duration = Duration::from_secs(60);
+
+/// How long the cluster may take to keep its promises once all faults have ended.
+const REST_LIMIT: Duration = Duration::from_mins(5);
 
 pub(super) async fn invite(world: Arc<World>) -> Option<()> {
     let inviter = world.writer().filter(|_| world.members().len() < 5)?;
@@ -76,7 +82,7 @@ fn give_up(world: &Arc<World>, machine: Arc<Machine>) {
 }
 
 /// Wipes the content of a machine on the word of a verdict that was asked for at `asked`.
-fn wipe(world: &World, machine: &Machine, asked: Instant, stage: Stage) {
+pub(super) fn wipe(world: &World, machine: &Machine, asked: Instant, stage: Stage) {
     let mut promises = world.promises.lock();
     for pin in promises
         .pins
@@ -200,4 +206,56 @@ pub(super) async fn haunt(world: Arc<World>) -> Option<()> {
     let answer = using::unpin_on(&ghost, cid).await?;
     world.note("unpins by removed peers", format_args!("{cid} on {ghost}: {:?}", answer.map(drop)));
     Some(())
+}
+
+/// Ends the drains, and removes the machines that are gone. An order that was only in a store that is lost is given again.
+pub(super) async fn finish_what_was_begun(world: &Arc<World>) -> Option<()> {
+    let machine = world.joined_writer()?;
+    let rows = tables_of(&machine).ok()?.rows;
+    let eldest = world.members().into_iter().find(|member| !member.is_follower)?.running()?;
+    for other in world.all() {
+        let peer = other.id;
+        // A removed peer's voucher proves nothing, so whom only it knew of must be invited anew (reference/access.md).
+        let is_orphan = other.inviter.is_some_and(|inviter| eldest.trust.is_retired(&inviter));
+        if other.is_member() && !other.is_follower && is_orphan && !eldest.trust.is_trusted(&peer) {
+            faults::destroy_unasked(world, &other);
+        }
+        let through = other.state.lock().joins.and_then(|through| world.machine(&through));
+        if other.is_member() && through.is_some_and(|through| through.id != machine.id) {
+            other.stop();
+            other.state.lock().joins = Some(machine.id);
+            other.start(world, None);
+        }
+        if other.is_member() && rows.has::<Drains>(&peer) {
+            machine.command(async move |api| api.order(Order::Undrain(peer)).await).await;
+        }
+        let is_forgotten = world
+            .members()
+            .iter()
+            .any(|member| member.running().is_some_and(|running| running.trust.is_forgotten(&peer)));
+        if other.stage() == Stage::Removed && !(is_forgotten && rows.has::<Retired>(&peer)) {
+            other.stop();
+            other.state.lock().stage = Stage::Gone;
+        }
+    }
+    while remove_gone(world.clone()).await.is_some() {}
+    Some(())
+}
+
+/// Tidies up and repeats `check` until it passes.
+pub(super) async fn eventually<F: Future<Output = Result<()>>>(
+    world: &Arc<World>,
+    check: impl Fn() -> F,
+) -> Result<()> {
+    let began = Instant::now();
+    loop {
+        finish_what_was_begun(world).await;
+        sleep(Duration::from_secs(4)).await;
+        match check().await {
+            Err(error) if began.elapsed() < REST_LIMIT && world.failure.lock().is_none() => {
+                world.say(format_args!("not yet: {error:#}"))
+            }
+            judged => return judged,
+        }
+    }
 }

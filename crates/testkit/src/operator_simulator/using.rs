@@ -100,10 +100,17 @@ pub(super) async fn upload(world: &World, machine: &Machine, by: Caller, bytes: 
         by,
         ..AddWish::default()
     };
+    send(world, machine, wish, Bytes::copy_from_slice(&bytes)).await
+}
+
+/// Uploads one file. Returns its CID if that was acknowledged.
+pub(super) async fn send(world: &World, machine: &Machine, wish: AddWish, bytes: Bytes) -> Option<Cid> {
+    let replication = wish.pin.replication;
     let file = AddPiece::File { path: b"file".to_vec(), attributes: Default::default() };
-    let pieces = stream::iter([file, AddPiece::Bytes(Bytes::copy_from_slice(&bytes))].map(Ok)).boxed();
+    let pieces = stream::iter([file, AddPiece::Bytes(bytes)].map(Ok)).boxed();
     let add = async |peer| api_for(peer, &wish.by)?.add(wish, pieces)?.try_collect::<Vec<_>>().await;
-    let reports = machine.command(add).await?.ok()?;
+    let reports =
+        machine.command(add).await?.inspect_err(|error| world.say(format_args!("  {error}"))).ok()?;
     let AddReport::Added(added) = reports.last()? else { return None };
     world.note("adds", format_args!("{} through {machine}, {replication:?}", added.cid));
     added.cid.parse().ok()

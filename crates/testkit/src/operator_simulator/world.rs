@@ -15,15 +15,17 @@ impl World {
         let [batches, lists_trust, has_snapshots] =
             [30, 50, 60].map(|percent| !is_raft && dice.chance(percent));
         let (machines, links, promises, tally, failure, busy) = Default::default();
+        let is_hosting = seed % 3 == 1;
         let setup = Setup {
+            is_hosting,
             is_raft,
             batches,
-            lists_trust,
+            lists_trust: lists_trust && !is_hosting,
             has_snapshots,
-            has_tenants: !seed.is_multiple_of(4),
+            has_tenants: is_hosting || !seed.is_multiple_of(4),
             has_names: seed.is_multiple_of(3),
             has_dht: !seed.is_multiple_of(9),
-            nodes,
+            nodes: if is_hosting { 100 } else { nodes },
         };
         Arc::new(Self {
             setup,
