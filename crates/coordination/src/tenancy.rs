@@ -173,6 +173,7 @@ impl TenantApi for Tenancy {
             if !force {
                 Box::pin(removal::require_empty(&self.contact, &owner)).await?;
             }
+            let is_removal_final = self.tables.require(Capability::ClaimsV2).await.is_ok();
             let has_data = self.pinset.usage(owner.clone(), 0).await?.pins > 0;
             let write = |known: &Rows| {
                 let is_orphan = has_data && !known.has::<Tenants>(&owner);
@@ -181,7 +182,11 @@ impl TenantApi for Tenancy {
                 } else {
                     existing(known, &owner)?
                 };
-                Ok(without_tokens(known, &owner, &Tenant { removed: Some(now()), ..tenant }))
+                Ok(without_tokens(
+                    known,
+                    &owner,
+                    &Tenant { removed: Some(now()), is_removal_final, ..tenant },
+                ))
             };
             self.tables.write(write).await
         })

@@ -3,7 +3,7 @@
 use crate::{
     ReplicationFactors, UnixMillis,
     pinset::{RowReader, RowWriter},
-    tables::Row,
+    tables::{Row, Version},
 };
 
 const DAY_MILLIS: u64 = 86_400_000;
@@ -27,6 +27,18 @@ pub struct Tenant {
     pub replication_changed: Option<UnixMillis>,
     /// When it was removed. The row stays, so that its pins are known to have no owner.
     pub removed: Option<UnixMillis>,
+    /// Whether the removal wins over later changes. Not beside a writer of 0.4.0, which would merge the row differently.
+    pub is_removal_final: bool,
+}
+
+/// The later version wins, but an edit on a peer that has not heard of a removal does not bring the tenant back.
+pub(crate) fn merge(ours: &mut Version, theirs: Version) {
+    let rank = |version: &Version| {
+        (Tenant::decode(&version.val).is_some_and(|tenant| tenant.is_removal_final), version.marker)
+    };
+    if rank(&theirs) > rank(ours) {
+        *ours = theirs;
+    }
 }
 
 impl Tenant {
@@ -156,7 +168,8 @@ impl Row for Tenant {
         let row = self.quota.write(RowWriter::new(1)).optional(self.replication).optional(self.max_requests);
         let row =
             row.byte(self.is_suspended.into()).int(self.created.0).optional(self.removed.map(|at| at.0));
-        row.int(self.data_since.0).optional(self.replication_changed.map(|at| at.0)).finish()
+        let row = row.int(self.data_since.0).optional(self.replication_changed.map(|at| at.0));
+        row.byte(self.is_removal_final.into()).finish()
     }
 
     fn decode(row: &[u8]) -> Option<Self> {
@@ -176,6 +189,7 @@ impl Row for Tenant {
             data_since,
             replication_changed,
             removed,
+            is_removal_final: row.byte() == Some(1),
         })
     }
 }

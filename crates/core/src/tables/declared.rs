@@ -7,7 +7,7 @@ use crate::{
     capability::Capability,
     claims::{self, Claim, Owner},
     naming::{self, Assignment, KeptRecord, Name},
-    tenant::{DailyUsage, Tenant},
+    tenant::{self, DailyUsage, Tenant},
 };
 use crdts::CvRDT;
 
@@ -63,7 +63,7 @@ tables! {
     /// Who wants a pin kept, by CID, owner and request.
     Claims "claim/": String => Claim, WithPins, Dropped, claims::merge, Claims;
     /// The tenants, also removed ones.
-    Tenants "tenant/": Owner => Tenant, Guarded, Kept, later_wins, Claims;
+    Tenants "tenant/": Owner => Tenant, Guarded, Kept, tenant::merge, Claims;
     /// What each tenant has used, by tenant and day.
     UsageDays "usage/": String => DailyUsage, WithPins, Kept, later_wins, Claims;
     /// The names that are published or followed, with their private keys, by owner, label and public key.
