@@ -8,7 +8,7 @@ use cluster_core::{
     claims::{self, Action, Claim, Owner, usage},
     pinset::read,
     ports::{cluster_api::ApiError, datastore::Snapshot},
-    tables::Rows,
+    tables::{Row, Rows},
 };
 use cluster_unixfs::{Walk, cid_format};
 use futures_util::{StreamExt, stream, stream::FuturesUnordered};
@@ -101,7 +101,7 @@ impl ClaimUpkeep {
             let (of, reserved) = (owner.clone(), self.claims.pinning.reservations.of(owner));
             let decided = self.pinset.read(move |store| decide(&*store.snapshot()?, &of, reserved, sizes));
             let (rows, failed) = decided.await?;
-            self.tables.amend(rows).await?;
+            self.tables.amend(if self.roster.is_raft { rows } else { outranking_failures(&rows) }).await?;
             for (claim, cause) in failed {
                 self.work.failures.report(JOB, self.fail(claim, cause).await);
             }
@@ -133,6 +133,17 @@ impl ClaimUpkeep {
         }
         Some(bytes)
     }
+}
+
+/// Another holder, which knows another quota or usage, may fail a claim at the same time, and that wins a tie. But the charge
+/// of a replacement or a version lets its predecessor go, so it must stand. With Raft, the log lets only the first one count.
+fn outranking_failures(charged: &Rows) -> Rows {
+    let is_successor = |claim: Claim| claim.pin.options.pin_update.is_some() || !claim.is_request();
+    Rows::from_iter(charged.iter().map(|(name, version)| {
+        let (mut version, step) = (version.clone(), Claim::decode(&version.val).is_some_and(is_successor));
+        version.marker.0 = version.marker.0.saturating_add(step.into());
+        (name.to_owned(), version)
+    }))
 }
 
 /// Returns the rows of the claims that fit into the quota, and a claim on each CID that does not, each with the cause.
