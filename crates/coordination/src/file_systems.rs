@@ -23,12 +23,13 @@ use cluster_core::{
     },
 };
 use parking_lot::Mutex;
-use std::{collections::HashMap, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc};
 use system::{Root, System};
 use tokio::sync::OnceCell;
 
 type Answer<'a, T> = BoxFuture<'a, Result<T, ApiError>>;
-type ByOwner = Mutex<HashMap<Owner, Arc<System>>>;
+/// Ordered, so that a simulation takes the same course each time.
+type ByOwner = Mutex<BTreeMap<Owner, Arc<System>>>;
 
 /// Implements [`FilesApi`].
 #[derive(Clone)]
@@ -61,8 +62,8 @@ impl LocalFiles {
         roots.ok_or_else(|| impossible("this peer has no embedded IPFS node"))
     }
 
-    async fn stored(&self) -> Result<HashMap<Owner, Root>, ApiError> {
-        let Ok(node) = self.node() else { return Ok(HashMap::new()) };
+    async fn stored(&self) -> Result<BTreeMap<Owner, Root>, ApiError> {
+        let Ok(node) = self.node() else { return Ok(BTreeMap::new()) };
         let roots = node
             .all()
             .await?
