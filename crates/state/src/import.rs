@@ -81,7 +81,7 @@ fn import(
     let view = view
         .map_or_else(|| (!given.is_empty()).then(|| store.snapshot()).transpose(), |view| Ok(Some(view)))?;
     let classify = move |pin: Pin| {
-        let Some(view) = &view else { return Some(pin) };
+        let Some(view) = &view else { return Some(exports::without_claims(pin)) };
         let claims = given.get(&pin.key()).cloned().unwrap_or_default();
         // An import is the remedy for a damaged store, so damage must not stop it.
         exports::imported(&**view, pin.clone(), claims, cluster_runtime::now()).unwrap_or(Some(pin))

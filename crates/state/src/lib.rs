@@ -18,6 +18,7 @@ mod export;
 mod fill;
 mod go_store;
 mod import;
+mod later_tables;
 mod left_behind;
 mod make_way;
 mod move_content;

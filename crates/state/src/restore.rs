@@ -10,7 +10,8 @@ use crate::{
     BackupError, StateError, StateRestore,
     backup_files::Backup,
     cleanup,
-    opened::{make_ready, options, tables_of},
+    later_tables::{self, LaterUnpins},
+    opened::{make_ready, options},
     restore_file, sequences,
 };
 use cluster_config::Prepared;
@@ -45,10 +46,7 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
 
     let path = prepared.base.join(&prepared.config.datastore.folder);
     let generations = Generations::open(&path, options(&prepared.config))?;
-    let current = generations.current_of_any_engine().ok();
-    let tables = tables_of(current.as_deref());
-    // It may well be damaged, which is why it is replaced.
-    drop(current.map(|store| store.close()));
+
     let building = generations.build(BuildPurpose::Restore { source: source.display().to_string() })?;
     let store = building.store()?;
     let (mut batch, mut bytes) = (Batch::new(), 0);
@@ -69,7 +67,15 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
     store.commit(batch, Durability::Lazy)?;
     make_ready(&*store, &path, &peer)?;
     format::forget_releases(&*store)?;
-    tables.store(&*store)?;
+    // It may well be damaged, which is why it is replaced.
+    let old = generations.current_of_any_engine().ok();
+    later_tables::merge(
+        &*store,
+        old.as_deref(),
+        peer,
+        if was_member { LaterUnpins::Undone } else { LaterUnpins::Kept },
+    )?;
+    drop(old.map(|old| old.close()));
     sequences::reserve(&*store, peer, UnixMillis(backup.manifest.created_unix_ms))?;
     if was_member {
         raft::create_cluster(&*store, peer)?;

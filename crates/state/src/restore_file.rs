@@ -9,7 +9,8 @@ use crate::{
     fill::fill_from_rows,
     go_store,
     import::keep_pins,
-    opened::{make_ready, options, tables_of},
+    later_tables::{self, LaterUnpins},
+    opened::{make_ready, options},
     progress::Progress,
     sequences,
 };
@@ -52,9 +53,8 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
 
     // It may well be damaged, which is why it is replaced.
     let old = generations.current_of_any_engine().ok();
-    let later = tables_of(old.as_deref());
-    let has_later_tables = !later.is_empty();
-    later.store(&*store)?;
+    let has_later_tables =
+        later_tables::merge(&*store, old.as_deref(), prepared.identity.id(), LaterUnpins::Undone)?;
     let created = UnixMillis(manifest.created_unix_ms);
     sequences::reserve(&*store, prepared.identity.id(), created)?;
     if let Some(old) = old {
@@ -68,7 +68,7 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
     let has_later_content = config.embedded.as_ref().is_some_and(|node| {
         cluster_blockstore::last_written(&prepared.base.join(&node.folder)) > Some(created)
     });
-    pin_adoption::set_older_than_content(&*store, has_later_content)?;
+    pin_adoption::set_older_than_content(&*store, has_later_content || !manifest.lacks.is_empty())?;
     drop(store);
     if had_store {
         cleanup::finish_keeping(prepared, building)?;

@@ -101,7 +101,8 @@ impl ClaimService {
                 return unless_outdated(self.put(next, Admission::Admitted, unchanged).await).map(|()| false);
             }
             new if !is_synced && !new.as_ref().is_some_and(Claim::is_listed) => return Ok(true),
-            Some(new) if !new.is_listed() => {}
+            // One that has expired before it arrived counts as failed.
+            Some(new) if !new.is_listed() && (new.size.is_some() || !new.pin.is_expired_at(now())) => {}
             _ => unless_outdated(self.put(shown, Admission::Admitted, Precondition::IfAbsent).await)?,
         }
         self.end(owner, old.id()).await.map(|()| false)

@@ -14,6 +14,9 @@ use cluster_core::{
 use cluster_files::{Dag, FilesError, Source, Tree};
 use cluster_unixfs::cid_format::lengthen;
 
+use std::time::Duration;
+use tokio::time::{sleep, timeout};
+
 fn root_of(claim: Claim) -> Option<ClaimedRoot> {
     let claims::Source::Mfs(peer) = claim.source else { return None };
     Some(ClaimedRoot {
@@ -88,6 +91,30 @@ impl FileSystems {
         })
     }
 
+    /// Waits until what this peer has taken over has the copies that it can get, because the old claims end next.
+    async fn until_copied(&self, owner: &Owner) -> Result<(), ApiError> {
+        let system = self.local.by_owner().await?.lock().get(owner).cloned();
+        let Some((taken, system)) = system.and_then(|it| Some((it.root()?.changed.0, it))) else {
+            return Ok(());
+        };
+        let is_copied = || {
+            let state = system.state.lock();
+            let (progress, claims) =
+                (&state.progress, state.root.as_ref().map_or(&[][..], |root| &root.claims));
+            let is_stuck = progress.problem.is_some() && claims.iter().any(|(_, changed)| *changed >= taken);
+            state.is_settled() || is_stuck || claims.first().is_some_and(|(_, changed)| *changed > taken)
+        };
+        let waiting = async {
+            while !is_copied() {
+                sleep(Duration::from_millis(100)).await;
+            }
+        };
+        let cause = "the files on this peer are still being copied; try again soon".to_owned();
+        timeout(Duration::from_mins(1), waiting)
+            .await
+            .or(Err(ApiError::Impossible { what: "remove the file system", cause }))
+    }
+
     pub(super) async fn end_claims(&self, owner: Owner, peer: PeerId) -> Result<(), ApiError> {
         self.claims.tables.sync_rows_except(peer).await?;
         let mut roots = self.claimed(Some(owner.clone()), Some(peer)).await?;
@@ -114,7 +141,9 @@ impl FileSystems {
                 "its peer runs, and would claim it again. Empty it there with `ipfs files rm`".to_owned();
             return Err(ApiError::Impossible { what: "remove the file system", cause });
         }
+        self.until_copied(&owner).await?;
         for root in roots {
+            tracing::info!(target: "cluster", tenant = %owner, %peer, cid = %root.cid, "unpinning an MFS root; `files take --root` undoes that until garbage is collected");
             self.claims.end(&owner, (root.cid, root.changed.0)).await?;
         }
         Ok(())

@@ -12,6 +12,10 @@ use cluster_core::{
     claims::Owner,
     inventory::KuboState,
     naming,
+    pinset::{
+        TrackedState,
+        counters::{Counter, Counters},
+    },
     ports::{
         cluster_api::ApiError,
         datastore::{MAX_PAGE, Tree},
@@ -43,6 +47,8 @@ pub(crate) struct LocalState {
     /// Whether an upload of the last minute has no pin.
     pub(crate) has_new_uploads: bool,
     pub(crate) fresh_roots: Vec<FreshRoot>,
+    /// How many removed pins it keeps until their successors are complete.
+    pub(crate) replaced_copies: u64,
     /// Whether it has tokens, tenants, names, or claims on its MFS roots.
     pub(crate) has_guarded_rows: bool,
     pub(crate) kubo: KuboState,
@@ -158,6 +164,11 @@ impl Inventory {
             uploading: uploading.iter().map(|owner| owner.as_str().to_owned()).collect(),
             has_new_uploads,
             fresh_roots,
+            replaced_copies: self
+                .pinset
+                .view(Counters::load)
+                .await?
+                .get(Counter::State(TrackedState::Replaced)),
             has_guarded_rows: has_names
                 || has_roots
                 || rows.keys::<Tokens>().next().is_some()

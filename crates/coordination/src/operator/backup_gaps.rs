@@ -6,10 +6,11 @@ use crate::{
     inventory::{LocalState, LocalStates},
 };
 use cluster_core::{
-    UnixMillis,
+    UnixMillis, claims,
     inventory::StateKind,
     pinset::counters::Counters,
     ports::{cluster_api::ApiError, files_api::FilesApi},
+    tables::Tenants,
 };
 use cluster_runtime::now;
 use std::time::Duration;
@@ -28,6 +29,8 @@ struct Gaps {
     behind: Option<String>,
     /// Why rows of the tables may be missing.
     unsynced: Option<String>,
+    /// Whether tenants were lost with a store.
+    has_orphans: bool,
 }
 
 impl Operator {
@@ -48,7 +51,9 @@ impl Operator {
         }
         let unsynced = self.tables.sync_rows().await.err().map(|error| error.to_string());
         self.drop_claimed(&mut states, began).await?;
-        Ok(self.describe(&Gaps { states, behind, unsynced }))
+        let (mut orphans, known) = (self.pinset.view(claims::read::owners).await?, self.roster.rows());
+        orphans.retain(|owner| !owner.is_operator() && !known.has::<Tenants>(owner));
+        Ok(self.describe(&Gaps { states, behind, unsynced, has_orphans: !orphans.is_empty() }))
     }
 
     /// Returns what this peer has outside its store.
@@ -72,14 +77,20 @@ impl Operator {
         Ok(states.answered.values().all(|state| state.fresh_roots.is_empty()))
     }
 
-    fn describe(&self, Gaps { states, behind, unsynced }: &Gaps) -> Vec<String> {
+    fn describe(&self, Gaps { states, behind, unsynced, has_orphans }: &Gaps) -> Vec<String> {
         let answered = || states.answered.iter().map(|(peer, state)| (self.roster.name_of(peer), state));
         let mut lacks = Vec::new();
         for kind in StateKind::ALL {
             match kind {
                 StateKind::Pins => lacks.extend(behind.iter().map(|cause| format!("any pins that have not arrived: {cause}"))),
+                // Other surplus copies are found again by their pins.
+                StateKind::SurplusCopies => {
+                    lacks.extend(answered().filter(|(_, state)| state.replaced_copies > 0).map(|(peer, _)| {
+                        format!("the replaced pins that {peer} keeps for unfinished updates: `pin restore` brings them back")
+                    }));
+                }
                 // These are content.
-                StateKind::SurplusCopies | StateKind::UnpinnedUploads => {}
+                StateKind::UnpinnedUploads => {}
                 // The others have sent theirs.
                 StateKind::UnsentChanges => lacks.extend(states.silent.iter().map(|peer| {
                     format!("any changes and files (MFS) that only {} has: it does not answer", self.roster.name_of(peer))
@@ -96,6 +107,8 @@ impl Operator {
                     }
                 }
                 StateKind::GuardedTables => {
+                    let lost = "the lost tenants that `tenant ls --orphans` lists: keep your earlier backups";
+                    lacks.extend(has_orphans.then(|| lost.to_owned()));
                     lacks.extend(unsynced.iter().map(|cause| format!("any tenants, tokens and keys that are not synced: {cause}")));
                 }
                 StateKind::KuboMfs => lacks.extend(answered().filter_map(|(peer, state)| match &state.kubo_error {

@@ -60,6 +60,10 @@ impl Pinning {
             let enough = policy.and_then(|policy| allocate(policy, &pin.allocations, &candidates).ok());
             let has_enough = enough.map(|allocations| pin.allocations = allocations).is_some();
             if pin.allocations.is_empty() {
+                // Too few holders are better than none.
+                pin.allocations = candidates;
+            }
+            if pin.allocations.is_empty() {
                 break;
             }
             match self.repair(pin, etag).await {

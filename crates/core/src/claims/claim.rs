@@ -5,7 +5,7 @@ use crate::{
     Cid, Pin, PinKey, ReplicationFactors, UnixMillis,
     pinset::{RowReader, RowWriter},
     ports::consensus::Etag,
-    tables::{Row, Version},
+    tables::{Claims, Row, Table, Version, Write},
     tenant::Tenant,
 };
 use prost::Message;
@@ -144,6 +144,11 @@ impl Claim {
     pub fn shown<'a>(own: impl IntoIterator<Item = &'a Self>) -> Option<&'a Self> {
         let listed = own.into_iter().filter(|claim| claim.is_listed() && !claim.is_replaced());
         listed.max_by_key(|claim| (claim.is_live(), claim.is_request(), claim.pin.created, claim.request))
+    }
+
+    /// Returns the write that stores it, for a store to which nothing else writes.
+    pub fn to_write(&self) -> Write {
+        Write::put::<Claims>(&self.name().split_off(Claims::SPEC.prefix.len()), self)
     }
 
     /// Returns the name of its row.

@@ -2,7 +2,7 @@
 
 use super::{Claim, Owner, deriving::derive, read};
 use crate::{
-    Pin, UnixMillis, UnixSeconds,
+    Pin, PinDepth, UnixMillis, UnixSeconds,
     pinset::removed,
     ports::datastore::{Snapshot, StoreError},
     tables::{Claims, Tenants, stored},
@@ -12,6 +12,9 @@ use crate::{
 /// [number](Owner::number) of an owner, a dash, and the time of that owner's claim.
 pub const DERIVED: &str = "cluster-derived";
 
+/// The same mark for a pin of the operator that keeps less of the content, or for less time, than other claims ask.
+const SHARED: &str = "cluster-shared";
+
 /// Returns the line of an export for `pin`: the operator's own pin, or else the derived one with its mark.
 ///
 /// # Errors
@@ -20,21 +23,26 @@ pub fn exported(view: &dyn Snapshot, mut pin: Pin) -> Result<Pin, StoreError> {
     if !pin.is_claimed {
         return Ok(pin);
     }
-    let claims = read::on(view, &pin.key(), None)?;
-    match claims
-        .into_iter()
-        .max_by_key(|it| (it.is_live(), it.is_live() == it.is_operators_pin(), it.pin.timestamp))
-    {
-        Some(own) if own.is_live() && own.is_operators_pin() => {
-            return Ok(Pin { allocations: pin.allocations, ..own.pin });
-        }
-        Some(claim) => {
-            let mark = format!("{:x}-{}", claim.owner.number(), claim.pin.timestamp.unwrap_or_default().0);
-            pin.options.metadata.insert(DERIVED.to_owned(), mark);
-        }
-        None => {}
+    let (own, others): (Vec<_>, Vec<_>) =
+        read::on(view, &pin.key(), None)?.into_iter().partition(Claim::is_operators_pin);
+    let mut key = Some(DERIVED);
+    if let Some(Claim { pin: own, .. }) = own.into_iter().find(Claim::is_live) {
+        key = ((own.depth, own.options.expire_at) != (pin.depth, pin.options.expire_at)).then_some(SHARED);
+        pin = Pin { allocations: pin.allocations, ..own };
+    }
+    if let Some((key, claim)) = key.zip(others.iter().max_by_key(|it| (it.is_live(), it.pin.timestamp))) {
+        let mark = format!("{:x}-{}", claim.owner.number(), claim.pin.timestamp.unwrap_or_default().0);
+        pin.options.metadata.insert(key.to_owned(), mark);
     }
     Ok(pin)
+}
+
+/// Returns the pin that a line stands for if its claims are lost. It keeps whatever they may have wanted.
+pub fn without_claims(mut pin: Pin) -> Pin {
+    if pin.options.metadata.contains_key(SHARED) {
+        (pin.depth, pin.options.expire_at) = (PinDepth::RECURSIVE, None);
+    }
+    pin
 }
 
 /// Returns the pin that a line of an export stands for, with [`Pin::is_claimed`] if it was derived; `None` if its claims
@@ -50,19 +58,27 @@ pub fn imported(
 ) -> Result<Option<Pin>, StoreError> {
     let key = pin.key();
     claims.extend(read::on(view, &key, None)?);
-    let mark = pin.options.metadata.get(DERIVED).and_then(|mark| {
+    let mark = pin.options.metadata.get(SHARED).or(pin.options.metadata.get(DERIVED)).and_then(|mark| {
         let (owner, time) = mark.split_once('-')?;
         Some((u64::from_str_radix(owner, 16).ok()?, UnixSeconds(time.parse().ok()?)))
     });
     if let Some((owner, time)) = mark {
         // A claim that had ended before is from tables that are older than the export.
         let was_live = |claim: &Claim| claim.end.as_ref().is_none_or(|end| end.at.seconds() >= time);
-        pin.is_claimed = claims.iter().any(|claim| claim.owner.number() == owner && was_live(claim));
-        pin.options.metadata.retain(|name, _| !pin.is_claimed || name != DERIVED);
-        let is_forgotten = !pin.is_claimed
+        let is_known = claims.iter().any(|claim| claim.owner.number() == owner && was_live(claim));
+
+        let is_forgotten = !is_known
             && stored::floor_time::<Claims>(view)? >= time.millis()
             && stored::table::<Tenants>(view)?.keys::<Tenants>().any(|known| known.number() == owner);
-        return Ok((!is_forgotten).then_some(pin));
+        if !is_known && !is_forgotten {
+            return Ok(Some(without_claims(pin)));
+        } else if pin.options.metadata.remove(SHARED).is_some() {
+            return Ok(Some(pin));
+        }
+        // The operator may have pinned it since. The ended claims would then unpin that too.
+        let own = read::own_pin(view, &key, &Owner::Operator)?.map(|(own, _)| own);
+        pin.options.metadata.remove(DERIVED);
+        return Ok(own.or(is_known.then_some(Pin { is_claimed: true, ..pin })));
     }
     // Exports of 0.4.0 and saved listings have no marks, so the line is compared with what the claims would give.
     let is_labelled_like = |other: &Pin| {

@@ -235,3 +235,29 @@ fn a_backup_names_what_a_kubo_or_a_silent_peer_has() {
         "{ran:?}"
     );
 }
+
+#[test]
+fn a_shared_cid_survives_a_restore_for_the_operator_and_an_import_for_the_tenant() {
+    let mut peer = ContentPeer::start(Node, &[]).unwrap();
+    let token = tenant(&peer, "acme", "");
+    run(
+        &peer,
+        &token,
+        "for f in early late weak; do head -c 300K /dev/urandom >$f; ctl add -Q --wait $f >$f.cid; done",
+    )
+    .ok();
+    let share = "ctl pin add --no-status $(<early.cid); ctl pin add --no-status --mode direct $(<weak.cid)
+        ctl backup cluster.age; ctl pin add --no-status $(<late.cid)";
+    run(&peer, "", share).ok();
+    run(&peer, &token, "for f in early late; do ctl pin rm --no-status $(<$f.cid); done").ok();
+    let restore =
+        "service state restore --force cluster.age; service state check; service state export -f pins.json";
+    for step in [restore, "rm -r peer/store; service state import --force pins.json"] {
+        peer.peer.stop().unwrap();
+        run(&peer, "", step).ok();
+        peer.peer.start().unwrap();
+        collect(&peer);
+        until_prints(&peer, "", "ctl pin ls | grep -c Recursive", "3");
+        run(&peer, "", "for f in early late weak; do ipfs cat $(<$f.cid) | cmp - $f; done; ! grep cluster-derived pins.json").ok();
+    }
+}

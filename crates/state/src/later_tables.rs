@@ -1,0 +1,61 @@
+//! Merges the tables of a replaced store into a restored one.
+
+use crate::{StateError, opened::tables_of};
+use cluster_core::{
+    PeerId,
+    claims::{Claim, Owner, read::own_pin},
+    pinset::read,
+    ports::datastore::{Cursor, Datastore, MAX_PAGE, Tree},
+    tables::{Change, stored},
+};
+
+/// What becomes of a pin of the operator that was removed after the backup.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum LaterUnpins {
+    Undone,
+    /// The restored history merges with that of the cluster.
+    Kept,
+}
+
+/// Returns whether `old` had tables.
+///
+/// The operator's claim is a row only while a CID has other claims. The later tables alone would therefore end it, or lack it,
+/// and a pin that the backup has as a derived one would be unpinned.
+pub(crate) fn merge(
+    restored: &dyn Datastore,
+    old: Option<&dyn Datastore>,
+    local: PeerId,
+    unpins: LaterUnpins,
+) -> Result<bool, StateError> {
+    let later = tables_of(old);
+    let Some(old) = old.and_then(|old| old.snapshot().ok()).filter(|_| !later.is_empty()) else {
+        return Ok(false);
+    };
+    let (view, mut pins, mut own) = (restored.snapshot()?, Cursor::all(Tree::Pins), Vec::new());
+    while !pins.is_done() && stored::has_had_claims(&*view)? {
+        for key in read::decode_pins(pins.next_page_of(&*view, MAX_PAGE)?)
+            .iter()
+            .filter(|pin| pin.is_claimed)
+            .map(|pin| pin.key())
+        {
+            let backed_up =
+                own_pin(&*view, &key, &Owner::Operator)?.filter(|_| unpins == LaterUnpins::Undone);
+            own.extend(
+                backed_up.or_else(|| own_pin(&*old, &key, &Owner::Operator).ok()?).map(|(pin, _)| pin),
+            );
+        }
+    }
+    drop(view);
+    later.store(restored)?;
+    let (view, mut writes) = (restored.snapshot()?, Vec::new());
+    for mut pin in own {
+        if own_pin(&*view, &pin.key(), &Owner::Operator)?.is_none() {
+            (pin.allocations, pin.named) = Default::default();
+            writes.push(Claim::new(Owner::Operator, pin).to_write());
+        }
+    }
+    let rows = stored::stamp(&*view, writes, local, cluster_runtime::now())?;
+    drop(view);
+    Change::from(rows).store(restored)?;
+    Ok(true)
+}
