@@ -4,7 +4,7 @@ use crate::{
     pinset::{counters::Counters, removed},
     ports::{
         BoxStream,
-        cluster_api::ApiError,
+        api_error::ApiError,
         datastore::{Cursor, MAX_PAGE, Snapshot, StoreError, Tree},
     },
     tables::{Claims, Names, Table, Tenants, Tokens, stored},

@@ -1,9 +1,5 @@
 //! The kinds of state of which a peer can be the only holder (ADR 0029).
 
-use crate::{
-    naming,
-    ports::datastore::{MAX_PAGE, Snapshot, StoreError},
-};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -59,22 +55,6 @@ pub struct KuboState {
 }
 
 impl KuboState {
-    /// Leaves out the keys that the cluster has too.
-    ///
-    /// # Errors
-    /// When the store fails.
-    pub fn without_imported_keys(mut self, view: &dyn Snapshot) -> Result<Self, StoreError> {
-        let mut cursor = naming::read::names_of(None);
-        while !self.keys.is_empty() && !cursor.is_done() {
-            for name in naming::read::next_names(view, &mut cursor, MAX_PAGE)? {
-                if let Some(key) = name.key {
-                    self.keys.remove(&key.to_string());
-                }
-            }
-        }
-        Ok(self)
-    }
-
     /// Lists the names of the first keys, for a message.
     pub fn key_names(&self) -> String {
         const NAMED: usize = 10;

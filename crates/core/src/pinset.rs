@@ -21,6 +21,7 @@ mod position;
 pub mod ranges;
 pub mod read;
 pub mod removed;
+pub(crate) mod removed_row;
 pub mod requests;
 mod row_codec;
 pub mod search;

@@ -2,7 +2,7 @@
 
 pub mod add_api;
 mod add_input_error;
-mod api_error;
+pub(crate) mod api_error;
 pub mod browse_api;
 pub mod cluster_api;
 pub mod consensus;
@@ -22,6 +22,7 @@ pub mod name_api;
 pub mod operator_api;
 mod peer_info;
 pub mod peer_set;
+mod pin_request;
 mod pin_status;
 mod public_swarm;
 pub mod raft;

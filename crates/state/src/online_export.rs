@@ -4,60 +4,17 @@ use crate::{
     OnlineExportError, StateError, StateExport, left_behind,
     output::{self, Output},
     progress::Progress,
+    running_peer::ApiAddress,
 };
 use cluster_config::{Config, Environment, HttpApiConfig};
-use cluster_core::{ErrorChain, Multiaddr};
+use cluster_core::ErrorChain;
 use http_body_util::BodyExt;
-use multiaddr::Protocol;
-use std::{
-    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
-    path::PathBuf,
-    time::Duration,
-};
+use std::time::Duration;
 
 /// How long connecting to the peer may take.
 const CONNECT_LIMIT: Duration = Duration::from_secs(10);
 /// Idle timeout while receiving the pins from the running peer.
 const SILENCE_LIMIT: Duration = Duration::from_secs(60);
-
-/// The address at which this machine can reach the running peer's REST API.
-pub(crate) enum ApiAddress {
-    Port(SocketAddr),
-    Socket(PathBuf),
-}
-
-impl ApiAddress {
-    pub(crate) fn of(rest: &HttpApiConfig) -> Option<Self> {
-        rest.http_listen_multiaddress.iter().find_map(Self::parse)
-    }
-
-    fn parse(address: &Multiaddr) -> Option<Self> {
-        let mut parts = address.iter();
-        let ip: IpAddr = match parts.next()? {
-            Protocol::Unix(path) => return Some(Self::Socket(PathBuf::from("/").join(path.as_ref()))),
-            // The API listens on all addresses, so use the loopback one.
-            Protocol::Ip4(ip) if ip.is_unspecified() => Ipv4Addr::LOCALHOST.into(),
-            Protocol::Ip6(ip) if ip.is_unspecified() => Ipv6Addr::LOCALHOST.into(),
-            Protocol::Ip4(ip) => ip.into(),
-            Protocol::Ip6(ip) => ip.into(),
-            Protocol::Dns(name) | Protocol::Dns4(name) if name == "localhost" => Ipv4Addr::LOCALHOST.into(),
-            _ => return None,
-        };
-        match parts.next()? {
-            Protocol::Tcp(port) => Some(Self::Port(SocketAddr::new(ip, port))),
-            _ => None,
-        }
-    }
-}
-
-impl std::fmt::Display for ApiAddress {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::Port(address) => write!(f, "{address}"),
-            Self::Socket(path) => write!(f, "{}", path.display()),
-        }
-    }
-}
 
 /// Exports a running peer's pinset through its REST API, whose address is taken from `config`.
 ///

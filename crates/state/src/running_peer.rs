@@ -1,10 +1,14 @@
 //! Reaches the REST API of the running peer that a folder belongs to.
 
-use crate::online_export::ApiAddress;
 use cluster_api_types::BackupPreview;
 use cluster_client::{CertificateCheck, Client, ClientBuilder, Credentials, Host};
-use cluster_config::{Config, Environment};
-use std::time::Duration;
+use cluster_config::{Config, Environment, HttpApiConfig};
+use multiaddr::{Multiaddr, Protocol};
+use std::{
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
+    path::PathBuf,
+    time::Duration,
+};
 
 /// The peer reads all claims to count them.
 const PREVIEW_LIMIT: Duration = Duration::from_secs(60);
@@ -33,4 +37,43 @@ pub(crate) fn preview(config: &Config, environment: &Environment) -> Option<Back
     let client = client(config, environment)?.timeout(PREVIEW_LIMIT);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
     runtime.block_on(async { client.build().await.ok()?.backup_preview().await.ok() })
+}
+
+/// The address at which this machine can reach the running peer's REST API.
+pub(crate) enum ApiAddress {
+    Port(SocketAddr),
+    Socket(PathBuf),
+}
+
+impl ApiAddress {
+    pub(crate) fn of(rest: &HttpApiConfig) -> Option<Self> {
+        rest.http_listen_multiaddress.iter().find_map(Self::parse)
+    }
+
+    fn parse(address: &Multiaddr) -> Option<Self> {
+        let mut parts = address.iter();
+        let ip: IpAddr = match parts.next()? {
+            Protocol::Unix(path) => return Some(Self::Socket(PathBuf::from("/").join(path.as_ref()))),
+            // The API listens on all addresses, so use the loopback one.
+            Protocol::Ip4(ip) if ip.is_unspecified() => Ipv4Addr::LOCALHOST.into(),
+            Protocol::Ip6(ip) if ip.is_unspecified() => Ipv6Addr::LOCALHOST.into(),
+            Protocol::Ip4(ip) => ip.into(),
+            Protocol::Ip6(ip) => ip.into(),
+            Protocol::Dns(name) | Protocol::Dns4(name) if name == "localhost" => Ipv4Addr::LOCALHOST.into(),
+            _ => return None,
+        };
+        match parts.next()? {
+            Protocol::Tcp(port) => Some(Self::Port(SocketAddr::new(ip, port))),
+            _ => None,
+        }
+    }
+}
+
+impl std::fmt::Display for ApiAddress {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Port(address) => write!(f, "{address}"),
+            Self::Socket(path) => write!(f, "{}", path.display()),
+        }
+    }
 }

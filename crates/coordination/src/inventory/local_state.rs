@@ -189,7 +189,7 @@ impl Inventory {
             {
                 state.mfs_root = None;
             }
-            self.pinset.read(|store| Ok(state.without_imported_keys(&*store.snapshot()?)?)).await
+            self.pinset.view(|view| naming::read::without_imported_keys(view, state)).await
         };
         timeout(KUBO_LIMIT, read).await.or(Err("it does not answer"))?.map_err(|error| error.to_string())
     }

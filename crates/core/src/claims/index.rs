@@ -7,8 +7,8 @@ use crate::{
     pinset::{
         RowReader, RowWriter, Staged,
         events::{Change, ChangeKind},
-        mutation::Before,
-        removed::{self, KEPT_FOR},
+        removed_row::{self, KEPT_FOR},
+        stored_pin,
     },
     ports::datastore::{Row as StoredRow, StoreError, Tree},
     tables::{Row, decode_version},
@@ -54,7 +54,8 @@ pub(crate) fn update_pending(staged: &mut Staged, key: &PinKey) -> Result<(), St
         staged.range(Tree::Tables, prefix, CROWDED).inspect(|rows| is_crowded = rows.len() == CROWDED)
     };
     let claims = read_claims(key, None, |tree, key| staged.get(tree, key), scan)?;
-    let (pin, entry) = (Before::read(staged, key)?.map(|stored| stored.pin), pending_key(key));
+    let (pin, entry) =
+        (staged.get(Tree::Pins, key.as_bytes())?.map(|row| stored_pin::pin(key, &row)), pending_key(key));
     match (is_crowded || is_pending(pin.as_ref(), &claims), staged.has(Tree::TableIndex, &entry)?) {
         (true, false) => staged.put_transient(Tree::TableIndex, entry, Vec::new()),
         (false, true) => staged.delete(Tree::TableIndex, entry),
@@ -256,7 +257,7 @@ pub(crate) fn on_replaced(
     recount(staged, &claim.owner, before, Counts::of(&own))?;
     update_pending(staged, &key)?;
     if let Some(Claim { pin, end: Some(end), .. }) = new.as_ref().filter(|new| new.is_operators_pin()) {
-        removed::put(staged, &key, &pin.encode(), end.at);
+        removed_row::put(staged, &key, &pin.encode(), end.at);
     }
     let seen =
         |claim: &Option<Claim>| claim.clone().filter(Claim::is_listed).map(|claim| (claim.pin, claim.end));

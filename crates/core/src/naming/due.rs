@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 
 use super::{
     KeptRecord, Name,
-    index::{List, by_key, is_of_name, row_of},
-    read::split_record_key,
+    index::{List, Subject, by_key, is_of_name, row_of, split_record_key},
 };
 use crate::{
     PeerId,
@@ -14,15 +13,6 @@ use crate::{
     ports::datastore::{MAX_PAGE, StoreError, Tree},
     tables::{Claims, Names, Records, Row, Table, stored},
 };
-
-/// What several rows have in common.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Subject {
-    /// An IPNS key: its records, and the names that publish or follow it.
-    Key(PeerId),
-    /// A claim, by the name of its row, and the names that need it.
-    Claim(String),
-}
 
 /// Computes the entries of `subjects`.
 pub(crate) fn entries<'a>(

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, ops::Bound};
 
-use super::{Name, due::Subject, read::split_record_key};
+use super::Name;
 use crate::{
     PeerId, PinKey, UnixMillis,
     claims::Claim,
@@ -61,6 +61,21 @@ impl List {
     pub fn before(self, view: &dyn Snapshot, time: UnixMillis) -> Result<BTreeSet<String>, StoreError> {
         rows_between(view, self.prefix(&[]), self.prefix(&time.0.to_be_bytes()))
     }
+}
+
+/// What several rows have in common.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Subject {
+    /// An IPNS key: its records, and the names that publish or follow it.
+    Key(PeerId),
+    /// A claim, by the name of its row, and the names that need it.
+    Claim(String),
+}
+
+/// Reverses [`record_key`](super::read::record_key).
+pub fn split_record_key(row: &str) -> Option<(PeerId, u64)> {
+    let (key, sequence) = row.split_once('/')?;
+    key.parse().ok().zip(u64::from_str_radix(sequence, 16).ok())
 }
 
 pub(super) fn row_of(entry: &[u8]) -> String {

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeSet, ops::Bound};
 
+pub use super::index::split_record_key;
 use super::{
     index::{List, row_of},
     name::Name,
@@ -10,6 +11,7 @@ use super::{
 use crate::{
     PeerId,
     claims::{Label, Owner},
+    inventory::KuboState,
     ports::datastore::{Cursor, MAX_PAGE, Snapshot, StoreError, Tree},
     tables::{Audience, Names, Records, Table, Watch, stored},
 };
@@ -52,12 +54,6 @@ pub fn record_key(key: &PeerId, sequence: u64) -> String {
     format!("{key}/{sequence:016x}")
 }
 
-/// Reverses [`record_key`].
-pub fn split_record_key(row: &str) -> Option<(PeerId, u64)> {
-    let (key, sequence) = row.split_once('/')?;
-    key.parse().ok().zip(u64::from_str_radix(sequence, 16).ok())
-}
-
 /// Reads the names, of any owner, that are [`List::Publishing`] or [`List::Following`] a key.
 pub fn names_with(view: &dyn Snapshot, list: List, key: &PeerId) -> Result<Vec<Name>, StoreError> {
     list.under(view, &key.to_bytes())?
@@ -86,4 +82,14 @@ pub fn changed_records(view: &dyn Snapshot, watch: &mut Watch) -> Result<BTreeSe
         keys.extend(rows.versions::<Records>().filter_map(|(row, ..)| Some(split_record_key(&row)?.0)));
     })?;
     Ok(keys)
+}
+
+/// Leaves out those of a Kubo's keys that the cluster has too.
+pub fn without_imported_keys(view: &dyn Snapshot, mut kubo: KuboState) -> Result<KuboState, StoreError> {
+    for key in Vec::from_iter(kubo.keys.keys().filter_map(|key| key.parse::<PeerId>().ok())) {
+        if !List::Publishing.under(view, &key.to_bytes())?.is_empty() {
+            kubo.keys.remove(&key.to_string());
+        }
+    }
+    Ok(kubo)
 }

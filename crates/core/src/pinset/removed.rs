@@ -1,24 +1,16 @@
 //! Keeps removed pins for a while, so that they can be restored (reference/copies.md#restoring-pins).
 
 use super::{
-    Staged,
     mutation::{Before, Mutation},
-    row_codec::{RowReader, RowWriter},
+    removed_row::{put, recent, row_key},
 };
 use crate::{
     Pin, PinKey, PinKind, UnixMillis,
     claims::{self, index::staged_claims},
     ports::datastore::{Cursor, Snapshot, StoreError, Tree},
 };
-use std::time::Duration;
 
-/// How long a removed pin can be restored.
-pub const KEPT_FOR: Duration = Duration::from_hours(7 * 24);
-
-const VERSION: u8 = 1;
-
-/// How the keys of the rows in [`Tree::Meta`] begin.
-pub const PREFIX: &[u8] = b"removed/";
+pub use super::removed_row::{KEPT_FOR, PREFIX};
 
 /// One removal in 256 looks at this many rows, and deletes the old ones. So they cannot pile up, and need no index.
 const SWEPT_ROWS: usize = 1024;
@@ -30,17 +22,6 @@ pub struct Removed {
     pub pin: Pin,
     /// When this peer learned of the removal.
     pub at: UnixMillis,
-}
-
-fn row_key(key: &PinKey) -> Vec<u8> {
-    [PREFIX, key.as_bytes()].concat()
-}
-
-/// Returns the time and the encoded pin of a row that is not too old.
-fn recent(row: &[u8], now: UnixMillis) -> Option<(UnixMillis, &[u8])> {
-    let mut row = RowReader::new(row, VERSION)?;
-    let at = UnixMillis(row.int()?);
-    (now.since(at) < KEPT_FOR).then(|| (at, row.rest()))
 }
 
 fn restorable(
@@ -80,11 +61,6 @@ pub fn page(view: &dyn Snapshot, cursor: &mut Cursor, now: UnixMillis) -> Result
         }
     }
     Ok(found)
-}
-
-/// Records the removal of a pin, whose encoding is `value`.
-pub(crate) fn put(staged: &mut Staged, key: &PinKey, value: &[u8], at: UnixMillis) {
-    staged.put(Tree::Meta, row_key(key), RowWriter::new(VERSION).int(at.0).raw(value).finish());
 }
 
 impl Mutation<'_> {

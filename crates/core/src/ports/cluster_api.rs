@@ -4,6 +4,7 @@ pub use super::{
     api_error::ApiError,
     ipfs_path::{IpfsPath, PathError},
     peer_info::PeerInfo,
+    pin_request::PinWish,
     pin_status::{GlobalPinStatus, LocalPinStatus, PinStatusOnPeer},
     rpc::RepoGc,
     scope::Scope,
@@ -25,7 +26,7 @@ use crate::{Metric, Pin, PinKey, PinKindFilter, StatusFilter, UnixMillis, access
 use cid::Cid;
 use libp2p_identity::PeerId;
 use multiaddr::Multiaddr;
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, sync::Arc};
 
 /// The connections among cluster peers and among their IPFS daemons (reference/behaviour.md#the-connection-graph).
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -51,23 +52,6 @@ pub struct Alert {
     pub metric: Metric,
     /// When the monitor noticed that the metric had expired.
     pub triggered_at: UnixMillis,
-}
-
-/// A request to pin.
-#[derive(Debug, Clone)]
-pub struct PinWish {
-    /// The requested pin, with the user's CID and options but no allocations yet.
-    pub pin: Pin,
-    /// The pin's lifetime, if the user gave a relative expiry. The pin's `expire_at` has already been set accordingly.
-    pub expires_in: Option<Duration>,
-    /// The condition under which to pin.
-    pub precondition: Precondition,
-    /// Idempotency key: of several requests with the same key, only the first is carried out.
-    pub request_id: Option<RequestId>,
-    /// A pin that this one replaces without copying its options, unlike the option `pin_update`.
-    pub replaces: Option<Cid>,
-    /// Who asks.
-    pub by: Caller,
 }
 
 /// How to remove a peer.

@@ -1,6 +1,6 @@
 //! API operations for tenants: managing them, and what only their own view of the cluster has (reference/tenants.md).
 
-use super::{BoxFuture, BoxStream, api_error::ApiError, cluster_api::PinWish, pin_status::GlobalPinStatus};
+use super::{BoxFuture, BoxStream, api_error::ApiError, pin_request::PinWish, pin_status::GlobalPinStatus};
 use crate::{
     Pin, PinKey,
     access::Caller,

@@ -82,7 +82,7 @@ fn read_tombstone<'a>(prefix: &[u8], key: &'a [u8]) -> Option<(u64, &'a str)> {
 /// What one version of a row adds to the index.
 pub(super) struct Indexed {
     pub(super) keys: Vec<Vec<u8>>,
-    pub(super) subjects: Vec<due::Subject>,
+    pub(super) subjects: Vec<crate::naming::index::Subject>,
     pub(super) bucket: [u8; DEPTH],
     pub(super) hash: u64,
 }

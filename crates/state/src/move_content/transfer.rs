@@ -256,7 +256,7 @@ impl<'a> Transfer<'a> {
 
     /// Kubo's API gives no private keys.
     fn keys_of_kubo(&self, own: KuboState) -> Result<Vec<String>, StateError> {
-        let own = own.without_imported_keys(&*self.store.snapshot()?)?;
+        let own = cluster_core::naming::read::without_imported_keys(&*self.store.snapshot()?, own)?;
         let remedy = "`ipfs key export` and `cluster-ctl name import` hand one over";
         Ok(Vec::from_iter(
             (!own.keys.is_empty()).then(|| format!("Kubo's IPNS keys: {}. {remedy}", own.key_names())),

@@ -257,7 +257,7 @@ fn a_shared_cid_survives_a_restore_for_the_operator_and_an_import_for_the_tenant
         run(&peer, "", step).ok();
         peer.peer.start().unwrap();
         collect(&peer);
-        until_prints(&peer, "", "ctl pin ls | grep -c Recursive", "3");
+        until_prints(&peer, "", "ctl pin ls | grep -c 'Recursive '", "3");
         run(&peer, "", "for f in early late weak; do ipfs cat $(<$f.cid) | cmp - $f; done; ! grep cluster-derived pins.json").ok();
     }
 }
