@@ -2,7 +2,7 @@
 //! this, so that with Raft all members decide alike, and no two requests to one peer can pass a quota together.
 
 use super::{
-    Action, Admission, Claim, End, Owner, Rules,
+    Action, Admission, Claim, End, Owner, Rules, Source,
     claim::FORCED,
     deriving::{derive, holds, raise},
     index::{Counts, staged_claims},
@@ -236,14 +236,16 @@ impl Draft<'_> {
         Ok(())
     }
 
-    /// The size of an upload or an MFS root counts a repeated block each time, so it holds only for that owner and source.
+    /// The size of an upload counts a repeated block each time, so it holds only for that owner. An MFS root is measured by
+    /// its links, so its size holds only for MFS.
     fn known_size(&self, claim: &Claim) -> Option<u64> {
         let is_v1 = self.rules == Rules::V1;
+        let is_mfs = |claim: &Claim| matches!(claim.source, Source::Mfs(_));
         let mut alike =
             self.claims.iter().filter(|other| other.is_live() && other.pin.depth == claim.pin.depth);
         let mut own = alike
             .clone()
-            .filter(|other| other.owner == claim.owner && (is_v1 || other.source == claim.source));
+            .filter(|other| other.owner == claim.owner && (is_v1 || is_mfs(other) == is_mfs(claim)));
         own.find_map(|other| other.size)
             .or(claim.size)
             .or(alike.find_map(|other| other.size).filter(|_| is_v1))
