@@ -2,6 +2,7 @@
 
 use super::Repairs;
 use crate::{
+    contact::Changes,
     inquiry::Inquiry,
     membership::{Leaving, Purpose, Risk},
 };
@@ -25,7 +26,16 @@ fn pins(count: u64) -> String {
 
 impl Repairs {
     pub(super) async fn begin_drain(&self, peer: PeerId) -> Result<(), ApiError> {
-        if !self.roster.rows().has::<Drains>(&peer) {
+        if !self.roster.rows().has::<Drains>(&peer)
+            && let Err(refusal) = self.check_drain(peer).await
+        {
+            // The peer may hold back the change that has lowered a factor.
+            if peer == self.roster.local
+                || !self.roster.is_writer(&peer)
+                || self.contact.get_changes(peer, Changes::All).await.is_err()
+            {
+                return Err(refusal);
+            }
             self.check_drain(peer).await?;
         }
         self.tables.set::<Drains>(peer, true).await?;

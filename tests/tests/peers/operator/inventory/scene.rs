@@ -81,9 +81,9 @@ impl Scene {
             set_running(&mut self.other, true);
             crate::copies::until_offers(&self.subject, 2);
             if kinds.contains(&StateKind::SurplusCopies) {
-                // Batching keeps the other peer from hearing of it.
+                // Batching keeps the other peer from hearing of it. A retry takes the same file, or it would leave a pin with two copies.
                 let moved = format!(
-                    "head -c 300K /dev/urandom >$F; {ONLY_HERE}; ctl pin add --no-status --replication 2 $(<$F.cid)
+                    "[ -e $F ] || head -c 300K /dev/urandom >$F; {ONLY_HERE}; ctl pin add --no-status --replication 2 $(<$F.cid)
                     ctl pin add --no-status --replication 1 --allocs $OTHER $(<$F.cid); ctl status --local $(<$F.cid) | grep Surplus"
                 );
                 until_ok(&self.subject, &self.cell(StateKind::SurplusCopies, &moved));
