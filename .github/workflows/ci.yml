@@ -30,8 +30,8 @@ jobs:
       # The tests build Kubo.
       - uses: actions/setup-go@v5
         with:
-          go-version-file: tests/kubo/go.mod
-          cache-dependency-path: tests/kubo/go.sum
+          go-version-file: tests/fixtures/kubo/go.mod
+          cache-dependency-path: tests/fixtures/kubo/go.sum
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: apt-get update -qq && apt-get install -y -qq procps python3-venv
       - run: .ci/run
@@ -66,7 +66,7 @@ jobs:
       - name: Check that the book has every page
         working-directory: docs
         run: |
-          git ls-files '*.md' ':!SUMMARY.md' ':!plan.md' | while read -r page; do
+          git ls-files '*.md' ':!SUMMARY.md' | while read -r page; do
             grep -qF "($page)" SUMMARY.md || { echo "SUMMARY.md lacks $page"; exit 1; }
           done
       - run: cargo install --locked mdbook --version 0.5.2

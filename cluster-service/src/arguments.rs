@@ -302,7 +302,7 @@ impl IpfsVerb {
     pub(crate) fn command(self, base: PathBuf) -> Command {
         let command = match self {
             Self::Adopt { folder, api, dry_run, peer_id, fetch_lost } => {
-                IpfsCommand::Adopt(cluster_state::AdoptOptions { folder, api, dry_run, peer_id, fetch_lost })
+                IpfsCommand::Adopt(cluster_admin::AdoptOptions { folder, api, dry_run, peer_id, fetch_lost })
             }
             Self::Move { to } => IpfsCommand::Move(to),
             Self::Backup { folder } => IpfsCommand::Backup(folder),

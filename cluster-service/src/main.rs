@@ -24,11 +24,7 @@ fn main() -> ExitCode {
         Parsed::Version => {
             say!("{}", env!("CARGO_PKG_VERSION"));
             // Scripts for Go IPFS Cluster read the standard output, so this program's own version stays out of it.
-            eprintln!(
-                "ipfs-cluster-rs {} ({})",
-                include_str!("../suite-version").trim(),
-                env!("BUILT_COMMIT")
-            );
+            eprintln!("ipfs-cluster-rs {} ({})", cluster_cli::SUITE_VERSION, env!("BUILT_COMMIT"));
             ExitCode::SUCCESS
         }
         Parsed::Doctor { base, json } => match Report::of(&base, &environment) {

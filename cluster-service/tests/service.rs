@@ -391,6 +391,10 @@ fn questions_of_state_commands_need_an_answer() {
 fn names_versions_and_help_are_the_expected_ones() {
     let plain = |arguments: &[&str]| run_as(Path::new(PROGRAM), arguments, &[], "");
     assert_eq!(text(&plain(&["--version"]).stdout), "cluster-service version 1.1.6\n");
+    assert_eq!(
+        text(&plain(&["--version"]).stderr),
+        format!("ipfs-cluster-rs {}\n", cluster_cli::SUITE_VERSION)
+    );
     assert_eq!(text(&plain(&["-v"]).stdout), "cluster-service version 1.1.6\n");
     assert_eq!(text(&plain(&["version"]).stdout), "1.1.6\n");
     let own =

@@ -7,7 +7,7 @@ fn words(line: &str) -> Result<Cli, Stop> {
 
 fn shown(line: &str) -> String {
     match words(line) {
-        Err(Stop::Show(text) | Stop::NoCommand(text)) => text,
+        Err(Stop::Version(text) | Stop::Show(text) | Stop::NoCommand(text)) => text,
         other => panic!("{line}: {other:?}"),
     }
 }

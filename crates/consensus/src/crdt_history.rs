@@ -94,7 +94,7 @@ impl CrdtHistory {
     }
 
     /// Publishes again the pins that a floor from the other branch of a fork would drop. Returns whether that is done.
-    async fn mend_fork(&self, undelivered: Undelivered) -> Result<bool, StoreError> {
+    async fn reconcile_fork(&self, undelivered: Undelivered) -> Result<bool, StoreError> {
         let (mut elements, mut pins) = (Cursor::all(Tree::Elements), 0);
         while !elements.is_done() {
             let undelivered = undelivered.clone();
@@ -249,7 +249,7 @@ impl History for CrdtHistory {
             let waits = FuturesUnordered::from_iter(peers.iter().copied().map(wait_for));
             let has_one = timeout(HAND_OVER, waits.any(|has| ready(has == Ok(true)))).await == Ok(true);
             if let Some(forked) = self.undelivered().await?.filter(|blocks| has_one && blocks.has_forked()) {
-                return Ok(self.mend_fork(forked).await? && self.hand_over(peers).await?);
+                return Ok(self.reconcile_fork(forked).await? && self.hand_over(peers).await?);
             }
             if has_one && !is_reconciling {
                 self.pinset.backend(CrdtInput::Delivered(priority)).await;

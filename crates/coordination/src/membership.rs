@@ -1,16 +1,18 @@
 //! Changes who belongs to the cluster (reference/behaviour.md#joining-and-removing-peers).
 
-mod departure;
-mod forgetting;
-mod joining;
-mod removing;
-mod silent_peer;
+mod decommission;
+pub(crate) mod health;
+pub(crate) mod inventory;
+mod join;
+mod removal;
+pub(crate) mod trust_watch;
+mod unreachable_peer;
 
-pub(crate) use departure::{Departure, Leaving, Purpose, Risk};
+pub(crate) use decommission::{Decommission, Leaving, Purpose, Risk};
 
 use crate::{
-    Contact, MetricsBoard, Pinning, Tables,
-    file_systems::FileSystems,
+    MetricsBoard, PinService, SyncStatus, Tables,
+    ownership::mfs::MfsService,
     roster::{Roster, call_failed},
 };
 use cluster_core::{
@@ -22,6 +24,7 @@ use cluster_core::{
         members::MemberChange,
         rpc::CallError,
     },
+    tables::Retired,
     trust::TrustSet,
 };
 use std::{sync::Arc, time::Duration};
@@ -29,10 +32,10 @@ use std::{sync::Arc, time::Duration};
 /// Joins a cluster, and adds, removes and forgets peers.
 pub struct Membership {
     pub(crate) roster: Arc<Roster>,
-    pub(crate) pinning: Arc<Pinning>,
-    pub(crate) departure: Arc<Departure>,
-    pub(crate) contact: Arc<Contact>,
-    pub(crate) files: FileSystems,
+    pub(crate) pin_service: Arc<PinService>,
+    pub(crate) decommission: Arc<Decommission>,
+    pub(crate) sync_status: Arc<SyncStatus>,
+    pub(crate) files: MfsService,
     pub(crate) tables: Arc<Tables>,
     /// The list of members; `None` with the Merkle-CRDT.
     pub(crate) members: Option<Arc<dyn Members>>,
@@ -100,5 +103,25 @@ impl Membership {
             info.cluster_peers.push(self.roster.local);
         }
         Ok(info)
+    }
+}
+
+impl Membership {
+    /// Removes a peer for good, on all peers. Then its pins are reallocated.
+    pub(super) async fn forget(&self, peer: PeerId) -> Result<(), ApiError> {
+        match self.tables.retire(peer).await {
+            // A follower can only stop listening to the peer. So can Raft beside an older release, but it has its list.
+            Err(ApiError::FollowerMode) => {}
+            Err(ApiError::Impossible { .. }) if self.members.is_some() => {}
+            retired => retired?,
+        }
+        self.tables.set_forgotten(peer, true).await?;
+        if self.roster.is_follower { Ok(()) } else { self.pin_service.take_pins_from(peer).await }
+    }
+
+    /// Readmits a forgotten peer.
+    pub(super) async fn readmit(&self, peer: PeerId) -> Result<(), ApiError> {
+        self.tables.clear::<Retired>(peer).await?;
+        self.tables.set_forgotten(peer, false).await
     }
 }

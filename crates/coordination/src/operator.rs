@@ -2,18 +2,22 @@
 
 mod backup;
 mod backup_gaps;
-mod inviting;
+mod invitations;
+mod peer_queries;
 mod presence;
-mod questions;
 mod token_uses;
 mod tokens;
 
 pub(crate) use token_uses::TokenUses;
 
 use crate::{
-    Contact, Counterparts, OperatorConfig, Pinning, Pruning, Tables, Twins, any_block::read_block,
-    claims::ClaimService, file_systems::FileSystems, inventory::Inventory, own_pins, pages,
-    pinset_reader::PinsetReader, records::Records, roster::Roster,
+    DuplicateIdDetector, HistoryPruner, OperatorConfig, PinService, SyncStatus, Tables, TopicRpc,
+    membership::inventory::Inventory,
+    ownership::{claims::ClaimService, mfs::MfsService, tenant_pins},
+    pins::block_reader::read_block,
+    pinset_reader::{PinsetReader, pages},
+    publishing::records::RecordService,
+    roster::Roster,
 };
 use bytes::Bytes;
 use cluster_core::{
@@ -41,16 +45,16 @@ pub(crate) struct Operator {
     pub(crate) config: OperatorConfig,
     pub(crate) roster: Arc<Roster>,
     pub(crate) pinset: Arc<PinsetReader>,
-    pub(crate) pinning: Arc<Pinning>,
+    pub(crate) pin_service: Arc<PinService>,
     pub(crate) claims: Arc<ClaimService>,
-    pub(crate) pruning: Arc<Pruning>,
+    pub(crate) pruning: Arc<HistoryPruner>,
     pub(crate) tables: Arc<Tables>,
-    pub(crate) contact: Arc<Contact>,
+    pub(crate) sync_status: Arc<SyncStatus>,
     pub(crate) inventory: Arc<Inventory>,
-    pub(crate) files: FileSystems,
-    pub(crate) records: Arc<Records>,
-    pub(crate) counterparts: Arc<Counterparts>,
-    pub(crate) twins: Arc<Twins>,
+    pub(crate) files: MfsService,
+    pub(crate) records: Arc<RecordService>,
+    pub(crate) topic_rpc: Arc<TopicRpc>,
+    pub(crate) duplicate_ids: Arc<DuplicateIdDetector>,
     pub(crate) trust: Arc<TrustSet>,
     pub(crate) network: Arc<dyn Network>,
     pub(crate) ipfs: Arc<dyn IpfsConnector>,
@@ -85,7 +89,7 @@ impl OperatorApi for Operator {
     }
 
     fn record(&self, by: &Caller, request: String) {
-        self.pinning.audit.record_request(by, &request);
+        self.pin_service.audit.record_request(by, &request);
     }
 
     fn history(&self) -> BoxFuture<'_, Result<HistoryReport, ApiError>> {
@@ -111,7 +115,7 @@ impl OperatorApi for Operator {
     fn removed(&self, tenant: Option<Owner>) -> BoxStream<'static, Result<Vec<Removed>, ApiError>> {
         if let Some(owner) = tenant {
             let since = self.claims.settings(&owner).data_since;
-            return own_pins::removed(self.pinset.store.clone(), owner, since);
+            return tenant_pins::removed(self.pinset.store.clone(), owner, since);
         }
         let (store, mut cursor) = (self.pinset.store.clone(), removed::cursor());
         pages::stream(move || match cursor.is_done() {

@@ -8,67 +8,65 @@ mod repair_api;
 mod tenant_view;
 
 use crate::{
-    ClaimUpkeep, Confirming, Contact, Counterparts, GoRepair, Informers, Measuring, Membership, PeerConfig,
-    PeerParts, Pinning, Pruning, Repairs, Tables, Twins,
-    adding::Adding,
-    audit_log::AuditLog,
-    claims::ClaimService,
-    contact,
-    file_systems::{FileSystems, LocalFiles},
-    health::Health,
-    inventory::Inventory,
-    membership::Departure,
-    naming::Naming,
+    ClaimReconciler, CopyConfirmer, DuplicateIdDetector, GoRepair, HistoryPruner, Informers, Membership,
+    PeerConfig, PeerDeps, PinService, RepairService, SizeCollector, SyncStatus, Tables, TopicRpc,
+    membership::{Decommission, health::Health, inventory::Inventory},
     operator::{Operator, TokenUses},
-    pinning::CompleteCopies,
+    ownership::{
+        claims::ClaimService,
+        mfs::{LocalFiles, MfsService},
+        tenants::TenantService,
+    },
+    pins::{audit_log::AuditLog, service::CompleteCopies},
     pinset_reader::PinsetReader,
-    records::Records,
+    publishing::{names::NameService, records::RecordService},
     roster::Roster,
     status::{ClusterStatus, LocalStatus},
-    tenancy::Tenancy,
+    sync,
+    upload::UploadService,
 };
 use cluster_core::{
     ports::{HeadsExchange, IpfsConnector},
     tables::stored,
 };
-use cluster_names::Resolver;
+use cluster_ipns::Resolver;
 use std::sync::{Arc, Weak};
 
 /// One peer. It implements the ports through which clients and other peers call it, and passes each call to one of its
 /// fields. No field knows the `Peer`.
 pub struct Peer {
     /// Changes the pinset.
-    pub pinning: Arc<Pinning>,
+    pub pin_service: Arc<PinService>,
     /// Joins a cluster, and adds and removes peers.
     pub membership: Arc<Membership>,
     /// Asks other peers to confirm their copies.
-    pub confirming: Confirming,
+    pub confirmer: CopyConfirmer,
     /// Repairs the pinsets of Go peers.
     pub go_repair: GoRepair,
     /// Runs the planner.
-    pub repairs: Arc<Repairs>,
+    pub repairs: Arc<RepairService>,
     /// Keeps the tables.
     pub tables: Arc<Tables>,
     /// Knows whether this peer may be behind.
-    pub contact: Arc<Contact>,
+    pub sync_status: Arc<SyncStatus>,
     /// Notices two running peers with one identity.
-    pub twins: Arc<Twins>,
+    pub duplicate_ids: Arc<DuplicateIdDetector>,
     /// Finds the sizes of pins.
-    pub measuring: Arc<Measuring>,
+    pub measuring: Arc<SizeCollector>,
     /// Prunes the history of the pinset.
-    pub pruning: Arc<Pruning>,
+    pub pruning: Arc<HistoryPruner>,
     /// Carries the questions of other parts of the peer.
-    pub counterparts: Arc<Counterparts>,
+    pub topic_rpc: Arc<TopicRpc>,
     /// Keeps pins, claims and usage in step.
-    pub claim_upkeep: Arc<ClaimUpkeep>,
+    pub claim_upkeep: Arc<ClaimReconciler>,
     /// Publishes and follows names.
-    pub naming: Naming,
+    pub naming: NameService,
     /// Keeps the file systems.
-    pub files: FileSystems,
+    pub files: MfsService,
     claims: Arc<ClaimService>,
     operator: Operator,
-    tenancy: Tenancy,
-    adding: Adding,
+    tenancy: TenantService,
+    adding: UploadService,
     status: Arc<ClusterStatus>,
     local_status: Arc<LocalStatus>,
     health: Health,
@@ -87,51 +85,51 @@ impl std::fmt::Debug for Peer {
 
 impl Peer {
     /// Makes a peer.
-    pub fn new(config: PeerConfig, parts: PeerParts) -> Arc<Self> {
-        Arc::new_cyclic(|itself| Self::assemble(config, parts, itself.clone()))
+    pub fn new(config: PeerConfig, deps: PeerDeps) -> Arc<Self> {
+        Arc::new_cyclic(|itself| Self::assemble(config, deps, itself.clone()))
     }
 
-    fn assemble(config: PeerConfig, parts: PeerParts, itself: Weak<Self>) -> Self {
-        let roster = Arc::new(Roster::new(&config, &parts, itself));
+    fn assemble(config: PeerConfig, deps: PeerDeps, itself: Weak<Self>) -> Self {
+        let roster = Arc::new(Roster::new(&config, &deps, itself));
         // The first request may come before the job of the tables has run, and its token must work.
-        if let Ok(rows) = parts.store.snapshot().and_then(|view| stored::small_tables(&*view)) {
+        if let Ok(rows) = deps.store.snapshot().and_then(|view| stored::small_tables(&*view)) {
             roster.set_rows(rows);
         }
-        let pinset = Arc::new(PinsetReader::new(&parts));
-        let local_status = Arc::new(LocalStatus::new(&config, &parts));
+        let pinset = Arc::new(PinsetReader::new(&deps));
+        let local_status = Arc::new(LocalStatus::new(&config, &deps));
         let status = Arc::new(ClusterStatus {
             roster: roster.clone(),
             pinset: pinset.clone(),
             local: local_status.clone(),
             scratch: config.scratch.clone(),
         });
-        let confirming = Confirming { roster: roster.clone(), watch: parts.watch.clone() };
+        let confirmer = CopyConfirmer { roster: roster.clone(), watch: deps.watch.clone() };
         // From the first ping on, so that nobody takes this peer for an older release.
-        parts.informers.report(|report| {
+        deps.informers.report(|report| {
             report.announce_capabilities();
             (report.is_behind, report.follower) = (true, config.follower);
         });
         let tables = Arc::new(Tables {
             roster: roster.clone(),
             pinset: pinset.clone(),
-            consensus: parts.consensus.clone(),
-            informers: parts.informers.clone(),
-            watch: parts.watch.clone(),
-            trust: parts.trust.clone(),
-            network: parts.network.clone(),
-            metrics: parts.metrics.clone(),
-            key: parts.key,
+            consensus: deps.consensus.clone(),
+            informers: deps.informers.clone(),
+            watch: deps.watch.clone(),
+            trust: deps.trust.clone(),
+            network: deps.network.clone(),
+            metrics: deps.metrics.clone(),
+            key: deps.key,
             tombstone_age: config.tombstone_age,
             state: Default::default(),
         });
-        let pinning = Arc::new(Pinning {
+        let pin_service = Arc::new(PinService {
             roster: roster.clone(),
             pinset: pinset.clone(),
-            consensus: parts.consensus.clone(),
-            metrics: parts.metrics.clone(),
+            consensus: deps.consensus.clone(),
+            metrics: deps.metrics.clone(),
             replication: config.replication,
             allocate_by: config.allocate_by,
-            copies: CompleteCopies::new(roster.clone(), confirming.clone()),
+            copies: CompleteCopies::new(roster.clone(), confirmer.clone()),
             hand_overs: Default::default(),
             typical_size: Default::default(),
             arrivals: Default::default(),
@@ -141,105 +139,105 @@ impl Peer {
         let claims = Arc::new(ClaimService {
             roster: roster.clone(),
             pinset: pinset.clone(),
-            pinning: pinning.clone(),
+            pin_service: pin_service.clone(),
             tables: tables.clone(),
             status: status.clone(),
         });
-        let contact = Arc::new(Contact {
-            config: config.contact,
+        let sync_status = Arc::new(SyncStatus {
+            config: config.sync,
             roster: roster.clone(),
             pinset: pinset.clone(),
-            consensus: parts.consensus.clone(),
-            network: parts.network.clone(),
+            consensus: deps.consensus.clone(),
+            network: deps.network.clone(),
             tables: tables.clone(),
-            informers: parts.informers.clone(),
-            state: contact::State::new(&config.contact),
+            informers: deps.informers.clone(),
+            state: sync::status::State::new(&config.sync),
         });
-        let departure = Arc::new(Departure {
+        let decommission = Arc::new(Decommission {
             roster: roster.clone(),
             pinset: pinset.clone(),
-            pinning: pinning.clone(),
+            pin_service: pin_service.clone(),
             status: status.clone(),
-            contact: contact.clone(),
-            confirming: confirming.clone(),
+            sync_status: sync_status.clone(),
+            confirmer: confirmer.clone(),
         });
         let inventory = Arc::new(Inventory {
-            files: Arc::new(LocalFiles::new(parts.ipfs.clone())),
+            files: Arc::new(LocalFiles::new(deps.ipfs.clone())),
             roster: roster.clone(),
             pinset: pinset.clone(),
-            consensus: parts.consensus.clone(),
-            ipfs: parts.ipfs.clone(),
-            others: parts.others.clone(),
-            tracker: parts.tracker.clone(),
-            reservations: pinning.reservations.clone(),
+            consensus: deps.consensus.clone(),
+            ipfs: deps.ipfs.clone(),
+            others: deps.others.clone(),
+            tracker: deps.tracker.clone(),
+            reservations: pin_service.reservations.clone(),
             work: Default::default(),
         });
-        let twins = Arc::new(Twins::new(roster.clone(), config.ping_interval));
-        let pruning = Arc::new(Pruning {
+        let duplicate_ids = Arc::new(DuplicateIdDetector::new(roster.clone(), config.ping_interval));
+        let pruning = Arc::new(HistoryPruner {
             roster: roster.clone(),
             pinset: pinset.clone(),
-            consensus: parts.consensus.clone(),
+            consensus: deps.consensus.clone(),
         });
-        let counterparts = Arc::new(Counterparts {
+        let topic_rpc = Arc::new(TopicRpc {
             roster: roster.clone(),
-            trust: parts.trust.clone(),
+            trust: deps.trust.clone(),
             has_secret: config.operator.secret.is_some(),
             answerers: Default::default(),
         });
-        let tenancy = Tenancy {
+        let tenancy = TenantService {
             claims: claims.clone(),
             roster: roster.clone(),
             pinset: pinset.clone(),
 
             tables: tables.clone(),
-            contact: contact.clone(),
+            sync_status: sync_status.clone(),
             limits: Default::default(),
         };
-        let claim_upkeep = Arc::new(ClaimUpkeep {
+        let claim_upkeep = Arc::new(ClaimReconciler {
             roster: roster.clone(),
             pinset: pinset.clone(),
             claims: claims.clone(),
             tables: tables.clone(),
-            contact: contact.clone(),
-            ipfs: parts.ipfs.clone(),
-            others: parts.others.clone(),
-            in_flight: parts.in_flight.clone(),
+            sync_status: sync_status.clone(),
+            ipfs: deps.ipfs.clone(),
+            others: deps.others.clone(),
+            in_flight: deps.in_flight.clone(),
             work: Default::default(),
         });
-        let records = Arc::new(Records {
+        let records = Arc::new(RecordService {
             roster: roster.clone(),
             pinset: pinset.clone(),
             tables: tables.clone(),
-            resolver: parts.names.resolver.clone(),
-            routing: parts.names.routing,
+            resolver: deps.names.resolver.clone(),
+            routing: deps.names.routing,
             announced: Default::default(),
             outbox: Default::default(),
         });
         records.resolver.join(Arc::downgrade(&records) as _);
-        let adding = Adding {
+        let adding = UploadService {
             claims: claims.clone(),
             roster: roster.clone(),
             pinset: pinset.clone(),
-            pinning: pinning.clone(),
+            pin_service: pin_service.clone(),
         };
-        let naming = Naming {
+        let naming = NameService {
             claims: claims.clone(),
             roster: roster.clone(),
             pinset: pinset.clone(),
-            pinning: pinning.clone(),
+            pin_service: pin_service.clone(),
             tables: tables.clone(),
-            contact: contact.clone(),
+            sync_status: sync_status.clone(),
             records: records.clone(),
             adding: adding.clone(),
-            ipfs: parts.ipfs.clone(),
-            others: parts.others.clone(),
-            counterparts: counterparts.clone(),
+            ipfs: deps.ipfs.clone(),
+            others: deps.others.clone(),
+            topic_rpc: topic_rpc.clone(),
             state: Default::default(),
         };
-        let files = FileSystems {
+        let files = MfsService {
             claims: claims.clone(),
-            contact: contact.clone(),
-            others: parts.others.clone(),
+            sync_status: sync_status.clone(),
+            others: deps.others.clone(),
             local: inventory.files.clone(),
         };
         let operator = Operator {
@@ -247,83 +245,83 @@ impl Peer {
             files: files.clone(),
             records,
             token_uses: TokenUses::open(&config.operator.audit_folder),
-            counterparts: counterparts.clone(),
-            contact: contact.clone(),
+            topic_rpc: topic_rpc.clone(),
+            sync_status: sync_status.clone(),
             pruning: pruning.clone(),
             inventory,
-            twins: twins.clone(),
+            duplicate_ids: duplicate_ids.clone(),
             config: config.operator,
             roster: roster.clone(),
             pinset: pinset.clone(),
-            pinning: pinning.clone(),
+            pin_service: pin_service.clone(),
             tables: tables.clone(),
-            trust: parts.trust.clone(),
-            network: parts.network.clone(),
-            ipfs: parts.ipfs.clone(),
-            others: parts.others,
+            trust: deps.trust.clone(),
+            network: deps.network.clone(),
+            ipfs: deps.ipfs.clone(),
+            others: deps.others,
         };
-        let repairs = Arc::new(Repairs {
+        let repairs = Arc::new(RepairService {
             config: config.planner.clone(),
             roster: roster.clone(),
             pinset: pinset.clone(),
-            pinning: pinning.clone(),
+            pin_service: pin_service.clone(),
             status: status.clone(),
             tables: tables.clone(),
-            departure: departure.clone(),
+            decommission: decommission.clone(),
             files: files.clone(),
-            contact: contact.clone(),
-            twins: twins.clone(),
-            members: parts.members.clone(),
-            confirming: confirming.clone(),
-            metrics: parts.metrics.clone(),
-            informers: parts.informers.clone(),
+            sync_status: sync_status.clone(),
+            duplicate_ids: duplicate_ids.clone(),
+            members: deps.members.clone(),
+            confirmer: confirmer.clone(),
+            metrics: deps.metrics.clone(),
+            informers: deps.informers.clone(),
             progress: Default::default(),
         });
-        let (store, tracker) = (parts.store, parts.tracker);
+        let (store, tracker) = (deps.store, deps.tracker);
         let measuring =
-            Arc::new(Measuring { store, ipfs: parts.ipfs.clone(), tracker, wanted: Default::default() });
+            Arc::new(SizeCollector { store, ipfs: deps.ipfs.clone(), tracker, wanted: Default::default() });
         let membership = Arc::new(Membership {
             roster: roster.clone(),
-            pinning: pinning.clone(),
-            departure,
+            pin_service: pin_service.clone(),
+            decommission,
             files: files.clone(),
-            contact: contact.clone(),
+            sync_status: sync_status.clone(),
             tables: tables.clone(),
-            members: parts.members,
-            trust: parts.trust,
-            network: parts.network.clone(),
-            metrics: parts.metrics.clone(),
+            members: deps.members,
+            trust: deps.trust,
+            network: deps.network.clone(),
+            metrics: deps.metrics.clone(),
             repinning: config.planner.heals,
             ping_interval: config.ping_interval,
         });
         let health = Health {
             roster: roster.clone(),
-            consensus: parts.consensus.clone(),
-            network: parts.network,
-            metrics: parts.metrics,
-            ipfs: parts.ipfs.clone(),
-            watch: parts.watch,
-            informers: parts.informers.clone(),
-            contact: contact.clone(),
+            consensus: deps.consensus.clone(),
+            network: deps.network,
+            metrics: deps.metrics,
+            ipfs: deps.ipfs.clone(),
+            watch: deps.watch,
+            informers: deps.informers.clone(),
+            sync_status: sync_status.clone(),
             peername: config.peername,
             version: config.version,
         };
         let go_repair =
-            GoRepair { roster, pinset: pinset.clone(), consensus: parts.consensus, scratch: config.scratch };
-        let names = parts.names.resolves_paths.then_some(parts.names.resolver);
-        let PeerParts { ipfs, informers, heads, .. } = parts;
+            GoRepair { roster, pinset: pinset.clone(), consensus: deps.consensus, scratch: config.scratch };
+        let names = deps.names.resolves_paths.then_some(deps.names.resolver);
+        let PeerDeps { ipfs, informers, heads, .. } = deps;
         Self {
-            pinning,
+            pin_service,
             membership,
-            confirming,
+            confirmer,
             go_repair,
             repairs,
             tables,
-            contact,
-            twins,
+            sync_status,
+            duplicate_ids,
             measuring,
             pruning,
-            counterparts,
+            topic_rpc,
             claim_upkeep,
             naming,
             files,

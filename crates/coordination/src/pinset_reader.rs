@@ -1,12 +1,14 @@
 //! Reads the pinset from the store.
 
 mod changes;
+pub(crate) mod external_sort;
+pub(crate) mod pages;
 
 pub(crate) use changes::filtered;
 
 use crate::{
-    PeerParts,
-    pages::{FIRST_PAGE, PAGE, read_store, stream},
+    PeerDeps,
+    pinset_reader::pages::{FIRST_PAGE, PAGE, read_store, stream},
 };
 use cluster_core::{
     PeerId, Pin, PinKey, PinKindFilter,
@@ -43,7 +45,7 @@ pub(crate) struct PinsetReader {
 }
 
 impl PinsetReader {
-    pub(crate) fn new(parts: &PeerParts) -> Self {
+    pub(crate) fn new(parts: &PeerDeps) -> Self {
         Self {
             store: parts.store.clone(),
             consensus: parts.consensus.clone(),

@@ -1,8 +1,15 @@
 //! Who the peers of the cluster are, what each may do, and how to call them.
 
-mod removals;
+pub(crate) mod duplicate_id;
+pub(crate) mod informers;
+pub(crate) mod inventory_query;
+pub(crate) mod ipfs_watch;
+pub(crate) mod metrics_board;
+pub(crate) mod peer_query;
+pub(crate) mod ping_value;
+pub(crate) mod topic_rpc;
 
-use crate::{MetricsBoard, PeerConfig, PeerParts, PingValue, PlaceOn};
+use crate::{MetricsBoard, PeerConfig, PeerDeps, PingValue, PlaceOn};
 use cluster_core::{
     PeerId, Pin,
     access::Grant,
@@ -17,9 +24,8 @@ use cluster_core::{
     trust::TrustSet,
 };
 use parking_lot::Mutex;
-use removals::Removals;
 use std::{
-    collections::{BTreeSet, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap},
     sync::{Arc, Weak},
     time::Duration,
 };
@@ -60,17 +66,17 @@ struct Known {
 }
 
 impl Roster {
-    pub(crate) fn new(config: &PeerConfig, parts: &PeerParts, own_calls: Weak<dyn PeerCalls>) -> Self {
+    pub(crate) fn new(config: &PeerConfig, deps: &PeerDeps, own_calls: Weak<dyn PeerCalls>) -> Self {
         Self {
             local: config.id,
             is_follower: config.follower,
             place_on: config.place_on,
-            is_raft: parts.members.is_some(),
-            consensus: parts.consensus.clone(),
-            trust: parts.trust.clone(),
-            network: parts.network.clone(),
-            metrics: parts.metrics.clone(),
-            rpc: parts.rpc.clone(),
+            is_raft: deps.members.is_some(),
+            consensus: deps.consensus.clone(),
+            trust: deps.trust.clone(),
+            network: deps.network.clone(),
+            metrics: deps.metrics.clone(),
+            rpc: deps.rpc.clone(),
             known: Mutex::default(),
             removals: Removals::default(),
             rows_changed: Notify::new(),
@@ -318,4 +324,27 @@ impl Roster {
 /// Makes the error with which a call between peers is answered.
 pub(crate) fn call_failed(error: impl std::fmt::Display) -> CallError {
     CallError::Failed { message: error.to_string() }
+}
+
+/// A removal that is not noted again for this long has ended with the peer that ran it.
+const LIFETIME: Duration = Duration::from_mins(10);
+
+/// The running removals, each under a random number.
+#[derive(Default)]
+pub(crate) struct Removals(Mutex<BTreeMap<u64, (PeerId, Instant)>>);
+
+impl Removals {
+    pub(super) fn peers(&self) -> Vec<PeerId> {
+        let mut all = self.0.lock();
+        all.retain(|_, (_, noted)| noted.elapsed() < LIFETIME);
+        all.values().map(|(peer, _)| *peer).collect()
+    }
+
+    /// Notes that a removal of `peer` runs, or with `None` that it has ended.
+    pub(crate) fn note(&self, number: u64, peer: Option<PeerId>) {
+        match peer {
+            Some(peer) => self.0.lock().insert(number, (peer, Instant::now())),
+            None => self.0.lock().remove(&number),
+        };
+    }
 }

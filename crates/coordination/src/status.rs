@@ -3,6 +3,7 @@
 mod allocated;
 mod listing;
 mod local;
+pub(crate) mod merge;
 mod pages;
 mod pin_call;
 mod rows;
@@ -73,7 +74,7 @@ impl ClusterStatus {
             return PinStatusOnPeer { verified: None, ..self.local.template() };
         }
         let ping = self.roster.last_ping(&peer);
-        crate::gather::template(peer, ping.peername, ping.ipfs_id.map(|id| (id, ping.ipfs_addresses)))
+        crate::status::merge::template(peer, ping.peername, ping.ipfs_id.map(|id| (id, ping.ipfs_addresses)))
     }
 }
 

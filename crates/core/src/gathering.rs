@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 /// The longest pause. It is how much later than on an idle cluster a step of a pin may begin on a busy one.
-pub const MAX_PAUSE: Duration = Duration::from_millis(40);
+pub const MAX_DELAY: Duration = Duration::from_millis(40);
 
 /// The pause grows only while items come at least this often.
 const BUSY: Duration = Duration::from_millis(4);
@@ -49,12 +49,12 @@ mod tests {
 
     #[test]
     fn the_pause_grows_only_while_items_come_fast_and_groups_are_small() {
-        let mut gathering = Gathering::new(Duration::from_millis(5), MAX_PAUSE, 100);
+        let mut gathering = Gathering::new(Duration::from_millis(5), MAX_DELAY, 100);
         let mut pauses = |groups: [usize; 4]| groups.map(|items| gathering.after(items).as_millis());
         assert_eq!(pauses([1, 2, 99, 5]), [5, 10, 20, 40]);
         assert_eq!(pauses([10, 100, 500, 500]), [40, 20, 10, 5], "large groups");
         assert_eq!(pauses([20, 20, 20, 1]), [10, 20, 40, 5], "a single item");
-        gathering.pause = MAX_PAUSE;
+        gathering.pause = MAX_DELAY;
         assert_eq!([2; 3].map(|items| gathering.after(items).as_millis()), [20, 10, 5], "a waiting client");
     }
 }

@@ -17,19 +17,19 @@ pub use ipfs::IpfsCommand;
 pub use prepare::prepare;
 pub use state::StateOptions;
 
-pub use cluster_config::Prepared;
-pub use cluster_state::{
+pub use cluster_admin::{
     CrdtCommand, NoPeerId, RaftCommand, RaftRecovery, StateBackup, StateCleanup, StateCommand, StateConvert,
     StateCrdtDot, StateExport, StateImport, StateRestore, parse_allocation, parse_consensus,
 };
+pub use cluster_config::Prepared;
 
 use crate::{
     daemon::Bootstrap,
     init::{InitOptions, join},
 };
+use cluster_admin::BesideGo;
 use cluster_config::{Config, Environment, OpenApiError};
 use cluster_core::{Multiaddr, Named};
-use cluster_state::BesideGo;
 use std::path::PathBuf;
 
 /// A subcommand of `cluster-service`, with its arguments.

@@ -71,7 +71,7 @@ pub fn run(prepared: Prepared, bootstrap: &Bootstrap) -> Result<(), DaemonError>
     runtime.shutdown_timeout(Duration::from_secs(1));
     match result? {
         Membership::Kept => Ok(()),
-        Membership::Lost => Ok(cluster_state::put_aside(&prepared)?),
+        Membership::Lost => Ok(cluster_admin::put_aside(&prepared)?),
     }
 }
 

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 /// child that inherited the file descriptor.
 const LOCK_TIMEOUT: Duration = Duration::from_millis(200);
 /// Pause between two attempts to get the lock.
-const PAUSE: Duration = Duration::from_millis(5);
+const DELAY: Duration = Duration::from_millis(5);
 
 /// An exclusive lock on a folder. It is released on drop, or by the OS if the process dies.
 #[derive(Debug)]
@@ -36,7 +36,7 @@ impl FolderLock {
         loop {
             match file.try_lock() {
                 Ok(()) => return Ok(Self { _file: file }),
-                Err(TryLockError::WouldBlock) if began.elapsed() < LOCK_TIMEOUT => thread::sleep(PAUSE),
+                Err(TryLockError::WouldBlock) if began.elapsed() < LOCK_TIMEOUT => thread::sleep(DELAY),
                 Err(TryLockError::WouldBlock) => return Err(StoreError::Locked { path: folder.to_owned() }),
                 Err(TryLockError::Error(error)) => return Err(StoreError::io("lock", path, error)),
             }

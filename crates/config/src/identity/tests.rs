@@ -9,7 +9,7 @@ const GO_1: (&str, &str) = (
 
 /// Returns identities recorded from real Go peers.
 fn go_peers() -> Vec<(String, String)> {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/vectors/fixtures.json");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/fixtures/vectors/fixtures.json");
     let fixtures: serde_json::Value = serde_json::from_slice(&fs::read(path).unwrap()).unwrap();
     let peers = fixtures["peers"].as_object().unwrap().values();
     peers

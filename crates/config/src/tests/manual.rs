@@ -100,7 +100,7 @@ fn the_manual_lists_the_keys_as_they_are() {
 }
 
 #[test]
-#[ignore = "writes the page"]
+#[ignore = "helper: writes the page"]
 fn write_the_keys() {
     let page = fs::read_to_string(PAGE).unwrap();
     let at = page.find(HEADING).expect("the page has a list of keys");

@@ -74,11 +74,11 @@ pub(super) async fn update(case: &Case, harness: &mut impl Harness) -> Result<()
     source.options.expire_at = Some(UnixSeconds(4_000_000_000));
     let source = case.ok(consensus.submit(add(source)).await)?.pin;
     let operation = |number, name: &str, from: &PinKey| {
-        let mut wish = pin(number, name);
+        let mut request = pin(number, name);
         // This metadata must be ignored: `PinUpdate` takes only the name and expiry from the new pin, and copies the
         // other options from the pin `from`.
-        wish.options.metadata.insert("colour".to_owned(), "red".to_owned());
-        Operation::new(OperationKind::PinUpdate { pin: Box::new(wish), from: from.cid() })
+        request.options.metadata.insert("colour".to_owned(), "red".to_owned());
+        Operation::new(OperationKind::PinUpdate { pin: Box::new(request), from: from.cid() })
     };
     let made = case.ok(consensus.submit(operation(2, "", &source.key())).await)?.pin;
     let mut expected = source.clone();

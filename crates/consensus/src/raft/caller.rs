@@ -95,8 +95,9 @@ impl Caller {
         }
         // If two processes share the ID `peer`, send `Request::Twins` instead of `request`, to warn whichever process
         // receives the call.
-        let twins = self.runs.twins_of(&peer).map(|(one, other)| Request::Twins(one, other));
-        let request = twins.as_ref().unwrap_or(request);
+        let duplicate_ids =
+            self.runs.duplicates_of(&peer).map(|(one, other)| Request::DuplicateId(one, other));
+        let request = duplicate_ids.as_ref().unwrap_or(request);
         let mut request = request.encode();
         let (cluster, run) = (self.identity.get(), self.runs.own());
         Trailer { cluster, run, at: cluster_runtime::now() }.append(&mut request);
@@ -104,7 +105,7 @@ impl Caller {
         let answer = tokio::time::timeout(limit, call).await.map_err(|_| lost("no answer in time"))??;
         let (answer, run) = RunId::split(&answer).ok_or_else(|| lost("the answer cannot be read"))?;
         match self.runs.hear(peer, run, Instant::now()) {
-            Speaker::Peer if twins.is_none() => {}
+            Speaker::Peer if duplicate_ids.is_none() => {}
             Speaker::Peer | Speaker::OneOfTwo(..) => {
                 return Err(lost("two processes run with the identity of that peer"));
             }
@@ -112,8 +113,8 @@ impl Caller {
         }
         let answer = Answer::decode(answer).ok_or_else(|| lost("the answer cannot be read"))?;
         match &answer {
-            Answer::Twins(one, other) => {
-                self.runs.note_twins(*one, *other);
+            Answer::DuplicateId(one, other) => {
+                self.runs.note_duplicates(*one, *other);
                 return Err(lost("the member reports another process with the identity of this peer"));
             }
             Answer::NotMember(Some(since)) => self.removed.note(*since),

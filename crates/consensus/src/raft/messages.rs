@@ -67,7 +67,7 @@ pub(super) enum Request {
     /// Ask which cluster the receiver belongs to.
     Greet,
     /// Warn the receiver that these two processes are both running with its peer ID.
-    Twins(RunId, RunId),
+    DuplicateId(RunId, RunId),
     /// Tell the leader that the sender's store is empty. If the sender is a voter, it must be demoted to learner,
     /// because it has lost the record of its votes.
     Newcomer,
@@ -116,7 +116,7 @@ pub(super) enum Answer {
     /// The cluster that the called peer belongs to.
     Greeting(Option<ClusterId>),
     /// The request was ignored because two processes, with these run IDs, are using the caller's peer ID.
-    Twins(RunId, RunId),
+    DuplicateId(RunId, RunId),
     /// The answer to [`Request::Newcomer`]: the caller is not (or no longer) a voter, so it can safely join.
     Welcome,
 }
@@ -151,7 +151,7 @@ fn take_vote(row: &mut RowReader<'_>) -> Option<Vote> {
     read_vote(row.bytes()?)
 }
 
-fn take_twins(row: &mut RowReader<'_>) -> Option<(RunId, RunId)> {
+fn take_run_pair(row: &mut RowReader<'_>) -> Option<(RunId, RunId)> {
     let mut take = || RunId::from_bytes(row.fixed(RunId::LEN)?);
     Some((take()?, take()?))
 }
@@ -175,7 +175,7 @@ impl Request {
             | Self::Lag(_)
             | Self::Removed(_)
             | Self::Greet
-            | Self::Twins(..) => RaftLane::Control,
+            | Self::DuplicateId(..) => RaftLane::Control,
             Self::Append(_)
             | Self::TransferLeader(_)
             | Self::Propose(_)
@@ -216,7 +216,7 @@ impl Request {
             Self::HandOver(peer) => row.byte(11).bytes(&peer.to_bytes()),
             Self::Removed(position) => position.write(row.byte(12)),
             Self::Greet => row.byte(13),
-            Self::Twins(one, other) => row.byte(14).raw(&one.to_bytes()).raw(&other.to_bytes()),
+            Self::DuplicateId(one, other) => row.byte(14).raw(&one.to_bytes()).raw(&other.to_bytes()),
             Self::Newcomer => row.byte(16),
             Self::Offer { last, parts } => {
                 let row = last.write(row.byte(15)).int(parts.len() as u64);
@@ -268,8 +268,8 @@ impl Request {
             12 => Self::Removed(LogPosition::read(&mut row)?),
             13 => Self::Greet,
             14 => {
-                let (one, other) = take_twins(&mut row)?;
-                Self::Twins(one, other)
+                let (one, other) = take_run_pair(&mut row)?;
+                Self::DuplicateId(one, other)
             }
             16 => Self::Newcomer,
             15 => {
@@ -325,7 +325,7 @@ impl Answer {
             Self::NotMember(since) => LogPosition::write_optional(*since, row.byte(17)),
             Self::Stranger { caller, callee } => row.byte(18).raw(&caller.to_bytes()).raw(&callee.to_bytes()),
             Self::Greeting(cluster) => ClusterId::write_optional(*cluster, row.byte(19)),
-            Self::Twins(one, other) => row.byte(20).raw(&one.to_bytes()).raw(&other.to_bytes()),
+            Self::DuplicateId(one, other) => row.byte(20).raw(&one.to_bytes()).raw(&other.to_bytes()),
             Self::Welcome => row.byte(22),
             Self::Missing(parts) => {
                 let row = row.byte(21).int(parts.len() as u64);
@@ -366,8 +366,8 @@ impl Answer {
             16 => Self::Done,
             17 => Self::NotMember(LogPosition::read_optional(&mut row)?),
             20 => {
-                let (one, other) = take_twins(&mut row)?;
-                Self::Twins(one, other)
+                let (one, other) = take_run_pair(&mut row)?;
+                Self::DuplicateId(one, other)
             }
             22 => Self::Welcome,
             21 => {

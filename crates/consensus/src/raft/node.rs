@@ -7,6 +7,7 @@
 //! with an empty store (`entering`), and two processes with the same identity (`twins`).
 
 mod changing;
+mod duplicate_ids;
 mod entering;
 mod incoming;
 mod instance;
@@ -19,7 +20,6 @@ mod starting;
 mod status;
 mod submitting;
 mod supervisor;
-mod twins;
 
 pub use starting::RaftParts;
 
@@ -65,7 +65,7 @@ use tokio_util::sync::CancellationToken;
 const GREET_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Pause before repeating a request that no leader accepted.
-const SHORT_PAUSE: Duration = Duration::from_millis(20);
+const SHORT_DELAY: Duration = Duration::from_millis(20);
 
 /// An error from starting the Raft node.
 #[derive(Debug, thiserror::Error)]
@@ -228,8 +228,8 @@ impl RaftNode {
     }
 
     /// Returns a channel with the peer ID most recently found to be in use by two processes at once.
-    pub fn twins(&self) -> watch::Receiver<Option<PeerId>> {
-        self.caller.runs.twins()
+    pub fn duplicate_ids(&self) -> watch::Receiver<Option<PeerId>> {
+        self.caller.runs.duplicate_ids()
     }
 
     /// Subscribes to changes of this peer's role in the cluster.

@@ -11,7 +11,7 @@ use super::{
     type_config::{LogId, TypeConfig},
 };
 use cluster_core::{
-    gathering::{Gathering, MAX_PAUSE},
+    gathering::{Gathering, MAX_DELAY},
     ports::raft::RaftLane,
 };
 use cluster_runtime::until;
@@ -100,7 +100,7 @@ impl<'s, S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Pipeline<'s
             pace: Pace::default(),
             // `limit` is three heartbeats. A member that takes over as leader waits little longer than one for the last
             // entries.
-            gathering: Gathering::new(INTERVAL, MAX_PAUSE.min(limit / 3), LARGE_COMMIT),
+            gathering: Gathering::new(INTERVAL, MAX_DELAY.min(limit / 3), LARGE_COMMIT),
             held: None,
             rests_until: None,
             sent_commit: None,

@@ -94,7 +94,7 @@ struct Heard {
     /// so far.
     late: Option<(Instant, u32)>,
     /// A second process, confirmed to be running with the same peer ID as `current`.
-    twin: Option<RunId>,
+    duplicate: Option<RunId>,
 }
 
 impl Heard {
@@ -106,7 +106,7 @@ impl Heard {
             instead: None,
             since: now,
             late: None,
-            twin: None,
+            duplicate: None,
         }
     }
 
@@ -119,7 +119,7 @@ impl Heard {
             // A new run ID means a restart or a second process. Reset duplicate detection, since a previously detected
             // duplicate may have exited.
             self.replace(run, now);
-            (self.since, self.late, self.twin) = (now, None, None);
+            (self.since, self.late, self.duplicate) = (now, None, None);
         }
     }
 
@@ -134,7 +134,7 @@ impl Heard {
     /// Handles a message with an earlier run ID. The message may simply be delayed, or that process may still be
     /// running, either instead of `current` or alongside it.
     fn note_earlier(&mut self, run: RunId, now: Instant) {
-        if self.twin.is_some() {
+        if self.duplicate.is_some() {
             return;
         }
         let is_apart = |last| now.saturating_duration_since(last) >= MIN_PROOF_GAP;
@@ -146,7 +146,7 @@ impl Heard {
         {
             self.late = Some((now, proofs + 1));
             if proofs + 1 >= PROOFS {
-                self.twin = Some(run);
+                self.duplicate = Some(run);
                 return;
             }
         }
@@ -168,9 +168,9 @@ struct Shared {
     own: RunId,
     heard: Mutex<HashMap<PeerId, Heard>>,
     /// The peer ID most recently found to be in use by two processes.
-    twins: watch::Sender<Option<PeerId>>,
+    duplicate_ids: watch::Sender<Option<PeerId>>,
     /// The run ID of another process that is using this peer's ID, if a member has reported one.
-    own_twin: watch::Sender<Option<RunId>>,
+    own_duplicate: watch::Sender<Option<RunId>>,
 }
 
 /// Tracks the run IDs seen from each peer, to detect two processes sharing a peer ID. Cheap to clone.
@@ -188,8 +188,8 @@ impl Default for Runs {
         Self(Arc::new(Shared {
             own: RunId::random(),
             heard: Mutex::default(),
-            twins: watch::Sender::new(None),
-            own_twin: watch::Sender::new(None),
+            duplicate_ids: watch::Sender::new(None),
+            own_duplicate: watch::Sender::new(None),
         }))
     }
 }
@@ -203,70 +203,70 @@ impl Runs {
     pub(super) fn hear(&self, peer: PeerId, run: RunId, now: Instant) -> Speaker {
         let mut all = self.0.heard.lock();
         let heard = all.entry(peer).or_insert_with(|| Heard::new(run, now));
-        let before = heard.twin;
+        let before = heard.duplicate;
         heard.note(run, now);
-        let (current, twin) = (heard.current, heard.twin);
+        let (current, duplicate) = (heard.current, heard.duplicate);
         drop(all);
-        match twin {
+        match duplicate {
             None if run == current => Speaker::Peer,
             None => Speaker::Replaced,
-            Some(twin) => {
+            Some(duplicate) => {
                 if before.is_none() {
-                    self.0.twins.send_replace(Some(peer));
+                    self.0.duplicate_ids.send_replace(Some(peer));
                     tracing::error!(
-                        target: "raft", %peer, one = %current, other = %twin,
+                        target: "raft", %peer, one = %current, other = %duplicate,
                         "two processes use the same peer ID, so messages from both are ignored: stop one process \
                          and restart the other"
                     );
                 }
-                Speaker::OneOfTwo(current, twin)
+                Speaker::OneOfTwo(current, duplicate)
             }
         }
     }
 
     /// Returns both run IDs if two processes are using the ID `peer`.
-    pub(super) fn twins_of(&self, peer: &PeerId) -> Option<(RunId, RunId)> {
+    pub(super) fn duplicates_of(&self, peer: &PeerId) -> Option<(RunId, RunId)> {
         let all = self.0.heard.lock();
         let heard = all.get(peer)?;
-        heard.twin.map(|twin| (heard.current, twin))
+        heard.duplicate.map(|duplicate| (heard.current, duplicate))
     }
 
     /// Returns the peer IDs that are in use by two processes.
     pub(super) fn doubled(&self) -> Vec<PeerId> {
         let all = self.0.heard.lock();
-        let doubled = all.iter().filter(|(_, heard)| heard.twin.is_some());
+        let doubled = all.iter().filter(|(_, heard)| heard.duplicate.is_some());
         let mut doubled: Vec<PeerId> = doubled.map(|(peer, _)| *peer).collect();
         doubled.sort_unstable();
         doubled
     }
 
     /// Subscribes to reports of a peer ID that is in use by two processes. The value is the most recent such ID.
-    pub(super) fn twins(&self) -> watch::Receiver<Option<PeerId>> {
-        self.0.twins.subscribe()
+    pub(super) fn duplicate_ids(&self) -> watch::Receiver<Option<PeerId>> {
+        self.0.duplicate_ids.subscribe()
     }
 
     /// Records another member's report that the processes `one` and `other` share a peer ID. Ignored unless this
     /// process is one of them.
-    pub(super) fn note_twins(&self, one: RunId, other: RunId) {
-        let own_twin = match self.0.own {
+    pub(super) fn note_duplicates(&self, one: RunId, other: RunId) {
+        let own_duplicate = match self.0.own {
             own if own == one => other,
             own if own == other => one,
             _ => return,
         };
-        self.0.own_twin.send_if_modified(|known| known.replace(own_twin) != Some(own_twin));
+        self.0.own_duplicate.send_if_modified(|known| known.replace(own_duplicate) != Some(own_duplicate));
     }
 
     /// Subscribes to reports that another process is using this peer's own ID. The value is that process's run ID, if
     /// any.
-    pub(super) fn own_twin(&self) -> watch::Receiver<Option<RunId>> {
-        self.0.own_twin.subscribe()
+    pub(super) fn own_duplicate(&self) -> watch::Receiver<Option<RunId>> {
+        self.0.own_duplicate.subscribe()
     }
 
     /// Returns an error message if this process is excluded from Raft because another process is using its peer ID.
     pub(super) fn out_of_service(&self) -> Option<String> {
-        let own_twin = (*self.0.own_twin.borrow())?;
+        let own_duplicate = (*self.0.own_duplicate.borrow())?;
         Some(format!(
-            "another process (run {own_twin}) runs with the identity of this peer (run {own}), so this process has stopped taking part in Raft. \
+            "another process (run {own_duplicate}) runs with the identity of this peer (run {own}), so this process has stopped taking part in Raft. \
              Find out which of the two has the original data folder. End the other one, the copy, and give its folder a new identity \
              (`init`) before you start it again. Then restart the one with the original folder",
             own = self.0.own
@@ -277,10 +277,10 @@ impl Runs {
     pub(super) fn complaint(&self) -> Option<String> {
         let all = self.0.heard.lock();
         let (peer, heard) =
-            all.iter().filter(|(_, heard)| heard.twin.is_some()).min_by_key(|(peer, _)| **peer)?;
+            all.iter().filter(|(_, heard)| heard.duplicate.is_some()).min_by_key(|(peer, _)| **peer)?;
         Some(format!(
             "{peer}: two processes run with its identity (runs {} and {}), so it counts as offline: end one of them and restart the other",
-            heard.current, heard.twin?
+            heard.current, heard.duplicate?
         ))
     }
 }
@@ -294,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn late_messages_do_not_turn_a_restart_into_a_twin() {
+    fn late_messages_do_not_turn_a_restart_into_a_duplicate() {
         let (known, peer, start) = (Runs::default(), PeerId::random(), Instant::now());
         let [one, two, _] = runs();
         assert_eq!(known.hear(peer, one, start), Speaker::Peer);
@@ -332,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn twins_that_send_in_long_turns_are_found() {
+    fn duplicates_that_send_in_long_turns_are_found() {
         let (known, peer, start) = (Runs::default(), PeerId::random(), Instant::now());
         let [one, two, _] = runs();
         let turns = (0..20).flat_map(|turn| (0..30).map(move |word| (turn, word)));
@@ -357,7 +357,7 @@ mod tests {
     }
 
     #[test]
-    fn twins_are_both_refused_until_one_restarts() {
+    fn duplicates_are_both_refused_until_one_restarts() {
         let (known, peer, start) = (Runs::default(), PeerId::random(), Instant::now());
         let [one, two, three] = runs();
         known.hear(peer, one, start);
@@ -366,23 +366,23 @@ mod tests {
         assert!(at <= start + RESTART_GRACE + MIN_PROOF_GAP * PROOFS, "{:?}", at - start);
         assert_eq!(known.hear(peer, one, at), Speaker::OneOfTwo(two, one));
         assert_eq!(known.hear(peer, two, at), Speaker::OneOfTwo(two, one));
-        assert_eq!(*known.twins().borrow(), Some(peer));
+        assert_eq!(*known.duplicate_ids().borrow(), Some(peer));
         assert!(known.complaint().is_some_and(|said| said.contains(&peer.to_string())));
         assert_eq!(known.hear(PeerId::random(), one, at), Speaker::Peer, "another peer is not concerned");
         assert_eq!(known.hear(peer, three, at), Speaker::Peer);
-        assert_eq!((known.complaint(), known.twins_of(&peer)), (None, None));
+        assert_eq!((known.complaint(), known.duplicates_of(&peer)), (None, None));
         // Process `two` is still running, so it is now detected as a duplicate of `three`.
         assert!(both_speak(&known, peer, [two, three], at).is_some());
-        assert_eq!(known.twins_of(&peer), Some((three, two)));
+        assert_eq!(known.duplicates_of(&peer), Some((three, two)));
     }
 
     #[test]
-    fn only_the_reported_twins_stop() {
+    fn only_the_reported_duplicates_stop() {
         let known = Runs::default();
         let [one, two, _] = runs();
-        known.note_twins(one, two);
+        known.note_duplicates(one, two);
         assert_eq!(known.out_of_service(), None);
-        known.note_twins(one, known.own());
+        known.note_duplicates(one, known.own());
         assert!(known.out_of_service().is_some_and(|said| said.contains(&one.to_string())));
     }
 }

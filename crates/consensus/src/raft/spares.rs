@@ -66,7 +66,7 @@ mod tests {
     use super::*;
     use std::time::Duration;
 
-    const PAUSE: Duration = Duration::from_millis(10);
+    const DELAY: Duration = Duration::from_millis(10);
 
     fn at(index: u64) -> LogPosition {
         LogPosition { term: 1, index }
@@ -82,9 +82,9 @@ mod tests {
     fn only_the_voters_beyond_a_majority_rest() {
         for (others, resting) in [(1, 0), (2, 1), (3, 1), (4, 2), (6, 3)] {
             let ((spares, peers), now) = (of(others), Instant::now());
-            let rests = |peer: &&PeerId| spares.on_stored(**peer, at(1), Some(now + PAUSE), now).is_some();
+            let rests = |peer: &&PeerId| spares.on_stored(**peer, at(1), Some(now + DELAY), now).is_some();
             assert_eq!(peers.iter().filter(rests).count(), resting, "{others}");
-            assert_eq!(spares.on_stored(PeerId::random(), at(1), Some(now + PAUSE), now), None, "a learner");
+            assert_eq!(spares.on_stored(PeerId::random(), at(1), Some(now + DELAY), now), None, "a learner");
         }
     }
 
@@ -92,12 +92,12 @@ mod tests {
     fn nobody_relies_on_a_voter_that_rests_or_lags() {
         let ((spares, peers), now) = (of(2), Instant::now());
         let stored =
-            |voter: usize, index, now| spares.on_stored(peers[voter], at(index), Some(now + PAUSE), now);
-        assert_eq!((stored(0, 1, now), stored(1, 1, now)), (None, Some(now + PAUSE)));
+            |voter: usize, index, now| spares.on_stored(peers[voter], at(index), Some(now + DELAY), now);
+        assert_eq!((stored(0, 1, now), stored(1, 1, now)), (None, Some(now + DELAY)));
         assert_eq!(spares.on_stored(peers[1], at(2), None, now), None);
         assert_eq!(stored(0, 2, now), None);
-        assert_eq!(stored(0, 3, now + PAUSE), None);
-        assert_eq!(stored(1, 4, now + PAUSE), None);
-        assert_eq!(stored(0, 4, now + PAUSE), Some(now + 2 * PAUSE));
+        assert_eq!(stored(0, 3, now + DELAY), None);
+        assert_eq!(stored(1, 4, now + DELAY), None);
+        assert_eq!(stored(0, 4, now + DELAY), Some(now + 2 * DELAY));
     }
 }

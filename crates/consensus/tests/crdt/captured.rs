@@ -18,7 +18,7 @@ fn bytes_of(value: &serde_json::Value) -> Vec<u8> {
 }
 
 fn blocks() -> Vec<serde_json::Value> {
-    vectors(include_str!("../../../../tests/vectors/crdt-blocks.json"))
+    vectors(include_str!("../../../../tests/fixtures/vectors/crdt-blocks.json"))
 }
 
 fn block(name: &str) -> Vec<u8> {
@@ -32,7 +32,7 @@ fn block(name: &str) -> Vec<u8> {
 /// implementation always uses the greatest, and never writes such a delta.
 #[test]
 fn merging_ends_as_it_did_on_go_peers() {
-    let scenarios = vectors(include_str!("../../../../tests/vectors/crdt-merge-scenarios.json"));
+    let scenarios = vectors(include_str!("../../../../tests/fixtures/vectors/crdt-merge-scenarios.json"));
     assert_eq!(scenarios.len(), 4);
     let mut steps = 0;
     for scenario in &scenarios {
@@ -67,7 +67,7 @@ fn merging_ends_as_it_did_on_go_peers() {
 /// The same blocks give the same pin in any order.
 #[test]
 fn the_order_of_arrival_does_not_matter() {
-    let scenarios = vectors(include_str!("../../../../tests/vectors/crdt-merge-scenarios.json"));
+    let scenarios = vectors(include_str!("../../../../tests/fixtures/vectors/crdt-merge-scenarios.json"));
     for scenario in &scenarios {
         let cid: Cid = scenario["key_cid"].as_str().unwrap().parse().unwrap();
         let all: Vec<Vec<u8>> = scenario["steps"].as_array().unwrap().iter().map(bytes_of).collect();

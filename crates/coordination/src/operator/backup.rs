@@ -1,7 +1,7 @@
 //! Streams one snapshot of the store as an encrypted backup (reference/state.md#cluster-backups).
 
 use super::Operator;
-use crate::pages;
+use crate::pinset_reader::pages;
 use cluster_backup::{Identity, Manifest, Recipient, Writer, parse_recipient};
 use cluster_core::{
     backup::{self, Backup, BackupKeys, Contents},
@@ -26,7 +26,8 @@ impl Operator {
         }
         let recipients = self.recipients(&keys)?;
         let lacks = Box::pin(self.catch_up_for_backup()).await?;
-        let (local, others) = (self.roster.local, Vec::from_iter(self.contact.writers().await.into_keys()));
+        let (local, others) =
+            (self.roster.local, Vec::from_iter(self.sync_status.writers().await.into_keys()));
         let snapshot = self.pinset.read(move |store| {
             let (taken, view) = (now(), store.long_snapshot()?);
             Ok((Manifest::new(local, &others, taken, Contents::count(&*view)?, lacks), view))

@@ -2,8 +2,8 @@
 
 use super::{Operator, backup::impossible};
 use crate::{
-    contact::Changes,
-    inventory::{LocalState, LocalStates},
+    membership::inventory::{LocalState, LocalStates},
+    sync::status::Changes,
 };
 use cluster_core::{
     UnixMillis, claims,
@@ -37,12 +37,12 @@ impl Operator {
     /// Gets what the writers have acknowledged so far. Returns what the store still lacks.
     pub(super) async fn catch_up_for_backup(&self) -> Result<Vec<String>, ApiError> {
         let began = now();
-        let mut states = LocalStates::of_writers(&self.contact).await;
+        let mut states = LocalStates::of_writers(&self.sync_status).await;
         let deadline = Instant::now() + CLAIM_LIMIT;
         while !self.drop_claimed(&mut states, began).await? && Instant::now() < deadline {
             sleep(POLL_INTERVAL).await;
         }
-        let behind = self.contact.catch_up(Changes::All).await.err();
+        let behind = self.sync_status.catch_up(Changes::All).await.err();
         // An empty file must not replace yesterday's backup.
         if let Some(cause) = &behind
             && self.pinset.read(|store| Ok(Counters::load(&*store.snapshot()?)?.pins() == 0)).await?

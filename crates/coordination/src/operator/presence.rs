@@ -1,7 +1,7 @@
 //! Asks the peers whether the content of pins is still there (reference/copies.md#restoring-pins).
 
 use super::Operator;
-use crate::inquiry::{Inquiry, Root};
+use crate::roster::inventory_query::{InventoryQuery, Root};
 use cluster_core::{
     PeerId, Pin, PinKey,
     pinset::{read, removed},
@@ -23,13 +23,14 @@ impl Operator {
         });
         let pins = pins.await?;
         let (roster, roots) = (&self.roster, Vec::from_iter(pins.iter().map(Root::of)));
-        let ask =
-            async |peer| (peer, Inquiry::Presence(roots.clone()).put::<Vec<Presence>>(roster, peer).await);
+        let ask = async |peer| {
+            (peer, InventoryQuery::Presence(roots.clone()).put::<Vec<Presence>>(roster, peer).await)
+        };
         let answers = join_all(roster.peers_to_call().into_iter().map(ask)).await;
         let answers: Vec<(PeerId, Vec<Presence>)> =
             answers.into_iter().filter_map(|(peer, answer)| Some((peer, answer.ok()??))).collect();
         let mut everybody = roster.members();
-        everybody.extend(self.contact.writers().await.into_keys());
+        everybody.extend(self.sync_status.writers().await.into_keys());
         let is_silent =
             |peer: &PeerId| roster.is_admitted(peer) && answers.iter().all(|(asked, _)| asked != peer);
         let judge = |(place, pin): (usize, &Pin)| {

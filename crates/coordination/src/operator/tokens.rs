@@ -1,7 +1,7 @@
 //! Makes, finds and revokes tokens. Their hashes are in a table (reference/access.md#tokens).
 
 use super::token_uses::{self, Times, TokenUses};
-use crate::{Question, Tables};
+use crate::{PeerQuery, Tables};
 use cluster_core::{
     UnixMillis,
     access::{self, Caller, Grant, Rights, TOKEN_PREFIX},
@@ -64,7 +64,7 @@ pub(super) async fn list(tables: &Tables, uses: &TokenUses, tenant: Option<Owner
     let existing = BTreeSet::from_iter(rows.list::<Tokens>().map(|(_, grant)| token_uses::key(&grant)));
     uses.keep(|key| existing.contains(key));
     let ask = async |peer| {
-        timeout(USES_LIMIT, Question::TokenUses.ask::<Times>(roster.local, &*roster.calls(peer))).await
+        timeout(USES_LIMIT, PeerQuery::TokenUses.ask::<Times>(roster.local, &*roster.calls(peer))).await
     };
     let takers =
         roster.heard().into_iter().filter(|peer| roster.is_rust_peer(peer) && roster.is_writer(peer));

@@ -104,7 +104,7 @@ impl PeerCalls for Peer {
     fn log(&self, key: PinKey, pin: Option<Box<Pin>>) -> BoxFuture<'_, Result<(), CallError>> {
         let kind = pin.map_or(OperationKind::Unpin(key), OperationKind::Pin);
         Box::pin(
-            async move { self.pinning.submit(Operation::new(kind)).await.map(drop).map_err(call_failed) },
+            async move { self.pin_service.submit(Operation::new(kind)).await.map(drop).map_err(call_failed) },
         )
     }
 

@@ -1,30 +1,30 @@
 //! The cluster API's pin operations, and uploads.
 
 use super::{Peer, tenant_view::TenantView};
-use crate::own_pins::OwnPins;
+use crate::ownership::tenant_pins::TenantPins;
 use cluster_core::{
     Cid, Pin, PinKey, PinKindFilter, StatusFilter,
     access::Caller,
     claims::{Owner, exports},
     ports::{
         AddApi, BoxFuture, BoxStream, ClusterApi, NameApi, OperatorApi, TenantApi,
-        add_api::{AddInputError, AddPiece, AddReport, AddWish},
-        cluster_api::{ApiError, GlobalPinStatus, IpfsPath, PinWish, Scope},
+        add_api::{AddInputError, AddPiece, AddReport, AddRequest},
+        cluster_api::{ApiError, GlobalPinStatus, IpfsPath, PinRequest, Scope},
         consensus::{Etag, Precondition, Rejection, RequestId, SubmitError},
         files_api::FilesApi,
         ipfs_connector::IpfsError,
     },
 };
-use cluster_names::{IpnsName, Resolved, Resolver};
+use cluster_ipns::{IpnsName, Resolved, Resolver};
 use std::sync::Arc;
 
 impl AddApi for Peer {
     fn add(
         &self,
-        wish: AddWish,
+        request: AddRequest,
         pieces: BoxStream<'static, Result<AddPiece, AddInputError>>,
     ) -> Result<BoxStream<'static, Result<AddReport, ApiError>>, ApiError> {
-        self.adding.add(wish, pieces)
+        self.adding.add(request, pieces)
     }
 }
 
@@ -58,7 +58,7 @@ impl ClusterApi for Peer {
 
     fn admit(self: Arc<Self>, name: &Owner, counts: bool) -> Result<Arc<dyn ClusterApi>, ApiError> {
         let (owner, tenant) = (name.clone(), self.tenancy.admit(name, counts)?);
-        let own = OwnPins { owner, tenant, pinset: self.pinset.clone(), status: self.status.clone() };
+        let own = TenantPins { owner, tenant, pinset: self.pinset.clone(), status: self.status.clone() };
         Ok(Arc::new(TenantView { peer: self, own }))
     }
 
@@ -70,8 +70,8 @@ impl ClusterApi for Peer {
         Box::pin(self.pinset.read_barrier())
     }
 
-    fn pin(&self, wish: PinWish) -> BoxFuture<'_, Result<(Pin, Etag), ApiError>> {
-        Box::pin(self.claims.pin(wish, Default::default()))
+    fn pin(&self, request: PinRequest) -> BoxFuture<'_, Result<(Pin, Etag), ApiError>> {
+        Box::pin(self.claims.pin(request, Default::default()))
     }
 
     fn unpin(

@@ -1,7 +1,10 @@
 //! The cluster as one tenant sees it. The APIs use this in place of the peer, so their handlers need not know of tenants.
 
 use super::Peer;
-use crate::{claims::Details, own_pins::OwnPins, pinset_reader::filtered};
+use crate::{
+    ownership::{claims::Details, tenant_pins::TenantPins},
+    pinset_reader::filtered,
+};
 use cluster_core::{
     Cid, Metric, Multiaddr, PeerId, Pin, PinKey, PinKind, PinKindFilter, StatusFilter, TrackerStatus,
     access::Caller,
@@ -11,10 +14,10 @@ use cluster_core::{
     ports::{
         AddApi, BoxFuture, BoxStream, BrowseApi, ClaimApi, ClusterApi, MembershipApi, NameApi, OperatorApi,
         RepairApi, TenantApi,
-        add_api::{AddInputError, AddPiece, AddReport, AddWish},
+        add_api::{AddInputError, AddPiece, AddReport, AddRequest},
         browse_api::{EventPage, EventStart, FoundStatuses, Totals},
         cluster_api::{
-            Alert, ApiError, ConnectGraph, GlobalPinStatus, IpfsPath, PeerInfo, PinWish, Removal, RepoGc,
+            Alert, ApiError, ConnectGraph, GlobalPinStatus, IpfsPath, PeerInfo, PinRequest, Removal, RepoGc,
             Scope,
         },
         consensus::{CrdtHealth, Etag, Precondition, RaftHealth, RequestId},
@@ -34,7 +37,7 @@ type Pages<T> = BoxStream<'static, Result<Vec<T>, ApiError>>;
 #[derive(Clone)]
 pub(super) struct TenantView {
     pub(super) peer: Arc<Peer>,
-    pub(super) own: OwnPins,
+    pub(super) own: TenantPins,
 }
 
 /// The routes refuse these already.
@@ -80,8 +83,8 @@ impl ClusterApi for TenantView {
         self.peer.read_barrier()
     }
 
-    fn pin(&self, wish: PinWish) -> Answer<'_, (Pin, Etag)> {
-        self.peer.pin(wish)
+    fn pin(&self, request: PinRequest) -> Answer<'_, (Pin, Etag)> {
+        self.peer.pin(request)
     }
 
     fn unpin(
@@ -205,10 +208,10 @@ impl BrowseApi for TenantView {
 impl AddApi for TenantView {
     fn add(
         &self,
-        wish: AddWish,
+        request: AddRequest,
         pieces: BoxStream<'static, Result<AddPiece, AddInputError>>,
     ) -> Result<BoxStream<'static, Result<AddReport, ApiError>>, ApiError> {
-        self.peer.add(wish, pieces)
+        self.peer.add(request, pieces)
     }
 }
 
@@ -222,7 +225,7 @@ impl ClaimApi for TenantView {
                 .map_ok(move |page| page.into_iter().filter(is_request).collect())
                 .boxed();
         }
-        let OwnPins { pinset, owner, .. } = self.own.clone();
+        let TenantPins { pinset, owner, .. } = self.own.clone();
         Box::pin(stream::once(async move {
             let mut claims = Vec::new();
             for key in keys {
@@ -239,7 +242,7 @@ impl ClaimApi for TenantView {
             let (claims, request, replaces) =
                 (&self.peer.claims, cluster_runtime::random().max(1), pin.options.pin_update.take());
             pin.options.replication = claims.factors(&self.own.owner, pin.options.replication);
-            let new = PinWish {
+            let new = PinRequest {
                 pin,
                 expires_in: None,
                 precondition: Precondition::None,
@@ -255,7 +258,7 @@ impl ClaimApi for TenantView {
         })
     }
 
-    fn update(&self, new: PinWish) -> Answer<'_, ()> {
+    fn update(&self, new: PinRequest) -> Answer<'_, ()> {
         Box::pin(async move {
             let from = PinKey::from_cid(&new.pin.options.pin_update.ok_or(ApiError::NotPinned)?);
             let old = self.own.pinset.shown_claim(&self.own.owner, from).await?.filter(Claim::is_request);
@@ -273,8 +276,8 @@ impl ClaimApi for TenantView {
     }
 
     fn reserve(&self) -> Box<dyn Reservation> {
-        let OwnPins { owner, tenant, pinset, .. } = &self.own;
-        self.peer.pinning.reservations.begin(pinset, owner.clone(), tenant.quota)
+        let TenantPins { owner, tenant, pinset, .. } = &self.own;
+        self.peer.pin_service.reservations.begin(pinset, owner.clone(), tenant.quota)
     }
 }
 

@@ -1,7 +1,7 @@
 //! The change feed: replays the stored history, then follows new changes.
 
 use super::PinsetReader;
-use crate::pages::read_store;
+use crate::pinset_reader::pages::read_store;
 use cluster_core::{
     pinset::events,
     ports::{

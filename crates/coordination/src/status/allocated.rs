@@ -2,7 +2,7 @@
 //! whether they keep a surplus copy (reference/rest-api.md#endpoints).
 
 use super::{ClusterStatus, PinCall, rows::unpinned};
-use crate::gather::failed;
+use crate::status::merge::failed;
 use cluster_core::{
     Cid, PeerId, Pin, PinKey, TrackerStatus,
     ports::{

@@ -3,9 +3,9 @@
 
 use super::{ClusterStatus, PinCall, as_global, rows::states_of};
 use crate::{
-    gather::{Pins, Source, StandIn, Statuses, merge, of_pin},
-    pages::stream,
+    pinset_reader::pages::stream,
     roster::call_failed,
+    status::merge::{Pins, Source, StandIn, Statuses, merge, of_pin},
 };
 use cluster_core::{
     PeerId, Pin, PinKey, StatusFilter, TrackerStatus,

@@ -5,9 +5,9 @@ use super::{
     rows::{RecentChecks, mark_if_lost, of_tracked, on_peer, states_of, unpinned},
 };
 use crate::{
-    IpfsWatch, PeerConfig, PeerParts,
-    gather::bare,
-    pages::{FIRST_PAGE, PAGE, read_store, stream},
+    IpfsWatch, PeerConfig, PeerDeps,
+    pinset_reader::pages::{FIRST_PAGE, PAGE, read_store, stream},
+    status::merge::bare,
 };
 use cluster_core::{
     PeerId, Pin, PinKey, StatusFilter, TrackerStatus,
@@ -58,7 +58,7 @@ pub(crate) struct LocalStatus {
 }
 
 impl LocalStatus {
-    pub(crate) fn new(config: &PeerConfig, parts: &PeerParts) -> Self {
+    pub(crate) fn new(config: &PeerConfig, parts: &PeerDeps) -> Self {
         Self {
             id: config.id,
             peername: config.peername.clone(),
@@ -77,7 +77,7 @@ impl LocalStatus {
         let ipfs = known.as_ref().as_ref().map(|id| (id.id, id.addresses.clone()));
         PinStatusOnPeer {
             verified: self.ipfs.verified_at(),
-            ..crate::gather::template(self.id, self.peername.clone(), ipfs)
+            ..crate::status::merge::template(self.id, self.peername.clone(), ipfs)
         }
     }
 

@@ -1,7 +1,7 @@
 //! Paginated pin statuses: cluster-wide, and for search results.
 
 use super::{ClusterStatus, PinCall, as_global, listing::Listing};
-use crate::gather::of_pin;
+use crate::status::merge::of_pin;
 use cluster_core::{
     Pin, PinKey, StatusFilter, TrackerStatus,
     pinset::search::FoundPins,

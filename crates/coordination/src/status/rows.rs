@@ -1,7 +1,7 @@
 //! Converts the tracker's stored pin states into the statuses reported to clients.
 //! Listing and filtering them is in `local.rs`.
 
-use crate::gather::bare;
+use crate::status::merge::bare;
 use cluster_core::{
     PinKey, StatusFilter, TrackerStatus, UnixMillis,
     pinset::{TrackedState, TrackerRow, read::Tracked},

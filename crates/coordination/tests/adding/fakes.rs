@@ -13,7 +13,7 @@ use cluster_core::{
         content::{UploadMessage, UploadRoots},
         datastore::StoreError,
         ipfs_connector::{
-            ContentBlock, GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinStatus, PinRequest, ProgressSink,
+            ContentBlock, GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinRequest, IpfsPinStatus, ProgressSink,
             RepoStat,
         },
         kept_blocks::KeptStream,
@@ -198,7 +198,7 @@ impl IpfsConnector for Receiver {
         unexpected()
     }
 
-    fn pin(&self, _: PinRequest, _: ProgressSink) -> BoxFuture<'_, Result<(), IpfsError>> {
+    fn pin(&self, _: IpfsPinRequest, _: ProgressSink) -> BoxFuture<'_, Result<(), IpfsError>> {
         unexpected()
     }
 

@@ -5,7 +5,7 @@ mod fakes;
 mod real_kubo;
 mod release;
 
-use cluster_coordination::{Informers, IpfsWatch, MetricsBoard, Peer, PeerConfig, PeerParts, PlaceOn};
+use cluster_coordination::{Informers, IpfsWatch, MetricsBoard, Peer, PeerConfig, PeerDeps, PlaceOn};
 use cluster_core::{
     Cid, Metric, PeerId, Pin, PinOptions, ReplicationFactors,
     metric::UnixNanos,
@@ -13,7 +13,7 @@ use cluster_core::{
     ports::{
         AddApi, IpfsConnector,
         add_api::{
-            AddFormat, AddInputError, AddPiece, AddReport, AddWish, AddedEntry, EntryAttributes,
+            AddFormat, AddInputError, AddPiece, AddReport, AddRequest, AddedEntry, EntryAttributes,
             ImportChoices,
         },
         cluster_api::ApiError,
@@ -84,7 +84,7 @@ impl Cluster {
             allocate_by: vec!["freespace".to_owned()],
             place_on: PlaceOn::All,
             ping_interval: Duration::from_secs(15),
-            contact: Default::default(),
+            sync: Default::default(),
             tombstone_age: std::time::Duration::ZERO,
             scratch: std::env::temp_dir(),
             operator: cluster_coordination::OperatorConfig {
@@ -94,7 +94,7 @@ impl Cluster {
         };
         let pins = Arc::new(Pins::default());
         let others = ids.iter().copied().zip(receivers.clone()).collect::<HashMap<_, _>>();
-        let parts = PeerParts {
+        let parts = PeerDeps {
             consensus: pins.clone(),
             members: None,
             ready: watch::channel(true).1,
@@ -102,7 +102,7 @@ impl Cluster {
             trust: Arc::new(TrustSet::fixed(ids[0], Trust::Everyone)),
             store: Arc::new(MemoryStore::new()),
             ipfs,
-            others: Arc::new(cluster_content::Sources::new(None, Vec::new())),
+            others: Arc::new(cluster_fetch::Sources::new(None, Vec::new())),
             names: Default::default(),
             watch: IpfsWatch::default(),
             tracker: Arc::new(Unused),
@@ -117,14 +117,14 @@ impl Cluster {
         Self { peer: Peer::new(config, parts), ids, receivers, pins }
     }
 
-    async fn add(&self, wish: AddWish, pieces: Vec<AddPiece>) -> Result<Vec<AddReport>, ApiError> {
+    async fn add(&self, request: AddRequest, pieces: Vec<AddPiece>) -> Result<Vec<AddReport>, ApiError> {
         let pieces = stream::iter(pieces.into_iter().map(Ok)).boxed();
-        let reports: Vec<Result<AddReport, ApiError>> = self.peer.add(wish, pieces)?.collect().await;
+        let reports: Vec<Result<AddReport, ApiError>> = self.peer.add(request, pieces)?.collect().await;
         reports.into_iter().collect()
     }
 
-    async fn entries(&self, wish: AddWish, pieces: Vec<AddPiece>) -> Vec<AddedEntry> {
-        let reports = self.add(wish, pieces).await.unwrap();
+    async fn entries(&self, request: AddRequest, pieces: Vec<AddPiece>) -> Vec<AddedEntry> {
+        let reports = self.add(request, pieces).await.unwrap();
         reports
             .into_iter()
             .filter_map(|report| match report {
@@ -148,9 +148,9 @@ fn folder(path: &str) -> AddPiece {
     AddPiece::Folder { path: path.into(), attributes: EntryAttributes::default() }
 }
 
-fn factors(min: i32, max: i32) -> AddWish {
+fn factors(min: i32, max: i32) -> AddRequest {
     let replication = ReplicationFactors { min, max };
-    AddWish { pin: PinOptions { replication, ..PinOptions::default() }, ..AddWish::default() }
+    AddRequest { pin: PinOptions { replication, ..PinOptions::default() }, ..AddRequest::default() }
 }
 
 /// Generates a file with non-repeating content, split into pieces like a client's upload.
@@ -172,8 +172,8 @@ async fn folders_are_reported_after_their_entries_and_only_the_outermost_is_pinn
     let cluster = Cluster::of(3);
     // The folder arrives after its entries.
     let pieces = [&file("notes/a.txt", "hello")[..], &[folder("notes")], &file("b.txt", "world")].concat();
-    let wish = AddWish { wrap: true, ..factors(2, 2) };
-    let entries = cluster.entries(wish, pieces).await;
+    let request = AddRequest { wrap: true, ..factors(2, 2) };
+    let entries = cluster.entries(request, pieces).await;
     assert_eq!(names(&entries), ["notes/a.txt", "b.txt", "notes", ""]);
     // The same CID as from `ipfs add -w`.
     assert_eq!(entries[3].cid, "QmeoPUAK5J9QNmzyLEKc88YAibQyqZAQXVTYKxnJGv2rja");
@@ -191,12 +191,12 @@ async fn folders_are_reported_after_their_entries_and_only_the_outermost_is_pinn
 async fn every_top_level_entry_is_pinned_or_none() {
     let cluster = Cluster::of(1);
     let pieces = || [&file("a/x", "1")[..], &file("a/deep/y", "2"), &file("b", "3"), &[folder("c")]].concat();
-    let wish = || {
-        let mut wish = AddWish::default();
-        wish.pin.name = "mine".to_owned();
-        wish
+    let request = || {
+        let mut request = AddRequest::default();
+        request.pin.name = "mine".to_owned();
+        request
     };
-    let entries = cluster.entries(wish(), pieces()).await;
+    let entries = cluster.entries(request(), pieces()).await;
     assert_eq!(names(&entries), ["a/x", "a/deep/y", "a/deep", "a", "b", "c"]);
     let pinned = cluster.pinned();
     let roots: Vec<String> = pinned.iter().map(|pin| pin.cid.to_string()).collect();
@@ -208,7 +208,7 @@ async fn every_top_level_entry_is_pinned_or_none() {
     );
 
     *cluster.pins.refused.lock().unwrap() = Some(pinned[2].cid);
-    let error = cluster.add(wish(), pieces()).await.unwrap_err();
+    let error = cluster.add(request(), pieces()).await.unwrap_err();
     assert!(matches!(error, ApiError::Submit(_)), "{error}");
     let unpinned: Vec<Cid> = cluster.pins.unpinned.lock().unwrap().iter().map(|key| key.cid()).collect();
     assert_eq!(unpinned, [pinned[0].cid, pinned[1].cid]);
@@ -250,12 +250,12 @@ async fn an_upload_that_breaks_off_or_is_dropped_pins_nothing() {
     let cluster = Cluster::of(1);
     let broken = AddInputError::Broken("the client went away".to_owned());
     let pieces = long_file(2).into_iter().map(Ok).chain([Err(broken.clone())]);
-    let reports = cluster.peer.add(AddWish::default(), stream::iter(pieces).boxed()).unwrap();
+    let reports = cluster.peer.add(AddRequest::default(), stream::iter(pieces).boxed()).unwrap();
     let reports: Vec<_> = reports.collect().await;
     assert!(matches!(&reports[..], [Err(ApiError::AddInput(error))] if *error == broken), "{reports:?}");
     let endless = stream::iter(long_file(2).into_iter().map(Ok)).chain(stream::pending());
-    let wish = AddWish { progress: true, ..AddWish::default() };
-    let mut reports = cluster.peer.add(wish, endless.boxed()).unwrap();
+    let request = AddRequest { progress: true, ..AddRequest::default() };
+    let mut reports = cluster.peer.add(request, endless.boxed()).unwrap();
     assert!(matches!(reports.next().await, Some(Ok(AddReport::Read { bytes: 262_144, .. }))));
     drop(reports);
     tokio::task::yield_now().await;
@@ -265,13 +265,13 @@ async fn an_upload_that_breaks_off_or_is_dropped_pins_nothing() {
 #[tokio::test]
 async fn local_adds_go_to_this_peer_alone_and_it_is_among_the_allocations() {
     let cluster = Cluster::of(3);
-    let mut wish = AddWish { is_local: true, ..factors(1, 1) };
-    wish.pin.user_allocations = vec![cluster.ids[2]];
-    cluster.entries(wish.clone(), file("a", "1").into()).await;
+    let mut request = AddRequest { is_local: true, ..factors(1, 1) };
+    request.pin.user_allocations = vec![cluster.ids[2]];
+    cluster.entries(request.clone(), file("a", "1").into()).await;
     assert_eq!(cluster.pinned()[0].allocations, [cluster.ids[2]]);
     assert_eq!(cluster.receivers[0].blocks.lock().unwrap().len(), 1);
     assert!(cluster.receivers[2].blocks.lock().unwrap().is_empty());
-    cluster.entries(AddWish { no_pin: true, ..wish }, file("a", "2").into()).await;
+    cluster.entries(AddRequest { no_pin: true, ..request }, file("a", "2").into()).await;
     assert_eq!(cluster.pinned().len(), 1);
 }
 
@@ -279,7 +279,8 @@ async fn local_adds_go_to_this_peer_alone_and_it_is_among_the_allocations() {
 async fn small_entries_may_need_no_blocks_at_all() {
     let cluster = Cluster::of(2);
     let import = ImportChoices { inline: Some(32), cid_version: Some(1), ..ImportChoices::default() };
-    let entries = cluster.entries(AddWish { import, ..AddWish::default() }, file("a", "hi").into()).await;
+    let entries =
+        cluster.entries(AddRequest { import, ..AddRequest::default() }, file("a", "hi").into()).await;
     assert_eq!((entries[0].cid.as_str(), entries[0].copies), ("bafkqaatine", Some(2)));
     assert_eq!(cluster.pinned()[0].cid.to_string(), "bafkqaatine");
     assert!(cluster.receivers[0].blocks.lock().unwrap().is_empty());
@@ -309,22 +310,22 @@ async fn car_files_are_added_as_they_are() {
         file("x.car", car).to_vec()
     };
     let cluster = Cluster::of(1);
-    let wish = || AddWish { format: AddFormat::Car, ..AddWish::default() };
-    let entries = cluster.entries(wish(), car(&[root.cid], &blocks)).await;
+    let request = || AddRequest { format: AddFormat::Car, ..AddRequest::default() };
+    let entries = cluster.entries(request(), car(&[root.cid], &blocks)).await;
     let total: usize = blocks.iter().map(|block| block.data.len()).sum();
     let [AddedEntry { cid, size, bytes, copies, .. }] = &entries[..] else { panic!("{entries:?}") };
     assert_eq!((cid, *size, *bytes, *copies), (&root.cid.to_string(), 1 << 20, total as u64, Some(1)));
     let last = cluster.receivers[0].blocks.lock().unwrap().last().unwrap().cid;
     assert_eq!((last, lengthen(&cluster.pinned()[0].cid)), (blocks[0].cid, blocks[0].cid));
 
-    let error = |pieces| async { cluster.add(wish(), pieces).await.unwrap_err().to_string() };
+    let error = |pieces| async { cluster.add(request(), pieces).await.unwrap_err().to_string() };
     let single = "only CAR files with a single root are supported";
     assert_eq!(error(car(&[root.cid, root.cid], &blocks)).await, single);
     assert_eq!(error(car(&[], &blocks)).await, single);
     blocks[2].data = vec![1; 9].into();
     assert!(error(car(&[root.cid], &blocks)).await.starts_with("mismatch in content integrity"));
     assert_eq!(error(vec![folder("a")]).await, "expected CAR file is not of type file");
-    let wrapped = cluster.add(AddWish { wrap: true, ..wish() }, Vec::new()).await.unwrap_err();
+    let wrapped = cluster.add(AddRequest { wrap: true, ..request() }, Vec::new()).await.unwrap_err();
     assert_eq!(wrapped.to_string(), "cannot wrap a CAR file upload");
     assert_eq!(cluster.pinned().len(), 1);
 }

@@ -3,7 +3,7 @@
 use super::*;
 use cluster_core::{
     PinKey, UnixMillis,
-    ports::{KeptBlocks, ipfs_connector::PinRequest},
+    ports::{KeptBlocks, ipfs_connector::IpfsPinRequest},
 };
 use cluster_kubo::{Kubo, KuboConfig};
 use cluster_testkit::kubo::{Kubo as Daemon, KuboBinary};
@@ -37,7 +37,7 @@ async fn no_garbage_collection_takes_what_is_added_before_it_is_pinned() {
     let mut pieces = long_file(40);
     let small = (0..3000).flat_map(|number| file(&format!("d/{number}"), format!("small {number}")));
     pieces.extend(small);
-    let entries = cluster.entries(AddWish { wrap: true, ..AddWish::default() }, pieces).await;
+    let entries = cluster.entries(AddRequest { wrap: true, ..AddRequest::default() }, pieces).await;
     // Let two more garbage collections run, to simulate a tracker that is slow to pin.
     let before = rounds.load(Ordering::SeqCst);
     while rounds.load(Ordering::SeqCst) < before + 2 {
@@ -56,8 +56,12 @@ async fn no_garbage_collection_takes_what_is_added_before_it_is_pinned() {
     assert_eq!(daemon.read_offline(&format!("{root}/d/2999")).unwrap(), b"small 2999");
 
     let cid: Cid = root.parse().unwrap();
-    let request =
-        PinRequest { cid, depth: cluster_core::PinDepth::RECURSIVE, origins: Vec::new(), update_from: None };
+    let request = IpfsPinRequest {
+        cid,
+        depth: cluster_core::PinDepth::RECURSIVE,
+        origins: Vec::new(),
+        update_from: None,
+    };
     ipfs.pin(request, Arc::new(|_| ())).await.unwrap();
     let kept = ipfs.ended().await.unwrap();
     let [stream] = &kept[..] else { panic!("{kept:?}") };

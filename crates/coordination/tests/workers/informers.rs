@@ -1,7 +1,7 @@
 //! Which metrics a peer broadcasts and when, and how it notices that others fall silent. Time is paused.
 
 use cluster_coordination::{
-    DiskInformer, Informers, InformersConfig, InformersParts, InformersWorker, IpfsWatch, MetricsBoard,
+    DiskInformer, Informers, InformersConfig, InformersDeps, InformersWorker, IpfsWatch, MetricsBoard,
     PingValue, PinqueueInformer, TagsInformer, raise_alerts,
 };
 use cluster_core::{
@@ -13,7 +13,7 @@ use cluster_core::{
         consensus::{AppliedOn, Operation, OperationKind},
         content::UploadMessage,
         ipfs_connector::{
-            GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinStatus, PinProgress, PinRequest, ProgressSink,
+            GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinRequest, IpfsPinStatus, PinProgress, ProgressSink,
             RepoStat,
         },
         swarm::PeerEvent,
@@ -109,7 +109,7 @@ impl IpfsConnector for Daemon {
         unexpected()
     }
 
-    fn pin(&self, _: PinRequest, _: ProgressSink) -> BoxFuture<'_, Result<(), IpfsError>> {
+    fn pin(&self, _: IpfsPinRequest, _: ProgressSink) -> BoxFuture<'_, Result<(), IpfsError>> {
         unexpected()
     }
 
@@ -200,7 +200,7 @@ impl Running {
             began: Instant::now(),
             tasks: Tasks::new(),
         };
-        let parts = InformersParts {
+        let parts = InformersDeps {
             board: running.board.clone(),
             broadcast: Arc::new(Recorder(sender)),
             ipfs: running.daemon.clone(),

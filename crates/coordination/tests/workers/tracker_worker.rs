@@ -1,6 +1,6 @@
 //! Tests the tracker's worker with the real writer thread and a store with injected read failures.
 
-use cluster_coordination::{Informers, TrackerParts, TrackerWorker, Witnesses};
+use cluster_coordination::{Informers, TrackerDeps, TrackerWorker, Witnesses};
 use cluster_core::{
     Cid, Multiaddr, PeerId, Pin, PinDepth, PinKey, ReplicationFactors,
     pinset::{
@@ -14,7 +14,7 @@ use cluster_core::{
         content::UploadMessage,
         datastore::{Batch, Durability, Row, Snapshot, StoreError, Tree},
         ipfs_connector::{
-            GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinStatus, PinProgress, PinRequest, ProgressSink,
+            GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinRequest, IpfsPinStatus, PinProgress, ProgressSink,
             RepoStat,
         },
     },
@@ -187,7 +187,7 @@ impl IpfsConnector for Gate {
         unreachable!()
     }
 
-    fn pin(&self, _: PinRequest, progress: ProgressSink) -> BoxFuture<'_, Result<(), IpfsError>> {
+    fn pin(&self, _: IpfsPinRequest, progress: ProgressSink) -> BoxFuture<'_, Result<(), IpfsError>> {
         Box::pin(async move {
             progress(PinProgress::default());
             self.0.acquire().await.unwrap().forget();
@@ -289,7 +289,7 @@ async fn requests_that_end_while_the_store_cannot_be_read_are_not_forgotten() {
     let (sender, commits) = feed();
     let (pinset, writer) = start_pinset(writer, Arc::new(ToTracker(sender))).unwrap();
     let (gate, stop) = (Arc::new(Semaphore::new(0)), CancellationToken::new());
-    let parts = TrackerParts {
+    let parts = TrackerDeps {
         store: Arc::new(Flaky { store: store.clone(), switch: switch.clone() }),
         ipfs: Arc::new(Gate(gate.clone())),
         port: Arc::new(pinset.clone()),

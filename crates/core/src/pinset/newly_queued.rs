@@ -5,7 +5,7 @@
 //! pins calls [`read`] first, and reads the index then.
 //!
 //! Without this, a peer needs 5 % more CPU time per pin with 16 clients, and 13 % more with 256
-//! (`cargo bench-suite acks --delay 0`).
+//! (`cargo xtask bench suite acks --delay 0`).
 
 use super::{
     events::{self, ChangeKind},

@@ -90,13 +90,13 @@ fn plan_unpin(current: Option<&Pin>) -> Result<Planned, Rejection> {
 }
 
 fn plan_pin(
-    wish: &Pin,
+    request: &Pin,
     operation: &Operation,
     current: Option<&Pin>,
     defaults: ReplicationFactors,
     now: UnixMillis,
 ) -> Result<Planned, Rejection> {
-    let mut pin = wish.clone();
+    let mut pin = request.clone();
     pin.options.replication = pin.options.replication.or(defaults);
     pin.options.replication.policy()?;
     if pin.is_everywhere() {
@@ -140,7 +140,7 @@ fn check_repin(pin: &Pin, current: &Pin) -> Result<(), Rejection> {
 }
 
 fn plan_update(
-    wish: &Pin,
+    request: &Pin,
     source: &Pin,
     current: Option<&Pin>,
     now: UnixMillis,
@@ -149,15 +149,15 @@ fn plan_update(
         return Err(Rejection::NotUpdatable);
     }
     let mut pin = source.clone();
-    pin.cid = wish.cid;
+    pin.cid = request.cid;
     pin.options.pin_update = Some(source.cid);
-    if !wish.options.name.is_empty() {
-        pin.options.name.clone_from(&wish.options.name);
+    if !request.options.name.is_empty() {
+        pin.options.name.clone_from(&request.options.name);
     }
-    if let Some(at) = wish.options.expire_at.filter(|at| at.millis() > now) {
+    if let Some(at) = request.options.expire_at.filter(|at| at.millis() > now) {
         pin.options.expire_at = Some(at);
     }
-    pin.created = wish.created;
+    pin.created = request.created;
     set_times(&mut pin, current, now);
     put(pin)
 }

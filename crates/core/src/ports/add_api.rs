@@ -10,7 +10,7 @@ use std::time::Duration;
 
 /// Options for adding content to the cluster.
 #[derive(Debug, Clone, Default)]
-pub struct AddWish {
+pub struct AddRequest {
     /// Options for chunking files and building the DAG.
     pub import: ImportChoices,
     /// When folders are sharded, where that differs from the profile of `import`.
@@ -147,7 +147,7 @@ pub enum AddReport {
 /// A file, symlink, folder or CAR file that was added to IPFS.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct AddedEntry {
-    /// Path in the upload; empty for the wrapping directory ([`AddWish::wrap`]).
+    /// Path in the upload; empty for the wrapping directory ([`AddRequest::wrap`]).
     pub path: Vec<u8>,
     /// The entry's CID. Kept as a string because an identity CID inlines the file, and may be too long for `Cid`.
     pub cid: String,
@@ -178,7 +178,7 @@ pub trait AddApi: Send + Sync + 'static {
     /// Dropping the stream of reports ends the add and pins nothing.
     fn add(
         &self,
-        wish: AddWish,
+        request: AddRequest,
         pieces: BoxStream<'static, Result<AddPiece, AddInputError>>,
     ) -> Result<BoxStream<'static, Result<AddReport, ApiError>>, ApiError>;
 }

@@ -4,7 +4,7 @@ pub use super::{
     api_error::ApiError,
     ipfs_path::{IpfsPath, PathError},
     peer_info::PeerInfo,
-    pin_request::PinWish,
+    pin_request::PinRequest,
     pin_status::{GlobalPinStatus, LocalPinStatus, PinStatusOnPeer},
     rpc::RepoGc,
     scope::Scope,
@@ -175,7 +175,7 @@ pub trait ClusterApi: MembershipApi + BrowseApi + AddApi + RepairApi {
     fn read_barrier(&self) -> BoxFuture<'_, Result<(), ApiError>>;
 
     /// Pins a CID.
-    fn pin(&self, wish: PinWish) -> BoxFuture<'_, Result<(Pin, Etag), ApiError>>;
+    fn pin(&self, request: PinRequest) -> BoxFuture<'_, Result<(Pin, Etag), ApiError>>;
 
     /// Removes a pin from the pinset and returns the removed pin.
     fn unpin(

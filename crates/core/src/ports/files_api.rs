@@ -35,7 +35,7 @@ pub enum FilesSource {
 }
 
 /// A change that a client asks for.
-pub struct FilesWish {
+pub struct FilesRequest {
     /// Who asks.
     pub by: Caller,
     /// What the audit log calls it.
@@ -50,7 +50,7 @@ pub trait FilesApi: Send + Sync {
     fn root(&self, owner: Owner) -> BoxFuture<'_, Result<Option<Cid>, ApiError>>;
 
     /// Begins a change of the caller's file system.
-    fn begin(&self, wish: FilesWish) -> BoxFuture<'_, Result<Box<dyn FilesChange>, ApiError>>;
+    fn begin(&self, request: FilesRequest) -> BoxFuture<'_, Result<Box<dyn FilesChange>, ApiError>>;
 
     /// Lists the roots of `owner`, or of all owners. Those of one file system come oldest first.
     fn list(&self, owner: Option<Owner>) -> BoxFuture<'_, Result<Vec<ClaimedRoot>, ApiError>>;

@@ -90,7 +90,7 @@ pub type ProgressSink = Arc<dyn Fn(PinProgress) + Send + Sync>;
 
 /// A request to pin a CID on the IPFS daemon.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PinRequest {
+pub struct IpfsPinRequest {
     /// The root CID of the content to pin.
     pub cid: Cid,
     /// How deep below the root to pin.
@@ -124,12 +124,12 @@ pub trait IpfsConnector: ContentBlocks {
     /// Pins a CID, reporting progress from the start of the pin request until it completes or stalls. If the CID is
     /// already pinned, no pin request is sent: Kubo would remove the pin before re-adding it, exposing the content to
     /// garbage collection. The embedded node fetches nothing by itself, and fails with [`IpfsError::MissingBlock`].
-    fn pin(&self, request: PinRequest, progress: ProgressSink) -> BoxFuture<'_, Result<(), IpfsError>>;
+    fn pin(&self, request: IpfsPinRequest, progress: ProgressSink) -> BoxFuture<'_, Result<(), IpfsError>>;
 
     /// Like [`IpfsConnector::pin`], with a few verified blocks of the DAG, which the embedded node stores in the same step.
     fn pin_with(
         &self,
-        request: PinRequest,
+        request: IpfsPinRequest,
         _blocks: Vec<ContentBlock>,
         progress: ProgressSink,
     ) -> BoxFuture<'_, Result<(), IpfsError>> {
@@ -184,7 +184,7 @@ pub trait IpfsConnector: ContentBlocks {
 
     /// Replaces the damaged and missing blocks of a pin by those of other peers. A connector that checks its blocks by
     /// itself has nothing to do: it has dropped the damaged ones, and pinning fetches them.
-    fn mend(&self, _cid: Cid, _depth: PinDepth) -> BoxFuture<'_, Result<(), IpfsError>> {
+    fn repair(&self, _cid: Cid, _depth: PinDepth) -> BoxFuture<'_, Result<(), IpfsError>> {
         Box::pin(std::future::ready(Ok(())))
     }
 

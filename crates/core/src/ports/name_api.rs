@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, net::IpAddr, time::Duration};
 
 use super::{
     BoxFuture, BoxStream,
-    add_api::{AddInputError, AddPiece, AddWish},
+    add_api::{AddInputError, AddPiece, AddRequest},
     api_error::ApiError,
     long_cid::LongCid,
 };
@@ -46,7 +46,7 @@ pub enum NewContent {
     /// Content that the holders have, or can fetch.
     Cid(Cid),
     /// An upload, which may leave out the blocks of the current version.
-    Upload(Box<AddWish>, BoxStream<'static, Result<AddPiece, AddInputError>>),
+    Upload(Box<AddRequest>, BoxStream<'static, Result<AddPiece, AddInputError>>),
     /// The kept version with this number, or the one before the current.
     Earlier(Option<u64>),
 }

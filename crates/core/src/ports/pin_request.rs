@@ -6,7 +6,7 @@ use std::time::Duration;
 
 /// A request to pin.
 #[derive(Debug, Clone)]
-pub struct PinWish {
+pub struct PinRequest {
     /// The requested pin, with the user's CID and options but no allocations yet.
     pub pin: Pin,
     /// The pin's lifetime, if the user gave a relative expiry. The pin's `expire_at` has already been set accordingly.

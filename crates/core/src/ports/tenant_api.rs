@@ -1,6 +1,8 @@
 //! API operations for tenants: managing them, and what only their own view of the cluster has (reference/tenants.md).
 
-use super::{BoxFuture, BoxStream, api_error::ApiError, pin_request::PinWish, pin_status::GlobalPinStatus};
+use super::{
+    BoxFuture, BoxStream, api_error::ApiError, pin_request::PinRequest, pin_status::GlobalPinStatus,
+};
 use crate::{
     Pin, PinKey,
     access::Caller,
@@ -81,7 +83,7 @@ pub trait ClaimApi: Send + Sync + 'static {
     fn claim(&self, pin: Pin, replaces: Option<Claim>, by: Caller) -> BoxFuture<'_, Result<Claim, ApiError>>;
 
     /// Pins `request`, and then unpins its `pin_update`, like [`ClaimApi::claim`].
-    fn update(&self, request: PinWish) -> BoxFuture<'_, Result<(), ApiError>>;
+    fn update(&self, request: PinRequest) -> BoxFuture<'_, Result<(), ApiError>>;
 
     /// Ends one claim.
     fn release(&self, claim: Claim, by: Caller) -> BoxFuture<'_, Result<(), ApiError>>;

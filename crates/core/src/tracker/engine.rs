@@ -199,8 +199,8 @@ impl Tracker {
             if !row.state.wants_pin() || is_lost || !self.listing.answers(&key, row.since) {
                 continue;
             }
-            let wish = read::untagged_pin(view, &key)?;
-            if wish.is_some_and(|wish| pin.status.satisfies(wish.depth)) {
+            let request = read::untagged_pin(view, &key)?;
+            if request.is_some_and(|request| pin.status.satisfies(request.depth)) {
                 self.settling.insert(key.clone());
                 let (revision, size) = (row.revision, 0);
                 commands.push(TrackerCommand::Transition(TrackerInput::Pinned { key, revision, size }));

@@ -20,7 +20,7 @@ use std::{
 pub(super) const PAGE: usize = 512;
 
 /// The pause between two passes. It grows while no copy comes or goes.
-const PAUSES: Backoff = Backoff { first: Duration::from_millis(500), max: Duration::from_secs(30) };
+const DELAYS: Backoff = Backoff { first: Duration::from_millis(500), max: Duration::from_secs(30) };
 
 /// The least pause for each copy that a pass has left, so that millions of waiting copies keep nobody busy.
 const PAUSE_PER_COPY: Duration = Duration::from_micros(100);
@@ -64,7 +64,7 @@ impl Releases {
     }
 
     fn is_due(&self, now: UnixMillis) -> bool {
-        let pause = PAUSES.after(self.idle_passes).max(PAUSE_PER_COPY * self.left);
+        let pause = DELAYS.after(self.idle_passes).max(PAUSE_PER_COPY * self.left);
         let has_work = self.left > 0 || self.idle_passes == 0;
         has_work && (now < self.ended || now.since(self.ended) >= pause)
     }

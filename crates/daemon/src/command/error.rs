@@ -4,9 +4,9 @@ use crate::{
     daemon::DaemonError,
     init::{InitError, JoinError, PromptError},
 };
+use cluster_admin::{AdoptError, MoveError, OnlineExportError, StateError};
 use cluster_config::{ConfigError, ConvertError, IdentityError, LockError, OpenApiError};
 use cluster_core::ports::ipfs_connector::IpfsError;
-use cluster_state::{AdoptError, MoveError, OnlineExportError, StateError};
 
 /// Why a command failed. Each message starts with the step that failed.
 #[derive(Debug, thiserror::Error)]

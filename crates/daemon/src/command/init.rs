@@ -2,8 +2,8 @@
 
 use super::{CommandError, Prepared};
 use crate::init::{InitOptions, init};
+use cluster_admin as state;
 use cluster_config::Environment;
-use cluster_state as state;
 
 pub(super) fn run(options: &InitOptions, environment: &Environment) -> Result<(), CommandError> {
     let written = init(options, environment).map_err(CommandError::Init)?;

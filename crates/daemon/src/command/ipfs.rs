@@ -1,10 +1,9 @@
 //! The `ipfs` commands, which work on a peer's content (reference/embedded-node.md).
 
 use super::{CommandError, NodeCommandError, prepare};
+use cluster_admin::{self as state, BesideGo, OpenedState, StateError, content};
 use cluster_blockstore::pin_adoption;
 use cluster_config::{Config, Environment, IpfsKind, Prepared};
-use cluster_state as state;
-use cluster_state::{BesideGo, OpenedState, StateError, content};
 use std::path::{Path, PathBuf};
 
 /// The subcommands of `ipfs`.

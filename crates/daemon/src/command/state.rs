@@ -2,9 +2,8 @@
 
 use super::{CommandError, prepare};
 use crate::init::confirm_on_terminal;
+use cluster_admin::{self as state, RaftCommand, StateCommand, StateError};
 use cluster_config::{Config, Environment, LockCause, LockError};
-use cluster_state as state;
-use cluster_state::{RaftCommand, StateCommand, StateError};
 use std::path::PathBuf;
 
 /// The arguments of the `state` command.

@@ -15,12 +15,12 @@ use super::{
     raft_metrics::RaftMetrics,
     settings,
 };
+use cluster_admin::OpenedState;
 use cluster_api::{GatewayParts, HttpMetrics, HttpServer, NodeParts, ProxyConfig};
 use cluster_blockstore::Node;
 use cluster_config::{GatewayConfig, Prepared};
 use cluster_consensus::StoredBlocks;
-use cluster_content::{ContentPeers, Sources};
-use cluster_coordination::{Informers, IpfsWatch, MetricsBoard, NameParts, Peer, PeerParts};
+use cluster_coordination::{Informers, IpfsWatch, MetricsBoard, NameDeps, Peer, PeerDeps};
 use cluster_core::{
     PeerId,
     pinset::TrackerSignal,
@@ -29,11 +29,11 @@ use cluster_core::{
     tracker::InFlight,
     trust::TrustSet,
 };
-use cluster_names::{DenylistFolders, PublicRouting, Resolver, outbox};
+use cluster_fetch::{ContentPeers, Sources};
+use cluster_ipns::{DenylistFolders, PublicRouting, Resolver, outbox};
 use cluster_net::{Swarm, SwarmParts, Trusted};
 use cluster_public_net::PublicNetwork;
 use cluster_runtime::{Feed, Tasks, WorkerThread};
-use cluster_state::OpenedState;
 use prometheus::Registry;
 #[cfg(target_os = "linux")]
 use prometheus::process_collector::ProcessCollector;
@@ -77,7 +77,7 @@ pub(super) struct Assembly {
 /// The configured HTTP APIs, bound to their ports.
 pub(super) struct Servers {
     pub(super) rest: Option<HttpServer>,
-    pub(super) pinning: Option<HttpServer>,
+    pub(super) pin_service: Option<HttpServer>,
     pub(super) proxy: Option<HttpServer>,
     /// The gateway, its port of HTTPS, and the port that redirects there.
     pub(super) for_visitors: Vec<HttpServer>,
@@ -110,7 +110,7 @@ impl Assembly {
         let opened = OpenedState::open(prepared, bootstrap.beside_go)?;
         // Before the first connection, so that a follower is not trusted even for a moment.
         let rows = opened.store.snapshot().and_then(|view| stored::small_tables(&*view));
-        trust.follow(&rows.map_err(cluster_state::StateError::from)?);
+        trust.follow(&rows.map_err(cluster_admin::StateError::from)?);
         let trusted: Trusted = Arc::new({
             let trust = trust.clone();
             move |peer| trust.is_trusted(peer)
@@ -176,9 +176,9 @@ impl Assembly {
         }
         // No gateways outside are asked: strangers must not make this peer fetch what they like.
         let others = Arc::new(Sources::new(Some(content_peers), Vec::new()));
-        let parts = PeerParts {
+        let parts = PeerDeps {
             others: others.clone(),
-            names: NameParts {
+            names: NameDeps {
                 resolver: names.clone(),
                 resolves_paths: content.node.is_some(),
                 routing: content.records,
@@ -203,7 +203,7 @@ impl Assembly {
         let peer =
             Peer::new(settings::peer(prepared, opened.path.clone(), bootstrap.names_another(id)), parts);
         if let Some(node) = &content.node {
-            let in_touch = peer.contact.in_touch();
+            let in_touch = peer.sync_status.in_touch();
             node.keep_garbage_while(move || !*in_touch.borrow());
         }
         let lapsing = Arc::downgrade(&peer);
@@ -248,7 +248,7 @@ impl Assembly {
     pub(super) async fn bind(&self, prepared: &Prepared, tasks: &Tasks) -> Result<Servers, DaemonError> {
         let metrics = HttpMetrics::register(&self.registry)?;
         let (config, base) = (&prepared.config, &prepared.base);
-        let mut servers = Servers { rest: None, pinning: None, proxy: None, for_visitors: Vec::new() };
+        let mut servers = Servers { rest: None, pin_service: None, proxy: None, for_visitors: Vec::new() };
         let https = self.https.as_ref();
         if let Some(api) = &config.pinsvcapi {
             let (settings, limits) = listen::server_config(api, base);
@@ -256,7 +256,7 @@ impl Assembly {
             let server = Https::bind_api(https, "pinsvcapi", settings, bind).await;
             let server = server.map_err(DaemonError::BindPinning)?.with_limits(limits);
             let server = server.with_metrics(metrics.clone());
-            servers.pinning = Some(Box::pin(listen::with_libp2p(server, api, tasks)).await?);
+            servers.pin_service = Some(Box::pin(listen::with_libp2p(server, api, tasks)).await?);
         }
         if let Some(proxy) = &config.ipfsproxy {
             let (settings, limits) = listen::proxy_config(proxy, base, config, prepared.identity.id());

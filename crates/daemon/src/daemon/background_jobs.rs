@@ -10,8 +10,8 @@ use super::{
 use cluster_blockstore::{node_pins::NodePins, upkeep_job};
 use cluster_config::Prepared;
 use cluster_coordination::{
-    BlockRelease, Expiry, InformersParts, InformersWorker, IpfsSwarms, LostPins, Scrub, TrackerParts,
-    TrackerWorker, TrustWatch, raise_alerts,
+    BlockRelease, Expiry, InformersDeps, InformersWorker, IpfsPeering, LostPinDetector, Scrubber,
+    TrackerDeps, TrackerWorker, TrustWatch, raise_alerts,
 };
 use cluster_core::ports::{Datastore, ipfs_connector::IpfsId};
 use cluster_runtime::{OnEnd, Tasks, WorkerThread, round};
@@ -38,12 +38,12 @@ impl Assembly {
             jobs.run_until_stop("contested", OnEnd::Stop, repair.clone().watch_contested(interval));
             jobs.run_until_stop("pruning", OnEnd::Stop, self.peer.pruning.clone().run(crdt.prune_interval));
         }
-        let parts = TrackerParts {
+        let parts = TrackerDeps {
             store: self.opened.store.clone(),
             ipfs: self.ipfs.clone(),
             port: self.consensus.tracker.clone(),
-            witnesses: Arc::new(self.peer.confirming.clone()),
-            ready: self.peer.contact.in_touch(),
+            witnesses: Arc::new(self.peer.confirmer.clone()),
+            ready: self.peer.sync_status.in_touch(),
             in_flight: self.in_flight.clone(),
             informers: self.informers.clone(),
             scratch: self.opened.path.clone(),
@@ -56,7 +56,7 @@ impl Assembly {
             prepared,
             store,
             &self.swarm,
-            self.peer.contact.may_listen(),
+            self.peer.sync_status.may_listen(),
             stop,
         )?;
         let workers = [("tracker", Some(tracker)), ("consensus", consensus), ("pinset", Some(writer))];
@@ -79,7 +79,7 @@ impl Assembly {
             self.watch.clone().run(self.ipfs.clone(), self.on_ipfs()),
         );
         let (store, tracker) = (self.opened.store.clone(), self.consensus.tracker.clone());
-        let audit = LostPins::new(store, self.ipfs.clone(), tracker, self.watch.clone());
+        let audit = LostPinDetector::new(store, self.ipfs.clone(), tracker, self.watch.clone());
         jobs.run_until_stop("pin audit", OnEnd::Stop, audit.run());
         jobs.run_until_stop("informers", OnEnd::Stop, self.informers_worker(prepared).run());
         jobs.run_until_stop(
@@ -88,15 +88,15 @@ impl Assembly {
             raise_alerts(self.board.clone(), config.monitor.check_interval),
         );
         jobs.run_until_stop("tables", OnEnd::Stop, self.peer.tables.clone().keep_up());
-        jobs.run_until_stop("contact", OnEnd::Stop, self.peer.contact.clone().watch());
-        jobs.run_until_stop("twins", OnEnd::Stop, self.peer.twins.clone().run());
+        jobs.run_until_stop("contact", OnEnd::Stop, self.peer.sync_status.clone().watch());
+        jobs.run_until_stop("twins", OnEnd::Stop, self.peer.duplicate_ids.clone().run());
         jobs.run_until_stop("measuring", OnEnd::Stop, self.peer.measuring.clone().run());
         if let Some(interval) = config.ipfshttp.verify_interval.filter(|_| self.node.is_none()) {
             let (store, tracker) = (self.opened.store.clone(), self.consensus.tracker.clone());
             jobs.run_until_stop(
                 "scrub",
                 OnEnd::Stop,
-                Scrub { store, ipfs: self.ipfs.clone(), tracker, interval }.run(),
+                Scrubber { store, ipfs: self.ipfs.clone(), tracker, interval }.run(),
             );
         }
         if let Some(node) = self.node.clone() {
@@ -113,7 +113,7 @@ impl Assembly {
             jobs.run_until_stop("node upkeep", OnEnd::Stop, upkeep_job::run(pins, self.peer.clone()));
             jobs.run_until_stop("files", OnEnd::Stop, self.peer.files.clone().run());
         } else if let Some(delay) = config.ipfshttp.connect_swarms_delay {
-            let swarms = IpfsSwarms {
+            let swarms = IpfsPeering {
                 local: prepared.identity.id(),
                 ipfs: self.ipfs.clone(),
                 metrics: self.board.clone(),
@@ -127,7 +127,7 @@ impl Assembly {
         jobs.run_until_stop("names", OnEnd::Stop, self.peer.naming.clone().run());
         jobs.run_until_stop("denylists", OnEnd::Stop, self.denylists.clone().watch());
         if let Some(public) = &self.public {
-            public.start_jobs(self.peer.counterparts.clone(), jobs);
+            public.start_jobs(self.peer.topic_rpc.clone(), jobs);
         }
         self.https.iter().for_each(|https| https.start_jobs(&self.peer, self.public_network(), jobs));
         jobs.run_until_stop("drops", OnEnd::Stop, self.drops.clone().run());
@@ -150,7 +150,7 @@ impl Assembly {
             store: self.opened.store.clone(),
             consensus: self.consensus.port.clone(),
             network: self.swarm.network(),
-            contact: self.peer.contact.clone(),
+            sync_status: self.peer.sync_status.clone(),
             local: prepared.identity.id(),
             interval: config.cluster.state_sync_interval,
         };
@@ -189,7 +189,7 @@ impl Assembly {
         jobs.run_until_stop(
             "raft twins",
             OnEnd::Nothing,
-            raft_member::log_twins(raft.clone(), self.swarm.network()),
+            raft_member::log_duplicate_ids(raft.clone(), self.swarm.network()),
         );
         Ok(())
     }
@@ -210,7 +210,7 @@ impl Assembly {
     }
 
     fn informers_worker(&self, prepared: &Prepared) -> InformersWorker {
-        let parts = InformersParts {
+        let parts = InformersDeps {
             board: self.board.clone(),
             broadcast: self.swarm.gossip(),
             ipfs: self.ipfs.clone(),

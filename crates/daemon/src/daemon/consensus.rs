@@ -1,6 +1,7 @@
 //! Starts the configured consensus, Merkle-CRDT or Raft, and exposes it through traits common to both.
 
 use super::{DaemonError, settings};
+use cluster_admin::writer;
 use cluster_config::{ConsensusConfig, Prepared};
 use cluster_consensus::{
     CrdtConsensus, CrdtHistory, CrdtInbox, CrdtMessages, CrdtParts, CrdtWorker, RaftConsensus, WriterThread,
@@ -17,7 +18,6 @@ use cluster_core::{
 };
 use cluster_net::{Swarm, Trusted};
 use cluster_runtime::{Feed, Pinset, TrackerPort, WorkerThread, feed};
-use cluster_state::writer;
 use std::sync::Arc;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;

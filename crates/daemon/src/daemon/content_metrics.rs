@@ -2,7 +2,7 @@
 //! calls to the other peers, for which a scrape must not wait.
 
 use cluster_core::ports::{RepairApi, repair_api::ContentHealth};
-use cluster_runtime::{pause_after, round};
+use cluster_runtime::{delay_after, round};
 use prometheus::{Gauge, Registry};
 use std::{
     sync::Arc,
@@ -59,6 +59,6 @@ pub(super) async fn run(registry: Registry, peer: Arc<dyn RepairApi>, interval: 
         gauges.iter().for_each(|(gauge, read)| {
             gauge.set(health.as_ref().map_or(f64::NAN, |health| read(health) as f64))
         });
-        pause = pause_after(began, interval).min(4 * interval);
+        pause = delay_after(began, interval).min(4 * interval);
     }
 }

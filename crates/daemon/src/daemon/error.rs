@@ -1,11 +1,11 @@
 //! Errors during a peer's startup or shutdown.
 
+use cluster_admin::StateError;
 use cluster_api::{BindError, StartProxyError};
 use cluster_consensus::raft::StartRaftError;
 use cluster_core::ports::{content::SourceError, datastore::StoreError, ipfs_connector::IpfsError};
 use cluster_kubo::KuboConfigError;
 use cluster_net::SwarmError;
-use cluster_state::StateError;
 use std::{path::PathBuf, time::Duration};
 
 /// An error while starting, running or stopping a peer.
@@ -13,7 +13,7 @@ use std::{path::PathBuf, time::Duration};
 pub enum DaemonError {
     /// The key that was taken over from a Kubo cannot be read.
     #[error("loading the ID of the public node: {0}")]
-    AdoptedKey(Box<cluster_state::AdoptError>),
+    AdoptedKey(Box<cluster_admin::AdoptError>),
     /// Spawning a thread or installing a signal handler failed.
     #[error("cannot start threads or install signal handlers: {0}")]
     Runtime(std::io::Error),
@@ -49,7 +49,7 @@ pub enum DaemonError {
     BindHttps(BindError),
     /// A denylist cannot be read.
     #[error(transparent)]
-    Denylist(#[from] cluster_names::DenylistError),
+    Denylist(#[from] cluster_ipns::DenylistError),
     /// The host on the public IPFS network cannot start.
     #[error("joining the public IPFS network (ipfs_connector.embedded.public_listen_multiaddress): {0}")]
     Public(#[from] cluster_public_net::PublicError),
@@ -58,7 +58,7 @@ pub enum DaemonError {
     PublicStore(&'static str, StoreError),
     /// The variable with fixed DNSLinks is not valid.
     #[error("reading IPFS_NS_MAP: {0}")]
-    FixedLinks(#[from] cluster_names::BadLink),
+    FixedLinks(#[from] cluster_ipns::BadLink),
     /// The swarm cannot start.
     #[error("starting the swarm: {0}")]
     Swarm(#[from] SwarmError),

@@ -6,7 +6,7 @@ use cluster_certificates::{
     CertificateStatus, Certificates, CertificatesConfig, OtherPeers, ServedName, Validity, covers,
 };
 use cluster_config::{Config, HttpsConfig};
-use cluster_coordination::{Counterparts, Peer, Topic};
+use cluster_coordination::{Peer, Topic, TopicRpc};
 use cluster_core::{Multiaddr, UnixMillis, ports::BoxFuture, tables::Audience};
 use cluster_public_net::PublicNetwork;
 use cluster_runtime::{OnEnd, Tasks, now};
@@ -178,7 +178,7 @@ impl Https {
         if let Some(certificates) = self.certificates.clone() {
             served = certificates.served();
             let (answering, others, mut in_touch) =
-                (certificates.clone(), peer.counterparts.clone(), peer.contact.in_touch());
+                (certificates.clone(), peer.topic_rpc.clone(), peer.sync_status.in_touch());
             let naming = peer.naming.clone();
             others.answer_with(TOPIC, move |question| answering.answer(question));
             jobs.run_until_stop("certificates", OnEnd::Stop, async move {
@@ -200,7 +200,7 @@ impl Https {
     }
 }
 
-struct Others(Arc<Counterparts>);
+struct Others(Arc<TopicRpc>);
 
 impl OtherPeers for Others {
     fn ask(&self, question: Value) -> BoxFuture<'_, Vec<Value>> {

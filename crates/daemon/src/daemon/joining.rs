@@ -1,18 +1,18 @@
 //! Joins the cluster through the peers that `--bootstrap` names.
 
+use cluster_admin::BesideGo;
 use cluster_coordination::{Informers, Peer};
 use cluster_core::{
     Multiaddr, Named, PeerId,
     ports::{ClusterApi, cluster_api::Scope},
     trust::Trust,
 };
-use cluster_state::BesideGo;
 use futures_util::StreamExt;
 use std::{path::PathBuf, sync::Arc, time::Duration};
 use tokio::sync::Notify;
 
 /// Delay before retrying a failed attempt to join the cluster.
-const RETRY_PAUSE: Duration = Duration::from_secs(30);
+const RETRY_DELAY: Duration = Duration::from_secs(30);
 
 /// Options for joining a cluster at startup.
 #[derive(Debug, Clone, Default)]
@@ -83,7 +83,7 @@ pub(super) async fn join(
                 tracing::debug!(target: "cluster", %address, %error, "still cannot join the cluster")
             }
         }
-        tokio::time::sleep(RETRY_PAUSE).await;
+        tokio::time::sleep(RETRY_DELAY).await;
     }
     if let Some(file) = join_file {
         // If it stays, the peer only joins once more.

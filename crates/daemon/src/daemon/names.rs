@@ -5,7 +5,7 @@ use cluster_core::{
     PeerId,
     ports::{BoxFuture, RecordRouting, content::SourceError},
 };
-use cluster_names::{Dns, FixedLinks, IpnsRecord, NameSources, PublicRouting, Resolver, TxtRecord};
+use cluster_ipns::{Dns, FixedLinks, IpnsRecord, NameSources, PublicRouting, Resolver, TxtRecord};
 use std::{net::IpAddr, sync::Arc};
 
 /// Where releases up to 0.4.0 keep IPNS records, below the peer's folder.

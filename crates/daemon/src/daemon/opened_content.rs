@@ -1,14 +1,14 @@
 //! A running peer's Kubo or embedded node, and its ties to the other peers.
 
 use super::{DaemonError, names::PublicRecords, node_metrics, public::Public};
+use cluster_admin::content;
 use cluster_blockstore::Node;
 use cluster_config::Prepared;
-use cluster_content::{ContentPeers, FetchingConnector, Strangers};
 use cluster_core::ports::{ContentSource, Datastore, IpfsConnector, RecordRouting};
+use cluster_fetch::{ContentPeers, FetchingConnector, Strangers};
+use cluster_ipns::Denylist;
 use cluster_kubo::KuboMetrics;
-use cluster_names::Denylist;
 use cluster_net::{Swarm, Trusted};
-use cluster_state::content;
 use prometheus::Registry;
 use std::{io::ErrorKind, path::Path, sync::Arc};
 

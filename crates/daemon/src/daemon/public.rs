@@ -3,7 +3,7 @@
 use super::{DaemonError, node_metrics, settings};
 use cluster_blockstore::{Node, PublicHost};
 use cluster_config::{Config, EmbeddedConfig, Prepared};
-use cluster_coordination::{Counterparts, Topic};
+use cluster_coordination::{Topic, TopicRpc};
 use cluster_core::{
     Cid, Multiaddr, PeerId,
     ports::{
@@ -14,7 +14,7 @@ use cluster_core::{
     tables::Audience,
 };
 use cluster_datastore::FjallStore;
-use cluster_names::{Denylist, FoundPeer, PublicRouting};
+use cluster_ipns::{Denylist, FoundPeer, PublicRouting};
 use cluster_public_net::{AnnouncedKeys, DhtRecords, Holdings, PublicConfig, PublicNetwork, PublicParts};
 use cluster_runtime::{OnEnd, Tasks, WorkerThread};
 use prometheus::Registry;
@@ -98,7 +98,7 @@ impl Public {
         let stop = CancellationToken::new();
         let parts = PublicParts {
             peer_key: prepared.identity.keypair().clone(),
-            adopted_key: cluster_state::adopted_key(base)
+            adopted_key: cluster_admin::adopted_key(base)
                 .map_err(|error| DaemonError::AdoptedKey(error.into()))?,
             holdings: Arc::new(NodeHoldings(node.clone())),
             denylist,
@@ -119,7 +119,7 @@ impl Public {
     }
 
     /// Has the peer stop if the host fails, and share the servers of the DHT with the other peers.
-    pub(super) fn start_jobs(&self, others: Arc<Counterparts>, jobs: &Tasks) {
+    pub(super) fn start_jobs(&self, others: Arc<TopicRpc>, jobs: &Tasks) {
         jobs.run_until_stop("public network", OnEnd::Stop, self.thread.ended().cancelled_owned());
         let (answering, network) = (self.network().clone(), self.network().clone());
         others.answer_with(STATE_TOPIC, move |_| json!(PublicState::of(&answering)));

@@ -4,7 +4,7 @@
 use super::{PublicGuest, names};
 use cluster_config::{Config, PublicFile};
 use cluster_core::ports::ContentSource;
-use cluster_names::Resolved;
+use cluster_ipns::Resolved;
 use cluster_unixfs::{
     LongCid, cid_format,
     read::{FileReader, PathReader, Step},

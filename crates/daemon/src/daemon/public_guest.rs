@@ -4,7 +4,7 @@ use super::public;
 use cluster_config::{Config, EmbeddedConfig};
 use cluster_core::{Cid, ports::ipfs_connector::IpfsError};
 use cluster_datastore::MemoryStore;
-use cluster_names::Denylist;
+use cluster_ipns::Denylist;
 use cluster_public_net::{AnnouncedKeys, Holdings, PublicConfig, PublicNetwork, PublicParts};
 use libp2p_identity::Keypair;
 use std::{error::Error, path::Path, sync::Arc, time::Duration};

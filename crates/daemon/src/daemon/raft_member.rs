@@ -79,10 +79,10 @@ pub(super) async fn watch(raft: Arc<RaftNode>, leader_wait: Duration) {
 }
 
 /// Logs an error whenever two processes are found to share a peer ID, listing the known addresses for that ID.
-pub(super) async fn log_twins(raft: Arc<RaftNode>, network: Arc<dyn Network>) {
-    let mut twins = raft.twins();
-    while twins.changed().await.is_ok() {
-        let Some(peer) = *twins.borrow_and_update() else { continue };
+pub(super) async fn log_duplicate_ids(raft: Arc<RaftNode>, network: Arc<dyn Network>) {
+    let mut duplicate_ids = raft.duplicate_ids();
+    while duplicate_ids.changed().await.is_ok() {
+        let Some(peer) = *duplicate_ids.borrow_and_update() else { continue };
         let addresses: Vec<String> = network.addresses_of(&peer).iter().map(ToString::to_string).collect();
         tracing::error!(
             target: "cluster", %peer, addresses = addresses.join(", "),

@@ -75,7 +75,7 @@ impl RunningPeer {
             tracing::info!(target: "restapi", "REST API ({scheme}): {address}");
         });
         page.inspect(|url| tracing::info!(target: "restapi", "Web page: {url}"));
-        serve("pinning", servers.pinning, &serving, |scheme, address| {
+        serve("pinning", servers.pin_service, &serving, |scheme, address| {
             tracing::info!(target: "pinsvcapi", "Pinning Service API ({scheme}): {address}");
         });
         serve("proxy", servers.proxy, &serving, |_, address| {

@@ -3,8 +3,8 @@
 use cluster_config::{Config, ConsensusConfig, CrdtConfig, Prepared, RaftConfig, TrustedPeers};
 use cluster_consensus::crdt::{Batching, EngineConfig};
 use cluster_coordination::{
-    ContactConfig, DiskInformer, InformersConfig, OperatorConfig, PeerConfig, PeerSettings, PinqueueInformer,
-    PlaceOn, TagsInformer,
+    DiskInformer, InformersConfig, OperatorConfig, PeerConfig, PeerSettings, PinqueueInformer, PlaceOn,
+    SyncConfig, TagsInformer,
 };
 use cluster_core::{Backoff, PeerId, planner::PlannerConfig, tracker::TrackerConfig, trust::Trust};
 use cluster_net::{ConnectionManagerConfig, PubsubConfig, ResourceLimits, SwarmConfig};
@@ -101,7 +101,7 @@ pub(super) fn peer(prepared: &Prepared, scratch: std::path::PathBuf, joins: bool
         },
         ping_interval: cluster.monitor_ping_interval,
         tombstone_age: cluster.catch_up_timeout,
-        contact: ContactConfig {
+        sync: SyncConfig {
             patience: cluster.catch_up_timeout,
             announce_interval: prepared
                 .config

@@ -2,7 +2,7 @@
 //! thousands of tenants.
 
 use cluster_core::ports::{ClusterApi, tenant_api::Account};
-use cluster_runtime::{pause_after, round};
+use cluster_runtime::{delay_after, round};
 use prometheus::{GaugeVec, Opts, Registry};
 use std::{
     collections::BTreeSet,
@@ -45,6 +45,6 @@ pub(super) async fn run(registry: Registry, peer: Arc<dyn ClusterApi>, interval:
                 gone.iter().for_each(|name| _ = gauge.remove_label_values(&[name.as_str()]));
             }
         }
-        tokio::time::sleep(pause_after(began, interval)).await;
+        tokio::time::sleep(delay_after(began, interval)).await;
     }
 }

@@ -1,10 +1,10 @@
 //! Checks of what holds the content: Kubo, or the embedded node.
 
 use super::Report;
+use cluster_admin::content::kubo_config;
 use cluster_config::Config;
 use cluster_core::ports::{IpfsConnector, ipfs_connector::IpfsError};
 use cluster_kubo::{Kubo, KuboConfig};
-use cluster_state::content::kubo_config;
 use indicatif::BinaryBytes;
 use std::{fs, path::Path, time::Duration};
 

@@ -105,10 +105,10 @@ impl Report {
                 list.into_iter().flatten().filter_map(|at| Some((at, host_and_port(at)?)))
             {
                 // Outside a peer, a socket for `::` takes the port for IPv4 too.
-                let is_twin = |(earlier, _): &(&str, TcpListener)| *earlier == key && target.0 == "::";
+                let is_duplicate = |(earlier, _): &(&str, TcpListener)| *earlier == key && target.0 == "::";
                 match TcpListener::bind(target.clone()) {
                     Ok(listener) => bound.push((key, listener)),
-                    Err(_) if bound.iter().any(is_twin) => {}
+                    Err(_) if bound.iter().any(is_duplicate) => {}
                     Err(error) => self.found(
                         "port",
                         format!("the peer cannot listen on {address}: {}", error.kind()),

@@ -7,7 +7,7 @@ use crate::{
     visiting::{VisitError, visit},
 };
 use cluster_config::Config;
-use cluster_coordination::{PeerSettings, Question};
+use cluster_coordination::{PeerQuery, PeerSettings};
 use cluster_core::{Multiaddr, PeerId, go_duration, text::plain};
 use cluster_runtime::now;
 use futures_util::{StreamExt, future::join_all, stream};
@@ -37,7 +37,7 @@ impl Report {
                 let (calls, _) = visit(config.cluster.secret.as_ref(), peer, &addresses).await?;
                 let asked = now().0;
                 // Go peers and older releases have no answer.
-                let settings = Question::Settings.ask::<PeerSettings>(own, &*calls).await.ok();
+                let settings = PeerQuery::Settings.ask::<PeerSettings>(own, &*calls).await.ok();
                 Ok(settings.map(|settings| {
                     (settings.time.abs_diff(settings.time.clamp(asked, now().0.max(asked))), settings)
                 }))
@@ -45,7 +45,8 @@ impl Report {
             (peer, answer.await)
         };
         let mut known = known_peers(base, config, command_line);
-        let mut twins = self.twins_among(config, own, known.remove(&own).unwrap_or_default()).await;
+        let mut duplicate_ids =
+            self.duplicate_ids_among(config, own, known.remove(&own).unwrap_or_default()).await;
         let (ours, mut silent) = (shared(config), 0);
         let mut others = Vec::new();
         let mut answers = stream::iter(known).map(ask).buffered(VISITS_AT_ONCE);
@@ -55,7 +56,7 @@ impl Report {
                 Ok(None) => {}
                 Ok(Some((apart, theirs))) => {
                     self.compare(own, &ours, (peer, &theirs), Duration::from_millis(apart));
-                    twins.extend(theirs.twins.iter().cloned());
+                    duplicate_ids.extend(theirs.duplicate_ids.iter().cloned());
                     others.push(theirs);
                 }
                 Err(error @ VisitError::OtherSecret(_)) => self.found(
@@ -71,10 +72,10 @@ impl Report {
             }
         }
         self.compare_passwords(config, &ours, &others);
-        for twin in twins {
+        for duplicate in duplicate_ids {
             self.found(
                 "identity",
-                format!("two peers have the identity {twin}, as after cloning a machine or a folder"),
+                format!("two peers have the identity {duplicate}, as after cloning a machine or a folder"),
                 "stop the copy, and give it a new identity (`init` in a new folder)",
             );
         }
@@ -111,7 +112,7 @@ impl Report {
     }
 
     /// Visits this peer itself, and the other `addresses` with its ID. Returns the IDs that two processes use.
-    async fn twins_among(
+    async fn duplicate_ids_among(
         &self,
         config: &Config,
         own: PeerId,
@@ -120,14 +121,14 @@ impl Report {
         addresses.extend(config.cluster.listen_multiaddress.iter().filter(|_| self.running).cloned());
         let ask = async |address: Multiaddr| {
             let (calls, _) = visit(config.cluster.secret.as_ref(), own, &[address]).await.ok()?;
-            Question::Settings.ask::<PeerSettings>(own, &*calls).await.ok()
+            PeerQuery::Settings.ask::<PeerSettings>(own, &*calls).await.ok()
         };
         let answers = Vec::from_iter(join_all(addresses.into_iter().map(ask)).await.into_iter().flatten());
         let processes = BTreeSet::from_iter(answers.iter().map(|answer| answer.process));
         let is_doubled = processes.len() > usize::from(self.running);
         answers
             .into_iter()
-            .flat_map(|answer| answer.twins)
+            .flat_map(|answer| answer.duplicate_ids)
             .chain(is_doubled.then(|| own.to_string()))
             .collect()
     }

@@ -32,7 +32,7 @@ impl Report {
             self.found("start", error, remedy);
         }
         if !self.running && self.check_folders(base, config) {
-            for cause in cluster_state::try_stores(base, config, id) {
+            for cause in cluster_admin::try_stores(base, config, id) {
                 self.found("store", cause, remedy);
             }
         }

@@ -6,9 +6,9 @@ use crate::{
     visiting::visit,
 };
 use cluster_config::{Config, EmbeddedConfig};
-use cluster_coordination::Question;
+use cluster_coordination::PeerQuery;
 use cluster_core::{Cid, Multiaddr, PeerId, text::plain};
-use cluster_names::PublicRouting;
+use cluster_ipns::PublicRouting;
 use cluster_public_net::PublicConfig;
 use futures_util::{
     StreamExt,
@@ -134,7 +134,8 @@ impl Report {
 async fn state_of(config: &Config, own: PeerId) -> Option<(PublicState, PeerId)> {
     let (calls, _) =
         visit(config.cluster.secret.as_ref(), own, &config.cluster.listen_multiaddress).await.ok()?;
-    let question = Question::Counterpart { topic: STATE_TOPIC.name.to_owned(), question: Default::default() };
+    let question =
+        PeerQuery::Counterpart { topic: STATE_TOPIC.name.to_owned(), question: Default::default() };
     let state: PublicState = question.ask(own, &*calls).await.ok()?;
     let id = state.id.parse().ok()?;
     Some((state, id))

@@ -1,9 +1,9 @@
 //! Errors of the `cluster-follow` commands.
 
 use crate::{daemon::DaemonError, init::PromptError};
+use cluster_admin::StateError;
 use cluster_config::{ConfigError, IdentityError, LockCause, SourceUrlError};
 use cluster_kubo::KuboConfigError;
-use cluster_state::StateError;
 use std::{io, path::PathBuf, time::Duration};
 
 /// Why a `cluster-follow` command failed.

@@ -64,7 +64,7 @@ pub fn info(follower: &Follower, environment: &Environment) -> Result<Info, Foll
     if follower.has_node() {
         return Ok(Info { source, ipfs_online: None });
     }
-    let ipfs = Kubo::new(cluster_state::content::kubo_config(&config))?;
+    let ipfs = Kubo::new(cluster_admin::content::kubo_config(&config))?;
     let runtime = daemon::runtime().map_err(FollowError::Runtime)?;
     let id = async { tokio::time::timeout(ANSWER_LIMIT, ipfs.id()).await };
     let ipfs_online = Some(matches!(runtime.block_on(id), Ok(Ok(_))));

@@ -1,13 +1,13 @@
 //! `<name> list` for a stopped follower (reference/cluster-follow.md#list).
 
 use super::{FollowError, Follower};
+use cluster_admin::{BesideGo, OpenedState, StateError};
 use cluster_config::{Environment, Identity, Lookup, Prepared};
 use cluster_core::{
     pinset::read,
     ports::datastore::{Cursor, Tree},
     text::plain,
 };
-use cluster_state::{BesideGo, OpenedState, StateError};
 use std::io::Write;
 
 /// The status shown for every pin while the follower is stopped.

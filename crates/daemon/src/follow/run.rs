@@ -5,11 +5,11 @@ use crate::{
     daemon::{self, Bootstrap, RunningPeer},
     logging::StatusLine,
 };
+use cluster_admin::BesideGo;
 use cluster_config::{Config, Environment, ExecutionLock, Identity, Lookup, Prepared};
 use cluster_core::ports::IpfsConnector;
 use cluster_kubo::Kubo;
 use cluster_runtime::{StopSignal, say};
-use cluster_state::BesideGo;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -94,7 +94,7 @@ async fn load(follower: Follower, environment: Environment) -> Result<Config, Fo
 }
 
 async fn wait_for_ipfs(config: &Config) -> Result<(), FollowError> {
-    let ipfs = Kubo::new(cluster_state::content::kubo_config(config))?;
+    let ipfs = Kubo::new(cluster_admin::content::kubo_config(config))?;
     let node = config.ipfshttp.node_multiaddress.to_string();
     let deadline = Instant::now() + IPFS_LIMIT;
     let mut in_vain = 0;

@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use zeroize::Zeroizing;
 
 /// In tenths of a second: the silence that ends a paste, and how long the rest of an incomplete one is waited for.
-const PAUSE: u8 = 5;
+const DELAY: u8 = 5;
 const PATIENCE: u8 = 100;
 
 const CTRL_C: u8 = 3;
@@ -81,7 +81,7 @@ impl Hidden {
                 0 => return Ok(keys),
                 count => keys.extend_from_slice(&buffer[..count]),
             }
-            patience = Some(PAUSE);
+            patience = Some(DELAY);
         }
     }
 }

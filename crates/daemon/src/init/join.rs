@@ -4,7 +4,7 @@
 use super::prompt::{self, PromptError};
 use crate::visiting::{VisitError, visit};
 use cluster_config::{Config, ConsensusConfig, ConsensusKind, TrustedPeers};
-use cluster_coordination::{PeerSettings, Question};
+use cluster_coordination::{PeerQuery, PeerSettings};
 use cluster_core::{
     ClusterSecret, Multiaddr, Named, PeerId,
     invitation::{Invitation, WordError},
@@ -88,8 +88,8 @@ pub(crate) fn address(base: &Path) -> Result<Option<Multiaddr>, JoinError> {
 /// Has the cluster trust `newcomer`, unless it is to follow.
 pub(super) fn accept(invitation: Invitation, newcomer: PeerId) -> Result<Welcome, JoinError> {
     let Invitation { secret, peer, addresses, pass } = invitation;
-    let redeem = |pass: &[u8; 16]| Question::Redeem { pass: *pass, peer: newcomer.to_string() };
-    let question = pass.as_deref().map_or(Question::Settings, redeem);
+    let redeem = |pass: &[u8; 16]| PeerQuery::Redeem { pass: *pass, peer: newcomer.to_string() };
+    let question = pass.as_deref().map_or(PeerQuery::Settings, redeem);
     crate::daemon::runtime()?.block_on(async {
         let visited = visit(secret.as_ref(), peer, &addresses).await;
         let (calls, address) = visited.map_err(|error| JoinError::Visit(peer.into(), error))?;

@@ -15,7 +15,7 @@ use std::time::Duration;
 const HELP_FROM_TABLES: usize = 16;
 
 /// Pause after an attempt that found the tables in use by fjall's own compaction.
-const RETRY_PAUSE: Duration = Duration::from_millis(20);
+const RETRY_DELAY: Duration = Duration::from_millis(20);
 
 /// Handle of the thread. Dropping it waits for the running compaction.
 pub(super) struct Merger {
@@ -68,7 +68,7 @@ fn run(database: &Database, spaces: &[Keyspace], woken: &Receiver<()>) -> Result
             // This does the keyspace's most urgent compaction, which may be in a deeper level.
             space.tree.compact(space.config.compaction_strategy.clone(), unread_below)?;
             if space.tree.current_version().id() == before {
-                thread::sleep(RETRY_PAUSE);
+                thread::sleep(RETRY_DELAY);
             }
             pause = Duration::ZERO;
         }

@@ -58,7 +58,7 @@ fn kill_often(engine: EngineKind) {
 }
 
 #[test]
-#[ignore = "the child of everything_acknowledged_is_there_after_a_kill_of_…"]
+#[ignore = "helper: the child of everything_acknowledged_is_there_after_a_kill_of_…"]
 fn child_that_writes() {
     let Some(folder) = std::env::var_os(FOLDER) else { return };
     let engine = EngineKind::parse(&std::env::var(ENGINE).unwrap()).unwrap();

@@ -49,7 +49,7 @@ fn run_child(folder: &Path) -> String {
 }
 
 #[test]
-#[ignore = "the child of another_process_is_refused"]
+#[ignore = "helper: the child of another_process_is_refused"]
 fn child_that_opens() {
     let Some(folder) = std::env::var_os(FOLDER) else { return };
     let locked = is_locked(Generations::open(Path::new(&folder), StoreOptions::default()));

@@ -13,7 +13,7 @@ fn hex(value: &serde_json::Value) -> Vec<u8> {
 /// Every captured block matches its CID, decodes to the recorded content, and encodes to the same bytes.
 #[test]
 fn captured_blocks_decode_and_encode_to_the_same_bytes() {
-    let all = vectors(include_str!("../../../../../tests/vectors/crdt-blocks.json"));
+    let all = vectors(include_str!("../../../../../tests/fixtures/vectors/crdt-blocks.json"));
     assert_eq!(all.len(), 21);
     for vector in &all {
         let name = vector["name"].as_str().unwrap();
@@ -58,7 +58,7 @@ fn captured_blocks_decode_and_encode_to_the_same_bytes() {
 
 #[test]
 fn captured_broadcasts_decode_and_encode_to_the_same_bytes() {
-    let all = vectors(include_str!("../../../../../tests/vectors/gossip-heads.json"));
+    let all = vectors(include_str!("../../../../../tests/fixtures/vectors/gossip-heads.json"));
     assert_eq!(all.len(), 7);
     for vector in &all {
         let bytes = hex(&vector["hex"]);
@@ -75,7 +75,8 @@ fn captured_broadcasts_decode_and_encode_to_the_same_bytes() {
 
 #[test]
 fn garbage_is_an_error_and_never_a_panic() {
-    let good = hex(&vectors(include_str!("../../../../../tests/vectors/crdt-blocks.json"))[2]["hex"]);
+    let good =
+        hex(&vectors(include_str!("../../../../../tests/fixtures/vectors/crdt-blocks.json"))[2]["hex"]);
     for cut in 0..good.len() {
         let _ = Block::decode(&good[..cut]);
     }

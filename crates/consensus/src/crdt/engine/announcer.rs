@@ -5,7 +5,7 @@
 use crate::crdt::BlockId;
 use cluster_core::{
     UnixMillis,
-    gathering::{Gathering, MAX_PAUSE},
+    gathering::{Gathering, MAX_DELAY},
 };
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ pub(super) struct Announcer {
 
 impl Announcer {
     pub(super) fn new(interval: Duration) -> Self {
-        let gathering = Gathering::new(interval, MAX_PAUSE, LARGE_ANNOUNCEMENT);
+        let gathering = Gathering::new(interval, MAX_DELAY, LARGE_ANNOUNCEMENT);
         Self { gathering, waiting: None, blocks: 0, not_before: UnixMillis(0) }
     }
 

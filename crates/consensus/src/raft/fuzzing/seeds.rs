@@ -216,7 +216,7 @@ fn damaged_seeds_are_refused_or_are_something_else() {
 }
 
 #[test]
-#[ignore = "writes the seeds into the corpus"]
+#[ignore = "helper: writes the seeds into the corpus"]
 fn write_the_seeds() {
     for (target, name, bytes) in all() {
         let file = file(target, name);

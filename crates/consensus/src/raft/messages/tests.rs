@@ -58,7 +58,7 @@ fn requests() -> Vec<Request> {
         Request::Removed(LogPosition { term: 2, index: 700 }),
         Request::Greet,
         Request::Newcomer,
-        Request::Twins(RunId::random(), RunId::random()),
+        Request::DuplicateId(RunId::random(), RunId::random()),
     ]
 }
 
@@ -85,7 +85,7 @@ fn answers() -> Vec<Answer> {
         Answer::Refused(ChangeRefused::LastVoter(PeerId::random())),
         Answer::Done,
         Answer::Welcome,
-        Answer::Twins(RunId::random(), RunId::random()),
+        Answer::DuplicateId(RunId::random(), RunId::random()),
         Answer::Stranger { caller: ClusterId::random(), callee: ClusterId::random().recovered() },
         Answer::Greeting(None),
         Answer::Greeting(Some(ClusterId::random())),

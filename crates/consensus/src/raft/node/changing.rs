@@ -14,7 +14,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// Pause before the leader is called again.
-const RETRY_PAUSE: Duration = Duration::from_millis(100);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// Extra time allowed for the leader's answer to arrive, on top of the timeout for the change itself.
 const ANSWER_DELAY: Duration = Duration::from_secs(5);
@@ -60,7 +60,7 @@ impl RaftNode {
                     "a new member is catching up: sending it the pinset and the Raft log"
                 );
             }
-            tokio::time::sleep_until(until.min(Instant::now() + RETRY_PAUSE)).await;
+            tokio::time::sleep_until(until.min(Instant::now() + RETRY_DELAY)).await;
         }
         self.promote(peer, until.saturating_duration_since(Instant::now())).await
     }

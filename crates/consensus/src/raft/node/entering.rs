@@ -15,7 +15,7 @@ use openraft::async_runtime::WatchReceiver as _;
 use std::{sync::Arc, time::Duration};
 
 /// Pause before the leader is asked again.
-const RETRY_PAUSE: Duration = Duration::from_millis(200);
+const RETRY_DELAY: Duration = Duration::from_millis(200);
 
 /// How long to wait for this peer to catch up before asking again to be promoted to voter.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3600);
@@ -100,7 +100,7 @@ impl RaftNode {
         );
         while let Err(error) = self.add_member(self.config.local, CATCH_UP_TIMEOUT).await {
             tracing::info!(target: "raft", %error, "cannot restore this peer's Raft voting rights yet; trying again");
-            tokio::time::sleep(RETRY_PAUSE * 5).await;
+            tokio::time::sleep(RETRY_DELAY * 5).await;
         }
         tracing::info!(target: "raft", "this peer has caught up; its Raft voting rights are restored");
         // A failure is harmless: this peer would just ask for promotion again after a restart.
@@ -172,7 +172,7 @@ pub(super) async fn enter(node: Arc<RaftNode>) {
                     target: "raft", %leader, %cause,
                     "cannot join the Raft cluster yet; trying again"
                 );
-                tokio::time::sleep(RETRY_PAUSE).await;
+                tokio::time::sleep(RETRY_DELAY).await;
             }
             // `changed` cannot fail, because the node owns the channel's sender.
             let _ = met.changed().await;

@@ -61,7 +61,7 @@ impl RaftNode {
             Speaker::Replaced => {
                 return Answer::Failed("the request came from an earlier process of that peer".to_owned());
             }
-            Speaker::OneOfTwo(one, other) => return Answer::Twins(one, other),
+            Speaker::OneOfTwo(one, other) => return Answer::DuplicateId(one, other),
         }
         if let Some(cause) = self.caller.runs.out_of_service() {
             return Answer::Failed(cause);
@@ -102,8 +102,8 @@ impl RaftNode {
     }
 
     async fn handle(&self, from: PeerId, request: Request) -> Answer {
-        if let Request::Twins(one, other) = request {
-            self.caller.runs.note_twins(one, other);
+        if let Request::DuplicateId(one, other) = request {
+            self.caller.runs.note_duplicates(one, other);
             return Answer::Done;
         }
         let failed = |error: &dyn std::fmt::Display| Answer::Failed(error.to_string());
@@ -180,8 +180,8 @@ impl RaftNode {
             }
             Request::Newcomer => self.welcome(from).await,
             Request::Greet => Answer::Greeting(self.caller.identity.get()),
-            // Already handled at the top of this function, since `Twins` must be processed even while openraft is down.
-            Request::Twins(..) => Answer::Done,
+            // Already handled at the top of this function, since `DuplicateId` must be processed even while openraft is down.
+            Request::DuplicateId(..) => Answer::Done,
             Request::Removed(since) => {
                 self.caller.removed.note(since);
                 Answer::Done
@@ -225,7 +225,7 @@ impl Instance {
             | Request::Install { .. }
             | Request::TransferLeader(_)
             | Request::Greet
-            | Request::Twins(..) => None,
+            | Request::DuplicateId(..) => None,
             // Do not vote: this peer may be a voter that lost its disk, and has forgotten how it voted and what it
             // acknowledged.
             Request::Vote(_) | Request::PreVote(_) if is_new => Some(Answer::Failed(

@@ -27,7 +27,7 @@ pub(super) const CHANGE_TIMEOUT: Duration = Duration::from_secs(15);
 pub(super) const MAX_VOTER_LAG: u64 = 100;
 
 /// Pause before the next attempt, while another change is in progress.
-const BUSY_PAUSE: Duration = Duration::from_millis(50);
+const BUSY_DELAY: Duration = Duration::from_millis(50);
 
 /// Timeout of a short call to a peer that may be offline.
 const CALL_TIMEOUT: Duration = Duration::from_secs(2);
@@ -53,7 +53,7 @@ impl RaftNode {
                 return answer;
             }
             let Some((members, since)) = instance.settled_members() else {
-                tokio::time::sleep(BUSY_PAUSE).await;
+                tokio::time::sleep(BUSY_DELAY).await;
                 continue;
             };
             if let MemberChange::AddLearner(peer) = change
@@ -73,7 +73,7 @@ impl RaftNode {
                 if Instant::now() >= until {
                     return Answer::Failed(cause);
                 }
-                tokio::time::sleep(BUSY_PAUSE).await;
+                tokio::time::sleep(BUSY_DELAY).await;
             }
             match instance.raft.change_membership(members, then == FormerVoters::BecomeLearners).await {
                 Ok(written) => {
@@ -95,7 +95,7 @@ impl RaftNode {
                 // A concurrent membership change won the race. Retry.
                 Err(RaftError::APIError(
                     ClientWriteError::ChangeMembershipError(_) | ClientWriteError::PreconditionFailed(_),
-                )) => tokio::time::sleep(BUSY_PAUSE).await,
+                )) => tokio::time::sleep(BUSY_DELAY).await,
                 Err(error) => return Answer::Failed(error.to_string()),
             }
         }

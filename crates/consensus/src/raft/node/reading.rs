@@ -12,7 +12,7 @@
 
 use super::{
     super::{codec::position, type_config::Vote},
-    Answer, Instance, NodeId, RaftNode, Request, SHORT_PAUSE,
+    Answer, Instance, NodeId, RaftNode, Request, SHORT_DELAY,
     rounds::{Index, ReadReply, WAITING},
 };
 use cluster_core::{
@@ -36,7 +36,7 @@ const ROUND_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Back-off for getting the first read index after startup. This peer serves no reads until it has that
 /// index.
-const FIRST_READ_BACKOFF: Backoff = Backoff { first: SHORT_PAUSE, max: Duration::from_millis(500) };
+const FIRST_READ_BACKOFF: Backoff = Backoff { first: SHORT_DELAY, max: Duration::from_millis(500) };
 
 /// Serves queued reads in a loop. Each iteration gets the read index from the leader once, and sends it to all reads
 /// that were queued before the iteration began.
@@ -116,7 +116,7 @@ impl RaftNode {
 
     /// Sleeps briefly before a retry. Returns false if no time is left before `until`.
     pub(super) async fn pause(&self, until: Instant) -> bool {
-        tokio::time::sleep_until(until.min(Instant::now() + SHORT_PAUSE)).await;
+        tokio::time::sleep_until(until.min(Instant::now() + SHORT_DELAY)).await;
         Instant::now() < until
     }
 

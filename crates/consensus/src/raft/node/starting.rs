@@ -5,8 +5,9 @@ use super::{
     Current, RaftNode, StartRaftError, entering, leading, reading,
     rounds::Rounds,
     running::Running,
-    supervisor, twins,
+    supervisor,
 };
+use crate::raft::node::duplicate_ids;
 use cluster_core::ports::{BoxFuture, Datastore, RaftCalls, consensus::RaftState};
 use cluster_runtime::{Pinset, spawn};
 use parking_lot::Mutex;
@@ -69,7 +70,7 @@ impl RaftNode {
                 spawn(supervisor::supervise(node.clone(), pinset, running, failures)),
                 spawn(reading::answer_rounds(node.clone(), reads)),
                 spawn(leading::do_leader_duties(node.clone())),
-                spawn(twins::notify(node.clone())),
+                spawn(duplicate_ids::notify(node.clone())),
                 spawn(entering::enter(node.clone())),
             ];
             *node.tasks.lock() = tasks;

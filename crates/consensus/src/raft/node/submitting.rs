@@ -7,7 +7,7 @@ use super::{
         proposal::{Proposal, ProposalError, tables_entry},
         waiters::Waiter,
     },
-    Answer, Instance, ProposalBytes, RaftNode, Request, SHORT_PAUSE,
+    Answer, Instance, ProposalBytes, RaftNode, Request, SHORT_DELAY,
 };
 use cluster_core::{
     PeerId, UnixMillis,
@@ -92,7 +92,7 @@ impl RaftNode {
             if Instant::now() >= until {
                 return Err(busy("no leader accepted the change: try again later"));
             }
-            tokio::time::sleep(SHORT_PAUSE).await;
+            tokio::time::sleep(SHORT_DELAY).await;
         }
     }
 
@@ -113,7 +113,7 @@ impl RaftNode {
                     return Ok(());
                 }
             }
-            tokio::time::sleep(SHORT_PAUSE).await;
+            tokio::time::sleep(SHORT_DELAY).await;
         }
         Err(SubmitError::Unknown { cause: "the cluster did not apply the change in time".to_owned() })
     }

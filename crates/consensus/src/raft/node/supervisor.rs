@@ -81,7 +81,7 @@ async fn follow(
     let instance = &running.instance;
     let mut metrics = instance.raft.server_metrics();
     let mut removed = node.caller.removed.subscribe();
-    let mut own_twin = node.caller.runs.own_twin();
+    let mut own_duplicate = node.caller.runs.own_duplicate();
     let mut ended = std::pin::pin!(instance.ended());
     let mut readiness = std::pin::pin!(node.first_barrier(instance));
     if let Some(cause) = node.caller.runs.out_of_service() {
@@ -100,7 +100,7 @@ async fn follow(
             biased;
             () = node.stop.cancelled() => return None,
             cause = &mut ended => return Some(cause),
-            Ok(()) = own_twin.changed() => if let Some(cause) = node.caller.runs.out_of_service() { return Some(cause) },
+            Ok(()) = own_duplicate.changed() => if let Some(cause) = node.caller.runs.out_of_service() { return Some(cause) },
             // Restart now rather than when openraft's next write fails: the store may have lost changes that clients
             // have already read.
             () = node.store_failed.notified() => return Some("the store failed".to_owned()),

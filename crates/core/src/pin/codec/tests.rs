@@ -63,7 +63,7 @@ fn options_are_present_even_when_empty_and_garbage_is_an_error() {
 /// Each encoded pin captured from live peers must match their REST response when decoded, and re-encode byte for byte.
 #[test]
 fn captured_values_decode_and_encode_to_the_same_bytes() {
-    let text = include_str!("../../../../../tests/vectors/pins-protobuf.json");
+    let text = include_str!("../../../../../tests/fixtures/vectors/pins-protobuf.json");
     let file: serde_json::Value = serde_json::from_str(text).unwrap();
     let vectors = file["vectors"].as_array().unwrap();
     assert_eq!(vectors.len(), 15);

@@ -1,0 +1,244 @@
+//! Reports on the peers and their IPFS daemons, and has the daemons collect garbage.
+
+use crate::{
+    Informers, IpfsWatch, MetricsBoard, SyncStatus,
+    pinset_reader::PinsetReader,
+    roster::{Roster, call_failed},
+};
+use cluster_core::{
+    Metric, PeerId,
+    ports::{
+        Consensus, IpfsConnector, Network, PeerCalls,
+        cluster_api::{Alert, ApiError, ConnectGraph, PeerInfo, RepoGc, Scope},
+        consensus::{CrdtHealth, RaftHealth},
+        ipfs_connector::RepoStat,
+        rpc::CallError,
+    },
+};
+use futures_util::{
+    Stream, StreamExt, TryFutureExt, TryStreamExt,
+    future::join_all,
+    stream::{self, FuturesUnordered},
+};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
+
+/// Timeout for querying the IPFS daemon's identity. It must be below the 15 s RPC timeout, or a hung daemon would make
+/// this whole peer look down to a remote caller.
+const DAEMON_LIMIT: Duration = Duration::from_secs(5);
+
+/// Timeout for fetching a member's IPFS repository size. It matches the 15 s RPC timeout, so that the local daemon gets
+/// as long as remote ones.
+const REPO_LIMIT: Duration = Duration::from_secs(15);
+
+/// Answers the questions of operators about this peer and the other members.
+pub(crate) struct Health {
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) consensus: Arc<dyn Consensus>,
+    pub(crate) network: Arc<dyn Network>,
+    pub(crate) metrics: MetricsBoard,
+    pub(crate) ipfs: Arc<dyn IpfsConnector>,
+    pub(crate) watch: IpfsWatch,
+    pub(crate) informers: Informers,
+    pub(crate) sync_status: Arc<SyncStatus>,
+    pub(crate) peername: String,
+    pub(crate) version: &'static str,
+}
+
+impl Health {
+    /// Returns this peer's `PeerInfo`, querying the IPFS daemon for its current identity.
+    pub(crate) async fn describe(&self) -> PeerInfo {
+        let ipfs = self.ipfs.id();
+        let late = |_| Err(format!("the IPFS daemon has not answered for {}s", DAEMON_LIMIT.as_secs()));
+        let ipfs = tokio::time::timeout(DAEMON_LIMIT, ipfs.map_err(|error| error.to_string()));
+        let ipfs = ipfs.await.unwrap_or_else(late);
+        if let Ok(id) = &ipfs {
+            self.watch.note(id.clone());
+        }
+        let network = &self.network;
+        let members = self.roster.members();
+        let others = members.iter().filter(|peer| **peer != self.roster.local);
+        PeerInfo {
+            id: self.roster.local,
+            addresses: network.local_addresses(),
+            cluster_peers_addresses: others.flat_map(|peer| network.addresses_of(peer)).collect(),
+            cluster_peers: members,
+            version: self.version.to_owned(),
+            rpc_protocol_version: "/ipfscluster/1.0/rpc".to_owned(),
+            peername: self.peername.clone(),
+            ipfs,
+            error: None,
+        }
+    }
+
+    /// Requests every member's `PeerInfo`. Unreachable members yield an entry with an error; members that refuse the
+    /// call are omitted.
+    pub(crate) fn describe_members(&self) -> impl Stream<Item = PeerInfo> + Send + use<> {
+        let descriptions: FuturesUnordered<_> = self
+            .roster
+            .members()
+            .into_iter()
+            .map(|peer| {
+                let calls = self.roster.calls(peer);
+                async move {
+                    match calls.id().await {
+                        Ok(info) => Some(info),
+                        Err(CallError::Refused { .. }) => None,
+                        Err(error) => Some(without_answer(peer, error.to_string())),
+                    }
+                }
+            })
+            .collect();
+        descriptions.filter_map(std::future::ready)
+    }
+
+    /// Like [`Health::describe_members`], followed by the silent peers that hold pins or may change the pinset. A peer that
+    /// does not answer has the name that it last gave.
+    pub(crate) fn describe_all(
+        &self,
+        pinset: Arc<PinsetReader>,
+    ) -> impl Stream<Item = Result<PeerInfo, ApiError>> + Send + use<> {
+        let (roster, sync_status, members) =
+            (self.roster.clone(), self.sync_status.clone(), self.roster.members());
+        let silent = async move {
+            let mut peers = BTreeSet::from_iter(sync_status.writers().await.into_keys());
+            peers.extend(pinset.holders().await?);
+            peers.retain(|peer| !members.contains(peer) && roster.is_admitted(peer));
+            Ok::<_, ApiError>(
+                stream::iter(peers).map(|peer| Ok(without_answer(peer, "the peer is silent".to_owned()))),
+            )
+        };
+        let roster = self.roster.clone();
+        self.describe_members().map(Ok).chain(stream::once(silent).try_flatten()).map_ok(move |mut info| {
+            if info.error.is_some() {
+                info.peername = roster.last_ping(&info.id).peername;
+            }
+            info
+        })
+    }
+
+    pub(crate) async fn connect_graph(&self) -> Result<ConnectGraph, ApiError> {
+        let members = self.roster.members();
+        let mut graph = ConnectGraph {
+            cluster_id: self.roster.local,
+            peernames: Default::default(),
+            ipfs_links: Default::default(),
+            cluster_links: Default::default(),
+            trust_links: Default::default(),
+            cluster_to_ipfs: Default::default(),
+        };
+        let views = join_all(members.iter().map(|member| {
+            let calls = self.roster.calls(*member);
+            async move {
+                // With an async closure here, rustc 1.95 panics in incremental builds.
+                let peers = calls.peers().filter_map(|peer| std::future::ready(peer.ok()));
+                let peers = peers.collect::<Vec<_>>().await;
+                let swarm = match peers.iter().find(|peer| peer.id == *member) {
+                    Some(PeerInfo { ipfs: Ok(_), .. }) => calls.ipfs_swarm_peers().await.ok(),
+                    _ => None,
+                };
+                (*member, peers, swarm)
+            }
+        }));
+        for (member, peers, swarm) in views.await {
+            graph.trust_links.insert(member, self.roster.is_trusted(&member));
+            let links = graph.cluster_links.entry(member).or_default();
+            for peer in peers.into_iter().filter(|peer| peer.error.is_none()) {
+                if peer.id != member {
+                    links.push(peer.id);
+                    continue;
+                }
+                if let Ok(ipfs) = peer.ipfs {
+                    graph.cluster_to_ipfs.insert(member, ipfs.id);
+                    graph.ipfs_links.insert(ipfs.id, swarm.clone().unwrap_or_default());
+                }
+                graph.peernames.insert(member, peer.peername);
+            }
+            links.sort_unstable();
+        }
+        Ok(graph)
+    }
+
+    pub(crate) async fn crdt_health(&self) -> Result<CrdtHealth, ApiError> {
+        let health = self.consensus.crdt_health().await?;
+        health.ok_or(ApiError::Unsupported { what: "CRDT health on a peer that uses Raft" })
+    }
+
+    pub(crate) fn raft_health(&self) -> Result<RaftHealth, ApiError> {
+        let health = self.consensus.raft_health();
+        health.ok_or(ApiError::Unsupported { what: "Raft health on a peer that uses a Merkle-CRDT" })
+    }
+
+    pub(crate) fn alerts(&self) -> Vec<Alert> {
+        // A follower reports no alerts, because it can do nothing about them (reference/behaviour.md#followers).
+        if self.roster.is_follower {
+            return Vec::new();
+        }
+        let (is_listed, mut alerts) = (self.roster.listed(), self.metrics.alerts());
+        alerts.retain(|alert| is_listed(&alert.metric.peer));
+        alerts
+    }
+
+    pub(crate) fn metrics(&self, name: &str) -> Vec<Metric> {
+        let (is_listed, mut metrics) = (self.roster.listed(), self.metrics.metrics(name));
+        metrics.retain(|metric| is_listed(&metric.peer));
+        metrics
+    }
+
+    pub(crate) async fn collect_garbage(&self, scope: Scope) -> Result<Vec<RepoGc>, ApiError> {
+        if scope == Scope::Local {
+            return Ok(vec![self.collect_own_garbage().await?]);
+        }
+        let mut outcomes = Vec::new();
+        // Collect on one peer at a time. Garbage collection slows an IPFS daemon down, so running it everywhere at
+        // once would slow the whole cluster.
+        for peer in self.roster.peers_to_call() {
+            match self.roster.calls(peer).collect_garbage().await {
+                Ok(outcome) => outcomes.push(outcome),
+                Err(CallError::Refused { .. }) => {}
+                Err(error) => outcomes.push(RepoGc {
+                    peer,
+                    peername: if peer == self.roster.local {
+                        self.peername.clone()
+                    } else {
+                        self.roster.last_ping(&peer).peername
+                    },
+                    keys: Vec::new(),
+                    error: error.to_string(),
+                }),
+            }
+        }
+        outcomes.sort_by_cached_key(|outcome| outcome.peer.to_base58());
+        Ok(outcomes)
+    }
+
+    pub(crate) async fn collect_own_garbage(&self) -> Result<RepoGc, CallError> {
+        let (keys, error) = match self.sync_status.until_garbage_is_known().await {
+            Ok(()) => (self.ipfs.collect_garbage().try_collect().await.map_err(call_failed)?, String::new()),
+            Err(cause) => (Vec::new(), cause),
+        };
+        self.informers.on_pin_event();
+        Ok(RepoGc { peer: self.roster.local, peername: self.peername.clone(), keys, error })
+    }
+
+    pub(crate) async fn repo_stats(&self) -> Vec<RepoStat> {
+        let calls = self.roster.peers_to_call().into_iter().map(|peer| self.roster.calls(peer));
+        let ask = async |calls: Arc<dyn PeerCalls>| {
+            tokio::time::timeout(REPO_LIMIT, calls.repo_stat()).await.ok()?.ok()
+        };
+        join_all(calls.map(ask)).await.into_iter().flatten().collect()
+    }
+}
+
+fn without_answer(peer: PeerId, error: String) -> PeerInfo {
+    PeerInfo {
+        id: peer,
+        addresses: Vec::new(),
+        cluster_peers: Vec::new(),
+        cluster_peers_addresses: Vec::new(),
+        version: String::new(),
+        rpc_protocol_version: String::new(),
+        peername: String::new(),
+        ipfs: Err(String::new()),
+        error: Some(error),
+    }
+}

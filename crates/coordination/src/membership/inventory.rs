@@ -1,0 +1,194 @@
+//! Answers what this peer really holds and has not sent, whatever is allocated to it. Verdicts rest on these answers
+//! (reference/wire-protocol.md#questions).
+
+mod background_task;
+mod kubo_copies;
+mod leftovers;
+mod local_state;
+mod presence;
+
+pub(crate) use kubo_copies::{Exposure, KuboCopies};
+pub(crate) use local_state::{FreshRoot, LocalState, LocalStates, is_in_pinset};
+
+use crate::{
+    Scrubber,
+    ownership::mfs::LocalFiles,
+    pins::service::Reservations,
+    pinset_reader::{PinsetReader, pages::PINS_PER_CALL},
+    roster::{
+        Roster,
+        inventory_query::{Held, InventoryQuery, Root, Strays, Uploads},
+    },
+};
+use background_task::Slow;
+use cluster_core::{
+    Cid, PinKey,
+    pinset::{
+        TrackedState, TrackerRow,
+        read::{self, Tracked, TrackedCursor},
+    },
+    ports::{Consensus, ContentSource, IpfsConnector, cluster_api::ApiError},
+};
+use cluster_fetch::{read_intact, salvage};
+use cluster_runtime::TrackerPort;
+use cluster_unixfs::cid_format::lengthen;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use parking_lot::Mutex;
+use serde_json::{Value, json};
+use std::{
+    collections::{BTreeSet, HashSet},
+    sync::Arc,
+    time::Duration,
+};
+
+/// How many surplus copies are listed. More do not count as living copies.
+const MAX_SURPLUS: usize = 8 * PINS_PER_CALL;
+
+/// How many blocks are looked up at once.
+const LOOKS_AT_ONCE: usize = 8;
+
+/// How many salvaged pins are remembered.
+const MAX_SALVAGED: usize = 100_000;
+
+/// This peer's content and unsent changes.
+pub(crate) struct Inventory {
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) pinset: Arc<PinsetReader>,
+    pub(crate) consensus: Arc<dyn Consensus>,
+    pub(crate) ipfs: Arc<dyn IpfsConnector>,
+    pub(crate) others: Arc<dyn ContentSource>,
+    pub(crate) tracker: Arc<dyn TrackerPort>,
+    pub(crate) files: Arc<LocalFiles>,
+    pub(crate) reservations: Arc<Reservations>,
+    pub(crate) work: Work,
+}
+
+/// What is under way.
+#[derive(Default)]
+pub(crate) struct Work {
+    /// Each upload that is arriving holds a clone.
+    pub(crate) uploads: Arc<()>,
+    strays: Slow<(), Strays>,
+    salvages: Slow<Cid, Vec<String>>,
+    scrubs: Slow<Cid, ()>,
+    /// The pins whose blocks are protected from garbage collection already.
+    salvaged: Mutex<HashSet<Cid>>,
+}
+
+impl Inventory {
+    pub(crate) async fn answer(self: &Arc<Self>, query: InventoryQuery) -> Result<Value, ApiError> {
+        let this = self.clone();
+        Ok(match query {
+            InventoryQuery::Removal { number, peer } => {
+                self.roster.removals.note(number, peer.and_then(|peer| peer.parse().ok()));
+                Value::Null
+            }
+            InventoryQuery::SendAll => match self.consensus.history() {
+                Some(history) => json!(history.pack_all().await?),
+                None => json!(true),
+            },
+            InventoryQuery::Settle => match self.consensus.history() {
+                Some(history) => json!(history.is_whole().await? && history.pack_all().await?),
+                None => json!(true),
+            },
+            InventoryQuery::Held(roots) => json!(self.held(roots).await?),
+            InventoryQuery::Surplus(among) => json!(self.surplus(among).await?),
+            InventoryQuery::Intact(cids) => {
+                let cids = stream::iter(Vec::from_iter(cids.iter().filter_map(|cid| cid.parse().ok())));
+                let looks = cids.map(|cid| read_intact(&*self.ipfs, cid)).buffered(LOOKS_AT_ONCE);
+                json!(looks.try_any(|block| std::future::ready(block.is_some())).await?)
+            }
+            InventoryQuery::Presence(roots) => json!(self.presence(roots).await),
+            InventoryQuery::Uploads => json!(self.uploads().await?),
+            InventoryQuery::LocalState => json!(self.local_state().await?),
+            InventoryQuery::Strays => {
+                json!(self.work.strays.get((), async move { this.strays().await }).await?)
+            }
+            InventoryQuery::Salvage(root) => {
+                let salvage = async move {
+                    let is_new = !this.work.salvaged.lock().contains(&root.cid);
+                    let gaps = salvage(&*this.ipfs, &*this.others, (root.cid, root.depth()), is_new).await?;
+                    let mut salvaged = this.work.salvaged.lock();
+                    if salvaged.len() < MAX_SALVAGED {
+                        salvaged.insert(root.cid);
+                    }
+                    Ok(gaps.iter().map(ToString::to_string).collect())
+                };
+                json!(self.work.salvages.get(root.cid, salvage).await?)
+            }
+            InventoryQuery::Verify(roots) => {
+                for root in roots {
+                    let this = self.clone();
+                    self.work
+                        .scrubs
+                        .start(root.cid, Duration::from_mins(1), async move { this.verify(root).await });
+                }
+                Value::Null
+            }
+        })
+    }
+
+    async fn tracked(&self, roots: &[Root]) -> Result<Vec<Tracked>, ApiError> {
+        let keys = roots.iter().map(Root::key).collect();
+        self.pinset.read(move |store| Ok(read::tracked_pins(&*store.snapshot()?, keys)?)).await
+    }
+
+    async fn held(&self, roots: Vec<Root>) -> Result<Vec<Held>, ApiError> {
+        let keys = Vec::from_iter(roots.iter().map(Root::key));
+        let rows = self.pinset.read(move |store| Ok(read::tracker_rows(&*store.snapshot()?, &keys)?)).await?;
+        let pinned = self.ipfs.held(roots.iter().map(Root::on_daemon).collect()).await?;
+        let pinned = &HashSet::<PinKey>::from_iter(pinned.iter().map(|pin| PinKey::from_cid(&pin.cid)));
+        let judge = |(root, row): (Root, Option<TrackerRow>)| async move {
+            // A size is known only of content that was here.
+            let (is_damaged, was_here) =
+                row.map_or((false, false), |row| (row.is_damaged, row.size > 0 && row.state.may_hold()));
+            Ok(match pinned.contains(&root.key()) {
+                true if !is_damaged => Held::Whole,
+                _ if is_damaged || was_here || self.ipfs.has_block(lengthen(&root.cid)).await? => Held::Part,
+                _ => Held::Nothing,
+            })
+        };
+        stream::iter(roots.into_iter().zip(rows)).map(judge).buffered(LOOKS_AT_ONCE).try_collect().await
+    }
+
+    async fn surplus(&self, among: Option<Vec<Root>>) -> Result<Vec<Root>, ApiError> {
+        let tracked = match among {
+            Some(roots) => self.tracked(&roots).await?,
+            None => {
+                let all = self.pinset.read(|store| {
+                    let (mut cursor, mut all) =
+                        (TrackedCursor::of(&[TrackedState::Surplus], BTreeSet::new()), Vec::new());
+                    for _ in 0..MAX_SURPLUS / PINS_PER_CALL {
+                        all.extend(cursor.next_page(store, PINS_PER_CALL)?);
+                    }
+                    Ok(all)
+                });
+                all.await?
+            }
+        };
+        // A new store does not know what the daemon holds, and calls it remote.
+        let is_spare = |row: &TrackerRow| {
+            matches!(row.state, TrackedState::Surplus | TrackedState::Remote) && !row.is_damaged
+        };
+        let kept = tracked.iter().filter(|tracked| is_spare(&tracked.row));
+        let pins =
+            Vec::from_iter(kept.filter_map(|tracked| Some(Root::of(tracked.pin.as_ref()?).on_daemon())));
+        if pins.is_empty() {
+            return Ok(Vec::new());
+        }
+        Ok(self.ipfs.held(pins).await?.iter().map(Root::from).collect())
+    }
+
+    async fn verify(&self, root: Root) -> Result<(), ApiError> {
+        let Some(Tracked { pin: Some(pin), row, .. }) = self.tracked(&[root]).await?.pop() else {
+            return Ok(());
+        };
+        if row.state == TrackedState::Pinned || row.state.is_kept() {
+            let (store, ipfs, tracker) = (self.pinset.store.clone(), self.ipfs.clone(), self.tracker.clone());
+            Scrubber { store, ipfs, tracker, interval: Duration::ZERO }
+                .scrub(&pin, &row, 0.0, &mut Duration::default())
+                .await?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,198 @@
+//! The state of a peer that the pinset does not show, and how to ask for it (ADR 0029).
+
+use super::Inventory;
+use crate::{
+    SyncStatus,
+    pinset_reader::PinsetReader,
+    roster::{
+        Roster,
+        inventory_query::{InventoryQuery, Uploads},
+    },
+};
+use cluster_core::{
+    Cid, PeerId, PinDepth, PinKey,
+    claims::Owner,
+    inventory::KuboState,
+    naming,
+    pinset::{
+        TrackedState,
+        counters::{Counter, Counters},
+    },
+    ports::{
+        cluster_api::ApiError,
+        datastore::{MAX_PAGE, Tree},
+        rpc::CallError,
+    },
+    tables::{Tenants, Tokens},
+};
+use futures_util::{StreamExt, stream};
+use serde::{Deserialize, Serialize};
+use std::{collections::BTreeMap, time::Duration};
+use tokio::time::timeout;
+
+/// A peer that takes longer to answer counts as silent.
+const ANSWER_LIMIT: Duration = Duration::from_secs(5);
+
+/// Shorter than that, so that a Kubo that hangs does not silence its peer.
+const KUBO_LIMIT: Duration = Duration::from_secs(3);
+
+const ASKED_AT_ONCE: usize = 32;
+
+/// What a peer has that may be nowhere else. Its pins and copies are too many, and have their own inquiries.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct LocalState {
+    /// Whether `batching` holds acknowledged changes back, or IPNS records wait in the outbox.
+    pub(crate) has_unsent_changes: bool,
+    /// The IDs of the owners with a running upload or change of their MFS.
+    pub(crate) uploading: Vec<String>,
+    /// Whether an upload of the last minute has no pin.
+    pub(crate) has_new_uploads: bool,
+    pub(crate) fresh_roots: Vec<FreshRoot>,
+    /// How many removed pins it keeps until their successors are complete.
+    pub(crate) replaced_copies: u64,
+    /// Whether it has tokens, tenants, names, or claims on its MFS roots.
+    pub(crate) has_guarded_rows: bool,
+    pub(crate) kubo: KuboState,
+    /// Why `kubo` is not known.
+    pub(crate) kubo_error: Option<String>,
+    /// A peer of 0.4.0 tells only that it has a new upload or a fresh root, not which or whose.
+    #[serde(skip)]
+    pub(crate) has_unlisted_content: bool,
+}
+
+/// An MFS root that is not claimed yet, or lacks copies.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct FreshRoot {
+    /// The ID of the tenant; empty for the operator.
+    pub(crate) owner: String,
+    pub(crate) cid: String,
+    /// Why copies do not come.
+    pub(crate) problem: Option<String>,
+}
+
+impl FreshRoot {
+    pub(crate) fn tenant(&self) -> Option<Owner> {
+        self.owner.parse().ok().filter(|_| !self.owner.is_empty())
+    }
+
+    /// Says what is wrong. `peer` is the name of the peer that has the root.
+    pub(crate) fn describe(&self, peer: &str) -> String {
+        let whose = self.tenant().map_or_else(|| "the operator".to_owned(), |tenant| tenant.to_string());
+        let cause = self.problem.as_ref().map(|cause| format!(": {cause}")).unwrap_or_default();
+        format!("the latest files of {whose} on {peer} lack copies (MFS root {}){cause}", self.cid)
+    }
+}
+
+/// The answers of several peers.
+#[derive(Default)]
+pub(crate) struct LocalStates {
+    pub(crate) answered: BTreeMap<PeerId, LocalState>,
+    /// The peers of which nothing is known.
+    pub(crate) silent: Vec<PeerId>,
+}
+
+impl LocalState {
+    /// Returns `None` if `peer` cannot answer: it is a Go peer, runs a release before 0.4.0, or does not trust this peer.
+    pub(crate) async fn ask(roster: &Roster, peer: PeerId) -> Result<Option<Self>, CallError> {
+        let ask = async {
+            if let Some(state) = InventoryQuery::LocalState.put(roster, peer).await? {
+                return Ok(Some(state));
+            }
+            let uploads = InventoryQuery::Uploads.put::<Uploads>(roster, peer).await?;
+            Ok(uploads.map(|uploads| Self { has_unlisted_content: uploads.has_new, ..Self::default() }))
+        };
+        let late = CallError::Timeout { method: "Cluster.Ask", after: ANSWER_LIMIT };
+        timeout(ANSWER_LIMIT, ask).await.unwrap_or(Err(late))
+    }
+}
+
+impl LocalStates {
+    /// Asks this peer and all other known writers. Those that cannot answer are left out.
+    ///
+    /// Ask before syncing pins and rows: then a root or an upload is either listed here, or its claim is among the changes.
+    pub(crate) async fn of_writers(sync_status: &SyncStatus) -> Self {
+        let (roster, mut writers) = (&*sync_status.roster, sync_status.writers().await);
+        writers.retain(|peer, _| !roster.is_foreign(peer));
+        writers.insert(roster.local, true);
+        let ask = |(peer, is_present)| async move {
+            (peer, if is_present { LocalState::ask(roster, peer).await.ok() } else { None })
+        };
+        let mut answers = stream::iter(Vec::from_iter(writers.into_iter().map(ask))).buffered(ASKED_AT_ONCE);
+        let mut states = Self::default();
+        while let Some((peer, answer)) = answers.next().await {
+            match answer {
+                Some(state) => states.answered.extend(state.map(|state| (peer, state))),
+                None => states.silent.push(peer),
+            }
+        }
+        states
+    }
+}
+
+/// Returns whether the pinset has a recursive pin of `root`, whose copies are then those of the root.
+pub(crate) async fn is_in_pinset(pinset: &PinsetReader, root: &str) -> Result<bool, ApiError> {
+    let Ok(cid) = root.parse::<Cid>() else { return Ok(false) };
+    Ok(pinset.pin_of(PinKey::from_cid(&cid)).await?.is_some_and(|(pin, _)| pin.depth == PinDepth::RECURSIVE))
+}
+
+impl Inventory {
+    pub(super) async fn local_state(&self) -> Result<LocalState, ApiError> {
+        // In this order, what moves on meanwhile is still seen: from an upload to a root to an unsent change.
+        let uploading = [self.reservations.uploading(), self.files.changing().await?].concat();
+        // A failure to list them must not hide the rest.
+        let has_new_uploads = self.has_new_uploads().await.unwrap_or(true);
+        let (rows, roots, mut fresh_roots) = (self.roster.rows(), self.files.roots().await?, Vec::new());
+        let has_roots = !roots.is_empty();
+        for (root, is_settled) in roots {
+            let tenant = root.tenant().and_then(|owner| rows.get::<Tenants>(&owner));
+            if tenant.is_none_or(|tenant| tenant.removed.is_none())
+                && !(is_settled && is_in_pinset(&self.pinset, &root.cid).await?)
+            {
+                fresh_roots.push(root);
+            }
+        }
+        let stored = self.pinset.read(|store| {
+            let (view, mut names, mut has_names) = (store.snapshot()?, naming::read::names_of(None), false);
+            while !has_names && !names.is_done() {
+                has_names = !naming::read::next_names(&*view, &mut names, MAX_PAGE)?.is_empty();
+            }
+            Ok((!view.prefix(Tree::Pending, &[], 1)?.is_empty(), has_names))
+        });
+        let ((has_pending, has_names), kubo) = (stored.await?, self.kubo_state().await);
+        Ok(LocalState {
+            has_unsent_changes: (has_pending && !self.roster.is_raft)
+                || !self.pinset.read(|store| Ok(cluster_ipns::outbox::keys(store)?)).await?.is_empty(),
+            uploading: uploading.iter().map(|owner| owner.as_str().to_owned()).collect(),
+            has_new_uploads,
+            fresh_roots,
+            replaced_copies: self
+                .pinset
+                .view(Counters::load)
+                .await?
+                .get(Counter::State(TrackedState::Replaced)),
+            has_guarded_rows: has_names
+                || has_roots
+                || rows.keys::<Tokens>().next().is_some()
+                || rows.list::<Tenants>().any(|(_, tenant)| tenant.removed.is_none()),
+            kubo_error: kubo.as_ref().err().cloned(),
+            kubo: kubo.unwrap_or_default(),
+            has_unlisted_content: false,
+        })
+    }
+
+    /// Returns what Kubo has of its own, without the root and the keys that the cluster has taken over.
+    async fn kubo_state(&self) -> Result<KuboState, String> {
+        let Some(kept) = self.ipfs.kept_blocks() else { return Ok(KuboState::default()) };
+        let read = async {
+            let mut state = kept.kubo_state().await?;
+            if let Some(root) = &state.mfs_root
+                && is_in_pinset(&self.pinset, root).await?
+            {
+                state.mfs_root = None;
+            }
+            self.pinset.view(|view| naming::read::without_imported_keys(view, state)).await
+        };
+        timeout(KUBO_LIMIT, read).await.or(Err("it does not answer"))?.map_err(|error| error.to_string())
+    }
+}

@@ -1,0 +1,58 @@
+//! Judges the removal of a peer that cannot be asked (reference/copies.md#removing-a-peer). Removing it is how the operator
+//! declares it lost, so only evidence of a loss that the pinset hides stands in the way.
+
+use super::Membership;
+use cluster_core::{
+    PeerId, PinKey,
+    inventory::StateKind,
+    ports::{cluster_api::ApiError, files_api::FilesApi},
+};
+use std::collections::BTreeMap;
+
+impl Membership {
+    /// Returns why `peer` should not be removed, and otherwise logs what is not known.
+    pub(super) async fn obstacle_if_silent(&self, peer: PeerId) -> Result<Option<String>, ApiError> {
+        let mut not_known = Vec::new();
+        for kind in StateKind::ALL {
+            not_known.push(match kind {
+                // They stay in the pinset, where `health content` counts what they lack.
+                StateKind::Pins | StateKind::SurplusCopies => continue,
+                StateKind::UnsentChanges => "unsent changes",
+                StateKind::UnpinnedUploads => "unpinned uploads",
+                StateKind::MfsRoots => match self.root_without_copy(peer).await? {
+                    None => "unclaimed MFS roots",
+                    obstacle => return Ok(obstacle),
+                },
+                StateKind::GuardedTables => "unsynced tokens, tenants and keys",
+                // Kubo is a program of its own, and keeps them.
+                StateKind::KuboMfs | StateKind::KuboKeys => continue,
+            });
+        }
+        let not_known = not_known.join("; ");
+        tracing::warn!(target: "cluster", %peer, not_known, "removing a peer that does not answer; what only it has is left behind");
+        Ok(None)
+    }
+
+    async fn root_without_copy(&self, peer: PeerId) -> Result<Option<String>, ApiError> {
+        let mut roots = self.files.list(None).await?;
+        roots.retain(|root| root.peer == peer);
+        roots.sort_by_key(|root| root.changed);
+        let mut newest = BTreeMap::new();
+        newest.extend(roots.into_iter().map(|root| (root.owner, root.cid)));
+        for cid in newest.into_values() {
+            if self
+                .pin_service
+                .copies
+                .complete_among(&self.roster.staying(), &PinKey::from_cid(&cid))
+                .await
+                .is_empty()
+            {
+                return Ok(Some(format!(
+                    "it does not answer, and no running peer has a copy of its latest files (MFS root {cid}). Start it, or \
+                     give them up with `cluster-ctl files rm`"
+                )));
+            }
+        }
+        Ok(None)
+    }
+}

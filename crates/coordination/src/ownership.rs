@@ -1,0 +1,6 @@
+//! Who wants which content kept: tenants, their claims, and their MFS (ADR 0030).
+
+pub(crate) mod claims;
+pub(crate) mod mfs;
+pub(crate) mod tenant_pins;
+pub(crate) mod tenants;

@@ -1,0 +1,137 @@
+//! The one service that changes claims (ADR 0030).
+//!
+//! A client's pin or unpin (`requests`) passes `admission`. Names and MFS call [`ClaimService::put`], and end the claim before
+//! once the new one has its `copies`. The jobs are in `upkeep`.
+
+mod admission;
+mod copies;
+mod reconciler;
+mod replacement;
+mod requests;
+
+pub(crate) use admission::Details;
+pub(crate) use copies::Copies;
+pub use reconciler::ClaimReconciler;
+
+use crate::{PinService, Tables, pinset_reader::PinsetReader, roster::Roster, status::ClusterStatus};
+use cluster_core::{
+    PeerId, Pin, PinKey,
+    capability::Capability,
+    claims::{Action, Admission, Claim, ClaimChange, ClaimId, Owner, Rules, read},
+    ports::{
+        cluster_api::ApiError,
+        consensus::{Etag, Operation, OperationKind, Precondition},
+        datastore::Tree,
+    },
+};
+use std::sync::Arc;
+
+pub(crate) struct ClaimService {
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) pinset: Arc<PinsetReader>,
+    pub(crate) pin_service: Arc<PinService>,
+    pub(crate) tables: Arc<Tables>,
+    pub(crate) status: Arc<ClusterStatus>,
+}
+
+fn operation(key: PinKey, action: Action, precondition: Precondition) -> Operation {
+    let change = ClaimChange { key, action, rules: Rules::V2 };
+    Operation { precondition, ..Operation::new(OperationKind::Claim(change.into())) }
+}
+
+impl ClaimService {
+    /// Reads a live or failed claim.
+    pub(crate) async fn get(
+        &self,
+        owner: &Owner,
+        (cid, request): ClaimId,
+    ) -> Result<Option<Claim>, ApiError> {
+        let own = self.pinset.claims_on(PinKey::from_cid(&cid), Some(owner.clone())).await?;
+        Ok(own.into_iter().find(|claim| claim.request == request && claim.is_listed()))
+    }
+
+    /// See [`read::own_pin`].
+    pub(crate) async fn own_pin(&self, owner: Owner, key: PinKey) -> Result<Option<(Pin, Etag)>, ApiError> {
+        if owner.is_operator() {
+            let stored = self.pinset.pin_of(key.clone()).await?;
+            if stored.as_ref().is_none_or(|(pin, _)| !pin.is_claimed) {
+                return Ok(stored);
+            }
+        }
+        self.pinset.view(move |view| read::own_pin(view, &key, &owner)).await
+    }
+
+    /// Makes or overwrites the claim with the number of `claim`.
+    pub(crate) async fn put(
+        &self,
+        mut claim: Claim,
+        admission: Admission,
+        precondition: Precondition,
+    ) -> Result<Pin, ApiError> {
+        claim.pin.created = claim.pin.created.or_else(|| self.pin_service.arrivals.next(&self.roster));
+        let (key, request) = (claim.pin.key(), Some(claim.request));
+        self.apply(key, Action::Put { claim: claim.into(), request, admission }, precondition).await
+    }
+
+    /// Ends a claim, if it is still there.
+    pub(crate) async fn end(&self, owner: &Owner, (cid, request): ClaimId) -> Result<(), ApiError> {
+        let end = Action::End { owner: owner.clone(), request: Some(request) };
+        unless_outdated(self.apply(PinKey::from_cid(&cid), end, Precondition::None).await)
+    }
+
+    pub(crate) async fn apply(
+        &self,
+        key: PinKey,
+        action: Action,
+        precondition: Precondition,
+    ) -> Result<Pin, ApiError> {
+        Ok(Box::pin(self.submit(operation(key, action, precondition))).await?.0)
+    }
+
+    /// Which peers the derived pin needs is known only where the change is applied, so the candidates always go with it.
+    async fn submit(&self, mut operation: Operation) -> Result<(Pin, Etag), ApiError> {
+        self.tables.prepare_for_claims().await?;
+        if operation.kind.pin().is_none_or(|pin| !pin.is_everywhere()) {
+            operation.ranked_candidates.extend(self.candidates());
+        }
+        let mut is_fetched = false;
+        if let OperationKind::Claim(change) = &mut operation.kind {
+            change.rules = self.rules().await?;
+            is_fetched = matches!(&change.action, Action::Put { claim, .. } if claim.charged() == 0);
+        }
+        let applied = self.pin_service.submit(operation).await?;
+        if is_fetched {
+            self.pin_service.metrics.allocate(&applied.0.allocations, self.pin_service.typical_size());
+        }
+        Ok(applied)
+    }
+
+    /// Go peers come last: they know no claims, and so drop their copy when another Go peer unpins it.
+    pub(crate) fn candidates(&self) -> Vec<PeerId> {
+        let mut peers = self.pin_service.candidates(&[], &[]);
+        peers.sort_by_cached_key(|peer| self.roster.is_go_peer(peer));
+        peers
+    }
+
+    /// Returns the newest rules that all members of Raft know.
+    async fn rules(&self) -> Result<Rules, ApiError> {
+        let members = self.roster.is_raft.then(|| self.roster.members()).into_iter().flatten();
+        let known = Vec::from_iter(members.map(|peer| self.roster.has(&peer, Capability::ClaimsV2)));
+        let were_used =
+            || self.pinset.read(|store| Ok(store.snapshot()?.get(Tree::Meta, read::USES_V2)?.is_some()));
+        let all_know = !known.contains(&Some(false)) && (!known.contains(&None) || were_used().await?);
+        Ok(if all_know { Rules::V2 } else { Rules::V1 })
+    }
+}
+
+/// Takes it for a success if somebody else has changed or ended the claim first.
+fn unless_outdated<T>(outcome: Result<T, ApiError>) -> Result<(), ApiError> {
+    use cluster_core::ports::consensus::{
+        Rejection::{NotPinned, PreconditionFailed},
+        SubmitError,
+    };
+    match outcome {
+        Err(ApiError::Submit(SubmitError::Rejected(NotPinned | PreconditionFailed))) => Ok(()),
+        other => other.map(drop),
+    }
+}

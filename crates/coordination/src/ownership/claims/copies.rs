@@ -1,0 +1,110 @@
+//! Finds out whether a claim has its copies, and gives it living holders.
+
+use super::ClaimService;
+use cluster_core::{
+    Cid, ErrorKind, PeerId, Pin, PinKey, TrackerStatus,
+    claims::{ClaimId, Owner},
+    ports::cluster_api::{ApiError, Scope},
+};
+
+/// How far the holders are with a claim.
+pub(crate) enum Copies {
+    /// It has its minimum.
+    Enough {
+        more_are_coming: bool,
+        copies: usize,
+    },
+    Coming,
+    /// Too few holders are at work, for this reason.
+    Stuck(String),
+    /// The cluster has ended the claim, for this reason.
+    Refused(String),
+}
+
+impl ClaimService {
+    pub(crate) async fn copies(&self, owner: &Owner, id: ClaimId) -> Result<Copies, ApiError> {
+        let Some(claim) = self.get(owner, id).await? else {
+            return Ok(Copies::Stuck("its pin is gone".to_owned()));
+        };
+        if let Some(cause) = claim.failure() {
+            return Ok(Copies::Refused(cause.to_owned()));
+        }
+        let (key, needed) = (claim.pin.key(), claim.pin.options.replication.needed());
+        let status = Box::pin(self.status.status(key.clone(), Scope::Cluster)).await?;
+        let (mut pinned, mut working, mut cause) = (Vec::new(), 0, "too few of its holders run".to_owned());
+        // Anybody may follow a pin that is on every peer. Only the word of a peer that was chosen, or is trusted, counts.
+        let counts = |peer: &PeerId| {
+            status.pin.allocations.contains(peer)
+                || (status.pin.is_everywhere() && self.roster.may_confirm(peer))
+        };
+        for holder in status.peers.iter().filter(|holder| counts(&holder.peer)) {
+            match holder.status {
+                TrackerStatus::Pinned => pinned.push(holder.peer),
+                _ if !holder.error.is_empty() => {
+                    cause = format!("{}: {}", self.roster.name_of(&holder.peer), holder.error)
+                }
+                _ => working += 1,
+            }
+        }
+        let complete = self.pin_service.copies.complete_among(&pinned, &key).await.len();
+        // Until its size is known, the claim can still fail.
+        let is_charged = claim.size.is_some() || self.settings(owner).quota.max_bytes.is_none();
+        Ok(match complete {
+            _ if complete >= needed && is_charged => {
+                Copies::Enough { more_are_coming: working > 0, copies: complete }
+            }
+            _ if complete + working >= needed => Copies::Coming,
+            _ => Copies::Stuck(format!("it has {complete} of {needed} copies ({cause})")),
+        })
+    }
+
+    /// Lists the running peers that confirm a complete copy.
+    pub(crate) async fn complete_holders(&self, cid: &Cid) -> Result<Vec<PeerId>, ApiError> {
+        let Some((pin, _)) = self.pinset.pin_of(PinKey::from_cid(cid)).await? else { return Ok(Vec::new()) };
+        Ok(self.pin_service.copies.complete_among(&self.roster.running_holders(&pin), &pin.key()).await)
+    }
+
+    /// Lists the holders of `cid` that can take its successor, of which they have most blocks.
+    pub(crate) async fn holders_for_successor(&self, cid: &Cid) -> Result<Vec<PeerId>, ApiError> {
+        let (pin, usable) = (self.pinset.pin_of(PinKey::from_cid(cid)).await?, self.candidates());
+        Ok(pin
+            .into_iter()
+            .flat_map(|(pin, _)| pin.allocations)
+            .filter(|peer| usable.contains(peer))
+            .collect())
+    }
+
+    /// Widens a pin until it has the `needed` living holders, because a claim leaves the holders of a known CID as they are.
+    /// After an upload, only its `receivers` and the peers with a complete copy count. The planner narrows the pin later.
+    pub(crate) async fn ensure_holders(
+        &self,
+        cid: Cid,
+        needed: usize,
+        receivers: &[PeerId],
+    ) -> Result<(), ApiError> {
+        while let Some((pin, etag)) = self.pinset.pin_of(PinKey::from_cid(&cid)).await? {
+            let heard = self.roster.heard();
+            let living = match receivers {
+                _ if pin.is_everywhere() => break,
+                [] => heard.clone(),
+                _ => [receivers, &self.complete_holders(&cid).await?].concat(),
+            };
+            let (kept, absent): (Vec<_>, Vec<_>) =
+                pin.allocations.iter().partition(|peer| living.contains(peer));
+            let mut added = if receivers.is_empty() { self.candidates() } else { receivers.to_vec() };
+            added.retain(|peer| heard.contains(peer) && !pin.allocations.contains(peer));
+            added.truncate(needed.saturating_sub(kept.len()));
+            if added.is_empty() {
+                break;
+            }
+            // The planner keeps the first ones.
+            let mut allocations = [kept, added, absent].concat();
+            allocations.sort_by_key(|peer| !pin.named.contains(peer));
+            match Box::pin(self.pin_service.repair(Pin { allocations, ..pin }, etag)).await {
+                Err(error) if error.kind() == ErrorKind::Conflict => {}
+                outcome => return outcome,
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,231 @@
+//! Pins and unpins that a client asks for: checks what it may do, changes its own claim, and writes the audit log
+//! (reference/access.md).
+
+use super::{ClaimService, Details, operation};
+use cluster_core::{
+    Pin, PinDepth, PinKey, PinOptions,
+    access::{Caller, Scopes, weakening},
+    claims::{Action, Admission, Claim, Owner},
+    pinset::removed,
+    ports::{
+        cluster_api::{ApiError, PinRequest},
+        consensus::{Etag, Operation, OperationKind, Precondition, Rejection, RequestId, SubmitError},
+    },
+};
+use cluster_runtime::now;
+
+/// How often a pin is checked again because it has changed between the check and the write.
+const RECHECKS: usize = 8;
+
+type Outcome = Result<(Pin, Etag), ApiError>;
+
+impl ClaimService {
+    pub(crate) async fn pin(&self, request: PinRequest, details: Details) -> Outcome {
+        let PinRequest { mut pin, expires_in, precondition, request_id, replaces, by } = request;
+        let kind = match pin.options.pin_update {
+            Some(from) if from != pin.cid => {
+                Box::pin(self.update(by.owner(), pin, PinKey::from_cid(&from))).await?
+            }
+            same => {
+                pin.options.pin_update = replaces.or(same);
+                OperationKind::Pin(pin.into())
+            }
+        };
+        self.request(
+            &by,
+            "pin",
+            Operation { precondition, request_id, expires_in, ..Operation::new(kind) },
+            details,
+        )
+        .await
+    }
+
+    /// An update copies the options of the owner's own pin. The writer can do that only for a pin without claims.
+    async fn update(&self, owner: Owner, mut pin: Pin, from: PinKey) -> Result<OperationKind, ApiError> {
+        if owner.is_operator()
+            && self.pinset.pin_of(from.clone()).await?.is_none_or(|(old, _)| !old.is_claimed)
+        {
+            return Ok(OperationKind::PinUpdate { pin: pin.into(), from: from.cid() });
+        }
+        let own = self.own_pin(owner.clone(), from.clone()).await?.map(|(own, _)| own);
+        let Pin { options, depth, .. } =
+            own.or(owner.is_operator().then(|| Pin::new(pin.cid))).ok_or(ApiError::NotPinned)?;
+        let name = if pin.options.name.is_empty() { options.name.clone() } else { pin.options.name };
+        let (expire_at, replication) =
+            (pin.options.expire_at.or(options.expire_at), self.factors(&owner, options.replication));
+        (pin.options, pin.depth) =
+            (PinOptions { name, expire_at, replication, pin_update: Some(from.cid()), ..options }, depth);
+        Ok(OperationKind::Pin(pin.into()))
+    }
+
+    pub(crate) async fn unpin(
+        &self,
+        key: PinKey,
+        precondition: Precondition,
+        request_id: Option<RequestId>,
+        by: Caller,
+    ) -> Result<Pin, ApiError> {
+        let operation = Operation { precondition, request_id, ..Operation::new(OperationKind::Unpin(key)) };
+        Ok(self.request(&by, "unpin", operation, Details::default()).await?.0)
+    }
+
+    /// Submits a pin or an unpin if `by` may make it. `action` is for the audit log.
+    pub(crate) async fn request(
+        &self,
+        by: &Caller,
+        action: &'static str,
+        operation: Operation,
+        details: Details,
+    ) -> Outcome {
+        let is_pin = operation.kind.pin().is_some();
+        let is_plain_pin = is_pin && operation.precondition == Precondition::None;
+        if is_pin {
+            by.check(Scopes::PIN, "pin")?
+        } else {
+            by.check(Scopes::UNPIN, "unpin")?
+        }
+        // A request with a number of its own overwrites nothing.
+        let (pin, etag) = match by.scopes.allow(Scopes::UNPIN) || details.request.is_some() {
+            true => self.submit_as(by, operation, &details).await?,
+            false => Box::pin(self.submit_unless_weaker(by, operation, &details)).await?,
+        };
+        self.pin_service.audit.record_pin(by, action, &pin);
+        if is_plain_pin && !pin.allocations.is_empty() && (pin.is_claimed || by.tenant.is_some()) {
+            let (receivers, needed) = (&details.receivers, pin.options.replication.needed());
+            let living = if receivers.is_empty() { &self.roster.heard() } else { receivers };
+            if pin.allocations.iter().filter(|peer| living.contains(peer)).count() < needed {
+                Box::pin(self.ensure_holders(pin.cid, needed, receivers)).await?;
+            }
+        }
+        Ok((pin, etag))
+    }
+
+    async fn submit_as(&self, by: &Caller, operation: Operation, details: &Details) -> Outcome {
+        let is_direct = operation.kind.pin().is_some_and(|pin| pin.depth == PinDepth::DIRECT);
+        match &by.tenant {
+            Some(owner) => Box::pin(self.submit_for_tenant(owner, operation, details)).await,
+            None if is_direct || operation.precondition == Precondition::IfAbsent => {
+                Box::pin(self.submit_beside_claims(operation)).await
+            }
+            None => self.pin_service.submit(operation).await,
+        }
+    }
+
+    /// The writer checks a plain pin against the derived one. If that refuses it, it is checked against the operator's claim.
+    async fn submit_beside_claims(&self, asked: Operation) -> Outcome {
+        let outcome = self.pin_service.submit(asked.clone()).await;
+        let is_derived = async || {
+            Ok::<_, ApiError>(
+                self.pinset.pin_of(asked.kind.key()).await?.is_some_and(|(pin, _)| pin.is_claimed),
+            )
+        };
+        let (Err(ApiError::Submit(SubmitError::Rejected(rejection))), OperationKind::Pin(pin)) =
+            (&outcome, &asked.kind)
+        else {
+            return outcome;
+        };
+        let precondition = match (rejection, &asked.precondition) {
+            (Rejection::PreconditionFailed, Precondition::IfAbsent) if is_derived().await? => {
+                Precondition::IfAbsent
+            }
+            (Rejection::AlreadyRecursive { .. }, _) if is_derived().await? => Precondition::None,
+            _ => return outcome,
+        };
+        let (claim, admission) =
+            (self.draft(&Owner::Operator, (**pin).clone()).into(), Admission::Check(Default::default()));
+        let put = operation(pin.key(), Action::Put { claim, request: Some(0), admission }, precondition);
+        self.submit(Operation { request_id: asked.request_id.clone(), expires_in: asked.expires_in, ..put })
+            .await?;
+        self.pinset.pin_of(pin.key()).await?.ok_or(ApiError::NotPinned)
+    }
+
+    async fn submit_unless_weaker(&self, by: &Caller, operation: Operation, details: &Details) -> Outcome {
+        let (mut rechecks, defaults) = (0, self.factors(&by.owner(), Default::default()));
+        loop {
+            // With Raft, this peer may not have applied the pin that the operation would replace.
+            if self.roster.is_raft {
+                self.pinset.read_barrier().await?;
+            }
+            let current = self.own_pin(by.owner(), operation.kind.key()).await?;
+            let refused = current.as_ref().and_then(|(current, _)| match &operation.kind {
+                OperationKind::Pin(new) => weakening(current, new, defaults),
+                _ => Some("overwrite a pin by an update"),
+            });
+            refused.map_or(Ok(()), |what| by.check(Scopes::UNPIN, what))?;
+            // A repeated request must have the condition that it had the first time.
+            if operation.precondition != Precondition::None || operation.request_id.is_some() {
+                return self.submit_as(by, operation, details).await;
+            }
+            let precondition =
+                current.map_or(Precondition::IfAbsent, |(_, etag)| Precondition::IfMatch(etag));
+            match self.submit_as(by, Operation { precondition, ..operation.clone() }, details).await {
+                Err(ApiError::Submit(SubmitError::Rejected(Rejection::PreconditionFailed)))
+                    if rechecks < RECHECKS =>
+                {
+                    rechecks += 1
+                }
+                submitted => return submitted,
+            }
+        }
+    }
+
+    pub(crate) async fn restore(&self, key: PinKey, by: Caller) -> Result<Pin, ApiError> {
+        let (owner, wanted) = (by.owner(), key.clone());
+        if self.own_pin(owner.clone(), key.clone()).await?.is_some() {
+            return Err(ApiError::Impossible {
+                what: "restore the pin",
+                cause: "it is in the pinset".to_owned(),
+            });
+        }
+        let removed = self.pinset.view(move |view| removed::get(view, &wanted, now())).await?;
+        let (may_hold, leaving) = (self.roster.may_hold(), self.roster.departing());
+        let mut holders = removed.as_ref().map(|removed| removed.pin.allocations.clone()).unwrap_or_default();
+        holders.retain(|peer| may_hold(peer) && !leaving.contains(peer));
+        let found = match owner {
+            Owner::Operator => removed.map(|removed| Claim::new(Owner::Operator, removed.pin)),
+            Owner::Tenant(_) => self.unpinned_claim(&owner, key.clone()).await?,
+        };
+        let unknown = || {
+            ApiError::NotFound(format!(
+                "this peer knows of no pin of {key} that was removed in the last 7 days"
+            ))
+        };
+        let Claim { mut pin, request, size, .. } = found.ok_or_else(unknown)?;
+        if std::mem::take(&mut pin.is_claimed) {
+            pin.options = PinOptions {
+                name: pin.options.name,
+                metadata: pin.options.metadata,
+                ..PinOptions::default()
+            };
+        }
+        pin.options.expire_at.take_if(|at| at.millis() <= now());
+        // Otherwise the pin that this one once replaced would be kept for it again.
+        (pin.options.pin_update, pin.allocations) = (None, holders.clone());
+        let operation = Operation {
+            precondition: Precondition::IfAbsent,
+            ..Operation::new(OperationKind::Pin(pin.into()))
+        };
+        let details = Details {
+            request: Some(request),
+            uploaded: size.unwrap_or(0),
+            receivers: holders,
+            ..Details::default()
+        };
+        Ok(self.request(&by, "restore", operation, details).await?.0)
+    }
+
+    /// Finds the claim that a tenant can restore. What it has not requested comes back as a plain pin.
+    async fn unpinned_claim(&self, owner: &Owner, key: PinKey) -> Result<Option<Claim>, ApiError> {
+        let (tenant, mut own) =
+            (self.settings(owner), self.pinset.claims_on(key, Some(owner.clone())).await?);
+        let ended = |claim: &Claim| claim.end.as_ref().map(|end| end.at);
+        own.retain(|claim| !claim.is_listed() && ended(claim) >= Some(tenant.data_since));
+        Ok(own.into_iter().max_by_key(|claim| (claim.is_request(), ended(claim))).map(|mut claim| {
+            let factors = claim
+                .new_factors(&tenant, self.pin_service.replication)
+                .unwrap_or(claim.pin.options.replication);
+            claim.pin.options.replication = self.factors(owner, factors);
+            Claim { request: if claim.is_request() { claim.request } else { 0 }, ..claim }
+        }))
+    }
+}

@@ -1,0 +1,165 @@
+//! The file systems on this peer's embedded node (reference/files.md, ADR 0027).
+//!
+//! A `change` replaces the root of a `system` on this peer's disk. A job moves the claim after it (`claiming`), from which
+//! another peer can go on (`taking`), and this one after a loss (`recovering`).
+
+mod change;
+mod progress;
+mod recovery;
+mod root_claims;
+mod system;
+mod takeover;
+
+use crate::{SyncStatus, membership::inventory::FreshRoot, ownership::claims::ClaimService};
+use cluster_core::{
+    Cid, PeerId,
+    claims::Owner,
+    ports::{
+        BoxFuture, ContentSource, IpfsConnector,
+        cluster_api::ApiError,
+        files_api::{ClaimedRoot, FilesApi, FilesChange, FilesRequest, FilesSource},
+        kept_roots::KeptRoots,
+    },
+};
+use cluster_mfs::is_empty_root;
+use parking_lot::Mutex;
+use std::{collections::BTreeMap, sync::Arc};
+use system::{Root, System};
+use tokio::sync::OnceCell;
+
+type Answer<'a, T> = BoxFuture<'a, Result<T, ApiError>>;
+/// Ordered, so that a simulation takes the same course each time.
+type ByOwner = Mutex<BTreeMap<Owner, Arc<System>>>;
+
+/// Implements [`FilesApi`].
+#[derive(Clone)]
+pub struct MfsService {
+    pub(crate) claims: Arc<ClaimService>,
+    pub(crate) sync_status: Arc<SyncStatus>,
+    pub(crate) others: Arc<dyn ContentSource>,
+    pub(crate) local: Arc<LocalFiles>,
+}
+
+/// The file systems that this peer has.
+pub(crate) struct LocalFiles {
+    ipfs: Arc<dyn IpfsConnector>,
+    systems: OnceCell<ByOwner>,
+    /// Each running change holds a clone.
+    changes: Arc<()>,
+}
+
+fn impossible(cause: impl ToString) -> ApiError {
+    ApiError::Impossible { what: "use the file system", cause: cause.to_string() }
+}
+
+impl LocalFiles {
+    pub(crate) fn new(ipfs: Arc<dyn IpfsConnector>) -> Self {
+        Self { ipfs, systems: OnceCell::new(), changes: Arc::default() }
+    }
+
+    fn node(&self) -> Result<&dyn KeptRoots, ApiError> {
+        let roots = self.ipfs.kept_blocks().and_then(|kept| kept.roots());
+        roots.ok_or_else(|| impossible("this peer has no embedded IPFS node"))
+    }
+
+    async fn stored(&self) -> Result<BTreeMap<Owner, Root>, ApiError> {
+        let Ok(node) = self.node() else { return Ok(BTreeMap::new()) };
+        let roots = node
+            .all()
+            .await?
+            .into_iter()
+            .map(|(name, kept)| Some((Owner::read(name.as_bytes())?, Root::decode(&kept)?)));
+        roots.collect::<Option<_>>().ok_or_else(|| impossible("a newer release has written its root"))
+    }
+
+    async fn by_owner(&self) -> Result<&ByOwner, ApiError> {
+        let read = || async {
+            let stored = self.stored().await?.into_iter();
+            Ok(Mutex::new(
+                stored.map(|(owner, root)| (owner.clone(), System::new(owner, Some(root)))).collect(),
+            ))
+        };
+        self.systems.get_or_try_init(read).await
+    }
+
+    /// Returns whether there is a change that only this peer may have.
+    pub(crate) async fn lack_copies(&self) -> Result<bool, ApiError> {
+        // In this order, a change that ends meanwhile is seen.
+        Ok(Arc::strong_count(&self.changes) > 1
+            || self.by_owner().await?.lock().values().any(|system| !system.state.lock().is_settled()))
+    }
+}
+
+impl MfsService {
+    /// Runs the jobs.
+    pub fn run(self) -> BoxFuture<'static, ()> {
+        Box::pin(
+            async move { _ = futures_util::future::join(self.keep_claiming(), self.keep_recovering()).await },
+        )
+    }
+
+    async fn system(&self, owner: Owner) -> Result<Arc<System>, ApiError> {
+        Ok(self
+            .local
+            .by_owner()
+            .await?
+            .lock()
+            .entry(owner.clone())
+            .or_insert_with(|| System::new(owner, None))
+            .clone())
+    }
+
+    async fn open(&self, owner: Owner) -> Result<Arc<System>, ApiError> {
+        let system = self.system(owner).await?;
+        self.follow_owner(&system).await?;
+        if !system.state.lock().has_searched {
+            Box::pin(self.recover(&system)).await?;
+        }
+        Ok(system)
+    }
+}
+
+impl FilesApi for MfsService {
+    fn root(&self, owner: Owner) -> Answer<'_, Option<Cid>> {
+        Box::pin(async move { Ok(self.open(owner).await?.root().map(|root| root.cid)) })
+    }
+
+    fn begin(&self, request: FilesRequest) -> Answer<'_, Box<dyn FilesChange>> {
+        Box::pin(async move { self.begin_change(request.by.owner(), Some(request), false).await })
+    }
+
+    fn list(&self, owner: Option<Owner>) -> Answer<'_, Vec<ClaimedRoot>> {
+        Box::pin(self.claimed(owner, None))
+    }
+
+    fn take(&self, owner: Owner, source: FilesSource) -> Answer<'_, Cid> {
+        Box::pin(self.take_over(owner, source))
+    }
+
+    fn forget(&self, owner: Owner, peer: PeerId) -> Answer<'_, ()> {
+        Box::pin(self.end_claims(owner, peer))
+    }
+}
+
+impl LocalFiles {
+    /// Lists the owners with a running change.
+    pub(crate) async fn changing(&self) -> Result<Vec<Owner>, ApiError> {
+        let systems = self.by_owner().await?.lock();
+        let changing = systems.iter().filter(|(_, system)| system.state.lock().is_changing());
+        Ok(changing.map(|(owner, _)| owner.clone()).collect())
+    }
+
+    /// Lists the roots that are not empty, each with whether it has got its copies.
+    pub(crate) async fn roots(&self) -> Result<Vec<(FreshRoot, bool)>, ApiError> {
+        let systems = self.by_owner().await?.lock();
+        let mut roots = Vec::from_iter(systems.iter().filter_map(|(owner, system)| {
+            let state = system.state.lock();
+            let cid = state.root.as_ref().filter(|root| !is_empty_root(&root.cid))?.cid.to_string();
+            let root =
+                FreshRoot { owner: owner.as_str().to_owned(), cid, problem: state.progress.problem.clone() };
+            Some((root, state.is_settled()))
+        }));
+        roots.sort_by(|(one, _), (other, _)| one.owner.cmp(&other.owner));
+        Ok(roots)
+    }
+}

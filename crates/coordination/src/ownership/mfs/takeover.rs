@@ -1,0 +1,151 @@
+//! Lists the roots that the cluster keeps, takes their files over, and gives them up.
+
+use super::{MfsService, impossible};
+use crate::pins::block_reader::read_block;
+use cluster_core::{
+    Cid, PeerId, UnixMillis,
+    claims::{self, Claim, Owner, read},
+    ports::{
+        cluster_api::ApiError,
+        datastore::Durability,
+        files_api::{ClaimedRoot, FilesSource},
+    },
+};
+use cluster_mfs::{Dag, FilesError, Source, Tree};
+use cluster_unixfs::cid_format::lengthen;
+
+use std::time::Duration;
+use tokio::time::{sleep, timeout};
+
+fn root_of(claim: Claim) -> Option<ClaimedRoot> {
+    let claims::Source::Mfs(peer) = claim.source else { return None };
+    Some(ClaimedRoot {
+        peer,
+        owner: claim.owner,
+        cid: claim.pin.cid,
+        size: claim.size?,
+        changed: UnixMillis(claim.request),
+    })
+}
+
+fn has_none(peer: PeerId) -> ApiError {
+    ApiError::NotFound(format!(
+        "the cluster keeps no such file system of {peer}: `cluster-ctl files ls` lists them"
+    ))
+}
+
+impl MfsService {
+    pub(super) async fn claimed(
+        &self,
+        owner: Option<Owner>,
+        peer: Option<PeerId>,
+    ) -> Result<Vec<ClaimedRoot>, ApiError> {
+        let claims = self.claims.pinset.view(move |view| read::of_mfs(view, owner.as_ref())).await?;
+        let mut roots = Vec::from_iter(claims.into_iter().filter_map(root_of));
+        roots.retain(|root| peer.is_none_or(|peer| peer == root.peer));
+        roots.sort_by_key(|root| (root.owner.clone(), root.peer, root.changed));
+        Ok(roots)
+    }
+
+    pub(super) async fn take_over(&self, owner: Owner, source: FilesSource) -> Result<Cid, ApiError> {
+        if let FilesSource::Peer(peer) = source
+            && self.claims.tables.sync_rows().await.is_err()
+        {
+            // Otherwise this might take an old root, and `files rm` would then unpin the newest.
+            self.claims.tables.sync_rows_except(peer).await?;
+        }
+        let roots = self.claimed(Some(owner.clone()), None).await?;
+        let (cid, earlier, since) = match source {
+            FilesSource::Root(cid) => (cid, None, None),
+            FilesSource::Changes { root, since } => (root, None, Some(lengthen(&since))),
+            FilesSource::Peer(peer) => {
+                let mut its = roots.iter().filter(|root| root.peer == peer).map(|root| root.cid);
+                (its.next_back().ok_or_else(|| has_none(peer))?, its.next_back(), None)
+            }
+        };
+        let is_admitted = roots.iter().any(|root| root.cid == cid);
+        let is_charged = !owner.is_operator();
+        let mut dag = Dag::new(self.blocks(), Some(self.begin_change(owner, None, is_admitted).await?));
+        let taken = Box::pin(async move {
+            let folder = dag.fetch(&lengthen(&cid), is_charged).await?;
+            let mut tree = Tree::lock(dag).await?;
+            tree.merge(folder, since).await?;
+            tree.commit(Durability::Flushed).await
+        });
+        taken.await.map_err(|error| match (error, earlier) {
+            (FilesError::Api(error), _) => *error,
+            (FilesError::Source(error), Some(earlier)) => {
+                impossible(format!("{error}. If it is lost, take the root before: --root {earlier}"))
+            }
+            (error, _) => ApiError::BadImport(error.to_string()),
+        })
+    }
+
+    fn blocks(&self) -> Source {
+        let places = (self.local.ipfs.clone(), self.others.clone());
+        Box::new(move |cid| {
+            let (ipfs, others) = places.clone();
+            Box::pin(async move {
+                read_block(&*ipfs, &*others, cid).await.map_err(|error| FilesError::Source(error.into()))
+            })
+        })
+    }
+
+    /// Waits until what this peer has taken over has the copies that it can get, because the old claims end next.
+    async fn until_copied(&self, owner: &Owner) -> Result<(), ApiError> {
+        let system = self.local.by_owner().await?.lock().get(owner).cloned();
+        let Some((taken, system)) = system.and_then(|it| Some((it.root()?.changed.0, it))) else {
+            return Ok(());
+        };
+        let is_copied = || {
+            let state = system.state.lock();
+            let (progress, claims) =
+                (&state.progress, state.root.as_ref().map_or(&[][..], |root| &root.claims));
+            let is_stuck = progress.problem.is_some() && claims.iter().any(|(_, changed)| *changed >= taken);
+            state.is_settled() || is_stuck || claims.first().is_some_and(|(_, changed)| *changed > taken)
+        };
+        let waiting = async {
+            while !is_copied() {
+                sleep(Duration::from_millis(100)).await;
+            }
+        };
+        let cause = "the files on this peer are still being copied; try again soon".to_owned();
+        timeout(Duration::from_mins(1), waiting)
+            .await
+            .or(Err(ApiError::Impossible { what: "remove the file system", cause }))
+    }
+
+    pub(super) async fn end_claims(&self, owner: Owner, peer: PeerId) -> Result<(), ApiError> {
+        self.claims.tables.sync_rows_except(peer).await?;
+        let mut roots = self.claimed(Some(owner.clone()), Some(peer)).await?;
+        if roots.is_empty() {
+            return Err(has_none(peer));
+        }
+        if peer == self.claims.roster.local && self.local.node().is_ok() {
+            let system = self.open(owner.clone()).await?;
+            // A root that is lost can be neither read nor emptied.
+            if let Some(root) = system.root()
+                && let Err(ApiError::NotFound(_)) =
+                    read_block(&*self.local.ipfs, &*self.others, lengthen(&root.cid)).await
+            {
+                self.claims.end(&owner, root.id()).await?;
+                return self.amend(&system, |now| _ = now.take_if(|now| now.cid == root.cid)).await.map(drop);
+            }
+            let in_use = system.root().map(|root| root.claims).unwrap_or_default();
+            roots.retain(|root| !in_use.contains(&(root.cid, root.changed.0)));
+        } else if self.claims.roster.connected().contains(&peer) {
+            roots.clear();
+        }
+        if roots.is_empty() {
+            let cause =
+                "its peer runs, and would claim it again. Empty it there with `ipfs files rm`".to_owned();
+            return Err(ApiError::Impossible { what: "remove the file system", cause });
+        }
+        self.until_copied(&owner).await?;
+        for root in roots {
+            tracing::info!(target: "cluster", tenant = %owner, %peer, cid = %root.cid, "unpinning an MFS root; `files take --root` undoes that until garbage is collected");
+            self.claims.end(&owner, (root.cid, root.changed.0)).await?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,222 @@
+//! Shows a tenant's claims as pins, statuses and events. Nothing in them comes from another owner's claim on the same CID.
+
+use crate::{
+    pinset_reader::{
+        PinsetReader,
+        pages::{self, PAGE, read_store},
+    },
+    status::{ClusterStatus, merge::bare},
+};
+use cluster_core::{
+    Pin, PinKey, StatusFilter, TrackerStatus, UnixMillis,
+    claims::{Claim, Owner, read},
+    pinset::{
+        ChangeKind,
+        removed::Removed,
+        search::{FoundPins, PinSearch},
+    },
+    ports::{
+        BoxStream, Datastore,
+        browse_api::Event,
+        cluster_api::{ApiError, GlobalPinStatus, PinStatusOnPeer, Scope},
+        datastore::{Snapshot, StoreError},
+    },
+    tenant::Tenant,
+};
+use cluster_runtime::now;
+use futures_util::TryStreamExt;
+use std::{collections::HashMap, sync::Arc};
+
+/// Reads for one tenant.
+#[derive(Clone)]
+pub(crate) struct TenantPins {
+    pub(crate) owner: Owner,
+    pub(crate) tenant: Tenant,
+    pub(crate) pinset: Arc<PinsetReader>,
+    pub(crate) status: Arc<ClusterStatus>,
+}
+
+impl TenantPins {
+    /// Reads a page of the claims that the tenant sees as its pins. Failed ones are among them.
+    pub(crate) async fn search(
+        &self,
+        search: PinSearch,
+        after: Option<Vec<u8>>,
+        limit: usize,
+    ) -> Result<read::Page, ApiError> {
+        let owner = self.owner.clone();
+        self.pinset.view(move |view| read::search(view, &owner, &search, after, limit.max(1))).await
+    }
+
+    /// Streams all of them.
+    pub(crate) fn all(&self) -> BoxStream<'static, Result<Vec<Claim>, ApiError>> {
+        let owner = self.owner.clone();
+        paged(self.pinset.store.clone(), move |view, after| {
+            read::search(view, &owner, &PinSearch::default(), after, PAGE)
+        })
+    }
+
+    /// Streams the live and the failed claims, newest first.
+    pub(crate) fn requests(&self) -> BoxStream<'static, Result<Vec<Claim>, ApiError>> {
+        let owner = self.owner.clone();
+        paged(self.pinset.store.clone(), move |view, after| {
+            read::listed(view, &owner, true, after.as_deref(), PAGE)
+        })
+    }
+
+    /// Returns the pins of those of `claims` that are live.
+    pub(crate) async fn pins(&self, mut claims: Vec<Claim>) -> Result<Vec<Pin>, ApiError> {
+        claims.retain(Claim::is_live);
+        let derived = self.derived(&claims).await?;
+        Ok(claims
+            .into_iter()
+            .map(|claim| self.with_holders(derived.get(&claim.pin.key()), claim.pin))
+            .collect())
+    }
+
+    async fn derived(&self, claims: &[Claim]) -> Result<HashMap<PinKey, Pin>, ApiError> {
+        let keys = claims.iter().filter(|claim| claim.is_live()).map(|claim| claim.pin.key()).collect();
+        Ok(self.pinset.pins_of(keys).await?.into_iter().map(|(pin, _)| (pin.key(), pin)).collect())
+    }
+
+    /// Gives `own` as many of the holders of the derived pin as it has asked for.
+    fn with_holders(&self, derived: Option<&Pin>, mut own: Pin) -> Pin {
+        if let (Some(derived), Ok(most)) = (derived, usize::try_from(own.options.replication.max)) {
+            let holders = if derived.is_everywhere() {
+                self.status.roster.members()
+            } else {
+                derived.allocations.clone()
+            };
+            own.allocations = holders.into_iter().take(most).collect();
+        }
+        own
+    }
+
+    /// Returns the status of each claim, in the same order.
+    pub(crate) async fn statuses(
+        &self,
+        claims: Vec<Claim>,
+        scope: Scope,
+    ) -> Result<Vec<GlobalPinStatus>, ApiError> {
+        let found = FoundPins { pins: self.derived(&claims).await?.into_values().collect(), next: None };
+        let real = self.status.statuses_of_found(found, StatusFilter::ALL, scope).await?.statuses;
+        let real: HashMap<_, _> = real.into_iter().map(|status| (status.pin.cid, status)).collect();
+        Ok(claims.into_iter().map(|claim| self.as_seen(real.get(&claim.pin.cid).cloned(), claim)).collect())
+    }
+
+    /// Returns the status of a CID. If the tenant has pinned it, `real` asks the peers.
+    pub(crate) async fn status(
+        &self,
+        key: PinKey,
+        scope: Scope,
+        real: impl Future<Output = Result<GlobalPinStatus, ApiError>>,
+    ) -> Result<GlobalPinStatus, ApiError> {
+        let Some(claim) = self.pinset.shown_claim(&self.owner, key.clone()).await? else {
+            let roster = &self.status.roster;
+            let mut peers = if scope == Scope::Local { vec![roster.local] } else { roster.peers_to_call() };
+            peers.sort_by_cached_key(|peer| peer.to_base58());
+            let unpinned =
+                |peer| PinStatusOnPeer { status: TrackerStatus::Unpinned, ..self.status.template(peer) };
+            return Ok(GlobalPinStatus {
+                pin: bare(&key),
+                created: now(),
+                peers: peers.into_iter().map(unpinned).collect(),
+            });
+        };
+        Ok(self.as_seen(if claim.is_live() { Some(real.await?) } else { None }, claim))
+    }
+
+    fn as_seen(&self, real: Option<GlobalPinStatus>, claim: Claim) -> GlobalPinStatus {
+        let created = claim.pin.timestamp.unwrap_or_default().millis();
+        let Some(real) = real.filter(|_| claim.is_live()) else {
+            let (status, error) = match claim.failure() {
+                Some(failure) => (TrackerStatus::PinError, failure.to_owned()),
+                None => (TrackerStatus::PinQueued, String::new()),
+            };
+            let timestamp = claim.end.map_or(created, |end| end.at);
+            let here = PinStatusOnPeer {
+                status,
+                error,
+                timestamp,
+                ..self.status.template(self.status.roster.local)
+            };
+            return GlobalPinStatus { pin: claim.pin, created, peers: vec![here] };
+        };
+        // Until its size is known, the pin can still fail for the quota.
+        let is_open = claim.size.is_none() && self.tenant.quota.max_bytes.is_some();
+        let pin = self.with_holders(Some(&real.pin), claim.pin);
+        let seen = |on_peer: PinStatusOnPeer| match on_peer.status {
+            _ if pin.is_remote_for(&on_peer.peer) => {
+                PinStatusOnPeer { status: TrackerStatus::Remote, ..self.status.template(on_peer.peer) }
+            }
+            status => PinStatusOnPeer {
+                status: if is_open && status == TrackerStatus::Pinned {
+                    TrackerStatus::Pinning
+                } else {
+                    status
+                },
+                timestamp: on_peer.timestamp.max(created),
+                verified: on_peer.verified.filter(|at| *at >= created),
+                attempt_count: if status == TrackerStatus::Pinned { 1 } else { on_peer.attempt_count },
+                size: claim.size.unwrap_or(0),
+                ..on_peer
+            },
+        };
+        GlobalPinStatus { peers: real.peers.into_iter().map(seen).collect(), pin, created }
+    }
+
+    /// Keeps the events of the tenant's claims, and the statuses of the CIDs that it has pinned.
+    pub(crate) async fn events(self, events: Vec<Event>) -> Result<Vec<Event>, ApiError> {
+        // It may have been suspended since the stream began.
+        self.status.roster.tenant(&self.owner)?;
+        let (owner, number, since) = (self.owner.clone(), self.owner.number(), self.tenant.data_since);
+        let own = read_store(&self.pinset.store, move |store| {
+            let (view, mut own) = (store.snapshot()?, Vec::<Event>::new());
+            for event in events {
+                let is_own = match event.change.kind {
+                    ChangeKind::Claim { owner, .. } => owner == number && event.time >= since,
+                    ChangeKind::Status(state) if !state.is_removed() => {
+                        read::shown(&*view, &event.change.key, &owner)?.is_some_and(|claim| {
+                            claim.is_live() && claim.pin.created_at().millis() <= event.time
+                        })
+                    }
+                    _ => false,
+                };
+                own.extend(is_own.then_some(event));
+            }
+            Ok(own)
+        });
+        own.await
+    }
+}
+
+fn paged(
+    store: Arc<dyn Datastore>,
+    read: impl Fn(&dyn Snapshot, Option<Vec<u8>>) -> Result<read::Page, StoreError> + Send + 'static,
+) -> BoxStream<'static, Result<Vec<Claim>, ApiError>> {
+    let mut position = Some(None);
+    pages::stream(move || {
+        let Some(after) = position.take() else { return Ok(None) };
+        let (claims, next) = read(&*store.snapshot()?, after)?;
+        position = next.map(Some);
+        Ok(Some(claims))
+    })
+}
+
+/// Streams the pins that `owner` has removed `since` then, and not pinned again.
+pub(crate) fn removed(
+    store: Arc<dyn Datastore>,
+    owner: Owner,
+    since: UnixMillis,
+) -> BoxStream<'static, Result<Vec<Removed>, ApiError>> {
+    let claims = paged(store, move |view, after| {
+        let ((claims, next), mut gone) = (read::unpinned(view, &owner, after.as_deref(), PAGE)?, Vec::new());
+        for claim in claims.into_iter().filter(Claim::is_request) {
+            gone.extend(read::own_pin(view, &claim.pin.key(), &owner)?.is_none().then_some(claim));
+        }
+        Ok((gone, next))
+    });
+    let removed =
+        move |claim: Claim| Some(Removed { at: claim.end?.at, pin: claim.pin }).filter(|it| it.at >= since);
+    Box::pin(claims.map_ok(move |claims| claims.into_iter().filter_map(removed).collect()))
+}

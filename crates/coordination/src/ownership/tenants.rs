@@ -1,0 +1,256 @@
+//! Makes, changes and removes tenants, and reports what they use (reference/tenants.md).
+
+mod rate_limit;
+mod removal;
+
+use crate::{
+    SyncStatus, Tables,
+    ownership::claims::ClaimService,
+    pinset_reader::{PinsetReader, pages},
+    roster::Roster,
+};
+use cluster_core::{
+    Pin, PinKey,
+    access::{Caller, Scopes},
+    capability::Capability,
+    claims::{Action, Owner, TenantName, read, usage},
+    ports::{
+        BoxFuture, BoxStream, TenantApi,
+        cluster_api::ApiError,
+        tenant_api::{Account, Edit, UsedOnDay},
+    },
+    tables::{Rows, Tenants, Tokens, Write},
+    tenant::{Day, Tenant},
+};
+use cluster_runtime::now;
+use rate_limit::RequestLimits;
+use std::{collections::BTreeMap, sync::Arc};
+
+/// Implements [`TenantApi`].
+pub(crate) struct TenantService {
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) pinset: Arc<PinsetReader>,
+
+    pub(crate) claims: Arc<ClaimService>,
+    pub(crate) tables: Arc<Tables>,
+    pub(crate) sync_status: Arc<SyncStatus>,
+    pub(crate) limits: RequestLimits,
+}
+
+fn no_such_tenant(name: impl std::fmt::Display) -> ApiError {
+    ApiError::NotFound(format!("there is no tenant named {name}"))
+}
+
+fn existing(rows: &Rows, owner: &Owner) -> Result<Tenant, ApiError> {
+    let found = rows.get::<Tenants>(owner).filter(|tenant| tenant.removed.is_none());
+    found.ok_or_else(|| no_such_tenant(owner))
+}
+
+/// Two peers that are apart can give one name to two tenants. It then stands for the older one.
+fn resolve(rows: &Rows, name: &TenantName) -> Option<(Owner, Tenant)> {
+    let (numbered, plain) = (format!("{name}@@"), name.with_number(0));
+    let all = rows
+        .starting_with::<Tenants>(&numbered)
+        .chain(rows.get::<Tenants>(&plain).map(|tenant| (plain, tenant)));
+    all.filter(|(owner, _)| owner.name() == *name)
+        .min_by_key(|(_, tenant)| (tenant.removed.map(std::cmp::Reverse), tenant.created))
+}
+
+fn by_name(rows: &Rows) -> Vec<(Owner, Tenant)> {
+    let mut all = Vec::from_iter(rows.list::<Tenants>());
+    all.sort_by_cached_key(|(owner, tenant)| (owner.to_string(), tenant.created));
+    all
+}
+
+/// See [`TenantApi::label`].
+pub(crate) fn label(rows: &Rows, owner: &Owner) -> String {
+    let has_name =
+        owner.is_operator() || resolve(rows, &owner.name()).is_some_and(|(found, _)| found == *owner);
+    if has_name { owner.to_string() } else { owner.full_id() }
+}
+
+/// Returns the row of a tenant, and the revocation of all tokens with its ID.
+fn without_tokens(rows: &Rows, owner: &Owner, tenant: &Tenant) -> Vec<Write> {
+    let tokens = rows.list::<Tokens>().filter(|(_, grant)| grant.tenant.as_ref() == Some(owner));
+    tokens
+        .map(|(key, _)| Write::delete::<Tokens>(&key))
+        .chain([Write::put::<Tenants>(owner, tenant)])
+        .collect()
+}
+
+impl TenantService {
+    /// Counts a request, or refuses it.
+    pub(crate) fn admit(&self, owner: &Owner, counts: bool) -> Result<Tenant, ApiError> {
+        let tenant = self.roster.tenant(owner)?;
+        match tenant.max_requests {
+            Some(limit) if !self.limits.take(owner, limit, counts) => {
+                Err(ApiError::TooManyRequests { limit })
+            }
+            _ => Ok(tenant),
+        }
+    }
+
+    async fn accounts_of(&self, tenants: Vec<(Owner, Tenant)>) -> Result<Vec<Account>, ApiError> {
+        let (rows, peers) = (self.roster.rows(), self.roster.members().len());
+        let accounts = self.pinset.view(move |view| {
+            let account = |(owner, tenant)| {
+                let (usage, name) = (usage::now(view, &owner, peers)?, label(&rows, &owner));
+                Ok(Account { owner, name, tenant, usage })
+            };
+            tenants.into_iter().map(account).collect()
+        });
+        accounts.await
+    }
+
+    async fn account(&self, owner: Owner) -> Result<Account, ApiError> {
+        let tenant = existing(&self.roster.rows(), &owner)?;
+        Ok(self.accounts_of(vec![(owner, tenant)]).await?.swap_remove(0))
+    }
+}
+
+impl TenantApi for TenantService {
+    fn resolve(&self, name: &TenantName) -> Result<Owner, ApiError> {
+        let found = name.as_id().or_else(|| Some(resolve(&self.roster.rows(), name)?.0));
+        found.ok_or_else(|| no_such_tenant(name))
+    }
+
+    fn label(&self, owner: &Owner) -> String {
+        label(&self.roster.rows(), owner)
+    }
+
+    fn orphans(&self) -> BoxFuture<'_, Result<Vec<Account>, ApiError>> {
+        Box::pin(async move {
+            let mut owners = self.pinset.view(read::owners).await?;
+            owners.retain(|owner| !owner.is_operator() && !self.roster.rows().has::<Tenants>(owner));
+            self.accounts_of(owners.into_iter().map(|owner| (owner, Tenant::default())).collect()).await
+        })
+    }
+
+    fn create(&self, name: TenantName, edit: Edit) -> BoxFuture<'_, Result<Account, ApiError>> {
+        Box::pin(async move {
+            // A peer of 0.4.0 finds a tenant by its name only if that is its ID.
+            let is_mixed = self.tables.require(Capability::ClaimsV2).await.is_err();
+            let mut owner =
+                name.as_id().unwrap_or_else(|| name.with_number(cluster_runtime::random().max(1)));
+            let write = |known: &Rows| {
+                let impossible = |cause| Err(ApiError::Impossible { what: "create the tenant", cause });
+                match resolve(known, &owner.name()) {
+                    Some((_, Tenant { removed: None, .. })) => {
+                        return impossible(format!("there is one named {owner}"));
+                    }
+                    Some(_) if known.has::<Tenants>(&owner) => {
+                        return impossible("the ID of a removed tenant is never used again".to_owned());
+                    }
+                    None if is_mixed && name.as_id().is_none() => owner = name.with_number(0),
+                    _ => {}
+                }
+                let mut tenant = Tenant {
+                    created: now(),
+                    replication_changed: name.as_id().map(|_| now()),
+                    ..Tenant::default()
+                };
+                edit(&mut tenant);
+                Ok(vec![Write::put::<Tenants>(&owner, &tenant)])
+            };
+            self.tables.write(write).await?;
+            self.account(owner).await
+        })
+    }
+
+    fn edit(&self, owner: Owner, edit: Edit) -> BoxFuture<'_, Result<Account, ApiError>> {
+        Box::pin(async move {
+            let write = |known: &Rows| {
+                let mut tenant = existing(known, &owner)?;
+                let before = tenant.replication;
+                edit(&mut tenant);
+                if tenant.replication != before {
+                    tenant.replication_changed = Some(now());
+                }
+                Ok(vec![Write::put::<Tenants>(&owner, &tenant)])
+            };
+            self.tables.write(write).await?;
+            self.account(owner).await
+        })
+    }
+
+    fn remove(&self, owner: Owner, force: bool) -> BoxFuture<'_, Result<(), ApiError>> {
+        Box::pin(async move {
+            if !force {
+                Box::pin(removal::require_empty(&self.sync_status, &owner)).await?;
+            }
+            let is_removal_final = self.tables.require(Capability::ClaimsV2).await.is_ok();
+            let has_data = self.pinset.usage(owner.clone(), 0).await?.pins > 0;
+            let write = |known: &Rows| {
+                let is_orphan = has_data && !known.has::<Tenants>(&owner);
+                let tenant = if is_orphan {
+                    Tenant { created: now(), ..Tenant::default() }
+                } else {
+                    existing(known, &owner)?
+                };
+                Ok(without_tokens(
+                    known,
+                    &owner,
+                    &Tenant { removed: Some(now()), is_removal_final, ..tenant },
+                ))
+            };
+            self.tables.write(write).await
+        })
+    }
+
+    fn accounts(&self, only: Option<Owner>) -> BoxFuture<'_, Result<Vec<Account>, ApiError>> {
+        if let Some(owner) = only {
+            return Box::pin(async move { Ok(vec![self.account(owner).await?]) });
+        }
+        let all = by_name(&self.roster.rows()).into_iter();
+        Box::pin(self.accounts_of(all.filter(|(_, tenant)| tenant.removed.is_none()).collect()))
+    }
+
+    fn usage_by_day(
+        &self,
+        only: Option<Owner>,
+        first: Day,
+        last: Day,
+    ) -> BoxStream<'static, Result<Vec<UsedOnDay>, ApiError>> {
+        let (rows, store, peers) =
+            (self.roster.rows(), self.pinset.store.clone(), self.roster.members().len());
+        let mut tenants = by_name(&rows);
+        tenants.retain(|(owner, _)| only.as_ref().is_none_or(|only| only == owner));
+        if let Some(owner) = only.filter(|_| tenants.is_empty()) {
+            return Box::pin(futures_util::stream::iter([Err(no_such_tenant(owner))]));
+        }
+        let (mut tenants, today) = (tenants.into_iter(), Day::of(now()));
+        pages::stream(move || {
+            let Some((name, tenant)) = tenants.next() else { return Ok(None) };
+            let (view, last) = (store.snapshot()?, last.min(tenant.removed.map_or(today, Day::of)));
+            let current = usage::now(&*view, &name, peers)?;
+            let days = usage::by_day(&*view, &name, first.max(Day::of(tenant.created)), last)?.into_iter();
+            let name = label(&rows, &name);
+            Ok(Some(
+                days.map(|(day, peak)| {
+                    (name.clone(), day, if day == today { peak.at_least(current) } else { peak })
+                })
+                .collect(),
+            ))
+        })
+    }
+
+    fn unpin_by_force(&self, key: PinKey, by: Caller) -> BoxFuture<'_, Result<Pin, ApiError>> {
+        Box::pin(async move {
+            let claims = self.pinset.claims_on(key.clone(), None).await?;
+            let live = claims.into_iter().filter(|claim| claim.is_live() && !claim.is_operators_pin());
+            let ended = BTreeMap::from_iter(live.map(|claim| (claim.owner, claim.pin)));
+            if ended.is_empty() || by.tenant.is_some() {
+                return self.claims.unpin(key, Default::default(), None, by).await;
+            }
+            by.check(Scopes::ADMIN, "end the pins of tenants and names")?;
+            let pin = self.claims.apply(key, Action::Force, Default::default()).await?;
+            self.claims.pin_service.audit.record_pin(&by, "unpin", &pin);
+            for (owner, pin) in ended.into_iter().filter(|(owner, _)| !owner.is_operator()) {
+                let operator =
+                    Caller { name: Some("operator".into()), tenant: Some(owner), ..Caller::default() };
+                self.claims.pin_service.audit.record_pin(&operator, "unpin", &pin);
+            }
+            Ok(pin)
+        })
+    }
+}

@@ -1,0 +1,97 @@
+//! Changes the pinset: pins, unpins, and chooses the peers that hold a pin.
+
+mod arrival_clock;
+mod complete_copies;
+mod deallocation;
+mod handoff;
+mod placement;
+mod reservations;
+
+pub(crate) use complete_copies::CompleteCopies;
+pub(crate) use reservations::Reservations;
+
+use crate::{MetricsBoard, pins::audit_log::AuditLog, pinset_reader::PinsetReader, roster::Roster};
+use arrival_clock::Arrivals;
+use cluster_core::{
+    Pin, PinOptions, ReplicationFactors, ReplicationPolicy,
+    ports::{
+        Consensus,
+        cluster_api::ApiError,
+        consensus::{Etag, Operation, OperationKind, Precondition, SubmitError},
+    },
+};
+use handoff::HandOvers;
+use std::sync::{Arc, atomic::AtomicU64};
+
+/// Number of pins whose allocations are changed at the same time, so that they share a write to the disk.
+pub(crate) const CHANGED_AT_ONCE: usize = 64;
+
+/// Submits changes of the pinset to the consensus.
+pub struct PinService {
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) pinset: Arc<PinsetReader>,
+    pub(crate) consensus: Arc<dyn Consensus>,
+    pub(crate) metrics: MetricsBoard,
+    pub(crate) replication: ReplicationFactors,
+    pub(crate) allocate_by: Vec<String>,
+    pub(crate) copies: Arc<CompleteCopies>,
+    pub(crate) hand_overs: HandOvers,
+    /// The mean size of the pins that this peer holds. It stands in for sizes that are not known.
+    pub(crate) typical_size: AtomicU64,
+    pub(crate) arrivals: Arrivals,
+    pub(crate) audit: AuditLog,
+
+    pub(crate) reservations: Arc<Reservations>,
+}
+
+impl PinService {
+    /// Stores the allocations that this peer has chosen for `pin`, unless the pin has changed since it was read with `etag`.
+    pub(crate) async fn repair(&self, pin: Pin, etag: Etag) -> Result<(), ApiError> {
+        // Members that know claims know repairs too. As a plain pin, this would make the operator an owner.
+        let is_repair = pin.is_claimed || self.roster.outdated_member().is_none();
+        let operation = Operation::new(OperationKind::Pin(Box::new(pin)));
+        let precondition = Precondition::IfMatch(etag);
+        self.submit(Operation { precondition, is_repair, ..operation }).await.map(drop)
+    }
+
+    /// Submits `operation` to the consensus, along with the candidate peers for allocating the pin.
+    pub(crate) async fn submit(&self, mut operation: Operation) -> Result<(Pin, Etag), ApiError> {
+        self.roster.check_may_write()?;
+        let is_repair = operation.is_repair;
+        if let OperationKind::Pin(pin) | OperationKind::PinUpdate { pin, .. } = &mut operation.kind
+            && !operation.is_repair
+        {
+            pin.created = self.arrivals.next(&self.roster);
+            if !pin.options.user_allocations.is_empty() && self.roster.outdated_member().is_none() {
+                pin.named.clone_from(&pin.options.user_allocations);
+            }
+        }
+        let applied = match &operation.kind {
+            OperationKind::Pin(pin) if !self.is_everywhere(pin) && pin.allocations.is_empty() => {
+                Box::pin(self.submit_placed(&pin.clone(), operation)).await?
+            }
+            // These operations need no candidate peers: the pin is on every peer or names its allocations, an update copies
+            // the existing allocations, an unpin drops them, and a change of claims brings its own.
+            OperationKind::Pin(_)
+            | OperationKind::PinUpdate { .. }
+            | OperationKind::Unpin(_)
+            | OperationKind::Claim(_) => self.consensus.submit(operation).await?,
+        };
+        // Asked only now: a peer that begins to depart later is asked for this change.
+        if !is_repair && self.roster.is_departing() && !Box::pin(self.hand_over()).await {
+            let cause =
+                "this peer is leaving the cluster, and no peer that stays has stored the change".to_owned();
+            return Err(SubmitError::Unknown { cause }.into());
+        }
+        Ok((applied.pin, applied.etag))
+    }
+
+    /// Returns the replication factors of a pin with these options: its own, or else this peer's defaults.
+    pub(crate) fn factors(&self, options: &PinOptions) -> ReplicationFactors {
+        options.replication.or(self.replication)
+    }
+
+    fn is_everywhere(&self, pin: &Pin) -> bool {
+        matches!(self.factors(&pin.options).policy(), Ok(ReplicationPolicy::Everywhere))
+    }
+}

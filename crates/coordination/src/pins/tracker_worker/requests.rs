@@ -1,0 +1,168 @@
+//! Carries out one job of the tracker on the IPFS daemon.
+
+use super::running;
+use crate::{Informers, pins::size_collector::measure};
+use cluster_core::{
+    Pin, PinDepth, PinKey, TrackerStatus,
+    claims::{self, Mismatch, usage},
+    pinset::{TrackerInput, TrackerRow, read},
+    ports::{
+        Datastore, IpfsConnector,
+        content::SMALL_PIN,
+        ipfs_connector::{IpfsError, IpfsPinRequest, PinProgress, says_no_room},
+    },
+    tracker::{Action, InFlight, InFlightPin, Job, JobResult},
+};
+use cluster_runtime::TrackerPort;
+use parking_lot::Mutex;
+use std::sync::Arc;
+use tokio::sync::Notify;
+
+/// What every job needs.
+pub(super) struct Tools {
+    pub(super) ipfs: Arc<dyn IpfsConnector>,
+    pub(super) port: Arc<dyn TrackerPort>,
+    pub(super) informers: Informers,
+    pub(super) store: Arc<dyn Datastore>,
+}
+
+/// What is to be pinned.
+pub(super) struct Request {
+    pin: IpfsPinRequest,
+    is_claimed: bool,
+}
+
+/// The request is boxed, because a job's future is copied several times on its way to the runtime.
+pub(super) fn request_for(Pin { cid, depth, options, is_claimed, .. }: Pin) -> Box<Request> {
+    // Kubo reports no bytes during `pin/update`, so a quota could not stop it.
+    let update_from = options.pin_update.filter(|_| !is_claimed);
+    let pin = IpfsPinRequest { cid, depth, origins: options.origins, update_from };
+    Box::new(Request { pin, is_claimed })
+}
+
+impl Tools {
+    /// `failed` is the pin's row if the job is a retry.
+    pub(super) async fn perform(
+        &self,
+        job: &Job,
+        request: Option<Box<Request>>,
+        failed: Option<Box<TrackerRow>>,
+        in_flight: &InFlight,
+    ) -> JobResult {
+        let ipfs = &self.ipfs;
+        let result = match (job.action, request) {
+            (Action::Unpin, _) if self.is_still_claimed(&job.key) => Ok(JobResult::Failed(
+                "a claim still wants this content, so its pin will come back".to_owned(),
+            )),
+            (Action::Unpin, _) => ipfs.unpin(job.key.cid()).await.map(|()| JobResult::Done { size: 0 }),
+            // The pin was removed while this job was starting. The tracker is notified of the removal separately.
+            (_, None) => Ok(JobResult::Cancelled),
+            (Action::Check, Some(request)) => {
+                ipfs.pin_status(request.pin.cid, request.pin.depth).await.map(|status| {
+                    if status.satisfies(request.pin.depth) {
+                        JobResult::Done { size: 0 }
+                    } else {
+                        JobResult::Missing
+                    }
+                })
+            }
+            (Action::Pin, Some(request)) => self.pin(job, request, failed, in_flight).await,
+        };
+        result.unwrap_or_else(|error| {
+            let status = match job.action {
+                Action::Pin => TrackerStatus::PinError,
+                Action::Unpin => TrackerStatus::UnpinError,
+                Action::Check => TrackerStatus::ClusterError,
+            };
+            tracing::warn!(target: "pintracker", cid = %job.key, %status, %error, "a request to the IPFS daemon failed");
+            JobResult::Failed(error.to_string())
+        })
+    }
+
+    /// A Go peer, or one that lacks a claim, can remove the pin that the claim needs. An unreadable store keeps the content.
+    fn is_still_claimed(&self, key: &PinKey) -> bool {
+        let is_claimed = self.store.snapshot().and_then(|view| {
+            let claims = claims::read::on(&*view, key, None)?;
+            Ok(claims::mismatch(None, &claims, cluster_runtime::now()) == Some(Mismatch::TooLittle)
+                && read::pin(&*view, key)?.is_none())
+        });
+        is_claimed.unwrap_or(true)
+    }
+
+    async fn pin(
+        &self,
+        job: &Job,
+        request: Box<Request>,
+        failed: Option<Box<TrackerRow>>,
+        in_flight: &InFlight,
+    ) -> Result<JobResult, IpfsError> {
+        let (key, depth, is_claimed) = (&job.key, request.pin.depth, request.is_claimed);
+        if failed.as_ref().is_some_and(|row| row.is_damaged) {
+            self.ipfs.repair(key.cid(), depth).await?;
+            self.port.transition(TrackerInput::Verified { key: key.clone() }).await;
+            tracing::info!(target: "pintracker", cid = %key, "mended a damaged copy");
+        }
+        // The daemon would refuse the direct pin, and go on keeping blocks that nobody is charged for.
+        if is_claimed
+            && depth == PinDepth::DIRECT
+            && self.ipfs.pin_status(key.cid(), PinDepth::RECURSIVE).await?.satisfies(PinDepth::RECURSIVE)
+        {
+            self.ipfs.unpin(key.cid()).await?;
+        }
+        let (last, is_large) = (Arc::new(Mutex::new(None)), is_claimed.then(|| Arc::new(Notify::new())));
+        let (started, shown, seen, grown) = (job.clone(), in_flight.clone(), last.clone(), is_large.clone());
+        let sink = Arc::new(move |progress: PinProgress| {
+            let mut seen = seen.lock();
+            let request = seen.get_or_insert_with(|| running(&started));
+            request.progress = progress;
+            shown.start(started.key.clone(), request.clone());
+            grown.iter().filter(|_| progress.bytes > Some(SMALL_PIN)).for_each(|grown| grown.notify_one());
+        });
+        self.informers.on_pin_event();
+        let progress =
+            || last.lock().as_ref().map(|request: &InFlightPin| request.progress).unwrap_or_default();
+        let pin_service = self.ipfs.pin(request.pin, sink);
+        let pinned = match is_large {
+            Some(is_large) => {
+                let too_large = Box::pin(self.until_too_large(key, &is_large, || progress().bytes));
+                tokio::select! { biased; pinned = pin_service => Some(pinned), () = too_large => None }
+            }
+            None => Some(pin_service.await),
+        };
+        self.informers.on_pin_event();
+        let bytes = progress().bytes.unwrap_or(0);
+        if let Some(total) = progress().total.filter(|_| is_claimed) {
+            in_flight.note_size(key.clone(), depth, total);
+        }
+        self.informers.on_stored(bytes);
+        let Some(pinned) = pinned else {
+            self.port.transition(TrackerInput::Measured { key: key.clone(), size: bytes }).await;
+            return Ok(JobResult::Failed(usage::NO_ROOM.to_owned()));
+        };
+        if pinned.as_ref().is_err_and(|error| says_no_room(&error.to_string())) {
+            // The planner looks for a peer that has room for this size.
+            let size = Box::pin(measure(&*self.ipfs, key.cid(), depth)).await.unwrap_or(0).max(bytes);
+            self.port.transition(TrackerInput::Measured { key: key.clone(), size }).await;
+            let is_news = failed.is_none_or(|row| !says_no_room(&row.error));
+            self.informers.report(|report| report.misfits += u64::from(is_news || report.misfits == 0));
+        }
+        pinned.map(|()| JobResult::Done { size: bytes })
+    }
+
+    /// Waits until no owner's quota has room for what was `fetched`. A small pin ends too soon to be worth a look.
+    async fn until_too_large(&self, key: &PinKey, has_grown: &Notify, fetched: impl Fn() -> Option<u64>) {
+        let mut room = Some(0);
+        loop {
+            has_grown.notified().await;
+            if room.is_some() && fetched() > room {
+                let Ok(now) = self.store.snapshot().and_then(|view| usage::room(&*view, key)) else {
+                    continue;
+                };
+                room = now;
+                if room.is_some() && fetched() > room {
+                    return;
+                }
+            }
+        }
+    }
+}

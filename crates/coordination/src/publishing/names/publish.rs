@@ -1,0 +1,307 @@
+//! Publishes a version, and imports a key.
+
+use std::time::Duration;
+
+use cluster_core::{
+    Cid, PeerId,
+    access::Caller,
+    claims::ClaimId,
+    naming::{Ahead, Name, Secret, Version},
+    ports::{
+        BoxStream,
+        add_api::{AddReport, AddRequest},
+        cluster_api::ApiError,
+        content::LongCid,
+        name_api::{NameEdit, NameRef, NameReport, NewContent},
+    },
+};
+use cluster_ipns::key_file;
+use cluster_runtime::{now, random, spawn};
+use cluster_unixfs::{Walk, cid_format};
+use futures_util::{StreamExt, TryStreamExt, future::try_join, stream};
+use tokio::time::{Instant, sleep};
+
+use super::{LOOKUP_LIMIT, NameService, impossible};
+use crate::{
+    ownership::claims::Copies,
+    pins::block_reader::read_block,
+    publishing::names::update::{address, no_such_name},
+};
+
+/// How long the network is asked about a key that this process has published before.
+const SHORT_LOOKUP: Duration = Duration::from_secs(2);
+/// How long a publication waits for holders that have failed, and for those beyond the minimum.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+/// Publications that get their copies sooner count as simultaneous.
+const OVERTAKEN_AFTER: Duration = Duration::from_secs(5);
+
+/// A version that is not signed yet.
+struct Candidate {
+    name: Name,
+    is_new: bool,
+    claim: ClaimId,
+    /// The peers that have got its blocks.
+    holders: Vec<PeerId>,
+    restores: Option<u64>,
+}
+
+pub(super) fn next_sequence(name: &Name) -> Result<u64, ApiError> {
+    // Kubo cannot read a higher one.
+    match name.sequence().max(name.reserved).checked_add(1).filter(|next| i64::try_from(*next).is_ok()) {
+        Some(next) => Ok(next),
+        None => impossible("publish", "the key has signed the highest sequence number that there is"),
+    }
+}
+
+impl NameService {
+    pub(super) async fn publish_version(
+        &self,
+        meant: NameRef,
+        content: NewContent,
+        edit: NameEdit,
+        by: Caller,
+    ) -> Result<NameReport, ApiError> {
+        self.catch_up().await?;
+        let (is_new, mut name) = match self.find(&meant).await? {
+            Some(name) => (false, name),
+            None if matches!(content, NewContent::Earlier(_)) => return Err(no_such_name(meant.label)),
+            None => (true, self.draft(meant, Some(key_file::generate())).await?),
+        };
+        self.apply(&edit, &mut name)?;
+        let (cid, holders, restores) = self.locate(&name, content, &by).await?;
+        let candidate = Candidate { name, is_new, claim: (cid, random().max(1)), holders, restores };
+        // In a task of its own, so that a client that goes away leaves no step half done.
+        let this = self.clone();
+        let published = spawn(async move { Box::pin(this.make_current(candidate, edit, by)).await });
+        published.await.map_err(|_| ApiError::Stopping)?
+    }
+
+    /// Returns the CID of `content`, the peers that it was sent to, and the version that it restores.
+    async fn locate(
+        &self,
+        name: &Name,
+        content: NewContent,
+        by: &Caller,
+    ) -> Result<(Cid, Vec<PeerId>, Option<u64>), ApiError> {
+        match content {
+            NewContent::Cid(cid) => Ok((cid, Vec::new(), None)),
+            NewContent::Earlier(number) => match name.earlier(number) {
+                Some(version) => Ok((version.cid, Vec::new(), version.restores.or(Some(version.sequence)))),
+                None => {
+                    let which =
+                        number.map_or("earlier version".to_owned(), |number| format!("version {number}"));
+                    Err(ApiError::NotFound(format!(
+                        "{} has no {which}: `cluster-ctl name history` lists those that are kept",
+                        name.label
+                    )))
+                }
+            },
+            NewContent::Upload(request, pieces) => {
+                let by = Caller {
+                    tenant: Some(name.owner.clone()).filter(|owner| !owner.is_operator()),
+                    ..by.clone()
+                };
+                let (pin, beside) = (self.pin_options(name)?, name.current().map(|current| current.cid));
+                let request = AddRequest { pin, no_pin: true, is_version: true, beside, by, ..*request };
+                match self
+                    .adding
+                    .add(request, pieces)?
+                    .try_fold(None, |_, report| async { Ok(Some(report)) })
+                    .await?
+                {
+                    Some(AddReport::Added(root)) if let Ok(cid) = root.cid.parse() => {
+                        Ok((cid, root.allocations, None))
+                    }
+                    _ => Err(ApiError::BadImport("the upload has nothing that can be pinned".to_owned())),
+                }
+            }
+        }
+    }
+
+    async fn make_current(
+        &self,
+        candidate: Candidate,
+        edit: NameEdit,
+        by: Caller,
+    ) -> Result<NameReport, ApiError> {
+        let Candidate { name, is_new, claim: claim @ (cid, request), holders, restores } = candidate;
+        let pin = self.claim(&name, claim, holders.clone()).await?;
+        // If this fails, waiting for the copies tells why.
+        _ = self.claims.ensure_holders(cid, pin.options.replication.needed(), &holders).await;
+        let on_the_network = async {
+            let Some(key) = name.key.filter(|_| !is_new) else { return Ok(None) };
+            let limit = if self.state.published.lock().contains(&key) { SHORT_LOOKUP } else { LOOKUP_LIMIT };
+            Ok(self.records.find(key, limit).await)
+        };
+        let ready = try_join(self.wait_for_copies(&name, claim), on_the_network).await;
+        if ready.is_err() {
+            self.release(&name.owner, claim).await;
+        }
+        let ((), newest) = ready?;
+        // Another peer may have published meanwhile.
+        self.tables.prefetch_rows().await;
+        let kept_as = async { self.claims.get(&name.owner, (cid, name.current()?.claim)).await.ok()? }.await;
+        let is_kept_alike = kept_as.is_some_and(|claim| claim.is_live() && claim.pin.options == pin.options);
+        let add = |name: &mut Name| {
+            let settings = name.settings.clone();
+            self.apply(&edit, name)?;
+            if let Some(newest) = newest.as_ref().filter(|newest| newest.sequence() > name.sequence()) {
+                name.ahead = Ahead { sequence: newest.sequence(), until: newest.valid_until() };
+            }
+            if let Some(wanted) = edit.sequence {
+                if wanted <= name.sequence() {
+                    return impossible("publish", format!("the key has signed number {}", name.sequence()));
+                }
+                name.ahead.sequence = wanted - 1;
+            }
+            let is_current = edit.sequence.is_none()
+                && name.current().is_some_and(|current| current.cid == cid && !name.versions[current]);
+            let is_served = newest.as_ref().is_some_and(|newest| newest.cid() == Some(cid));
+            if !is_current || !is_kept_alike || !is_served || name.is_overtaken() || name.settings != settings
+            {
+                let by = by.name.as_deref().unwrap_or_default().to_owned();
+                let (sequence, time) = (edit.sequence.unwrap_or(next_sequence(name)?), name.next_time(now()));
+                name.versions.insert(Version { sequence, time, cid, claim: request, restores, by }, false);
+                name.problem = (time, String::new());
+            }
+            Ok(())
+        };
+        let (name, mut note) = self.change(&name, &add).await?;
+        self.state.published.lock().extend(name.key);
+        if name.claims().contains(&claim) {
+            self.pin_service.audit.record_pin(
+                &by,
+                if restores.is_some() { "rollback" } else { "publish" },
+                &pin,
+            );
+        } else {
+            self.release(&name.owner, claim).await;
+            note = Some("nothing has changed, so there is no new version".to_owned());
+        }
+        let newest = self
+            .reread(&name)
+            .await?
+            .and_then(|now| Some(now.current()?.cid))
+            .filter(|newest| *newest != cid);
+        let replaced =
+            newest.map(|newest| format!("another publication has replaced it already, with {newest}"));
+        self.report(name, replaced.or(note)).await
+    }
+
+    async fn is_replaced(&self, name: &Name) -> Result<bool, ApiError> {
+        let suffix = name.current().map(|_| address(name)).unwrap_or_default();
+        let now =
+            self.find(&NameRef { owner: name.owner.clone(), label: name.label.clone(), suffix }).await?;
+        let [before, after] =
+            [name.current(), now.as_ref().and_then(Name::current)].map(|it| it.map(|it| it.claim));
+        // A version from elsewhere that has just got its copies is older than this one.
+        Ok(after != before
+            && (after.is_none() || after != now.and_then(|now| Some(now.found?.version.claim))))
+    }
+
+    async fn wait_for_copies(&self, name: &Name, claim: ClaimId) -> Result<(), ApiError> {
+        let (began, mut claimed, mut stuck, mut enough) =
+            (Instant::now(), Instant::now(), Duration::ZERO, None);
+        loop {
+            let asked = Instant::now();
+            sleep((began.elapsed() / 4).clamp(Duration::from_millis(10), Duration::from_secs(1))).await;
+            // Whoever has begun it may have given up, and must not find a later version undone.
+            if began.elapsed() >= OVERTAKEN_AFTER && self.is_replaced(name).await? {
+                return impossible(
+                    "publish the version",
+                    "the name was changed while this version waited for its copies",
+                );
+            }
+            match self.claims.copies(&name.owner, claim).await? {
+                Copies::Enough { more_are_coming, .. } => {
+                    if !more_are_coming || enough.get_or_insert(asked).elapsed() >= PATIENCE {
+                        return Ok(());
+                    }
+                }
+                Copies::Coming => {}
+                Copies::Stuck(cause) if stuck >= PATIENCE => return impossible("publish the version", cause),
+                Copies::Stuck(_) => stuck += asked.elapsed(),
+                Copies::Refused(cause) => {
+                    return Err(ApiError::NotForTenant(format!(
+                        "{cause}. Kept versions count in full; `name edit --keep` drops some"
+                    )));
+                }
+            }
+            if claimed.elapsed() >= self.stray_age() / 2
+                && self.claims.get(&name.owner, claim).await?.is_some()
+            {
+                claimed = Instant::now();
+                self.claim(name, claim, Vec::new()).await?;
+            }
+        }
+    }
+
+    /// Lists the blocks of the current version, if that is safe to build on.
+    pub(super) async fn blocks_of(
+        &self,
+        meant: NameRef,
+    ) -> Result<BoxStream<'static, Result<LongCid, ApiError>>, ApiError> {
+        let name = self.existing(&meant).await?;
+        let root = match name.current() {
+            Some(it)
+                if matches!(
+                    self.claims.copies(&name.owner, (it.cid, it.claim)).await?,
+                    Copies::Enough { .. }
+                ) =>
+            {
+                it.cid
+            }
+            _ => return Ok(stream::empty().boxed()),
+        };
+        let next = |(this, mut walk): (Self, Walk)| async move {
+            let Some(cid) = walk.next() else { return Ok(None) };
+            // If links cannot be read, their blocks are only sent again.
+            if walk.needs_bytes_of(&cid) && !walk.follow_inlined(&cid).unwrap_or(true) {
+                _ = walk.follow(&cid, &read_block(&*this.ipfs, &*this.others, cid).await?);
+            }
+            Ok(Some((cid, (this, walk))))
+        };
+        Ok(stream::try_unfold((self.clone(), Walk::new(cid_format::lengthen(&root), true)), next).boxed())
+    }
+
+    pub(super) async fn import_key(
+        &self,
+        meant: NameRef,
+        secret: Secret,
+        sequence: u64,
+    ) -> Result<NameReport, ApiError> {
+        const WHAT: &str = "import the key";
+        self.catch_up().await?;
+        let draft = self.draft(meant, Some(secret)).await?;
+        let Some(key) = draft.key else { return Err(no_such_name(draft.label)) };
+        let is_duplicate =
+            |it: &Name| it.owner == draft.owner && it.key == draft.key && it.label != draft.label;
+        if let Some(other) = self.names_with(key).await?.into_iter().find(is_duplicate) {
+            return impossible(WHAT, format!("the name {} has it already", other.label));
+        }
+        self.record_domain_owner(key).await?;
+        let go_on = |name: &mut Name| {
+            if name.key != draft.key {
+                return impossible(
+                    WHAT,
+                    format!("{} exists, with the address {}. Choose another name", name.label, address(name)),
+                );
+            }
+            name.ahead = name.ahead.max(Ahead { sequence, ..Ahead::default() });
+            next_sequence(name).map(drop)
+        };
+        let (mut name, _) = self.change(&draft, &go_on).await?;
+        let newest = self.records.find(key, LOOKUP_LIMIT).await;
+        if let Some(newest) = &newest {
+            name = self.take_over(name, newest).await?;
+        }
+        let next = next_sequence(&name)?;
+        let note = match newest {
+            Some(record) => format!("its record leads to {}. The next version will be {next}", record.value()),
+            None if next > 1 => format!("the next version will be {next}"),
+            None => "no record of this key was found. If it has ever published, import it again with its last sequence number".to_owned(),
+        };
+        self.report(name, Some(note)).await
+    }
+}

@@ -1,0 +1,237 @@
+//! Reads and writes the row of a name. Every change goes this way: store, sign, announce, and then let old versions go.
+
+use cluster_core::{
+    PeerId, access,
+    claims::Owner,
+    naming::{Name, Secret, index::List, read},
+    ports::{
+        BoxFuture,
+        cluster_api::ApiError,
+        name_api::{NameEdit, NameRef},
+    },
+    tables::{Names, Tenants, Write, stored},
+};
+use cluster_ipns::{IpnsName, IpnsRecord, key_file};
+use cluster_runtime::now;
+use tokio::sync::MutexGuard;
+
+use super::{NameService, impossible};
+
+/// A name without versions uses no quota, but it takes lookups.
+const MAX_OF_TENANT: u64 = 1000;
+
+type Edit<'a> = &'a (dyn Fn(&mut Name) -> Result<(), ApiError> + Sync);
+/// The name afterwards, and what the user should know.
+type Changed<'a> = BoxFuture<'a, Result<(Name, Option<String>), ApiError>>;
+
+pub(super) fn address(name: &Name) -> String {
+    name.key.map_or_else(|| name.label.to_string(), |key| format!("/ipns/{}", IpnsName::Key(key)))
+}
+
+pub(super) fn no_such_name(label: impl std::fmt::Display) -> ApiError {
+    ApiError::NotFound(format!("there is no name {label}: `cluster-ctl name ls` lists the names"))
+}
+
+impl NameService {
+    /// Checks that this peer may change names, and fetches what the running peers have changed.
+    pub(super) async fn catch_up(&self) -> Result<(), ApiError> {
+        self.tables.prepare_for_claims().await?;
+        if self.roster.is_departing() {
+            return impossible("change the name", "this peer is leaving the cluster; ask another peer");
+        }
+        self.tables.prefetch_rows().await;
+        Ok(())
+    }
+
+    pub(super) async fn find(&self, name: &NameRef) -> Result<Option<Name>, ApiError> {
+        let NameRef { owner, label, suffix } = name.clone();
+        let all = self.pinset.view(move |view| read::labelled(view, &owner, &label)).await?;
+        Ok(all.into_iter().find(|name| address(name).ends_with(&suffix)))
+    }
+
+    pub(super) async fn existing(&self, name: &NameRef) -> Result<Name, ApiError> {
+        self.find(name).await?.ok_or_else(|| no_such_name(&name.label))
+    }
+
+    /// Reads the row of a name again. It may have been removed.
+    pub(super) async fn reread(&self, name: &Name) -> Result<Option<Name>, ApiError> {
+        let key = name.row_key();
+        self.pinset.view(move |view| stored::row::<Names>(view, &key)).await
+    }
+
+    /// Makes a name that is not stored yet. Without a `secret`, it is followed.
+    pub(super) async fn draft(
+        &self,
+        NameRef { owner, label, suffix }: NameRef,
+        secret: Option<Secret>,
+    ) -> Result<Name, ApiError> {
+        const WHAT: &str = "make the name";
+        if !suffix.is_empty() {
+            return Err(no_such_name(format!("{label}~{suffix}")));
+        }
+        if secret.is_some() && !self.topic_rpc.is_closed() {
+            return impossible(
+                WHAT,
+                "whoever connects would get its key. Give the cluster a secret, or list its trusted_peers",
+            );
+        }
+        if !owner.is_operator() {
+            let most = self.roster.tenant(&owner)?.quota.max_pins.unwrap_or(u64::MAX).min(MAX_OF_TENANT);
+            let of = owner.clone();
+            let names =
+                self.pinset.read(move |store| Ok(read::labels(&*store.snapshot()?, &of)?.len())).await?;
+            if names as u64 >= most {
+                return Err(ApiError::NotForTenant(format!(
+                    "over the quota: the limit is {most} names, and there are {names}"
+                )));
+            }
+        }
+        let key =
+            secret.map(|secret| key_file::keypair(&secret).map(|key| (key.public().to_peer_id(), secret)));
+        let mut name =
+            Name::new(owner, label, key.transpose().or_else(|error| impossible(WHAT, error))?, now());
+        if let Some(mut removed) = self.reread(&name).await? {
+            // The row that a renaming has left still lists versions.
+            if !removed.exists() {
+                removed.remove(now());
+            }
+            let time = removed.next_time(now());
+            (name.life.since, name.settings.changed, name.problem.0) = (time, time, time);
+            name.merge(removed);
+        }
+        Ok(name)
+    }
+
+    /// Changes the settings in memory.
+    pub(super) fn apply(&self, edit: &NameEdit, name: &mut Name) -> Result<(), ApiError> {
+        let (mut new, NameEdit { keep, lifetime, ttl, pin, .. }) = (name.settings.clone(), edit.clone());
+        (new.keep, new.lifetime, new.ttl) =
+            (keep.unwrap_or(new.keep), lifetime.unwrap_or(new.lifetime), ttl.unwrap_or(new.ttl));
+        let given_or = |given, kept| if given == 0 { kept } else { given };
+        new.replication = (
+            given_or(pin.replication.min, new.replication.0),
+            given_or(pin.replication.max, new.replication.1),
+        );
+        self.claims.check_options(&name.owner, &pin)?;
+        if !pin.name.is_empty() {
+            new.pin_name = pin.name;
+        }
+        if !pin.metadata.is_empty() {
+            new.metadata = pin.metadata;
+        }
+        if new != name.settings {
+            new.changed = name.next_time(now());
+            name.settings = new;
+            self.pin_options(name)?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn turn(&self, name: &Name) -> MutexGuard<'_, ()> {
+        let turns = &self.state.turns;
+        turns[usize::from(access::hash(name.label.as_str().as_bytes())[0]) % turns.len()].lock().await
+    }
+
+    /// Applies `edit` to the newest copy of `name`, which may be a draft.
+    pub(super) fn change<'a>(&'a self, name: &'a Name, edit: Edit<'a>) -> Changed<'a> {
+        Box::pin(async move {
+            let turn = self.turn(name).await;
+            let before = match self.reread(name).await? {
+                Some(stored) if stored.exists() => Some(stored),
+                Some(removed) if removed.life > name.life => return Err(no_such_name(&name.label)),
+                // Another request may have made it meanwhile, with another key.
+                _ => {
+                    self.find(&NameRef {
+                        owner: name.owner.clone(),
+                        label: name.label.clone(),
+                        suffix: String::new(),
+                    })
+                    .await?
+                }
+            };
+            let mut name = before.as_ref().unwrap_or(name).clone();
+            edit(&mut name)?;
+            name.trim();
+            if before.as_ref() == Some(&name) {
+                return Ok((name, None));
+            }
+            let has_moved = name.current() != before.as_ref().and_then(Name::current);
+            let mut writes = if has_moved { self.sign(&name).await? } else { Vec::new() };
+            writes.push(Write::put::<Names>(&name.row_key(), &name));
+            let rows = self.tables.store(writes).await?;
+            drop(turn);
+            self.tables.spread(&rows).await;
+            let note = match name.key.filter(|_| has_moved && name.exists()) {
+                Some(key) => self.records.announce(key).await,
+                None => None,
+            };
+            for claim in &before.as_ref().map(Name::claims).unwrap_or_default() - &name.claims() {
+                self.release(&name.owner, claim).await;
+            }
+            Ok((name, note))
+        })
+    }
+
+    /// Returns the writes that give the gateways a new record of the current version. Without a version they delete
+    /// the record, unless another owner publishes or follows the key.
+    pub(super) async fn sign(&self, name: &Name) -> Result<Vec<Write>, ApiError> {
+        let Some(key) = name.key else { return Ok(Vec::new()) };
+        let Some((secret, version)) = name.life.secret.as_ref().zip(name.current()) else {
+            let users = self.names_with(key).await?;
+            let is_needed = users
+                .iter()
+                .any(|it| it.owner != name.owner && !self.is_removed(&it.owner) && !it.claims().is_empty());
+            return if is_needed { Ok(Vec::new()) } else { self.records.deletion(key).await };
+        };
+        let (until, ttl) =
+            (now().plus(name.settings.lifetime), name.settings.ttl.min(name.settings.lifetime));
+        match key_file::keypair(secret)
+            .ok()
+            .and_then(|key| IpnsRecord::issue(&key, &version.cid, version.sequence, until, ttl))
+        {
+            Some(record) => self.records.writes(&record, until, |_| Vec::new()).await,
+            None => impossible("sign the record", "the stored key is damaged"),
+        }
+    }
+
+    /// Reads the names of all owners that publish or follow `key`.
+    pub(super) async fn names_with(&self, key: PeerId) -> Result<Vec<Name>, ApiError> {
+        self.pinset
+            .view(move |view| {
+                Ok([
+                    read::names_with(view, List::Publishing, &key)?,
+                    read::names_with(view, List::Following, &key)?,
+                ]
+                .concat())
+            })
+            .await
+    }
+
+    pub(super) fn is_removed(&self, owner: &Owner) -> bool {
+        self.roster.rows().get::<Tenants>(owner).is_some_and(|tenant| tenant.removed.is_some())
+    }
+
+    /// Lets the operator delete a record that a gateway was sent, to make room for others. The label is its key.
+    pub(super) async fn remove_unowned_record(&self, meant: NameRef) -> Result<(), ApiError> {
+        let writes = match IpnsName::key(meant.label.as_str()).filter(|_| meant.owner.is_operator()) {
+            Some(key) if self.names_with(key).await?.is_empty() => self.records.deletion(key).await?,
+            _ => Vec::new(),
+        };
+        if writes.is_empty() { Err(no_such_name(meant.label)) } else { self.records.store(writes).await }
+    }
+
+    pub(super) async fn remove_name(&self, name: &Name) -> Result<(), ApiError> {
+        if let Some(key) = name.key {
+            let mut others = self.names_with(key).await?;
+            others.retain(|other| other.row_key() != name.row_key() && !self.is_removed(&other.owner));
+            // A domain of 0.4.0 names no owner, so it goes with the last name that it may belong to.
+            self.remove_domains(&|_, to| to.is_of(name) && !others.iter().any(|other| to.is_of(other)))
+                .await?;
+        }
+        let remove = |name: &mut Name| {
+            name.remove(now());
+            Ok(())
+        };
+        self.change(name, &remove).await.map(drop)
+    }
+}

@@ -1,0 +1,89 @@
+//! The claims of versions. Each version has a claim of its own, so a roll-back on one peer keeps content
+//! that another peer lets go at the same time.
+
+use cluster_core::{
+    PeerId, Pin, PinKey, PinOptions, ReplicationFactors,
+    claims::{Admission, Claim, ClaimId, Owner, Source},
+    naming::{Name, index},
+    ports::{
+        cluster_api::ApiError,
+        consensus::{Precondition, Rejection, SubmitError},
+    },
+    tenant::Quota,
+};
+
+use super::NameService;
+
+impl NameService {
+    /// Returns the options of a new version's pin.
+    pub(crate) fn pin_options(
+        &self,
+        Name { owner, label, settings, .. }: &Name,
+    ) -> Result<PinOptions, ApiError> {
+        let replication = self
+            .claims
+            .factors(owner, ReplicationFactors { min: settings.replication.0, max: settings.replication.1 });
+        replication.policy().map_err(|error| SubmitError::Rejected(Rejection::from(error)))?;
+        let name = if settings.pin_name.is_empty() { label.to_string() } else { settings.pin_name.clone() };
+        Ok(PinOptions { replication, name, metadata: settings.metadata.clone(), ..PinOptions::default() })
+    }
+
+    /// Makes a claim, or renews its time. Unless `holders` are given, those of the current version are preferred.
+    pub(super) async fn claim(
+        &self,
+        name: &Name,
+        id @ (cid, request): ClaimId,
+        mut holders: Vec<PeerId>,
+    ) -> Result<Pin, ApiError> {
+        if let Some(current) = name.current().filter(|_| holders.is_empty()) {
+            holders = self.claims.holders_for_successor(&current.cid).await?;
+        }
+        let pin = Pin { options: self.pin_options(name)?, allocations: holders, ..Pin::new(cid) };
+        let mut claim = Claim {
+            request,
+            source: Source::of_name(name.label.clone()),
+            ..self.claims.draft(&name.owner, pin)
+        };
+        let mut quota = self.claims.settings(&name.owner).quota;
+        // What is kept already needs no room.
+        let is_kept = name.versions.iter().any(|(version, is_withdrawn)| version.cid == cid && !is_withdrawn);
+        if is_kept {
+            // If it takes the place of the oldest version, even a lowered quota has no say.
+            let adds_a_pin = (name.versions.len() as u64) < name.settings.keep;
+            quota = Quota {
+                max_bytes: None,
+                max_pins: quota.max_pins.filter(|_| adds_a_pin).map(|most| most.saturating_add(1)),
+            };
+            let earlier = self.pinset.claims_on(claim.pin.key(), Some(name.owner.clone())).await?;
+            claim.size = earlier.iter().filter(|it| it.source.label().is_some()).find_map(|it| it.size);
+        }
+        let admission = if is_kept && name.claims().contains(&id) {
+            Admission::Admitted
+        } else {
+            Admission::Check(quota)
+        };
+        self.claims.put(claim, admission, Precondition::None).await
+    }
+
+    /// Ends a claim. If that fails, [`NameService::reconcile`] does it later.
+    pub(super) async fn release(&self, owner: &Owner, id: ClaimId) {
+        self.state.failures.report("end the claim of a version", self.claims.end(owner, id).await);
+    }
+
+    /// Ends the claims of `owner` on a CID whose publications have not come to an end. Returns the pin of one.
+    pub(crate) async fn cancel(&self, owner: Owner, key: PinKey) -> Result<Option<Pin>, ApiError> {
+        self.tables.sync_rows().await?;
+        let mut own = self.pinset.claims_on(key, Some(owner)).await?;
+        own.retain(|claim| claim.is_listed() && claim.source.label().is_some());
+        let mut pins = Vec::new();
+        for claim in own {
+            let (is_needed, claim) =
+                self.pinset.view(|view| Ok((index::is_needed(view, &claim)?, claim))).await?;
+            if !is_needed {
+                self.release(&claim.owner, claim.id()).await;
+            }
+            pins.push((!is_needed).then_some(claim.pin));
+        }
+        Ok(pins.into_iter().reduce(Option::and).flatten())
+    }
+}

@@ -1,0 +1,291 @@
+//! Answers "is my content safe?" (reference/copies.md#is-the-content-safe). The counts by holder set say how many copies
+//! each pin has if all running peers are complete. Only the copies that are not complete are then listed, and taken off.
+
+use super::{RepairService, survey::Answers};
+use crate::{
+    membership::inventory::LocalStates,
+    replication::repair::live_copies::Living,
+    status::merge::{Source, merge},
+    sync::status::Changes,
+};
+use cluster_core::{
+    PeerId, PinKey, StatusFilter, TrackerStatus, go_duration,
+    pinset::{
+        counters::{Counter, Counters},
+        holder_sets::HolderSet,
+    },
+    planner::{Census, Progress, Situation},
+    ports::{
+        cluster_api::ApiError,
+        repair_api::{ContentHealth, PeerContent, Problem},
+        rpc::CallError,
+    },
+    tables::{Drains, Retired},
+};
+use futures_util::{TryStreamExt, future::join_all};
+use parking_lot::Mutex;
+use std::{
+    collections::{BTreeMap, HashMap},
+    sync::Arc,
+    time::Duration,
+};
+
+/// How long a peer is given to hear of the latest pins.
+const CATCHING_UP: Duration = Duration::from_secs(1);
+
+/// The peers that have a complete surplus copy of a pin.
+type Surplus = BTreeMap<PinKey, Vec<PeerId>>;
+
+/// Returns the number of pins that `peer` should hold.
+fn assigned(counters: &Counters, peer: &PeerId) -> u64 {
+    counters.get(Counter::Peer(*peer)) + counters.get(Counter::Everywhere)
+}
+
+impl RepairService {
+    pub(crate) async fn content_health(&self) -> Result<ContentHealth, ApiError> {
+        self.require_overview("judge the copies").await?;
+        let states = LocalStates::of_writers(&self.sync_status).await;
+        let may_be_behind = self.sync_status.catch_up(Changes::Sent).await.err();
+        let other_state = Box::pin(self.state_health(&states)).await?;
+        let (counters, mut sets) = self.counters_and_sets().await?;
+        let situation = self.situation(&counters);
+        let mut answers = self.ask(&situation, |_| true).await;
+        let behind = self.peers_behind(&situation, &counters, &mut answers).await?;
+        let living = Living(answers.keys().map(|peer| (*peer, self.daemon_of(peer))).collect());
+        sets.push((living.everywhere(), counters.get(Counter::Everywhere)));
+
+        let mut problems = self.problems_of_peers(&situation, &answers);
+        let mut groups = Vec::from_iter(sets.iter().map(|(set, pins)| (set, *pins, Vec::new())));
+        for (peer, mut unknown) in behind {
+            let cause = format!(
+                "{} has not heard of them: check that it trusts their author",
+                self.roster.name_of(&peer)
+            );
+            problems.push(Problem { pins: unknown, cause, example: None });
+            // Nobody can tell which pins these are, so assume the worst.
+            groups
+                .sort_by_cached_key(|(set, _, lacking)| living.copies(set, lacking).saturating_sub(set.min));
+            let mut split = Vec::new();
+            for (set, pins, lacking) in groups.iter_mut().filter(|(set, ..)| set.peers.contains(&peer)) {
+                let taken = unknown.min(*pins);
+                (*pins, unknown) = (*pins - taken, unknown - taken);
+                split.extend((taken > 0).then(|| (*set, taken, [&lacking[..], &[peer]].concat())));
+            }
+            groups.extend(split);
+        }
+        let mut census = Census::default();
+        groups.iter().for_each(|(set, pins, lacking)| {
+            living.count(&mut census, pins.cast_signed(), set, lacking, &[])
+        });
+        let mut surplus = self.surplus(&answers, &census).await;
+        problems.extend(self.take_off_incomplete(&answers, &living, &mut surplus, &mut census).await?);
+        for (pin, _) in self.pinset.pins_of(surplus.keys().cloned().collect()).await? {
+            if let Some((set, peers)) = HolderSet::of(&pin).zip(surplus.get(&pin.key())) {
+                living.correct(&mut census, &set, &[], peers);
+            }
+        }
+        let losing =
+            answers.iter().find(|(_, answer)| answer.holdings.as_ref().is_some_and(|has| has.has_losses));
+        let losses = losing.map(|(peer, _)| {
+            format!(
+                "{} has found content missing from its disk, and is finding out how much",
+                self.roster.name_of(peer)
+            )
+        });
+
+        let progress = self.progress_in(&situation, &answers);
+        problems.extend(self.problems_of_planner(&situation, &progress));
+        let mut health = ContentHealth {
+            census,
+            doubt: may_be_behind
+                .or(losses)
+                .or(self.duplicate_id_problem().map(|duplicate_ids| duplicate_ids.cause)),
+            silent_state: None,
+            moving_copies: progress.copies,
+            moving_bytes: progress.bytes,
+            stuck: progress.stuck.iter().map(|stuck| stuck.pins).sum(),
+            problems,
+            planner: situation.planner(),
+            is_paused: situation.is_paused,
+            is_rebalancing: situation.is_rebalancing,
+            peers: situation.peers.keys().map(|peer| self.describe(*peer, &counters, &answers)).collect(),
+        };
+        other_state.add_to(&mut health);
+        Ok(health)
+    }
+
+    /// Asks for the surplus copies, unless all allocated copies are there.
+    async fn surplus(&self, answers: &Answers, census: &Census) -> Surplus {
+        let mut surplus = Surplus::new();
+        let ours = || answers.iter().filter_map(|(peer, answer)| Some((*peer, answer.holdings.as_ref()?)));
+        if census.below_factor > 0 || ours().any(|(_, has)| has.pinned < has.assigned) {
+            let ask = async |peer| (peer, self.surplus_on(peer, None).await);
+            for (peer, roots) in join_all(Vec::from_iter(ours().map(|(peer, _)| ask(peer)))).await {
+                roots.iter().for_each(|root| surplus.entry(root.key()).or_default().push(peer));
+            }
+        }
+        surplus
+    }
+
+    /// What one of two twins answers says nothing about the other. Untrusted twins must not hold up anything.
+    pub(super) fn duplicate_id_problem(&self) -> Option<Problem> {
+        let duplicate =
+            self.roster.name_of(self.duplicate_ids.list().iter().find(|peer| self.roster.is_trusted(peer))?);
+        Some(Problem::general(format!(
+            "two running peers have the identity of {duplicate}: stop the copy, and give it a new one"
+        )))
+    }
+
+    /// Lists the peers that know of fewer pins than they should hold, and go on doing so, each with the difference.
+    async fn peers_behind(
+        &self,
+        situation: &Situation,
+        before: &Counters,
+        answers: &mut Answers,
+    ) -> Result<Vec<(PeerId, u64)>, ApiError> {
+        let behind = |answers: &Answers, now: &Counters| {
+            let known =
+                answers.iter().filter_map(|(peer, answer)| Some((*peer, answer.holdings.as_ref()?.assigned)));
+            let unknown = known.map(|(peer, known)| {
+                (peer, assigned(before, &peer).min(assigned(now, &peer)).saturating_sub(known))
+            });
+            Vec::from_iter(unknown.filter(|(_, unknown)| *unknown > 0))
+        };
+        let suspects = behind(answers, before);
+        if suspects.is_empty() {
+            return Ok(suspects);
+        }
+        tokio::time::sleep(CATCHING_UP).await;
+        answers.extend(self.ask(situation, |peer| suspects.iter().any(|(suspect, _)| suspect == peer)).await);
+        Ok(behind(answers, &self.counters().await?))
+    }
+
+    /// Corrects `census` by the copies that running peers have not completed. Returns those that have failed as a problem.
+    async fn take_off_incomplete(
+        &self,
+        answers: &Answers,
+        living: &Living,
+        surplus: &mut Surplus,
+        census: &mut Census,
+    ) -> Result<Option<Problem>, ApiError> {
+        use TrackerStatus::{PinError, PinQueued, Pinning, UnexpectedlyUnpinned};
+        let failure = Arc::new(Mutex::new(None::<CallError>));
+        let incomplete = answers
+            .iter()
+            .filter(|(_, answer)| answer.holdings.as_ref().is_none_or(|has| has.pinned < has.assigned));
+        let sources = incomplete.map(|(peer, _)| {
+            let (ordered, failure) = (self.roster.is_rust_peer(peer), failure.clone());
+            // For the last status, a Go peer would list all pins of its daemon.
+            let filter = StatusFilter::of(
+                &[PinQueued, Pinning, PinError, UnexpectedlyUnpinned][..if ordered { 4 } else { 3 }],
+            );
+            let statuses = self
+                .roster
+                .calls(*peer)
+                .status_all(filter)
+                .inspect_err(move |error| *failure.lock() = Some(error.clone()));
+            Source {
+                template: self.status.template(*peer),
+                is_member: true,
+                ordered,
+                statuses: Box::pin(statuses),
+                stand_in: None,
+            }
+        });
+        let (mut pages, everywhere, mut failed) =
+            (merge(sources.collect(), self.status.scratch.clone()), living.everywhere(), None);
+        while let Some(page) = pages.try_next().await? {
+            let pins = self.pinset.pins_of(page.iter().map(|status| status.pin.key()).collect()).await?;
+            let pins: HashMap<_, _> = pins.iter().map(|(pin, _)| (pin.cid, pin)).collect();
+            for status in &page {
+                let Some(pin) = pins.get(&status.pin.cid) else { continue };
+                let (set, lacking) =
+                    (HolderSet::of(pin), Vec::from_iter(status.peers.iter().map(|on_peer| on_peer.peer)));
+                living.correct(
+                    census,
+                    set.as_ref().unwrap_or(&everywhere),
+                    &lacking,
+                    &surplus.remove(&pin.key()).unwrap_or_default(),
+                );
+                if let Some(on_peer) = status.peers.iter().find(|on_peer| on_peer.status == PinError) {
+                    let cause = || {
+                        format!(
+                            "a holder has failed, such as {}: {}",
+                            self.roster.name_of(&on_peer.peer),
+                            on_peer.error
+                        )
+                    };
+                    failed
+                        .get_or_insert_with(|| Problem { pins: 0, cause: cause(), example: Some(pin.cid) })
+                        .pins += 1;
+                }
+            }
+        }
+        let failure = failure.lock().take();
+        failure.map_or(Ok(failed), |error| Err(error.into()))
+    }
+
+    fn problems_of_peers(&self, situation: &Situation, answers: &Answers) -> Vec<Problem> {
+        let offer = situation.planner().and_then(|planner| situation.peers.get(&planner)?.candidacy);
+        let prospect = match offer.map_or(self.config.heals, |offer| !offer.never_heals) {
+            true => format!(
+                "its copies are replaced once that has lasted {}",
+                go_duration::print_short(self.config.grace_period)
+            ),
+            false => "disable_repinning is set, so its copies are replaced only if you drain it".to_owned(),
+        };
+        let absent =
+            situation.peers.iter().filter(|(peer, seen)| seen.pins > 0 && !answers.contains_key(peer));
+        let problem = absent.map(|(peer, seen)| {
+            let (name, prospect) = (
+                self.roster.name_of(peer),
+                if seen.is_leaving { "its copies are being replaced" } else { &prospect },
+            );
+            let cause = match (seen.is_heard, seen.is_up) {
+                (_, true) => format!(
+                    "{name} has not said what it holds: it or its IPFS daemon has just stopped, or it does not trust this peer"
+                ),
+                (true, _) => format!("the IPFS daemon of {name} is down; {prospect}"),
+                _ => format!("{name} is silent; {prospect}"),
+            };
+            Problem { pins: seen.pins, cause, example: None }
+        });
+        problem.collect()
+    }
+
+    /// Returns the work of the peer that plans, if it is among `answers`.
+    pub(super) fn progress_in(&self, situation: &Situation, answers: &Answers) -> Progress {
+        let holdings = situation.planner().and_then(|planner| answers.get(&planner)?.holdings.as_ref());
+        holdings.map(|holdings| holdings.progress.clone()).unwrap_or_default()
+    }
+
+    pub(super) fn problems_of_planner(&self, situation: &Situation, progress: &Progress) -> Vec<Problem> {
+        let stuck = progress.stuck.iter().map(|stuck| Problem {
+            pins: stuck.pins,
+            cause: stuck.obstacle.explanation().to_owned(),
+            example: Some(stuck.example),
+        });
+        let cut_off = "this peer hears fewer than half of the trusted peers, and takes itself for cut off: no copy moves \
+                       until more are back, or you drain those that are gone";
+        let paused = "repairs are paused: `cluster-ctl repair resume` lets copies move again";
+        let general = [(situation.is_cut_off(), cut_off), (situation.is_paused, paused)];
+        stuck
+            .chain(general.into_iter().filter(|(is_so, _)| *is_so).map(|(_, cause)| Problem::general(cause)))
+            .collect()
+    }
+
+    pub(super) fn describe(&self, peer: PeerId, counters: &Counters, answers: &Answers) -> PeerContent {
+        let (answer, rows) = (answers.get(&peer), self.roster.rows());
+        PeerContent {
+            peer,
+            peername: self.roster.last_ping(&peer).peername,
+            is_up: answer.is_some(),
+            is_draining: rows.has::<Drains>(&peer),
+            is_retired: rows.has::<Retired>(&peer) || !self.roster.is_admitted(&peer),
+            pins: assigned(counters, &peer),
+            bytes: answer
+                .map_or(0, |answer| answer.holdings.as_ref().map_or(answer.repo.repo_size, |has| has.bytes)),
+            capacity: answer.map_or(0, |answer| answer.repo.storage_max),
+        }
+    }
+}

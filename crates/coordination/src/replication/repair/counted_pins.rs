@@ -1,0 +1,122 @@
+//! Lists the pins that a figure of `health content` counts (reference/copies.md#is-the-content-safe).
+
+use super::RepairService;
+use crate::{replication::repair::live_copies::Living, status::PinCall};
+use cluster_core::{
+    PeerId, PinKey, StatusFilter, TrackerStatus,
+    pinset::{
+        counters::Counter,
+        holder_sets::HolderSet,
+        mutation::{IRREGULAR, peer_prefix},
+        search::FoundPins,
+    },
+    planner::Census,
+    ports::{
+        cluster_api::{ApiError, GlobalPinStatus},
+        datastore::{Cursor, Tree},
+        repair_api::Figure,
+    },
+};
+use std::collections::BTreeSet;
+
+/// So many pins are examined for one page.
+const EXAMINED: usize = 500;
+
+/// Up to [`EXAMINED`] keys in their order. With fewer, the list has ended.
+type Keys = Vec<PinKey>;
+
+impl RepairService {
+    pub(crate) async fn counted_pins(
+        &self,
+        figure: Figure,
+        after: Option<PinKey>,
+        limit: usize,
+    ) -> Result<FoundPins, ApiError> {
+        self.require_overview("judge the copies").await?;
+        let (counters, mut sets) = self.counters_and_sets().await?;
+        let situation = self.situation(&counters);
+        let running = self.ask(&situation, |_| true).await;
+        let living = Living(running.keys().map(|peer| (*peer, self.daemon_of(peer))).collect());
+        sets.push((living.everywhere(), counters.get(Counter::Everywhere)));
+
+        // The indexes find the pins with which something is wrong. Only a scan finds the others.
+        let counts_sound_pins = sets.iter().filter(|(_, pins)| *pins > 0).any(|(set, _)| {
+            let is_sound = !set.is_irregular() && set.peers.iter().all(|peer| running.contains_key(peer));
+            is_sound && is_counted(figure, &living, set, &[], &[])
+        });
+        let lists = if counts_sound_pins || figure == Figure::AtFactor {
+            vec![self.all_keys(after).await?]
+        } else {
+            let away =
+                situation.peers.iter().filter(|(peer, seen)| seen.is_leaving || !running.contains_key(peer));
+            let mut lists = vec![self.incomplete(after.clone()).await?];
+            for prefix in
+                away.map(|(peer, _)| peer_prefix(peer)).chain([IRREGULAR.to_vec()]).collect::<Vec<_>>()
+            {
+                lists.push(self.pinset.indexed(prefix, after.clone(), EXAMINED).await?);
+            }
+            lists
+        };
+        // Beyond the end of a full list, a pin could still be missing.
+        let end =
+            lists.iter().filter(|keys| keys.len() >= EXAMINED).filter_map(|keys| keys.last()).min().cloned();
+        let keys = lists.into_iter().flatten().filter(|key| end.as_ref().is_none_or(|end| key <= end));
+        let pins = self.pinset.pins_of(BTreeSet::from_iter(keys).into_iter().collect()).await?;
+        let pins = pins.into_iter().map(|(pin, _)| pin).collect();
+
+        let leaving = self.roster.leaving();
+        let counts = |GlobalPinStatus { pin, peers, .. }: &GlobalPinStatus| {
+            let Some(set) = HolderSet::of(pin).or_else(|| pin.is_everywhere().then(|| living.everywhere()))
+            else {
+                return false;
+            };
+            let is_pinned =
+                |peer: &PeerId| peers.iter().any(|on| on.peer == *peer && on.status == TrackerStatus::Pinned);
+            let lacking = Vec::from_iter(set.peers.iter().copied().filter(|peer| !is_pinned(peer)));
+            let surplus = peers.iter().filter(|on| !on.surplus.is_empty() && !set.peers.contains(&on.peer));
+            let must_move = set.is_irregular() || pin.allocations.iter().any(|peer| leaving.contains(peer));
+            (figure == Figure::Stuck && must_move)
+                || is_counted(figure, &living, &set, &lacking, &Vec::from_iter(surplus.map(|on| on.peer)))
+        };
+        let statuses = self.status.call_allocated_for(pins, PinCall::ListedStatus).await;
+        let mut pins = Vec::from_iter(statuses.into_iter().filter(counts).map(|status| status.pin));
+        pins.sort_by_cached_key(|pin| pin.key());
+        let next = if pins.len() > limit { pins.get(limit - 1).map(|pin| pin.key()) } else { end };
+        pins.truncate(limit);
+        Ok(FoundPins { pins, next: next.map(|key| key.as_bytes().to_vec()) })
+    }
+
+    async fn all_keys(&self, after: Option<PinKey>) -> Result<Keys, ApiError> {
+        let cursor =
+            after.into_iter().map(|key| key.as_bytes().to_vec()).fold(Cursor::all(Tree::Pins), Cursor::after);
+        let rows = self.pinset.read(move |store| Ok({ cursor }.next_page(store, EXAMINED)?)).await?;
+        Ok(rows.iter().filter_map(|(key, _)| PinKey::from_bytes(key).ok()).collect())
+    }
+
+    /// Lists the pins that a running holder has not completed.
+    async fn incomplete(&self, after: Option<PinKey>) -> Result<Keys, ApiError> {
+        use TrackerStatus::{PinError, PinQueued, Pinning, UnexpectedlyUnpinned};
+        let filter = StatusFilter::of(&[PinQueued, Pinning, PinError, UnexpectedlyUnpinned]);
+        let found = self.status.page(filter, after, EXAMINED).await?;
+        Ok(found.statuses.iter().map(|status| status.pin.key()).collect())
+    }
+}
+
+fn is_counted(
+    figure: Figure,
+    living: &Living,
+    set: &HolderSet,
+    lacking: &[PeerId],
+    surplus: &[PeerId],
+) -> bool {
+    let mut census = Census::default();
+    living.count(&mut census, 1, set, lacking, surplus);
+    let count = match figure {
+        Figure::AtFactor => census.at_factor,
+        Figure::BelowFactor | Figure::Stuck => census.below_factor,
+        Figure::BelowMinimum => census.below_minimum,
+        Figure::SingleCopy => census.single_copy(),
+        Figure::NoCopy => census.no_copy(),
+    };
+    count > 0
+}

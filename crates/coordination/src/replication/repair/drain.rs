@@ -1,0 +1,197 @@
+//! Begins and ends drains, and reports on them (reference/copies.md#drain).
+
+use super::RepairService;
+use crate::{
+    membership::{Leaving, Purpose, Risk},
+    roster::inventory_query::InventoryQuery,
+    sync::status::Changes,
+};
+use cluster_core::{
+    PeerId,
+    pinset::counters::Counter,
+    ports::{
+        cluster_api::ApiError,
+        members::MemberChange,
+        repair_api::{Drain, Problem},
+    },
+    tables::{Drains, VoteSuspended},
+};
+
+/// How many of the pins that are not in the pinset are named.
+const NAMED: usize = 1000;
+
+fn pins(count: u64) -> String {
+    if count == 1 { "1 pin".to_owned() } else { format!("{count} pins") }
+}
+
+impl RepairService {
+    pub(super) async fn begin_drain(&self, peer: PeerId) -> Result<(), ApiError> {
+        if !self.roster.rows().has::<Drains>(&peer)
+            && let Err(refusal) = self.check_drain(peer).await
+        {
+            // The peer may hold back the change that has lowered a factor.
+            if peer == self.roster.local
+                || !self.roster.is_writer(&peer)
+                || self.sync_status.get_changes(peer, Changes::All).await.is_err()
+            {
+                return Err(refusal);
+            }
+            self.check_drain(peer).await?;
+        }
+        self.tables.set::<Drains>(peer, true).await?;
+        let Some(members) = &self.members else { return Ok(()) };
+        // Raft must keep its majority when the draining peers are switched off.
+        for leaving in self.roster.leaving() {
+            let (voters, staying) = (self.roster.voters(), self.staying_voters());
+            if voters.contains(&leaving) && staying > 0 && 2 * staying <= voters.len() {
+                self.tables.set::<VoteSuspended>(leaving, true).await?;
+                members.change(MemberChange::Demote(leaving)).await?;
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) async fn end_drain(&self, peer: PeerId) -> Result<(), ApiError> {
+        self.tables.set::<Drains>(peer, false).await?;
+        if let Some(members) =
+            self.members.as_ref().filter(|_| self.roster.rows().has::<VoteSuspended>(&peer))
+        {
+            members.change(MemberChange::Promote(peer)).await?;
+            self.tables.clear::<VoteSuspended>(peer).await?;
+        }
+        Ok(())
+    }
+
+    fn staying_voters(&self) -> usize {
+        let staying = self.roster.staying();
+        self.roster.voters().iter().filter(|voter| staying.contains(voter)).count()
+    }
+
+    /// Fails if the other peers cannot take the pins of `peer`.
+    async fn check_drain(&self, peer: PeerId) -> Result<(), ApiError> {
+        let refuse = |cause: String| Err(ApiError::Impossible { what: "drain the peer", cause });
+        let (counters, mut sets) = self.counters_and_sets().await?;
+        let situation = self.situation(&counters);
+        let answers = self.ask(&situation, |_| true).await;
+        let mut takers = self.spaces(&answers).0;
+        takers.retain(|other, space| *other != peer && space.takes_pins && space.may_confirm);
+        if takers.is_empty() {
+            return refuse(
+                "no other running peer has room for pins; followers and peers that drain do not count. Add a peer, or free some space".to_owned(),
+            );
+        }
+        let stays = |other: &PeerId| {
+            *other != peer && situation.peers.get(other).is_some_and(|seen| !seen.is_leaving)
+        };
+        sets.retain(|(set, _)| set.peers.contains(&peer));
+        let (mut short, mut factor) = (0, 0);
+        for (set, count) in &sets {
+            let staying = set.peers.iter().filter(|other| stays(other)).count();
+            if staying + takers.keys().filter(|taker| !set.peers.contains(taker)).count() < set.min {
+                (short, factor) = (short + count, factor.max(set.min));
+            }
+        }
+        if short > 0 {
+            return refuse(format!(
+                "too few peers would be left for {} with a replication factor of up to {factor}. Add a peer, or lower the factor",
+                pins(short)
+            ));
+        }
+        // The peer's bytes are what has to move only if each of its pins needs a new copy.
+        let must_all_move =
+            counters.get(Counter::Everywhere) == 0 && sets.iter().all(|(set, _)| set.peers.len() <= set.min);
+        let holdings =
+            answers.get(&peer).and_then(|answer| answer.holdings.as_ref()).filter(|_| must_all_move);
+        let needed = holdings.map_or(0, |has| has.bytes.min(has.repo.repo_size));
+        match takers.values().fold(0_u64, |free, space| free.saturating_add(space.free)) {
+            free if free < needed => refuse(format!(
+                "it holds {needed} bytes, and the other peers have room for {free}. Add a peer, or free some space"
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    pub(crate) async fn drain(&self, peer: PeerId) -> Result<Drain, ApiError> {
+        self.require_overview("report on a drain").await?;
+        let counters = self.counters().await?;
+        let situation = self.situation(&counters);
+        self.require_known(&situation, peer)?;
+        let planner = situation.planner();
+        let answers = self.ask(&situation, |other| *other == peer || Some(*other) == planner).await;
+        let (progress, answer) = (self.progress_in(&situation, &answers), answers.get(&peer));
+        let holdings = answer.and_then(|answer| answer.holdings.as_ref());
+        let is_draining = self.roster.rows().has::<Drains>(&peer);
+
+        // The peer's own pinset counts too: this one may lack changes.
+        let by_itself =
+            holdings.map_or(0, |has| has.assigned.saturating_sub(counters.get(Counter::Everywhere)));
+        let allocated = counters.get(Counter::Peer(peer)).max(by_itself);
+        if is_draining && allocated > 0 {
+            // Otherwise `batching` would hold up its last pins, and each step of the planner.
+            for writer in answers.keys() {
+                _ = InventoryQuery::SendAll.put::<bool>(&self.roster, *writer).await;
+            }
+        }
+        let risk = match answer {
+            _ if !is_draining || allocated > 0 => Risk::default(),
+            Some(_) => {
+                self.decommission
+                    .judge(Leaving {
+                        peer,
+                        daemon: self.daemon_of(&peer),
+                        is_daemon_down: false,
+                        purpose: Purpose::SwitchOff,
+                    })
+                    .await?
+            }
+            None => {
+                let doubt = "the peer or its IPFS daemon does not answer, so nobody can ask what only it holds. If it is gone \
+                             for good, remove it with `cluster-ctl peers rm --forget`";
+                Risk { doubt: Some(doubt.to_owned()), ..Risk::default() }
+            }
+        };
+        let pins_left = allocated + risk.at_risk + risk.unknown_pins.len() as u64;
+        let mut problems = self.obstacles(peer, &risk);
+        // An `undrain` during the judgement may have let new pins in.
+        let is_safe = is_draining
+            && pins_left == 0
+            && risk.doubt.is_none()
+            && problems.is_empty()
+            && self.roster.rows().has::<Drains>(&peer);
+        problems.extend(if is_safe { risk.damaged } else { self.problems_of_planner(&situation, &progress) });
+        let share = |bytes: u64, of: u64| {
+            (u128::from(bytes) * u128::from(pins_left.min(of)) / u128::from(of.max(1))) as u64
+        };
+        let bytes_left = holdings.map(|has| share(has.bytes, has.pinned - has.unmeasured.min(has.pinned)));
+        Ok(Drain {
+            is_draining,
+            pins_left,
+            bytes_left,
+            time_left: progress.time_for(pins_left, bytes_left).filter(|_| is_draining && pins_left > 0),
+            is_safe,
+            doubt: risk.doubt.filter(|_| pins_left == 0),
+            is_silent: answer.is_none(),
+            unknown_pins: risk.unknown_pins.into_iter().take(NAMED).collect(),
+            problems,
+        })
+    }
+
+    /// Lists what speaks against switching `peer` off, besides the pins that are still allocated to it.
+    fn obstacles(&self, peer: PeerId, risk: &Risk) -> Vec<Problem> {
+        let unconfirmed =
+            "the other peers have not confirmed enough copies: `cluster-ctl status` shows what they lack";
+        let no_majority = "without it, the running voters are no majority of Raft: start the others, or drain it again so \
+                           that it gives up its vote";
+        let voters = self.roster.voters();
+        let lacks_majority = voters.contains(&peer)
+            && self.roster.leaving().contains(&peer)
+            && 2 * self.staying_voters() <= voters.len();
+        let problems = [
+            (risk.at_risk > 0).then(|| Problem { pins: risk.at_risk, ..Problem::general(unconfirmed) }),
+            risk.unknown_pins_problem(),
+            lacks_majority.then(|| Problem::general(no_majority)),
+            self.duplicate_id_problem(),
+        ];
+        problems.into_iter().flatten().chain(risk.left_behind.iter().map(Problem::general)).collect()
+    }
+}

@@ -1,0 +1,249 @@
+//! Finds out what the planner needs to know: from pings and counters, from the peers, and from the pinset.
+
+use super::RepairService;
+use crate::{
+    roster::{
+        inventory_query::{InventoryQuery, Root},
+        peer_query::NO_SUCH_METHOD,
+    },
+    status::PinCall,
+};
+use cluster_core::{
+    PeerId, Pin, PinKey, StatusFilter, TrackerStatus,
+    pinset::{
+        counters::{Counter, Counters},
+        holder_sets::HolderSet,
+        mutation::{IRREGULAR, peer_prefix},
+    },
+    planner::{CopyState, PageRequest, PeerSpace, PeerSpaces, PinCopies, Seen, Situation, Source},
+    ports::{
+        cluster_api::{ApiError, PinStatusOnPeer},
+        ipfs_connector::{RepoStat, says_damaged, says_no_room, says_not_fetched},
+        rpc::{CallError, Holdings},
+    },
+    tables::{Paused, Rebalancing},
+};
+use futures_util::{StreamExt, TryStreamExt, future::join_all, stream};
+use std::{
+    collections::{BTreeMap, HashSet},
+    time::Duration,
+};
+
+/// How long a peer may take to say what it holds.
+const ANSWER_LIMIT: Duration = Duration::from_secs(15);
+
+/// What a running peer has answered. A Go peer or an older release tells only its space.
+pub(super) struct Answer {
+    pub(super) repo: RepoStat,
+    pub(super) holdings: Option<Holdings>,
+}
+
+pub(super) type Answers = BTreeMap<PeerId, Answer>;
+
+impl RepairService {
+    pub(super) async fn counters(&self) -> Result<Counters, ApiError> {
+        self.pinset.read(|store| Ok(Counters::load(&*store.snapshot()?)?)).await
+    }
+
+    pub(super) async fn counters_and_sets(&self) -> Result<(Counters, Vec<(HolderSet, u64)>), ApiError> {
+        let both = self.pinset.read(|store| {
+            let view = store.snapshot()?;
+            Ok((Counters::load(&*view)?, HolderSet::load_all(&*view)?))
+        });
+        both.await
+    }
+
+    pub(super) fn situation(&self, counters: &Counters) -> Situation {
+        let (roster, heard, rows) = (&self.roster, self.roster.heard(), self.roster.rows());
+        let (leaving, is_listed) = (roster.leaving(), roster.listed());
+        let holders = counters.iter().filter_map(|(counter, _)| match counter {
+            Counter::Peer(peer) => Some(peer),
+            _ => None,
+        });
+        let see = |peer: PeerId| {
+            let report = if peer == roster.local {
+                self.informers.own_report()
+            } else {
+                roster.last_ping(&peer).report
+            };
+            let (is_foreign, report, is_heard) =
+                (report.is_none(), report.unwrap_or_default(), heard.contains(&peer));
+            let seen = Seen {
+                is_heard,
+                is_up: is_heard && !report.ipfs_down,
+                is_trusted: roster.is_trusted(&peer) && is_listed(&peer),
+                is_leaving: leaving.contains(&peer) || roster.is_forgotten(&peer),
+                is_foreign,
+                candidacy: report.candidacy(),
+                misfits: report.misfits,
+                pins: counters.get(Counter::Peer(peer)),
+            };
+            (peer, seen)
+        };
+        Situation {
+            peers: holders
+                .filter(|peer| !heard.contains(peer))
+                .chain(heard.iter().copied())
+                .map(see)
+                .collect(),
+            irregular: counters.get(Counter::Irregular),
+            is_paused: rows.has::<Paused>(&()),
+            is_rebalancing: rows.has::<Rebalancing>(&()),
+            wall: cluster_runtime::now(),
+        }
+    }
+
+    /// Asks those peers that are up and that `admit` accepts what they hold. Those that do not answer are left out.
+    pub(super) async fn ask(&self, situation: &Situation, admit: impl Fn(&PeerId) -> bool) -> Answers {
+        let ask = async |peer: PeerId| {
+            if !self.roster.is_go_peer(&peer) {
+                match self.roster.calls(peer).holdings().await {
+                    Err(CallError::Failed { message }) if message.starts_with(NO_SUCH_METHOD) => {}
+                    answer => {
+                        return answer
+                            .map(|holdings| Answer { repo: holdings.repo, holdings: Some(holdings) });
+                    }
+                }
+            }
+            Ok(Answer { repo: self.roster.calls(peer).repo_stat().await?, holdings: None })
+        };
+        let up = Vec::from_iter(
+            situation.peers.iter().filter(|(peer, seen)| seen.is_up && admit(peer)).map(|(peer, _)| *peer),
+        );
+        let answers = join_all(up.iter().map(|peer| tokio::time::timeout(ANSWER_LIMIT, ask(*peer)))).await;
+        up.into_iter().zip(answers).filter_map(|(peer, answer)| Some((peer, answer.ok()?.ok()?))).collect()
+    }
+
+    pub(super) fn daemon_of(&self, peer: &PeerId) -> PeerId {
+        self.roster.last_ping(peer).ipfs_id.unwrap_or(*peer)
+    }
+
+    pub(super) fn spaces(&self, answers: &Answers) -> PeerSpaces {
+        let candidates = self.pin_service.candidates(&[], &[]);
+        let metrics =
+            Vec::from_iter(self.pin_service.allocate_by.iter().flat_map(|name| self.metrics.metrics(name)));
+        let space = |(peer, Answer { repo, holdings }): (&PeerId, &Answer)| {
+            let tags = metrics.iter().filter(|metric| metric.peer == *peer && metric.partitionable);
+            let space = PeerSpace {
+                daemon: self.daemon_of(peer),
+                tags: tags.map(|tag| tag.value.clone()).collect(),
+                capacity: repo.storage_max,
+                free: repo.storage_max.saturating_sub(repo.repo_size),
+                held: holdings.as_ref().map(|holdings| holdings.bytes),
+                is_measuring: holdings
+                    .as_ref()
+                    .is_some_and(|holdings| holdings.unmeasured * 200 > holdings.pinned),
+                takes_pins: candidates.contains(peer),
+                may_confirm: self.roster.may_confirm(peer) && self.roster.may_hold()(peer),
+            };
+            (*peer, space)
+        };
+        PeerSpaces(answers.iter().map(space).collect())
+    }
+
+    /// Reads the keys of a page. Also returns the key after which the list goes on, unless it ends here.
+    pub(super) async fn page(&self, request: PageRequest) -> Result<(Vec<PinKey>, Option<PinKey>), ApiError> {
+        let PageRequest { source, after, limit } = request;
+        let prefix = match source {
+            Source::Allocated(peer) => peer_prefix(&peer),
+            Source::Irregular => IRREGULAR.to_vec(),
+            Source::Misfits(peer) => {
+                let (calls, failed) = (self.roster.calls(peer), StatusFilter::of(&[TrackerStatus::PinError]));
+                let pages = after
+                    .map_or_else(|| calls.status_all(failed), |after| calls.statuses_after(failed, after));
+                // If the peer does not answer, its next failure brings the planner back.
+                let statuses = pages.map_ok(stream::iter).take_while(|page| std::future::ready(page.is_ok()));
+                let statuses: Vec<_> =
+                    statuses.flat_map(|page| stream::iter(page.ok()).flatten()).take(limit).collect().await;
+                let last = statuses.last().filter(|_| statuses.len() == limit).map(|status| status.pin.key());
+                let misfits = statuses.iter().filter(|status| says_no_room(&status.on_peer.error));
+                return Ok((misfits.map(|status| status.pin.key()).collect(), last));
+            }
+        };
+        let keys = self.pinset.indexed(prefix, after, limit).await?;
+        let last = keys.last().filter(|_| keys.len() == limit).cloned();
+        Ok((keys, last))
+    }
+
+    /// Asks the running holders of `pins` about their copies, with one call to each.
+    pub(super) async fn ask_holders(&self, pins: Vec<Pin>, situation: &Situation) -> Vec<PinCopies> {
+        let mut surveyed =
+            Vec::from_iter(pins.into_iter().map(|pin| PinCopies { pin, copies: BTreeMap::new(), size: 0 }));
+        let up = situation.peers.iter().filter(|(_, seen)| seen.is_up).map(|(peer, _)| *peer);
+        let asked = up.map(|peer| {
+            let held = surveyed.iter().enumerate().filter(|(_, found)| found.pin.allocations.contains(&peer));
+            let (places, keys): (Vec<_>, Vec<_>) =
+                held.map(|(place, found)| (place, found.pin.key())).unzip();
+            async move { (peer, places, PinCall::ListedStatus.ask(&self.roster, peer, keys).await) }
+        });
+        for (peer, places, answers) in join_all(Vec::from_iter(asked)).await {
+            for (place, answer) in places.into_iter().zip(answers) {
+                let (found, Ok(status)) = (&mut surveyed[place], answer) else { continue };
+                found.copies.extend(state_of(&status.on_peer).map(|state| (peer, state)));
+                found.size = found.size.max(status.on_peer.size);
+            }
+        }
+        self.look_for_sources(&mut surveyed, situation).await;
+        surveyed
+            .iter_mut()
+            .filter(|found| found.size == 0)
+            .for_each(|found| found.size = self.pin_service.typical_size());
+        surveyed
+    }
+
+    /// Adds the surplus copies of the pins that have no other complete copy. Where a complete copy cannot be fetched, has its
+    /// holder check it: Kubo does not notice by itself that it sends a damaged block.
+    async fn look_for_sources(&self, surveyed: &mut [PinCopies], situation: &Situation) {
+        let is_any = |found: &PinCopies, state: fn(&CopyState) -> bool| found.copies.values().any(state);
+        let orphans = surveyed.iter().filter(|found| !is_any(found, |state| *state == CopyState::Complete));
+        let orphans = Vec::from_iter(orphans.map(|found| Root::of(&found.pin)));
+        let failing = Vec::from_iter(
+            surveyed
+                .iter()
+                .filter(|found| is_any(found, |state| matches!(state, CopyState::NotFetched { .. }))),
+        );
+        let ask = async |peer: PeerId| {
+            let suspects = Vec::from_iter(
+                failing.iter().filter(|found| found.is_complete_on(&peer)).map(|found| Root::of(&found.pin)),
+            );
+            if !suspects.is_empty() {
+                _ = InventoryQuery::Verify(suspects).put::<()>(&self.roster, peer).await;
+            }
+            (
+                peer,
+                if orphans.is_empty() {
+                    Vec::new()
+                } else {
+                    self.surplus_on(peer, Some(orphans.clone())).await
+                },
+            )
+        };
+        let up = situation.peers.iter().filter(|(_, seen)| seen.is_up && !seen.is_foreign);
+        for (peer, surplus) in join_all(Vec::from_iter(up.map(|(peer, _)| ask(*peer)))).await {
+            let surplus = HashSet::<PinKey>::from_iter(surplus.iter().map(Root::key));
+            for found in
+                surveyed.iter_mut().filter(|found| !surplus.is_empty() && surplus.contains(&found.pin.key()))
+            {
+                found.copies.insert(peer, CopyState::Complete);
+            }
+        }
+    }
+
+    /// Lists the complete surplus copies on `peer`; none if it does not answer.
+    pub(super) async fn surplus_on(&self, peer: PeerId, among: Option<Vec<Root>>) -> Vec<Root> {
+        InventoryQuery::Surplus(among).put(&self.roster, peer).await.ok().flatten().unwrap_or_default()
+    }
+}
+
+fn state_of(status: &PinStatusOnPeer) -> Option<CopyState> {
+    use TrackerStatus::{PinError, PinQueued, Pinned, Pinning, UnexpectedlyUnpinned};
+    Some(match status.status {
+        Pinned => CopyState::Complete,
+        Pinning | PinQueued | UnexpectedlyUnpinned => CopyState::Fetching,
+        PinError if says_no_room(&status.error) => CopyState::NoRoom,
+        PinError if says_not_fetched(&status.error) || says_damaged(&status.error) => {
+            CopyState::NotFetched { attempts: status.attempt_count }
+        }
+        _ => return None,
+    })
+}

@@ -1,0 +1,114 @@
+//! The questions to a peer's inventory, and their answers.
+
+use cluster_core::{
+    Cid, Pin, PinDepth, PinKey,
+    ports::ipfs_connector::{IpfsPin, IpfsPinStatus},
+};
+use serde::{Deserialize, Serialize};
+
+/// A question that only a trusted peer may ask. Work that takes long is answered with `null` until it is done.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum InventoryQuery {
+    /// Tells that a removal runs, or has ended.
+    Removal {
+        /// A random number for this removal.
+        number: u64,
+        /// The ID of the peer that is being removed; `None` at the end.
+        peer: Option<String>,
+    },
+    /// Has all acknowledged changes put into blocks. Answered with whether they are.
+    SendAll,
+    /// The same, and waits for the blocks that are being fetched. Then the heads cover all that the peer has merged so far.
+    Settle,
+    /// Answered with what the IPFS daemon has of each.
+    Held(Vec<Root>),
+    /// Answered with the complete surplus copies among these, or among all.
+    Surplus(Option<Vec<Root>>),
+    /// Answered with whether one of these blocks can be read.
+    Intact(Vec<String>),
+    /// Answered with how much of each the IPFS daemon has, pinned or not.
+    Presence(Vec<Root>),
+    /// Answered with the uploads that have no pin yet.
+    Uploads,
+    /// Answered with the state that the pinset does not show.
+    LocalState,
+    /// Answered with the daemon's pins that are not in the pinset.
+    Strays,
+    /// Has the peer fetch and keep all blocks of a pin that any peer has. Answered with the others.
+    Salvage(Root),
+    /// Has the peer read its copies, because another cannot fetch them.
+    Verify(Vec<Root>),
+}
+
+/// The root of a pin.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+#[serde(try_from = "(String, bool)", into = "(String, bool)")]
+pub struct Root {
+    pub(crate) cid: Cid,
+    is_direct: bool,
+}
+
+impl Root {
+    pub(crate) fn of(pin: &Pin) -> Self {
+        Self { cid: pin.cid, is_direct: pin.depth == PinDepth::DIRECT }
+    }
+
+    pub(crate) fn key(&self) -> PinKey {
+        PinKey::from_cid(&self.cid)
+    }
+
+    pub(crate) fn depth(&self) -> PinDepth {
+        if self.is_direct { PinDepth::DIRECT } else { PinDepth::RECURSIVE }
+    }
+
+    pub(crate) fn on_daemon(&self) -> IpfsPin {
+        IpfsPin { cid: self.cid, status: IpfsPinStatus::of(self.depth()) }
+    }
+}
+
+impl From<&IpfsPin> for Root {
+    fn from(pin: &IpfsPin) -> Self {
+        Self { cid: pin.cid, is_direct: pin.status == IpfsPinStatus::Direct }
+    }
+}
+
+impl From<Root> for (String, bool) {
+    fn from(root: Root) -> Self {
+        (root.cid.to_string(), root.is_direct)
+    }
+}
+
+impl TryFrom<(String, bool)> for Root {
+    type Error = cid::Error;
+
+    fn try_from((cid, is_direct): (String, bool)) -> Result<Self, Self::Error> {
+        Ok(Self { cid: cid.parse()?, is_direct })
+    }
+}
+
+/// What an IPFS daemon has of a pin.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Held {
+    Nothing,
+    /// A damaged or unfinished copy, or blocks that are not pinned.
+    Part,
+    Whole,
+}
+
+/// The uploads whose pin may be yet to come.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Uploads {
+    /// Whether one is arriving, or has just arrived.
+    pub(crate) has_new: bool,
+    pub(crate) has_old: bool,
+}
+
+/// The pins of an IPFS daemon that are not in the pinset.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(crate) struct Strays {
+    pub(crate) count: u64,
+    /// The first of them.
+    pub(crate) roots: Vec<Root>,
+}

@@ -1,0 +1,328 @@
+//! A shared table of all peers' metrics. It wraps the `Monitor` in a lock, so that several tasks can update and read
+//! it.
+
+use crate::PingValue;
+use cluster_core::{
+    Metric, PeerId, UnixMillis,
+    allocation::{self, Placement},
+    metric::{PING, UnixNanos},
+    monitor::{MetricRefusal, Monitor, MonitorCounts, Taken},
+    ports::{PeerSet, cluster_api::Alert, swarm::Verdict},
+};
+use cluster_fetch::{ContentHost, ContentHosts};
+use cluster_runtime::{now, round};
+use parking_lot::Mutex;
+use std::{sync::Arc, time::Duration};
+
+/// Minimum interval between warnings about other peers' metrics.
+const WARN_EVERY: Duration = Duration::from_secs(60);
+
+/// The latest metrics of all peers, from which cluster membership is derived. Clones share the same state, and all
+/// methods return immediately.
+#[derive(Debug, Clone)]
+pub struct MetricsBoard {
+    me: PeerId,
+    state: Arc<Mutex<State>>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    monitor: Monitor,
+    /// No warning is logged before this time.
+    quiet_until: UnixMillis,
+}
+
+impl MetricsBoard {
+    /// Creates an empty board for the local peer `me`.
+    pub fn new(me: PeerId) -> Self {
+        Self { me, state: Arc::default() }
+    }
+
+    /// Returns the local peer's ID.
+    pub fn me(&self) -> PeerId {
+        self.me
+    }
+
+    /// Records a metric received from another peer. Metrics that carry the local peer's ID are ignored, because local
+    /// metrics are recorded directly.
+    pub fn on_metric(&self, metric: Metric) -> Verdict {
+        let peer = metric.peer;
+        if peer == self.me {
+            return Verdict::Ignore;
+        }
+        let now = now();
+        let mut state = self.state.lock();
+        let taken = state.monitor.insert(metric, now);
+        let counts = state.monitor.counts();
+        let warn = taken != Ok(Taken::Fresh) && now >= state.quiet_until;
+        if warn {
+            state.quiet_until = now.plus(WARN_EVERY);
+        }
+        drop(state);
+        if warn {
+            warn_about(&peer, taken, counts);
+        }
+        match taken {
+            Ok(_) => Verdict::Accept,
+            Err(refusal) if refusal.is_malformed() => Verdict::Reject,
+            Err(_) => Verdict::Ignore,
+        }
+    }
+
+    /// Records one of the local peer's own metrics.
+    pub fn on_own_metric(&self, metric: Metric) {
+        let name = metric.name.clone();
+        if let Err(error) = self.state.lock().monitor.insert(metric, now()) {
+            tracing::warn!(
+                target: "monitor", metric = name, %error,
+                "cannot record a locally measured metric; ignoring it"
+            );
+        }
+    }
+
+    /// Counts a peer as a member for `ttl`, as if it had sent a ping. Call this when a peer has just connected or
+    /// joined, because its first real ping may take a whole interval. Does nothing if the peer is a member already.
+    pub fn count_as_member(&self, peer: PeerId, ttl: Duration) {
+        let now = now();
+        let mut state = self.state.lock();
+        if state.monitor.last(PING, &peer).is_some_and(|ping| ping.counts_at(now)) {
+            return;
+        }
+        let ping = Metric {
+            name: PING.to_owned(),
+            peer,
+            value: String::new(),
+            expires: UnixNanos::from_millis(now.plus(ttl)),
+            valid: true,
+            weight: 0,
+            partitionable: false,
+            received_at: UnixNanos::default(),
+        };
+        // Insertion fails if the monitor is full. The peer then has to become a member through a real ping.
+        let _ = state.monitor.insert(ping, now);
+    }
+
+    /// Drops `peer`'s metrics without raising alerts. It stops counting as a member until its next ping.
+    pub fn forget(&self, peer: &PeerId) {
+        self.state.lock().monitor.forget(peer);
+    }
+
+    /// Looks for metrics that expired and returns the alerts that are new.
+    pub fn check(&self) -> Vec<Alert> {
+        self.state.lock().monitor.check(now())
+    }
+
+    /// Lists alerts, newest first.
+    pub fn alerts(&self) -> Vec<Alert> {
+        self.state.lock().monitor.alerts()
+    }
+
+    /// Lists the names of all metrics seen, sorted.
+    pub fn metric_names(&self) -> Vec<String> {
+        self.state.lock().monitor.names()
+    }
+
+    /// Returns each peer's latest metric called `name`, if still valid, sorted by binary peer ID.
+    pub fn metrics(&self, name: &str) -> Vec<Metric> {
+        self.state.lock().monitor.latest(name, now())
+    }
+
+    /// Returns the payload of `peer`'s latest ping, even if expired; `None` if no ping was received.
+    pub fn ping_value(&self, peer: &PeerId) -> Option<PingValue> {
+        let text = self.state.lock().monitor.last(PING, peer)?.value.clone();
+        // An empty one only stands in for the first real ping; see `count_as_member`.
+        (!text.is_empty()).then(|| PingValue::decode(&text))
+    }
+
+    /// Counts `bytes` against the space of each of `peers`, until they report it again.
+    pub fn allocate(&self, peers: &[PeerId], bytes: u64) {
+        let mut state = self.state.lock();
+        peers.iter().for_each(|peer| state.monitor.allocate(peer, bytes));
+    }
+
+    /// Ranks the candidates for allocating a pin, best first, using the metrics named in `allocate_by`. Skips peers for
+    /// which `admit` returns false.
+    pub fn rank(
+        &self,
+        allocate_by: &[String],
+        placement: Placement<'_>,
+        admit: impl Fn(&PeerId) -> bool,
+    ) -> Vec<PeerId> {
+        let now = now();
+        let state = self.state.lock();
+        let metrics: Vec<Vec<Metric>> =
+            allocate_by.iter().map(|name| state.monitor.for_ranking(name, now)).collect();
+        drop(state);
+        allocation::rank(&metrics, placement, admit)
+    }
+
+    /// Returns named counters of the metrics that were refused, had an excessive TTL capped, or arrived already
+    /// expired, since startup.
+    pub fn drops(&self) -> [(&'static str, u64); 3] {
+        let MonitorCounts { refused, shortened, late } = self.state.lock().monitor.counts();
+        [("metrics refused", refused), ("metrics cut short", shortened), ("metrics too late", late)]
+    }
+}
+
+impl PeerSet for MetricsBoard {
+    fn members(&self) -> Vec<PeerId> {
+        let mut members = self.state.lock().monitor.members(now());
+        if let Err(place) = members.binary_search(&self.me) {
+            members.insert(place, self.me);
+        }
+        members
+    }
+}
+
+fn warn_about(peer: &PeerId, taken: Result<Taken, MetricRefusal>, counts: MonitorCounts) {
+    let MonitorCounts { refused, shortened, late } = counts;
+    match taken {
+        Ok(Taken::Fresh) => {}
+        Ok(Taken::Shortened) => tracing::warn!(
+            target: "monitor", %peer, shortened,
+            "received metrics that expire more than a day from now; keeping them for one day only. The sender's \
+             clock may be ahead"
+        ),
+        Ok(Taken::Late) => tracing::warn!(
+            target: "monitor", %peer, late,
+            "ignoring metrics of a peer: they had expired when they arrived. The sender's clock may be behind"
+        ),
+        Err(error) => {
+            tracing::warn!(target: "monitor", %peer, %error, refused, "ignoring metrics of a peer");
+        }
+    }
+}
+
+impl ContentHosts for MetricsBoard {
+    fn local(&self) -> PeerId {
+        self.me()
+    }
+
+    fn host_of(&self, peer: &PeerId) -> Option<ContentHost> {
+        let ping = self.ping_value(peer)?;
+        if ping.report.is_some_and(|report| report.public_node) {
+            return Some(ContentHost::PublicNode);
+        }
+        ping.ipfs_id.map(|id| if id == *peer { ContentHost::Node } else { ContentHost::Kubo })
+    }
+}
+
+/// Runs the job that checks for expired metrics. The first check comes after one interval.
+pub async fn raise_alerts(board: MetricsBoard, check_interval: Duration) {
+    loop {
+        tokio::time::sleep(check_interval).await;
+        for alert in round(async { board.check() }).await {
+            tracing::warn!(
+                target: "monitor", metric = alert.metric.name, peer = %alert.metric.peer,
+                "another peer's metric expired without an update; that peer may be down or unreachable"
+            );
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn ping(peer: PeerId, value: &str, ttl: Duration) -> Metric {
+        Metric {
+            name: PING.to_owned(),
+            peer,
+            value: value.to_owned(),
+            expires: UnixNanos::from_millis(now().plus(ttl)),
+            valid: true,
+            weight: 0,
+            partitionable: false,
+            received_at: UnixNanos::default(),
+        }
+    }
+
+    const HOUR: Duration = Duration::from_secs(3600);
+
+    #[test]
+    fn members_are_this_peer_and_whoever_was_heard() {
+        let board = MetricsBoard::new(PeerId::random());
+        assert_eq!(board.members(), [board.me()]);
+        let mut expected = vec![board.me()];
+        for _ in 0..10 {
+            let peer = PeerId::random();
+            assert_eq!(board.on_metric(ping(peer, "", HOUR)), Verdict::Accept);
+            expected.push(peer);
+        }
+        expected.sort_by_key(|peer| peer.to_bytes());
+        assert_eq!(board.members(), expected);
+        board.on_own_metric(ping(board.me(), "", HOUR));
+        assert_eq!(board.members(), expected);
+        let gone = *expected.iter().find(|peer| **peer != board.me()).unwrap();
+        board.forget(&gone);
+        expected.retain(|peer| *peer != gone);
+        assert_eq!(board.members(), expected);
+    }
+
+    #[test]
+    fn a_greeted_peer_is_a_member_and_its_own_ping_stays() {
+        let board = MetricsBoard::new(PeerId::random());
+        let (silent, heard) = (PeerId::random(), PeerId::random());
+        let sent = PingValue { peername: "b".to_owned(), ..PingValue::default() };
+        board.on_metric(ping(heard, &sent.encode(), HOUR));
+        board.count_as_member(silent, HOUR);
+        board.count_as_member(heard, HOUR);
+        assert_eq!(board.members().len(), 3);
+        assert_eq!(board.ping_value(&silent), None);
+        assert_eq!(board.ping_value(&heard), Some(sent));
+        assert_eq!(board.ping_value(&PeerId::random()), None);
+    }
+
+    #[test]
+    fn verdicts_blame_the_bad_metric_only() {
+        let board = MetricsBoard::new(PeerId::random());
+        let peer = PeerId::random();
+        assert_eq!(board.on_metric(ping(board.me(), "", HOUR)), Verdict::Ignore);
+        assert_eq!(board.metrics(PING), []);
+        let nameless = Metric { name: String::new(), ..ping(peer, "", HOUR) };
+        assert_eq!(board.on_metric(nameless), Verdict::Reject);
+        let named = |n| Metric { name: format!("n{n}"), ..ping(peer, "", HOUR) };
+        let verdicts: Vec<Verdict> = (0..65).map(|n| board.on_metric(named(n))).collect();
+        assert_eq!(verdicts[..64], [Verdict::Accept; 64]);
+        assert_eq!(verdicts[64], Verdict::Ignore);
+        assert_eq!(board.metric_names().len(), 64);
+        // An implausible expiry time may be clock skew, so the metric is still accepted for forwarding.
+        let other = PeerId::random();
+        assert_eq!(board.on_metric(ping(other, "", 100 * HOUR)), Verdict::Accept);
+        let old = Metric { expires: UnixNanos(1), ..ping(PeerId::random(), "", HOUR) };
+        assert_eq!(board.on_metric(old), Verdict::Accept);
+        assert_eq!(board.drops().map(|(_, count)| count), [2, 1, 1]);
+        assert_eq!(board.check().len(), 1);
+        assert_eq!(board.alerts().len(), 1);
+    }
+
+    #[test]
+    fn peers_are_ranked_by_the_metrics_named() {
+        let board = MetricsBoard::new(PeerId::random());
+        let (a, b, c) = (PeerId::random(), PeerId::random(), PeerId::random());
+        for (peer, space) in [(a, 1), (b, 2), (c, 3)] {
+            let value = space.to_string();
+            board.on_metric(Metric {
+                name: "freespace".to_owned(),
+                weight: space,
+                ..ping(peer, &value, HOUR)
+            });
+        }
+        let by = ["freespace".to_owned()];
+        let all = Placement::default();
+        assert_eq!(board.rank(&by, all, |_| true), [c, b, a]);
+        assert_eq!(board.rank(&by, Placement { blacklist: &[c], ..all }, |peer| *peer != a), [b]);
+        let both = ["tag:group".to_owned(), "freespace".to_owned()];
+        assert_eq!(board.rank(&both, all, |_| true), []);
+
+        board.allocate(&[c], 5);
+        assert_eq!(
+            board.rank(&by, all, |_| true),
+            [b, a, c],
+            "what was allocated counts, but excludes nobody"
+        );
+        assert!(board.metrics("freespace").iter().all(|metric| metric.weight > 0));
+        board.on_metric(Metric { name: "freespace".to_owned(), weight: 3, ..ping(c, "3", HOUR) });
+        assert_eq!(board.rank(&by, all, |_| true), [c, b, a]);
+    }
+}

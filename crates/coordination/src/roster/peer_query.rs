@@ -1,0 +1,102 @@
+//! The call `Cluster.Ask`, whose question and answer are JSON (reference/wire-protocol.md#questions).
+
+use crate::roster::{Roster, call_failed, inventory_query::InventoryQuery};
+use cluster_core::{
+    PeerId,
+    ports::{PeerCalls, operator_api::AuditQuery, rpc::CallError},
+};
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
+
+/// The error for a question that a later release asks.
+pub(crate) const UNKNOWN_QUERY: &str = "the question is unknown";
+
+/// A question to a peer.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum PeerQuery {
+    /// Answered with [`PeerSettings`](crate::PeerSettings).
+    Settings,
+    /// Has the cluster trust a newcomer. Answered with [`PeerSettings`](crate::PeerSettings).
+    Redeem {
+        /// The pass of the invitation.
+        pass: [u8; 16],
+        /// The newcomer's ID.
+        peer: String,
+    },
+    /// Answered with entries of the audit log, and only to trusted peers.
+    Audit(AuditQuery),
+    /// Answered with when the peer last took each token, by the beginning of its hash, and only to trusted peers.
+    TokenUses,
+    /// About what the peer holds. Answered only to trusted peers.
+    Inventory(InventoryQuery),
+    /// Answered with the IDs of the writers that the peer waits for, or with `null` if it is in touch.
+    Awaited,
+    /// About the tables. It and its answer are in Base64.
+    Tables(String),
+    /// Has a key looked up on the IPFS network. Answered with its record in Base64 or `null`, and only to trusted peers.
+    FindRecord(String),
+    /// Has the stored record of a key announced. Answered with why that has failed or `null`, and only to trusted peers.
+    AnnounceRecord(String),
+    /// Has a writer keep and share a record that a follower was sent. Answered with `null`.
+    KeepRecord {
+        /// Its key.
+        key: String,
+        /// The record, in Base64.
+        record: String,
+    },
+    /// For another part of the peer: see [`TopicRpc`](crate::Counterparts).
+    Counterpart {
+        /// Says which part.
+        topic: String,
+        /// What only that part understands.
+        question: serde_json::Value,
+    },
+    /// Answered with the IDs that the peer has seen two processes use.
+    Hello {
+        /// The random number of the caller's process.
+        process: u64,
+    },
+}
+
+impl std::fmt::Debug for PeerQuery {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Question")
+    }
+}
+
+impl PeerQuery {
+    /// Puts the question to a peer. `from` counts only if that is this peer itself.
+    ///
+    /// # Errors
+    /// When the call fails, or the answer is no `T`.
+    pub async fn ask<T: DeserializeOwned>(&self, from: PeerId, peer: &dyn PeerCalls) -> Result<T, CallError> {
+        let answer = peer.ask(from, serde_json::to_vec(self).map_err(call_failed)?).await?;
+        serde_json::from_slice(&answer).map_err(call_failed)
+    }
+}
+
+impl InventoryQuery {
+    /// Returns `None` if `peer` cannot answer: it is a Go peer, runs an earlier release, or does not trust this peer.
+    pub(crate) async fn put<T: DeserializeOwned>(
+        self,
+        roster: &Roster,
+        peer: PeerId,
+    ) -> Result<Option<T>, CallError> {
+        if roster.is_go_peer(&peer) {
+            return Ok(None);
+        }
+        match PeerQuery::Inventory(self).ask(roster.local, &*roster.calls(peer)).await {
+            Err(error) if is_unknown(&error) => Ok(None),
+            Err(CallError::Refused { .. }) => Ok(None),
+            answer => answer.map(Some),
+        }
+    }
+}
+
+/// How an older release answers a method that it lacks.
+pub(crate) const NO_SUCH_METHOD: &str = "rpc: can't find method";
+
+/// Returns whether the other peer's release is too old for the call.
+pub(crate) fn is_unknown(error: &CallError) -> bool {
+    matches!(error, CallError::Failed { message } if message == UNKNOWN_QUERY || message.starts_with(NO_SUCH_METHOD))
+}

@@ -1,0 +1,79 @@
+//! Spreads the rows of the tables that are not kept in memory (reference/tables.md#how-rows-spread).
+
+use std::{collections::BTreeSet, time::Duration};
+
+use cluster_core::{
+    PeerId,
+    capability::Capability,
+    ports::cluster_api::ApiError,
+    tables::{Audience, Rows, Write, comparing::Scope, stored},
+};
+use cluster_runtime::{random, round};
+use futures_util::{StreamExt, stream};
+
+use super::Tables;
+use crate::{roster::ping_value::PeerReport, sync::tables::tombstone_gc::ASKED_AT_ONCE};
+
+/// What cannot wait is sent at once, or comes in a block.
+const COMPARE_EVERY: Duration = Duration::from_secs(3);
+
+impl Tables {
+    /// Stores rows that go with no pin, and returns them.
+    pub(crate) async fn store(&self, writes: Vec<Write>) -> Result<Rows, ApiError> {
+        self.check_may_write().await?;
+        let rows = self.stamp(writes).await?;
+        self.consensus.change_tables(rows.clone().into()).await?;
+        Ok(rows)
+    }
+
+    /// Waits until the running peers have those of the stored `rows` that are for them, or are too slow.
+    pub(crate) async fn spread(&self, rows: &Rows) {
+        let (roster, public) = (&self.roster, &rows.clone().open());
+        let tell = |peer| async move {
+            if roster.is_raft {
+                let scope = if public.is_empty() { Scope::WithPins } else { Scope::Public };
+                self.exchange(peer, scope).await;
+                return;
+            }
+            // Apart, because the others wait there for their pins.
+            self.tell(peer, public.clone()).await;
+            // Only a ping says whether a trusted peer is a follower.
+            if public != rows && roster.last_ping(&peer).report.is_some() && roster.is_writer(&peer) {
+                self.tell(peer, rows.clone()).await;
+            }
+        };
+        let mut peers = BTreeSet::from_iter(roster.heard().into_iter().chain(roster.connected()));
+        peers.retain(|peer| {
+            *peer != roster.local
+                && !roster.is_foreign(peer)
+                && roster.has(peer, Capability::TableSync) != Some(false)
+        });
+        stream::iter(peers).for_each_concurrent(ASKED_AT_ONCE, tell).await;
+    }
+
+    /// Runs the job that fetches the rows which this peer has missed.
+    pub(super) async fn compare_large(&self, scope: Scope) {
+        let (audience, digest): (_, fn(&mut PeerReport) -> &mut u64) = match scope {
+            _ if self.roster.is_raft => return,
+            Scope::Public => (Audience::Public, |report| &mut report.public),
+            _ if self.roster.is_follower => return,
+            _ => (Audience::WithPins, |report| &mut report.with_pins),
+        };
+        loop {
+            round(async {
+                let ours = self.pinset.read(move |store| Ok(stored::summary(&*store.snapshot()?, audience)?));
+                let Ok(ours) = ours.await else { return };
+                self.informers.report(|report| *digest(report) = ours);
+                let differs = |peer: &PeerId| {
+                    let theirs = *digest(&mut self.roster.last_ping(peer).report.unwrap_or_default());
+                    theirs != 0 && theirs != ours && self.roster.is_writer(peer)
+                };
+                if let Some(peer) = self.others().filter(differs).min_by_key(|_| random()) {
+                    self.exchange(peer, scope).await;
+                }
+            })
+            .await;
+            tokio::time::sleep(COMPARE_EVERY).await;
+        }
+    }
+}

@@ -1,0 +1,87 @@
+//! The job that drops tombstones once every writer has them (reference/tables.md#tombstones).
+
+use super::Tables;
+use crate::sync::tables::anti_entropy::Exchanged;
+use cluster_core::{
+    PeerId, UnixMillis,
+    capability::Capability,
+    ports::cluster_api::ApiError,
+    tables::{Change, Retired, comparing::Scope, stored},
+};
+use cluster_runtime::now;
+use futures_util::{StreamExt, stream};
+use std::{collections::BTreeSet, time::Duration};
+
+/// How many peers are asked at once.
+pub(super) const ASKED_AT_ONCE: usize = 32;
+
+/// The shortest pause between two tries.
+const DELAY: Duration = Duration::from_secs(1);
+
+impl Tables {
+    pub(super) async fn drop_tombstones(&self) {
+        let mut has_told = false;
+        loop {
+            tokio::time::sleep((self.tombstone_age / 2).max(DELAY)).await;
+            // If this fails, the next round tries again.
+            _ = self.drop_what_is_due(Scope::Small, &mut has_told).await;
+            _ = self.drop_what_is_due(Scope::WithPins, &mut true).await;
+            _ = self.drop_what_is_due(Scope::Public, &mut true).await;
+        }
+    }
+
+    /// `has_told` is whether the log says already that tombstones are kept.
+    async fn drop_what_is_due(&self, scope: Scope, has_told: &mut bool) -> Result<(), ApiError> {
+        let roster = &self.roster;
+        roster.check_may_write()?;
+        if !self.is_first_writer() {
+            return Ok(());
+        }
+        let writers = self.other_writers().await?;
+        let authors = Vec::from_iter(writers.iter().copied().chain(roster.rows().keys::<Retired>()));
+        let limit = UnixMillis(now().0.saturating_sub(self.tombstone_age.as_millis() as u64));
+        let mut floors = self
+            .pinset
+            .read(move |store| Ok(stored::due_floors(&*store.snapshot()?, limit, &authors)?))
+            .await?;
+        floors.retain(|table, _| scope.has(table));
+        if floors.is_empty() {
+            return Ok(());
+        }
+        let is_safe = match roster.is_raft {
+            true => writers.iter().all(|member| roster.has(member, Capability::TableSync) == Some(true)),
+            // After the first round, each has the tombstones, and writes only above the floor. The second fetches what it
+            // has written until then.
+            false => {
+                self.exchange_all_with(&writers, scope).await
+                    && self.exchange_all_with(&writers, scope).await
+                    && self.other_writers().await? == writers
+            }
+        };
+        if is_safe {
+            self.consensus.change_tables(Change { floors, ..Change::default() }).await?;
+            if scope == Scope::Small {
+                tracing::info!(target: "cluster", "dropped the tombstones of revoked tokens and ended invitations");
+            }
+        } else if !*has_told {
+            tracing::info!(target: "cluster", "keeping the tombstones of revoked tokens: a writer is away, or runs an older release");
+        }
+        *has_told = !is_safe;
+        Ok(())
+    }
+
+    async fn other_writers(&self) -> Result<BTreeSet<PeerId>, ApiError> {
+        let mut writers = match self.roster.is_raft {
+            true => self.roster.members().into_iter().collect(),
+            false => self.roster.known_writers(self.pinset.holders().await?),
+        };
+        writers.remove(&self.roster.local);
+        Ok(writers)
+    }
+
+    pub(super) async fn exchange_all_with(&self, writers: &BTreeSet<PeerId>, scope: Scope) -> bool {
+        let exchanges = Vec::from_iter(writers.iter().map(|writer| self.exchange(*writer, scope)));
+        let exchanged: Vec<_> = stream::iter(exchanges).buffer_unordered(ASKED_AT_ONCE).collect().await;
+        exchanged.iter().all(|exchanged| *exchanged == Some(Exchanged::All))
+    }
+}

@@ -1,0 +1,80 @@
+//! Adding content: splits uploaded files into blocks as they arrive, and streams the blocks to the peers that will hold
+//! the pin (reference/behaviour.md#adding-content).
+
+pub(crate) mod block_release;
+mod car_upload;
+mod delivery;
+mod destinations;
+mod folders;
+mod import_options;
+mod roots;
+mod session;
+mod uploaded_file;
+mod window;
+
+use crate::{PinService, ownership::claims::ClaimService, pinset_reader::PinsetReader, roster::Roster};
+use cluster_core::ports::{
+    BoxStream,
+    add_api::{AddFormat, AddInputError, AddPiece, AddReport, AddRequest},
+    cluster_api::ApiError,
+};
+use futures_util::{StreamExt, stream};
+use import_options::ImportOptions;
+use session::Upload;
+use std::sync::Arc;
+use tokio::sync::mpsc;
+
+/// Number of reports (progress updates and added entries) buffered for the client. The upload pauses while the buffer
+/// is full.
+const REPORTS: usize = 256;
+
+/// Takes uploads.
+#[derive(Clone)]
+pub(crate) struct UploadService {
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) pinset: Arc<PinsetReader>,
+    pub(crate) pin_service: Arc<PinService>,
+    pub(crate) claims: Arc<ClaimService>,
+}
+
+impl UploadService {
+    pub(crate) fn add(
+        &self,
+        mut request: AddRequest,
+        pieces: BoxStream<'static, Result<AddPiece, AddInputError>>,
+    ) -> Result<BoxStream<'static, Result<AddReport, ApiError>>, ApiError> {
+        if self.roster.is_follower && !request.only_hash {
+            return Err(ApiError::FollowerMode);
+        }
+        if request.wrap && request.format == AddFormat::Car {
+            return Err(ApiError::BadImport("cannot wrap a CAR file upload".to_owned()));
+        }
+        let options = ImportOptions::new(&request.import, &request.folder_sharding)?;
+        let mut reservation = None;
+        if let Some(owner) = request.by.tenant.clone().filter(|_| !request.only_hash) {
+            let tenant = self.claims.settings(&owner);
+            self.claims.check_options(&owner, &request.pin)?;
+            request.pin.replication = self.claims.factors(&owner, request.pin.replication);
+            // That would be a way to choose a peer.
+            request.is_local = false;
+            reservation = Some(self.pin_service.reservations.begin(&self.pinset, owner, tenant.quota));
+        }
+        let (reports, receiver) = mpsc::channel(REPORTS);
+        let upload = Upload::new(self.clone(), request, reservation, reports.clone());
+        // Polling the returned report stream drives the upload, and dropping the stream cancels it.
+        let work = async move {
+            if let Err(error) = upload.run(options, pieces).await {
+                // Sending fails only if the client has disconnected.
+                let _ = reports.send(Err(error)).await;
+            }
+        };
+        let work = stream::once(work).filter_map(|()| std::future::ready(None));
+        let reports = stream::unfold(receiver, async |mut receiver| Some((receiver.recv().await?, receiver)));
+        Ok(stream::select(reports, work).boxed())
+    }
+}
+
+/// Makes the error for an upload that cannot be read. `error` says what is wrong with it.
+fn malformed(error: impl std::fmt::Display) -> ApiError {
+    AddInputError::Malformed(error.to_string()).into()
+}

@@ -1,0 +1,76 @@
+//! Chooses the peers that receive the blocks of an upload (reference/behaviour.md#adding-content).
+
+use super::UploadService;
+use cluster_core::{
+    PeerId, ReplicationPolicy,
+    allocation::allocate,
+    ports::{
+        add_api::AddRequest,
+        cluster_api::ApiError,
+        consensus::{Rejection, SubmitError},
+    },
+};
+
+/// The peers chosen to receive an upload's blocks and to pin it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Destinations {
+    /// Peers that the blocks are sent to.
+    pub(super) receivers: Vec<PeerId>,
+    /// The peers that will hold the pin. If `everywhere` is set, these are all members with a recent ping.
+    pub(super) allocations: Vec<PeerId>,
+    /// Whether all peers will hold the pin, including those that join later.
+    pub(super) everywhere: bool,
+    /// Minimum number of `receivers` that must receive every block for the upload to succeed.
+    pub(super) wanted: usize,
+}
+
+impl Destinations {
+    /// Chooses the destinations by allocating a pin with the options in `wish`. `holders` have it already.
+    pub(super) fn choose(
+        UploadService { roster, pin_service, claims, .. }: &UploadService,
+        request: &AddRequest,
+        holders: &[PeerId],
+    ) -> Result<Self, ApiError> {
+        let rejected = |rejection: Rejection| ApiError::Submit(SubmitError::Rejected(rejection));
+        let factors = pin_service.factors(&request.pin);
+        let policy = factors.policy().map_err(|error| rejected(error.into()))?;
+        let departing = roster.departing();
+        let (mut allocations, wanted) = match policy {
+            ReplicationPolicy::Everywhere => {
+                let admitted = roster.heard().into_iter().filter(|peer| roster.is_admitted(peer));
+                (admitted.filter(|peer| !departing.contains(peer)).collect(), 1)
+            }
+            ReplicationPolicy::Between { min, .. } => {
+                let candidates = match request.by.tenant.is_some() || request.is_version {
+                    true => claims.candidates(),
+                    false => pin_service.candidates(&request.pin.user_allocations, &[]),
+                };
+                let holders =
+                    Vec::from_iter(holders.iter().filter(|peer| !departing.contains(peer)).copied());
+                // A peer that has just died is still a candidate, and each new version would go to the same holders.
+                let among_connected = request.is_version.then(|| {
+                    let running = [roster.connected(), vec![roster.local]].concat();
+                    let of = |peers: &[PeerId]| {
+                        Vec::from_iter(peers.iter().copied().filter(|peer| running.contains(peer)))
+                    };
+                    allocate(policy, &of(&holders), &of(&candidates)).ok()
+                });
+                let among_all = || allocate(policy, &holders, &candidates).map_err(rejected);
+                (among_connected.flatten().map_or_else(among_all, Ok)?, min)
+            }
+        };
+        if allocations.is_empty() {
+            return Err(rejected(Rejection::NotEnoughPeers { needed: 1, wanted: 1, available: 0 }));
+        }
+        let everywhere = policy == ReplicationPolicy::Everywhere;
+        let me = roster.local;
+        if !request.is_local || departing.contains(&me) {
+            return Ok(Self { receivers: allocations.clone(), allocations, everywhere, wanted });
+        }
+        if request.pin.user_allocations.is_empty() && !allocations.contains(&me) {
+            allocations.pop();
+            allocations.push(me);
+        }
+        Ok(Self { receivers: vec![me], allocations, everywhere, wanted: 1 })
+    }
+}

@@ -1,0 +1,53 @@
+//! The background job of the embedded node (reference/observability.md#background-jobs).
+
+use crate::node_pins::NodePins;
+use cluster_core::{
+    Cid, PinKey,
+    ports::{BoxFuture, ClusterApi, cluster_api::Scope},
+};
+use cluster_runtime::{delay_after, round};
+use std::{
+    collections::BTreeSet,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+const SHORTEST_DELAY: Duration = Duration::from_secs(1);
+
+/// The space of an unpin is offered only after the next round, so a long round must not put that off for long.
+const LONGEST_DELAY: Duration = Duration::from_secs(10);
+
+const AFTER_FAILURE: Duration = Duration::from_secs(60);
+
+/// Runs the job that lets the node verify and count its blocks, and has the tracker fetch the pins that lost a block.
+pub fn run(pins: NodePins, peer: Arc<dyn ClusterApi>) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        // Pins that lost a block, and of which it is not known yet whether the pinset wants them.
+        let mut broken = BTreeSet::new();
+        loop {
+            let pause = round(upkeep(&pins, &*peer, &mut broken)).await;
+            tokio::time::sleep(pause).await;
+        }
+    })
+}
+
+/// Does one round, and returns the pause after it.
+async fn upkeep(pins: &NodePins, peer: &dyn ClusterApi, broken: &mut BTreeSet<Cid>) -> Duration {
+    let began = Instant::now();
+    match pins.node.upkeep().await {
+        Ok(newly_broken) => {
+            for cid in newly_broken {
+                tracing::warn!(target: "node", %cid, "a pin has lost a block; fetching it again");
+                // If this fails, the tracker's regular check finds the pin.
+                _ = peer.recover(PinKey::from_cid(&cid), Scope::Local).await;
+                broken.insert(cid);
+            }
+            pins.abandon_unwanted(broken).await;
+            delay_after(began, SHORTEST_DELAY).min(LONGEST_DELAY)
+        }
+        Err(error) => {
+            tracing::warn!(target: "node", %error, "cannot verify blocks or collect garbage; trying again later");
+            delay_after(began, AFTER_FAILURE)
+        }
+    }
+}

@@ -1,0 +1,81 @@
+//! Reads the blocks of a pin from the IPFS daemon and checks them against their CIDs (reference/copies.md#the-scrub).
+
+use bytes::Bytes;
+use cid::Cid;
+use cluster_core::{
+    PinDepth,
+    ports::{
+        ContentBlocks, ContentSource,
+        ipfs_connector::{ContentBlock, IpfsError},
+    },
+};
+use cluster_unixfs::{LongCid, Walk, cid_format};
+use futures_util::stream;
+
+/// Begins a walk over the blocks of a pin.
+pub fn walk_of(root: Cid, depth: PinDepth) -> Walk {
+    Walk::new(cid_format::lengthen(&root), depth != PinDepth::DIRECT)
+}
+
+/// Reads the next block of `walk`, and returns its length; `None` at the end.
+///
+/// # Errors
+/// [`IpfsError::Damaged`] if the block is missing or wrong. The next call reads it again.
+pub async fn check_next(walk: &mut Walk, blocks: &dyn ContentBlocks) -> Result<Option<usize>, IpfsError> {
+    let Some(cid) = walk.next() else { return Ok(None) };
+    let Some(data) = read_intact(blocks, cid).await? else {
+        walk.visit_next(vec![cid]);
+        return Err(IpfsError::Damaged { cid: cid.into(), remedy: "fetching it from another peer" });
+    };
+    // A block that is invalid in its codec is intact all the same.
+    _ = walk.follow(&cid, &data);
+    Ok(Some(data.len()))
+}
+
+/// Reads a block; `None` if it is missing or wrong. Kubo does not check what it reads.
+pub async fn read_intact(blocks: &dyn ContentBlocks, cid: LongCid) -> Result<Option<Bytes>, IpfsError> {
+    let data = match blocks.get_block(cid).await {
+        Err(IpfsError::Damaged { .. }) => None,
+        read => read?,
+    };
+    let intact = move || data.filter(|data| cid_format::matches(&cid, data) != Some(false));
+    Ok(cluster_runtime::blocking(intact).await.ok().flatten())
+}
+
+/// Replaces each block of a pin that is missing or wrong by that of `others`, which verify what they return.
+pub(crate) async fn repair(
+    blocks: &dyn ContentBlocks,
+    others: &dyn ContentSource,
+    (root, depth): (Cid, PinDepth),
+) -> Result<(), IpfsError> {
+    let (mut walk, mut replaced) = (walk_of(root, depth), 0);
+    let root = cid_format::lengthen(&root);
+    loop {
+        let cid = match check_next(&mut walk, blocks).await {
+            Ok(None) => return Ok(()),
+            Ok(Some(_)) => {
+                replaced = 0;
+                continue;
+            }
+            Err(IpfsError::Damaged { cid, .. }) => *cid,
+            Err(error) => return Err(error),
+        };
+        let damaged = |remedy| IpfsError::Damaged { cid: cid.into(), remedy };
+        replaced += 1;
+        if replaced == 2 && blocks.drop_damaged().await.is_ok() {
+            // Only a failed read makes Kubo's cache forget the block.
+            blocks.get_block(cid).await?;
+        } else if replaced > 1 {
+            return Err(damaged("Kubo does not replace it yet; set its Datastore.BlockKeyCacheSize to 0"));
+        }
+        let Some(data) = others.fetch(&[cid]).await.ok().and_then(|mut sent| sent.pop()?) else {
+            return Err(damaged("no other peer has sent it; bring a holder back, or add the content again"));
+        };
+        // The stream ends with the root, as an upload does, so that pinning the root releases the blocks.
+        let root_data = if cid == root { None } else { blocks.get_block(root).await? };
+        let last = root_data.map(|data| ContentBlock { cid: root, data });
+        blocks
+            .put_blocks(Box::pin(stream::iter([ContentBlock { cid, data }].into_iter().chain(last))))
+            .await?;
+    }
+}

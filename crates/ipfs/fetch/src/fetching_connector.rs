@@ -1,0 +1,412 @@
+//! An IPFS daemon or embedded node, together with the fetching of the blocks that it cannot get by itself.
+
+mod oversize;
+mod strangers;
+
+pub use strangers::Strangers;
+
+use crate::{
+    car_pieces::CarPieces,
+    checking::repair,
+    missing::Missing,
+    small_pins::SmallPins,
+    sources::{ContentPeers, Lacking, Sources},
+};
+use bytes::Bytes;
+use cid::Cid;
+use cluster_core::{
+    Backoff, Multiaddr, PeerId, PinDepth, UnixMillis,
+    ports::{
+        BoxFuture, BoxStream, ContentBlocks, ContentSource, IpfsConnector, KeptBlocks,
+        content::UploadMessage,
+        ipfs_connector::{
+            ContentBlock, GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinRequest, IpfsPinStatus, PinProgress,
+            ProgressSink, RepoStat,
+        },
+    },
+};
+use cluster_unixfs::{
+    LongCid, cid_format,
+    read::{Resolver, Step},
+};
+use futures_util::{FutureExt, StreamExt, future::OptionFuture, stream};
+use parking_lot::Mutex;
+use std::{sync::Arc, time::Duration};
+use tokio::time::{Instant, sleep};
+
+/// The pauses between searches for a block that nobody has. Often another peer is about to have it.
+const SEARCHES: Backoff = Backoff { first: Duration::from_millis(50), max: Duration::from_secs(5) };
+
+/// How long Kubo must make no progress with a pin before the nodes are searched for what it lacks.
+const STALLS: Backoff = Backoff { first: Duration::from_secs(2), max: Duration::from_secs(30) };
+
+/// Wraps a connector, so that its pins get their blocks from the other peers.
+pub struct FetchingConnector {
+    inner: Arc<dyn IpfsConnector>,
+    sources: Arc<Sources>,
+    kind: Kind,
+    pieces: CarPieces,
+    strangers: Option<Strangers>,
+    /// `None` with Kubo.
+    small: Option<SmallPins>,
+    measured: oversize::Measured,
+}
+
+enum Kind {
+    /// Kubo, and all peers, from which its damaged blocks are replaced.
+    Kubo(Box<Sources>),
+    /// An embedded node, and how long its pins may make no progress.
+    Node(Duration),
+}
+
+impl FetchingConnector {
+    /// Supplies Kubo with the blocks that are on embedded nodes. It gets the others by itself.
+    pub fn kubo(inner: Arc<dyn IpfsConnector>, peers: ContentPeers) -> Self {
+        let kind = Kind::Kubo(Sources::new(Some(peers.clone()), Vec::new()).into());
+        let pieces = CarPieces::new(inner.clone());
+        Self {
+            inner,
+            sources: Arc::new(Sources::of_nodes(peers)),
+            kind,
+            pieces,
+            strangers: None,
+            small: None,
+            measured: Arc::default(),
+        }
+    }
+
+    /// Supplies an embedded node from all peers and from `gateways`. A pin fails after `pin_timeout` without a new block.
+    pub fn node(
+        inner: Arc<dyn IpfsConnector>,
+        peers: ContentPeers,
+        gateways: Vec<Arc<dyn ContentSource>>,
+        pin_timeout: Duration,
+        concurrent_pins: usize,
+    ) -> Self {
+        let pieces = CarPieces::new(inner.clone());
+        Self {
+            inner,
+            small: Some(SmallPins::new(peers.clone(), concurrent_pins)),
+            sources: Arc::new(Sources::new(Some(peers), gateways)),
+            kind: Kind::Node(pin_timeout),
+            pieces,
+            strangers: None,
+            measured: Arc::default(),
+        }
+    }
+
+    /// Stores the missing blocks of a pin on the node.
+    async fn store_missing(
+        &self,
+        root: Cid,
+        blocks: BoxStream<'static, ContentBlock>,
+        progress: &Progress,
+    ) -> Result<(), IpfsError> {
+        let Some(blocks) = self.unless_too_large(root, blocks, progress).await? else { return Ok(()) };
+        self.inner.put_blocks(progress.counting(blocks)).await
+    }
+
+    fn missing(&self, request: &IpfsPinRequest) -> Missing {
+        Missing::new(request.cid, request.depth, self.inner.clone(), self.sources.clone())
+    }
+
+    /// Pins new content on a node in one step, if it is small and the peers have it. Returns whether it has.
+    async fn pin_if_small(&self, request: &IpfsPinRequest, progress: &Progress) -> Result<bool, IpfsError> {
+        let Some(small) = self.small.as_ref().filter(|_| cid_format::inlined(&request.cid).is_none()) else {
+            return Ok(false);
+        };
+        if self.inner.has_block(cid_format::lengthen(&request.cid)).await? {
+            return Ok(false);
+        }
+        let Some(blocks) = small.fetch(request).await else { return Ok(false) };
+        match self.inner.pin_with(request.clone(), blocks, progress.sink()).await {
+            Err(IpfsError::MissingBlock(_)) => Ok(false),
+            ended => ended.map(|()| true),
+        }
+    }
+
+    async fn pin_on_node(
+        &self,
+        request: IpfsPinRequest,
+        progress: Progress,
+        limit: Duration,
+    ) -> Result<(), IpfsError> {
+        progress.report(PinProgress::default());
+        loop {
+            let cid = match self.inner.pin(request.clone(), progress.sink()).await {
+                Err(IpfsError::MissingBlock(cid)) => *cid,
+                ended => return ended,
+            };
+            match self.missing(&request).with_patience(limit).fetch().await {
+                Some(blocks) => self.store_missing(request.cid, blocks, &progress).await?,
+                None => self.await_block(cid, limit).await?,
+            }
+        }
+    }
+
+    /// Searches for one block again and again, until it is stored.
+    async fn await_block(&self, cid: LongCid, limit: Duration) -> Result<(), IpfsError> {
+        let began = Instant::now();
+        for searches in 1.. {
+            if self.inner.has_block(cid).await? {
+                break;
+            }
+            let found = self.sources.search(vec![cid], &Lacking::default()).await;
+            if !found.blocks.is_empty() {
+                return self.inner.put_blocks(stream::iter(found.blocks).boxed()).await;
+            }
+            let left = limit.checked_sub(began.elapsed()).ok_or_else(|| IpfsError::NobodyHas(cid.into()))?;
+            sleep(SEARCHES.after(searches).min(left)).await;
+        }
+        Ok(())
+    }
+
+    async fn pin_on_kubo(&self, request: IpfsPinRequest, progress: Progress) -> Result<(), IpfsError> {
+        let mut has_failed = false;
+        loop {
+            // Kubo's own attempt is dropped once a node sends something: it would not notice the new blocks.
+            let fetched = tokio::select! {
+                biased;
+                ended = self.inner.pin(request.clone(), progress.sink()) => Err(ended),
+                blocks = self.when_kubo_is_stuck(&request, &progress) => Ok(blocks),
+            };
+            let blocks = match fetched {
+                Ok(blocks) => blocks,
+                // Kubo may give up before the walk has reached what it lacks, at once if it is offline.
+                Err(Err(error @ (IpfsError::Stalled { .. } | IpfsError::Api { .. })))
+                    if !has_failed && !self.sources.is_empty() =>
+                {
+                    has_failed = true;
+                    Box::pin(self.missing(&request).fetch()).await.ok_or(error)?
+                }
+                Err(ended) => return ended,
+            };
+            self.inner.put_blocks(progress.counting(blocks)).await?;
+        }
+    }
+
+    /// Waits until Kubo lacks the root or stalls, and a node has a block that Kubo lacks.
+    async fn when_kubo_is_stuck(
+        &self,
+        request: &IpfsPinRequest,
+        progress: &Progress,
+    ) -> BoxStream<'static, ContentBlock> {
+        let (mut pause, mut stalls, mut reports) = (SEARCHES.first, 0, progress.reports());
+        loop {
+            sleep(pause).await;
+            // Asking for a missing root is cheap. A walk reads everything that Kubo has of the DAG, so it waits for a stall.
+            let has_stalled =
+                pause >= STALLS.first && std::mem::replace(&mut reports, progress.reports()) == reports;
+            let has_nodes = !self.sources.is_empty();
+            let lacks_root = has_nodes
+                && matches!(self.inner.has_block(cid_format::lengthen(&request.cid)).await, Ok(false));
+            if (lacks_root || (has_nodes && has_stalled))
+                && let Some(blocks) = Box::pin(self.missing(request).fetch()).await
+            {
+                return blocks;
+            }
+            stalls += u32::from(has_stalled);
+            pause = if lacks_root { SEARCHES.longer(pause) } else { STALLS.after(stalls) };
+        }
+    }
+
+    async fn resolve_on_kubo(&self, path: String) -> Result<Cid, IpfsError> {
+        loop {
+            let from_node = async {
+                let mut pause = SEARCHES.first;
+                loop {
+                    sleep(pause).await;
+                    if let Some(block) = self.lacking_on_path(&path).await {
+                        return block;
+                    }
+                    pause = SEARCHES.longer(pause);
+                }
+            };
+            // As with a pin, Kubo begins anew once it has the block.
+            let ended = tokio::select! {
+                biased;
+                ended = self.inner.resolve(path.clone()) => Err(ended),
+                block = from_node => Ok(block),
+            };
+            let block = match ended {
+                Ok(block) => block,
+                Err(Err(error @ IpfsError::Api { .. })) => self.lacking_on_path(&path).await.ok_or(error)?,
+                Err(ended) => return ended,
+            };
+            self.inner.put_blocks(stream::iter([block]).boxed()).await?;
+        }
+    }
+
+    /// Gets the first block on `path` that Kubo lacks from the nodes. What is wrong with a path is left for Kubo to say.
+    async fn lacking_on_path(&self, path: &str) -> Option<ContentBlock> {
+        let (namespace, rest) = path.trim_start_matches('/').split_once('/')?;
+        let (root, names) = rest.split_once('/').filter(|_| !self.sources.is_empty())?;
+        let root = match namespace {
+            "ipns" => cid_format::lengthen(&self.inner.resolve(format!("/ipns/{root}")).await.ok()?),
+            _ => root.parse().ok()?,
+        };
+        let mut resolver = Resolver::new(&root, names);
+        loop {
+            match resolver.step().ok()? {
+                Step::Need(cid) => match self.inner.get_block(cid).await.ok()? {
+                    Some(block) => resolver.supply(block).ok()?,
+                    None => return self.sources.search(vec![cid], &Lacking::default()).await.blocks.pop(),
+                },
+                Step::Ready(_) => {}
+                Step::End => return None,
+            }
+        }
+    }
+
+    async fn resolve_on_node(&self, path: String, limit: Duration) -> Result<Cid, IpfsError> {
+        loop {
+            match self.inner.resolve(path.clone()).await {
+                Err(IpfsError::MissingBlock(cid)) => self.await_block(*cid, limit).await?,
+                ended => return ended,
+            }
+        }
+    }
+}
+
+/// Combines what several attempts report into numbers that never decrease.
+#[derive(Clone)]
+struct Progress(Arc<(ProgressSink, Mutex<(PinProgress, u64)>)>);
+
+impl Progress {
+    fn report(&self, now: PinProgress) {
+        let (sink, state) = &*self.0;
+        let (highest, reports) = &mut *state.lock();
+        *highest = PinProgress {
+            blocks: highest.blocks.max(now.blocks),
+            bytes: highest.bytes.max(now.bytes),
+            ..now
+        };
+        *reports += 1;
+        sink(*highest);
+    }
+
+    fn reports(&self) -> u64 {
+        self.0.1.lock().1
+    }
+
+    fn sink(&self) -> ProgressSink {
+        let progress = self.clone();
+        Arc::new(move |now| progress.report(now))
+    }
+
+    /// Reports `blocks` as they pass. The last one is not counted: it repeats the root.
+    fn counting(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxStream<'static, ContentBlock> {
+        let (progress, mut count, mut bytes) = (self.clone(), 0, 0);
+        Box::pin(blocks.inspect(move |block| {
+            progress.report(PinProgress { blocks: count, bytes: Some(bytes), ..PinProgress::default() });
+            (count, bytes) = (count + 1, bytes + block.data.len() as u64);
+        }))
+    }
+}
+
+impl ContentBlocks for FetchingConnector {
+    fn has_block(&self, cid: LongCid) -> BoxFuture<'_, Result<bool, IpfsError>> {
+        self.inner.has_block(cid)
+    }
+
+    fn get_block(&self, cid: LongCid) -> BoxFuture<'_, Result<Option<Bytes>, IpfsError>> {
+        self.inner.get_block(cid)
+    }
+
+    fn get_blocks(&self, cids: Vec<LongCid>, bytes: usize) -> BoxFuture<'_, Result<Vec<Bytes>, IpfsError>> {
+        self.inner.get_blocks(cids, bytes)
+    }
+
+    fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<(), IpfsError>> {
+        Box::pin(self.pieces.upload(messages))
+    }
+
+    fn upload_unpinned(
+        &self,
+        messages: BoxStream<'static, UploadMessage>,
+    ) -> BoxFuture<'_, Result<(), IpfsError>> {
+        self.inner.upload_unpinned(messages)
+    }
+}
+
+impl IpfsConnector for FetchingConnector {
+    fn pin(&self, request: IpfsPinRequest, sink: ProgressSink) -> BoxFuture<'_, Result<(), IpfsError>> {
+        let progress = Progress(Arc::new((sink, Mutex::default())));
+        Box::pin(async move {
+            if Box::pin(self.pin_if_small(&request, &progress)).await? {
+                return Ok(());
+            }
+            let _turn =
+                OptionFuture::from(self.small.as_ref().map(|small| small.turns_of_others.acquire())).await;
+            let attempt = || match self.kind {
+                Kind::Kubo(_) => self.pin_on_kubo(request.clone(), progress.clone()).boxed(),
+                Kind::Node(limit) => self.pin_in_turn(request.clone(), progress.clone(), limit).boxed(),
+            };
+            self.pieces.pin(&request, || progress.reports(), attempt).await
+        })
+    }
+
+    fn resolve(&self, path: String) -> BoxFuture<'_, Result<Cid, IpfsError>> {
+        match self.kind {
+            Kind::Kubo(_) => Box::pin(self.resolve_on_kubo(path)),
+            Kind::Node(limit) => {
+                Box::pin(async move { self.reaching(&[], limit).resolve_on_node(path, limit).await })
+            }
+        }
+    }
+
+    fn id(&self) -> BoxFuture<'_, Result<IpfsId, IpfsError>> {
+        self.inner.id()
+    }
+
+    fn unpin(&self, cid: Cid) -> BoxFuture<'_, Result<(), IpfsError>> {
+        self.inner.unpin(cid)
+    }
+
+    fn pin_status(&self, cid: Cid, depth: PinDepth) -> BoxFuture<'_, Result<IpfsPinStatus, IpfsError>> {
+        self.inner.pin_status(cid, depth)
+    }
+
+    fn held(&self, pins: Vec<IpfsPin>) -> BoxFuture<'_, Result<Vec<IpfsPin>, IpfsError>> {
+        self.inner.held(pins)
+    }
+
+    fn pin_ls(&self, kind: IpfsPinStatus) -> BoxStream<'_, Result<IpfsPin, IpfsError>> {
+        self.inner.pin_ls(kind)
+    }
+
+    fn swarm_connect(&self, address: Multiaddr) -> BoxFuture<'_, Result<(), IpfsError>> {
+        self.inner.swarm_connect(address)
+    }
+
+    fn swarm_peers(&self) -> BoxFuture<'_, Result<Vec<PeerId>, IpfsError>> {
+        self.inner.swarm_peers()
+    }
+
+    fn collect_garbage(&self) -> BoxStream<'_, Result<GcItem, IpfsError>> {
+        self.inner.collect_garbage()
+    }
+
+    fn kept_blocks(&self) -> Option<&dyn KeptBlocks> {
+        self.inner.kept_blocks()
+    }
+
+    fn verified_at(&self) -> Option<UnixMillis> {
+        self.inner.verified_at()
+    }
+
+    fn repair(&self, cid: Cid, depth: PinDepth) -> BoxFuture<'_, Result<(), IpfsError>> {
+        match &self.kind {
+            Kind::Kubo(peers) => Box::pin(repair(&*self.inner, &**peers, (cid, depth))),
+            Kind::Node(_) => self.inner.repair(cid, depth),
+        }
+    }
+
+    fn repo_stat(&self) -> BoxFuture<'_, Result<RepoStat, IpfsError>> {
+        self.inner.repo_stat()
+    }
+
+    fn config_value(&self, name: String) -> BoxFuture<'_, Result<Option<String>, IpfsError>> {
+        self.inner.config_value(name)
+    }
+}

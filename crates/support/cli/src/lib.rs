@@ -1,0 +1,15 @@
+//! Command-line parsing and help output that are compatible with Go IPFS Cluster's binaries
+//! (reference/cluster-ctl.md#command-lines).
+//!
+//! A program declares its commands with `clap`. [`Program`] parses the arguments in all forms that Go's programs
+//! accept, and [`Stop`] says what to print if there is no command to run.
+
+mod help;
+mod manuals;
+mod program;
+mod rewrite;
+mod stop;
+
+pub use manuals::Manuals;
+pub use program::Program;
+pub use stop::{SUITE_VERSION, Stop};

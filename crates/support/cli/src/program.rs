@@ -1,0 +1,104 @@
+//! Parses the command line of a program, and makes its help and manuals.
+
+use crate::{
+    Manuals, Stop, help,
+    rewrite::{Rewritten, rewrite},
+    stop,
+};
+use clap::{ArgMatches, Command, error::ErrorKind};
+use std::{ffi::OsString, io, process::ExitCode};
+
+/// A program's command-line definition, together with the executable name it was invoked as.
+#[derive(Debug)]
+pub struct Program {
+    name: &'static str,
+    command: Command,
+}
+
+impl Program {
+    /// Wraps a clap command. `names` holds the binary's own name, then the name of the Go binary it replaces. The Go
+    /// name is used if the file name in `called_as` (`argv[0]`) starts with it. `description` appears only in the
+    /// top-level help.
+    pub fn new(command: Command, called_as: &str, names: [&'static str; 2], description: &str) -> Self {
+        let name = Self::name_of(called_as, names);
+        let mut command = help::set_template(command.name(name).bin_name(name), name, description);
+        command.build();
+        Self { name, command }
+    }
+
+    /// Returns the name that [`Program::new`] would choose, for help strings that are built before the `Program`.
+    pub fn name_of(called_as: &str, names: [&'static str; 2]) -> &'static str {
+        let file = called_as.rsplit('/').next().unwrap_or_default();
+        let [own, other] = names;
+        if file.starts_with(other) { other } else { own }
+    }
+
+    /// Returns the program name used in help and error messages, as determined by [`Program::new`].
+    pub fn name(&self) -> &'static str {
+        self.name
+    }
+
+    /// Parses the words that follow the program's name on the command line.
+    ///
+    /// # Errors
+    /// When there is no command to run, because help was requested or the arguments are invalid.
+    pub fn parse(&self, words: impl Iterator<Item = OsString>) -> Result<ArgMatches, Stop> {
+        let Rewritten { words, path, unknown } = rewrite(&self.command, words.collect());
+        if let Some(name) = unknown {
+            let text = format!("No help topic for '{name}'\n");
+            return Err(Stop::UnknownCommand { name, group: path, text });
+        }
+        let words = std::iter::once(OsString::from(self.name)).chain(words);
+        self.command.clone().try_get_matches_from(words).map_err(|error| match error.kind() {
+            ErrorKind::DisplayVersion => Stop::Version(self.version_line()),
+            ErrorKind::DisplayHelp => Stop::Show(self.help(&path)),
+            ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand | ErrorKind::MissingSubcommand => {
+                if path.is_empty() { Stop::NoCommand(self.help(&path)) } else { Stop::Show(self.help(&path)) }
+            }
+            _ => {
+                let text = error.render().to_string();
+                let first = text.split("\n\n").next().unwrap_or_default();
+                let problem = first.strip_prefix("error: ").unwrap_or(first);
+                Stop::Usage(format!("Incorrect Usage: {problem}\n\n{}", self.help(&path)))
+            }
+        })
+    }
+
+    /// Renders the help of the command at `path`; an empty path means the program itself.
+    pub fn help(&self, path: &[String]) -> String {
+        help::render(self.command.clone(), path)
+    }
+
+    /// Lists every command with its path, including groups and hidden commands.
+    pub fn commands(&self) -> Vec<String> {
+        let mut found = Vec::new();
+        help::list(&self.command, self.name, &mut found);
+        found
+    }
+
+    /// Makes completions or manual pages, and returns what to print: the completions, or the names of the pages.
+    ///
+    /// # Errors
+    /// A page cannot be written. The error names its file.
+    pub fn manuals(&self, manuals: &Manuals) -> io::Result<String> {
+        manuals.make(&self.command)
+    }
+
+    /// Prints completions or manual pages, and returns the exit code.
+    pub fn print_manuals(&self, manuals: &Manuals) -> ExitCode {
+        match self.manuals(manuals) {
+            Ok(text) => stop::print(io::stdout().lock(), &text, ExitCode::SUCCESS),
+            Err(error) => {
+                eprintln!("error writing manual pages: {error}");
+                ExitCode::FAILURE
+            }
+        }
+    }
+
+    fn version_line(&self) -> String {
+        format!("{} version {}\n", self.name, self.command.get_version().unwrap_or_default())
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,40 @@
+//! Runtime support for the synchronous state machines in `core`: the pinset's writer thread, background tasks and
+//! clocks.
+
+mod batches;
+mod chance;
+mod clock;
+mod feed;
+mod job_figures;
+mod new_file;
+mod pinset;
+mod printing;
+#[cfg(feature = "simulation")]
+pub mod simulation;
+mod sorter;
+mod spawn;
+mod spawned;
+mod stop_signal;
+mod tasks;
+mod tls;
+mod traces;
+mod tracker_port;
+mod worker_thread;
+
+pub use batches::Batches;
+pub use chance::{is_simulated, random};
+pub use clock::{now, since_1970, steady_now, until};
+pub use feed::{Feed, FeedSender, News, feed};
+pub use job_figures::JobFigures;
+pub use new_file::{NewFile, PRIVATE, READABLE, make_private_folder, replace_file, sync_parent};
+pub use pinset::{Effects, Group, GroupFailed, Pinset, start_pinset};
+pub use printing::print;
+pub use sorter::{KeyedRow, SortKey, SortedRows, Sorter};
+pub use spawn::{blocking, spawn, with_blocking_threads};
+pub use spawned::{Spawned, TaskGone};
+pub use stop_signal::StopSignal;
+pub use tasks::{OnEnd, Tasks, delay_after, round};
+pub use tls::choose_tls_cryptography;
+pub use traces::{begin_traces, collects_traces};
+pub use tracker_port::TrackerPort;
+pub use worker_thread::WorkerThread;

@@ -1,7 +1,0 @@
-//! Runs the Raft cluster simulation with one or many random seeds.
-
-use std::process::ExitCode;
-
-fn main() -> anyhow::Result<ExitCode> {
-    cluster_testkit::raft_simulator::SIMULATION.main()
-}

@@ -1,0 +1,88 @@
+//! `cargo package-release`: builds the programs, and packs them as an archive and as a Debian package.
+
+mod deb;
+mod files;
+mod licences;
+mod tree;
+
+use crate::{
+    Result,
+    cargo::{ROOT, cargo, target},
+    process::{self, output},
+};
+use std::{env, fs, path::PathBuf, process::Command};
+
+const NAME: &str = "ipfs-cluster-rs";
+const VERSION: &str = include_str!("../../../cluster-service/suite-version").trim_ascii();
+const PROGRAMS: [&str; 3] = ["cluster-service", "cluster-ctl", "cluster-follow"];
+
+#[derive(clap::Args)]
+pub(crate) struct Options {
+    /// Pack the three programs in this folder, and build nothing
+    #[arg(long, value_name = "FOLDER")]
+    bin_dir: Option<PathBuf>,
+    /// Write to this folder [default: target/dist]
+    #[arg(long, value_name = "FOLDER")]
+    out: Option<PathBuf>,
+    /// Leave out the Debian package, which needs dpkg-dev
+    #[arg(long)]
+    no_deb: bool,
+    /// Compress little or not at all, for a trial
+    #[arg(long)]
+    fast: bool,
+}
+
+pub(crate) fn run(options: &Options) -> Result<()> {
+    if !options.no_deb {
+        deb::check_tools()?;
+    }
+    let programs = options.bin_dir.clone().map_or_else(build, Ok)?;
+    if let Some(name) = PROGRAMS.iter().find(|name| !programs.join(name).is_file()) {
+        return Err(format!("{} has no {name}", programs.display()).into());
+    }
+    let out = options.out.clone().map_or_else(|| target().map(|target| target.join("dist")), Ok)?;
+    let out = std::path::absolute(out)?;
+    // A run that failed leaves this folder behind.
+    let work = out.join(".package-release");
+    if work.exists() {
+        fs::remove_dir_all(&work)?;
+    }
+
+    let name = format!("{NAME}-{VERSION}-{}-{}", env::consts::ARCH, env::consts::OS);
+    let (prefix, time) = (work.join(&name), time());
+    tree::fill(&prefix, &programs)?;
+    let mut files = vec![format!("{name}.tar.gz")];
+    output(
+        Command::new("tar")
+            .args(["--create", "--sort=name", "--owner=0", "--group=0", "--numeric-owner"])
+            .args([&format!("--mtime=@{time}"), "--use-compress-program"])
+            .args([if options.fast { "gzip -n1" } else { "gzip -n9" }, "--file", &files[0], &name])
+            .current_dir(&work),
+    )?;
+    if !options.no_deb {
+        files.push(deb::pack(&work, &prefix, &time, options.fast)?);
+    }
+    fs::write(work.join("SHA256SUMS"), output(Command::new("sha256sum").args(&files).current_dir(&work))?)?;
+    files.push("SHA256SUMS".to_owned());
+
+    for file in files {
+        fs::rename(work.join(&file), out.join(&file))?;
+        println!("{}", out.join(file).display());
+    }
+    Ok(fs::remove_dir_all(work)?)
+}
+
+/// Builds the programs, and returns their folder.
+fn build() -> Result<PathBuf> {
+    process::run(
+        cargo(&["build", "--release", "--locked"]).args(PROGRAMS.map(|name| format!("--package={name}"))),
+    )?;
+    Ok(target()?.join("release"))
+}
+
+/// Returns the time for all packed files, in seconds. It is not the present one, so that the same programs give the
+/// same checksums.
+fn time() -> String {
+    let of_commit = || output(Command::new("git").args(["log", "-1", "--format=%ct"]).current_dir(ROOT)).ok();
+    env::var("SOURCE_DATE_EPOCH").ok().or_else(of_commit).as_deref().unwrap_or("0").trim().to_owned()
+}

@@ -1,0 +1,72 @@
+//! The Debian package. Its scripts and descriptions are in the folder `debian` of this crate.
+
+use super::{
+    NAME, PROGRAMS, VERSION,
+    files::{copy, set_modes, write},
+    tree::write_units,
+};
+use crate::{Result, process::output};
+use std::{fs, path::Path, process::Command};
+
+const SOURCE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/debian");
+const SCRIPTS: [&str; 3] = ["postinst", "prerm", "postrm"];
+
+/// Fails before the long build, if the package could not be made after it.
+pub(crate) fn check_tools() -> Result<()> {
+    let found = output(Command::new("dpkg-shlibdeps").arg("--version"));
+    found.map(drop).map_err(|error| format!("{error}\nInstall dpkg-dev, or add --no-deb").into())
+}
+
+/// Turns the files in `prefix` into a package in `work`, and returns the name of its file.
+pub(crate) fn pack(work: &Path, prefix: &Path, time: &str, is_fast: bool) -> Result<String> {
+    let (source, root) = (Path::new(SOURCE), work.join("package"));
+    fs::create_dir(&root)?;
+    fs::rename(prefix, root.join("usr"))?;
+    write_units(&root.join("usr"), "/usr/bin")?;
+    let zsh = root.join("usr/share/zsh");
+    fs::rename(zsh.join("site-functions"), zsh.join("vendor-completions"))?;
+    copy(&source.join("copyright"), &root.join("usr/share/doc").join(NAME).join("copyright"))?;
+    for name in SCRIPTS {
+        copy(&source.join(name), &root.join("DEBIAN").join(name))?;
+    }
+
+    let listed = output(Command::new("find").args(["usr", "-type", "f"]).current_dir(&root))?;
+    let mut files = Vec::from_iter(listed.lines());
+    files.sort_unstable();
+    // For `dpkg --verify`.
+    write(&root.join("DEBIAN/md5sums"), output(Command::new("md5sum").args(&files).current_dir(&root))?)?;
+    let mut kibibytes = 0;
+    for file in files {
+        kibibytes += fs::metadata(root.join(file))?.len().div_ceil(1024);
+    }
+
+    let architecture = output(Command::new("dpkg").arg("--print-architecture"))?.trim().to_owned();
+    // To Debian, 1.0.0-rc1 would be later than 1.0.0.
+    let version = VERSION.replace('-', "~");
+    let control = fs::read_to_string(source.join("control"))?
+        .replace("@VERSION@", &version)
+        .replace("@ARCHITECTURE@", &architecture)
+        .replace("@SIZE@", &kibibytes.to_string())
+        .replace("@LIBRARIES@", &libraries(work, &root)?);
+    write(&root.join("DEBIAN/control"), control)?;
+    set_modes(&root, SCRIPTS.map(|name| format!("DEBIAN/{name}")))?;
+
+    let file = format!("{NAME}_{version}_{architecture}.deb");
+    output(
+        Command::new("dpkg-deb")
+            .args(["--root-owner-group", if is_fast { "-Znone" } else { "-Zxz" }, "--build"])
+            .args([root, work.join(&file)])
+            .env("SOURCE_DATE_EPOCH", time),
+    )?;
+    Ok(file)
+}
+
+/// Returns the packages of the shared libraries that the programs need, each with its oldest version that will do.
+fn libraries(work: &Path, root: &Path) -> Result<String> {
+    // The tool runs only where it finds this file.
+    write(&work.join("debian/control"), "")?;
+    let programs = PROGRAMS.map(|name| root.join("usr/bin").join(name));
+    let found = output(Command::new("dpkg-shlibdeps").arg("-O").args(programs).current_dir(work))?;
+    // Static programs need none.
+    Ok(found.trim().strip_prefix("shlibs:Depends=").map(|list| format!(", {list}")).unwrap_or_default())
+}

@@ -1,0 +1,265 @@
+//! `cluster-ctl backup` and `state restore` (`docs/backup.md`).
+
+use super::{REST, Ran, answer, script_of, tenant};
+use crate::node_rpc::ipfs_function;
+use cluster_testkit::{
+    content_peer::{
+        ContentPeer,
+        Holder::{Kubo, Node},
+    },
+    service::Programs,
+};
+use serde_json::Value;
+use std::fs;
+
+/// A key pair from the tests of age.
+const IDENTITY: &str = "AGE-SECRET-KEY-1GQ9778VQXMMJVE8SK7J6VT8UJ4HDQAJUVSFCWCM02D8GEWQ72PVQ2Y5J33";
+const RECIPIENT: &str = "age1t7rxyev2z3rw82stdlrrepyc39nvn86l5078zqkf5uasdy86jp6svpy7pa";
+
+const TO_SLED: &str = "sed -i s/datastore.fjall/datastore.sled/ peer/service.toml";
+
+/// Runs a script that also has `ipfs` and `service`, and no terminal.
+fn run(peer: &ContentPeer, token: &str, text: &str) -> Ran {
+    let (ipfs, service) = (ipfs_function(peer), Programs::build().unwrap().service);
+    script_of(
+        peer,
+        token,
+        &format!("set -o pipefail\n{ipfs}\nservice() {{ {service:?} -c peer \"$@\"; }}\n{text}"),
+    )
+}
+
+#[track_caller]
+fn until_prints(peer: &ContentPeer, token: &str, text: &str, wanted: &str) {
+    let prints = || Ok(matches!(run(peer, token, text), Ran { code: 0, out, .. } if out == wanted));
+    if let Err(error) = peer.until(text, prints) {
+        panic!("wanted {wanted:?}, got {:?}\n{error}", run(peer, token, text));
+    }
+}
+
+#[track_caller]
+fn warns(peer: &ContentPeer, text: &str, wanted: &str) {
+    let ran = run(peer, "", text);
+    assert!(ran.code == 0 && ran.err.contains(wanted), "no {wanted:?} in {ran:?}");
+}
+
+fn collect(peer: &ContentPeer) {
+    until_prints(peer, "", "ctl ipfs gc --local >/dev/null", "");
+}
+
+fn json(peer: &ContentPeer, token: &str, request: &str) -> Value {
+    serde_json::from_str(&answer(peer, REST, token, request).1).unwrap()
+}
+
+/// Gives a new tenant a pin, a name and a file in its MFS, all with random content. Returns its token.
+fn fill(peer: &ContentPeer, name: &str) -> String {
+    let token = tenant(peer, name, "");
+    let text = "mkdir site; for file in report notes site/data; do head -c 300K /dev/urandom >$file; done
+        ctl add -Q --wait --name report report >cid; ctl publish blog ./site >address; ipfs files write -e /notes notes";
+    run(peer, &token, text).ok();
+    token
+}
+
+/// Reads back through `peer` what [`fill`] has stored through `origin`.
+fn read_back(peer: &ContentPeer, token: &str, origin: &ContentPeer) {
+    let text =
+        "ipfs cat $(<cid) | cmp - report; ipfs files read /notes | cmp - notes; ctl pin ls | grep -c $(<cid)";
+    until_prints(peer, token, &format!("cd {:?}; {text}", origin.path("")), "1");
+    let address = fs::read_to_string(origin.path("address")).unwrap();
+    let (path, data) = (format!("{}/data", address.trim()), fs::read(origin.path("site/data")).unwrap());
+    peer.until("the name is served", || Ok(peer.get(&path, &[])?.body == data)).unwrap();
+}
+
+/// Two peers lose their stores. Each has the only copy of some content, and the first comes back with `engine_change`.
+fn drill(consensus: &'static str, engine_change: &str) {
+    let one_copy = [("CLUSTER_REPLICATIONFACTORMIN", "1"), ("CLUSTER_REPLICATIONFACTORMAX", "1")];
+    let first = ContentPeer::start_with_consensus(consensus, Node, &one_copy).unwrap();
+    let second = first.add_peer(Node, &one_copy).unwrap();
+    let mut peers = [first, second];
+    let tokens = [fill(&peers[0], "acme"), fill(&peers[1], "bolt")];
+    // The last write, on the other peer, has no claim yet.
+    assert!(run(&peers[0], "", "ctl backup --require-complete cluster.age").ok().starts_with("Complete"));
+    let view =
+        "ctl pin ls | cut -d '|' -f 1-2; ctl files ls; ctl name history blog; ctl --enc json tenant ls";
+    let views = tokens.each_ref().map(|token| run(&peers[0], token, view).ok());
+    assert_eq!(json(&peers[0], &tokens[1], "GET /tenants/bolt")["pins"], 3);
+
+    for peer in &mut peers {
+        peer.peer.kill().unwrap();
+        run(peer, "", "rm -r peer/store").ok();
+    }
+    let restore = format!("{engine_change}\nservice state restore --force cluster.age; service state check");
+    warns(&peers[0], &restore, "--bootstrap");
+    run(&peers[1], "", "rm -r peer/blocks/index").ok();
+    peers.iter_mut().for_each(|peer| peer.peer.start().unwrap());
+    peers.iter().for_each(collect);
+    for ((peer, token), before) in peers.iter().zip(&tokens).zip(&views) {
+        until_prints(peer, token, view, before);
+        read_back(peer, token, peer);
+        run(peer, token, "echo new >site/data; ctl publish blog ./site | cmp - address").ok();
+    }
+}
+
+#[test]
+fn the_drill_with_the_merkle_crdt_onto_sled() {
+    drill("crdt", TO_SLED);
+}
+
+#[test]
+fn the_drill_with_raft_onto_fjall() {
+    drill("raft", "");
+}
+
+#[test]
+fn a_backup_from_sled_moves_to_another_identity_secret_and_consensus() {
+    let mut old = ContentPeer::start(Node, &[]).unwrap();
+    assert!(!run(&old, "", "service state export").err.contains("leaves out"));
+    let token = fill(&old, "acme");
+    warns(&old, "service state export", "tenants: 1, tokens: 1");
+    old.peer.stop().unwrap();
+    warns(&old, "service state export -f pins.json", "names with their keys: 1");
+    run(&old, "", &format!("{TO_SLED}; service state import --force pins.json")).ok();
+    old.peer.start().unwrap();
+    run(&old, "", &format!("ctl backup -r {RECIPIENT} cluster.age; service ipfs backup blocks")).ok();
+    old.peer.stop().unwrap();
+    run(&old, "", "service state restore --force cluster.age").fails_with("another key");
+    warns(&old, "service state cleanup --force; test -d peer/store.old.0", "tenants: 1");
+
+    let mut new = ContentPeer::start_with_consensus("raft", Node, &[]).unwrap();
+    new.peer.stop().unwrap();
+    let restore = format!(
+        "{TO_SLED}; rm -r peer/blocks; cp -Rp {:?} peer; service state restore --force -i <(echo {IDENTITY}) {:?}",
+        old.path("blocks"),
+        old.path("cluster.age")
+    );
+    warns(&new, &restore, "files take");
+    new.peer.start().unwrap();
+    collect(&new);
+    run(&new, &token, &format!("ctl files take {}", old.peer.id())).ok();
+    read_back(&new, &token, &old);
+}
+
+#[test]
+fn an_old_backup_costs_no_later_content_sequence_or_revocation() {
+    let mut peer = ContentPeer::start(Node, &[]).unwrap();
+    let token = fill(&peer, "acme");
+    let revoked = run(&peer, "", "ctl token create --scope read leaked").ok();
+    let later = "ctl pin add --no-status bafkqaaa; ctl pin rm --no-status bafkqaaa; ctl backup cluster.age
+        ctl token revoke leaked; seq 90000 | ctl add -Q --wait - >later";
+    run(&peer, "", later).ok();
+    run(&peer, &token, "seq 80000 | ipfs files write -e /later").ok();
+    let publish = |peer: &ContentPeer| {
+        run(peer, &token, "echo more >>site/data; ctl publish blog ./site").ok();
+        let name = json(peer, &token, "GET /names/blog");
+        name["versions"].as_array().unwrap().iter().filter_map(|it| it["version"].as_u64()).max().unwrap()
+    };
+    let restore = |peer: &mut ContentPeer, lost: &str| {
+        peer.peer.stop().unwrap();
+        warns(peer, &format!("rm -rf {lost}; service state restore --force cluster.age"), "revoked");
+        peer.peer.start().unwrap();
+    };
+    let has_later_pin = "ipfs cat $(<later) | cmp - <(seq 90000)";
+
+    restore(&mut peer, "");
+    assert_eq!(answer(&peer, REST, &revoked, "GET /id").0, 401);
+    run(&peer, "", "grep $(<later) peer/pins-before-import-1.json; ctl pin restore bafkqaaa").ok();
+    let sequence = publish(&peer);
+
+    restore(&mut peer, "peer/store");
+    collect(&peer);
+    run(&peer, &token, &format!("{has_later_pin}; ipfs files read /later | cmp - <(seq 80000)")).ok();
+    assert!(publish(&peer) > sequence);
+
+    restore(&mut peer, "peer/store peer/blocks/index");
+    peer.until("the log says why", || Ok(peer.peer.log_text().contains("older than the content"))).unwrap();
+    run(&peer, "", "ctl ipfs gc --local").fails_with("no garbage was collected");
+    run(&peer, "", has_later_pin).ok();
+}
+
+#[test]
+fn a_backup_is_guarded_and_a_bad_one_changes_nothing() {
+    let mut peer = ContentPeer::start(Node, &[]).unwrap();
+    for token in [
+        tenant(&peer, "confidential", ""),
+        run(&peer, "", "ctl token create --scope read,pin,unpin job").ok(),
+    ] {
+        run(&peer, &token, "echo earlier >plain.age; ctl backup plain.age").fails_with("403");
+    }
+    assert_eq!(run(&peer, "", "cat plain.age; find . -name '.backup-*'").ok(), "earlier");
+    run(&peer, "", "CLUSTER_BACKUP_PASSPHRASE= ctl backup x").fails_with("empty");
+    run(&peer, "", "ctl backup --passphrase x").fails_with("no terminal");
+    run(&peer, "", &format!("ctl backup -r {IDENTITY} x")).fails_with("public key");
+    run(&peer, "", "ctl backup peer").fails_with("regular file");
+    assert_eq!(peer.rest("POST", &format!("/backup?recipient={RECIPIENT}")).unwrap().status, 400);
+    warns(&peer, "ctl backup plain.age; ! grep confidential plain.age", "cluster secret");
+    assert_eq!(run(&peer, "", "stat -c %a plain.age; ctl audit | grep -c 'POST /backup'").ok(), "600\n1");
+    run(
+        &peer,
+        "",
+        "ctl backup --passphrase-file <(echo open sesame) locked.age; ctl pin add --no-status bafkqaaa",
+    )
+    .ok();
+
+    peer.peer.stop().unwrap();
+    let restore =
+        |variables, file| run(&peer, "", &format!("{variables} service state restore --force {file}"));
+    restore("", "<(head -c -1 plain.age)").fails_with("truncated");
+    restore("", "peer/service.toml").fails_with("not a file of");
+    restore("", "locked.age").fails_with("--passphrase-file");
+    restore("CLUSTER_BACKUP_PASSPHRASE=other", "locked.age").fails_with("passphrase is wrong");
+    restore("CLUSTER_FOLLOWERMODE=true", "plain.age").fails_with("follower");
+    assert!(run(&peer, "", "service state export").ok().contains("bafkqaaa"));
+    restore("CLUSTER_BACKUP_PASSPHRASE='open sesame'", "locked.age").ok();
+    assert_eq!(run(&peer, "", "service state export").ok(), "");
+
+    run(&peer, "", r#"sed -i 's/^secret = .*/secret = ""/' peer/service.toml"#).ok();
+    peer.peer.set_variable("CLUSTER_SECRET", "");
+    peer.peer.start().unwrap();
+    run(&peer, "", "ctl backup x").fails_with("no secret");
+    peer.peer.set_variable("CLUSTER_FOLLOWERMODE", "true");
+    peer.peer.stop().and_then(|()| peer.peer.start()).unwrap();
+    run(&peer, "", &format!("ctl backup -r {RECIPIENT} x")).fails_with("follower");
+}
+
+#[test]
+fn a_backup_names_what_a_kubo_or_a_silent_peer_has() {
+    let first = ContentPeer::start(Node, &[]).unwrap();
+    let mut second = first.add_peer(Kubo, &[("CLUSTER_PEERNAME", "second")]).unwrap();
+    run(&second, "", "ctl pin add --no-status bafkqaaa; ipfs key gen shop; ipfs files mkdir /own").ok();
+    let Ran { out, err, .. } = run(&first, "", "ctl backup cluster.age");
+    assert!(
+        out.starts_with("PARTIAL") && err.contains("\"shop\"") && err.contains("(MFS) of the Kubo"),
+        "{out}{err}"
+    );
+    second.peer.kill().unwrap();
+    let ran = run(&first, "", "ctl backup --require-complete strict.age");
+    assert!(
+        ran.code == 4 && ran.err.contains("only second") && !first.path("strict.age").exists(),
+        "{ran:?}"
+    );
+}
+
+#[test]
+fn a_shared_cid_survives_a_restore_for_the_operator_and_an_import_for_the_tenant() {
+    let mut peer = ContentPeer::start(Node, &[]).unwrap();
+    let token = tenant(&peer, "acme", "");
+    run(
+        &peer,
+        &token,
+        "for f in early late weak; do head -c 300K /dev/urandom >$f; ctl add -Q --wait $f >$f.cid; done",
+    )
+    .ok();
+    let share = "ctl pin add --no-status $(<early.cid); ctl pin add --no-status --mode direct $(<weak.cid)
+        ctl backup cluster.age; ctl pin add --no-status $(<late.cid)";
+    run(&peer, "", share).ok();
+    run(&peer, &token, "for f in early late; do ctl pin rm --no-status $(<$f.cid); done").ok();
+    let restore =
+        "service state restore --force cluster.age; service state check; service state export -f pins.json";
+    for step in [restore, "rm -r peer/store; service state import --force pins.json"] {
+        peer.peer.stop().unwrap();
+        run(&peer, "", step).ok();
+        peer.peer.start().unwrap();
+        collect(&peer);
+        until_prints(&peer, "", "ctl pin ls | grep -c 'Recursive '", "3");
+        run(&peer, "", "for f in early late weak; do ipfs cat $(<$f.cid) | cmp - $f; done; ! grep cluster-derived pins.json").ok();
+    }
+}

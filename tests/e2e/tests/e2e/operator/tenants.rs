@@ -1,0 +1,215 @@
+//! Tenants that share a CID, in a cluster that restarts, prunes, exports and has a follower; and the guide.
+
+use super::{PINNING, PROXY, REST, answer, script, script_of, tenant, until_charged};
+use cluster_testkit::{
+    content_peer::{
+        ContentPeer,
+        Holder::{Kubo, Node},
+    },
+    kubo::{Kubo as Daemon, KuboBinary},
+    one_peer::port_in,
+};
+
+fn tenants_share_a_cid(consensus: &'static str) {
+    let first = ContentPeer::start_with_consensus(consensus, Node, &[]).unwrap();
+    let mut second = first.add_peer(Kubo, &[]).unwrap();
+    first.until("tenants can be made", || Ok(first.ctl(&["tenant", "create", "probe"]).is_ok())).unwrap();
+    let (ann, bob) = (tenant(&first, "ann", "--replication 1"), tenant(&first, "bob", "--replication 2"));
+    let add = |peer: &ContentPeer, token: &str, name: &str| {
+        script_of(
+            peer,
+            token,
+            &format!("echo shared >file; ctl add -Q --name {name} --metadata of={name} file"),
+        )
+        .ok()
+    };
+    let cid = add(&first, &ann, "hers");
+    second.until_status(&cid, "\"allocations\":[\"").unwrap();
+    assert_eq!(add(&second, &bob, "his"), cid);
+    let listed = |peer: &ContentPeer, token: &str| script_of(peer, token, "ctl pin ls").ok();
+    for peer in [&first, &second] {
+        peer.until_pinned(&cid).unwrap();
+        until_charged(peer, "bob", 1, 15);
+        let (hers, his, all) = (listed(peer, &ann), listed(peer, &bob), listed(peer, ""));
+        assert!(hers.contains("| hers |") && hers.contains("1--1"), "{hers}");
+        assert!(his.contains("| his |") && his.contains("2--2"), "{his}");
+        assert!(all.contains("2--2") && !all.contains("his") && !all.contains("hers"), "{all}");
+    }
+    script(&first, &format!("ctl pin rm {cid}")).fails_with("ann, bob");
+    assert!(first.ctl(&["tenant", "usage", "bob", "--csv"]).unwrap().ends_with(",1,15,30"));
+
+    script_of(&second, &bob, &format!("ctl pin rm --wait {cid}")).ok();
+    first.until("the pin has her factor", || Ok(listed(&first, "").contains("1--1"))).unwrap();
+    second.peer.kill().unwrap();
+    second.peer.start().unwrap();
+    second
+        .until("it answers for tenants", || Ok(script_of(&second, &ann, "ctl pin ls").out.contains("hers")))
+        .unwrap();
+    assert_eq!(
+        (listed(&second, &bob), script_of(&second, &ann, "ctl pin ls --removed").ok()),
+        Default::default()
+    );
+    second
+        .until("it restores", || Ok(script_of(&second, &bob, &format!("ctl pin restore {cid}")).code == 0))
+        .unwrap();
+    assert!(listed(&second, &bob).contains("| his |"));
+    let audit = script_of(&first, &bob, "ctl audit").ok();
+    assert!(audit.contains("unpin") && audit.contains("restore") && !audit.contains("ann"), "{audit}");
+
+    until_charged(&first, "bob", 1, 15);
+    first.ctl(&["pin", "rm", "--force", &cid]).unwrap();
+    for token in [&ann, &bob] {
+        second
+            .until("the tenant is told", || {
+                Ok(answer(&second, REST, token, "GET /pins")
+                    .1
+                    .contains("the operator of the cluster has removed"))
+            })
+            .unwrap();
+    }
+    add(&first, &ann, "again");
+    first.ctl(&["tenant", "suspend", "ann"]).unwrap();
+    for (api, request) in [(REST, "GET /pins"), (PINNING, "GET /pins"), (PROXY, "POST /api/v0/pin/ls")] {
+        assert_eq!(answer(&second, api, &ann, request).0, 403);
+    }
+    script(&first, "ctl tenant rm ann").fails_with("it has 1 pin");
+    first.ctl(&["tenant", "rm", "--force", "ann"]).unwrap();
+    assert_eq!(answer(&second, REST, &ann, "GET /pins").0, 401);
+    second.until("her pin is gone", || Ok(listed(&second, "").is_empty())).unwrap();
+    second.peer.stop().unwrap();
+    second.peer.run(&["state", "check"]).unwrap();
+}
+
+#[test]
+fn tenants_share_a_cid_with_the_merkle_crdt() {
+    tenants_share_a_cid("crdt");
+}
+
+#[test]
+fn tenants_share_a_cid_with_raft() {
+    tenants_share_a_cid("raft");
+}
+
+#[test]
+fn a_tenant_has_its_own_tokens_events_and_expiry() {
+    let mut peer = ContentPeer::start(Node, &[]).unwrap();
+    let (ann, bob) = (tenant(&peer, "ann", ""), tenant(&peer, "bob", ""));
+    let made = script_of(&peer, &ann, "ctl token create --scope read,pin ci").ok();
+    let ci = || script_of(&peer, &ann, "ctl token ls | grep ci").ok();
+    assert!(ci().contains("Last used: never"), "{}", ci());
+    let cid = script_of(&peer, &made, "echo text >file; ctl add -Q --expire-in 3s file").ok();
+    assert!(!ci().contains("Last used: never"), "{}", ci());
+    assert!(!script_of(&peer, &bob, "ctl token ls").ok().contains("ci"));
+    script_of(&peer, &bob, "ctl token revoke ci").fails_with("404");
+    script_of(&peer, &ann, "ctl tenant edit --max-pins none ann").fails_with("403");
+
+    script(&peer, &format!("ctl pin add --name own {cid}; CLUSTER_TOKEN={bob} ctl pin add --name his {cid}"))
+        .ok();
+    until_charged(&peer, "ann", 0, 0);
+    let changes = |token| {
+        let events = answer(&peer, REST, token, "GET /events?cursor=oldest&follow=false").1;
+        ["\"pinned\"", "\"unpinned\""].map(|kind| events.matches(&format!("\"type\":{kind}")).count())
+    };
+    assert_eq!((changes(&ann), changes(&bob)), ([1, 1], [1, 0]));
+
+    for end in ["token revoke --tenant ann watcher", "tenant suspend ann"] {
+        let watch = format!(
+            "token=$(ctl token create --tenant ann --scope read watcher); rm -f seen; mkfifo seen
+            curl -sN -H \"Authorization: Bearer $token\" http://127.0.0.1:{}/events >seen & exec 3<seen; read -r first <&3
+            CLUSTER_TOKEN={ann} ctl pin add --no-status --name \"{end}\" bafkqaaa >/dev/null; read -r second <&3; ctl {end} >/dev/null
+            CLUSTER_TOKEN={bob} ctl pin add --no-status --name \"{end}\" bafkqaaa >/dev/null; timeout 60 cat <&3",
+            port_in(&peer.peer, REST).unwrap()
+        );
+        script(&peer, &watch).ok();
+    }
+    script(&peer, "ctl pin rm --force --no-status bafkqaaa").ok();
+
+    // An import tells the operator's pins from the derived ones.
+    let only_his = script_of(&peer, &bob, "echo other >file; ctl add -Q file").ok();
+    peer.peer.stop().unwrap();
+    let file = peer.path("pins.json");
+    peer.peer.run(&["state", "export", "-f", file.to_str().unwrap()]).unwrap();
+    peer.peer.run(&["state", "import", "-f", file.to_str().unwrap()]).unwrap();
+    peer.peer.start().unwrap();
+    script_of(&peer, &bob, &format!("ctl pin rm --no-status {cid}; ctl pin rm --no-status {only_his}")).ok();
+    let left = || peer.ctl(&["pin", "ls"]).unwrap();
+    peer.until("only the operator's pin is left", || {
+        Ok(left().lines().count() == 1 && left().contains("| own |"))
+    })
+    .unwrap();
+}
+
+#[test]
+fn ipfs_pin_remote_serves_two_tenants_with_one_cid() {
+    let peer = ContentPeer::start(Kubo, &[]).unwrap();
+    let person = Daemon::start(&KuboBinary::find_or_build(None).unwrap()).unwrap();
+    let (url, cid) = (
+        format!("http://127.0.0.1:{}", port_in(&peer.peer, PINNING).unwrap()),
+        person.add_random(1000).unwrap(),
+    );
+    let remote = |name: &str, arguments: &[&str]| {
+        person.ipfs(&[&["pin", "remote"], arguments, &["--service", name]].concat())
+    };
+    for name in ["ann", "bob"] {
+        person
+            .ipfs(&[
+                "pin",
+                "remote",
+                "service",
+                "add",
+                name,
+                &url,
+                &tenant(&peer, name, "--max-bytes 1MB --max-pins 2"),
+            ])
+            .unwrap();
+        assert!(remote(name, &["add", "--name", name, &cid]).unwrap().contains("pinned"));
+    }
+    remote("ann", &["add", "--name", "second", &cid]).unwrap();
+    let refusal = remote("ann", &["add", "--name", "third", &cid]).unwrap_err();
+    assert!(format!("{refusal:#}").contains("the limit is 2 pins"), "{refusal:#}");
+    let names = |name| {
+        Vec::from_iter(
+            remote(name, &["ls"])
+                .unwrap()
+                .lines()
+                .filter_map(|line| line.split_whitespace().last())
+                .map(str::to_owned),
+        )
+    };
+    assert_eq!([names("ann"), names("bob")], [vec!["second", "ann"], vec!["bob"]]);
+    remote("ann", &["rm", "--name", "second"]).unwrap();
+    assert_eq!(names("ann"), ["ann"]);
+    remote("ann", &["rm", "--cid", &cid]).unwrap();
+    assert_eq!([names("ann"), names("bob")], [vec![], vec!["bob"]]);
+    let kubo = peer.kubo.as_ref().unwrap();
+    peer.ctl(&["ipfs", "gc"]).unwrap();
+    assert_eq!(kubo.read_offline(&cid).unwrap().len(), 1000);
+    remote("bob", &["rm", "--cid", &cid]).unwrap();
+    peer.until("Kubo unpins it", || Ok(!kubo.pins("recursive")?.contains(&cid))).unwrap();
+}
+
+#[test]
+fn the_commands_of_run_a_pinning_service_work() {
+    let passwords =
+        ["RESTAPI", "PINSVCAPI", "IPFSPROXY"].map(|api| format!("CLUSTER_{api}_BASICAUTHCREDENTIALS"));
+    let peer =
+        ContentPeer::start(Node, &passwords.each_ref().map(|name| (name.as_str(), "admin:word"))).unwrap();
+    let guide = include_str!("../../../../../docs/pinning-service.md");
+    let blocks = guide.split("```sh\n").skip(1).map(|block| block.split_once("```").unwrap().0);
+    let commands = blocks.collect::<String>().replace("cluster-ctl", "ctl");
+    let commands =
+        commands.replace("127.0.0.1:9097", &format!("127.0.0.1:{}", port_in(&peer.peer, PINNING).unwrap()));
+    let ipfs = KuboBinary::find_or_build(None).unwrap();
+    let person = Daemon::start(&ipfs).unwrap();
+    let setting = format!(
+        "set -o pipefail; PASSWORD=word; ipfs() {{ IPFS_PATH='{}' '{}' \"$@\"; }}",
+        person.repo_path().display(),
+        ipfs.path().display()
+    );
+    let printed = script(&peer, &format!("{setting}\n{commands}\ncat usage.csv")).ok();
+    for expected in
+        ["| report.txt |", "\"requestid\"", "pinned", "acme | Pins: 3 of 100000", "SUSPENDED", "\nacme,20"]
+    {
+        assert!(printed.contains(expected), "no {expected:?} in {printed}");
+    }
+}

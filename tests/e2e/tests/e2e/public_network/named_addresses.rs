@@ -1,0 +1,68 @@
+//! Which of the addresses that others name a peer dials.
+
+use super::closed_network::{ClosedNetwork, TCP, address_of};
+use cluster_e2e::hostile::Identity;
+use cluster_testkit::{
+    file_server::FileServer,
+    http::Connection,
+    kubo::{Kubo, KuboBinary},
+};
+use serde_json::json;
+use std::{fs, net::TcpListener, sync::Arc};
+use tokio_rustls::rustls::{ServerConnection, StreamOwned};
+
+#[test]
+#[ignore = "needs namespaces"]
+fn routers_http_providers_and_origins_are_used_but_no_private_address_of_a_stranger() {
+    let test =
+        "named_addresses::routers_http_providers_and_origins_are_used_but_no_private_address_of_a_stranger";
+    let Some(network) = ClosedNetwork::enter(test, TCP, 0) else { return };
+    // It listens on loopback only, and is in no DHT.
+    let kubo = Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap();
+    let gateway = kubo.gateway().unwrap().rsplit(':').next().unwrap().parse().unwrap();
+
+    let ip = network.new_ip();
+    let ((tls, certificate), front) =
+        (crate::other_gateways::tls_for(&ip), TcpListener::bind((&*ip, 443)).unwrap());
+    std::thread::spawn(move || {
+        let tls = Arc::new(tls);
+        let answer =
+            |path: &str| ("200 OK", Connection::open(gateway).unwrap().request("GET", path).unwrap().body);
+        for stream in front.incoming().flatten() {
+            _ = crate::other_gateways::serve(
+                StreamOwned::new(ServerConnection::new(tls.clone()).unwrap(), stream),
+                &answer,
+            );
+        }
+    });
+    let trusted = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&trusted, certificate).unwrap();
+
+    let (trap, relay) = (TcpListener::bind("127.0.0.1:2222").unwrap(), Identity::random().id());
+    let provider =
+        |address: &str| json!({"Schema": "peer", "ID": Identity::random().id(), "Addrs": [address]});
+    let named = [
+        "/ip4/127.0.0.1/tcp/2222",
+        "/dns4/localhost/tcp/2222",
+        "/dns4/localhost/tcp/2222/https",
+        "/ip4/127.0.0.1/tcp/2222/tls/http",
+        &format!("/dns4/localhost/tcp/2222/p2p/{relay}/p2p-circuit"),
+        &format!("/ip6/{ip}/tcp/443/tls/http"),
+    ];
+    let router = FileServer::start(&json!({"Providers": named.map(provider)}).to_string()).unwrap();
+    let (url, trusted) = (router.url(""), trusted.path().to_str().unwrap());
+    let peer = network.peer(None, &[("CLUSTER_EMBEDDED_PUBLICROUTERS", &url), ("SSL_CERT_FILE", trusted)]);
+
+    let over_https = kubo.add_random(2 << 20).unwrap();
+    peer.ctl(&["pin", "add", "--no-status", &over_https]).unwrap();
+    peer.until_pinned(&over_https).unwrap();
+    trap.set_nonblocking(true).unwrap();
+    assert!(trap.accept().is_err());
+
+    let (alone, from_origin) = (network.peer(None, &[]), kubo.add_random(2 << 20).unwrap());
+    assert_eq!(
+        alone.rest("POST", &format!("/pins/{from_origin}?origins={}", address_of(&kubo))).unwrap().status,
+        200
+    );
+    alone.until_pinned(&from_origin).unwrap();
+}

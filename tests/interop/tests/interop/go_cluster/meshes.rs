@@ -1,0 +1,71 @@
+//! Tests mixed clusters with RSA identities, WebSockets, multicast discovery, and more peers than fit in one peer's
+//! gossip mesh.
+
+use crate::go_cluster::settled::until_settled;
+use cluster_client::api_types::PinOptions;
+use cluster_e2e::mixed::{LIMIT, MixedCluster, Plan, Usage};
+use cluster_testkit::one_peer::identity_cid;
+
+#[tokio::test]
+#[ignore = "needs go-cluster, root"]
+async fn rsa_identities_on_both_sides() {
+    let cluster = MixedCluster::start(&Plan::new(2, 2).rsa(&[0, 1])).await.unwrap();
+    for peer in &cluster.peers[..2] {
+        assert!(peer.service.id().starts_with("Qm"), "{} has no RSA identity", peer.name);
+    }
+    exchange(cluster, 10).await;
+}
+
+#[tokio::test]
+#[ignore = "needs go-cluster, root"]
+async fn websockets_on_both_sides() {
+    let cluster = MixedCluster::start(&Plan::new(2, 2).websocket(&[0, 1])).await.unwrap();
+    for (number, peer) in cluster.peers.iter().enumerate() {
+        let addresses = peer.client.id().await.unwrap().addresses.unwrap_or_default();
+        assert_eq!(addresses.iter().all(|a| a.contains("/ws/")), number < 2, "{}: {addresses:?}", peer.name);
+    }
+    exchange(cluster, 10).await;
+}
+
+#[tokio::test]
+#[ignore = "needs go-cluster, root"]
+async fn found_by_multicast() {
+    let cluster = MixedCluster::start(&Plan::new(2, 2).by_multicast()).await.unwrap();
+    exchange(cluster, 10).await;
+}
+
+#[tokio::test]
+#[ignore = "needs go-cluster, root"]
+async fn a_mesh_of_twelve() {
+    let cluster = MixedCluster::start(&Plan::new(6, 6).kubos(3)).await.unwrap();
+    exchange(cluster, 10).await;
+}
+
+/// Adds pins through every peer, then removes half of each peer's pins through the next peer.
+async fn exchange(mut cluster: MixedCluster, each: usize) {
+    let count = cluster.peers.len();
+    let cid = |peer: usize, index: usize| identity_cid(&format!("{index} of {peer}")).unwrap();
+    for index in 0..each {
+        for (number, peer) in cluster.peers.iter().enumerate() {
+            let options = PinOptions { name: peer.name.clone(), ..PinOptions::default() };
+            peer.pin(&cid(number, index), &options).await.unwrap();
+        }
+    }
+    cluster.until_equal(LIMIT, |pins| pins.len() == count * each).await.unwrap();
+    for index in 0..each / 2 {
+        for (number, peer) in cluster.peers.iter().enumerate() {
+            peer.unpin(&cid((number + 1) % count, index)).await.unwrap();
+        }
+    }
+    cluster.until_equal(LIMIT, |pins| pins.len() == count * (each - each / 2)).await.unwrap();
+    until_settled(&cluster).await.unwrap();
+    for peer in &cluster.peers {
+        println!("{}: {}", peer.name, Usage::of(peer.service.pid().unwrap()).unwrap());
+        for ctl in &cluster.ctls {
+            let text = peer.ctl(ctl, &["peers", "ls"]).unwrap();
+            let sees = format!("Sees {} other peers", count - 1);
+            assert!(text.matches(&sees).count() == count && !text.contains("ERROR"), "{}: {text}", peer.name);
+        }
+    }
+    cluster.stop_and_compare().unwrap();
+}

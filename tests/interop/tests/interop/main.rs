@@ -1,0 +1,5 @@
+//! Tests against other implementations: `cargo xtask test interop`.
+#![allow(clippy::unwrap_used, clippy::expect_used)]
+
+mod go_cluster;
+mod unixfs_pairs;

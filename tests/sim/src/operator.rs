@@ -1,0 +1,55 @@
+//! Simulates a cluster and its operator in virtual time. The operator believes every verdict: a peer that is "safe to switch
+//! off", or whose removal was checked, is destroyed at once.
+//!
+//! A peer is the production code from its API down to its store: `Peer` with its jobs, the tracker, the fetching of blocks,
+//! and the Merkle-CRDT or Raft. The network, the disks and the IPFS daemon are simulated; the daemon behaves like the
+//! embedded node or like Kubo. `promises` says what must hold, and `verdict` checks it.
+//!
+//! Every third seed takes the course of `hosting`, which is about what tenants own.
+//!
+//! A new feature joins as an entry of `course::ACTS` or `hosting::ACTS`.
+
+mod assembly;
+mod calls;
+mod claim_verdict;
+mod claiming;
+mod course;
+mod faults;
+mod hosting;
+mod ipfs;
+mod machine;
+mod meetings;
+mod model;
+mod name_verdict;
+mod network;
+mod promises;
+mod publishing;
+mod recovery;
+mod retiring;
+mod using;
+mod verdict;
+mod world;
+
+pub use model::Tally;
+
+use crate::simulation::{Simulation, Trace};
+use anyhow::{Context, Result};
+
+/// Runs a complete simulation with the given random seed.
+///
+/// # Errors
+/// If a promise is broken. The same seed gives the same error.
+pub fn run(seed: u64, trace: Trace) -> Result<Tally> {
+    cluster_runtime::simulation::run(seed, course::play(seed, trace))
+        .context("cannot start the async runtime")?
+}
+
+/// The command `cargo xtask simulate operator`.
+pub const SIMULATION: Simulation<Tally> = Simulation {
+    command: "operator",
+    about: "Simulates an operator who drains, removes, invites, restores, imports and prunes while disks fail and peers reboot \
+            or are cut off, and who destroys a peer whenever that is called safe. Every third seed is about tenants, MFS and \
+            backups. Checks that nothing is lost or comes back",
+    seeds: 3000,
+    play: run,
+};

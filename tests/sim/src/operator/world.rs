@@ -1,0 +1,120 @@
+//! What all parts of a run share.
+
+use super::model::{Machine, Setup, World};
+use crate::simulation::Trace;
+use cluster_core::PeerId;
+use cluster_runtime::simulation::{Host, spawn_on};
+use cluster_testkit::dice::Dice;
+use parking_lot::Mutex;
+use std::{fmt, ops::Range, sync::Arc, time::Duration};
+use tokio::time::{Instant, sleep};
+
+impl World {
+    pub(super) fn new(seed: u64, trace: Trace) -> Arc<Self> {
+        let mut dice = Dice::new(seed);
+        let (is_raft, nodes) = (dice.chance(25), [0, 50, 100][dice.index(3)]);
+        let [batches, lists_trust, has_snapshots] =
+            [30, 50, 60].map(|percent| !is_raft && dice.chance(percent));
+        let (machines, links, promises, tally, failure, busy) = Default::default();
+        let is_hosting = seed % 3 == 1;
+        let setup = Setup {
+            is_hosting,
+            is_raft,
+            batches,
+            lists_trust: lists_trust && !is_hosting,
+            has_snapshots,
+            has_tenants: is_hosting || !seed.is_multiple_of(4),
+            has_names: seed.is_multiple_of(3),
+            has_dht: !seed.is_multiple_of(9),
+            nodes: if is_hosting { 100 } else { nodes },
+        };
+        Arc::new(Self {
+            setup,
+            trace,
+            began: Instant::now(),
+            dht: Mutex::default(),
+            dice: Mutex::new(dice),
+            machines,
+            links,
+            promises,
+            tally,
+            failure,
+            busy,
+        })
+    }
+
+    /// Prints an event, and counts it as `kind`.
+    pub(super) fn note(&self, kind: &'static str, detail: impl fmt::Display) {
+        *self.tally.lock().0.entry(kind).or_default() += 1;
+        self.say(format_args!("{kind}: {detail}"));
+    }
+
+    pub(super) fn say(&self, event: impl fmt::Display) {
+        if self.trace == Trace::On {
+            eprintln!("{:8.3} {event}", self.began.elapsed().as_secs_f64());
+        }
+    }
+
+    pub(super) fn fail(&self, reason: String) {
+        self.say(format_args!("BROKEN: {reason}"));
+        self.failure.lock().get_or_insert(reason);
+    }
+
+    pub(super) fn chance(&self, percent: u64) -> bool {
+        self.dice.lock().chance(percent)
+    }
+
+    pub(super) fn below(&self, end: u64) -> u64 {
+        self.dice.lock().below(end)
+    }
+
+    pub(super) fn bytes<const N: usize>(&self) -> [u8; N] {
+        self.dice.lock().bytes()
+    }
+
+    pub(super) fn pick<T>(&self, among: impl IntoIterator<Item = T>) -> Option<T> {
+        let mut all = Vec::from_iter(among);
+        let place = self.dice.lock().index(all.len());
+        (place < all.len()).then(|| all.swap_remove(place))
+    }
+
+    pub(super) async fn pause(&self, millis: Range<u64>) {
+        sleep(Duration::from_millis(millis.start + self.below(millis.end - millis.start))).await;
+    }
+
+    /// Lets an act go on beside the next ones.
+    pub(super) fn meanwhile(&self, act: impl Future<Output = ()> + Send + 'static) {
+        let busy = self.busy.clone();
+        drop(spawn_on(Host::WORLD, async move {
+            act.await;
+            drop(busy);
+        }));
+    }
+
+    pub(super) fn all(&self) -> Vec<Arc<Machine>> {
+        self.machines.lock().clone()
+    }
+
+    pub(super) fn machine(&self, id: &PeerId) -> Option<Arc<Machine>> {
+        self.machines.lock().iter().find(|machine| machine.id == *id).cloned()
+    }
+
+    /// Lists the machines that are neither destroyed nor removed.
+    pub(super) fn members(&self) -> Vec<Arc<Machine>> {
+        self.all().into_iter().filter(|machine| machine.is_member()).collect()
+    }
+
+    /// Picks a running member that takes changes.
+    pub(super) fn writer(&self) -> Option<Arc<Machine>> {
+        self.pick(self.writers())
+    }
+
+    /// Picks a writer that is not still waiting to be let in.
+    pub(super) fn joined_writer(&self) -> Option<Arc<Machine>> {
+        self.pick(self.writers().filter(|machine| machine.state.lock().joins.is_none()))
+    }
+
+    fn writers(&self) -> impl Iterator<Item = Arc<Machine>> {
+        self.members().into_iter().filter(|machine| !machine.is_follower && machine.running().is_some())
+    }
+}

@@ -1,0 +1,29 @@
+//! A few fixed seeds of each simulator. The tier `soak` runs many.
+
+mod defects;
+
+use cluster_sim::{crdt, operator, planner, raft};
+
+#[test]
+fn replicas_keep_every_acknowledged_operation_and_converge() {
+    crdt::SIMULATION.check(10);
+    crdt::SIMULATION.check_replay(&[7]);
+}
+
+#[test]
+fn what_clients_learn_is_linearizable() {
+    raft::SIMULATION.check(4);
+    raft::SIMULATION.check_replay(&[7, 8, 9]);
+}
+
+#[test]
+fn the_planner_makes_pins_whole_without_waste() {
+    planner::SIMULATION.check(5);
+    planner::SIMULATION.check_replay(&[7]);
+}
+
+#[test]
+fn an_operator_who_believes_every_verdict_loses_nothing() {
+    operator::SIMULATION.check(1);
+    operator::SIMULATION.check_replay(&[7, 8]);
+}

@@ -1,0 +1,5 @@
+//! The main job from end to end, and checks of the repository's structure.
+#![allow(clippy::unwrap_used, clippy::expect_used)]
+
+mod architecture;
+mod citations;

@@ -1,0 +1,29 @@
+//! What the tests share: clusters of real peers on loopback, real and mock Kubo, and faulty disks and networks.
+
+pub mod bulk;
+pub mod cids;
+pub mod cluster;
+pub mod connector_conformance;
+pub mod content;
+pub mod content_peer;
+pub mod dice;
+#[cfg(target_os = "linux")]
+pub mod failing_disk;
+pub mod file_server;
+pub mod follower;
+pub mod home_router;
+pub mod http;
+pub mod kubo;
+pub mod mock_kubo;
+pub mod name_server;
+pub mod one_peer;
+#[cfg(target_os = "linux")]
+pub mod own_network;
+pub mod ports;
+pub mod service;
+#[cfg(target_os = "linux")]
+pub mod small_disk;
+pub mod stored;
+#[cfg(target_os = "linux")]
+pub mod two_sides;
+pub mod waiting;
