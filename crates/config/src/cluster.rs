@@ -63,7 +63,7 @@ pub struct ClusterConfig {
     #[default(5 * MINUTE)]
     #[serde(with = "PositiveDuration")]
     pub state_sync_interval: Duration,
-    /// Longest pause between two attempts at a pin that fails.
+    /// Longest backoff between two attempts at a pin that fails.
     #[default(12 * MINUTE)]
     #[serde(with = "PositiveDuration")]
     pub pin_recover_interval: Duration,
@@ -115,7 +115,7 @@ pub struct ClusterConfig {
     #[serde(with = "AnySize")]
     #[schemars(extend("ours" = true))]
     pub repair_max_bytes: ByteSize,
-    /// Folder of the denylists, relative to the folder of this file. Strangers do not get what its files *.deny name.
+    /// Folder of the denylists, relative to the folder of this file. What its *.deny files list is not served publicly.
     #[default("denylists")]
     #[schemars(extend("ours" = true))]
     pub denylist_folder: PathBuf,

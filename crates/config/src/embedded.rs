@@ -55,20 +55,20 @@ pub struct EmbeddedConfig {
     #[serde(with = "OptionalDuration")]
     pub verify_interval: Option<Duration>,
     /// Join the public IPFS network. Everybody can then find and read all content of this peer, and its pins get
-    /// content from strangers.
+    /// content from external nodes.
     pub public: bool,
-    /// Addresses of TCP, QUIC and WebSocket on which a public node listens for strangers.
+    /// Addresses of TCP, QUIC and WebSocket on which a public node listens for external nodes.
     #[default(parsed(&PUBLIC_LISTEN))]
     #[serde(with = "Addresses")]
     pub public_listen_multiaddress: Vec<Multiaddr>,
-    /// If not empty, strangers are told exactly these addresses.
+    /// If not empty, exactly these addresses are announced.
     #[serde(with = "Addresses")]
     pub public_announce_multiaddress: Vec<Multiaddr>,
     /// Peers through which a public node joins the DHT.
     #[default(parsed(&PUBLIC_BOOTSTRAP))]
     #[serde(with = "PeerAddresses")]
     pub public_bootstrap: Vec<Multiaddr>,
-    /// Serve the DHT, and be a relay, while strangers can reach this peer directly. Others can then name it in
+    /// Serve the DHT, and be a relay, while external nodes can reach this peer directly. Others can then name it in
     /// public_bootstrap.
     pub public_dht_server: bool,
     /// The most that such a server keeps of the records of others. A record has about 70 bytes.
@@ -79,11 +79,11 @@ pub struct EmbeddedConfig {
     #[default(parsed(&["https://delegated-ipfs.dev", "https://cid.contact"]))]
     #[serde(with = "GatewayUrls")]
     pub public_routers: Vec<GatewayUrl>,
-    /// With more connections to strangers, the least useful ones are closed.
+    /// With more connections to external nodes, the least useful ones are closed.
     #[default(400)]
     #[serde(with = "AtLeast::<32>")]
     pub public_max_connections: usize,
-    /// Content that all strangers together get per second, such as "5MB". "0B" is no limit.
+    /// Content that all external nodes together get per second, such as "5MB". "0B" is no limit.
     #[default(ByteSize::mebibytes(0))]
     #[serde(with = "AnySize")]
     pub public_upload_max: ByteSize,

@@ -99,7 +99,7 @@ pub struct HttpLimits {
     #[default(Some(5 * SECOND))]
     #[serde(with = "OptionalDuration")]
     pub read_header_timeout: Option<Duration>,
-    /// How long a client may pause while it reads a response; 0s means no limit.
+    /// How long a client may stall while it reads a response; 0s means no limit.
     #[serde(with = "OptionalDuration")]
     pub write_timeout: Option<Duration>,
     /// How long a connection may wait for its next request. 0s means as long as read_timeout, or no limit if

@@ -35,7 +35,7 @@ pub struct IpfsHttpConfig {
     #[default(Some(30 * SECOND))]
     #[serde(with = "OptionalDuration")]
     pub connect_swarms_delay: Option<Duration>,
-    /// How long a short call to the daemon may take, and how long a listing of its pins may pause.
+    /// How long a short call to the daemon may take, and how long a listing of its pins may stall.
     #[default(5 * MINUTE)]
     #[serde(with = "PositiveDuration")]
     pub ipfs_request_timeout: Duration,
@@ -55,7 +55,7 @@ pub struct IpfsHttpConfig {
     /// ended. 0 turns this off.
     #[serde(with = "OptionalNumber")]
     pub informer_trigger_interval: Option<u64>,
-    /// How often every copy is read from the daemon and checked. A damaged one is mended from other peers. 0s turns
+    /// How often every copy is read from the daemon and checked. A damaged one is repaired from other peers. 0s turns
     /// this off.
     #[default(Some(30 * 24 * HOUR))]
     #[serde(with = "OptionalDuration")]

@@ -27,7 +27,7 @@ pub struct RaftConfig {
     #[default(1)]
     #[serde(with = "AtLeast::<0>")]
     pub commit_retries: u64,
-    /// Without effect: the pause before a change is submitted again is fixed.
+    /// Without effect: the delay before a change is submitted again is fixed.
     #[default(200 * MILLISECOND)]
     #[serde(with = "PositiveDuration")]
     pub commit_retry_delay: Duration,

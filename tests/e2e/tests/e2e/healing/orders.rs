@@ -15,7 +15,7 @@ use cluster_testkit::{
 };
 use serde_json::json;
 
-const GUIDE: &str = include_str!("../../../../../docs/machines.md");
+const GUIDE: &str = include_str!("../../../../../docs/reference/copies.md");
 
 #[test]
 fn the_commands_of_the_manual_work() {
@@ -30,14 +30,14 @@ fn the_commands_of_the_manual_work() {
         section.end().map(|()| printed).unwrap()
     };
     assert!(run_all(&machine, "Check the content", &["health content"]).starts_with("SAFE"));
-    run_all(&machine, "Work on a machine", &["pause", "resume"]);
+    run_all(&machine, "Take a machine down for maintenance", &["pause", "resume"]);
 
     let lost = fleet.allocations().values().filter(|holders| holders.contains(fleet.id(3))).count();
     fleet.peers[3].peer.kill().unwrap();
     let (status, printed) = machine.try_run("cluster-ctl health content").unwrap();
     assert!(status.code() == Some(3) && printed.starts_with(&format!("NOT SAFE: {lost} pins")), "{printed}");
     machine.set("LOST", fleet.id(3));
-    run_all(&machine, "Lose a disk", &["rm"]);
+    run_all(&machine, "Recover from a lost disk or machine", &["rm"]);
     fleet.until_whole(fleet.id(3));
     fleet.assert_readable(2);
 
