@@ -209,7 +209,7 @@ fn traced(path: &str, headers: &mut HeaderMap) -> Context {
 pub(crate) struct Answer<'a> {
     rpc: &'a Rpc,
     path: &'a str,
-    body: ResponseBody<'a>,
+    body: ResponseBody,
     lines: Lines,
     /// Keeps the request's trace span open until the response is dropped.
     _span: Context,
