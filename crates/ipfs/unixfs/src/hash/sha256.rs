@@ -1,5 +1,15 @@
 //! SHA-256 of several messages at once. One message leaves most of the processor idle, because each round waits for the last.
 //!
+//! `ring` and `sha2` hash one message at a time. Without SHA instructions, that adds at least 15 % to the CPU time of a whole
+//! `add`. CPU seconds for 1 GiB in chunks of 256 KiB, on an AMD EPYC (medians of 15 alternating rounds):
+//!
+//! | SHA instructions | this module | `ring` |
+//! |---|---|---|
+//! | not used | 0.99 (AVX2) | 2.52 (SSSE3) |
+//! | used | 0.52 (two `sha2` states, interleaved) | 0.70 |
+//!
+//! Adding 1 GiB to the embedded node takes 9.5 s there in a development build, and less in a release.
+//!
 //! The crate `tape-sha256` is a quarter to a half faster, which saves 0.2 s for 1 GiB. But it takes a minute to compile.
 
 use pulp::{
