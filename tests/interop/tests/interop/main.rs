@@ -2,4 +2,6 @@
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod go_cluster;
+mod kubo_connector;
 mod unixfs_pairs;
+mod unixfs_vectors;

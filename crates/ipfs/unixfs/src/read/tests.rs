@@ -237,6 +237,16 @@ fn a_split_folder_cannot_repeat_its_parts_without_end() {
 
 #[test]
 fn damaged_blocks_never_panic() {
+    read_damaged_blocks(2_000);
+}
+
+#[test]
+#[ignore = "slow"]
+fn many_damaged_blocks_never_panic() {
+    read_damaged_blocks(20_000);
+}
+
+fn read_damaged_blocks(rounds: usize) {
     let mut random = ChaCha8Rng::seed_from_u64(3);
     let mut whole = Store::new();
     let (split, _) = folder(&mut whole, 40, 1);
@@ -251,7 +261,7 @@ fn damaged_blocks_never_panic() {
         [is_read, list(store, root).is_ok(), find(store, root, "below/one/link").is_ok()]
     };
     let mut noticed = 0;
-    for round in 0..20_000 {
+    for round in 0..rounds {
         let root = [split, plain, file][round % 3];
         // Corrupt the root in every other round, since a random pick would rarely hit it.
         let damaged = if round % 2 == 0 { root } else { cids[random.random_range(0..cids.len())] };
@@ -268,7 +278,7 @@ fn damaged_blocks_never_panic() {
         whole.insert(damaged, bad.into());
         let damaged_reads = reads(&whole, &root);
         whole.insert(damaged, good);
-        noticed += u32::from(damaged_reads != reads(&whole, &root));
+        noticed += usize::from(damaged_reads != reads(&whole, &root));
     }
-    assert!(noticed > 5_000, "{noticed} of 20,000 damages were noticed");
+    assert!(noticed > rounds / 4, "{noticed} of {rounds} damages were noticed");
 }

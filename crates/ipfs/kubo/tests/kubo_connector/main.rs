@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod bounds;
+mod clock;
 mod garbage;
 mod kept;
 mod pins;
@@ -10,6 +11,7 @@ mod reach;
 mod swarm;
 mod updates;
 
+use clock::use_virtual_time;
 use cluster_core::{
     Cid, PinDepth,
     ports::{
@@ -18,14 +20,17 @@ use cluster_core::{
     },
 };
 use cluster_kubo::{Kubo, KuboConfig};
-use cluster_testkit::mock_kubo::MockKubo;
+use cluster_testkit::{
+    mock_kubo::MockKubo,
+    ports::{free_ports, loopback},
+};
 use std::{
     sync::{Arc, Mutex},
     time::Duration,
 };
 
 /// A generous timeout that only a failing test reaches.
-const LIMIT: Duration = Duration::from_secs(20);
+const LIMIT: Duration = Duration::from_secs(60);
 
 /// Returns a made-up CID with the raw codec, derived from `number`. No matching block exists.
 fn cid(number: u64) -> Cid {

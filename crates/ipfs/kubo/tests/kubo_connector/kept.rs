@@ -30,10 +30,12 @@ async fn guards_are_noted_before_they_are_pinned_and_found_again_after_a_crash()
     let [whole] = &kubo.ended().await.unwrap()[..] else { panic!() };
     assert_eq!(whole.roots, [sent[19].cid]);
 
-    // Start a second upload that stalls after its first batch of blocks, and cancel it with a timeout.
+    // Start a second upload that stalls after its first batch of blocks, and cancel it.
     let endless = stream::iter(blocks(9, 1 << 20)).chain(stream::pending());
-    let cut = tokio::time::timeout(Duration::from_secs(2), kubo.put_blocks(endless.boxed())).await;
-    assert!(cut.is_err());
+    tokio::select! {
+        outcome = kubo.put_blocks(endless.boxed()) => panic!("{outcome:?}"),
+        is_sent = mock.wait_until(LIMIT, |m| m.calls(Endpoint::DagImport) == 4) => assert!(is_sent),
+    }
     drop(kubo);
     let kubo = start();
     let ended = kubo.ended().await.unwrap();
@@ -60,6 +62,7 @@ async fn an_upload_that_the_daemon_refuses_is_due_for_release() {
 
 #[tokio::test]
 async fn a_batch_waits_for_a_garbage_collection_and_not_for_a_daemon_that_hangs() {
+    use_virtual_time();
     let mock = MockKubo::start().await.unwrap();
     let second = Duration::from_secs(1);
     let kubo = Kubo::new(KuboConfig { ipfs_request_timeout: second, ..config(&mock) }).unwrap();

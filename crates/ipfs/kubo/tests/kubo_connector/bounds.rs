@@ -36,8 +36,9 @@ async fn stuck_pins_and_unpins_starve_neither_queries_nor_each_other() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test]
 async fn calls_at_once_stay_within_their_budget() {
+    use_virtual_time();
     let mock = mock().await;
     let kubo = Kubo::new(KuboConfig { max_connections: 16, ..config(&mock) }).unwrap();
     mock.script(Endpoint::PinAdd, Script::after(Duration::from_millis(10)));
@@ -50,14 +51,15 @@ async fn calls_at_once_stay_within_their_budget() {
 
 #[tokio::test]
 async fn waiting_for_a_turn_counts_towards_the_deadline() {
+    use_virtual_time();
     let mock = mock().await;
     let ipfs_request_timeout = Duration::from_millis(300);
     let kubo = Kubo::new(KuboConfig { max_connections: 8, ipfs_request_timeout, ..config(&mock) }).unwrap();
     mock.script(Endpoint::RepoStat, Script::ending(End::Hang));
-    let started = std::time::Instant::now();
+    let started = tokio::time::Instant::now();
     let outcomes = join_all((0..50).map(|_| kubo.repo_stat())).await;
     assert!(outcomes.iter().all(|o| matches!(o, Err(IpfsError::Timeout { .. }))), "{outcomes:?}");
-    assert!(started.elapsed() < Duration::from_secs(2), "{:?}", started.elapsed());
+    assert!(started.elapsed() < 2 * ipfs_request_timeout, "{:?}", started.elapsed());
     assert!(mock.peak_calls(Endpoint::RepoStat) <= 8);
     mock.behave();
     kubo.repo_stat().await.unwrap();
@@ -65,6 +67,7 @@ async fn waiting_for_a_turn_counts_towards_the_deadline() {
 
 #[tokio::test]
 async fn slow_answers_are_waited_for() {
+    use_virtual_time();
     let mock = mock().await;
     let kubo = Kubo::new(config(&mock)).unwrap();
     mock.script(Endpoint::PinAdd, Script::after(Duration::from_secs(2)));
@@ -76,7 +79,8 @@ async fn slow_answers_are_waited_for() {
 
 #[tokio::test]
 async fn a_daemon_that_dies_and_comes_back_is_used_again() {
-    let mock = mock().await;
+    let [port] = free_ports().unwrap();
+    let mock = MockKubo::bind(([127, 0, 0, 1], port).into()).await.unwrap();
     let kubo = Kubo::new(config(&mock)).unwrap();
     mock.script(Endpoint::PinAdd, Script::ending(End::Hang));
     kubo.id().await.unwrap();

@@ -118,8 +118,11 @@ const CHILD: &str = "CLUSTER_IPFS_TEST_TLS_PORT";
 /// Root certificates are loaded only once per process, so this test reruns itself in a child process that is set up to
 /// trust the test certificate.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_daemon_behind_tls_is_used_when_its_certificate_is_trusted() {
+async fn a_daemon_behind_tls_is_used_only_if_its_certificate_is_trusted() {
     if let Ok(port) = std::env::var(CHILD) {
+        // These run here too, because TLS cannot be set up on a machine without any CA certificate.
+        a_certificate_that_nobody_trusts_is_refused().await;
+        a_daemon_without_tls_is_not_taken_for_one_with_it().await;
         return trusting(&port).await;
     }
     let mock = mock().await;
@@ -127,7 +130,7 @@ async fn a_daemon_behind_tls_is_used_when_its_certificate_is_trusted() {
     let folder = tempfile::tempdir().unwrap();
     let trusted = folder.path().join("trusted.pem");
     std::fs::write(&trusted, certificate).unwrap();
-    let name = "reach::a_daemon_behind_tls_is_used_when_its_certificate_is_trusted";
+    let name = "reach::a_daemon_behind_tls_is_used_only_if_its_certificate_is_trusted";
     let mut child = Command::new(std::env::current_exe().unwrap());
     child.args(["--exact", name, "--nocapture"]).env(CHILD, port.to_string());
     child.env("SSL_CERT_FILE", &trusted).env_remove("SSL_CERT_DIR");
@@ -152,7 +155,6 @@ async fn trusting(port: &str) {
     }
 }
 
-#[tokio::test]
 async fn a_certificate_that_nobody_trusts_is_refused() {
     let mock = mock().await;
     let (port, _, _front) = tls_front(&mock).await;
@@ -164,7 +166,6 @@ async fn a_certificate_that_nobody_trusts_is_refused() {
     assert_eq!(mock.calls(Endpoint::Id), 0);
 }
 
-#[tokio::test]
 async fn a_daemon_without_tls_is_not_taken_for_one_with_it() {
     let mock = mock().await;
     let node = format!("{}/https", mock.api()).parse().unwrap();
@@ -175,8 +176,10 @@ async fn a_daemon_without_tls_is_not_taken_for_one_with_it() {
 
 #[tokio::test]
 async fn requests_to_a_daemon_that_is_gone_are_spaced_out_until_it_is_back() {
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let node = format!("/ip4/127.0.0.1/tcp/{}", listener.local_addr().unwrap().port());
+    use_virtual_time();
+    let [port] = free_ports().unwrap();
+    let node = loopback(port);
+    let listener = TcpListener::bind(("127.0.0.1", port)).await.unwrap();
     let tries = Arc::new(AtomicU64::new(0));
     let counted = tries.clone();
     let gone = front(async move {
@@ -192,7 +195,7 @@ async fn requests_to_a_daemon_that_is_gone_are_spaced_out_until_it_is_back() {
         let error = kubo.id().await.unwrap_err();
         assert!(matches!(error, IpfsError::Unreachable { .. }), "{error:?}");
     }
-    let began = std::time::Instant::now();
+    let began = tokio::time::Instant::now();
     let gone_by = tokio::time::timeout(Duration::from_millis(1_500), join_all((0..50).map(|_| kubo.id())));
     assert!(gone_by.await.is_err());
     let most = 11 + 1 + began.elapsed().as_secs();
@@ -202,7 +205,6 @@ async fn requests_to_a_daemon_that_is_gone_are_spaced_out_until_it_is_back() {
     // Throttling must stop once the daemon is back: at one request per second, the 50 requests below would take too
     // long.
     drop(gone);
-    let port: u16 = node.rsplit('/').next().unwrap().parse().unwrap();
     let back = loop {
         // Binding fails until the previous listener's task has exited and freed the port.
         match MockKubo::bind(([127, 0, 0, 1], port).into()).await {
@@ -217,10 +219,9 @@ async fn requests_to_a_daemon_that_is_gone_are_spaced_out_until_it_is_back() {
 
 #[tokio::test]
 async fn a_call_that_was_never_sent_reports_the_real_cause() {
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let node = format!("/ip4/127.0.0.1/tcp/{}", listener.local_addr().unwrap().port());
-    // Close the port, so that connection attempts are refused.
-    drop(listener);
+    use_virtual_time();
+    let [port] = free_ports().unwrap();
+    let node = loopback(port);
     let pin_timeout = Duration::from_millis(200);
     let config = KuboConfig { pin_timeout, ..KuboConfig::new(node.parse().unwrap()) };
     let kubo = Kubo::new(config).unwrap();

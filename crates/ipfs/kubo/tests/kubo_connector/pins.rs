@@ -2,7 +2,7 @@
 
 use super::*;
 use cluster_testkit::mock_kubo::{End, Endpoint, PinnedAs, Script, Step};
-use std::time::Instant;
+use tokio::time::Instant;
 
 #[tokio::test]
 async fn a_new_pin_is_looked_for_once_and_made_once() {
@@ -31,6 +31,7 @@ async fn what_is_pinned_already_is_left_alone() {
 
 #[tokio::test]
 async fn nothing_is_pinned_if_the_status_is_unknown() {
+    use_virtual_time();
     let ends = [
         End::Error("pinner is busy".to_owned()),
         End::Status(502, b"bad gateway".to_vec()),
@@ -153,8 +154,8 @@ async fn a_break_or_an_early_end_after_progress_is_no_success() {
 
 #[tokio::test]
 async fn a_stall_is_noticed_exactly_one_timeout_after_the_last_progress() {
+    use_virtual_time();
     let mock = mock().await;
-    // Much longer than the interval between progress reports, so that a busy machine does not cause a false stall.
     let pin_timeout = Duration::from_millis(1500);
     let kubo = Kubo::new(KuboConfig { pin_timeout, ..config(&mock) }).unwrap();
     // The first ten reports show progress. After that, reports keep arriving but the counts stay the same.
@@ -172,13 +173,14 @@ async fn a_stall_is_noticed_exactly_one_timeout_after_the_last_progress() {
     // The pin ran for longer than `pin_timeout`, because progress resets the timer.
     assert!(latest.elapsed() >= Duration::from_millis(10 * 200) + pin_timeout);
     let silence = last.lock().unwrap().elapsed();
-    assert!(silence >= pin_timeout - Duration::from_millis(20), "too early: {silence:?}");
-    assert!(silence < pin_timeout * 2, "too late: {silence:?}");
+    assert!(silence >= pin_timeout, "too early: {silence:?}");
+    assert!(silence < pin_timeout + Duration::from_millis(20), "too late: {silence:?}");
     assert!(mock.wait_until(LIMIT, |m| m.open_calls(Endpoint::PinAdd) == 0).await, "the call goes on");
 }
 
 #[tokio::test]
 async fn a_pin_that_waits_for_a_garbage_collection_says_so_and_is_no_stall() {
+    use_virtual_time();
     let mock = mock().await;
     let kubo = Kubo::new(KuboConfig { pin_timeout: Duration::from_millis(400), ..config(&mock) }).unwrap();
     let nothing = Step { after: Duration::from_millis(50), blocks: 0, bytes: None };
@@ -200,6 +202,7 @@ async fn a_pin_that_waits_for_a_garbage_collection_says_so_and_is_no_stall() {
 
 #[tokio::test]
 async fn a_pin_that_is_never_answered_stalls_and_is_ended() {
+    use_virtual_time();
     let mock = mock().await;
     let kubo = Kubo::new(KuboConfig { pin_timeout: Duration::from_millis(200), ..config(&mock) }).unwrap();
     mock.script(Endpoint::PinAdd, Script::ending(End::Hang));
@@ -224,6 +227,7 @@ async fn dropping_a_pin_ends_its_call() {
 
 #[tokio::test]
 async fn ten_origins_are_tried_and_their_failures_ignored() {
+    use_virtual_time();
     let mock = mock().await;
     let kubo = Kubo::new(config(&mock)).unwrap();
     mock.script(Endpoint::SwarmConnect, Script::ending(End::Error("dial failed".to_owned())));
@@ -262,6 +266,7 @@ async fn unpinning_an_unpinned_cid_succeeds() {
 
 #[tokio::test]
 async fn other_failures_of_an_unpin_are_errors() {
+    use_virtual_time();
     let mock = mock().await;
     let kubo = Kubo::new(KuboConfig { unpin_timeout: Duration::from_millis(200), ..config(&mock) }).unwrap();
     let (node, path) = (mock.api(), format!("pin/rm?arg={}", cid(1)));

@@ -1,5 +1,4 @@
 //! Tests the IPFS connector against real Kubo daemons.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod blocks;
 mod fetching;

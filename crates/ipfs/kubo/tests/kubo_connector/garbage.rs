@@ -67,6 +67,7 @@ async fn errors_in_the_stream_are_items_but_their_summary_is_not() {
 
 #[tokio::test]
 async fn a_collection_that_breaks_off_ends_with_an_error() {
+    use_virtual_time();
     let mock = mock().await;
     let kubo = Kubo::new(KuboConfig { repogc_timeout: Duration::from_millis(500), ..config(&mock) }).unwrap();
     mock.set_garbage(&(0..10).map(removed).collect::<String>());

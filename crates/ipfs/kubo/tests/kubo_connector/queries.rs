@@ -60,6 +60,7 @@ async fn one_status_is_one_call_of_one_type() {
 
 #[tokio::test]
 async fn a_status_that_cannot_be_known_is_an_error() {
+    use_virtual_time();
     let mock = mock().await;
     let kubo =
         Kubo::new(KuboConfig { ipfs_request_timeout: Duration::from_millis(200), ..config(&mock) }).unwrap();
@@ -104,6 +105,7 @@ async fn both_kinds_of_pins_are_listed() {
 
 #[tokio::test]
 async fn a_list_that_breaks_off_ends_with_an_error() {
+    use_virtual_time();
     let mock = mock().await;
     let kubo =
         Kubo::new(KuboConfig { ipfs_request_timeout: Duration::from_millis(300), ..config(&mock) }).unwrap();

@@ -54,6 +54,7 @@ async fn a_direct_pin_is_never_an_update() {
 
 #[tokio::test]
 async fn after_a_failed_update_an_ordinary_pin_is_made() {
+    use_virtual_time();
     let other = format!("{{\"Pins\":[\"{}\",\"{}\"]}}\n", cid(OLD), cid(3));
     for (endpoint, end) in [
         (Endpoint::PinUpdate, End::Error("merkledag: not found".to_owned())),
@@ -107,6 +108,7 @@ async fn what_is_pinned_already_is_not_updated() {
 
 #[tokio::test]
 async fn an_update_that_takes_longer_than_a_stall_is_waited_for() {
+    use_virtual_time();
     let mock = mock().await;
     let kubo = Kubo::new(KuboConfig { pin_timeout: Duration::from_secs(1), ..config(&mock) }).unwrap();
     mock.seed([cid(OLD)], PinnedAs::Recursive);

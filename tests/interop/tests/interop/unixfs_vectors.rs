@@ -1,6 +1,5 @@
 //! Checks CIDs that go-ipfs made for a few files with many combinations of options. The vectors are not part of the
 //! repository.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use cluster_unixfs::{
     AddFlags, Attributes, Chunk, ChunkBuffer, FileTree, Leaf, LeafFormat, Options, cid_format::MAX_INLINED,
@@ -16,7 +15,7 @@ use std::{
 type Row = (AddFlags, String);
 
 fn folder() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../../shared/vectors/unixfs")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/vectors/unixfs")
 }
 
 /// Reads the test vectors from the TSV file, grouped by input file and chunker.

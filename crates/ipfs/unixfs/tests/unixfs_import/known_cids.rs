@@ -1,12 +1,13 @@
 //! Compares our CIDs with the expected values from Kubo's tests and IPIP-499.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
-use chacha20::{
-    ChaCha20,
-    cipher::{KeyIvInit as _, StreamCipher as _},
-};
 use cluster_unixfs::{
     AddFlags, Attributes, FileImport, FolderOutput, Link, Mtime, Options, Profile, Tree, symlink,
+};
+use rand::{RngCore as _, SeedableRng as _};
+use rand_chacha::ChaCha20Rng;
+use ring::{
+    aead::{Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey},
+    digest::{SHA256, digest},
 };
 use std::io::{self, Read};
 
@@ -35,29 +36,22 @@ fn root(tree: Tree) -> String {
     folders(tree).pop().unwrap().1.cid.to_string()
 }
 
-/// The pseudorandom stream that IPIP-499 derives from a seed.
-struct Seeded(ChaCha20);
-
-impl Seeded {
-    fn new(seed: &str) -> Self {
-        let key: [u8; 32] =
-            ring::digest::digest(&ring::digest::SHA256, seed.as_bytes()).as_ref().try_into().unwrap();
-        Self(ChaCha20::new(&key.into(), &[0; 12].into()))
-    }
-}
-
-impl Read for Seeded {
-    fn read(&mut self, space: &mut [u8]) -> io::Result<usize> {
-        space.fill(0);
-        self.0.apply_keystream(space);
-        Ok(space.len())
-    }
+/// Returns the pseudorandom bytes that IPIP-499 derives from a seed: the key stream of ChaCha20.
+fn seeded(seed: &str, size: usize) -> Vec<u8> {
+    let key: [u8; 32] = digest(&SHA256, seed.as_bytes()).as_ref().try_into().unwrap();
+    let mut bytes = vec![0; size];
+    // ring's assembly is fast in an unoptimised build too, but its AEAD skips the first block of the stream.
+    let (first, rest) = bytes.split_at_mut(64);
+    ChaCha20Rng::from_seed(key).fill_bytes(first);
+    let key = LessSafeKey::new(UnboundKey::new(&CHACHA20_POLY1305, &key).unwrap());
+    _ = key.seal_in_place_separate_tag(Nonce::assume_unique_for_key([0; 12]), Aad::empty(), rest).unwrap();
+    bytes
 }
 
 #[track_caller]
-fn check_seeded(profile: Profile, seed: &str, size: u64, expected: &str) {
+fn check_seeded(profile: Profile, seed: &str, size: usize, expected: &str) {
     let options = profile.flags().options().unwrap();
-    let root = import(Seeded::new(seed).take(size), &options, Attributes::default());
+    let root = import(&seeded(seed, size)[..], &options, Attributes::default());
     assert_eq!(root.cid.to_string(), expected, "{size} bytes of {seed}");
 }
 
@@ -121,7 +115,7 @@ fn every_hash_function_that_kubo_takes() {
 }
 
 #[test]
-#[ignore = "soak"]
+#[ignore = "slow"]
 fn large_files_of_the_newer_profile() {
     let (full, more) = (
         "bafybeihmf37wcuvtx4hpu7he5zl5qaf2ineo2lqlfrapokkm5zzw7zyhvm",
@@ -136,8 +130,7 @@ fn named_by_seed(profile: Profile, seed: &str, count: usize, length: usize, last
     const LETTERS: &[u8; 39] = b"abcdefghijklmnopqrstuvwxyz01234567890-_";
     let options = profile.flags().options().unwrap();
     let content = import(&b"x"[..], &options, Attributes::default());
-    let mut names = vec![0; length * (count - 1) + last];
-    Seeded::new(seed).0.apply_keystream(&mut names);
+    let mut names = seeded(seed, length * (count - 1) + last);
     names.iter_mut().for_each(|byte| *byte = LETTERS[usize::from(*byte) % LETTERS.len()]);
     let mut tree = Tree::new(&options, Attributes::default());
     for number in 0..count {

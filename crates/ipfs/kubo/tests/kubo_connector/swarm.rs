@@ -24,6 +24,7 @@ async fn the_daemon_is_requested_to_connect() {
 
 #[tokio::test]
 async fn connecting_has_a_deadline_that_waiting_counts_towards_and_delays_no_query() {
+    use_virtual_time();
     let mock = mock().await;
     let ipfs_request_timeout = Duration::from_millis(400);
     let kubo = Kubo::new(KuboConfig { ipfs_request_timeout, ..config(&mock) }).unwrap();

@@ -1,6 +1,6 @@
-//! Measures the throughput of importing a file into UnixFS blocks, compared with only hashing the same data.
+//! Measures how fast a file is chunked, hashed and imported into UnixFS blocks.
 //!
-//! Usage: `cargo run --release -p cluster-unixfs --example speed [MIB]`. The input is random data in memory. Speeds are
+//! Usage: `cargo xtask bench unixfs [MIB]`. The input is random data in memory. Speeds are
 //! based on CPU time, so that other load does not skew them; only the import with two hashing threads uses wall-clock
 //! time.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
