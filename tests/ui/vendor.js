@@ -13,7 +13,7 @@ const FILES = {
 };
 
 for (const [name, text] of Object.entries(FILES)) {
-  const copy = new URL(`../../crates/api/server/ui/vendor/${name}`, import.meta.url);
+  const copy = new URL(`../../crates/api/rest/ui/vendor/${name}`, import.meta.url);
   if (process.argv.includes("--write")) writeFileSync(copy, text);
   if (readFileSync(copy, "utf8") !== text) {
     console.error(`vendor/${name} differs from the npm package. Run: node vendor.js --write`);

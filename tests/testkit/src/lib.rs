@@ -9,6 +9,7 @@ pub mod content_peer;
 pub mod dice;
 #[cfg(target_os = "linux")]
 pub mod failing_disk;
+pub mod fake_api;
 pub mod file_server;
 pub mod follower;
 pub mod home_router;

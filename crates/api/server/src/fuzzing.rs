@@ -1,16 +1,17 @@
-//! The fuzz targets. They parse random bytes as requests, and panic only if there is a bug.
+//! The fuzz target of uploads.
 
-use crate::{gateway, pinsvc, proxy, rest};
+use crate::upload::multipart::read_form;
 
 /// A fuzz target: its name and the function that reads the bytes.
 pub type Target = (&'static str, fn(&[u8]));
 
 /// All targets.
-pub const TARGETS: [Target; 6] = [
-    ("query", rest::fuzzing::query),
-    ("bulk", rest::fuzzing::changes),
-    ("multipart", rest::fuzzing::form),
-    ("proxy", proxy::fuzzing::call),
-    ("gateway", gateway::fuzz_request),
-    ("pinning", pinsvc::fuzzing::request),
-];
+pub const TARGETS: [Target; 1] = [("multipart", form)];
+
+/// Parses a multipart body with the boundary `b`, and checks that the result does not depend on the chunk size.
+fn form(bytes: &[u8]) {
+    let whole = read_form(bytes, bytes.len());
+    for size in [1, 7] {
+        assert_eq!(read_form(bytes, size), whole, "in pieces of {size} bytes");
+    }
+}

@@ -1,29 +1,46 @@
-//! The HTTP servers of a peer.
+//! What the HTTP APIs of a peer share: listening, TLS, limits, authentication, CORS, logs and uploads.
 //!
-//! `server` has what all APIs share: listening, TLS, limits, users, CORS, logs. `rest` has the REST API, `pinsvc` the
-//! Pinning Service API, `proxy` the IPFS proxy, and `gateway` the gateway. They import `server`, never the other way
-//! round. To add an API, make a folder beside them, and give its router to `HttpServer::bind`.
+//! A request passes `listener` and `connections` (TLS, limits, time-outs, both HTTP versions on one port), then the
+//! `responder` (access log, metrics, traces), and then the API, which is a tower service. `routes` makes such a service
+//! from a table of endpoints, with the layers of `request_body` and `admission` (web pages, users, CORS, redirects).
+//!
+//! To add an API, make a crate beside this one, and give its router to [`HttpServer::bind`].
 
+mod access_log;
+mod activity;
+pub mod admission;
+mod api_name;
+mod bind_error;
+mod checking;
+mod config;
+mod connections;
+mod credentials;
+pub mod error_status;
 #[cfg(feature = "fuzzing")]
 #[doc(hidden)]
 pub mod fuzzing;
-mod gateway;
+mod http_server;
+pub mod ipns_limits;
+mod listener;
 mod metrics_server;
-mod pinsvc;
-mod proxy;
+pub mod pin_options;
+pub mod query;
 mod redirect_server;
-mod rest;
-mod server;
+pub mod reply;
+pub mod request_body;
+mod responder;
+mod reverse_proxy;
+pub mod routes;
+mod tls;
+pub mod upload;
+pub mod visitors;
+mod writable;
 
-pub use gateway::GatewayParts;
-pub use proxy::{NodeParts, ProxyConfig, StartProxyError};
-pub use server::{
-    HttpServer, TakeWebSocket,
-    api_name::ApiName,
-    bind_error::BindError,
-    config::{ConnectionLimits, CorsRules, ServerConfig},
-    credentials::Credentials,
-    listener::{ByteStream, HttpStreams},
-    responder::http_metrics::HttpMetrics,
-    tls::{certificate::TlsFiles, error::TlsError},
-};
+pub use api_name::ApiName;
+pub use bind_error::BindError;
+pub use config::{ConnectionLimits, CorsRules, ServerConfig};
+pub use credentials::Credentials;
+pub use http_server::{HttpServer, TakeWebSocket};
+pub use listener::{ByteStream, HttpStreams};
+pub use responder::http_metrics::HttpMetrics;
+pub use tls::{certificate::TlsFiles, error::TlsError};

@@ -1,10 +1,10 @@
 //! Serves metrics to Prometheus: `GET /metrics` (reference/observability.md#metrics).
 
-use crate::server::{
-    HttpServer,
+use crate::{
     api_name::ApiName,
     bind_error::BindError,
     config::{ConnectionLimits, CorsRules, ServerConfig},
+    http_server::HttpServer,
 };
 use axum::{Router, extract::State, response::IntoResponse, routing::get};
 use cluster_core::Multiaddr;

@@ -1,6 +1,6 @@
 //! Serves port 80: answers the challenges of an ACME authority, and sends all others to HTTPS (reference/https.md).
 
-use crate::server::{HttpServer, api_name::ApiName, bind_error::BindError, config::ServerConfig};
+use crate::{api_name::ApiName, bind_error::BindError, config::ServerConfig, http_server::HttpServer};
 use axum::{Router, extract::Path, response::Redirect, routing::get};
 use http::{StatusCode, header, request::Parts, uri::Authority};
 

@@ -16,7 +16,7 @@ use super::{
     settings,
 };
 use cluster_admin::OpenedState;
-use cluster_api::{GatewayParts, HttpMetrics, HttpServer, NodeParts, ProxyConfig};
+use cluster_api_server::{HttpMetrics, HttpServer};
 use cluster_blockstore::Node;
 use cluster_config::{GatewayConfig, Prepared};
 use cluster_consensus::StoredBlocks;
@@ -30,7 +30,9 @@ use cluster_core::{
     trust::TrustSet,
 };
 use cluster_fetch::{ContentPeers, Sources};
+use cluster_gateway::GatewayParts;
 use cluster_ipns::{DenylistFolders, PublicRouting, Resolver, outbox};
+use cluster_kubo_rpc::{NodeParts, ProxyConfig};
 use cluster_net::{Swarm, SwarmParts, Trusted};
 use cluster_public_net::PublicNetwork;
 use cluster_runtime::{Feed, Tasks, WorkerThread};
@@ -252,7 +254,7 @@ impl Assembly {
         let https = self.https.as_ref();
         if let Some(api) = &config.pinsvcapi {
             let (settings, limits) = listen::server_config(api, base);
-            let bind = async |settings| HttpServer::bind_pinning(settings, self.peer.clone()).await;
+            let bind = async |settings| cluster_pinsvc::bind(settings, self.peer.clone()).await;
             let server = Https::bind_api(https, "pinsvcapi", settings, bind).await;
             let server = server.map_err(DaemonError::BindPinning)?.with_limits(limits);
             let server = server.with_metrics(metrics.clone());
@@ -262,7 +264,7 @@ impl Assembly {
             let (settings, limits) = listen::proxy_config(proxy, base, config, prepared.identity.id());
             let server = settings.server.clone();
             let bind = async |server| {
-                HttpServer::bind_proxy(
+                cluster_kubo_rpc::bind(
                     ProxyConfig { server, ..settings },
                     self.peer.clone(),
                     self.node_parts(prepared),
@@ -274,7 +276,7 @@ impl Assembly {
         }
         if let Some(gateway) = &config.gateway {
             let server =
-                HttpServer::bind_gateway(listen::gateway_config(config, base), self.gateway_parts(gateway));
+                cluster_gateway::bind(listen::gateway_config(config, base), self.gateway_parts(gateway));
             servers
                 .for_visitors
                 .push(server.await.map_err(DaemonError::BindGateway)?.with_limits(listen::GATEWAY_LIMITS));
@@ -292,7 +294,7 @@ impl Assembly {
         // Bind the REST API last: scripts wait for its port, and then assume that the other APIs are up too.
         if let Some(api) = &config.restapi {
             let (settings, limits) = listen::server_config(api, base);
-            let bind = async |settings| HttpServer::bind_rest(settings, self.peer.clone()).await;
+            let bind = async |settings| cluster_rest::bind(settings, self.peer.clone()).await;
             let server = Https::bind_api(https, "restapi", settings, bind).await?;
             let server = server.with_limits(limits).with_metrics(metrics);
             servers.rest = Some(Box::pin(listen::with_libp2p(server, api, tasks)).await?);

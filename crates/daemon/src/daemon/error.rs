@@ -1,10 +1,11 @@
 //! Errors during a peer's startup or shutdown.
 
 use cluster_admin::StateError;
-use cluster_api::{BindError, StartProxyError};
+use cluster_api_server::BindError;
 use cluster_consensus::raft::StartRaftError;
 use cluster_core::ports::{content::SourceError, datastore::StoreError, ipfs_connector::IpfsError};
 use cluster_kubo::KuboConfigError;
+use cluster_kubo_rpc::StartProxyError;
 use cluster_net::SwarmError;
 use std::{path::PathBuf, time::Duration};
 

@@ -1,7 +1,7 @@
 //! Ties the certificates to the servers, to the other peers and to the public host (reference/https.md).
 
 use super::{DaemonError, listen, node_metrics};
-use cluster_api::{BindError, HttpServer, ServerConfig, TakeWebSocket, TlsFiles};
+use cluster_api_server::{BindError, HttpServer, ServerConfig, TakeWebSocket, TlsFiles};
 use cluster_certificates::{
     CertificateStatus, Certificates, CertificatesConfig, OtherPeers, ServedName, Validity, covers,
 };

@@ -1,7 +1,7 @@
 //! Reads and checks what a start needs besides its stores and ports. A start and the doctor both use it.
 
 use super::{DaemonError, HttpsSettings, forgotten_file::ForgottenFile, listen};
-use cluster_api::ApiName;
+use cluster_api_server::ApiName;
 use cluster_config::Config;
 use cluster_core::{PeerId, ports::ContentSource};
 use cluster_ipns::{DenylistFolders, FixedLinks};

@@ -1,12 +1,12 @@
 //! Converts the configuration into the settings of the HTTP servers.
 
 use super::DaemonError;
-use cluster_api::{
-    ByteStream, ConnectionLimits, CorsRules, Credentials, HttpServer, HttpStreams,
-    ProxyConfig as ProxySettings, ServerConfig, TlsFiles,
+use cluster_api_server::{
+    ByteStream, ConnectionLimits, CorsRules, Credentials, HttpServer, HttpStreams, ServerConfig, TlsFiles,
 };
 use cluster_config::{Config, HttpApiConfig, HttpLimits, ProxyConfig, SecretText};
 use cluster_core::PeerId;
+use cluster_kubo_rpc::ProxyConfig as ProxySettings;
 use cluster_net::{BoxedStream, HttpHost, HttpHostConfig};
 use cluster_runtime::Tasks;
 use std::{collections::BTreeMap, path::Path, sync::Arc, time::Duration};

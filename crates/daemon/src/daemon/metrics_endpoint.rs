@@ -1,7 +1,7 @@
 //! The Prometheus metrics endpoint.
 
 use super::job_metrics::JobMetrics;
-use cluster_api::HttpServer;
+use cluster_api_server::HttpServer;
 use cluster_config::MetricsConfig;
 use cluster_runtime::{OnEnd, Tasks};
 use prometheus::Registry;

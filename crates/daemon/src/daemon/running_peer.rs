@@ -10,7 +10,7 @@ use super::{
     shared_settings,
     traces::Traces,
 };
-use cluster_api::{ApiName, HttpServer};
+use cluster_api_server::{ApiName, HttpServer};
 use cluster_config::{Config, Prepared};
 use cluster_core::ports::{ClusterApi, Datastore, Network};
 use cluster_runtime::{OnEnd, Tasks, WorkerThread};

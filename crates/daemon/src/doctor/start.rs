@@ -5,9 +5,10 @@ use crate::{
     daemon::{CERTIFICATES_FOLDER, DHT_FOLDER, DaemonError, Inputs, KEYS_FOLDER, RECORDS_FOLDER},
     init::join,
 };
-use cluster_api::{BindError, StartProxyError};
+use cluster_api_server::BindError;
 use cluster_config::Config;
 use cluster_core::PeerId;
+use cluster_kubo_rpc::StartProxyError;
 use rustix::fs::{Access, access};
 use std::{io, os::unix::fs::MetadataExt, path::Path};
 use walkdir::WalkDir;

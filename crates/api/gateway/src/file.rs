@@ -1,0 +1,126 @@
+//! Sends a file or a block, or the range of it that the request asks for.
+
+use crate::{
+    blocks::Blocks, conditions::Version, content_type, error::GatewayError, headers::set, range,
+    read_ahead::ReadAhead, request::GatewayRequest,
+};
+use axum::body::Body;
+use bytes::Bytes;
+use cluster_api_server::reply::Reply;
+use cluster_unixfs::{
+    LongCid,
+    read::{FileReader, Step},
+};
+use futures_util::{
+    StreamExt, TryStreamExt,
+    stream::{self, BoxStream},
+};
+use http::{StatusCode, header};
+use std::ops::Range;
+
+pub(crate) fn of_bytes(
+    request: &GatewayRequest<'_>,
+    version: &Version,
+    bytes: Bytes,
+    media_type: &str,
+) -> Result<Reply, GatewayError> {
+    let size = bytes.len() as u64;
+    let part = wanted(request, version, size)?;
+    let bytes =
+        part.as_ref().map_or(bytes.clone(), |part| bytes.slice(part.start as usize..part.end as usize));
+    Ok(reply(bytes.into(), part, size, media_type))
+}
+
+/// Streams a file. If a later block is missing, the connection is cut, so that the client notices.
+pub(crate) async fn of_dag(
+    request: &GatewayRequest<'_>,
+    version: &Version,
+    root: &LongCid,
+    size: u64,
+    name: Option<&str>,
+    blocks: Blocks,
+) -> Result<Reply, GatewayError> {
+    let part = wanted(request, version, size)?;
+    let bytes = part.clone().unwrap_or(0..size);
+    let (by_name, is_from_start) = (content_type::by_name(name), bytes.start == 0);
+    let looked_at = if by_name.is_some() { 0 } else { size.min(content_type::LOOKED_AT as u64) };
+    // The start of the file decides its type, whichever range is asked for.
+    let end = if is_from_start { bytes.end.max(looked_at) } else { bytes.end };
+    let mut pieces = pieces_of(root, bytes.start..end, blocks.clone());
+    let mut first = first_bytes(&mut pieces, if is_from_start { looked_at.max(1) } else { 1 }).await?;
+    let media_type = match by_name {
+        Some(known) => known,
+        None if is_from_start => content_type::by_content(&first),
+        None => match first_bytes(&mut pieces_of(root, 0..looked_at, blocks), looked_at).await {
+            Ok(start) => content_type::by_content(&start),
+            Err(_) => content_type::UNKNOWN.into(),
+        },
+    };
+    if end > bytes.end {
+        first.truncate(bytes.end as usize);
+    }
+    Ok(reply(Body::from_stream(stream::iter([Ok(first)]).chain(pieces)), part, size, &media_type))
+}
+
+pub(crate) type Pieces = BoxStream<'static, Result<Bytes, GatewayError>>;
+
+/// Streams a range of a file's bytes.
+pub fn pieces_of(root: &LongCid, bytes: Range<u64>, blocks: Blocks) -> Pieces {
+    let pieces = stream::try_unfold(
+        (FileReader::new(root, bytes), ReadAhead::default(), blocks),
+        async |(mut reader, mut ahead, mut blocks)| {
+            loop {
+                match reader.step()? {
+                    Step::Need(cid) => {
+                        let block = ahead.next(cid, &reader, &mut blocks).await?;
+                        reader.supply(block)?;
+                    }
+                    Step::Ready(piece) => {
+                        return Ok::<_, GatewayError>(Some((piece, (reader, ahead, blocks))));
+                    }
+                    Step::End => return Ok(None),
+                }
+            }
+        },
+    );
+    Box::pin(pieces.fuse())
+}
+
+/// Joins the first pieces until they have at least `count` bytes, or end.
+pub(crate) async fn first_bytes(pieces: &mut Pieces, count: u64) -> Result<Bytes, GatewayError> {
+    let mut first = pieces.try_next().await?.unwrap_or_default();
+    while (first.len() as u64) < count
+        && let Some(piece) = pieces.try_next().await?
+    {
+        first = [first, piece].concat().into();
+    }
+    Ok(first)
+}
+
+fn wanted(
+    request: &GatewayRequest<'_>,
+    version: &Version,
+    size: u64,
+) -> Result<Option<Range<u64>>, GatewayError> {
+    if version.allows_range(&request.head.headers) {
+        range::requested(request.header(header::RANGE), size)
+    } else {
+        Ok(None)
+    }
+}
+
+fn reply(body: Body, part: Option<Range<u64>>, size: u64, media_type: &str) -> Reply {
+    let mut reply = Reply::new(body);
+    set(&mut reply, header::CONTENT_TYPE, media_type);
+    set(&mut reply, header::ACCEPT_RANGES, "bytes");
+    set(
+        &mut reply,
+        header::CONTENT_LENGTH,
+        part.as_ref().map_or(size, |part| part.end - part.start).to_string(),
+    );
+    if let Some(Range { start, end }) = part {
+        *reply.status_mut() = StatusCode::PARTIAL_CONTENT;
+        set(&mut reply, header::CONTENT_RANGE, format!("bytes {start}-{}/{size}", end - 1));
+    }
+    reply
+}

@@ -1,0 +1,101 @@
+//! `dag/import`: stores the blocks of CAR files, and pins those of their roots that are complete.
+
+use super::{
+    dag_walk::{DagWalk, MAX_DISTINCT},
+    error::CallError,
+    output::Output,
+    provide_wait::ProvideWait,
+    request::Request,
+    storing::{MAX_ROOTS, Storing, as_root, store},
+};
+use crate::{answer::line, pins};
+use cluster_api_server::admission::auth::cluster_for;
+use cluster_api_types::kubo::{
+    Imported, ImportedRoot, Link,
+    content::{ImportEnd, ImportStats},
+};
+use cluster_core::ports::{cluster_api::PinRequest, content::MAX_BLOCK};
+use cluster_gateway::seen::Seen;
+use cluster_unixfs::{LongCid, car::CarReader, links::links};
+use std::collections::BTreeSet;
+
+/// What the files had.
+struct Files {
+    roots: BTreeSet<LongCid>,
+    /// The blocks without links. They are most of the bytes, and need not be read again.
+    leaves: Seen,
+    stats: ImportStats,
+}
+
+pub(super) async fn import(mut request: Request) -> Result<Output, CallError> {
+    request.arguments.check_switches(&["fast-provide-root", "fast-provide-dag", "fast-provide-wait"])?;
+    let pins_roots = match (request.switch(&["pin-roots"])?, request.is_on(&["local-only"])?) {
+        (Some(true), true) => {
+            return Err(CallError::Usage("--local-only cannot be combined with --pin-roots=true"));
+        }
+        (given, is_partial) => given.unwrap_or(!is_partial),
+    };
+    let (template, wants_stats) =
+        (request.service.local_template(&request.head)?, request.is_on(&["stats"])?);
+    let Files { roots, leaves, stats } = store(&request, true, read_files).await?;
+    request.go_offline();
+    let mut lines = Vec::new();
+    let mut provided = roots.clone();
+    for root in if pins_roots { roots } else { BTreeSet::new() } {
+        let failure = pin_if_complete(root, &leaves, &template, &mut request).await.err();
+        if failure.is_some() {
+            provided.remove(&root);
+        }
+        let pin_error_msg = failure.map(|error| error.to_string()).unwrap_or_default();
+        lines.push(line(&Imported {
+            root: ImportedRoot { cid: Link { cid: root.to_string().into() }, pin_error_msg },
+        }));
+    }
+    if let Some(wait) = ProvideWait::of(&request.service, &request.arguments) {
+        wait.until_found(Vec::from_iter(provided)).await?;
+    }
+    lines.extend(wants_stats.then(|| line(&ImportEnd { stats })));
+    Ok(Output::lines(lines))
+}
+
+async fn read_files(mut storing: Storing<'_>) -> Result<Files, CallError> {
+    let (mut roots, mut leaves, mut stats) =
+        (BTreeSet::new(), Seen::up_to(MAX_DISTINCT), ImportStats::default());
+    while storing.next_file().await? {
+        let mut car = CarReader::new(MAX_BLOCK);
+        while let Some(bytes) = storing.next_bytes().await? {
+            car.push(&bytes);
+            while let Some(block) = car.next_block_or_inlined()? {
+                stats.block_count += 1;
+                stats.block_bytes_count += block.data.len() as u64;
+                if links(&block.cid, &block.data).is_ok_and(|links| links.is_empty()) {
+                    leaves.is_new(&block.cid);
+                }
+                storing.put(block).await?;
+            }
+        }
+        roots.extend(car.roots().unwrap_or_default());
+        CallError::check_limit(roots.len(), MAX_ROOTS, "roots")?;
+        car.finish()?;
+    }
+    if let Some(root) = roots.last() {
+        storing.name_root(*root).await?;
+    }
+    Ok(Files { roots, leaves, stats })
+}
+
+async fn pin_if_complete(
+    root: LongCid,
+    leaves: &Seen,
+    template: &PinRequest,
+    request: &mut Request,
+) -> Result<(), CallError> {
+    let mut walk = DagWalk::new(root);
+    while let Some(cid) = walk.next_or_again() {
+        if !leaves.has(&cid) {
+            walk.follow(&cid, &request.block(&cid).await?)?;
+        }
+    }
+    cluster_for(&request.head, &request.service.cluster).pin(pins::of(template, as_root(&root)?)).await?;
+    Ok(())
+}

@@ -1,0 +1,63 @@
+//! `pin/verify`: reads the recursive pins that are allocated to this peer from its own disk.
+
+use super::{
+    dag_walk::DagWalk,
+    error::CallError,
+    output::{Output, produced},
+    request::Request,
+};
+use crate::answer::line;
+use cluster_api_types::kubo::content::{BadBlock, VerifiedPin};
+use cluster_core::{PinDepth, PinKindFilter};
+use cluster_unixfs::{LongCid, cid_format::lengthen};
+use futures_util::TryStreamExt;
+
+/// The check of a pin ends after so many bad blocks.
+const MAX_BAD_BLOCKS: usize = 1000;
+
+pub(super) fn verify(request: Request) -> Result<Output, CallError> {
+    let (is_verbose, is_quiet) = (request.is_on(&["verbose"])?, request.is_on(&["quiet", "q"])?);
+    if is_verbose && is_quiet {
+        return Err(CallError::Usage("the --verbose and --quiet options can not be used at the same time"));
+    }
+    Ok(Output::Lines(produced(|sink| async move {
+        let service = &request.service;
+        service.cluster.check_readable().await?;
+        // Not the node's own list, which leaves out the pins that it knows to be broken.
+        let mut pages = service.cluster.allocations(PinKindFilter::parse("pin").0);
+        while let Some(mut pins) = pages.try_next().await? {
+            pins.retain(|pin| {
+                pin.depth != PinDepth::DIRECT
+                    && (pin.allocations.is_empty() || pin.allocations.contains(&service.peer))
+            });
+            for pin in pins {
+                let bad = bad_blocks(lengthen(&pin.cid), &request).await?;
+                let (ok, bad_nodes) = (bad.is_empty(), if is_quiet { Vec::new() } else { bad });
+                if is_verbose || !ok {
+                    sink.send(line(&VerifiedPin { cid: request.base.write(&pin.cid).into(), ok, bad_nodes }))
+                        .await;
+                }
+            }
+        }
+        Ok(())
+    })))
+}
+
+async fn bad_blocks(root: LongCid, request: &Request) -> Result<Vec<BadBlock>, CallError> {
+    let (mut walk, mut bad) = (DagWalk::new(root), Vec::new());
+    while bad.len() < MAX_BAD_BLOCKS
+        && let Some(cid) = walk.next_or_again()
+    {
+        let followed = match request.content.local.get_block(cid).await {
+            Ok(Some(block)) => walk.follow(&cid, &block),
+            Ok(None) => Err(CallError::NotFound(cid.into())),
+            Err(error) => Err(error.into()),
+        };
+        match followed {
+            Ok(()) => {}
+            Err(limit @ CallError::Limit { .. }) => return Err(limit),
+            Err(error) => bad.push(BadBlock { cid: request.text_of(&cid).into(), err: error.to_string() }),
+        }
+    }
+    Ok(bad)
+}

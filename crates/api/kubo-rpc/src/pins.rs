@@ -1,0 +1,191 @@
+//! `pin/add`, `pin/rm` and `pin/update`, which change the pinset of the cluster.
+
+use crate::{
+    answer::line, arguments::Arguments, cid_base::CidBase, error::ProxyError,
+    node::provide_wait::ProvideWait, piped_arguments, service::Service,
+};
+use axum::body::Body;
+use cluster_api_server::{admission::auth::caller, pin_options, query::Query, reply::Reply};
+use cluster_api_types::{CidText, kubo::Pins};
+use cluster_core::{
+    Cid, Pin, PinDepth, PinKey, PinKind,
+    ports::{
+        ClusterApi,
+        cluster_api::{ApiError, IpfsPath, PinRequest},
+        consensus::{Precondition, Rejection, SubmitError},
+    },
+};
+use cluster_runtime::now;
+use cluster_unixfs::cid_format::lengthen;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use http::{Response, request::Parts};
+
+/// Maximum number of concurrent pins or unpins per call. Running them concurrently lets the store batch the writes.
+pub(crate) const MAX_CONCURRENT: usize = 64;
+
+pub(crate) async fn add(
+    service: &Service,
+    api: &dyn ClusterApi,
+    head: &Parts,
+    body: Body,
+) -> Result<Reply, ProxyError> {
+    let (mut template, arguments) = (template(head)?, Arguments::of(&head.uri));
+    // Kubo requests a direct pin with `recursive=false`, Go IPFS Cluster with `type=direct`. Accept both.
+    if arguments.switch(&["recursive", "r"]) == Some(false) || arguments.text(&["type"]) == Some("direct") {
+        template.pin.depth = PinDepth::DIRECT;
+    }
+    if let Some(name) = arguments.text(&["n"]) {
+        name.clone_into(&mut template.pin.options.name);
+    }
+    let (template, base) = (&template, CidBase::of(&arguments)?);
+    let paths = paths(head, body).await?.into_iter();
+    let cids = all(paths.map(|path| async move {
+        let cid = resolve(api, &path).await?;
+        api.pin(of(template, cid)).await?;
+        Ok(cid)
+    }))
+    .await?;
+    if let Some(wait) = ProvideWait::of(service, &arguments) {
+        wait.until_found_or_warn(cids.iter().map(lengthen).collect()).await;
+    }
+    Ok(pins(&cids, base))
+}
+
+pub(crate) async fn remove(api: &dyn ClusterApi, head: &Parts, body: Body) -> Result<Reply, ProxyError> {
+    let arguments = Arguments::of(&head.uri);
+    let (only_direct, base) =
+        (arguments.switch(&["recursive", "r"]) == Some(false), CidBase::of(&arguments)?);
+    let paths = paths(head, body).await?.into_iter();
+    let cids = all(paths.map(|path| async move {
+        let cid = resolve(api, &path).await?;
+        let precondition = if only_direct { while_direct(api, cid).await? } else { Precondition::None };
+        unpin(api, cid, precondition, head).await?;
+        Ok(cid)
+    }))
+    .await?;
+    Ok(pins(&cids, base))
+}
+
+pub(crate) async fn update(
+    service: &Service,
+    api: &dyn ClusterApi,
+    head: &Parts,
+) -> Result<Reply, ProxyError> {
+    let arguments = Arguments::of(&head.uri);
+    let (plain, base) = (arguments.plain(), CidBase::of(&arguments)?);
+    let from = resolve(api, plain.first().ok_or(ProxyError::Missing { name: "from-path" })?).await?;
+    let to = resolve(api, plain.get(1).ok_or(ProxyError::Missing { name: "to-path" })?).await?;
+    if PinKey::from_cid(&from) == PinKey::from_cid(&to) {
+        // `from` and `to` are the same pin, so only check that it exists. Unpinning `from` would also remove `to`.
+        api.allocation(PinKey::from_cid(&from)).await?;
+        return Ok(pins(&[from, to], base));
+    }
+    let mut template = template(head)?;
+    template.pin.options.pin_update = Some(from);
+    let unpins = arguments.switch(&["unpin"]) != Some(false);
+    if let Some(claims) = api.own_claims().filter(|_| unpins) {
+        claims.update(of(&template, to)).await?;
+    } else {
+        api.pin(of(&template, to)).await?;
+        if unpins {
+            unpin(api, from, Precondition::None, head).await?;
+        }
+    }
+    if let Some(wait) = ProvideWait::of(service, &arguments) {
+        wait.until_found_or_warn(vec![lengthen(&to)]).await;
+    }
+    Ok(pins(&[from, to], base))
+}
+
+/// Parses the cluster's pin options from the query. Also accepts `pin-name`, which Kubo uses for the name in calls
+/// other than `pin/add`.
+pub(crate) fn template(head: &Parts) -> Result<PinRequest, ProxyError> {
+    let (mut pin, expires_in) = pin_options::pin(Cid::default(), &Query::parse(head.uri.query()), now())?;
+    if let Some(name) = Arguments::of(&head.uri).text(&["pin-name"]) {
+        name.clone_into(&mut pin.options.name);
+    }
+    Ok(PinRequest {
+        pin,
+        expires_in,
+        precondition: Precondition::None,
+        request_id: None,
+        replaces: None,
+        by: caller(head),
+    })
+}
+
+/// Returns the request to pin `cid` with the options of `template`.
+pub(crate) fn of(template: &PinRequest, cid: Cid) -> PinRequest {
+    PinRequest { pin: Pin { cid, ..template.pin.clone() }, ..template.clone() }
+}
+
+/// Resolves an argument such as `<cid>`, `<cid>/a` or `/ipns/<name>/a` to a CID.
+pub(crate) async fn resolve(api: &dyn ClusterApi, text: &str) -> Result<Cid, ProxyError> {
+    let path = path(text)?;
+    match path.as_cid() {
+        Some(cid) => Ok(cid),
+        None => Ok(api.resolve(path).await?),
+    }
+}
+
+/// Parses an IPFS path, a link such as `ipfs://<cid>/a`, or a path without its `/ipfs/`.
+pub(crate) fn path(text: &str) -> Result<IpfsPath, ProxyError> {
+    Ok(IpfsPath::parse(&with_namespace(text))?)
+}
+
+pub(crate) fn with_namespace(text: &str) -> String {
+    let link = text.split_once(':').map(|(scheme, rest)| (scheme.to_ascii_lowercase(), rest));
+    match link {
+        Some((scheme, rest)) if ["ipfs", "ipns", "ipld"].contains(&scheme.as_str()) => {
+            format!("/{scheme}/{}", rest.strip_prefix("//").unwrap_or(rest))
+        }
+        _ if text.starts_with('/') => text.to_owned(),
+        _ => format!("/ipfs/{text}"),
+    }
+}
+
+/// Returns the paths to pin or unpin, from the URL and from the body, in which the `ipfs` CLI sends its stdin.
+async fn paths(head: &Parts, body: Body) -> Result<Vec<String>, ProxyError> {
+    let mut paths = Arguments::of(&head.uri).plain();
+    paths.extend(piped_arguments::read(head, body).await?);
+    if paths.is_empty() { Err(ProxyError::Missing { name: "ipfs-path" }) } else { Ok(paths) }
+}
+
+/// Runs `changes` concurrently. Not atomic: if one fails, the earlier changes and some later ones still take effect.
+async fn all(
+    changes: impl Iterator<Item: Future<Output = Result<Cid, ProxyError>>>,
+) -> Result<Vec<Cid>, ProxyError> {
+    stream::iter(changes).buffered(MAX_CONCURRENT).try_collect().await
+}
+
+/// Fails unless `cid` has a direct pin. Returns the condition that this pin has not changed since.
+async fn while_direct(api: &dyn ClusterApi, cid: Cid) -> Result<Precondition, ProxyError> {
+    match api.allocation(PinKey::from_cid(&cid)).await {
+        Ok((pin, etag)) if pin.depth == PinDepth::DIRECT && pin.kind == PinKind::Data => {
+            Ok(Precondition::IfMatch(etag))
+        }
+        Ok(_) => Err(ProxyError::PinnedRecursively(cid.to_string())),
+        Err(ApiError::NotPinned) => Err(ProxyError::NotPinned),
+        Err(error) => Err(error.into()),
+    }
+}
+
+async fn unpin(
+    api: &dyn ClusterApi,
+    cid: Cid,
+    precondition: Precondition,
+    head: &Parts,
+) -> Result<(), ProxyError> {
+    match api.unpin(PinKey::from_cid(&cid), precondition, None, caller(head)).await {
+        Err(ApiError::NotPinned | ApiError::Submit(SubmitError::Rejected(Rejection::NotPinned))) => {
+            Err(ProxyError::NotPinned)
+        }
+        unpinned => Ok(unpinned.map(drop)?),
+    }
+}
+
+fn pins(cids: &[Cid], base: CidBase) -> Reply {
+    Response::new(Body::from(line(&Pins {
+        pins: cids.iter().map(|cid| CidText::from(base.write(cid))).collect(),
+    })))
+}

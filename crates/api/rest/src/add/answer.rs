@@ -1,0 +1,68 @@
+//! Responses to uploads: a stream with one line for each added entry, or one array at the end.
+
+use crate::{
+    errors::{answer, of_api},
+    ndjson,
+};
+use axum::body::Body;
+use cluster_api_server::{
+    reply::{Reply, end_line, push_line},
+    upload::reports::{CHUNKED_OUTPUT, Reports, WHOLE_LIMIT},
+};
+use cluster_api_types::{AddedOutput, CidText, PeerText};
+use cluster_core::ports::add_api::AddReport;
+use futures_util::StreamExt;
+use http::{HeaderValue, Response, StatusCode};
+use tokio::sync::OwnedSemaphorePermit;
+
+/// Streams one line per report. An error before the first report determines the HTTP status.
+pub(super) async fn streamed(reports: Reports) -> Reply {
+    let pages = reports.map(|report| report.map(|report| vec![report]));
+    let mut reply = ndjson::answer(pages, |report, lines| push_line(&output(report), lines)).await;
+    if reply.status().is_success() {
+        reply.headers_mut().insert(CHUNKED_OUTPUT, HeaderValue::from_static("1"));
+        reply.extensions_mut().insert(end_line::OnFailure);
+    }
+    reply
+}
+
+/// Responds with one array when everything is added, or with the error.
+pub(super) async fn whole(mut reports: Reports, _permit: OwnedSemaphorePermit) -> Reply {
+    let mut array = Vec::new();
+    while let Some(report) = reports.next().await {
+        let report = match report {
+            Ok(report) => report,
+            Err(error) => return of_api(&error),
+        };
+        array.push(if array.is_empty() { b'[' } else { b',' });
+        push_line(&output(&report), &mut array);
+        // Remove the line ending.
+        array.pop();
+        if array.len() > WHOLE_LIMIT {
+            let text = "the upload has too many entries to list in a non-streamed response: remove \
+             stream-channels=false, or add the files in several requests";
+            return answer(StatusCode::BAD_REQUEST, text);
+        }
+    }
+    array.extend_from_slice(if array.is_empty() { b"null\n" } else { b"]\n" });
+    Response::new(Body::from(array))
+}
+
+fn output(report: &AddReport) -> AddedOutput {
+    let name = |path: &[u8]| String::from_utf8_lossy(path).into_owned();
+    match report {
+        AddReport::Read { path, bytes } => {
+            AddedOutput { name: name(path), bytes: *bytes, ..AddedOutput::default() }
+        }
+        AddReport::Added(entry) => AddedOutput {
+            name: name(&entry.path),
+            cid: CidText::from(entry.cid.as_str()),
+            bytes: entry.bytes,
+            size: entry.size,
+            allocations: Some(entry.allocations.iter().map(PeerText::from).collect()),
+            copies: entry.copies,
+            kept: entry.is_kept,
+            dropped: entry.dropped.clone(),
+        },
+    }
+}

@@ -1,0 +1,138 @@
+//! Blocks, files and the entries of folders, by their CIDs (reference/rest-api.md#content).
+
+use crate::{
+    cluster::Cluster,
+    errors::{Answer, RestError, bad_request},
+    request::path,
+};
+use axum::body::Body;
+use bytes::Bytes;
+use cluster_api_server::{
+    query::Query,
+    reply::{Reply, object},
+};
+use cluster_api_types::{CidText, Entries, Entry, EntryKind};
+use cluster_core::ports::ClusterApi;
+use cluster_unixfs::{
+    LongCid, cid_format,
+    links::stated_size,
+    read::{Content, FileReader, FolderEntry, FolderReader, Step, inspect},
+};
+use futures_util::{StreamExt, stream};
+use http::{HeaderValue, StatusCode, header, request::Parts};
+use std::convert::Infallible;
+
+/// How many entries of a folder one answer has. The root block of each is read.
+const ENTRIES: usize = 200;
+
+/// How many of these blocks are read at once.
+const READ_AT_ONCE: usize = 16;
+
+async fn block(api: &dyn ClusterApi, cid: LongCid) -> Result<Bytes, RestError> {
+    match cid_format::inlined(&cid) {
+        Some(inlined) => Ok(Bytes::copy_from_slice(inlined)),
+        None => Ok(api.operator()?.block(cid).await?),
+    }
+}
+
+async fn kind_and_size(api: &dyn ClusterApi, cid: LongCid) -> Result<(EntryKind, u64), RestError> {
+    let root = block(api, cid).await?;
+    Ok(match inspect(&cid, &root).map(|root| root.content) {
+        Ok(Content::File(size)) => (EntryKind::File, size),
+        Ok(Content::Folder) => (EntryKind::Folder, stated_size(&cid, &root)),
+        Ok(Content::Symlink(target)) => (EntryKind::Symlink, target.len() as u64),
+        Err(_) => (EntryKind::Other, stated_size(&cid, &root)),
+    })
+}
+
+fn number(head: &Parts, name: &str) -> Result<Option<u64>, RestError> {
+    let number = Query::parse(head.uri.query()).get(name).map(str::parse).transpose();
+    number.map_err(|_| bad_request(format!("{name} must be a number")))
+}
+
+pub(crate) async fn get_entries(Cluster(api): Cluster, head: Parts) -> Answer {
+    let (api, cid, mut skip) = (&*api, path::block_cid(&head.uri)?, number(&head, "skip")?.unwrap_or(0));
+    let ((kind, size), mut reader, mut found) =
+        (kind_and_size(api, cid).await?, FolderReader::new(&cid), Vec::new());
+    while kind == EntryKind::Folder && found.len() <= ENTRIES {
+        match reader.step().map_err(bad_request)? {
+            Step::Need(cid) => reader.supply(block(api, cid).await?).map_err(bad_request)?,
+            Step::Ready(_) if skip > 0 => skip -= 1,
+            Step::Ready(entry) => found.push(entry),
+            Step::End => break,
+        }
+    }
+    let more = found.len() > ENTRIES;
+    found.truncate(ENTRIES);
+    let describe = |FolderEntry { name, link }| async move {
+        let (kind, size) = match link.cid.codec() {
+            cid_format::RAW => (EntryKind::File, link.cumulative_size),
+            _ => kind_and_size(api, link.cid).await.unwrap_or((EntryKind::Other, link.cumulative_size)),
+        };
+        Entry {
+            name: String::from_utf8_lossy(&name).into_owned(),
+            cid: CidText::from(link.cid.to_string()),
+            kind,
+            size,
+        }
+    };
+    let entries = stream::iter(found).map(describe).buffered(READ_AT_ONCE).collect().await;
+    Ok(object(StatusCode::OK, &Entries { kind, size, entries, more }))
+}
+
+pub(crate) async fn get_file(Cluster(api): Cluster, head: Parts) -> Answer {
+    let cid = path::block_cid(&head.uri)?;
+    let (EntryKind::File, size) = kind_and_size(&*api, cid).await? else {
+        return Err(bad_request(format!("{cid} is not a file")));
+    };
+    let length = number(&head, "length")?.map_or(size, |length| length.min(size));
+    let pieces = stream::try_unfold((FileReader::new(&cid, ..length), api), async |(mut reader, api)| {
+        loop {
+            match reader.step().map_err(bad_request)? {
+                Step::Need(cid) => reader.supply(block(&*api, cid).await?).map_err(bad_request)?,
+                Step::Ready(bytes) => return Ok::<_, RestError>(Some((bytes, (reader, api)))),
+                Step::End => return Ok(None),
+            }
+        }
+    });
+    let mut reply = never_shown(Body::from_stream(pieces), "application/octet-stream");
+    reply.headers_mut().insert(header::CONTENT_LENGTH, length.into());
+    Ok(reply)
+}
+
+pub(crate) async fn get_block(Cluster(api): Cluster, head: Parts) -> Answer {
+    let block = api.operator()?.block(path::block_cid(&head.uri)?).await?;
+    Ok(never_shown(block.into(), "application/vnd.ipld.raw"))
+}
+
+pub(crate) async fn list_blocks(Cluster(api): Cluster, head: Parts) -> Answer {
+    let query = Query::parse(head.uri.query());
+    let cids = query
+        .get("cids")
+        .unwrap_or_default()
+        .split(',')
+        .map(path::parse_block_cid)
+        .collect::<Result<_, _>>()?;
+    let blocks = api.operator()?.stored_blocks(cids).await;
+    let length: usize = blocks.iter().map(|block| 4 + block.len()).sum();
+    let pieces =
+        blocks.into_iter().flat_map(|block| [(block.len() as u32).to_be_bytes().to_vec().into(), block]);
+    let body = Body::from_stream(stream::iter(pieces.map(Ok::<_, Infallible>)));
+    let mut reply = never_shown(body, "application/octet-stream");
+    reply.headers_mut().insert(header::CONTENT_LENGTH, length.into());
+    Ok(reply)
+}
+
+/// A block may be a web page. No browser may show it, because it would run with the origin of this API.
+pub(crate) fn never_shown(body: Body, media_type: &'static str) -> Reply {
+    let mut reply = Reply::new(body);
+    for (name, value) in [
+        (header::CONTENT_TYPE, media_type),
+        (header::CONTENT_DISPOSITION, "attachment"),
+        (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
+        (header::CONTENT_SECURITY_POLICY, "sandbox; default-src 'none'"),
+    ] {
+        reply.headers_mut().insert(name, HeaderValue::from_static(value));
+    }
+    reply
+}

@@ -1,0 +1,92 @@
+//! `PATCH /pins/{cid}`: changes the options that the body gives, and no others (reference/rest-api.md#editing-a-pin).
+
+use crate::{
+    cluster::Cluster,
+    errors::{Answer, RestError, bad_request},
+    pins::tagged,
+    request::{conditions::Conditions, path},
+};
+use bytes::Bytes;
+use cluster_api_server::admission::auth::caller;
+use cluster_api_types::{PinEdit, json};
+use cluster_core::{
+    Pin, PinKind,
+    pin::ReplicationError,
+    ports::{
+        cluster_api::{ApiError, PinRequest},
+        consensus::{Precondition, Rejection, SubmitError},
+    },
+};
+use http::request::Parts;
+
+/// How often an edit is tried again because somebody else has changed the pin between the read and the write.
+const ATTEMPTS: usize = 32;
+
+pub(crate) async fn patch_pin(Cluster(api): Cluster, head: Parts, body: Bytes) -> Answer {
+    let key = path::pin_key(&head.uri)?;
+    if body.is_empty() || head.uri.query().is_some_and(|query| !query.is_empty()) {
+        return Err(bad_request(r#"give the options as JSON in the body, such as {"name": "report"}"#));
+    }
+    let edit: PinEdit =
+        json::from_slice(&body).map_err(|error| bad_request(format!("error decoding the edit: {error}")))?;
+    let expected = Conditions::parse(&head.headers).map_err(bad_request)?.precondition;
+    api.check_readable().await?;
+    for _ in 0..ATTEMPTS {
+        // With Raft, this peer may not have applied the latest version.
+        if api.raft_health().is_ok() {
+            api.read_barrier().await?;
+        }
+        let (current, etag) = match api.own_pin(key.clone()).await {
+            // Only others have pinned it, so the operator's claim begins with the defaults.
+            Err(ApiError::NotPinned) => api
+                .allocation(key.clone())
+                .await
+                .map(|(pin, etag)| (if pin.is_claimed { Pin::new(pin.cid) } else { pin }, etag))?,
+            own => own?,
+        };
+        let precondition = Precondition::IfMatch(etag);
+        if expected != Precondition::None && expected != precondition {
+            break;
+        }
+        let mut pin = edited(&current, &edit)?;
+        if pin == current {
+            return Ok(tagged(&cluster_api_types::Pin::from(&current), &etag));
+        }
+        let replaces = pin.options.pin_update.take();
+        let pin_request =
+            PinRequest { pin, expires_in: None, precondition, request_id: None, replaces, by: caller(&head) };
+        match api.pin(pin_request).await {
+            Err(ApiError::Submit(SubmitError::Rejected(Rejection::PreconditionFailed))) => {}
+            stored => {
+                return Ok(stored.map(|(pin, etag)| tagged(&cluster_api_types::Pin::from(&pin), &etag))?);
+            }
+        }
+    }
+    Err(ApiError::Submit(SubmitError::Rejected(Rejection::PreconditionFailed)).into())
+}
+
+fn edited(current: &Pin, edit: &PinEdit) -> Result<Pin, RestError> {
+    if current.kind != PinKind::Data {
+        return Err(bad_request("the pins of sharded content cannot be edited"));
+    }
+    let mut pin = current.clone();
+    edit.apply(&mut pin.options).map_err(bad_request)?;
+    let factors = pin.options.replication;
+    if factors == current.options.replication {
+        if !pin.options.user_allocations.is_empty() {
+            return Err(bad_request(
+                "holders are chosen anew only if a replication factor changes: leave out the allocations",
+            ));
+        }
+        return Ok(pin);
+    }
+    if let Err(ReplicationError::MinAboveMax | ReplicationError::HalfEverywhere) = factors.policy() {
+        let (min, max) = (factors.min, factors.max);
+        return Err(bad_request(format!(
+            "the pin would have a minimum of {min} copies and a maximum of {max}: give both factors"
+        )));
+    }
+    // The holders are then chosen as for any CID that is pinned again.
+    pin.allocations.clear();
+    Ok(pin)
+}

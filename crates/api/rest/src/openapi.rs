@@ -1,0 +1,128 @@
+//! The OpenAPI 3.1 description of the REST API. Paths, methods and permissions come from the table in `routes`, and the
+//! schemas from the types of `cluster-api-types`.
+
+mod operation;
+mod operations;
+mod parameters;
+
+use crate::names::CHANGING_OPERATIONS;
+use cluster_api_server::{admission::Permission, routes::Endpoint};
+use schemars::{Schema, generate::SchemaSettings, transform::RecursiveTransform};
+use serde_json::{Value, json};
+
+const DESCRIPTION: &str = "The REST API of a cluster peer. It is compatible with that of Go IPFS Cluster, and adds to it. x-scopes \
+    lists the scopes of which a token needs one, unless it has all of x-scopes-together. x-tenants says whether a tenant's token \
+    reaches only its own pins, gets the shared answer, or is refused. An answer with x-line-schema has one JSON object per line. Its trailer \
+    X-Stream-Error reports errors; after one the list may be incomplete.";
+
+const ERRORS: [(u16, &str); 14] = [
+    (400, "The request is not valid."),
+    (401, "Credentials are missing or wrong."),
+    (
+        403,
+        "The token lacks a scope, its tenant is suspended or over its quota, or a browser sent the request for an origin that cors_allowed_origins does not list.",
+    ),
+    (404, "Not found."),
+    (408, "The body did not arrive in time."),
+    (410, "The changes after the cursor are no longer kept."),
+    (412, "The precondition is not met."),
+    (413, "The body is too large."),
+    (422, "The idempotency key was already used for another request."),
+    (
+        429,
+        "The peer is too busy, or the tenant sends too many requests: try again after Retry-After seconds.",
+    ),
+    (500, "A rule of the cluster forbids the request, or something failed. The message says what."),
+    (501, "Not supported by this version or this consensus."),
+    (503, "The peer is stopping."),
+    (504, "The answer was not available in time."),
+];
+
+/// Describes the endpoints of `table` that name an operation.
+pub(crate) fn document<S>(table: &[Endpoint<S>]) -> Value {
+    // Defaults only say how leniently the client crate reads.
+    let without_defaults = RecursiveTransform(|schema: &mut Schema| _ = schema.remove("default"));
+    let settings = SchemaSettings::draft2020_12().for_serialize().with_transform(without_defaults);
+    let mut types =
+        settings.with(|settings| settings.definitions_path = "/components/schemas".into()).into_generator();
+    let mut paths = json!({});
+    for (tag, operation) in operations::all() {
+        let Some(endpoint) = table.iter().find(|endpoint| endpoint.operation == Some(operation.id)) else {
+            continue;
+        };
+        let mut described = operation.describe(matches!(endpoint.permission, Permission::Open), &mut types);
+        described["tags"] = json!([tag]);
+        if let Some(treatment) = endpoint.tenants {
+            described["x-tenants"] = json!(format!("{treatment:?}").to_lowercase());
+        }
+        match endpoint.permission {
+            Permission::Open => described["security"] = json!([]),
+            _ if endpoint.operation.is_some_and(|id| CHANGING_OPERATIONS.contains(&id)) => {
+                described["x-scopes"] = json!(["admin"]);
+                described["x-scopes-together"] = json!(["pin", "unpin"]);
+            }
+            Permission::AnyOf(scopes) => described["x-scopes"] = json!(scopes.names()),
+        }
+        paths[endpoint.path.replace("{*", "{")][endpoint.method.as_str().to_ascii_lowercase()] = described;
+    }
+    let error =
+        json!({ "application/json": { "schema": types.subschema_for::<cluster_api_types::Error>() } });
+    let errors =
+        ERRORS.map(|(status, text)| (status.to_string(), json!({ "description": text, "content": error })));
+    json!({
+        "openapi": "3.1.0",
+        "info": {
+            "title": "IPFS Cluster REST API",
+            "version": env!("CARGO_PKG_VERSION"),
+            "description": DESCRIPTION,
+            "license": { "name": "MIT OR Apache-2.0" },
+        },
+        "servers": [{ "url": "http://127.0.0.1:9094" }],
+        "security": [{}, { "basic": [] }, { "bearer": [] }],
+        "paths": paths,
+        "components": {
+            "schemas": types.take_definitions(true),
+            "responses": Value::from_iter(errors),
+            "securitySchemes": {
+                "basic": { "type": "http", "scheme": "basic" },
+                "bearer": { "type": "http", "scheme": "bearer" },
+            },
+        },
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::routes::table;
+
+    #[test]
+    fn each_operation_belongs_to_one_endpoint() {
+        let mut described = Vec::from_iter(operations::all().map(|(_, operation)| operation.id));
+        let mut served = Vec::from_iter(table().iter().filter_map(|endpoint| endpoint.operation));
+        described.sort_unstable();
+        served.sort_unstable();
+        assert_eq!(described, served);
+        assert!(served.windows(2).all(|pair| pair[0] != pair[1]));
+    }
+
+    #[test]
+    fn references_are_valid_and_placeholders_are_described() {
+        let document = document(&table());
+        let text = document.to_string();
+        assert!(text.contains("#/components/schemas/PinInfoShort"));
+        for rest in text.split("\"$ref\":\"#").skip(1) {
+            let reference = rest.split('"').next().unwrap();
+            assert!(document.pointer(reference).is_some(), "{reference}");
+        }
+        for (path, methods) in document["paths"].as_object().unwrap() {
+            for (method, operation) in methods.as_object().unwrap() {
+                let in_path =
+                    operation["parameters"].as_array().unwrap().iter().filter(|it| it["in"] == "path");
+                let names = Vec::from_iter(in_path.map(|parameter| parameter["name"].as_str().unwrap()));
+                let placeholders = path.split(['{', '}']).skip(1).step_by(2);
+                assert_eq!(names, Vec::from_iter(placeholders), "{method} {path}");
+            }
+        }
+    }
+}
