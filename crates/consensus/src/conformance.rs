@@ -37,31 +37,30 @@ pub const CASES: &[&str] = &[
 /// The first case that fails.
 pub async fn run_all<H: Harness>(mut make: impl FnMut() -> H) -> Result<(), Violation> {
     for case in CASES {
-        run_one(&mut make, case).await?;
+        run_one(&mut make(), case).await?;
     }
     Ok(())
 }
 
-/// Runs one case on a new backend.
+/// Runs one case on an empty backend.
 ///
 /// # Errors
 /// When the case fails, or there is no case of this name.
-pub async fn run_one<H: Harness>(make: &mut impl FnMut() -> H, case: &'static str) -> Result<(), Violation> {
-    let mut harness = make();
+pub async fn run_one(harness: &mut impl Harness, case: &'static str) -> Result<(), Violation> {
     let case = Case { name: case };
     match CASES.iter().position(|name| *name == case.name) {
-        Some(0) => applying::visibility(&case, &mut harness).await,
-        Some(1) => applying::durability(&case, &mut harness).await,
-        Some(2) => deciding::preconditions(&case, &mut harness).await,
-        Some(3) => deciding::idempotency(&case, &mut harness).await,
-        Some(4) => deciding::idempotency_across_a_power_cut(&case, &mut harness).await,
-        Some(5) => applying::update(&case, &mut harness).await,
-        Some(6) => deciding::candidates(&case, &mut harness).await,
-        Some(7) => deciding::refusals(&case, &mut harness).await,
-        Some(8) => applying::concurrency(&case, &mut harness).await,
-        Some(9) => failing::unknown(&case, make).await,
-        Some(10) => failing::dropped(&case, &mut harness).await,
-        Some(11) => applying::barrier(&case, &mut harness).await,
+        Some(0) => applying::visibility(&case, harness).await,
+        Some(1) => applying::durability(&case, harness).await,
+        Some(2) => deciding::preconditions(&case, harness).await,
+        Some(3) => deciding::idempotency(&case, harness).await,
+        Some(4) => deciding::idempotency_across_a_power_cut(&case, harness).await,
+        Some(5) => applying::update(&case, harness).await,
+        Some(6) => deciding::candidates(&case, harness).await,
+        Some(7) => deciding::refusals(&case, harness).await,
+        Some(8) => applying::concurrency(&case, harness).await,
+        Some(9) => failing::unknown(&case, harness).await,
+        Some(10) => failing::dropped(&case, harness).await,
+        Some(11) => applying::barrier(&case, harness).await,
         _ => Err(case.broken("there is no such case".to_owned())),
     }
 }

@@ -10,6 +10,8 @@ pub mod many_peers;
 pub mod mixed;
 pub mod name_author;
 #[cfg(target_os = "linux")]
+pub mod namespaces;
+#[cfg(target_os = "linux")]
 pub mod powercut;
 pub mod protobuf;
 #[cfg(target_os = "linux")]

@@ -21,10 +21,12 @@ pub mod one_peer;
 #[cfg(target_os = "linux")]
 pub mod own_network;
 pub mod ports;
+pub mod raft_swarm;
 pub mod service;
 #[cfg(target_os = "linux")]
 pub mod small_disk;
 pub mod stored;
+pub mod swarm_host;
 #[cfg(target_os = "linux")]
 pub mod two_sides;
 pub mod waiting;

@@ -10,14 +10,13 @@ use std::task::{Context, Waker};
 
 /// If a caller cannot tell whether its request was applied and retries with the same request ID, the change is applied
 /// exactly once.
-pub(super) async fn unknown<H: Harness>(case: &Case, make: &mut impl FnMut() -> H) -> Result<(), Violation> {
-    for survives in [false, true] {
-        let mut harness = make();
-        case.ok(harness.consensus().submit(add(pin(2, "before"))).await)?;
+pub(super) async fn unknown(case: &Case, harness: &mut impl Harness) -> Result<(), Violation> {
+    for (survives, before, once) in [(false, 1, 2), (true, 3, 4)] {
+        case.ok(harness.consensus().submit(add(pin(before, "before"))).await)?;
         let operation = Operation {
             precondition: Precondition::IfAbsent,
-            request_id: RequestId::new("id"),
-            ..add(pin(1, "once"))
+            request_id: RequestId::new(&format!("id {once}")),
+            ..add(pin(once, "once"))
         };
         harness.break_next(survives);
         match harness.consensus().submit(operation.clone()).await {
@@ -25,13 +24,13 @@ pub(super) async fn unknown<H: Harness>(case: &Case, make: &mut impl FnMut() -> 
             other => return Err(case.broken(format!("expected an unknown outcome, but got {other:?}"))),
         }
         harness.wait_until_writable().await;
-        let shown = harness.read(&pin(1, "").key()).is_some();
+        let shown = harness.read(&pin(once, "").key()).is_some();
         case.ensure(shown == survives, "the change survived although it should be lost, or the reverse")?;
         // The retry must not fail its `IfAbsent` precondition, even if the first attempt already created the pin.
         let again = case.ok(harness.consensus().submit(operation).await)?;
         case.ensure(again.repeated == survives, "the answer is wrong about whether this is a repetition")?;
         case.ensure(harness.read(&again.pin.key()).is_some(), "the pin is missing after the repetition")?;
-        case.ensure(harness.read(&pin(2, "").key()).is_some(), "an earlier change is lost")?;
+        case.ensure(harness.read(&pin(before, "").key()).is_some(), "an earlier change is lost")?;
     }
     Ok(())
 }

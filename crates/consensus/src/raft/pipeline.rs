@@ -377,7 +377,7 @@ mod tests {
         }
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_stream_ends_when_its_next_entries_are_purged() {
         let taker = Arc::new(Taker(RunId::random(), Mutex::default()));
         let (mut log, _) = RaftLogStore::open(Arc::new(MemoryStore::new())).unwrap();

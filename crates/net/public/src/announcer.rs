@@ -2,8 +2,8 @@
 
 mod keys;
 mod region;
-#[cfg(test)]
-mod simulation;
+#[cfg(any(test, feature = "simulation"))]
+pub mod simulation;
 
 pub use keys::{AnnouncedKeys, Backlog};
 

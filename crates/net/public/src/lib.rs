@@ -17,6 +17,9 @@ mod router;
 mod routing;
 mod session;
 
+#[cfg(any(test, feature = "simulation"))]
+#[doc(hidden)]
+pub use announcer::simulation;
 pub use announcer::{AnnouncedKeys, Backlog};
 pub use config::{PublicConfig, PublicError};
 pub use dht::DhtRecords;

@@ -63,6 +63,7 @@ mod safety;
 mod service_commands;
 
 mod source;
+mod swarm;
 mod tables;
 mod ten_peers;
 mod three_peers;

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod go_cluster;
+mod go_swarm;
 mod kubo_connector;
 mod unixfs_pairs;
 mod unixfs_vectors;

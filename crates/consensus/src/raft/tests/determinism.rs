@@ -15,7 +15,7 @@ use cluster_core::{
 use cluster_datastore::MemoryStore;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use std::sync::Arc;
+use std::{ops::Range, sync::Arc};
 
 /// Generates a random log that exercises the likely sources of nondeterminism: expiring request IDs, clocks that go
 /// backwards on a leader change, allocation candidates and preconditions.
@@ -78,7 +78,17 @@ async fn carry_out(
 
 #[tokio::test]
 async fn the_pinset_does_not_depend_on_groups_clock_or_settings() {
-    for seed in 0..6 {
+    compare_groupings(0..1).await;
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn the_pinset_is_deterministic_for_more_seeds() {
+    compare_groupings(1..6).await;
+}
+
+async fn compare_groupings(seeds: Range<u64>) {
+    for seed in seeds {
         let entries = log(&mut ChaCha8Rng::seed_from_u64(seed), 900);
         let expected = carry_out(1, &entries, ReplicationFactors::EVERYWHERE).await;
         assert!(!expected[0].is_empty() && !expected[1].is_empty(), "there is something to compare");

@@ -53,9 +53,16 @@ impl Peer {
         store: Arc<dyn Datastore>,
         config: WriterConfig,
     ) -> Result<Self, StateMachineError> {
+        Self::with_log(RaftLogStore::open(store.clone()).unwrap(), store, config).await
+    }
+
+    pub(super) async fn with_log(
+        (log, log_thread): (RaftLogStore, WorkerThread),
+        store: Arc<dyn Datastore>,
+        config: WriterConfig,
+    ) -> Result<Self, StateMachineError> {
         let local = config.local;
         let (pinset, writer) = start_writer(&store, config);
-        let (log, log_thread) = RaftLogStore::open(store.clone()).unwrap();
         let waiters = Arc::new(Waiters::default());
         let parts = MachineParts {
             ready: Readiness::default(),

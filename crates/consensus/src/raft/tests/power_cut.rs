@@ -3,7 +3,7 @@
 
 use super::{
     super::{
-        LogPosition, RaftBackend, RaftInput,
+        LogPosition, RaftBackend, RaftInput, RaftLogStore,
         codec::{log_id, position},
         rows::{APPLIED, AppliedRow},
         type_config::{Entry, Vote},
@@ -17,11 +17,11 @@ use cluster_core::{
     ports::datastore::{Batch, Datastore, Durability, StoreError, Tree},
 };
 use cluster_datastore::{FailMode, MemoryStore};
+use cluster_runtime::simulation::{self, HostClock};
 use openraft::{
     RaftLogReader as _,
     storage::{IOFlushed, RaftLogStorage as _, RaftLogStorageExt as _},
 };
-use parking_lot::{Condvar, Mutex};
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
@@ -189,50 +189,28 @@ async fn a_power_cut_loses_nothing_acknowledged_and_leaves_a_matching_pinset() {
     assert!(lost > 0, "no power cut lost an entry, so this test showed nothing");
 }
 
-/// A store that lets the test stall writes to Raft's log.
-struct Slow {
-    inner: MemoryStore,
-    held: Mutex<bool>,
-    changed: Condvar,
-}
-
-impl Slow {
-    fn hold(&self, held: bool) {
-        *self.held.lock() = held;
-        self.changed.notify_all();
-    }
-}
-
-impl Disk for Slow {
-    fn inner(&self) -> &MemoryStore {
-        &self.inner
-    }
-    fn commit(&self, batch: Batch, durability: Durability) -> Result<(), StoreError> {
-        if batch.writes().iter().any(|write| write.tree == Tree::RaftLog) {
-            self.changed.wait_while(&mut self.held.lock(), |held| *held);
-        }
-        self.inner.commit(batch, durability)
-    }
-}
-
 /// The other members can commit an entry before this peer has flushed it. This peer must not apply the entry until its
 /// own flush completes.
-#[tokio::test]
-async fn the_pinset_waits_for_the_log() {
-    let store =
-        Arc::new(OnDisk(Slow { inner: MemoryStore::new(), held: Mutex::default(), changed: Condvar::new() }));
-    let mut peer = Peer::open(store.clone()).await;
-    let entry = proposed(at(1), add(1, "one"), START);
-    store.0.hold(true);
-    peer.log.append([entry.clone()], IOFlushed::noop()).await.unwrap();
-    let group = [entry];
-    let mut applied = std::pin::pin!(peer.apply(&group));
-    let waits = tokio::time::timeout(Duration::from_millis(100), applied.as_mut()).await;
-    let ahead = applied_row(&store.0.inner).last;
-    store.0.hold(false);
-    assert!(waits.is_err() && ahead.is_none(), "the pinset is at {ahead:?}, the log is empty");
-    applied.await.unwrap();
-    assert_eq!(applied_row(&store.0.inner).last, Some(at(1)));
+#[test]
+fn the_pinset_waits_for_the_log() {
+    let test = async {
+        let store = Arc::new(MemoryStore::new());
+        // The log's worker gets a host of its own, so that it can be stalled alone.
+        let (log_host, log_store) = (simulation::host(HostClock::default(), 0), store.clone());
+        let log =
+            simulation::spawn_on(log_host, async { RaftLogStore::open(log_store).unwrap() }).await.unwrap();
+        let mut peer = Peer::with_log(log, store.clone(), config(PeerId::random())).await.unwrap();
+        let group = [proposed(at(1), add(1, "one"), START)];
+        simulation::pause(log_host);
+        peer.log.append(group.clone(), IOFlushed::noop()).await.unwrap();
+        let mut applied = std::pin::pin!(peer.apply(&group));
+        tokio::time::timeout(Duration::from_secs(1), applied.as_mut()).await.unwrap_err();
+        assert_eq!(applied_row(&*store).last, None, "the log is empty");
+        simulation::resume(log_host);
+        applied.await.unwrap();
+        assert_eq!(applied_row(&*store).last, Some(at(1)));
+    };
+    simulation::run(1, test).unwrap();
 }
 
 /// A disk that reports every flush as done, but flushes nothing.

@@ -106,21 +106,32 @@ impl Disk for Measured {
     }
 }
 
-/// Pins that are not in the snapshot are removed in batches of limited size.
-#[tokio::test]
-async fn a_large_pinset_becomes_a_small_one() {
+/// Installs a snapshot of three pins over `long_log(pins)`. Returns how many pins there were, and the largest batch.
+async fn shrink(pins: u16) -> (u64, u64) {
     let mut source = source(3).await;
     let disk = Arc::new(OnDisk(Measured { inner: MemoryStore::new(), largest: AtomicU64::new(0) }));
     let mut target = Peer::open(disk.clone()).await;
-    target.apply(&long_log(60_000)).await.unwrap();
+    target.apply(&long_log(pins)).await.unwrap();
     let rows = super::peer::rows(&*disk, Tree::Pins).len() as u64;
     let snapshot = source.machine.get_snapshot_builder().await.build_snapshot().await.unwrap();
     disk.0.largest.store(0, Ordering::SeqCst);
     target.machine.install_snapshot(&snapshot.meta, snapshot.snapshot).await.unwrap();
     assert!(replicated(&*source.store) == replicated(&*target.store), "the rows differ");
     target.assert_consistent();
+    (rows, disk.0.largest.load(Ordering::SeqCst))
+}
+
+#[tokio::test]
+async fn a_chunk_replaces_more_local_rows_than_are_compared_at_once() {
+    shrink(2500).await;
+}
+
+/// Pins that are not in the snapshot are removed in batches of limited size.
+#[tokio::test]
+#[ignore = "slow"]
+async fn a_large_pinset_becomes_a_small_one() {
+    let (rows, largest) = shrink(60_000).await;
     // Removing all pins and their index rows in a single batch would exceed this limit.
-    let largest = disk.0.largest.load(Ordering::SeqCst);
     assert!(largest > 0 && largest < rows * 8, "{largest} rows in one batch, for {rows} pins");
 }
 

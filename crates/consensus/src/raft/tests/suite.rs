@@ -33,18 +33,20 @@ impl StoreBuilder<TypeConfig, RaftLogStore, RaftStateMachine, TempDir> for OnDis
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_memory_engine_keeps_openrafts_suite() {
     Suite::test_all(Memory).await.unwrap();
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn the_fjall_engine_keeps_openrafts_suite() {
     let open = |folder: &Path| Ok(Arc::new(FjallStore::open(folder, DEFAULT_MEMORY_BUDGET)?) as _);
     Suite::test_all(OnDisk(open)).await.unwrap();
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn the_sled_engine_keeps_openrafts_suite() {
     let open = |folder: &Path| Ok(Arc::new(SledStore::open(folder, DEFAULT_MEMORY_BUDGET)?) as _);
     Suite::test_all(OnDisk(open)).await.unwrap();

@@ -1,27 +1,35 @@
 //! Runs the announcer and the lookups against a simulated DHT, in virtual time.
+#![allow(clippy::unwrap_used)]
 
-use super::*;
+#[cfg(test)]
+mod tests;
+
+use super::{AnnouncedKeys, Announcer};
 use crate::{
     Holdings,
     dht::{
-        COPIES, Servers,
+        COPIES, Dht, Key, Servers,
         message::{Reply, Request},
     },
+    holdings::Offered,
 };
 use cid::{Cid, multihash::Multihash};
 use cluster_core::{
-    PeerId,
-    ports::{BoxFuture, Datastore},
+    PeerId, UnixMillis,
+    ports::{BoxFuture, Datastore, ipfs_connector::IpfsError},
 };
-use cluster_datastore::{FjallStore, MemoryStore};
 use cluster_ipns::{Denylist, FoundPeer};
 use parking_lot::Mutex;
 use std::{
     collections::{HashMap, HashSet},
     net::Ipv4Addr,
-    sync::atomic::{AtomicU32, AtomicU64},
+    sync::{
+        Arc,
+        atomic::{AtomicU32, AtomicU64, Ordering::Relaxed},
+    },
+    time::Duration,
 };
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout};
 
 const HOUR: Duration = Duration::from_secs(3600);
 
@@ -40,20 +48,20 @@ fn number(digest: &[u8]) -> u32 {
 struct Numbered(AtomicU32);
 
 impl Holdings for Numbered {
-    fn read(&self, _: &Cid) -> std::result::Result<Option<Vec<u8>>, IpfsError> {
+    fn read(&self, _: &Cid) -> Result<Option<Vec<u8>>, IpfsError> {
         unreachable!("announcing reads no block")
     }
 
-    fn has(&self, cid: &Cid) -> std::result::Result<bool, IpfsError> {
+    fn has(&self, cid: &Cid) -> Result<bool, IpfsError> {
         Ok(number(cid.hash().digest()) < self.0.load(Relaxed))
     }
 
-    fn blocks_after(&self, last: Option<&Cid>) -> std::result::Result<Vec<Cid>, IpfsError> {
+    fn blocks_after(&self, last: Option<&Cid>) -> Result<Vec<Cid>, IpfsError> {
         let first = last.map_or(0, |last| number(last.hash().digest()) + 1);
         Ok((first..self.0.load(Relaxed)).take(4096).map(cid).collect())
     }
 
-    fn roots_after(&self, _: Option<&Cid>) -> std::result::Result<Vec<Cid>, IpfsError> {
+    fn roots_after(&self, _: Option<&Cid>) -> Result<Vec<Cid>, IpfsError> {
         Ok(Vec::new())
     }
 }
@@ -174,17 +182,14 @@ impl Servers for World {
     }
 }
 
-fn in_memory() -> Arc<AnnouncedKeys> {
-    Arc::new(AnnouncedKeys::open(Arc::new(MemoryStore::new())).unwrap())
-}
-
-/// Runs for two days, with a stop of 20 minutes in the middle of a cycle. Returns the longest time without a renewal.
-async fn renew_across_a_restart(servers: usize, count: u32) -> Duration {
-    let (world, folder) = (World::new(servers, count, |_| true), tempfile::tempdir().unwrap());
+/// Runs for two days, with a stop of 20 minutes in the middle of a cycle. Tokio's time must be paused.
+///
+/// # Panics
+/// If one of the `count` keys misses its closest servers, or is not renewed within 22 hours.
+pub async fn renew_across_a_restart(servers: usize, count: u32, open_store: impl Fn() -> Arc<dyn Datastore>) {
+    let world = World::new(servers, count, |_| true);
     for hours in [27, 22] {
-        let store: Arc<dyn Datastore> =
-            Arc::new(FjallStore::open_with_whole_keys(folder.path(), 16 << 20).unwrap());
-        let keys = Arc::new(AnnouncedKeys::open(store).unwrap());
+        let keys = Arc::new(AnnouncedKeys::open(open_store()).unwrap());
         world.run(&keys, Denylist::default(), hours * HOUR).await;
         let backlog = keys.backlog(UnixMillis(0));
         assert_eq!((backlog.keys, backlog.new_blocks), (count.into(), 0));
@@ -198,56 +203,5 @@ async fn renew_across_a_restart(servers: usize, count: u32) -> Duration {
         "{count} keys, {servers} servers: {} requests in 49 h; longest gap {gap:?}",
         world.requests.load(Relaxed)
     );
-    gap
-}
-
-#[tokio::test(start_paused = true)]
-async fn every_key_is_renewed_in_time_across_a_restart() {
-    assert!(renew_across_a_restart(300, 2000).await < 22 * HOUR);
-}
-
-#[tokio::test(start_paused = true)]
-#[ignore = "soak"]
-async fn ten_million_keys_are_renewed_in_time_and_in_bounded_memory() {
-    let count = std::env::var("SWEEP_KEYS").map_or(10_000_000, |text| text.parse().unwrap());
-    let gap = renew_across_a_restart(10_000, count).await;
-    let status = std::fs::read_to_string("/proc/self/status").unwrap();
-    let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
-    let peak = peak.trim().trim_end_matches(" kB").parse::<u64>().unwrap() >> 10;
-    println!("peak memory, of which the simulation has 4 bytes for each key: {peak} MiB");
-    assert!(gap < 22 * HOUR && peak < 256);
-}
-
-#[tokio::test(start_paused = true)]
-async fn keys_arrive_on_a_tiny_network_and_on_one_with_an_empty_half() {
-    for world in [World::new(5, WATCHED, |_| true), World::new(60, WATCHED, |key| key.0 >> 127 == 1)] {
-        world.run(&in_memory(), Denylist::default(), HOUR / 4).await;
-        world.assert_watched_keys_arrived();
-    }
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_new_root_overtakes_the_backlog() {
-    let (world, keys) = (World::new(1000, 3000, |_| true), in_memory());
-    let pinning = async {
-        sleep(Duration::from_secs(30)).await;
-        world.node.0.store(3001, Relaxed);
-        keys.on_pinned(&cid(3000));
-        assert_eq!(keys.backlog(UnixMillis(0)).new_roots, 1);
-    };
-    tokio::join!(world.run(&keys, Denylist::default(), Duration::from_secs(70)), pinning);
-    let backlog = keys.backlog(UnixMillis(0));
-    assert!(
-        world.last[3000].load(Relaxed) > 0 && backlog.new_roots == 0 && backlog.new_blocks > 0,
-        "{backlog:?}"
-    );
-}
-
-#[tokio::test(start_paused = true)]
-async fn blocks_that_are_denied_or_gone_are_not_announced() {
-    let (world, keys) = (World::new(5, 3, |_| true), in_memory());
-    keys.on_stored(&[cid(3)]);
-    world.run(&keys, Denylist::of(&format!("/ipfs/{}", cid(1))), 21 * HOUR).await;
-    let announced: Vec<_> = world.last.iter().map(|last| last.load(Relaxed) > 0).collect();
-    assert_eq!((announced, keys.backlog(UnixMillis(0)).keys), (vec![true, false, true, false], 3));
+    assert!(gap < 22 * HOUR);
 }

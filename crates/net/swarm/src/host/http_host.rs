@@ -346,7 +346,7 @@ mod tests {
         let other = PeerId::random();
         let error = client.open(other, server.addresses[0].clone()).await.unwrap_err();
         assert!(matches!(error, OpenError::NotConnected(_)), "{error}");
-        let nobody = client.open(other, "/ip4/127.0.0.1/tcp/1".parse().unwrap()).await.unwrap_err();
+        let nobody = client.open(other, cluster_testkit::swarm_host::reserved_address()).await.unwrap_err();
         assert!(matches!(nobody, OpenError::NotConnected(_)), "{nobody}");
         tasks.stop(Duration::from_secs(5)).await;
     }

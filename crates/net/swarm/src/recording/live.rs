@@ -15,6 +15,7 @@ use cluster_core::{
 };
 use cluster_testkit::{
     kubo::{Kubo, KuboBinary},
+    ports::free_ports,
     service::Service,
 };
 use cluster_unixfs::cid_format::lengthen;
@@ -181,7 +182,7 @@ async fn a_live_go_peer_and_this_crate_understand_each_other() {
 
     let keypair = Keypair::generate_ed25519();
     let own = keypair.public().to_peer_id();
-    let port = std::net::TcpListener::bind(("127.0.0.1", 0)).unwrap().local_addr().unwrap().port();
+    let [port] = free_ports().unwrap();
     let listen: Multiaddr = format!("/ip4/127.0.0.1/tcp/{port}").parse().unwrap();
     let address = format!("{listen}/p2p/{own}").parse().unwrap();
     let (by_go, logged, by_us) = (cid("pinned by Go"), cid("logged by Go for us"), cid("pinned by us"));

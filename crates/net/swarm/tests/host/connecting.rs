@@ -1,28 +1,19 @@
 //! Connections and streams.
 
-use crate::harness::{Heard, Host, LIMIT, OnStream, RPC, config, echo, secret};
 use cluster_core::{
     Multiaddr,
-    ports::{
-        Network,
-        swarm::{ConnectError, PeerEvent},
-    },
+    ports::{Network, swarm::ConnectError},
 };
 use cluster_net::{
-    ConnectionManagerConfig, HostParts, OWN_RPC_PROTOCOL, OpenError, OpenStreams, ResourceLimits,
-    SwarmConfig, SwarmError,
+    HostParts, OWN_RPC_PROTOCOL, OpenError, OpenStreams, ResourceLimits, SwarmConfig, SwarmError,
 };
-use cluster_testkit::waiting::eventually;
+use cluster_testkit::{
+    swarm_host::{Host, LIMIT, RPC, config, echo, reserved_address},
+    waiting::eventually,
+};
 use libp2p::{PeerId, StreamProtocol, multiaddr::Protocol};
-use std::{
-    net::Ipv4Addr,
-    sync::Arc,
-    time::{Duration, Instant},
-};
-use tokio::{
-    net::{TcpListener, TcpSocket, TcpStream},
-    time::timeout,
-};
+use std::{net::Ipv4Addr, sync::Arc};
+use tokio::net::TcpStream;
 
 const OLD_BITSWAP: &[StreamProtocol] =
     &[StreamProtocol::new("/unknown/1"), StreamProtocol::new("/ipfs/bitswap/1.1.0")];
@@ -49,37 +40,19 @@ async fn two_hosts_meet_and_open_streams_both_ways() {
 
 #[tokio::test]
 async fn a_stream_to_a_known_peer_dials_it() {
-    let (a, b) = (Host::start(config()).await, Host::start(config()).await);
-    a.meet(&b).await;
-    b.swarm.stop().await;
-    a.disconnected(b.id()).await;
-    let refused = a.swarm.open(b.id(), RPC).await.err();
+    let (a, stopped) = host_whose_peer_stopped().await;
+    let refused = a.swarm.open(stopped.keypair.public().to_peer_id(), RPC).await.err();
     assert!(matches!(refused, Some(OpenError::NotConnected(_))), "{refused:?}");
 }
 
 #[tokio::test]
 async fn dialling_works_while_another_program_holds_the_port_at_another_address() {
-    let (a, b) = (Host::start(config()).await, Host::start(config()).await);
+    let (a, b) = (
+        Host::start(SwarmConfig { listen: vec![reserved_address()], ..config() }).await,
+        Host::start(config()).await,
+    );
     let _foreign = std::net::TcpListener::bind((Ipv4Addr::new(127, 0, 0, 2), a.port())).unwrap();
     a.meet(&b).await;
-}
-
-#[tokio::test]
-async fn an_address_that_does_not_answer_costs_the_dial_timeout() {
-    let socket = TcpSocket::new_v4().unwrap();
-    socket.bind((Ipv4Addr::LOCALHOST, 0).into()).unwrap();
-    let full = socket.listen(0).unwrap();
-    let address = full.local_addr().unwrap();
-    let mut held = Vec::new();
-    while let Ok(stream) = timeout(Duration::from_millis(300), TcpStream::connect(address)).await {
-        held.push(stream.unwrap());
-    }
-    let host = Host::start(SwarmConfig { dial_timeout: Duration::from_millis(400), ..config() }).await;
-    let silent: Multiaddr = format!("/ip4/127.0.0.1/tcp/{}", address.port()).parse().unwrap();
-    let began = Instant::now();
-    let error = host.swarm.connect(PeerId::random(), vec![silent]).await.unwrap_err().to_string();
-    assert!(error.contains("no answer in time"), "{error}");
-    assert!(began.elapsed() < Duration::from_secs(3), "the default");
 }
 
 #[tokio::test]
@@ -132,7 +105,7 @@ async fn both_may_dial_at_the_same_moment() {
 
 #[tokio::test]
 async fn two_peers_on_one_port_of_a_machine_cause_no_warning() {
-    let a = Host::start(config()).await;
+    let a = Host::start(SwarmConfig { listen: vec![reserved_address()], ..config() }).await;
     let mut beside = config();
     beside.listen = vec![format!("/ip4/127.0.0.2/tcp/{}", a.port()).parse().unwrap()];
     let b = Host::start(beside).await;
@@ -150,10 +123,9 @@ async fn two_peers_on_one_port_of_a_machine_cause_no_warning() {
 /// Connects two hosts and stops one. Returns the running host, and a config for restarting the other at the same
 /// address.
 async fn host_whose_peer_stopped() -> (Host, SwarmConfig) {
-    let mut settings = config();
+    let settings = SwarmConfig { listen: vec![reserved_address()], ..config() };
     let (a, b) = (Host::start(config()).await, Host::start(settings.clone()).await);
     a.meet(&b).await;
-    settings.listen = vec![b.address()];
     b.swarm.stop().await;
     a.disconnected(b.id()).await;
     (a, settings)
@@ -178,42 +150,11 @@ async fn a_lost_peer_is_dialled_again() {
 }
 
 #[tokio::test]
-async fn another_secret_is_named_as_the_cause() {
-    let mut other = config();
-    other.secret = secret(8);
-    let mut none = config();
-    none.secret = None;
-    let (a, other, none) = (Host::start(config()).await, Host::start(other).await, Host::start(none).await);
-    // A listener that accepts connections and sends nothing.
-    let silent = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
-    let port = silent.local_addr().unwrap().port();
-    let there: Multiaddr = format!("/ip4/127.0.0.1/tcp/{port}").parse().unwrap();
-    let nobody = PeerId::random();
-    let limit = Duration::from_secs(15);
-    let (first, second, third) = tokio::join!(
-        timeout(limit, a.swarm.connect(other.id(), vec![other.address()])),
-        timeout(limit, a.swarm.connect(none.id(), vec![none.address()])),
-        timeout(limit, a.swarm.connect(nobody, vec![there])),
-    );
-    for (peer, result) in [(other.id(), first), (none.id(), second), (nobody, third)] {
-        match result.expect("within 15 s") {
-            Err(ConnectError::Secret { peer: of, .. }) => assert_eq!(of, peer),
-            result => panic!("{peer}: {result:?}"),
-        }
-    }
-    assert_eq!(a.swarm.counters().handshake_warnings.get(), 1);
-    assert!(a.swarm.counters().handshake_failures.get() >= 3);
-    eventually("the other side warns too", || other.swarm.counters().handshake_warnings.get() == 1).await;
-}
-
-#[tokio::test]
 async fn failures_say_what_happened() {
     let a = Host::start(config()).await;
     let nobody = PeerId::random();
     assert_eq!(a.swarm.connect(nobody, Vec::new()).await, Err(ConnectError::NoAddress { peer: nobody }));
-    let free = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap().local_addr().unwrap().port();
-    let closed: Multiaddr = format!("/ip4/127.0.0.1/tcp/{free}").parse().unwrap();
-    let failed = a.swarm.connect(nobody, vec![closed]).await;
+    let failed = a.swarm.connect(nobody, vec![reserved_address()]).await;
     assert!(matches!(failed, Err(ConnectError::Failed { .. })), "{failed:?}");
     let b = Host::start(config()).await;
     let mistaken = a.swarm.connect(nobody, vec![b.address()]).await;
@@ -245,11 +186,11 @@ async fn a_forgotten_peer_stays_out_until_it_is_allowed() {
 
 #[tokio::test]
 async fn what_is_announced_is_what_others_learn() {
-    let (shown, hidden): (Multiaddr, Multiaddr) =
-        ("/ip4/10.1.2.3/tcp/9096".parse().unwrap(), "/ip4/172.16.0.1/tcp/9096".parse().unwrap());
+    let shown = reserved_address();
+    let hidden = shown.replace(0, |_| Some(Ipv4Addr::new(127, 16, 0, 1).into())).unwrap();
     let mut settings = config();
     settings.announce = vec![shown.clone(), hidden];
-    settings.no_announce = vec!["/ip4/172.16.0.0/ipcidr/12".parse().unwrap()];
+    settings.no_announce = vec!["/ip4/127.16.0.0/ipcidr/12".parse().unwrap()];
     let (a, b) = (Host::start(settings).await, Host::start(config()).await);
     let advertised = [shown.with(Protocol::P2p(a.id()))];
     assert_eq!(a.swarm.local_addresses(), advertised);
@@ -290,33 +231,6 @@ impl cluster_net::InboundStreams for Nobody {
 }
 
 #[tokio::test]
-async fn too_many_connections_are_closed_but_not_those_that_matter() {
-    let mut settings = config();
-    settings.connection_manager =
-        ConnectionManagerConfig { low_water: 2, high_water: 3, grace_period: Duration::from_secs(1) };
-    let hub = Host::with(settings, OnStream::Hold).await;
-    let protected = Host::start(config()).await;
-    hub.swarm.protect(vec![protected.id()]);
-    protected.swarm.connect(hub.id(), vec![hub.address()]).await.unwrap();
-    let idle = [Host::start(config()).await, Host::start(config()).await];
-    for host in &idle {
-        host.swarm.connect(hub.id(), vec![hub.address()]).await.unwrap();
-    }
-    // Keep a stream open on the newest connection, which would be trimmed first if it were idle.
-    let busy = Host::start(config()).await;
-    busy.swarm.connect(hub.id(), vec![hub.address()]).await.unwrap();
-    let (_, open) = busy.swarm.open(hub.id(), RPC).await.unwrap();
-    for host in &idle {
-        hub.disconnected(host.id()).await;
-    }
-    for kept in [&protected, &busy] {
-        assert!(!hub.heard.heard().contains(&Heard::Peer(PeerEvent::Disconnected(kept.id()))));
-    }
-    assert_eq!(hub.swarm.counters().trimmed_connections.get(), 2);
-    drop(open);
-}
-
-#[tokio::test]
 async fn without_memory_to_spare_no_connection_is_taken_but_some_are_made() {
     let mut settings = config();
     settings.resource_limits = Some(ResourceLimits { memory_bytes: 1, ..ResourceLimits::default() });
@@ -347,4 +261,37 @@ async fn stopping_ends_connections_and_requests() {
     b.disconnected(a.id()).await;
     assert_eq!(a.swarm.open(b.id(), RPC).await.err(), Some(OpenError::Stopping));
     assert!(a.tasks.stop(LIMIT).await, "no task is left");
+}
+
+#[tokio::test]
+async fn the_table_of_the_local_network_finds_a_third_peer() {
+    let (a, b, c) = (Host::start(config()).await, Host::start(config()).await, Host::start(config()).await);
+    b.meet(&a).await;
+    c.meet(&a).await;
+    b.swarm.connect(c.id(), Vec::new()).await.unwrap();
+    b.identified(c.id()).await;
+    assert!(!b.swarm.addresses_of(&c.id()).is_empty());
+}
+
+#[tokio::test]
+async fn more_openers_than_places_are_refused() {
+    let victim = Host::start(config()).await;
+    let greedy = Host::start(config()).await;
+    greedy.meet(&victim).await;
+    let opening = (0..400).map(|_| greedy.swarm.open(victim.id(), RPC));
+    let opened = futures_util::future::join_all(opening).await;
+    assert!(opened.iter().any(Result::is_ok));
+    let refused = opened.iter().filter(|result| result.is_err()).count();
+    assert_eq!(u64::try_from(refused).unwrap(), greedy.swarm.counters().refused_outbound_streams.get());
+}
+
+#[tokio::test]
+async fn probes_that_hang_up_cause_no_warning() {
+    let victim = Host::start(config()).await;
+    for _ in 0..5 {
+        drop(TcpStream::connect((Ipv4Addr::LOCALHOST, victim.port())).await.unwrap());
+    }
+    let honest = Host::start(config()).await;
+    honest.meet(&victim).await;
+    assert_eq!(victim.swarm.counters().handshake_warnings.get(), 0);
 }

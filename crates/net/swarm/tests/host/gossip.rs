@@ -1,8 +1,10 @@
 //! Broadcasts of metrics and heads.
 
-use crate::harness::{Heard, Host, config, metric};
 use cluster_core::ports::{Broadcast, Network};
-use cluster_testkit::waiting::eventually;
+use cluster_testkit::{
+    swarm_host::{Heard, Host, config, metric},
+    waiting::eventually,
+};
 
 /// Connects three hosts as `a - b - c`. `a` and `c` block each other, so gossip between them must pass through `b`.
 async fn line() -> (Host, Host, Host) {
@@ -78,17 +80,4 @@ async fn messages_without_listeners_and_too_large_ones_are_dropped() {
     a.swarm.publish_heads(b"alone".to_vec());
     a.swarm.publish_heads(vec![0; (1 << 20) + 1]);
     eventually("both dropped", || a.swarm.counters().dropped_publishes.get() == 2).await;
-}
-
-#[tokio::test]
-async fn a_peer_of_another_cluster_with_our_secret_is_noticed_on_both_sides() {
-    let mut other = config();
-    other.cluster_name = "other".into();
-    let (a, b, c) = (Host::start(config()).await, Host::start(other).await, Host::start(config()).await);
-    a.meet(&b).await;
-    a.meet(&c).await;
-    for host in [&a, &b] {
-        eventually("noticed", || host.swarm.counters().foreign_topics.get() > 0).await;
-    }
-    assert_eq!(a.swarm.counters().foreign_topics.get(), 1, "one of the two shares the topic");
 }

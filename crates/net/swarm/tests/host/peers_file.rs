@@ -1,7 +1,7 @@
 //! The peerstore file.
 
-use crate::harness::{Host, config};
 use cluster_core::ports::Network;
+use cluster_testkit::swarm_host::{Host, config, reserved_address};
 use libp2p::{PeerId, multiaddr::Protocol};
 use std::fs;
 
@@ -64,7 +64,7 @@ async fn configured_peers_are_dialled_and_written_first() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("peerstore");
     let b = Host::start(config()).await;
-    let stranger = format!("/ip4/127.0.0.1/tcp/1/p2p/{}", PeerId::random());
+    let stranger = format!("{}/p2p/{}", reserved_address(), PeerId::random());
     fs::write(&path, format!("{stranger}\n")).unwrap();
     let mut settings = config();
     settings.peerstore_file = Some(path.clone());
