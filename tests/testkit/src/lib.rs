@@ -1,5 +1,6 @@
 //! What the tests share: clusters of real peers on loopback, real and mock Kubo, and faulty disks and networks.
 
+pub mod adding;
 pub mod bulk;
 pub mod cids;
 pub mod cluster;
@@ -7,9 +8,12 @@ pub mod connector_conformance;
 pub mod content;
 pub mod content_peer;
 pub mod dice;
+pub mod embedded_node;
+pub mod engines;
 #[cfg(target_os = "linux")]
 pub mod failing_disk;
 pub mod fake_api;
+pub mod fake_rest;
 pub mod file_server;
 pub mod follower;
 pub mod home_router;

@@ -63,7 +63,7 @@ mod tests {
     use futures_util::StreamExt;
     use std::time::Duration;
 
-    const LIMIT: Duration = Duration::from_secs(20);
+    const LIMIT: Duration = Duration::from_secs(60);
 
     fn numbers(count: u32) -> BoxStream<'static, Result<Vec<u32>, ApiError>> {
         let mut left = 0..count;

@@ -137,11 +137,21 @@ fn searches() -> Vec<PinSearch> {
 
 #[test]
 fn a_search_finds_the_same_pins_as_a_full_scan() {
+    compare_with_a_scan(100);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_search_of_a_large_pinset_finds_the_same_pins_as_a_full_scan() {
+    compare_with_a_scan(1000);
+}
+
+fn compare_with_a_scan(at_least: u32) {
     let mut world = World::new(1);
-    world.change(4000, 3000);
+    world.change(4 * at_least, 3 * at_least);
     world.check();
     let pins = world.pins();
-    assert!(pins.len() > 1000);
+    assert!(pins.len() > at_least as usize);
     let mut hits = 0;
     for search in searches() {
         let expected: BTreeSet<_> = pins.iter().filter(|pin| search.matches(pin)).map(Pin::key).collect();
@@ -169,6 +179,7 @@ fn a_search_finds_the_same_pins_as_a_full_scan() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_search_with_few_matches_returns_short_pages_and_misses_nothing() {
     let mut world = World::new(2);
     for n in 0..40_000 {
@@ -223,40 +234,52 @@ fn forget_indexes(store: &MemoryStore) {
 
 #[test]
 fn indexes_are_built_while_the_pinset_changes_and_after_a_restart() {
-    for stop_after in [usize::MAX, 1, 2, 4, 9, 14] {
-        let mut world = World::new(stop_after as u64);
-        world.change(1500, 1200);
-        forget_indexes(&world.store);
-        world.writer = open(&world.store, world.local);
-        let search = PinSearch { name: Some("a".to_owned()), ..PinSearch::default() };
-        let error = search::page(&*world.store.snapshot().unwrap(), &search, None, 1).unwrap_err();
-        assert!(matches!(error, SearchError::NotReady { index: "name", .. }), "{error}");
-        let mut steps = 0;
-        while let Some((index, state)) = world.writer.stage_index_step(NOW) {
-            steps += 1;
-            // Change one pin in the same batch as the indexing step, then more pins in a separate batch.
-            world.change(1, 1200);
-            world.change(20, 1200);
-            world.check();
-            if state == IndexState::Ready {
-                assert_eq!(
-                    indexing::state(&*world.store.snapshot().unwrap(), index).unwrap(),
-                    IndexState::Ready
-                );
-            }
-            if steps == stop_after {
-                // A restart discards an uncommitted indexing step.
-                world.writer.stage_index_step(NOW);
-                world.writer = open(&world.store, world.local);
-            }
-        }
-        assert!(steps > 15, "{steps}");
-        assert_eq!(world.writer.unfinished_index(), None);
+    build_indexes(60, 4, 9);
+}
+
+#[test]
+#[ignore = "slow"]
+fn large_indexes_are_built_across_an_early_restart() {
+    [1, 2, 4].into_iter().for_each(|stop_after| build_indexes(1200, stop_after, 15));
+}
+
+#[test]
+#[ignore = "slow"]
+fn large_indexes_are_built_across_a_late_restart_or_none() {
+    [9, 14, usize::MAX].into_iter().for_each(|stop_after| build_indexes(1200, stop_after, 15));
+}
+
+/// Builds the indexes of up to `cids` pins, and restarts the writer after the step `stop_after`.
+fn build_indexes(cids: u32, stop_after: usize, min_steps: usize) {
+    let mut world = World::new(stop_after as u64);
+    world.change(cids / 4 * 5, cids);
+    forget_indexes(&world.store);
+    world.writer = open(&world.store, world.local);
+    let search = PinSearch { name: Some("a".to_owned()), ..PinSearch::default() };
+    let error = search::page(&*world.store.snapshot().unwrap(), &search, None, 1).unwrap_err();
+    assert!(matches!(error, SearchError::NotReady { index: "name", .. }), "{error}");
+    let mut steps = 0;
+    while let Some((index, state)) = world.writer.stage_index_step(NOW) {
+        steps += 1;
+        // Change one pin in the same batch as the indexing step, then more pins in a separate batch.
+        world.change(1, cids);
+        world.change(20, cids);
         world.check();
-        let pins = world.pins();
-        for search in searches() {
-            let expected = pins.iter().filter(|pin| search.matches(pin)).count();
-            assert_eq!(world.search(&search, 100).len(), expected, "{search:?}");
+        if state == IndexState::Ready {
+            assert_eq!(indexing::state(&*world.store.snapshot().unwrap(), index).unwrap(), IndexState::Ready);
         }
+        if steps == stop_after {
+            // A restart discards an uncommitted indexing step.
+            world.writer.stage_index_step(NOW);
+            world.writer = open(&world.store, world.local);
+        }
+    }
+    assert!(steps > min_steps, "{steps}");
+    assert_eq!(world.writer.unfinished_index(), None);
+    world.check();
+    let pins = world.pins();
+    for search in searches() {
+        let expected = pins.iter().filter(|pin| search.matches(pin)).count();
+        assert_eq!(world.search(&search, 100).len(), expected, "{search:?}");
     }
 }

@@ -165,7 +165,17 @@ fn a_floor_takes_nothing_from_a_cluster_that_its_peer_joins_later() {
 
 #[test]
 fn under_random_clocks_backups_and_drops_exactly_the_deleted_rows_are_gone() {
-    for seed in 0..60 {
+    run_random_histories(0..5);
+}
+
+#[test]
+#[ignore = "slow"]
+fn exactly_the_deleted_rows_are_gone_with_more_seeds() {
+    run_random_histories(5..60);
+}
+
+fn run_random_histories(seeds: std::ops::Range<u64>) {
+    for seed in seeds {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         let (peers, mut backups, mut due) = ([(); 4].map(|()| Peer::new()), Vec::new(), BTreeSet::new());
         for key in 0..80 {

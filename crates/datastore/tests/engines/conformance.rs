@@ -1,9 +1,12 @@
 //! Runs the `Datastore` conformance suite on every engine.
 
-use crate::stores::{copy_folder, open};
+use crate::files::copy_folder;
 use cluster_core::ports::datastore::Datastore;
-use cluster_datastore::conformance::{self, Fixture};
-use cluster_datastore::{EngineKind, FailMode, MemoryStore};
+use cluster_datastore::{
+    EngineKind, FailMode, MemoryStore,
+    conformance::{self, Fixture},
+};
+use cluster_testkit::engines::open;
 use std::sync::Arc;
 use tempfile::TempDir;
 
@@ -45,6 +48,10 @@ impl Fixture for OnDisk {
     }
 
     fn crash(&mut self, store: Arc<dyn Datastore>) -> bool {
+        // A copy is not atomic, so the engine must not replace files meanwhile.
+        while store.is_compacting() {
+            std::thread::yield_now();
+        }
         let image = tempfile::tempdir().unwrap();
         copy_folder(self.folders.last().unwrap().path(), image.path());
         drop(store);
@@ -53,7 +60,7 @@ impl Fixture for OnDisk {
     }
 
     fn fail_next_write(&mut self, _store: &dyn Datastore) -> bool {
-        // Write failures cannot be injected here; `disk_full.rs` tests them with a real full disk.
+        // Write failures cannot be injected here; `store_disk_full` in `tests/e2e` tests them with a real full disk.
         false
     }
 }

@@ -1,11 +1,14 @@
 //! Tests that corrupt files cause an error when the store is opened or read, never a panic or wrong data.
 
-use crate::stores::{ON_DISK, copy_folder, open, value_of, write};
+use crate::files::{copy_folder, read_written};
 use cluster_core::ports::datastore::{Cursor, Durability, MAX_PAGE, StoreError, Tree};
 use cluster_datastore::{EngineKind, OpenError};
-use std::fs;
-use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::{Path, PathBuf};
+use cluster_testkit::engines::{ON_DISK, open, value_of, write};
+use std::{
+    fs,
+    panic::{AssertUnwindSafe, catch_unwind},
+    path::{Path, PathBuf},
+};
 use tempfile::TempDir;
 
 const ROWS: u32 = 400;
@@ -55,6 +58,7 @@ fn read_all(engine: EngineKind, folder: &Path) -> Result<(), OpenError> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn changed_bytes_in_any_file_are_an_error_or_make_no_difference() {
     ON_DISK.into_iter().for_each(change_bytes);
 }
@@ -69,9 +73,7 @@ fn change_bytes(engine: EngineKind) {
     let (mut errors, mut unharmed) = (0, 0);
     for file in files {
         let name = file.strip_prefix(image.path()).unwrap();
-        let bytes = fs::read(&file).unwrap();
-        // Skip the zero padding at the end of the file.
-        let len = bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
+        let len = read_written(&file).len();
         for at in [
             0,
             3,

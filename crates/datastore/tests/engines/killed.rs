@@ -1,13 +1,14 @@
 //! Tests that every successful `Durability::Flushed` commit survives a `kill -9` at any moment.
 
-use crate::stores::{numbers, open, write};
 use cluster_core::ports::datastore::Durability;
 use cluster_datastore::EngineKind;
-use std::io::{BufRead as _, BufReader};
-use std::path::Path;
-use std::process::{Command, Stdio};
+use cluster_testkit::engines::{ON_DISK, numbers, open, write};
+use std::{
+    io::{BufRead as _, BufReader},
+    path::Path,
+    process::{Command, Stdio},
+};
 
-const ROUNDS: u32 = 10;
 /// Environment variable for the child process: the folder that it writes to.
 const FOLDER: &str = "CLUSTER_TEST_KILLED_FOLDER";
 /// Environment variable for the child process: the engine that it uses.
@@ -15,18 +16,24 @@ const ENGINE: &str = "CLUSTER_TEST_KILLED_ENGINE";
 
 #[test]
 fn everything_acknowledged_is_there_after_a_kill_of_fjall() {
-    kill_often(EngineKind::Fjall);
+    kill_often(EngineKind::Fjall, 2);
 }
 
 #[test]
 fn everything_acknowledged_is_there_after_a_kill_of_sled() {
-    kill_often(EngineKind::Sled);
+    kill_often(EngineKind::Sled, 2);
 }
 
-fn kill_often(engine: EngineKind) {
+#[test]
+#[ignore = "slow"]
+fn everything_acknowledged_is_there_after_many_kills() {
+    ON_DISK.into_iter().for_each(|engine| kill_often(engine, 10));
+}
+
+fn kill_often(engine: EngineKind, rounds: u32) {
     let folder = tempfile::tempdir().unwrap();
     let mut acknowledged = 0;
-    for round in 0..ROUNDS {
+    for round in 0..rounds {
         let mut child = Command::new(std::env::current_exe().unwrap())
             .args(["--exact", "killed::child_that_writes", "--ignored", "--nocapture"])
             .env(FOLDER, folder.path())

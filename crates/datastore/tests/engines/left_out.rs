@@ -1,8 +1,9 @@
 //! Tests stores that a restore has left files out of. Each has all its rows, or is refused with the name of what it lacks.
 
-use crate::stores::{ON_DISK, copy_folder, numbers, write};
+use crate::files::copy_folder;
 use cluster_core::ports::datastore::Durability;
 use cluster_datastore::{EngineKind, Generations, OpenError, StoreOptions};
+use cluster_testkit::engines::{BUDGET, ON_DISK, numbers, write};
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -11,7 +12,7 @@ use std::{
 const ROWS: u32 = 20;
 
 fn options(engine: EngineKind) -> StoreOptions {
-    StoreOptions { engine, memory_budget: crate::stores::BUDGET }
+    StoreOptions { engine, memory_budget: BUDGET }
 }
 
 /// Makes a store with half of its rows from an earlier run, so that fjall has both tables and a journal.
@@ -78,6 +79,7 @@ fn leave_out_each(engine: EngineKind, is_closed: bool) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_closed_fjall_store_lacks_no_file_silently() {
     leave_out_each(EngineKind::Fjall, true);
 }

@@ -1,10 +1,9 @@
 //! Tests that a store cannot be opened twice at the same time.
 
-use crate::stores::{ON_DISK, open};
 use cluster_core::ports::datastore::StoreError;
 use cluster_datastore::{Generations, OpenError, StoreOptions};
-use std::path::Path;
-use std::process::Command;
+use cluster_testkit::engines::{ON_DISK, open};
+use std::{path::Path, process::Command};
 
 /// Environment variable for the child process: the folder that it tries to open.
 const FOLDER: &str = "CLUSTER_TEST_LOCKED_FOLDER";

@@ -1,10 +1,10 @@
 //! Tests that a store written by a newer engine version is rejected and left unmodified.
 
-use crate::stores::{BUDGET, copy_folder, journals, numbers, write};
+use crate::files::{copy_folder, journals, read_written};
 use cluster_core::ports::datastore::{Durability, StoreError};
 use cluster_datastore::{FjallStore, OpenError};
-use std::fs;
-use std::path::Path;
+use cluster_testkit::engines::{BUDGET, numbers, write};
+use std::{fs, path::Path};
 
 /// Returns the path and contents of each of fjall's files.
 fn files(folder: &Path) -> Vec<(std::path::PathBuf, Vec<u8>)> {
@@ -30,7 +30,7 @@ fn a_journal_of_a_newer_format_is_left_as_it_is() {
     let folder = tempfile::tempdir().unwrap();
     copy_folder(live.path(), folder.path());
     let journal = &journals(folder.path())[0];
-    let known = fs::read(journal).unwrap();
+    let known = [read_written(journal), vec![0; 5_000]].concat();
     // Scramble the journal to simulate a format written by a newer version of fjall.
     let unknown: Vec<u8> = known.iter().map(|byte| if *byte == 0 { 0 } else { byte ^ 0x40 }).collect();
     fs::write(journal, unknown).unwrap();

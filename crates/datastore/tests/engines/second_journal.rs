@@ -1,10 +1,9 @@
 //! Tests closing a store while fjall still has more than one journal file in use.
 
-use crate::stores::journals;
+use crate::files::journals;
 use cluster_core::ports::datastore::{Batch, Cursor, Datastore, Durability, MAX_PAGE, Tree};
 use cluster_datastore::FjallStore;
-use std::ops::Range;
-use std::path::Path;
+use std::{ops::Range, path::Path};
 
 /// Keys that are written first and never deleted.
 const STAY: Range<u32> = 0..100;

@@ -1,8 +1,9 @@
 //! Opening a store with an incomplete or damaged journal.
 
-use crate::stores::{BUDGET, copy_folder, journals, numbers, write};
+use crate::files::{copy_folder, journals, read_written};
 use cluster_core::ports::datastore::{Batch, Datastore as _, Durability, StoreError, Tree};
 use cluster_datastore::{FjallStore, OpenError};
+use cluster_testkit::engines::{BUDGET, numbers, write};
 use std::fs;
 use tempfile::TempDir;
 
@@ -20,14 +21,12 @@ impl Image {
         let mut ends = Vec::new();
         for (number, durability) in commits.iter().enumerate() {
             write(&store, u32::try_from(number).unwrap(), *durability);
-            let bytes = fs::read(&journals(live.path())[0]).unwrap();
-            ends.push(bytes.iter().rposition(|byte| *byte != 0).unwrap() + 1);
+            ends.push(read_written(&journals(live.path())[0]).len());
         }
         let folder = tempfile::tempdir().unwrap();
         copy_folder(live.path(), folder.path());
         let path = &journals(folder.path())[0];
-        let mut journal = fs::read(path).unwrap();
-        journal.truncate(*ends.last().unwrap());
+        let journal = read_written(path);
         // Write the journal back without its preallocated trailing zeros, to speed up the tests.
         fs::write(path, &journal).unwrap();
         Self { folder, journal, ends }
@@ -110,7 +109,7 @@ fn a_last_batch_with_a_missing_page_is_dropped() {
     store.commit(batch, Durability::Flushed).unwrap();
     let folder = tempfile::tempdir().unwrap();
     copy_folder(live.path(), folder.path());
-    let whole = fs::read(&journals(folder.path())[0]).unwrap();
+    let whole = padded(&read_written(&journals(folder.path())[0]));
     for page in 0..5 {
         let mut journal = whole.clone();
         let start = if page == 0 { 1_024 } else { page * 4_096 };

@@ -1,6 +1,5 @@
 //! Tests the error that the pinset writer returns when it cannot read from the store.
 
-use crate::stores::open;
 use cluster_core::{
     Cid, PeerId, Pin, ReplicationFactors, UnixMillis,
     pinset::{Input, NoBackend, Writer, WriterConfig, mutation::LaneRule},
@@ -10,6 +9,7 @@ use cluster_core::{
     },
 };
 use cluster_datastore::EngineKind;
+use cluster_testkit::engines::open;
 use std::{fs, path::Path, sync::Arc, time::Duration};
 
 const NOW: UnixMillis = UnixMillis(1_700_000_000_000);

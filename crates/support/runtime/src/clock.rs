@@ -44,14 +44,14 @@ pub async fn until(then: Option<tokio::time::Instant>) {
 
 #[cfg(test)]
 mod tests {
-    use super::{now, steady_now};
-    use std::time::Duration;
+    use super::*;
 
     #[test]
-    fn the_steady_clock_starts_at_the_wall_clock() {
-        let began = steady_now();
-        assert!(now().since(began).max(began.since(now())) < Duration::from_secs(60));
-        std::thread::sleep(Duration::from_millis(20));
-        assert!(steady_now().since(began) >= Duration::from_millis(19));
+    fn the_steady_clock_starts_at_the_wall_clock_and_follows_the_monotonic_one() {
+        assert!(now().0.abs_diff(steady_now().0) < 60_000);
+        let (began, wall) = *ANCHOR;
+        // Otherwise a clock that stands still would pass.
+        std::thread::sleep(Duration::from_millis(2));
+        assert!([wall.plus(began.elapsed()), steady_now(), wall.plus(began.elapsed())].is_sorted());
     }
 }

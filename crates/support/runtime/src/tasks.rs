@@ -160,11 +160,11 @@ mod tests {
         assert_eq!(tasks.figures()[0].running, 0);
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn only_the_end_of_a_needed_job_is_a_failure() {
         let tasks = Tasks::new();
         tasks.run_until_stop("errand", OnEnd::Nothing, async {});
-        let quiet = tokio::time::timeout(Duration::from_millis(20), tasks.failed()).await;
+        let quiet = tokio::time::timeout(Duration::from_secs(3600), tasks.failed()).await;
         assert!(quiet.is_err());
         tasks.run_until_stop("heart", OnEnd::Stop, async {});
         tasks.failed().await;

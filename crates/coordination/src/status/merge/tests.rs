@@ -58,9 +58,18 @@ async fn members_are_merged_by_cid_in_key_order() {
 }
 
 #[tokio::test]
+async fn unordered_answers_are_sorted() {
+    sort_unordered(3_000).await;
+}
+
+#[tokio::test]
+#[ignore = "slow"]
 async fn unordered_answers_are_sorted_whatever_their_number() {
+    sort_unordered(120_000).await;
+}
+
+async fn sort_unordered(count: u32) {
     let [a, b] = [PeerId::random(), PeerId::random()];
-    let count = 120_000u32;
     // Shuffle the keys: 7 is coprime to `count`, so each key appears exactly once.
     let jumping: Vec<_> = (0..count)
         .map(|n| status(a, (u64::from(n) * 7 % u64::from(count)) as u32, TrackerStatus::Pinned))

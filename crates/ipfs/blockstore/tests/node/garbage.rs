@@ -1,6 +1,6 @@
 //! Tests what is garbage, and when it goes.
 
-use super::{MIB, collect, file, is_pinned, is_whole, open, try_open};
+use super::{collect, file, is_pinned, is_whole, open, try_open};
 use cluster_blockstore::Node;
 use cluster_core::{
     Cid, PinDepth,
@@ -19,7 +19,7 @@ fn open_small(folder: &Path, mebibytes: u64) -> Node {
 }
 
 fn large(seed: u64, mebibytes: usize) -> FileBlocks {
-    FileBlocks::random(seed, mebibytes * 4, MIB / 4).unwrap()
+    FileBlocks::random(seed, mebibytes * 4, 256 << 10).unwrap()
 }
 
 async fn free_mebibytes(node: &Node) -> u64 {
@@ -139,6 +139,16 @@ async fn a_pin_that_fails_at_an_invalid_block_keeps_the_others() {
 /// Files share chunks, and are pinned whole, directly and as raw blocks. The model is the list of each pin's blocks.
 #[tokio::test]
 async fn a_collection_keeps_exactly_the_blocks_of_the_pins() {
+    compare_with_the_model(60).await;
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn a_collection_keeps_exactly_the_blocks_of_the_pins_in_a_long_run() {
+    compare_with_the_model(300).await;
+}
+
+async fn compare_with_the_model(steps: u32) {
     let folder = tempfile::tempdir().unwrap();
     let (mut node, mut dice) = (open(folder.path()), Dice::new(11));
     let mut make = || {
@@ -147,7 +157,7 @@ async fn a_collection_keeps_exactly_the_blocks_of_the_pins() {
     };
     let files: Vec<_> = (0..8).map(|_| make()).collect();
     let mut pins = BTreeMap::new();
-    for step in 0..300 {
+    for step in 0..steps {
         let file = &files[dice.below(8) as usize];
         let root = if dice.below(4) == 0 { Cid::new_v1(0x55, *file.root.hash()) } else { file.root };
         match dice.below(20) {

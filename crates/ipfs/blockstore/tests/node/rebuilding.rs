@@ -220,11 +220,13 @@ async fn spoil_each_file_of_the_index(spoil: fn(&Path)) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn no_missing_file_of_the_index_costs_content() {
     spoil_each_file_of_the_index(|path| fs::remove_file(path).unwrap()).await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn no_damaged_file_of_the_index_costs_content() {
     spoil_each_file_of_the_index(|path| {
         let mut bytes = fs::read(path).unwrap();

@@ -1,27 +1,16 @@
 //! Tests blocks that are put one at a time. A node that is dropped without `close` stands for a crash.
 
 use super::{collect, damage, file, is_whole, open, rebuilding::adopt, try_open};
-use cluster_blockstore::{Node, back_up};
+use cluster_blockstore::back_up;
 use cluster_core::{
     PinDepth,
-    ports::{
-        ContentBlocks, IpfsConnector, KeptBlocks,
-        content::{ContentBlock, UploadMessage},
-        ipfs_connector::IpfsError,
-    },
+    ports::{ContentBlocks, IpfsConnector, KeptBlocks, content::ContentBlock, ipfs_connector::IpfsError},
 };
 use cluster_testkit::{
     content::{FileBlocks, pin},
-    small_disk::SmallDisk,
+    embedded_node::put,
 };
-use futures_util::{StreamExt, future::join_all, stream};
-
-async fn put(node: &Node, blocks: &[ContentBlock]) -> Result<(), IpfsError> {
-    for block in blocks {
-        node.upload_unpinned(stream::iter([UploadMessage::Block(block.clone())]).boxed()).await?;
-    }
-    Ok(())
-}
+use futures_util::future::join_all;
 
 #[tokio::test]
 async fn they_survive_crashes_and_collections_until_they_are_released() {
@@ -109,20 +98,4 @@ async fn a_deleted_log_is_made_again() {
     drop(node);
     let node = open(folder.path());
     assert!(is_whole(&node, &files[0]).await && is_whole(&node, &files[1]).await);
-}
-
-#[tokio::test]
-#[ignore = "needs root"]
-async fn on_a_full_disk_they_wait_in_the_log_also_across_a_restart() {
-    let disk = SmallDisk::mount(104).unwrap();
-    let (node, file) = (open(disk.folder()), file(1, 9));
-    put(&node, &file.blocks).await.unwrap();
-    disk.fill(0).unwrap();
-    pin(&node, file.root, PinDepth::RECURSIVE).await.unwrap_err();
-    node.close().unwrap();
-    drop(node);
-    let node = open(disk.folder());
-    assert!(is_whole(&node, &file).await);
-    disk.free().unwrap();
-    pin(&node, file.root, PinDepth::RECURSIVE).await.unwrap();
 }

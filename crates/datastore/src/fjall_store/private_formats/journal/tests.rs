@@ -21,7 +21,9 @@ fn written(commits: usize) -> Written {
         // Use a value long enough that fjall would compress it by default.
         batch.put(Tree::Blocks, "block", vec![0x5a; 5_000]);
         store.commit(batch, Durability::Flushed).unwrap();
-        written.bytes = fs::read(&path).unwrap();
+        // Only the start of the file: 64 MiB of zeros follow.
+        written.bytes = vec![0; commits * 8192];
+        File::open(&path).unwrap().read_exact(&mut written.bytes).unwrap();
         written.ends.push(written.bytes.iter().rposition(|byte| *byte != 0).unwrap() + 1);
     }
     written.bytes.truncate(written.ends[commits - 1]);

@@ -1,0 +1,7 @@
+//! Runs the `cluster-service` binary.
+#![allow(clippy::unwrap_used, clippy::expect_used)]
+
+mod commands;
+mod go_folder;
+mod program;
+mod state;
