@@ -2,7 +2,7 @@
 //! the machine did before.
 
 use anyhow::Result;
-use cluster_testkit::one_peer::files_below;
+use cluster_testkit::files::files_below;
 use std::{fs::File, io, path::Path};
 
 /// Reads all files below `folder`.

@@ -7,6 +7,7 @@ mod figures;
 mod file_cache;
 mod histogram;
 mod import_file;
+mod launch;
 mod limits;
 mod load;
 mod measure;
@@ -23,5 +24,8 @@ mod stream;
 mod stub;
 mod suite;
 mod sync_probe;
+pub mod timing;
 
+pub use launch::{Measurement, run_selected};
+pub use procfs::cpu_seconds;
 pub use program::{main, stub_main};

@@ -39,7 +39,10 @@ pub(crate) fn write_bytes(pid: u32) -> Result<u64> {
 }
 
 /// Returns the CPU time used so far, in seconds.
-pub(crate) fn cpu_seconds(pid: u32) -> Result<f64> {
+///
+/// # Errors
+/// If the process has ended.
+pub fn cpu_seconds(pid: u32) -> Result<f64> {
     let text = fs::read_to_string(format!("/proc/{pid}/stat")).context("reading /proc/<pid>/stat")?;
     let (_, after) = text.rsplit_once(')').context("no name in stat")?;
     let fields: Vec<&str> = after.split_ascii_whitespace().collect();

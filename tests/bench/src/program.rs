@@ -1,4 +1,4 @@
-//! Entry points of `bench` and `kubo-stub`: arguments, runtime, signals, exit status.
+//! Entry points of `suite` and `kubo-stub`: arguments, runtime, signals, exit status.
 
 use super::control::{SERVE_EMPTY, SERVE_STUB};
 use super::figures::Results;
@@ -93,6 +93,7 @@ async fn until_stdin_ends(server: impl Future<Output = Result<()>>) -> Result<Ex
 }
 
 async fn measure(settings: Settings) -> Result<ExitCode> {
+    crate::launch::enter_repository()?;
     let measures = settings.measures();
     let suites = if measures == [Measure::Limits] { Vec::new() } else { suite::find(&settings)? };
     println!("settings: {}", settings.describe());

@@ -2,7 +2,7 @@
 
 use super::settings::Settings;
 use anyhow::{Context, Result, bail};
-use cluster_testkit::service::Programs;
+use cluster_testkit::programs::{Programs, profile_folder};
 use std::path::PathBuf;
 
 /// The implementation being measured.
@@ -64,10 +64,9 @@ pub(crate) fn find(settings: &Settings) -> Result<Vec<Suite>> {
 }
 
 fn ours(settings: &Settings) -> Result<Suite> {
-    let program = std::env::current_exe().context("finding this program's own path")?;
-    let folder = program.parent().context("this program's path has no parent folder")?;
+    let folder = profile_folder()?;
     if settings.service.is_none() && !settings.no_build {
-        // Build the binaries under test here, because `cargo run` builds only the benchmark itself.
+        // Build the binaries under test here, because Cargo builds only the benchmark itself.
         Programs::build()?;
     }
     let beside = |given: &Option<PathBuf>, name: &str| given.clone().unwrap_or_else(|| folder.join(name));

@@ -4,10 +4,7 @@
 use crate::hostile::{Player, Requests, Session};
 use anyhow::{Context, Result, ensure};
 use cluster_testkit::{
-    http::Connection,
-    mock_kubo::MockKubo,
-    one_peer::client_of,
-    service::{Programs, Service},
+    http::Connection, mock_kubo::MockKubo, peer::client_of, programs::Programs, service::Service,
 };
 use serde_json::Value;
 use std::{
@@ -50,7 +47,7 @@ pub async fn replay(session: &Session) -> Result<Requests> {
 }
 
 async fn compare(session: &Session, peer: &mut Service) -> Result<Requests> {
-    client_of(peer).await?;
+    client_of(peer)?;
     let played = session.identity()?.id();
     let player = Player::meet(session.clone(), peer.swarm_address()).await?;
     player.broadcast().await?;

@@ -1,5 +1,7 @@
-//! Generates unique, reproducible CIDs (version 1, raw, sha2-256) from a seed and an index.
+//! Reproducible CIDs for tests. Most (version 1, raw, sha2-256) are generated from a seed and an index.
 
+use anyhow::Result;
+use cluster_client::{Cid, IpfsPath};
 use sha2::{Digest, Sha256};
 
 /// Length of a generated CID in string form.
@@ -74,6 +76,33 @@ pub fn parse(text: &[u8]) -> Option<[u8; 32]> {
 /// Borrows a CID's text as a string.
 pub fn as_str(text: &CidText) -> &str {
     std::str::from_utf8(text).unwrap_or_default()
+}
+
+/// Returns the path `/ipfs/<CID>`.
+///
+/// # Errors
+/// Never: every CID forms a valid path.
+pub fn ipfs_path(cid: &Cid) -> Result<IpfsPath> {
+    Ok(IpfsPath::parse(&format!("/ipfs/{cid}"))?)
+}
+
+/// Makes the CID of a block that no IPFS daemon has.
+///
+/// # Errors
+/// Never: every number yields a valid CID.
+pub fn made_up_cid(number: u64) -> Result<Cid> {
+    let mut digest = [0; 32];
+    digest[..8].copy_from_slice(&number.to_be_bytes());
+    Ok(Cid::try_from([&[1, 0x55, 0x12, 32][..], &digest].concat())?)
+}
+
+/// Returns an identity CID that inlines `text` (up to 100 bytes), so that any IPFS daemon can pin it without fetching.
+///
+/// # Errors
+/// When `text` is too long for a CID.
+pub fn identity_cid(text: &str) -> Result<Cid> {
+    let len = u8::try_from(text.len())?;
+    Ok(Cid::try_from([&[1, 0x55, 0, len][..], text.as_bytes()].concat())?)
 }
 
 #[cfg(test)]

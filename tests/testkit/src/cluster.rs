@@ -1,10 +1,12 @@
-//! The fixture for tests of several peers. They share a secret, and each has its own IPFS daemon: a real one, or a mock.
+//! The fixture for tests of several peers. They share a secret, and each has its own IPFS node: Kubo, a mock, or an embedded one.
 
 use crate::{
+    cids::ipfs_path,
     kubo::{Kubo, KuboBinary},
     mock_kubo::MockKubo,
-    one_peer::{LIMIT, OnePeer, client_of, ipfs_path},
-    service::{Programs, Service},
+    peer::{CONNECT_SOON, ContentNode, Holder, Ipfs, LIMIT, PeerTemplate, TestPeer},
+    programs::Programs,
+    service::Service,
     two_sides::TwoSides,
     waiting::delay_after,
 };
@@ -27,14 +29,9 @@ use std::{
 #[derive(Debug)]
 pub struct Cluster<D = Kubo> {
     /// The peers. `members[0]` is the bootstrap peer for the others.
-    pub members: Vec<OnePeer<D>>,
-    /// The `cluster-service` of the peers that are made from now on.
-    pub program: PathBuf,
-    /// Their arguments of `init`.
-    pub init: Vec<&'static str>,
-    /// Their cluster secret.
-    pub secret: String,
-    environment: Vec<(String, String)>,
+    pub members: Vec<TestPeer<D>>,
+    /// The settings of the members. A change applies to later ones with a mock.
+    pub template: PeerTemplate,
     folder: Arc<tempfile::TempDir>,
 }
 
@@ -54,9 +51,8 @@ impl Cluster {
     /// # Errors
     /// When a process fails to start, or the peers do not see each other in time.
     pub async fn start(count: usize, environment: &[(&str, &str)]) -> Result<Self> {
-        let soon = [("CLUSTER_IPFSHTTP_CONNECTSWARMSDELAY", "100ms"), ("CLUSTER_PEERWATCHINTERVAL", "500ms")];
         let (mut cluster, binary) =
-            (Self::new(&[&soon, environment].concat())?, KuboBinary::find_or_build(None)?);
+            (Self::new(&[&CONNECT_SOON, environment].concat())?, KuboBinary::find_or_build(None)?);
         let daemons = thread::scope(|scope| {
             let starting = Vec::from_iter((0..count).map(|_| scope.spawn(|| Kubo::start(&binary))));
             Vec::from_iter(
@@ -64,10 +60,7 @@ impl Cluster {
             )
         });
         for kubo in daemons {
-            let kubo = kubo?;
-            let mut member = cluster.make(&cluster.next_folder(), (kubo.api().to_owned(), kubo), &[]).await?;
-            member.peer.start()?;
-            cluster.members.push(member);
+            cluster.members.push(cluster.make(&cluster.next_folder(), kubo?, &[])?.started()?);
         }
         cluster.until_all_see(count).await?;
         Ok(cluster)
@@ -78,7 +71,29 @@ impl Cluster {
     /// # Errors
     /// When the daemon fails.
     pub fn add(&self, number: usize, size: u64) -> Result<Cid> {
-        self.members[number].add(size)
+        self.members[number].add_random(size)
+    }
+}
+
+impl Cluster<ContentNode> {
+    /// Starts a member for each of `holders` beside `first`, with its program, consensus and secret.
+    ///
+    /// # Errors
+    /// As [`Cluster::add_peer`].
+    pub fn around(first: TestPeer, holders: &[Holder], environment: &[(&str, &str)]) -> Result<Self> {
+        let mut cluster =
+            Self { template: first.template.clone(), folder: first.folder.clone(), members: vec![first] };
+        holders.iter().try_for_each(|holder| cluster.add_peer(*holder, environment))?;
+        Ok(cluster)
+    }
+
+    /// Starts another member, and waits until all members can allocate pins to each other.
+    ///
+    /// # Errors
+    /// When a process fails to start, or on timeout.
+    pub fn add_peer(&mut self, holder: Holder, environment: &[(&str, &str)]) -> Result<()> {
+        self.members.push(self.members[0].add_peer(holder, environment)?);
+        self.members.iter().try_for_each(|member| member.until_offers(self.members.len()))
     }
 }
 
@@ -87,9 +102,9 @@ impl Cluster<MockKubo> {
     ///
     /// # Errors
     /// When `init` fails.
-    pub async fn make_in(&self, folder: &Path) -> Result<OnePeer<MockKubo>> {
+    pub async fn make_in(&self, folder: &Path) -> Result<TestPeer<MockKubo>> {
         let mock = MockKubo::start().await?;
-        self.make(folder, (mock.api(), mock), &[]).await
+        self.make(folder, mock, &[])
     }
 
     /// Adds a member, without starting it. With `machines`, it runs on the one that has its number.
@@ -109,7 +124,7 @@ impl Cluster<MockKubo> {
                     ("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS", &*rest),
                     ("CLUSTER_LISTENMULTIADDRESS", &*swarm),
                 ];
-                let mut member = self.make(&folder, (mock.api(), mock), &listen).await?;
+                let mut member = self.make(&folder, mock, &listen)?;
                 member.peer.launch_by(&machines.launcher(machine));
                 member.peer.set_arguments(&["--allow-open-api"]);
                 member
@@ -126,17 +141,9 @@ impl<D> Cluster<D> {
     /// # Errors
     /// When the programs cannot be built.
     pub fn new(environment: &[(&str, &str)]) -> Result<Self> {
-        Ok(Self {
-            members: Vec::new(),
-            program: Programs::service_to_test()?,
-            init: vec!["--consensus", "crdt"],
-            secret: random_secret()?,
-            environment: environment
-                .iter()
-                .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))
-                .collect(),
-            folder: Arc::new(tempfile::tempdir()?),
-        })
+        let mut template = PeerTemplate::of_program(Programs::service_to_test()?, "crdt", environment);
+        template.secret = Some(random_secret()?);
+        Ok(Self { members: Vec::new(), template, folder: Arc::new(tempfile::tempdir()?) })
     }
 
     fn next_folder(&self) -> PathBuf {
@@ -144,19 +151,20 @@ impl<D> Cluster<D> {
     }
 
     /// The peer is named after its folder, and joins the first member.
-    async fn make(
-        &self,
-        folder: &Path,
-        (api, ipfs): (String, D),
-        more: &[(&str, &str)],
-    ) -> Result<OnePeer<D>> {
+    fn make(&self, folder: &Path, ipfs: D, more: &[(&str, &str)]) -> Result<TestPeer<D>>
+    where
+        D: Ipfs,
+    {
         let name = folder.file_name().unwrap_or_default().to_string_lossy();
-        let mut variables = vec![("CLUSTER_SECRET", &*self.secret), ("CLUSTER_PEERNAME", &*name)];
-        variables.extend(self.environment.iter().map(|(name, value)| (&**name, &**value)));
-        variables.extend(more);
-        let mut peer = Service::init_with(&self.program, &self.init, folder, &api, &variables)?;
-        peer.join(self.members.first().map(|first| first.peer.swarm_address()).as_slice());
-        Ok(OnePeer { client: client_of(&peer).await?, peer, ipfs, folder: self.folder.clone() })
+        let variables = [&[("CLUSTER_PEERNAME", &*name)], more].concat();
+        let mut member = self.template.make_in(folder, self.folder.clone(), ipfs, &variables)?;
+        member.peer.join(self.members.first().map(|first| first.peer.swarm_address()).as_slice());
+        Ok(member)
+    }
+
+    /// Returns the members whose daemon runs.
+    pub fn running(&self) -> impl Iterator<Item = &TestPeer<D>> {
+        self.members.iter().filter(|member| member.peer.pid().is_some())
     }
 
     /// Returns the logs of all members.
@@ -174,8 +182,8 @@ impl<D> Cluster<D> {
     ///
     /// # Errors
     /// When it does not start.
-    pub async fn start_again(&mut self, number: usize) -> Result<()> {
-        self.members[number].start_again().await
+    pub fn start_again(&mut self, number: usize) -> Result<()> {
+        self.members[number].start_again()
     }
 
     /// Waits until every running member sees `count` members.
@@ -213,13 +221,13 @@ impl<D> Cluster<D> {
     /// On timeout. The error includes each member's description and log.
     pub async fn converge<F>(&self, what: &str, look: F) -> Result<()>
     where
-        F: AsyncFn(&OnePeer<D>) -> Result<(bool, String)>,
+        F: AsyncFn(&TestPeer<D>) -> Result<(bool, String)>,
     {
         let began = Instant::now();
         loop {
             let mut views = Vec::new();
             let mut holds = true;
-            for member in self.members.iter().filter(|member| member.peer.pid().is_some()) {
+            for member in self.running() {
                 let (ok, view) = match look(member).await {
                     Ok(seen) => seen,
                     Err(error) => (false, format!("{error:#}")),
@@ -254,7 +262,7 @@ impl<D> Cluster<D> {
     ///
     /// # Errors
     /// When it does not answer.
-    pub async fn statuses(&self, member: &OnePeer<D>, cid: &Cid) -> Result<Vec<Option<TrackerStatus>>> {
+    pub async fn statuses(&self, member: &TestPeer<D>, cid: &Cid) -> Result<Vec<Option<TrackerStatus>>> {
         let info = member.client.status(cid, Scope::Cluster).await?;
         let by_peer: BTreeMap<String, TrackerStatus> = info
             .peer_map
@@ -292,7 +300,7 @@ impl<D> Cluster<D> {
     /// # Errors
     /// When it cannot be run or fails; the error includes its output.
     pub fn ctl(&self, number: usize, arguments: &[&str]) -> Result<String> {
-        let output = self.members[number].ctl(arguments)?;
+        let output = self.members[number].ctl_output(arguments)?;
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         if !output.status.success() {
             bail!("cluster-ctl {arguments:?}: {}{}", text(&output.stdout), text(&output.stderr));

@@ -3,9 +3,10 @@
 use crate::{
     kubo::Kubo,
     mock_kubo::MockKubo,
-    one_peer::{LIMIT, OnePeer},
+    peer::{LIMIT, TestPeer},
     ports::{free_ports, loopback},
-    service::{Programs, Service},
+    programs::Programs,
+    service::Service,
 };
 use anyhow::{Context, Result, bail, ensure};
 use rustix::{
@@ -274,7 +275,7 @@ pub fn text(bytes: &[u8]) -> String {
 ///
 /// # Errors
 /// When the peer's configuration cannot be read, or lacks the keys for the ID and the address.
-pub fn published<D>(trusted: &OnePeer<D>) -> Result<String> {
+pub fn published<D>(trusted: &TestPeer<D>) -> Result<String> {
     published_by(&trusted.peer)
 }
 
@@ -300,7 +301,7 @@ pub fn published_by(trusted: &Service) -> Result<String> {
 ///
 /// # Errors
 /// When the peer cannot convert it.
-pub fn published_by_go<D>(trusted: &OnePeer<D>) -> Result<String> {
+pub fn published_by_go<D>(trusted: &TestPeer<D>) -> Result<String> {
     let file = trusted.path("published.toml");
     fs::write(&file, published(trusted)?)?;
     let file = file.to_str().context("the path is not UTF-8")?;

@@ -20,28 +20,33 @@ pub struct OwnNetwork {
 
 impl OwnNetwork {
     /// Re-runs the calling test in a child process, in a network namespace that has only loopback. Call this at the
-    /// very start of the test, with the test's full name (as for `--exact`).
+    /// very start of the test and on its own thread, which the test harness names after it. On the main thread, as in a
+    /// benchmark, it re-runs the program with the same arguments.
     ///
     /// Returns `Some` in the child. Returns `None` in the parent, where the test must then return: the child has
     /// passed.
     ///
     /// # Errors
     /// If namespaces are not permitted, or the test fails in the child process.
-    pub fn enter(test: &str) -> Result<Option<Self>> {
+    pub fn enter() -> Result<Option<Self>> {
         if let Some(folder) = env::var_os(FOLDER) {
             return Ok(Some(Self { folder: folder.into() }));
         }
         let folder = tempfile::tempdir()?;
         fs::write(folder.path().join("resolv.conf"), "")?;
         fs::write(folder.path().join("hosts"), "127.0.0.1 localhost\n")?;
-        let output = Command::new("unshare")
-            .args(["-rnm", "sh", "-c", ENTER])
-            .arg(folder.path())
-            .arg(env::current_exe()?)
-            .args(["--exact", test, "--nocapture", "--include-ignored"])
-            .env(FOLDER, folder.path())
-            .output()
-            .context("cannot run unshare")?;
+        let mut unshare = Command::new("unshare");
+        unshare.args(["-rnm", "sh", "-c", ENTER]).arg(folder.path()).arg(env::current_exe()?);
+        unshare.env(FOLDER, folder.path());
+        let thread = std::thread::current();
+        let test = thread.name().context("this is not the thread of a test")?;
+        if test == "main" {
+            let status = unshare.args(env::args_os().skip(1)).status().context("cannot run unshare")?;
+            ensure!(status.success(), "the program failed in a network of its own: {status}");
+            return Ok(None);
+        }
+        unshare.args(["--exact", test, "--nocapture", "--include-ignored"]);
+        let output = unshare.output().context("cannot run unshare")?;
         let said = [output.stdout, output.stderr].map(|said| String::from_utf8_lossy(&said).into_owned());
         ensure!(output.status.success(), "the test failed in a network of its own:\n{}", said.join("\n"));
         ensure!(said[0].contains("1 passed"), "there is no test {test}:\n{}", said[0]);

@@ -9,7 +9,7 @@ use std::{
     io::{BufRead, BufReader, Write as _},
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
-    sync::{Arc, OnceLock},
+    sync::Arc,
     thread::JoinHandle,
     time::{Duration, Instant},
 };
@@ -28,108 +28,6 @@ const SWARM_VARIABLE: &str = "CLUSTER_LISTENMULTIADDRESS";
 
 /// Number of peer log lines kept for error messages. The REST API's access log is excluded.
 const LOG_LINES: usize = 200;
-
-/// Paths of the cluster binaries, built with the same Cargo profile as the current executable.
-#[derive(Debug, Clone)]
-pub struct Programs {
-    /// `cluster-service`.
-    pub service: PathBuf,
-    /// `cluster-ctl`.
-    pub ctl: PathBuf,
-    /// `cluster-follow`.
-    pub follow: PathBuf,
-}
-
-impl Programs {
-    /// Builds the programs into the same target folder as the running program, and returns their paths. Later calls in
-    /// the same process do not build again. With `SUITE_BIN_DIR`, the programs in that folder are used instead.
-    ///
-    /// # Errors
-    /// If the build fails.
-    pub fn build() -> Result<Self> {
-        static BUILT: OnceLock<std::result::Result<Programs, String>> = OnceLock::new();
-        BUILT
-            .get_or_init(|| Self::build_now().map_err(|e| format!("{e:#}")))
-            .clone()
-            .map_err(anyhow::Error::msg)
-    }
-
-    /// Returns the path in `CLUSTER_SERVICE_BIN` or, if that is unset, builds this workspace's `cluster-service`.
-    ///
-    /// # Errors
-    /// If the build fails, or there is no such program.
-    pub fn service_to_test() -> Result<PathBuf> {
-        let program = match std::env::var_os("CLUSTER_SERVICE_BIN") {
-            Some(path) => PathBuf::from(path),
-            None => Self::build()?.service,
-        };
-        program.canonicalize().with_context(|| format!("cannot find the program {}", program.display()))
-    }
-
-    fn in_folder(folder: &Path) -> Self {
-        let [service, ctl, follow] =
-            ["service", "ctl", "follow"].map(|name| folder.join(format!("cluster-{name}")));
-        Self { service, ctl, follow }
-    }
-
-    fn build_now() -> Result<Self> {
-        if let Some(folder) = std::env::var_os("SUITE_BIN_DIR") {
-            return Ok(Self::in_folder(folder.as_ref()));
-        }
-        let exe = std::env::current_exe()?;
-        // The running program is `target/<profile>/program`, or for a test `target/<profile>/deps/test`.
-        let mut folder = exe.parent().context("the program has no folder")?;
-        if folder.ends_with("deps") {
-            folder = folder.parent().context("the program has no folder")?;
-        }
-        let target = folder.parent().context("the program is not in a target folder")?;
-        let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-        let mut build = Command::new(cargo);
-        // The example enables the features of dev-dependencies, so that no library is built again.
-        build.args(["build", "--workspace", "--example", "pin_and_wait"]);
-        build.args(["--bin", "cluster-service", "--bin", "cluster-ctl", "--bin", "cluster-follow"]);
-        build.arg("--target-dir").arg(target).current_dir(env!("CARGO_MANIFEST_DIR"));
-        if let Some(profile) = folder.file_name().filter(|name| *name != "debug") {
-            build.arg("--profile").arg(profile);
-        }
-        // Remove the variables that cargo sets for a test. Otherwise the build scripts of dependencies would run again,
-        // both now and in the next build outside the test.
-        for (name, _) in std::env::vars_os() {
-            if name.to_string_lossy().starts_with("CARGO_PKG_")
-                || name.to_string_lossy().starts_with("CARGO_MANIFEST_")
-            {
-                build.env_remove(name);
-            }
-        }
-        ensure!(build.status().context("cannot run cargo")?.success(), "building the programs failed");
-        Ok(Self::in_folder(folder))
-    }
-}
-
-/// The programs of Go IPFS Cluster 1.1.6.
-#[derive(Debug, Clone)]
-pub struct GoPrograms {
-    /// `ipfs-cluster-service`.
-    pub service: PathBuf,
-    /// `ipfs-cluster-ctl`.
-    pub ctl: PathBuf,
-    /// `ipfs-cluster-follow`.
-    pub follow: PathBuf,
-}
-
-impl GoPrograms {
-    /// Finds the programs in the folder that `CLUSTER_GO_BIN` names.
-    ///
-    /// # Errors
-    /// If it names none.
-    pub fn given() -> Result<Self> {
-        let folder = std::env::var_os("CLUSTER_GO_BIN").map(PathBuf::from).filter(|folder| folder.is_dir());
-        let folder =
-            folder.context("CLUSTER_GO_BIN does not name a folder with the programs of Go IPFS Cluster")?;
-        let program = |name: &str| folder.join(format!("ipfs-cluster-{name}"));
-        Ok(Self { service: program("service"), ctl: program("ctl"), follow: program("follow") })
-    }
-}
 
 /// A peer under test: its base folder and, while it is running, its daemon process.
 #[derive(Debug)]

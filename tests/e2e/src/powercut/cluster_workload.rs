@@ -13,7 +13,7 @@ use cluster_testkit::{
     cluster::random_secret,
     http::{Connection, Response},
     ports::{free_ports, loopback},
-    service::Programs,
+    programs::Programs,
 };
 use parking_lot::Mutex;
 use rustix::process::{Pid, Signal, kill_process_group, test_kill_process_group};

@@ -6,7 +6,7 @@ use anyhow::{Context as _, Result, bail, ensure};
 use cluster_testkit::{
     http::{Connection, Response},
     ports::{free_ports, loopback},
-    service::Programs,
+    programs::Programs,
 };
 use std::{
     fs::{self, File},

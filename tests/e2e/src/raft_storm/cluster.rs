@@ -34,7 +34,7 @@ impl Cluster {
             // Disable repinning, so that every change of a pin appears in the clients' history.
             ("CLUSTER_DISABLEREPINNING", "true"),
         ])?;
-        all.init = vec!["--consensus", "raft"];
+        all.template.consensus = "raft";
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
         let mut made = Self { all, is_right: None, links: Links::default(), runtime, machines };
         for number in 0..options.peers {

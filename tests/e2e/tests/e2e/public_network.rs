@@ -2,31 +2,30 @@
 //! Every test runs in a network namespace without a route out.
 
 mod browser;
-mod closed_network;
 mod gateway;
 mod hostile;
 mod https;
-mod name_speed;
 mod named_addresses;
 mod pebble;
 mod publishing;
 mod reach;
 mod rpc;
-mod speed;
 mod standing_alone;
 
-use closed_network::{ClosedNetwork, QUIC, TCP, gauge, public_id, until};
+use cluster_e2e::closed_network::{
+    ClosedNetwork, QUIC, TCP, address_of, gauge, provide, public_address, public_id, until,
+};
 use cluster_testkit::{
     content::random_bytes,
-    content_peer::{ContentPeer, Holder},
     follower::{Follower, NAME, published_by},
     kubo::Kubo,
+    peer::{Holder, TestPeer},
 };
 use serde_json::json;
 use std::fs;
 
 /// Adds a file of three blocks, and returns its CID once it is pinned.
-fn add(peer: &ContentPeer, seed: u64) -> (String, Vec<u8>) {
+fn add(peer: &TestPeer, seed: u64) -> (String, Vec<u8>) {
     let (path, bytes) = (peer.path("file"), random_bytes(seed, 600_000));
     fs::write(&path, &bytes).unwrap();
     let cid = peer.add(&path, &[]).unwrap();
@@ -47,15 +46,11 @@ fn provide_folder(stranger: &Kubo) -> (String, u64) {
     (cid, blocks as u64)
 }
 
-fn provide(stranger: &Kubo, cid: &str) {
-    until("the stranger has announced it", || stranger.ipfs(&["routing", "provide", cid]).is_ok());
-}
-
 fn fetch(stranger: &Kubo, cid: &str) {
     stranger.ipfs(&["--timeout=60s", "pin", "add", cid]).unwrap();
 }
 
-fn content_flows_both_ways(network: &ClosedNetwork) -> (ContentPeer, Kubo) {
+fn content_flows_both_ways(network: &ClosedNetwork) -> (TestPeer, Kubo) {
     let (peer, reader, mut holder) = (network.peer(None, &[]), network.stranger(), network.stranger());
     let (id, (file, bytes)) = (public_id(&peer), add(&peer, 1));
     assert_ne!(id, peer.peer.id());
@@ -75,8 +70,7 @@ fn content_flows_both_ways(network: &ClosedNetwork) -> (ContentPeer, Kubo) {
 #[test]
 #[ignore = "needs namespaces"]
 fn strangers_and_the_peer_exchange_content_and_nothing_else() {
-    let test = "strangers_and_the_peer_exchange_content_and_nothing_else";
-    let Some(network) = ClosedNetwork::enter(test, TCP, 2) else { return };
+    let Some(network) = ClosedNetwork::enter(TCP, 2) else { return };
     let (mut peer, reader) = content_flows_both_ways(&network);
     let id = public_id(&peer);
     let protocols = reader.ipfs(&["id", "--format=<protocols>", &id]).unwrap();
@@ -94,7 +88,7 @@ fn strangers_and_the_peer_exchange_content_and_nothing_else() {
     peer.peer.start().unwrap();
     assert_eq!(public_id(&peer), id);
     assert!(gauge(&peer, "keys") > 40);
-    reader.ipfs(&["swarm", "connect", &closed_network::public_address(&peer)]).unwrap();
+    reader.ipfs(&["swarm", "connect", &public_address(&peer)]).unwrap();
     fetch(&reader, &add(&peer, 3).0);
     for hidden in [of_pinset, &denied] {
         assert!(reader.ipfs(&["--timeout=1s", "block", "stat", hidden]).is_err(), "{hidden}");
@@ -104,14 +98,14 @@ fn strangers_and_the_peer_exchange_content_and_nothing_else() {
 #[test]
 #[ignore = "needs namespaces"]
 fn content_flows_over_quic_alone() {
-    let Some(network) = ClosedNetwork::enter("content_flows_over_quic_alone", QUIC, 1) else { return };
+    let Some(network) = ClosedNetwork::enter(QUIC, 1) else { return };
     content_flows_both_ways(&network);
 }
 
 #[test]
 #[ignore = "needs namespaces"]
 fn content_flows_over_web_sockets_alone() {
-    let Some(network) = ClosedNetwork::enter("content_flows_over_web_sockets_alone", "tcp/4001/ws", 1) else {
+    let Some(network) = ClosedNetwork::enter("tcp/4001/ws", 1) else {
         return;
     };
     content_flows_both_ways(&network);
@@ -120,7 +114,7 @@ fn content_flows_over_web_sockets_alone() {
 #[test]
 #[ignore = "needs namespaces"]
 fn content_comes_from_outside_once() {
-    let Some(network) = ClosedNetwork::enter("content_comes_from_outside_once", TCP, 1) else { return };
+    let Some(network) = ClosedNetwork::enter(TCP, 1) else { return };
     let first = network.peer(None, &[]);
     let second = network.peer(Some(&first), &[]);
     second
@@ -141,14 +135,13 @@ fn content_comes_from_outside_once() {
 #[test]
 #[ignore = "needs namespaces"]
 fn no_block_of_many_small_files_is_lost_on_its_way() {
-    let Some(network) = ClosedNetwork::enter("no_block_of_many_small_files_is_lost_on_its_way", TCP, 0)
-    else {
+    let Some(network) = ClosedNetwork::enter(TCP, 0) else {
         return;
     };
     let (peer, holder) = (network.peer(None, &[]), network.stranger());
-    crate::add_speed::fill(&peer.path("files"), 1500, 16 << 10);
+    cluster_testkit::files::fill(&peer.path("files"), 1500, 16 << 10).unwrap();
     let cid = holder.ipfs(&["add", "-rQ", peer.path("files").to_str().unwrap()]).unwrap();
-    peer.rest("POST", &format!("/pins/{cid}?origins={}", closed_network::address_of(&holder))).unwrap();
+    peer.rest("POST", &format!("/pins/{cid}?origins={}", address_of(&holder))).unwrap();
     peer.until_pinned(&cid).unwrap();
     let all_arrived = format!("blocks sent: {}\n", gauge(&peer, "blocks_received"));
     until(&all_arrived, || holder.ipfs(&["bitswap", "stat"]).unwrap().contains(&all_arrived));
@@ -157,8 +150,7 @@ fn no_block_of_many_small_files_is_lost_on_its_way() {
 #[test]
 #[ignore = "needs namespaces"]
 fn a_folder_comes_from_several_providers_of_which_none_has_all() {
-    let test = "a_folder_comes_from_several_providers_of_which_none_has_all";
-    let Some(network) = ClosedNetwork::enter(test, TCP, 1) else { return };
+    let Some(network) = ClosedNetwork::enter(TCP, 1) else { return };
     let (peer, holders) = (network.peer(None, &[]), [&network.stranger(), &network.servers[0]]);
     let files = holders.map(|holder| holder.add_random(2 << 20).unwrap());
     let links = json!(files.each_ref().map(|file| json!({"/": file})));
@@ -176,9 +168,9 @@ fn a_folder_comes_from_several_providers_of_which_none_has_all() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs namespaces"]
 async fn a_follower_needs_no_kubo() {
-    let Some(network) = ClosedNetwork::enter("a_follower_needs_no_kubo", TCP, 1) else { return };
+    let Some(network) = ClosedNetwork::enter(TCP, 1) else { return };
     // Its node is not public, so the follower can get the content only from the stranger.
-    let publisher = ContentPeer::start(Holder::Node, &[]).unwrap();
+    let publisher = TestPeer::start(Holder::Node, &[]).unwrap();
     let holder = network.stranger();
     let (folder, _) = provide_folder(&holder);
     publisher.ctl(&["pin", "add", "--no-status", &folder]).unwrap();

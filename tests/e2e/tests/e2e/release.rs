@@ -1,5 +1,6 @@
 //! Tests what a release consists of: the archive, the Debian package, the alert rules and the dashboard.
 
+mod install;
 mod monitoring;
 mod packages;
 
@@ -17,13 +18,9 @@ fn output(command: &mut Command) -> String {
     printed
 }
 
-fn succeeds(command: &mut Command) -> bool {
-    command.output().is_ok_and(|ended| ended.status.success())
-}
-
 /// Returns the folder of the three programs.
 fn programs() -> PathBuf {
-    cluster_testkit::service::Programs::build().unwrap().service.parent().unwrap().to_owned()
+    cluster_testkit::programs::Programs::build().unwrap().service.parent().unwrap().to_owned()
 }
 
 /// Returns a path below the root of the repository.

@@ -3,3 +3,7 @@
 
 mod architecture;
 mod citations;
+mod follow;
+mod old_stores;
+mod one_peer;
+mod replication;

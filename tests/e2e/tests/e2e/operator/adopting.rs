@@ -1,16 +1,19 @@
 //! `ipfs adopt` takes over a real Kubo (moving-from-kubo.md).
 
-use super::{Ran, script};
-use crate::node_rpc::ipfs_function;
+use cluster_e2e::{
+    kubo_rpc::ipfs_function,
+    operator::{Ran, script},
+};
 use cluster_testkit::{
-    content_peer::{ContentPeer, Holder::Node},
     kubo::KuboBinary,
-    service::Programs,
+    peer::{Holder::Node, TestPeer},
+    process::KillOnDrop,
+    programs::Programs,
 };
 use serde_json::Value;
 use std::{
     fs,
-    process::{Child, Command, Stdio},
+    process::{Command, Stdio},
     time::{Duration, Instant},
 };
 
@@ -24,32 +27,24 @@ const ALONE: [(&str, &str); 4] = [
     ("CLUSTER_EMBEDDED_PUBLICROUTERS", ""),
 ];
 
-struct Running(Child);
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        _ = (self.0.kill(), self.0.wait());
-    }
-}
-
 /// Runs a script in which `kubo` works on the folder `kubo`, and `ipfs` talks to the proxy.
 #[track_caller]
-fn run(peer: &ContentPeer, text: &str) -> String {
+fn run(peer: &TestPeer, text: &str) -> String {
     let binary = KuboBinary::find_or_build(None).unwrap();
     let kubo = format!(r#"kubo() {{ IPFS_PATH=kubo IPFS_TELEMETRY=off {:?} "$@"; }}"#, binary.path());
     script(peer, &format!("{kubo}\n{}\n{text}", ipfs_function(peer))).ok()
 }
 
-fn start_kubo(peer: &ContentPeer) -> Running {
+fn start_kubo(peer: &TestPeer) -> KillOnDrop {
     let mut daemon = Command::new(KuboBinary::find_or_build(None).unwrap().path());
     daemon.args(["daemon", "--offline"]).env("IPFS_PATH", peer.path("kubo")).env("IPFS_TELEMETRY", "off");
-    let kubo = Running(daemon.stdout(fs::File::create(peer.path("log")).unwrap()).spawn().unwrap());
+    let kubo = KillOnDrop(daemon.stdout(fs::File::create(peer.path("log")).unwrap()).spawn().unwrap());
     peer.until("Kubo runs", || Ok(fs::read_to_string(peer.path("log"))?.contains("Daemon is ready")))
         .unwrap();
     kubo
 }
 
-fn adopt(peer: &ContentPeer, options: &[&str]) -> Command {
+fn adopt(peer: &TestPeer, options: &[&str]) -> Command {
     let mut command = Command::new(Programs::build().unwrap().service);
     command
         .arg("--config")
@@ -61,16 +56,16 @@ fn adopt(peer: &ContentPeer, options: &[&str]) -> Command {
     command
 }
 
-fn object(peer: &ContentPeer, path: &str) -> Value {
+fn object(peer: &TestPeer, path: &str) -> Value {
     serde_json::from_slice(&peer.rest("GET", path).unwrap().body).unwrap()
 }
 
-fn text(peer: &ContentPeer, file: &str) -> String {
+fn text(peer: &TestPeer, file: &str) -> String {
     fs::read_to_string(peer.path(file)).unwrap().trim().to_owned()
 }
 
 /// Both records have expired: one is in a packed table of the datastore, and one in its log.
-fn filled_kubo(peer: &ContentPeer, pins: usize) -> Running {
+fn filled_kubo(peer: &TestPeer, pins: usize) -> KillOnDrop {
     run(
         peer,
         &format!(
@@ -97,7 +92,7 @@ fn filled_kubo(peer: &ContentPeer, pins: usize) -> Running {
 
 fn moves_in(pins: usize) {
     let factors = [("CLUSTER_REPLICATIONFACTORMIN", "2"), ("CLUSTER_REPLICATIONFACTORMAX", "2")];
-    let mut peer = ContentPeer::start(Node, &factors).unwrap();
+    let mut peer = TestPeer::start(Node, &factors).unwrap();
     peer.limit += Duration::from_millis(20 * pins as u64);
     let (other, kubo) = (peer.add_peer(Node, &factors).unwrap(), filled_kubo(&peer, pins));
     // Kubo writes the files directly in `blocks` by itself, some seconds after its last change.
@@ -115,7 +110,7 @@ fn moves_in(pins: usize) {
     assert!(peer.own_blocks(&text(&peer, "large.cid")).is_err());
 
     let began = Instant::now();
-    let first = Running(adopt(&peer, &[]).stdout(Stdio::null()).spawn().unwrap());
+    let first = KillOnDrop(adopt(&peer, &[]).stdout(Stdio::null()).spawn().unwrap());
     peer.until("half is pinned", || Ok(peer.ctl(&["pin", "ls"])?.lines().count() > pins / 2)).unwrap();
     drop(first);
     let report = Ran::of(&mut adopt(&peer, &[])).ok();
@@ -168,7 +163,7 @@ fn ten_thousand_pins_move_in() {
 
 #[test]
 fn intact_files_are_taken_and_a_later_run_brings_only_what_kubo_has_changed() {
-    let mut peer = ContentPeer::start(Node, &[]).unwrap();
+    let mut peer = TestPeer::start(Node, &[]).unwrap();
     run(&peer, "kubo init --profile=test");
     let _kubo = start_kubo(&peer);
     run(
@@ -208,7 +203,7 @@ fn intact_files_are_taken_and_a_later_run_brings_only_what_kubo_has_changed() {
 
 #[test]
 fn losses_are_reported_later_changes_stay_and_the_peer_id_moves() {
-    let mut peer = ContentPeer::start(Node, &ALONE).unwrap();
+    let mut peer = TestPeer::start(Node, &ALONE).unwrap();
     run(&peer, "kubo init --profile=test");
     Ran::of(&mut adopt(&peer, &[])).fails_with("ipfs daemon --offline");
     let kubo = start_kubo(&peer);
@@ -252,7 +247,7 @@ fn losses_are_reported_later_changes_stay_and_the_peer_id_moves() {
     assert_eq!(run(&peer, "ipfs id -f '<id>'"), id);
     let proxy = format!(
         "/ip4/127.0.0.1/tcp/{}",
-        cluster_testkit::one_peer::port_in(&peer.peer, super::PROXY).unwrap()
+        cluster_testkit::peer::port_in(&peer.peer, cluster_e2e::operator::PROXY).unwrap()
     );
     Ran::of(&mut adopt(&peer, &["--api", &proxy])).fails_with("is not the Kubo of this folder");
 }

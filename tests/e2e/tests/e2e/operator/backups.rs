@@ -1,13 +1,15 @@
 //! `cluster-ctl backup` and `state restore` (`docs/backup.md`).
 
-use super::{REST, Ran, answer, script_of, tenant};
-use crate::node_rpc::ipfs_function;
+use cluster_e2e::{
+    kubo_rpc::ipfs_function,
+    operator::{REST, Ran, answer, script_of, tenant},
+};
 use cluster_testkit::{
-    content_peer::{
-        ContentPeer,
+    peer::{
         Holder::{Kubo, Node},
+        TestPeer,
     },
-    service::Programs,
+    programs::Programs,
 };
 use serde_json::Value;
 use std::fs;
@@ -19,7 +21,7 @@ const RECIPIENT: &str = "age1t7rxyev2z3rw82stdlrrepyc39nvn86l5078zqkf5uasdy86jp6
 const TO_SLED: &str = "sed -i s/datastore.fjall/datastore.sled/ peer/service.toml";
 
 /// Runs a script that also has `ipfs` and `service`, and no terminal.
-fn run(peer: &ContentPeer, token: &str, text: &str) -> Ran {
+fn run(peer: &TestPeer, token: &str, text: &str) -> Ran {
     let (ipfs, service) = (ipfs_function(peer), Programs::build().unwrap().service);
     script_of(
         peer,
@@ -29,7 +31,7 @@ fn run(peer: &ContentPeer, token: &str, text: &str) -> Ran {
 }
 
 #[track_caller]
-fn until_prints(peer: &ContentPeer, token: &str, text: &str, wanted: &str) {
+fn until_prints(peer: &TestPeer, token: &str, text: &str, wanted: &str) {
     let prints = || Ok(matches!(run(peer, token, text), Ran { code: 0, out, .. } if out == wanted));
     if let Err(error) = peer.until(text, prints) {
         panic!("wanted {wanted:?}, got {:?}\n{error}", run(peer, token, text));
@@ -37,21 +39,21 @@ fn until_prints(peer: &ContentPeer, token: &str, text: &str, wanted: &str) {
 }
 
 #[track_caller]
-fn warns(peer: &ContentPeer, text: &str, wanted: &str) {
+fn warns(peer: &TestPeer, text: &str, wanted: &str) {
     let ran = run(peer, "", text);
     assert!(ran.code == 0 && ran.err.contains(wanted), "no {wanted:?} in {ran:?}");
 }
 
-fn collect(peer: &ContentPeer) {
+fn collect(peer: &TestPeer) {
     until_prints(peer, "", "ctl ipfs gc --local >/dev/null", "");
 }
 
-fn json(peer: &ContentPeer, token: &str, request: &str) -> Value {
+fn json(peer: &TestPeer, token: &str, request: &str) -> Value {
     serde_json::from_str(&answer(peer, REST, token, request).1).unwrap()
 }
 
 /// Gives a new tenant a pin, a name and a file in its MFS, all with random content. Returns its token.
-fn fill(peer: &ContentPeer, name: &str) -> String {
+fn fill(peer: &TestPeer, name: &str) -> String {
     let token = tenant(peer, name, "");
     let text = "mkdir site; for file in report notes site/data; do head -c 300K /dev/urandom >$file; done
         ctl add -Q --wait --name report report >cid; ctl publish blog ./site >address; ipfs files write -e /notes notes";
@@ -60,7 +62,7 @@ fn fill(peer: &ContentPeer, name: &str) -> String {
 }
 
 /// Reads back through `peer` what [`fill`] has stored through `origin`.
-fn read_back(peer: &ContentPeer, token: &str, origin: &ContentPeer) {
+fn read_back(peer: &TestPeer, token: &str, origin: &TestPeer) {
     let text =
         "ipfs cat $(<cid) | cmp - report; ipfs files read /notes | cmp - notes; ctl pin ls | grep -c $(<cid)";
     until_prints(peer, token, &format!("cd {:?}; {text}", origin.path("")), "1");
@@ -72,7 +74,7 @@ fn read_back(peer: &ContentPeer, token: &str, origin: &ContentPeer) {
 /// Two peers lose their stores. Each has the only copy of some content, and the first comes back with `engine_change`.
 fn drill(consensus: &'static str, engine_change: &str) {
     let one_copy = [("CLUSTER_REPLICATIONFACTORMIN", "1"), ("CLUSTER_REPLICATIONFACTORMAX", "1")];
-    let first = ContentPeer::start_with_consensus(consensus, Node, &one_copy).unwrap();
+    let first = TestPeer::start_with_consensus(consensus, Node, &one_copy).unwrap();
     let second = first.add_peer(Node, &one_copy).unwrap();
     let mut peers = [first, second];
     let tokens = [fill(&peers[0], "acme"), fill(&peers[1], "bolt")];
@@ -111,7 +113,7 @@ fn the_drill_with_raft_onto_fjall() {
 
 #[test]
 fn a_backup_from_sled_moves_to_another_identity_secret_and_consensus() {
-    let mut old = ContentPeer::start(Node, &[]).unwrap();
+    let mut old = TestPeer::start(Node, &[]).unwrap();
     assert!(!run(&old, "", "service state export").err.contains("leaves out"));
     let token = fill(&old, "acme");
     warns(&old, "service state export", "tenants: 1, tokens: 1");
@@ -124,7 +126,7 @@ fn a_backup_from_sled_moves_to_another_identity_secret_and_consensus() {
     run(&old, "", "service state restore --force cluster.age").fails_with("another key");
     warns(&old, "service state cleanup --force; test -d peer/store.old.0", "tenants: 1");
 
-    let mut new = ContentPeer::start_with_consensus("raft", Node, &[]).unwrap();
+    let mut new = TestPeer::start_with_consensus("raft", Node, &[]).unwrap();
     new.peer.stop().unwrap();
     let restore = format!(
         "{TO_SLED}; rm -r peer/blocks; cp -Rp {:?} peer; service state restore --force -i <(echo {IDENTITY}) {:?}",
@@ -140,19 +142,19 @@ fn a_backup_from_sled_moves_to_another_identity_secret_and_consensus() {
 
 #[test]
 fn an_old_backup_costs_no_later_content_sequence_or_revocation() {
-    let mut peer = ContentPeer::start(Node, &[]).unwrap();
+    let mut peer = TestPeer::start(Node, &[]).unwrap();
     let token = fill(&peer, "acme");
     let revoked = run(&peer, "", "ctl token create --scope read leaked").ok();
     let later = "ctl pin add --no-status bafkqaaa; ctl pin rm --no-status bafkqaaa; ctl backup cluster.age
         ctl token revoke leaked; seq 90000 | ctl add -Q --wait - >later";
     run(&peer, "", later).ok();
     run(&peer, &token, "seq 80000 | ipfs files write -e /later").ok();
-    let publish = |peer: &ContentPeer| {
+    let publish = |peer: &TestPeer| {
         run(peer, &token, "echo more >>site/data; ctl publish blog ./site").ok();
         let name = json(peer, &token, "GET /names/blog");
         name["versions"].as_array().unwrap().iter().filter_map(|it| it["version"].as_u64()).max().unwrap()
     };
-    let restore = |peer: &mut ContentPeer, lost: &str| {
+    let restore = |peer: &mut TestPeer, lost: &str| {
         peer.peer.stop().unwrap();
         warns(peer, &format!("rm -rf {lost}; service state restore --force cluster.age"), "revoked");
         peer.peer.start().unwrap();
@@ -177,7 +179,7 @@ fn an_old_backup_costs_no_later_content_sequence_or_revocation() {
 
 #[test]
 fn a_backup_is_guarded_and_a_bad_one_changes_nothing() {
-    let mut peer = ContentPeer::start(Node, &[]).unwrap();
+    let mut peer = TestPeer::start(Node, &[]).unwrap();
     for token in [
         tenant(&peer, "confidential", ""),
         run(&peer, "", "ctl token create --scope read,pin,unpin job").ok(),
@@ -222,7 +224,7 @@ fn a_backup_is_guarded_and_a_bad_one_changes_nothing() {
 
 #[test]
 fn a_backup_names_what_a_kubo_or_a_silent_peer_has() {
-    let first = ContentPeer::start(Node, &[]).unwrap();
+    let first = TestPeer::start(Node, &[]).unwrap();
     let mut second = first.add_peer(Kubo, &[("CLUSTER_PEERNAME", "second")]).unwrap();
     run(&second, "", "ctl pin add --no-status bafkqaaa; ipfs key gen shop; ipfs files mkdir /own").ok();
     let Ran { out, err, .. } = run(&first, "", "ctl backup cluster.age");
@@ -240,7 +242,7 @@ fn a_backup_names_what_a_kubo_or_a_silent_peer_has() {
 
 #[test]
 fn a_shared_cid_survives_a_restore_for_the_operator_and_an_import_for_the_tenant() {
-    let mut peer = ContentPeer::start(Node, &[]).unwrap();
+    let mut peer = TestPeer::start(Node, &[]).unwrap();
     let token = tenant(&peer, "acme", "");
     run(
         &peer,

@@ -1,11 +1,11 @@
 //! Denylists as people keep them.
 
-use super::script;
-use cluster_testkit::content_peer::{ContentPeer, Holder::Node};
+use cluster_e2e::operator::script;
+use cluster_testkit::peer::{Holder::Node, TestPeer};
 
 #[test]
 fn no_rule_is_lost_to_an_editor_a_header_or_a_folder_of_kubo() {
-    let mut peer = ContentPeer::start(Node, &[]).unwrap();
+    let mut peer = TestPeer::start(Node, &[]).unwrap();
     let cids = ["above", "below", "windows", "kubo", "free"]
         .map(|text| script(&peer, &format!("echo {text} | ctl add -Q -")).ok());
     let [above, below, windows, of_kubo, free] = &cids;

@@ -1,13 +1,12 @@
 //! `cluster-service doctor` finds seeded mistakes, and none on a sound cluster.
 
-use super::Ran;
+use cluster_e2e::operator::Ran;
 use cluster_testkit::{
-    content_peer::{
-        ContentPeer,
+    peer::{
         Holder::{Kubo, Node},
+        TestPeer, port_in,
     },
-    one_peer::port_in,
-    service::Programs,
+    programs::Programs,
 };
 use serde_json::Value;
 use std::{
@@ -17,7 +16,7 @@ use std::{
 };
 
 /// Runs `script` in a shell, in which `"$@"` is the doctor of `peer` and `$BASE` its folder. Returns the failed checks.
-fn findings(peer: &ContentPeer, script: &str) -> String {
+fn findings(peer: &TestPeer, script: &str) -> String {
     let (mut shell, base) = (Command::new("unshare"), peer.peer.base());
     shell
         .args(["-rm", "sh", "-c", script, "sh"])
@@ -56,7 +55,7 @@ fn old_kubo() -> String {
 #[test]
 #[ignore = "needs namespaces, faketime"]
 fn each_seeded_mistake_is_found_and_nothing_else() {
-    let mut first = ContentPeer::start(Kubo, &[]).unwrap();
+    let mut first = TestPeer::start(Kubo, &[]).unwrap();
     let mut second = first.add_peer(Node, &[]).unwrap();
     let peerstore = first.peer.base().join("peerstore");
     first
@@ -66,7 +65,7 @@ fn each_seeded_mistake_is_found_and_nothing_else() {
         assert_eq!(findings(peer, r#""$@""#), "");
     }
     // This one gets its wrong secret and its only address from the command that starts it.
-    let mut stranger = ContentPeer::start(Node, &[]).unwrap();
+    let mut stranger = TestPeer::start(Node, &[]).unwrap();
     stranger.peer.stop().unwrap();
     stranger.peer.join(&[first.peer.swarm_address()]);
     stranger.peer.start().unwrap();
@@ -74,7 +73,7 @@ fn each_seeded_mistake_is_found_and_nothing_else() {
     first.peer.stop().unwrap();
     let secret = format!("CLUSTER_SECRET={}", "1".repeat(64));
     let old = format!("CLUSTER_IPFSHTTP_NODEMULTIADDRESS={}", old_kubo());
-    let port = |peer: &ContentPeer| port_in(&peer.peer, "CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS").unwrap();
+    let port = |peer: &TestPeer| port_in(&peer.peer, "CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS").unwrap();
     let taken = format!("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS=/ip4/127.0.0.1/tcp/{}", port(&second));
     let open = format!("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS=/ip4/0.0.0.0/tcp/{}", port(&first));
     let copy = "mkdir $BASE.copy && mount -t tmpfs -o size=20m none $BASE.copy && cp -p $BASE/*.* $BASE.copy && IPFS_CLUSTER_PATH=$BASE.copy";
@@ -98,7 +97,7 @@ fn each_seeded_mistake_is_found_and_nothing_else() {
         assert_eq!(findings(&first, &format!(r#"{before} "$@""#)), expected, "{before}");
     }
 
-    let kubo = first.kubo.as_ref().unwrap();
+    let kubo = first.ipfs.kubo.as_ref().unwrap();
     kubo.ipfs(&["config", "Datastore.StorageMax", "1kB"]).unwrap();
     second.peer.stop().unwrap();
     second.peer.join(&[]);
@@ -112,7 +111,7 @@ fn each_seeded_mistake_is_found_and_nothing_else() {
 #[test]
 #[ignore = "needs namespaces"]
 fn whatever_stops_a_start_is_found() {
-    let mut peer = ContentPeer::start(Node, &[]).unwrap();
+    let mut peer = TestPeer::start(Node, &[]).unwrap();
     peer.peer.stop().unwrap();
     let stranger = "rm identity.json; $1 -c other init --ipfs embedded; mv other/identity.json .;";
     for (mistake, expected) in [

@@ -1,11 +1,11 @@
 //! `pin edit`, and what `pin add` says when it replaces a pin.
 
-use super::{ctl, script};
 use cluster_client::api_types::Pin;
-use cluster_testkit::content_peer::{ContentPeer, Holder::Node};
+use cluster_e2e::operator::{ctl, script};
+use cluster_testkit::peer::{Holder::Node, TestPeer};
 
 fn an_edit_changes_only_what_is_given(consensus: &'static str) {
-    let first = ContentPeer::start_with_consensus(consensus, Node, &[]).unwrap();
+    let first = TestPeer::start_with_consensus(consensus, Node, &[]).unwrap();
     let second = first.add_peer(Node, &[]).unwrap();
     let add = "echo text >file; ctl add -Q --wait --replication 1 --name report --metadata owner=sales --metadata a=b --expire-in 99h file";
     let cid = script(&first, add).ok();

@@ -1,15 +1,10 @@
 //! What a cluster adds to `ipfs files` (reference/files.md).
 
-use super::{PROXY, Ran, answer, script, script_of, tenant, until_charged};
-use crate::node_rpc::ipfs_function;
-use cluster_testkit::content_peer::{ContentPeer, Holder::Node};
-
-pub(super) fn run(peer: &ContentPeer, token: &str, text: &str) -> Ran {
-    script_of(peer, token, &format!("set -o pipefail\n{}\n{text}", ipfs_function(peer)))
-}
+use cluster_e2e::operator::{PROXY, answer, run, script, script_of, tenant, until_charged};
+use cluster_testkit::peer::{Holder::Node, TestPeer};
 
 /// Waits until `peer` knows of this root, and of no other.
-fn until_only(peer: &ContentPeer, root: &str) {
+fn until_only(peer: &TestPeer, root: &str) {
     let listed = || Ok(String::from_utf8(peer.rest("GET", "/files")?.body)?);
     peer.until(root, || listed().map(|text| text.contains(root) && text.matches("\"cid\"").count() == 1))
         .unwrap();
@@ -19,7 +14,7 @@ fn until_only(peer: &ContentPeer, root: &str) {
 fn files_survive_a_crash_a_collection_and_the_loss_of_their_peer() {
     // Alone, it can make no claim, so only its own root keeps the blocks.
     let factors = [("CLUSTER_REPLICATIONFACTORMIN", "2"), ("CLUSTER_REPLICATIONFACTORMAX", "2")];
-    let mut first = ContentPeer::start(Node, &factors).unwrap();
+    let mut first = TestPeer::start(Node, &factors).unwrap();
     let fill = "seq 700000 | ipfs files write -ep /a/large
         echo one >one; ctl add -Q --wait --rmin 1 --rmax 1 one >cid; ipfs files cp /ipfs/$(<cid) /copy; ipfs files cp /copy /more
         ctl pin rm $(<cid); echo two | ipfs files write -o 4 /more";
@@ -57,7 +52,7 @@ fn files_survive_a_crash_a_collection_and_the_loss_of_their_peer() {
 
 #[test]
 fn a_change_while_the_other_peer_is_off_does_not_cost_the_older_files() {
-    let mut first = ContentPeer::start(Node, &[]).unwrap();
+    let mut first = TestPeer::start(Node, &[]).unwrap();
     let mut second = first.add_peer(Node, &[]).unwrap();
     let root = run(&first, "", "echo old | ipfs files write -e /old; ipfs files stat --hash /").ok();
     second.until_pinned(&root).unwrap();
@@ -75,17 +70,17 @@ fn a_change_while_the_other_peer_is_off_does_not_cost_the_older_files() {
 
 #[test]
 fn a_peer_from_an_old_copy_finds_its_later_files_when_their_holder_returns() {
-    let mut first = ContentPeer::start(Node, &[]).unwrap();
+    let mut first = TestPeer::start(Node, &[]).unwrap();
     let mut second = first.add_peer(Node, &[]).unwrap();
-    let write = |peer: &ContentPeer, name: &str| {
+    let write = |peer: &TestPeer, name: &str| {
         run(peer, "", &format!("echo {name} | ipfs files write -ep /d/{name}; ipfs files stat --hash /")).ok()
     };
-    let restart = |peer: &mut ContentPeer, meanwhile: &str| {
+    let restart = |peer: &mut TestPeer, meanwhile: &str| {
         peer.peer.stop().unwrap();
         script(peer, meanwhile).ok();
         peer.peer.start().unwrap();
     };
-    let list = |peer: &ContentPeer| run(peer, "", "ipfs files ls /d | xargs").out;
+    let list = |peer: &TestPeer| run(peer, "", "ipfs files ls /d | xargs").out;
     until_only(&second, &write(&first, "a"));
     restart(&mut first, "cp -a peer old");
     let later = write(&first, "b");
@@ -111,7 +106,7 @@ fn a_peer_from_an_old_copy_finds_its_later_files_when_their_holder_returns() {
 
 #[test]
 fn a_file_system_that_is_lost_for_good_can_begin_anew() {
-    let mut peer = ContentPeer::start(Node, &[]).unwrap();
+    let mut peer = TestPeer::start(Node, &[]).unwrap();
     until_only(&peer, &run(&peer, "", "ipfs files mkdir /lost; ipfs files stat --hash /").ok());
     peer.peer.kill().unwrap();
     script(&peer, "rm -r peer/blocks").ok();
@@ -126,7 +121,7 @@ fn a_file_system_that_is_lost_for_good_can_begin_anew() {
 #[test]
 fn a_drain_waits_for_the_last_change() {
     let factors = [("CLUSTER_REPLICATIONFACTORMIN", "1"), ("CLUSTER_REPLICATIONFACTORMAX", "1")];
-    let stays = ContentPeer::start_with_consensus("raft", Node, &factors).unwrap();
+    let stays = TestPeer::start_with_consensus("raft", Node, &factors).unwrap();
     let leaves = stays.add_peer(Node, &factors).unwrap();
     let id = leaves.peer.id().to_owned();
     let writes = "for n in 1 2 3 4; do echo $n | ipfs files write -e /$n & done; wait; echo 5 | ipfs files write -e --flush=false /5";
@@ -139,7 +134,7 @@ fn a_drain_waits_for_the_last_change() {
 
 #[test]
 fn each_tenant_has_its_own_files_within_its_quota_and_scopes() {
-    let peer = ContentPeer::start(Node, &[]).unwrap();
+    let peer = TestPeer::start(Node, &[]).unwrap();
     let (ann, bob) = (tenant(&peer, "ann", "--max-bytes 10000 --max-pins 2"), tenant(&peer, "bob", ""));
     let call = |token: &str, call: &str| answer(&peer, PROXY, token, &format!("POST /api/v0/files/{call}"));
     let write =

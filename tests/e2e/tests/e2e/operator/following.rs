@@ -1,23 +1,22 @@
 //! Names that somebody else signs (reference/names.md#following-a-name).
 
-use cluster_e2e::name_author::NameAuthor;
-use cluster_testkit::content_peer::{ContentPeer, Holder::Node};
-
-use super::{
-    publishing::{TWO, json, page, until_pins},
-    script, script_of, tenant,
+use super::publishing::{TWO, until_pins};
+use cluster_e2e::{
+    name_author::NameAuthor,
+    operator::{json, script, script_of, tenant},
+    websites::{page, put_record},
 };
-use crate::websites::put_record;
+use cluster_testkit::peer::{Holder::Node, TestPeer};
 
 #[test]
 fn a_record_sent_to_a_follower_reaches_the_writer_and_is_followed_at_once() {
-    let mut writer = ContentPeer::start(Node, &[]).unwrap();
+    let mut writer = TestPeer::start(Node, &[]).unwrap();
     let mut follower = writer.add_peer(Node, &[("CLUSTER_FOLLOWERMODE", "true")]).unwrap();
     let author = NameAuthor::default();
     let address = format!("/ipns/{}", author.name());
     let [one, two] = ["one", "two"]
         .map(|text| script(&writer, &format!("printf {text} >file; ctl add -Q --no-pin file")).ok());
-    let until_served = |peer: &ContentPeer, text| {
+    let until_served = |peer: &TestPeer, text| {
         peer.until(text, || Ok(peer.get(&address, &[])?.body == text.as_bytes())).unwrap()
     };
 
@@ -45,7 +44,7 @@ fn a_record_sent_to_a_follower_reaches_the_writer_and_is_followed_at_once() {
 
 #[test]
 fn following_an_own_name_does_not_delay_it() {
-    let peer = ContentPeer::start(Node, &[]).unwrap();
+    let peer = TestPeer::start(Node, &[]).unwrap();
     let publish =
         |text, factors| script(&peer, &format!("printf {text} >file; ctl publish site file {factors}")).ok();
     let address = publish("one", "--rmin 1 --rmax 3");
@@ -60,7 +59,7 @@ fn following_an_own_name_does_not_delay_it() {
 
 #[test]
 fn a_followed_name_moves_only_forward_and_only_to_whole_content() {
-    let first = ContentPeer::start(Node, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "1s")]).unwrap();
+    let first = TestPeer::start(Node, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "1s")]).unwrap();
     let second = first.add_peer(Node, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "1s")]).unwrap();
     let author = NameAuthor::default();
     let address = format!("/ipns/{}", author.name());
@@ -107,7 +106,7 @@ fn a_followed_name_moves_only_forward_and_only_to_whole_content() {
 
 #[test]
 fn an_older_record_does_not_move_a_followed_path() {
-    let (peer, author) = (ContentPeer::start(Node, &[]).unwrap(), NameAuthor::default());
+    let (peer, author) = (TestPeer::start(Node, &[]).unwrap(), NameAuthor::default());
     let path = format!("/ipns/{}/file", author.name());
     let send = |text, sequence, seconds| {
         let cid = script(&peer, &format!("printf {text} >file; ctl add -Qw --no-pin file")).ok();
@@ -125,8 +124,8 @@ fn an_older_record_does_not_move_a_followed_path() {
 
 #[test]
 fn a_flood_of_records_displaces_none_and_the_operator_can_make_room() {
-    let mut peer = ContentPeer::start(Node, &[]).unwrap();
-    let send = |peer: &ContentPeer, by: &NameAuthor, sequence| {
+    let mut peer = TestPeer::start(Node, &[]).unwrap();
+    let send = |peer: &TestPeer, by: &NameAuthor, sequence| {
         put_record(peer, &by.name(), &by.record(TWO, sequence, 3600).unwrap())
     };
     let [first, late] = [(); 2].map(|()| NameAuthor::default());
@@ -143,7 +142,7 @@ fn a_flood_of_records_displaces_none_and_the_operator_can_make_room() {
 
 #[test]
 fn a_suspension_or_a_lowered_quota_does_not_take_a_followed_name_down() {
-    let (peer, author) = (ContentPeer::start(Node, &[]).unwrap(), NameAuthor::default());
+    let (peer, author) = (TestPeer::start(Node, &[]).unwrap(), NameAuthor::default());
     let (address, acme) = (format!("/ipns/{}", author.name()), tenant(&peer, "acme", ""));
     let send = |text, sequence| {
         let cid = script(&peer, &format!("printf {text} >file; ctl add -Q --no-pin file")).ok();

@@ -1,13 +1,14 @@
 //! `cluster-ctl get`.
 
-use super::{Ran, ctl, script};
+use cluster_e2e::operator::{Ran, ctl, script};
 use cluster_testkit::{
-    content_peer::{
-        ContentPeer,
+    cids::made_up_cid,
+    files::fill_folder,
+    peer::{
         Holder::{Kubo, Node},
+        TestPeer,
     },
-    one_peer::{fill_folder, made_up_cid},
-    service::Programs,
+    programs::Programs,
 };
 use std::{
     fs,
@@ -19,7 +20,7 @@ use std::{
 
 #[test]
 fn content_comes_back_through_a_peer_that_does_not_hold_it() {
-    let holder = ContentPeer::start(Kubo, &[]).unwrap();
+    let holder = TestPeer::start(Kubo, &[]).unwrap();
     let other = holder.add_peer(Node, &[]).unwrap();
     let (site, path) = (holder.path("site"), |name: &str| holder.path(name).to_str().unwrap().to_owned());
     fill_folder(&site).unwrap();
@@ -47,14 +48,14 @@ fn content_comes_back_through_a_peer_that_does_not_hold_it() {
     assert!(fs::read(path("mine")).unwrap() == fs::read(site.join("large")).unwrap());
 
     get(&["--car", "-o", &path("ours.car"), &cid]).ok();
-    holder.kubo.as_ref().unwrap().export_car(&cid, &holder.path("kubo.car")).unwrap();
+    holder.ipfs.kubo.as_ref().unwrap().export_car(&cid, &holder.path("kubo.car")).unwrap();
     assert!(fs::read(path("ours.car")).unwrap() == fs::read(path("kubo.car")).unwrap());
 }
 
 #[test]
 fn no_name_in_the_content_writes_outside_the_path() {
-    let peer = ContentPeer::start(Kubo, &[]).unwrap();
-    let (kubo, outside) = (peer.kubo.as_ref().unwrap(), peer.path("outside"));
+    let peer = TestPeer::start(Kubo, &[]).unwrap();
+    let (kubo, outside) = (peer.ipfs.kubo.as_ref().unwrap(), peer.path("outside"));
     let store = |json: String| {
         fs::write(peer.path("node.json"), json).unwrap();
         kubo.ipfs(&["dag", "put", "--store-codec", "dag-pb", peer.path("node.json").to_str().unwrap()])
@@ -103,12 +104,12 @@ fn a_wrong_block_is_noticed() {
 
 #[test]
 fn modes_times_and_places_are_those_of_kubo() {
-    let peer = ContentPeer::start(Kubo, &[]).unwrap();
+    let peer = TestPeer::start(Kubo, &[]).unwrap();
     let make = "mkdir -p home/{private,done}; echo a >home/private/note; echo b >home/done/report; echo c >home/old
         touch -d '2020-01-02 03:04:05.25' home/*/* home/private home/done; touch -d 1965-01-01 home/old; touch -d 2021-01-01 home
         chmod 700 home/private; chmod 555 home/done; chmod 750 home; ctl add -rQ --cid-version 1 --preserve-mode --preserve-mtime home";
     let cid = script(&peer, make).ok();
-    peer.kubo.as_ref().unwrap().ipfs(&["get", "-o", peer.path("kubo").to_str().unwrap(), &cid]).unwrap();
+    peer.ipfs.kubo.as_ref().unwrap().ipfs(&["get", "-o", peer.path("kubo").to_str().unwrap(), &cid]).unwrap();
     let run = |text: &str| script(&peer, &text.replace("CID", &cid));
     let listed = |folder: &str| run(&format!("cd {folder}; find . -printf '%p %m %T+\\n' | sort")).ok();
     for (get, folder) in [
@@ -138,7 +139,7 @@ fn modes_times_and_places_are_those_of_kubo() {
 
 #[test]
 fn an_interrupted_download_leaves_nothing_behind() {
-    let peer = ContentPeer::start(Node, &[]).unwrap();
+    let peer = TestPeer::start(Node, &[]).unwrap();
     let cid = script(&peer, "mkdir downloads; head -c 1M /dev/urandom >film; ctl add -Q film").ok();
     let root = peer.rest("GET", &format!("/blocks/{cid}")).unwrap().body;
     // This server has the root, and never answers for another block.

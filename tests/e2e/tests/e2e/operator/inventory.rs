@@ -5,8 +5,9 @@ mod lone_holders;
 mod procedures;
 mod scene;
 
+use Outcome::{Absent, Kept, Named};
 use cluster_core::inventory::StateKind::{self, *};
-use cluster_testkit::content_peer::Holder::{self, Kubo, Node};
+use cluster_testkit::peer::Holder::{self, Kubo, Node};
 use procedures::Procedure::{self, *};
 use scene::Scene;
 
@@ -19,7 +20,6 @@ enum Outcome {
     /// What the procedure works on cannot have it.
     Absent,
 }
-use Outcome::{Absent, Kept, Named};
 
 fn expected(kind: StateKind, procedure: Procedure) -> Outcome {
     match (procedure, kind) {

@@ -1,11 +1,12 @@
 //! `peers invite` and `init --join`.
 
-use super::ctl;
+use cluster_e2e::operator::ctl;
 use cluster_testkit::{
-    content_peer::{ContentPeer, Holder::Node},
-    one_peer::identity_cid,
+    cids::identity_cid,
+    peer::{Holder::Node, TestPeer},
     ports::{free_ports, loopback},
-    service::{Programs, Service},
+    programs::Programs,
+    service::Service,
 };
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 use std::{
@@ -14,7 +15,7 @@ use std::{
     process::Command,
 };
 
-fn init(host: &ContentPeer, name: &str, word: &str) -> anyhow::Result<Service> {
+fn init(host: &TestPeer, name: &str, word: &str) -> anyhow::Result<Service> {
     let gateway = loopback(free_ports::<1>()?[0]);
     let (arguments, variables) =
         (["--ipfs", "embedded", "--join", word], [("CLUSTER_GATEWAY_LISTENMULTIADDRESS", &*gateway)]);
@@ -27,7 +28,7 @@ fn init(host: &ContentPeer, name: &str, word: &str) -> anyhow::Result<Service> {
     )
 }
 
-fn join(host: &ContentPeer, name: &str, word: &str) -> Service {
+fn join(host: &TestPeer, name: &str, word: &str) -> Service {
     let mut peer = init(host, name, word).unwrap();
     peer.start().unwrap();
     host.until("it has joined", || Ok(!peer.base().join("join-through").exists())).unwrap();
@@ -35,7 +36,7 @@ fn join(host: &ContentPeer, name: &str, word: &str) -> Service {
 }
 
 /// Pins through `from`, and waits until each of `to` has the pin.
-fn pin_reaches(host: &ContentPeer, from: &Service, to: &[&Service]) -> String {
+fn pin_reaches(host: &TestPeer, from: &Service, to: &[&Service]) -> String {
     let cid = identity_cid(&from.id()[40..]).unwrap().to_string();
     host.until("the pin is taken", || Ok(ctl(from, &["pin", "add", "--no-status", &cid]).code == 0)).unwrap();
     host.until("the pin has spread", || Ok(to.iter().all(|peer| ctl(peer, &["pin", "ls", &cid]).code == 0)))
@@ -46,7 +47,7 @@ fn pin_reaches(host: &ContentPeer, from: &Service, to: &[&Service]) -> String {
 #[test]
 fn one_word_makes_a_raft_member_with_the_factors_of_the_cluster() {
     let factors = [("CLUSTER_REPLICATIONFACTORMIN", "1"), ("CLUSTER_REPLICATIONFACTORMAX", "2")];
-    let mut host = ContentPeer::start_with_consensus("raft", Node, &factors).unwrap();
+    let mut host = TestPeer::start_with_consensus("raft", Node, &factors).unwrap();
     let invited = ctl(&host.peer, &["peers", "invite"]);
     assert!(
         invited.err.contains("is a secret") && invited.out.chars().all(|c| c.is_ascii_alphanumeric()),
@@ -60,7 +61,7 @@ fn one_word_makes_a_raft_member_with_the_factors_of_the_cluster() {
     assert!(host.ctl(&["pin", "ls", &cid]).unwrap().contains("Repl. Factor: 1--2"));
     ctl(&host.peer, &["peers", "invite", "--follower"]).fails_with("with Raft");
 
-    let refusal = |host: &ContentPeer, word: &str| init(host, "refused", word).unwrap_err().to_string();
+    let refusal = |host: &TestPeer, word: &str| init(host, "refused", word).unwrap_err().to_string();
     assert!(refusal(&host, &invited.out[..invited.out.len() - 3]).contains("is damaged"));
     assert!(refusal(&host, "no-such-file").contains("no invitation"));
     host.peer.stop().unwrap();
@@ -74,7 +75,7 @@ fn one_word_makes_a_raft_member_with_the_factors_of_the_cluster() {
 
 #[test]
 fn a_follower_cannot_write_and_a_later_member_is_trusted_by_all() {
-    let mut host = ContentPeer::start(Node, &[]).unwrap();
+    let mut host = TestPeer::start(Node, &[]).unwrap();
     let early = join(&host, "early", &host.ctl(&["peers", "invite"]).unwrap());
     pin_reaches(&host, &early, &[&host.peer]);
     let mut follower = join(&host, "follower", &host.ctl(&["peers", "invite", "--follower"]).unwrap());
@@ -97,7 +98,7 @@ fn a_follower_cannot_write_and_a_later_member_is_trusted_by_all() {
 
 #[test]
 fn a_mail_that_is_pasted_at_the_prompt_is_read_to_its_end() {
-    let host = ContentPeer::start(Node, &[]).unwrap();
+    let host = TestPeer::start(Node, &[]).unwrap();
     let word = host.ctl(&["peers", "invite"]).unwrap();
     let keyboard = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY).unwrap();
     grantpt(&keyboard).and_then(|()| unlockpt(&keyboard)).unwrap();

@@ -1,22 +1,20 @@
 //! The private keys of names: Kubo's formats, and where a key must never be (reference/names.md#keys).
 
-use std::{fs, process::Command};
-
+use cluster_e2e::{
+    operator::{json, script, script_of, tenant},
+    websites::{page, publish},
+};
 use cluster_testkit::{
-    content_peer::{ContentPeer, Holder::Node},
+    files::files_below,
     kubo::KuboBinary,
+    peer::{Holder::Node, TestPeer},
 };
 use data_encoding::{BASE64, HEXLOWER};
-
-use super::{
-    publishing::{json, page, publish},
-    script, script_of, tenant,
-};
-use crate::websites::files_in;
+use std::{fs, process::Command};
 
 #[test]
 fn keys_go_from_kubo_to_the_cluster_and_back_in_both_formats() {
-    let (peer, kubo) = (ContentPeer::start(Node, &[]).unwrap(), KuboBinary::find_or_build(None).unwrap());
+    let (peer, kubo) = (TestPeer::start(Node, &[]).unwrap(), KuboBinary::find_or_build(None).unwrap());
     let ipfs = |arguments: &str| {
         let output = Command::new(kubo.path())
             .env("IPFS_PATH", peer.path("kubo"))
@@ -56,7 +54,7 @@ fn keys_go_from_kubo_to_the_cluster_and_back_in_both_formats() {
 #[test]
 fn the_key_is_in_no_followers_folder_and_in_no_log_export_or_answer() {
     let debug = ("GOLOG_LOG_LEVEL", "debug");
-    let mut writer = ContentPeer::start(Node, &[debug]).unwrap();
+    let mut writer = TestPeer::start(Node, &[debug]).unwrap();
     let mut early = writer.add_peer(Node, &[debug, ("CLUSTER_FOLLOWERMODE", "true")]).unwrap();
     let address = script(&writer, &publish("one", "")).ok();
     assert_eq!(page(&early, &address), "one");
@@ -93,7 +91,7 @@ fn the_key_is_in_no_followers_folder_and_in_no_log_export_or_answer() {
         peer.peer.stop().unwrap();
         assert!(peer.peer.log_text().contains("DEBUG") && !has_key(peer.peer.log_text().as_bytes()));
         // The writer shows that the search would find it.
-        let mut files = files_in(peer.peer.base()).into_iter();
+        let mut files = files_below(peer.peer.base()).unwrap().into_iter();
         assert_eq!(files.any(|file| has_key(&fs::read(file).unwrap_or_default())), is_trusted);
         for (flags, may_have_it) in [(&[][..], false), (&["--guarded"], is_trusted)] {
             let tables = peer.path(&format!("tables-{}", flags.len()));
@@ -108,7 +106,7 @@ fn the_key_is_in_no_followers_folder_and_in_no_log_export_or_answer() {
 
 #[test]
 fn owners_of_one_key_do_not_touch_each_others_domains_or_record() {
-    let peer = ContentPeer::start(
+    let peer = TestPeer::start(
         Node,
         &[
             ("IPFS_NS_MAP", "a.example:/ipfs/bafkqaaa,b.example:/ipfs/bafkqaaa"),

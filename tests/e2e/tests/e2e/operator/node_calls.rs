@@ -1,8 +1,10 @@
 //! What a cluster adds to Kubo's calls: other peers' blocks, scopes, quotas, denylists, the audit log, and limits.
 
-use super::{PROXY, Ran, answer, script, script_of, tenant, until_charged};
-use crate::node_rpc::ipfs_function;
-use cluster_testkit::content_peer::{ContentPeer, Holder::Node};
+use cluster_e2e::{
+    kubo_rpc::ipfs_function,
+    operator::{PROXY, Ran, answer, script, script_of, tenant, until_charged},
+};
+use cluster_testkit::peer::{Holder::Node, TestPeer};
 
 const LOST: &str = "bafkreigaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa";
 
@@ -10,7 +12,7 @@ const LOST: &str = "bafkreigaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 const HELLO: &str = "bafkreicysg23kiwv34eg2d7qweipxwosdo2py4ldv42nbauguluen5v6am";
 
 /// Runs a script in which `ipfs` talks to the proxy. Without a token, it is the operator's.
-fn run(peer: &ContentPeer, token: &str, text: &str) -> Ran {
+fn run(peer: &TestPeer, token: &str, text: &str) -> Ran {
     script_of(peer, token, &format!("{}\n{text}", ipfs_function(peer)))
 }
 
@@ -18,7 +20,7 @@ fn run(peer: &ContentPeer, token: &str, text: &str) -> Ran {
 #[ignore = "needs curl"]
 fn the_rules_of_the_cluster_hold_for_the_calls_of_a_node() {
     let links = format!("near.example:/ipfs/{HELLO},far.example:/ipns/near.example");
-    let mut peer = ContentPeer::start(Node, &[("IPFS_NS_MAP", &links)]).unwrap();
+    let mut peer = TestPeer::start(Node, &[("IPFS_NS_MAP", &links)]).unwrap();
     let admin = script(&peer, "ctl token create root --scope admin").ok();
     let parent =
         run(&peer, "", r#"echo '{"a":{"/":"'$(echo hello | ipfs block put)'"},"b":1}' | ipfs dag put"#).ok();
@@ -56,7 +58,7 @@ fn the_rules_of_the_cluster_hold_for_the_calls_of_a_node() {
     denied_content_gets_no_path_or_name(&peer);
 }
 
-fn denied_content_gets_no_path_or_name(peer: &ContentPeer) {
+fn denied_content_gets_no_path_or_name(peer: &TestPeer) {
     script(peer, "mkdir in; echo hello >in/a; printf 'hello\\nmore' >part; printf hi >inlined").ok();
     for command in [
         "add --raw-leaves --to-files /a in/a",
@@ -78,7 +80,7 @@ fn denied_content_gets_no_path_or_name(peer: &ContentPeer) {
     assert_eq!(run(peer, "", "ipfs files ls").ok(), "");
 }
 
-fn scopes_and_quotas_hold(peer: &ContentPeer) {
+fn scopes_and_quotas_hold(peer: &TestPeer) {
     let [reader, writer] =
         ["read", "pin"].map(|scope| script(peer, &format!("ctl token create {scope} --scope {scope}")).ok());
     let ann = tenant(peer, "ann", "--max-bytes 1000 --max-pins 1");
@@ -116,7 +118,7 @@ fn scopes_and_quotas_hold(peer: &ContentPeer) {
     assert!(log.contains("api-auth=hidden") && !log.contains(&ann), "{log}");
 }
 
-fn incomplete_dags_are_named(peer: &ContentPeer) {
+fn incomplete_dags_are_named(peer: &TestPeer) {
     let root = run(peer, "", &format!(r#"echo '[{{"/":"{LOST}"}}]' | ipfs dag put"#)).ok();
     run(peer, "", &format!("ipfs dag export --local-only {root} | ipfs dag import")).fails_with(LOST);
     assert_eq!(peer.rest("GET", &format!("/allocations/{root}")).unwrap().status, 404);
@@ -126,7 +128,7 @@ fn incomplete_dags_are_named(peer: &ContentPeer) {
     peer.rest("DELETE", &format!("/pins/{root}")).unwrap();
 }
 
-fn endless_dags_end(peer: &ContentPeer) {
+fn endless_dags_end(peer: &TestPeer) {
     // Six folders, each with the one before under 100 names.
     let folders = r#"cid=bafkqaaa; for _ in {1..6}; do
         links=$(printf ',{"Hash":{"/":"'$cid'"},"Name":"%s"}' {1..100})
@@ -135,7 +137,7 @@ fn endless_dags_end(peer: &ContentPeer) {
     let root = run(peer, "", folders).ok();
     assert!(run(peer, "", &format!("ipfs dag stat {root}")).ok().contains("Unique Blocks: 7\n"));
     assert_eq!(run(peer, "", &format!("ipfs refs -ru {root}")).ok().lines().count(), 6);
-    let port = cluster_testkit::one_peer::port_in(&peer.peer, PROXY).unwrap();
+    let port = cluster_testkit::peer::port_in(&peer.peer, PROXY).unwrap();
     let curl = |call, rest| {
         script(
             peer,

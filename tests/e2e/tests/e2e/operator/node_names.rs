@@ -1,16 +1,18 @@
 //! Kubo's calls about names and keys, on the cluster's names (reference/ipfs-proxy.md#names-and-keys).
 
-use super::{PROXY, answer, script, script_of, tenant};
-use crate::node_rpc::ipfs_function;
+use cluster_e2e::{
+    kubo_rpc::ipfs_function,
+    operator::{PROXY, answer, script, script_of, tenant},
+};
 use cluster_testkit::{
-    content_peer::{ContentPeer, Holder::Node},
     kubo::KuboBinary,
+    peer::{Holder::Node, TestPeer},
 };
 use serde_json::Value;
 
 #[test]
 fn kubos_command_line_prints_the_same() {
-    let (peer, binary) = (ContentPeer::start(Node, &[]).unwrap(), KuboBinary::find_or_build(None).unwrap());
+    let (peer, binary) = (TestPeer::start(Node, &[]).unwrap(), KuboBinary::find_or_build(None).unwrap());
     let commands = include_str!("node_names.sh");
     let of_kubo = format!(
         r#"ipfs() {{ IPFS_PATH=kubo IPFS_TELEMETRY=off {:?} "$@"; }}
@@ -29,7 +31,7 @@ fn kubos_command_line_prints_the_same() {
 #[test]
 fn a_renamed_key_keeps_all_and_scopes_and_quotas_hold() {
     // No name server is asked: not for addresses because of this, and not for TXT records below `invalid`.
-    let peer = ContentPeer::start(Node, &[("RES_OPTIONS", "attempts:0")]).unwrap();
+    let peer = TestPeer::start(Node, &[("RES_OPTIONS", "attempts:0")]).unwrap();
     let [admin, read, pin, site] = ["admin", "read", "pin", "publish:site"]
         .map(|scope| script(&peer, &format!("ctl token create {} --scope {scope}", &scope[..3])).ok());
     let ann = tenant(&peer, "ann", "--max-pins 2");

@@ -1,9 +1,9 @@
 //! An owner is an ID, works on its own claims, and keeps what was admitted (ADR 0030).
 
-use super::{PINNING, PROXY, answer, script, script_of, tenant, until_charged};
+use cluster_e2e::operator::{PINNING, PROXY, answer, script, script_of, tenant, until_charged};
 use cluster_testkit::{
-    content_peer::{ContentPeer, Holder::Node},
-    one_peer::made_up_cid,
+    cids::made_up_cid,
+    peer::{Holder::Node, TestPeer},
 };
 use serde_json::Value;
 
@@ -11,7 +11,7 @@ const ONE_COPY: [(&str, &str); 2] =
     [("CLUSTER_REPLICATIONFACTORMIN", "1"), ("CLUSTER_REPLICATIONFACTORMAX", "1")];
 
 /// Uploads random bytes, which stay in the file `name`. An empty token is the operator's.
-fn upload(peer: &ContentPeer, token: &str, name: &str, bytes: u64, flags: &str) -> String {
+fn upload(peer: &TestPeer, token: &str, name: &str, bytes: u64, flags: &str) -> String {
     script_of(
         peer,
         token,
@@ -20,20 +20,20 @@ fn upload(peer: &ContentPeer, token: &str, name: &str, bytes: u64, flags: &str) 
     .ok()
 }
 
-fn assert_readable(peer: &ContentPeer, cid: &str, name: &str) {
+fn assert_readable(peer: &TestPeer, cid: &str, name: &str) {
     script(peer, &format!("ctl ipfs gc --local; ctl get --force -o copy {cid}; cmp copy {name}")).ok();
 }
 
-fn pin_of(peer: &ContentPeer, cid: &str) -> Value {
+fn pin_of(peer: &TestPeer, cid: &str) -> Value {
     serde_json::from_slice(&peer.rest("GET", &format!("/allocations/{cid}")).unwrap().body).unwrap()
 }
 
-fn until_gone(peer: &ContentPeer, cid: &str) {
+fn until_gone(peer: &TestPeer, cid: &str) {
     peer.until("the pin is gone", || Ok(pin_of(peer, cid)["code"] == 404)).unwrap();
 }
 
 /// Makes a folder in the MFS, and returns the new root once it is claimed.
-fn mkdir(peer: &ContentPeer, token: &str, name: &str) -> String {
+fn mkdir(peer: &TestPeer, token: &str, name: &str) -> String {
     assert_eq!(answer(peer, PROXY, token, &format!("POST /api/v0/files/mkdir?arg=/{name}")).0, 200);
     let stat: Value =
         serde_json::from_str(&answer(peer, PROXY, token, "POST /api/v0/files/stat?arg=/").1).unwrap();
@@ -42,9 +42,9 @@ fn mkdir(peer: &ContentPeer, token: &str, name: &str) -> String {
     root
 }
 
-fn with_each_consensus(test: impl Fn(ContentPeer)) {
+fn with_each_consensus(test: impl Fn(TestPeer)) {
     for consensus in ["crdt", "raft"] {
-        let peer = ContentPeer::start_with_consensus(consensus, Node, &ONE_COPY).unwrap();
+        let peer = TestPeer::start_with_consensus(consensus, Node, &ONE_COPY).unwrap();
         peer.until("tenants can be made", || Ok(peer.ctl(&["tenant", "create", "probe"]).is_ok())).unwrap();
         test(peer);
     }
@@ -52,7 +52,7 @@ fn with_each_consensus(test: impl Fn(ContentPeer)) {
 
 #[test]
 fn a_reused_name_inherits_nothing_and_the_operator_shows_in_the_audit_log() {
-    let peer = ContentPeer::start(Node, &[]).unwrap();
+    let peer = TestPeer::start(Node, &[]).unwrap();
     let old = tenant(&peer, "acme", "");
     let (cid, root) = (upload(&peer, &old, "payroll", 100, "--name payroll"), mkdir(&peer, &old, "payroll"));
     script(&peer, "ctl publish --tenant acme payroll ./payroll").ok();
@@ -99,7 +99,9 @@ fn edit_export_undo_and_billing_work_on_the_own_claim() {
         let zeros =
             script_of(&peer, &acme, "head -c 2M /dev/zero >zeros; ctl add -Q --wait --raw-leaves zeros").ok();
         script_of(&peer, &beta, &format!("ctl pin add --wait {zeros}")).ok();
-        let root = super::send(&peer, PROXY, &beta, &format!("POST /api/v0/block/get?arg={zeros}")).body;
+        let root =
+            cluster_e2e::operator::send(&peer, PROXY, &beta, &format!("POST /api/v0/block/get?arg={zeros}"))
+                .body;
         until_charged(&peer, "beta", 1, (256 << 10) + root.len() as u64);
     });
 }
@@ -135,7 +137,7 @@ fn a_replaced_pin_stays_until_its_successor_is_complete() {
 
 #[test]
 fn a_direct_pin_stays_if_it_cannot_be_made_recursive() {
-    let peer = ContentPeer::start(Node, &[]).unwrap();
+    let peer = TestPeer::start(Node, &[]).unwrap();
     let (acme, cid) = (tenant(&peer, "acme", "--max-bytes 1000"), upload(&peer, "", "large", 600_000, ""));
     script_of(
         &peer,
@@ -149,7 +151,7 @@ fn a_direct_pin_stays_if_it_cannot_be_made_recursive() {
 
 #[test]
 fn a_new_replication_applies_to_existing_pins_and_mfs_gets_the_copies_that_it_can() {
-    let peer = ContentPeer::start(Node, &[]).unwrap();
+    let peer = TestPeer::start(Node, &[]).unwrap();
     let other = peer.add_peer(Node, &[]).unwrap();
     let acme = tenant(&peer, "acme", "--replication 1");
     let early = upload(&peer, &acme, "early", 100, "");

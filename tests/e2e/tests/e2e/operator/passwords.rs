@@ -1,11 +1,11 @@
 //! One password for all APIs, and the doctor's word about each that has none.
 
-use super::{Ran, ctl};
+use cluster_e2e::operator::{Ran, ctl};
 use cluster_testkit::{
-    content_peer::{ContentPeer, Holder::Node},
     http::Connection,
-    one_peer::port_in,
-    service::{Programs, Service},
+    peer::{Holder::Node, TestPeer, port_in},
+    programs::Programs,
+    service::Service,
 };
 use std::fs;
 
@@ -17,7 +17,7 @@ fn open_doors(peer: &Service) -> Vec<String> {
 
 #[test]
 fn init_protects_all_three_apis_and_the_doctor_names_each_open_one() {
-    let half = ContentPeer::start(Node, &[("CLUSTER_RESTAPI_BASICAUTHCREDENTIALS", "ann:word")]).unwrap();
+    let half = TestPeer::start(Node, &[("CLUSTER_RESTAPI_BASICAUTHCREDENTIALS", "ann:word")]).unwrap();
     assert_eq!(open_doors(&half.peer), ["api.pinsvcapi", "api.ipfsproxy"]);
     assert!(half.peer.log_with("does not guard").contains("does not guard api.pinsvcapi and api.ipfsproxy"));
     let invite = || ctl(&half.peer, &["--basic-auth", "ann:word", "peers", "invite"]).ok();

@@ -1,41 +1,30 @@
 //! Sites that the cluster publishes (reference/names.md#publishing).
 
-use std::fs;
-
+use cluster_e2e::{
+    operator::{PINNING, PROXY, REST, Ran, answer, json, script, script_of, tenant, until_charged},
+    site_traffic::change_one_file,
+    websites::{page, publish},
+};
 use cluster_testkit::{
     content::random_bytes,
-    content_peer::{
-        ContentPeer,
+    peer::{
         Holder::{Kubo, Node},
+        TestPeer,
     },
 };
 use serde_json::Value;
-
-use super::{PINNING, PROXY, REST, Ran, answer, script, script_of, tenant, until_charged};
+use std::fs;
 
 /// The CID of the text `two`.
 pub(super) const TWO: &str = "bafkreib7ytgp45cyodrmbwm7ohzq74dfnsg63va4yhl5hu3wwdn6nbpc6m";
 
-/// Returns a script that publishes a site with this text.
-pub(super) fn publish(text: &str, arguments: &str) -> String {
-    format!("mkdir -p public; printf {text} >public/index.html; ctl publish blog public {arguments}")
-}
-
-pub(super) fn page(peer: &ContentPeer, address: &str) -> String {
-    String::from_utf8(peer.get(&format!("{address}/"), &[]).unwrap().body).unwrap()
-}
-
-pub(super) fn json(peer: &ContentPeer, path: &str) -> Value {
-    serde_json::from_slice(&peer.rest("GET", path).unwrap().body).unwrap()
-}
-
-pub(super) fn versions(peer: &ContentPeer, name: &str) -> Vec<(u64, String)> {
+pub(super) fn versions(peer: &TestPeer, name: &str) -> Vec<(u64, String)> {
     let of =
         |version: &Value| (version["version"].as_u64().unwrap(), version["cid"].as_str().unwrap().to_owned());
     json(peer, &format!("/names/{name}"))["versions"].as_array().unwrap().iter().map(of).collect()
 }
 
-pub(super) fn until_pins(peer: &ContentPeer, count: u64) {
+pub(super) fn until_pins(peer: &TestPeer, count: u64) {
     peer.until(&format!("{count} pins"), || Ok(json(peer, "/totals")["pins"] == count)).unwrap();
 }
 
@@ -44,7 +33,7 @@ fn sent(ran: &Ran) -> u64 {
 }
 
 fn a_site_changes_on_all_gateways_and_outlives_its_peer(consensus: &'static str) {
-    let mut first = ContentPeer::start_with_consensus(consensus, Node, &[]).unwrap();
+    let mut first = TestPeer::start_with_consensus(consensus, Node, &[]).unwrap();
     let [second, third] = [(); 2].map(|()| first.add_peer(Node, &[]).unwrap());
     let large = random_bytes(1, 2 << 20);
     script(&first, "mkdir -p public/.well-known public/.git; echo a >public/.well-known/a; echo b | tee public/.env public/.git/b").ok();
@@ -86,7 +75,7 @@ fn a_site_changes_on_all_gateways_with_raft() {
 
 #[test]
 fn a_script_can_unpin_what_it_has_added_and_published() {
-    let peer = ContentPeer::start(Node, &[]).unwrap();
+    let peer = TestPeer::start(Node, &[]).unwrap();
     let deploy = "printf one >page; cid=$(ctl add -Q page); ctl publish blog /ipfs/$cid; (ctl pin rm --no-status $cid; ctl ipfs gc) >&2";
     assert_eq!(page(&peer, &script(&peer, deploy).ok()), "one");
     script(&peer, &publish("two", "--keep 1")).ok();
@@ -95,7 +84,7 @@ fn a_script_can_unpin_what_it_has_added_and_published() {
 
 #[test]
 fn a_version_that_is_not_whole_is_never_served() {
-    let peer = ContentPeer::start(Node, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "1s")]).unwrap();
+    let peer = TestPeer::start(Node, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "1s")]).unwrap();
     let address = script(&peer, &publish("one", "")).ok();
     script(&peer, &format!("ctl publish blog /ipfs/{TWO}")).fails_with("0 of 1 copies");
     assert_eq!(page(&peer, &address), "one");
@@ -104,11 +93,10 @@ fn a_version_that_is_not_whole_is_never_served() {
 
 #[test]
 fn a_publication_that_was_left_waiting_can_be_cancelled_and_undoes_no_later_one() {
-    let peer = ContentPeer::start(Node, &[]).unwrap();
-    let mut left = cluster_testkit::http::Connection::open(
-        cluster_testkit::one_peer::port_in(&peer.peer, REST).unwrap(),
-    )
-    .unwrap();
+    let peer = TestPeer::start(Node, &[]).unwrap();
+    let mut left =
+        cluster_testkit::http::Connection::open(cluster_testkit::peer::port_in(&peer.peer, REST).unwrap())
+            .unwrap();
     for (text, pins) in [(format!("ctl pin rm --no-status {TWO}"), 0), (publish("one", ""), 1)] {
         left.send("POST", &format!("/names/blog/publish?path=/ipfs/{TWO}")).unwrap();
         until_pins(&peer, 1);
@@ -121,7 +109,7 @@ fn a_publication_that_was_left_waiting_can_be_cancelled_and_undoes_no_later_one(
 
 #[test]
 fn publishing_the_same_site_again_applies_its_factors_and_replaces_a_dead_holder() {
-    let stays = ContentPeer::start(Node, &[]).unwrap();
+    let stays = TestPeer::start(Node, &[]).unwrap();
     let dies = stays
         .add_peer(Node, &[("CLUSTER_MONITORPINGINTERVAL", "5s"), ("CLUSTER_DISK_METRICTTL", "10s")])
         .unwrap();
@@ -140,7 +128,7 @@ fn publishing_the_same_site_again_applies_its_factors_and_replaces_a_dead_holder
 
 #[test]
 fn a_new_version_passes_over_a_holder_that_has_just_died() {
-    let stays = ContentPeer::start(Node, &[]).unwrap();
+    let stays = TestPeer::start(Node, &[]).unwrap();
     let dies = stays.add_peer(Node, &[]).unwrap();
     script(&stays, &publish("one", "-r 2")).ok();
     drop(dies);
@@ -150,7 +138,7 @@ fn a_new_version_passes_over_a_holder_that_has_just_died() {
 
 #[test]
 fn the_commands_of_the_manual_work_and_a_build_job_can_do_nothing_else() {
-    let peer = ContentPeer::start(
+    let peer = TestPeer::start(
         Node,
         &[("CLUSTER_GATEWAY_WEBSITES", "false"), ("IPFS_NS_MAP", "www.example.org:/ipfs/bafkqaaa")],
     )
@@ -205,7 +193,7 @@ fn the_commands_of_the_manual_work_and_a_build_job_can_do_nothing_else() {
 
 #[test]
 fn a_tenants_site_counts_against_its_quota_and_goes_with_it() {
-    let mut peer = ContentPeer::start(Kubo, &[("IPFS_NS_MAP", "acme.example:/ipfs/bafkqaaa")]).unwrap();
+    let mut peer = TestPeer::start(Kubo, &[("IPFS_NS_MAP", "acme.example:/ipfs/bafkqaaa")]).unwrap();
     let (acme, other) = (tenant(&peer, "acme", "--max-bytes 250000"), tenant(&peer, "other", ""));
     let version = |token, size| {
         script_of(&peer, token, &format!("head -c {size} /dev/urandom >file; ctl publish blog file"))
@@ -215,7 +203,7 @@ fn a_tenants_site_counts_against_its_quota_and_goes_with_it() {
     version(&acme, 100_000).ok();
     until_charged(&peer, "acme", 2, 200_000);
     version(&acme, 100_000).fails_with("over the quota");
-    let foreign = peer.kubo.as_ref().unwrap().add_random(100_000).unwrap();
+    let foreign = peer.ipfs.kubo.as_ref().unwrap().add_random(100_000).unwrap();
     script_of(&peer, &acme, &format!("ctl publish blog /ipfs/{foreign}")).fails_with("over the quota");
     let kept = versions(&peer, "blog?tenant=acme");
     assert_eq!(kept.len(), 2);
@@ -248,7 +236,7 @@ fn a_tenants_site_counts_against_its_quota_and_goes_with_it() {
 fn a_peer_that_may_be_behind_renews_nothing_and_says_so() {
     let [metrics] = cluster_testkit::ports::free_ports().unwrap();
     let endpoint = format!("/ip4/127.0.0.1/tcp/{metrics}");
-    let mut first = ContentPeer::start(
+    let mut first = TestPeer::start(
         Node,
         &[("CLUSTER_METRICS_ENABLESTATS", "true"), ("CLUSTER_METRICS_PROMETHEUSENDPOINT", &endpoint)],
     )
@@ -267,4 +255,9 @@ fn a_peer_that_may_be_behind_renews_nothing_and_says_so() {
     assert!(String::from_utf8(figures).unwrap().contains("\nipfscluster_names_lapsing 1\n"));
     second.peer.start().unwrap();
     first.until("it is renewed", || Ok(!lapses() && page(&first, &address) == "one")).unwrap();
+}
+
+#[test]
+fn a_changed_file_goes_to_the_holders_of_the_site() {
+    change_one_file(100);
 }

@@ -1,15 +1,17 @@
 //! The limits of a tenant, and its share of the queue.
 
-use super::{PINNING, PROXY, REST, answer, script, script_of, send, tenant, until_charged};
-use crate::metrics::scrape;
+use cluster_e2e::{
+    metrics::scrape,
+    operator::{PINNING, PROXY, REST, answer, script, script_of, send, tenant, until_charged},
+};
 use cluster_testkit::{
-    content_peer::{
-        ContentPeer,
+    cids::made_up_cid,
+    peer::{
         Holder::{self, Kubo, Node},
+        TestPeer,
     },
-    one_peer::made_up_cid,
     ports::{free_ports, loopback},
-    service::Programs,
+    programs::Programs,
 };
 use std::time::Instant;
 
@@ -17,7 +19,7 @@ const MIB: u64 = 1 << 20;
 
 #[test]
 fn sixteen_uploads_at_once_do_not_pass_a_nearly_full_quota() {
-    let peer = ContentPeer::start(Node, &[]).unwrap();
+    let peer = TestPeer::start(Node, &[]).unwrap();
     let token = tenant(&peer, "acme", "--max-bytes 8MiB");
     let uploads = "head -c 4M /dev/urandom >first; ctl add -Q --raw-leaves first >/dev/null
         for n in $(seq 16); do head -c 1M /dev/urandom >$n; done
@@ -35,7 +37,7 @@ fn sixteen_uploads_at_once_do_not_pass_a_nearly_full_quota() {
 
 #[test]
 fn each_api_refuses_in_its_own_form_with_limit_and_use() {
-    let peer = ContentPeer::start(Node, &[]).unwrap();
+    let peer = TestPeer::start(Node, &[]).unwrap();
     let token = tenant(&peer, "acme", "--max-pins 1 --replication 1");
     let [first, cid] = [1, 2].map(|number| made_up_cid(number).unwrap());
     for query in [
@@ -81,7 +83,7 @@ fn each_api_refuses_in_its_own_form_with_limit_and_use() {
 }
 
 fn a_fetch_that_passes_the_quota_is_stopped(holder: Holder) {
-    let peer = ContentPeer::start(holder, &[]).unwrap();
+    let peer = TestPeer::start(holder, &[]).unwrap();
     let source = peer.add_peer(holder, &[]).unwrap();
     let token = tenant(&peer, "acme", "--max-bytes 1MiB");
     let add = |size| {
@@ -117,9 +119,9 @@ fn a_fetch_of_kubo_that_passes_the_quota_fails() {
 }
 
 /// Adds a file of 12 MiB to the Kubo of `source`, and removes its last block.
-fn never_complete(source: &ContentPeer) -> String {
+fn never_complete(source: &TestPeer) -> String {
     script(source, "head -c 12M /dev/urandom >large").ok();
-    let kubo = source.kubo.as_ref().unwrap();
+    let kubo = source.ipfs.kubo.as_ref().unwrap();
     let root = kubo.ipfs(&["add", "-Q", "--pin=false", source.path("large").to_str().unwrap()]).unwrap();
     let refs = kubo.ipfs(&["refs", root.trim()]).unwrap();
     kubo.ipfs(&["block", "rm", refs.lines().last().unwrap()]).unwrap();
@@ -128,7 +130,7 @@ fn never_complete(source: &ContentPeer) -> String {
 
 #[test]
 fn a_fetch_that_would_never_end_is_stopped_at_the_quota() {
-    let peer = ContentPeer::start(Node, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "1h")]).unwrap();
+    let peer = TestPeer::start(Node, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "1h")]).unwrap();
     let (token, source) = (tenant(&peer, "acme", "--max-bytes 1MiB"), peer.add_peer(Kubo, &[]).unwrap());
     assert_eq!(answer(&peer, REST, &token, &format!("POST /pins/{}", never_complete(&source))).0, 200);
     until_charged(&peer, "acme", 0, 0);
@@ -138,9 +140,8 @@ fn a_fetch_that_would_never_end_is_stopped_at_the_quota() {
 #[test]
 fn an_update_that_passes_the_quota_is_stopped_and_the_old_version_comes_back() {
     for consensus in ["crdt", "raft"] {
-        let peer =
-            ContentPeer::start_with_consensus(consensus, Kubo, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "1h")])
-                .unwrap();
+        let peer = TestPeer::start_with_consensus(consensus, Kubo, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "1h")])
+            .unwrap();
         peer.until("tenants can be made", || Ok(peer.ctl(&["tenant", "create", "probe"]).is_ok())).unwrap();
         let (token, large) = (tenant(&peer, "acme", "--max-bytes 1MiB --max-pins 1"), never_complete(&peer));
         let old =
@@ -167,7 +168,7 @@ fn an_update_that_passes_the_quota_is_stopped_and_the_old_version_comes_back() {
 /// Nobody has the slow content, so each of its pins takes an hour.
 fn slow_pins_do_not_hold_up_the_pin_of_another(thousands: u64) {
     let (program, patience) = (Programs::service_to_test().unwrap(), ("CLUSTER_IPFSHTTP_PINTIMEOUT", "1h"));
-    let mut peer = ContentPeer::start_program(&program, "crdt", Kubo, &[patience]).unwrap();
+    let mut peer = TestPeer::start_program(&program, "crdt", Kubo, &[patience]).unwrap();
     let (slow, quick) = (tenant(&peer, "slow", ""), tenant(&peer, "quick", ""));
     for first in (0..thousands).map(|thousand| 1000 * thousand) {
         let line = |number| format!("{{\"cid\":\"{}\"}}\n", made_up_cid(number).unwrap());
@@ -186,7 +187,7 @@ fn slow_pins_do_not_hold_up_the_pin_of_another(thousands: u64) {
         })
         .unwrap();
         for (whose, token) in [("another tenant", &quick[..]), ("the operator", "")] {
-            let (cid, began) = (peer.kubo.as_ref().unwrap().add_random(1000).unwrap(), Instant::now());
+            let (cid, began) = (peer.ipfs.kubo.as_ref().unwrap().add_random(1000).unwrap(), Instant::now());
             script_of(&peer, token, &format!("ctl pin add --no-status {cid}")).ok();
             peer.until_pinned(&cid).unwrap();
             println!("a pin of {whose} has taken {:.1?}; after a restart: {is_restarted}", began.elapsed());
@@ -214,7 +215,7 @@ fn a_pin_by_cid_is_charged_its_distinct_blocks_and_the_metrics_show_that() {
             ("CLUSTER_METRICS_PROMETHEUSENDPOINT", &loopback(port)),
             ("CLUSTER_PUBSUBMON_CHECKINTERVAL", "200ms"),
         ];
-        let peer = ContentPeer::start(holder, &environment).unwrap();
+        let peer = TestPeer::start(holder, &environment).unwrap();
         let token = tenant(&peer, "acme", "--max-bytes 1MiB --max-pins 7 --replication 2");
         let add = |file| {
             script(&peer, &format!("{file} >file; ctl add -Q --no-pin --raw-leaves --chunker size-1024 file"))
@@ -244,14 +245,14 @@ fn a_pin_by_cid_is_charged_its_distinct_blocks_and_the_metrics_show_that() {
 #[test]
 fn a_direct_pin_does_not_keep_what_nobody_is_charged_for() {
     for holder in [Node, Kubo] {
-        let peer = ContentPeer::start(holder, &[]).unwrap();
+        let peer = TestPeer::start(holder, &[]).unwrap();
         let (whole, root) = (tenant(&peer, "whole", ""), tenant(&peer, "root", "--max-bytes 1KB"));
         let cid = script_of(&peer, &whole, "head -c 800K /dev/urandom >file; ctl add -Q --wait file").ok();
         script_of(&peer, &root, &format!("ctl pin add --mode direct --wait {cid}")).ok();
         script_of(&peer, &whole, &format!("ctl pin rm --no-status {cid}")).ok();
         peer.until("the pin is direct", || Ok(peer.ctl(&["pin", "ls"])?.contains("Direct"))).unwrap();
         peer.until_pinned(&cid).unwrap();
-        let is_whole = || match &peer.kubo {
+        let is_whole = || match &peer.ipfs.kubo {
             // Kubo keeps the blocks of a recent upload from its garbage collection.
             Some(kubo) => !kubo.pins("direct").unwrap().contains(&cid),
             None => {

@@ -1,21 +1,21 @@
 //! `pin restore` and `pin ls --removed`.
 
-use super::{ctl, script};
-use crate::copies::{MIB, put};
+use crate::replication::copies::{MIB, put};
 use cluster_client::api_types::{Pin, RemovedPin, Timestamp, core::UnixMillis};
+use cluster_e2e::operator::{ctl, script};
 use cluster_testkit::{
-    content_peer::{
-        ContentPeer,
-        Holder::{self, Kubo, Node},
-    },
+    cids::identity_cid,
     kubo::write_random,
-    one_peer::identity_cid,
+    peer::{
+        Holder::{self, Kubo, Node},
+        TestPeer,
+    },
 };
 
 const OFTEN: [(&str, &str); 1] = [("CLUSTER_STATESYNCINTERVAL", "1s")];
 
 fn a_wild_script_is_undone(consensus: &'static str) {
-    let mut first = ContentPeer::start_with_consensus(consensus, Node, &OFTEN).unwrap();
+    let mut first = TestPeer::start_with_consensus(consensus, Node, &OFTEN).unwrap();
     let holder = first.add_peer(Node, &OFTEN).unwrap();
     let (cid, blocks) = put(&holder, 1, MIB);
     let options = ["--name", "thesis", "--metadata", "a=b", "--expire-in", "99h", "--replication", "1"];
@@ -24,11 +24,11 @@ fn a_wild_script_is_undone(consensus: &'static str) {
     small
         .iter()
         .for_each(|cid| assert_eq!(holder.rest("POST", &format!("/pins/{cid}")).unwrap().status, 200));
-    let count = |peer: &ContentPeer, flags: &[&str]| {
+    let count = |peer: &TestPeer, flags: &[&str]| {
         peer.ctl(&[&["pin", "ls"], flags].concat()).unwrap().lines().count()
     };
     first.until("all are pinned", || Ok(count(&first, &[]) == 101)).unwrap();
-    let pin = |peer: &ContentPeer| {
+    let pin = |peer: &TestPeer| {
         let pin: Pin =
             serde_json::from_str(&peer.ctl(&["--enc", "json", "pin", "ls", &cid]).unwrap()).unwrap();
         (pin.options, pin.allocations)
@@ -75,11 +75,11 @@ fn a_wild_script_is_undone_with_raft() {
 }
 
 fn removed_pins_say_whether_their_content_is_still_there(holder: Holder) {
-    let peer = ContentPeer::start(holder, &[]).unwrap();
+    let peer = TestPeer::start(holder, &[]).unwrap();
     let add_and_unpin = |name| {
         write_random(&peer.path("file"), 1 << 20).unwrap();
         // Blocks that are added through the cluster stay protected in Kubo for a while.
-        let cid = match &peer.kubo {
+        let cid = match &peer.ipfs.kubo {
             Some(kubo) => kubo.add(&peer.path("file")),
             None => peer.add(&peer.path("file"), &[]),
         };

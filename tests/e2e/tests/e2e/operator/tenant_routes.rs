@@ -1,7 +1,7 @@
 //! One tenant's token on every route of every API, against the pins of another.
 
-use super::{PINNING, PROXY, REST, answer, script_of, tenant, until_charged};
-use cluster_testkit::content_peer::{ContentPeer, Holder::Kubo};
+use cluster_e2e::operator::{PINNING, PROXY, REST, answer, script_of, tenant, until_charged};
+use cluster_testkit::peer::{Holder::Kubo, TestPeer};
 use serde_json::Value;
 
 /// It is in the victim's name, and in the names of its pins, metadata and token.
@@ -9,7 +9,7 @@ const SECRET: &str = "victim";
 
 #[test]
 fn no_route_of_any_api_reaches_the_pins_of_another_tenant() {
-    let peer = ContentPeer::start(Kubo, &[]).unwrap();
+    let peer = TestPeer::start(Kubo, &[]).unwrap();
     let (victim, intruder) = (tenant(&peer, SECRET, ""), tenant(&peer, "intruder", ""));
     let add = "echo kept >kept; echo gone >gone; ctl add -Q --name victim-pin --metadata victim=victim";
     let [kept, gone] = ["kept", "gone"].map(|file| script_of(&peer, &victim, &format!("{add} {file}")).ok());
@@ -109,7 +109,7 @@ fn no_route_of_any_api_reaches_the_pins_of_another_tenant() {
     // The calls that a tenant may make are listed in the manual. All others that Kubo has must be refused.
     let manual = include_str!("../../../../../docs/reference/tenants.md");
     let allowed = manual.lines().find(|line| line.starts_with("| IPFS proxy")).unwrap();
-    let commands = peer.kubo.as_ref().unwrap().ipfs(&["commands"]).unwrap();
+    let commands = peer.ipfs.kubo.as_ref().unwrap().ipfs(&["commands"]).unwrap();
     let calls = Vec::from_iter(
         commands.lines().filter_map(|line| Some(line.strip_prefix("ipfs ")?.replace(' ', "/"))),
     );
@@ -122,5 +122,5 @@ fn no_route_of_any_api_reaches_the_pins_of_another_tenant() {
         attempt(PROXY, &format!("POST /api/v0/{call}"));
     }
     assert_eq!(attempt(PROXY, &format!("POST /api/v0/pin/ls?arg={kept}")).0, 500);
-    assert_eq!(peer.kubo.as_ref().unwrap().read_offline(&kept).unwrap(), b"kept\n");
+    assert_eq!(peer.ipfs.kubo.as_ref().unwrap().read_offline(&kept).unwrap(), b"kept\n");
 }

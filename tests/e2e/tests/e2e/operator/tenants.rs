@@ -1,21 +1,20 @@
 //! Tenants that share a CID, in a cluster that restarts, prunes, exports and has a follower; and the guide.
 
-use super::{PINNING, PROXY, REST, answer, script, script_of, tenant, until_charged};
+use cluster_e2e::operator::{PINNING, PROXY, REST, answer, script, script_of, tenant, until_charged};
 use cluster_testkit::{
-    content_peer::{
-        ContentPeer,
-        Holder::{Kubo, Node},
-    },
     kubo::{Kubo as Daemon, KuboBinary},
-    one_peer::port_in,
+    peer::{
+        Holder::{Kubo, Node},
+        TestPeer, port_in,
+    },
 };
 
 fn tenants_share_a_cid(consensus: &'static str) {
-    let first = ContentPeer::start_with_consensus(consensus, Node, &[]).unwrap();
+    let first = TestPeer::start_with_consensus(consensus, Node, &[]).unwrap();
     let mut second = first.add_peer(Kubo, &[]).unwrap();
     first.until("tenants can be made", || Ok(first.ctl(&["tenant", "create", "probe"]).is_ok())).unwrap();
     let (ann, bob) = (tenant(&first, "ann", "--replication 1"), tenant(&first, "bob", "--replication 2"));
-    let add = |peer: &ContentPeer, token: &str, name: &str| {
+    let add = |peer: &TestPeer, token: &str, name: &str| {
         script_of(
             peer,
             token,
@@ -26,7 +25,7 @@ fn tenants_share_a_cid(consensus: &'static str) {
     let cid = add(&first, &ann, "hers");
     second.until_status(&cid, "\"allocations\":[\"").unwrap();
     assert_eq!(add(&second, &bob, "his"), cid);
-    let listed = |peer: &ContentPeer, token: &str| script_of(peer, token, "ctl pin ls").ok();
+    let listed = |peer: &TestPeer, token: &str| script_of(peer, token, "ctl pin ls").ok();
     for peer in [&first, &second] {
         peer.until_pinned(&cid).unwrap();
         until_charged(peer, "bob", 1, 15);
@@ -92,7 +91,7 @@ fn tenants_share_a_cid_with_raft() {
 
 #[test]
 fn a_tenant_has_its_own_tokens_events_and_expiry() {
-    let mut peer = ContentPeer::start(Node, &[]).unwrap();
+    let mut peer = TestPeer::start(Node, &[]).unwrap();
     let (ann, bob) = (tenant(&peer, "ann", ""), tenant(&peer, "bob", ""));
     let made = script_of(&peer, &ann, "ctl token create --scope read,pin ci").ok();
     let ci = || script_of(&peer, &ann, "ctl token ls | grep ci").ok();
@@ -141,7 +140,7 @@ fn a_tenant_has_its_own_tokens_events_and_expiry() {
 
 #[test]
 fn ipfs_pin_remote_serves_two_tenants_with_one_cid() {
-    let peer = ContentPeer::start(Kubo, &[]).unwrap();
+    let peer = TestPeer::start(Kubo, &[]).unwrap();
     let person = Daemon::start(&KuboBinary::find_or_build(None).unwrap()).unwrap();
     let (url, cid) = (
         format!("http://127.0.0.1:{}", port_in(&peer.peer, PINNING).unwrap()),
@@ -181,7 +180,7 @@ fn ipfs_pin_remote_serves_two_tenants_with_one_cid() {
     assert_eq!(names("ann"), ["ann"]);
     remote("ann", &["rm", "--cid", &cid]).unwrap();
     assert_eq!([names("ann"), names("bob")], [vec![], vec!["bob"]]);
-    let kubo = peer.kubo.as_ref().unwrap();
+    let kubo = peer.ipfs.kubo.as_ref().unwrap();
     peer.ctl(&["ipfs", "gc"]).unwrap();
     assert_eq!(kubo.read_offline(&cid).unwrap().len(), 1000);
     remote("bob", &["rm", "--cid", &cid]).unwrap();
@@ -193,7 +192,7 @@ fn the_commands_of_run_a_pinning_service_work() {
     let passwords =
         ["RESTAPI", "PINSVCAPI", "IPFSPROXY"].map(|api| format!("CLUSTER_{api}_BASICAUTHCREDENTIALS"));
     let peer =
-        ContentPeer::start(Node, &passwords.each_ref().map(|name| (name.as_str(), "admin:word"))).unwrap();
+        TestPeer::start(Node, &passwords.each_ref().map(|name| (name.as_str(), "admin:word"))).unwrap();
     let guide = include_str!("../../../../../docs/pinning-service.md");
     let blocks = guide.split("```sh\n").skip(1).map(|block| block.split_once("```").unwrap().0);
     let commands = blocks.collect::<String>().replace("cluster-ctl", "ctl");

@@ -1,25 +1,26 @@
 //! Tokens, their scopes, and the audit log.
 
-use super::{PINNING, PROXY, REST, ctl, script, send};
+use cluster_e2e::operator::{PINNING, PROXY, REST, ctl, script, send};
 use cluster_testkit::{
-    content_peer::{
-        ContentPeer,
+    cids::identity_cid,
+    files::files_below,
+    peer::{
         Holder::{Kubo, Node},
+        TestPeer,
     },
-    one_peer::{files_below, identity_cid},
 };
 use serde_json::Value;
 use std::fs;
 
 const SCOPES: [&str; 4] = ["read", "pin", "unpin", "admin"];
 
-fn create(peer: &ContentPeer, scopes: &str) -> String {
+fn create(peer: &TestPeer, scopes: &str) -> String {
     peer.ctl(&["token", "create", "--scope", scopes, "--expires", "90d", &scopes.replace(',', "-")]).unwrap()
 }
 
 #[test]
 fn every_route_takes_exactly_the_scopes_that_it_declares() {
-    let peer = ContentPeer::start(Kubo, &[]).unwrap();
+    let peer = TestPeer::start(Kubo, &[]).unwrap();
     let tokens = SCOPES.map(|scope| (scope, create(&peer, scope)));
     let both = create(&peer, "pin,unpin");
     let walk = |api, request: &str, needed: &[&str]| {
@@ -75,7 +76,7 @@ fn every_route_takes_exactly_the_scopes_that_it_declares() {
 
 #[test]
 fn a_token_that_may_not_unpin_finds_no_other_road() {
-    let peer = ContentPeer::start(Kubo, &[]).unwrap();
+    let peer = TestPeer::start(Kubo, &[]).unwrap();
     let token = create(&peer, "read,pin");
     let file = peer.path("file");
     fs::write(&file, "kept").unwrap();
@@ -113,7 +114,7 @@ fn a_token_that_may_not_unpin_finds_no_other_road() {
 
 #[test]
 fn every_command_works_with_the_least_scope_that_the_manual_gives() {
-    let peer = ContentPeer::start(Node, &[("CLUSTER_PEERNAME", "first")]).unwrap();
+    let peer = TestPeer::start(Node, &[("CLUSTER_PEERNAME", "first")]).unwrap();
     let _second = peer.add_peer(Node, &[("CLUSTER_PEERNAME", "second")]).unwrap();
     let cid = script(&peer, "echo text >file; ctl add -Q --no-pin file").ok();
     let manual =
@@ -148,7 +149,7 @@ fn every_command_works_with_the_least_scope_that_the_manual_gives() {
 }
 
 fn tokens_and_audit_span_the_cluster(consensus: &'static str) {
-    let first = ContentPeer::start_with_consensus(consensus, Node, &[("CLUSTER_PEERNAME", "first")]).unwrap();
+    let first = TestPeer::start_with_consensus(consensus, Node, &[("CLUSTER_PEERNAME", "first")]).unwrap();
     let mut second = first.add_peer(Node, &[("CLUSTER_PEERNAME", "second")]).unwrap();
     first
         .until("tokens can be made", || {

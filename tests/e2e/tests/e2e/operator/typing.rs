@@ -1,11 +1,10 @@
 //! What people give to `cluster-ctl`, and what it shows them.
 
-use super::{Ran, ctl, script};
+use cluster_e2e::operator::{Ran, ctl, script};
 use cluster_testkit::{
-    content_peer::{ContentPeer, Holder::Node},
     http::Connection,
-    one_peer::port_in,
-    service::Programs,
+    peer::{Holder::Node, TestPeer, port_in},
+    programs::Programs,
 };
 use std::{io::Write, net::TcpStream, process::Command};
 
@@ -13,7 +12,7 @@ const REST: &str = "CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS";
 
 #[test]
 fn what_a_pipe_brings_is_added_and_what_is_left_out_is_said() {
-    let peer = ContentPeer::start(Node, &[]).unwrap();
+    let peer = TestPeer::start(Node, &[]).unwrap();
     script(&peer, "echo dump >file; mkfifo pipe; ln -s /dev/stdin link; ln -s file alias").ok();
     let dump = script(&peer, "ctl add -Q file").ok();
     for add in [
@@ -39,7 +38,7 @@ fn what_a_pipe_brings_is_added_and_what_is_left_out_is_said() {
 #[test]
 fn peers_are_found_by_name_also_when_dead_and_names_stay_text() {
     let quick = |name| [("CLUSTER_PEERNAME", name), ("CLUSTER_MONITORPINGINTERVAL", "1s")];
-    let first = ContentPeer::start(Node, &quick("first\u{1b}[2J")).unwrap();
+    let first = TestPeer::start(Node, &quick("first\u{1b}[2J")).unwrap();
     let mut second = first.add_peer(Node, &quick("second")).unwrap();
     let name = "a\nb\u{1b}]0;c\u{7}\u{9b}d\u{202e}e\n";
     first.ctl(&["pin", "add", "--name", name, "bafkqaaa"]).unwrap();
@@ -74,7 +73,7 @@ fn peers_are_found_by_name_also_when_dead_and_names_stay_text() {
 
 #[test]
 fn the_api_is_reached_as_people_write_its_address() {
-    let peer = ContentPeer::start(Node, &[("CLUSTER_RESTAPI_BASICAUTHCREDENTIALS", "ann:word")]).unwrap();
+    let peer = TestPeer::start(Node, &[("CLUSTER_RESTAPI_BASICAUTHCREDENTIALS", "ann:word")]).unwrap();
     let port = port_in(&peer.peer, REST).unwrap();
     let page = format!("http://127.0.0.1:{port}/ui/");
     peer.until("the page's address is logged", || Ok(peer.peer.log_text().contains(&page))).unwrap();
@@ -100,14 +99,14 @@ fn the_api_is_reached_as_people_write_its_address() {
 
 #[test]
 fn a_body_that_never_becomes_a_part_or_a_line_is_refused() {
-    let peer = ContentPeer::start(Node, &[]).unwrap();
+    let peer = TestPeer::start(Node, &[]).unwrap();
     for (path, byte) in [("/add", b'x'), ("/add", b'\n'), ("/pins", b'x'), ("/pins", b'\n')] {
         let mut stream = TcpStream::connect(peer.peer.socket().unwrap()).unwrap();
         let head = "Host: localhost\r\nContent-Type: multipart/form-data; boundary=b\r\nContent-Length: 1000000000000";
         write!(stream, "POST {path} HTTP/1.1\r\n{head}\r\n\r\n").unwrap();
         // The rest never comes, so only a refusal makes the peer answer.
         _ = stream.write_all(&vec![byte; 8 << 20]);
-        stream.set_read_timeout(Some(cluster_testkit::one_peer::LIMIT)).unwrap();
+        stream.set_read_timeout(Some(cluster_testkit::peer::LIMIT)).unwrap();
         let lines = std::io::BufRead::lines(std::io::BufReader::new(stream));
         assert!(lines.map_while(Result::ok).any(|line| line.contains("\"code\":400")), "{path} {byte}");
     }
@@ -115,7 +114,7 @@ fn a_body_that_never_becomes_a_part_or_a_line_is_refused() {
 
 #[test]
 fn a_raft_peer_lists_its_pins_as_soon_as_it_tells_its_id() {
-    let mut peer = ContentPeer::start_with_consensus("raft", Node, &[]).unwrap();
+    let mut peer = TestPeer::start_with_consensus("raft", Node, &[]).unwrap();
     for _ in 0..3 {
         assert_eq!(
             ["/id", "/allocations", "/pins"].map(|path| peer.rest("GET", path).unwrap().status / 100),

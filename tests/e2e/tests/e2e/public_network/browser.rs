@@ -1,9 +1,7 @@
 //! Chromium as the reader, with no server but the peer.
 
-use super::{
-    closed_network::{ClosedNetwork, TCP, gauge, public_addresses, until},
-    pebble::{Pebble, peer_at},
-};
+use super::pebble::{Pebble, peer_at};
+use cluster_e2e::closed_network::{ClosedNetwork, TCP, gauge, public_addresses, until};
 use cluster_testkit::content::random_bytes;
 use data_encoding::HEXLOWER;
 use sha2::{Digest, Sha256};
@@ -12,9 +10,7 @@ use std::{fs, process::Command};
 #[test]
 #[ignore = "needs namespaces, pebble, node, browser"]
 fn chromium_loads_a_site_by_web_socket_and_by_https() {
-    let Some(network) =
-        ClosedNetwork::enter("browser::chromium_loads_a_site_by_web_socket_and_by_https", TCP, 0)
-    else {
+    let Some(network) = ClosedNetwork::enter(TCP, 0) else {
         return;
     };
     let (pebble, ip, name) = (Pebble::start(&network, 3600), network.new_ip(), "ipfs.example.org");

@@ -1,17 +1,15 @@
 //! The gateway and names on the public network.
 
-use super::{
-    add,
+use super::{add, provide_folder};
+use cluster_e2e::{
     closed_network::{ClosedNetwork, TCP, public_id, until},
-    provide_folder,
+    websites::{put_record, signed_by_kubo},
 };
-use crate::websites::{put_record, signed_by_kubo};
 
 #[test]
 #[ignore = "needs namespaces"]
 fn names_travel_both_ways_and_visitors_get_content_of_strangers_only_if_allowed() {
-    let test = "gateway::names_travel_both_ways_and_visitors_get_content_of_strangers_only_if_allowed";
-    let Some(network) = ClosedNetwork::enter(test, TCP, 1) else { return };
+    let Some(network) = ClosedNetwork::enter(TCP, 1) else { return };
     let (stranger, server) = (network.stranger(), &network.servers[0]);
     let (closed, open) =
         (network.peer(None, &[]), network.peer(None, &[("CLUSTER_GATEWAY_FETCHFROMSTRANGERS", "true")]));

@@ -1,17 +1,14 @@
 //! Strangers who flood a peer, lie to it and never read, while its cluster works.
 
-use super::{
-    add,
-    closed_network::{ClosedNetwork, TCP, address_of, gauge, public_address, until},
-    fetch, provide_folder,
-};
-use crate::add_speed::memory;
+use super::{add, fetch, provide_folder};
 use cluster_client::Cid;
 use cluster_e2e::{
+    closed_network::{ClosedNetwork, TCP, address_of, gauge, public_address, until},
     hostile::RawPeer,
+    metrics::memory,
     protobuf::{field, framed, missing_block},
 };
-use cluster_testkit::{content::random_bytes, content_peer::Holder};
+use cluster_testkit::{content::random_bytes, peer::Holder};
 use std::{net::TcpStream, time::Duration};
 use tokio::task::JoinSet;
 
@@ -23,8 +20,7 @@ fn wants(cids: impl Iterator<Item = Vec<u8>>) -> Vec<u8> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs namespaces"]
 async fn strangers_cannot_stall_the_cluster() {
-    let test = "hostile::strangers_cannot_stall_the_cluster";
-    let Some(network) = ClosedNetwork::enter(test, TCP, 1) else { return };
+    let Some(network) = ClosedNetwork::enter(TCP, 1) else { return };
     let peer = network.peer(None, &[("CLUSTER_EMBEDDED_PUBLICMAXCONNECTIONS", "32")]);
     let (other, address) = (peer.add_peer(Holder::Node, &[]).unwrap(), public_address(&peer));
     let (file, _) = add(&peer, 1);

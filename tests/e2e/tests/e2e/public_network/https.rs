@@ -1,14 +1,13 @@
 //! Certificates from Pebble, and what is served with them (reference/https.md).
 
 use super::{
-    add,
-    closed_network::{
-        ClosedNetwork, TCP, doctor, gauge, metric, problem, public_addresses, public_id, until,
-    },
-    fetch,
+    add, fetch,
     pebble::{Pebble, peer_at},
 };
-use cluster_testkit::content_peer::ContentPeer;
+use cluster_e2e::closed_network::{
+    ClosedNetwork, TCP, doctor, gauge, metric, problem, public_addresses, public_id, until,
+};
+use cluster_testkit::peer::TestPeer;
 use std::{
     fs,
     io::{BufRead, BufReader, Read, Write},
@@ -53,7 +52,7 @@ impl Held {
     }
 }
 
-fn secure_addresses(peer: &ContentPeer) -> Vec<String> {
+fn secure_addresses(peer: &TestPeer) -> Vec<String> {
     let all = public_addresses(peer).into_iter().filter(|address| address.contains("/tls/"));
     all.map(|address| address.split("/p2p/").next().unwrap().to_owned()).collect()
 }
@@ -61,8 +60,7 @@ fn secure_addresses(peer: &ContentPeer) -> Vec<String> {
 #[test]
 #[ignore = "needs namespaces, pebble"]
 fn a_certificate_is_renewed_without_dropping_a_connection_also_after_an_outage() {
-    let test = "https::a_certificate_is_renewed_without_dropping_a_connection_also_after_an_outage";
-    let Some(network) = ClosedNetwork::enter(test, TCP, 0) else { return };
+    let Some(network) = ClosedNetwork::enter(TCP, 0) else { return };
     let (mut pebble, ip) = (Pebble::start(&network, 40), network.new_ip());
     // Without a DHT, it must ask whoever is connected.
     let reader = network.kubo_with("client", |config| {
@@ -101,8 +99,7 @@ fn a_certificate_is_renewed_without_dropping_a_connection_also_after_an_outage()
 #[test]
 #[ignore = "needs namespaces, pebble"]
 fn names_addresses_and_wildcards_are_served_and_nothing_else_is_ordered() {
-    let test = "https::names_addresses_and_wildcards_are_served_and_nothing_else_is_ordered";
-    let Some(network) = ClosedNetwork::enter(test, TCP, 1) else { return };
+    let Some(network) = ClosedNetwork::enter(TCP, 1) else { return };
     let (pebble, ip) = (Pebble::start(&network, 3600), network.new_ip());
     pebble.point(NAME, &ip);
     pebble.point("elsewhere.example.org", &network.new_ip());
@@ -148,8 +145,7 @@ fn names_addresses_and_wildcards_are_served_and_nothing_else_is_ordered() {
     peer.peer.start().unwrap();
     for (api, path) in [("PINSVCAPI_HTTP", "pins"), ("IPFSPROXY_", "api/v0/version")] {
         let port =
-            cluster_testkit::one_peer::port_in(&peer.peer, &format!("CLUSTER_{api}LISTENMULTIADDRESS"))
-                .unwrap();
+            cluster_testkit::peer::port_in(&peer.peer, &format!("CLUSTER_{api}LISTENMULTIADDRESS")).unwrap();
         let method = if path == "pins" { "-XGET" } else { "-XPOST" };
         curl(&[
             method,
@@ -165,9 +161,7 @@ fn names_addresses_and_wildcards_are_served_and_nothing_else_is_ordered() {
 #[test]
 #[ignore = "needs namespaces, pebble"]
 fn peers_behind_one_name_share_the_certificate_and_the_challenge() {
-    let Some(network) =
-        ClosedNetwork::enter("https::peers_behind_one_name_share_the_certificate_and_the_challenge", TCP, 0)
-    else {
+    let Some(network) = ClosedNetwork::enter(TCP, 0) else {
         return;
     };
     let (mut pebble, ips) = (Pebble::start(&network, 3600), [(); 3].map(|()| network.new_ip()));
@@ -214,8 +208,7 @@ fn peers_behind_one_name_share_the_certificate_and_the_challenge() {
 #[test]
 #[ignore = "needs namespaces, pebble"]
 fn a_certificate_from_files_serves_a_peer_that_dials_it_and_strangers_stay_bounded() {
-    let test = "https::a_certificate_from_files_serves_a_peer_that_dials_it_and_strangers_stay_bounded";
-    let Some(network) = ClosedNetwork::enter(test, TCP, 0) else { return };
+    let Some(network) = ClosedNetwork::enter(TCP, 0) else { return };
     let (pebble, ip) = (Pebble::start(&network, 3600), network.new_ip());
     pebble.point(NAME, &ip);
     let own = rcgen::generate_simple_self_signed([NAME.to_owned()]).unwrap();

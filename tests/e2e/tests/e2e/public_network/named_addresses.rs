@@ -1,7 +1,9 @@
 //! Which of the addresses that others name a peer dials.
 
-use super::closed_network::{ClosedNetwork, TCP, address_of};
-use cluster_e2e::hostile::Identity;
+use cluster_e2e::{
+    closed_network::{ClosedNetwork, TCP, address_of},
+    hostile::Identity,
+};
 use cluster_testkit::{
     file_server::FileServer,
     http::Connection,
@@ -14,22 +16,20 @@ use tokio_rustls::rustls::{ServerConnection, StreamOwned};
 #[test]
 #[ignore = "needs namespaces"]
 fn routers_http_providers_and_origins_are_used_but_no_private_address_of_a_stranger() {
-    let test =
-        "named_addresses::routers_http_providers_and_origins_are_used_but_no_private_address_of_a_stranger";
-    let Some(network) = ClosedNetwork::enter(test, TCP, 0) else { return };
+    let Some(network) = ClosedNetwork::enter(TCP, 0) else { return };
     // It listens on loopback only, and is in no DHT.
     let kubo = Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap();
     let gateway = kubo.gateway().unwrap().rsplit(':').next().unwrap().parse().unwrap();
 
     let ip = network.new_ip();
     let ((tls, certificate), front) =
-        (crate::other_gateways::tls_for(&ip), TcpListener::bind((&*ip, 443)).unwrap());
+        (crate::content::other_gateways::tls_for(&ip), TcpListener::bind((&*ip, 443)).unwrap());
     std::thread::spawn(move || {
         let tls = Arc::new(tls);
         let answer =
             |path: &str| ("200 OK", Connection::open(gateway).unwrap().request("GET", path).unwrap().body);
         for stream in front.incoming().flatten() {
-            _ = crate::other_gateways::serve(
+            _ = crate::content::other_gateways::serve(
                 StreamOwned::new(ServerConnection::new(tls.clone()).unwrap(), stream),
                 &answer,
             );

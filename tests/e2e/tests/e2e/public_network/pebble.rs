@@ -1,30 +1,21 @@
 //! Pebble, the test authority of Let's Encrypt, with a name server. They need a network namespace, where all ports are free.
 
-use super::closed_network::{ClosedNetwork, run, until};
-use cluster_testkit::content_peer::ContentPeer;
+use cluster_e2e::closed_network::{ClosedNetwork, run, until};
+use cluster_testkit::{peer::TestPeer, process::KillOnDrop};
 use serde_json::json;
 use std::{
     fs,
     os::unix::fs::PermissionsExt,
     path::PathBuf,
-    process::{Child, Command, Stdio},
+    process::{Command, Stdio},
 };
 
 pub(super) const DIRECTORY: &str = "https://localhost:14000/dir";
 
-/// Ends a program when it is dropped.
-struct Running(Child);
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        _ = self.0.kill().and_then(|()| self.0.wait());
-    }
-}
-
 pub(super) struct Pebble {
     folder: tempfile::TempDir,
-    authority: Option<Running>,
-    _name_server: Running,
+    authority: Option<KillOnDrop>,
+    _name_server: KillOnDrop,
 }
 
 impl Pebble {
@@ -42,7 +33,7 @@ impl Pebble {
         let mut pebble = Self {
             folder: tempfile::tempdir().unwrap(),
             authority: None,
-            _name_server: Running(name_server.unwrap()),
+            _name_server: KillOnDrop(name_server.unwrap()),
         };
         let own = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
         let config = json!({"pebble": {
@@ -70,7 +61,7 @@ impl Pebble {
         command.args(["-config", "config", "-dnsserver", "127.0.0.1:53"]).current_dir(self.folder.path());
         command.envs([("PEBBLE_VA_NOSLEEP", "1"), ("PEBBLE_AUTHZREUSE", "0")]);
         self.authority =
-            Some(Running(command.stdout(fs::File::create(self.path("log")).unwrap()).spawn().unwrap()));
+            Some(KillOnDrop(command.stdout(fs::File::create(self.path("log")).unwrap()).spawn().unwrap()));
         until("Pebble answers", || self.curl(&["-k", "https://localhost:15000/roots/0"]).is_ok());
         let root = self.curl(&["-k", "https://localhost:15000/roots/0"]).unwrap();
         let before = fs::read(self.path("trusted.pem")).or_else(|_| fs::read(self.path("own.pem"))).unwrap();
@@ -125,7 +116,7 @@ exec curl -sf --noproxy '*' -d "{\"host\": \"$2\", \"value\": \"$3\"}" http://12
     }
 
     /// Waits until `peer` serves HTTPS for `host`.
-    pub(super) fn until_served(&self, peer: &ContentPeer, host: &str) {
+    pub(super) fn until_served(&self, peer: &TestPeer, host: &str) {
         peer.until(host, || Ok(self.curl(&[&format!("https://{host}/ipfs/bafkqaaa?format=raw")]).is_ok()))
             .unwrap();
     }
@@ -134,10 +125,10 @@ exec curl -sf --noproxy '*' -d "{\"host\": \"$2\", \"value\": \"$3\"}" http://12
 /// Starts a public peer with HTTPS at `ip`.
 pub(super) fn peer_at(
     network: &ClosedNetwork,
-    other: Option<&ContentPeer>,
+    other: Option<&TestPeer>,
     ip: &str,
     more: &[(&str, &str)],
-) -> ContentPeer {
+) -> TestPeer {
     let [https, http, swarm] = [443, 80, 4001].map(|port| format!("/ip6/{ip}/tcp/{port}"));
     let own = [
         ("CLUSTER_HTTPS_LISTENMULTIADDRESS", &*https),

@@ -1,25 +1,21 @@
 //! Published names as Kubo and Helia find them in the DHT, and their domains with Pebble.
 
+use super::pebble::{Pebble, peer_at};
+use cluster_e2e::closed_network::{ClosedNetwork, TCP, until};
+use cluster_testkit::{
+    kubo::Kubo,
+    peer::{Holder, TestPeer},
+};
+use serde_json::Value;
 use std::{
     fs,
     process::Command,
     time::{Duration, Instant},
 };
 
-use cluster_testkit::{
-    content_peer::{ContentPeer, Holder},
-    kubo::Kubo,
-};
-use serde_json::Value;
-
-use super::{
-    closed_network::{ClosedNetwork, TCP, until},
-    pebble::{Pebble, peer_at},
-};
-
 const LIFETIME: Duration = Duration::from_secs(30);
 
-fn publish(peer: &ContentPeer, text: &str) -> Value {
+fn publish(peer: &TestPeer, text: &str) -> Value {
     fs::write(peer.path("page"), text).unwrap();
     let (page, lifetime) = (peer.path("page"), format!("--lifetime={}s", LIFETIME.as_secs()));
     serde_json::from_str(
@@ -37,11 +33,7 @@ fn until_read(kubo: &Kubo, name: &Value, text: &str) {
 #[test]
 #[ignore = "needs namespaces, node, browser"]
 fn kubo_and_helia_resolve_each_version_also_when_its_peer_is_gone() {
-    let Some(network) = ClosedNetwork::enter(
-        "publishing::kubo_and_helia_resolve_each_version_also_when_its_peer_is_gone",
-        TCP,
-        2,
-    ) else {
+    let Some(network) = ClosedNetwork::enter(TCP, 2) else {
         return;
     };
     let first = network.peer(None, &[]);
@@ -74,14 +66,12 @@ fn kubo_and_helia_resolve_each_version_also_when_its_peer_is_gone() {
 #[test]
 #[ignore = "needs namespaces"]
 fn a_key_from_kubo_goes_on_and_a_peer_with_kubo_announces_it() {
-    let Some(network) =
-        ClosedNetwork::enter("publishing::a_key_from_kubo_goes_on_and_a_peer_with_kubo_announces_it", TCP, 1)
-    else {
+    let Some(network) = ClosedNetwork::enter(TCP, 1) else {
         return;
     };
     let (old, own) = (network.stranger(), network.stranger());
     // The peer that takes the commands is not on the network.
-    let peer = ContentPeer::start(Holder::Node, &[]).unwrap();
+    let peer = TestPeer::start(Holder::Node, &[]).unwrap();
     let _with_kubo =
         peer.add_peer(Holder::Kubo, &[("CLUSTER_IPFSHTTP_NODEMULTIADDRESS", own.api())]).unwrap();
     let (cid, key) = (old.add_random(1000).unwrap(), peer.path("key").display().to_string());
@@ -103,9 +93,7 @@ fn a_key_from_kubo_goes_on_and_a_peer_with_kubo_announces_it() {
 #[test]
 #[ignore = "needs namespaces"]
 fn a_followed_record_stays_in_the_dht_without_its_author() {
-    let Some(mut network) =
-        ClosedNetwork::enter("publishing::a_followed_record_stays_in_the_dht_without_its_author", TCP, 1)
-    else {
+    let Some(mut network) = ClosedNetwork::enter(TCP, 1) else {
         return;
     };
     let (author, mut peer) = (network.stranger(), network.peer(None, &[]));
@@ -118,7 +106,8 @@ fn a_followed_record_stays_in_the_dht_without_its_author() {
     peer.peer.kill().unwrap();
     drop((author, network.servers.pop(), network.bootstrap.pop()));
     let server = network.kubo_with("server", |_| ());
-    peer.peer.set_variable("CLUSTER_EMBEDDED_PUBLICBOOTSTRAP", &super::closed_network::address_of(&server));
+    peer.peer
+        .set_variable("CLUSTER_EMBEDDED_PUBLICBOOTSTRAP", &cluster_e2e::closed_network::address_of(&server));
     peer.peer.start().unwrap();
     until("it is announced again", || {
         server.ipfs(&["name", "resolve", "--nocache", &address]).is_ok_and(|path| path.ends_with(&cid))
@@ -128,9 +117,7 @@ fn a_followed_record_stays_in_the_dht_without_its_author() {
 #[test]
 #[ignore = "needs namespaces, pebble"]
 fn a_domain_gets_its_certificate_without_a_restart() {
-    let Some(network) =
-        ClosedNetwork::enter("publishing::a_domain_gets_its_certificate_without_a_restart", TCP, 0)
-    else {
+    let Some(network) = ClosedNetwork::enter(TCP, 0) else {
         return;
     };
     let (pebble, ip) = (Pebble::start(&network, 3600), network.new_ip());

@@ -1,12 +1,9 @@
 //! How strangers reach a peer that does not listen on a public address.
 
-use super::{
-    add,
-    closed_network::{
-        ClosedNetwork, QUIC, TCP, address_of, doctor, problem, public_address, public_addresses, public_id,
-        run, until,
-    },
-    fetch,
+use super::{add, fetch};
+use cluster_e2e::closed_network::{
+    ClosedNetwork, QUIC, TCP, address_of, doctor, problem, public_address, public_addresses, public_id, run,
+    until,
 };
 use cluster_testkit::{home_router, http::Connection};
 use serde_json::json;
@@ -17,8 +14,7 @@ const LISTEN: &str = "CLUSTER_EMBEDDED_PUBLICLISTENMULTIADDRESS";
 #[test]
 #[ignore = "needs namespaces"]
 fn a_peer_without_a_public_address_is_reached_through_a_relay() {
-    let test = "reach::a_peer_without_a_public_address_is_reached_through_a_relay";
-    let Some(network) = ClosedNetwork::enter(test, TCP, 1) else { return };
+    let Some(network) = ClosedNetwork::enter(TCP, 1) else { return };
     let peer = network.peer(None, &[(LISTEN, "/ip4/127.0.0.1/tcp/4001")]);
     let (reader, (file, _)) = (network.stranger(), add(&peer, 1));
     until("a server names the peer as provider", || network.providers(&file).contains(&public_id(&peer)));
@@ -39,7 +35,7 @@ fn behind_router(outside: &str, chain: &str) {
 #[test]
 #[ignore = "needs namespaces, nft"]
 fn autonat_finds_a_forwarded_port() {
-    let Some(network) = ClosedNetwork::enter("reach::autonat_finds_a_forwarded_port", TCP, 1) else { return };
+    let Some(network) = ClosedNetwork::enter(TCP, 1) else { return };
     let router = network.new_ip();
     run("ip -6 addr add fd00::2/128 dev lo nodad");
     let forward =
@@ -55,9 +51,7 @@ fn autonat_finds_a_forwarded_port() {
 #[test]
 #[ignore = "needs namespaces, nft"]
 fn autonat_checks_each_address() {
-    let Some(network) =
-        ClosedNetwork::enter("reach::autonat_checks_each_address", "tcp/4001,udp/4001/quic-v1", 1)
-    else {
+    let Some(network) = ClosedNetwork::enter("tcp/4001,udp/4001/quic-v1", 1) else {
         return;
     };
     // Only after 100 dials by QUIC and IPv6 does Kubo check such addresses with AutoNAT v2.
@@ -112,7 +106,7 @@ fn autonat_checks_each_address() {
 #[test]
 #[ignore = "needs namespaces, nft"]
 fn autonat_finds_a_firewall() {
-    let Some(network) = ClosedNetwork::enter("reach::autonat_finds_a_firewall", TCP, 1) else { return };
+    let Some(network) = ClosedNetwork::enter(TCP, 1) else { return };
     let own = network.new_ip();
     behind_router(&own, "type filter hook input priority 0; tcp dport 4002 ct state new drop;");
     let peer = network.peer(None, &[(LISTEN, &format!("/ip6/{own}/tcp/4002"))]);
@@ -126,8 +120,7 @@ fn autonat_finds_a_firewall() {
 #[test]
 #[ignore = "needs namespaces"]
 fn the_ports_that_a_router_maps_are_announced() {
-    let test = "reach::the_ports_that_a_router_maps_are_announced";
-    let Some(network) = ClosedNetwork::enter(test, TCP, 0) else { return };
+    let Some(network) = ClosedNetwork::enter(TCP, 0) else { return };
     // The route leads to loopback, so the router's address, which must not be a reserved one, stays in the namespace.
     let (inside, outside) = (Ipv4Addr::new(10, 9, 0, 1), Ipv4Addr::new(192, 175, 48, 7));
     run("ip addr add 10.9.0.1/24 dev lo");

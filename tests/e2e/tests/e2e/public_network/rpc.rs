@@ -1,16 +1,16 @@
 //! The calls of the proxy that concern the public network.
 
-use super::{
+use super::provide_folder;
+use cluster_e2e::{
     closed_network::{ClosedNetwork, TCP, address_of, public_id, until},
-    provide_folder,
+    kubo_rpc::ipfs_function,
 };
-use crate::node_rpc::ipfs_function;
 use std::process::Command;
 
 #[test]
 #[ignore = "needs namespaces"]
 fn kubos_command_line_steers_the_public_host() {
-    let Some(network) = ClosedNetwork::enter("rpc::kubos_command_line_steers_the_public_host", TCP, 1) else {
+    let Some(network) = ClosedNetwork::enter(TCP, 1) else {
         return;
     };
     let (peer, stranger) = (network.peer(None, &[]), network.stranger());

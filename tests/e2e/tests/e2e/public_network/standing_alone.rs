@@ -1,11 +1,8 @@
 //! Peers that need no machine of others to stay up (reference/public-network.md#the-dht).
 
-use super::{
-    add,
-    closed_network::{ClosedNetwork, TCP, doctor, gauge, problem, public_address, public_id, until},
-    fetch, provide, provide_folder,
-};
+use super::{add, fetch, provide_folder};
 use cluster_e2e::{
+    closed_network::{ClosedNetwork, TCP, doctor, gauge, problem, provide, public_address, public_id, until},
     hostile::{Identity, RawPeer},
     protobuf::{field, framed},
 };
@@ -16,8 +13,7 @@ const BOOTSTRAP: &str = "CLUSTER_EMBEDDED_PUBLICBOOTSTRAP";
 #[test]
 #[ignore = "needs namespaces"]
 fn peers_join_without_a_bootstrap_peer_by_what_they_have_saved_or_are_told() {
-    let test = "standing_alone::peers_join_without_a_bootstrap_peer_by_what_they_have_saved_or_are_told";
-    let Some(network) = ClosedNetwork::enter(test, TCP, 1) else { return };
+    let Some(network) = ClosedNetwork::enter(TCP, 1) else { return };
     let gone = format!("/ip6/{}/tcp/1/p2p/{}", network.new_ip(), Identity::random().id());
     let mut first = network.peer(None, &[]);
     until("it has saved the server", || first.peer.base().join("dht-servers").exists());
@@ -39,8 +35,7 @@ fn peers_join_without_a_bootstrap_peer_by_what_they_have_saved_or_are_told() {
 #[test]
 #[ignore = "needs namespaces"]
 fn a_dead_router_holds_up_no_search() {
-    let Some(network) = ClosedNetwork::enter("standing_alone::a_dead_router_holds_up_no_search", TCP, 1)
-    else {
+    let Some(network) = ClosedNetwork::enter(TCP, 1) else {
         return;
     };
     // It takes connections and never answers.
@@ -58,8 +53,7 @@ fn a_dead_router_holds_up_no_search() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs namespaces"]
 async fn one_peer_is_the_whole_network_for_kubos_and_other_clusters() {
-    let test = "standing_alone::one_peer_is_the_whole_network_for_kubos_and_other_clusters";
-    let Some(mut network) = ClosedNetwork::enter(test, TCP, 0) else { return };
+    let Some(mut network) = ClosedNetwork::enter(TCP, 0) else { return };
     let mut server = network.peer(None, &[("CLUSTER_EMBEDDED_PUBLICDHTSERVER", "true")]);
     network.bootstrap = vec![public_address(&server)];
     let (other, hidden) = (

@@ -1,5 +1,5 @@
 # Cases for `promtool test rules`. Each lists all alerts that fire at a time, so the peers beside the faulty one must stay quiet.
-rule_files: [../../../../docs/install/prometheus-alerts.yaml]
+rule_files: [../../../../../docs/install/prometheus-alerts.yaml]
 evaluation_interval: 1m
 tests:
   - name: a lost peer, while another does not know the figures

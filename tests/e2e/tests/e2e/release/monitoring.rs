@@ -1,18 +1,28 @@
 //! Tests the alert rules and the dashboard of `docs/install` with Prometheus.
 
-use crate::release::{output, programs, source, succeeds};
+use crate::release::{output, source};
+use cluster_testkit::{
+    cluster::random_secret,
+    own_network::OwnNetwork,
+    peer::{PeerTemplate, TestPeer},
+    ports::{free_ports, loopback},
+    process::KillOnDrop,
+    programs::Programs,
+};
 use serde_json::{Value, json};
 use std::{
     collections::BTreeSet,
     env, fs,
-    path::{Path, PathBuf},
-    process::{Child, Command},
+    path::PathBuf,
+    process::Command,
     time::{Duration, Instant},
 };
 
 const RULES: &str = "docs/install/prometheus-alerts.yaml";
 const CASES: &str = "tests/e2e/tests/e2e/release/alerts.yaml";
 const PROMETHEUS: &str = "127.0.0.1:9090";
+/// A peer serves its metrics on this port plus its number.
+const METRICS: u16 = 9100;
 
 /// Returns a program of Prometheus, from `PROMETHEUS_BIN` or the search path.
 fn tool(name: &str) -> PathBuf {
@@ -34,23 +44,18 @@ fn each_alert_fires_when_it_should() {
 #[test]
 #[ignore = "needs namespaces, prometheus"]
 fn prometheus_scrapes_real_peers() {
-    let (programs, prometheus) = (programs(), tool("prometheus"));
-    if !enter_own_network("monitoring::prometheus_scrapes_real_peers") {
-        return;
-    }
+    // Nothing can be built in the test's own network.
+    Programs::build().unwrap();
+    let Some(_network) = OwnNetwork::enter().unwrap() else { return };
     let folder = tempfile::tempdir().unwrap();
-    let peers = Peers { programs, folder: folder.path() };
     // One cluster of three embedded nodes. Another has Raft, and one peer whose Kubo is down and that gets no certificate.
-    let embedded = ["--ipfs", "embedded"];
-    let first = peers.start(1, &embedded, &[]);
-    let id = peers.ctl(1, &["id"]);
-    let address = format!("{}/p2p/{}", port(1, 0), id.split(' ').next().unwrap());
-    let [second, third] = [2, 3].map(|number| peers.start(number, &embedded, &["--bootstrap", &address]));
-    let _running =
-        (first, second, peers.start(4, &["--consensus", "raft", "--domain", "ipfs.example.org"], &[]));
+    let embedded = template("crdt", ["--ipfs", "embedded"]);
+    let first = start(&embedded, 1, &[]);
+    let [_second, third] = [2, 3].map(|number| start(&embedded, number, &[first.peer.swarm_address()]));
+    let _alone = start(&template("raft", ["--domain", "ipfs.example.org"]), 4, &[]);
 
-    let job = |name: &str, numbers: &[u8]| {
-        let targets = Vec::from_iter(numbers.iter().map(|number| format!("127.0.0.1:100{number}5")));
+    let job = |name: &str, numbers: &[u16]| {
+        let targets = Vec::from_iter(numbers.iter().map(|number| format!("127.0.0.1:{}", METRICS + number)));
         json!({"job_name": name, "static_configs": [{"targets": targets}]})
     };
     let config = json!({
@@ -59,18 +64,18 @@ fn prometheus_scrapes_real_peers() {
         "scrape_configs": [job("cluster", &[1, 2, 3]), job("cluster-raft", &[4])],
     });
     fs::write(folder.path().join("prometheus.yml"), config.to_string()).unwrap();
-    let mut command = Command::new(prometheus);
+    let mut command = Command::new(tool("prometheus"));
     command.args([
         "--config.file=prometheus.yml",
         "--storage.tsdb.path=data",
         "--web.listen-address",
         PROMETHEUS,
     ]);
-    let _prometheus = Running(command.current_dir(&folder).spawn().unwrap());
+    let _prometheus = KillOnDrop(command.current_dir(&folder).spawn().unwrap());
 
     let content = source("LICENSE-MIT");
     let add = ["add", "--rmin", "3", "--rmax", "3", content.to_str().unwrap()];
-    until(|| succeeds(peers.ctl_command(1).args(add)).then_some(()).ok_or("cannot add".to_owned()));
+    until(|| first.ctl(&add).map(drop).map_err(|error| error.to_string()));
     until(|| has_data("min(ipfscluster_content_pins_at_factor{job='cluster'}) == 1"));
 
     let dashboard = fs::read_to_string(source("docs/install/grafana-dashboard.json")).unwrap();
@@ -82,7 +87,7 @@ fn prometheus_scrapes_real_peers() {
         let in_job = |job| has_data(&query.replace("$job", job));
         until(|| {
             // The times of responses are known only while there are requests.
-            peers.ctl(1, &["version"]);
+            first.ctl(&["version"]).unwrap();
             in_job("cluster").or_else(|_| in_job("cluster-raft"))
         });
     }
@@ -106,76 +111,28 @@ fn prometheus_scrapes_real_peers() {
     until(|| alerts_are("cluster", &alerts));
 }
 
-/// Runs the test again with only loopback, where all ports are free. Returns true in that second run.
-fn enter_own_network(test: &str) -> bool {
-    const INSIDE: &str = "SUITE_OWN_NETWORK";
-    if env::var_os(INSIDE).is_some() {
-        return true;
-    }
-    let mut unshare = Command::new("unshare");
-    unshare
-        .args(["-rn", "sh", "-c", r#"ip link set lo up && exec "$0" "$@""#])
-        .arg(env::current_exe().unwrap());
-    let said = output(unshare.args(["--exact", test, "--ignored"]).env(INSIDE, "1"));
-    assert!(said.contains("1 passed"), "{said}");
-    false
+fn template(consensus: &'static str, init: [&'static str; 2]) -> PeerTemplate {
+    let variables = [
+        ("CLUSTER_EMBEDDED_STORAGEMAX", "100MB"),
+        ("CLUSTER_MONITORPINGINTERVAL", "2s"),
+        ("CLUSTER_PUBSUBMON_CHECKINTERVAL", "1s"),
+    ];
+    let mut template = PeerTemplate::new(consensus, &variables).unwrap();
+    template.init.extend(init);
+    template.secret = Some(random_secret().unwrap());
+    template
 }
 
-struct Running(Child);
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        _ = self.0.kill();
-        _ = self.0.wait();
-    }
-}
-
-struct Peers<'a> {
-    programs: PathBuf,
-    folder: &'a Path,
-}
-
-impl Peers<'_> {
-    fn start(&self, number: u8, init: &[&str], daemon: &[&str]) -> Running {
-        let service = || {
-            let mut command = Command::new(self.programs.join("cluster-service"));
-            command.env_clear().arg("--config").arg(self.folder.join(number.to_string()));
-            command
-        };
-        let listeners = ["", "RESTAPI_HTTP", "GATEWAY_", "PINSVCAPI_HTTP", "IPFSPROXY_"];
-        let ports = listeners.iter().zip(0..);
-        output(
-            service()
-                .arg("init")
-                .args(init)
-                .envs(ports.map(|(name, at)| (format!("CLUSTER_{name}LISTENMULTIADDRESS"), port(number, at))))
-                .env("CLUSTER_METRICS_PROMETHEUSENDPOINT", port(number, 5))
-                .env("CLUSTER_SECRET", if init.contains(&"raft") { "1" } else { "2" }.repeat(64))
-                .env("CLUSTER_EMBEDDED_STORAGEMAX", "100MB")
-                .env("CLUSTER_MONITORPINGINTERVAL", "2s")
-                .env("CLUSTER_PUBSUBMON_CHECKINTERVAL", "1s")
-                .env("CLUSTER_MDNSINTERVAL", "0s")
-                .env("CLUSTER_ENABLEPORTMAPPING", "false"),
-        );
-        let running = Running(service().args(["daemon", "--stats"]).args(daemon).spawn().unwrap());
-        let answers = || succeeds(self.ctl_command(number).arg("version"));
-        until(|| answers().then_some(()).ok_or(format!("peer {number} does not start")));
-        running
-    }
-
-    fn ctl_command(&self, number: u8) -> Command {
-        let mut command = Command::new(self.programs.join("cluster-ctl"));
-        command.env_clear().args(["--host", &port(number, 1)]);
-        command
-    }
-
-    fn ctl(&self, number: u8, arguments: &[&str]) -> String {
-        output(self.ctl_command(number).args(arguments))
-    }
-}
-
-fn port(peer: u8, listener: u8) -> String {
-    format!("/ip4/127.0.0.1/tcp/100{peer}{listener}")
+fn start(template: &PeerTemplate, number: u16, bootstrap: &[&str]) -> TestPeer<()> {
+    let ([gateway], metrics) = (free_ports().unwrap().map(loopback), loopback(METRICS + number));
+    let listen = [
+        ("CLUSTER_GATEWAY_LISTENMULTIADDRESS", &*gateway),
+        ("CLUSTER_METRICS_PROMETHEUSENDPOINT", &*metrics),
+    ];
+    let mut one = template.make((), &listen).unwrap();
+    one.peer.set_arguments(&["--stats"]);
+    one.peer.join(bootstrap);
+    one.started().unwrap()
 }
 
 fn list(value: &Value) -> impl Iterator<Item = &Value> {

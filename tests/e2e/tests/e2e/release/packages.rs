@@ -1,6 +1,7 @@
 //! Packs the programs, and uses the archive and the Debian package.
 
 use crate::release::{output, programs, source};
+use cluster_testkit::programs::Programs;
 use std::{fs, path::Path, process::Command};
 
 /// Makes a copy of the system whose changes stay in memory, and runs `install.sh` in it. Its `/run` is empty, so that
@@ -19,10 +20,7 @@ const IN_A_COPY: &str = r#"
 fn package_release(programs: &Path, out: &Path) -> Command {
     let mut command = Command::new("sh");
     // The modes in the packages must not depend on the umask.
-    command
-        .args(["-c", r#"umask 077 && exec "$0" "$@""#])
-        .arg(super::programs().join("xtask"))
-        .arg("package");
+    command.args(["-c", r#"umask 077 && exec "$0" "$@""#]).arg(Programs::xtask().unwrap()).arg("package");
     command.arg("--bin-dir").arg(programs).arg("--out").arg(out);
     command
 }

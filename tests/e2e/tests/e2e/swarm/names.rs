@@ -30,9 +30,7 @@ fn naming(hosts: &[&Host]) -> Vec<Record> {
 #[tokio::test]
 #[ignore = "needs namespaces"]
 async fn a_name_is_looked_up_again_after_it_led_nowhere() {
-    let Some(network) =
-        OwnNetwork::enter("swarm::names::a_name_is_looked_up_again_after_it_led_nowhere").unwrap()
-    else {
+    let Some(network) = OwnNetwork::enter().unwrap() else {
         return;
     };
     network.resolve_by(NameServer::RESOLV_CONF).unwrap();
@@ -48,8 +46,7 @@ async fn a_name_is_looked_up_again_after_it_led_nowhere() {
 #[tokio::test]
 #[ignore = "needs namespaces"]
 async fn name_servers_may_come_later_and_change() {
-    let Some(network) = OwnNetwork::enter("swarm::names::name_servers_may_come_later_and_change").unwrap()
-    else {
+    let Some(network) = OwnNetwork::enter().unwrap() else {
         return;
     };
     let names = NameServer::start().await.unwrap();
@@ -67,8 +64,7 @@ async fn name_servers_may_come_later_and_change() {
 #[tokio::test]
 #[ignore = "needs namespaces"]
 async fn a_configured_domain_leads_to_its_peers_also_when_they_move() {
-    let test = "swarm::names::a_configured_domain_leads_to_its_peers_also_when_they_move";
-    let Some(network) = OwnNetwork::enter(test).unwrap() else { return };
+    let Some(network) = OwnNetwork::enter().unwrap() else { return };
     let names = NameServer::start().await.unwrap();
     let (moving, resting) = (config(), Host::start(config()).await);
     let first = Host::start(moving.clone()).await;
@@ -96,9 +92,7 @@ async fn a_configured_domain_leads_to_its_peers_also_when_they_move() {
 #[tokio::test]
 #[ignore = "needs namespaces"]
 async fn a_domain_in_the_file_of_peers_is_queried_and_stays() {
-    let Some(network) =
-        OwnNetwork::enter("swarm::names::a_domain_in_the_file_of_peers_is_queried_and_stays").unwrap()
-    else {
+    let Some(network) = OwnNetwork::enter().unwrap() else {
         return;
     };
     network.resolve_by(NameServer::RESOLV_CONF).unwrap();
@@ -119,8 +113,7 @@ async fn a_domain_in_the_file_of_peers_is_queried_and_stays() {
 #[tokio::test]
 #[ignore = "needs namespaces"]
 async fn a_domain_names_several_peers_through_other_domains_and_by_any_transport() {
-    let test = "swarm::names::a_domain_names_several_peers_through_other_domains_and_by_any_transport";
-    let Some(network) = OwnNetwork::enter(test).unwrap() else { return };
+    let Some(network) = OwnNetwork::enter().unwrap() else { return };
     network.resolve_by(NameServer::RESOLV_CONF).unwrap();
     let names = NameServer::start().await.unwrap();
     let mut sockets = config();

@@ -1,13 +1,15 @@
 //! Exercises every pin option through each peer of a mixed Go/Rust cluster. All peers must store and export identical
 //! pins, and both command-line clients must print the same output.
 
-use crate::go_cluster::settled::until_settled;
+use crate::{
+    go_cluster::settled::until_settled,
+    mixed::{Family, LIMIT, MixedCluster, MixedPeer, Plan, same_json, same_text},
+};
 use cluster_client::{
     Cid, Order, PinMode, Scope, Search, TrackerStatus,
     api_types::{AddrText, CidText, GlobalPinInfo, PeerText, Pin, PinOptions, Timestamp},
 };
-use cluster_e2e::mixed::{Family, LIMIT, MixedCluster, MixedPeer, Plan, same_json, same_text};
-use cluster_testkit::one_peer::identity_cid;
+use cluster_testkit::cids::identity_cid;
 use std::{
     collections::BTreeMap,
     time::{SystemTime, UNIX_EPOCH},

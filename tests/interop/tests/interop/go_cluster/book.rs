@@ -1,7 +1,7 @@
 //! Records pin and unpin requests and their outcomes, to determine which final pinsets are valid.
 
 use cluster_client::{Cid, api_types::Pin};
-use cluster_testkit::{dice::Dice, one_peer::identity_cid};
+use cluster_testkit::{cids::identity_cid, dice::Dice};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Number of CIDs per peer that only this peer changes. The pinset must reflect the last acknowledged change of each.

@@ -1,10 +1,12 @@
 //! Sends random pins and unpins to Go peers and ours, while peers are killed and restarted at random. All choices
 //! derive from a seed. In the end all peers must agree, and no change acknowledged by our peers may be lost.
 
-use crate::go_cluster::{book::Book, number, settled::until_settled_within};
+use crate::{
+    go_cluster::{book::Book, number, settled::until_settled_within},
+    mixed::{Family, LIMIT, MixedCluster, MixedPeer, Plan},
+};
 use anyhow::{Context, Result, ensure};
 use cluster_client::api_types::PinOptions;
-use cluster_e2e::mixed::{Family, LIMIT, MixedCluster, MixedPeer, Plan};
 use cluster_testkit::dice::Dice;
 use rustix::process::{Pid, Signal, kill_process};
 use std::time::{Duration, Instant};
@@ -103,7 +105,7 @@ struct Game {
 impl Game {
     async fn play(&mut self) -> Result<()> {
         while self.done < OPERATIONS {
-            self.restart_some(PERCENT_BACK).await?;
+            self.restart_some(PERCENT_BACK)?;
             let victim = self.choose_victim().await?;
             self.round(victim).await?;
         }
@@ -111,10 +113,10 @@ impl Game {
     }
 
     /// Starts each stopped peer again, with a chance of `percent`.
-    async fn restart_some(&mut self, percent: u64) -> Result<()> {
+    fn restart_some(&mut self, percent: u64) -> Result<()> {
         for peer in self.cluster.peers.iter_mut().filter(|peer| peer.service.pid().is_none()) {
             if self.dice.chance(percent) {
-                peer.start_again().await?;
+                peer.start_again()?;
                 self.fetching |= peer.family == Family::Go;
                 println!("operation {}: {} is back", self.done, peer.name);
             }
@@ -135,7 +137,7 @@ impl Game {
                 // Let the pinsets converge first, to avoid two problems of Go peers. If killed while fetching blocks,
                 // they never fetch the rest (reference/wire-protocol.md#receiving). And if the source of a block goes
                 // down, they fetch nothing else for two minutes.
-                self.restart_some(100).await?;
+                self.restart_some(100)?;
                 self.cluster.until_equal(self.limits.quiet, |_| true).await?;
                 self.fetching = false;
             }
@@ -219,7 +221,7 @@ impl Game {
 
     /// Starts all peers again, and checks that they agree and that the IPFS daemons hold all pins.
     async fn end(&mut self) -> Result<()> {
-        self.restart_some(100).await?;
+        self.restart_some(100)?;
         println!("{} operations, {}", self.done, self.book.summary());
         let pins = self.cluster.until_equal(self.limits.quiet, |_| true).await?;
         ensure!(self.book.acknowledged() * 10 > self.done * 9, "less than 90 % of the operations succeeded");

@@ -1,7 +1,7 @@
 //! Tenants and names beside a Go peer, which knows nothing of claims.
 
-use cluster_e2e::mixed::{Family, LIMIT, MixedCluster, MixedPeer, Plan};
-use cluster_testkit::service::Programs;
+use crate::mixed::{Family, LIMIT, MixedCluster, MixedPeer, Plan};
+use cluster_testkit::programs::Programs;
 
 #[tokio::test]
 #[ignore = "needs go-cluster, root"]

@@ -1,8 +1,8 @@
 //! Tests Go's `ipfs-cluster-follow` against a cluster made of one Go peer and one Rust peer.
 
+use crate::mixed::{Family, LIMIT, MixedCluster, MixedPeer, Plan};
 use cluster_client::api_types::PinOptions;
-use cluster_e2e::mixed::{Family, LIMIT, MixedCluster, MixedPeer, Plan};
-use cluster_testkit::service::GoPrograms;
+use cluster_testkit::programs::GoPrograms;
 use std::{
     collections::BTreeMap,
     process::{Child, Command, Stdio},

@@ -1,10 +1,12 @@
 //! Tests mixed clusters with RSA identities, WebSockets, multicast discovery, and more peers than fit in one peer's
 //! gossip mesh.
 
-use crate::go_cluster::settled::until_settled;
+use crate::{
+    go_cluster::settled::until_settled,
+    mixed::{LIMIT, MixedCluster, Plan, Usage},
+};
 use cluster_client::api_types::PinOptions;
-use cluster_e2e::mixed::{LIMIT, MixedCluster, Plan, Usage};
-use cluster_testkit::one_peer::identity_cid;
+use cluster_testkit::cids::identity_cid;
 
 #[tokio::test]
 #[ignore = "needs go-cluster, root"]

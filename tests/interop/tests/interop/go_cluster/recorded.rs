@@ -2,15 +2,17 @@
 //! replays it to a peer of ours. If `CLUSTER_RECORD` names a folder, the session is also written there; the tests
 //! replay the copy in `tests/fixtures/vectors`.
 
-use crate::go_cluster::{agreement::matrix, settled::until_settled};
+use crate::{
+    go_cluster::{agreement::matrix, settled::until_settled},
+    mixed::{LIMIT, MixedCluster, Plan},
+};
 use cluster_client::api_types::{PinOptions, Timestamp};
 use cluster_e2e::{
     calls::METHODS,
     hostile::{Call, Heard, RawPeer, Session},
-    mixed::{LIMIT, MixedCluster, Plan},
     replay::{recorded, replay, status_path},
 };
-use cluster_testkit::{one_peer::identity_cid, stored::StoredState};
+use cluster_testkit::{cids::identity_cid, stored::StoredState};
 use data_encoding::HEXLOWER;
 use std::{
     collections::BTreeMap,

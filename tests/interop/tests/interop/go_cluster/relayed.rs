@@ -1,9 +1,11 @@
 //! Tests a Go peer behind a firewall. It learns from our peers that it is unreachable, and uses one of them as a relay.
 
-use crate::go_cluster::settled::until_settled;
+use crate::{
+    go_cluster::settled::until_settled,
+    mixed::{Family, LIMIT, MixedCluster, MixedPeer, Plan},
+};
 use cluster_client::api_types::PinOptions;
-use cluster_e2e::mixed::{Family, LIMIT, MixedCluster, MixedPeer, Plan};
-use cluster_testkit::one_peer::identity_cid;
+use cluster_testkit::cids::identity_cid;
 use std::time::Duration;
 
 /// Timeout for the Go peer to get a relay reservation. It requests one no sooner than 3 minutes after startup, and only
@@ -33,7 +35,7 @@ async fn a_go_peer_behind_a_firewall_is_reached_through_ours() {
     // relay.
     cluster.machines.wall(u8::try_from(far).unwrap()).unwrap();
     cluster.peers[far].service.kill().unwrap();
-    cluster.peers[far].start_again().await.unwrap();
+    cluster.peers[far].start_again().unwrap();
     cluster.until_all_see(3).await.unwrap();
     let options = PinOptions::default();
     for (number, peer) in cluster.peers.iter().enumerate() {

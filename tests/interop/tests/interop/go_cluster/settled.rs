@@ -1,11 +1,11 @@
 //! Waits until no peer has pin or unpin work pending.
 
+use crate::mixed::{LIMIT, MixedCluster, MixedPeer};
 use anyhow::Result;
 use cluster_client::{
     Scope, TrackerStatus,
     api_types::{GlobalPinInfo, PinInfoShort},
 };
-use cluster_e2e::mixed::{LIMIT, MixedCluster, MixedPeer};
 use std::time::Duration;
 
 /// Waits until every running peer reports each pin as `pinned` or `remote` on all running peers.

@@ -1,10 +1,12 @@
 //! A soak test for leaks: runs a mixed Go/Rust cluster for minutes, with periodic tasks sped up. No peer's use of
 //! memory, file descriptors, connections or threads may grow.
 
-use crate::go_cluster::number;
+use crate::{
+    go_cluster::number,
+    mixed::{Family, LIMIT, MixedCluster, Plan, Usage},
+};
 use cluster_client::api_types::PinOptions;
-use cluster_e2e::mixed::{Family, LIMIT, MixedCluster, Plan, Usage};
-use cluster_testkit::{dice::Dice, http::Connection, one_peer::identity_cid};
+use cluster_testkit::{cids::identity_cid, dice::Dice, http::Connection};
 use std::time::{Duration, Instant};
 
 /// Time between two measurements.

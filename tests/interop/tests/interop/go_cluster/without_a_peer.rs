@@ -1,14 +1,16 @@
 //! Tests background work in mixed clusters: repinning after a peer is lost, and removing expired pins. Both must work
 //! whether a Go peer or one of ours is responsible for the pin.
 
-use crate::go_cluster::settled::until_settled;
+use crate::{
+    go_cluster::settled::until_settled,
+    mixed::{Family, LIMIT, MixedCluster, MixedPeer, Plan},
+};
 use blake2::{Blake2b, Digest, digest::consts::U32};
 use cluster_client::{
     Cid, PeerId,
     api_types::{PeerText, Pin, PinOptions, Timestamp},
 };
-use cluster_e2e::mixed::{Family, LIMIT, MixedCluster, MixedPeer, Plan};
-use cluster_testkit::one_peer::identity_cid;
+use cluster_testkit::cids::identity_cid;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 /// Number of pins per test: enough that Go peers and ours are each responsible for some.
@@ -93,7 +95,7 @@ async fn expired_pins_are_removed() {
         cluster.until_all_see(2).await.unwrap();
         expire(&cluster, &format!("without {family:?}")).await;
         for number in cluster.of(family) {
-            cluster.peers[number].start_again().await.unwrap();
+            cluster.peers[number].start_again().unwrap();
         }
         cluster.until_all_see(4).await.unwrap();
         cluster.until_equal(LIMIT, |pins| pins.len() == permanent).await.unwrap();

@@ -4,12 +4,12 @@ use super::{
     procedures::{give_kubo, service},
     scene::{BRISK, run, set_running, until_ok},
 };
-use crate::operator::tenant;
-use cluster_testkit::content_peer::{ContentPeer, Holder::Node};
+use cluster_e2e::operator::tenant;
+use cluster_testkit::peer::{Holder::Node, TestPeer};
 
 #[test]
 fn followers_are_no_copy_of_the_keys() {
-    let writer = ContentPeer::start(Node, &BRISK).unwrap();
+    let writer = TestPeer::start(Node, &BRISK).unwrap();
     let _follower =
         writer.add_peer(Node, &[&BRISK[..], &[("CLUSTER_FOLLOWERMODE", "true")]].concat()).unwrap();
     run(&writer, "echo page >page; ctl add page").ok();
@@ -28,7 +28,7 @@ fn followers_are_no_copy_of_the_keys() {
 
 #[test]
 fn the_files_of_a_silent_peer_are_not_known() {
-    let judge = ContentPeer::start(Node, &BRISK).unwrap();
+    let judge = TestPeer::start(Node, &BRISK).unwrap();
     let mut silent = judge.add_peer(Node, &BRISK).unwrap();
     let (token, id) = (tenant(&judge, "ann", "--replication 1"), silent.peer.id().to_owned());
     let root = run(&silent, "ipfs files mkdir /copied; ipfs files stat --hash /").ok();
@@ -39,7 +39,7 @@ fn the_files_of_a_silent_peer_are_not_known() {
     assert!(health.code == 4 && health.out.contains("may have newer files"), "{health:?}");
 
     set_running(&mut silent, true);
-    crate::copies::until_offers(&silent, 2);
+    silent.until_offers(2).unwrap();
     let write =
         format!("CLUSTER_TOKEN={token}; echo thesis | ipfs files write -e /thesis; ipfs files stat --hash /");
     let root = run(&silent, &write).ok();
@@ -55,7 +55,7 @@ fn the_files_of_a_silent_peer_are_not_known() {
 
 #[test]
 fn a_move_carries_or_names_files_of_tenants_and_pins_that_the_pinset_lacks() {
-    let mut peer = ContentPeer::start(Node, &BRISK).unwrap();
+    let mut peer = TestPeer::start(Node, &BRISK).unwrap();
     let stray = run(&peer, "echo stray >stray; ctl add -Q --wait stray").ok();
     set_running(&mut peer, false);
     run(&peer, "rm -r peer/store").ok();
@@ -69,7 +69,7 @@ fn a_move_carries_or_names_files_of_tenants_and_pins_that_the_pinset_lacks() {
     let root = run(&peer, &format!("CLUSTER_TOKEN={token}; ipfs files mkdir /hers; {write}")).ok();
     set_running(&mut peer, false);
     give_kubo(&mut peer);
-    let kubo = peer.kubo.as_ref().unwrap();
+    let kubo = peer.ipfs.kubo.as_ref().unwrap();
     kubo.ipfs(&["files", "cp", "/ipfs/bafkqaaa", "/a b"]).unwrap();
     let said = service(&peer, &["ipfs", "move", "--to", "kubo"]);
     assert!(

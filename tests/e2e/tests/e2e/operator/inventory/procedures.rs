@@ -1,10 +1,10 @@
 //! Runs the procedures, and does the worst that their verdicts allow.
 
 use super::scene::{Scene, set_running};
-use crate::operator::ctl;
+use cluster_e2e::operator::ctl;
 use cluster_testkit::{
-    content_peer::ContentPeer,
     kubo::{Kubo, KuboBinary},
+    peer::TestPeer,
 };
 use std::fs;
 
@@ -23,15 +23,15 @@ pub(super) enum Procedure {
 }
 
 /// Runs `cluster-service`, which must succeed, and returns all that it prints.
-pub(super) fn service(peer: &ContentPeer, arguments: &[&str]) -> String {
+pub(super) fn service(peer: &TestPeer, arguments: &[&str]) -> String {
     let output = peer.peer.command(arguments).unwrap();
     let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     assert!(output.status.success(), "{said}");
     said
 }
 
-pub(super) fn give_kubo(peer: &mut ContentPeer) {
-    let kubo = peer.kubo.insert(Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap());
+pub(super) fn give_kubo(peer: &mut TestPeer) {
+    let kubo = peer.ipfs.kubo.insert(Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap());
     for section in ["IPFSHTTP", "IPFSPROXY"] {
         peer.peer.set_variable(&format!("CLUSTER_{section}_NODEMULTIADDRESS"), kubo.api());
     }
@@ -49,7 +49,7 @@ impl Scene {
             | Procedure::Backup => {
                 set_running(&mut self.other, true);
                 // Otherwise the subject would be taken for a dead peer.
-                crate::copies::until_offers(&self.other, 2);
+                self.other.until_offers(2).unwrap();
             }
             Procedure::Export | Procedure::Convert | Procedure::MoveToNode | Procedure::Adopt => {
                 set_running(&mut self.subject, false)
@@ -97,7 +97,7 @@ impl Scene {
                 clear_if("no longer", service(subject, &["ipfs", "move", "--to", "embedded"]))
             }
             Procedure::Adopt => {
-                let folder = subject.kubo.as_ref().unwrap().repo_path();
+                let folder = subject.ipfs.kubo.as_ref().unwrap().repo_path();
                 clear_unless("left behind", service(other, &["ipfs", "adopt", &folder.to_string_lossy()]))
             }
         }
@@ -113,10 +113,10 @@ impl Scene {
             Procedure::Health | Procedure::Drain | Procedure::PeersRm => {
                 subject.peer.kill().unwrap();
                 // `peers rm` is no verdict on Kubo.
-                subject.kubo.take_if(|_| *procedure != Procedure::PeersRm);
+                subject.ipfs.kubo.take_if(|_| *procedure != Procedure::PeersRm);
                 return;
             }
-            Procedure::Adopt => return subject.kubo = None,
+            Procedure::Adopt => return subject.ipfs.kubo = None,
             Procedure::TenantRm | Procedure::Convert => {}
             Procedure::Backup | Procedure::Export => {
                 for peer in [&mut *subject, &mut *other] {
@@ -129,7 +129,7 @@ impl Scene {
                 set_running(other, true);
             }
             Procedure::MoveToKubo => fs::remove_dir_all(subject.peer.base().join("blocks")).unwrap(),
-            Procedure::MoveToNode => subject.kubo = None,
+            Procedure::MoveToNode => subject.ipfs.kubo = None,
         }
         set_running(subject, true);
     }

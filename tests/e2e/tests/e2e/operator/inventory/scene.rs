@@ -1,12 +1,12 @@
 //! Two peers, of which the `subject` is made the only holder of some state.
 
 use super::procedures::Procedure;
-use crate::{
-    node_rpc::ipfs_function,
+use cluster_core::inventory::StateKind;
+use cluster_e2e::{
+    kubo_rpc::ipfs_function,
     operator::{Ran, script, tenant},
 };
-use cluster_core::inventory::StateKind;
-use cluster_testkit::content_peer::{ContentPeer, Holder};
+use cluster_testkit::peer::{Holder, TestPeer};
 use std::{io::Write, net::TcpStream};
 
 /// A peer that is off is missed at once.
@@ -21,27 +21,27 @@ const BATCH_SIZE: &str = "CLUSTER_CRDT_BATCHING_MAXBATCHSIZE";
 
 pub(super) struct Scene {
     pub(super) procedure: Procedure,
-    pub(super) subject: ContentPeer,
+    pub(super) subject: TestPeer,
     /// It has a node.
-    pub(super) other: ContentPeer,
+    pub(super) other: TestPeer,
     /// The tenant whose removal is tried.
     pub(super) tenant: &'static str,
     running_upload: Option<TcpStream>,
 }
 
 /// Runs a script in which `ctl` and `ipfs` talk to `peer`.
-pub(super) fn run(peer: &ContentPeer, text: &str) -> Ran {
+pub(super) fn run(peer: &TestPeer, text: &str) -> Ran {
     script(peer, &format!("{}\n{text}", ipfs_function(peer)))
 }
 
 /// Repeats a script until it succeeds.
 #[track_caller]
-pub(super) fn until_ok(peer: &ContentPeer, text: &str) {
+pub(super) fn until_ok(peer: &TestPeer, text: &str) {
     let waited = peer.until(text, || Ok(run(peer, text).code == 0));
     assert!(waited.is_ok(), "{:?}\n{waited:?}", run(peer, text));
 }
 
-pub(super) fn set_running(peer: &mut ContentPeer, runs: bool) {
+pub(super) fn set_running(peer: &mut TestPeer, runs: bool) {
     if peer.peer.pid().is_some() != runs {
         if runs { peer.peer.start() } else { peer.peer.stop() }.unwrap();
     }
@@ -51,7 +51,7 @@ impl Scene {
     pub(super) fn start(holder: Holder, procedure: Procedure) -> Self {
         let size = if holder == Holder::Node || procedure == Procedure::MoveToNode { "500" } else { "0" };
         let batching = [(BATCH_SIZE, size), ("CLUSTER_CRDT_BATCHING_MAXBATCHAGE", "1h")];
-        let subject = ContentPeer::start(holder, &[&BRISK[..], &batching].concat()).unwrap();
+        let subject = TestPeer::start(holder, &[&BRISK[..], &batching].concat()).unwrap();
         let other = subject.add_peer(Holder::Node, &BRISK).unwrap();
         // Without any pin, `health content` does not say how many peers can be lost.
         run(&other, "ctl pin add --no-status bafkqaaa").ok();
@@ -62,7 +62,7 @@ impl Scene {
     fn cell(&self, kind: StateKind, text: &str) -> String {
         let (folder, name) = (self.subject.path(""), format!("{:?}-{kind:?}", self.procedure).to_lowercase());
         let (subject, other) = (self.subject.peer.id(), self.other.peer.id());
-        let kubo = self.subject.kubo.as_ref().map(|kubo| {
+        let kubo = self.subject.ipfs.kubo.as_ref().map(|kubo| {
             let program = cluster_testkit::kubo::KuboBinary::find_or_build(None).unwrap();
             format!("kubo() {{ IPFS_PATH={:?} {:?} \"$@\"; }}", kubo.repo_path(), program.path())
         });
@@ -79,7 +79,7 @@ impl Scene {
         let (token, is_adopted) = (token.filter(|_| as_tenant), self.procedure == Procedure::Adopt);
         if kinds.contains(&StateKind::UnsentChanges) || kinds.contains(&StateKind::SurplusCopies) {
             set_running(&mut self.other, true);
-            crate::copies::until_offers(&self.subject, 2);
+            self.subject.until_offers(2).unwrap();
             if kinds.contains(&StateKind::SurplusCopies) {
                 // Batching keeps the other peer from hearing of it. A retry takes the same file, or it would leave a pin with two copies.
                 let moved = format!(
@@ -164,7 +164,8 @@ impl Scene {
     /// Collects garbage, and compares the bytes: on the subject if it still runs, and otherwise on the other peer.
     pub(super) fn read_back(&self, kinds: &[StateKind]) {
         let is_gone = self.subject.peer.pid().is_none();
-        let (reader, kubo) = (if is_gone { &self.other } else { &self.subject }, self.subject.kubo.as_ref());
+        let (reader, kubo) =
+            (if is_gone { &self.other } else { &self.subject }, self.subject.ipfs.kubo.as_ref());
         until_ok(reader, "said=$(ctl ipfs gc --local); [[ $said != *'no garbage'* ]]");
         for &kind in kinds {
             let read = match kind {
@@ -189,7 +190,7 @@ impl Scene {
 }
 
 /// Sends the beginning of a file, and keeps the request open.
-fn begin_upload(peer: &ContentPeer, token: &str) -> TcpStream {
+fn begin_upload(peer: &TestPeer, token: &str) -> TcpStream {
     let mut upload = TcpStream::connect(peer.peer.socket().unwrap()).unwrap();
     let request = format!(
         "POST /add HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {token}\r\nContent-Length: 100000\r\n\

@@ -1,0 +1,156 @@
+//! The public node beside Kubo, in a network namespace.
+//! `PUBLIC_SPEED_DIVISOR` makes the content smaller, for a trial.
+#![allow(clippy::unwrap_used, clippy::expect_used)]
+
+use cluster_bench::{
+    cpu_seconds,
+    timing::{GIB, compare, patient, remove, timed},
+};
+use cluster_e2e::{
+    closed_network::{ClosedNetwork, TCP, address_of, gauge, provide, public_address, run, until},
+    metrics::memory,
+};
+use cluster_testkit::{
+    files::fill,
+    kubo::{Kubo, KuboBinary},
+    peer::{Holder, TestPeer},
+};
+use serde_json::json;
+use std::{
+    io::{Read, Write},
+    net::{Shutdown, TcpListener, TcpStream},
+    sync::mpsc,
+    thread,
+    time::{Duration, Instant},
+};
+
+fn serving_fetching_and_memory_beside_kubo() {
+    let Some(network) = ClosedNetwork::enter(TCP, 0) else {
+        return;
+    };
+    let divisor: u64 = std::env::var("PUBLIC_SPEED_DIVISOR").map_or(1, |text| text.parse().unwrap());
+    let node =
+        network.peer(None, &[("CLUSTER_EMBEDDED_PUBLICLISTENMULTIADDRESS", "/ip4/127.0.0.1/tcp/4001")]);
+    let mut sides = [node, TestPeer::start(Holder::Kubo, &[]).unwrap()].map(patient);
+    // Kubos ask whoever is connected, so that no side spends time on a search.
+    let asks_all = ["config", "--json", "Internal.Bitswap.BroadcastControl.Enable", "false"];
+    let mut stranger = Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap();
+    for kubo in [&mut stranger, sides[1].ipfs.kubo.as_mut().unwrap()] {
+        kubo.ipfs(&asks_all).and_then(|_| kubo.restart()).unwrap();
+    }
+    let kubo = sides[1].ipfs.kubo.as_ref().unwrap();
+    let (addresses, origin) = ([public_address(&sides[0]), address_of(kubo)], address_of(&stranger));
+    let path = sides[0].path("content");
+    for (files, size) in [(1, GIB / divisor), (10_000 / divisor as usize, 8 << 10)] {
+        let (servers, mut busy) = ([sides[0].peer.pid().unwrap(), kubo.pid().unwrap()], [0.0; 2]);
+        compare(&format!("serving {files} x {size} bytes to a Kubo"), |side| {
+            fill(&path, files, size).unwrap();
+            let cid = sides[side].add(&path, &[]).unwrap();
+            sides[side].until_pinned(&cid).unwrap();
+            remove(&path);
+            stranger.ipfs(&["swarm", "connect", &addresses[side]]).unwrap();
+            let before = cpu_seconds(servers[side]).unwrap();
+            let (_, taken) = timed(|| stranger.ipfs(&["pin", "add", &cid]).unwrap());
+            busy[side] += cpu_seconds(servers[side]).unwrap() - before;
+            taken
+        });
+        println!(
+            "processor time for that: {:.2} of Kubo's ({:.1} s, {:.1} s)",
+            busy[0] / busy[1],
+            busy[0],
+            busy[1]
+        );
+        compare(&format!("fetching {files} x {size} bytes from a Kubo"), |side| {
+            fill(&path, files, size).unwrap();
+            let cid = stranger.ipfs(&["add", "-rQ", path.to_str().unwrap()]).unwrap();
+            remove(&path);
+            let pin = || sides[side].rest("POST", &format!("/pins/{cid}?origins={origin}"));
+            timed(|| pin().and_then(|_| sides[side].until_pinned(&cid)).unwrap()).1
+        });
+    }
+    let [node, kubo, beside] =
+        [sides[0].peer.pid(), kubo.pid(), sides[1].peer.pid()].map(|pid| memory(pid.unwrap(), "VmHWM:"));
+    let share = node as f64 / (kubo + beside) as f64;
+    println!("peak memory: {share:.2} of that of Kubo and its peer ({node} MiB; {kubo} and {beside} MiB)");
+}
+
+/// Passes on what comes to `front`, with 50 ms of delay in each direction.
+fn delay(front: TcpListener, port: u16) {
+    let pass = |mut from: TcpStream, mut to: TcpStream| {
+        let (sent, arriving) = mpsc::channel::<(Instant, Vec<u8>)>();
+        thread::spawn(move || {
+            let mut bytes = vec![0; 1 << 16];
+            while let Ok(count @ 1..) = from.read(&mut bytes) {
+                _ = sent.send((Instant::now() + Duration::from_millis(50), bytes[..count].to_vec()));
+            }
+        });
+        thread::spawn(move || {
+            for (due, bytes) in arriving {
+                thread::sleep(due.saturating_duration_since(Instant::now()));
+                _ = to.set_nodelay(true).and_then(|()| to.write_all(&bytes));
+            }
+            to.shutdown(Shutdown::Both)
+        });
+    };
+    for near in front.incoming().flatten() {
+        let Ok(far) = TcpStream::connect((front.local_addr().unwrap().ip(), port)) else { continue };
+        pass(near.try_clone().unwrap(), far.try_clone().unwrap());
+        pass(far, near);
+    }
+}
+
+fn finding_a_provider_among_dead_servers_beside_kubo() {
+    let Some(mut network) = ClosedNetwork::enter(TCP, 0) else { return };
+    let far_away = |network: &ClosedNetwork, mode, number| {
+        // To Kubo, all of the closed network's IPv6 is one provider, of which it admits three servers. These stay on loopback too.
+        let ip = format!("11.{number}.0.1");
+        run(&format!("ip addr add {ip}/32 dev lo"));
+        let front = TcpListener::bind((&*ip, 4002)).unwrap();
+        thread::spawn(|| delay(front, 4001));
+        network.kubo_with(mode, |config| {
+            config["Addresses"]["Swarm"] = json!([format!("/ip4/{ip}/tcp/4001")]);
+            config["Addresses"]["Announce"] = json!([format!("/ip4/{ip}/tcp/4002")]);
+        })
+    };
+    for number in 0..40 {
+        let server = far_away(&network, "server", number);
+        network.bootstrap.extend((number < 3).then(|| address_of(&server)));
+        network.servers.push(server);
+    }
+    // Each search is for a provider that the searcher has not met.
+    let holders = [50, 51, 52, 53, 54, 55].map(|number| far_away(&network, "client", number));
+    let files =
+        holders.each_ref().map(|holder| holder.add_random(1000).inspect(|cid| provide(holder, cid)).unwrap());
+    let (peer, kubo) = (network.peer(None, &[]), network.stranger());
+    until("the peer has joined", || gauge(&peer, "dht_servers") >= 10);
+    until("Kubo has joined", || kubo.ipfs(&["swarm", "peers"]).unwrap().lines().count() >= 10);
+    // These take connections, and answer nothing.
+    network.servers.iter().skip(1).step_by(2).for_each(|server| server.pause().unwrap());
+    let mut files = files.iter();
+    compare("pinning from an unknown provider, with half of 40 servers dead and 100 ms of delay", |side| {
+        let cid = files.next().unwrap();
+        timed(|| match side {
+            0 => peer.rest("POST", &format!("/pins/{cid}")).and_then(|_| peer.until_pinned(cid)).unwrap(),
+            _ => drop(kubo.ipfs(&["pin", "add", cid]).unwrap()),
+        })
+        .1
+    });
+}
+
+fn main() -> anyhow::Result<()> {
+    cluster_bench::run_selected(
+        "public",
+        &[
+            (
+                "transfer",
+                "Serving a Kubo, fetching from it, and memory",
+                serving_fetching_and_memory_beside_kubo,
+            ),
+            (
+                "lookup",
+                "Finding a provider while half of the DHT is dead",
+                finding_a_provider_among_dead_servers_beside_kubo,
+            ),
+        ],
+    )
+}

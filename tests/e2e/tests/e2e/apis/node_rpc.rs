@@ -1,0 +1,4 @@
+//! The proxy of a peer with an embedded node, where Kubo cannot be the oracle. The tier interop has the rest.
+
+mod endless;
+mod options;

@@ -1,0 +1,14 @@
+//! Adding and pinning content, with Kubo and with the embedded node.
+
+mod adding;
+mod adding_during_gc;
+mod adding_faults;
+mod car_pieces;
+mod embedded;
+mod foreign_pins;
+mod full_node;
+mod kubo_connections;
+mod kubo_trouble;
+mod one_peer;
+pub(crate) mod other_gateways;
+mod reported;

@@ -1,0 +1,10 @@
+//! Crashes, power cuts, bad disks and backups.
+
+mod backup;
+mod bad_disk;
+mod kill9;
+mod node_disk_full;
+mod powercut;
+pub(crate) mod restored_content;
+mod store_disk_full;
+mod store_failed_sync;

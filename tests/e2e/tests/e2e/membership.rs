@@ -1,0 +1,8 @@
+//! How peers find each other, and what untrusted and hostile members can do.
+
+mod disagreement;
+mod follower;
+mod hostile;
+mod names;
+mod rpc_table;
+mod untrusted;

@@ -1,0 +1,230 @@
+//! Tests what an operator tells the planner and sees of it, and the manual's page on that.
+
+use crate::{
+    durability::restored_content::shell,
+    replication::copies::{MIB, allocations, put},
+};
+use cluster_e2e::{
+    fleet::{Fleet, WATCHFUL, health},
+    guide::{Machine, Section},
+    metrics::scrape,
+};
+use cluster_testkit::{
+    cids::made_up_cid,
+    peer::Holder::{Kubo, Node},
+    ports::{free_ports, loopback},
+    programs::Programs,
+    service::Service,
+};
+use serde_json::json;
+
+const GUIDE: &str = include_str!("../../../../../../docs/reference/copies.md");
+
+#[test]
+fn the_commands_of_the_manual_work() {
+    let mut fleet = Fleet::start("crdt", &[Node; 4], &WATCHFUL);
+    (0..4).for_each(|_| drop(fleet.add(10, 2, &[])));
+    fleet.until_whole("");
+    let mut machine = shell(&fleet.members[0]);
+    let run_all = |machine: &Machine, title, parts: &[&str]| {
+        let mut section = Section::read(GUIDE, title).unwrap();
+        let printed =
+            String::from_iter(parts.iter().map(|part| machine.run(&section.next(part).unwrap()).unwrap()));
+        section.end().map(|()| printed).unwrap()
+    };
+    assert!(run_all(&machine, "Check the content", &["health content"]).starts_with("SAFE"));
+    run_all(&machine, "Take a machine down for maintenance", &["pause", "resume"]);
+
+    let lost = fleet.allocations().values().filter(|holders| holders.contains(fleet.id(3))).count();
+    fleet.members[3].peer.kill().unwrap();
+    let (status, printed) = machine.try_run("cluster-ctl health content").unwrap();
+    assert!(status.code() == Some(3) && printed.starts_with(&format!("NOT SAFE: {lost} pins")), "{printed}");
+    machine.set("LOST", fleet.id(3));
+    run_all(&machine, "Recover from a lost disk or machine", &["rm"]);
+    fleet.until_whole(fleet.id(3));
+    fleet.assert_readable(2);
+
+    // The template only finds free ports. The guide makes the folder.
+    let first = &fleet.members[0];
+    let secret = &first.peer.variables().iter().find(|(name, _)| name == "CLUSTER_SECRET").unwrap().1;
+    let gateway = loopback(free_ports::<1>().unwrap()[0]);
+    let variables =
+        [("CLUSTER_SECRET", secret.as_str()), ("CLUSTER_GATEWAY_LISTENMULTIADDRESS", &gateway), WATCHFUL[1]];
+    let template =
+        Service::init(&Programs::build().unwrap().service, &first.path("template"), &gateway, &variables)
+            .unwrap();
+    let mut new = Machine::new(&first.path("new"), &first.path("bin"), template.rest()).unwrap();
+    template.variables().iter().for_each(|(name, value)| new.set(name, value));
+    new.set("IPFS_CLUSTER_PATH", first.path("new/peer").to_str().unwrap());
+    new.set("MEMBER", first.peer.swarm_address());
+    let mut section = Section::read(GUIDE, "Add a machine").unwrap();
+    new.run(&section.next("init").unwrap()).unwrap();
+    new.start(&section.next("--bootstrap").unwrap()).unwrap();
+    first.until_offers(4).unwrap();
+    assert!(machine.run(&section.next("rebalance").unwrap()).unwrap().contains("would move"));
+    section.end().unwrap();
+    assert!(
+        health(first).unwrap().peers.iter().filter(|peer| peer.up).all(|peer| (15..=25).contains(&peer.pins))
+    );
+
+    machine.set("OLD", fleet.id(2));
+    assert!(run_all(&machine, "Retire a machine", &["drain", "rm"]).contains("safe to switch off"));
+    fleet.until_whole(fleet.id(2));
+    let is_retired =
+        |peer: &cluster_client::api_types::PeerContent| peer.peer.as_str() != fleet.id(2) || peer.retired;
+    assert!(health(&fleet.members[1]).unwrap().peers.iter().all(is_retired), "every peer knows it");
+}
+
+fn a_drain_outlasts_a_pause_and_restarts(consensus: &'static str) {
+    let mut fleet = Fleet::start(consensus, &[Node; 3], &WATCHFUL);
+    let drained = fleet.id(1).to_owned();
+    fleet.add(20, 1, &[1]);
+    fleet.until_whole("");
+    // This peer has to learn of both orders later.
+    fleet.members[2].peer.stop().unwrap();
+    fleet.ctl(&["repair", "pause"]);
+    let shown = fleet.ctl(&["peers", "drain", &drained]);
+    assert!(shown.contains("20 pins and") && shown.contains("repairs are paused"), "{shown}");
+    for peer in &mut fleet.members[..2] {
+        peer.peer.kill().unwrap();
+    }
+    fleet.members.iter_mut().for_each(|peer| peer.peer.start().unwrap());
+    for peer in &fleet.members {
+        let knows = || {
+            health(peer).map(|health| {
+                health.paused && health.peers.iter().any(|peer| peer.draining && peer.pins == 20)
+            })
+        };
+        peer.until("the orders are known", knows).unwrap();
+    }
+    fleet.members[2]
+        .until("it can write", || Ok(fleet.members[2].ctl(&["repair", "resume"]).is_ok()))
+        .unwrap();
+    fleet.until_whole(&drained);
+    fleet.assert_readable(1);
+    for peer in &mut fleet.members {
+        peer.peer.stop().and_then(|()| peer.peer.run(&["state", "check"])).unwrap();
+    }
+}
+
+#[test]
+fn a_drain_outlasts_a_pause_and_restarts_with_the_merkle_crdt() {
+    a_drain_outlasts_a_pause_and_restarts("crdt");
+}
+
+#[test]
+fn a_drain_outlasts_a_pause_and_restarts_with_raft() {
+    a_drain_outlasts_a_pause_and_restarts("raft");
+}
+
+#[test]
+fn bad_requests_get_their_cause_and_change_nothing() {
+    let mut fleet = Fleet::start("crdt", &[Node], &[]);
+    let refusal = |fleet: &Fleet, arguments: &[&str], cause: &str| {
+        let error = fleet.members[0].ctl(arguments).unwrap_err().to_string();
+        assert!(error.contains(cause), "{error}");
+    };
+    refusal(&fleet, &["peers", "drain", fleet.id(0)], "no other running peer has room");
+    refusal(&fleet, &["rebalance"], "two running, trusted peers");
+    for command in ["drain", "undrain"] {
+        refusal(
+            &fleet,
+            &["peers", command, "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN"],
+            "is not in this cluster",
+        );
+    }
+    fleet.add_peer(Node, &[("CLUSTER_EMBEDDED_STORAGEMAX", "64MiB")]).unwrap();
+    put(&fleet.members[0], 1, 58 * MIB);
+    refusal(&fleet, &["peers", "drain", fleet.id(0)], "the other peers have room for");
+    fleet.add(2, 2, &[]);
+    refusal(&fleet, &["peers", "drain", fleet.id(1)], "2 pins with a replication factor of up to 2");
+    let health = health(&fleet.members[0]).unwrap();
+    assert!(!health.rebalancing && health.peers.iter().all(|peer| !peer.draining));
+}
+
+#[test]
+fn orders_of_an_untrusted_peer_reach_nobody() {
+    let mut fleet = Fleet::start(
+        "crdt",
+        &[Node],
+        &[("CLUSTER_CRDT_TRUSTEDPEERS", "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN")],
+    );
+    fleet.add_peer(Node, &[]).unwrap();
+    fleet.members[1].ctl(&["repair", "pause"]).unwrap();
+    assert!(!health(&fleet.members[0]).unwrap().paused);
+    fleet.ctl(&["repair", "resume"]);
+    assert!(!health(&fleet.members[1]).unwrap().paused);
+}
+
+#[test]
+fn a_pin_that_does_not_fit_goes_elsewhere() {
+    let mut fleet = Fleet::start("crdt", &[Node; 2], &[]);
+    fleet.add_peer(Node, &[("CLUSTER_EMBEDDED_STORAGEMAX", "64MiB")]).unwrap();
+    let (cid, blocks) = put(&fleet.members[0], 2, 58 * MIB);
+    let named = [fleet.id(0), fleet.id(2)].join(",");
+    assert!(
+        fleet
+            .ctl(&["pin", "add", "--no-status", "--replication", "2", "--allocations", &named, &cid])
+            .contains(fleet.id(2))
+    );
+    fleet.members[0]
+        .until("it has moved", || {
+            Ok(allocations(&fleet.members[0], &cid) == json!([fleet.id(0), fleet.id(1)]))
+        })
+        .unwrap();
+    assert!(fleet.members[1].own_blocks(&cid).unwrap() == blocks);
+    assert!(fleet.ctl(&["status", "--verbose", &cid]).contains("Size: 58.0"));
+    assert!(!fleet.ctl(&["--enc", "json", "status", &cid]).contains("size"));
+}
+
+#[test]
+fn content_that_nobody_has_is_reported_and_holds_up_no_drain() {
+    let [port] = free_ports().unwrap();
+    let address = loopback(port);
+    let impatient = ("CLUSTER_IPFSHTTP_PINTIMEOUT", "1s");
+    let scraped = [
+        ("CLUSTER_METRICS_ENABLESTATS", "true"),
+        ("CLUSTER_METRICS_PROMETHEUSENDPOINT", &address),
+        ("CLUSTER_PUBSUBMON_CHECKINTERVAL", "1s"),
+        impatient,
+    ];
+    let mut fleet = Fleet::start("crdt", &[Node], &scraped);
+    fleet.add_peer(Kubo, &[impatient]).unwrap();
+    fleet.add(3, -1, &[]);
+    let cid = made_up_cid(1).unwrap().to_string();
+    fleet.ctl(&["pin", "add", "--no-status", "--replication", "1", "--allocations", fleet.id(1), &cid]);
+    let expected = [
+        ("at_factor", 3.0),
+        ("below_factor", 1.0),
+        ("below_minimum", 1.0),
+        ("single_copy", 0.0),
+        ("no_copy", 1.0),
+    ];
+    let agrees = || {
+        Ok(expected
+            .iter()
+            .all(|(name, pins)| scrape(port).get(&format!("ipfscluster_content_pins_{name}")) == Some(pins)))
+    };
+    fleet.members[0].until("Prometheus has the figures", agrees).unwrap();
+    let names_it = || {
+        Ok(fleet.members[0]
+            .ctl(&["health", "content"])
+            .is_err_and(|said| said.to_string().contains(&format!("such as {cid}"))))
+    };
+    fleet.members[0].until("the failure is shown", names_it).unwrap();
+
+    assert_eq!(fleet.ctl(&["peers", "drain", "--wait", fleet.id(1)]), "drained: safe to switch off");
+    assert_eq!(allocations(&fleet.members[0], &cid), json!([fleet.id(0)]));
+    fleet.ctl(&["peers", "rm", "--forget", fleet.id(1)]);
+}
+
+#[test]
+fn the_copies_of_a_peer_whose_kubo_is_gone_are_replaced() {
+    let mut fleet = Fleet::start("crdt", &[Node, Node, Kubo], &[("CLUSTER_REPINGRACEPERIOD", "2s")]);
+    fleet.add(5, 2, &[0, 2]);
+    fleet.until_whole("");
+    fleet.members[2].ipfs.kubo.as_mut().unwrap().kill().unwrap();
+    fleet.until_whole(fleet.id(2));
+    fleet.members.pop();
+    fleet.assert_readable(2);
+}

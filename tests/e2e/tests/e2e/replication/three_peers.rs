@@ -1,0 +1,211 @@
+//! Clusters of up to three real peers with real Kubos: replication, allocations, and what operators see.
+
+use cluster_client::{Scope, TrackerStatus, api_types::PinOptions};
+use cluster_testkit::{
+    cids::made_up_cid,
+    cluster::{Cluster, pinset, statuses},
+};
+use std::collections::{BTreeMap, BTreeSet};
+
+const PINNED: [TrackerStatus; 3] = [TrackerStatus::Pinned; 3];
+const UNPINNED: [TrackerStatus; 3] = [TrackerStatus::Unpinned; 3];
+
+#[tokio::test]
+async fn pins_and_unpins_reach_all_peers() {
+    let cluster = Cluster::start(3, &[]).await.unwrap();
+    let cid = cluster.add(0, 2 << 20).unwrap();
+    let named = PinOptions { name: "everywhere".into(), ..PinOptions::default() };
+    cluster.pin(1, &cid, &named).await.unwrap();
+    cluster.until_statuses(&cid, &PINNED).await.unwrap();
+    for member in &cluster.members {
+        assert!(member.ipfs.pins("recursive").unwrap().contains(&cid.to_string()));
+        assert_eq!(member.client.allocation(&cid).await.unwrap().options.name, "everywhere");
+    }
+    let text = cluster.ctl(2, &["status", &cid.to_string()]).unwrap();
+    assert_eq!(text.matches(": PINNED | ").count(), 3, "{text}");
+    assert!(["peer-0", "peer-1", "peer-2"].iter().all(|name| text.contains(name)), "{text}");
+
+    cluster.unpin(2, &cid).await.unwrap();
+    cluster.until_statuses(&cid, &UNPINNED).await.unwrap();
+    for member in &cluster.members {
+        assert!(!member.ipfs.pins("recursive").unwrap().contains(&cid.to_string()));
+        assert_eq!(member.client.allocation(&cid).await.unwrap_err().code(), 404);
+    }
+}
+
+#[tokio::test]
+async fn a_pin_with_two_allocations_moves_when_a_peer_is_forgotten() {
+    let mut cluster =
+        Cluster::start(3, &[("CLUSTER_TAGS_METRICTTL", "4s"), ("CLUSTER_DISK_METRICTTL", "4s")])
+            .await
+            .unwrap();
+    cluster.until_all_can_allocate().await.unwrap();
+    let cid = cluster.add(0, 1 << 20).unwrap();
+    let twice = PinOptions { replication_factor_min: 2, replication_factor_max: 2, ..PinOptions::default() };
+    let pin = cluster.pin(0, &cid, &twice).await.unwrap();
+    let allocated: BTreeSet<String> = pin.allocations.unwrap().iter().map(ToString::to_string).collect();
+    assert_eq!(allocated.len(), 2);
+    let expected: Vec<TrackerStatus> = cluster
+        .members
+        .iter()
+        .map(|m| if allocated.contains(m.peer.id()) { TrackerStatus::Pinned } else { TrackerStatus::Remote })
+        .collect();
+    cluster.until_statuses(&cid, &expected).await.unwrap();
+    for (member, status) in cluster.members.iter().zip(&expected) {
+        let holds = member.ipfs.pins("recursive").unwrap().contains(&cid.to_string());
+        assert_eq!(holds, *status == TrackerStatus::Pinned);
+    }
+
+    // Permanently remove one of the two peers that hold the pin. The third peer must take over.
+    let lost = expected.iter().rposition(|status| *status == TrackerStatus::Pinned).unwrap();
+    let id = cluster.members[lost].peer.id().to_owned();
+    let other = (lost + 1) % 3;
+    let refused = cluster.ctl(other, &["peers", "rm", &id]).unwrap_err().to_string();
+    assert!(refused.contains("crdt consensus component cannot remove peers"), "{refused}");
+    cluster.ctl(other, &["peers", "rm", "--forget", &id]).unwrap();
+    // `--forget` only affects the peer that receives the request, so run it on the other remaining peer too.
+    cluster.ctl((lost + 2) % 3, &["peers", "rm", "--forget", &id]).unwrap();
+    cluster.members[lost].peer.stop().unwrap();
+    cluster
+        .converge("the other two peers have the pin", async |member| {
+            let seen = cluster.statuses(member, &cid).await?;
+            let pinned = seen.iter().filter(|s| **s == Some(TrackerStatus::Pinned)).count();
+            Ok((pinned == 2 && seen[lost].is_none(), format!("{seen:?}")))
+        })
+        .await
+        .unwrap();
+
+    // The other peers refuse a peer removed with `--forget`, even after they restart, until it is added again.
+    cluster.members[other].peer.stop().unwrap();
+    cluster.start_again(other).unwrap();
+    cluster.start_again(lost).unwrap();
+    cluster
+        .converge("the other two peers see only each other", async |member| {
+            let seen = member.client.id().await?.cluster_peers.unwrap_or_default().len();
+            let expected = if member.peer.id() == id { 1 } else { 2 };
+            Ok((seen == expected, format!("sees {seen}")))
+        })
+        .await
+        .unwrap();
+    let address = cluster.members[lost].peer.swarm_address().to_owned();
+    for number in (0..3).filter(|number| *number != lost) {
+        cluster.ctl(number, &["peers", "add", &address]).unwrap();
+    }
+    cluster.until_all_see(3).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_restarted_peer_catches_up() {
+    let mut cluster = Cluster::start(3, &[]).await.unwrap();
+    let direct = PinOptions { name: "kept".into(), ..PinOptions::default() };
+    for number in 0..10 {
+        cluster.pin(0, &made_up_cid(number).unwrap(), &direct).await.unwrap();
+    }
+    cluster.members[2].peer.stop().unwrap();
+    for number in 10..500 {
+        cluster.pin((number % 2) as usize, &made_up_cid(number).unwrap(), &direct).await.unwrap();
+    }
+    for number in 0..10 {
+        cluster.unpin(1, &made_up_cid(number).unwrap()).await.unwrap();
+    }
+    let expected: BTreeMap<String, String> =
+        (10..500).map(|n| (made_up_cid(n).unwrap().to_string(), "kept".to_owned())).collect();
+    cluster.start_again(2).unwrap();
+    cluster
+        .converge("equal pinsets", async |member| {
+            let seen = pinset(&member.client).await?;
+            Ok((seen == expected, format!("{} pins", seen.len())))
+        })
+        .await
+        .unwrap();
+}
+
+#[tokio::test]
+async fn ctl_shows_the_state_of_the_whole_cluster() {
+    let cluster = Cluster::start(3, &[("CLUSTER_MONITORPINGINTERVAL", "1s")]).await.unwrap();
+    let cid = cluster.add(1, 1 << 20).unwrap();
+    cluster.pin(0, &cid, &PinOptions::default()).await.unwrap();
+    cluster.until_statuses(&cid, &PINNED).await.unwrap();
+
+    let peers = cluster.ctl(0, &["peers", "ls"]).unwrap();
+    assert_eq!(peers.matches("Sees 2 other peers").count(), 3, "{peers}");
+    assert!(!peers.contains("ERROR"), "{peers}");
+    let graph = cluster.members[0].client.graph().await.unwrap();
+    let links = graph.cluster_links.unwrap();
+    assert!(
+        links.len() == 3 && links.values().all(|l| l.as_ref().is_some_and(|l| l.len() == 2)),
+        "{links:?}"
+    );
+    assert_eq!(graph.cluster_to_ipfs.unwrap().len(), 3);
+    let ipfs_links = graph.ipfs_links.unwrap();
+    // Kubo lists a peer twice if both have dialled at the same moment.
+    let is_linked_to_two = |links: &Option<Vec<_>>| BTreeSet::from_iter(links.iter().flatten()).len() == 2;
+    assert!(ipfs_links.values().all(is_linked_to_two), "{ipfs_links:?}");
+    assert!(cluster.ctl(0, &["health", "graph"]).unwrap().starts_with("digraph cluster {"));
+    let names = cluster.members[1].client.metric_names().await.unwrap();
+    for name in ["freespace", "ping", "pinqueue", "tag:group"] {
+        assert!(names.iter().any(|n| n == name), "{names:?}");
+    }
+    let all = statuses(&cluster.members[2].client, "pinned").await.unwrap();
+    assert_eq!(all.len(), 1);
+    assert_eq!(all[0].peer_map.as_ref().unwrap().len(), 3);
+    assert!(statuses(&cluster.members[2].client, "remote,error").await.unwrap().is_empty());
+
+    // `recover` restores a pin that was removed directly from the IPFS daemon.
+    cluster.members[2].ipfs.ipfs(&["pin", "rm", &cid.to_string()]).unwrap();
+    cluster.ctl(0, &["recover", &cid.to_string()]).unwrap();
+    cluster.until_statuses(&cid, &PINNED).await.unwrap();
+
+    let health = |number| cluster.ctl(number, &["health", "crdt"]).unwrap();
+    assert_eq!(health(0), health(1));
+    assert_eq!(health(1), health(2));
+    let shown = health(0);
+    assert!(shown.starts_with("Heads: 1 | Height: 1 | Dirty: false\n  - bafy"), "{shown}");
+    assert!(shown.contains("Blocks: 1 known, 1 merged, 0 missing | Open walks: 0\n"), "{shown}");
+
+    let garbage = cluster.add(1, 300_000).unwrap();
+    let text = cluster.ctl(0, &["ipfs", "gc"]).unwrap();
+    assert!(text.contains("peer-0") && text.contains("peer-2"), "{text}");
+    let removed = cluster.members[0].client.collect_garbage(Scope::Cluster).await.unwrap();
+    let removed = removed.peer_map.unwrap();
+    assert!(removed.values().all(|gc| gc.error.is_empty()), "{removed:?}");
+    assert!(
+        text.lines().any(|line| line.trim_start().starts_with("- ")),
+        "{garbage} was not collected: {text}"
+    );
+    assert!(cluster.members[1].ipfs.pins("recursive").unwrap().contains(&cid.to_string()));
+}
+
+#[tokio::test]
+async fn a_silent_peer_raises_an_alert_and_stops_being_a_member() {
+    let mut cluster = Cluster::start(
+        2,
+        &[("CLUSTER_MONITORPINGINTERVAL", "500ms"), ("CLUSTER_PUBSUBMON_CHECKINTERVAL", "500ms")],
+    )
+    .await
+    .unwrap();
+    cluster.members[1].peer.kill().unwrap();
+    cluster.until_all_see(1).await.unwrap();
+    let silent = cluster.members[1].peer.id().to_owned();
+    cluster
+        .converge("an alert", async |member| {
+            let alerts = member.client.alerts().await?;
+            let found = alerts
+                .iter()
+                .any(|alert| alert.metric.name == "ping" && alert.metric.peer.to_string() == silent);
+            Ok((found, format!("{alerts:?}")))
+        })
+        .await
+        .unwrap();
+    cluster.start_again(1).unwrap();
+    cluster.until_all_see(2).await.unwrap();
+}
+
+#[tokio::test]
+async fn peers_add_reports_a_different_secret() {
+    let cluster = Cluster::start(1, &[]).await.unwrap();
+    let stranger = Cluster::start(1, &[]).await.unwrap();
+    let address = cluster.members[0].peer.swarm_address();
+    let refused = stranger.ctl(0, &["peers", "add", address]).unwrap_err().to_string();
+    assert!(refused.contains("most likely its cluster secret differs from the local one"), "{refused}");
+}

@@ -1,0 +1,45 @@
+//! A peer of 0.2.0 holds up the pruning of the history until it is upgraded.
+
+use cluster_client::{PruneOptions, api_types::BulkAction};
+use cluster_e2e::large_pinsets::{change, imported, joined, until, until_same, with_mocks};
+use cluster_testkit::{cluster::pinset, programs::Programs, waiting::eventually};
+use std::path::PathBuf;
+
+/// `CLUSTER_BEFORE_BIN` names a folder with the `cluster-service` of a release that cannot reconcile.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs earlier-release"]
+async fn a_cluster_is_upgraded_peer_by_peer_and_pruned_only_then() {
+    let before = PathBuf::from(std::env::var_os("CLUSTER_BEFORE_BIN").unwrap()).join("cluster-service");
+    let mut peers = with_mocks();
+    let mut first = imported(&peers, "first", 6000, 0).await;
+    let second = joined(&peers, "second", &first).await;
+    until(&second, |history| history.blocks > 0 && history.block_ids == 0 && history.reconciling.is_none())
+        .await;
+    first.peer.stop().unwrap();
+    peers.template.program = before;
+    let mut old = joined(&peers, "old", &second).await;
+    change(&second.client, BulkAction::Pin, 6000..6100).await;
+    until_same(&[&second.client, &old.client]).await;
+    change(&old.client, BulkAction::Unpin, 5950..6050).await;
+    until_same(&[&second.client, &old.client]).await;
+    let force = PruneOptions { force: true, dry_run: false };
+    until(&second, |history| history.held_up_by.iter().any(|one| one.peername == "old")).await;
+    let refusal = second.client.prune_history(force).await.unwrap_err().to_string();
+    assert!(refusal.contains(&format!("old ({}) needs the whole history", old.peer.id())), "{refusal}");
+
+    // It misses a removal and the pruning, and is upgraded only then.
+    old.peer.stop().unwrap();
+    change(&second.client, BulkAction::Unpin, 6050..6100).await;
+    until(&second, |history| history.held_up_by.iter().all(|one| !one.cause.contains("whole"))).await;
+    second.client.prune_history(force).await.unwrap();
+    old.start_again().unwrap();
+    eventually("it is warned of", || second.peer.log_text().contains("cannot get the whole pinset")).await;
+    old.peer.stop().unwrap();
+    old.peer.set_program(&Programs::build().unwrap().service);
+    old.start_again().unwrap();
+    first.start_again().unwrap();
+    until_same(&[&first.client, &second.client, &old.client]).await;
+    assert_eq!(pinset(&old.client).await.unwrap().len(), 5950);
+    old.peer.stop().unwrap();
+    old.peer.run(&["state", "check"]).unwrap();
+}
