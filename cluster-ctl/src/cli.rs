@@ -234,9 +234,9 @@ pub(crate) enum PeersCommand {
         #[arg(short = 'a', long)]
         all: bool,
     },
-    /// Print a secret word with which a new machine joins
+    /// Print a secret token with which a new machine joins
     ///
-    /// There, run "cluster-service init --join" with the word, and then "cluster-service daemon".
+    /// There, run "cluster-service init --join" with the token, and then "cluster-service daemon".
     Invite {
         /// Invite somebody who may only follow the pinset
         #[arg(long)]

@@ -44,7 +44,7 @@ pub(crate) enum Verb {
     Init(InitArguments),
     /// Run the peer
     Daemon(DaemonArguments),
-    /// Look for common mistakes, and say how to mend them. The peer may run
+    /// Look for common mistakes, and say how to fix them. The peer may run
     ///
     /// The exit status is 0 if there are none, and otherwise 3.
     Doctor {
@@ -100,7 +100,7 @@ pub(crate) struct InitArguments {
     /// the peer connects to the peers of a domain without trusting them
     #[arg(long, value_name = "multiaddrs", default_value = "", hide_default_value = true)]
     peers: String,
-    /// Join a cluster with the secret word of "cluster-ctl peers invite": the word, a file with it, or - to read it from
+    /// Join a cluster with the secret token of "cluster-ctl peers invite": the token, a file with it, or - to read it from
     /// standard input
     #[arg(
         long,

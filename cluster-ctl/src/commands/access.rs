@@ -50,7 +50,7 @@ pub(super) async fn invite(session: &mut Session, follower: bool) -> Result<(), 
     let power =
         if follower { "read the pinset and all content" } else { "join, read all content, and unpin it" };
     eprint_line(&format!(
-        "\nThis word is a secret: whoever has it can {power}.\nOn the new machine, run this and paste the word:\n\n    \
+        "\nThis token is a secret: whoever has it can {power}.\nOn the new machine, run this and paste the token:\n\n    \
          cluster-service init --ipfs embedded --join -\n    cluster-service daemon"
     ));
     invitation.notes.iter().for_each(|note| eprint_line(&format!("\n{note}")));

@@ -1,6 +1,5 @@
-//! The operations of a cluster peer: pin, unpin, status and recover. This crate also runs the tracker, which pins this
-//! peer's share of the pinset on the IPFS daemon, runs the planner, which moves copies, broadcasts this peer's metrics, and raises alerts when other peers'
-//! metrics expire.
+//! What a peer does together with the others. [`Peer`] connects the services of these modules, and
+//! docs/architecture.md describes each.
 
 mod config;
 mod job_failures;

@@ -1,4 +1,5 @@
-//! Who the peers of the cluster are, what each may do, and how to call them.
+//! Who the peers of the cluster are, what each may do, and how to call them. Its modules hold the metrics and
+//! queries through which peers learn about each other.
 
 pub(crate) mod duplicate_id;
 pub(crate) mod informers;

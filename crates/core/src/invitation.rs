@@ -1,4 +1,4 @@
-//! The word with which a new machine joins a cluster (reference/access.md#invitations).
+//! The token with which a new machine joins a cluster (reference/access.md#invitations).
 
 use crate::{
     ClusterSecret, Multiaddr, PeerId, access,
@@ -10,10 +10,10 @@ use zeroize::Zeroizing;
 const PREFIX: &str = "ipfscjoin";
 const VERSION: u8 = 1;
 
-/// The word ends with this many bytes of the hash of the rest.
+/// The token ends with this many bytes of the hash of the rest.
 const CHECKSUM: usize = 4;
 
-/// No word is longer.
+/// No token is longer.
 const MAX_DIGITS: usize = 4096;
 
 /// Letters and digits that stand for a blank or a line break: in the source of a mail, and in HTML.
@@ -37,14 +37,14 @@ impl std::fmt::Debug for Invitation {
     }
 }
 
-/// Why a word cannot be read. No message repeats any of it.
+/// Why a token cannot be read. No message repeats any of it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum WordError {
     /// It is something else.
     #[error("this is no invitation: one begins with \"{PREFIX}\", and `cluster-ctl peers invite` prints it")]
     NoInvitation,
     /// Its checksum is wrong.
-    #[error("the invitation is damaged: some of it is missing or was changed. Copy the whole word again")]
+    #[error("the invitation is damaged: some of it is missing or was changed. Copy the whole token again")]
     Damaged,
     /// It has another version.
     #[error("the invitation comes from a newer release: update this program")]
@@ -52,7 +52,7 @@ pub enum WordError {
 }
 
 impl Invitation {
-    /// Writes the word. It has only letters and digits, so a double click selects all of it.
+    /// Writes the token. It has only letters and digits, so a double click selects all of it.
     pub fn word(&self) -> Zeroizing<String> {
         let row = RowWriter::new(VERSION)
             .bytes(self.secret.as_ref().map_or(&[][..], |secret| secret.expose()))
@@ -65,7 +65,7 @@ impl Invitation {
         Zeroizing::new(format!("{PREFIX}{}", BASE32_NOPAD.encode(&bytes).to_ascii_lowercase()))
     }
 
-    /// Finds a word in a message, however mail or chat has broken, quoted or framed it.
+    /// Finds a token in a message, however mail or chat has broken, quoted or framed it.
     ///
     /// # Errors
     /// [`WordError`].
@@ -82,7 +82,7 @@ impl Invitation {
         let prefix = PREFIX.to_ascii_uppercase();
         let mut outcome = Err(WordError::NoInvitation);
         for (at, _) in letters.match_indices(&prefix) {
-            // Only the checksum tells where the word ends, and the text after it begins.
+            // Only the checksum tells where the token ends, and the text after it begins.
             let digits = &letters.as_bytes()[at + prefix.len()..];
             let found = (0..=digits.len().min(MAX_DIGITS)).find_map(|end| Self::of_digits(&digits[..end]));
             outcome = found.unwrap_or(Err(WordError::Damaged));

@@ -22,8 +22,6 @@ use tier::{Tier, classify};
 const SIMULATORS: [(&str, &str); 4] =
     [("crdt", "300"), ("raft", "200"), ("planner", "100"), ("operator", "40")];
 
-const PROGRAMS: [&str; 3] = ["--bin=cluster-service", "--bin=cluster-ctl", "--bin=cluster-follow"];
-
 #[derive(clap::Args)]
 #[command(
     after_help = "Exit status: 0 if all passed, 1 if something failed, 2 if the machine lacks something."
@@ -75,7 +73,7 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
 fn run_tests(tier: Tier, filters: &[String], report: &mut Report) -> Result<()> {
     let mut programs = TestProgram::build(&["--lib", "--tests"])?;
     programs.sort_by(|one, other| one.name.cmp(&other.name));
-    let folder = cargo::build_like_tests(&PROGRAMS)?;
+    let folder = cargo::target()?.join("debug");
     for program in programs {
         let mut selected = Vec::new();
         for (name, reason) in program.tests(filters)? {

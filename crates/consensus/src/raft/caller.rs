@@ -93,7 +93,7 @@ impl Caller {
         if let Some(cause) = self.runs.out_of_service() {
             return Err(RaftCallError::NotSent { cause });
         }
-        // If two processes share the ID `peer`, send `Request::Twins` instead of `request`, to warn whichever process
+        // If two processes share the ID `peer`, send `Request::DuplicateId` instead of `request`, to warn whichever process
         // receives the call.
         let duplicate_ids =
             self.runs.duplicates_of(&peer).map(|(one, other)| Request::DuplicateId(one, other));

@@ -4,7 +4,7 @@
 //! members arrive at `incoming`. The other modules handle one task each: submitting changes (`submitting`, and
 //! `proposing` on the leader), reads with
 //! strong consistency (`reading`), membership changes (`changing`, and `leading` on the leader), entering a cluster
-//! with an empty store (`entering`), and two processes with the same identity (`twins`).
+//! with an empty store (`entering`), and two processes with the same identity (`duplicate_ids`).
 
 mod changing;
 mod duplicate_ids;

@@ -1,7 +1,7 @@
 //! Finds two processes that run with the same identity, for example after a data folder was copied
 //! (`docs/adr/0010-a-process-says-which-run-it-is.md`).
 //!
-//! Raft would treat such *twins* as one member, but each has its own disk and knows nothing of the other's votes and
+//! Raft would treat such *duplicates* as one member, but each has its own disk and knows nothing of the other's votes and
 //! acknowledged entries. So neither may take part.
 //!
 //! Each process generates a random *run ID* at startup and sends it with every message. A new run ID usually just means

@@ -23,7 +23,7 @@ const LOOKS: u32 = 30;
 /// The first look comes no later than this, so that a peer which restarts every day is scrubbed too.
 const FIRST_LOOK: Duration = Duration::from_mins(10);
 
-/// A background job that finds rot in Kubo's blocks. The tracker mends what it marks.
+/// A background job that finds rot in Kubo's blocks. The tracker repairs what it marks.
 pub struct Scrubber {
     /// The store with the tracker's rows.
     pub store: Arc<dyn Datastore>,

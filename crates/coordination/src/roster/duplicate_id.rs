@@ -1,5 +1,5 @@
 //! Notices two running peers with one identity (reference/behaviour.md#two-peers-with-one-identity). Each peer tells the
-//! same few others the random number of its process. A restart changes that once; twins make it go back and forth.
+//! same few others the random number of its process. A restart changes that once; duplicates make it go back and forth.
 
 use crate::{PeerQuery, roster::Roster};
 use cluster_core::PeerId;
@@ -22,7 +22,7 @@ pub struct DuplicateIdDetector {
     pub(crate) process: u64,
     /// The last two processes of each peer, the newer one first, with when they were seen.
     processes: Mutex<BTreeMap<PeerId, [(u64, Instant); 2]>>,
-    /// When this peer has seen twins itself, or else was told of them. It passes on only the former.
+    /// When this peer has seen duplicates itself, or else was told of them. It passes on only the former.
     found: Mutex<BTreeMap<(PeerId, bool), Instant>>,
 }
 
@@ -54,7 +54,7 @@ impl DuplicateIdDetector {
         }
     }
 
-    /// Notes the process of `peer`. Returns the twins that this peer has seen itself.
+    /// Notes the process of `peer`. Returns the duplicates that this peer has seen itself.
     pub(crate) fn on_hello(&self, peer: PeerId, process: u64) -> Vec<String> {
         let (mut processes, seen) = (self.processes.lock(), (process, Instant::now()));
         processes.retain(|_, [(_, last), _]| self.is_recent(*last));

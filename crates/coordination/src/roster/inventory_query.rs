@@ -1,4 +1,4 @@
-//! The questions to a peer's inventory, and their answers.
+//! The queries to a peer's inventory, and their answers.
 
 use cluster_core::{
     Cid, Pin, PinDepth, PinKey,

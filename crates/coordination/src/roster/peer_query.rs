@@ -1,4 +1,4 @@
-//! The call `Cluster.Ask`, whose question and answer are JSON (reference/wire-protocol.md#questions).
+//! The call `Cluster.Ask`, whose query and reply are JSON (reference/wire-protocol.md#questions).
 
 use crate::roster::{Roster, call_failed, inventory_query::InventoryQuery};
 use cluster_core::{
@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 /// The error for a question that a later release asks.
 pub(crate) const UNKNOWN_QUERY: &str = "the question is unknown";
 
-/// A question to a peer.
+/// A query to a peer.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PeerQuery {

@@ -1,4 +1,4 @@
-//! Lets a part of a peer that lies outside this crate talk with the same part of the other peers
+//! RPC by topic: lets a component outside this crate call the same component on other peers
 //! (reference/wire-protocol.md#questions).
 
 use crate::{

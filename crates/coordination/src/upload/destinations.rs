@@ -25,7 +25,7 @@ pub(super) struct Destinations {
 }
 
 impl Destinations {
-    /// Chooses the destinations by allocating a pin with the options in `wish`. `holders` have it already.
+    /// Chooses the destinations by allocating a pin with the options in `request`. `holders` have it already.
     pub(super) fn choose(
         UploadService { roster, pin_service, claims, .. }: &UploadService,
         request: &AddRequest,

@@ -14,7 +14,7 @@ use cluster_core::{
 };
 
 impl UploadService {
-    /// Pins the upload's roots with the options in `wish`, on the peers that received the blocks. On failure, rolls
+    /// Pins the upload's roots with the options in `request`, on the peers that received the blocks. On failure, rolls
     /// back the pins made so far, except for roots that were already pinned before the upload. Notes in `report` what
     /// has become of such pins.
     pub(super) async fn pin_roots(

@@ -165,7 +165,7 @@ pub struct TrackerRow {
     pub size: u64,
     /// When a scrub last found the copy intact.
     pub verified: Option<UnixMillis>,
-    /// Whether a scrub has found the copy damaged. It is not pinned again before it is mended.
+    /// Whether a scrub has found the copy damaged. It is not pinned again before it is repaired.
     pub is_damaged: bool,
     /// The last error; empty when there is none. If [`TrackedState::is_kept`] is true, what the copy waits for.
     pub error: String,

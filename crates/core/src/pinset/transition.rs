@@ -158,7 +158,7 @@ impl Mutation<'_> {
                 let row = TrackerRow { verified: None, is_damaged: true, ..old.clone() };
                 return Ok(self.annotate(&key, &old, row));
             }
-            // Kubo goes on listing a pin whose blocks are damaged. The retry mends them.
+            // Kubo goes on listing a pin whose blocks are damaged. The retry repairs them.
             TrackerInput::Pinned { .. } if old.state.wants_pin() && old.is_damaged => {
                 (row.state, row.error) = (TrackedState::PinError, "this copy is damaged".to_owned());
                 (row.attempts, row.next_attempt) = (old.attempts.saturating_add(1), Some(now));

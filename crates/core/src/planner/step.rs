@@ -22,7 +22,7 @@ pub enum CopyState {
     Fetching,
     /// The content does not fit.
     NoRoom,
-    /// It could not get the content, or cannot mend its damaged copy.
+    /// It could not get the content, or cannot repair its damaged copy.
     NotFetched {
         /// How often it has tried.
         attempts: u32,

@@ -18,7 +18,7 @@ use std::{
 /// While this file is in the base folder, the peer starts as with `--bootstrap` and the address in it.
 pub(crate) const FILE: &str = "join-through";
 
-/// The value of `--join`: the word, the path of a file with it, or `-` for standard input. `Debug` hides it.
+/// The value of `--join`: the token, the path of a file with it, or `-` for standard input. `Debug` hides it.
 #[derive(Clone)]
 pub struct JoinArgument(pub String);
 
@@ -28,10 +28,10 @@ impl std::fmt::Debug for JoinArgument {
     }
 }
 
-/// Why a peer cannot join. No message has the word in it.
+/// Why a peer cannot join. No message has the token in it.
 #[derive(Debug, thiserror::Error)]
 pub enum JoinError {
-    /// The word is wrong.
+    /// The token is wrong.
     #[error(transparent)]
     Word(#[from] WordError),
     /// Its file cannot be read, or nothing was typed.

@@ -21,6 +21,7 @@ pub(super) enum Tier {
 /// Classifies a test by the folder of its package and by the reason in its `#[ignore]`, which is one of:
 ///
 /// * `needs root, nft`
+/// * `slow`, for the full-size case of a crate's own test
 /// * `soak`, or `soak, needs root`
 /// * `helper: …`, for a generator or the child process of another test. It is in no tier.
 ///
@@ -40,7 +41,7 @@ pub(super) fn classify(package: &Path, reason: &str) -> Result<Option<(Tier, Vec
     let (tier, rest) = reason
         .strip_prefix("soak")
         .map_or((tier, reason), |rest| (Tier::Soak, rest.trim_start_matches(", ")));
-    if !rest.is_empty() {
+    if !["", "slow"].contains(&rest) {
         let unknown = || format!("{reason:?} is no reason that {} knows", file!());
         needs.extend(rest.strip_prefix("needs ").ok_or_else(unknown)?.split(", "));
     }
@@ -56,7 +57,7 @@ mod tests {
         for (package, reason, tier, needs) in [
             ("crates/core", "", Tier::Default, &[][..]),
             ("crates/core", "needs ipv6", Tier::E2e, &["ipv6"]),
-            ("crates/core", "soak", Tier::Soak, &[]),
+            ("crates/core", "slow", Tier::E2e, &[]),
             ("tests/e2e", "needs root, nft", Tier::E2e, &["kubo", "root", "nft"]),
             ("tests/interop", "", Tier::Interop, &["kubo"]),
             ("tests/interop", "soak, needs root", Tier::Soak, &["kubo", "root"]),
@@ -68,7 +69,7 @@ mod tests {
         }
         let package = Path::new("tests/e2e");
         assert_eq!(classify(package, "helper: a child process").unwrap(), None);
-        for typo in ["needs luck", "slow", "soaking"] {
+        for typo in ["needs luck", "slwo", "soaking"] {
             assert!(classify(package, typo).is_err(), "{typo}");
         }
     }

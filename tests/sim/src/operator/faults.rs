@@ -61,7 +61,7 @@ fn split(world: &Arc<World>, is_moved: impl Fn(&Machine) -> bool, millis: Range<
 /// Notes that copies of `blocks` are gone without anybody knowing.
 pub(super) fn excuse(world: &World, blocks: Vec<LongCid>) {
     let mut promises = world.promises.lock();
-    // Nobody mends what is not in the pinset.
+    // Nobody repairs what is not in the pinset.
     let strays = promises
         .pins
         .values_mut()

@@ -13,7 +13,7 @@ pub(super) async fn notify(node: Arc<RaftNode>) {
     loop {
         let doubled = node.caller.runs.doubled();
         for peer in &doubled {
-            // `Greet` is a placeholder: `Caller` replaces it with `Request::Twins`.
+            // `Greet` is a placeholder: `Caller` replaces it with `Request::DuplicateId`.
             let _ = node.caller.call(*peer, &Request::Greet, GREET_TIMEOUT).await;
         }
         tokio::select! {

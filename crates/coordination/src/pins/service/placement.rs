@@ -35,7 +35,7 @@ impl PinService {
         self.typical_size.store(counters.get(Counter::Bytes) / measured.max(1), Relaxed);
     }
 
-    /// Submits `operation`, which pins `wish` on peers that are still to be chosen.
+    /// Submits `operation`, which pins `request` on peers that are still to be chosen.
     pub(super) async fn submit_placed(
         &self,
         request: &Pin,

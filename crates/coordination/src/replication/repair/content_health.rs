@@ -127,7 +127,7 @@ impl RepairService {
         surplus
     }
 
-    /// What one of two twins answers says nothing about the other. Untrusted twins must not hold up anything.
+    /// What one of two duplicates answers says nothing about the other. Untrusted duplicates must not hold up anything.
     pub(super) fn duplicate_id_problem(&self) -> Option<Problem> {
         let duplicate =
             self.roster.name_of(self.duplicate_ids.list().iter().find(|peer| self.roster.is_trusted(peer))?);
