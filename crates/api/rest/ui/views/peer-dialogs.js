@@ -89,9 +89,9 @@ export function Invite({ close }) {
   if (invitation) {
     return closable(
       close,
-      warning("This word is a secret. Whoever has it can join the cluster."),
+      warning("This token is a secret. Whoever has it can join the cluster."),
       h(Copyable, { label: "invitation", text: invitation.word }),
-      h("p", null, "Run this on the new machine, and paste the word when it asks:"),
+      h("p", null, "Run this on the new machine, and paste the token when it asks:"),
       h(Copyable, {
         label: "commands",
         text: "cluster-service init --ipfs embedded --join - && cluster-service daemon",
