@@ -106,9 +106,7 @@ fn build(target: &Path) -> Result<PathBuf> {
 /// If Cargo has started this program as its `rustc` wrapper, runs the compiler with [`FLAGS`] added.
 pub(crate) fn act_as_compiler() -> Option<Result<ExitCode>> {
     env::var_os(IS_COMPILER)?;
-    // Level 1 is for the sake of the simulators. Here it would add minutes to the build.
-    let mut arguments =
-        env::args_os().skip(1).map(|word| if word == "opt-level=1" { "opt-level=0".into() } else { word });
+    let mut arguments = env::args_os().skip(1);
     Some(
         process::run(Command::new(arguments.next()?).args(arguments).args(FLAGS)).map(|()| ExitCode::SUCCESS),
     )

@@ -183,7 +183,9 @@ fn show_election(peers: &mut [Peer<'_>]) -> Result<()> {
 
 fn build() -> Result<PathBuf> {
     println!("» building cluster-service and cluster-ctl; the first time, this takes some minutes");
-    cargo::build_like_tests(&["--bin=cluster-service", "--bin=cluster-ctl"])
+    let mut build = cargo::cargo(&["build", "--bin=cluster-service", "--bin=cluster-ctl"]);
+    crate::process::run(build.args(cargo::LIKE_TESTS))?;
+    Ok(cargo::target()?.join("debug"))
 }
 
 fn until_pinned(peer: &Peer<'_>, cid: &str) -> Result<()> {

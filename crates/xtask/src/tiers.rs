@@ -71,7 +71,7 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
 
 /// Runs the `#[test]` functions of a tier.
 fn run_tests(tier: Tier, filters: &[String], report: &mut Report) -> Result<()> {
-    let mut programs = TestProgram::build(&["--lib", "--tests"])?;
+    let mut programs = TestProgram::build()?;
     programs.sort_by(|one, other| one.name.cmp(&other.name));
     let folder = cargo::target()?.join("debug");
     for program in programs {

@@ -1,6 +1,6 @@
 //! Builds the test programs, and lists their tests.
 
-use crate::{Result, cargo::cargo, process::output};
+use crate::{Result, cargo::cargo_all_tiers, process::output};
 use serde_json::Value;
 use std::{
     collections::BTreeMap,
@@ -17,11 +17,11 @@ pub(super) struct TestProgram {
 }
 
 impl TestProgram {
-    /// Builds the test programs that the `arguments` of `cargo test` select.
-    pub(super) fn build(arguments: &[&str]) -> Result<Vec<Self>> {
+    /// Builds the test programs of all tiers, and with them the three programs.
+    pub(super) fn build() -> Result<Vec<Self>> {
         // Without `--workspace`, the libraries would get other features, and be built again.
-        let mut build = cargo(&["test", "--no-run", "--locked", "--workspace", "--features=all-tiers"]);
-        build.arg("--message-format=json-render-diagnostics").args(arguments).stderr(Stdio::inherit());
+        let mut build = cargo_all_tiers(&["test", "--no-run", "--locked", "--workspace", "--lib", "--tests"]);
+        build.arg("--message-format=json-render-diagnostics").stderr(Stdio::inherit());
         Ok(output(&mut build)?.lines().filter_map(Self::from_message).collect())
     }
 
