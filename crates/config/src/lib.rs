@@ -11,19 +11,19 @@
 //!
 //! | the value is for | copy it in, below `crates/` | its struct |
 //! |---|---|---|
-//! | network | `daemon/src/daemon/settings.rs` | `SwarmConfig`, `cluster-net/src/host/config.rs` |
-//! | IPFS daemon | `state/src/content.rs` | `KuboConfig`, `kubo/src/config.rs` |
-//! | embedded node | `state/src/content.rs` | `NodeConfig`, `blockstore/src/config.rs` |
-//! | public network | `daemon/src/daemon/public.rs` | `PublicConfig`, `public-net/src/config.rs` |
-//! | peer, allocation | `daemon/src/daemon/settings.rs` | `PeerConfig`, `coordination/src/peer.rs` |
-//! | informers | `daemon/src/daemon/settings.rs` | `InformersConfig`, `coordination/src/informers.rs` |
+//! | network | `daemon/src/daemon/settings.rs` | `SwarmConfig`, `net/swarm/src/host/config.rs` |
+//! | IPFS daemon | `admin/src/content.rs` | `KuboConfig`, `ipfs/kubo/src/config.rs` |
+//! | embedded node | `admin/src/content.rs` | `NodeConfig`, `ipfs/blockstore/src/config.rs` |
+//! | public network | `daemon/src/daemon/public.rs` | `PublicConfig`, `net/public/src/config.rs` |
+//! | peer, allocation | `daemon/src/daemon/settings.rs` | `PeerConfig`, `coordination/src/config.rs` |
+//! | informers | `daemon/src/daemon/settings.rs` | `InformersConfig`, `coordination/src/roster/informers.rs` |
 //! | tracker | `daemon/src/daemon/settings.rs` | `TrackerConfig`, `core/src/tracker/config.rs` |
 //! | Merkle-CRDT | `daemon/src/daemon/settings.rs` | `EngineConfig`, `consensus/src/crdt/engine/config.rs` |
 //! | Raft | `daemon/src/daemon/settings.rs` | `RaftConfig`, `consensus/src/raft/config.rs` |
-//! | HTTP APIs | `daemon/src/daemon/listen.rs` | `ServerConfig` or `ConnectionLimits`, `api/src/server/config.rs` |
-//! | IPFS proxy | `daemon/src/daemon/listen.rs` | `ProxyConfig`, `api/src/proxy.rs` |
+//! | HTTP APIs | `daemon/src/daemon/listen.rs` | `ServerConfig` or `ConnectionLimits`, `api/server/src/config.rs` |
+//! | IPFS proxy | `daemon/src/daemon/listen.rs` | `ProxyConfig`, `api/kubo-rpc/src/lib.rs` |
 //! | background jobs | `daemon/src/daemon/background_jobs.rs` | the job's own, below `coordination/src/` |
-//! | pinset's writer | `state/src/opened.rs` | `WriterConfig`, `core/src/pinset/writer.rs` |
+//! | pinset's writer | `admin/src/opened.rs` | `WriterConfig`, `core/src/pinset/writer.rs` |
 //!
 //! | attribute of the field | meaning |
 //! |---|---|

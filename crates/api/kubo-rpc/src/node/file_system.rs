@@ -1,4 +1,4 @@
-//! `files/…`: the caller's file system on this peer (reference/files.md). The crate `files` does the editing.
+//! `files/…`: the caller's file system on this peer (reference/files.md). The crate `mfs` does the editing.
 
 pub(super) mod changing;
 pub(super) mod reading;

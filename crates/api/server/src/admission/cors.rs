@@ -2,7 +2,7 @@
 //!
 //! tower-http's `CorsLayer` answers differently from Go IPFS Cluster. It takes every OPTIONS for a preflight, answers
 //! with 200, and lets a page read the responses to all methods, whatever `cors_allowed_methods` says. The tests in
-//! `tests/rest/cors.rs` show the differences.
+//! `tests/http_apis/server/cors.rs` show the differences.
 
 use crate::{
     config::CorsRules,
