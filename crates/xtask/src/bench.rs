@@ -22,12 +22,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     let benchmarks = benchmarks()?;
     let name = options.arguments.first().map_or("--help", String::as_str);
     if benchmarks.contains_key(name) {
-        // Not `cargo bench`, which would add an argument of its own.
-        let mut command =
-            cargo(&["test", "--locked", "--workspace", "--features=all-tiers", "--bench", name]);
-        return process::run(
-            command.args(["--profile", &options.profile, "--"]).args(&options.arguments[1..]),
-        );
+        return run_one(name, &options.profile, &options.arguments[1..]);
     }
     println!("Usage: cargo xtask bench [--profile PROFILE] <BENCHMARK> [ARGUMENTS]...\n\nBenchmarks:");
     benchmarks.iter().for_each(|(name, about)| println!("  {name:16} {about}"));
@@ -36,6 +31,12 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     } else {
         Err(format!("there is no benchmark {name}").into())
     }
+}
+
+pub(crate) fn run_one(name: &str, profile: &str, arguments: &[String]) -> Result<()> {
+    // Not `cargo bench`, which would add an argument of its own.
+    let mut command = cargo(&["test", "--locked", "--workspace", "--features=all-tiers", "--bench", name]);
+    process::run(command.args(["--profile", profile, "--"]).args(arguments))
 }
 
 /// Returns each benchmark with the first line of its documentation.

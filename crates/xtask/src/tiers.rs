@@ -6,7 +6,7 @@ mod report;
 mod tier;
 
 use crate::{
-    Result,
+    Result, bench,
     cargo::{self, ROOT, cargo, run_tool},
     fuzz, process,
 };
@@ -21,6 +21,10 @@ use tier::{Tier, classify};
 /// The simulators, each with its number of seeds in the gate.
 const SIMULATORS: [(&str, &str); 4] =
     [("crdt", "300"), ("raft", "200"), ("planner", "100"), ("operator", "40")];
+
+/// The benchmarks that also check correctness at a size that no test reaches, each with its needs.
+const CHECKING_BENCHMARKS: [(&str, &[&str]); 4] =
+    [("sweep", &[]), ("names", &["kubo", "namespaces"]), ("rpc", &["kubo"]), ("node", &["kubo"])];
 
 #[derive(clap::Args)]
 #[command(
@@ -113,9 +117,12 @@ fn run_soak_tools(options: &Options, report: &mut Report) -> Result<()> {
         let arguments = if options.gate { vec![name, "--seeds", seeds] } else { vec![name] };
         step(&format!("simulate {name}"), &[], &|| run_tool("simulate", !options.gate, &arguments))?;
     }
-    // The tier e2e has short runs of the last two.
     if !options.gate {
         step("simulate defects", &[], &|| run_tool("simulate", false, &["defects"]))?;
+        for (name, needs) in CHECKING_BENCHMARKS {
+            step(&format!("bench {name}"), needs, &|| bench::run_one(name, "release", &[]))?;
+        }
+        // The tier e2e has short runs of these two.
         step("powercut", &["strace"], &|| run_tool("powercut", false, &[""; 0]))?;
         step("raft-storm", &["root"], &|| run_tool("raft-storm", false, &[""; 0]))?;
     }

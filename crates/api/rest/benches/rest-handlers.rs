@@ -8,7 +8,7 @@
 use cluster_api_server::{CorsRules, ServerConfig};
 use cluster_core::Pin;
 use cluster_testkit::fake_api::{CID, FakeApi};
-use futures_util::{StreamExt, stream};
+use futures_util::stream;
 use std::{
     io::{BufRead, BufReader, Read, Write},
     net::SocketAddr,
