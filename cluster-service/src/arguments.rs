@@ -104,7 +104,7 @@ pub(crate) struct InitArguments {
     /// standard input
     #[arg(
         long,
-        value_name = "word|file|-",
+        value_name = "token|file|-",
         value_parser = |text: &str| Ok::<_, String>(JoinArgument(text.to_owned())),
         conflicts_with_all = ["consensus", "custom_secret", "peers", "source_url"]
     )]

@@ -66,7 +66,7 @@ impl Operator {
             self.tables.write(|_| Ok(writes)).await?;
             notes.push(
                 "Until now, the cluster trusted every peer that has the secret. From now on it trusts the peers that it \
-                 knows, and those that join with the word of `peers invite`."
+                 knows, and those that join with the token of `peers invite`."
                     .to_owned(),
             );
         }

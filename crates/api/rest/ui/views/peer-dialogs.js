@@ -109,7 +109,7 @@ export function Invite({ close }) {
     h(
       "p",
       null,
-      "You get a word with which another machine joins as a trusted peer, which holds copies and may change the pinset.",
+      "You get an invitation token with which another machine joins as a trusted peer, which holds copies and may change the pinset.",
     ),
     checkbox("Follower only.", "follower", "It holds copies, but cannot change the pinset."),
     hint(
