@@ -9,7 +9,6 @@ use crate::{
     activity::Activity,
     api_name::{self, ApiName},
     config::ConnectionLimits,
-    http_server::TakeWebSocket,
     listener::{Accepted, ByteStream, Listener},
     responder::Responder,
     tls::plain_http::refuse_plain_http,
@@ -40,6 +39,9 @@ use tokio::{
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 use watched_stream::WatchedStream;
+
+/// Takes over a connection whose first request, which is still to be read, asks for a WebSocket.
+pub type TakeWebSocket = Box<dyn Fn(Box<dyn ByteStream>, IpAddr) + Send + Sync>;
 
 /// How long to wait before trying again to accept a connection. Accepting fails, for example, while the process has too
 /// many open files.

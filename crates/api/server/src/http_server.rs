@@ -5,29 +5,19 @@ use crate::{
     api_name::ApiName,
     bind_error::BindError,
     config::{ConnectionLimits, ServerConfig},
-    connections::Connections,
-    listener::{ByteStream, HttpStreams, Listener},
+    connections::{Connections, TakeWebSocket},
+    listener::{HttpStreams, Listener},
     reply::Reply,
     request_body::BodyTimeout,
     responder::{Responder, http_metrics::HttpMetrics},
     tls::{self, Tls},
 };
 use axum::extract::Request;
-use std::{
-    convert::Infallible,
-    fmt,
-    net::{IpAddr, SocketAddr},
-    path::PathBuf,
-    sync::Arc,
-    time::Duration,
-};
+use std::{convert::Infallible, fmt, net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
 use tokio::task::JoinSet;
 use tokio_rustls::rustls::{self, server::ResolvesServerCert};
 use tokio_util::{sync::CancellationToken, task::AbortOnDropHandle};
 use tower::{Service, util::BoxCloneSyncService};
-
-/// Takes over a connection whose first request, which is still to be read, asks for a WebSocket.
-pub type TakeWebSocket = Box<dyn Fn(Box<dyn ByteStream>, IpAddr) + Send + Sync>;
 
 /// An HTTP server for one API, already bound to its listen addresses. Connections are not accepted until
 /// [`HttpServer::serve`] runs.

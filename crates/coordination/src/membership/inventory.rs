@@ -8,7 +8,7 @@ mod local_state;
 mod presence;
 
 pub(crate) use kubo_copies::{Exposure, KuboCopies};
-pub(crate) use local_state::{FreshRoot, LocalState, LocalStates, is_in_pinset};
+pub(crate) use local_state::{LocalState, LocalStates, is_in_pinset};
 
 use crate::{
     Scrubber,

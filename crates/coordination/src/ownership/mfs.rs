@@ -1,7 +1,7 @@
 //! The file systems on this peer's embedded node (reference/files.md, ADR 0027).
 //!
-//! A `change` replaces the root of a `system` on this peer's disk. A job moves the claim after it (`claiming`), from which
-//! another peer can go on (`taking`), and this one after a loss (`recovering`).
+//! A `change` replaces the root of a `system` on this peer's disk. A job moves the claim after it (`root_claims`), from which
+//! another peer can go on (`takeover`), and this one after a loss (`recovery`).
 
 mod change;
 mod progress;
@@ -10,7 +10,7 @@ mod root_claims;
 mod system;
 mod takeover;
 
-use crate::{SyncStatus, membership::inventory::FreshRoot, ownership::claims::ClaimService};
+use crate::{SyncStatus, ownership::claims::ClaimService};
 use cluster_core::{
     Cid, PeerId,
     claims::Owner,
@@ -23,6 +23,7 @@ use cluster_core::{
 };
 use cluster_mfs::is_empty_root;
 use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, sync::Arc};
 use system::{Root, System};
 use tokio::sync::OnceCell;
@@ -38,6 +39,29 @@ pub struct MfsService {
     pub(crate) sync_status: Arc<SyncStatus>,
     pub(crate) others: Arc<dyn ContentSource>,
     pub(crate) local: Arc<LocalFiles>,
+}
+
+/// An MFS root that is not claimed yet, or lacks copies.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct FreshRoot {
+    /// The ID of the tenant; empty for the operator.
+    pub(crate) owner: String,
+    pub(crate) cid: String,
+    /// Why copies do not come.
+    pub(crate) problem: Option<String>,
+}
+
+impl FreshRoot {
+    pub(crate) fn tenant(&self) -> Option<Owner> {
+        self.owner.parse().ok().filter(|_| !self.owner.is_empty())
+    }
+
+    /// Says what is wrong. `peer` is the name of the peer that has the root.
+    pub(crate) fn describe(&self, peer: &str) -> String {
+        let whose = self.tenant().map_or_else(|| "the operator".to_owned(), |tenant| tenant.to_string());
+        let cause = self.problem.as_ref().map(|cause| format!(": {cause}")).unwrap_or_default();
+        format!("the latest files of {whose} on {peer} lack copies (MFS root {}){cause}", self.cid)
+    }
 }
 
 /// The file systems that this peer has.

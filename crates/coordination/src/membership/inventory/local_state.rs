@@ -3,6 +3,7 @@
 use super::Inventory;
 use crate::{
     SyncStatus,
+    ownership::mfs::FreshRoot,
     pinset_reader::PinsetReader,
     roster::{
         Roster,
@@ -59,29 +60,6 @@ pub(crate) struct LocalState {
     /// A peer of 0.4.0 tells only that it has a new upload or a fresh root, not which or whose.
     #[serde(skip)]
     pub(crate) has_unlisted_content: bool,
-}
-
-/// An MFS root that is not claimed yet, or lacks copies.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct FreshRoot {
-    /// The ID of the tenant; empty for the operator.
-    pub(crate) owner: String,
-    pub(crate) cid: String,
-    /// Why copies do not come.
-    pub(crate) problem: Option<String>,
-}
-
-impl FreshRoot {
-    pub(crate) fn tenant(&self) -> Option<Owner> {
-        self.owner.parse().ok().filter(|_| !self.owner.is_empty())
-    }
-
-    /// Says what is wrong. `peer` is the name of the peer that has the root.
-    pub(crate) fn describe(&self, peer: &str) -> String {
-        let whose = self.tenant().map_or_else(|| "the operator".to_owned(), |tenant| tenant.to_string());
-        let cause = self.problem.as_ref().map(|cause| format!(": {cause}")).unwrap_or_default();
-        format!("the latest files of {whose} on {peer} lack copies (MFS root {}){cause}", self.cid)
-    }
 }
 
 /// The answers of several peers.
