@@ -1,7 +1,7 @@
 //! The one service that changes claims (ADR 0030).
 //!
 //! A client's pin or unpin (`requests`) passes `admission`. Names and MFS call [`ClaimService::put`], and end the claim before
-//! once the new one has its `copies`. The jobs are in `upkeep`.
+//! once the new one has its `copies`. The jobs are in `reconciler`.
 
 mod admission;
 mod copies;

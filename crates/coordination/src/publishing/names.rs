@@ -1,7 +1,7 @@
 //! The names that the cluster publishes or follows (reference/names.md, ADR 0026).
 //!
-//! A version gets a claim (`claiming`), waits for its copies, and only then enters the name's row (`changing`). It comes from
-//! a user (`publishing`) or from a lookup (`following`). The jobs are in `upkeep`.
+//! A version gets a claim (`version_claims`), waits for its copies, and only then enters the name's row (`update`). It comes from
+//! a user (`publish`) or from a lookup (`follow`). The jobs are in `jobs`.
 
 mod domains;
 mod follow;

@@ -12,7 +12,6 @@ use crate::{
 };
 use cluster_core::{
     Cid, PeerId, PinDepth, PinKey,
-    claims::Owner,
     inventory::KuboState,
     naming,
     pinset::{
