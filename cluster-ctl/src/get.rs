@@ -6,7 +6,7 @@ mod blocks;
 mod car;
 mod files;
 mod plan;
-mod read_ahead;
+
 mod staging;
 
 use crate::{
@@ -27,7 +27,6 @@ use std::{
     io::{self, BufWriter, Write},
     os::unix::fs::FileTypeExt,
     path::Path,
-    sync::Arc,
 };
 
 fn failed(problem: impl Display) -> Failure {
@@ -58,8 +57,9 @@ pub(crate) async fn get(session: &mut Session, wanted: &IpfsPath, args: &GetArgs
         }
         _ => parse_cid(root),
     };
-    let blocks = Blocks::new(client.clone(), output.progress().count_download());
-    let target = resolve(&blocks, cid_format::lengthen(&root.map_err(failed)?), &below.join("/")).await?;
+    let root = cid_format::lengthen(&root.map_err(failed)?);
+    let blocks = Blocks::new(client.clone(), root, output.progress().count_download());
+    let target = resolve(&blocks, root, &below.join("/")).await?;
     let path = args.output.as_deref().unwrap_or(Path::new(&name));
     if let Some(stream) =
         args.output.as_deref().map(open_stream).transpose().map_err(cannot_write(path))?.flatten()
@@ -86,12 +86,7 @@ fn open_stream(path: &Path) -> io::Result<Option<Box<dyn Write>>> {
     Ok(None)
 }
 
-async fn write_stream(
-    blocks: &Arc<Blocks>,
-    cid: LongCid,
-    as_car: bool,
-    out: impl Write,
-) -> Result<(), Failure> {
+async fn write_stream(blocks: &Blocks, cid: LongCid, as_car: bool, out: impl Write) -> Result<(), Failure> {
     let mut out = BufWriter::new(out);
     match as_car {
         true => car::write(blocks, cid, &mut out).await?,
@@ -101,7 +96,7 @@ async fn write_stream(
 }
 
 /// Fetches all, and only then puts it in its place. Returns what the user should know.
-async fn fetch(blocks: &Arc<Blocks>, plan: &Plan, args: &GetArgs) -> Result<Vec<String>, Failure> {
+async fn fetch(blocks: &Blocks, plan: &Plan, args: &GetArgs) -> Result<Vec<String>, Failure> {
     let (mut staging, mut tree) = (Staging::default(), Tree::default());
     let entries = plan.new.iter().map(|(cid, path)| {
         Ok(files::Entry { cid: *cid, staged: staging.place_for(path)?, path: path.clone() })
@@ -120,7 +115,7 @@ async fn fetch(blocks: &Arc<Blocks>, plan: &Plan, args: &GetArgs) -> Result<Vec<
     Ok(tree.finish(&plan.filled))
 }
 
-async fn resolve(blocks: &Arc<Blocks>, root: LongCid, path: &str) -> Result<LongCid, Failure> {
+async fn resolve(blocks: &Blocks, root: LongCid, path: &str) -> Result<LongCid, Failure> {
     let (mut resolver, mut at) = (Resolver::new(&root, path), root);
     loop {
         match resolver.step().map_err(failed)? {

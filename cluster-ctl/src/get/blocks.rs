@@ -1,46 +1,59 @@
-//! Fetches blocks from the cluster, and checks them.
+//! Fetches blocks from the cluster, and checks them: a read session whose only source is the peer's REST API.
 
 use super::failed;
 use crate::failure::Failure;
 use bytes::Bytes;
 use cluster_client::Client;
-use cluster_unixfs::{LongCid, cid_format};
-use futures_util::future::try_join_all;
-use std::sync::{
-    Arc,
-    atomic::{AtomicBool, Ordering::Relaxed},
+use cluster_fetch::{
+    ContentReader, ContentSource, DagScope, ReadAhead, ReadFailure, ReadSession, ReaderConfig, Selector,
+    SourceError,
 };
-use tokio::sync::Semaphore;
+use cluster_unixfs::{LongCid, cid_format};
+use futures_util::future::{BoxFuture, join_all};
+use std::{fmt, sync::Arc};
 
-/// How many requests are under way at once.
-pub(super) const AT_ONCE: usize = 16;
+/// A peer takes a request line of this length, whatever its settings.
+const MAX_QUERY: usize = 3500;
+
+/// How many blocks of a batch are asked for at once from a peer up to 0.4.0 that does not store them.
+const SINGLE_AT_ONCE: usize = 4;
 
 pub(super) struct Blocks {
     client: Client,
-    turns: Semaphore,
-    /// Whether a request for several blocks has failed, as it does with an older peer.
-    asks_singly: AtomicBool,
+    session: ReadSession,
     /// Is told the length of each block.
     count: Box<dyn Fn(u64) + Send + Sync>,
 }
 
 impl Blocks {
-    pub(super) fn new(client: Client, count: impl Fn(u64) + Send + Sync + 'static) -> Arc<Self> {
-        Arc::new(Self {
-            client,
-            turns: Semaphore::new(AT_ONCE),
-            asks_singly: false.into(),
-            count: Box::new(count),
-        })
+    pub(super) fn new(client: Client, root: LongCid, count: impl Fn(u64) + Send + Sync + 'static) -> Self {
+        let peer = [Arc::new(RestSource { client: client.clone(), root }) as _].into_iter().collect();
+        let session =
+            ContentReader::new(None, None, ReaderConfig::default()).session(None).with_outside(Some(peer));
+        Self { client, session, count: Box::new(count) }
     }
 
+    /// Reads a block that will probably be read again.
     pub(super) async fn get(&self, cid: LongCid) -> Result<Bytes, Failure> {
-        if let Some(inlined) = cid_format::inlined(&cid) {
-            return Ok(Bytes::copy_from_slice(inlined));
+        let selector = Selector { root: cid, path: Vec::new(), scope: DagScope::Block };
+        self.or_alone(cid, self.session.get_along(cid, &selector).await).await
+    }
+
+    /// Prepares to read `roots` in order, each with `scope` below it.
+    pub(super) fn below(&self, roots: &[LongCid], scope: DagScope) -> InOrder<'_> {
+        let (last, earlier) =
+            roots.split_last().map_or_else(Default::default, |(last, earlier)| (*last, earlier));
+        let mut ahead = self.session.read_ahead(&last, scope.clone());
+        ahead.expect(earlier, &scope);
+        InOrder { blocks: self, ahead }
+    }
+
+    /// A request for one block gets the peer's reason, or another peer's copy of a damaged block.
+    async fn or_alone(&self, cid: LongCid, read: Result<Bytes, ReadFailure>) -> Result<Bytes, Failure> {
+        if let Ok(block) = read {
+            return Ok(block);
         }
-        let _turn = self.turns.acquire().await;
         let block = self.client.block(&cid).await?;
-        (self.count)(block.len() as u64);
         match cid_format::matches(&cid, &block) {
             Some(true) => Ok(block),
             Some(false) => {
@@ -49,29 +62,60 @@ impl Blocks {
             None => Err(failed(format!("the block {cid} has a hash function that cannot be verified"))),
         }
     }
+}
 
-    /// Fetches with few requests what the peer stores intact. For each other block, it has the peer search the cluster.
-    pub(super) async fn get_all(&self, cids: &[LongCid]) -> Result<Vec<Bytes>, Failure> {
-        let mut sent = Vec::new();
-        while sent.len() < cids.len() && !self.asks_singly.load(Relaxed) {
-            let _turn = self.turns.acquire().await;
-            match self.client.stored_blocks(&cids[sent.len()..]).await {
-                Ok(blocks) if blocks.is_empty() => break,
-                Ok(blocks) => sent.extend(blocks),
-                Err(_) => self.asks_singly.store(true, Relaxed),
+/// Blocks that are read ahead.
+pub(super) struct InOrder<'a> {
+    blocks: &'a Blocks,
+    ahead: ReadAhead,
+}
+
+impl InOrder<'_> {
+    pub(super) async fn get(&mut self, cid: LongCid) -> Result<Bytes, Failure> {
+        // The requests run on the thread that writes.
+        tokio::task::yield_now().await;
+        let block = self.blocks.or_alone(cid, self.ahead.get(cid).await).await?;
+        (self.blocks.count)(block.len() as u64);
+        Ok(block)
+    }
+}
+
+struct RestSource {
+    client: Client,
+    root: LongCid,
+}
+
+impl fmt::Display for RestSource {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("the peer")
+    }
+}
+
+impl ContentSource for RestSource {
+    fn fetch<'a>(&'a self, cids: &'a [LongCid]) -> BoxFuture<'a, Result<Vec<Option<Bytes>>, SourceError>> {
+        Box::pin(async move {
+            let longest = cids.iter().map(LongCid::encoded_len).max().unwrap_or_default();
+            let groups = cids.chunks(MAX_QUERY / (2 * longest + 1));
+            let replies = join_all(Vec::from_iter(
+                groups.clone().map(|group| self.client.blocks_below(&self.root, group)),
+            ))
+            .await;
+            let mut blocks = Vec::new();
+            for (group, reply) in groups.zip(replies) {
+                let before = blocks.len();
+                blocks.extend(reply.into_iter().flatten().map(Some));
+                if blocks.len() < before + group.len() {
+                    break;
+                }
             }
-        }
-        let named = cids.to_vec();
-        let check = move || {
-            let matches = cid_format::match_each(named.iter().zip(sent.iter().map(|block| &block[..])));
-            Vec::from_iter(sent.into_iter().zip(matches).map(|(block, matches)| matches.then_some(block)))
-        };
-        let mut intact = tokio::task::spawn_blocking(check).await.map_err(failed)?;
-        intact.resize(cids.len(), None);
-        let or_alone = async |(cid, intact): (LongCid, Option<Bytes>)| match intact {
-            Some(block) => Ok(block).inspect(|block| (self.count)(block.len() as u64)),
-            None => self.get(cid).await,
-        };
-        try_join_all(Vec::from_iter(cids.iter().copied().zip(intact).map(or_alone))).await
+            if blocks.is_empty() {
+                let alone = join_all(Vec::from_iter(
+                    cids.iter().take(SINGLE_AT_ONCE).map(|cid| self.client.block(cid)),
+                ))
+                .await;
+                blocks.extend(alone.into_iter().map_while(Result::ok).map(Some));
+            }
+            Ok(blocks)
+        })
     }
 }

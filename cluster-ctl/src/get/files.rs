@@ -5,25 +5,23 @@
 
 use super::{
     attributes::{RUNS_AS_OWNER, apply},
-    blocks::{AT_ONCE, Blocks},
+    blocks::{Blocks, InOrder},
     cannot_write, failed,
-    read_ahead::{ReadAhead, Window},
 };
 use crate::failure::Failure;
 use bytes::Bytes;
+use cluster_fetch::DagScope;
 use cluster_unixfs::{
     Attributes, Link, LongCid,
     read::{Content, FileReader, FolderReader, Inspected, Step, inspect},
 };
-use futures_util::future::try_join_all;
+use std::collections::HashSet;
 use std::{
-    collections::BTreeMap,
     ffi::{OsStr, OsString},
     fs::{self, File},
     io::Write,
     os::unix::ffi::OsStrExt,
     path::{Path, PathBuf},
-    sync::Arc,
 };
 
 /// The most bytes in one write. For longer ones, Linux takes large runs of unused memory, which a virtual machine must first
@@ -52,26 +50,51 @@ pub(super) struct Tree {
 }
 
 impl Tree {
-    pub(super) async fn write(&mut self, blocks: &Arc<Blocks>, mut open: Vec<Entry>) -> Result<(), Failure> {
-        let mut first_blocks = ReadAhead::new(blocks, Window::ENTRIES);
-        while !open.is_empty() {
-            let (mut next, mut firsts) = (Vec::new(), Vec::new());
-            while next.len() < AT_ONCE
-                && let Some(entry) = open.pop()
-            {
-                firsts.push(first_blocks.take(entry.cid, open.iter().rev().map(|later| later.cid)).await?);
-                next.push(entry);
-            }
-            let window = if next.len() == 1 { Window::ALONE } else { Window::SHARED };
-            let writing =
-                next.iter().zip(firsts).map(|(entry, first)| write_entry(blocks, window, entry, first));
-            let written = try_join_all(writing).await?;
-            for (entry, (inspected, below)) in next.iter().zip(written) {
-                self.on_written(entry, inspected);
-                open.extend(below);
+    pub(super) async fn write(&mut self, blocks: &Blocks, roots: Vec<Entry>) -> Result<(), Failure> {
+        let blocks = &mut blocks.below(&Vec::from_iter(roots.iter().map(|entry| entry.cid)), DagScope::Files);
+        for root in roots {
+            // The open folders, the innermost last.
+            let mut open = Vec::from_iter(self.write_entry(blocks, root).await?);
+            while let Some((folder, listing)) = open.last_mut() {
+                let Some((name, link)) = listing.next(blocks).await? else {
+                    open.pop();
+                    continue;
+                };
+                let entry =
+                    Entry { cid: link.cid, staged: folder.staged.join(&name), path: folder.path.join(name) };
+                open.extend(self.write_entry(blocks, entry).await?);
             }
         }
         Ok(())
+    }
+
+    /// Writes one entry. Returns it with what is in it, if it is a folder.
+    async fn write_entry(
+        &mut self,
+        blocks: &mut InOrder<'_>,
+        entry: Entry,
+    ) -> Result<Option<(Entry, Listing)>, Failure> {
+        let Entry { cid, staged, path } = &entry;
+        let block = blocks.get(*cid).await?;
+        let (inspected, mut listing) = (as_entry(cid, &block)?, None);
+        match &inspected.content {
+            Content::Symlink(target) => {
+                std::os::unix::fs::symlink(OsStr::from_bytes(target), staged).map_err(cannot_write(path))?;
+            }
+            Content::File(_) => {
+                let mut file = File::create_new(staged).map_err(cannot_write(path))?;
+                copy_file(blocks, cid, block, &mut file).await.map_err(|failure| match failure {
+                    Failure::Output(error) => cannot_write(path)(error),
+                    other => other,
+                })?;
+            }
+            Content::Folder => {
+                fs::create_dir(staged).map_err(cannot_write(path))?;
+                listing = Some(Listing::new(*cid, block)?);
+            }
+        }
+        self.on_written(&entry, inspected);
+        Ok(listing.map(|listing| (entry, listing)))
     }
 
     fn on_written(&mut self, entry: &Entry, Inspected { content, attributes }: Inspected) {
@@ -115,88 +138,69 @@ impl Tree {
 }
 
 /// Writes the bytes of a file.
-pub(super) async fn write_content(
-    blocks: &Arc<Blocks>,
-    cid: LongCid,
-    out: &mut dyn Write,
-) -> Result<(), Failure> {
-    copy_file(ReadAhead::new(blocks, Window::ALONE), &cid, blocks.get(cid).await?, out).await
+pub(super) async fn write_content(blocks: &Blocks, cid: LongCid, out: &mut dyn Write) -> Result<(), Failure> {
+    let blocks = &mut blocks.below(&[cid], DagScope::Files);
+    let root = blocks.get(cid).await?;
+    copy_file(blocks, &cid, root, out).await
 }
 
 /// Fetches the first block of an entry.
-pub(super) async fn open(blocks: &Arc<Blocks>, cid: &LongCid) -> Result<(Inspected, Bytes), Failure> {
-    let block = blocks.get(*cid).await?;
-    Ok((as_entry(cid, &block)?, block))
+pub(super) async fn open(blocks: &Blocks, cid: &LongCid) -> Result<Inspected, Failure> {
+    as_entry(cid, &blocks.get(*cid).await?)
 }
 
 fn as_entry(cid: &LongCid, block: &Bytes) -> Result<Inspected, Failure> {
     inspect(cid, block).map_err(|error| failed(format!("{error}. --car takes any content")))
 }
 
-/// Writes one entry. Also returns what is in it, if it is a folder.
-async fn write_entry(
-    blocks: &Arc<Blocks>,
-    window: Window,
-    Entry { cid, staged, path }: &Entry,
-    block: Bytes,
-) -> Result<(Inspected, Vec<Entry>), Failure> {
-    let (inspected, mut below) = (as_entry(cid, &block)?, Vec::new());
-    match &inspected.content {
-        Content::Symlink(target) => {
-            std::os::unix::fs::symlink(OsStr::from_bytes(target), staged).map_err(cannot_write(path))?;
-        }
-        Content::File(_) => {
-            let mut file = File::create_new(staged).map_err(cannot_write(path))?;
-            copy_file(ReadAhead::new(blocks, window), cid, block, &mut file).await.map_err(|failure| {
-                match failure {
-                    Failure::Output(error) => cannot_write(path)(error),
-                    other => other,
-                }
-            })?;
-        }
-        Content::Folder => {
-            fs::create_dir(staged).map_err(cannot_write(path))?;
-            let entries = list(blocks, cid, block).await?.into_iter();
-            below.extend(entries.map(|(name, link)| Entry {
-                cid: link.cid,
-                staged: staged.join(&name),
-                path: path.join(name),
-            }));
-        }
+pub(super) async fn list(blocks: &Blocks, cid: &LongCid) -> Result<Vec<(OsString, Link)>, Failure> {
+    let shards = &mut blocks.below(&[*cid], DagScope::Shards);
+    let (mut listing, mut entries) = (Listing::new(*cid, shards.get(*cid).await?)?, Vec::new());
+    while let Some(entry) = listing.next(shards).await? {
+        entries.push(entry);
     }
-    Ok((inspected, below))
+    Ok(entries)
 }
 
-pub(super) async fn list(
-    blocks: &Arc<Blocks>,
-    cid: &LongCid,
-    block: Bytes,
-) -> Result<BTreeMap<OsString, Link>, Failure> {
-    let (mut reader, mut entries) = (FolderReader::new(cid), BTreeMap::new());
-    reader.supply(block).map_err(failed)?;
-    loop {
-        match reader.step().map_err(failed)? {
-            Step::Need(cid) => reader.supply(blocks.get(cid).await?).map_err(failed)?,
-            Step::Ready(entry) => {
-                let name = OsStr::from_bytes(&entry.name);
-                let problem = if matches!(&entry.name[..], b"" | b"." | b"..") || entry.name.contains(&b'/') {
-                    "which is no file name"
-                } else if entries.insert(name.to_owned(), entry.link).is_some() {
-                    "which exists twice"
-                } else {
-                    continue;
-                };
-                return Err(failed(format!(
-                    "the folder {cid} has an entry {name:?}, {problem}. --car takes any content"
-                )));
+/// Lists a folder, and refuses names that could lead elsewhere.
+struct Listing {
+    cid: LongCid,
+    reader: FolderReader,
+    names: HashSet<OsString>,
+}
+
+impl Listing {
+    fn new(cid: LongCid, block: Bytes) -> Result<Self, Failure> {
+        let mut reader = FolderReader::new(&cid);
+        reader.supply(block).map_err(failed)?;
+        Ok(Self { cid, reader, names: HashSet::new() })
+    }
+
+    async fn next(&mut self, blocks: &mut InOrder<'_>) -> Result<Option<(OsString, Link)>, Failure> {
+        let entry = loop {
+            match self.reader.step().map_err(failed)? {
+                Step::Need(cid) => self.reader.supply(blocks.get(cid).await?).map_err(failed)?,
+                Step::Ready(entry) => break entry,
+                Step::End => return Ok(None),
             }
-            Step::End => return Ok(entries),
-        }
+        };
+        let name = OsStr::from_bytes(&entry.name);
+        let problem = if matches!(&entry.name[..], b"" | b"." | b"..") || entry.name.contains(&b'/') {
+            "which is no file name"
+        } else if !self.names.insert(name.to_owned()) {
+            "which exists twice"
+        } else {
+            return Ok(Some((name.to_owned(), entry.link)));
+        };
+        Err(failed(format!(
+            "the folder {} has an entry {name:?}, {problem}. --car takes any content",
+            self.cid
+        )))
     }
 }
 
 async fn copy_file(
-    mut blocks: ReadAhead,
+    blocks: &mut InOrder<'_>,
     cid: &LongCid,
     root: Bytes,
     out: &mut dyn Write,
@@ -205,10 +209,7 @@ async fn copy_file(
     reader.supply(root).map_err(failed)?;
     loop {
         match reader.step().map_err(failed)? {
-            Step::Need(cid) => {
-                let block = blocks.take(cid, reader.ahead().skip(1)).await?;
-                reader.supply(block).map_err(failed)?;
-            }
+            Step::Need(cid) => reader.supply(blocks.get(cid).await?).map_err(failed)?,
             Step::Ready(bytes) => bytes.chunks(WRITE).try_for_each(|piece| out.write_all(piece))?,
             Step::End => return Ok(()),
         }

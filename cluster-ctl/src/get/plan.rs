@@ -1,9 +1,6 @@
 //! Works out before the download where its parts go, and whether they can be written there.
 
-use super::{
-    blocks::{AT_ONCE, Blocks},
-    cannot_write, failed, files,
-};
+use super::{blocks::Blocks, cannot_write, failed, files};
 use crate::{cli::GetArgs, failure::Failure};
 use cluster_unixfs::{
     Attributes, LongCid,
@@ -16,8 +13,10 @@ use std::{
     io,
     os::unix::ffi::OsStrExt,
     path::{Path, PathBuf},
-    sync::Arc,
 };
+
+/// How many entries that exist already are looked at at once.
+const AT_ONCE: usize = 16;
 
 /// What goes where.
 #[derive(Default)]
@@ -33,12 +32,12 @@ pub(super) struct Plan {
 impl Plan {
     /// If `path` is a folder, a folder's entries go into it, and anything else gets the `name` there.
     pub(super) async fn make(
-        blocks: &Arc<Blocks>,
+        blocks: &Blocks,
         cid: LongCid,
         (path, name): (&Path, &str),
         args: &GetArgs,
     ) -> Result<Self, Failure> {
-        let content = if args.car { None } else { Some(files::open(blocks, &cid).await?.0.content) };
+        let content = if args.car { None } else { Some(files::open(blocks, &cid).await?.content) };
         let is_into = path.is_dir() || path.as_os_str().as_bytes().ends_with(b"/");
         let root = if is_into && content != Some(Content::Folder) {
             path.join(name)
@@ -63,10 +62,10 @@ impl Plan {
                     plan.new.push((cid, path));
                 }
             }
-            for ((Inspected { content, attributes }, block), cid, path) in try_join_all(taken).await? {
+            for (Inspected { content, attributes }, cid, path) in try_join_all(taken).await? {
                 match content {
                     Content::Folder if path.symlink_metadata().is_ok_and(|found| found.is_dir()) => {
-                        let entries = files::list(blocks, &cid, block).await?.into_iter();
+                        let entries = files::list(blocks, &cid).await?.into_iter();
                         open.extend(
                             entries.map(|(name, link)| (link.cid, path.join(name), link.cumulative_size)),
                         );
@@ -84,15 +83,11 @@ impl Plan {
 }
 
 /// Returns about how many bytes `content` has.
-async fn size_in_bytes(
-    blocks: &Arc<Blocks>,
-    cid: &LongCid,
-    content: Option<Content>,
-) -> Result<u64, Failure> {
+async fn size_in_bytes(blocks: &Blocks, cid: &LongCid, content: Option<Content>) -> Result<u64, Failure> {
     Ok(match content {
         Some(Content::File(size)) => size,
         Some(Content::Folder) => {
-            let entries = files::list(blocks, cid, blocks.get(*cid).await?).await?;
+            let entries = files::list(blocks, cid).await?;
             entries.iter().fold(0, |sum, (_, link)| link.cumulative_size.saturating_add(sum))
         }
         _ => 0,

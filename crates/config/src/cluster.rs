@@ -115,6 +115,22 @@ pub struct ClusterConfig {
     #[serde(with = "AnySize")]
     #[schemars(extend("ours" = true))]
     pub repair_max_bytes: ByteSize,
+    /// How many bytes a second this peer sends to other peers for their pins, such as "5MB". "0B" means no cap. Reads and
+    /// uploads that a person waits for are not capped.
+    #[default(ByteSize::mebibytes(0))]
+    #[serde(with = "AnySize")]
+    #[schemars(extend("ours" = true))]
+    pub max_send_rate: ByteSize,
+    /// How many bytes a second this peer fetches from other peers for its pins. "0B" means no cap.
+    #[default(ByteSize::mebibytes(0))]
+    #[serde(with = "AnySize")]
+    #[schemars(extend("ours" = true))]
+    pub max_receive_rate: ByteSize,
+    /// Memory for blocks that were read through this peer from other peers. "0B" switches the cache off.
+    #[default(ByteSize::mebibytes(160))]
+    #[serde(with = "AnySize")]
+    #[schemars(extend("ours" = true))]
+    pub content_cache_size: ByteSize,
     /// Folder of the denylists, relative to the folder of this file. What its *.deny files list is not served publicly.
     #[default("denylists")]
     #[schemars(extend("ours" = true))]

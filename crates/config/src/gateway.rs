@@ -2,7 +2,7 @@
 
 use crate::{
     address::tcp,
-    notation::{HostNames, TcpAddresses},
+    notation::{AtLeast, HostNames, OptionalNumber, TcpAddresses},
 };
 use cluster_core::Multiaddr;
 use schemars::JsonSchema;
@@ -29,6 +29,14 @@ pub struct GatewayConfig {
     /// Fetch for visitors what the cluster does not hold: from the public network if the embedded node is on it, and
     /// from its gateways. Then anybody can have any content served from your address.
     pub fetch_from_strangers: bool,
+    /// How many connections, and how many responses, each port of the gateway serves at once. Further ones are refused.
+    #[default(8192)]
+    #[serde(with = "AtLeast::<1>")]
+    pub max_connections: u32,
+    /// How many of them one IP address may have. 0 means a sixteenth, and three quarters for a private address, which may be
+    /// that of a reverse proxy.
+    #[serde(with = "OptionalNumber")]
+    pub max_connections_per_address: Option<u64>,
     /// File for the access log. If no file is named, requests are logged only at the level debug.
     pub log_file: Option<PathBuf>,
 }

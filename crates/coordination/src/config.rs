@@ -4,13 +4,11 @@ use crate::{Informers, IpfsWatch, MetricsBoard};
 use cluster_core::{
     ClusterSecret, Keypair, Multiaddr, PeerId, ReplicationFactors,
     planner::PlannerConfig,
-    ports::{
-        Consensus, ContentSource, Datastore, HeadsExchange, IpfsConnector, Members, Network, RecordRouting,
-        Rpc,
-    },
+    ports::{Consensus, Datastore, HeadsExchange, IpfsConnector, Members, Network, RecordRouting, Rpc},
     tracker::InFlight,
     trust::TrustSet,
 };
+use cluster_fetch::ContentReader;
 use cluster_ipns::Resolver;
 use cluster_runtime::TrackerPort;
 use serde::{Deserialize, Serialize};
@@ -77,8 +75,8 @@ pub struct PeerDeps {
     pub store: Arc<dyn Datastore>,
     /// The IPFS daemon.
     pub ipfs: Arc<dyn IpfsConnector>,
-    /// Supplies verified blocks from the other peers.
-    pub others: Arc<dyn ContentSource>,
+    /// Reads blocks from this peer, or else from the others.
+    pub content: Arc<ContentReader>,
     /// What names need.
     pub names: NameDeps,
     /// The daemon's last known identity.

@@ -10,6 +10,7 @@ mod tokens;
 
 pub(crate) use token_uses::TokenUses;
 
+use crate::pins::block_reader::read_file;
 use crate::{
     DuplicateIdDetector, HistoryPruner, OperatorConfig, PinService, SyncStatus, Tables, TopicRpc,
     membership::inventory::Inventory,
@@ -27,7 +28,7 @@ use cluster_core::{
     claims::Owner,
     pinset::removed::{self, Removed},
     ports::{
-        BoxFuture, BoxStream, ContentSource, IpfsConnector, Network, OperatorApi,
+        BoxFuture, BoxStream, IpfsConnector, Network, OperatorApi,
         cluster_api::ApiError,
         content::MAX_BLOCK,
         history::{HistoryReport, PruneOptions},
@@ -35,6 +36,7 @@ use cluster_core::{
     },
     trust::TrustSet,
 };
+use cluster_fetch::ContentReader;
 use cluster_runtime::now;
 use cluster_unixfs::LongCid;
 use std::{sync::Arc, time::Duration};
@@ -58,7 +60,7 @@ pub(crate) struct Operator {
     pub(crate) trust: Arc<TrustSet>,
     pub(crate) network: Arc<dyn Network>,
     pub(crate) ipfs: Arc<dyn IpfsConnector>,
-    pub(crate) others: Arc<dyn ContentSource>,
+    pub(crate) content: Arc<ContentReader>,
     pub(crate) token_uses: Arc<TokenUses>,
 }
 
@@ -133,7 +135,15 @@ impl OperatorApi for Operator {
     }
 
     fn block(&self, cid: LongCid) -> BoxFuture<'_, Result<Bytes, ApiError>> {
-        Box::pin(read_block(&*self.ipfs, &*self.others, cid))
+        Box::pin(async move { read_block(&self.content.session(Some(cid)), cid).await })
+    }
+
+    fn blocks_below(&self, root: LongCid, cids: Vec<LongCid>) -> BoxFuture<'_, Vec<Bytes>> {
+        Box::pin(async move { self.content.session(Some(root)).get_many(&cids).await })
+    }
+
+    fn file(&self, root: LongCid, length: u64) -> BoxStream<'static, Result<Bytes, ApiError>> {
+        read_file(&self.content.session(Some(root)), &root, length)
     }
 
     fn stored_blocks(&self, cids: Vec<LongCid>) -> BoxFuture<'_, Vec<Bytes>> {

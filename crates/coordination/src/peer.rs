@@ -167,7 +167,7 @@ impl Peer {
             pinset: pinset.clone(),
             consensus: deps.consensus.clone(),
             ipfs: deps.ipfs.clone(),
-            others: deps.others.clone(),
+            content: deps.content.clone(),
             tracker: deps.tracker.clone(),
             reservations: pin_service.reservations.clone(),
             work: Default::default(),
@@ -199,8 +199,8 @@ impl Peer {
             claims: claims.clone(),
             tables: tables.clone(),
             sync_status: sync_status.clone(),
-            ipfs: deps.ipfs.clone(),
-            others: deps.others.clone(),
+
+            content: deps.content.clone(),
             in_flight: deps.in_flight.clone(),
             work: Default::default(),
         });
@@ -230,14 +230,14 @@ impl Peer {
             records: records.clone(),
             adding: adding.clone(),
             ipfs: deps.ipfs.clone(),
-            others: deps.others.clone(),
+            content: deps.content.clone(),
             topic_rpc: topic_rpc.clone(),
             state: Default::default(),
         };
         let files = MfsService {
             claims: claims.clone(),
             sync_status: sync_status.clone(),
-            others: deps.others.clone(),
+            content: deps.content.clone(),
             local: inventory.files.clone(),
         };
         let operator = Operator {
@@ -258,7 +258,7 @@ impl Peer {
             trust: deps.trust.clone(),
             network: deps.network.clone(),
             ipfs: deps.ipfs.clone(),
-            others: deps.others,
+            content: deps.content,
         };
         let repairs = Arc::new(RepairService {
             config: config.planner.clone(),

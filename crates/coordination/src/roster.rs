@@ -113,6 +113,16 @@ impl Roster {
         self.network.known_peers().into_iter().filter(|peer| peer.connected).map(|peer| peer.id).collect()
     }
 
+    /// Returns whether `peer` has accepted no call for some seconds.
+    pub(crate) fn is_unresponsive(&self, peer: &PeerId) -> bool {
+        self.rpc.is_unresponsive(peer)
+    }
+
+    /// Lists such peers among those whose last ping has not expired.
+    pub(crate) fn unresponsive(&self) -> Vec<PeerId> {
+        self.heard().into_iter().filter(|peer| self.is_unresponsive(peer)).collect()
+    }
+
     /// Returns what `peer` said of itself in its last ping.
     pub(crate) fn last_ping(&self, peer: &PeerId) -> PingValue {
         self.metrics.ping_value(peer).unwrap_or_default()

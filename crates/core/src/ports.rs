@@ -3,6 +3,7 @@
 pub mod add_api;
 mod add_input_error;
 pub(crate) mod api_error;
+mod block_request;
 pub mod browse_api;
 pub mod cluster_api;
 pub mod consensus;

@@ -27,6 +27,7 @@ mod raft_metrics;
 mod running_peer;
 pub(crate) mod settings;
 mod shared_settings;
+mod source_metrics;
 mod tenant_metrics;
 mod traces;
 

@@ -93,5 +93,9 @@ impl FileBlocks {
 /// # Errors
 /// Those of `ipfs`.
 pub async fn pin(ipfs: &dyn IpfsConnector, cid: Cid, depth: PinDepth) -> Result<(), IpfsError> {
-    ipfs.pin(IpfsPinRequest { cid, depth, origins: Vec::new(), update_from: None }, Arc::new(drop)).await
+    ipfs.pin(
+        IpfsPinRequest { cid, depth, origins: Vec::new(), update_from: None, holders: Default::default() },
+        Arc::new(drop),
+    )
+    .await
 }

@@ -283,7 +283,13 @@ impl<'a> Transfer<'a> {
             }
             Some(_) => Ok(false),
             None => {
-                let request = IpfsPinRequest { cid: root, depth, origins: Vec::new(), update_from: None };
+                let request = IpfsPinRequest {
+                    cid: root,
+                    depth,
+                    origins: Vec::new(),
+                    update_from: None,
+                    holders: Default::default(),
+                };
                 match self.to.pin(request, Arc::new(drop)).await {
                     Err(IpfsError::BadContent { .. } | IpfsError::Api { .. }) if !must_be_whole => Ok(false),
                     pinned => Ok(pinned.map(|()| true)?),

@@ -27,7 +27,7 @@ pub(crate) async fn answer(
     Ok(match request.format {
         Format::Raw | Format::Record => {
             let name = request.file_name.clone().unwrap_or_else(|| format!("{}.bin", target.cid));
-            block(request, target, ("raw", RAW_TYPE), Some(name))?
+            block(request, (target, blocks), ("raw", RAW_TYPE), Some(name))?
         }
         Format::Car(options) => car::answer(request, options, target, blocks)?,
         _ if target.ends_inside => return Err(GatewayError::Unsupported("send a part of a document")),
@@ -39,8 +39,8 @@ pub(crate) async fn answer(
         Format::Unspecified | Format::Document(JSON | CBOR) if matches!(target.cid.codec(), DAG_PB | RAW) => {
             Box::pin(unixfs(request, target, blocks)).await?
         }
-        Format::Unspecified => document(request, target.cid.codec(), target)?,
-        Format::Document(codec) => document(request, codec, target)?,
+        Format::Unspecified => document(request, target.cid.codec(), target, blocks)?,
+        Format::Document(codec) => document(request, codec, target, blocks)?,
     })
 }
 
@@ -107,7 +107,12 @@ fn own_page(
 }
 
 /// Sends a block that is a document in `codec`. A dag-json block is also JSON, and a dag-cbor block also CBOR.
-fn document(request: &GatewayRequest<'_>, codec: u64, target: Target) -> Result<Reply, GatewayError> {
+fn document(
+    request: &GatewayRequest<'_>,
+    codec: u64,
+    target: Target,
+    blocks: Blocks,
+) -> Result<Reply, GatewayError> {
     let is_in_codec = codec == target.cid.codec()
         || matches!((codec, target.cid.codec()), (JSON, DAG_JSON) | (CBOR, DAG_CBOR));
     let known = DOCUMENTS.iter().find(|(known, ..)| *known == codec).filter(|_| is_in_codec);
@@ -124,7 +129,7 @@ fn document(request: &GatewayRequest<'_>, codec: u64, target: Target) -> Result<
         .file_name
         .clone()
         .unwrap_or_else(|| format!("{}.{}", target.cid, if is_text { "json" } else { "cbor" }));
-    let mut reply = block(request, target, (format, media_type), None)?;
+    let mut reply = block(request, (target, blocks), (format, media_type), None)?;
     set_file_name(&mut reply, request.is_download || !is_text, &name);
     Ok(reply)
 }
@@ -132,13 +137,14 @@ fn document(request: &GatewayRequest<'_>, codec: u64, target: Target) -> Result<
 /// Sends the target's block as it is, as a download if it has a `name`.
 fn block(
     request: &GatewayRequest<'_>,
-    target: Target,
+    (target, blocks): (Target, Blocks),
     (format, media_type): (&str, &str),
     name: Option<String>,
 ) -> Result<Reply, GatewayError> {
     let version = Version::tagged(format!("\"{}.{format}\"", target.cid)).dated(request.date_of_name());
-    let mut reply = version
-        .answer(&request.head.headers, || file::of_bytes(request, &version, target.block, media_type))?;
+    let mut reply = version.answer(&request.head.headers, || {
+        file::of_block(request, &version, (target.cid, target.block), media_type, blocks)
+    })?;
     set(&mut reply, header::X_CONTENT_TYPE_OPTIONS, "nosniff");
     if let Some(name) = name {
         set_file_name(&mut reply, true, &name);

@@ -1,74 +1,87 @@
-//! Gets the blocks for one response: from this peer, or else from others, without storing them.
+//! The read session of one response, behind the denylists.
 
 use crate::{GatewayParts, error::GatewayError};
 use bytes::Bytes;
-use cluster_core::ports::BoxFuture;
-use cluster_unixfs::{LongCid, cid_format};
-use std::sync::Arc;
+use cluster_core::ports::content::{DagScope, Selector};
+use cluster_fetch::{Outgoing, ReadAhead, ReadFailure, ReadSession};
+use cluster_unixfs::LongCid;
+use std::{ops::Range, sync::Arc};
 
-/// Reads blocks from this peer, or else from others.
-#[derive(Clone)]
+/// Reads blocks from this peer, or else from others. Each is checked against the denylists when it is taken, so it does not
+/// matter what was cached or read ahead. A clone does not read ahead.
 pub struct Blocks {
     parts: Arc<GatewayParts>,
-    only_local: bool,
-    /// The block that was read last. A file's root is read to choose the response, and again to send it.
-    last: Option<(LongCid, Bytes)>,
+    session: ReadSession,
+    selector: Option<Arc<Selector>>,
+    ahead: Option<Box<ReadAhead>>,
+    /// The block that is being sent.
+    outgoing: Option<Box<Outgoing>>,
+}
+
+impl Clone for Blocks {
+    fn clone(&self) -> Self {
+        Self { selector: self.selector.clone(), ..Self::of(self.parts.clone(), self.session.clone()) }
+    }
 }
 
 impl Blocks {
-    /// Creates a reader for one response. With `only_local`, it asks no other peer.
+    /// Creates a reader for one response. With `only_local`, it reads only what this peer stores.
     pub fn new(parts: Arc<GatewayParts>, only_local: bool) -> Self {
-        Self { parts, only_local, last: None }
+        let session = parts.reader.session(None).with_outside(parts.strangers.clone());
+        Self::of(parts, if only_local { session.only_local() } else { session })
     }
 
-    /// Reads a block.
+    /// For a call that relies on each block being stored somewhere.
+    #[must_use]
+    pub fn uncached(&self) -> Self {
+        Self::of(self.parts.clone(), self.session.clone().uncached())
+    }
+
+    fn of(parts: Arc<GatewayParts>, session: ReadSession) -> Self {
+        Self { parts, session, selector: None, ahead: None, outgoing: None }
+    }
+
+    /// Says that `path` below `root` is followed next, and what is likely to be read at its end.
+    pub fn begin(&mut self, root: LongCid, path: Vec<u8>, scope: DagScope) {
+        (self.session, self.ahead) = (self.session.below(root), None);
+        self.selector = Some(Arc::new(Selector { root, path, scope }));
+    }
+
+    /// Says that `root` is read next, and then `scope` below it.
+    pub fn read_ahead(&mut self, root: &LongCid, scope: DagScope) {
+        self.ahead = Some(self.session.read_ahead(root, scope).into());
+    }
+
+    /// Reads a block, which may be inlined in its CID.
     pub async fn get(&mut self, cid: LongCid) -> Result<Bytes, GatewayError> {
-        if let Some((_, block)) = self.last.as_ref().filter(|(last, _)| *last == cid) {
-            return Ok(block.clone());
-        }
-        let GatewayParts { local, others, strangers, denylist, .. } = &*self.parts;
-        if denylist.denies_block(&cid) {
+        if self.parts.denylist.denies_block(&cid) {
             return Err(GatewayError::Denied);
         }
-        let mut found = local.get_block(cid).await.map_err(GatewayError::from);
-        for source in std::iter::once(others).chain(strangers).filter(|_| !self.only_local) {
-            if let Ok(Some(_)) = found {
-                break;
-            }
-            match source.fetch(&[cid]).await.map(|mut answers| answers.pop().flatten()) {
-                Ok(Some(block)) => found = Ok(Some(block)),
-                Err(_) if found.is_ok() => found = Err(GatewayError::PeerFailed(cid.into())),
-                _ => {}
-            }
-        }
-        let block = found?.ok_or_else(|| GatewayError::NotHeld(cid.into()))?;
-        self.last = Some((cid, block.clone()));
-        Ok(block)
+        let block = match (&mut self.ahead, &self.selector) {
+            (Some(ahead), _) => ahead.get(cid).await,
+            (None, Some(selector)) => self.session.get_along(cid, selector).await,
+            (None, None) => self.session.get(cid).await,
+        };
+        block.map_err(|failure| not_read(cid, failure))
     }
 
-    /// Reads the first few of `cids` that this peer has, and that are not denied.
-    pub(crate) fn stored(
-        &self,
-        cids: impl Iterator<Item = LongCid>,
-        bytes: usize,
-    ) -> BoxFuture<'static, Vec<(LongCid, Bytes)>> {
-        let parts = self.parts.clone();
-        let cids = Vec::from_iter(cids.take_while(|cid| !parts.denylist.denies_block(cid)));
-        // After a failure, `get` reports it, or finds another peer's copy.
-        Box::pin(async move {
-            cids.clone()
-                .into_iter()
-                .zip(parts.local.get_blocks(cids, bytes).await.unwrap_or_default())
-                .collect()
-        })
+    /// Has [`Blocks::next_piece`] return the `bytes` of a block that was just read.
+    pub(crate) fn send(&mut self, cid: LongCid, block: Bytes, bytes: Range<usize>) {
+        self.outgoing = Some(Outgoing::new(&self.session, cid, block, bytes).into());
     }
 
-    /// Like [`Blocks::get`], for a CID that may hold its block itself.
-    pub async fn get_any(&mut self, cid: &LongCid) -> Result<Bytes, GatewayError> {
-        match cid_format::inlined(cid) {
-            Some(_) if self.parts.denylist.denies_block(cid) => Err(GatewayError::Denied),
-            Some(inlined) => Ok(Bytes::copy_from_slice(inlined)),
-            None => self.get(*cid).await,
-        }
+    pub(crate) async fn next_piece(&mut self) -> Result<Option<Bytes>, GatewayError> {
+        let Some(mut outgoing) = self.outgoing.take() else { return Ok(None) };
+        let piece = outgoing.take(&self.session).await.map_err(|failure| not_read(outgoing.cid, failure))?;
+        self.outgoing = Some(outgoing).filter(|rest| !rest.is_empty());
+        Ok(Some(piece))
+    }
+}
+
+fn not_read(cid: LongCid, failure: ReadFailure) -> GatewayError {
+    match failure {
+        ReadFailure::Missing => GatewayError::NotHeld(cid.into()),
+        ReadFailure::Source(_) => GatewayError::PeerFailed(cid.into()),
+        ReadFailure::Store(error) => GatewayError::Store(*error),
     }
 }

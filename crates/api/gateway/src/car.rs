@@ -12,7 +12,9 @@ use crate::{
 use axum::body::Body;
 use bytes::Bytes;
 use cluster_api_server::reply::Reply;
+use cluster_core::ports::content::DagScope;
 use cluster_core::ports::ipfs_connector::IpfsError;
+use cluster_fetch::Outgoing;
 use cluster_unixfs::{
     Block, LongCid, Walk, car, cid_format,
     read::{Content, FileReader, FolderReader, Step, inspect},
@@ -28,7 +30,7 @@ const MAX_REMEMBERED_CIDS: usize = 900_000;
 const MAX_REPEATS: usize = 1_000_000;
 
 /// Small blocks are sent together, in pieces of about this many bytes.
-const PIECE: usize = 64 * 1024;
+const PIECE: usize = Outgoing::PIECE;
 
 pub(crate) fn answer(
     request: &GatewayRequest<'_>,
@@ -63,6 +65,8 @@ struct CarBody {
     blocks: Blocks,
     /// The blocks of the path and its target, the next one last.
     path: Vec<LongCid>,
+    /// What to read ahead once the path is sent.
+    ahead: Option<(LongCid, DagScope)>,
     below: Remaining,
     /// `None` if blocks are repeated.
     sent: Option<Seen>,
@@ -81,14 +85,18 @@ impl CarBody {
     fn new(target: Target, options: CarOptions, blocks: Blocks) -> Result<Self, GatewayError> {
         let Target { cid, block, proof: mut path, .. } = target;
         let content = inspect(&cid, &block).map(|inspected| inspected.content);
-        let mut below = match (options.scope, content) {
-            (Scope::Entity, Ok(Content::File(size))) => {
-                Remaining::File(Box::new(FileReader::new(&cid, options.bytes_of(size))))
-            }
-            (Scope::Entity, Ok(Content::Folder)) => Remaining::Folder(FolderReader::new(&cid)),
-            (scope, _) => {
+        let scope = match (options.scope, &content) {
+            (Scope::Entity, Ok(Content::File(size))) => DagScope::Bytes(options.bytes_of(*size)),
+            (Scope::Entity, Ok(Content::Folder)) => DagScope::Shards,
+            (Scope::All, _) => DagScope::All,
+            _ => DagScope::Block,
+        };
+        let mut below = match &scope {
+            DagScope::Bytes(range) => Remaining::File(Box::new(FileReader::new(&cid, range.clone()))),
+            DagScope::Shards => Remaining::Folder(FolderReader::new(&cid)),
+            _ => {
                 // `sent` decides about repeats, in limited memory. The target itself comes with the path.
-                let mut walk = Walk::new(cid, scope == Scope::All).repeating();
+                let mut walk = Walk::new(cid, scope == DagScope::All).repeating();
                 walk.stop();
                 walk.follow(&cid, &block)?;
                 Remaining::All(walk)
@@ -106,6 +114,7 @@ impl CarBody {
         Ok(Self {
             blocks,
             path,
+            ahead: Some((cid, scope)),
             below,
             sent: (!options.repeats).then(|| Seen::up_to(MAX_REMEMBERED_CIDS)),
             failure: None,
@@ -113,11 +122,18 @@ impl CarBody {
     }
 
     async fn next_piece(&mut self) -> Result<Option<Bytes>, GatewayError> {
+        if let Some(piece) = self.blocks.next_piece().await? {
+            return Ok(Some(piece));
+        }
         let mut piece = Vec::new();
         while piece.len() < PIECE && self.failure.is_none() {
             match self.next_block().await {
                 Ok(Some(block)) => {
                     piece.extend(car::before_block(&block));
+                    if block.data.len() > PIECE {
+                        self.blocks.send(block.cid, block.data.clone(), 0..block.data.len());
+                        break;
+                    }
                     piece.extend_from_slice(&block.data);
                 }
                 Ok(None) => break,
@@ -133,6 +149,11 @@ impl CarBody {
             // Repeated blocks are skipped without waiting for anything.
             tokio::task::consume_budget().await;
             let on_path = self.path.pop();
+            if let Some((target, scope)) =
+                self.ahead.take_if(|(target, _)| on_path.is_none_or(|cid| cid == *target))
+            {
+                self.blocks.read_ahead(&target, scope);
+            }
             let next = match (on_path, &mut self.below) {
                 (Some(cid), _) => Step::Need(cid),
                 (None, Remaining::All(walk)) => walk.next().map_or(Step::End, Step::Need),

@@ -16,11 +16,13 @@ use crate::{
     url_path::{names_of, path_of},
 };
 use cluster_api_server::reply::Reply;
+use cluster_core::ports::content::DagScope;
 use cluster_ipns::IpnsName;
 use cluster_unixfs::{
     LongCid,
     read::{Content, ReadError, inspect},
 };
+use http::Method;
 use http::{HeaderValue, StatusCode, header};
 use std::time::Duration;
 
@@ -53,12 +55,22 @@ impl Gateway {
     async fn serve(&self, request: &GatewayRequest<'_>, mut blocks: Blocks) -> Result<Reply, GatewayError> {
         let Address { origin, root, names } = &request.address;
         let (cid, path, ttl) = self.resolve(root, names).await?;
+        let mut likely_path = path.clone();
         if (request.head.uri.path().ends_with('/') || request.is_go_get())
             && matches!(request.format, Format::Unspecified | Format::Document(_))
         {
             // A folder is answered with this file, which may be denied.
             self.resolve(root, &[names.as_slice(), &[b"index.html".to_vec()]].concat()).await?;
+            likely_path.extend(b"/index.html");
         }
+        let is_whole_file = request.format == Format::Unspecified
+            && request.head.method == Method::GET
+            && request.header(header::RANGE).is_empty();
+        blocks.begin(
+            cid,
+            likely_path,
+            if is_whole_file { DagScope::Bytes(0..u64::MAX) } else { DagScope::Block },
+        );
         let target = follow(&mut blocks, cid, &path).await?;
         let roots: Vec<String> = target.roots.iter().map(ToString::to_string).collect();
         let mut reply = Box::pin(answer::answer(request, target, blocks)).await?;
@@ -110,6 +122,7 @@ impl Gateway {
     ) -> Result<Option<Reply>, GatewayError> {
         let Address { root, names, .. } = &request.address;
         let (cid, path, ttl) = self.resolve(root, &[redirects::FILE_NAME.to_vec()]).await?;
+        blocks.begin(cid, path.clone(), DagScope::Block);
         let rules = match follow(&mut blocks, cid, &path).await {
             Err(error) if is_absent(&error) => return Ok(None),
             found => found?,

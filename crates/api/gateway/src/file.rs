@@ -2,11 +2,13 @@
 
 use crate::{
     blocks::Blocks, conditions::Version, content_type, error::GatewayError, headers::set, range,
-    read_ahead::ReadAhead, request::GatewayRequest,
+    request::GatewayRequest,
 };
 use axum::body::Body;
 use bytes::Bytes;
 use cluster_api_server::reply::Reply;
+use cluster_core::ports::content::DagScope;
+use cluster_fetch::Outgoing;
 use cluster_unixfs::{
     LongCid,
     read::{FileReader, Step},
@@ -29,6 +31,27 @@ pub(crate) fn of_bytes(
     let bytes =
         part.as_ref().map_or(bytes.clone(), |part| bytes.slice(part.start as usize..part.end as usize));
     Ok(reply(bytes.into(), part, size, media_type))
+}
+
+/// Like [`of_bytes`], for a block that may be large.
+pub(crate) fn of_block(
+    request: &GatewayRequest<'_>,
+    version: &Version,
+    (cid, block): (LongCid, Bytes),
+    media_type: &str,
+    mut blocks: Blocks,
+) -> Result<Reply, GatewayError> {
+    if block.len() <= Outgoing::PIECE {
+        return of_bytes(request, version, block, media_type);
+    }
+    let size = block.len() as u64;
+    let part = wanted(request, version, size)?;
+    let Range { start, end } = part.clone().unwrap_or(0..size);
+    blocks.send(cid, block, start as usize..end as usize);
+    let pieces = stream::try_unfold(blocks, |mut blocks| async move {
+        blocks.next_piece().await.map(|piece| Some((piece?, blocks)))
+    });
+    Ok(reply(Body::from_stream(pieces), part, size, media_type))
 }
 
 /// Streams a file. If a later block is missing, the connection is cut, so that the client notices.
@@ -65,25 +88,52 @@ pub(crate) async fn of_dag(
 pub(crate) type Pieces = BoxStream<'static, Result<Bytes, GatewayError>>;
 
 /// Streams a range of a file's bytes.
-pub fn pieces_of(root: &LongCid, bytes: Range<u64>, blocks: Blocks) -> Pieces {
-    let pieces = stream::try_unfold(
-        (FileReader::new(root, bytes), ReadAhead::default(), blocks),
-        async |(mut reader, mut ahead, mut blocks)| {
-            loop {
-                match reader.step()? {
-                    Step::Need(cid) => {
-                        let block = ahead.next(cid, &reader, &mut blocks).await?;
-                        reader.supply(block)?;
-                    }
-                    Step::Ready(piece) => {
-                        return Ok::<_, GatewayError>(Some((piece, (reader, ahead, blocks))));
-                    }
-                    Step::End => return Ok(None),
+pub fn pieces_of(root: &LongCid, bytes: Range<u64>, mut blocks: Blocks) -> Pieces {
+    blocks.read_ahead(root, DagScope::Bytes(bytes.clone()));
+    let pieces =
+        stream::try_unfold((FileReader::new(root, bytes), blocks), |(mut reader, mut blocks)| async move {
+            Ok(next_piece(&mut reader, &mut blocks).await?.map(|piece| (piece, (reader, blocks))))
+        });
+    Box::pin(pieces.fuse())
+}
+
+/// Returns the next bytes of a file.
+pub(crate) async fn next_piece(
+    reader: &mut FileReader,
+    blocks: &mut Blocks,
+) -> Result<Option<Bytes>, GatewayError> {
+    loop {
+        if let Some(piece) = blocks.next_piece().await? {
+            return Ok(Some(piece));
+        }
+        match reader.step()? {
+            Step::Need(cid) => {
+                let block = blocks.get(cid).await?;
+                if let Some(piece) = supply(reader, blocks, cid, block)? {
+                    return Ok(Some(piece));
                 }
             }
-        },
-    );
-    Box::pin(pieces.fuse())
+            Step::Ready(piece) => return Ok(Some(piece)),
+            Step::End => return Ok(None),
+        }
+    }
+}
+
+/// Gives `reader` a block. Returns the file's bytes in it, unless they are left to [`Blocks::next_piece`].
+pub(crate) fn supply(
+    reader: &mut FileReader,
+    blocks: &mut Blocks,
+    cid: LongCid,
+    block: Bytes,
+) -> Result<Option<Bytes>, GatewayError> {
+    reader.supply(block.clone())?;
+    let Step::Ready(piece) = reader.step()? else { return Ok(None) };
+    if block.len() <= Outgoing::PIECE || !block.as_ptr_range().contains(&piece.as_ptr()) {
+        return Ok(Some(piece));
+    }
+    let start = piece.as_ptr().addr() - block.as_ptr().addr();
+    blocks.send(cid, block, start..start + piece.len());
+    Ok(None)
 }
 
 /// Joins the first pieces until they have at least `count` bytes, or end.

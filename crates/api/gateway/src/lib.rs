@@ -19,7 +19,7 @@ mod headers;
 mod listing;
 mod page;
 mod range;
-mod read_ahead;
+
 mod redirects;
 mod request;
 mod route;
@@ -45,30 +45,25 @@ use cluster_api_server::{
     request_body::{self, BodyUse},
     visitors::Visitor,
 };
-use cluster_core::ports::{BoxFuture, ContentBlocks, ContentSource};
+use cluster_core::ports::{BoxFuture, ContentBlocks};
+use cluster_fetch::{ContentReader, OutsideSources};
 use cluster_ipns::{Denylist, NameError, PublicRouting, Resolver};
 use error::GatewayError;
 use http::{HeaderValue, Method, StatusCode, Version, request::Parts};
 use http_body_util::BodyExt;
 use request::{Format, GatewayRequest};
-use std::{sync::Arc, time::Duration};
-use tokio::{sync::Semaphore, time::timeout};
-
-/// How many responses are sent at once. Each holds about 2 MiB, or three larger blocks. Further requests get status 429.
-const MAX_RESPONSES: usize = 256;
-
-/// How long a request waits while its visitor has as many responses as one may have.
-const VISITOR_WAIT: Duration = Duration::from_secs(10);
+use std::sync::Arc;
+use tokio::sync::Semaphore;
 
 /// What the gateway serves, and under which hosts.
 #[derive(Clone)]
 pub struct GatewayParts {
     /// This peer's blocks.
     pub local: Arc<dyn ContentBlocks>,
-    /// Supplies verified blocks of the other peers.
-    pub others: Arc<dyn ContentSource>,
-    /// Supplies verified blocks from outside the cluster. Without it, no visitor's request searches the public network.
-    pub strangers: Option<Arc<dyn ContentSource>>,
+    /// Reads those, and the blocks of the other peers.
+    pub reader: Arc<ContentReader>,
+    /// Supplies blocks from outside the cluster. Without it, no visitor's request searches the public network.
+    pub strangers: Option<OutsideSources>,
     /// The public network, if this peer is on it.
     pub public: Option<Arc<dyn PublicRouting>>,
     /// Resolves names.
@@ -85,7 +80,7 @@ pub struct GatewayParts {
 
 struct Gateway {
     parts: Arc<GatewayParts>,
-    turns: Arc<Semaphore>,
+
     publishing: Arc<Semaphore>,
 }
 
@@ -109,21 +104,13 @@ pub fn bind(config: ServerConfig, parts: GatewayParts) -> BoxFuture<'static, Res
 impl Gateway {
     fn new(mut parts: GatewayParts) -> Arc<Self> {
         parts.names = parts.names.for_visitors(parts.denylist.clone(), parts.strangers.is_some());
-        let [turns, publishing] =
-            [MAX_RESPONSES, routing::MAX_PUBLISHING].map(|most| Arc::new(Semaphore::new(most)));
-        Arc::new(Self { parts: Arc::new(parts), turns, publishing })
+        let publishing = Arc::new(Semaphore::new(routing::MAX_PUBLISHING));
+        Arc::new(Self { parts: Arc::new(parts), publishing })
     }
 
     async fn answer(&self, head: &Parts, body: Body) -> Result<Reply, GatewayError> {
-        let of_visitor = match head.extensions.get::<Visitor>() {
-            Some(one) => Some(
-                timeout(VISITOR_WAIT, one.turns.clone().acquire_owned())
-                    .await
-                    .map_err(|_| GatewayError::Busy)?,
-            ),
-            None => None,
-        };
-        let turn = (of_visitor, self.turns.clone().try_acquire_owned().map_err(|_| GatewayError::Busy)?);
+        let admit = |visitor: &Visitor| visitor.admit_response().ok_or(GatewayError::Busy);
+        let permit = head.extensions.get().map(admit).transpose()?;
         let reply = match self.route(head).await? {
             Route::Routing(_) if !self.parts.routing_api => return Err(GatewayError::NoEndpoint),
             Route::Routing(names) => Box::pin(self.routing(head, &names, body)).await?,
@@ -137,13 +124,13 @@ impl Gateway {
                 })?
             }
         };
-        // The body keeps the turn until it is sent.
-        Ok(reply.map(|body| Body::new(body.map_frame(move |frame| (frame, &turn).0))))
+        // The body keeps the permit until it is sent.
+        Ok(reply.map(|body| Body::new(body.map_frame(move |frame| (frame, &permit).0))))
     }
 
     async fn route(&self, head: &Parts) -> Result<Route, GatewayError> {
         // The announced address must lead to blocks without a redirect, also if its name is that of a website.
-        if head.extensions.get::<Visitor>().is_some()
+        if head.extensions.get::<Visitor>().is_some_and(|visitor| visitor.is_direct)
             && let Ok(route) = Route::of(head, &[])
             && is_trustless(head, &route)
         {
@@ -184,7 +171,7 @@ fn is_trustless(head: &Parts, route: &Route) -> bool {
 
 async fn respond(State(gateway): State<Arc<Gateway>>, mut head: Parts, body: Body) -> Reply {
     // This does what the manual asks of a reverse proxy.
-    let is_direct = head.extensions.get::<Visitor>().is_some();
+    let is_direct = head.extensions.get::<Visitor>().is_some_and(|visitor| visitor.is_direct);
     if is_direct {
         head.headers.remove("x-forwarded-host");
         head.headers.insert("x-forwarded-proto", HeaderValue::from_static("https"));

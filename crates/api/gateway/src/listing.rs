@@ -9,6 +9,7 @@ use crate::{
 };
 use axum::body::Body;
 use cluster_api_server::reply::Reply;
+use cluster_core::ports::content::DagScope;
 use cluster_unixfs::{
     LongCid,
     read::{FolderEntry, FolderReader, Step},
@@ -18,7 +19,8 @@ use futures_util::{StreamExt, stream};
 /// The entries are sorted by name in groups of this many, so that a folder of any size is listed in little memory.
 const GROUP: usize = 4096;
 
-pub(crate) fn page(address: &Address, folder: &LongCid, blocks: Blocks) -> Reply {
+pub(crate) fn page(address: &Address, folder: &LongCid, mut blocks: Blocks) -> Reply {
+    blocks.read_ahead(folder, DagScope::Shards);
     let url = address.url();
     let mut top = page::top(address, "Index of", folder, ["tar", "car"]);
     top += "<table><thead><tr><th>Name</th><th>CID</th><th>Size</th></tr></thead><tbody>\n";

@@ -11,6 +11,9 @@ use crate::{
 use axum::body::Body;
 use bytes::Bytes;
 use cluster_api_server::reply::Reply;
+use cluster_core::ports::content::DagScope;
+use cluster_fetch::Outgoing;
+use cluster_unixfs::read::FileReader;
 use cluster_unixfs::{
     LongCid, Mtime,
     read::{Content, FolderReader, Inspected, Step, inspect},
@@ -30,7 +33,7 @@ use tar::{Builder, EntryType, Header};
 const RECORD: u64 = 512;
 
 /// Small files are sent together, in pieces of about this many bytes.
-const PIECE: usize = 64 * 1024;
+const PIECE: usize = Outgoing::PIECE;
 
 /// These bound the memory of a response: it holds a block for each open folder, 72 bytes for each of their links,
 /// and 8 bytes for each symbolic link.
@@ -62,7 +65,8 @@ pub(crate) async fn answer(
 }
 
 /// Streams an archive in which `root` has this `name`.
-pub async fn pieces_of(root: LongCid, name: String, blocks: Blocks) -> Result<Pieces, GatewayError> {
+pub async fn pieces_of(root: LongCid, name: String, mut blocks: Blocks) -> Result<Pieces, GatewayError> {
+    blocks.read_ahead(&root, DagScope::Files);
     let mut archive = Archive::new(blocks);
     archive.add(vec![name.into()], root).await?;
     Ok(Box::pin(stream::try_unfold(archive, async |mut archive| {
@@ -79,7 +83,9 @@ struct Archive {
     /// The open folders, the innermost last.
     folders: Vec<(EntryPath, FolderReader)>,
     /// The rest of the current file, and its size. The reader fails if the file has another size.
-    file: Option<(Pieces, u64)>,
+    file: Option<(FileReader, u64)>,
+    /// A piece of it that follows `out`. A copy would not count against the budget of memory.
+    large: Option<Bytes>,
     /// Hashes of the paths of the symbolic links, with a key that no client knows.
     symlinks: (RandomState, HashSet<u64>),
     has_ended: bool,
@@ -88,15 +94,27 @@ struct Archive {
 impl Archive {
     fn new(blocks: Blocks) -> Self {
         let out = Builder::new(Vec::new());
-        Self { blocks, out, folders: Vec::new(), file: None, symlinks: Default::default(), has_ended: false }
+        Self {
+            blocks,
+            out,
+            folders: Vec::new(),
+            file: None,
+            large: None,
+            symlinks: Default::default(),
+            has_ended: false,
+        }
     }
 
     async fn next_piece(&mut self) -> Result<Option<Bytes>, GatewayError> {
-        while self.out.get_ref().len() < PIECE && !self.has_ended {
+        while self.out.get_ref().len() < PIECE && !self.has_ended && self.large.is_none() {
             let out = self.out.get_mut();
-            if let Some((pieces, size)) = &mut self.file {
-                if let Some(bytes) = pieces.try_next().await? {
-                    out.extend_from_slice(&bytes);
+            if let Some((reader, size)) = &mut self.file {
+                if let Some(bytes) = file::next_piece(reader, &mut self.blocks).await? {
+                    if bytes.len() >= PIECE {
+                        self.large = Some(bytes)
+                    } else {
+                        out.extend_from_slice(&bytes)
+                    }
                 } else {
                     out.resize(out.len() + (size.wrapping_neg() % RECORD) as usize, 0);
                     self.file = None;
@@ -116,7 +134,9 @@ impl Archive {
                 self.has_ended = true;
             }
         }
-        Ok(Some(std::mem::take(self.out.get_mut()).into()).filter(|piece: &Bytes| !piece.is_empty()))
+        Ok(Some(std::mem::take(self.out.get_mut()).into())
+            .filter(|piece: &Bytes| !piece.is_empty())
+            .or_else(|| self.large.take()))
     }
 
     /// Writes the header of an entry, and opens the entry.
@@ -129,7 +149,8 @@ impl Archive {
         if (1..=path.len()).any(|depth| symlinks.contains(&key.hash_one(&path[..depth]))) {
             return Err(refused(&text, "leads through a symbolic link"));
         }
-        let Inspected { content, attributes } = inspect(&cid, &self.blocks.get_any(&cid).await?)?;
+        let block = self.blocks.get(cid).await?;
+        let Inspected { content, attributes } = inspect(&cid, &block)?;
         let (kind, size, usual_mode) = match content {
             Content::File(size) => (EntryType::Regular, size, 0o644),
             Content::Folder => (EntryType::Directory, 0, 0o755),
@@ -154,13 +175,22 @@ impl Archive {
         };
         written.map_err(|_| refused(&text, "has no form in TAR"))?;
         match content {
-            Content::File(_) => self.file = Some((file::pieces_of(&cid, 0..size, self.blocks.clone()), size)),
+            Content::File(_) => {
+                let mut reader = FileReader::new(&cid, 0..size);
+                let first = file::supply(&mut reader, &mut self.blocks, cid, block)?;
+                self.out.get_mut().extend_from_slice(&first.unwrap_or_default());
+                self.file = Some((reader, size));
+            }
             Content::Folder
                 if self.folders.iter().map(|(_, open)| open.links_held()).sum::<usize>() > MAX_LINKS =>
             {
                 return Err(refused(&text, "is below folders with too many links"));
             }
-            Content::Folder => self.folders.push((path, FolderReader::new(&cid))),
+            Content::Folder => {
+                let mut reader = FolderReader::new(&cid);
+                reader.supply(block)?;
+                self.folders.push((path, reader));
+            }
             Content::Symlink(_) => _ = self.symlinks.1.insert(self.symlinks.0.hash_one(&path[..])),
         }
         Ok(())

@@ -30,7 +30,7 @@ pub struct Trail {
 
 pub(crate) async fn follow(blocks: &mut Blocks, root: LongCid, path: &[u8]) -> Result<Target, GatewayError> {
     let Trail { cid, proof, roots, ends_inside } = trace(blocks, root, path).await?;
-    Ok(Target { block: blocks.get_any(&cid).await?, cid, proof, roots, ends_inside })
+    Ok(Target { block: blocks.get(cid).await?, cid, proof, roots, ends_inside })
 }
 
 /// Resolves `path` below `root`.

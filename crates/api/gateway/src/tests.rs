@@ -157,8 +157,8 @@ impl Setup {
         let (cluster, outside): (Arc<dyn ClusterNames>, _) = (Arc::new(Holder::default()), &self.outside);
         let parts = GatewayParts {
             local: self.own.clone(),
-            others: Arc::new(Holder::default()),
-            strangers: self.fetches.then(|| outside.clone() as _),
+            reader: ContentReader::new(Some(self.own.clone()), None, Default::default()),
+            strangers: self.fetches.then(|| [outside.clone() as _].into_iter().collect()),
             public: Some(outside.clone()),
             names: Resolver::new(NameSources {
                 cluster: Arc::downgrade(&cluster).into(),

@@ -16,7 +16,7 @@ use cluster_core::ports::ClusterApi;
 use cluster_unixfs::{
     LongCid, cid_format,
     links::stated_size,
-    read::{Content, FileReader, FolderEntry, FolderReader, Step, inspect},
+    read::{Content, FolderEntry, FolderReader, Step, inspect},
 };
 use futures_util::{StreamExt, stream};
 use http::{HeaderValue, StatusCode, header, request::Parts};
@@ -86,15 +86,7 @@ pub(crate) async fn get_file(Cluster(api): Cluster, head: Parts) -> Answer {
         return Err(bad_request(format!("{cid} is not a file")));
     };
     let length = number(&head, "length")?.map_or(size, |length| length.min(size));
-    let pieces = stream::try_unfold((FileReader::new(&cid, ..length), api), async |(mut reader, api)| {
-        loop {
-            match reader.step().map_err(bad_request)? {
-                Step::Need(cid) => reader.supply(block(&*api, cid).await?).map_err(bad_request)?,
-                Step::Ready(bytes) => return Ok::<_, RestError>(Some((bytes, (reader, api)))),
-                Step::End => return Ok(None),
-            }
-        }
-    });
+    let pieces = api.operator()?.file(cid, length);
     let mut reply = never_shown(Body::from_stream(pieces), "application/octet-stream");
     reply.headers_mut().insert(header::CONTENT_LENGTH, length.into());
     Ok(reply)
@@ -113,7 +105,10 @@ pub(crate) async fn list_blocks(Cluster(api): Cluster, head: Parts) -> Answer {
         .split(',')
         .map(path::parse_block_cid)
         .collect::<Result<_, _>>()?;
-    let blocks = api.operator()?.stored_blocks(cids).await;
+    let blocks = match query.get("root").map(path::parse_block_cid).transpose()? {
+        Some(root) => api.operator()?.blocks_below(root, cids).await,
+        None => api.operator()?.stored_blocks(cids).await,
+    };
     let length: usize = blocks.iter().map(|block| 4 + block.len()).sum();
     let pieces =
         blocks.into_iter().flat_map(|block| [(block.len() as u32).to_be_bytes().to_vec().into(), block]);

@@ -64,7 +64,7 @@ impl ApiName {
 
     /// Returns whether strangers connect directly, so that each of them can be told by its address.
     pub(crate) fn faces_strangers(self) -> bool {
-        matches!(self, Self::Https | Self::Redirect)
+        matches!(self, Self::Gateway | Self::Https | Self::Redirect)
     }
 
     /// Returns whether this API's access log is enabled at the current log level.

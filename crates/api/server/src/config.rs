@@ -68,8 +68,11 @@ pub struct ConnectionLimits {
     pub write_timeout: Option<Duration>,
     /// How long a connection may wait for its next request; `None` means no limit.
     pub idle_timeout: Option<Duration>,
-    /// How many connections each listener serves at once. Further ones wait in the listen backlog.
+    /// How many connections each listener serves at once. Further ones wait in the listen backlog, or are refused by
+    /// a server for strangers.
     pub max_connections: usize,
+    /// How many of them a server for strangers takes from one address; `None` for a share of them.
+    pub max_per_address: Option<usize>,
 }
 
 impl Default for ConnectionLimits {
@@ -79,6 +82,7 @@ impl Default for ConnectionLimits {
             write_timeout: None,
             idle_timeout: Some(Duration::from_secs(120)),
             max_connections: 8192,
+            max_per_address: None,
         }
     }
 }

@@ -14,6 +14,7 @@ use crate::{
     tls::plain_http::refuse_plain_http,
     visitors::{Visitor, Visitors},
 };
+use futures_util::FutureExt;
 use http::{Method, Request};
 use hyper::{
     body::Incoming,
@@ -32,6 +33,7 @@ use std::{
     },
     time::Duration,
 };
+use tokio::io::AsyncWriteExt;
 use tokio::{
     task::JoinSet,
     time::{Instant, sleep, timeout},
@@ -67,12 +69,19 @@ const HEADER_SLACK: usize = 4096;
 /// smaller buffers, an upload spends most of its time on system calls.
 const MAX_BUFFER: usize = 128 << 10;
 
+/// How many refusals are sent at once, and how long each may take. Further connections are just closed.
+const MAX_REFUSALS: usize = 256;
+const REFUSAL_LIMIT: Duration = Duration::from_secs(1);
+
+const REFUSAL: &[u8] =
+    b"HTTP/1.1 429 Too Many Requests\r\nRetry-After: 1\r\nConnection: close\r\nContent-Length: 0\r\n\r\n";
+
 /// State shared by all connections of a server.
 pub(crate) struct Connections {
     pub(crate) responder: Arc<Responder>,
     pub(crate) tls: Option<TlsAcceptor>,
     pub(crate) web_sockets: Option<TakeWebSocket>,
-    pub(crate) visitors: Visitors,
+
     pub(crate) limits: ConnectionLimits,
     pub(crate) read_header_timeout: Option<Duration>,
     pub(crate) max_header_bytes: usize,
@@ -83,15 +92,28 @@ impl Connections {
     pub(crate) async fn serve(self: Arc<Self>, listener: Listener, stopping: CancellationToken) {
         let name = self.responder.name;
         // The connection limit is per listener, so that flooding a public port cannot lock clients out of a local port.
-        let mut open = JoinSet::new();
+        let (mut open, ConnectionLimits { max_connections, max_per_address, .. }) =
+            (JoinSet::new(), self.limits);
+        let visitors = name
+            .faces_strangers()
+            .then(|| Visitors::new(max_connections, max_per_address, name != ApiName::Gateway));
         loop {
             tokio::select! {
                 () = stopping.cancelled() => break,
                 Some(_) = open.join_next() => {}
                 // At the limit, new connections wait in the listen backlog.
-                accepted = listener.accept(), if open.len() < self.limits.max_connections.max(1) => match accepted {
-                    // With a token of its own, a connection does not compete with the others for the token's lock.
-                    Ok((stream, remote)) => drop(open.spawn(self.clone().watch(stream, remote, stopping.child_token()))),
+                accepted = listener.accept(), if visitors.is_some() || open.len() < max_connections.max(1) => match accepted {
+                    Ok((stream, remote)) => {
+                        let visitor = visitors.as_ref().map(|visitors| visitors.at(remote));
+                        let permit = visitor.as_ref().map(Visitor::admit_connection);
+                        if !matches!(permit, Some(None)) {
+                            // With a token of its own, a connection does not compete with the others for the token's lock.
+                            let serving = self.clone().watch(stream, (remote, visitor), stopping.child_token());
+                            open.spawn(serving.map(|()| drop(permit)));
+                        } else if self.tls.is_none() && open.len() < max_connections + MAX_REFUSALS {
+                            open.spawn(timeout(REFUSAL_LIMIT, refuse(stream)).map(drop));
+                        }
+                    }
                     Err(error) => {
                         api_name::log!(name, warn, %error, "cannot accept a connection, trying again");
                         sleep(ACCEPT_DELAY).await;
@@ -110,7 +132,12 @@ impl Connections {
     }
 
     /// Serves a connection until it ends or exceeds a time limit.
-    async fn watch(self: Arc<Self>, stream: Accepted, remote: IpAddr, stopping: CancellationToken) {
+    async fn watch(
+        self: Arc<Self>,
+        stream: Accepted,
+        (remote, visitor): (IpAddr, Option<Visitor>),
+        stopping: CancellationToken,
+    ) {
         let (name, activity) = (self.responder.name, Arc::new(Activity::new(Instant::now())));
         let in_head_after_stop = async {
             stopping.cancelled().await;
@@ -126,7 +153,7 @@ impl Connections {
                 api_name::log!(name, debug, ?overdue, "closing a connection that exceeded a time limit");
             }
             () = in_head_after_stop => {}
-            served = self.connection(stream, remote, &activity, &stopping) => if let Err(error) = served {
+            served = self.connection(stream, (remote, visitor), &activity, &stopping) => if let Err(error) = served {
                 api_name::log!(name, debug, %remote, %error, "a connection failed");
             },
         }
@@ -135,12 +162,10 @@ impl Connections {
     async fn connection(
         &self,
         stream: Accepted,
-        remote: IpAddr,
+        (remote, visitor): (IpAddr, Option<Visitor>),
         activity: &Arc<Activity>,
         stopping: &CancellationToken,
     ) -> io::Result<()> {
-        let visitor = self.responder.name.faces_strangers().then(|| self.visitors.admit(remote));
-        let visitor = visitor.map(|admitted| admitted.ok_or(io::ErrorKind::QuotaExceeded)).transpose()?;
         // The TLS handshake needs no timeout of its own: it counts towards the first request's header timeout.
         let Some(stream) = self.secured(stream).await? else { return Ok(()) };
         let mut stream = WatchedStream::new(stream, activity.clone());
@@ -170,7 +195,12 @@ impl Connections {
             let mut http1 = http1::Builder::new();
             // hyper's timeout for headers would also close idle connections.
             http1.header_read_timeout(None).half_close(true);
-            http1.max_header_size(max_head).max_buf_size(max_head.max(MAX_BUFFER));
+            // Visitors upload nothing, and a slow one keeps the buffer full.
+            http1.max_header_size(max_head).max_buf_size(max_head.max(if visitor.is_some() {
+                MAX_BUFFER / 8
+            } else {
+                MAX_BUFFER
+            }));
             // Write header names like Go IPFS Cluster (`Content-Type`), because scripts search for that spelling.
             http1.title_case_headers(true);
             let mut io = TokioIo::new(stream);
@@ -204,6 +234,14 @@ impl Connections {
             (Accepted::Private(stream), _) => Some(stream),
         })
     }
+}
+
+async fn refuse(stream: Accepted) -> io::Result<()> {
+    let Accepted::Tcp(mut stream) = stream else { return Ok(()) };
+    stream.write_all(REFUSAL).await?;
+    stream.shutdown().await?;
+    // Closing with an unread request would reset the connection, and the client would not see the status.
+    tokio::io::copy(&mut stream, &mut tokio::io::sink()).await.map(drop)
 }
 
 /// Runs a connection to its end. When the server stops, `shut_down` tells the connection to take no further requests.

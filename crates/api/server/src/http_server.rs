@@ -165,7 +165,7 @@ impl HttpServer {
             responder: Arc::new(Responder { name, api, log, metrics, body_timeout }),
             tls: self.tls.map(Into::into),
             web_sockets: self.web_sockets,
-            visitors: Default::default(),
+
             limits,
             read_header_timeout,
             max_header_bytes,

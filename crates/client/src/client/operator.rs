@@ -126,9 +126,30 @@ impl Client {
     /// # Errors
     /// [`ClientError`]; code 404 from a peer before 0.4.0.
     pub async fn stored_blocks(&self, cids: &[impl Display + Sync]) -> Result<Vec<Bytes>, ClientError> {
+        self.list_blocks(None, cids).await
+    }
+
+    /// Like [`Client::stored_blocks`], but the peer also asks the holders of `root`, and then the others. Up to 0.4.0 it does not.
+    ///
+    /// # Errors
+    /// As [`Client::stored_blocks`].
+    pub async fn blocks_below(
+        &self,
+        root: &(impl Display + Sync),
+        cids: &[impl Display + Sync],
+    ) -> Result<Vec<Bytes>, ClientError> {
+        self.list_blocks(Some(&root.to_string()), cids).await
+    }
+
+    async fn list_blocks(
+        &self,
+        root: Option<&str>,
+        cids: &[impl Display + Sync],
+    ) -> Result<Vec<Bytes>, ClientError> {
         let list = Vec::from_iter(cids.iter().map(ToString::to_string)).join(",");
-        let Answer { host, request, body, .. } =
-            self.send(Call::new(Method::GET, "/blocks").query([("cids", &*list)])).await?;
+        let call = Call::new(Method::GET, "/blocks")
+            .query([("cids", &*list)].into_iter().chain(root.map(|root| ("root", root))));
+        let Answer { host, request, body, .. } = self.send(call).await?;
         let (mut rest, mut blocks) = (read_whole(body, &host, &request).await?, Vec::new());
         while let Ok(length) = rest.try_get_u32()
             && length as usize <= rest.len()

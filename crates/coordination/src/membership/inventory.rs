@@ -27,8 +27,9 @@ use cluster_core::{
         TrackedState, TrackerRow,
         read::{self, Tracked, TrackedCursor},
     },
-    ports::{Consensus, ContentSource, IpfsConnector, cluster_api::ApiError},
+    ports::{Consensus, IpfsConnector, cluster_api::ApiError},
 };
+use cluster_fetch::ContentReader;
 use cluster_fetch::{read_intact, salvage};
 use cluster_runtime::TrackerPort;
 use cluster_unixfs::cid_format::lengthen;
@@ -56,7 +57,7 @@ pub(crate) struct Inventory {
     pub(crate) pinset: Arc<PinsetReader>,
     pub(crate) consensus: Arc<dyn Consensus>,
     pub(crate) ipfs: Arc<dyn IpfsConnector>,
-    pub(crate) others: Arc<dyn ContentSource>,
+    pub(crate) content: Arc<ContentReader>,
     pub(crate) tracker: Arc<dyn TrackerPort>,
     pub(crate) files: Arc<LocalFiles>,
     pub(crate) reservations: Arc<Reservations>,
@@ -107,7 +108,7 @@ impl Inventory {
             InventoryQuery::Salvage(root) => {
                 let salvage = async move {
                     let is_new = !this.work.salvaged.lock().contains(&root.cid);
-                    let gaps = salvage(&*this.ipfs, &*this.others, (root.cid, root.depth()), is_new).await?;
+                    let gaps = salvage(&*this.ipfs, &this.content, (root.cid, root.depth()), is_new).await?;
                     let mut salvaged = this.work.salvaged.lock();
                     if salvaged.len() < MAX_SALVAGED {
                         salvaged.insert(root.cid);

@@ -8,6 +8,11 @@ use cluster_core::{
 use futures_util::future::join_all;
 use multiaddr::Protocol;
 use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// A joining peer connects to at most so many members, the trusted ones first, and waits this long for them.
+const MAX_MET: usize = 64;
+const MEETING_LIMIT: Duration = Duration::from_secs(3);
 
 impl Membership {
     /// Joins a cluster through the peer at `address`, which either ends in `/p2p/<id>` or is a `/dnsaddr/<domain>`
@@ -72,16 +77,13 @@ impl Membership {
     async fn join_through(&self, peer: PeerId, addresses: Vec<Multiaddr>) -> Result<PeerId, ApiError> {
         self.connect_and_remember(peer, addresses).await?;
         self.roster.calls(peer).add_peer(self.roster.local).await?;
-        if self.members.is_some() {
-            // Connect to the other members too, in case `peer` goes down.
-            self.meet_members_of(peer).await?;
-        }
+        self.meet_members_of(peer).await?;
         self.metrics.count_as_member(peer, 2 * self.ping_interval);
         self.sync_status.on_joined();
         Ok(peer)
     }
 
-    /// Asks `peer` for the other members' addresses and connects to them, skipping any that are unreachable.
+    /// Asks `peer` for the other members' addresses, connects to them and puts the addresses on disk, in case `peer` goes down.
     async fn meet_members_of(&self, peer: PeerId) -> Result<(), ApiError> {
         let known = self.roster.calls(peer).id().await?.cluster_peers_addresses;
         let mut members: BTreeMap<PeerId, Vec<Multiaddr>> = BTreeMap::new();
@@ -91,13 +93,15 @@ impl Membership {
             }
         }
         members.retain(|member, _| *member != peer && *member != self.roster.local);
-        let network = &self.network;
-        let meetings = members.into_iter().map(|(member, addresses)| async move {
+        let (network, mut members) = (&self.network, Vec::from_iter(members));
+        members.sort_by_key(|(member, _)| !self.roster.is_trusted(member));
+        let meetings = members.into_iter().take(MAX_MET).map(|(member, addresses)| async move {
             if let Err(error) = network.connect(member, addresses).await {
                 tracing::debug!(target: "cluster", peer = %member, %error, "cannot connect to a member yet");
             }
         });
-        join_all(meetings).await;
+        _ = tokio::time::timeout(MEETING_LIMIT, join_all(meetings)).await;
+        network.save_addresses().await;
         Ok(())
     }
 }

@@ -15,12 +15,13 @@ use cluster_core::{
     Cid, PeerId,
     claims::Owner,
     ports::{
-        BoxFuture, ContentSource, IpfsConnector,
+        BoxFuture, IpfsConnector,
         cluster_api::ApiError,
         files_api::{ClaimedRoot, FilesApi, FilesChange, FilesRequest, FilesSource},
         kept_roots::KeptRoots,
     },
 };
+use cluster_fetch::ContentReader;
 use cluster_mfs::is_empty_root;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -37,7 +38,7 @@ type ByOwner = Mutex<BTreeMap<Owner, Arc<System>>>;
 pub struct MfsService {
     pub(crate) claims: Arc<ClaimService>,
     pub(crate) sync_status: Arc<SyncStatus>,
-    pub(crate) others: Arc<dyn ContentSource>,
+    pub(crate) content: Arc<ContentReader>,
     pub(crate) local: Arc<LocalFiles>,
 }
 

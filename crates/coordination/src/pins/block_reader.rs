@@ -1,24 +1,42 @@
-//! Reads a block from wherever in the cluster it is.
+//! Reads blocks from wherever in the cluster they are, with the errors of the API.
 
 use bytes::Bytes;
-use cluster_core::ports::{ContentSource, IpfsConnector, cluster_api::ApiError};
-use cluster_unixfs::{LongCid, cid_format};
+use cluster_core::ports::{BoxStream, cluster_api::ApiError, content::DagScope};
+use cluster_fetch::{ReadFailure, ReadSession};
+use cluster_unixfs::{
+    LongCid,
+    read::{FileReader, ReadError, Step},
+};
+use futures_util::stream;
 
-pub(crate) async fn read_block(
-    ipfs: &dyn IpfsConnector,
-    others: &dyn ContentSource,
-    cid: LongCid,
-) -> Result<Bytes, ApiError> {
-    // Kubo does not check what it reads, and another peer may have the block intact.
-    let own = ipfs.get_block(cid).await;
-    let is_intact = |block: &&Bytes| cid_format::matches(&cid, block) != Some(false);
-    if let Some(block) = own.iter().flatten().find(is_intact) {
-        return Ok(block.clone());
+pub(crate) async fn read_block(session: &ReadSession, cid: LongCid) -> Result<Bytes, ApiError> {
+    session.get(cid).await.map_err(not_read(cid))
+}
+
+pub(crate) fn not_read(cid: LongCid) -> impl FnOnce(ReadFailure) -> ApiError {
+    move |failure| match failure {
+        ReadFailure::Store(error) => (*error).into(),
+        _ => ApiError::NotFound(format!("no running peer has the block {cid}")),
     }
-    match others.fetch(&[cid]).await.ok().and_then(|mut sent| sent.pop()?) {
-        Some(block) => Ok(block),
-        None => own
-            .map_err(ApiError::from)
-            .and(Err(ApiError::NotFound(format!("no running peer has the block {cid}")))),
-    }
+}
+
+/// Streams the first `length` bytes of a file.
+pub(crate) fn read_file(
+    session: &ReadSession,
+    root: &LongCid,
+    length: u64,
+) -> BoxStream<'static, Result<Bytes, ApiError>> {
+    let start = (FileReader::new(root, ..length), session.read_ahead(root, DagScope::Bytes(0..length)));
+    Box::pin(stream::try_unfold(start, |(mut file, mut blocks)| async move {
+        let invalid = |error: ReadError| ApiError::BadImport(error.to_string());
+        loop {
+            match file.step().map_err(invalid)? {
+                Step::Need(cid) => {
+                    file.supply(blocks.get(cid).await.map_err(not_read(cid))?).map_err(invalid)?
+                }
+                Step::Ready(bytes) => return Ok(Some((bytes, (file, blocks)))),
+                Step::End => return Ok(None),
+            }
+        }
+    }))
 }

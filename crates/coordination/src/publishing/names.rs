@@ -14,6 +14,7 @@ mod reports;
 mod update;
 mod version_claims;
 
+use cluster_fetch::ContentReader;
 use std::{collections::HashSet, sync::Arc, time::Duration};
 
 use cluster_core::{
@@ -22,7 +23,7 @@ use cluster_core::{
     claims::{Label, Owner},
     naming::Secret,
     ports::{
-        BoxFuture, BoxStream, ContentSource, IpfsConnector, NameApi,
+        BoxFuture, BoxStream, IpfsConnector, NameApi,
         cluster_api::ApiError,
         content::LongCid,
         name_api::{DomainReport, NameEdit, NameRef, NameReport, NewContent},
@@ -60,7 +61,7 @@ pub struct NameService {
     pub(crate) records: Arc<RecordService>,
     pub(crate) adding: UploadService,
     pub(crate) ipfs: Arc<dyn IpfsConnector>,
-    pub(crate) others: Arc<dyn ContentSource>,
+    pub(crate) content: Arc<ContentReader>,
     pub(crate) topic_rpc: Arc<TopicRpc>,
     pub(crate) state: Arc<State>,
 }

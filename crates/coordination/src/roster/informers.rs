@@ -79,6 +79,11 @@ impl Informers {
         self.report(|report| report.public_node = true);
     }
 
+    /// Tells the other peers that this one's embedded node fetches from gateways outside the cluster.
+    pub fn report_gateways(&self) {
+        self.report(|report| report.has_gateways = true);
+    }
+
     pub(crate) fn own_report(&self) -> Option<PeerReport> {
         *self.report.borrow()
     }

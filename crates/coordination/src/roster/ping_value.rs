@@ -54,6 +54,9 @@ pub struct PeerReport {
     /// Whether its IPFS daemon is an embedded node with an ID of its own.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) public_node: bool,
+    /// Whether its embedded node fetches from gateways outside the cluster.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_gateways: bool,
     /// Whether it is yet to hear from the other peers, and so vouches for nothing.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_behind: bool,

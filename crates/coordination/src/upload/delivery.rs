@@ -11,6 +11,7 @@ use cluster_core::{
 };
 use cluster_unixfs::cid_format::shorten;
 use futures_util::future::join_all;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
 use tokio_util::task::JoinMap;
@@ -18,6 +19,13 @@ use tokio_util::task::JoinMap;
 /// Total time that an upload may spend waiting for one slow peer. The allowance grows as the upload runs; see
 /// [`SHARE`].
 const PATIENCE: Duration = Duration::from_secs(10);
+
+/// How long a finished upload waits for the holders beyond a minimum that its pin names. Mostly they are a moment behind, and
+/// would otherwise fetch the blocks a second time.
+const GRACE: Duration = Duration::from_millis(100);
+
+/// How often a waiting upload checks whether the peers that it waits for are unresponsive.
+const CHECK_EVERY: Duration = Duration::from_millis(100);
 
 /// A slow peer may stall an upload for `1 / SHARE` of the upload's elapsed time, on top of [`PATIENCE`].
 const SHARE: u32 = 4;
@@ -36,6 +44,9 @@ pub(super) struct Delivery {
     root: Option<Cid>,
     /// Minimum number of peers that must receive every block for the upload to succeed.
     wanted: usize,
+    /// Whether the pin is for all peers. As with Go, scripts may then expect each to have the blocks.
+    is_for_all: bool,
+    roster: Arc<Roster>,
     began: Instant,
     /// The latest failure: the peer and the reason.
     cause: String,
@@ -50,7 +61,7 @@ struct Receiver {
 
 impl Delivery {
     /// Starts a block-streaming RPC to each receiver in `destinations`.
-    pub(super) fn start(roster: &Roster, destinations: &Destinations) -> Self {
+    pub(super) fn start(roster: &Arc<Roster>, destinations: &Destinations) -> Self {
         let mut calls = JoinMap::new();
         let receivers = destinations.receivers.iter().map(|receiver| {
             let (window, messages) = Window::open();
@@ -60,7 +71,16 @@ impl Delivery {
         });
         let receivers = receivers.collect();
         let wanted = destinations.wanted;
-        Self { calls, receivers, root: None, wanted, began: Instant::now(), cause: String::new() }
+        Self {
+            calls,
+            receivers,
+            root: None,
+            wanted,
+            is_for_all: destinations.everywhere,
+            roster: roster.clone(),
+            began: Instant::now(),
+            cause: String::new(),
+        }
     }
 
     /// Sends `message` to every remaining receiver. A receiver that lags too far behind is dropped; it fetches the
@@ -81,9 +101,14 @@ impl Delivery {
             if offered == Offered::Full {
                 let began = Instant::now();
                 let spent = receiver.waited;
-                let limit = (PATIENCE + self.began.elapsed() / SHARE).saturating_sub(spent);
-                let limit = if is_needed { Duration::MAX } else { limit };
-                offered = receiver.window.wait(message, limit).await;
+                let patience = if self.is_for_all { PATIENCE } else { PATIENCE / 5 };
+                let limit = (patience + self.began.elapsed() / SHARE).saturating_sub(spent);
+                while offered == Offered::Full
+                    && (is_needed
+                        || (began.elapsed() < limit && !self.roster.is_unresponsive(&receiver.peer)))
+                {
+                    offered = receiver.window.wait(message, CHECK_EVERY).await;
+                }
                 receiver.waited += began.elapsed();
             }
             match offered {
@@ -104,12 +129,16 @@ impl Delivery {
     ///
     /// # Errors
     /// When fewer peers than needed have all blocks.
-    pub(super) async fn finish(mut self, roster: &Roster) -> Result<usize, ApiError> {
+    pub(super) async fn finish(mut self) -> Result<usize, ApiError> {
         // Dropping a `Receiver` closes its block queue, which ends the stream to that peer.
         let sent_all: Vec<PeerId> = self.receivers.drain(..).map(|receiver| receiver.peer).collect();
         let mut complete = Vec::new();
-        let mut limit = Duration::MAX;
-        while let Ok(Some((peer, outcome))) = timeout(limit, self.calls.join_next()).await {
+        let mut deadline = None;
+        while deadline.is_none_or(|deadline| {
+            Instant::now() < deadline && self.calls.keys().any(|peer| !self.roster.is_unresponsive(peer))
+        }) {
+            let Ok(ended) = timeout(CHECK_EVERY, self.calls.join_next()).await else { continue };
+            let Some((peer, outcome)) = ended else { break };
             match outcome {
                 Ok(Ok(())) if sent_all.contains(&peer) => complete.push(peer),
                 Ok(Ok(())) => self.note_failure(&peer, ENDED_EARLY),
@@ -118,17 +147,19 @@ impl Delivery {
                 Err(error) => self.note_failure(&peer, error),
             }
             if complete.len() >= self.wanted {
-                limit = PATIENCE + self.began.elapsed() / SHARE;
+                let grace = if self.is_for_all { PATIENCE + self.began.elapsed() / SHARE } else { GRACE };
+                deadline.get_or_insert(Instant::now() + grace);
             } else if complete.len() + self.calls.len() < self.wanted {
                 // The upload has failed, but the other peers may still finish, and must then be told.
-                limit = PATIENCE;
+                deadline.get_or_insert(Instant::now() + PATIENCE);
             }
         }
         if complete.len() >= self.wanted {
             return Ok(complete.len());
         }
         if let Some(root) = self.root {
-            let tell = async |peer: PeerId| timeout(PATIENCE, roster.calls(peer).abandon_upload(root)).await;
+            let tell =
+                async |peer: PeerId| timeout(PATIENCE, self.roster.calls(peer).abandon_upload(root)).await;
             // A peer that is not told keeps the blocks for the usual time.
             join_all(complete.iter().copied().map(tell)).await;
         }

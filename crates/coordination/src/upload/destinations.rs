@@ -40,20 +40,25 @@ impl Destinations {
                 let admitted = roster.heard().into_iter().filter(|peer| roster.is_admitted(peer));
                 (admitted.filter(|peer| !departing.contains(peer)).collect(), 1)
             }
-            ReplicationPolicy::Between { min, .. } => {
+            ReplicationPolicy::Between { min, max } => {
                 let candidates = match request.by.tenant.is_some() || request.is_version {
                     true => claims.candidates(),
                     false => pin_service.candidates(&request.pin.user_allocations, &[]),
                 };
                 let holders =
                     Vec::from_iter(holders.iter().filter(|peer| !departing.contains(peer)).copied());
+                let avoids_frozen = request.pin.user_allocations.is_empty()
+                    && candidates.iter().any(|peer| roster.is_unresponsive(peer));
                 // A peer that has just died is still a candidate, and each new version would go to the same holders.
-                let among_connected = request.is_version.then(|| {
-                    let running = [roster.connected(), vec![roster.local]].concat();
+                let among_connected = (request.is_version || avoids_frozen).then(|| {
+                    let mut running = [roster.connected(), vec![roster.local]].concat();
+                    running.retain(|peer| !roster.is_unresponsive(peer));
                     let of = |peers: &[PeerId]| {
                         Vec::from_iter(peers.iter().copied().filter(|peer| running.contains(peer)))
                     };
-                    allocate(policy, &of(&holders), &of(&candidates)).ok()
+                    // Otherwise a short freeze would leave the pin with fewer copies for good.
+                    let is_enough = |chosen: &Vec<_>| request.is_version || chosen.len() == max;
+                    allocate(policy, &of(&holders), &of(&candidates)).ok().filter(is_enough)
                 });
                 let among_all = || allocate(policy, &holders, &candidates).map_err(rejected);
                 (among_connected.flatten().map_or_else(among_all, Ok)?, min)

@@ -330,7 +330,7 @@ impl Upload {
         // If no blocks were sent, all content is inlined in the CIDs, so every receiver counts as having a copy.
         let mut copies = destinations.receivers.len();
         if let Some(delivery) = self.delivery.take() {
-            copies = delivery.finish(&self.adding.roster).await?;
+            copies = delivery.finish().await?;
         }
         if let Some(roots) = pinned.filter(|_| !self.request.no_pin) {
             let allocations = if destinations.everywhere { &[][..] } else { &destinations.allocations };

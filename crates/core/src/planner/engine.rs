@@ -26,6 +26,9 @@ const SURVEY_LASTS: Duration = Duration::from_secs(5);
 /// For this long, a copy that fails counts against the budget. Its holder goes on trying afterwards.
 const PATIENCE: Duration = Duration::from_mins(10);
 
+/// How many rescues run at once until one has worked. One that fails blocks a slot of its peer's tracker for `pin_timeout`.
+const FIRST_RESCUES: u64 = 4;
+
 /// A change of a pin's allocations.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Repair {
@@ -67,6 +70,10 @@ struct Work {
     idle_sweeps: u32,
     balance: Option<Balance>,
     moves: BTreeMap<PinKey, Move>,
+    /// The moves that look for their content outside the cluster.
+    rescues: BTreeSet<PinKey>,
+    /// How many more than [`FIRST_RESCUES`] may run. Each success adds one, and each failure halves it.
+    extra_rescues: u64,
     busy_since: Option<UnixMillis>,
     last_busy: Option<UnixMillis>,
     progress: Progress,
@@ -151,8 +158,18 @@ impl Planner {
                 None => (Step::Rest, None),
             };
             let is_young = self.work.moves.get(&key).is_some_and(|moving| now.since(moving.began) < PATIENCE);
-            if matches!(step, Step::Wait(_)) || (step == Step::Stuck(Obstacle::HolderFails) && is_young) {
+            if matches!(step, Step::Wait(_))
+                || (matches!(step, Step::Rescue(_) | Step::Stuck(Obstacle::HolderFails)) && is_young)
+            {
                 continue;
+            }
+            if self.work.rescues.contains(&key) {
+                let (has_failed, extra) = (
+                    matches!(step, Step::Rescue(_) | Step::Stuck(Obstacle::NoSource)),
+                    &mut self.work.extra_rescues,
+                );
+                *extra = if has_failed { *extra / 2 } else { (*extra + 1).min(self.config.max_copies / 2) };
+                self.work.sweep_soon(now);
             }
             let Some(ended) = self.work.end_move(&key) else { continue };
             let done =
@@ -195,7 +212,8 @@ impl Planner {
     /// Returns whether the planner needs to know the copies of `pin`, which is on the page.
     pub fn concerns(&self, pin: &Pin) -> bool {
         let Work { sweep, balance, moves, liveness, .. } = &self.work;
-        !moves.contains_key(&pin.key())
+        // A sweep goes on counting a pin as stuck while it is being rescued.
+        (!moves.contains_key(&pin.key()) || (sweep.is_some() && self.work.rescues.contains(&pin.key())))
             && match (sweep, balance) {
                 (Some(sweep), _) => sweep.concerns(pin, liveness),
                 (None, balance) => balance.as_ref().is_some_and(|balance| balance.concerns(pin)),
@@ -244,11 +262,19 @@ impl Planner {
 
     /// Returns false if the pin has to wait for the budget.
     fn sweep_pin(&mut self, now: UnixMillis, found: &PinCopies, repairs: &mut Vec<Repair>) -> bool {
-        let (step, key) = (self.rule().next_step(found), found.pin.key());
+        let key = found.pin.key();
+        let step = if self.work.rescues.contains(&key) {
+            Step::Stuck(Obstacle::NoSource)
+        } else {
+            self.rule().next_step(found)
+        };
         if matches!(&step, Step::Widen(targets) | Step::Wait(targets) if !self.can_afford(targets.len(), found.size))
         {
             return false;
         }
+        // Rescues never wait for the budget, and leave some of it: pins that have a source come after them.
+        let may_rescue = (self.work.rescues.len() as u64) < FIRST_RESCUES + self.work.extra_rescues
+            && self.can_afford(2, found.size);
         let work = &mut self.work;
         let Some(sweep) = &mut work.sweep else { return false };
         sweep.has_acted |= matches!(step, Step::Widen(_) | Step::Narrow(_));
@@ -261,6 +287,20 @@ impl Planner {
             Step::Narrow(allocations) => {
                 work.last_busy = Some(now);
                 repairs.push(Repair { key, allocations });
+            }
+            Step::Rescue(peer) => {
+                sweep.note(Obstacle::NoSource, &found.pin);
+                if may_rescue {
+                    if !found.pin.allocations.contains(&peer) {
+                        sweep.has_acted = true;
+                        repairs.push(Repair {
+                            key: key.clone(),
+                            allocations: [&found.pin.allocations[..], &[peer]].concat(),
+                        });
+                    }
+                    work.rescues.insert(key);
+                    work.begin_move(now, found, vec![peer]);
+                }
             }
             Step::Wait(targets) => work.begin_move(now, found, targets),
             Step::Widen(targets) => {
@@ -378,6 +418,7 @@ impl Work {
     }
 
     fn end_move(&mut self, key: &PinKey) -> Option<Move> {
+        self.rescues.remove(key);
         let ended = self.moves.remove(key)?;
         self.progress.copies -= ended.targets.len() as u64;
         self.progress.bytes =

@@ -18,6 +18,8 @@ pub struct PeerSpace {
     pub held: Option<u64>,
     /// Whether `held` still lacks the sizes of more than a few pins.
     pub is_measuring: bool,
+    /// Whether it can get content that no peer has.
+    pub fetches_outside: bool,
     /// Whether new pins may be allocated to it.
     pub takes_pins: bool,
     /// Whether its confirmations let other peers release their copies.

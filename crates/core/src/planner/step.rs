@@ -58,6 +58,8 @@ pub(super) enum Step {
     Wait(Vec<PeerId>),
     /// Allocate the pin to exactly these peers. No complete copy that is needed is among the others.
     Narrow(Vec<PeerId>),
+    /// The only copies are lost, and this peer is to look for the content outside the cluster, or does already.
+    Rescue(PeerId),
     Stuck(Obstacle),
 }
 
@@ -97,10 +99,18 @@ impl Rule<'_> {
             return Step::Narrow(keepers);
         }
 
+        let comes_from_outside = unfit > 0 || !found.pin.options.origins.is_empty();
+        let is_lost = |peer: &PeerId| self.liveness.of(peer) == Liveness::Lost;
+        if !has_source
+            && !comes_from_outside
+            && others.iter().any(is_lost)
+            && let Some(step) = self.rescue(found, &keepers, max)
+        {
+            return step;
+        }
         if keepers.len() < max && (!others.is_empty() || (keepers.len() < min && self.heals)) {
             // Each peer that tries keeps what it got. So content that fits nowhere must not go round the whole cluster.
             let fresh = if unfit > max { Vec::new() } else { self.choose(found, &keepers, &others, max) };
-            let comes_from_outside = unfit > 0 || !found.pin.options.origins.is_empty();
             if !has_source && !comes_from_outside {
                 let may_swap = others_are_no_source && keepers.len() + fresh.len() >= min;
                 return if may_swap {
@@ -119,6 +129,26 @@ impl Rule<'_> {
             }
         }
         self.wait_or_narrow(found, keepers, &others, (min, max))
+    }
+
+    /// One peer tries. Once it has the content, that is a source like any other.
+    fn rescue(&self, found: &PinCopies, keepers: &[PeerId], max: usize) -> Option<Step> {
+        let can_try = |peer: &PeerId, space: &PeerSpace| {
+            space.fetches_outside && self.liveness.of(peer) == Liveness::Staying
+        };
+        if let Some(peer) =
+            keepers.iter().find(|peer| self.spaces.0.get(peer).is_some_and(|space| can_try(peer, space)))
+        {
+            let has_failed = matches!(found.copies.get(peer), Some(CopyState::NotFetched { .. }));
+            return Some(if has_failed { Step::Stuck(Obstacle::NoSource) } else { Step::Rescue(*peer) });
+        }
+        // The lost holder is dropped on this peer's word.
+        let admit = |peer: &PeerId, space: &PeerSpace| {
+            can_try(peer, space)
+                && space.may_confirm
+                && self.spaces.can_take(peer, &found.pin.allocations, found.size)
+        };
+        self.spaces.choose(keepers, found.size, admit).filter(|_| keepers.len() < max).map(Step::Rescue)
     }
 
     fn choose(&self, found: &PinCopies, keepers: &[PeerId], others: &[PeerId], max: usize) -> Vec<PeerId> {

@@ -1,13 +1,16 @@
 //! The interfaces to blocks of content: those that this peer stores, and those that others can send it
 //! (reference/embedded-node.md).
 
-pub use super::long_cid::LongCid;
+pub use super::{
+    block_request::{BlockRequest, DagScope, HolderWalk, MAX_CIDS, MAX_WALKED, Priority, Selector},
+    long_cid::LongCid,
+};
 
 use super::{BoxFuture, BoxStream, ipfs_error::IpfsError};
 use bytes::Bytes;
 use futures_util::StreamExt;
 use libp2p_identity::PeerId;
-use std::fmt::Display;
+use std::{fmt::Display, time::Duration};
 
 /// The largest block that peers store or send, in bytes.
 pub const MAX_BLOCK: usize = 4 << 20;
@@ -91,13 +94,18 @@ pub trait ContentBlocks: Send + Sync + 'static {
     /// Returns whether a block is stored.
     fn has_block(&self, cid: LongCid) -> BoxFuture<'_, Result<bool, IpfsError>>;
 
-    /// Returns for each block whether it is known to be missing. Only a store that can tell this in one call does.
-    fn known_missing(&self, cids: &[LongCid]) -> BoxFuture<'_, Result<Vec<bool>, IpfsError>> {
-        Box::pin(std::future::ready(Ok(vec![false; cids.len()])))
+    /// Returns for each block whether it is stored; `None` unless the store can tell this in one call.
+    fn known_stored(&self, _cids: &[LongCid]) -> BoxFuture<'_, Option<Vec<bool>>> {
+        Box::pin(std::future::ready(None))
     }
 
     /// Reads a block; `None` if it is not stored.
     fn get_block(&self, cid: LongCid) -> BoxFuture<'_, Result<Option<Bytes>, IpfsError>>;
+
+    /// Returns whether the store notices damage when it reads a block. Kubo does not.
+    fn checks_reads(&self) -> bool {
+        false
+    }
 
     /// Reads the first few of `cids`, in order. It stops before one that is not stored, and once it has `bytes`.
     fn get_blocks(&self, cids: Vec<LongCid>, bytes: usize) -> BoxFuture<'_, Result<Vec<Bytes>, IpfsError>> {
@@ -142,11 +150,37 @@ pub trait ContentSource: Display + Send + Sync + 'static {
     /// at least one, and stops once the blocks fill about [`MAX_BLOCK`] bytes. The blocks are not verified.
     fn fetch<'a>(&'a self, cids: &'a [LongCid]) -> BoxFuture<'a, Result<Vec<Option<Bytes>>, SourceError>>;
 
+    /// Like `fetch`, for a source that knows priorities and can walk a DAG.
+    fn request<'a>(&'a self, request: &'a BlockRequest) -> BoxFuture<'a, Result<BlockReply, SourceError>> {
+        Box::pin(
+            async move { Ok(BlockReply { answers: self.fetch(&request.cids).await?, walked: Vec::new() }) },
+        )
+    }
+
+    /// Returns for each block whether the source may have it.
+    fn probe<'a>(&'a self, cids: &'a [LongCid]) -> BoxFuture<'a, Result<Vec<bool>, SourceError>> {
+        Box::pin(std::future::ready(Ok(vec![true; cids.len()])))
+    }
+
+    /// Returns the round-trip time of the link to the source, if pings measure it.
+    fn round_trip(&self) -> Option<Duration> {
+        None
+    }
+
     /// Asks for `root` and all blocks below it at once, parents first. Each block matches its CID, but the source may
     /// leave blocks out or send others. Nothing happens until the stream is read. `None` if the source has no such request.
     fn fetch_dag(&self, _root: LongCid) -> Option<BoxStream<'static, Result<ContentBlock, SourceError>>> {
         None
     }
+}
+
+/// The reply to a [`BlockRequest`]. No block is verified.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct BlockReply {
+    /// As from [`ContentSource::fetch`].
+    pub answers: Vec<Option<Bytes>>,
+    /// The blocks of the [`HolderWalk`].
+    pub walked: Vec<ContentBlock>,
 }
 
 /// Why a [`ContentSource`] gave no answer.

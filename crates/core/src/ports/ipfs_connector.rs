@@ -99,6 +99,17 @@ pub struct IpfsPinRequest {
     pub origins: Vec<Multiaddr>,
     /// A CID with mostly the same content. If it is pinned recursively, the daemon fetches only the difference.
     pub update_from: Option<Cid>,
+    /// Says whom to ask for the blocks, and how urgent they are.
+    pub holders: PinHolders,
+}
+
+/// The peers that are to hold a pin.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct PinHolders {
+    /// Empty if all are.
+    pub allocations: Vec<PeerId>,
+    /// The pin's factors.
+    pub replication: crate::ReplicationFactors,
 }
 
 /// The result of garbage collection for one block.

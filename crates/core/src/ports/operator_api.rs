@@ -176,6 +176,12 @@ pub trait OperatorApi: Send + Sync + 'static {
     /// Reads the first few of `cids` that this peer stores, without hashing them. It stops before one that it cannot read.
     fn stored_blocks(&self, cids: Vec<LongCid>) -> BoxFuture<'_, Vec<Bytes>>;
 
+    /// Like `stored_blocks`, but also asks other peers. `cids` are among the blocks below `root`.
+    fn blocks_below(&self, root: LongCid, cids: Vec<LongCid>) -> BoxFuture<'_, Vec<Bytes>>;
+
+    /// Streams the first `length` bytes of a file.
+    fn file(&self, root: LongCid, length: u64) -> BoxStream<'static, Result<Bytes, ApiError>>;
+
     /// Returns where the gateway of this peer, or that of its Kubo, listens.
     fn gateway(&self) -> BoxFuture<'_, Option<Multiaddr>>;
 

@@ -13,7 +13,7 @@ use super::{
     peer_metrics::PinsetMetrics,
     public::Public,
     raft_metrics::RaftMetrics,
-    settings,
+    settings, source_metrics,
 };
 use cluster_admin::OpenedState;
 use cluster_api_server::{HttpMetrics, HttpServer};
@@ -29,7 +29,7 @@ use cluster_core::{
     tracker::InFlight,
     trust::TrustSet,
 };
-use cluster_fetch::{ContentPeers, Sources};
+use cluster_fetch::{ContentPeers, ContentReader};
 use cluster_gateway::GatewayParts;
 use cluster_ipns::{DenylistFolders, PublicRouting, Resolver, outbox};
 use cluster_kubo_rpc::{NodeParts, ProxyConfig};
@@ -54,7 +54,7 @@ pub(super) struct Assembly {
     pub(super) node: Option<Node>,
     pub(super) public: Option<Public>,
     pub(super) https: Option<Https>,
-    others: Arc<Sources>,
+    reader: Arc<ContentReader>,
     /// The gateways outside the cluster.
     gateways: Vec<Arc<dyn ContentSource>>,
     routing: Option<Arc<dyn PublicRouting>>,
@@ -147,6 +147,9 @@ impl Assembly {
         if content.public.is_some() {
             informers.report_public_node();
         }
+        if content.node.is_some() && !content.gateways.is_empty() {
+            informers.report_gateways();
+        }
         let routing = content.public.as_ref().map(|public| Arc::new(public.network().clone()) as _);
         outbox::migrate(&*opened.store, &prepared.base.join(names::RECORDS_FOLDER), cluster_runtime::now());
         let names = names::resolver(links, routing.clone());
@@ -162,8 +165,10 @@ impl Assembly {
             network: swarm.network(),
             exchange: swarm.content(),
             hosts: Arc::new(board.clone()),
+            store: opened.store.clone(),
         };
-        let ipfs = content.connect(prepared, &swarm, content_peers.clone(), opened.store.clone(), trusted);
+        let (ipfs, reader) = content.connect(prepared, &swarm, content_peers, trusted);
+        source_metrics::register(&registry, &reader)?;
 
         let connected = opened_consensus.connect(&opened.store, &swarm, (&trust, &board)).await;
         let (consensus, writer, tracker_feed) = match connected {
@@ -176,10 +181,8 @@ impl Assembly {
         if consensus.raft.is_some() {
             RaftMetrics::register(&registry, consensus.port.clone())?;
         }
-        // No gateways outside are asked: strangers must not make this peer fetch what they like.
-        let others = Arc::new(Sources::new(Some(content_peers), Vec::new()));
         let parts = PeerDeps {
-            others: others.clone(),
+            content: reader.clone(),
             names: NameDeps {
                 resolver: names.clone(),
                 resolves_paths: content.node.is_some(),
@@ -226,7 +229,7 @@ impl Assembly {
             node: content.node,
             public: content.public,
             https,
-            others,
+            reader,
             gateways: content.gateways,
             routing,
             names,
@@ -277,9 +280,7 @@ impl Assembly {
         if let Some(gateway) = &config.gateway {
             let server =
                 cluster_gateway::bind(listen::gateway_config(config, base), self.gateway_parts(gateway));
-            servers
-                .for_visitors
-                .push(server.await.map_err(DaemonError::BindGateway)?.with_limits(listen::GATEWAY_LIMITS));
+            servers.for_visitors.push(server.await.map_err(DaemonError::BindGateway)?);
         }
         if let Some(https) = https {
             let bound = https
@@ -291,6 +292,9 @@ impl Assembly {
                 .await;
             servers.for_visitors.extend(bound.map_err(DaemonError::BindHttps)?);
         }
+        let limits = listen::gateway_limits(config);
+        servers.for_visitors =
+            servers.for_visitors.into_iter().map(|server| server.with_limits(limits)).collect();
         // Bind the REST API last: scripts wait for its port, and then assume that the other APIs are up too.
         if let Some(api) = &config.restapi {
             let (settings, limits) = listen::server_config(api, base);
@@ -307,14 +311,12 @@ impl Assembly {
     }
 
     fn gateway_parts(&self, config: &GatewayConfig) -> GatewayParts {
-        // These are apart from `others`, so that slow strangers take no turns from the cluster's own content.
         let outside =
             self.gateways.iter().cloned().chain(self.routing.iter().map(|public| public.strangers()));
-        let strangers: Arc<dyn ContentSource> = Arc::new(Sources::new(None, outside.collect()));
         GatewayParts {
             local: self.ipfs.clone(),
-            others: self.others.clone(),
-            strangers: config.fetch_from_strangers.then_some(strangers),
+            reader: self.reader.clone(),
+            strangers: config.fetch_from_strangers.then(|| outside.collect()),
             public: self.routing.clone(),
             names: self.names.clone(),
             denylist: self.denylists.denylist(),

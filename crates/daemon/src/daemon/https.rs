@@ -1,6 +1,6 @@
 //! Ties the certificates to the servers, to the other peers and to the public host (reference/https.md).
 
-use super::{DaemonError, listen, node_metrics};
+use super::{DaemonError, node_metrics};
 use cluster_api_server::{BindError, HttpServer, ServerConfig, TakeWebSocket, TlsFiles};
 use cluster_certificates::{
     CertificateStatus, Certificates, CertificatesConfig, OtherPeers, ServedName, Validity, covers,
@@ -157,7 +157,7 @@ impl Https {
             });
             servers.push(self.secured(gateway.bind_https(secure).await?)?.with_web_sockets(take));
         }
-        Ok(servers.into_iter().map(|server| server.with_limits(listen::GATEWAY_LIMITS)).collect())
+        Ok(servers)
     }
 
     fn secured(&self, server: HttpServer) -> Result<HttpServer, BindError> {

@@ -9,6 +9,7 @@ use cluster_core::PeerId;
 use cluster_kubo_rpc::ProxyConfig as ProxySettings;
 use cluster_net::{BoxedStream, HttpHost, HttpHostConfig};
 use cluster_runtime::Tasks;
+use rustix::process::{Resource, getrlimit};
 use std::{collections::BTreeMap, path::Path, sync::Arc, time::Duration};
 use tokio::sync::{Mutex, mpsc};
 use tokio_util::compat::FuturesAsyncReadCompatExt;
@@ -93,10 +94,24 @@ pub(super) fn proxy_config(
 }
 
 /// Strangers may use the gateway, so no client can hold on to much for long.
-pub(super) const GATEWAY_LIMITS: ConnectionLimits = {
-    let limit = Some(Duration::from_secs(30));
-    ConnectionLimits { read_timeout: limit, write_timeout: limit, idle_timeout: limit, max_connections: 512 }
-};
+const GATEWAY_TIMEOUT: Option<Duration> = Some(Duration::from_secs(30));
+
+/// Makes the limits of each port for strangers. The swarm must have raised the limit on open files.
+pub(super) fn gateway_limits(config: &Config) -> ConnectionLimits {
+    let gateway = config.gateway.clone().unwrap_or_default();
+    // The stores and the swarm need files too.
+    let affordable = getrlimit(Resource::Nofile).current.map_or(u64::MAX, |files| files / 2);
+    if config.gateway.is_some() && affordable < gateway.max_connections.into() {
+        tracing::info!(target: "gateway", connections = affordable, "the limit on open files lowers max_connections");
+    }
+    ConnectionLimits {
+        read_timeout: GATEWAY_TIMEOUT,
+        write_timeout: GATEWAY_TIMEOUT,
+        idle_timeout: GATEWAY_TIMEOUT,
+        max_connections: affordable.min(gateway.max_connections.into()) as usize,
+        max_per_address: gateway.max_connections_per_address.map(|limit| limit as usize),
+    }
+}
 
 /// Makes the settings of the gateway.
 pub(super) fn gateway_config(config: &Config, base: &Path) -> ServerConfig {
@@ -104,7 +119,7 @@ pub(super) fn gateway_config(config: &Config, base: &Path) -> ServerConfig {
     ServerConfig {
         listen: gateway.listen_multiaddress,
         tls: None,
-        read_header_timeout: GATEWAY_LIMITS.read_timeout,
+        read_header_timeout: GATEWAY_TIMEOUT,
         max_header_bytes: 16 << 10,
         credentials: None,
         log_file: gateway.log_file.map(|file| base.join(file)),

@@ -5,7 +5,7 @@ use cluster_admin::content;
 use cluster_blockstore::Node;
 use cluster_config::Prepared;
 use cluster_core::ports::{ContentSource, Datastore, IpfsConnector, RecordRouting};
-use cluster_fetch::{ContentPeers, FetchingConnector, Strangers};
+use cluster_fetch::{ContentPeers, ContentReader, FetchingConnector, LocalSource, ReaderConfig, Strangers};
 use cluster_ipns::Denylist;
 use cluster_kubo::KuboMetrics;
 use cluster_net::{Swarm, Trusted};
@@ -51,37 +51,40 @@ impl OpenedContent {
         Ok(Self { own: Arc::new(node.clone()), node: Some(node), public, records, gateways })
     }
 
-    /// Serves the content to other peers, and returns a connector whose pins get content from them.
+    /// Serves the content to other peers, and returns a connector whose pins get content from them, and its reader.
     pub(super) fn connect(
         &self,
         prepared: &Prepared,
         swarm: &Swarm,
         peers: ContentPeers,
-        store: Arc<dyn Datastore>,
+
         trusted: Trusted,
-    ) -> Arc<dyn IpfsConnector> {
+    ) -> (Arc<dyn IpfsConnector>, Arc<ContentReader>) {
+        let cluster = &prepared.config.cluster;
         // Followers are not trusted, but need the content. Without a secret, though, anybody can connect.
-        let has_secret = prepared.config.cluster.secret.is_some();
-        swarm.serve_content(self.own.clone(), Arc::new(move |peer| has_secret || trusted(peer)));
-        let strangers = self.public.as_ref().map(|public| {
+        let has_secret = cluster.secret.is_some();
+        let may_read: Trusted = Arc::new(move |peer| has_secret || trusted(peer));
+        swarm.serve_content(Arc::new(LocalSource(self.own.clone())), may_read, cluster.max_send_rate.bytes());
+        let cache_bytes = usize::try_from(cluster.content_cache_size.bytes()).unwrap_or(usize::MAX);
+        let config = ReaderConfig { cache_bytes, receive_rate: cluster.max_receive_rate.bytes() };
+        let reader = ContentReader::new(Some(self.own.clone()), Some(Arc::new(peers.clone())), config);
+        let strangers = self.public.as_ref().map(|public| -> Strangers {
             let network = public.network().clone();
-            Strangers {
-                session: Box::new(move |origins| network.session(origins)),
-                peers: peers.clone(),
-                store,
-            }
+            Box::new(move |origins| network.session(origins))
         });
-        Arc::new(match self.node {
+        let connector = match self.node {
             Some(_) => FetchingConnector::node(
                 self.own.clone(),
+                reader.clone(),
                 peers,
                 self.gateways.clone(),
                 prepared.config.ipfshttp.pin_timeout,
                 super::settings::tracker(&prepared.config).concurrent_pins,
             )
             .with_strangers(strangers),
-            None => FetchingConnector::kubo(self.own.clone(), peers),
-        })
+            None => FetchingConnector::kubo(self.own.clone(), reader.clone(), peers),
+        };
+        (Arc::new(connector), reader)
     }
 }
 

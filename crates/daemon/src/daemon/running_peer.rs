@@ -178,7 +178,7 @@ fn web_page(rest: &HttpServer, config: &Config) -> Option<String> {
     })
 }
 
-/// Serves the gateway on a thread of its own, so that no number of its requests delays the peer's other work.
+/// Serves the gateway on threads of its own, so that no number of its requests delays the peer's other work.
 fn serve_visitors(servers: Vec<HttpServer>, serving: &Tasks) -> Result<WorkerThread, DaemonError> {
     for server in &servers {
         let what = match server.name() {
@@ -193,7 +193,7 @@ fn serve_visitors(servers: Vec<HttpServer>, serving: &Tasks) -> Result<WorkerThr
         join_all(servers.into_iter().map(|server| server.serve(stop.clone().cancelled_owned()))).map(drop)
     };
     let thread =
-        WorkerThread::start_with_io("gateway", GATEWAY_THREADS, serve).map_err(DaemonError::Runtime)?;
+        WorkerThread::start_on_all_cores("gateway", GATEWAY_THREADS, serve).map_err(DaemonError::Runtime)?;
     serving.spawn("gateway", OnEnd::Stop, thread.ended().cancelled_owned());
     Ok(thread)
 }

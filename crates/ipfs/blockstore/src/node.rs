@@ -42,6 +42,7 @@ pub struct Node {
     readers: Arc<Semaphore>,
     writers: Arc<Semaphore>,
     changes: changes::Changes,
+    small_uploads: upload::SmallUploads,
     /// Held by a collection or a round of upkeep. Only one of them runs at a time.
     upkeep: Arc<Mutex<()>>,
     /// Locked for writing while collections are to wait.
@@ -68,7 +69,8 @@ impl Node {
         let (readers, writers) = (Arc::new(Semaphore::new(THREADS)), Arc::new(Semaphore::new(THREADS)));
         let (public, upkeep, deferral) = (Arc::<OnceLock<_>>::default(), Arc::default(), Arc::default());
         let changes = changes::batches(store.clone(), public.clone());
-        Ok(Self { store, public, readers, writers, changes, upkeep, deferral })
+        let small_uploads = upload::batches(store.clone(), public.clone());
+        Ok(Self { store, public, readers, writers, changes, small_uploads, upkeep, deferral })
     }
 
     /// Returns how much the node stores. Does not block.
@@ -179,14 +181,22 @@ impl Node {
     }
 }
 
+fn stopped<T>() -> Result<T> {
+    Err(IpfsError::Storage { cause: "the peer is stopping".to_owned() })
+}
+
 impl ContentBlocks for Node {
     fn has_block(&self, cid: LongCid) -> BoxFuture<'_, Result<bool>> {
         Box::pin(self.read(move |store| store.has(&cid)))
     }
 
-    fn known_missing(&self, cids: &[LongCid]) -> BoxFuture<'_, Result<Vec<bool>>> {
+    fn known_stored(&self, cids: &[LongCid]) -> BoxFuture<'_, Option<Vec<bool>>> {
         let cids = cids.to_vec();
-        Box::pin(self.read(move |store| cids.iter().map(|cid| Ok(!store.has(cid)?)).collect()))
+        Box::pin(self.read(move |store| cids.iter().map(|cid| store.has(cid)).collect()).map(Result::ok))
+    }
+
+    fn checks_reads(&self) -> bool {
+        true
     }
 
     fn get_block(&self, cid: LongCid) -> BoxFuture<'_, Result<Option<Bytes>>> {

@@ -1,11 +1,12 @@
 //! Reads the blocks of a pin from the IPFS daemon and checks them against their CIDs (reference/copies.md#the-scrub).
 
+use crate::ReadSession;
 use bytes::Bytes;
 use cid::Cid;
 use cluster_core::{
     PinDepth,
     ports::{
-        ContentBlocks, ContentSource,
+        ContentBlocks,
         ipfs_connector::{ContentBlock, IpfsError},
     },
 };
@@ -42,10 +43,10 @@ pub async fn read_intact(blocks: &dyn ContentBlocks, cid: LongCid) -> Result<Opt
     Ok(cluster_runtime::blocking(intact).await.ok().flatten())
 }
 
-/// Replaces each block of a pin that is missing or wrong by that of `others`, which verify what they return.
+/// Replaces each block of a pin that is missing or wrong by that of `others`.
 pub(crate) async fn repair(
     blocks: &dyn ContentBlocks,
-    others: &dyn ContentSource,
+    others: &ReadSession,
     (root, depth): (Cid, PinDepth),
 ) -> Result<(), IpfsError> {
     let (mut walk, mut replaced) = (walk_of(root, depth), 0);
@@ -68,7 +69,7 @@ pub(crate) async fn repair(
         } else if replaced > 1 {
             return Err(damaged("Kubo does not replace it yet; set its Datastore.BlockKeyCacheSize to 0"));
         }
-        let Some(data) = others.fetch(&[cid]).await.ok().and_then(|mut sent| sent.pop()?) else {
+        let Ok(data) = others.get(cid).await else {
             return Err(damaged("no other peer has sent it; bring a holder back, or add the content again"));
         };
         // The stream ends with the root, as an upload does, so that pinning the root releases the blocks.

@@ -1,6 +1,6 @@
 //! Takes the blocks of a DAG from a gateway that sends them all in one response.
 
-use crate::sources::Sources;
+use crate::ReadSession;
 use cluster_core::ports::{
     BoxStream, ContentBlocks, ContentSource,
     content::{ContentBlock, SourceError},
@@ -52,13 +52,13 @@ impl Download {
     }
 
     /// Returns the next wanted block; `None` when the download has ended, for whichever reason.
-    pub(crate) async fn next(&mut self, local: &dyn ContentBlocks, sources: &Sources) -> Option<Arrived> {
+    pub(crate) async fn next(&mut self, local: &dyn ContentBlocks, session: &ReadSession) -> Option<Arrived> {
         while self.waste < MAX_WASTE && (1..=MAX_WANTED).contains(&self.wanted.len()) {
             let ContentBlock { cid, data } = self
                 .blocks
                 .next()
                 .await?
-                .inspect_err(|error| sources.note_failure(self.gateway.clone(), error))
+                .inspect_err(|error| session.note_failure(&self.gateway, error))
                 .ok()?;
             self.waste += data.len().max(LEAST_WASTE);
             if let Some(cid) = self.wanted.remove(&version_1(cid)) {

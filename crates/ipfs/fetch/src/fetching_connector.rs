@@ -6,14 +6,12 @@ mod strangers;
 pub use strangers::Strangers;
 
 use crate::{
-    car_pieces::CarPieces,
-    checking::repair,
-    missing::Missing,
-    small_pins::SmallPins,
-    sources::{ContentPeers, Lacking, Sources},
+    ContentPeers, ContentReader, OutsideSources, ReadSession, car_pieces::CarPieces, checking::repair,
+    missing::Missing, small_pins::SmallPins, small_pins::links_if_small,
 };
 use bytes::Bytes;
 use cid::Cid;
+use cluster_core::ports::content::Priority;
 use cluster_core::{
     Backoff, Multiaddr, PeerId, PinDepth, UnixMillis,
     ports::{
@@ -43,7 +41,8 @@ const STALLS: Backoff = Backoff { first: Duration::from_secs(2), max: Duration::
 /// Wraps a connector, so that its pins get their blocks from the other peers.
 pub struct FetchingConnector {
     inner: Arc<dyn IpfsConnector>,
-    sources: Arc<Sources>,
+    reader: Arc<ContentReader>,
+    peers: ContentPeers,
     kind: Kind,
     pieces: CarPieces,
     strangers: Option<Strangers>,
@@ -53,46 +52,47 @@ pub struct FetchingConnector {
 }
 
 enum Kind {
-    /// Kubo, and all peers, from which its damaged blocks are replaced.
-    Kubo(Box<Sources>),
-    /// An embedded node, and how long its pins may make no progress.
-    Node(Duration),
+    Kubo,
+    /// An embedded node, how long its pins may make no progress, and its gateways.
+    Node(Duration, OutsideSources),
 }
 
 impl FetchingConnector {
-    /// Supplies Kubo with the blocks that are on embedded nodes. It gets the others by itself.
-    pub fn kubo(inner: Arc<dyn IpfsConnector>, peers: ContentPeers) -> Self {
-        let kind = Kind::Kubo(Sources::new(Some(peers.clone()), Vec::new()).into());
-        let pieces = CarPieces::new(inner.clone());
-        Self {
-            inner,
-            sources: Arc::new(Sources::of_nodes(peers)),
-            kind,
-            pieces,
-            strangers: None,
-            small: None,
-            measured: Arc::default(),
-        }
+    /// Supplies Kubo with the blocks that are on embedded nodes. It gets the others by itself. `reader` must read from
+    /// `inner` and `peers`.
+    pub fn kubo(inner: Arc<dyn IpfsConnector>, reader: Arc<ContentReader>, peers: ContentPeers) -> Self {
+        let (pieces, (strangers, small, measured)) = (CarPieces::new(inner.clone()), Default::default());
+        Self { inner, reader, peers, kind: Kind::Kubo, pieces, strangers, small, measured }
     }
 
     /// Supplies an embedded node from all peers and from `gateways`. A pin fails after `pin_timeout` without a new block.
     pub fn node(
         inner: Arc<dyn IpfsConnector>,
+        reader: Arc<ContentReader>,
         peers: ContentPeers,
         gateways: Vec<Arc<dyn ContentSource>>,
         pin_timeout: Duration,
         concurrent_pins: usize,
     ) -> Self {
-        let pieces = CarPieces::new(inner.clone());
         Self {
-            inner,
-            small: Some(SmallPins::new(peers.clone(), concurrent_pins)),
-            sources: Arc::new(Sources::new(Some(peers), gateways)),
-            kind: Kind::Node(pin_timeout),
-            pieces,
-            strangers: None,
-            measured: Arc::default(),
+            small: Some(SmallPins::new(reader.clone(), concurrent_pins)),
+            kind: Kind::Node(pin_timeout, gateways.into_iter().collect()),
+            ..Self::kubo(inner, reader, peers)
         }
+    }
+
+    /// Opens a session on the sources that the store cannot reach by itself.
+    fn session(&self, root: Option<LongCid>) -> ReadSession {
+        let session = self.reader.session(root).uncached().only_remote();
+        match &self.kind {
+            Kind::Kubo => session.only_nodes(),
+            Kind::Node(_, gateways) => session.with_outside(Some(gateways.clone())),
+        }
+    }
+
+    fn session_for(&self, IpfsPinRequest { cid, holders, .. }: &IpfsPinRequest) -> ReadSession {
+        let session = self.session(Some(cid_format::lengthen(cid))).with_allocations(&holders.allocations);
+        session.background(self.peers.priority_of(holders))
     }
 
     /// Stores the missing blocks of a pin on the node.
@@ -106,19 +106,24 @@ impl FetchingConnector {
         self.inner.put_blocks(progress.counting(blocks)).await
     }
 
-    fn missing(&self, request: &IpfsPinRequest) -> Missing {
-        Missing::new(request.cid, request.depth, self.inner.clone(), self.sources.clone())
+    fn missing(&self, request: &IpfsPinRequest, session: &ReadSession) -> Missing {
+        Missing::new(request.cid, request.depth, self.inner.clone(), session)
     }
 
-    /// Pins new content on a node in one step, if it is small and the peers have it. Returns whether it has.
+    /// Pins small content on a node together with other pins, if it is stored or the peers have it. Returns whether it has.
     async fn pin_if_small(&self, request: &IpfsPinRequest, progress: &Progress) -> Result<bool, IpfsError> {
         let Some(small) = self.small.as_ref().filter(|_| cid_format::inlined(&request.cid).is_none()) else {
             return Ok(false);
         };
-        if self.inner.has_block(cid_format::lengthen(&request.cid)).await? {
-            return Ok(false);
-        }
-        let Some(blocks) = small.fetch(request).await else { return Ok(false) };
+        let cid = cid_format::lengthen(&request.cid);
+        let blocks = match self.inner.get_block(cid).await? {
+            // Below any link there may be a large DAG, whose walk would hold up the other pins.
+            Some(data) => links_if_small(&ContentBlock { cid, data }, request.depth)
+                .filter(Vec::is_empty)
+                .map(|_| Vec::new()),
+            None => small.fetch(request, self.peers.priority_of(&request.holders)).await,
+        };
+        let Some(blocks) = blocks else { return Ok(false) };
         match self.inner.pin_with(request.clone(), blocks, progress.sink()).await {
             Err(IpfsError::MissingBlock(_)) => Ok(false),
             ended => ended.map(|()| true),
@@ -127,6 +132,7 @@ impl FetchingConnector {
 
     async fn pin_on_node(
         &self,
+        session: &ReadSession,
         request: IpfsPinRequest,
         progress: Progress,
         limit: Duration,
@@ -137,23 +143,27 @@ impl FetchingConnector {
                 Err(IpfsError::MissingBlock(cid)) => *cid,
                 ended => return ended,
             };
-            match self.missing(&request).with_patience(limit).fetch().await {
+            match self.missing(&request, session).with_patience(limit).fetch().await {
                 Some(blocks) => self.store_missing(request.cid, blocks, &progress).await?,
-                None => self.await_block(cid, limit).await?,
+                None => self.await_block(session, cid, limit).await?,
             }
         }
     }
 
     /// Searches for one block again and again, until it is stored.
-    async fn await_block(&self, cid: LongCid, limit: Duration) -> Result<(), IpfsError> {
+    async fn await_block(
+        &self,
+        session: &ReadSession,
+        cid: LongCid,
+        limit: Duration,
+    ) -> Result<(), IpfsError> {
         let began = Instant::now();
         for searches in 1.. {
             if self.inner.has_block(cid).await? {
                 break;
             }
-            let found = self.sources.search(vec![cid], &Lacking::default()).await;
-            if !found.blocks.is_empty() {
-                return self.inner.put_blocks(stream::iter(found.blocks).boxed()).await;
+            if let Ok(data) = session.get(cid).await {
+                return self.inner.put_blocks(stream::iter([ContentBlock { cid, data }]).boxed()).await;
             }
             let left = limit.checked_sub(began.elapsed()).ok_or_else(|| IpfsError::NobodyHas(cid.into()))?;
             sleep(SEARCHES.after(searches).min(left)).await;
@@ -174,10 +184,12 @@ impl FetchingConnector {
                 Ok(blocks) => blocks,
                 // Kubo may give up before the walk has reached what it lacks, at once if it is offline.
                 Err(Err(error @ (IpfsError::Stalled { .. } | IpfsError::Api { .. })))
-                    if !has_failed && !self.sources.is_empty() =>
+                    if !has_failed && self.session(None).has_sources() =>
                 {
                     has_failed = true;
-                    Box::pin(self.missing(&request).fetch()).await.ok_or(error)?
+                    Box::pin(self.missing(&request, &self.session_for(&request)).fetch())
+                        .await
+                        .ok_or(error)?
                 }
                 Err(ended) => return ended,
             };
@@ -197,11 +209,12 @@ impl FetchingConnector {
             // Asking for a missing root is cheap. A walk reads everything that Kubo has of the DAG, so it waits for a stall.
             let has_stalled =
                 pause >= STALLS.first && std::mem::replace(&mut reports, progress.reports()) == reports;
-            let has_nodes = !self.sources.is_empty();
+            let has_nodes = self.session(None).has_sources();
             let lacks_root = has_nodes
                 && matches!(self.inner.has_block(cid_format::lengthen(&request.cid)).await, Ok(false));
             if (lacks_root || (has_nodes && has_stalled))
-                && let Some(blocks) = Box::pin(self.missing(request).fetch()).await
+                && let Some(blocks) =
+                    Box::pin(self.missing(request, &self.session_for(request)).fetch()).await
             {
                 return blocks;
             }
@@ -240,7 +253,7 @@ impl FetchingConnector {
     /// Gets the first block on `path` that Kubo lacks from the nodes. What is wrong with a path is left for Kubo to say.
     async fn lacking_on_path(&self, path: &str) -> Option<ContentBlock> {
         let (namespace, rest) = path.trim_start_matches('/').split_once('/')?;
-        let (root, names) = rest.split_once('/').filter(|_| !self.sources.is_empty())?;
+        let (root, names) = rest.split_once('/').filter(|_| self.session(None).has_sources())?;
         let root = match namespace {
             "ipns" => cid_format::lengthen(&self.inner.resolve(format!("/ipns/{root}")).await.ok()?),
             _ => root.parse().ok()?,
@@ -250,7 +263,12 @@ impl FetchingConnector {
             match resolver.step().ok()? {
                 Step::Need(cid) => match self.inner.get_block(cid).await.ok()? {
                     Some(block) => resolver.supply(block).ok()?,
-                    None => return self.sources.search(vec![cid], &Lacking::default()).await.blocks.pop(),
+                    None => {
+                        return Some(ContentBlock {
+                            cid,
+                            data: self.session(Some(root)).get(cid).await.ok()?,
+                        });
+                    }
                 },
                 Step::Ready(_) => {}
                 Step::End => return None,
@@ -259,9 +277,10 @@ impl FetchingConnector {
     }
 
     async fn resolve_on_node(&self, path: String, limit: Duration) -> Result<Cid, IpfsError> {
+        let session = &self.reaching_strangers(self.session(None), &[]);
         loop {
             match self.inner.resolve(path.clone()).await {
-                Err(IpfsError::MissingBlock(cid)) => self.await_block(*cid, limit).await?,
+                Err(IpfsError::MissingBlock(cid)) => self.await_block(session, *cid, limit).await?,
                 ended => return ended,
             }
         }
@@ -339,8 +358,8 @@ impl IpfsConnector for FetchingConnector {
             let _turn =
                 OptionFuture::from(self.small.as_ref().map(|small| small.turns_of_others.acquire())).await;
             let attempt = || match self.kind {
-                Kind::Kubo(_) => self.pin_on_kubo(request.clone(), progress.clone()).boxed(),
-                Kind::Node(limit) => self.pin_in_turn(request.clone(), progress.clone(), limit).boxed(),
+                Kind::Kubo => self.pin_on_kubo(request.clone(), progress.clone()).boxed(),
+                Kind::Node(limit, _) => self.pin_in_turn(request.clone(), progress.clone(), limit).boxed(),
             };
             self.pieces.pin(&request, || progress.reports(), attempt).await
         })
@@ -348,10 +367,8 @@ impl IpfsConnector for FetchingConnector {
 
     fn resolve(&self, path: String) -> BoxFuture<'_, Result<Cid, IpfsError>> {
         match self.kind {
-            Kind::Kubo(_) => Box::pin(self.resolve_on_kubo(path)),
-            Kind::Node(limit) => {
-                Box::pin(async move { self.reaching(&[], limit).resolve_on_node(path, limit).await })
-            }
+            Kind::Kubo => Box::pin(self.resolve_on_kubo(path)),
+            Kind::Node(limit, _) => Box::pin(self.resolve_on_node(path, limit)),
         }
     }
 
@@ -384,6 +401,7 @@ impl IpfsConnector for FetchingConnector {
     }
 
     fn collect_garbage(&self) -> BoxStream<'_, Result<GcItem, IpfsError>> {
+        self.reader.clear_cache();
         self.inner.collect_garbage()
     }
 
@@ -397,8 +415,11 @@ impl IpfsConnector for FetchingConnector {
 
     fn repair(&self, cid: Cid, depth: PinDepth) -> BoxFuture<'_, Result<(), IpfsError>> {
         match &self.kind {
-            Kind::Kubo(peers) => Box::pin(repair(&*self.inner, &**peers, (cid, depth))),
-            Kind::Node(_) => self.inner.repair(cid, depth),
+            Kind::Kubo => Box::pin(async move {
+                let session = self.reader.session(Some(cid_format::lengthen(&cid)));
+                repair(&*self.inner, &session.background(Priority::Repair).only_remote(), (cid, depth)).await
+            }),
+            Kind::Node(..) => self.inner.repair(cid, depth),
         }
     }
 

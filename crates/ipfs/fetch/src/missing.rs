@@ -2,59 +2,41 @@
 
 use crate::{
     download::{Arrived, Download},
-    sources::{Found, Lacking, Sources},
+    read::{Found, Origin, ReadAhead, ReadFailure, ReadSession},
 };
 use bytes::Bytes;
 use cid::Cid;
 use cluster_core::{
     PinDepth,
     ports::{
-        BoxFuture, BoxStream, ContentBlocks, ContentSource,
-        content::{ContentBlock, SourceError},
+        BoxStream, ContentBlocks,
+        content::{ContentBlock, DagScope, HolderWalk, SourceError},
     },
 };
-use cluster_unixfs::{
-    LongCid, Walk, cid_format,
-    links::{links, may_link},
-};
-use futures_util::{
-    FutureExt, StreamExt,
-    stream::{self, FuturesUnordered},
-};
+use cluster_unixfs::{LongCid, Walk, cid_format, links::links};
+use futures_util::{FutureExt, StreamExt, stream};
 use parking_lot::Mutex;
 use std::{
-    collections::{HashMap, HashSet, VecDeque},
     sync::{Arc, OnceLock},
     time::Duration,
 };
-use tokio::time::{Instant, timeout};
-
-/// How many batches of one DAG are fetched at once, often from different peers.
-const BATCHES_AT_ONCE: usize = 4;
-
-/// The most blocks in a batch.
-const MAX_BATCH: usize = 256;
-
-/// A batch of large blocks has about this many bytes. All batches together allow 80 MiB/s at a round trip of 100 ms.
-const BATCH_BYTES: usize = 2 << 20;
-
-/// How many blocks of a batch are looked up in the local store at once.
-const LOOKS_AT_ONCE: usize = 4;
+use tokio::time::Instant;
 
 /// After this many downloads in a row that brought nothing, the walk takes its gateways to send only single blocks.
 const MAX_VAIN_DOWNLOADS: u32 = 3;
 
 /// The blocks of one DAG that are not stored.
 pub(crate) struct Missing {
-    search: Arc<Search>,
+    root: LongCid,
+    root_data: Arc<OnceLock<Bytes>>,
+    local: Arc<dyn ContentBlocks>,
+    session: ReadSession,
+    ahead: ReadAhead,
     walk: Walk,
-    /// The downloads that have not begun. They stand for their links in `walk`.
-    downloads: Vec<Download>,
+    /// It stands for its links in `walk`.
+    download: Option<Download>,
     vain_downloads: u32,
-    running: FuturesUnordered<BoxFuture<'static, Step>>,
-    batch_size: usize,
-    fetched: VecDeque<ContentBlock>,
-    /// The walk ends if it finds no block, stored or fetched, for this long.
+    /// The walk ends at a missing block if it has found none, stored or fetched, for this long.
     patience: Duration,
     unavailable: Arc<Mutex<Option<Unavailable>>>,
 }
@@ -68,55 +50,32 @@ pub struct Unavailable {
     pub failure: Option<SourceError>,
 }
 
-/// What all batches share.
-struct Search {
-    root: LongCid,
-    is_recursive: bool,
-    local: Arc<dyn ContentBlocks>,
-    sources: Arc<Sources>,
-    lacking: Lacking,
-    root_data: OnceLock<Bytes>,
-}
-
-enum Step {
-    Looked(Looked),
-    Downloaded(Download, Option<Arrived>),
-}
-
-/// The result of one batch.
-struct Looked {
-    found: Found,
-    /// Whether a block was stored already, or has arrived.
-    has_progress: bool,
-    /// The blocks of the batch that have links, with these links.
-    links: Vec<(LongCid, Vec<LongCid>)>,
-    /// The blocks among these whose links are best downloaded, with the gateway to ask.
-    gateways: HashMap<LongCid, Arc<dyn ContentSource>>,
-}
-
 impl Missing {
+    /// `session` is one for `root`, and reads from `local` first.
     pub(crate) fn new(
         root: Cid,
         depth: PinDepth,
         local: Arc<dyn ContentBlocks>,
-        sources: Arc<Sources>,
+        session: &ReadSession,
     ) -> Self {
-        let root = cid_format::lengthen(&root);
-        let (is_recursive, lacking) = (depth != PinDepth::DIRECT, Lacking::default());
-        let search = Search { root, is_recursive, local, sources, lacking, root_data: OnceLock::new() };
-        let (downloads, vain_downloads, running, fetched, unavailable) = Default::default();
-        let (search, walk, patience) = (Arc::new(search), Walk::new(root, is_recursive), Duration::MAX);
-        Self {
-            search,
-            walk,
-            downloads,
-            vain_downloads,
-            running,
-            batch_size: 16,
-            fetched,
-            patience,
-            unavailable,
+        let (root, is_recursive, session) =
+            (cid_format::lengthen(&root), depth != PinDepth::DIRECT, session.clone().filling_store());
+        let mut ahead = session.read_ahead(&root, depth.into());
+        if session
+            .outside
+            .iter()
+            .flat_map(|all| all.sources.iter())
+            .any(|source| source.fetch_dag(root).is_some())
+        {
+            // Below the other blocks, a download may be better.
+            ahead.follows = |origin| match origin {
+                Origin::Outside(_, source) => source.fetch_dag(LongCid::default()).is_none(),
+                origin => matches!(origin, Origin::Peer(_)),
+            };
         }
+        let (root_data, download, vain_downloads, unavailable) = Default::default();
+        let (walk, patience) = (Walk::new(root, is_recursive), Duration::MAX);
+        Self { root, root_data, local, session, ahead, walk, download, vain_downloads, patience, unavailable }
     }
 
     pub(crate) fn with_patience(self, patience: Duration) -> Self {
@@ -131,179 +90,91 @@ impl Missing {
     /// Returns the blocks that can be fetched, as they arrive; `None` if there is none. The stream ends with the root, as
     /// an upload does, so that pinning the root releases the blocks.
     pub(crate) async fn fetch(mut self) -> Option<BoxStream<'static, ContentBlock>> {
-        let (first, search) = (self.next().await?, self.search.clone());
-        let rest = stream::unfold(self, async |mut missing| Some((missing.next().await?, missing)));
-        let root = async move {
-            stream::iter(
-                search.root_data.get().map(|data| ContentBlock { cid: search.root, data: data.clone() }),
-            )
-        };
+        let (first, cid, data) = (Box::pin(self.next()).await?, self.root, self.root_data.clone());
+        let rest = stream::unfold(Box::new(self), async |mut missing| Some((missing.next().await?, missing)));
+        let root =
+            async move { stream::iter(data.get().map(|data| ContentBlock { cid, data: data.clone() })) };
         Some(stream::iter([first]).chain(rest).chain(root.flatten_stream()).boxed())
     }
 
     async fn next(&mut self) -> Option<ContentBlock> {
         let mut progressed = Instant::now();
-        while self.fetched.is_empty() {
-            self.start_steps();
-            let left = self.patience.saturating_sub(progressed.elapsed());
-            let has_progress = match timeout(left, self.running.next()).await.ok()?? {
-                Step::Looked(looked) => self.on_looked(looked),
-                Step::Downloaded(download, arrived) => self.on_downloaded(download, arrived),
-            };
-            if has_progress {
-                progressed = Instant::now();
+        loop {
+            if let Some(block) = self.next_downloaded().await {
+                return Some(block);
             }
-        }
-        self.fetched.pop_front()
-    }
-
-    fn start_steps(&mut self) {
-        let may_download = self.vain_downloads < MAX_VAIN_DOWNLOADS && self.search.sources.has_outside();
-        if !may_download {
-            self.downloads.drain(..).for_each(|download| self.walk.visit_next(download.into_rest()));
-        }
-        while self.running.len() < BATCHES_AT_ONCE {
-            if let Some(download) = self.downloads.pop() {
-                self.running.push(self.search.clone().download(download).boxed());
-            } else {
-                let mut seen = HashSet::new();
-                let batch = self.walk.by_ref().take(self.batch_size).filter(|cid| seen.insert(*cid));
-                let batch = Vec::from_iter(batch);
-                if batch.is_empty() {
-                    break;
+            let cid = self.walk.next()?;
+            match self.ahead.find(cid).await {
+                Ok(Found { data, origin }) => {
+                    self.follow(cid, &data, &origin).await;
+                    if !matches!(origin, Origin::Local) {
+                        return Some(ContentBlock { cid, data });
+                    }
+                    progressed = Instant::now();
                 }
-                self.running.push(self.search.clone().look(batch, may_download).boxed());
-            }
-        }
-    }
-
-    /// Returns whether the walk has made progress.
-    fn on_looked(&mut self, Looked { found, has_progress, links, gateways }: Looked) -> bool {
-        self.walk.visit_next(found.postponed);
-        for (cid, links) in links.into_iter().rev() {
-            if !self.walk.note_followed(&cid) {
-                continue;
-            }
-            match gateways.get(&cid).and_then(|gateway| Download::new(&**gateway, cid)) {
-                Some(mut download) => {
-                    download.want(links);
-                    self.downloads.push(download);
+                Err(failure) => {
+                    let failure = if let ReadFailure::Source(error) = failure { Some(error) } else { None };
+                    // Going on would flood a source that is overloaded. The caller tries again after a backoff.
+                    if failure.is_some() || progressed.elapsed() >= self.patience {
+                        self.walk.stop();
+                    }
+                    *self.unavailable.lock() = Some(Unavailable { cid, failure });
                 }
-                None => self.walk.visit_next(links),
             }
         }
-        let bytes: usize = found.blocks.iter().map(|block| block.data.len()).sum();
-        if let Some(fitting) = (BATCH_BYTES * found.blocks.len()).checked_div(bytes) {
-            // Grow slowly: the small blocks that hold the links come before the large ones that hold the data.
-            self.batch_size = fitting.clamp(1, MAX_BATCH.min(2 * self.batch_size));
-        }
-        self.fetched.extend(found.blocks);
-        if let Some(&cid) = found.missing.first() {
-            if found.failure.is_some() {
-                // Going on would flood a source that is overloaded. The caller tries again after a pause.
-                self.walk.stop();
-                self.downloads.clear();
-                self.running.clear();
-            }
-            *self.unavailable.lock() = Some(Unavailable { cid, failure: found.failure });
-        }
-        has_progress
     }
 
-    /// Returns whether the walk has made progress.
-    fn on_downloaded(&mut self, mut download: Download, arrived: Option<Arrived>) -> bool {
-        let Some(Arrived { block, is_stored }) = arrived else {
-            self.vain_downloads = if download.has_worked { 0 } else { self.vain_downloads + 1 };
-            self.walk.visit_next(download.into_rest());
-            return false;
-        };
-        let links = self.search.links_of(&block.cid, &block.data);
-        if !links.is_empty() && self.walk.note_followed(&block.cid) {
-            download.want(links);
+    async fn follow(&mut self, cid: LongCid, data: &Bytes, origin: &Origin) {
+        if cid == self.root {
+            _ = self.root_data.set(data.clone());
         }
-        self.fetched.extend((!is_stored).then_some(block));
-        self.running.push(self.search.clone().download(download).boxed());
-        true
-    }
-}
-
-impl Search {
-    async fn look(self: Arc<Self>, cids: Vec<LongCid>, may_download: bool) -> Step {
-        let (mut links, mut missing) = (Vec::new(), Vec::new());
-        // A lookup for each block would keep many threads busy, and the allocator keeps some MiB for each thread.
-        let known = self.local.known_missing(&cids).await.unwrap_or_else(|_| vec![false; cids.len()]);
-        let look =
-            async |(cid, is_missing)| (cid, if is_missing { None } else { self.stored_links(cid).await });
-        let mut looks = stream::iter(cids.into_iter().zip(known)).map(look).buffered(LOOKS_AT_ONCE);
-        while let Some((cid, stored)) = looks.next().await {
-            match stored {
-                Some(stored) => links.push((cid, stored)),
-                None => missing.push(cid),
+        let links = self.new_links(&cid, data);
+        if let Some(&last) = links.last().filter(|_| !(self.ahead.follows)(origin)) {
+            self.download = self.begin_download(cid, last, origin.clone()).await;
+            match &mut self.download {
+                Some(download) => return download.want(links),
+                None => self.ahead.expect(&links, &DagScope::All),
             }
         }
-        let found = if missing.is_empty() {
-            Found::default()
-        } else {
-            self.sources.search(missing, &self.lacking).await
-        };
-        let stored = links.iter().filter(|(_, links)| !links.is_empty()).count();
-        links.extend(found.blocks.iter().map(|block| (block.cid, self.links_of(&block.cid, &block.data))));
-        let has_progress = !links.is_empty();
-        links.retain(|(_, links)| !links.is_empty());
-        let mut gateways = HashMap::new();
-        if may_download {
-            gateways.extend(self.worth_a_download(&links[..stored], None).await);
-            if found.gateway.is_some() {
-                gateways.extend(self.worth_a_download(&links[stored..], found.gateway.clone()).await);
-            }
-        }
-        Step::Looked(Looked { found, has_progress, links, gateways })
-    }
-
-    /// Picks those of `parents` whose last link is not stored, if that is to come from a gateway. Unless a `gateway` has just
-    /// sent the parents, a search for one such link finds that out.
-    async fn worth_a_download(
-        &self,
-        parents: &[(LongCid, Vec<LongCid>)],
-        mut gateway: Option<Arc<dyn ContentSource>>,
-    ) -> Vec<(LongCid, Arc<dyn ContentSource>)> {
-        let mut picked = Vec::new();
-        for (parent, links) in parents {
-            if let Some(&last) = links.last()
-                && matches!(self.local.has_block(last).await, Ok(false))
-            {
-                if gateway.is_none() {
-                    gateway = self.sources.search(vec![last], &self.lacking).await.gateway;
-                }
-                let Some(gateway) = &gateway else { break };
-                picked.push((*parent, gateway.clone()));
-            }
-        }
-        picked
-    }
-
-    async fn download(self: Arc<Self>, mut download: Download) -> Step {
-        let arrived = download.next(&*self.local, &self.sources).await;
-        Step::Downloaded(download, arrived)
-    }
-
-    /// Returns the links of a stored block; `None` if it is not stored. If the store fails, the block counts as missing, and
-    /// storing it reports the failure.
-    async fn stored_links(&self, cid: LongCid) -> Option<Vec<LongCid>> {
-        match cid_format::inlined(&cid) {
-            Some(inlined) => Some(self.links_of(&cid, &Bytes::copy_from_slice(inlined))),
-            None if cid == self.root || may_link(&cid) => {
-                Some(self.links_of(&cid, &self.local.get_block(cid).await.ok()??))
-            }
-            None => self.local.has_block(cid).await.ok()?.then(Vec::new),
-        }
+        self.walk.visit_next(links);
     }
 
     /// A block whose links cannot be read counts as having none. Pinning it reports what is wrong.
-    fn links_of(&self, cid: &LongCid, data: &Bytes) -> Vec<LongCid> {
-        if *cid == self.root {
-            _ = self.root_data.set(data.clone());
+    fn new_links(&mut self, cid: &LongCid, data: &Bytes) -> Vec<LongCid> {
+        let links = self.walk.needs_bytes_of(cid).then(|| links(cid, data).ok()).flatten();
+        links.filter(|links| !links.is_empty() && self.walk.note_followed(cid)).unwrap_or_default()
+    }
+
+    /// Downloads what is below `parent` if its `last` link is not stored, and is to come from a gateway.
+    async fn begin_download(
+        &mut self,
+        parent: LongCid,
+        last: LongCid,
+        mut origin: Origin,
+    ) -> Option<Download> {
+        if self.vain_downloads >= MAX_VAIN_DOWNLOADS || self.local.has_block(last).await.ok()? {
+            return None;
         }
-        if self.is_recursive { links(cid, data).unwrap_or_default() } else { Vec::new() }
+        if let Origin::Local = origin {
+            origin = self.session.find(last, HolderWalk::default()).await.ok()?.origin;
+        }
+        let Origin::Outside(_, gateway) = origin else { return None };
+        Download::new(&*gateway, parent)
+    }
+
+    async fn next_downloaded(&mut self) -> Option<ContentBlock> {
+        let mut download = self.download.take()?;
+        while let Some(Arrived { block, is_stored }) = download.next(&*self.local, &self.session).await {
+            download.want(self.new_links(&block.cid, &block.data));
+            if !is_stored {
+                self.download = Some(download);
+                return Some(block);
+            }
+        }
+        self.vain_downloads = if download.has_worked { 0 } else { self.vain_downloads + 1 };
+        let rest = download.into_rest();
+        self.ahead.expect(&rest, &DagScope::All);
+        self.walk.visit_next(rest);
+        None
     }
 }

@@ -1,17 +1,23 @@
 //! Gets as much of a damaged pin as any peer has (reference/copies.md#a-damaged-copy-on-a-peer-that-leaves).
 
-use crate::checking::{read_intact, walk_of};
+use crate::checking::walk_of;
+use crate::{
+    ContentReader, ReadFailure,
+    read::{Found, Origin},
+};
 use cid::Cid;
+use cluster_core::ports::content::Priority;
 use cluster_core::{
     PinDepth,
     ports::{
-        ContentSource, IpfsConnector,
+        IpfsConnector,
         ipfs_connector::{ContentBlock, IpfsError},
     },
 };
 use cluster_unixfs::{LongCid, cid_format::lengthen};
 use futures_util::{StreamExt, future::try_join, stream};
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use tokio::sync::mpsc;
 
 /// With more missing blocks than this, the answer would not fit into a call.
@@ -21,7 +27,7 @@ const MAX_GAPS: usize = 100_000;
 /// of the pin's root, which no collection touches while the pin waits. So are those that are there already, `with_stored`.
 pub async fn salvage(
     ipfs: &dyn IpfsConnector,
-    others: &dyn ContentSource,
+    reader: &Arc<ContentReader>,
     (root, depth): (Cid, PinDepth),
     with_stored: bool,
 ) -> Result<BTreeSet<LongCid>, IpfsError> {
@@ -29,14 +35,16 @@ pub async fn salvage(
     let walk = async move {
         let (mut walk, mut gaps, mut last, mut has_sent) =
             (walk_of(root, depth), BTreeSet::new(), None, false);
+        let session = reader.session(Some(lengthen(&root))).background(Priority::AtRisk);
+        let mut ahead = session.read_ahead(&lengthen(&root), depth.into());
         while let Some(cid) = walk.next() {
-            let stored = read_intact(ipfs, cid).await?;
-            let is_sent = with_stored || stored.is_none();
-            let data = match stored {
-                Some(data) => Some(data),
-                None => others.fetch(&[cid]).await.ok().and_then(|mut sent| sent.pop()?),
+            let found = match ahead.find(cid).await {
+                Err(ReadFailure::Store(error)) if !matches!(*error, IpfsError::Damaged { .. }) => {
+                    return Err(*error);
+                }
+                found => found,
             };
-            let Some(data) = data else {
+            let Ok(Found { data, origin }) = found else {
                 if gaps.insert(cid) && gaps.len() > MAX_GAPS {
                     return Err(IpfsError::NobodyHas(cid.into()));
                 }
@@ -47,6 +55,7 @@ pub async fn salvage(
             if cid == lengthen(&root) {
                 last = Some(block.clone());
             }
+            let is_sent = with_stored || !matches!(origin, Origin::Local);
             has_sent |= is_sent && sender.send(block).await.is_ok();
         }
         if let Some(root) = last.filter(|_| has_sent) {

@@ -4,6 +4,7 @@
 use cluster_core::{PeerId, ports::BoxFuture};
 use futures_util::io::{AsyncRead, AsyncWrite};
 use libp2p::StreamProtocol;
+use std::time::Duration;
 use std::{pin::Pin, sync::OnceLock};
 
 /// A stream to or from a peer. It can be read and written.
@@ -44,6 +45,16 @@ pub enum OpenError {
 /// * If the peer is not connected, an implementation may dial it or fail.
 /// * Only a limited number of streams per peer may wait to be opened. Further ones are refused.
 pub trait OpenStreams: Send + Sync + 'static {
+    /// Returns the round-trip time to `peer`, once a ping has measured it.
+    fn round_trip(&self, _peer: &PeerId) -> Option<Duration> {
+        None
+    }
+
+    /// Returns whether `peer` has given no sign of life for some seconds, although it was asked for a stream.
+    fn is_unresponsive(&self, _peer: &PeerId) -> bool {
+        false
+    }
+
     /// Opens a stream to `peer`.
     fn open(
         &self,
@@ -55,6 +66,14 @@ pub trait OpenStreams: Send + Sync + 'static {
 /// Lets components that are created before the host open streams through it later. Opening a stream fails until the
 /// `OnceLock` is set.
 impl<H: OpenStreams> OpenStreams for OnceLock<H> {
+    fn round_trip(&self, peer: &PeerId) -> Option<Duration> {
+        self.get()?.round_trip(peer)
+    }
+
+    fn is_unresponsive(&self, peer: &PeerId) -> bool {
+        self.get().is_some_and(|host| host.is_unresponsive(peer))
+    }
+
     fn open(
         &self,
         peer: PeerId,

@@ -1,5 +1,6 @@
 //! A TCP transport that dials from its listening port, falling back to an ephemeral port.
 
+use futures_util::TryFutureExt;
 use futures_util::{FutureExt, future::BoxFuture};
 use libp2p::{
     Multiaddr, Transport,
@@ -29,7 +30,7 @@ type Stream = <tcp::tokio::Transport as Transport>::Output;
 impl Transport for OwnPortTcp {
     type Output = Stream;
     type Error = io::Error;
-    type ListenerUpgrade = <tcp::tokio::Transport as Transport>::ListenerUpgrade;
+    type ListenerUpgrade = BoxFuture<'static, io::Result<Stream>>;
     type Dial = BoxFuture<'static, io::Result<Stream>>;
 
     fn listen_on(&mut self, id: ListenerId, address: Multiaddr) -> Result<(), TransportError<io::Error>> {
@@ -60,15 +61,24 @@ impl Transport for OwnPortTcp {
                 done => done,
             }
         };
-        Ok(dial.boxed())
+        Ok(dial.inspect_ok(limit_unsent).boxed())
     }
 
     fn poll(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
     ) -> Poll<TransportEvent<Self::ListenerUpgrade, io::Error>> {
-        Pin::new(&mut self.tcp).poll(context)
+        Pin::new(&mut self.tcp)
+            .poll(context)
+            .map(|event| event.map_upgrade(|accepted| accepted.inspect_ok(limit_unsent).boxed()))
     }
+}
+
+/// Keeps the queue of unsent bytes in the multiplexer, where streams take turns. In the kernel, a ping would wait behind
+/// megabytes of content.
+fn limit_unsent(_stream: &Stream) {
+    #[cfg(target_os = "linux")]
+    let _ = socket2::SockRef::from(&_stream.0).set_tcp_notsent_lowat(128 << 10);
 }
 
 /// Checks that the address is available by briefly binding to it.

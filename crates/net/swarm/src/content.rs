@@ -2,7 +2,10 @@
 
 mod client;
 pub(crate) mod frame;
+mod scheduler;
 mod server;
+#[cfg(test)]
+mod tests;
 
 pub(crate) use client::ContentClient;
 pub(crate) use server::ContentServer;
@@ -11,3 +14,6 @@ use std::time::Duration;
 
 /// How long either side waits for the other to read or write anything.
 const STALL_LIMIT: Duration = Duration::from_secs(20);
+
+/// How long a client keeps a stream for its next request. The server waits twice as long.
+const IDLE_LIMIT: Duration = Duration::from_secs(60);

@@ -1,6 +1,7 @@
 //! Entry points for the fuzzer. Each reads bytes that another peer could send. A panic is a bug.
 
 use crate::{content::frame, host, raft, rpc};
+use cluster_core::ports::content::{BlockRequest, HolderWalk};
 use cluster_net_common::fuzzing::{bitswap, stream};
 
 /// A target: its name, and the function that reads the bytes.
@@ -21,9 +22,13 @@ pub const TARGETS: [Target; 10] = [
 ];
 
 /// Reads the bytes as a request for content, and as a reply to one.
-fn content(mut bytes: &[u8]) {
+fn content(bytes: &[u8]) {
     stream::run(async {
-        let _ = frame::read_request(&mut { bytes }).await;
-        let _ = frame::read_reply(&mut bytes, 256).await;
+        let walk = HolderWalk { selectors: Vec::new(), bytes: 1 << 20 };
+        let request = BlockRequest { cids: vec![Default::default(); 256], walk, ..Default::default() };
+        for version in [frame::Version::One, frame::Version::Two] {
+            let _ = frame::read_request(version, &mut { bytes }).await;
+            let _ = frame::read_reply(version, &mut { bytes }, &request).await;
+        }
     });
 }

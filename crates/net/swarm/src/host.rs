@@ -13,6 +13,7 @@ mod gossip;
 mod handle;
 mod http_host;
 mod link_error;
+mod links;
 mod log_pace;
 mod mdns;
 mod named_tcp;
@@ -43,7 +44,7 @@ pub use gossip::heads_topic;
 pub use handle::Host;
 pub(crate) use handle::STOP_LIMIT;
 pub use http_host::{HTTP_PROTOCOL, HttpHost, HttpHostConfig, TakeStream};
-pub(crate) use protocols::{CONTENT_PROTOCOL, STREAM_PROTOCOLS_WITH_RAFT};
+pub(crate) use protocols::{CONTENT_PROTOCOL, CONTENT_PROTOCOLS, STREAM_PROTOCOLS_WITH_RAFT};
 pub use protocols::{
     OWN_RPC_PROTOCOL, RAFT_CONTROL_PROTOCOL, RAFT_LOG_PROTOCOL, RAFT_SNAPSHOT_PROTOCOL, RPC_PROTOCOL,
     STREAM_PROTOCOLS,

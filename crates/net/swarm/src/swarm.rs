@@ -5,7 +5,7 @@ use crate::{
     bitswap::Bitswap,
     content::{ContentClient, ContentServer},
     host::{
-        self, CONTENT_PROTOCOL, Host, HostParts, InboundStreams, STREAM_PROTOCOLS,
+        self, CONTENT_PROTOCOLS, Host, HostParts, InboundStreams, STREAM_PROTOCOLS,
         STREAM_PROTOCOLS_WITH_RAFT, SwarmConfig, SwarmError,
     },
     open_streams::BoxedStream,
@@ -15,7 +15,7 @@ use crate::{
 use cluster_core::{
     Metric, PeerId,
     ports::{
-        BlockSource, Blocks, Broadcast, ContentBlocks, ContentExchange, Network, PeerCalls, RaftAnswers,
+        BlockSource, Blocks, Broadcast, ContentExchange, ContentSource, Network, PeerCalls, RaftAnswers,
         RaftCalls, Rpc, SwarmListener,
         swarm::{PeerEvent, Verdict},
     },
@@ -51,6 +51,7 @@ pub struct Swarm {
     rpc: Arc<RpcClient>,
     calls: Arc<Calls>,
     content: Arc<ContentServer>,
+    content_client: ContentClient,
     raft: Raft,
     tasks: Tasks,
 }
@@ -113,8 +114,10 @@ impl Swarm {
         }
         // Nothing else sets the opener, so this cannot fail.
         let _ = opener.set(host.clone());
-        let rpc = Arc::new(RpcClient::new(opener, local));
-        Ok(Self { host, bitswap, rpc, calls, content, raft, tasks })
+        let rpc = Arc::new(RpcClient::new(opener, local).batching_uploads());
+        let content_client = ContentClient::new(Arc::new(host.clone()));
+        tokio::spawn(tasks.stopping().run_until_cancelled_owned(content_client.clone().close_idle()));
+        Ok(Self { host, bitswap, rpc, calls, content, content_client, raft, tasks })
     }
 
     /// Starts serving RPCs from other peers, with `local` as the handler.
@@ -122,14 +125,15 @@ impl Swarm {
         self.calls.serve(local);
     }
 
-    /// Starts sending `blocks` to the peers that ask for them, if `may_read` allows it.
-    pub fn serve_content(&self, blocks: Arc<dyn ContentBlocks>, may_read: Trusted) {
-        self.content.serve(blocks, may_read);
+    /// Starts sending `blocks` to the peers that ask for them, if `may_read` allows it. Background traffic is capped at
+    /// `send_rate` bytes a second, unless that is 0.
+    pub fn serve_content(&self, blocks: Arc<dyn ContentSource>, may_read: Trusted, send_rate: u64) {
+        self.content.serve(blocks, may_read, send_rate);
     }
 
     /// Returns the trait object through which the rest of the peer gets content from other peers.
     pub fn content(&self) -> Arc<dyn ContentExchange> {
-        Arc::new(ContentClient(Arc::new(self.host.clone())))
+        Arc::new(self.content_client.clone())
     }
 
     /// Returns the trait object through which the rest of the peer manages connections.
@@ -260,8 +264,8 @@ impl InboundStreams for Streams {
     fn on_stream(&self, peer: PeerId, protocol: StreamProtocol, stream: BoxedStream) {
         if rpc::PROTOCOLS.contains(&protocol) {
             self.calls.on_call(peer, protocol, stream);
-        } else if protocol == CONTENT_PROTOCOL {
-            self.content.on_stream(peer, stream);
+        } else if CONTENT_PROTOCOLS.contains(&protocol) {
+            self.content.on_stream(peer, &protocol, stream);
         } else if let Some(lane) = raft::lane_of(&protocol) {
             self.raft.on_stream(peer, lane, stream);
         } else {

@@ -1,6 +1,7 @@
 //! Runtime support for the synchronous state machines in `core`: the pinset's writer thread, background tasks and
 //! clocks.
 
+mod bandwidth;
 mod batches;
 mod chance;
 mod clock;
@@ -21,6 +22,7 @@ mod traces;
 mod tracker_port;
 mod worker_thread;
 
+pub use bandwidth::{BandwidthCap, RecentBytes};
 pub use batches::Batches;
 pub use chance::{is_simulated, random};
 pub use clock::{now, since_1970, steady_now, until};

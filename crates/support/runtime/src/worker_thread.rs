@@ -48,6 +48,24 @@ impl WorkerThread {
         Self::run(name, crate::with_blocking_threads(runtime.enable_all(), blocking_threads).build()?, worker)
     }
 
+    /// Like [`WorkerThread::start_with_io`], but the worker's tasks run on all cores.
+    ///
+    /// # Errors
+    /// When a thread cannot be spawned.
+    pub fn start_on_all_cores<M, F>(
+        name: &'static str,
+        blocking_threads: usize,
+        worker: M,
+    ) -> io::Result<Self>
+    where
+        M: FnOnce() -> F + Send + 'static,
+        F: Future<Output = ()> + Send + 'static,
+    {
+        let mut runtime = tokio::runtime::Builder::new_multi_thread();
+        crate::with_blocking_threads(runtime.enable_all().thread_name(name), blocking_threads);
+        Self::run(name, runtime.build()?, worker)
+    }
+
     fn run<M, F>(name: &'static str, runtime: tokio::runtime::Runtime, worker: M) -> io::Result<Self>
     where
         M: FnOnce() -> F + Send + 'static,

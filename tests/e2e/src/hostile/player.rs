@@ -217,7 +217,7 @@ struct Streams {
 impl InboundStreams for Streams {
     /// Returns the protocols that a Go peer speaks. Skips the first two, which are specific to ipfs-cluster-rs.
     fn protocols(&self) -> &'static [StreamProtocol] {
-        &STREAM_PROTOCOLS[2..]
+        &STREAM_PROTOCOLS[3..]
     }
 
     fn on_stream(&self, peer: PeerId, protocol: StreamProtocol, stream: BoxedStream) {

@@ -71,7 +71,7 @@ fn nobody_has(number: u8) -> Cid {
 }
 
 fn request(cid: Cid, depth: PinDepth) -> IpfsPinRequest {
-    IpfsPinRequest { cid, depth, origins: Vec::new(), update_from: None }
+    IpfsPinRequest { cid, depth, origins: Vec::new(), update_from: None, holders: Default::default() }
 }
 
 fn ignore() -> ProgressSink {

@@ -26,7 +26,7 @@ use cluster_core::{
     tracker::{InFlight, TrackerConfig},
     trust::TrustSet,
 };
-use cluster_fetch::{ContentPeers, FetchingConnector, Sources};
+use cluster_fetch::{ContentPeers, ContentReader, FetchingConnector, ReaderConfig};
 use cluster_runtime::{FeedSender, TrackerPort, feed, simulation::Host, spawn};
 use std::{sync::Arc, time::Duration};
 use tokio::{sync::watch, time::sleep};
@@ -199,12 +199,18 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
         if world.setup.is_raft { raft(&link, signals).await? } else { crdt(&link, &trust, &board, signals)? };
 
     let (ports, watch, in_flight) = (Arc::new(link.clone()), IpfsWatch::default(), InFlight::default());
-    let peers =
-        ContentPeers { network: ports.clone(), exchange: ports.clone(), hosts: Arc::new(board.clone()) };
+    let peers = ContentPeers {
+        network: ports.clone(),
+        exchange: ports.clone(),
+        hosts: Arc::new(board.clone()),
+        store: store.clone(),
+    };
     let daemon = Arc::new(Daemon::new(world, machine));
+    let reading = ReaderConfig { cache_bytes: 1 << 20, receive_rate: 0 };
+    let content = ContentReader::new(Some(daemon.clone()), Some(Arc::new(peers.clone())), reading);
     let ipfs: Arc<dyn IpfsConnector> = Arc::new(match daemon.is_node {
-        true => FetchingConnector::node(daemon, peers.clone(), Vec::new(), PIN_TIMEOUT, 10),
-        false => FetchingConnector::kubo(daemon, peers.clone()),
+        true => FetchingConnector::node(daemon, content.clone(), peers, Vec::new(), PIN_TIMEOUT, 10),
+        false => FetchingConnector::kubo(daemon, content.clone(), peers),
     });
     let parts = PeerDeps {
         consensus: consensus.clone(),
@@ -214,7 +220,7 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
         trust: trust.clone(),
         store: store.clone(),
         ipfs: ipfs.clone(),
-        others: Arc::new(Sources::new(Some(peers), Vec::new())),
+        content,
         names: NameDeps { routing: world.setup.has_dht.then(|| ports.clone() as _), ..NameDeps::default() },
         watch: watch.clone(),
         tracker: tracker.clone(),

@@ -104,6 +104,7 @@ impl World {
         let spaces = self.peers.iter().enumerate().filter(|(other, _)| self.answers(me, *other)).map(
             |(other, peer)| {
                 let space = PeerSpace {
+                    fetches_outside: false,
                     daemon: self.ids[other],
                     tags: peer.region.iter().map(u64::to_string).collect(),
                     capacity: peer.capacity,

@@ -49,7 +49,7 @@ const MAP: &[(&str, &[&str])] = &[
     ("api-server", &["api-types", "runtime", "core"]),
     ("rest", &["api-server", "api-types", "ipns", "unixfs", "runtime", "core"]),
     ("pinsvc", &["api-server", "api-types", "runtime", "core"]),
-    ("gateway", &["api-server", "ipns", "unixfs", "runtime", "core"]),
+    ("gateway", &["api-server", "fetch", "ipns", "unixfs", "runtime", "core"]),
     ("kubo-rpc", &["gateway", "api-server", "api-types", "mfs", "ipns", "unixfs", "runtime", "core"]),
     (
         "daemon",
@@ -84,7 +84,7 @@ const MAP: &[(&str, &[&str])] = &[
     ("same-features", &[]),
     ("service", &["daemon", "admin", "config", "cli", "same-features"]),
     ("follow", &["daemon", "config", "client", "cli"]),
-    ("ctl", &["backup", "client", "net", "cli", "unixfs", "same-features"]),
+    ("ctl", &["backup", "client", "fetch", "net", "cli", "unixfs", "same-features"]),
 ];
 
 /// Crates that `core` may not depend on, directly or indirectly.

@@ -10,6 +10,7 @@ use super::{
 };
 use crate::answer::line;
 use cluster_api_types::kubo::content::{DagStat, DagTotals};
+use cluster_core::ports::content::DagScope;
 use cluster_gateway::seen::Seen;
 use cluster_unixfs::{Block, car, cid_format::inlined, value::Value};
 use std::time::{Duration, Instant};
@@ -42,6 +43,7 @@ pub(super) async fn stat(mut request: Request) -> Result<Output, CallError> {
             }
             totals.dag_stats.push(DagStat { cid: request.text_of(&root).into(), size: 0, num_blocks: 0 });
             let mut walk = DagWalk::new(root);
+            request.blocks.read_ahead(&root, DagScope::All);
             while let Some(cid) = walk.next_new()? {
                 let block = request.block(&cid).await?;
                 walk.follow(&cid, &block)?;
@@ -76,6 +78,7 @@ pub(super) async fn export(mut request: Request) -> Result<Output, CallError> {
     let pieces = produced(|sink| async move {
         sink.send(car::car_header(&[root]).map_err(std::io::Error::other)?.into()).await;
         let mut walk = DagWalk::new(root);
+        request.blocks.read_ahead(&root, DagScope::All);
         while let Some(cid) = walk.next_or_again() {
             let block = match request.block(&cid).await {
                 Err(CallError::NotFound(_)) if skips_missing => continue,

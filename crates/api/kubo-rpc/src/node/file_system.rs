@@ -107,7 +107,7 @@ impl Request {
             .files()?
             .begin(FilesRequest { by: caller(&self.head), action, paths })
             .await?;
-        Ok(Dag::new(source(self.blocks.clone()), Some(change)))
+        Ok(Dag::new(source(self.blocks.uncached()), Some(change)))
     }
 
     async fn locked_tree(&self, action: &'static str) -> Result<Tree, CallError> {

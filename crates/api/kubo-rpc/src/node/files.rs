@@ -83,7 +83,7 @@ pub(super) async fn bytes_of(
     range: Range<u64>,
     mut blocks: Blocks,
 ) -> Result<Pieces, CallError> {
-    Ok(match inspect(&cid, &blocks.get_any(&cid).await?)?.content {
+    Ok(match inspect(&cid, &blocks.get(cid).await?)?.content {
         Content::Symlink(target) => {
             stream::iter([Ok(target[range.start as usize..range.end as usize].to_vec().into())]).boxed()
         }

@@ -13,6 +13,7 @@ use cluster_api_types::{
     Timestamp,
     kubo::content::{ListedEntry, ListedFolder, Listing},
 };
+use cluster_core::ports::content::DagScope;
 use cluster_unixfs::{
     cid_format::{DAG_PB, RAW},
     links,
@@ -33,7 +34,7 @@ pub(super) async fn list(mut request: Request) -> Result<Output, CallError> {
     if request.is_on(&["stream", "s"])? {
         return Ok(Output::Lines(produced(|sink| async move {
             for path in paths {
-                let mut entries = Entries::at(&path, &mut request).await?;
+                let mut entries = Entries::at(&path, reads_entries, &mut request).await?;
                 while let Some(entry) = entries.next(&mut request).await? {
                     let links = vec![describe(entry, reads_entries, &mut request).await?];
                     sink.send(line(&Listing { objects: vec![ListedFolder { hash: path.clone(), links }] }))
@@ -45,7 +46,7 @@ pub(super) async fn list(mut request: Request) -> Result<Output, CallError> {
     }
     let (mut objects, mut bytes) = (Vec::new(), 0);
     for path in paths {
-        let (mut entries, mut links) = (Entries::at(&path, &mut request).await?, Vec::new());
+        let (mut entries, mut links) = (Entries::at(&path, reads_entries, &mut request).await?, Vec::new());
         while let Some(entry) = entries.next(&mut request).await? {
             let entry = describe(entry, reads_entries, &mut request).await?;
             bytes += ENTRY_BYTES + entry.name.len() + entry.target.len();
@@ -64,8 +65,9 @@ enum Entries {
 }
 
 impl Entries {
-    async fn at(path: &str, request: &mut Request) -> Result<Self, CallError> {
+    async fn at(path: &str, reads_entries: bool, request: &mut Request) -> Result<Self, CallError> {
         let (cid, block) = request.block_at(path).await?;
+        request.blocks.read_ahead(&cid, if reads_entries { DagScope::Entries } else { DagScope::Shards });
         Ok(match inspect(&cid, &block) {
             Ok(Inspected { content: Content::Folder, .. }) => Self::Folder(FolderReader::new(&cid)),
             _ => Self::Links(links::entries(&cid, &block)?.into_iter()),

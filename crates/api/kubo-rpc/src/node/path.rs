@@ -2,6 +2,7 @@
 
 use super::{error::CallError, multicodec::LIBP2P_KEY};
 use crate::pins::with_namespace;
+use cluster_core::ports::content::DagScope;
 use cluster_gateway::{GatewayParts, blocks::Blocks, error::GatewayError, target::trace};
 use cluster_ipns::IpnsName;
 use cluster_unixfs::{
@@ -78,6 +79,7 @@ impl ContentPath {
         }
         // There, Kubo takes the names for the fields of dag-pb, as in `Links/0/Hash`.
         let by_fields = || CallError::LeftOut("/ipld/<dag-pb>/<field>".to_owned());
+        blocks.begin(root, path.clone(), DagScope::Block);
         let trail = trace(blocks, root, &path).await.map_err(|error| match error {
             GatewayError::Read(
                 ReadError::NoEntry { folder, .. }

@@ -8,6 +8,7 @@ use super::{
 };
 use crate::answer::line;
 use cluster_api_types::kubo::content::Reference;
+use cluster_core::ports::content::DagScope;
 use cluster_core::ports::content::MAX_BLOCK;
 use cluster_gateway::seen::Seen;
 use cluster_unixfs::{LongCid, links::entries, read::FolderEntry};
@@ -61,6 +62,11 @@ struct Edge {
 impl Refs {
     async fn send_below(&mut self, root: LongCid, sink: &Sink) -> Result<(), CallError> {
         let mut waiting = Vec::new();
+        // The cache would hide that no peer has a block any more.
+        self.request.blocks = self.request.blocks.uncached();
+        self.request
+            .blocks
+            .read_ahead(&root, if self.max_depth.is_none() { DagScope::All } else { DagScope::Block });
         self.open(&root, 0, &mut waiting).await?;
         while let Some(Edge { source, entry: FolderEntry { name, link }, depth, .. }) = waiting.pop() {
             let (mut is_listed, mut is_opened) = (true, true);

@@ -45,10 +45,10 @@ impl Request {
         Ok(Self { service, node, head, arguments, base, content, blocks, body: body.into() })
     }
 
-    /// From now on, nobody outside of the cluster is asked.
+    /// From now on, nobody outside of the cluster is asked, and no cached block passes for a stored one.
     pub(super) fn go_offline(&mut self) {
         self.content = self.node.offline.clone();
-        self.blocks = Blocks::new(self.content.clone(), false);
+        self.blocks = Blocks::new(self.content.clone(), false).uncached();
     }
 
     pub(super) fn take_body(&self) -> Body {
@@ -98,7 +98,7 @@ impl Request {
     pub(super) async fn block(&mut self, cid: &LongCid) -> Result<Bytes, CallError> {
         // Inlined and repeated blocks come without a wait, and a walk over them would keep the thread.
         tokio::task::consume_budget().await;
-        Ok(self.blocks.get_any(cid).await?)
+        Ok(self.blocks.get(*cid).await?)
     }
 
     /// Reads the block at which, or in which, `path` ends.

@@ -1,6 +1,7 @@
 //! The operations of the REST API. `routes` names them by their IDs.
 #![allow(clippy::wildcard_imports, reason = "this file names every parameter")]
 
+use super::parameters::BLOCKS_ROOT;
 use super::{
     operation::{Operation, body_of, lines_of, operation},
     parameters::*,
@@ -323,8 +324,8 @@ fn copies() -> Vec<Operation> {
             .takes(&[CID])
             .json::<Pin>("The pin.")
             .fails(&[404, 412]),
-        operation("listBlocks", "Read several blocks that this peer stores")
-            .takes(&[ROOTS])
+        operation("listBlocks", "Read several blocks")
+            .takes(&[ROOTS, BLOCKS_ROOT])
             .answers(
                 "The first few blocks, unverified, each after its length in four bytes, big-endian.",
                 |_| json!({ "application/octet-stream": { "schema": bytes() } }),

@@ -273,6 +273,8 @@ pub(super) const FIGURE: Parameter = path(
 );
 pub(super) const ROOTS: Parameter =
     Parameter { is_required: true, ..query("cids", Text, "Comma-separated list of CIDs.") };
+pub(super) const BLOCKS_ROOT: Parameter =
+    query("root", Text, "A CID that the blocks are below. With it, the other peers are asked too.");
 pub(super) const WHOLE_PATH: Parameter = Parameter {
     is_required: true,
     ..query("path", Text, "A path that begins with /ipfs/, /ipns/ or /ipld/.")

@@ -14,7 +14,7 @@ use cluster_core::{
     claims::{self, Claim, Mismatch, Owner, usage},
     pinset::{ChangeKind, TrackedState, TrackerRow, read},
     ports::{
-        BoxFuture, ContentSource, IpfsConnector,
+        BoxFuture, IpfsConnector,
         browse_api::{EventPage, EventStart},
         cluster_api::ApiError,
         consensus::Etag,
@@ -24,6 +24,7 @@ use cluster_core::{
     tenant::Day,
     tracker::InFlight,
 };
+use cluster_fetch::ContentReader;
 use cluster_runtime::{delay_after, now, round};
 use futures_util::{FutureExt, TryStreamExt, future::join_all};
 use parking_lot::Mutex;
@@ -64,8 +65,8 @@ pub struct ClaimReconciler {
     pub(crate) claims: Arc<ClaimService>,
     pub(crate) tables: Arc<Tables>,
     pub(crate) sync_status: Arc<SyncStatus>,
-    pub(crate) ipfs: Arc<dyn IpfsConnector>,
-    pub(crate) others: Arc<dyn ContentSource>,
+
+    pub(crate) content: Arc<ContentReader>,
     pub(crate) in_flight: InFlight,
     pub(crate) work: Work,
 }

@@ -82,11 +82,11 @@ impl MfsService {
     }
 
     fn blocks(&self) -> Source {
-        let places = (self.local.ipfs.clone(), self.others.clone());
+        let session = self.content.session(None).uncached();
         Box::new(move |cid| {
-            let (ipfs, others) = places.clone();
+            let session = session.clone();
             Box::pin(async move {
-                read_block(&*ipfs, &*others, cid).await.map_err(|error| FilesError::Source(error.into()))
+                read_block(&session, cid).await.map_err(|error| FilesError::Source(error.into()))
             })
         })
     }
@@ -126,7 +126,7 @@ impl MfsService {
             // A root that is lost can be neither read nor emptied.
             if let Some(root) = system.root()
                 && let Err(ApiError::NotFound(_)) =
-                    read_block(&*self.local.ipfs, &*self.others, lengthen(&root.cid)).await
+                    read_block(&self.content.session(None).uncached(), lengthen(&root.cid)).await
             {
                 self.claims.end(&owner, root.id()).await?;
                 return self.amend(&system, |now| _ = now.take_if(|now| now.cid == root.cid)).await.map(drop);

@@ -2,6 +2,7 @@
 
 use super::running;
 use crate::{Informers, pins::size_collector::measure};
+use cluster_core::ports::ipfs_connector::PinHolders;
 use cluster_core::{
     Pin, PinDepth, PinKey, TrackerStatus,
     claims::{self, Mismatch, usage},
@@ -33,10 +34,16 @@ pub(super) struct Request {
 }
 
 /// The request is boxed, because a job's future is copied several times on its way to the runtime.
-pub(super) fn request_for(Pin { cid, depth, options, is_claimed, .. }: Pin) -> Box<Request> {
+pub(super) fn request_for(Pin { cid, depth, options, is_claimed, allocations, .. }: Pin) -> Box<Request> {
     // Kubo reports no bytes during `pin/update`, so a quota could not stop it.
     let update_from = options.pin_update.filter(|_| !is_claimed);
-    let pin = IpfsPinRequest { cid, depth, origins: options.origins, update_from };
+    let pin = IpfsPinRequest {
+        cid,
+        depth,
+        origins: options.origins,
+        update_from,
+        holders: PinHolders { allocations, replication: options.replication },
+    };
     Box::new(Request { pin, is_claimed })
 }
 

@@ -1,5 +1,8 @@
 //! Publishes a version, and imports a key.
 
+use crate::pins::block_reader::not_read;
+use cluster_core::ports::content::DagScope;
+use cluster_fetch::ReadAhead;
 use std::time::Duration;
 
 use cluster_core::{
@@ -24,7 +27,6 @@ use tokio::time::{Instant, sleep};
 use super::{LOOKUP_LIMIT, NameService, impossible};
 use crate::{
     ownership::claims::Copies,
-    pins::block_reader::read_block,
     publishing::names::update::{address, no_such_name},
 };
 
@@ -186,7 +188,15 @@ impl NameService {
             .filter(|newest| *newest != cid);
         let replaced =
             newest.map(|newest| format!("another publication has replaced it already, with {newest}"));
-        self.report(name, replaced.or(note)).await
+        let silent = Vec::from_iter(
+            self.claims.roster.unresponsive().iter().map(|peer| self.claims.roster.name_of(peer)),
+        );
+        let silent = (!silent.is_empty()).then(|| format!("no response from {}", silent.join(", ")));
+        self.report(
+            name,
+            replaced.or(note).into_iter().chain(silent).reduce(|note, more| format!("{note}; {more}")),
+        )
+        .await
     }
 
     async fn is_replaced(&self, name: &Name) -> Result<bool, ApiError> {
@@ -254,15 +264,17 @@ impl NameService {
             }
             _ => return Ok(stream::empty().boxed()),
         };
-        let next = |(this, mut walk): (Self, Walk)| async move {
+        let next = |(mut blocks, mut walk): (ReadAhead, Walk)| async move {
             let Some(cid) = walk.next() else { return Ok(None) };
             // If links cannot be read, their blocks are only sent again.
             if walk.needs_bytes_of(&cid) && !walk.follow_inlined(&cid).unwrap_or(true) {
-                _ = walk.follow(&cid, &read_block(&*this.ipfs, &*this.others, cid).await?);
+                _ = walk.follow(&cid, &blocks.get(cid).await.map_err(not_read(cid))?);
             }
-            Ok(Some((cid, (this, walk))))
+            Ok(Some((cid, (blocks, walk))))
         };
-        Ok(stream::try_unfold((self.clone(), Walk::new(cid_format::lengthen(&root), true)), next).boxed())
+        let root = cid_format::lengthen(&root);
+        let blocks = self.content.session(Some(root)).uncached().read_ahead(&root, DagScope::Parents);
+        Ok(stream::try_unfold((blocks, Walk::new(root, true)), next).boxed())
     }
 
     pub(super) async fn import_key(

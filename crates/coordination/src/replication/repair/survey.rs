@@ -133,6 +133,9 @@ impl RepairService {
                 is_measuring: holdings
                     .as_ref()
                     .is_some_and(|holdings| holdings.unmeasured * 200 > holdings.pinned),
+                // Kubo and a public node have IDs of their own.
+                fetches_outside: self.daemon_of(peer) != *peer
+                    || self.roster.last_ping(peer).report.is_some_and(|report| report.has_gateways),
                 takes_pins: candidates.contains(peer),
                 may_confirm: self.roster.may_confirm(peer) && self.roster.may_hold()(peer),
             };

@@ -5,7 +5,6 @@ use crate::{
     PublicHost,
     store::{BlockStore, Cancel, Change, Result, failed},
 };
-use cluster_core::ports::ipfs_connector::IpfsError;
 use cluster_runtime::{Batches, blocking};
 use cluster_unixfs::cid_format::shorten;
 use std::sync::{Arc, OnceLock, Weak};
@@ -45,7 +44,6 @@ impl Node {
     pub(super) async fn change(&self, change: Change) -> Result<()> {
         let cancel = Cancel::default();
         let _cancels = cancel.on_drop();
-        let stopped = || Err(IpfsError::Storage { cause: "the peer is stopping".to_owned() });
-        self.changes.call((change, cancel)).await.unwrap_or_else(stopped)
+        self.changes.call((change, cancel)).await.unwrap_or_else(super::stopped)
     }
 }

@@ -2,16 +2,23 @@
 
 use super::Node;
 use crate::store::{Result, Upload};
+use crate::{
+    PublicHost,
+    store::{BlockStore, Need, Put, failed},
+};
+use cluster_core::ports::content::SMALL_PIN;
 use cluster_core::ports::{
     BoxStream,
     content::{ContentBlock, UploadMessage, UploadRoots},
     ipfs_connector::IpfsError,
 };
+use cluster_runtime::{Batches, blocking};
 use cluster_unixfs::{LongCid, cid_format::shorten};
 use futures_util::{
     StreamExt, TryStreamExt,
     stream::{self, FuturesUnordered},
 };
+use std::sync::{OnceLock, Weak};
 use std::{sync::Arc, time::Duration};
 
 /// A batch is stored once it has this many bytes. Each batch costs one sync of the disk.
@@ -25,6 +32,32 @@ const BATCH_TIME: Duration = Duration::from_millis(500);
 
 /// One batch is verified while another is written.
 const AT_ONCE: usize = 2;
+
+/// The last batches of small uploads, which share their syncs.
+pub(super) type SmallUploads = Arc<Batches<Put, Result<Option<Need>>>>;
+
+pub(super) fn batches(store: Arc<BlockStore>, public: Arc<OnceLock<Weak<dyn PublicHost>>>) -> SmallUploads {
+    Batches::new(1, move |puts: Vec<_>| {
+        let (store, host, count) = (store.clone(), public.get().and_then(Weak::upgrade), puts.len());
+        let stored = blocking(move || put_and_announce(&store, host, &puts));
+        async move { stored.await.map_err(failed).flatten().unwrap_or_else(|error| vec![Err(error); count]) }
+    })
+}
+
+fn put_and_announce(
+    store: &BlockStore,
+    host: Option<Arc<dyn PublicHost>>,
+    puts: &[Put],
+) -> Result<Vec<Result<Option<Need>>>> {
+    let results = store.put(puts)?;
+    let stored = puts
+        .iter()
+        .zip(&results)
+        .filter(|(_, result)| matches!(result, Ok(None)))
+        .flat_map(|(put, _)| put.blocks.iter());
+    host.inspect(|host| host.on_stored(&Vec::from_iter(stored.filter_map(|block| shorten(&block.cid)))));
+    Ok(results)
+}
 
 impl Node {
     /// Takes the way through the put log, if the upload is a single small block.
@@ -91,16 +124,16 @@ impl Node {
         batch: Arc<[ContentBlock]>,
         last_root: Option<LongCid>,
     ) -> Result<()> {
+        let is_small = last_root.is_some()
+            && batch.iter().map(|block| block.data.len() as u64).sum::<u64>() <= SMALL_PIN;
         loop {
-            let (storing, batch, public) = (upload.clone(), batch.clone(), self.public_host());
-            let put = self.write(move |store| {
-                let need = store.put(&storing, &batch, last_root.as_ref())?;
-                if let Some(host) = public.filter(|_| need.is_none()) {
-                    host.on_stored(&batch.iter().filter_map(|block| shorten(&block.cid)).collect::<Vec<_>>());
-                }
-                Ok(need)
-            });
-            let Some(need) = put.await? else {
+            let (put, public) =
+                (Put { upload: upload.clone(), blocks: batch.clone(), last_root }, self.public_host());
+            let result = match is_small {
+                true => self.small_uploads.call(put).await,
+                false => self.write(move |store| put_and_announce(store, public, &[put])).await?.pop(),
+            };
+            let Some(need) = result.unwrap_or_else(super::stopped)? else {
                 return Ok(());
             };
             let (turn, upload) = (self.turn_to_collect().await, upload.clone());

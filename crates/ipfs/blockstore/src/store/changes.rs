@@ -1,5 +1,6 @@
 //! Makes small pins and removes pins in groups, which share their syncs of the disk.
 
+use super::Put;
 use super::{BlockStore, Cancel, Result};
 use cid::Cid;
 use cluster_core::ports::{
@@ -24,9 +25,10 @@ impl BlockStore {
             Change::Unpin(_) => &[],
         });
         // The upload is never ended, so the upkeep releases it. By then the pins keep its blocks.
-        let (upload, blocks) = (self.begin_upload(), Vec::from_iter(blocks.cloned()));
-        if !blocks.is_empty() {
-            self.put(&upload, &blocks, None)?;
+        let put =
+            [Put { upload: self.begin_upload().into(), blocks: blocks.cloned().collect(), last_root: None }];
+        if !put[0].blocks.is_empty() {
+            self.put(&put)?.pop().transpose()?;
         }
         let results = Vec::from_iter(changes.iter().map(|(change, cancel)| match change {
             Change::Pin(pin, _, report) => self.pin(pin.cid, pin.depth, &**report, cancel, Durability::Lazy),

@@ -1,23 +1,53 @@
-//! Stores one batch of an upload.
+//! Stores batches of uploads.
 
+use super::packs::Packs;
 use super::{BlockStore, Result, ledger::Use, pack_file, rows, space::Need, uploads::Upload};
+use bytes::Bytes;
 use cluster_core::ports::{
     content::{ContentBlock, MAX_BLOCK},
-    datastore::{Batch, Durability},
+    datastore::Batch,
     ipfs_connector::IpfsError,
 };
 use cluster_unixfs::{LongCid, cid_format};
 use std::collections::HashSet;
+use std::sync::Arc;
+
+/// A batch of an upload.
+#[derive(Clone)]
+pub(crate) struct Put {
+    pub(crate) upload: Arc<Upload>,
+    pub(crate) blocks: Arc<[ContentBlock]>,
+    /// With this, the upload ends now.
+    pub(crate) last_root: Option<LongCid>,
+}
+
+/// The key of a block, the head of its record, and its data.
+type Record<'a> = (Vec<u8>, Vec<u8>, &'a Bytes);
 
 impl BlockStore {
-    /// Verifies and stores `blocks`, and protects them as part of `upload`. They are durable once the upload has ended.
-    /// With `last_root`, it ends now. If there is no room for them, stores nothing, and returns what they need.
-    pub(crate) fn put(
-        &self,
-        upload: &Upload,
-        blocks: &[ContentBlock],
-        last_root: Option<&LongCid>,
-    ) -> Result<Option<Need>> {
+    /// Verifies and stores the blocks of each put, and protects them as part of its upload. They are durable once that has
+    /// ended. If there is no room for a put, stores nothing of it, and returns what it needs. All share the syncs of the disk.
+    pub(crate) fn put(&self, puts: &[Put]) -> Result<Vec<Result<Option<Need>>>> {
+        let prepared = Vec::from_iter(puts.iter().map(|put| self.prepare(&put.upload, &put.blocks)));
+        let (mut packs, mut batch, mut appended) = (self.packs()?, Batch::new(), HashSet::new());
+        let (mut results, mut ending) = (Vec::new(), Vec::new());
+        for (Put { upload, blocks, last_root }, records) in puts.iter().zip(prepared) {
+            let result = match last_root.map_or(Ok(()), |_| self.check_batches(upload)).and(records) {
+                Ok(records) => {
+                    Ok(self.stage(upload, blocks, records, &mut packs, (&mut batch, &mut appended))?)
+                }
+                Err(error) => Err(error),
+            };
+            ending.extend(
+                last_root.as_ref().filter(|_| matches!(result, Ok(None))).map(|root| (&**upload, root)),
+            );
+            results.push(result);
+        }
+        Upload::commit_ends(&ending, &mut packs, batch).map(|()| results)
+    }
+
+    /// Does what needs no lock.
+    fn prepare<'a>(&self, upload: &Upload, blocks: &'a [ContentBlock]) -> Result<Vec<Record<'a>>> {
         verify(blocks)?;
         self.check_folder()?;
         self.check_size(upload.forecast())?;
@@ -25,26 +55,33 @@ impl BlockStore {
         let stored = blocks
             .iter()
             .filter(|block| cid_format::inlined(&block.cid).is_none() && seen.insert(*block.cid.hash()));
-        let keyed: Vec<_> = stored.map(|block| (rows::key_of(&block.cid), &block.data)).collect();
-        let mut records = Vec::with_capacity(keyed.len());
-        for (key, data) in &keyed {
-            self.drop_if_damaged(key)?;
-            records.push((key, pack_file::head(key, data), data));
-        }
+        let record = |ContentBlock { cid, data }: &'a ContentBlock| {
+            let key = rows::key_of(cid);
+            self.drop_if_damaged(&key)?;
+            let head = pack_file::head(&key, data);
+            Ok((key, head, data))
+        };
+        stored.map(record).collect()
+    }
 
-        let mut packs = self.packs()?;
-        if last_root.is_some() {
-            self.check_batches(upload)?;
-        }
+    /// Appends the new blocks, and adds their rows to `batch`. `appended` has the keys that only `batch` knows so far.
+    fn stage(
+        &self,
+        upload: &Upload,
+        blocks: &[ContentBlock],
+        records: Vec<Record<'_>>,
+        packs: &mut Packs,
+        (batch, appended): (&mut Batch, &mut HashSet<Vec<u8>>),
+    ) -> Result<Option<Need>> {
         let mut new = Vec::with_capacity(records.len());
-        for record in records {
-            if self.locate_and_keep(record.0)?.is_none() {
+        for record in &records {
+            if !appended.contains(&record.0) && self.locate_and_keep(&record.0)?.is_none() {
                 new.push(record);
             }
         }
         let bytes = new.iter().map(|(_, head, data)| (head.len() + data.len()) as u64).sum();
         let given = blocks.iter().map(|block| block.data.len() as u64).sum();
-        let need = Need { blocks: keyed.len() as u64, bytes, given };
+        let need = Need { blocks: records.len() as u64, bytes, given };
         if self.space.shortfall(&*self.index, need)? > 0 {
             // A full node must still get back what it has lost: until then it may not be able to collect garbage.
             let is_repair =
@@ -55,15 +92,11 @@ impl BlockStore {
         }
         upload.forecast.lock().add(need);
         // The upload's row lists the stored blocks too.
-        self.space.add_index_rows(keyed.len() - new.len());
-        let mut batch = Batch::new();
-        upload.add_rows(keyed.iter().map(|(key, _)| key.as_slice()), &mut batch);
+        self.space.add_index_rows(records.len() - new.len());
+        upload.add_rows(records.iter().map(|(key, ..)| key.as_slice()), batch);
         for (key, head, data) in new {
-            packs.append(key, &head, data, Use::Held, &mut batch)?;
-        }
-        match last_root {
-            Some(root) => upload.commit_last(&mut packs, batch, root)?,
-            None => packs.commit(batch, Durability::Lazy)?,
+            packs.append(key, head, data, Use::Held, batch)?;
+            appended.insert(key.clone());
         }
         Ok(None)
     }

@@ -76,11 +76,14 @@ impl Upload {
         batch.put(UPLOADED, key, keys.fold(RowWriter::new(VERSION), RowWriter::bytes).finish());
     }
 
-    /// Commits `batch` with the upload's end. A pin of `last_root` releases the upload, if it holds all its blocks.
-    pub(super) fn commit_last(&self, packs: &mut Packs, mut batch: Batch, last_root: &LongCid) -> Result<()> {
-        self.add_end(&rows::key_of(last_root), &mut batch);
-        packs.commit(batch, Durability::Flushed)?;
-        self.is_complete.store(true, Relaxed);
+    /// Commits `batch` with the ends of uploads. A pin of its last root releases an upload, if it holds all its blocks.
+    pub(super) fn commit_ends(ends: &[(&Self, &LongCid)], packs: &mut Packs, mut batch: Batch) -> Result<()> {
+        ends.iter().for_each(|(upload, root)| upload.add_end(&rows::key_of(root), &mut batch));
+        // On a full disk, even an empty commit could fail.
+        if !batch.is_empty() {
+            packs.commit(batch, if ends.is_empty() { Durability::Lazy } else { Durability::Flushed })?;
+        }
+        ends.iter().for_each(|(upload, _)| upload.is_complete.store(true, Relaxed));
         Ok(())
     }
 
@@ -128,7 +131,7 @@ impl BlockStore {
     pub(crate) fn end_upload(&self, upload: &Upload, last_root: &LongCid) -> Result<()> {
         let mut packs = self.packs()?;
         self.check_batches(upload)?;
-        upload.commit_last(&mut packs, Batch::new(), last_root)
+        Upload::commit_ends(&[(upload, last_root)], &mut packs, Batch::new())
     }
 
     /// Commits `batch`, which protects what is needed of `upload`, and releases that.

@@ -75,11 +75,17 @@ async fn a_pin_needs_every_block_and_reports_their_size() {
     let refused = file.add(&node).await.unwrap_err();
     assert!(matches!(&refused, IpfsError::MissingBlock(cid) if **cid == withheld.cid), "{refused}");
     assert!(!is_pinned(&node, &file).await);
-    assert_eq!(node.known_missing(&[file.blocks[0].cid, withheld.cid]).await.unwrap(), [false, true]);
+    assert_eq!(node.known_stored(&[file.blocks[0].cid, withheld.cid]).await.unwrap(), [true, false]);
     node.put_blocks(stream::iter([withheld]).boxed()).await.unwrap();
     let last = Arc::new(Mutex::new(None));
     let (request, seen) = (
-        IpfsPinRequest { cid: file.root, depth: PinDepth::RECURSIVE, origins: Vec::new(), update_from: None },
+        IpfsPinRequest {
+            cid: file.root,
+            depth: PinDepth::RECURSIVE,
+            origins: Vec::new(),
+            update_from: None,
+            holders: Default::default(),
+        },
         last.clone(),
     );
     node.pin(
@@ -102,6 +108,7 @@ async fn small_pins_of_one_group_end_each_in_its_own_way() {
             depth: PinDepth::RECURSIVE,
             origins: Vec::new(),
             update_from: None,
+            holders: Default::default(),
         };
         node.pin_with(request, file.blocks[withheld..].to_vec(), Arc::new(drop))
     };

@@ -260,7 +260,13 @@ mod tests {
 
     fn path(depth: i32) -> String {
         let cid = "bafkqaaa".parse().unwrap();
-        pin_add_path(&IpfsPinRequest { cid, depth: PinDepth(depth), origins: Vec::new(), update_from: None })
+        pin_add_path(&IpfsPinRequest {
+            cid,
+            depth: PinDepth(depth),
+            origins: Vec::new(),
+            update_from: None,
+            holders: Default::default(),
+        })
     }
 
     #[test]

@@ -54,7 +54,7 @@ async fn mock() -> MockKubo {
 }
 
 fn request(cid: Cid, depth: PinDepth) -> IpfsPinRequest {
-    IpfsPinRequest { cid, depth, origins: Vec::new(), update_from: None }
+    IpfsPinRequest { cid, depth, origins: Vec::new(), update_from: None, holders: Default::default() }
 }
 
 fn ignore() -> ProgressSink {

@@ -1,113 +1,186 @@
 //! Sends other peers the blocks of content that they ask for.
 
-use super::{STALL_LIMIT, frame};
+use super::{
+    IDLE_LIMIT, STALL_LIMIT,
+    frame::{self, Version},
+    scheduler::Scheduler,
+};
 use crate::{
     BoxedStream, Counter, Trusted,
     stream_io::{within, write_all},
 };
+use bytes::Bytes;
 use cluster_core::{
     PeerId,
-    ports::{ContentBlocks, content::MAX_BLOCK},
+    ports::{ContentSource, content::BlockReply},
 };
-use futures_util::io::AsyncWriteExt;
+use cluster_runtime::{BandwidthCap, RecentBytes};
+use futures_util::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+use libp2p::StreamProtocol;
 use parking_lot::Mutex;
 use std::{
     collections::HashMap,
     io,
+    pin::pin,
     sync::{Arc, OnceLock, Weak},
+    time::Duration,
 };
-use tokio::sync::Semaphore;
+use tokio::{sync::Semaphore, time::timeout};
 use tokio_util::sync::CancellationToken;
 
-/// How many requests are answered at once. Each holds one block in memory. Further requests wait.
-const AT_ONCE: usize = 64;
+/// How many streams may wait for a further request. They count against the host's limit on all streams.
+const MAX_IDLE: usize = 1024;
 
-/// How many of them may belong to one peer, so that a peer that reads slowly leaves room for the others.
-const AT_ONCE_PER_PEER: usize = 8;
+/// A ping or a Raft message waits for one frame of each busy stream. So a frame has what the link carries in this time.
+const FRAME_TIME: Duration = Duration::from_millis(4);
+const MIN_FRAME: usize = 8 << 10;
+const MAX_FRAME: usize = 62 << 10;
 
-/// Small blocks are sent together, in writes of about this many bytes.
-const WRITE_SIZE: usize = 64 * 1024;
+/// The rate of a link is measured over so many frame times.
+const MEASURED_FRAMES: u32 = 64;
 
 /// Answers requests for content.
 pub(crate) struct ContentServer {
-    /// The blocks, and which peers may read them.
-    served: OnceLock<(Arc<dyn ContentBlocks>, Trusted)>,
-    turns: Semaphore,
-    turns_of_peers: Mutex<HashMap<PeerId, Weak<Semaphore>>>,
+    served: OnceLock<Served>,
+    scheduler: Scheduler,
+    idle: Semaphore,
+    /// What was sent lately to each peer that has a stream.
+    sent: Mutex<HashMap<PeerId, Weak<Mutex<RecentBytes>>>>,
     /// Counts the requests of peers that may not read.
     pub(crate) refused: Counter,
     stop: CancellationToken,
 }
 
+struct Served {
+    blocks: Arc<dyn ContentSource>,
+    may_read: Trusted,
+    cap: BandwidthCap,
+}
+
+struct Requester {
+    peer: PeerId,
+    version: Version,
+    stream: BufReader<BoxedStream>,
+    sent: Arc<Mutex<RecentBytes>>,
+}
+
 impl ContentServer {
     pub(crate) fn new(stop: CancellationToken) -> Self {
-        Self {
-            served: OnceLock::new(),
-            turns: Semaphore::new(AT_ONCE),
-            turns_of_peers: Mutex::default(),
-            refused: Counter::default(),
-            stop,
-        }
+        let (served, scheduler, sent, refused) = Default::default();
+        Self { served, scheduler, idle: Semaphore::new(MAX_IDLE), sent, refused, stop }
     }
 
     /// Starts answering. Earlier requests are dropped, and their senders try again.
-    pub(crate) fn serve(&self, blocks: Arc<dyn ContentBlocks>, may_read: Trusted) {
-        _ = self.served.set((blocks, may_read));
+    pub(crate) fn serve(&self, blocks: Arc<dyn ContentSource>, may_read: Trusted, send_rate: u64) {
+        _ = self.served.set(Served { blocks, may_read, cap: BandwidthCap::new(send_rate) });
     }
 
     /// Answers in a task of its own. The host limits each peer's streams, and so the number of tasks.
-    pub(crate) fn on_stream(self: &Arc<Self>, peer: PeerId, stream: BoxedStream) {
-        let Some((blocks, may_read)) = self.served.get().cloned() else { return };
-        if !may_read(&peer) {
-            return self.refused.increase();
-        }
-        let server = self.clone();
+    pub(crate) fn on_stream(self: &Arc<Self>, peer: PeerId, protocol: &StreamProtocol, stream: BoxedStream) {
+        let (server, version) = (self.clone(), Version::of(protocol));
+        let requester = Requester { peer, version, stream: BufReader::new(stream), sent: self.sent_to(peer) };
         tokio::spawn(async move {
-            if let Some(Err(error)) =
-                server.stop.run_until_cancelled(server.answer(peer, stream, &*blocks)).await
-            {
+            if let Some(Err(error)) = server.stop.run_until_cancelled(server.answer_all(requester)).await {
                 tracing::debug!(target: "swarm", %peer, %error, "cannot send content to a peer");
             }
         });
     }
 
-    async fn answer(
-        &self,
-        peer: PeerId,
-        mut stream: BoxedStream,
-        blocks: &dyn ContentBlocks,
-    ) -> io::Result<()> {
-        let own_turns = self.turns_of(peer);
-        let _own_turn = own_turns.acquire().await;
-        let cids = frame::read_request(&mut stream).await?;
-        let _turn = self.turns.acquire().await;
-        let (mut unsent, mut bytes) = (Vec::new(), 0);
-        for cid in cids {
-            if bytes >= MAX_BLOCK {
-                break;
-            }
-            let Ok(block) = blocks.get_block(cid).await else { break };
-            unsent.extend(block.as_ref().map_or(frame::MISSING, |block| block.len() as u32).to_be_bytes());
-            let block = block.unwrap_or_default();
-            bytes += block.len();
-            unsent.extend_from_slice(&block);
-            if unsent.len() >= WRITE_SIZE {
-                write_all(&mut stream, &unsent, STALL_LIMIT).await?;
-                unsent.clear();
+    async fn answer_all(&self, mut requester: Requester) -> io::Result<()> {
+        let Some(served) = self.served.get() else { return Ok(()) };
+        while (served.may_read)(&requester.peer) {
+            self.answer(served, &mut requester).await?;
+            let idle = self.idle.try_acquire().ok().filter(|_| requester.version == Version::Two);
+            if idle.is_none() || within(2 * IDLE_LIMIT, requester.stream.fill_buf()).await?.is_empty() {
+                return within(STALL_LIMIT, requester.stream.close()).await;
             }
         }
-        unsent.extend(frame::END.to_be_bytes());
-        write_all(&mut stream, &unsent, STALL_LIMIT).await?;
-        within(STALL_LIMIT, stream.close()).await
+        self.refused.increase();
+        Ok(())
     }
 
-    fn turns_of(&self, peer: PeerId) -> Arc<Semaphore> {
-        let mut all = self.turns_of_peers.lock();
-        all.retain(|_, turns| turns.strong_count() > 0);
+    async fn answer(&self, Served { blocks, cap, .. }: &Served, requester: &mut Requester) -> io::Result<()> {
+        let (request, is_probe) = frame::read_request(requester.version, &mut requester.stream).await?;
+        let _slot = requester
+            .wait_for(self.scheduler.admit(requester.peer, (!is_probe).then_some(request.priority)))
+            .await?;
+        let read = async {
+            if !is_probe {
+                return blocks.request(&request).await;
+            }
+            let answers =
+                blocks.probe(&request.cids).await?.into_iter().map(|has| has.then(Bytes::new)).collect();
+            Ok(BlockReply { answers, walked: Vec::new() })
+        };
+        // A reply without answers tells of the failure.
+        let mut reply = timeout(STALL_LIMIT, read).await.ok().and_then(Result::ok).unwrap_or_default();
+        if requester.version == Version::One && cap.applies_to(request.priority) {
+            // Without keepalives, the wait must be short.
+            reply.answers.truncate(1);
+        }
+        let bytes = reply
+            .answers
+            .iter()
+            .flatten()
+            .chain(reply.walked.iter().map(|block| &block.data))
+            .map(Bytes::len)
+            .sum();
+        requester.wait_for(cap.admit(request.priority, bytes)).await?;
+        requester.write(frame::reply(requester.version, reply)).await
+    }
+
+    fn sent_to(&self, peer: PeerId) -> Arc<Mutex<RecentBytes>> {
+        let mut all = self.sent.lock();
         all.get(&peer).and_then(Weak::upgrade).unwrap_or_else(|| {
-            let turns = Arc::new(Semaphore::new(AT_ONCE_PER_PEER));
-            all.insert(peer, Arc::downgrade(&turns));
-            turns
+            all.retain(|_, sent| sent.strong_count() > 0);
+            let sent = Arc::default();
+            all.insert(peer, Arc::downgrade(&sent));
+            sent
         })
+    }
+}
+
+impl Requester {
+    /// Sends keepalives meanwhile, and fails if the request is cancelled.
+    async fn wait_for<T>(&mut self, turn: impl Future<Output = T>) -> io::Result<T> {
+        let mut turn = pin!(turn);
+        loop {
+            tokio::select! {
+                biased;
+                turn = &mut turn => return Ok(turn),
+                read = timeout(STALL_LIMIT / 4, self.stream.fill_buf()) => if read.is_ok() {
+                    return Err(io::ErrorKind::ConnectionAborted.into());
+                },
+            }
+            if self.version == Version::Two {
+                write_all(&mut self.stream, &frame::KEEPALIVE.to_be_bytes(), STALL_LIMIT).await?;
+            }
+        }
+    }
+
+    /// Each write becomes a frame, so small parts are joined and large ones split.
+    async fn write(&mut self, parts: Vec<Bytes>) -> io::Result<()> {
+        let (mut joined, mut size) = (Vec::new(), self.next_frame_size(0));
+        for mut part in parts {
+            while joined.len() + part.len() >= size {
+                let piece = part.split_to(size - joined.len());
+                let frame = if joined.is_empty() {
+                    &piece[..]
+                } else {
+                    joined.extend_from_slice(&piece);
+                    &joined
+                };
+                write_all(&mut self.stream, frame, STALL_LIMIT).await?;
+                joined.clear();
+                size = self.next_frame_size(size);
+            }
+            joined.extend_from_slice(&part);
+        }
+        write_all(&mut self.stream, &joined, STALL_LIMIT).await
+    }
+
+    fn next_frame_size(&self, written: usize) -> usize {
+        let recent = self.sent.lock().add(written, MEASURED_FRAMES * FRAME_TIME);
+        (recent / MEASURED_FRAMES as usize).clamp(MIN_FRAME, MAX_FRAME)
     }
 }

@@ -49,6 +49,11 @@ fn setup(cause: impl std::fmt::Display) -> SwarmError {
     SwarmError::Setup { part: "gossip", cause: cause.to_string() }
 }
 
+/// Returns to how many subscribers a peer sends its own broadcasts, at least.
+pub(super) fn direct_reach(config: &PubsubConfig) -> usize {
+    if config.flood_publish { usize::MAX } else { 6 * config.d_factor.max(1) }
+}
+
 /// Builds the gossipsub configuration. Followers disable peer exchange on PRUNE (reference/behaviour.md#followers).
 fn parameters(config: &PubsubConfig, follower: bool) -> Result<Config, SwarmError> {
     let d = config.d_factor.max(1);

@@ -208,12 +208,21 @@ impl Broadcast for Host {
 
 /// If the peer is not connected, [`OpenStreams::open`] dials it first, using known addresses and then peer discovery.
 impl OpenStreams for Host {
+    fn round_trip(&self, peer: &PeerId) -> Option<Duration> {
+        self.shared.state.lock().links.round_trip(peer)
+    }
+
+    fn is_unresponsive(&self, peer: &PeerId) -> bool {
+        self.shared.state.lock().links.is_unresponsive(peer)
+    }
+
     fn open(
         &self,
         peer: PeerId,
         protocols: &'static [StreamProtocol],
     ) -> BoxFuture<'_, Result<(StreamProtocol, BoxedStream), OpenError>> {
         Box::pin(async move {
+            self.shared.state.lock().links.on_request(peer);
             let connected = self.shared.state.lock().book.is_connected(&peer);
             if !connected {
                 self.connect(peer, Vec::new()).await.map_err(|error| match error {
@@ -230,7 +239,16 @@ impl OpenStreams for Host {
                     }
                 },
             )?;
-            match tokio::time::timeout(OPEN_LIMIT, answer).await {
+            // In a task, so that the peer's response is noted also if the caller has left.
+            let shared = self.shared.clone();
+            let answer = tokio::spawn(async move {
+                let answer = tokio::time::timeout(OPEN_LIMIT, answer).await;
+                if matches!(answer, Ok(Ok(Ok(_) | Err(OpenError::Unsupported(_))))) {
+                    shared.state.lock().links.on_response(&peer);
+                }
+                answer
+            });
+            match answer.await.map_err(|_| OpenError::Stopping)? {
                 Ok(Ok(opened)) => opened,
                 Ok(Err(_)) if self.stop.is_cancelled() => Err(OpenError::Stopping),
                 Ok(Err(_)) => Err(OpenError::NotConnected("the connection closed".into())),

@@ -19,15 +19,20 @@ pub const RAFT_LOG_PROTOCOL: StreamProtocol = StreamProtocol::new("/cluster/raft
 pub const RAFT_SNAPSHOT_PROTOCOL: StreamProtocol = StreamProtocol::new("/cluster/raft/snapshot/1.0.0");
 
 /// The protocol for blocks of content.
-pub(crate) const CONTENT_PROTOCOL: StreamProtocol = StreamProtocol::new("/cluster/content/1.0.0");
+pub(crate) const CONTENT_PROTOCOL: StreamProtocol = StreamProtocol::new("/cluster/content/2.0.0");
+const OLD_CONTENT_PROTOCOL: StreamProtocol = StreamProtocol::new("/cluster/content/1.0.0");
 
-/// All our stream protocols: first Raft's, then the two others of our own, then those that Go peers speak too
+/// Its versions, the newest first.
+pub(crate) const CONTENT_PROTOCOLS: &[StreamProtocol] = &[CONTENT_PROTOCOL, OLD_CONTENT_PROTOCOL];
+
+/// All our stream protocols: first Raft's, then the three others of our own, then those that Go peers speak too
 /// (reference/wire-protocol.md#protocols).
 pub(crate) const STREAM_PROTOCOLS_WITH_RAFT: &[StreamProtocol] = &[
     RAFT_CONTROL_PROTOCOL,
     RAFT_LOG_PROTOCOL,
     RAFT_SNAPSHOT_PROTOCOL,
     CONTENT_PROTOCOL,
+    OLD_CONTENT_PROTOCOL,
     OWN_RPC_PROTOCOL,
     RPC_PROTOCOL,
     StreamProtocol::new(bitswap::IDS[0]),

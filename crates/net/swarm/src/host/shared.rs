@@ -1,5 +1,6 @@
 //! The state that the worker and all handles share.
 
+use super::links::Links;
 use super::{address_book::AddressBook, counters::SwarmCounters, domains::Domains};
 use cluster_core::{Multiaddr, PeerId};
 use parking_lot::Mutex;
@@ -34,6 +35,7 @@ pub(super) struct State {
     pub(super) listening: Vec<Multiaddr>,
     pub(super) forgotten: HashSet<PeerId>,
     pub(super) domains: Domains,
+    pub(super) links: Links,
 }
 
 impl State {

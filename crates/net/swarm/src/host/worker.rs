@@ -5,6 +5,7 @@ mod dial_plan;
 mod dialling;
 mod domain_queries;
 mod domains;
+mod full_mesh;
 mod gossip_events;
 mod identify_events;
 mod peerstore_writer;
@@ -75,6 +76,8 @@ pub(super) struct Worker {
     decode_metric: fn(&[u8]) -> Option<Metric>,
     metrics_topic: TopicHash,
     heads_topic: TopicHash,
+    /// Up to so many subscribers, a broadcast of this peer goes to each of them directly.
+    direct_reach: usize,
     own_addresses: OwnAddresses,
     connections: HashMap<ConnectionId, Connection>,
     limits: ConnectionManagerConfig,
@@ -119,6 +122,7 @@ impl Worker {
             metrics_topic: metrics.hash(),
             heads_topic: heads.hash(),
             own_addresses: OwnAddresses::new(&config.announce, &config.no_announce),
+            direct_reach: super::gossip::direct_reach(&config.pubsub),
             connections: HashMap::new(),
             limits: config.connection_manager,
             dialling: DialPlan::new(Instant::now()),
@@ -211,7 +215,7 @@ impl Worker {
             Command::Open { peer, protocols, reply } => {
                 self.swarm.behaviour_mut().streams.open(peer, protocols, reply);
             }
-            Command::PublishMetric(payload) => self.publish(self.metrics_topic.clone(), payload),
+            Command::PublishMetric(payload) => self.publish_metric(payload),
             Command::PublishHeads(payload) => self.publish(self.heads_topic.clone(), payload),
             Command::Discovered { peer, addresses } => self.dial_in_background(peer, addresses),
             Command::Save(waiter) => self.peerstore.request(waiter),
@@ -228,6 +232,7 @@ impl Worker {
             SwarmEvent::ConnectionEstablished {
                 peer_id, connection_id, endpoint, num_established, ..
             } => {
+                self.shared.state.lock().links.on_response(&peer_id);
                 self.on_established(peer_id, connection_id, &endpoint, num_established.get() == 1);
             }
             SwarmEvent::ConnectionClosed { peer_id, connection_id, endpoint, num_established, .. } => {
@@ -237,6 +242,7 @@ impl Worker {
                 }
                 if num_established == 0 {
                     self.shared.state.lock().book.disconnected(&peer_id);
+                    self.shared.state.lock().links.on_disconnected(&peer_id);
                     self.forget_relay(&peer_id);
                     self.topic_alarm.on_disconnected(&peer_id);
                     self.schedule_redial(peer_id, Instant::now());
@@ -312,6 +318,10 @@ impl Worker {
                 // libp2p reports a ping failure only after two consecutive misses, so treat the connection as dead.
                 self.swarm.close_connection(connection);
             }
+            BehaviourEvent::Ping(ping::Event { peer, result: Ok(took), .. }) => {
+                self.shared.state.lock().links.on_ping(peer, took)
+            }
+
             BehaviourEvent::RelayClient(event) => self.on_relay(&event),
             BehaviourEvent::Dcutr(dcutr::Event { remote_peer_id: peer, result }) => match result {
                 Ok(_) => {

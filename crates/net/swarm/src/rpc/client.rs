@@ -8,25 +8,35 @@ use cluster_core::{
     PeerId,
     ports::{PeerCalls, Rpc},
 };
-use remote_peer::RemotePeer;
+use remote_peer::{RemotePeer, UploadBatches};
 use std::sync::Arc;
 
 /// Makes calls to other peers. Each call opens its own stream.
 pub(crate) struct RpcClient {
     opener: Arc<dyn OpenStreams>,
     local: PeerId,
+    batches: Option<Arc<UploadBatches>>,
 }
 
 impl RpcClient {
     /// Makes a client through which the peer `local` calls others. Calls to `local` itself fail.
     pub(crate) fn new(opener: Arc<dyn OpenStreams>, local: PeerId) -> Self {
-        Self { opener, local }
+        Self { opener, local, batches: None }
+    }
+
+    /// Lets small uploads to one peer share their calls.
+    pub(crate) fn batching_uploads(self) -> Self {
+        Self { batches: Some(Arc::default()), ..self }
     }
 }
 
 impl Rpc for RpcClient {
     fn peer(&self, peer: PeerId) -> Arc<dyn PeerCalls> {
-        Arc::new(RemotePeer::new(Arc::clone(&self.opener), peer, peer == self.local))
+        Arc::new(RemotePeer::new(Arc::clone(&self.opener), peer, peer == self.local, self.batches.clone()))
+    }
+
+    fn is_unresponsive(&self, peer: &PeerId) -> bool {
+        self.opener.is_unresponsive(peer)
     }
 }
 

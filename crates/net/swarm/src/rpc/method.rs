@@ -116,6 +116,7 @@ methods! {
     CrdtExchangeHeads = "Crdt" "ExchangeHeads" Unary,
     CrdtReconcile = "Crdt" "Reconcile" Unary,
     UploadAbandon = "Upload" "Abandon" Unary,
+    UploadBatch = "Upload" "Batch" Unary,
     UploadSession = "Upload" "Session" Streaming,
 }
 
@@ -155,6 +156,7 @@ impl Method {
             | Self::ConsensusLogPin
             | Self::ConsensusLogUnpin
             | Self::UploadAbandon
+            | Self::UploadBatch
             | Self::UploadSession => Policy::Trusted,
             Self::ClusterAlerts
             | Self::ClusterBandwidthByProtocol
@@ -208,7 +210,30 @@ impl Method {
                 | Self::TrackerStatusAllAfter
                 | Self::TrackerStatusOf
                 | Self::UploadAbandon
+                | Self::UploadBatch
                 | Self::UploadSession
+        )
+    }
+
+    /// Returns whether a call fails as soon as its peer is unresponsive. These go to many peers while somebody waits, and
+    /// nothing is lost if one is left out.
+    pub(super) fn fails_fast(self) -> bool {
+        matches!(
+            self,
+            Self::ClusterAsk
+                | Self::ClusterExchangeFacts
+                | Self::ClusterHoldings
+                | Self::ClusterIdStream
+                | Self::ClusterPeers
+                | Self::CrdtExchangeHeads
+                | Self::CrdtReconcile
+                | Self::IpfsRepoStat
+                | Self::IpfsSwarmPeers
+                | Self::TrackerConfirm
+                | Self::TrackerStatus
+                | Self::TrackerStatusAll
+                | Self::TrackerStatusAllAfter
+                | Self::TrackerStatusOf
         )
     }
 
@@ -243,7 +268,9 @@ impl Method {
     pub(super) fn argument_limits(self) -> Limits {
         match self {
             Self::ConsensusLogPin | Self::ConsensusLogUnpin => Limits::PIN,
-            Self::ClusterAsk | Self::ClusterExchangeFacts | Self::CrdtExchangeHeads => Limits::VALUE,
+            Self::ClusterAsk | Self::ClusterExchangeFacts | Self::CrdtExchangeHeads | Self::UploadBatch => {
+                Limits::VALUE
+            }
             Self::IpfsBlockStream | Self::UploadSession => Limits::BLOCK,
             Self::CrdtReconcile | Self::TrackerConfirm | Self::TrackerStatusOf => Limits::CIDS,
             _ => Limits::SMALL_ARGUMENT,
@@ -255,6 +282,7 @@ impl Method {
     pub(super) fn time_limit(self) -> Duration {
         match self {
             Self::ClusterRepoGcLocal => Duration::from_secs(24 * 60 * 60),
+            Self::UploadBatch => Duration::from_mins(9),
             // For these methods, the local peer calls other peers, and may wait 15 s for their replies.
             Self::ClusterPeerAdd | Self::ClusterPeers => Duration::from_secs(20),
             _ => Duration::from_secs(14),

@@ -73,6 +73,7 @@ async fn no_garbage_collection_takes_what_is_added_before_it_is_pinned() {
         depth: cluster_core::PinDepth::RECURSIVE,
         origins: Vec::new(),
         update_from: None,
+        holders: Default::default(),
     };
     ipfs.pin(request, Arc::new(|_| ())).await.unwrap();
     let kept = ipfs.ended().await.unwrap();

@@ -2,7 +2,8 @@
 //! lie, so the blocks are counted here, unless the fetch has done that.
 
 use super::{ClaimReconciler, Found, GATHER, PAGE, stopped_at};
-use crate::{ownership::claims::unless_outdated, pins::block_reader::read_block};
+use crate::ownership::claims::unless_outdated;
+use cluster_core::ports::content::Priority;
 use cluster_core::{
     PinDepth, PinKey,
     claims::{self, Action, Claim, Owner, usage},
@@ -122,11 +123,14 @@ impl ClaimReconciler {
 
     /// Adds up the distinct blocks of a DAG; `None` if one cannot be read now.
     async fn count_bytes(&self, key: &PinKey, depth: PinDepth) -> Option<u64> {
-        let mut walk = Walk::new(cid_format::lengthen(&key.cid()), depth != PinDepth::DIRECT);
+        let root = cid_format::lengthen(&key.cid());
+        let session = self.content.session(Some(root)).background(Priority::Maintenance);
+        let (mut walk, mut blocks) =
+            (Walk::new(root, depth != PinDepth::DIRECT), session.read_ahead(&root, depth.into()));
         let (mut seen, hasher, mut bytes) = (HashSet::new(), RandomState::new(), 0);
         while let Some(cid) = walk.next() {
             if !walk.follow_inlined(&cid).ok()? && seen.insert(hasher.hash_one(cid)) {
-                let block = read_block(&*self.ipfs, &*self.others, cid).await.ok()?;
+                let block = blocks.get(cid).await.ok()?;
                 bytes += block.len() as u64;
                 walk.follow(&cid, &block).ok()?;
             }

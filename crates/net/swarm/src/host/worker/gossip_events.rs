@@ -1,6 +1,7 @@
 //! Sends gossip, and decides whether received gossip is accepted.
 
 use super::Worker;
+use super::full_mesh::Audience;
 use cluster_core::{
     PeerId,
     ports::swarm::{PeerEvent, Verdict},
@@ -22,6 +23,24 @@ impl Worker {
             self.shared.counters.dropped_publishes.increase();
             tracing::trace!(target: "swarm", %error, "a broadcast was not sent");
         }
+    }
+
+    pub(super) fn publish_metric(&mut self, mut payload: Vec<u8>) {
+        payload.extend(self.audience().trailer(self.direct_reach).into_iter().flatten());
+        self.publish(self.metrics_topic.clone(), payload);
+    }
+
+    fn audience(&self) -> Audience {
+        let all = self.swarm.behaviour().gossip.all_peers();
+        let subscribers =
+            all.filter(|(_, topics)| topics.contains(&&self.metrics_topic)).map(|(peer, _)| *peer);
+        Audience::new(subscribers.chain([self.shared.own]))
+    }
+
+    fn must_forward(&self, message: &Message, from: PeerId) -> bool {
+        message.topic != self.metrics_topic
+            || message.source != Some(from)
+            || self.audience().must_forward(&self.shared.own, &from, &message.data)
     }
 
     /// Resends our topic subscriptions to an already connected peer.
@@ -49,9 +68,12 @@ impl Worker {
     pub(super) fn on_gossip(&mut self, event: Event) {
         match event {
             Event::Message { propagation_source, message_id, message } => {
+                self.shared.state.lock().links.on_response(&propagation_source);
                 let acceptance = match self.judge(&message) {
-                    Verdict::Accept => MessageAcceptance::Accept,
-                    Verdict::Ignore => MessageAcceptance::Ignore,
+                    Verdict::Accept if self.must_forward(&message, propagation_source) => {
+                        MessageAcceptance::Accept
+                    }
+                    Verdict::Accept | Verdict::Ignore => MessageAcceptance::Ignore,
                     Verdict::Reject => MessageAcceptance::Reject,
                 };
                 // `judge` checked the message's author, but gossipsub attributes the verdict to the peer that forwarded

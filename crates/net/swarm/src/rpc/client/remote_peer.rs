@@ -1,6 +1,9 @@
 //! Calls to one other peer.
 
 mod upload;
+mod upload_batches;
+
+pub(super) use upload_batches::UploadBatches;
 
 use super::answers::{Answers, bad_answer};
 use crate::{
@@ -47,6 +50,11 @@ const ITEM_LIMIT: Duration = Duration::from_secs(30);
 /// harm because the reply is complete.
 const CLOSE_LIMIT: Duration = Duration::from_secs(1);
 
+/// How often a waiting call checks whether its peer is unresponsive. A peer that has recovered has this long to show it.
+const RESPONSE_CHECK: Duration = Duration::from_millis(200);
+
+const UNRESPONSIVE: &str = "it does not respond; it may be frozen, or cut off";
+
 /// Limit on the items of one page. Streaming calls return their items in pages.
 const PAGE_ITEMS: usize = 1024;
 
@@ -60,6 +68,7 @@ pub(super) struct RemotePeer {
     peer: PeerId,
     /// Whether `peer` is this peer itself, which cannot be called over the network.
     is_local: bool,
+    batches: Option<Arc<UploadBatches>>,
 }
 
 /// A call that is ready to be sent.
@@ -111,19 +120,36 @@ impl Call {
 }
 
 impl RemotePeer {
-    pub(super) fn new(opener: Arc<dyn OpenStreams>, peer: PeerId, is_local: bool) -> Self {
-        Self { opener, peer, is_local }
+    pub(super) fn new(
+        opener: Arc<dyn OpenStreams>,
+        peer: PeerId,
+        is_local: bool,
+        batches: Option<Arc<UploadBatches>>,
+    ) -> Self {
+        Self { opener, peer, is_local, batches }
     }
 
     /// Opens a stream and sends a complete call.
     async fn send(&self, call: Call) -> Result<Answers, CallError> {
-        let (_, mut stream) = self.open(call.protocols).await?;
+        let (_, mut stream) = tokio::select! {
+            biased;
+            opened = self.open(call.protocols) => opened?,
+            () = self.until_unresponsive(), if call.method.fails_fast() => return Err(unreachable(UNRESPONSIVE)),
+        };
         stream.send(&call.bytes).await.map_err(unreachable)?;
         if call.method.kind() == MethodKind::Streaming {
             // A streaming method waits for further arguments until our side is closed.
             stream.close().await.map_err(unreachable)?;
         }
         Ok(Answers::new(stream, call.method, call.span))
+    }
+
+    async fn until_unresponsive(&self) {
+        let check_every = RESPONSE_CHECK + self.opener.round_trip(&self.peer).unwrap_or_default();
+        tokio::time::sleep(check_every).await;
+        while !self.opener.is_unresponsive(&self.peer) {
+            tokio::time::sleep(check_every).await;
+        }
     }
 
     async fn open(
@@ -322,7 +348,7 @@ impl PeerCalls for RemotePeer {
     }
 
     fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<(), CallError>> {
-        self.send_upload(messages).boxed()
+        self.upload_in_batch_or_alone(messages).boxed()
     }
 
     fn abandon_upload(&self, root: Cid) -> BoxFuture<'_, Result<(), CallError>> {

@@ -99,6 +99,7 @@ fn kinds_and_policies_match_the_reference() {
             &Method::CrdtExchangeHeads,
             &Method::CrdtReconcile,
             &Method::UploadAbandon,
+            &Method::UploadBatch,
             &Method::UploadSession
         ]
     );

@@ -6,11 +6,13 @@ use crate::rpc::{
     method::Method,
     wire::Wire,
 };
+use cluster_core::ports::content::UploadMessage;
 use cluster_core::{
     Cid, PeerId, Pin, PinKey, PinKind,
     ports::{PeerCalls, rpc::CallError},
     tables::Rows,
 };
+use futures_util::{StreamExt, future::join_all, stream};
 
 /// Reads the argument of a method.
 pub(super) type ReadArgument = fn(&[u8]) -> Result<UnaryCall, DecodeError>;
@@ -36,6 +38,7 @@ pub(super) enum UnaryCall {
     Reconcile(Vec<u8>),
     Ask(Vec<u8>),
     AbandonUpload(Cid),
+    Uploads(Vec<Vec<UploadMessage>>),
 }
 
 impl UnaryCall {
@@ -66,6 +69,7 @@ impl UnaryCall {
             Method::CrdtReconcile => |value| Ok(Self::Reconcile(Wire::read(value)?)),
             Method::ClusterAsk => |value| Ok(Self::Ask(Wire::read(value)?)),
             Method::UploadAbandon => |value| Ok(Self::AbandonUpload(cid(value)?)),
+            Method::UploadBatch => |value| Ok(Self::Uploads(Wire::read(value)?)),
             _ => return None,
         })
     }
@@ -94,6 +98,9 @@ impl UnaryCall {
             Self::Reconcile(question) => calls.reconcile(caller, question).await.map(encoded),
             Self::Ask(question) => calls.ask(caller, question).await.map(encoded),
             Self::AbandonUpload(root) => calls.abandon_upload(root).await.map(encoded),
+            Self::Uploads(all) => Ok(encoded(
+                join_all(all.into_iter().map(|one| calls.upload(stream::iter(one).boxed()))).await,
+            )),
             Self::CollectGarbage => calls.collect_garbage().await.map(encoded),
             Self::ExchangeHeads(payload) => calls.exchange_heads(caller, payload).await.map(encoded),
         }

@@ -18,7 +18,7 @@ use std::time::Duration;
 use tokio::time::timeout;
 
 /// How long to wait, after the last block was sent, until all blocks are stored.
-const STORED_LIMIT: Duration = Duration::from_secs(10 * 60);
+pub(super) const STORED_LIMIT: Duration = Duration::from_secs(10 * 60);
 
 /// What the other peer understands besides blocks.
 #[derive(Clone, Copy)]

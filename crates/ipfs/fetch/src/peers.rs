@@ -1,0 +1,98 @@
+//! The other peers, as sources of content.
+
+use cluster_core::{
+    PeerId, PinKey,
+    pinset::read,
+    ports::{
+        BoxFuture, ContentExchange, ContentSource, Datastore, Network, content::Priority,
+        ipfs_connector::PinHolders,
+    },
+};
+use cluster_runtime::blocking;
+use cluster_unixfs::{LongCid, cid_format};
+use std::sync::Arc;
+
+/// What holds a peer's content.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ContentHost {
+    /// An IPFS daemon, which fetches from the public network by itself.
+    Kubo,
+    /// An embedded node that only the cluster reaches.
+    Node,
+    /// An embedded node on the public network.
+    PublicNode,
+}
+
+/// Knows what holds the content of each peer.
+pub trait ContentHosts: Send + Sync {
+    /// Returns the ID of this peer.
+    fn local(&self) -> PeerId;
+
+    /// Returns what `peer` last said of itself; `None` if it has said nothing, or has no IPFS daemon.
+    fn host_of(&self, peer: &PeerId) -> Option<ContentHost>;
+}
+
+/// What a read session needs to know about the other peers.
+pub trait PeerDirectory: ContentExchange {
+    /// Lists the connected peers that can send content. With `only_nodes`, those with Kubo are left out.
+    fn connected(&self, only_nodes: bool) -> Vec<PeerId>;
+
+    /// Returns the allocations of `root`; none if it is no pin, or is pinned everywhere.
+    fn allocations(&self, root: LongCid) -> BoxFuture<'_, Vec<PeerId>>;
+}
+
+/// The peers of the swarm.
+#[derive(Clone)]
+pub struct ContentPeers {
+    /// Knows who is connected.
+    pub network: Arc<dyn Network>,
+    /// Sends the requests.
+    pub exchange: Arc<dyn ContentExchange>,
+    /// Knows which peers have an embedded node.
+    pub hosts: Arc<dyn ContentHosts>,
+    /// Has the pinset.
+    pub store: Arc<dyn Datastore>,
+}
+
+impl ContentPeers {
+    /// Judges how urgent this peer's copy of a pin is, by how many other holders run.
+    pub(crate) fn priority_of(&self, PinHolders { allocations, replication }: &PinHolders) -> Priority {
+        let running = match allocations.as_slice() {
+            [] => self.connected(false).len(),
+            peers => peers.iter().filter(|peer| self.network.is_rust_peer(peer).is_some()).count(),
+        };
+        if !allocations.is_empty() && usize::try_from(replication.max).is_ok_and(|max| running >= max) {
+            Priority::Maintenance
+        } else if running < replication.needed().max(2) {
+            Priority::AtRisk
+        } else {
+            Priority::Repair
+        }
+    }
+}
+
+impl ContentExchange for ContentPeers {
+    fn source(&self, peer: PeerId) -> Box<dyn ContentSource> {
+        self.exchange.source(peer)
+    }
+}
+
+impl PeerDirectory for ContentPeers {
+    fn connected(&self, only_nodes: bool) -> Vec<PeerId> {
+        let has_node = |peer: &PeerId| self.hosts.host_of(peer).is_some_and(|host| host != ContentHost::Kubo);
+        let known = self.network.known_peers().into_iter().map(|known| known.id);
+        known
+            .filter(|peer| self.network.is_rust_peer(peer) == Some(true) && (!only_nodes || has_node(peer)))
+            .collect()
+    }
+
+    fn allocations(&self, root: LongCid) -> BoxFuture<'_, Vec<PeerId>> {
+        let store = self.store.clone();
+        let read = move || {
+            read::pin(&*store.snapshot().ok()?, &PinKey::from_cid(&cid_format::shorten(&root)?)).ok()?
+        };
+        Box::pin(async {
+            blocking(read).await.ok().flatten().map(|(pin, _)| pin.allocations).unwrap_or_default()
+        })
+    }
+}

@@ -1,0 +1,60 @@
+//! What the read sessions of a peer share.
+
+use super::{
+    buffers::Buffers,
+    cache::Cache,
+    holders::RecentHolders,
+    source_stats::{AllStats, SourceFigures},
+};
+use crate::PeerDirectory;
+use cluster_core::ports::ContentBlocks;
+use cluster_runtime::BandwidthCap;
+use std::sync::Arc;
+
+/// Settings of a [`ContentReader`].
+#[derive(Debug, Clone, Copy, Default)]
+pub struct ReaderConfig {
+    /// The size of the cache for the blocks of other peers.
+    pub cache_bytes: usize,
+    /// The cap on background traffic from other peers, in bytes a second; 0 for none.
+    pub receive_rate: u64,
+}
+
+/// Reads content, through [sessions](ContentReader::session).
+pub struct ContentReader {
+    pub(super) local: Option<Arc<dyn ContentBlocks>>,
+    pub(super) peers: Option<Arc<dyn PeerDirectory>>,
+    pub(super) cache: Cache,
+    pub(super) buffers: Arc<Buffers>,
+    pub(super) holders: RecentHolders,
+    pub(super) stats: AllStats,
+    pub(super) cap: BandwidthCap,
+}
+
+impl ContentReader {
+    /// Reads from `local`, or else from `peers`.
+    pub fn new(
+        local: Option<Arc<dyn ContentBlocks>>,
+        peers: Option<Arc<dyn PeerDirectory>>,
+        config: ReaderConfig,
+    ) -> Arc<Self> {
+        let (cache, cap) = (Cache::new(config.cache_bytes), BandwidthCap::new(config.receive_rate));
+        let (buffers, holders, stats) = Default::default();
+        Arc::new(Self { local, peers, cache, buffers, holders, stats, cap })
+    }
+
+    /// Empties the cache.
+    pub fn clear_cache(&self) {
+        self.cache.clear();
+    }
+
+    /// Returns how many bytes the cache holds.
+    pub fn cached_bytes(&self) -> usize {
+        self.cache.bytes()
+    }
+
+    /// Returns the figures of each source that was used, by its name.
+    pub fn figures(&self) -> Vec<(String, SourceFigures)> {
+        self.stats.figures()
+    }
+}
