@@ -8,6 +8,7 @@ mod files;
 mod plan;
 
 mod staging;
+mod tree_stream;
 
 use crate::{
     cli::GetArgs, descriptors::is_descriptor, failure::Failure, interruption, session::Session, text::plain,

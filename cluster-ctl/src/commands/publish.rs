@@ -12,6 +12,7 @@ use crate::{
     session::Session,
     text::Address,
 };
+use cluster_client::Client;
 use cluster_client::{
     AddFormat, Host, IpfsPath, NameSettings, Names,
     api_types::{self, Name},
@@ -21,6 +22,7 @@ use std::{
     path::Path,
     sync::{Arc, atomic::Ordering::Relaxed},
 };
+use tokio::task::JoinHandle;
 
 const READING: &str = "reading what to publish";
 const WAITING: &str = "waiting for the copies";
@@ -28,14 +30,14 @@ const WAITING: &str = "waiting for the copies";
 pub(super) async fn publish(session: &mut Session, args: PublishArgs) -> Result<(), Failure> {
     let (WhichName { name, tenant }, settings) = (&args.which, settings_of(args.settings)?);
     let names = session.client.names(tenant.as_deref());
-    let published = match ipfs_path(&args.path)? {
+    let (published, gateway) = match ipfs_path(&args.path)? {
         Some(path) => {
             session.output.progress().set_message(WAITING);
-            names.publish(name, &path, &settings).await?
+            (names.publish(name, &path, &settings).await?, find_gateway(session.client.clone()))
         }
         None => upload(session, &names, name, &args.path, &settings).await?,
     };
-    report(session, &published).await
+    report(session, &published, gateway).await
 }
 
 pub(super) async fn roll_back(
@@ -45,7 +47,7 @@ pub(super) async fn roll_back(
 ) -> Result<(), Failure> {
     session.output.progress().set_message(WAITING);
     let name = session.client.names(which.tenant.as_deref()).roll_back(&which.name, version).await?;
-    report(session, &name).await
+    report(session, &name, find_gateway(session.client.clone())).await
 }
 
 /// Returns `None` for a path on the disk.
@@ -63,10 +65,11 @@ async fn upload(
     name: &str,
     path: &Path,
     settings: &NameSettings,
-) -> Result<Name, Failure> {
+) -> Result<(Name, JoinHandle<Option<String>>), Failure> {
     let (source, size) = check(session, path).await?;
     session.output.progress().set_message("asking what the cluster has");
     let known = KnownBlocks::of(names, name).await?;
+    let gateway = find_gateway(session.client.clone());
     // Otherwise most of it may need no room.
     let announced = known.is_empty().then_some(size);
     let on_bytes = session.output.progress().measure_reading(size);
@@ -84,7 +87,7 @@ async fn upload(
         outcome.sent.load(Relaxed),
         outcome.total.load(Relaxed)
     ));
-    Ok(published)
+    Ok((published, gateway))
 }
 
 /// Checks the files below `path`, and returns their size.
@@ -107,11 +110,19 @@ async fn check(session: &mut Session, path: &Path) -> Result<(Source, u64), Fail
     Ok((source, total.unwrap_or_default()))
 }
 
-async fn report(session: &mut Session, name: &Name) -> Result<(), Failure> {
-    let (Session { client, output }, address) = (session, &name.address);
-    // The version is published, so nothing that fails here may say otherwise.
-    let gateway =
-        async { gateway_url(&client.answering_host().await.ok()?, client.session().await.ok()?) }.await;
+/// Asks in the background, since a distant peer takes some round trips. A failure says nothing about the publication.
+fn find_gateway(client: Client) -> JoinHandle<Option<String>> {
+    tokio::spawn(
+        async move { gateway_url(&client.answering_host().await.ok()?, client.session().await.ok()?) },
+    )
+}
+
+async fn report(
+    session: &mut Session,
+    name: &Name,
+    gateway: JoinHandle<Option<String>>,
+) -> Result<(), Failure> {
+    let (output, address, gateway) = (&mut session.output, &name.address, gateway.await.ok().flatten());
     output.progress().end();
     if let Some(current) = name.versions.first() {
         let restores = current.restores.map(|earlier| format!(", as version {earlier}")).unwrap_or_default();

@@ -1,6 +1,6 @@
 //! Fetches blocks from the cluster, and checks them: a read session whose only source is the peer's REST API.
 
-use super::failed;
+use super::{failed, tree_stream::TreeStream};
 use crate::failure::Failure;
 use bytes::Bytes;
 use cluster_client::Client;
@@ -20,6 +20,7 @@ const SINGLE_AT_ONCE: usize = 4;
 
 pub(super) struct Blocks {
     client: Client,
+    root: LongCid,
     session: ReadSession,
     /// Is told the length of each block.
     count: Box<dyn Fn(u64) + Send + Sync>,
@@ -30,7 +31,7 @@ impl Blocks {
         let peer = [Arc::new(RestSource { client: client.clone(), root }) as _].into_iter().collect();
         let session =
             ContentReader::new(None, None, ReaderConfig::default()).session(None).with_outside(Some(peer));
-        Self { client, session, count: Box::new(count) }
+        Self { client, root, session, count: Box::new(count) }
     }
 
     /// Reads a block that will probably be read again.
@@ -45,7 +46,16 @@ impl Blocks {
             roots.split_last().map_or_else(Default::default, |(last, earlier)| (*last, earlier));
         let mut ahead = self.session.read_ahead(&last, scope.clone());
         ahead.expect(earlier, &scope);
-        InOrder { blocks: self, ahead }
+        InOrder { blocks: self, stream: None, ahead }
+    }
+
+    /// Prepares to read files and folders.
+    pub(super) async fn of_files(&self, roots: &[LongCid]) -> InOrder<'_> {
+        let stream = match roots {
+            [only] => self.client.tree(&self.root, only).await.ok().map(TreeStream::new),
+            _ => None,
+        };
+        InOrder { stream, ..self.below(roots, DagScope::Files) }
     }
 
     /// A request for one block gets the peer's reason, or another peer's copy of a damaged block.
@@ -67,16 +77,28 @@ impl Blocks {
 /// Blocks that are read ahead.
 pub(super) struct InOrder<'a> {
     blocks: &'a Blocks,
+    /// Is used for as long as it has what is needed.
+    stream: Option<TreeStream>,
     ahead: ReadAhead,
 }
 
 impl InOrder<'_> {
     pub(super) async fn get(&mut self, cid: LongCid) -> Result<Bytes, Failure> {
-        // The requests run on the thread that writes.
-        tokio::task::yield_now().await;
-        let block = self.blocks.or_alone(cid, self.ahead.get(cid).await).await?;
+        let block = match self.streamed(&cid).await {
+            Some(block) => block,
+            None => {
+                // The requests run on the thread that writes.
+                tokio::task::yield_now().await;
+                self.blocks.or_alone(cid, self.ahead.get(cid).await).await?
+            }
+        };
         (self.blocks.count)(block.len() as u64);
         Ok(block)
+    }
+
+    async fn streamed(&mut self, cid: &LongCid) -> Option<Bytes> {
+        let mut stream = self.stream.take_if(|_| cid_format::inlined(cid).is_none())?;
+        stream.get(cid).await.inspect(|_| self.stream = Some(stream))
     }
 }
 

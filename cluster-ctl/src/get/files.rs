@@ -51,7 +51,7 @@ pub(super) struct Tree {
 
 impl Tree {
     pub(super) async fn write(&mut self, blocks: &Blocks, roots: Vec<Entry>) -> Result<(), Failure> {
-        let blocks = &mut blocks.below(&Vec::from_iter(roots.iter().map(|entry| entry.cid)), DagScope::Files);
+        let blocks = &mut blocks.of_files(&Vec::from_iter(roots.iter().map(|entry| entry.cid))).await;
         for root in roots {
             // The open folders, the innermost last.
             let mut open = Vec::from_iter(self.write_entry(blocks, root).await?);
@@ -139,7 +139,7 @@ impl Tree {
 
 /// Writes the bytes of a file.
 pub(super) async fn write_content(blocks: &Blocks, cid: LongCid, out: &mut dyn Write) -> Result<(), Failure> {
-    let blocks = &mut blocks.below(&[cid], DagScope::Files);
+    let blocks = &mut blocks.of_files(&[cid]).await;
     let root = blocks.get(cid).await?;
     copy_file(blocks, &cid, root, out).await
 }

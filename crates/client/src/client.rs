@@ -2,6 +2,7 @@
 
 mod add;
 mod backup;
+mod blocks;
 mod browse;
 mod files;
 mod health;
@@ -16,6 +17,7 @@ mod tenants;
 
 pub use add::AddOptions;
 pub use backup::BackupDownload;
+pub use blocks::BlockStream;
 pub use browse::{Order, Search};
 pub use history::PruneOptions;
 pub use names::{KeyFormat, NameSettings, Names};

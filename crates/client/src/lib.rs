@@ -32,8 +32,8 @@ mod wait;
 
 pub use builder::{BuildError, ClientBuilder};
 pub use client::{
-    AddOptions, AuditFilter, BackupDownload, Client, KeyFormat, NameSettings, Names, Order, Page,
-    PruneOptions, Search, UsageFilter,
+    AddOptions, AuditFilter, BackupDownload, BlockStream, Client, KeyFormat, NameSettings, Names, Order,
+    Page, PruneOptions, Search, UsageFilter,
 };
 pub use cluster_api_types as api_types;
 pub use cluster_api_types::{

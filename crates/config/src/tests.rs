@@ -137,7 +137,8 @@ fn sample(path: &str, kind: Kind, default: &Value, files: &Path) -> (String, Val
             Kind::Map | Kind::SecretMap => ("k:v,k2:v2".to_owned(), json!({"k": "v", "k2": "v2"})),
             Kind::ListMap => ("K:v,K2:v2".to_owned(), json!({"K": ["v"], "K2": ["v2"]})),
             Kind::Label | Kind::Text => text("changed"),
-            Kind::Float | Kind::Size | Kind::PeerId | Kind::Secret => panic!("no sample for {path}"),
+            Kind::Size => text("77MiB"),
+            Kind::Float | Kind::PeerId | Kind::Secret => panic!("no sample for {path}"),
         },
     }
 }

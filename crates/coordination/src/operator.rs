@@ -10,7 +10,7 @@ mod tokens;
 
 pub(crate) use token_uses::TokenUses;
 
-use crate::pins::block_reader::read_file;
+use crate::pins::block_reader::{read_file, read_tree};
 use crate::{
     DuplicateIdDetector, HistoryPruner, OperatorConfig, PinService, SyncStatus, Tables, TopicRpc,
     membership::inventory::Inventory,
@@ -140,6 +140,10 @@ impl OperatorApi for Operator {
 
     fn blocks_below(&self, root: LongCid, cids: Vec<LongCid>) -> BoxFuture<'_, Vec<Bytes>> {
         Box::pin(async move { self.content.session(Some(root)).get_many(&cids).await })
+    }
+
+    fn tree(&self, root: LongCid, cid: LongCid) -> BoxStream<'static, (LongCid, Bytes)> {
+        read_tree(&self.content.session(Some(root)), &cid)
     }
 
     fn file(&self, root: LongCid, length: u64) -> BoxStream<'static, Result<Bytes, ApiError>> {

@@ -5,6 +5,7 @@ pub mod closed_network;
 pub mod disagreement;
 #[cfg(target_os = "linux")]
 pub mod disk_replay;
+pub mod far_apart;
 pub mod fleet;
 pub mod guide;
 pub mod hostile;

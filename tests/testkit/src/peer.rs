@@ -202,8 +202,7 @@ impl<D> TestPeer<D> {
     /// # Errors
     /// When the peer does not answer.
     pub fn rest(&self, method: &str, path: &str) -> Result<Response> {
-        Connection::open(port_in(&self.peer, "CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS")?)?
-            .request(method, path)
+        Connection::open_to(self.peer.socket()?)?.request(method, path)
     }
 
     /// Waits until the status of `cid` on this peer contains `text`, such as `"pinned"` with the quotes.

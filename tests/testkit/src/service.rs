@@ -324,6 +324,16 @@ impl Service {
         self.log_text()
     }
 
+    /// Suspends the process, whose connections stay open, or resumes it.
+    ///
+    /// # Errors
+    /// If it does not run.
+    pub fn freeze(&self, is_frozen: bool) -> Result<()> {
+        use rustix::process::{Pid, Signal, kill_process};
+        let child = self.child.as_ref().context("the peer does not run")?;
+        Ok(kill_process(Pid::from_child(child), if is_frozen { Signal::STOP } else { Signal::CONT })?)
+    }
+
     /// Kills the peer (`kill -9`).
     ///
     /// # Errors

@@ -130,6 +130,28 @@ impl TwoSides {
         ip(&format!("-n {} link set cable down", self.switch()))
     }
 
+    /// Connects the sides by two devices of this host in place of the cable, with jumbo frames and TCP buffers for a long link.
+    ///
+    /// # Errors
+    /// If an `ip` command fails.
+    pub fn replace_cable(&self, devices: [&str; 2]) -> Result<()> {
+        let switch = self.switch();
+        ip(&format!("-n {switch} link del cable"))?;
+        for (device, side) in devices.into_iter().zip(["left", "right"]) {
+            ip(&format!("link set {device} netns {switch}"))?;
+            ip(&format!("-n {switch} link set {device} mtu 9000 txqueuelen 10000 master {side} up"))?;
+        }
+        for machine in 0..self.machines {
+            let name = self.name(machine);
+            ip(&format!("-n {switch} link set m{machine} mtu 9000"))?;
+            ip(&format!("-n {name} link set side mtu 9000"))?;
+            for buffer in ["rmem", "wmem"] {
+                ip(&format!("netns exec {name} sysctl -q net.ipv4.tcp_{buffer}=4096\t131072\t16777216"))?;
+            }
+        }
+        Ok(())
+    }
+
     /// Connects the sides again after [`Self::cut`].
     ///
     /// # Errors

@@ -2,6 +2,7 @@
 
 use super::*;
 use bytes::Bytes;
+use cluster_core::ports::ContentSource;
 use cluster_core::{
     PeerId,
     naming::Assignment,

@@ -18,7 +18,7 @@ use cluster_unixfs::{
     links::stated_size,
     read::{Content, FolderEntry, FolderReader, Step, inspect},
 };
-use futures_util::{StreamExt, stream};
+use futures_util::{Stream, StreamExt, stream};
 use http::{HeaderValue, StatusCode, header, request::Parts};
 use std::convert::Infallible;
 
@@ -110,12 +110,23 @@ pub(crate) async fn list_blocks(Cluster(api): Cluster, head: Parts) -> Answer {
         None => api.operator()?.stored_blocks(cids).await,
     };
     let length: usize = blocks.iter().map(|block| 4 + block.len()).sum();
-    let pieces =
-        blocks.into_iter().flat_map(|block| [(block.len() as u32).to_be_bytes().to_vec().into(), block]);
-    let body = Body::from_stream(stream::iter(pieces.map(Ok::<_, Infallible>)));
-    let mut reply = never_shown(body, "application/octet-stream");
+    let mut reply = with_lengths(stream::iter(blocks));
     reply.headers_mut().insert(header::CONTENT_LENGTH, length.into());
     Ok(reply)
+}
+
+pub(crate) async fn get_tree(Cluster(api): Cluster, head: Parts) -> Answer {
+    let cid = path::block_cid(&head.uri)?;
+    let root = Query::parse(head.uri.query()).get("root").map_or(Ok(cid), path::parse_block_cid)?;
+    Ok(with_lengths(
+        api.operator()?.tree(root, cid).flat_map(|(cid, block)| stream::iter([cid.to_bytes().into(), block])),
+    ))
+}
+
+fn with_lengths(blocks: impl Stream<Item = Bytes> + Send + 'static) -> Reply {
+    let pieces =
+        blocks.flat_map(|block| stream::iter([(block.len() as u32).to_be_bytes().to_vec().into(), block]));
+    never_shown(Body::from_stream(pieces.map(Ok::<_, Infallible>)), "application/octet-stream")
 }
 
 /// A block may be a web page. No browser may show it, because it would run with the origin of this API.

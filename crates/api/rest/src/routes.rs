@@ -100,6 +100,7 @@ pub(crate) fn table() -> Vec<Endpoint<Arc<dyn ClusterApi>>> {
         get("/resolve", Permission::READ, pins::get_resolved).operation("resolve"),
         get("/blocks", Permission::READ, content::list_blocks).operation("listBlocks"),
         get("/blocks/{hash}", Permission::READ, content::get_block).operation("getBlock"),
+        get("/blocks/{hash}/tree", Permission::READ, content::get_tree).operation("getTree"),
         get("/entries/{hash}", Permission::READ, content::get_entries).operation("getEntries"),
         get("/content/{hash}", Permission::READ, content::get_file).operation("getFile"),
     ];

@@ -1,13 +1,12 @@
-//! Tokens, invitations, the audit log, removed pins and blocks. A Go peer answers all of these with code 404 or 405.
+//! Tokens, invitations, the audit log and removed pins. A Go peer answers all of these with code 404 or 405.
 
-use super::{Answer, Call, Client};
-use crate::{Cid, ClientError, Lines, lines::read_whole};
-use bytes::{Buf, Bytes};
+use super::{Call, Client};
+use crate::{Cid, ClientError, Lines};
+
 use cluster_api_types::{
     AuditTrail, ContentPresence, Invitation, Pin, RemovedPin, Session, Token, TokenInfo,
 };
 use http::Method;
-use std::fmt::Display;
 
 /// Which entries of the audit log to return. An empty text selects all.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -107,56 +106,5 @@ impl Client {
     pub async fn presence(&self, cids: &[Cid]) -> Result<Lines<ContentPresence>, ClientError> {
         let list = Vec::from_iter(cids.iter().map(Cid::to_string)).join(",");
         self.stream(Call::new(Method::GET, "/presence").query([("cids", list.as_str())])).await
-    }
-
-    /// Reads a block from the cluster (`GET /blocks/{hash}`). Its CID may be longer than a [`Cid`].
-    /// The caller must check it against its CID.
-    ///
-    /// # Errors
-    /// [`ClientError`]; code 404 if no running peer has it.
-    pub async fn block(&self, cid: &(impl Display + Sync)) -> Result<Bytes, ClientError> {
-        let Answer { host, request, body, .. } =
-            self.send(Call::new(Method::GET, &format!("/blocks/{cid}"))).await?;
-        read_whole(body, &host, &request).await
-    }
-
-    /// Returns the first few of `cids`, unverified (`GET /blocks`). The answer ends after about 4 MiB, or before a block that the
-    /// peer does not store itself.
-    ///
-    /// # Errors
-    /// [`ClientError`]; code 404 from a peer before 0.4.0.
-    pub async fn stored_blocks(&self, cids: &[impl Display + Sync]) -> Result<Vec<Bytes>, ClientError> {
-        self.list_blocks(None, cids).await
-    }
-
-    /// Like [`Client::stored_blocks`], but the peer also asks the holders of `root`, and then the others. Up to 0.4.0 it does not.
-    ///
-    /// # Errors
-    /// As [`Client::stored_blocks`].
-    pub async fn blocks_below(
-        &self,
-        root: &(impl Display + Sync),
-        cids: &[impl Display + Sync],
-    ) -> Result<Vec<Bytes>, ClientError> {
-        self.list_blocks(Some(&root.to_string()), cids).await
-    }
-
-    async fn list_blocks(
-        &self,
-        root: Option<&str>,
-        cids: &[impl Display + Sync],
-    ) -> Result<Vec<Bytes>, ClientError> {
-        let list = Vec::from_iter(cids.iter().map(ToString::to_string)).join(",");
-        let call = Call::new(Method::GET, "/blocks")
-            .query([("cids", &*list)].into_iter().chain(root.map(|root| ("root", root))));
-        let Answer { host, request, body, .. } = self.send(call).await?;
-        let (mut rest, mut blocks) = (read_whole(body, &host, &request).await?, Vec::new());
-        while let Ok(length) = rest.try_get_u32()
-            && length as usize <= rest.len()
-            && blocks.len() < cids.len()
-        {
-            blocks.push(rest.split_to(length as usize));
-        }
-        Ok(blocks)
     }
 }

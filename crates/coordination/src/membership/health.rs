@@ -56,7 +56,10 @@ impl Health {
         }
         let network = &self.network;
         let members = self.roster.members();
-        let others = members.iter().filter(|peer| **peer != self.roster.local);
+        // A writer that has just joined has not pinged yet, but the next one to join needs its addresses.
+        let mut joining = if self.roster.is_raft { Vec::new() } else { self.roster.connected() };
+        joining.retain(|peer| !members.contains(peer) && self.roster.is_trusted(peer));
+        let others = members.iter().chain(&joining).filter(|peer| **peer != self.roster.local);
         PeerInfo {
             id: self.roster.local,
             addresses: network.local_addresses(),

@@ -40,3 +40,11 @@ pub(crate) fn read_file(
         }
     }))
 }
+
+/// Streams the blocks of a file or folder, as far as they can be read.
+pub(crate) fn read_tree(session: &ReadSession, root: &LongCid) -> BoxStream<'static, (LongCid, Bytes)> {
+    Box::pin(stream::unfold(session.read_ahead(root, DagScope::Files), |mut blocks| async move {
+        let cid = blocks.peek()?;
+        Some(((cid, blocks.get(cid).await.ok()?), blocks))
+    }))
+}

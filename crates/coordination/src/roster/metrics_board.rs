@@ -12,6 +12,7 @@ use cluster_core::{
 use cluster_fetch::{ContentHost, ContentHosts};
 use cluster_runtime::{now, round};
 use parking_lot::Mutex;
+use std::collections::HashMap;
 use std::{sync::Arc, time::Duration};
 
 /// Minimum interval between warnings about other peers' metrics.
@@ -28,6 +29,8 @@ pub struct MetricsBoard {
 #[derive(Debug, Default)]
 struct State {
     monitor: Monitor,
+    /// The last text that was decoded for each peer. Several jobs read every ping each second.
+    pings: HashMap<PeerId, (String, PingValue)>,
     /// No warning is logged before this time.
     quiet_until: UnixMillis,
 }
@@ -109,7 +112,9 @@ impl MetricsBoard {
 
     /// Looks for metrics that expired and returns the alerts that are new.
     pub fn check(&self) -> Vec<Alert> {
-        self.state.lock().monitor.check(now())
+        let State { monitor, pings, .. } = &mut *self.state.lock();
+        pings.retain(|peer, _| monitor.last(PING, peer).is_some());
+        monitor.check(now())
     }
 
     /// Lists alerts, newest first.
@@ -129,9 +134,14 @@ impl MetricsBoard {
 
     /// Returns the payload of `peer`'s latest ping, even if expired; `None` if no ping was received.
     pub fn ping_value(&self, peer: &PeerId) -> Option<PingValue> {
-        let text = self.state.lock().monitor.last(PING, peer)?.value.clone();
+        let State { monitor, pings, .. } = &mut *self.state.lock();
         // An empty one only stands in for the first real ping; see `count_as_member`.
-        (!text.is_empty()).then(|| PingValue::decode(&text))
+        let text = &monitor.last(PING, peer).filter(|ping| !ping.value.is_empty())?.value;
+        let (decoded, value) = pings.entry(*peer).or_default();
+        if decoded != text {
+            (*decoded, *value) = (text.clone(), PingValue::decode(text));
+        }
+        Some(value.clone())
     }
 
     /// Counts `bytes` against the space of each of `peers`, until they report it again.

@@ -11,6 +11,7 @@ use super::{
 };
 use bytes::Bytes;
 use cid::Cid;
+use cluster_core::ports::content::SMALL_PIN;
 use cluster_core::{
     PinKey,
     ports::{
@@ -86,6 +87,10 @@ impl Upload {
         }
         if let Some(pin) = self.request.beside {
             self.join_holders(&pin).await?;
+        }
+        if self.request.is_version && self.request.size > Some(SMALL_PIN) && !self.request.only_hash {
+            // The streams to distant holders open while the first blocks arrive.
+            self.start_delivery().await?;
         }
         match self.request.format {
             AddFormat::Files => self.add_files(&options, pieces).await?,
@@ -250,7 +255,7 @@ impl Upload {
         Ok(())
     }
 
-    async fn deliver(&mut self, message: UploadMessage) -> Result<(), ApiError> {
+    async fn start_delivery(&mut self) -> Result<(), ApiError> {
         if self.delivery.is_none() {
             let destinations = self.destinations()?.clone();
             let delivery = self.delivery.insert(Delivery::start(&self.adding.roster, &destinations));
@@ -258,6 +263,11 @@ impl Upload {
                 delivery.send(&UploadMessage::Size(size)).await?;
             }
         }
+        Ok(())
+    }
+
+    async fn deliver(&mut self, message: UploadMessage) -> Result<(), ApiError> {
+        self.start_delivery().await?;
         let (Some(delivery), Some(destinations)) = (&mut self.delivery, &self.destinations) else {
             return Ok(());
         };

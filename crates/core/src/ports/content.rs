@@ -183,6 +183,13 @@ pub struct BlockReply {
     pub walked: Vec<ContentBlock>,
 }
 
+impl BlockReply {
+    /// Returns the size of all its blocks.
+    pub fn bytes(&self) -> usize {
+        self.answers.iter().flatten().chain(self.walked.iter().map(|block| &block.data)).map(Bytes::len).sum()
+    }
+}
+
 /// Why a [`ContentSource`] gave no answer.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]

@@ -179,6 +179,9 @@ pub trait OperatorApi: Send + Sync + 'static {
     /// Like `stored_blocks`, but also asks other peers. `cids` are among the blocks below `root`.
     fn blocks_below(&self, root: LongCid, cids: Vec<LongCid>) -> BoxFuture<'_, Vec<Bytes>>;
 
+    /// Streams the blocks of a file or folder below `root`, in the order of reading them. It ends before one that cannot be read.
+    fn tree(&self, root: LongCid, cid: LongCid) -> BoxStream<'static, (LongCid, Bytes)>;
+
     /// Streams the first `length` bytes of a file.
     fn file(&self, root: LongCid, length: u64) -> BoxStream<'static, Result<Bytes, ApiError>>;
 

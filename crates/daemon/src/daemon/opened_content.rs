@@ -4,7 +4,7 @@ use super::{DaemonError, names::PublicRecords, node_metrics, public::Public};
 use cluster_admin::content;
 use cluster_blockstore::Node;
 use cluster_config::Prepared;
-use cluster_core::ports::{ContentSource, Datastore, IpfsConnector, RecordRouting};
+use cluster_core::ports::{ContentSource, IpfsConnector, RecordRouting};
 use cluster_fetch::{ContentPeers, ContentReader, FetchingConnector, LocalSource, ReaderConfig, Strangers};
 use cluster_ipns::Denylist;
 use cluster_kubo::KuboMetrics;

@@ -7,7 +7,7 @@ use crate::{
 use cid::Cid;
 use cluster_core::{
     PinDepth,
-    ports::{ContentBlocks, ContentSource, ipfs_connector::IpfsError},
+    ports::{ContentBlocks, ipfs_connector::IpfsError},
 };
 use cluster_unixfs::cid_format::lengthen;
 use std::sync::Arc;

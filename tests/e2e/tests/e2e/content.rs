@@ -4,6 +4,7 @@ mod adding;
 mod adding_during_gc;
 mod adding_faults;
 mod car_pieces;
+mod data_path;
 mod embedded;
 mod foreign_pins;
 mod full_node;

@@ -342,7 +342,9 @@ fn copies() -> Vec<Operation> {
                 |_| json!({ "application/octet-stream": { "schema": bytes() } }),
             )
             .fails(&[404]),
-        operation("getBlock", "Read a block from the cluster")
+        operation("getTree", "Stream the blocks of a file or folder").takes(&[CID, BLOCKS_ROOT])
+.answers("The binary CID and the bytes of each block, depth first, both after their length in four bytes, big-endian.", |_| json!({ "application/octet-stream": { "schema": bytes() } })).fails(&[412]),
+operation("getBlock", "Read a block from the cluster")
             .takes(&[CID])
             .answers("The block.", |_| json!({ "application/vnd.ipld.raw": { "schema": bytes() } }))
             .fails(&[404, 412]),

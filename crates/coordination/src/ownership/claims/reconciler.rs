@@ -14,7 +14,7 @@ use cluster_core::{
     claims::{self, Claim, Mismatch, Owner, usage},
     pinset::{ChangeKind, TrackedState, TrackerRow, read},
     ports::{
-        BoxFuture, IpfsConnector,
+        BoxFuture,
         browse_api::{EventPage, EventStart},
         cluster_api::ApiError,
         consensus::Etag,

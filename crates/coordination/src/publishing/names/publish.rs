@@ -64,14 +64,28 @@ impl NameService {
         edit: NameEdit,
         by: Caller,
     ) -> Result<NameReport, ApiError> {
-        self.catch_up().await?;
-        let (is_new, mut name) = match self.find(&meant).await? {
-            Some(name) => (false, name),
-            None if matches!(content, NewContent::Earlier(_)) => return Err(no_such_name(meant.label)),
-            None => (true, self.draft(meant, Some(key_file::generate())).await?),
+        let must_exist = matches!(content, NewContent::Earlier(_));
+        let edited = || async {
+            let (is_new, mut name) = match self.find(&meant).await? {
+                Some(name) => (false, name),
+                None if must_exist => return Err(no_such_name(&meant.label)),
+                None => (true, self.draft(meant.clone(), Some(key_file::generate())).await?),
+            };
+            self.apply(&edit, &mut name).map(|()| (is_new, name))
         };
-        self.apply(&edit, &mut name)?;
-        let (cid, holders, restores) = self.locate(&name, content, &by).await?;
+        // An upload need not wait for distant peers: outdated rows only send it to other holders.
+        let is_upload = matches!(content, NewContent::Upload(..));
+        if !is_upload {
+            self.catch_up().await?;
+        }
+        let caught_up = async {
+            if is_upload {
+                self.catch_up().await?;
+            }
+            edited().await
+        };
+        let located = async { self.locate(&edited().await?.1, content, &by).await };
+        let ((is_new, name), (cid, holders, restores)) = Box::pin(try_join(caught_up, located)).await?;
         let candidate = Candidate { name, is_new, claim: (cid, random().max(1)), holders, restores };
         // In a task of its own, so that a client that goes away leaves no step half done.
         let this = self.clone();

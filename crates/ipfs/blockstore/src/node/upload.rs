@@ -33,11 +33,14 @@ const BATCH_TIME: Duration = Duration::from_millis(500);
 /// One batch is verified while another is written.
 const AT_ONCE: usize = 2;
 
+/// How long a small upload may wait for the others of a crowd.
+const LINGER: Duration = Duration::from_millis(1);
+
 /// The last batches of small uploads, which share their syncs.
 pub(super) type SmallUploads = Arc<Batches<Put, Result<Option<Need>>>>;
 
 pub(super) fn batches(store: Arc<BlockStore>, public: Arc<OnceLock<Weak<dyn PublicHost>>>) -> SmallUploads {
-    Batches::new(1, move |puts: Vec<_>| {
+    Batches::lingering(1, LINGER, move |puts: Vec<_>| {
         let (store, host, count) = (store.clone(), public.get().and_then(Weak::upgrade), puts.len());
         let stored = blocking(move || put_and_announce(&store, host, &puts));
         async move { stored.await.map_err(failed).flatten().unwrap_or_else(|error| vec![Err(error); count]) }

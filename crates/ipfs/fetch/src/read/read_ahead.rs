@@ -99,6 +99,11 @@ impl ReadAhead {
         Box::pin(async move { Ok(self.find(cid).await?.data) })
     }
 
+    /// Returns the block that is expected next.
+    pub fn peek(&self) -> Option<LongCid> {
+        self.expected.last().map(|next| next.block.cid())
+    }
+
     pub(crate) async fn find(&mut self, cid: LongCid) -> Outcome {
         // Blocks from memory come without a wait, and their reader would keep the thread.
         tokio::task::consume_budget().await;
@@ -124,7 +129,7 @@ impl ReadAhead {
         };
         self.freed += bytes;
         // If the caller decides about the links, they come before all that is expected now.
-        if self.freed >= self.window.batch_bytes() && (self.follows)(&found.origin) {
+        if self.freed >= self.window.batch_bytes(self.window.bytes()) && (self.follows)(&found.origin) {
             self.fill();
         }
         Ok(found)
@@ -136,7 +141,12 @@ impl ReadAhead {
             match self.expected.last().and_then(|next| next.loaded.as_ref()?.get()?.as_ref()) {
                 Some(Ok((block, _, origin))) => match block.get() {
                     Some(data) => return Ok(Found { data, origin: origin.clone() }),
-                    None => self.window.has_overrun = true,
+                    None => {
+                        self.window.has_overrun = true;
+                        // The later ones were probably evicted too, and are better requested together.
+                        let is_evicted = |loaded: &mut Arc<OnceLock<Loaded>>| matches!(loaded.get(), Some(Some(Ok((block, ..)))) if block.get().is_none());
+                        self.expected.iter_mut().for_each(|next| _ = next.loaded.take_if(is_evicted));
+                    }
                 },
                 // For a slow viewer, this failure may be minutes old.
                 Some(Err(ReadFailure::Source(_))) if !has_waited && self.session.local == LocalUse::Read => {}
@@ -198,7 +208,7 @@ impl ReadAhead {
             }
             bytes += size;
             window.push(next);
-            if batch_bytes >= self.window.batch_bytes() || batch.len() == MAX_CIDS {
+            if batch_bytes >= self.window.batch_bytes(bytes - batch_bytes) || batch.len() == MAX_CIDS {
                 self.request(&mut window, &std::mem::take(&mut batch));
                 batch_bytes = 0;
             }

@@ -71,8 +71,8 @@ struct Candidate {
     /// For each block of the batch. A source that has failed counts as lacking all.
     lacks: Vec<bool>,
     was_asked: bool,
-    /// The running request, and when it is to be hedged.
-    request: Option<(InFlight, Instant)>,
+    /// The running request, and how long it may take.
+    request: Option<(InFlight, Duration)>,
     is_probing: bool,
 }
 
@@ -86,9 +86,18 @@ impl Candidate {
         self.stats.latency(priority).unwrap_or_else(|| 2 * self.round_trip())
     }
 
+    /// Returns when its request is to be hedged. While it answers others, the request probably waits for its share of the link.
+    fn hedge_at(&self) -> Option<Instant> {
+        let (InFlight { began, .. }, delay) = self.request.as_ref()?;
+        let progressed =
+            self.stats.last_answer().unwrap_or(*began).clamp(*began, *began + HEDGE_FACTOR * *delay);
+        Some(progressed + *delay)
+    }
+
     /// The lowest goes first. Requests in flight count, which spreads a large transfer over the holders.
     fn rank(&self, priority: Priority) -> impl Ord + use<> {
-        let cost = self.latency(priority).max(Duration::from_millis(1)) * (1 + self.stats.in_flight());
+        let latency = self.stats.latency(priority).unwrap_or_else(|| self.round_trip());
+        let cost = latency.max(Duration::from_millis(1)) * (1 + self.stats.in_flight());
         (self.stats.is_suspect(), self.is_holder == Some(false), cost, cluster_runtime::random())
     }
 }
@@ -198,7 +207,7 @@ impl<'a> Search<'a> {
     /// Asks the next source, unless a request is still in time. Returns when to decide again.
     fn start_requests(&mut self) -> Instant {
         let (now, priority) = (Instant::now(), self.request.priority);
-        let hedge = self.useful().filter_map(|(_, one)| Some(one.request.as_ref()?.1)).max();
+        let hedge = self.useful().filter_map(|(_, one)| one.hedge_at()).max();
         if let Some(hedge) = hedge.filter(|hedge| *hedge > now) {
             return hedge;
         }
@@ -259,8 +268,8 @@ impl<'a> Search<'a> {
 
     /// Returns when the request is to be hedged.
     fn ask(&mut self, place: usize) -> Instant {
-        let slow = self.useful().filter_map(|(_, one)| Some((one.request.as_ref()?.1, one)));
-        slow.max_by_key(|(hedge, _)| *hedge).inspect(|(_, one)| one.stats.on_hedge());
+        let slow = self.useful().filter_map(|(_, one)| Some((one.request.as_ref()?.0.began, one)));
+        slow.max_by_key(|(began, _)| *began).inspect(|(_, one)| one.stats.on_hedge());
         let ((blocks, cids), priority) = (self.batch_for(place), self.request.priority);
         let request = BlockRequest { cids, priority, walk: self.request.walk.clone() };
         let candidate = &mut self.candidates[place];
@@ -269,7 +278,7 @@ impl<'a> Search<'a> {
             None => (OUTSIDE_HEDGE, self.permits.clone()),
         };
         let (source, hedge) = (candidate.source.clone(), Instant::now() + delay);
-        (candidate.request, candidate.was_asked) = (Some((candidate.stats.begin(priority), hedge)), true);
+        (candidate.request, candidate.was_asked) = (Some((candidate.stats.begin(priority), delay)), true);
         self.running.push(Box::pin(async move {
             let _permit = OptionFuture::from(permits.map(Semaphore::acquire_owned)).await;
             (place, blocks, request_verified(&*source, request).await)
@@ -299,16 +308,15 @@ impl<'a> Search<'a> {
         }
     }
 
-    fn on_blocks(&mut self, place: usize, blocks: &[usize], BlockReply { answers, walked }: BlockReply) {
+    fn on_blocks(&mut self, place: usize, blocks: &[usize], reply: BlockReply) {
+        let (bytes, BlockReply { answers, walked }) = (reply.bytes(), reply);
         let has_any = answers.iter().any(Option::is_some);
         self.note_holder(place, has_any);
         if let Some((request, _)) = self.candidates[place].request.take() {
             if has_any {
                 self.note_overtaken(place, request.began);
             }
-            request.on_answer(
-                answers.iter().flatten().chain(walked.iter().map(|block| &block.data)).map(Bytes::len).sum(),
-            );
+            request.on_answer(bytes);
         }
         let candidate = &mut self.candidates[place];
         let origin = match candidate.peer {

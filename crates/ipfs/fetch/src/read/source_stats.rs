@@ -102,6 +102,10 @@ impl SourceStats {
         self.0.lock().fastest
     }
 
+    pub(super) fn last_answer(&self) -> Option<Instant> {
+        self.0.lock().answered
+    }
+
     pub(super) fn in_flight(&self) -> u32 {
         self.0.lock().in_flight
     }

@@ -6,14 +6,14 @@ use cluster_runtime::RecentBytes;
 use std::time::Duration;
 
 /// With this many round trips, the window about doubles in each until the link is full.
-const ROUND_TRIPS: u32 = 5;
+const ROUND_TRIPS: u32 = 10;
 
 /// On a short link, the time goes to disks and hashing.
 const MIN_SPAN: Duration = Duration::from_millis(50);
 
 /// The window of a new reader, for the local store and for other sources.
 const INITIAL_LOCAL: usize = 1 << 20;
-const INITIAL_REMOTE: usize = 2 << 20;
+const INITIAL_REMOTE: usize = 4 << 20;
 
 /// The size of most leaves.
 const USUAL_BLOCK: usize = 256 << 10;
@@ -68,10 +68,15 @@ impl Window {
         (self.taken + if self.has_overrun { 0 } else { initial }).min(most)
     }
 
-    /// Returns how many bytes to ask for in one request.
-    pub(super) fn batch_bytes(&self) -> usize {
-        let batches = if self.round_trip.is_some() { 8 } else { 2 };
-        (self.bytes() / batches).clamp(USUAL_BLOCK, MAX_BLOCK)
+    /// Returns how many bytes to ask for in a request that begins so far `ahead` of the reader. Requests share a link equally:
+    /// if they had one size, they would all end together, and the link would idle for a round trip.
+    pub(super) fn batch_bytes(&self, ahead: usize) -> usize {
+        let bytes = if self.round_trip.is_some() {
+            (self.bytes() / 6).min(USUAL_BLOCK + ahead / 3)
+        } else {
+            self.bytes() / 2
+        };
+        bytes.clamp(USUAL_BLOCK, MAX_BLOCK)
     }
 
     /// Estimates the size of a block from the size that its link states.

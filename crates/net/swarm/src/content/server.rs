@@ -118,13 +118,7 @@ impl ContentServer {
             // Without keepalives, the wait must be short.
             reply.answers.truncate(1);
         }
-        let bytes = reply
-            .answers
-            .iter()
-            .flatten()
-            .chain(reply.walked.iter().map(|block| &block.data))
-            .map(Bytes::len)
-            .sum();
+        let bytes = reply.bytes();
         requester.wait_for(cap.admit(request.priority, bytes)).await?;
         requester.write(frame::reply(requester.version, reply)).await
     }

@@ -91,7 +91,8 @@ impl CallStream {
     fn make_room(&mut self) {
         let size = self.buffer.len();
         if self.unused.len() == size || (self.unused.end == size && size < STEP) {
-            self.buffer.resize(size + size.min(STEP), 0);
+            // Optimised for size, `resize` would write byte by byte.
+            self.buffer.extend_from_within(..size.min(STEP));
         }
         if self.unused.start > 0 {
             self.buffer.copy_within(self.unused.clone(), 0);

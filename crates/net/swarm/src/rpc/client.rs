@@ -8,7 +8,7 @@ use cluster_core::{
     PeerId,
     ports::{PeerCalls, Rpc},
 };
-use remote_peer::{RemotePeer, UploadBatches};
+use remote_peer::{RemotePeer, SpareStreams, UploadBatches};
 use std::sync::Arc;
 
 /// Makes calls to other peers. Each call opens its own stream.
@@ -16,12 +16,13 @@ pub(crate) struct RpcClient {
     opener: Arc<dyn OpenStreams>,
     local: PeerId,
     batches: Option<Arc<UploadBatches>>,
+    spares: SpareStreams,
 }
 
 impl RpcClient {
     /// Makes a client through which the peer `local` calls others. Calls to `local` itself fail.
     pub(crate) fn new(opener: Arc<dyn OpenStreams>, local: PeerId) -> Self {
-        Self { opener, local, batches: None }
+        Self { opener, local, batches: None, spares: SpareStreams::default() }
     }
 
     /// Lets small uploads to one peer share their calls.
@@ -32,7 +33,8 @@ impl RpcClient {
 
 impl Rpc for RpcClient {
     fn peer(&self, peer: PeerId) -> Arc<dyn PeerCalls> {
-        Arc::new(RemotePeer::new(Arc::clone(&self.opener), peer, peer == self.local, self.batches.clone()))
+        let (opener, batches, spares) = (self.opener.clone(), self.batches.clone(), self.spares.clone());
+        Arc::new(RemotePeer { opener, peer, is_local: peer == self.local, batches, spares })
     }
 
     fn is_unresponsive(&self, peer: &PeerId) -> bool {

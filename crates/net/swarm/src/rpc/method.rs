@@ -215,9 +215,8 @@ impl Method {
         )
     }
 
-    /// Returns whether a call fails as soon as its peer is unresponsive. These go to many peers while somebody waits, and
-    /// nothing is lost if one is left out.
-    pub(super) fn fails_fast(self) -> bool {
+    /// Returns whether the method is one that goes to many peers while somebody waits. Nothing is lost if a peer is left out.
+    pub(super) fn is_query(self) -> bool {
         matches!(
             self,
             Self::ClusterAsk

@@ -6,7 +6,7 @@ use cluster_core::PeerId;
 use sha2::{Digest, Sha256};
 
 /// So many peers forward it anyway, in case a connection of the author is dead and not closed yet.
-const FORWARDERS: usize = 2;
+const FORWARDERS: usize = 1;
 
 /// A peer, and the subscribers that it is connected to.
 pub(super) struct Audience(Vec<PeerId>);
@@ -23,7 +23,7 @@ impl Audience {
         let others = self.0.len().saturating_sub(1);
         let hash =
             || self.0.iter().fold(Sha256::new(), |hash, peer| hash.chain_update(peer.to_bytes())).finalize();
-        (FORWARDERS < others && others <= reach).then(hash)?.first_chunk().copied()
+        (FORWARDERS + 1 < others && others <= reach).then(hash)?.first_chunk().copied()
     }
 
     /// Returns whether the peer `own` has to forward a metric that came straight from its `author`.
@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn two_peers_forward_unless_the_author_may_have_missed_somebody() {
+    fn one_peer_forwards_unless_the_author_may_have_missed_somebody() {
         let peers = [(); 10].map(|()| PeerId::random());
         let audience = |count: usize| Audience::new(peers[..count].iter().copied());
         let forwarders = |trailer: Option<[u8; 8]>| {
@@ -48,7 +48,7 @@ mod tests {
         };
         assert_eq!(
             [audience(10).trailer(9), audience(10).trailer(8), audience(9).trailer(9)].map(forwarders),
-            [2, 9, 9]
+            [1, 9, 9]
         );
     }
 }

@@ -1,8 +1,10 @@
 //! Calls to one other peer.
 
+mod queries;
 mod upload;
 mod upload_batches;
 
+pub(super) use queries::SpareStreams;
 pub(super) use upload_batches::UploadBatches;
 
 use super::answers::{Answers, bad_answer};
@@ -50,11 +52,6 @@ const ITEM_LIMIT: Duration = Duration::from_secs(30);
 /// harm because the reply is complete.
 const CLOSE_LIMIT: Duration = Duration::from_secs(1);
 
-/// How often a waiting call checks whether its peer is unresponsive. A peer that has recovered has this long to show it.
-const RESPONSE_CHECK: Duration = Duration::from_millis(200);
-
-const UNRESPONSIVE: &str = "it does not respond; it may be frozen, or cut off";
-
 /// Limit on the items of one page. Streaming calls return their items in pages.
 const PAGE_ITEMS: usize = 1024;
 
@@ -64,11 +61,12 @@ const PAGE_BYTES: usize = 1 << 20;
 /// Calls one other peer. Each call opens its own stream.
 #[derive(Clone)]
 pub(super) struct RemotePeer {
-    opener: Arc<dyn OpenStreams>,
-    peer: PeerId,
+    pub(super) opener: Arc<dyn OpenStreams>,
+    pub(super) peer: PeerId,
     /// Whether `peer` is this peer itself, which cannot be called over the network.
-    is_local: bool,
-    batches: Option<Arc<UploadBatches>>,
+    pub(super) is_local: bool,
+    pub(super) batches: Option<Arc<UploadBatches>>,
+    pub(super) spares: SpareStreams,
 }
 
 /// A call that is ready to be sent.
@@ -108,6 +106,15 @@ impl Call {
         Self { method, protocols, bytes: to.into_bytes(), span: Context::current_with_span(span) }
     }
 
+    async fn write_to(&self, mut stream: CallStream) -> Result<CallStream, CallError> {
+        stream.send(&self.bytes).await.map_err(unreachable)?;
+        if self.method.kind() == MethodKind::Streaming {
+            // A streaming method waits for further arguments until our side is closed.
+            stream.close().await.map_err(unreachable)?;
+        }
+        Ok(stream)
+    }
+
     /// Builds a request whose argument is Go's empty struct, `struct{}`.
     fn with_empty_struct(method: Method) -> Self {
         Self::new(method, |to| ().write(to))
@@ -120,36 +127,18 @@ impl Call {
 }
 
 impl RemotePeer {
-    pub(super) fn new(
-        opener: Arc<dyn OpenStreams>,
-        peer: PeerId,
-        is_local: bool,
-        batches: Option<Arc<UploadBatches>>,
-    ) -> Self {
-        Self { opener, peer, is_local, batches }
-    }
-
-    /// Opens a stream and sends a complete call.
+    /// Sends a complete call.
     async fn send(&self, call: Call) -> Result<Answers, CallError> {
-        let (_, mut stream) = tokio::select! {
-            biased;
-            opened = self.open(call.protocols) => opened?,
-            () = self.until_unresponsive(), if call.method.fails_fast() => return Err(unreachable(UNRESPONSIVE)),
+        let sent = if call.method.is_query() {
+            Box::pin(self.send_query(&call)).await
+        } else {
+            self.send_on_new_stream(&call).await
         };
-        stream.send(&call.bytes).await.map_err(unreachable)?;
-        if call.method.kind() == MethodKind::Streaming {
-            // A streaming method waits for further arguments until our side is closed.
-            stream.close().await.map_err(unreachable)?;
-        }
-        Ok(Answers::new(stream, call.method, call.span))
+        Ok(Answers::new(sent?, call.method, call.span))
     }
 
-    async fn until_unresponsive(&self) {
-        let check_every = RESPONSE_CHECK + self.opener.round_trip(&self.peer).unwrap_or_default();
-        tokio::time::sleep(check_every).await;
-        while !self.opener.is_unresponsive(&self.peer) {
-            tokio::time::sleep(check_every).await;
-        }
+    async fn send_on_new_stream(&self, call: &Call) -> Result<CallStream, CallError> {
+        call.write_to(self.open(call.protocols).await?.1).await
     }
 
     async fn open(

@@ -21,6 +21,7 @@ const UPLOADS_PER_CALL: usize = 32;
 
 /// One batch travels while another is stored.
 const AT_ONCE: usize = 2;
+const LINGER: Duration = Duration::from_millis(4);
 
 /// After a failed call, uploads go alone for this long. Go peers and releases up to 0.4.0 lack the method.
 const RETRY_AFTER: Duration = Duration::from_mins(1);
@@ -41,7 +42,7 @@ impl UploadBatches {
         let new = || {
             let to = RemotePeer { batches: None, ..to.clone() };
             Receiver {
-                batches: Batches::new(AT_ONCE, move |uploads| to.clone().send_batch(uploads)),
+                batches: Batches::lingering(AT_ONCE, LINGER, move |uploads| to.clone().send_batch(uploads)),
                 failed: None,
             }
         };

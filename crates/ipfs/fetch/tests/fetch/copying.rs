@@ -1,5 +1,4 @@
 //! Tests for copying content from a store that has a bad block.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use bytes::Bytes;
 use cluster_core::{

@@ -1,0 +1,107 @@
+//! Blocks of content. The caller must check each against its CID.
+
+use super::{Answer, Call, Client};
+use crate::{ClientError, lines::read_whole};
+use bytes::{Buf, Bytes};
+use http::Method;
+use std::fmt::Display;
+
+/// No peer sends a larger block.
+const MAX_BLOCK: usize = 4 << 20;
+
+/// Blocks as they arrive.
+pub struct BlockStream {
+    answer: Answer,
+    unread: Bytes,
+}
+
+impl BlockStream {
+    /// Returns the next block's binary CID and its bytes; `None` once the response has ended, or has broken off.
+    pub async fn next(&mut self) -> Option<(Bytes, Bytes)> {
+        Some((self.field().await?, self.field().await?))
+    }
+
+    async fn field(&mut self) -> Option<Bytes> {
+        let length = self.take(4).await?.get_u32() as usize;
+        self.take(Some(length).filter(|length| *length <= MAX_BLOCK)?).await
+    }
+
+    async fn take(&mut self, length: usize) -> Option<Bytes> {
+        let mut bytes = Vec::with_capacity(length);
+        loop {
+            bytes.extend_from_slice(&self.unread.split_to(self.unread.len().min(length - bytes.len())));
+            if bytes.len() == length {
+                return Some(bytes.into());
+            }
+            let frame = std::future::poll_fn(|cx| self.answer.body.as_mut().poll_next(cx)).await?;
+            self.unread = frame.ok()?.into_data().ok()?;
+        }
+    }
+}
+
+impl Client {
+    /// Streams the blocks of the file or folder `cid`, which is below `root` (`GET /blocks/{hash}/tree`).
+    ///
+    /// # Errors
+    /// [`ClientError`]; code 404 from a peer before 0.5.0.
+    pub async fn tree(
+        &self,
+        root: &(impl Display + Sync),
+        cid: &(impl Display + Sync),
+    ) -> Result<BlockStream, ClientError> {
+        let call =
+            Call::new(Method::GET, &format!("/blocks/{cid}/tree")).query([("root", &*root.to_string())]);
+        Ok(BlockStream { answer: self.send(call).await?.if_ok()?, unread: Bytes::new() })
+    }
+
+    /// Reads a block from the cluster (`GET /blocks/{hash}`). Its CID may be longer than a [`Cid`](crate::Cid).
+    /// The caller must check it against its CID.
+    ///
+    /// # Errors
+    /// [`ClientError`]; code 404 if no running peer has it.
+    pub async fn block(&self, cid: &(impl Display + Sync)) -> Result<Bytes, ClientError> {
+        let Answer { host, request, body, .. } =
+            self.send(Call::new(Method::GET, &format!("/blocks/{cid}"))).await?;
+        read_whole(body, &host, &request).await
+    }
+
+    /// Returns the first few of `cids`, unverified (`GET /blocks`). The answer ends after about 4 MiB, or before a block that the
+    /// peer does not store itself.
+    ///
+    /// # Errors
+    /// [`ClientError`]; code 404 from a peer before 0.4.0.
+    pub async fn stored_blocks(&self, cids: &[impl Display + Sync]) -> Result<Vec<Bytes>, ClientError> {
+        self.list_blocks(None, cids).await
+    }
+
+    /// Like [`Client::stored_blocks`], but the peer also asks the holders of `root`, and then the others. Up to 0.4.0 it does not.
+    ///
+    /// # Errors
+    /// As [`Client::stored_blocks`].
+    pub async fn blocks_below(
+        &self,
+        root: &(impl Display + Sync),
+        cids: &[impl Display + Sync],
+    ) -> Result<Vec<Bytes>, ClientError> {
+        self.list_blocks(Some(&root.to_string()), cids).await
+    }
+
+    async fn list_blocks(
+        &self,
+        root: Option<&str>,
+        cids: &[impl Display + Sync],
+    ) -> Result<Vec<Bytes>, ClientError> {
+        let list = Vec::from_iter(cids.iter().map(ToString::to_string)).join(",");
+        let call = Call::new(Method::GET, "/blocks")
+            .query([("cids", &*list)].into_iter().chain(root.map(|root| ("root", root))));
+        let Answer { host, request, body, .. } = self.send(call).await?;
+        let (mut rest, mut blocks) = (read_whole(body, &host, &request).await?, Vec::new());
+        while let Ok(length) = rest.try_get_u32()
+            && length as usize <= rest.len()
+            && blocks.len() < cids.len()
+        {
+            blocks.push(rest.split_to(length as usize));
+        }
+        Ok(blocks)
+    }
+}

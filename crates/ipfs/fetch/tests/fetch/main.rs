@@ -1,0 +1,6 @@
+//! Tests of reading and copying content.
+#![allow(clippy::unwrap_used, clippy::expect_used)]
+
+mod copying;
+mod sessions;
+mod world;

@@ -1,0 +1,96 @@
+//! Two machines on a link with a delay and a rate. This needs root, but not the kernel's `netem`, which many lack.
+#![allow(clippy::unwrap_used, reason = "a failure here fails the calling test")]
+
+use cluster_testkit::{
+    peer::{ContentNode, PeerTemplate, TestPeer},
+    two_sides::TwoSides,
+};
+use std::{
+    ffi::OsStr,
+    path::Path,
+    process::Command,
+    sync::{Arc, mpsc},
+    thread,
+    time::{Duration, Instant},
+};
+use tun_tap::{Iface, Mode};
+
+/// A packet that would wait longer than this for the link is dropped.
+const QUEUE: Duration = Duration::from_millis(100);
+
+/// The machines 0 and 1.
+pub struct FarApart(pub TwoSides);
+
+impl FarApart {
+    /// Each direction carries `mbit` Mbit/s.
+    pub fn build(round_trip: Duration, mbit: u64) -> Self {
+        let sides = TwoSides::build(1, 1).unwrap();
+        let [left, right] =
+            [(); 2].map(|()| Arc::new(Iface::without_packet_info("far%d", Mode::Tap).unwrap()));
+        sides.replace_cable([left.name(), right.name()]).unwrap();
+        carry(left.clone(), right.clone(), round_trip / 2, mbit);
+        carry(right, left, round_trip / 2, mbit);
+        Self(sides)
+    }
+
+    /// Prepares to run `program` on a machine.
+    pub fn command(&self, machine: u8, program: impl AsRef<OsStr>) -> Command {
+        let [ip, arguments @ ..] = self.0.launcher(machine);
+        let mut command = Command::new(ip);
+        command.args(arguments).arg(program);
+        command
+    }
+
+    /// Starts a peer with an embedded node on each machine. Its gateway is on port 8080 there, and its REST API on 9094.
+    pub fn cluster(
+        &self,
+        service: &Path,
+        consensus: &'static str,
+        environment: &[(&str, &str)],
+    ) -> [TestPeer; 2] {
+        let mut template = PeerTemplate::of_program(service.to_owned(), consensus, environment);
+        template.secret = Some("7".repeat(64));
+        let start = |machine: u8, first: Option<&TestPeer>| {
+            let (own, control) = (self.0.address(machine), self.0.control_address(machine));
+            let (rest, swarm) = (format!("/ip4/{control}/tcp/9094"), format!("/ip4/{own}/tcp/9096"));
+            let listen = [
+                ("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS", &*rest),
+                ("CLUSTER_LISTENMULTIADDRESS", &swarm),
+                ("CLUSTER_GATEWAY_LISTENMULTIADDRESS", "/ip4/0.0.0.0/tcp/8080"),
+            ];
+            let mut new = template.make(ContentNode { kubo: None, gateway: 8080 }, &listen).unwrap();
+            new.peer.set_variable(listen[0].0, "/ip4/0.0.0.0/tcp/9094");
+            new.peer.launch_by(&self.0.launcher(machine));
+            new.peer.join(first.map(|first| first.peer.swarm_address()).as_slice());
+            new.limit = Duration::from_mins(10);
+            new.started().unwrap()
+        };
+        let first = start(0, None);
+        let second = start(1, Some(&first));
+        second.until("it has joined", || Ok(second.peer.log_text().contains("joined the cluster"))).unwrap();
+        let peers = [first, second];
+        peers.iter().for_each(|peer| peer.until_offers(2).unwrap());
+        peers
+    }
+}
+
+/// Carries packets in one direction, until the devices are deleted with their namespace.
+fn carry(from: Arc<Iface>, to: Arc<Iface>, delay: Duration, mbit: u64) {
+    let (sender, packets) = mpsc::channel();
+    thread::spawn(move || {
+        let (mut packet, mut busy_until) = ([0; 9100], Instant::now());
+        while let Ok(length) = from.recv(&mut packet) {
+            let now = Instant::now();
+            if busy_until < now + QUEUE {
+                busy_until = busy_until.max(now) + Duration::from_nanos(length as u64 * 8000 / mbit);
+                _ = sender.send((busy_until + delay, packet[..length].to_vec()));
+            }
+        }
+    });
+    thread::spawn(move || {
+        for (due, packet) in packets {
+            thread::sleep(due.saturating_duration_since(Instant::now()));
+            _ = to.send(&packet);
+        }
+    });
+}
