@@ -119,8 +119,8 @@ async fn a_range_costs_only_its_blocks() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn other_peers_are_asked_only_about_content_that_is_no_pin_and_only_at_first() {
-    for (is_allocated, most) in [(true, 0), (false, 3)] {
+async fn peers_that_hold_nothing_get_only_a_few_probes() {
+    for (is_allocated, most) in [(true, 1), (false, 3)] {
         let others = Vec::from_iter((0..40).map(|_| near(&[])));
         let peers =
             [&others[..], &[near(&[]).frozen_after(0), holder().with(|it| it.is_allocated = is_allocated)]]
