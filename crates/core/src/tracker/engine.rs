@@ -10,6 +10,7 @@ use super::{
     shares::Shares,
 };
 use crate::ports::content::SMALL_PIN;
+use crate::ports::ipfs_connector::says_not_fetched;
 use crate::{
     PeerId, PinKey, UnixMillis,
     pinset::{TrackedState, TrackerInput, TrackerRow, TrackerSignal, read},
@@ -44,6 +45,8 @@ struct Running {
     action: Action,
     /// Whether the row's revision changed after the job started, in which case the job's result is discarded.
     outdated: bool,
+    /// Whether the last attempt did not get the content. This one will then probably take its whole timeout.
+    is_unpromising: bool,
 }
 
 /// Schedules requests to the IPFS daemon. A sans-I/O state machine that consumes events and returns commands.
@@ -440,7 +443,10 @@ impl Tracker {
     /// one call in every [`NORMAL_SHARE`] tries the normal queue before the priority queue.
     fn next_pin(&mut self, now: UnixMillis, view: &dyn Snapshot) -> Result<Option<PinKey>, StoreError> {
         self.picks = self.picks.wrapping_add(1);
-        let retry = self.retries.pop();
+        // Otherwise the pins of content that nobody has would take all slots.
+        let unpromising = self.running.values().filter(|job| job.is_unpromising).count();
+        let may_retry = unpromising < self.config.concurrent_pins.saturating_add(self.extra_pins).div_ceil(2);
+        let retry = if may_retry { self.retries.pop() } else { None };
         if retry.is_some() {
             return Ok(retry);
         }
@@ -454,7 +460,7 @@ impl Tracker {
                 return Ok(Some(key));
             }
         }
-        self.retries.pop_more(now, view)
+        if may_retry { self.retries.pop_more(now, view) } else { Ok(None) }
     }
 
     /// Starts the job that a dequeued pin needs, if any. Rereads the pin's row, which may have changed since it was
@@ -489,7 +495,9 @@ impl Tracker {
         if row.state.is_waiting() {
             self.retries.on_started();
         }
-        self.running.insert(key.clone(), Running { revision: row.revision, action, outdated: false });
+        let is_unpromising = row.state == TrackedState::PinError && says_not_fetched(&row.error);
+        self.running
+            .insert(key.clone(), Running { revision: row.revision, action, outdated: false, is_unpromising });
         commands.push(TrackerCommand::Start(Job {
             key,
             revision: row.revision,

@@ -433,3 +433,20 @@ fn more_pins_run_while_they_are_small() {
     });
     assert_eq!(running, [4, 5, 5, 4, 3, 3]);
 }
+
+#[test]
+fn retries_of_content_that_nobody_has_leave_slots_for_new_pins() {
+    let mut w = World::new();
+    w.submit((0..20).map(add));
+    while let Some(job) = w.started.pop_front() {
+        w.finish(&job, JobResult::Failed("no peer of the cluster has the block".to_owned()));
+    }
+    w.pass(Duration::from_secs(60));
+    assert_eq!(w.started.len(), 2);
+    w.submit([add(20)]);
+    assert_eq!(w.started.back().unwrap().key, key(20));
+    while let Some(job) = w.started.pop_front() {
+        w.finish(&job, done());
+    }
+    assert!((0..=20).all(|n| w.state(&key(n)) == Some(TrackedState::Pinned)));
+}

@@ -39,10 +39,13 @@ impl Request {
     ) -> Result<Self, ProxyError> {
         let arguments = Arguments::after(command.split('/').count(), &head.uri);
         arguments.check_switches(OFFLINE)?;
-        let content =
-            if arguments.switch(OFFLINE) == Some(true) { &node.offline } else { &node.online }.clone();
+        let (content, is_offline) = (node.online.clone(), arguments.switch(OFFLINE) == Some(true));
         let (base, blocks) = (CidBase::of(&arguments)?, Blocks::new(content.clone(), false));
-        Ok(Self { service, node, head, arguments, base, content, blocks, body: body.into() })
+        let mut request = Self { service, node, head, arguments, base, content, blocks, body: body.into() };
+        if is_offline {
+            request.go_offline();
+        }
+        Ok(request)
     }
 
     /// From now on, nobody outside of the cluster is asked, and no cached block passes for a stored one.

@@ -14,7 +14,8 @@ use std::{
 
 #[test]
 fn slow_readers_and_a_flood_of_requests_stop_neither_adding_nor_replication() {
-    let first = TestPeer::start(Holder::Node, &[]).unwrap();
+    let first =
+        TestPeer::start(Holder::Node, &[("CLUSTER_GATEWAY_MAXCONNECTIONSPERADDRESS", "256")]).unwrap();
     let second = first.add_peer(Holder::Node, &[]).unwrap();
     // So large that no socket takes all of it, though it is only two blocks.
     fs::write(first.path("zeros"), vec![0; 32 << 20]).unwrap();

@@ -92,9 +92,12 @@ fn a_wrong_block_is_noticed() {
     let (listener, folder) = (TcpListener::bind("127.0.0.1:0").unwrap(), tempfile::tempdir().unwrap());
     let host = format!("/ip4/127.0.0.1/tcp/{}", listener.local_addr().unwrap().port());
     std::thread::spawn(move || {
-        let mut stream = listener.accept().unwrap().0;
-        assert!(stream.read(&mut [0; 4096]).unwrap() > 0);
-        stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nwrong").unwrap();
+        for mut stream in listener.incoming().map(Result::unwrap) {
+            assert!(stream.read(&mut [0; 4096]).unwrap() > 0);
+            stream
+                .write_all(b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 5\r\n\r\nwrong")
+                .unwrap();
+        }
     });
     let mut get = Command::new(Programs::build().unwrap().ctl);
     get.current_dir(&folder).args(["--host", &host, "get", &made_up_cid(1).unwrap().to_string()]);

@@ -219,7 +219,12 @@ fn a_certificate_from_files_serves_a_peer_that_dials_it_and_strangers_stay_bound
         &network,
         None,
         &ip,
-        &[(DOMAINS, NAME), ("CLUSTER_HTTPS_SSLCERTFILE", &cert), ("CLUSTER_HTTPS_SSLKEYFILE", &key)],
+        &[
+            (DOMAINS, NAME),
+            ("CLUSTER_HTTPS_SSLCERTFILE", &cert),
+            ("CLUSTER_HTTPS_SSLKEYFILE", &key),
+            ("CLUSTER_GATEWAY_MAXCONNECTIONS", "1024"),
+        ],
     );
     let (other, (file, _)) = (network.peer(None, &[]), add(&peer, 1));
     other
@@ -228,7 +233,7 @@ fn a_certificate_from_files_serves_a_peer_that_dials_it_and_strangers_stay_bound
     other.until_pinned(&file).unwrap();
     assert_eq!((pebble.issued(), metric(&peer, "certificates_overdue")), (0, 0));
 
-    // One machine gets 64 connections, however many it opens. Another one is served meanwhile.
+    // One machine gets a sixteenth of the connections, however many it opens. Another one is served meanwhile.
     for port in [443, 80] {
         let mut crowd: Vec<_> = (0..300).map(|_| TcpStream::connect((&*ip, port)).unwrap()).collect();
         crowd.iter().for_each(|one| one.set_nonblocking(true).unwrap());
