@@ -55,6 +55,11 @@ pub trait OpenStreams: Send + Sync + 'static {
         false
     }
 
+    /// Returns whether `peer` is known to run ipfs-cluster-rs.
+    fn runs_this_suite(&self, _peer: &PeerId) -> bool {
+        false
+    }
+
     /// Opens a stream to `peer`.
     fn open(
         &self,
@@ -72,6 +77,10 @@ impl<H: OpenStreams> OpenStreams for OnceLock<H> {
 
     fn is_unresponsive(&self, peer: &PeerId) -> bool {
         self.get().is_some_and(|host| host.is_unresponsive(peer))
+    }
+
+    fn runs_this_suite(&self, peer: &PeerId) -> bool {
+        self.get().is_some_and(|host| host.runs_this_suite(peer))
     }
 
     fn open(

@@ -216,6 +216,10 @@ impl OpenStreams for Host {
         self.shared.state.lock().links.is_unresponsive(peer)
     }
 
+    fn runs_this_suite(&self, peer: &PeerId) -> bool {
+        self.is_rust_peer(peer) == Some(true)
+    }
+
     fn open(
         &self,
         peer: PeerId,

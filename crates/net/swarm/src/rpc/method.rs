@@ -224,11 +224,13 @@ impl Method {
                 | Self::ClusterHoldings
                 | Self::ClusterIdStream
                 | Self::ClusterPeers
+                | Self::ClusterRecoverAllLocal
                 | Self::CrdtExchangeHeads
                 | Self::CrdtReconcile
                 | Self::IpfsRepoStat
                 | Self::IpfsSwarmPeers
                 | Self::TrackerConfirm
+                | Self::TrackerRecover
                 | Self::TrackerStatus
                 | Self::TrackerStatusAll
                 | Self::TrackerStatusAllAfter

@@ -397,11 +397,14 @@ async fn answers_that_nobody_reads() {
     let mut half = vec![0; 1 << 19];
     let deadline = Instant::now() + ANSWER_LIMIT;
     loop {
-        let mut one = hostile.open(RawPeer::CALLS).await.unwrap();
-        one.say(&status_all).await.unwrap();
-        match timeout(ANSWER_LIMIT, one.read_exact(&mut half)).await.unwrap() {
+        let call = async {
+            let mut one = hostile.open(RawPeer::CALLS).await?;
+            one.say(&status_all).await?;
+            anyhow::Ok(one.read_exact(&mut half).await?)
+        };
+        match timeout(ANSWER_LIMIT, call).await.unwrap() {
             Ok(()) => break,
-            // The peer refuses new streams until it notices that the earlier streams are closed.
+            // The peer resets new streams until it notices that the earlier ones are closed. Any step may see that.
             Err(error) => assert!(Instant::now() < deadline, "no answer: {error}"),
         }
         tokio::time::sleep(POLL).await;

@@ -20,26 +20,36 @@ const SPARE_TTL: Duration = Duration::from_secs(7);
 /// How often a waiting query checks whether its peer is unresponsive. A peer that has recovered has this long to show it.
 const CHECK_EVERY: Duration = Duration::from_millis(100);
 
+/// For queries that run at the same time. Each spare takes one of the other side's slots for calls.
+const SPARES_PER_KEY: usize = 2;
+
+type Spare = (CallStream, Instant);
 type Key = (PeerId, &'static [StreamProtocol]);
 
 #[derive(Clone, Default)]
-pub(in crate::rpc) struct SpareStreams(Arc<Mutex<HashMap<Key, (CallStream, Instant)>>>);
+pub(in crate::rpc) struct SpareStreams(Arc<Mutex<HashMap<Key, Vec<Spare>>>>);
+
+fn is_fresh((_, opened): &Spare) -> bool {
+    opened.elapsed() < SPARE_TTL
+}
 
 impl SpareStreams {
     fn take(&self, key: Key) -> Option<CallStream> {
-        self.0
-            .lock()
-            .remove(&key)
-            .filter(|(_, opened)| opened.elapsed() < SPARE_TTL)
-            .map(|(stream, _)| stream)
+        self.0.lock().get_mut(&key)?.pop().filter(is_fresh).map(|(stream, _)| stream)
     }
 
     fn keep(&self, key: Key, stream: CallStream, opened: Instant) {
+        let mut all = self.0.lock();
+        let spares = all.entry(key).or_default();
+        spares.push((stream, opened));
+        spares.drain(..spares.len().saturating_sub(SPARES_PER_KEY));
         let all = self.0.clone();
-        all.lock().insert(key, (stream, opened));
         tokio::spawn(async move {
             sleep(SPARE_TTL).await;
-            all.lock().retain(|_, (_, opened)| opened.elapsed() < SPARE_TTL);
+            all.lock().retain(|_, spares| {
+                spares.retain(is_fresh);
+                !spares.is_empty()
+            });
         });
     }
 }
@@ -48,7 +58,8 @@ impl RemotePeer {
     pub(super) async fn send_query(&self, call: &Call) -> Result<CallStream, CallError> {
         let round_trip = self.opener.round_trip(&self.peer).unwrap_or_default();
         let send = async {
-            if round_trip < DISTANT {
+            // To a Go peer, a spare that expires unused is a broken call.
+            if round_trip < DISTANT || !self.opener.runs_this_suite(&self.peer) {
                 self.send_on_new_stream(call).await
             } else {
                 self.send_on_spare(call).await
