@@ -118,9 +118,21 @@ impl Roster {
         self.rpc.is_unresponsive(peer)
     }
 
-    /// Lists such peers among those whose last ping has not expired.
-    pub(crate) fn unresponsive(&self) -> Vec<PeerId> {
-        self.heard().into_iter().filter(|peer| self.is_unresponsive(peer)).collect()
+    /// Lists this peer, and the connected ones that are not unresponsive.
+    pub(crate) fn responding(&self) -> Vec<PeerId> {
+        self.connected().into_iter().filter(|peer| !self.is_unresponsive(peer)).chain([self.local]).collect()
+    }
+
+    /// Lists the unresponsive members, and the writers whose last ping has expired.
+    pub(crate) fn not_responding(&self) -> Vec<PeerId> {
+        let heard = self.heard();
+        let is_listed = |peer: &PeerId| match heard.contains(peer) {
+            true => self.is_unresponsive(peer),
+            false => {
+                self.metrics.ping_value(peer).is_some() && self.is_writer(peer) && self.is_admitted(peer)
+            }
+        };
+        self.network.known_peers().into_iter().map(|peer| peer.id).filter(is_listed).collect()
     }
 
     /// Returns what `peer` said of itself in its last ping.

@@ -2,17 +2,20 @@
 
 use super::{
     destinations::Destinations,
-    window::{Offered, Window},
+    window::{self, Offered, Window},
 };
 use crate::roster::Roster;
+use cluster_core::ports::content::MAX_BLOCK;
 use cluster_core::{
     Cid, PeerId,
     ports::{cluster_api::ApiError, content::UploadMessage, rpc::CallError},
 };
 use cluster_unixfs::cid_format::shorten;
 use futures_util::future::join_all;
+use futures_util::{StreamExt, stream};
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::task::JoinError;
 use tokio::time::{Instant, timeout};
 use tokio_util::task::JoinMap;
 
@@ -42,10 +45,10 @@ pub(super) struct Delivery {
     receivers: Vec<Receiver>,
     /// The last root that was sent.
     root: Option<Cid>,
-    /// Minimum number of peers that must receive every block for the upload to succeed.
-    wanted: usize,
-    /// Whether the pin is for all peers. As with Go, scripts may then expect each to have the blocks.
-    is_for_all: bool,
+    destinations: Destinations,
+    /// What a spare would have to be sent, and its bytes. `None` without spares, and once it exceeds a window: a peer that
+    /// was frozen from the start has shown by then.
+    replay: Option<(Vec<UploadMessage>, usize)>,
     roster: Arc<Roster>,
     began: Instant,
     /// The latest failure: the peer and the reason.
@@ -57,30 +60,43 @@ struct Receiver {
     window: Window,
     /// Total time that the upload has spent waiting for this peer.
     waited: Duration,
+    /// Whether it has taken the message that is being sent.
+    has_message: bool,
 }
 
 impl Delivery {
     /// Starts a block-streaming RPC to each receiver in `destinations`.
     pub(super) fn start(roster: &Arc<Roster>, destinations: &Destinations) -> Self {
-        let mut calls = JoinMap::new();
-        let receivers = destinations.receivers.iter().map(|receiver| {
-            let (window, messages) = Window::open();
-            let call = roster.calls(*receiver);
-            calls.spawn(*receiver, async move { call.upload(messages).await });
-            Receiver { peer: *receiver, window, waited: Duration::ZERO }
-        });
-        let receivers = receivers.collect();
-        let wanted = destinations.wanted;
-        Self {
-            calls,
-            receivers,
+        let mut delivery = Self {
+            calls: JoinMap::new(),
+            receivers: Vec::new(),
             root: None,
-            wanted,
-            is_for_all: destinations.everywhere,
+            destinations: destinations.clone(),
+            replay: (!destinations.spares.is_empty()).then(Default::default),
             roster: roster.clone(),
             began: Instant::now(),
             cause: String::new(),
-        }
+        };
+        destinations.receivers.iter().for_each(|peer| delivery.add_receiver(*peer, Vec::new()));
+        delivery
+    }
+
+    fn add_receiver(&mut self, peer: PeerId, missed: Vec<UploadMessage>) {
+        let ((window, messages), call) = (Window::open(), self.roster.calls(peer));
+        self.calls
+            .spawn(peer, async move { call.upload(stream::iter(missed).chain(messages).boxed()).await });
+        self.receivers.push(Receiver { peer, window, waited: Duration::ZERO, has_message: false });
+    }
+
+    /// Sends the upload to a spare instead of `lost`. Returns whether that is possible.
+    fn fail_over(&mut self, lost: PeerId) -> bool {
+        let Some((missed, _)) = &self.replay else { return false };
+        let Some(spare) = self.destinations.replace(lost, &self.roster) else { return false };
+        tracing::info!(target: "adder", peer = %lost, %spare, "a peer does not respond; sending the upload to another");
+        self.add_receiver(spare, missed.clone());
+        self.calls.abort(&lost);
+        self.receivers.retain(|receiver| receiver.peer != lost);
+        true
     }
 
     /// Sends `message` to every remaining receiver. A receiver that lags too far behind is dropped; it fetches the
@@ -92,70 +108,85 @@ impl Delivery {
         if let UploadMessage::Root { cid, .. } = message {
             self.root = shorten(cid);
         }
-        let mut at = 0;
-        while at < self.receivers.len() {
-            // A slow peer is normally dropped. Wait for it indefinitely if dropping it would leave too few replicas.
-            let is_needed = self.receivers.len() <= self.wanted;
-            let receiver = &mut self.receivers[at];
-            let mut offered = receiver.window.offer(message);
+        self.receivers.iter_mut().for_each(|receiver| receiver.has_message = false);
+        while let Some(at) = self.receivers.iter().position(|receiver| !receiver.has_message) {
+            let Receiver { peer, ref window, waited, .. } = self.receivers[at];
+            let mut offered = window.offer(message);
             if offered == Offered::Full {
                 let began = Instant::now();
-                let spent = receiver.waited;
-                let patience = if self.is_for_all { PATIENCE } else { PATIENCE / 5 };
-                let limit = (patience + self.began.elapsed() / SHARE).saturating_sub(spent);
-                while offered == Offered::Full
-                    && (is_needed
-                        || (began.elapsed() < limit && !self.roster.is_unresponsive(&receiver.peer)))
-                {
-                    offered = receiver.window.wait(message, CHECK_EVERY).await;
-                }
-                receiver.waited += began.elapsed();
+                offered = window.wait(message, CHECK_EVERY).await;
+                self.receivers[at].waited += began.elapsed();
             }
             match offered {
-                Offered::Taken => at += 1,
-                Offered::Full => {
-                    let Receiver { peer, .. } = self.receivers.swap_remove(at);
-                    self.calls.abort(&peer);
-                    self.note_failure(&peer, "it takes the blocks too slowly");
-                }
-                Offered::Closed => drop(self.receivers.swap_remove(at)),
+                Offered::Taken => self.receivers[at].has_message = true,
+                Offered::Full => self.on_stall(peer, waited),
+                Offered::Closed => drop(self.receivers.remove(at)),
             }
             self.check_enough().await?;
         }
+        self.replay.take_if(|(messages, bytes)| {
+            messages.push(message.clone());
+            *bytes += message.size();
+            *bytes > window::BYTES + MAX_BLOCK || messages.len() > 2 * window::BLOCKS
+        });
         Ok(())
     }
 
-    /// Ends the streams and returns how many peers have all blocks.
+    /// Drops a receiver that is too slow. One that the minimum needs is awaited without a limit, unless it can be replaced.
+    fn on_stall(&mut self, peer: PeerId, waited: Duration) {
+        let patience = if self.destinations.everywhere { PATIENCE } else { PATIENCE / 5 };
+        let is_unresponsive = self.roster.is_unresponsive(&peer);
+        if self.receivers.len() <= self.destinations.wanted {
+            if is_unresponsive {
+                self.fail_over(peer);
+            }
+        } else if is_unresponsive || waited >= patience + self.began.elapsed() / SHARE {
+            self.receivers.retain(|receiver| receiver.peer != peer);
+            self.calls.abort(&peer);
+            self.note_failure(&peer, "it takes the blocks too slowly");
+        }
+    }
+
+    /// Ends the streams and returns how many peers have all blocks, and the allocations for the pin.
     ///
     /// # Errors
     /// When fewer peers than needed have all blocks.
-    pub(super) async fn finish(mut self) -> Result<usize, ApiError> {
-        // Dropping a `Receiver` closes its block queue, which ends the stream to that peer.
-        let sent_all: Vec<PeerId> = self.receivers.drain(..).map(|receiver| receiver.peer).collect();
-        let mut complete = Vec::new();
-        let mut deadline = None;
+    pub(super) async fn finish(mut self) -> Result<(usize, Vec<PeerId>), ApiError> {
+        let Destinations { wanted, everywhere, .. } = self.destinations;
+        let (mut storing, mut complete, mut unreachable, mut deadline) =
+            (Vec::new(), Vec::new(), Vec::new(), None);
         while deadline.is_none_or(|deadline| {
             Instant::now() < deadline && self.calls.keys().any(|peer| !self.roster.is_unresponsive(peer))
         }) {
-            let Ok(ended) = timeout(CHECK_EVERY, self.calls.join_next()).await else { continue };
-            let Some((peer, outcome)) = ended else { break };
-            match outcome {
-                Ok(Ok(())) if sent_all.contains(&peer) => complete.push(peer),
-                Ok(Ok(())) => self.note_failure(&peer, ENDED_EARLY),
-                Ok(Err(error)) => self.note_failure(&peer, error),
-                Err(error) if error.is_cancelled() => {}
-                Err(error) => self.note_failure(&peer, error),
+            // Dropping a `Receiver` closes its block queue, which ends the stream to that peer.
+            storing.extend(self.receivers.drain(..).map(|receiver| receiver.peer));
+            if let Ok(ended) = timeout(CHECK_EVERY, self.calls.join_next()).await {
+                let Some((peer, outcome)) = ended else { break };
+                if matches!(outcome, Ok(Ok(()))) && storing.contains(&peer) {
+                    complete.push(peer);
+                } else if self.note_end(&peer, outcome) {
+                    unreachable.push(peer);
+                }
+                storing.retain(|other| *other != peer);
             }
-            if complete.len() >= self.wanted {
-                let grace = if self.is_for_all { PATIENCE + self.began.elapsed() / SHARE } else { GRACE };
+            let frozen =
+                Vec::from_iter(storing.iter().copied().filter(|peer| self.roster.is_unresponsive(peer)));
+            let is_short = complete.len() + storing.len() - frozen.len() < wanted;
+            if complete.len() >= wanted {
+                // As with Go, scripts may expect each peer to have the blocks of a pin for all.
+                let grace = if everywhere { PATIENCE + self.began.elapsed() / SHARE } else { GRACE };
                 deadline.get_or_insert(Instant::now() + grace);
-            } else if complete.len() + self.calls.len() < self.wanted {
+            } else if is_short
+                && let Some(lost) = unreachable.iter().chain(&frozen).find(|lost| self.fail_over(**lost))
+            {
+                storing.retain(|peer| peer != lost);
+            } else if complete.len() + storing.len() < wanted {
                 // The upload has failed, but the other peers may still finish, and must then be told.
                 deadline.get_or_insert(Instant::now() + PATIENCE);
             }
         }
-        if complete.len() >= self.wanted {
-            return Ok(complete.len());
+        if complete.len() >= wanted {
+            return Ok((complete.len(), self.destinations.allocations));
         }
         if let Some(root) = self.root {
             let tell =
@@ -168,20 +199,34 @@ impl Delivery {
 
     /// Returns an error if fewer than `wanted` peers are still receiving blocks.
     async fn check_enough(&mut self) -> Result<(), ApiError> {
-        if self.receivers.len() >= self.wanted {
+        if self.receivers.len() >= self.destinations.wanted {
             return Ok(());
         }
         // The RPC to the peer that stopped accepting blocks is about to finish. Wait for it to learn the cause.
         while let Some((peer, outcome)) = self.calls.join_next().await {
-            match outcome {
-                Err(error) if error.is_cancelled() => continue,
-                Err(error) => self.note_failure(&peer, error),
-                Ok(Err(error)) => self.note_failure(&peer, error),
-                Ok(Ok(())) => self.note_failure(&peer, ENDED_EARLY),
+            if outcome.as_ref().is_err_and(JoinError::is_cancelled) {
+                continue;
             }
-            break;
+            // It may be another receiver, whose closed queue is still to be noticed.
+            if !(self.note_end(&peer, outcome) && self.fail_over(peer)) {
+                break;
+            }
+            if self.receivers.len() >= self.destinations.wanted {
+                return Ok(());
+            }
         }
         Err(self.too_few(0))
+    }
+
+    /// Notes why a call has stored no complete copy. Returns whether its peer was unreachable.
+    fn note_end(&mut self, peer: &PeerId, outcome: Result<Result<(), CallError>, JoinError>) -> bool {
+        match &outcome {
+            Ok(Ok(())) => self.note_failure(peer, ENDED_EARLY),
+            Ok(Err(error)) => self.note_failure(peer, error),
+            Err(error) if error.is_cancelled() => {}
+            Err(error) => self.note_failure(peer, error),
+        }
+        matches!(outcome, Ok(Err(CallError::Unreachable { .. })))
     }
 
     fn note_failure(&mut self, peer: &PeerId, cause: impl std::fmt::Display) {
@@ -194,6 +239,6 @@ impl Delivery {
     }
 
     fn too_few(&self, complete: usize) -> ApiError {
-        ApiError::TooFewCopies { complete, wanted: self.wanted, cause: self.cause.clone() }
+        ApiError::TooFewCopies { complete, wanted: self.destinations.wanted, cause: self.cause.clone() }
     }
 }

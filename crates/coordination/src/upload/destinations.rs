@@ -1,6 +1,7 @@
 //! Chooses the peers that receive the blocks of an upload (reference/behaviour.md#adding-content).
 
 use super::UploadService;
+use crate::roster::Roster;
 use cluster_core::{
     PeerId, ReplicationPolicy,
     allocation::allocate,
@@ -22,6 +23,8 @@ pub(super) struct Destinations {
     pub(super) everywhere: bool,
     /// Minimum number of `receivers` that must receive every block for the upload to succeed.
     pub(super) wanted: usize,
+    /// The peers that may take the place of a lost receiver, best first.
+    pub(super) spares: Vec<PeerId>,
 }
 
 impl Destinations {
@@ -35,6 +38,7 @@ impl Destinations {
         let factors = pin_service.factors(&request.pin);
         let policy = factors.policy().map_err(|error| rejected(error.into()))?;
         let departing = roster.departing();
+        let mut spares = Vec::new();
         let (mut allocations, wanted) = match policy {
             ReplicationPolicy::Everywhere => {
                 let admitted = roster.heard().into_iter().filter(|peer| roster.is_admitted(peer));
@@ -47,12 +51,14 @@ impl Destinations {
                 };
                 let holders =
                     Vec::from_iter(holders.iter().filter(|peer| !departing.contains(peer)).copied());
+                if request.pin.user_allocations.is_empty() {
+                    spares.clone_from(&candidates);
+                }
                 let avoids_frozen = request.pin.user_allocations.is_empty()
                     && candidates.iter().any(|peer| roster.is_unresponsive(peer));
                 // A peer that has just died is still a candidate, and each new version would go to the same holders.
                 let among_connected = (request.is_version || avoids_frozen).then(|| {
-                    let mut running = [roster.connected(), vec![roster.local]].concat();
-                    running.retain(|peer| !roster.is_unresponsive(peer));
+                    let running = roster.responding();
                     let of = |peers: &[PeerId]| {
                         Vec::from_iter(peers.iter().copied().filter(|peer| running.contains(peer)))
                     };
@@ -70,12 +76,22 @@ impl Destinations {
         let everywhere = policy == ReplicationPolicy::Everywhere;
         let me = roster.local;
         if !request.is_local || departing.contains(&me) {
-            return Ok(Self { receivers: allocations.clone(), allocations, everywhere, wanted });
+            spares.retain(|peer| !allocations.contains(peer));
+            return Ok(Self { receivers: allocations.clone(), allocations, everywhere, wanted, spares });
         }
         if request.pin.user_allocations.is_empty() && !allocations.contains(&me) {
             allocations.pop();
             allocations.push(me);
         }
-        Ok(Self { receivers: vec![me], allocations, everywhere, wanted: 1 })
+        Ok(Self { receivers: vec![me], allocations, everywhere, wanted: 1, spares: Vec::new() })
+    }
+
+    /// Gives the place of `lost` to a spare that responds, and returns that.
+    pub(super) fn replace(&mut self, lost: PeerId, roster: &Roster) -> Option<PeerId> {
+        let responding = roster.responding();
+        let place = self.spares.iter().position(|peer| responding.contains(peer))?;
+        let allocation = self.allocations.iter_mut().find(|peer| **peer == lost)?;
+        *allocation = self.spares.remove(place);
+        Some(*allocation)
     }
 }

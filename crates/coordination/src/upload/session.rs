@@ -340,10 +340,10 @@ impl Upload {
         // If no blocks were sent, all content is inlined in the CIDs, so every receiver counts as having a copy.
         let mut copies = destinations.receivers.len();
         if let Some(delivery) = self.delivery.take() {
-            copies = delivery.finish().await?;
+            (copies, last.allocations) = delivery.finish().await?;
         }
         if let Some(roots) = pinned.filter(|_| !self.request.no_pin) {
-            let allocations = if destinations.everywhere { &[][..] } else { &destinations.allocations };
+            let allocations = &if destinations.everywhere { Vec::new() } else { last.allocations.clone() };
             self.adding.pin_roots(&roots, self.sent_bytes, &self.request, allocations, &mut last).await?;
         }
         self.reservation = None;

@@ -10,9 +10,9 @@ use tokio::{
 
 /// Maximum bytes queued for one peer. The queues share block data, so memory use does not grow with the number of
 /// peers.
-const BYTES: usize = 8 << 20;
+pub(super) const BYTES: usize = 8 << 20;
 /// Maximum number of blocks queued for one peer.
-const BLOCKS: usize = 8192;
+pub(super) const BLOCKS: usize = 8192;
 
 /// The sending half of one peer's block queue. Dropping it ends the stream to that peer.
 #[derive(Debug)]

@@ -87,6 +87,7 @@ impl ClaimService {
             let living = match receivers {
                 _ if pin.is_everywhere() => break,
                 [] => heard.clone(),
+                _ if receivers.iter().all(|peer| pin.allocations.contains(peer)) => break,
                 _ => [receivers, &self.complete_holders(&cid).await?].concat(),
             };
             let (kept, absent): (Vec<_>, Vec<_>) =

@@ -21,7 +21,11 @@ use cluster_core::{
 use cluster_ipns::key_file;
 use cluster_runtime::{now, random, spawn};
 use cluster_unixfs::{Walk, cid_format};
-use futures_util::{StreamExt, TryStreamExt, future::try_join, stream};
+use futures_util::{
+    StreamExt, TryStreamExt,
+    future::{try_join, try_join3},
+    stream,
+};
 use tokio::time::{Instant, sleep};
 
 use super::{LOOKUP_LIMIT, NameService, impossible};
@@ -37,6 +41,9 @@ const PATIENCE: Duration = Duration::from_secs(10);
 
 /// Publications that get their copies sooner count as simultaneous.
 const OVERTAKEN_AFTER: Duration = Duration::from_secs(5);
+
+/// For this long, a publication relies on the rows that it has fetched. Running peers also send theirs unasked.
+const ROWS_TTL: Duration = Duration::from_secs(1);
 
 /// A version that is not signed yet.
 struct Candidate {
@@ -150,13 +157,19 @@ impl NameService {
             let limit = if self.state.published.lock().contains(&key) { SHORT_LOOKUP } else { LOOKUP_LIMIT };
             Ok(self.records.find(key, limit).await)
         };
-        let ready = try_join(self.wait_for_copies(&name, claim), on_the_network).await;
+        // Another peer may have published meanwhile.
+        let prefetched = async {
+            self.tables.prefetch_rows().await;
+            Ok(Instant::now())
+        };
+        let ready = Box::pin(try_join3(self.wait_for_copies(&name, claim), on_the_network, prefetched)).await;
         if ready.is_err() {
             self.release(&name.owner, claim).await;
         }
-        let ((), newest) = ready?;
-        // Another peer may have published meanwhile.
-        self.tables.prefetch_rows().await;
+        let ((), newest, prefetched) = ready?;
+        if prefetched.elapsed() >= ROWS_TTL {
+            self.tables.prefetch_rows().await;
+        }
         let kept_as = async { self.claims.get(&name.owner, (cid, name.current()?.claim)).await.ok()? }.await;
         let is_kept_alike = kept_as.is_some_and(|claim| claim.is_live() && claim.pin.options == pin.options);
         let add = |name: &mut Name| {
@@ -202,9 +215,8 @@ impl NameService {
             .filter(|newest| *newest != cid);
         let replaced =
             newest.map(|newest| format!("another publication has replaced it already, with {newest}"));
-        let silent = Vec::from_iter(
-            self.claims.roster.unresponsive().iter().map(|peer| self.claims.roster.name_of(peer)),
-        );
+        let silent =
+            Vec::from_iter(self.roster.not_responding().iter().map(|peer| self.roster.name_of(peer)));
         let silent = (!silent.is_empty()).then(|| format!("no response from {}", silent.join(", ")));
         self.report(
             name,

@@ -1,5 +1,6 @@
 //! Spreads the rows of the tables that are not kept in memory (reference/tables.md#how-rows-spread).
 
+use futures_util::future::{OptionFuture, join};
 use std::{collections::BTreeSet, time::Duration};
 
 use cluster_core::{
@@ -35,12 +36,12 @@ impl Tables {
                 self.exchange(peer, scope).await;
                 return;
             }
-            // Apart, because the others wait there for their pins.
-            self.tell(peer, public.clone()).await;
             // Only a ping says whether a trusted peer is a follower.
-            if public != rows && roster.last_ping(&peer).report.is_some() && roster.is_writer(&peer) {
-                self.tell(peer, rows.clone()).await;
-            }
+            let gets_all =
+                public != rows && roster.last_ping(&peer).report.is_some() && roster.is_writer(&peer);
+            // Apart, because the others wait there for their pins.
+            let all = OptionFuture::from(gets_all.then(|| self.tell(peer, rows.clone())));
+            join(self.tell(peer, public.clone()), all).await;
         };
         let mut peers = BTreeSet::from_iter(roster.heard().into_iter().chain(roster.connected()));
         peers.retain(|peer| {
