@@ -17,6 +17,9 @@ pub(crate) enum Failure {
     /// A request failed. Its error object is printed to standard output.
     #[error(transparent)]
     Call(#[from] ClientError),
+    /// A request failed while standard output is taken by content. Printed to standard error.
+    #[error("error getting: {}", error_object(.0).message)]
+    Download(ClientError),
     /// A timeout expired. The message matches Go IPFS Cluster's.
     #[error("error {doing}: context deadline exceeded")]
     Deadline {
@@ -40,8 +43,8 @@ impl Failure {
 
     fn exit(&self) -> Exit {
         match self {
-            Self::Call(error) if error.code() != 0 => Exit::Server,
-            Self::Client { .. } | Self::Call(_) => Exit::Client,
+            Self::Call(error) | Self::Download(error) if error.code() != 0 => Exit::Server,
+            Self::Client { .. } | Self::Call(_) | Self::Download(_) => Exit::Client,
             Self::Deadline { .. } => Exit::Deadline,
             Self::NotSafe => Exit::NotSafe,
             Self::NotKnown => Exit::NotKnown,

@@ -39,6 +39,17 @@ fn cannot_write(path: &Path) -> impl Fn(io::Error) -> Failure {
 }
 
 pub(crate) async fn get(session: &mut Session, wanted: &IpfsPath, args: &GetArgs) -> Result<(), Failure> {
+    download(session, wanted, args).await.map_err(|failure| match failure {
+        Failure::Call(error) if args.output.as_deref().is_some_and(is_stdout) => Failure::Download(error),
+        other => other,
+    })
+}
+
+fn is_stdout(path: &Path) -> bool {
+    path == Path::new("-") || path == Path::new("/dev/stdout")
+}
+
+async fn download(session: &mut Session, wanted: &IpfsPath, args: &GetArgs) -> Result<(), Failure> {
     let Session { client, output } = session;
     let parts = Vec::from_iter(wanted.as_str().split('/').skip(1));
     let [namespace, root, below @ ..] = &parts[..] else { return Err(failed("the path names nothing")) };
@@ -77,7 +88,7 @@ pub(crate) async fn get(session: &mut Session, wanted: &IpfsPath, args: &GetArgs
 
 /// Opens `path` if it is something to write into, and not to replace.
 fn open_stream(path: &Path) -> io::Result<Option<Box<dyn Write>>> {
-    if path == Path::new("-") || path == Path::new("/dev/stdout") {
+    if is_stdout(path) {
         return Ok(Some(Box::new(io::stdout())));
     }
     let Ok(kind) = path.metadata().map(|found| found.file_type()) else { return Ok(None) };

@@ -3,6 +3,7 @@
 use super::{access, peer_names::find_peer, repairs};
 use crate::{cli::PeersCommand, domains::peers_at, failure::Failure, session::Session};
 use cluster_client::{Multiaddr, PeerAddress, PeerId};
+use std::io::{IsTerminal, stdout};
 
 /// Prints the contacted peer and its IPFS daemon (`id`).
 pub(super) async fn id(session: &mut Session) -> Result<(), Failure> {
@@ -16,16 +17,34 @@ pub(super) async fn version(session: &mut Session) -> Result<(), Failure> {
     Ok(session.output.object(&version)?)
 }
 
+/// As in Go, a peer whose ping has expired is not listed, and scripts wait for that. So only a person is told of it.
+async fn list_members(Session { client, output }: &mut Session) -> Result<(), Failure> {
+    let (mut members, mut listed) = (client.peers().await?, Vec::new());
+    while let Some(member) = members.next().await.transpose()? {
+        output.object(&member)?;
+        listed.push(member.id);
+    }
+    if stdout().is_terminal()
+        && !output.is_json()
+        && let Ok(mut all) = client.all_peers().await
+    {
+        while let Some(Ok(peer)) = all.next().await {
+            if !peer.error.is_empty() && !listed.contains(&peer.id) {
+                output.note(&format!("silent, and not listed: {} {}", peer.id, peer.peername));
+            }
+        }
+    }
+    Ok(())
+}
+
 /// Runs one of the commands of `peers`.
 pub(super) async fn peers(session: &mut Session, command: PeersCommand) -> Result<(), Failure> {
     let client = session.client.clone();
     let find =
         async |text: &str| find_peer(&client, text).await.map_err(|e| Failure::client("parsing peer ID", e));
     match command {
-        PeersCommand::Ls { all } => {
-            let peers = if all { session.client.all_peers().await? } else { session.client.peers().await? };
-            session.print_all(peers).await
-        }
+        PeersCommand::Ls { all: true } => session.print_all(client.all_peers().await?).await,
+        PeersCommand::Ls { all: false } => list_members(session).await,
         PeersCommand::Invite { follower } => access::invite(session, follower).await,
         PeersCommand::Add { peer, addresses } => {
             let new_peers = match peers_at(&peer).await? {

@@ -45,7 +45,7 @@ impl Blocks {
         let (last, earlier) =
             roots.split_last().map_or_else(Default::default, |(last, earlier)| (*last, earlier));
         let mut ahead = self.session.read_ahead(&last, scope.clone());
-        ahead.expect(earlier, &scope);
+        ahead.prepend(earlier, &scope);
         InOrder { blocks: self, stream: None, ahead }
     }
 

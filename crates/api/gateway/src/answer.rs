@@ -4,6 +4,7 @@ use crate::{
     blocks::Blocks,
     car,
     conditions::Version,
+    content_type,
     error::GatewayError,
     file,
     headers::{redirect, set, set_file_name},
@@ -76,6 +77,11 @@ async fn unixfs(
     }
     let name = request.file_name.clone().or(name);
     let reply = match content {
+        Content::File(size) if let Some(bytes) = file::small_content(&target, size) => {
+            let media_type =
+                content_type::by_name(name.as_deref()).unwrap_or_else(|| content_type::by_content(&bytes));
+            file::of_bytes(request, &version, bytes, &media_type)?
+        }
         Content::File(size) => {
             file::of_dag(request, &version, &target.cid, size, name.as_deref(), blocks).await?
         }

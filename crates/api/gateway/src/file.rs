@@ -2,7 +2,7 @@
 
 use crate::{
     blocks::Blocks, conditions::Version, content_type, error::GatewayError, headers::set, range,
-    request::GatewayRequest,
+    request::GatewayRequest, target::Target,
 };
 use axum::body::Body;
 use bytes::Bytes;
@@ -52,6 +52,14 @@ pub(crate) fn of_block(
         blocks.next_piece().await.map(|piece| Some((piece?, blocks)))
     });
     Ok(reply(Body::from_stream(pieces), part, size, media_type))
+}
+
+/// Returns the bytes of a file that is one small block, as most files of a website are. It needs no stream.
+pub(crate) fn small_content(Target { cid, block, .. }: &Target, size: u64) -> Option<Bytes> {
+    let mut reader = (block.len() <= Outgoing::PIECE).then(|| FileReader::new(cid, 0..size))?;
+    reader.supply(block.clone()).ok()?;
+    let Ok(Step::Ready(bytes)) = reader.step() else { return None };
+    (bytes.len() as u64 == size).then_some(bytes)
 }
 
 /// Streams a file. If a later block is missing, the connection is cut, so that the client notices.

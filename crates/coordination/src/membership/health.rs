@@ -81,11 +81,15 @@ impl Health {
             .members()
             .into_iter()
             .map(|peer| {
-                let calls = self.roster.calls(peer);
+                let roster = self.roster.clone();
                 async move {
-                    match calls.id().await {
+                    match roster.calls(peer).id().await {
                         Ok(info) => Some(info),
                         Err(CallError::Refused { .. }) => None,
+                        Err(error) if roster.is_unresponsive(&peer) => Some(PeerInfo {
+                            peername: roster.last_ping(&peer).peername,
+                            ..without_answer(peer, error.to_string())
+                        }),
                         Err(error) => Some(without_answer(peer, error.to_string())),
                     }
                 }

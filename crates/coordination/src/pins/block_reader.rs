@@ -16,7 +16,10 @@ pub(crate) async fn read_block(session: &ReadSession, cid: LongCid) -> Result<By
 pub(crate) fn not_read(cid: LongCid) -> impl FnOnce(ReadFailure) -> ApiError {
     move |failure| match failure {
         ReadFailure::Store(error) => (*error).into(),
-        _ => ApiError::NotFound(format!("no running peer has the block {cid}")),
+        ReadFailure::Source(error) => ApiError::NotFound(format!(
+            "no running peer has the block {cid}, but one could not be asked: {error}"
+        )),
+        ReadFailure::Missing => ApiError::NotFound(format!("no running peer has the block {cid}")),
     }
 }
 

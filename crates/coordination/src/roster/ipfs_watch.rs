@@ -1,6 +1,7 @@
 //! Watches the IPFS daemon: caches its identity for pin statuses, and notices when it may have lost its pins.
 
 use arc_swap::ArcSwap;
+use cluster_core::ports::cluster_api::ApiError;
 use cluster_core::{
     UnixMillis,
     ports::{IpfsConnector, ipfs_connector::IpfsId},
@@ -19,6 +20,22 @@ const INTERVAL: Duration = Duration::from_secs(1);
 
 /// While the daemon does not answer, only the first failure and then one in this many is logged.
 const LOG_EVERY: u32 = 10;
+
+/// A daemon that is only busy tells its ID within this time.
+const ID_LIMIT: Duration = Duration::from_secs(3);
+
+/// Returns once the daemon seems frozen. For calls that may take long on a daemon that runs.
+pub(crate) async fn until_frozen(ipfs: &dyn IpfsConnector) -> ApiError {
+    loop {
+        tokio::time::sleep(INTERVAL / 4).await;
+        if tokio::time::timeout(ID_LIMIT, ipfs.id()).await.is_err() {
+            return ApiError::Impossible {
+                what: "ask the IPFS daemon",
+                cause: "it does not respond".to_owned(),
+            };
+        }
+    }
+}
 
 /// What is known of the IPFS daemon. Clones share it.
 #[derive(Debug, Clone, Default)]

@@ -229,7 +229,11 @@ impl LocalStatus {
 
     /// Reads from the counters what this peer holds.
     pub(crate) async fn holdings(&self, progress: Progress) -> Result<Holdings, ApiError> {
-        let repo = self.ipfs.repo_stat().await?;
+        let repo = tokio::select! {
+            biased;
+            repo = self.ipfs.repo_stat() => repo?,
+            error = crate::roster::ipfs_watch::until_frozen(&*self.ipfs) => return Err(error),
+        };
         let counters = read_store(&self.store, |store| Ok(Counters::load(&*store.snapshot()?)?)).await?;
         let [pinned, bytes, unmeasured] =
             [Counter::State(TrackedState::Pinned), Counter::Bytes, Counter::Unmeasured]

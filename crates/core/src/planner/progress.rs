@@ -24,7 +24,8 @@ impl Obstacle {
     pub fn explanation(self) -> &'static str {
         match self {
             Self::NoSource => {
-                "no running peer has a complete copy: bring a holder back, or add the content again"
+                "no running peer has a complete copy: bring a holder back, or add the content again. Meanwhile a peer \
+                 that can fetch from outside the cluster, if there is one, searches for it"
             }
             Self::NoRoom => {
                 "no other peer has room for a copy: add a peer, free some space, or lower the factor"

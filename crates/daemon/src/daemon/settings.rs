@@ -179,7 +179,8 @@ pub(super) fn swarm(prepared: &Prepared) -> SwarmConfig {
         },
         resource_limits: limits.enabled.then(|| ResourceLimits {
             memory_bytes: limits.memory_limit_bytes.unwrap_or(0),
-            store_bytes: prepared.config.datastore.memory_budget.bytes(),
+            store_bytes: prepared.config.datastore.memory_budget.bytes()
+                + prepared.config.cluster.content_cache_size.bytes(),
             file_descriptors: limits.file_descriptors_limit.unwrap_or(0),
         }),
         pubsub: PubsubConfig {

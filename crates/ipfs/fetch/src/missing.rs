@@ -133,7 +133,7 @@ impl Missing {
             self.download = self.begin_download(cid, last, origin.clone()).await;
             match &mut self.download {
                 Some(download) => return download.want(links),
-                None => self.ahead.expect(&links, &DagScope::All),
+                None => self.ahead.prepend(&links, &DagScope::All),
             }
         }
         self.walk.visit_next(links);
@@ -173,7 +173,7 @@ impl Missing {
         }
         self.vain_downloads = if download.has_worked { 0 } else { self.vain_downloads + 1 };
         let rest = download.into_rest();
-        self.ahead.expect(&rest, &DagScope::All);
+        self.ahead.prepend(&rest, &DagScope::All);
         self.walk.visit_next(rest);
         None
     }

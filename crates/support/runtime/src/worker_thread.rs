@@ -3,6 +3,9 @@
 use std::{future::Future, io, thread::JoinHandle};
 use tokio_util::sync::CancellationToken;
 
+/// Setting a timer wakes another thread if no earlier timer is pending. With this one, the timeouts of requests never do.
+const HEARTBEAT: std::time::Duration = std::time::Duration::from_millis(400);
+
 /// A worker that runs on its own thread.
 #[derive(Debug)]
 pub struct WorkerThread {
@@ -63,7 +66,13 @@ impl WorkerThread {
     {
         let mut runtime = tokio::runtime::Builder::new_multi_thread();
         crate::with_blocking_threads(runtime.enable_all().thread_name(name), blocking_threads);
-        Self::run(name, runtime.build()?, worker)
+        let runtime = runtime.build()?;
+        runtime.spawn(async {
+            loop {
+                tokio::time::sleep(HEARTBEAT).await;
+            }
+        });
+        Self::run(name, runtime, worker)
     }
 
     fn run<M, F>(name: &'static str, runtime: tokio::runtime::Runtime, worker: M) -> io::Result<Self>

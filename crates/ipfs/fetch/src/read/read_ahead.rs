@@ -76,14 +76,14 @@ impl ReadSession {
             freed: 0,
             fetched_in_a_row: 0,
         };
-        ahead.expect(&[*root], &scope);
+        ahead.prepend(&[*root], &scope);
         ahead
     }
 }
 
 impl ReadAhead {
     /// Says that `roots` are read next, each with `scope` below it.
-    pub fn expect(&mut self, roots: &[LongCid], scope: &DagScope) {
+    pub fn prepend(&mut self, roots: &[LongCid], scope: &DagScope) {
         let upcoming = |cid| match cid_format::inlined(cid) {
             Some(inlined) => below(cid, &Bytes::copy_from_slice(inlined), scope),
             None => vec![Upcoming::new(cid, scope.clone())],

@@ -3,7 +3,7 @@
 use super::{Place, ReadError, Step, content::parse, locate};
 use crate::{
     LongCid,
-    cid_format::{self, RAW},
+    cid_format::RAW,
     node::{Kind, read_cid},
 };
 use bytes::Bytes;
@@ -53,12 +53,6 @@ impl FileReader {
     /// Returns the size of the whole file, or `None` if the root block has not been read yet.
     pub fn size(&self) -> Option<u64> {
         self.size
-    }
-
-    /// Returns the CIDs of upcoming blocks in reading order, so that the caller can prefetch them concurrently.
-    pub fn ahead(&self) -> impl Iterator<Item = LongCid> + '_ {
-        let cids = self.parts.iter().rev().filter_map(|part| read_cid(&part.cid));
-        cids.filter(|cid| cid_format::inlined(cid).is_none())
     }
 
     /// Returns the next bytes of the file, or asks for the block needed to continue.

@@ -98,18 +98,17 @@ fn files_of_all_shapes_are_read_whole_and_in_part() {
 }
 
 #[test]
-fn a_reader_says_what_it_will_need() {
+fn a_reader_needs_only_the_blocks_of_its_range() {
     let options = AddFlags { chunker: Some("size-10".to_owned()), ..AddFlags::default() }.options().unwrap();
     let (content, mut store) = ((0..100).collect::<Vec<u8>>(), Store::new());
     let root = import(&mut store, &options, &content).cid;
     let mut reader = FileReader::new(&root, 25..70);
-    assert_eq!((reader.size(), reader.ahead().count()), (None, 1));
+    assert_eq!(reader.size(), None);
     reader.supply(store[&root].clone()).unwrap();
+    assert_eq!(reader.size(), Some(100));
     // The requested byte range overlaps five of the file's ten chunks.
-    let ahead: Vec<LongCid> = reader.ahead().collect();
-    assert_eq!((reader.size(), ahead.len()), (Some(100), 5));
-    for cid in ahead {
-        assert_eq!(reader.step().unwrap(), Step::Need(cid));
+    for _ in 0..5 {
+        let Ok(Step::Need(cid)) = reader.step() else { panic!("no block is needed") };
         reader.supply(store[&cid].clone()).unwrap();
         assert!(matches!(reader.step().unwrap(), Step::Ready(_)));
     }

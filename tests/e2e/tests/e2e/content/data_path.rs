@@ -44,6 +44,10 @@ fn a_cached_block_is_no_copy_obeys_denylists_and_goes_with_the_garbage() {
 
     assert_eq!(get(&kept, &[("Cache-Control", "only-if-cached")]).status, 412);
     other.until("no copy is counted", || Ok(health(&other)?.no_copy == 2)).unwrap();
+    let failed = other.ctl_output(&["get", "-o", "-", &made_up_cid(1).unwrap().to_string()]).unwrap();
+    assert!(
+        failed.stdout.is_empty() && String::from_utf8_lossy(&failed.stderr).contains("no running peer has")
+    );
     let lists = other.peer.base().join("denylists");
     fs::create_dir_all(&lists)
         .and_then(|()| fs::write(lists.join("own.deny"), format!("/ipfs/{denied}\n")))
@@ -93,6 +97,7 @@ fn a_frozen_peer_is_named_and_its_content_comes_from_the_other_holder() {
     // The limits of the calls themselves have other words.
     for (command, words) in [
         (&["status", &cids[0]][..], "does not respond"),
+        (&["recover", &cids[0]], "does not respond"),
         (&["peers", "ls"], "does not respond"),
         (&["health", "content"], frozen.id()),
         (&["publish", "site", &site], "no response from"),
@@ -105,6 +110,34 @@ fn a_frozen_peer_is_named_and_its_content_comes_from_the_other_holder() {
     first
         .until("it responds again", || Ok(first.ctl(&["status", &cids[0]])?.matches("PINNED").count() == 2))
         .unwrap();
+}
+
+#[test]
+fn an_upload_fails_over_from_a_receiver_that_has_just_frozen_or_died() {
+    // One waits for room in its window, and the other for the acknowledgement.
+    for (size, dies) in [(12 << 20, false), (1000, false), (12 << 20, true), (1000, true)] {
+        let space = |max| {
+            [
+                ("CLUSTER_EMBEDDED_STORAGEMAX", max),
+                ("CLUSTER_MONITORPINGINTERVAL", "15s"),
+                ("CLUSTER_DISK_METRICTTL", "5m"),
+                ("CLUSTER_TAGS_METRICTTL", "5m"),
+            ]
+        };
+        let spare = TestPeer::start(Node, &space("100MB")).unwrap();
+        let mut chosen = spare.add_peer(Node, &space("500MB")).unwrap();
+        spare.until_offers(2).unwrap();
+        fill(&spare.path("file"), 1, size).unwrap();
+        if dies { chosen.peer.kill() } else { chosen.peer.freeze(true) }.unwrap();
+        let cid =
+            spare.ctl(&["add", "-Q", "--rmin=1", "--rmax=1", spare.path("file").to_str().unwrap()]).unwrap();
+        spare.own_blocks(cid.trim()).unwrap();
+        assert!(spare.ctl(&["pin", "ls", cid.trim()]).unwrap().contains(spare.peer.id()));
+        assert!(
+            spare.peer.log_text().contains("sending the upload to another"),
+            "{size} bytes, dies: {dies}"
+        );
+    }
 }
 
 #[test]

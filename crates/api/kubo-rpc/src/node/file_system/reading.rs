@@ -101,8 +101,11 @@ pub(in crate::node) async fn stat(mut request: Request) -> Result<Output, CallEr
         .or(matches!(content, Content::Symlink(_)).then_some(0o777));
     let (mtime, mtime_nsecs) = attributes.mtime.map_or((0, 0), |time| (time.seconds, time.nanos));
     let with_locality = request.is_on(&["with-local"])?;
+    // Outside MFS, the root itself may have come from another peer.
+    let is_measured = with_locality
+        && (name_of_content(&path).is_none() || request.content.local.get_block(cid).await?.is_some());
     let (local, size_local) =
-        if with_locality { measure(&request, cid, block.clone()).await? } else { (false, 0) };
+        if is_measured { measure(&request, cid, block.clone()).await? } else { (false, 0) };
     Ok(Output::object(&FileStat {
         hash: request.text_of(&cid),
         size: size_of(&content).unwrap_or(0),
