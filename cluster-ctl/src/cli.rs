@@ -15,7 +15,9 @@ pub(crate) use hidden_text::HiddenText;
 pub(crate) use name_args::{
     DomainArgs, DomainCommand, KeyFormatArg, NameCommand, PublishArgs, SettingsArgs, WhichName,
 };
-pub(crate) use operator_args::{AuditArgs, BackupArgs, GetArgs, HistoryCommand, TokenCommand};
+pub(crate) use operator_args::{
+    AuditArgs, BackupArgs, FollowersCommand, GetArgs, HistoryCommand, TokenCommand,
+};
 pub(crate) use pin_args::{PinAddArgs, PinCommand, PinEditArgs, PinUpdateArgs, WaitArgs};
 pub(crate) use search_args::{OrderArg, SearchArgs};
 pub(crate) use tenant_args::{LimitArgs, TenantCommand};
@@ -203,6 +205,9 @@ pub(crate) enum Command {
     /// Manage tenants: teams or customers with pins and quotas of their own
     #[command(subcommand)]
     Tenant(TenantCommand),
+    /// Open the cluster to volunteers, and see what they hold
+    #[command(subcommand)]
+    Followers(FollowersCommand),
     /// Show who has changed what, when, and through which peer
     Audit(AuditArgs),
     /// Show what the history of the pinset costs, and what holds up its pruning

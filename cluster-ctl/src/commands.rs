@@ -5,6 +5,7 @@ mod add;
 mod backup;
 mod files;
 mod follow;
+mod followers;
 mod health;
 mod history;
 mod name_keys;
@@ -72,6 +73,7 @@ async fn dispatch(session: &mut Session, command: Command) -> Result<(), Failure
         Command::Files(command) => files::files(session, command).await,
         Command::Token(command) => access::token(session, command).await,
         Command::Tenant(command) => tenants::tenant(session, command).await,
+        Command::Followers(command) => followers::followers(session, command).await,
         Command::Audit(args) => access::audit(session, args).await,
         Command::History { command } => history::history(session, command).await,
         Command::Peers(command) => peers::peers(session, command).await,

@@ -6,6 +6,7 @@ mod added;
 mod backup;
 mod browse;
 mod files;
+mod followers;
 mod health;
 mod history;
 mod id;

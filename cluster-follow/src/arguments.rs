@@ -3,11 +3,11 @@
 
 use clap::{ArgAction, Args, Parser, Subcommand};
 use cluster_cli::Manuals;
-use cluster_config::IpfsKind;
+use cluster_config::{ByteSize, IpfsKind};
 use std::path::PathBuf;
 
 /// Run follower peers of IPFS Clusters.
-#[derive(Debug, Parser)]
+#[derive(Parser)]
 #[command(disable_version_flag = true, version = env!("CARGO_PKG_VERSION"))]
 pub(crate) struct Arguments {
     /// Folder for all follower peers [env: IPFS_CLUSTER_PATH] [default: ~/.ipfs-cluster-follow]
@@ -20,7 +20,7 @@ pub(crate) struct Arguments {
     pub(crate) verb: Option<Verb>,
 }
 
-#[derive(Debug, Subcommand)]
+#[derive(Subcommand)]
 pub(crate) enum Verb {
     /// Show configuration and state of the follower peer
     Info,
@@ -38,25 +38,25 @@ pub(crate) enum Verb {
     Manuals(Manuals),
 }
 
-#[derive(Debug, Args)]
+#[derive(Args)]
 pub(crate) struct InitArguments {
     #[command(flatten)]
     pub(crate) choices: Choices,
-    /// URL of the cluster's configuration, or a name (DNSLink, IPNS) that the IPFS gateway resolves
+    /// The host's token ("-" reads it from standard input), the URL of the cluster's configuration, or a name (DNSLink, IPNS) that the IPFS gateway resolves
     #[arg(value_name = "template_URL")]
     pub(crate) url: Option<String>,
 }
 
-#[derive(Debug, Args)]
+#[derive(Args)]
 pub(crate) struct RunArguments {
-    /// URL to initialize the follower peer with, if that has not been done yet
+    /// Token, "-" or URL to initialize the follower peer with, if that has not been done yet
     #[arg(long, value_name = "template_URL")]
     pub(crate) init: Option<String>,
     #[command(flatten)]
     pub(crate) choices: Choices,
 }
 
-#[derive(Debug, Args)]
+#[derive(Args)]
 pub(crate) struct Choices {
     /// What holds the content: kubo, a daemon that you run beside the follower, or embedded, an IPFS node inside it
     #[arg(long, value_name = "name", default_value = "kubo")]
@@ -64,14 +64,27 @@ pub(crate) struct Choices {
     /// Let the embedded node join the public IPFS network. All its content becomes public
     #[arg(long)]
     pub(crate) public: bool,
+    /// Keep only a share of the pinset, of at most this size, such as 50GB. 0 lifts the limit
+    #[arg(long, value_name = "SIZE", value_parser = size)]
+    pub(crate) storage_max: Option<ByteSize>,
+    /// Send and receive at most so many bytes a second, such as 2MB. 0 lifts the cap
+    #[arg(long, value_name = "SIZE", value_parser = |text: &str| size(text.trim_end_matches("/s")))]
+    pub(crate) bandwidth_max: Option<ByteSize>,
     /// IPFS gateway that resolves names
     #[arg(long, value_name = "URL", hide = true)]
     pub(crate) gateway: Option<String>,
 }
 
-#[derive(Debug, Args)]
+#[derive(Args)]
 pub(crate) struct RemoveArguments {
     /// Do not ask for confirmation
     #[arg(long, short)]
     pub(crate) force: bool,
+}
+
+fn size(text: &str) -> Result<ByteSize, &'static str> {
+    // Whoever writes "50" does not mean bytes.
+    ByteSize::parse(text)
+        .filter(|size| !(1..1000).contains(&size.bytes()))
+        .ok_or("expected a whole number with a unit, such as 500MB, 50GB or 2TiB")
 }

@@ -88,6 +88,11 @@ impl Api {
         )
     }
 
+    /// Returns `None` also for a release before 0.5.0.
+    pub(crate) async fn health(&self) -> Option<cluster_client::api_types::FollowerHealth> {
+        self.client(Some(ANSWER_LIMIT)).await.ok()?.follower_health().await.ok()
+    }
+
     /// Lists the pins with their statuses.
     pub(crate) async fn list(&self, out: &mut dyn Write) -> Result<(), RunningError> {
         let mut pins = self.client(None).await?.status_all("", Scope::Local).await?;

@@ -5,12 +5,15 @@ use crate::{
     program::{GO_NAME, Parsed, Task},
     running::{Api, RunningError},
 };
+use cluster_client::api_types::FollowerHealth;
 use cluster_config::{ConfigFormat, Environment};
 use cluster_daemon::print;
 use cluster_daemon::{
     follow::{self, FollowError, Follower, Info, InitFollower, RemoveAnswer, SourceState, StopAnswer},
     say,
 };
+use indicatif::{BinaryBytes, HumanDuration};
+use std::time::{Duration, UNIX_EPOCH};
 use std::{
     io::{self, BufWriter, Write},
     path::Path,
@@ -47,12 +50,18 @@ fn work(follower: &Follower, verb: Verb, environment: &Environment) -> Result<()
     let name = follower.name();
     match verb {
         Verb::Info => show_info(follower, environment)?,
-        Verb::Init(InitArguments { url, choices }) => init(follower, url, choices, environment)?,
+        Verb::Init(InitArguments { url, choices }) => {
+            follow::init(follower, &options(follower, url, choices, environment), environment)?
+        }
         Verb::Run(RunArguments { init: url, choices }) => {
-            if url.is_some() && follower.check_initialized().is_ok() {
-                say!("The follower peer for \"{name}\" is already initialized: ignoring --init.");
-            } else if url.is_some() {
-                init(follower, url, choices, environment)?;
+            let options = options(follower, url, choices, environment);
+            if options.url.is_some() && follower.check_initialized().is_err() {
+                follow::init(follower, &options, environment)?;
+            } else {
+                if options.url.is_some() {
+                    say!("The follower peer for \"{name}\" is already initialized: ignoring --init.");
+                }
+                follow::update(follower, &options)?;
             }
             follow::run(follower, environment)?;
         }
@@ -71,16 +80,23 @@ fn work(follower: &Follower, verb: Verb, environment: &Environment) -> Result<()
     Ok(())
 }
 
-fn init(
+fn options(
     follower: &Follower,
     url: Option<String>,
-    Choices { ipfs, public, gateway }: Choices,
+    Choices { ipfs, public, storage_max, bandwidth_max, gateway }: Choices,
     environment: &Environment,
-) -> Result<(), FollowError> {
+) -> InitFollower {
     let gateway = gateway.or_else(|| environment.text("IPFS_GATEWAY").map(str::to_owned));
     // Scripts that invoke this binary as `ipfs-cluster-follow` expect a `service.json`.
     let format = if follower.program() == GO_NAME { ConfigFormat::Json } else { ConfigFormat::Toml };
-    follow::init(follower, &InitFollower { url, gateway, format, ipfs, public }, environment)
+    InitFollower {
+        url,
+        gateway,
+        format,
+        ipfs,
+        public,
+        limits: follow::Limits { storage: storage_max, bandwidth: bandwidth_max },
+    }
 }
 
 fn list_all(program: &str, folder: &Path) -> Result<(), TaskError> {
@@ -103,7 +119,8 @@ fn list_all(program: &str, folder: &Path) -> Result<(), TaskError> {
 fn show_info(follower: &Follower, environment: &Environment) -> Result<(), TaskError> {
     let Info { source, ipfs_online } = follow::info(follower, environment)?;
     let api = Api::of(follower, environment)?;
-    let (online, figures) = runtime()?.block_on(async { (api.answers().await, api.figures().await) });
+    let (online, figures, health) =
+        runtime()?.block_on(async { (api.answers().await, api.figures().await, api.health().await) });
     say!("Information about follower peer for Cluster \"{}\":\n", follower.name());
     say!("Config folder: {}", follower.base().display());
     match source {
@@ -122,8 +139,40 @@ fn show_info(follower: &Follower, environment: &Environment) -> Result<(), TaskE
     say!("IPFS peer online: {}", ipfs_online.unwrap_or(online));
     if let Some(figures) = figures {
         say!("Sync: {figures}");
+        health.inspect(|health| show_health(health, &figures));
     }
     Ok(())
+}
+
+fn show_health(health: &FollowerHealth, figures: &follow::SyncFigures) {
+    let FollowerHealth { connections, trusted_connections, trusted_heard, share, .. } = health;
+    say!("Connections: {connections}, to trusted peers: {trusted_connections}");
+    let heard = UNIX_EPOCH + Duration::from_secs(trusted_heard.unix_seconds().unsigned_abs());
+    let silence = (!trusted_heard.is_zero()).then(|| heard.elapsed().unwrap_or_default());
+    say!(
+        "Trusted peer last heard: {}",
+        silence.map_or("not since the start".to_owned(), |time| format!("{} ago", HumanDuration(time)))
+    );
+    let limit = share.limit.map(|limit| format!(" of at most {}", BinaryBytes(limit))).unwrap_or_default();
+    say!("Held: {}{limit}, in {} of {} pins", BinaryBytes(share.bytes), share.pins, figures.pins);
+    say!("Served since the start: {}", BinaryBytes(health.served_bytes));
+    let open = figures.pinning + figures.errors;
+    if *connections == 0 {
+        say!(
+            "Progress: NOT CONNECTED. It reaches no peer, so it gets no changes. Check the network, and ask the host."
+        );
+    } else if *trusted_connections == 0 && silence.is_none_or(|time| time > Duration::from_mins(1)) {
+        say!("Progress: not known. It hears no trusted peer, so it may lack changes.");
+    } else if figures.missing > 0 || figures.reconciling.is_some() {
+        say!("Progress: receiving the pinset");
+    } else if open > 0 {
+        say!(
+            "Progress: {} % of its pins are fetched, {open} are left",
+            100 * figures.pinned / (figures.pinned + open)
+        );
+    } else {
+        say!("Progress: nothing is queued");
+    }
 }
 
 /// Lists the pins. If the peer is running, asks the peer; otherwise reads the pins from the store.

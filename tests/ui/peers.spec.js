@@ -104,3 +104,12 @@ test("retiring warns of a pin on every peer that only the dead one has", async (
   await link(page, "1 pin has no copy on any running peer.").click();
   await expect(row(page, "large")).toContainText("0 of");
 });
+
+test("shows what a follower holds, and its spot check", async ({ page, peer, cluster }) => {
+  for (let index = 0; index < 8; index++) await peer.add(`file-${index}`);
+  const [{ token }] = await peer.call("POST", "followers/open");
+  await cluster.grow("volunteer", token, { CLUSTER_FOLLOWERSTORAGEMAX: "20KB" });
+  await signIn(page, peer, "peers");
+  await expect(row(page, "volunteer")).toContainText(/8 pins \(100 %\).*Passed/);
+  await expect(page.getByText("it may fetch it from elsewhere")).toBeVisible();
+});

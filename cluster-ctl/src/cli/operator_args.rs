@@ -117,3 +117,15 @@ pub(crate) enum HistoryCommand {
         force: bool,
     },
 }
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum FollowersCommand {
+    /// Trust only the present peers, and print the line for volunteers
+    Open {
+        /// Also write a configuration to publish, which Go's ipfs-cluster-follow takes too
+        #[arg(long, short, value_name = "file")]
+        output: Option<PathBuf>,
+    },
+    /// List the followers, their shares and spot checks, and what they cover
+    Ls,
+}

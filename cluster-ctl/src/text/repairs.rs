@@ -61,6 +61,9 @@ impl Text for ContentHealth {
             )?,
             Some(losses) => writeln!(out, "survives the loss of {}", amount(losses, ("peer", "peers")))?,
         }
+        if self.on_untrusted_peers > 0 {
+            writeln!(out, "depending on untrusted peers or followers: {}", pins(self.on_untrusted_peers))?;
+        }
         writeln!(out, "pins: {}", self.at_factor + self.below_factor)?;
         for (name, count) in [
             ("at their factor", self.at_factor),

@@ -40,7 +40,11 @@ pub fn node(prepared: &Prepared, embedded: &EmbeddedConfig) -> Result<Node, Ipfs
     let config = NodeConfig {
         id: prepared.identity.id(),
         folder: prepared.base.join(&embedded.folder),
-        storage_max: embedded.storage_max.map(|size| size.bytes()),
+        // A small node keeps 8 MiB free for compaction, and none works with less than 64 MiB.
+        storage_max: embedded
+            .storage_max
+            .map(|size| size.bytes())
+            .or_else(|| Some(prepared.config.follower_limit()?.saturating_add(8 << 20).max(64 << 20))),
         verify_interval: embedded.verify_interval,
         unpin_disable: prepared.config.ipfshttp.unpin_disable,
     };

@@ -2,6 +2,7 @@
 
 use crate::{BesideGo, StateError, go_store};
 use cluster_config::{Config, ConsensusKind, Prepared};
+use cluster_core::pinset::sharing::Sharing;
 use cluster_core::{
     PeerId,
     pinset::{Backend, Writer, WriterConfig, events, format, mutation::LaneRule},
@@ -216,7 +217,19 @@ pub fn writer<B: Backend>(
             ConsensusKind::Raft => AppliedOn::Quorum,
         },
     };
-    let opened = Writer::open(store, backend, writer).map_err(StateError::from);
+    let sharing = match config.follower_limit() {
+        Some(_) => Sharing::Always,
+        None if config.cluster.follower_mode
+            && !config.cluster.pin_only_on_untrusted_peers
+            && config.consensus.crdt().is_some() =>
+        {
+            Sharing::IfCollaborative
+        }
+        None => Sharing::Never,
+    };
+    let opened = Writer::open(store, backend, writer)
+        .map(|writer| writer.with_sharing(sharing))
+        .map_err(StateError::from);
     match config.consensus.kind() {
         ConsensusKind::Crdt => opened,
         ConsensusKind::Raft => opened.map_err(StateError::of_member),

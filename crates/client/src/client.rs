@@ -5,6 +5,7 @@ mod backup;
 mod blocks;
 mod browse;
 mod files;
+mod followers;
 mod health;
 mod history;
 mod names;

@@ -143,6 +143,12 @@ pub struct ClusterConfig {
     /// Make this peer a follower: it pins what other peers decide, and never changes the pinset.
     #[schemars(extend("hidden" = true))]
     pub follower_mode: bool,
+    /// For a follower: keep only a share of the pinset, of at most this size. With "0B", the storage_max of an embedded node
+    /// is the limit.
+    #[default(ByteSize::mebibytes(0))]
+    #[serde(with = "AnySize")]
+    #[schemars(extend("ours" = true, "hidden" = true))]
+    pub follower_storage_max: ByteSize,
     /// File with the addresses of known peers.
     #[default("peerstore")]
     #[schemars(extend("hidden" = true))]

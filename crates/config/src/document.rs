@@ -147,7 +147,7 @@ impl Document {
     /// configure the publisher's own APIs, metrics, traces and embedded node are dropped. The follower
     /// has only a REST API with default settings, on a Unix socket.
     pub(crate) fn become_follower(&mut self, socket: &str) {
-        let dropped = ["api", "observations", "ipfs_connector.embedded"];
+        let dropped = ["api", "observations", "ipfs_connector.embedded", "cluster.follower_storage_max"];
         let is_below = |path: &str, table: &str| {
             path.strip_prefix(table).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
         };
@@ -160,13 +160,15 @@ impl Document {
         self.set("api.restapi.http_listen_multiaddress", json!([format!("/unix{socket}")]), Origin::Default);
     }
 
-    /// Adds an embedded node with the settings of a file that must have no others.
-    pub(crate) fn take_node_from(&mut self, entries: &[Entry]) -> Result<(), Vec<Mistake>> {
+    /// Adds `section` with the settings of a file that must have no others.
+    pub(crate) fn take_section_from(&mut self, entries: &[Entry], section: &str) -> Result<(), Vec<Mistake>> {
         let Self { values, mut mistakes, .. } = Self::of_file(entries, ConfigFormat::Toml);
-        for (path, (_, origin)) in values.iter().filter(|(path, _)| !path.starts_with(NODE_SECTIONS[0])) {
-            mistakes.push(Mistake::new(path, "this file is only for the embedded node", origin.clone()));
+        for (path, (_, origin)) in values.iter().filter(|(path, _)| !path.starts_with(section)) {
+            let subject =
+                if section == NODE_SECTIONS[0] { "the embedded node" } else { "the section cluster" };
+            mistakes.push(Mistake::new(path, format!("this file is only for {subject}"), origin.clone()));
         }
-        self.sections.insert(NODE_SECTIONS[0].to_owned());
+        self.sections.insert(section.to_owned());
         self.values.extend(values);
         if mistakes.is_empty() { Ok(()) } else { Err(mistakes) }
     }

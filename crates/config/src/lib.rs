@@ -115,7 +115,7 @@ pub use http_api::{HttpApiConfig, HttpLimits};
 pub use https::{DOMAINS_VARIABLE, HttpsConfig};
 pub use informers::{DiskConfig, InformersConfig, PinqueueConfig, TagsConfig};
 pub use ipfs_http::IpfsHttpConfig;
-pub use loading::FOLLOWER_NODE;
+pub use loading::{FOLLOWER_NODE, FOLLOWER_SETTINGS};
 pub use mistake::{Mistake, Origin, SyntaxMistake};
 pub use notation::TrustedPeers;
 pub use observations::{MetricsConfig, TracingConfig};

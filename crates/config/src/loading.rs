@@ -22,6 +22,8 @@ use zeroize::Zeroizing;
 
 /// If a follower's folder has this file, the follower has an embedded node with the settings in it.
 pub const FOLLOWER_NODE: &str = "node.toml";
+/// The volunteer's own settings of the section `cluster`. They override the published ones.
+pub const FOLLOWER_SETTINGS: &str = "follower.toml";
 
 /// A loaded configuration, with the warnings and other details collected while parsing it.
 pub(crate) struct Loaded {
@@ -170,20 +172,34 @@ impl Config {
         Self::from_entries(&entries, &place, format, base, environment, Role::Peer)
     }
 
-    /// Gives `document` the API and the node of the follower in `base`.
+    /// Gives `document` the API, the node and the own settings of the follower in `base`.
     pub(crate) fn become_follower(
         document: &mut Document,
         base: &Path,
         socket: &str,
     ) -> Result<(), ConfigError> {
         document.become_follower(socket);
-        let path = base.join(FOLLOWER_NODE);
-        if !path.exists() {
-            return Ok(());
+        for (file, section) in [(FOLLOWER_NODE, "ipfs_connector.embedded"), (FOLLOWER_SETTINGS, "cluster")] {
+            let path = base.join(file);
+            if path.exists() {
+                let place = path.display().to_string();
+                let entries = read_entries(&Self::read(&path)?, &place, ConfigFormat::Toml)?;
+                document
+                    .take_section_from(&entries, section)
+                    .map_err(|mistakes| ConfigError::Mistakes { place, mistakes })?;
+            }
         }
-        let place = path.display().to_string();
-        let entries = read_entries(&Self::read(&path)?, &place, ConfigFormat::Toml)?;
-        document.take_node_from(&entries).map_err(|mistakes| ConfigError::Mistakes { place, mistakes })
+        Ok(())
+    }
+
+    /// Returns the most bytes of content that this peer keeps, if it is a follower with a limit.
+    pub fn follower_limit(&self) -> Option<u64> {
+        let own = Some(self.cluster.follower_storage_max).filter(|size| size.bytes() > 0);
+        Some(
+            own.or_else(|| self.embedded.as_ref()?.storage_max)
+                .filter(|_| self.cluster.follower_mode && self.consensus.crdt().is_some())?
+                .bytes(),
+        )
     }
 
     fn from_entries(

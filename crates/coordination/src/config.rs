@@ -38,6 +38,8 @@ pub struct PeerConfig {
     pub version: &'static str,
     /// Whether this peer is a follower: it refuses writes and reports only its own status.
     pub follower: bool,
+    /// The most bytes of content that a follower keeps.
+    pub storage_limit: Option<u64>,
     /// Replication factors for pins that do not set their own.
     pub replication: ReplicationFactors,
     /// When and how fast copies move.
@@ -160,6 +162,10 @@ pub struct PeerSettings {
     pub trusted: Option<Vec<String>>,
     /// Its clock, in milliseconds since 1970.
     pub time: u64,
+    /// How many of the peers that it hears are followers.
+    pub followers: usize,
+    /// Whether the cluster is open to volunteers.
+    pub collaborative: bool,
     /// The random number of its process.
     pub process: u64,
     /// The IDs that it knows two processes to use.

@@ -2,6 +2,7 @@
 //! docs/architecture.md describes each.
 
 mod config;
+mod followers;
 mod job_failures;
 mod membership;
 mod operator;
@@ -17,6 +18,7 @@ mod sync;
 mod upload;
 
 pub use config::{NameDeps, OperatorConfig, PeerConfig, PeerDeps, PeerSettings, PlaceOn, SyncConfig};
+pub use followers::{ShareKeeper, SpotChecker, follower_config};
 pub use membership::Membership;
 pub use membership::trust_watch::TrustWatch;
 pub use ownership::claims::ClaimReconciler;

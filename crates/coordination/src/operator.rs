@@ -3,11 +3,14 @@
 mod backup;
 mod backup_gaps;
 mod invitations;
+mod opening;
 mod peer_queries;
 mod presence;
+mod remote_tokens;
 mod token_uses;
 mod tokens;
 
+pub(crate) use remote_tokens::RemoteTokens;
 pub(crate) use token_uses::TokenUses;
 
 use crate::pins::block_reader::{read_file, read_tree};
@@ -31,6 +34,7 @@ use cluster_core::{
         BoxFuture, BoxStream, IpfsConnector, Network, OperatorApi,
         cluster_api::ApiError,
         content::MAX_BLOCK,
+        follower_api::{FollowerHealth, FollowersReport, Opened},
         history::{HistoryReport, PruneOptions},
         operator_api::{AuditQuery, AuditTrail, Invited, KnownToken, Presence, TokenName},
     },
@@ -62,11 +66,33 @@ pub(crate) struct Operator {
     pub(crate) ipfs: Arc<dyn IpfsConnector>,
     pub(crate) content: Arc<ContentReader>,
     pub(crate) token_uses: Arc<TokenUses>,
+    pub(crate) remote_tokens: Arc<RemoteTokens>,
+    pub(crate) share_keeper: Arc<crate::ShareKeeper>,
+    pub(crate) spot_checker: Arc<crate::SpotChecker>,
 }
 
 impl OperatorApi for Operator {
     fn caller_of(&self, token: &str) -> Option<Caller> {
-        tokens::caller_of(&self.tables, &self.token_uses, token)
+        let hash = cluster_core::access::hash(token.as_bytes());
+        tokens::caller_of(
+            tokens::find(&self.tables, &self.token_uses, &hash).or_else(|| self.remote_tokens.get(hash))?,
+        )
+    }
+
+    fn look_up_token(&self, token: &str) -> Option<BoxFuture<'static, ()>> {
+        self.remote_tokens.refresh(cluster_core::access::hash(token.as_bytes()))
+    }
+
+    fn open_to_followers(&self) -> BoxFuture<'_, Result<Opened, ApiError>> {
+        Box::pin(self.open())
+    }
+
+    fn followers(&self) -> BoxFuture<'_, Result<FollowersReport, ApiError>> {
+        Box::pin(self.spot_checker.report())
+    }
+
+    fn follower_health(&self) -> BoxFuture<'_, Result<FollowerHealth, ApiError>> {
+        Box::pin(self.share_keeper.health())
     }
 
     fn create_token(

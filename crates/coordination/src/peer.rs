@@ -7,6 +7,7 @@ mod membership_api;
 mod repair_api;
 mod tenant_view;
 
+use crate::followers::{Sampler, ShareKeeper, SpotChecker};
 use crate::{
     ClaimReconciler, CopyConfirmer, DuplicateIdDetector, GoRepair, HistoryPruner, Informers, Membership,
     PeerConfig, PeerDeps, PinService, RepairService, SizeCollector, SyncStatus, Tables, TopicRpc,
@@ -63,6 +64,10 @@ pub struct Peer {
     pub naming: NameService,
     /// Keeps the file systems.
     pub files: MfsService,
+    /// Chooses a follower's share.
+    pub share_keeper: Arc<ShareKeeper>,
+    /// Checks the followers.
+    pub spot_checker: Arc<SpotChecker>,
     claims: Arc<ClaimService>,
     operator: Operator,
     tenancy: TenantService,
@@ -108,7 +113,9 @@ impl Peer {
         deps.informers.report(|report| {
             report.announce_capabilities();
             (report.is_behind, report.follower) = (true, config.follower);
+            report.share = config.storage_limit.map(|_| 0);
         });
+        config.storage_limit.inspect(|limit| deps.informers.budget.set(*limit, false));
         let tables = Arc::new(Tables {
             roster: roster.clone(),
             pinset: pinset.clone(),
@@ -240,7 +247,38 @@ impl Peer {
             content: deps.content.clone(),
             local: inventory.files.clone(),
         };
+        let measuring = Arc::new(SizeCollector {
+            store: deps.store,
+            ipfs: deps.ipfs.clone(),
+            tracker: deps.tracker.clone(),
+            wanted: Default::default(),
+        });
+        let share_keeper = Arc::new(ShareKeeper {
+            limit: config.storage_limit,
+            roster: roster.clone(),
+            pinset: pinset.clone(),
+            tracker: deps.tracker,
+            ipfs: deps.ipfs.clone(),
+            network: deps.network.clone(),
+            metrics: deps.metrics.clone(),
+            informers: deps.informers.clone(),
+            measuring: measuring.clone(),
+            sampler: Sampler::new(pinset.clone()),
+            trusted_heard: Default::default(),
+        });
+        let spot_checker = Arc::new(SpotChecker {
+            roster: roster.clone(),
+            pinset: pinset.clone(),
+            metrics: deps.metrics.clone(),
+            content: deps.content.clone(),
+            sampler: share_keeper.sampler.clone(),
+            interval: 2 * config.ping_interval,
+            followers: Default::default(),
+        });
         let operator = Operator {
+            share_keeper: share_keeper.clone(),
+            spot_checker: spot_checker.clone(),
+            remote_tokens: crate::operator::RemoteTokens::new(roster.clone()),
             claims: claims.clone(),
             files: files.clone(),
             records,
@@ -277,9 +315,6 @@ impl Peer {
             informers: deps.informers.clone(),
             progress: Default::default(),
         });
-        let (store, tracker) = (deps.store, deps.tracker);
-        let measuring =
-            Arc::new(SizeCollector { store, ipfs: deps.ipfs.clone(), tracker, wanted: Default::default() });
         let membership = Arc::new(Membership {
             roster: roster.clone(),
             pin_service: pin_service.clone(),
@@ -325,6 +360,8 @@ impl Peer {
             claim_upkeep,
             naming,
             files,
+            share_keeper,
+            spot_checker,
             claims,
             operator,
             tenancy,

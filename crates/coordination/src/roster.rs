@@ -8,6 +8,7 @@ pub(crate) mod ipfs_watch;
 pub(crate) mod metrics_board;
 pub(crate) mod peer_query;
 pub(crate) mod ping_value;
+pub(crate) mod storage_budget;
 pub(crate) mod topic_rpc;
 
 use crate::{MetricsBoard, PeerConfig, PeerDeps, PingValue, PlaceOn};
@@ -20,7 +21,7 @@ use cluster_core::{
         Consensus, Network, PeerCalls, PeerSet, Rpc, cluster_api::ApiError, consensus::RaftRole,
         rpc::CallError,
     },
-    tables::{Drains, Follows, Retired, Rows, Tenants, Tokens},
+    tables::{Collaborative, Drains, Follows, Retired, Rows, Tenants, Tokens},
     tenant::Tenant,
     trust::TrustSet,
 };
@@ -39,7 +40,7 @@ pub(crate) const REMOVED: &str =
 pub(crate) struct Roster {
     pub(crate) local: PeerId,
     pub(crate) is_follower: bool,
-    place_on: PlaceOn,
+    pub(crate) place_on: PlaceOn,
     /// Whether the consensus is Raft, which keeps a list of members.
     pub(crate) is_raft: bool,
     consensus: Arc<dyn Consensus>,
@@ -62,6 +63,7 @@ pub(crate) struct Roster {
 struct Known {
     rows: Arc<Rows>,
     leaving: Vec<PeerId>,
+    is_collaborative: bool,
     /// By hash: the name of a token, what it allows, and the peer that made it.
     tokens: HashMap<[u8; 32], (String, Grant, PeerId)>,
 }
@@ -209,7 +211,12 @@ impl Roster {
         let tokens = rows
             .versions::<Tokens>()
             .filter_map(|(name, grant, author)| grant.map(|grant| (grant.hash, (name, grant, author))));
-        let known = Known { leaving, tokens: tokens.collect(), rows: Arc::new(rows) };
+        let known = Known {
+            is_collaborative: rows.has::<Collaborative>(&()),
+            leaving,
+            tokens: tokens.collect(),
+            rows: Arc::new(rows),
+        };
         *self.known.lock() = known;
         self.rows_changed.notify_one();
     }
@@ -283,6 +290,35 @@ impl Roster {
         self.is_trusted(peer) && !follows()
     }
 
+    /// Returns whether `followers open` has made the copies of followers extra.
+    pub(crate) fn is_collaborative(&self) -> bool {
+        !self.is_raft && self.place_on != PlaceOn::Untrusted && self.known.lock().is_collaborative
+    }
+
+    /// Returns whether the copies of `peer` are extra: it gets no allocations, and no verdict counts it.
+    pub(crate) fn is_volunteer(&self, peer: &PeerId) -> bool {
+        self.is_collaborative() && !self.is_writer(peer)
+    }
+
+    /// Returns whether `peer` is expected to hold each pin that is for every peer.
+    pub(crate) fn holds_all(&self, peer: &PeerId) -> bool {
+        !self.is_volunteer(peer) && self.share_of(peer).is_none()
+    }
+
+    /// Returns the sixteenths of the pinset that `peer` keeps, if it keeps a share.
+    pub(crate) fn share_of(&self, peer: &PeerId) -> Option<u8> {
+        self.last_ping(peer).report?.share
+    }
+
+    /// Picks a few running writers that a follower can ask.
+    pub(crate) fn some_writers(&self) -> Vec<PeerId> {
+        let mut peers = self.responding();
+        peers.retain(|peer| *peer != self.local && self.is_rust_peer(peer) && self.is_writer(peer));
+        peers.sort_by_cached_key(|_| cluster_runtime::random());
+        peers.truncate(3);
+        peers
+    }
+
     /// Lists the writers that this peer has any trace of, running or not. `holders` are those of the pinset.
     pub(crate) fn known_writers(&self, holders: impl IntoIterator<Item = PeerId>) -> BTreeSet<PeerId> {
         let (rows, met) = (self.rows(), self.network.known_peers().into_iter().map(|peer| peer.id));
@@ -322,7 +358,7 @@ impl Roster {
     pub(crate) fn may_hold(&self) -> impl Fn(&PeerId) -> bool {
         let is_listed = self.listed();
         move |peer| match self.place_on {
-            _ if self.is_forgotten(peer) || !is_listed(peer) => false,
+            _ if self.is_forgotten(peer) || !is_listed(peer) || self.is_volunteer(peer) => false,
             PlaceOn::All => true,
             PlaceOn::Trusted => self.is_trusted(peer),
             PlaceOn::Untrusted => !self.is_trusted(peer),
@@ -332,7 +368,7 @@ impl Roster {
     /// Returns whether a confirmation from `peer` counts. Otherwise any follower could make trusted peers drop their copies.
     pub(crate) fn may_confirm(&self, peer: &PeerId) -> bool {
         let any_may = self.is_follower || self.place_on == PlaceOn::Untrusted;
-        self.is_admitted(peer) && (any_may || self.is_trusted(peer))
+        self.is_admitted(peer) && !self.is_volunteer(peer) && (any_may || self.is_trusted(peer))
     }
 
     /// Lists the running peers whose word on a copy of `pin` counts.

@@ -13,15 +13,18 @@ pub enum Capability {
     Names,
     /// Tenant IDs, and [`Rules::V2`](crate::claims::Rules).
     ClaimsV2,
+    /// Keeps pins off the followers of a cluster that is open to volunteers.
+    Volunteers,
 }
 
 /// The names in a ping. They never change.
-const NAMES: [(Capability, &str); 5] = [
+const NAMES: [(Capability, &str); 6] = [
     (Capability::Facts, "facts"),
     (Capability::TableSync, "table-sync"),
     (Capability::Claims, "claims"),
     (Capability::Names, "names"),
     (Capability::ClaimsV2, "claims-v2"),
+    (Capability::Volunteers, "volunteers"),
 ];
 
 /// A set of capabilities.

@@ -15,6 +15,7 @@ pub mod closest;
 pub mod direct_host;
 pub mod error_chain;
 pub mod error_kind;
+pub mod follower_share;
 #[cfg(any(test, feature = "fuzzing"))]
 #[doc(hidden)]
 pub mod fuzzing;

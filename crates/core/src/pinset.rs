@@ -26,6 +26,7 @@ pub mod requests;
 mod row_codec;
 pub mod search;
 pub mod search_index;
+pub mod sharing;
 pub mod staged;
 pub mod stored_pin;
 pub mod successors;

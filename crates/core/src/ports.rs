@@ -11,6 +11,7 @@ pub mod content;
 pub mod datastore;
 mod event_position;
 pub mod files_api;
+pub mod follower_api;
 pub mod history;
 pub mod ipfs_connector;
 mod ipfs_error;

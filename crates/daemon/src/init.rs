@@ -4,7 +4,7 @@ mod choices;
 mod error;
 mod hidden_input;
 pub(crate) mod join;
-mod kubo_hint;
+pub(crate) mod kubo_hint;
 mod prompt;
 
 pub use error::InitError;
@@ -189,7 +189,7 @@ pub fn init(
         );
     }
     if options.ipfs == IpfsKind::Kubo {
-        kubo_hint::print_if_absent(&config.ipfshttp.node_multiaddress);
+        kubo_hint::print_if_absent(&config.ipfshttp.node_multiaddress, "init --force --ipfs embedded");
     }
     Ok(Some((config, Identity::load(base, environment)?, lock)))
 }

@@ -92,6 +92,9 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     let site = show_publishing(&peers, &setup.folder.join("site"))?;
     show_healing(&mut peers, &docs.join("reference"))?;
 
+    // With Raft, whoever has the secret can change the pinset.
+    let _follower = (options.consensus == "crdt").then(|| show_following(&peers[0])).transpose()?;
+
     println!("» what it looks like with cluster-ctl");
     print!("{}", peers[0].ctl(&["health", "content"])?);
     println!("\n  in a browser    http://{}/ipfs/{folder}/", peers[1].gateway);
@@ -165,6 +168,16 @@ fn show_healing(peers: &mut [Peer<'_>], folder: &Path) -> Result<()> {
     compare(&peers[1], &cids[0], &files[0])
 }
 
+fn show_following(host: &Peer<'_>) -> Result<process::Daemon> {
+    println!(
+        "» opening the cluster to volunteers; one follows it with 300 kB, and peer-0 checks what it holds"
+    );
+    let follower = host.start_follower("300KB")?;
+    until("the follower has passed a check", || Ok(host.ctl(&["followers", "ls"])?.contains("PASSED")))?;
+    print!("{}", host.ctl(&["followers", "ls"])?);
+    Ok(follower)
+}
+
 /// Kills Raft's leader, pins through another peer, and reads the pin from the third.
 fn show_election(peers: &mut [Peer<'_>]) -> Result<()> {
     print!("{}", peers[0].ctl(&["health", "raft"])?);
@@ -182,8 +195,9 @@ fn show_election(peers: &mut [Peer<'_>]) -> Result<()> {
 }
 
 fn build() -> Result<PathBuf> {
-    println!("» building cluster-service and cluster-ctl; the first time, this takes some minutes");
-    let mut build = cargo::cargo(&["build", "--bin=cluster-service", "--bin=cluster-ctl"]);
+    println!("» building the three programs; the first time, this takes some minutes");
+    let mut build =
+        cargo::cargo(&["build", "--bin=cluster-service", "--bin=cluster-ctl", "--bin=cluster-follow"]);
     crate::process::run(build.args(cargo::LIKE_TESTS))?;
     Ok(cargo::target()?.join("debug"))
 }

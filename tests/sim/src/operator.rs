@@ -15,6 +15,7 @@ mod claim_verdict;
 mod claiming;
 mod course;
 mod faults;
+mod followers;
 mod hosting;
 mod ipfs;
 mod machine;
@@ -30,6 +31,7 @@ mod using;
 mod verdict;
 mod world;
 
+pub use followers::{Crowd, CrowdCost};
 pub use model::Tally;
 
 use crate::simulation::{Simulation, Trace};

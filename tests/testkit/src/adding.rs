@@ -70,6 +70,7 @@ impl FakeCluster {
         }
         let folder = tempfile::tempdir().unwrap();
         let config = PeerConfig {
+            storage_limit: None,
             id: ids[0],
             peername: String::new(),
             version: "",

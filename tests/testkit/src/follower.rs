@@ -111,7 +111,7 @@ impl<D> Follower<D> {
         let mut command = Command::new(&self.program);
         command
             .envs(self.variables.iter().map(|(name, value)| (name, value)))
-            .arg("-c")
+            .arg("--config")
             .arg(self.folder().join("all"))
             .args(arguments)
             .stdin(Stdio::null());

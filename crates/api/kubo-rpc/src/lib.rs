@@ -210,6 +210,7 @@ impl Service {
 
 async fn respond(State(proxy): State<Arc<Proxy>>, request: Request) -> Reply {
     let (mut head, body) = request.into_parts();
+    proxy.logins.look_up(&head.headers).await;
     let by = match proxy.logins.log_in(&mut head, error::answer) {
         Ok(by) => by,
         Err(refusal) => return with_own_headers(*refusal),

@@ -13,6 +13,7 @@ mod editing;
 mod errors;
 mod events;
 mod files;
+mod followers;
 #[cfg(feature = "fuzzing")]
 #[doc(hidden)]
 pub mod fuzzing;

@@ -160,7 +160,7 @@ fn names(scopes: Scopes, publishes: Option<Label>) -> Vec<String> {
         .collect()
 }
 
-fn secret(value: &impl serde::Serialize) -> Reply {
+pub(crate) fn secret(value: &impl serde::Serialize) -> Reply {
     let mut reply = object(StatusCode::OK, value);
     reply.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
     reply

@@ -1,8 +1,8 @@
 //! The table of all endpoints of the REST API (reference/rest-api.md#endpoints).
 
 use crate::{
-    add, backup, bulk, cluster::Cluster, content, editing, errors, events, files, health, history, names,
-    openapi, operator, peers, pins, repairs, statuses, tenants, web_page,
+    add, backup, bulk, cluster::Cluster, content, editing, errors, events, files, followers, health, history,
+    names, openapi, operator, peers, pins, repairs, statuses, tenants, web_page,
 };
 use axum::extract::Request;
 use cluster_api_server::{
@@ -119,6 +119,9 @@ pub(crate) fn table() -> Vec<Endpoint<Arc<dyn ClusterApi>>> {
         post("/repair/resume", Permission::ADMIN, repairs::post_resume).operation("resumeRepairs"),
         get("/backup", Permission::ADMIN, backup::get_backup).operation("previewBackup"),
         post("/backup", Permission::ADMIN, backup::post_backup).operation("backUp"),
+        get("/followers", Permission::READ, followers::get_followers).operation("getFollowers"),
+        post("/followers/open", Permission::ADMIN, followers::post_open).operation("openToFollowers"),
+        get("/health/follower", Permission::READ, followers::get_health).operation("getFollowerHealth"),
         get("/history", Permission::READ, history::get_history).operation("getHistory"),
         post("/history/prune", Permission::ADMIN, history::post_prune).operation("pruneHistory"),
         post("/ipfs/gc", Permission::ADMIN, health::collect_garbage).operation("collectGarbage"),

@@ -136,6 +136,9 @@ pub(crate) async fn admit(
 
 /// Refuses web pages and clients without the endpoint's permission.
 async fn authorize(admission: &Admission, rules: Rules, request: Request, next: Next) -> Reply {
+    if rules.permission != Permission::Open {
+        admission.logins.look_up(request.headers()).await;
+    }
     let (request, by) = match check_caller(admission, rules, request) {
         Ok(checked) => checked,
         Err(refusal) => return *refusal,

@@ -27,6 +27,8 @@ pub struct ContentHealth {
     pub single_copy: u64,
     /// Pins without a living copy.
     pub no_copy: u64,
+    /// Pins that would lack copies for their minimum without untrusted peers and followers.
+    pub on_untrusted_peers: u64,
     /// Copies in flight.
     pub moving_copies: u64,
     /// Their bytes.
@@ -130,6 +132,7 @@ impl From<core::ContentHealth> for ContentHealth {
             safe: census.below_minimum == 0 && doubt.is_none(),
             survives_losses: census.survives_losses().filter(|_| doubt.is_none()).map(|losses| losses as u64),
             not_known: doubt,
+            on_untrusted_peers: health.on_untrusted,
             at_factor: census.at_factor,
             below_factor: census.below_factor,
             below_minimum: census.below_minimum,

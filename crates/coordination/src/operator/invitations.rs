@@ -58,7 +58,7 @@ impl Operator {
         let mut notes = Vec::new();
         if self.trust.effective() == Trust::Everyone {
             let known = self.network.known_peers().into_iter().map(|known| known.id);
-            let trusted = known.chain(self.roster.heard()).filter(|peer| self.trust.is_trusted(peer));
+            let trusted = known.chain(self.roster.heard()).filter(|peer| self.roster.is_writer(peer));
             let writes = trusted
                 .map(|peer| self.tables.vouch(peer))
                 .chain([Write::set::<OnlyListedTrusted>(&(), true)])
@@ -70,8 +70,11 @@ impl Operator {
                     .to_owned(),
             );
         }
-        let is_old =
-            |peer: &&PeerId| **peer != self.roster.local && self.roster.last_ping(peer).report.is_none();
+        let is_old = |peer: &&PeerId| {
+            **peer != self.roster.local
+                && self.roster.is_trusted(peer)
+                && self.roster.last_ping(peer).report.is_none()
+        };
         for peer in self.roster.heard().iter().filter(is_old) {
             notes.push(format!(
                 "{peer} is a Go peer or runs an older release. If its trusted_peers is \"*\", a follower can change the \
@@ -114,7 +117,7 @@ fn key_of(pass: &[u8]) -> String {
     data_encoding::HEXLOWER.encode(&access::hash(pass)[..16])
 }
 
-fn is_loopback(address: &Multiaddr) -> bool {
+pub(super) fn is_loopback(address: &Multiaddr) -> bool {
     match address.iter().next() {
         Some(Protocol::Ip4(ip)) => ip.is_loopback(),
         Some(Protocol::Ip6(ip)) => ip.is_loopback(),

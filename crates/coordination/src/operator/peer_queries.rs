@@ -40,6 +40,7 @@ impl Operator {
             PeerQuery::Hello { process } => serde_json::to_vec(&self.duplicate_ids.on_hello(from, process)),
             PeerQuery::Audit(_)
             | PeerQuery::Inventory(_)
+            | PeerQuery::Share
             | PeerQuery::TokenUses
             | PeerQuery::FindRecord(_)
             | PeerQuery::AnnounceRecord(_)
@@ -60,6 +61,20 @@ impl Operator {
             PeerQuery::KeepRecord { key, record } => {
                 serde_json::to_vec(&Box::pin(self.records.keep_here(&key, &record)).await?)
             }
+            PeerQuery::Share => {
+                serde_json::to_vec(&Box::pin(self.share_keeper.report()).await.map_err(call_failed)?)
+            }
+            PeerQuery::Sizes(cids) => {
+                serde_json::to_vec(&Box::pin(self.share_keeper.sizes_of(&cids)).await.map_err(call_failed)?)
+            }
+            PeerQuery::Token(hash) => {
+                // A follower knows no tenants, so it could not keep one to its own pins.
+                let found = super::tokens::find(&self.tables, &self.token_uses, &hash)
+                    .filter(|(_, grant)| grant.tenant.is_none());
+                serde_json::to_vec(
+                    &found.map(|(name, grant)| (name, cluster_core::tables::Row::encode(&grant))),
+                )
+            }
             PeerQuery::TokenUses => serde_json::to_vec(&self.token_uses.all()),
             PeerQuery::Inventory(query) => {
                 serde_json::to_vec(&Box::pin(self.inventory.answer(query)).await.map_err(call_failed)?)
@@ -74,7 +89,7 @@ impl Operator {
         answer.map_err(call_failed)
     }
 
-    fn settings(&self) -> PeerSettings {
+    pub(super) fn settings(&self) -> PeerSettings {
         let trusted = match self.trust.effective() {
             Trust::Everyone => None,
             Trust::Only(peers) => Some(peers.iter().map(ToString::to_string).collect()),
@@ -83,6 +98,8 @@ impl Operator {
         PeerSettings {
             trusted,
             time: now().0,
+            followers: self.roster.heard().iter().filter(|peer| !self.roster.is_writer(peer)).count(),
+            collaborative: self.roster.is_collaborative(),
             process: self.duplicate_ids.process,
             duplicate_ids,
             ..self.config.settings.clone()

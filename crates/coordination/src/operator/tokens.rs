@@ -41,15 +41,22 @@ fn name_in(key: &str) -> &str {
     key.rsplit('/').next().unwrap_or(key)
 }
 
-pub(super) fn caller_of(tables: &Tables, uses: &Arc<TokenUses>, token: &str) -> Option<Caller> {
+pub(super) fn find(tables: &Tables, uses: &Arc<TokenUses>, hash: &[u8; 32]) -> Option<(String, Grant)> {
     // The time that the search takes tells of the hash, which is of no use.
-    let found = tables.roster.token(&access::hash(token.as_bytes()));
-    let works = |(_, grant, author): &(_, Grant, _)| {
-        tables.hears_of_deletions(author) && grant.expires.is_none_or(|end| now() < end)
-    };
-    let (key, grant, _) = found.filter(works)?;
+    let (key, grant, _) = tables
+        .roster
+        .token(hash)
+        .filter(|(_, grant, author)| tables.hears_of_deletions(author) && is_valid(grant))?;
     uses.note(&grant);
-    Some(Caller {
+    Some((key, grant))
+}
+
+fn is_valid(grant: &Grant) -> bool {
+    grant.expires.is_none_or(|end| now() < end)
+}
+
+pub(super) fn caller_of((key, grant): (String, Grant)) -> Option<Caller> {
+    is_valid(&grant).then(|| Caller {
         name: Some(name_in(&key).into()),
         is_token: true,
         scopes: grant.scopes,

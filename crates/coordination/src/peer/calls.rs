@@ -2,6 +2,7 @@
 
 use super::Peer;
 use crate::roster::call_failed;
+use crate::roster::storage_budget::over_limit;
 use cluster_core::{
     Cid, PeerId, Pin, PinKey, StatusFilter,
     ports::{
@@ -15,6 +16,7 @@ use cluster_core::{
     tables::Rows,
 };
 use cluster_unixfs::cid_format::lengthen;
+use futures_util::future::{AbortHandle, Abortable};
 use futures_util::{StreamExt, stream};
 use std::convert::identity;
 
@@ -80,7 +82,7 @@ impl PeerCalls for Peer {
             if holdings.unmeasured > 0 {
                 self.measuring.wanted.notify_one();
             }
-            Ok(holdings)
+            Ok(Holdings { repo: self.informers.budget.cap(holdings.repo), ..holdings })
         })
     }
 
@@ -120,8 +122,21 @@ impl PeerCalls for Peer {
         Box::pin(async move {
             let (informers, _arriving) =
                 (self.informers.clone(), self.operator.inventory.work.uploads.clone());
-            let messages = messages.inspect(move |message| informers.on_stored(message.size() as u64));
-            let stored = self.ipfs.upload(messages.boxed()).await;
+            if informers.budget.offered() == Some(0) {
+                return Err(call_failed(over_limit()));
+            }
+            let (mut lease, mut bytes, (abort, registration)) =
+                (informers.budget.lease(), 0, AbortHandle::new_pair());
+            let messages = messages.inspect(move |message| {
+                informers.on_stored(message.size() as u64);
+                bytes += message.size() as u64;
+                if lease.as_mut().is_some_and(|lease| !lease.grow_to(bytes)) {
+                    abort.abort();
+                }
+            });
+            let stored = Abortable::new(self.ipfs.upload(messages.boxed()), registration)
+                .await
+                .unwrap_or_else(|_| Err(over_limit()));
             self.informers.on_pin_event();
             stored.map_err(call_failed)
         })

@@ -38,6 +38,7 @@ const MEMBERS_PER_GAP: usize = 50;
 /// notify the same worker.
 #[derive(Debug, Clone)]
 pub struct Informers {
+    pub(crate) budget: super::storage_budget::StorageBudget,
     /// Requests caused by this peer's own events.
     bursts: watch::Sender<()>,
     /// Requests caused by new listeners. They have their own [`BURST_GAP`]: a starting peer makes its first burst before
@@ -56,6 +57,7 @@ impl Informers {
     /// Creates the handle. If `informer_trigger` is 0, [`Informers::on_pin_event`] never triggers a broadcast.
     pub fn new(informer_trigger: u64) -> Self {
         Self {
+            budget: Default::default(),
             bursts: watch::Sender::new(()),
             greetings: watch::Sender::new(()),
             every_pins: informer_trigger,
@@ -179,7 +181,7 @@ impl InformersWorker {
             bursts.receiver.mark_unchanged();
             greetings.receiver.mark_unchanged();
             reports.receiver.mark_unchanged();
-            let pause = match gauge.read(&self.deps, self.informers.own_report()).await {
+            let pause = match gauge.read(&self.deps, &self.informers).await {
                 Ok(readings) => {
                     failing = false;
                     readings.into_iter().for_each(|reading| self.broadcast(reading, &gauge));

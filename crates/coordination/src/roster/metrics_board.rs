@@ -144,6 +144,11 @@ impl MetricsBoard {
         Some(value.clone())
     }
 
+    /// Returns when the latest ping of `peer` came.
+    pub(crate) fn last_heard(&self, peer: &PeerId) -> Option<UnixMillis> {
+        Some(self.state.lock().monitor.last(PING, peer)?.received_at.millis())
+    }
+
     /// Counts `bytes` against the space of each of `peers`, until they report it again.
     pub fn allocate(&self, peers: &[PeerId], bytes: u64) {
         let mut state = self.state.lock();
@@ -208,6 +213,10 @@ impl ContentHosts for MetricsBoard {
         self.me()
     }
 
+    fn keeps_share(&self, peer: &PeerId) -> bool {
+        self.ping_value(peer).and_then(|ping| ping.report?.share).is_some()
+    }
+
     fn host_of(&self, peer: &PeerId) -> Option<ContentHost> {
         let ping = self.ping_value(peer)?;
         if ping.report.is_some_and(|report| report.public_node) {
@@ -221,7 +230,10 @@ impl ContentHosts for MetricsBoard {
 pub async fn raise_alerts(board: MetricsBoard, check_interval: Duration) {
     loop {
         tokio::time::sleep(check_interval).await;
-        for alert in round(async { board.check() }).await {
+        // Volunteers come and go, and offer no space when they are full.
+        for alert in
+            round(async { board.check() }).await.iter().filter(|alert| !board.keeps_share(&alert.metric.peer))
+        {
             tracing::warn!(
                 target: "monitor", metric = alert.metric.name, peer = %alert.metric.peer,
                 "another peer's metric expired without an update; that peer may be down or unreachable"

@@ -27,6 +27,12 @@ pub enum PeerQuery {
     Audit(AuditQuery),
     /// Answered with when the peer last took each token, by the beginning of its hash, and only to trusted peers.
     TokenUses,
+    /// Asks, for a follower, what the token with this hash allows.
+    Token([u8; 32]),
+    /// Asks, for a follower, how many bytes these pins have.
+    Sizes(Vec<String>),
+    /// Asks a follower what it holds.
+    Share,
     /// About what the peer holds. Answered only to trusted peers.
     Inventory(InventoryQuery),
     /// Answered with the IDs of the writers that the peer waits for, or with `null` if it is in touch.

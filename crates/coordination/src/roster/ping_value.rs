@@ -62,6 +62,9 @@ pub struct PeerReport {
     pub(crate) is_behind: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) follower: bool,
+    /// For a follower that keeps a share, about how many sixteenths of the pins that has. Each change costs a ping.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) share: Option<u8>,
 }
 
 fn write_names<S: serde::Serializer>(set: &Capabilities, to: S) -> Result<S::Ok, S::Error> {

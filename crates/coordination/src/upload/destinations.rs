@@ -41,7 +41,10 @@ impl Destinations {
         let mut spares = Vec::new();
         let (mut allocations, wanted) = match policy {
             ReplicationPolicy::Everywhere => {
-                let admitted = roster.heard().into_iter().filter(|peer| roster.is_admitted(peer));
+                let admitted = roster
+                    .heard()
+                    .into_iter()
+                    .filter(|peer| roster.is_admitted(peer) && roster.holds_all(peer));
                 (admitted.filter(|peer| !departing.contains(peer)).collect(), 1)
             }
             ReplicationPolicy::Between { min, max } => {

@@ -165,7 +165,11 @@ impl Checker<'_> {
                         "the row asks to unpin, but the pin is in the pinset",
                     );
                 }
-                Some(row) if row.state.wants_pin() && pin.is_remote_for(local) => {
+                Some(row)
+                    if row.state.wants_pin()
+                        && pin.is_remote_for(local)
+                        && c.snapshot.get(Tree::Meta, super::sharing::SHARE_KEY)?.is_none() =>
+                {
                     c.report.add(
                         Tree::Tracker,
                         key.as_bytes(),

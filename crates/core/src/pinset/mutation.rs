@@ -55,6 +55,7 @@ pub struct Mutation<'a> {
     pub local: PeerId,
     /// Decides which pins go into the tracker's priority queue.
     pub lanes: LaneRule,
+    pub(super) sharing: super::sharing::Sharing,
     /// The most recent revision number assigned to a tracker row.
     pub revision: &'a mut u64,
     /// The change feed entries collected for the current batch.
@@ -199,7 +200,7 @@ impl Mutation<'_> {
     fn track(&mut self, key: &PinKey, pin: &Pin, old: Option<&TrackerRow>, before: Option<&Pin>) {
         let state = if pin.kind == PinKind::Meta || pin.kind == PinKind::Bad {
             TrackedState::Sharded
-        } else if pin.is_remote_for(&self.local) {
+        } else if !self.is_to_hold(pin, old, before) {
             if old.is_some_and(|row| row.state.may_hold()) {
                 // The revision is new even if the copy was surplus before: the pin may need more copies now.
                 let row = TrackerRow::surplus(self.next_revision(), pin, self.now).after(old);

@@ -12,6 +12,13 @@ use crate::{
 /// An event that updates a pin's tracker row: the result of an IPFS request, or a user's request to retry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TrackerInput {
+    /// A follower changes its share.
+    Share {
+        /// The pin.
+        key: PinKey,
+        /// What becomes of it.
+        step: super::sharing::ShareStep,
+    },
     /// A pin request succeeded.
     Pinned {
         /// Key of the pin.
@@ -100,6 +107,7 @@ impl TrackerInput {
             | Self::Verified { key }
             | Self::Damaged { key, .. }
             | Self::Released { key, .. }
+            | Self::Share { key, .. }
             | Self::Found { key }
             | Self::Recover { key } => key,
         }
@@ -114,7 +122,11 @@ impl TrackerInput {
             | Self::Missing { revision, .. }
             | Self::Damaged { revision, .. }
             | Self::Released { revision, .. } => Some(*revision),
-            Self::Measured { .. } | Self::Verified { .. } | Self::Found { .. } | Self::Recover { .. } => None,
+            Self::Measured { .. }
+            | Self::Verified { .. }
+            | Self::Share { .. }
+            | Self::Found { .. }
+            | Self::Recover { .. } => None,
         }
     }
 }
@@ -143,6 +155,7 @@ impl Mutation<'_> {
         }
         let mut row = TrackerRow { since: now, next_attempt: None, error: String::new(), ..old.clone() };
         match input {
+            TrackerInput::Share { step, .. } => return self.step_share(&key, &old, step),
             TrackerInput::Measured { size, .. } => {
                 return Ok(self.annotate(&key, &old, TrackerRow { size, ..old.clone() }));
             }
@@ -170,7 +183,9 @@ impl Mutation<'_> {
             }
             TrackerInput::Unpinned { .. } if old.state.wants_unpin() => match old.state {
                 TrackedState::RemoteUnpinQueued | TrackedState::RemoteUnpinError => {
-                    (row.state, row.size, row.verified) = (TrackedState::Remote, 0, None);
+                    // A follower would otherwise try again what it has found too large.
+                    let size = if self.keeps_share() { old.size } else { 0 };
+                    (row.state, row.size, row.verified) = (TrackedState::Remote, size, None);
                 }
                 _ => {
                     self.forget_tracker(&key, Some(&old))?;

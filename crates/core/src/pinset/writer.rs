@@ -33,6 +33,7 @@ use super::{
     newly_queued::NewlyQueued,
     position::Position,
     search_index::SearchIndex,
+    sharing::Sharing,
     staged::Staged,
     tracker_row::TrackerSignal,
 };
@@ -70,6 +71,7 @@ pub struct WriterConfig {
 pub struct Writer<B: Backend> {
     store: Arc<dyn Datastore>,
     config: WriterConfig,
+    sharing: Sharing,
     backend: B,
     staged: Staged,
     counters: Counters,
@@ -116,6 +118,7 @@ impl<B: Backend> Writer<B> {
         let mut writer = Self {
             store,
             config,
+            sharing: Sharing::Never,
             backend,
             staged,
             counters: Counters::default(),
@@ -135,6 +138,12 @@ impl<B: Backend> Writer<B> {
         };
         writer.reload()?;
         Ok(writer)
+    }
+
+    /// Says whether this peer keeps a share of the pinset.
+    #[must_use]
+    pub fn with_sharing(self, sharing: Sharing) -> Self {
+        Self { sharing, ..self }
     }
 
     /// Discards all staged writes and reloads the in-memory state from the store. Call this after a failed commit, once
@@ -239,6 +248,7 @@ impl<B: Backend> Writer<B> {
                 fingerprint: &mut self.fingerprint,
                 local: self.config.local,
                 lanes: self.config.lanes,
+                sharing: self.sharing,
                 revision: &mut self.position.revision,
                 changes: &mut self.changes,
                 signals: &mut self.signals,

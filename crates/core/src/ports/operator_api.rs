@@ -4,6 +4,7 @@ use super::{
     BoxFuture, BoxStream,
     api_error::ApiError,
     content::LongCid,
+    follower_api::{FollowerHealth, FollowersReport, Opened},
     history::{HistoryReport, PruneOptions},
 };
 use crate::{
@@ -125,6 +126,18 @@ pub struct KnownToken {
 pub trait OperatorApi: Send + Sync + 'static {
     /// Returns whose token this is; `None` if it is unknown, revoked or expired. Does not block.
     fn caller_of(&self, token: &str) -> Option<Caller>;
+
+    /// Comes before [`OperatorApi::caller_of`]. A follower has no tokens, and asks a trusted peer here.
+    fn look_up_token(&self, token: &str) -> Option<BoxFuture<'static, ()>>;
+
+    /// Restricts trust, and makes the copies of followers extra.
+    fn open_to_followers(&self) -> BoxFuture<'_, Result<Opened, ApiError>>;
+
+    /// Lists the followers, and what they cover.
+    fn followers(&self) -> BoxFuture<'_, Result<FollowersReport, ApiError>>;
+
+    /// Says how this peer is doing as a follower.
+    fn follower_health(&self) -> BoxFuture<'_, Result<FollowerHealth, ApiError>>;
 
     /// Makes a token that holds on all peers, and returns it. Only its hash is stored.
     fn create_token(

@@ -48,6 +48,8 @@ pub struct PeerContent {
 pub struct ContentHealth {
     /// The pins, by their living copies.
     pub census: Census,
+    /// The pins that reach their minimum only with the copies of untrusted peers or followers.
+    pub on_untrusted: u64,
     /// Why the census may be incomplete or out of date.
     pub doubt: Option<String>,
     /// What only a silent peer may have. The verdict is then not known, though the census is right.

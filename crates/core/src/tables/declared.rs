@@ -72,6 +72,8 @@ tables! {
     Records "record/": String => KeptRecord, Public, Dropped, later_wins, Names;
     /// The domains under which the gateways serve names.
     Domains "domain/": String => Assignment, Open, Kept, later_wins, Names;
+    /// Whether `followers open` has made the copies of followers extra.
+    Collaborative "collaborative": () => (), Open, Kept, later_wins, Volunteers;
 }
 
 /// The version with the greater time and author wins.

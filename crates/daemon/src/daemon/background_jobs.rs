@@ -134,6 +134,8 @@ impl Assembly {
         jobs.run_until_stop("tidying", OnEnd::Stop, tidy(self.opened.store.clone()));
         let release = BlockRelease { store: self.opened.store.clone(), ipfs: self.ipfs.clone() };
         jobs.run_until_stop("block release", OnEnd::Stop, release.run());
+        let on_end = if config.cluster.follower_mode { OnEnd::Stop } else { OnEnd::Nothing };
+        jobs.run_until_stop("share", on_end, self.peer.share_keeper.clone().run());
         if config.cluster.follower_mode {
             // The jobs below change the pinset or check that others trust this peer. A follower needs neither.
             return;
@@ -146,6 +148,7 @@ impl Assembly {
             interval: config.cluster.peer_watch_interval,
         };
         jobs.run_until_stop("trust watch", OnEnd::Stop, trust_watch.run());
+        jobs.run_until_stop("spot checks", OnEnd::Stop, self.peer.spot_checker.clone().run());
         let expiry = Expiry {
             store: self.opened.store.clone(),
             consensus: self.consensus.port.clone(),

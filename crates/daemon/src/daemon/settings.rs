@@ -82,6 +82,7 @@ pub(super) fn peer(prepared: &Prepared, scratch: std::path::PathBuf, joins: bool
         peername: cluster.peername.clone(),
         version: env!("CARGO_PKG_VERSION"),
         follower: cluster.follower_mode,
+        storage_limit: prepared.config.follower_limit(),
         replication: cluster.replication(),
         planner: PlannerConfig {
             local: prepared.identity.id(),

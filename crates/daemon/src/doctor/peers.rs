@@ -45,8 +45,19 @@ impl Report {
             (peer, answer.await)
         };
         let mut known = known_peers(base, config, command_line);
-        let mut duplicate_ids =
-            self.duplicate_ids_among(config, own, known.remove(&own).unwrap_or_default()).await;
+        let own_answers = self.ask_self(config, own, known.remove(&own).unwrap_or_default()).await;
+        let is_doubled = BTreeSet::from_iter(own_answers.iter().map(|answer| answer.process)).len()
+            > usize::from(self.running);
+        let mut duplicate_ids = BTreeSet::from_iter(
+            own_answers
+                .iter()
+                .flat_map(|answer| answer.duplicate_ids.clone())
+                .chain(is_doubled.then(|| own.to_string())),
+        );
+        if let Some(PeerSettings { collaborative: true, trusted: Some(trusted), .. }) = own_answers.first() {
+            // Volunteers come and go, and their settings are their own.
+            known.retain(|peer, _| trusted.contains(&peer.to_string()));
+        }
         let (ours, mut silent) = (shared(config), 0);
         let mut others = Vec::new();
         let mut answers = stream::iter(known).map(ask).buffered(VISITS_AT_ONCE);
@@ -72,6 +83,12 @@ impl Report {
             }
         }
         self.compare_passwords(config, &ours, &others);
+        let has_followers = own_answers.iter().chain(&others).any(|peer| peer.follower || peer.followers > 0);
+        let trusts_all =
+            |peer: &&PeerSettings| !peer.follower && peer.trusted.is_none() && peer.cluster_name.is_some();
+        if let Some(peer) = own_answers.iter().chain(&others).find(trusts_all).filter(|_| has_followers) {
+            self.found("trust", format!("the cluster has followers, but the peer {:?} trusts everybody: whoever has a follower's configuration can unpin everything", peer.peername), "run `cluster-ctl followers open`, or list your own peers in consensus.crdt.trusted_peers");
+        }
         for duplicate in duplicate_ids {
             self.found(
                 "identity",
@@ -111,26 +128,19 @@ impl Report {
         }
     }
 
-    /// Visits this peer itself, and the other `addresses` with its ID. Returns the IDs that two processes use.
-    async fn duplicate_ids_among(
+    /// Asks each process that runs with this peer's identity.
+    async fn ask_self(
         &self,
         config: &Config,
         own: PeerId,
         mut addresses: Vec<Multiaddr>,
-    ) -> BTreeSet<String> {
+    ) -> Vec<PeerSettings> {
         addresses.extend(config.cluster.listen_multiaddress.iter().filter(|_| self.running).cloned());
         let ask = async |address: Multiaddr| {
             let (calls, _) = visit(config.cluster.secret.as_ref(), own, &[address]).await.ok()?;
             PeerQuery::Settings.ask::<PeerSettings>(own, &*calls).await.ok()
         };
-        let answers = Vec::from_iter(join_all(addresses.into_iter().map(ask)).await.into_iter().flatten());
-        let processes = BTreeSet::from_iter(answers.iter().map(|answer| answer.process));
-        let is_doubled = processes.len() > usize::from(self.running);
-        answers
-            .into_iter()
-            .flat_map(|answer| answer.duplicate_ids)
-            .chain(is_doubled.then(|| own.to_string()))
-            .collect()
+        join_all(addresses.into_iter().map(ask)).await.into_iter().flatten().collect()
     }
 
     fn compare(

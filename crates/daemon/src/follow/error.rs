@@ -12,6 +12,14 @@ pub enum FollowError {
     /// `--public` was given for a follower with Kubo.
     #[error("--public needs --ipfs embedded; Kubo has its own settings")]
     PublicKubo,
+    /// The invitation cannot be read or used.
+    #[error(transparent)]
+    Invitation(#[from] crate::init::JoinError),
+    /// The invitation would make the follower a trusted peer.
+    #[error(
+        "this token is for a trusted peer (`cluster-service init --join`). Ask the host for that of `cluster-ctl followers open`"
+    )]
+    MemberToken,
     /// The name of the cluster is empty, begins with a dot, or contains `/` or a zero byte.
     #[error("{name:?} is not a valid cluster name: use a name that has no / and does not start with a dot")]
     Name {
@@ -114,7 +122,8 @@ pub enum FollowError {
     /// The IPFS daemon did not answer in time.
     #[error(
         "timed out waiting for IPFS to be available: {node}: {cause}. Start the IPFS daemon (ipfs daemon), or set \
-         the environment variable CLUSTER_IPFSHTTP_NODEMULTIADDRESS to its API address"
+         the environment variable CLUSTER_IPFSHTTP_NODEMULTIADDRESS to its API address. With --ipfs embedded, a \
+         follower needs no daemon"
     )]
     NoIpfs {
         /// Address of the IPFS daemon.

@@ -46,7 +46,7 @@ pub fn run(follower: &Follower, environment: &Environment) -> Result<(), FollowE
 }
 
 /// Takes the folder's lock, retrying briefly in case a `list` command is holding it.
-fn wait_for_lock(follower: &Follower) -> Result<ExecutionLock, FollowError> {
+pub(super) fn wait_for_lock(follower: &Follower) -> Result<ExecutionLock, FollowError> {
     let deadline = Instant::now() + LOCK_LIMIT;
     loop {
         match follower.lock() {
@@ -108,6 +108,11 @@ async fn wait_for_ipfs(config: &Config) -> Result<(), FollowError> {
             return Err(FollowError::NoIpfs { node, cause });
         }
         in_vain += 1;
+        if in_vain == 1 {
+            eprintln!(
+                "no IPFS daemon answers at {node}. Start Kubo, or stop this and add --ipfs embedded, which needs none."
+            );
+        }
         if in_vain % REPORT_EVERY == 0 {
             say!("waiting for IPFS to become available on {node}...");
         }

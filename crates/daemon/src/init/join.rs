@@ -64,7 +64,7 @@ pub(super) struct Welcome {
 }
 
 impl JoinArgument {
-    pub(super) fn read(&self) -> Result<Invitation, JoinError> {
+    pub(crate) fn read(&self) -> Result<Invitation, JoinError> {
         let path = Path::new(&self.0);
         if self.0 != "-" && !path.exists() {
             return Ok(Invitation::read(&self.0)?);
@@ -97,6 +97,20 @@ pub(super) fn accept(invitation: Invitation, newcomer: PeerId) -> Result<Welcome
         let address = address.with(multiaddr::Protocol::P2p(peer));
         Ok(Welcome { secret, is_follower: pass.is_none(), settings, address })
     })
+}
+
+/// Asks the inviting peer for the cluster's settings, and returns the configuration of a follower.
+pub(crate) fn follow(
+    invitation: Invitation,
+    newcomer: PeerId,
+) -> Result<zeroize::Zeroizing<String>, JoinError> {
+    let (peer, others) = (invitation.peer, invitation.addresses.clone());
+    let Welcome { secret, mut settings, address, .. } = accept(invitation, newcomer)?;
+    settings.trusted.get_or_insert_with(|| vec![peer.to_string()]);
+    let others =
+        others.into_iter().filter_map(|other| other.with_p2p(peer).ok()).filter(|other| *other != address);
+    let addresses = Vec::from_iter([address.clone()].into_iter().chain(others));
+    Ok(cluster_coordination::follower_config(secret.as_ref(), &addresses, &settings))
 }
 
 impl Welcome {

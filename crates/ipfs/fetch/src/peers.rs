@@ -30,6 +30,9 @@ pub trait ContentHosts: Send + Sync {
 
     /// Returns what `peer` last said of itself; `None` if it has said nothing, or has no IPFS daemon.
     fn host_of(&self, peer: &PeerId) -> Option<ContentHost>;
+
+    /// Returns whether `peer` is a follower that keeps a share.
+    fn keeps_share(&self, peer: &PeerId) -> bool;
 }
 
 /// What a read session needs to know about the other peers.
@@ -39,6 +42,16 @@ pub trait PeerDirectory: ContentExchange {
 
     /// Returns the allocations of `root`; none if it is no pin, or is pinned everywhere.
     fn allocations(&self, root: LongCid) -> BoxFuture<'_, Vec<PeerId>>;
+
+    /// Returns whether this peer is a follower that fetches from other followers first, to spare the host's uplink.
+    fn prefers_followers(&self) -> bool {
+        false
+    }
+
+    /// Returns whether `peer` is one of those.
+    fn is_follower(&self, _peer: &PeerId) -> bool {
+        false
+    }
 }
 
 /// The peers of the swarm.
@@ -78,12 +91,20 @@ impl ContentExchange for ContentPeers {
 }
 
 impl PeerDirectory for ContentPeers {
+    fn prefers_followers(&self) -> bool {
+        self.is_follower(&self.hosts.local())
+    }
+
+    fn is_follower(&self, peer: &PeerId) -> bool {
+        self.hosts.keeps_share(peer)
+    }
+
     fn connected(&self, only_nodes: bool) -> Vec<PeerId> {
         let has_node = |peer: &PeerId| self.hosts.host_of(peer).is_some_and(|host| host != ContentHost::Kubo);
+        // The Kubo of a volunteer may be out of reach of the others.
+        let is_wanted = |peer: &PeerId| !only_nodes || has_node(peer) || self.is_follower(peer);
         let known = self.network.known_peers().into_iter().map(|known| known.id);
-        known
-            .filter(|peer| self.network.is_rust_peer(peer) == Some(true) && (!only_nodes || has_node(peer)))
-            .collect()
+        known.filter(|peer| self.network.is_rust_peer(peer) == Some(true) && is_wanted(peer)).collect()
     }
 
     fn allocations(&self, root: LongCid) -> BoxFuture<'_, Vec<PeerId>> {

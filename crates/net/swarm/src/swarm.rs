@@ -87,7 +87,7 @@ impl Swarm {
             client: Arc::new(RaftClient::new(opener.clone(), local, tasks.stopping())),
             server: Arc::new(RaftServer::new(tasks.stopping())),
         };
-        let content = Arc::new(ContentServer::new(tasks.stopping()));
+        let content = Arc::new(ContentServer::new(tasks.stopping(), config.follower));
         let host = Host::start(
             config,
             HostParts {

@@ -144,6 +144,27 @@ impl<'a> Peer<'a> {
     }
 
     /// Returns the address at which other peers join this one.
+    pub(crate) fn start_follower(&self, storage_max: &str) -> Result<Daemon> {
+        let (folder, token) = (&self.setup.folder, self.base.join("invitation"));
+        fs::write(&token, self.ctl(&["followers", "open"])?)?;
+        let mut run = self.program("cluster-follow");
+        run.arg("--config")
+            .arg(folder)
+            .args(["volunteer", "run", "--ipfs=embedded", "--storage-max", storage_max, "--init"])
+            .arg(token);
+        // The folder may lie too deep for a socket.
+        run.envs(
+            ["CLUSTER_LISTENMULTIADDRESS", "CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS"]
+                .map(|name| (name, loopback(0))),
+        );
+        run.envs([
+            ("CLUSTER_PEERNAME", "volunteer"),
+            ("CLUSTER_MDNSINTERVAL", "0s"),
+            ("CLUSTER_ENABLEPORTMAPPING", "false"),
+        ]);
+        Daemon::start(&mut run, &folder.join("volunteer.log"), || true)
+    }
+
     fn address(&self) -> Result<String> {
         Ok(format!("{}/p2p/{}", loopback(self.swarm), self.id()?))
     }

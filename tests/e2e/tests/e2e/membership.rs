@@ -1,5 +1,6 @@
 //! How peers find each other, and what untrusted and hostile members can do.
 
+mod collaborative;
 mod disagreement;
 mod follower;
 mod hostile;

@@ -16,6 +16,7 @@ use cluster_coordination::{
     IpfsWatch, LostPinDetector, MetricsBoard, NameDeps, OperatorConfig, Peer, PeerConfig, PeerDeps, PlaceOn,
     Scrubber, SyncConfig, TrackerDeps, TrackerWorker,
 };
+use cluster_core::pinset::sharing::Sharing;
 use cluster_core::{
     Backoff, ClusterSecret, Multiaddr, PeerId, ReplicationFactors,
     metric::DiskMetric,
@@ -33,6 +34,7 @@ use tokio::{sync::watch, time::sleep};
 use tokio_util::sync::CancellationToken;
 
 const SECOND: Duration = Duration::from_secs(1);
+pub(super) const FOLLOWER_LIMIT: u64 = 22_000;
 const PING: Duration = Duration::from_secs(3);
 const ANNOUNCE: Duration = Duration::from_secs(10);
 
@@ -81,6 +83,11 @@ fn crdt(
     let engine = CrdtEngine::new(config);
     let backend = CrdtBackend::new(engine.packing()).follower(is_follower).in_run(machine.state.lock().run);
     let writer = Writer::open(store.clone(), backend, writer_config(local, AppliedOn::Local))?;
+    let writer = writer.with_sharing(if is_follower && link.world.setup.is_crowd {
+        Sharing::Always
+    } else {
+        Sharing::Never
+    });
     let (WriterThread { pinset, tracker, .. }, commits) = start_crdt_writer(writer, signals)?;
     let (trusted, cluster_name) = (trust.clone(), Arc::<str>::from("simulated"));
     let (inbox, messages) =
@@ -159,6 +166,7 @@ fn settings(machine: &Machine, joins: bool) -> PeerConfig {
         peername: machine.to_string(),
         version: "",
         follower: machine.is_follower,
+        storage_limit: None,
         replication: ReplicationFactors::EVERYWHERE,
         planner: PlannerConfig {
             local: machine.id,
@@ -232,7 +240,13 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
         heads: inbox.clone().map_or(Arc::new(NoHeads), |inbox| Arc::new(inbox)),
         batches,
     };
-    let peer = Peer::new(settings(machine, joins.is_some()), parts);
+    let mut config = settings(machine, joins.is_some());
+    if world.setup.is_crowd {
+        (config.ping_interval, config.storage_limit) =
+            (15 * SECOND, machine.is_follower.then_some(FOLLOWER_LIMIT));
+    }
+    let ping = config.ping_interval;
+    let peer = Peer::new(config, parts);
     start(&peer)?;
     let parts = TrackerDeps {
         store: store.clone(),
@@ -250,10 +264,10 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
     };
     TrackerWorker::start(config, parts, tracked, CancellationToken::new())?;
 
-    let disk = Some(DiskInformer { metric_ttl: 3 * PING, metric: DiskMetric::FreeSpace });
+    let disk = Some(DiskInformer { metric_ttl: 3 * ping, metric: DiskMetric::FreeSpace });
     let config = InformersConfig {
         peername: machine.to_string(),
-        ping_interval: PING,
+        ping_interval: ping,
         disk,
         tags: None,
         pinqueue: None,
@@ -272,6 +286,14 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
     spawn(LostPinDetector::new(store.clone(), ipfs.clone(), tracker.clone(), watch).run());
     spawn(Scrubber { store: store.clone(), ipfs: ipfs.clone(), tracker, interval: 90 * SECOND }.run());
     spawn(BlockRelease { store: store.clone(), ipfs }.run());
+    if world.setup.is_crowd {
+        spawn(if machine.is_follower {
+            peer.share_keeper.clone().run()
+        } else {
+            peer.spot_checker.clone().run()
+        });
+        spawn(peer.duplicate_ids.clone().run());
+    }
     spawn(peer.tables.clone().keep_up());
     spawn(peer.sync_status.clone().watch());
     if world.setup.has_names || world.setup.is_hosting {

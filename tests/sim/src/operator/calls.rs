@@ -32,6 +32,21 @@ pub(super) struct Calls {
 }
 
 impl Calls {
+    fn metered(&self, sent: usize, call: Answer<'static, Vec<u8>>) -> Answer<'_, Vec<u8>> {
+        Box::pin(call.inspect(move |reply| {
+            for machine in self.link.world.machine(&self.peer).iter().chain([&self.link.machine]) {
+                self.link.world.meter(machine, "queries", sent + reply.as_ref().map_or(0, Vec::len));
+            }
+        }))
+    }
+
+    async fn read(&self, cids: &[LongCid]) -> Result<Vec<Option<Bytes>>, SourceError> {
+        self.link.world.pause(0..300).await;
+        let other = self.link.reach(&self.peer).ok_or_else(|| SourceError("no connection".to_owned()))?;
+        let mut content = other.link.machine.content.lock();
+        Ok(cids.iter().map(|cid| content.read(cid)).collect())
+    }
+
     fn call<T: Send + 'static, F: Future<Output = Result<T, CallError>> + Send + 'static>(
         &self,
         needs_trust: bool,
@@ -143,15 +158,18 @@ impl PeerCalls for Calls {
     }
 
     fn exchange_heads(&self, from: PeerId, payload: Vec<u8>) -> Answer<'_, Vec<u8>> {
-        self.call(OPEN, async move |peer| peer.exchange_heads(from, payload).await)
+        self.metered(
+            payload.len(),
+            self.call(OPEN, async move |peer| peer.exchange_heads(from, payload).await),
+        )
     }
 
     fn reconcile(&self, from: PeerId, question: Vec<u8>) -> Answer<'_, Vec<u8>> {
-        self.call(OPEN, async move |peer| peer.reconcile(from, question).await)
+        self.metered(question.len(), self.call(OPEN, async move |peer| peer.reconcile(from, question).await))
     }
 
     fn ask(&self, from: PeerId, question: Vec<u8>) -> Answer<'_, Vec<u8>> {
-        self.call(OPEN, async move |peer| peer.ask(from, question).await)
+        self.metered(question.len(), self.call(OPEN, async move |peer| peer.ask(from, question).await))
     }
 }
 
@@ -163,11 +181,20 @@ impl fmt::Display for Calls {
 
 impl ContentSource for Calls {
     fn fetch<'a>(&'a self, cids: &'a [LongCid]) -> BoxFuture<'a, Result<Vec<Option<Bytes>>, SourceError>> {
-        Box::pin(async move {
-            self.link.world.pause(0..300).await;
-            let other = self.link.reach(&self.peer).ok_or_else(|| SourceError("no connection".to_owned()))?;
-            let mut content = other.link.machine.content.lock();
-            Ok(cids.iter().map(|cid| content.read(cid)).collect())
+        Box::pin(self.read(cids).inspect(|blocks| {
+            let (world, bytes) = (&self.link.world, blocks.iter().flatten().flatten().map(Bytes::len).sum());
+            world.meter(&self.link.machine, "checked", bytes);
+            world.machine(&self.peer).inspect(|holder| world.meter(holder, "uploaded", bytes));
+        }))
+    }
+
+    fn probe<'a>(&'a self, cids: &'a [LongCid]) -> BoxFuture<'a, Result<Vec<bool>, SourceError>> {
+        Box::pin(async {
+            // The peers of 0.4.0 cannot be probed.
+            if !self.link.world.setup.is_crowd {
+                return Ok(vec![true; cids.len()]);
+            }
+            Ok(self.read(cids).await?.iter().map(Option::is_some).collect())
         })
     }
 }

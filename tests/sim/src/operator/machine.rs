@@ -91,6 +91,7 @@ impl Machine {
             state: Mutex::new(state),
         });
         world.machines.lock().push(machine.clone());
+        world.numbers.lock().entry(id).or_insert(number);
         machine.start(world, None);
         Ok(machine)
     }

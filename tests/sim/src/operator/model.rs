@@ -48,6 +48,8 @@ impl fmt::Display for Tally {
 pub(super) struct Setup {
     /// Whether the run takes the course of `hosting`.
     pub(super) is_hosting: bool,
+    /// Whether the run is that of `followers`, with the intervals of a real cluster.
+    pub(super) is_crowd: bool,
     pub(super) is_raft: bool,
     pub(super) batches: bool,
     /// Whether a follower was invited, so that only listed peers are trusted.
@@ -68,6 +70,8 @@ pub(super) struct World {
     pub(super) began: Instant,
     pub(super) dice: Mutex<Dice>,
     pub(super) machines: Mutex<Vec<Arc<Machine>>>,
+    /// The place of each ID in `machines`.
+    pub(super) numbers: Mutex<BTreeMap<PeerId, usize>>,
     /// The open connections, by the numbers of the machines, the lower one first.
     pub(super) links: Mutex<BTreeSet<(usize, usize)>>,
     pub(super) promises: Mutex<Promises>,

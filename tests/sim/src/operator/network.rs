@@ -43,16 +43,22 @@ pub(super) fn rewire(world: &World) {
             }
             false => world.links.lock().remove(&pair),
         };
-        for (machine, peer) in [(one, other.id), (other, one.id)].into_iter().filter(|_| has_changed) {
-            let Some(running) = machine.running() else { continue };
-            if is_possible {
-                machine.state.lock().folder.peerstore.insert(peer);
-                running.informers.on_peer(PeerEvent::ListensToMetrics(peer));
-            }
-            running.inbox.iter().for_each(|inbox| {
-                if is_possible { inbox.on_rust_peer(peer) } else { inbox.on_disconnected(peer) }
-            });
+        if has_changed {
+            on_link_changed(one, other, is_possible);
         }
+    }
+}
+
+pub(super) fn on_link_changed(one: &Machine, other: &Machine, is_possible: bool) {
+    for (machine, peer) in [(one, other.id), (other, one.id)] {
+        let Some(running) = machine.running() else { continue };
+        if is_possible {
+            machine.state.lock().folder.peerstore.insert(peer);
+            running.informers.on_peer(PeerEvent::ListensToMetrics(peer));
+        }
+        running.inbox.iter().for_each(|inbox| {
+            if is_possible { inbox.on_rust_peer(peer) } else { inbox.on_disconnected(peer) }
+        });
     }
 }
 
@@ -74,8 +80,18 @@ impl Link {
     }
 
     fn connected(&self) -> impl Iterator<Item = Arc<Running>> {
-        self.world
-            .all()
+        let known = || {
+            self.machine
+                .state
+                .lock()
+                .folder
+                .peerstore
+                .iter()
+                .filter_map(|id| self.world.machine(id))
+                .collect()
+        };
+        let others = if self.world.setup.is_crowd { known() } else { self.world.all() };
+        others
             .into_iter()
             .filter(|other| self.world.is_connected(&self.machine, other))
             .filter_map(|other| other.running())
@@ -138,6 +154,7 @@ impl Broadcast for Link {
     fn publish_metric(&self, metric: &Metric) {
         let metric = metric.clone();
         self.send_to_all(move |other| {
+            other.link.world.meter(&other.link.machine, "metrics", metric.name.len() + metric.value.len());
             if !other.trust.is_forgotten(&metric.peer) {
                 other.board.on_metric(metric.clone());
             }

@@ -19,6 +19,7 @@ impl World {
         let is_hosting = seed % 3 == 1;
         let setup = Setup {
             is_hosting,
+            is_crowd: false,
             is_raft,
             batches,
             lists_trust: lists_trust && !is_hosting,
@@ -33,6 +34,7 @@ impl World {
             trace,
             began: Instant::now(),
             dht: Mutex::default(),
+            numbers: Mutex::default(),
             dice: Mutex::new(dice),
             machines,
             links,
@@ -96,7 +98,14 @@ impl World {
     }
 
     pub(super) fn machine(&self, id: &PeerId) -> Option<Arc<Machine>> {
-        self.machines.lock().iter().find(|machine| machine.id == *id).cloned()
+        self.machines.lock().get(*self.numbers.lock().get(id)?).cloned()
+    }
+
+    /// Counts the bytes of a message, if `machine` is the host of a crowd.
+    pub(super) fn meter(&self, machine: &Machine, kind: &'static str, bytes: usize) {
+        if self.setup.is_crowd && machine.number == 0 {
+            *self.tally.lock().0.entry(kind).or_default() += bytes as u64;
+        }
     }
 
     /// Lists the machines that are neither destroyed nor removed.

@@ -27,3 +27,9 @@ fn an_operator_who_believes_every_verdict_loses_nothing() {
     operator::SIMULATION.check(1);
     operator::SIMULATION.check_replay(&[7, 8]);
 }
+
+#[test]
+fn followers_that_come_and_go_spare_their_host() {
+    let cost = operator::Crowd { online: 24, is_meshed: true }.run(|| 0).unwrap();
+    assert!(cost.uploads < 3.5 && cost.copies > 4.5 && (1..32 << 10).contains(&cost.checks), "{cost:?}");
+}

@@ -77,7 +77,8 @@ async fn a_follower_follows_a_published_cluster() {
         .unwrap();
     let gone = |ipfs: &MockKubo| ipfs.pinned(&pins[1]).is_none();
     assert!(program.ipfs.wait_until(LIMIT, gone).await, "the IPFS daemon still has it");
-    assert_eq!(program.said(&[NAME, "info"]).await.unwrap(), info(true));
+    let said = program.said(&[NAME, "info"]).await.unwrap();
+    assert!(said.starts_with(&(info(true) + "Connections: 1, to trusted peers: 1\n")), "{said}");
     assert!(
         running
             .log()

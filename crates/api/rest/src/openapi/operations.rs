@@ -9,9 +9,9 @@ use super::{
 use cluster_api_types::{
     AddedOutput, Alert, AuditTrail, BackupPreview, BandwidthByProtocol, BulkChange, BulkOutcome,
     ConnectGraph, ContentHealth, ContentPresence, CrdtHealth, DayUsage, DomainStatus, Drain, Entries, Event,
-    FilesRoot, GlobalPinInfo, GlobalRepoGc, History, Id, Invitation, Metric, Name, PeerAddBody, Pin, PinEdit,
-    RaftHealth, RebalancePlan, RemovedPin, Resolved, Session, StoredPin, Tenant, TenantEdit, Token,
-    TokenInfo, Totals, Version,
+    FilesRoot, FollowerHealth, FollowerInvitation, Followers, GlobalPinInfo, GlobalRepoGc, History, Id,
+    Invitation, Metric, Name, PeerAddBody, Pin, PinEdit, RaftHealth, RebalancePlan, RemovedPin, Resolved,
+    Session, StoredPin, Tenant, TenantEdit, Token, TokenInfo, Totals, Version,
 };
 use schemars::SchemaGenerator;
 use serde_json::{Map, Value, json};
@@ -366,6 +366,15 @@ fn access() -> Vec<Operation> {
             .takes(&[FOLLOWER])
             .json::<Invitation>("The invitation.")
             .fails(&[404, 412]),
+        operation("openToFollowers", "Open the cluster to volunteers")
+            .json::<FollowerInvitation>("What they need.")
+            .fails(&[404, 412]),
+        operation("getFollowers", "See what the followers hold")
+            .json::<Followers>("The followers.")
+            .fails(&[404, 412]),
+        operation("getFollowerHealth", "See how this follower is doing")
+            .json::<FollowerHealth>("Its figures.")
+            .fails(&[404]),
         operation("getAudit", "See who has changed what")
             .takes(&[AUDIT_CID, AUDIT_NAME, TENANT, SINCE, UNTIL, AUDIT_LIMIT])
             .json::<AuditTrail>("The entries.")

@@ -135,7 +135,26 @@ export interface Problem {
   cause: string;
   example: string | null;
 }
+export interface Follower {
+  peer: string;
+  peername: string;
+  online: boolean;
+  last_contact: string;
+  share: { pins: number; bytes: number; limit: number | null } | null;
+  check: "passed" | "failed" | "unanswered" | "unchecked";
+  detail: string;
+  checked_at: string;
+}
+
+export interface Followers {
+  open: boolean;
+  coverage: number[];
+  estimated: boolean;
+  followers: Follower[];
+}
+
 export interface Health {
+  on_untrusted_peers: number;
   safe: boolean;
   not_known: string | null;
   survives_losses: number | null;

@@ -10,10 +10,11 @@ import { Dialog, DialogButton } from "../parts/dialog.js";
 import { Action } from "../parts/forms.js";
 import { useState } from "../vendor/hooks.js";
 import { Fragment, h } from "../vendor/preact.js";
+import { followersCard } from "./followers.js";
 import { DrainProgress, Invite, Rebalance, StartDrain } from "./peer-dialogs.js";
 import { Retire } from "./retire.js";
 
-/** @import { Member, PeerContent } from "../lib/types.js" */
+/** @import { Followers, Member, PeerContent } from "../lib/types.js" */
 
 /** @param {{peer: PeerContent, retire: () => void}} props */
 function PeerActions({ peer, retire }) {
@@ -59,10 +60,17 @@ export function Peers() {
     tick,
     async (signal) => /** @type {Member[]} */ ((await list("peers", { query: { all: true }, signal })).items),
   );
+  const followers = useLoad(
+    "",
+    tick,
+    async (signal) => /** @type {Followers} */ ((await list("followers", { signal })).items[0]),
+  );
+  const volunteers = followers.data?.open ? followers.data.followers : [];
   /** @param {PeerContent} peer */
   const memberOf = ({ peer }) => members.data?.find(({ id }) => id === peer);
   const counted = health.data?.peers ?? [];
-  const others = (members.data ?? []).filter(({ id }) => counted.every(({ peer }) => peer !== id));
+  const shown = new Set([...counted, ...volunteers].map(({ peer }) => peer));
+  const others = (members.data ?? []).filter(({ id }) => !shown.has(id));
   const known = (health.data || (health.error && members.data)) && [...counted, ...others.map(withoutFigures)];
   // The dialog is not part of the peer's row, which goes when the peer does.
   const [retiring, setRetiring] = useState(/** @type {PeerContent | undefined} */ (undefined));
@@ -108,6 +116,7 @@ export function Peers() {
     heading("Peers", may("admin") && rebalance, may("admin") && invite),
     failure(health.error ?? members.error),
     h("div", { class: "card" }, loaded({ data: known }, show)),
+    followers.data && followersCard(followers.data, health.data?.on_untrusted_peers ?? 0),
     retiring &&
       h(Dialog, {
         title: `Retire ${peerName(retiring)}`,

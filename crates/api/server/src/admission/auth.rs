@@ -11,6 +11,7 @@ use cluster_core::{
     claims::Owner,
     ports::{ClusterApi, OperatorApi},
 };
+use futures_util::future::{BoxFuture, OptionFuture};
 use http::{HeaderMap, HeaderValue, Method, StatusCode, header, request::Parts};
 use std::{
     sync::Arc,
@@ -62,6 +63,11 @@ pub struct Logins {
 }
 
 impl Logins {
+    /// Returns what must be awaited before [`Logins::log_in`]: a follower asks a trusted peer about the token.
+    pub fn look_up(&self, headers: &HeaderMap) -> OptionFuture<BoxFuture<'static, ()>> {
+        cluster_token(headers).and_then(|token| self.operator()?.look_up_token(&token)).into()
+    }
+
     /// Finds out who has sent a request, and adds that to its extensions. The error is the response that refuses it.
     pub fn log_in(&self, head: &mut Parts, error: ErrorForm) -> Result<Caller, Box<Reply>> {
         // Browsers send CORS preflights without a password.

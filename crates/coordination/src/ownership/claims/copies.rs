@@ -35,7 +35,9 @@ impl ClaimService {
         // Anybody may follow a pin that is on every peer. Only the word of a peer that was chosen, or is trusted, counts.
         let counts = |peer: &PeerId| {
             status.pin.allocations.contains(peer)
-                || (status.pin.is_everywhere() && self.roster.may_confirm(peer))
+                || (status.pin.is_everywhere()
+                    && self.roster.may_confirm(peer)
+                    && self.roster.holds_all(peer))
         };
         for holder in status.peers.iter().filter(|holder| counts(&holder.peer)) {
             match holder.status {

@@ -1,6 +1,7 @@
 //! Carries out one job of the tracker on the IPFS daemon.
 
 use super::running;
+use crate::roster::storage_budget::{Lease, over_limit};
 use crate::{Informers, pins::size_collector::measure};
 use cluster_core::ports::ipfs_connector::PinHolders;
 use cluster_core::{
@@ -10,11 +11,12 @@ use cluster_core::{
     ports::{
         Datastore, IpfsConnector,
         content::SMALL_PIN,
-        ipfs_connector::{IpfsError, IpfsPinRequest, PinProgress, says_no_room},
+        ipfs_connector::{IpfsError, IpfsPinRequest, PinProgress, ProgressSink, says_no_room},
     },
     tracker::{Action, InFlight, InFlightPin, Job, JobResult},
 };
 use cluster_runtime::TrackerPort;
+use futures_util::future::{AbortHandle, Abortable};
 use parking_lot::Mutex;
 use std::sync::Arc;
 use tokio::sync::Notify;
@@ -128,7 +130,10 @@ impl Tools {
         self.informers.on_pin_event();
         let progress =
             || last.lock().as_ref().map(|request: &InFlightPin| request.progress).unwrap_or_default();
-        let pin_service = self.ipfs.pin(request.pin, sink);
+        let pin_service = match self.informers.budget.lease() {
+            Some(lease) => Box::pin(self.pin_within_limit(key, request.pin, sink, lease)),
+            None => self.ipfs.pin(request.pin, sink),
+        };
         let pinned = match is_large {
             Some(is_large) => {
                 let too_large = Box::pin(self.until_too_large(key, &is_large, || progress().bytes));
@@ -154,6 +159,30 @@ impl Tools {
             self.informers.report(|report| report.misfits += u64::from(is_news || report.misfits == 0));
         }
         pinned.map(|()| JobResult::Done { size: bytes })
+    }
+
+    /// Aborts a pin that outgrows both the size that the share has planned with, and the follower's free space.
+    async fn pin_within_limit(
+        &self,
+        key: &PinKey,
+        request: IpfsPinRequest,
+        sink: ProgressSink,
+        lease: Lease,
+    ) -> Result<(), IpfsError> {
+        let row = self.store.snapshot().and_then(|view| read::tracker_row(&*view, key)).ok().flatten();
+        let planned = match row {
+            Some(row) if !says_no_room(&row.error) => row.size,
+            Some(row) if self.informers.budget.offered() < Some(row.size) => return Err(over_limit()),
+            _ => 0,
+        };
+        let (lease, (abort, registration)) = (Mutex::new(lease), AbortHandle::new_pair());
+        let sink = Arc::new(move |progress: PinProgress| {
+            sink(progress);
+            if !lease.lock().grow_to(progress.bytes.unwrap_or(0).saturating_sub(planned)) {
+                abort.abort();
+            }
+        });
+        Abortable::new(self.ipfs.pin(request, sink), registration).await.unwrap_or_else(|_| Err(over_limit()))
     }
 
     /// Waits until no owner's quota has room for what was `fetched`. A small pin ends too soon to be worth a look.

@@ -51,7 +51,7 @@ impl RepairService {
         let situation = self.situation(&counters);
         let mut answers = self.ask(&situation, |_| true).await;
         let behind = self.peers_behind(&situation, &counters, &mut answers).await?;
-        let living = Living(answers.keys().map(|peer| (*peer, self.daemon_of(peer))).collect());
+        let living = self.living(&answers);
         sets.push((living.everywhere(), counters.get(Counter::Everywhere)));
 
         let mut problems = self.problems_of_peers(&situation, &answers);
@@ -95,8 +95,12 @@ impl RepairService {
 
         let progress = self.progress_in(&situation, &answers);
         problems.extend(self.problems_of_planner(&situation, &progress));
+        let untrusted = Vec::from_iter(answers.keys().copied().filter(|peer| !self.roster.is_writer(peer)));
+        let needs_them =
+            |set: &HolderSet| living.copies(set, &untrusted) < living.copies(set, &[]).min(set.min);
         let mut health = ContentHealth {
             census,
+            on_untrusted: sets.iter().filter(|(set, _)| needs_them(set)).map(|(_, pins)| pins).sum(),
             doubt: may_be_behind
                 .or(losses)
                 .or(self.duplicate_id_problem().map(|duplicate_ids| duplicate_ids.cause)),

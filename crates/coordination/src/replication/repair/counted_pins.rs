@@ -36,7 +36,7 @@ impl RepairService {
         let (counters, mut sets) = self.counters_and_sets().await?;
         let situation = self.situation(&counters);
         let running = self.ask(&situation, |_| true).await;
-        let living = Living(running.keys().map(|peer| (*peer, self.daemon_of(peer))).collect());
+        let living = self.living(&running);
         sets.push((living.everywhere(), counters.get(Counter::Everywhere)));
 
         // The indexes find the pins with which something is wrong. Only a scan finds the others.

@@ -4,18 +4,22 @@ use cluster_core::{PeerId, pinset::holder_sets::HolderSet, planner::Census};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The IPFS daemon of each running peer.
-pub(super) struct Living(pub(super) BTreeMap<PeerId, PeerId>);
+pub(super) struct Living {
+    pub(super) daemons: BTreeMap<PeerId, PeerId>,
+    /// Those that hold the pins for every peer. A follower with a share does not.
+    pub(super) hold_all: Vec<PeerId>,
+}
 
 impl Living {
     /// Returns the set that stands for pins on every peer.
     pub(super) fn everywhere(&self) -> HolderSet {
-        HolderSet { peers: self.0.keys().copied().collect(), min: 1, max: self.0.len().max(1) }
+        HolderSet { peers: self.hold_all.clone(), min: 1, max: self.hold_all.len().max(1) }
     }
 
     /// Counts the copies of a pin, without those on the peers that are `lacking` it.
     pub(super) fn copies(&self, set: &HolderSet, lacking: &[PeerId]) -> usize {
         let holders = set.peers.iter().filter(|peer| !lacking.contains(peer));
-        BTreeSet::from_iter(holders.filter_map(|peer| self.0.get(peer))).len()
+        BTreeSet::from_iter(holders.filter_map(|peer| self.daemons.get(peer))).len()
     }
 
     pub(super) fn count(

@@ -1,6 +1,7 @@
 //! Finds out what the planner needs to know: from pings and counters, from the peers, and from the pinset.
 
 use super::RepairService;
+use super::live_copies::Living;
 use crate::{
     roster::{
         inventory_query::{InventoryQuery, Root},
@@ -72,7 +73,9 @@ impl RepairService {
                 is_heard,
                 is_up: is_heard && !report.ipfs_down,
                 is_trusted: roster.is_trusted(&peer) && is_listed(&peer),
-                is_leaving: leaving.contains(&peer) || roster.is_forgotten(&peer),
+                is_leaving: leaving.contains(&peer)
+                    || roster.is_forgotten(&peer)
+                    || roster.is_volunteer(&peer),
                 is_foreign,
                 candidacy: report.candidacy(),
                 misfits: report.misfits,
@@ -84,6 +87,11 @@ impl RepairService {
             peers: holders
                 .filter(|peer| !heard.contains(peer))
                 .chain(heard.iter().copied())
+                .filter(|peer| {
+                    *peer == roster.local
+                        || counters.get(Counter::Peer(*peer)) > 0
+                        || !roster.is_volunteer(peer)
+                })
                 .map(see)
                 .collect(),
             irregular: counters.get(Counter::Irregular),
@@ -112,6 +120,14 @@ impl RepairService {
         );
         let answers = join_all(up.iter().map(|peer| tokio::time::timeout(ANSWER_LIMIT, ask(*peer)))).await;
         up.into_iter().zip(answers).filter_map(|(peer, answer)| Some((peer, answer.ok()?.ok()?))).collect()
+    }
+
+    pub(super) fn living(&self, answers: &Answers) -> Living {
+        let counted = answers.keys().filter(|peer| !self.roster.is_volunteer(peer));
+        Living {
+            daemons: counted.map(|peer| (*peer, self.daemon_of(peer))).collect(),
+            hold_all: answers.keys().copied().filter(|peer| self.roster.holds_all(peer)).collect(),
+        }
     }
 
     pub(super) fn daemon_of(&self, peer: &PeerId) -> PeerId {

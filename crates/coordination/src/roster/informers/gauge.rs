@@ -2,7 +2,7 @@
 //! allocated.
 
 use super::InformersDeps;
-use crate::{PeerReport, PingValue, pinset_reader::pages::read_store};
+use crate::{PingValue, pinset_reader::pages::read_store};
 use cluster_core::{
     metric::DiskMetric,
     metric::{FREE_SPACE, PING, REPO_SIZE},
@@ -91,15 +91,20 @@ impl Gauge<'_> {
     pub(super) async fn read(
         &self,
         deps: &InformersDeps,
-        report: Option<PeerReport>,
+        informers: &super::Informers,
     ) -> Result<Vec<Reading>, ApiError> {
         Ok(match self {
             Self::Ping { peername, .. } => {
-                let value =
-                    PingValue { report, ..PingValue::new(peername, (*deps.watch.last()).as_ref()) }.encode();
+                let value = PingValue {
+                    report: informers.own_report(),
+                    ..PingValue::new(peername, (*deps.watch.last()).as_ref())
+                }
+                .encode();
                 vec![Reading { name: PING.to_owned(), value, weight: 0, partitionable: false }]
             }
-            Self::Disk(disk) => disk_reading(disk.metric, deps.ipfs.repo_stat().await?).into_iter().collect(),
+            Self::Disk(disk) => disk_reading(disk.metric, informers.budget.cap(deps.ipfs.repo_stat().await?))
+                .into_iter()
+                .collect(),
             Self::Tags(tags) => tags.tags.iter().map(tag).collect(),
             Self::Pinqueue(queue) => {
                 let in_flight = deps.in_flight.clone();

@@ -8,6 +8,7 @@ use super::{
 };
 use crate::PeerDirectory;
 use cluster_core::ports::ContentBlocks;
+use cluster_core::{PeerId, ports::content::ContentSource};
 use cluster_runtime::BandwidthCap;
 use std::sync::Arc;
 
@@ -41,6 +42,11 @@ impl ContentReader {
         let (cache, cap) = (Cache::new(config.cache_bytes), BandwidthCap::new(config.receive_rate));
         let (buffers, holders, stats) = Default::default();
         Arc::new(Self { local, peers, cache, buffers, holders, stats, cap })
+    }
+
+    /// Returns one peer as a source. Nothing that it sends is verified.
+    pub fn source(&self, peer: PeerId) -> Option<Box<dyn ContentSource>> {
+        Some(self.peers.as_ref()?.source(peer))
     }
 
     /// Empties the cache.

@@ -68,6 +68,8 @@ struct Candidate {
     /// `None` for a source outside.
     peer: Option<PeerId>,
     is_holder: Option<bool>,
+    /// Whether it is asked only for what the followers lack.
+    is_fallback: bool,
     /// For each block of the batch. A source that has failed counts as lacking all.
     lacks: Vec<bool>,
     was_asked: bool,
@@ -134,6 +136,10 @@ impl<'a> Search<'a> {
         caches: bool,
     ) -> Self {
         let count = request.cids.len();
+        let followers = reader
+            .peers
+            .as_ref()
+            .filter(|peers| request.priority != Priority::Interactive && peers.prefers_followers());
         let candidate = |source: Arc<dyn ContentSource>, peer: Option<PeerId>| Candidate {
             stats: reader
                 .stats
@@ -141,6 +147,7 @@ impl<'a> Search<'a> {
             source,
             peer,
             is_holder: peer.and_then(|peer| holders.get(&peer)),
+            is_fallback: followers.zip(peer).is_some_and(|(all, peer)| !all.is_follower(&peer)),
             lacks: vec![false; count],
             was_asked: false,
             request: None,
@@ -212,7 +219,13 @@ impl<'a> Search<'a> {
             return hedge;
         }
         let asked = self.candidates.iter().filter(|one| one.was_asked).count();
-        let idle = || self.useful().filter(|(_, one)| one.request.is_none());
+        let may_have =
+            |one: &Candidate| one.peer.is_some() && one.is_holder != Some(false) && !one.stats.is_suspect();
+        let spares_fallback = now < self.began + OUTSIDE_HEDGE
+            && self.useful().any(|(_, one)| !one.is_fallback && may_have(one));
+        let idle = || {
+            self.useful().filter(|(_, one)| one.request.is_none() && !(one.is_fallback && spares_fallback))
+        };
         let best = |admit: fn(&Candidate) -> bool| {
             idle().filter(|(_, one)| admit(one)).min_by_key(|(_, one)| one.rank(priority))
         };

@@ -132,7 +132,12 @@ impl ReadSession {
 
     /// Saves looking the allocations up.
     pub(crate) fn with_allocations(self, allocations: &[PeerId]) -> Self {
-        _ = self.dag.holders.set(self.reader.holders.of(self.dag.root, allocations));
+        // Neither allocations nor other pins say what a follower has.
+        let holders = match self.reader.peers.as_ref().is_some_and(|peers| peers.prefers_followers()) {
+            true => Arc::default(),
+            false => self.reader.holders.of(self.dag.root, allocations),
+        };
+        _ = self.dag.holders.set(holders);
         self
     }
 

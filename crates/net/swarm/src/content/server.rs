@@ -10,6 +10,7 @@ use crate::{
     stream_io::{within, write_all},
 };
 use bytes::Bytes;
+use cluster_core::ports::content::Priority;
 use cluster_core::{
     PeerId,
     ports::{ContentSource, content::BlockReply},
@@ -48,6 +49,8 @@ pub(crate) struct ContentServer {
     sent: Mutex<HashMap<PeerId, Weak<Mutex<RecentBytes>>>>,
     /// Counts the requests of peers that may not read.
     pub(crate) refused: Counter,
+    /// A volunteer has promised no more than its cap, also to readers that wait.
+    caps_all: bool,
     stop: CancellationToken,
 }
 
@@ -65,9 +68,9 @@ struct Requester {
 }
 
 impl ContentServer {
-    pub(crate) fn new(stop: CancellationToken) -> Self {
+    pub(crate) fn new(stop: CancellationToken, caps_all: bool) -> Self {
         let (served, scheduler, sent, refused) = Default::default();
-        Self { served, scheduler, idle: Semaphore::new(MAX_IDLE), sent, refused, stop }
+        Self { served, scheduler, idle: Semaphore::new(MAX_IDLE), sent, refused, caps_all, stop }
     }
 
     /// Starts answering. Earlier requests are dropped, and their senders try again.
@@ -114,12 +117,17 @@ impl ContentServer {
         };
         // A reply without answers tells of the failure.
         let mut reply = timeout(STALL_LIMIT, read).await.ok().and_then(Result::ok).unwrap_or_default();
-        if requester.version == Version::One && cap.applies_to(request.priority) {
+        let priority = if self.caps_all && !is_probe {
+            request.priority.max(Priority::AtRisk)
+        } else {
+            request.priority
+        };
+        if requester.version == Version::One && cap.applies_to(priority) {
             // Without keepalives, the wait must be short.
             reply.answers.truncate(1);
         }
         let bytes = reply.bytes();
-        requester.wait_for(cap.admit(request.priority, bytes)).await?;
+        requester.wait_for(cap.admit(priority, bytes)).await?;
         requester.write(frame::reply(requester.version, reply)).await
     }
 

@@ -60,7 +60,7 @@ impl OpenStreams for Pipes {
 }
 
 fn connect(protocol: usize, send_rate: usize) -> (Box<dyn ContentSource>, Arc<Pipes>) {
-    let server = Arc::new(ContentServer::new(CancellationToken::new()));
+    let server = Arc::new(ContentServer::new(CancellationToken::new(), false));
     server.serve(Arc::new(Holder), Arc::new(|_| true), send_rate as u64);
     let pipes = Arc::new(Pipes(server, CONTENT_PROTOCOLS[protocol].clone(), 0.into()));
     (ContentClient::new(pipes.clone()).source(PeerId::random()), pipes)

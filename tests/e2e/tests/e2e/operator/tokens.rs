@@ -134,7 +134,7 @@ fn every_command_works_with_the_least_scope_that_the_manual_gives() {
         token | revoke new; tenant | create acme; tenant | edit --max-pins 1 acme; tenant | suspend acme; tenant | resume acme
         publish | blog file; name edit | --keep 2 blog; name rollback | blog 1; name ls |; name history | blog; files ls |
         name export | -o key blog; name rm | --force blog; name import | blog key
-        tenant ls |; tenant usage |; tenant | rm acme; peers invite |; peers drain | --wait second; peers undrain | second; peers add | second
+        tenant ls |; tenant usage |; tenant | rm acme; peers invite |; followers ls |; followers open |; peers drain | --wait second; peers undrain | second; peers add | second
         repair | pause; repair | resume; rebalance | --wait; history prune | --dry-run; ipfs gc |; backup | cluster.age
         peers rm | --forget second";
     for (command, arguments) in commands.split([';', '\n']).map(|line| line.split_once('|').unwrap()) {

@@ -3,6 +3,12 @@
 use crate::mixed::{Family, LIMIT, MixedCluster, MixedPeer, Plan};
 use cluster_client::api_types::PinOptions;
 use cluster_testkit::programs::GoPrograms;
+use cluster_testkit::{
+    file_server::FileServer,
+    follower,
+    kubo::{Kubo, KuboBinary},
+    peer::TestPeer,
+};
 use std::{
     collections::BTreeMap,
     process::{Child, Command, Stdio},
@@ -136,4 +142,23 @@ async fn a_go_follower_follows_a_peer_of_ours() {
         .unwrap();
     drop(_follower);
     cluster.stop_and_compare().unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs go-cluster"]
+async fn a_go_follower_takes_the_published_configuration_and_is_listed_as_unchecked() {
+    let host = TestPeer::with_kubo(&[("CLUSTER_CRDT_REBROADCASTINTERVAL", "2s")]).unwrap();
+    let server = FileServer::start(&host.client.open_to_followers().await.unwrap().config).unwrap();
+    let kubo = Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap();
+    kubo.connect(&host.ipfs).unwrap();
+    let mut follower = follower::Follower::beside_kubo(kubo).unwrap();
+    follower.program = GoPrograms::given().unwrap().follow;
+    let cid = host.add_random(1000).unwrap().to_string();
+    host.ctl(&["pin", "add", "--no-status", &cid]).unwrap();
+    let running = follower.start(&[follower::NAME, "run", "--init", &server.url("/follow.json")]).unwrap();
+    let follows = || {
+        Ok(follower.ipfs.pins("recursive")?.contains(&cid)
+            && host.ctl(&["followers", "ls"])?.contains("UNCHECKED: it runs Go"))
+    };
+    host.until("it follows", follows).unwrap_or_else(|error| panic!("{}\n{error}", running.log().unwrap()));
 }

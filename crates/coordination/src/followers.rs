@@ -1,0 +1,16 @@
+//! Collaborative clusters (reference/followers.md): the share that a follower keeps, and what trusted peers know of it.
+
+mod own_report;
+mod published_config;
+mod sample;
+mod seeding;
+mod share_keeper;
+mod share_scan;
+mod sizes;
+mod spot_check;
+mod spot_checker;
+
+pub use published_config::follower_config;
+pub(crate) use sample::Sampler;
+pub use share_keeper::ShareKeeper;
+pub use spot_checker::SpotChecker;

@@ -1,0 +1,277 @@
+//! The job that keeps a follower's share within its storage limit (reference/followers.md#shares).
+
+use super::{
+    sample::Sampler,
+    share_scan::{ShareScan, WINDOW},
+};
+use crate::{
+    Informers, MetricsBoard, SizeCollector, job_failures::JobFailures, pinset_reader::PinsetReader,
+    roster::Roster,
+};
+use cluster_core::{
+    PinKey,
+    follower_share::{Ranked, ShareChange, Space},
+    pinset::{
+        TrackerInput, TrackerRow, read,
+        sharing::{SHARE_KEY, ShareStep},
+    },
+    ports::{
+        BoxFuture, IpfsConnector,
+        cluster_api::ApiError,
+        datastore::{Batch, Durability, Tree},
+        swarm::Network,
+    },
+    time::UnixMillis,
+};
+use cluster_runtime::{TrackerPort, delay_after, round};
+use cluster_unixfs::cid_format::shorten;
+use futures_util::{TryStreamExt, future::join_all};
+use parking_lot::Mutex;
+use std::{sync::Arc, time::Duration};
+use tokio::time::{Instant, sleep};
+
+const SHORTEST_DELAY: Duration = Duration::from_millis(500);
+/// Without a change of the pinset, the share is reconsidered this often, since the disk may have more or less room.
+const IDLE_DELAY: Duration = Duration::from_mins(10);
+/// A share that is chosen from half a pinset would be fetched in vain. A round waits this long for the rest.
+const SYNC_WAIT: Duration = Duration::from_secs(20);
+/// For this long after the disk was full, the share does not grow.
+const FULL_FOR: Duration = Duration::from_hours(6);
+
+/// Chooses the pins of a follower that has a storage limit, or follows a collaborative cluster.
+pub struct ShareKeeper {
+    pub(crate) limit: Option<u64>,
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) pinset: Arc<PinsetReader>,
+    pub(crate) tracker: Arc<dyn TrackerPort>,
+    pub(crate) ipfs: Arc<dyn IpfsConnector>,
+    pub(crate) network: Arc<dyn Network>,
+    pub(crate) metrics: MetricsBoard,
+    pub(crate) informers: Informers,
+    pub(crate) measuring: Arc<SizeCollector>,
+    pub(crate) sampler: Arc<Sampler>,
+    /// It outlasts the pings themselves.
+    pub(crate) trusted_heard: Mutex<Option<UnixMillis>>,
+}
+
+/// What one round leaves to the next.
+struct Rounds {
+    last: Instant,
+    delay: Duration,
+    /// The store's batch at which nothing was left to do.
+    settled_at: Option<u64>,
+    /// The bytes with which the disk was full, and when.
+    full_at: Option<(u64, Instant)>,
+}
+
+impl ShareKeeper {
+    /// Runs the job. On a peer that is no follower, it ends once nothing is left of an earlier share.
+    pub fn run(self: Arc<Self>) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            tokio::select! {
+                biased;
+                () = self.keep() => {}
+                () = self.connect_to_followers() => {}
+            }
+        })
+    }
+
+    async fn keep(&self) {
+        let (mut rounds, failures) = (
+            Rounds { last: Instant::now(), delay: SHORTEST_DELAY, settled_at: None, full_at: None },
+            JobFailures::default(),
+        );
+        let (mut has_no_share, mut noted) = (false, Instant::now());
+        while self.roster.is_follower || !has_no_share {
+            if self.roster.is_follower && (self.limit.is_some() || self.roster.is_collaborative()) {
+                failures.report("choose this follower's share", round(self.update(&mut rounds)).await);
+            } else if !has_no_share {
+                has_no_share = matches!(round(self.dissolve()).await, Ok(true));
+            }
+            if noted.elapsed() >= IDLE_DELAY {
+                (_, noted) = (self.trusted_heard(), Instant::now());
+            }
+            sleep(std::mem::replace(&mut rounds.delay, SHORTEST_DELAY)).await;
+        }
+    }
+
+    async fn update(&self, rounds: &mut Rounds) -> Result<(), ApiError> {
+        let batch = self.pinset.newest_batch();
+        if rounds.settled_at == Some(batch) && rounds.last.elapsed() < IDLE_DELAY {
+            return Ok(());
+        }
+        let is_syncing =
+            self.pinset.view(|view| Ok(!view.prefix(Tree::Frontier, &[], 1)?.is_empty())).await?;
+        if is_syncing && rounds.last.elapsed() < SYNC_WAIT {
+            return Ok(());
+        }
+        rounds.full_at.take_if(|(_, at)| at.elapsed() >= FULL_FOR);
+        let mut limit = self.capacity().await?;
+        (rounds.last, rounds.settled_at) = (Instant::now(), None);
+        let (is_collaborative, spent) = (self.roster.is_collaborative(), self.informers.budget.take_spent());
+        let mut scan = self.scan(is_collaborative, limit).await?;
+        rounds.delay = delay_after(rounds.last, 2 * SHORTEST_DELAY) / 2;
+        if scan.is_disk_full {
+            rounds.full_at = Some((self.share().await?.bytes, Instant::now()));
+        }
+        limit = rounds.full_at.map_or(limit, |(bytes, _)| bytes.min(limit));
+        if scan.unmeasured > 0 {
+            self.measuring.wanted.notify_one();
+        }
+
+        let mut candidates = std::mem::take(&mut scan.candidates).into_sorted_vec();
+        self.learn_sizes(&mut candidates).await;
+        let estimate = (scan.bytes / scan.measured.max(1)).min(limit / 4);
+        let space = Space {
+            limit,
+            estimate,
+            used: scan.bytes.saturating_add(estimate.saturating_mul(scan.unmeasured)),
+        };
+        let held =
+            std::mem::take(&mut scan.held).into_sorted_vec().into_iter().rev().map(|pin| pin.0).collect();
+        let considered = candidates.len();
+        let ShareChange { take, evict } = space.choose(candidates, held);
+        let (is_full, inside) = (take.len() < considered, scan.measured + scan.unmeasured);
+        let sixteenths = if is_full {
+            16 * (inside + take.len() as u64 - evict.len() as u64) / (inside + scan.outside)
+        } else {
+            16
+        };
+        self.informers.report(|report| report.share = Some(sixteenths.max(1) as u8));
+        let is_settled = take.is_empty() && evict.is_empty() && !scan.is_unpinning;
+
+        // An evicted copy may be the last one. But the limit comes first, and a Go host confirms nothing to a follower.
+        let is_over = space.used.saturating_add(scan.leaving_bytes) > limit;
+        let eviction = if is_collaborative && !is_over { ShareStep::Release } else { ShareStep::Drop };
+        self.apply(eviction, evict.into_iter().map(|pin| pin.key).collect()).await;
+        self.apply(ShareStep::Release, std::mem::take(&mut scan.strays)).await;
+        self.apply(ShareStep::Drop, [&scan.misfits[..], if is_over { &scan.surplus } else { &[] }].concat())
+            .await;
+        let on_disk = self.take(take, space, &scan, spent).await?;
+        if self.limit.is_some() {
+            self.informers.budget.set(limit.saturating_sub(on_disk), is_full);
+        }
+        rounds.settled_at = is_settled.then_some(batch);
+        Ok(())
+    }
+
+    /// Queues those of `pins` that are due and have room now. Returns the bytes that are then taken, garbage included.
+    async fn take(
+        &self,
+        mut pins: Vec<Ranked>,
+        space: Space,
+        scan: &ShareScan,
+        spent: u64,
+    ) -> Result<u64, ApiError> {
+        let waiting = self.unseeded(&pins).await?;
+        // The estimate is only as good as the number of sizes behind it.
+        let mut guesses = 0..scan.measured.saturating_sub(scan.unmeasured).max(1);
+        pins.retain(|pin| {
+            !waiting.contains(&pin.key) && (pin.size > 0 || self.limit.is_none() || guesses.next().is_some())
+        });
+        pins.truncate(WINDOW.saturating_sub(scan.queued));
+
+        let (stored, live) = (self.stored_bytes().await?, scan.bytes.saturating_add(scan.leaving_bytes));
+        // Without a limit, garbage is the business of the daemon.
+        let mut on_disk = live.max(self.limit.and(stored).unwrap_or(0).saturating_add(spent));
+        let estimated = space.used - scan.bytes;
+        let needed = pins.first().map_or(0, |pin| space.cost(pin).saturating_add(estimated));
+        if on_disk > live && on_disk.saturating_add(needed) > space.limit && !scan.is_unpinning {
+            self.collect_garbage().await?;
+            on_disk = live;
+        }
+        let mut room = Some(space.limit.saturating_sub(on_disk.saturating_add(estimated)));
+        pins.retain(|pin| {
+            room = room.and_then(|room| room.checked_sub(space.cost(pin)));
+            room.is_some()
+        });
+        on_disk += pins.iter().map(|pin| pin.size).sum::<u64>();
+        if stored != Some(on_disk) {
+            self.set_stored_bytes(Some(on_disk)).await?;
+        }
+        self.apply(ShareStep::Take, pins.into_iter().map(|pin| pin.key).collect()).await;
+        Ok(on_disk)
+    }
+
+    async fn collect_garbage(&self) -> Result<(), ApiError> {
+        // Fetched blocks are protected like those of an upload, for an hour if their pin is evicted early.
+        if let Some(kept) = self.ipfs.kept_blocks() {
+            for stream in kept.ended().await? {
+                let keys = Vec::from_iter(
+                    stream.roots.iter().filter_map(shorten).map(|root| PinKey::from_cid(&root)),
+                );
+                let rows = self
+                    .pinset
+                    .view(move |view| {
+                        keys.iter().map(|key| read::tracker_row(view, key)).collect::<Result<Vec<_>, _>>()
+                    })
+                    .await?;
+                // In an open cluster, nobody uploads to a follower, so no pin is on its way.
+                let may_go = |row: &Option<TrackerRow>| {
+                    row.as_ref().map_or(self.roster.is_collaborative(), |row| {
+                        !row.state.wants_pin()
+                            && (self.roster.is_collaborative() || row.since >= stream.ended)
+                    })
+                };
+                if !rows.is_empty() && rows.iter().all(may_go) {
+                    kept.release(&stream).await?;
+                }
+            }
+        }
+        Ok(self.ipfs.collect_garbage().try_for_each(|_| std::future::ready(Ok(()))).await?)
+    }
+
+    /// Goes back to the pins that are allocated to this peer, after its limit or its role has changed. Returns whether that is done.
+    async fn dissolve(&self) -> Result<bool, ApiError> {
+        if self.stored_bytes().await?.is_none() {
+            return Ok(true);
+        }
+        let scan = self.scan(false, u64::MAX).await?;
+        let is_done = scan.candidates.is_empty() && scan.strays.is_empty() && !scan.is_unpinning;
+        // Until then, no verdict may take this peer for a holder of everything.
+        self.informers.report(|report| report.share = (!is_done).then_some(0));
+        self.apply(ShareStep::Take, scan.candidates.into_iter().map(|pin| pin.key).collect()).await;
+        self.apply(ShareStep::Release, scan.strays).await;
+        if is_done {
+            self.set_stored_bytes(None).await?;
+        }
+        Ok(is_done)
+    }
+
+    /// Kubo's own `StorageMax` is no limit: it only starts its garbage collection.
+    async fn capacity(&self) -> Result<u64, ApiError> {
+        let has_node = self.ipfs.kept_blocks().is_some_and(|kept| kept.roots().is_some());
+        let of_node = if has_node { self.ipfs.repo_stat().await?.storage_max } else { u64::MAX };
+        Ok(self.limit.map_or(of_node, |limit| limit.min(of_node)))
+    }
+
+    async fn scan(&self, takes_any: bool, limit: u64) -> Result<ShareScan, ApiError> {
+        let local = self.roster.local;
+        self.pinset.read(move |store| ShareScan::read(store, local, takes_any, limit)).await
+    }
+
+    async fn apply(&self, step: ShareStep, keys: Vec<PinKey>) {
+        for page in keys.chunks(512) {
+            join_all(Vec::from_iter(
+                page.iter()
+                    .map(|key| self.tracker.transition(TrackerInput::Share { key: key.clone(), step })),
+            ))
+            .await;
+        }
+    }
+
+    /// Reads how many bytes this follower has put into the daemon, and not had collected. Kubo may hold others too.
+    async fn stored_bytes(&self) -> Result<Option<u64>, ApiError> {
+        let row = self.pinset.view(|view| view.get(Tree::Meta, SHARE_KEY)).await?;
+        Ok(row.map(|row| row.first_chunk().copied().map_or(0, u64::from_be_bytes)))
+    }
+
+    async fn set_stored_bytes(&self, bytes: Option<u64>) -> Result<(), ApiError> {
+        let mut batch = Batch::new();
+        match bytes {
+            Some(bytes) => batch.put(Tree::Meta, SHARE_KEY, bytes.to_be_bytes()),
+            None => batch.delete(Tree::Meta, SHARE_KEY),
+        }
+        self.pinset.read(|store| Ok(store.commit(batch, Durability::Lazy)?)).await
+    }
+}

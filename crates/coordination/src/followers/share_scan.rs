@@ -1,0 +1,100 @@
+//! Reads the pins at the edge of a follower's share, in bounded memory.
+
+use super::sample::keep_lowest;
+use crate::roster::storage_budget::OVER_LIMIT;
+use cluster_core::{
+    PeerId, PinKey,
+    follower_share::{Ranked, Seed},
+    pinset::{
+        TrackedState,
+        read::{Tracked, TrackedCursor},
+    },
+    ports::{Datastore, cluster_api::ApiError, ipfs_connector::says_no_room},
+};
+use std::{cmp::Reverse, collections::BinaryHeap};
+
+/// The most pins that one round adds or evicts.
+pub(super) const WINDOW: usize = 16_384;
+
+#[derive(Default)]
+pub(super) struct ShareScan {
+    /// The best pins outside the share, and the number of all.
+    pub(super) candidates: BinaryHeap<Ranked>,
+    pub(super) outside: u64,
+    /// The worst pins in it.
+    pub(super) held: BinaryHeap<Reverse<Ranked>>,
+    /// The pins in it whose size is known, and their bytes.
+    pub(super) measured: u64,
+    pub(super) bytes: u64,
+    pub(super) unmeasured: u64,
+    pub(super) queued: usize,
+    /// Copies that wait to be released.
+    pub(super) surplus: Vec<PinKey>,
+    /// The bytes of those, and of the copies that are being unpinned.
+    pub(super) leaving_bytes: u64,
+    pub(super) is_unpinning: bool,
+    /// Pins that have not fitted after all.
+    pub(super) misfits: Vec<PinKey>,
+    /// Whether the disk or the node was the cause of one.
+    pub(super) is_disk_full: bool,
+    /// Pins that this peer holds, although they are only for other peers.
+    pub(super) strays: Vec<PinKey>,
+}
+
+impl ShareScan {
+    /// With `takes_any`, the pins that are allocated to other peers are candidates too.
+    pub(super) fn read(
+        store: &dyn Datastore,
+        local: PeerId,
+        takes_any: bool,
+        limit: u64,
+    ) -> Result<Self, ApiError> {
+        let (mut scan, mut cursor, seed) = (Self::default(), TrackedCursor::all(), Seed::of_peer(&local));
+        let note =
+            |list: &mut Vec<PinKey>, key: &PinKey| list.extend((list.len() < WINDOW).then(|| key.clone()));
+        loop {
+            let page = cursor.next_page(store, 1024)?;
+            if page.is_empty() {
+                return Ok(scan);
+            }
+            for Tracked { key, pin, row } in page {
+                scan.is_unpinning |= row.state.wants_unpin() && row.state.is_queued();
+                if row.state.is_kept() || row.state.wants_unpin() {
+                    scan.leaving_bytes = scan.leaving_bytes.saturating_add(row.size);
+                }
+                let Some(pin) = pin else { continue };
+                let is_allocated = !pin.is_everywhere() && pin.allocations.contains(&local);
+                let is_eligible = takes_any || !pin.is_remote_for(&local);
+                let ranked = Ranked { rank: seed.rank(Seed::of_pin(&key)), key, size: row.size };
+                match row.state {
+                    TrackedState::Remote | TrackedState::Surplus if is_eligible => {
+                        if row.state.is_kept() {
+                            note(&mut scan.surplus, &ranked.key);
+                        }
+                        if row.size <= limit {
+                            scan.outside += 1;
+                            keep_lowest(&mut scan.candidates, ranked, WINDOW);
+                        }
+                    }
+                    state if !state.is_wanted() => {}
+                    // The planner moves an allocated one.
+                    _ if says_no_room(&row.error) && is_allocated => {}
+                    _ if says_no_room(&row.error) => {
+                        scan.is_disk_full |= !row.error.contains(OVER_LIMIT);
+                        note(&mut scan.misfits, &ranked.key);
+                    }
+                    state => {
+                        *(if row.size == 0 { &mut scan.unmeasured } else { &mut scan.measured }) += 1;
+                        scan.bytes = scan.bytes.saturating_add(row.size);
+                        scan.queued += usize::from(state.is_queued());
+                        if !is_eligible {
+                            note(&mut scan.strays, &ranked.key);
+                        } else if !is_allocated {
+                            keep_lowest(&mut scan.held, Reverse(ranked), WINDOW);
+                        }
+                    }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,64 @@
+//! `followers open` (reference/followers.md#opening-a-cluster).
+
+use super::{Operator, invitations::is_loopback};
+use crate::{PlaceOn, follower_config};
+use cluster_core::{
+    capability::Capability,
+    pinset::counters::{Counter, Counters},
+    ports::{cluster_api::ApiError, follower_api::Opened},
+    tables::{Collaborative, OnlyListedTrusted, Write},
+};
+
+impl Operator {
+    pub(super) async fn open(&self) -> Result<Opened, ApiError> {
+        let roster = &self.roster;
+        if self.config.secret.is_none() {
+            let cause =
+                "without cluster.secret, only trusted peers get content. Give all peers a secret first"
+                    .to_owned();
+            return Err(ApiError::Impossible { what: "open the cluster", cause });
+        }
+        self.tables.require(Capability::Volunteers).await?;
+        let mut invited = self.make_invitation(true).await?;
+        let writers = roster.known_writers(self.pinset.holders().await?);
+        let mut writes = Vec::new();
+        // Another writer may trust everybody, although this one does not.
+        if !roster.rows().has::<OnlyListedTrusted>(&()) {
+            writes.extend(writers.iter().map(|peer| self.tables.vouch(*peer)));
+            writes.push(Write::set::<OnlyListedTrusted>(&(), true));
+        }
+        if roster.place_on == PlaceOn::Untrusted {
+            invited.notes.push("pin_only_on_untrusted_peers is set, so pins are allocated to followers, and their copies count.".to_owned());
+        } else if !roster.is_collaborative() {
+            writes.push(Write::set::<Collaborative>(&(), true));
+        }
+        if !writes.is_empty() {
+            self.tables.write(|_| Ok(writes)).await?;
+        }
+
+        let names = Vec::from_iter(writers.iter().map(|peer| roster.name_of(peer))).join(", ");
+        invited.notes.push(format!("Only these peers can change the pinset: {names}. If one is not yours, remove it with `peers rm --forget`."));
+        let counters = self.pinset.view(Counters::load).await?;
+        let is_misplaced =
+            |counter: &Counter| matches!(counter, Counter::Peer(peer) if roster.is_volunteer(peer));
+        if let copies @ 1.. =
+            counters.iter().filter(|(counter, _)| is_misplaced(counter)).map(|(_, pins)| pins).sum::<u64>()
+        {
+            invited.notes.push(format!("Copies that were allocated to followers ({copies}) now move to trusted peers: see `health content`."));
+        }
+        let min = self.config.settings.replication.0;
+        if roster.is_collaborative() && usize::try_from(min).is_ok_and(|min| min > writers.len()) {
+            invited.notes.push(format!("replication_factor_min is {min}, and only trusted peers count now: lower it, or new pins are refused."));
+        }
+
+        let mut addresses = self.network.local_addresses();
+        addresses.extend(writers.iter().flat_map(|peer| self.network.addresses_of(peer)));
+        if !addresses.iter().all(is_loopback) {
+            addresses.retain(|address| !is_loopback(address));
+        }
+        Ok(Opened {
+            invited,
+            config: follower_config(self.config.secret.as_ref(), &addresses, &self.settings()),
+        })
+    }
+}

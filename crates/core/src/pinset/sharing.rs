@@ -1,0 +1,93 @@
+//! The tracker rows of a follower that keeps a share: its own choice decides which pins are `remote`, not their allocations.
+
+use super::{
+    TrackedState, TrackerOutcome, TrackerRow,
+    mutation::{Before, Mutation},
+};
+use crate::{
+    Pin, PinKey,
+    ports::datastore::{StoreError, Tree},
+    tables::{Collaborative, Table},
+};
+
+/// Key of the row in [`Tree::Meta`] that a follower has while its tracker rows are those of a share.
+pub const SHARE_KEY: &[u8] = b"follower-share";
+
+/// Whether this peer keeps a share.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Sharing {
+    /// It is no follower.
+    Never,
+    /// It does once its cluster is open to volunteers, which is never undone.
+    IfCollaborative,
+    /// It is a follower with a limit.
+    Always,
+}
+
+/// What becomes of a pin in a share.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ShareStep {
+    /// It is pinned.
+    Take,
+    /// It is unpinned once its holders confirm their copies.
+    Release,
+    /// It is unpinned at once.
+    Drop,
+}
+
+impl TrackedState {
+    /// Returns whether the content is here, or is meant to come.
+    pub fn is_wanted(self) -> bool {
+        self == Self::Pinned || self.wants_pin()
+    }
+}
+
+impl Mutation<'_> {
+    pub(super) fn keeps_share(&self) -> bool {
+        match self.sharing {
+            Sharing::IfCollaborative => {
+                matches!(self.staged.get(Tree::Tables, Collaborative::SPEC.prefix.as_bytes()), Ok(Some(_)))
+            }
+            other => other == Sharing::Always,
+        }
+    }
+
+    /// Returns whether this peer is to hold `pin`. A new pin enters a share only by [`ShareStep::Take`].
+    pub(super) fn is_to_hold(&self, pin: &Pin, old: Option<&TrackerRow>, before: Option<&Pin>) -> bool {
+        let is_allocated = |pin: &Pin| !pin.is_everywhere() && pin.allocations.contains(&self.local);
+        if !self.keeps_share() {
+            return !pin.is_remote_for(&self.local);
+        }
+        is_allocated(pin)
+            || (old.is_some_and(|row| row.state.is_wanted()) && !before.is_some_and(is_allocated))
+    }
+
+    pub(super) fn step_share(
+        &mut self,
+        key: &PinKey,
+        old: &TrackerRow,
+        step: ShareStep,
+    ) -> Result<TrackerOutcome, StoreError> {
+        let Some(Before { pin, .. }) = Before::read(self.staged, key)? else {
+            return Ok(TrackerOutcome::Ignored);
+        };
+        // It may have been allocated to this peer since the step was decided.
+        let may_go = pin.is_everywhere() || pin.is_remote_for(&self.local);
+        let (revision, now) = (self.next_revision(), self.now);
+        let row = match (step, old.state) {
+            (ShareStep::Take, TrackedState::Remote | TrackedState::Surplus) => {
+                TrackerRow::new(revision, self.lanes.queue(&pin, 0, now), now)
+            }
+            (ShareStep::Release, TrackedState::Pinned) if may_go => TrackerRow::surplus(revision, &pin, now),
+            (ShareStep::Release | ShareStep::Drop, state)
+                if may_go
+                    && (state.is_wanted() || (step, state) == (ShareStep::Drop, TrackedState::Surplus)) =>
+            {
+                TrackerRow::new(revision, TrackedState::RemoteUnpinQueued, now)
+            }
+            _ => return Ok(TrackerOutcome::Ignored),
+        };
+        self.put_tracker(key, row.after(Some(old)), Some(old));
+        Ok(TrackerOutcome::Applied)
+    }
+}

@@ -1,0 +1,280 @@
+//! Clusters that are open to volunteers: shares, spot checks, and content that comes back from followers.
+
+use cluster_client::api_types::Followers;
+use cluster_core::{Keypair, PinKey, follower_share::Seed};
+use cluster_e2e::{
+    fleet::{Fleet, WATCHFUL, health, upload},
+    operator::{script, send},
+};
+use cluster_testkit::waiting::holds_within;
+use cluster_testkit::{
+    content::random_bytes,
+    file_server::FileServer,
+    files::files_below,
+    follower::{Follower, NAME, Running, published},
+    kubo::{Kubo, KuboBinary},
+    peer::{Holder::Node, TestPeer},
+    programs::Programs,
+};
+use std::{collections::BTreeSet, fs, ops::Range, time::Duration};
+
+/// Returns the token.
+fn open(host: &TestPeer) -> String {
+    host.ctl(&["followers", "open"]).unwrap().split(' ').nth(1).unwrap().to_owned()
+}
+
+fn listing(host: &TestPeer) -> Followers {
+    serde_json::from_slice(&host.rest("GET", "/followers").unwrap().body).unwrap()
+}
+
+fn shares(host: &TestPeer) -> Vec<u64> {
+    listing(host).followers.iter().filter_map(|it| Some(it.share.as_ref()?.pins)).collect()
+}
+
+fn add(host: &TestPeer, seeds: Range<u64>, size: usize, query: &str) -> Vec<String> {
+    upload(
+        host,
+        &Vec::from_iter(seeds.map(|seed| random_bytes(seed << 32, size))),
+        &format!("cid-version=1&{query}"),
+    )
+}
+
+fn volunteer(source: &str, limit: usize) -> (Running, Follower<()>) {
+    let follower = Follower::alone().unwrap();
+    (
+        follower
+            .start(&[NAME, "run", "--init", source, "--ipfs=embedded", &format!("--storage-max={limit}")])
+            .unwrap(),
+        follower,
+    )
+}
+
+async fn pinned<D>(follower: &Follower<D>) -> BTreeSet<String> {
+    let list = follower.said(&[NAME, "list"]).await.unwrap();
+    assert!(list.lines().all(|line| line.starts_with("pinned") || line.starts_with("remote")), "{list}");
+    list.lines().filter_map(|line| Some(line.strip_prefix("pinned")?.trim().to_owned())).collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn twenty_quarters_hold_the_pinset_and_give_it_back_to_a_host_that_has_lost_it() {
+    let mut host =
+        TestPeer::start(Node, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "5s"), ("CLUSTER_PINRECOVERINTERVAL", "5s")])
+            .unwrap();
+    host.limit = Duration::from_mins(5);
+    let (token, cids) = (open(&host), add(&host, 0..2000, 1000, "replication=1"));
+    let (mut followers, mut held) = (Vec::new(), BTreeSet::new());
+    for number in 0..20 {
+        // With random IDs, a rare run would cover less.
+        let (key, mut follower) =
+            (Keypair::ed25519_from_bytes([number; 32]).unwrap(), Follower::alone().unwrap());
+        follower.set_variable("CLUSTER_ID", &key.public().to_peer_id().to_string());
+        follower.set_variable(
+            "CLUSTER_PRIVATEKEY",
+            &data_encoding::BASE64.encode(&key.to_protobuf_encoding().unwrap()),
+        );
+        followers.push((
+            follower
+                .start(&[NAME, "run", "--init", &token, "--ipfs=embedded", "--storage-max=500KB"])
+                .unwrap(),
+            follower,
+        ));
+        host.until("it has joined", || Ok(listing(&host).followers.len() == followers.len())).unwrap();
+        let seed = Seed::of_peer(&key.public().to_peer_id());
+        let mut ranked = cids.clone();
+        ranked.sort_by_cached_key(|cid| seed.rank(Seed::of_pin(&PinKey::from_cid(&cid.parse().unwrap()))));
+        held.extend(ranked.into_iter().take(475));
+    }
+    assert!(held.len() >= 1980, "{}", held.len());
+    let uncovered = 2000 - held.len() as u64;
+    host.until("all have their shares", || {
+        std::thread::sleep(Duration::from_secs(1));
+        Ok(shares(&host) == [475; 20] && listing(&host).coverage[0] == uncovered)
+    })
+    .unwrap();
+    println!("{}", host.ctl(&["followers", "ls"]).unwrap());
+
+    host.peer.kill().unwrap();
+    fs::remove_dir_all(host.peer.base().join("blocks")).unwrap();
+    host.start_again().unwrap();
+    for (seed, cid) in (0..).zip(&cids).filter(|(_, cid)| held.contains(*cid)) {
+        host.until("it is back", || {
+            Ok(host.own_blocks(cid).is_ok_and(|car| car.ends_with(&random_bytes(seed << 32, 1000))))
+        })
+        .unwrap();
+    }
+    host.until("the rest is reported", || Ok(health(&host)?.no_copy == uncovered)).unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn followers_get_a_new_pin_from_each_other() {
+    const SIZE: usize = 4 << 20;
+    let host = TestPeer::start(Node, &[]).unwrap();
+    let token = open(&host);
+    let followers = [(); 6].map(|()| volunteer(&token, 0));
+    add(&host, 0..1, 100, "");
+    host.until("all follow", || Ok(shares(&host) == [1; 6])).unwrap();
+    for (_, follower) in &followers {
+        let pings =
+            format!("\"$CTL\" -l /unix{} --enc json health metrics ping", follower.socket().display());
+        host.until("it hears the others", || {
+            Ok(script(&host, &pings).out.matches(r#"share\":16"#).count() == 6)
+        })
+        .unwrap();
+    }
+    for (_, follower) in &followers {
+        assert!(
+            holds_within(host.limit, async || follower
+                .said(&[NAME, "info"])
+                .await
+                .unwrap()
+                .contains("Connections: 6"))
+            .await
+        );
+    }
+    add(&host, 1..2, SIZE, "");
+    host.until("all have it", || Ok(shares(&host) == [2; 6])).unwrap();
+    let served = host.client.follower_health().await.unwrap().served_bytes;
+    println!("uploaded {:.2} times", served as f64 / SIZE as f64);
+    assert!((SIZE..4 * SIZE).contains(&(served as usize)), "{served}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_follower_with_kubo_keeps_to_its_limit_and_is_flagged_for_blocks_that_it_lacks() {
+    const SIZE: usize = 300_000;
+    let host = TestPeer::start(Node, &WATCHFUL).unwrap();
+    let follower =
+        Follower::beside_kubo(Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap()).unwrap();
+    let large = || {
+        Vec::from_iter(
+            files_below(&follower.ipfs.repo_path().join("blocks"))
+                .unwrap_or_default()
+                .into_iter()
+                .filter(|file| file.metadata().is_ok_and(|it| it.len() > 30_000)),
+        )
+    };
+    let bytes = || large().iter().filter_map(|file| Some(file.metadata().ok()?.len())).sum::<u64>();
+    let running = follower.start(&[NAME, "run", "--init", &open(&host), "--storage-max=2MB"]).unwrap();
+    for round in 0..3 {
+        add(&host, round * 10..(round + 1) * 10, SIZE, "");
+        std::thread::sleep(Duration::from_secs(2));
+        host.until("it has a share", || Ok(shares(&host) == [6] && bytes() <= 2_000_000)).unwrap();
+    }
+    drop(running);
+    let running = follower.start(&[NAME, "run", "--storage-max=1MB"]).unwrap();
+    host.until("it has a smaller one", || {
+        Ok(shares(&host) == [3] && bytes() <= 1_000_000 && listing(&host).followers[0].check == "passed")
+    })
+    .unwrap();
+    assert!(!running.log().unwrap().contains("a request to the IPFS daemon failed"));
+
+    // Kubo goes on listing the pins.
+    host.until("it is flagged", || {
+        large().iter().for_each(|file| _ = fs::remove_file(file));
+        Ok(listing(&host).followers[0].check == "failed")
+    })
+    .unwrap();
+    assert_eq!(listing(&host).coverage, [30, 0, 0, 0]);
+    assert!(host.ctl(&["followers", "ls"]).unwrap().contains("but lacks the block"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_limit_works_in_any_cluster_and_can_be_lifted() {
+    let host = TestPeer::start(Node, &WATCHFUL).unwrap();
+    add(&host, 0..20, 1000, "");
+    let server = FileServer::start(&published(&host).unwrap()).unwrap();
+    let (running, follower) = volunteer(&server.url("/service.toml"), 6000);
+    host.until("it has a share", || Ok(shares(&host) == [5])).unwrap();
+    assert_eq!(pinned(&follower).await.len(), 5);
+    assert_eq!(health(&host).unwrap().single_copy, 20, "it is no holder of all pins");
+    drop(running);
+    let _running = follower.start(&[NAME, "run", "--storage-max=0"]).unwrap();
+    host.until("it has all", || Ok(shares(&host) == [20] && health(&host)?.single_copy == 0)).unwrap();
+}
+
+#[test]
+fn opening_takes_trust_and_allocations_from_followers_but_not_their_tokens() {
+    let mut fleet = Fleet::start("crdt", &[Node], &WATCHFUL);
+    fleet.add_peer(Node, &[WATCHFUL[0], ("CLUSTER_FOLLOWERMODE", "true")]).unwrap();
+    fleet.members[0].until_offers(2).unwrap();
+    let cids = fleet.add(3, 1, &[1]);
+    fleet.until_whole("");
+    let (host, follower) = (&fleet.members[0], &fleet.members[1]);
+    let doctor = || String::from_utf8(host.peer.command(&["doctor"]).unwrap().stdout).unwrap();
+    assert!(doctor().contains("trusts everybody"));
+    assert_eq!(health(host).unwrap().on_untrusted_peers, 3);
+
+    let said = script(host, "ctl followers open 2>&1").ok();
+    assert!(
+        said.contains(fleet.id(0)) && !said.contains(fleet.id(1)) && !doctor().contains("trusts everybody")
+    );
+    host.until("the copies have moved", || {
+        Ok(cids.iter().all(|cid| fleet.allocations()[cid].iter().eq([fleet.id(0)])))
+    })
+    .unwrap();
+    host.until("the follower's are extra", || {
+        Ok(health(host)?.safe && listing(host).coverage == [0, 3, 0, 0])
+    })
+    .unwrap();
+    assert_eq!(health(host).unwrap().single_copy, 3);
+    assert!(host.ctl(&["pin", "add", "--replication=2", "bafkqaaa"]).is_err());
+
+    let token = host.ctl(&["token", "create", "--scope=read", "reader"]).unwrap();
+    let status = |token: &str, request| {
+        send(follower, "CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS", token.trim(), request).status
+    };
+    assert_eq!([status(&token, "GET /allocations"), status(&token, "POST /ipfs/gc")], [200, 403]);
+    assert_eq!(status(&cluster_e2e::operator::tenant(host, "acme", ""), "GET /allocations"), 401);
+    host.ctl(&["token", "revoke", "reader"]).unwrap();
+    host.until("it is revoked", || Ok(status(&token, "GET /id") == 401)).unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_token_is_taken_for_a_name_and_a_lone_follower_says_so() {
+    let (mut host, follower) = (TestPeer::start(Node, &[]).unwrap(), Follower::alone().unwrap());
+    let (token, of_member) = (open(&host), host.ctl(&["peers", "invite"]).unwrap());
+    for (given, cause) in [(&token[..80], "damaged"), (&token[3..], "no invitation"), (&of_member, "--join")]
+    {
+        let said = follower.refused(&[NAME, "init", given]).await.unwrap();
+        assert!(
+            said.contains(cause) && !said.contains(&given[20..60]) && !follower.base().exists(),
+            "{said}"
+        );
+    }
+    let output = follower.run(&[NAME, "init", &token]).await.unwrap();
+    assert!(String::from_utf8_lossy(&output.stderr).contains("run --ipfs embedded"), "{output:?}");
+    host.peer.kill().unwrap();
+    let mut running = follower.start(&[NAME, "run", "--ipfs", "embedded"]).unwrap();
+    running.until_logged("peer started").await.unwrap();
+    assert!(follower.said(&[NAME, "info"]).await.unwrap().contains("NOT CONNECTED"));
+}
+
+#[test]
+fn the_commands_of_the_guide_work() {
+    let host = TestPeer::start(Node, &[WATCHFUL[0], ("CLUSTER_PEERNAME", "name-of-the-host")]).unwrap();
+    let guide = include_str!("../../../../../docs/collaborative.md");
+    let blocks =
+        Vec::from_iter(guide.split("```sh\n").skip(1).map(|block| block.split_once("```").unwrap().0));
+    let [opening, following, looking, checking, leaving] = blocks[..] else { panic!("{blocks:?}") };
+    let follow = Programs::build().unwrap().follow;
+    let text = format!(
+        "cluster-ctl() {{ ctl \"$@\"; }}; cluster-follow() {{ timeout 120 {follow:?} -c followers \"$@\"; }}
+         export CLUSTER_MDNSINTERVAL=0 CLUSTER_ENABLEPORTMAPPING=false CLUSTER_PEERNAME=volunteer
+         mkdir archive; echo text >archive/file
+         {opening}
+         ( {following} ) >log 2>&1 &
+         until ctl followers ls | grep -q PASSED; do kill -0 $! || {{ cat log; exit 1; }}; sleep 0.2; done
+         {looking}{checking}{leaving}"
+    );
+    let said = script(&host, &text).ok();
+    for line in
+        ["to trusted peers: 1", "in 1 of 1 pins", "| volunteer | 1 pin (100.0 %)", "SAFE", "is removed"]
+    {
+        assert!(said.contains(line), "no {line:?} in {said}");
+    }
+    let config = fs::read_to_string(host.path("follow.json")).unwrap();
+    assert!(
+        config.contains(host.peer.id())
+            && !config.contains("name-of-the-host")
+            && !config.contains("\"api\"")
+    );
+}
