@@ -58,10 +58,7 @@ fn work(follower: &Follower, verb: Verb, environment: &Environment) -> Result<()
             if options.url.is_some() && follower.check_initialized().is_err() {
                 follow::init(follower, &options, environment)?;
             } else {
-                if options.url.is_some() {
-                    say!("The follower peer for \"{name}\" is already initialized: ignoring --init.");
-                }
-                follow::update(follower, &options)?;
+                follow::update(follower, &options, environment)?;
             }
             follow::run(follower, environment)?;
         }
@@ -167,9 +164,11 @@ fn show_health(health: &FollowerHealth, figures: &follow::SyncFigures) {
         say!("Progress: receiving the pinset");
     } else if open > 0 {
         say!(
-            "Progress: {} % of its pins are fetched, {open} are left",
+            "Progress: {} % of its pins are fetched, {open} left",
             100 * figures.pinned / (figures.pinned + open)
         );
+    } else if share.pins == 0 && share.limit.is_some() && figures.pins > 0 {
+        say!("Progress: nothing is queued. If that lasts, no pin fits into --storage-max.");
     } else {
         say!("Progress: nothing is queued");
     }

@@ -2,17 +2,21 @@
 
 use super::{Text, amount, health::now};
 use crate::relative_time::relative;
-use cluster_client::api_types::{FollowerInvitation, Followers, Timestamp};
+use cluster_client::api_types::{
+    FollowerInvitation, Followers, Timestamp,
+    core::{access, invitation::Invitation},
+};
 use indicatif::BinaryBytes;
 use std::io::{self, Write};
 
 impl Text for FollowerInvitation {
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
         // `echo` is built into shells, so the token is no argument of a process. A second cluster needs another name.
-        let name = self.token.get(self.token.len().saturating_sub(5)..).unwrap_or_default();
+        let secret = Invitation::read(&self.token).ok().and_then(|invitation| invitation.secret);
+        let [first, second, ..] = secret.map(|secret| access::hash(secret.expose())).unwrap_or_default();
         writeln!(
             out,
-            "echo {} | cluster-follow cluster-{name} run --init - --ipfs embedded --storage-max 10GB",
+            "echo {} | cluster-follow cluster-{first:02x}{second:02x} run --init - --ipfs embedded --storage-max 10GB",
             self.token
         )
     }
@@ -23,7 +27,7 @@ impl Text for Followers {
         if self.followers.is_empty() {
             return writeln!(
                 out,
-                "no followers: `cluster-ctl followers open` prints the line for volunteers"
+                "no followers. With the Merkle-CRDT, `cluster-ctl followers open` prints the line for volunteers"
             );
         }
         let total = self.coverage.iter().sum::<u64>().max(1) as f64;

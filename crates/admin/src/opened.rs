@@ -2,7 +2,7 @@
 
 use crate::{BesideGo, StateError, go_store};
 use cluster_config::{Config, ConsensusKind, Prepared};
-use cluster_core::pinset::sharing::Sharing;
+use cluster_core::pinset::Sharing;
 use cluster_core::{
     PeerId,
     pinset::{Backend, Writer, WriterConfig, events, format, mutation::LaneRule},

@@ -6,6 +6,7 @@ mod sample;
 mod seeding;
 mod share_keeper;
 mod share_scan;
+mod share_storage;
 mod sizes;
 mod spot_check;
 mod spot_checker;

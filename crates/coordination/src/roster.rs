@@ -120,16 +120,22 @@ impl Roster {
         self.rpc.is_unresponsive(peer)
     }
 
+    /// Returns whether `peer` or its IPFS daemon does not respond.
+    pub(crate) fn is_stalled(&self, peer: &PeerId) -> bool {
+        self.is_unresponsive(peer)
+            || self.last_ping(peer).report.is_some_and(|report| report.ipfs_down || report.ipfs_stalled)
+    }
+
     /// Lists this peer, and the connected ones that are not unresponsive.
     pub(crate) fn responding(&self) -> Vec<PeerId> {
         self.connected().into_iter().filter(|peer| !self.is_unresponsive(peer)).chain([self.local]).collect()
     }
 
-    /// Lists the unresponsive members, and the writers whose last ping has expired.
+    /// Lists the stalled members, and the writers whose last ping has expired.
     pub(crate) fn not_responding(&self) -> Vec<PeerId> {
         let heard = self.heard();
         let is_listed = |peer: &PeerId| match heard.contains(peer) {
-            true => self.is_unresponsive(peer),
+            true => self.is_stalled(peer) && !self.is_volunteer(peer),
             false => {
                 self.metrics.ping_value(peer).is_some() && self.is_writer(peer) && self.is_admitted(peer)
             }
@@ -142,10 +148,15 @@ impl Roster {
         self.metrics.ping_value(peer).unwrap_or_default()
     }
 
-    /// Returns the peers to query for pin statuses: all members, or only this peer if it is a follower
+    /// Returns the peers to query for pin statuses: the members except volunteers, or only this peer if it is a follower
     /// (reference/behaviour.md#followers).
     pub(crate) fn peers_to_call(&self) -> Vec<PeerId> {
-        if self.is_follower { vec![self.local] } else { self.members() }
+        if self.is_follower { vec![self.local] } else { self.own_members() }
+    }
+
+    /// Returns the members without the volunteers, who may be a thousand, and whom nobody is to wait for.
+    pub(crate) fn own_members(&self) -> Vec<PeerId> {
+        self.members().into_iter().filter(|peer| !self.is_volunteer(peer)).collect()
     }
 
     /// Returns whether `peer` is known to run ipfs-cluster-rs, and so has the methods that Go peers lack.

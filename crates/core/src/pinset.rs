@@ -38,6 +38,7 @@ pub use backend::{Backend, NoBackend};
 pub use events::{Change, ChangeKind, EventBatch};
 pub use input::{CommitFailed, Committed, Input, Ordered, Outcome, Ticket};
 
+pub use mutation::Sharing;
 pub use row_codec::{RowReader, RowWriter};
 pub use staged::Staged;
 pub use tracker_row::{TrackedState, TrackerRow, TrackerSignal};

@@ -96,8 +96,8 @@ pub struct FollowerHealth {
 }
 
 impl From<core::Opened> for FollowerInvitation {
-    fn from(core::Opened { invited, config }: core::Opened) -> Self {
-        Self { token: invited.word.to_string(), config: config.to_string(), notes: invited.notes }
+    fn from(core::Opened { token, notes, config }: core::Opened) -> Self {
+        Self { token: token.to_string(), config: config.to_string(), notes }
     }
 }
 

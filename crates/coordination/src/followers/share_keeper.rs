@@ -11,21 +11,12 @@ use crate::{
 use cluster_core::{
     PinKey,
     follower_share::{Ranked, ShareChange, Space},
-    pinset::{
-        TrackerInput, TrackerRow, read,
-        sharing::{SHARE_KEY, ShareStep},
-    },
-    ports::{
-        BoxFuture, IpfsConnector,
-        cluster_api::ApiError,
-        datastore::{Batch, Durability, Tree},
-        swarm::Network,
-    },
+    pinset::{TrackerInput, sharing::ShareStep},
+    ports::{BoxFuture, IpfsConnector, cluster_api::ApiError, datastore::Tree, swarm::Network},
     time::UnixMillis,
 };
 use cluster_runtime::{TrackerPort, delay_after, round};
-use cluster_unixfs::cid_format::shorten;
-use futures_util::{TryStreamExt, future::join_all};
+use futures_util::future::join_all;
 use parking_lot::Mutex;
 use std::{sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep};
@@ -97,7 +88,10 @@ impl ShareKeeper {
 
     async fn update(&self, rounds: &mut Rounds) -> Result<(), ApiError> {
         let batch = self.pinset.newest_batch();
-        if rounds.settled_at == Some(batch) && rounds.last.elapsed() < IDLE_DELAY {
+        if rounds.settled_at == Some(batch)
+            && !self.informers.budget.has_spent()
+            && rounds.last.elapsed() < IDLE_DELAY
+        {
             return Ok(());
         }
         let is_syncing =
@@ -141,12 +135,18 @@ impl ShareKeeper {
         let is_settled = take.is_empty() && evict.is_empty() && !scan.is_unpinning;
 
         // An evicted copy may be the last one. But the limit comes first, and a Go host confirms nothing to a follower.
-        let is_over = space.used.saturating_add(scan.leaving_bytes) > limit;
-        let eviction = if is_collaborative && !is_over { ShareStep::Release } else { ShareStep::Drop };
-        self.apply(eviction, evict.into_iter().map(|pin| pin.key).collect()).await;
-        self.apply(ShareStep::Release, std::mem::take(&mut scan.strays)).await;
-        self.apply(ShareStep::Drop, [&scan.misfits[..], if is_over { &scan.surplus } else { &[] }].concat())
-            .await;
+        let (mut excess, mut dropped, mut released) = (
+            space.used.saturating_add(scan.leaving_bytes).saturating_sub(limit),
+            scan.misfits.clone(),
+            scan.strays.clone(),
+        );
+        let surplus = scan.surplus.iter().filter(|_| !scan.is_unpinning).map(|pin| (pin, true));
+        for (pin, may_wait) in surplus.chain(evict.iter().map(|pin| (pin, is_collaborative))) {
+            (if may_wait && excess == 0 { &mut released } else { &mut dropped }).push(pin.key.clone());
+            excess = excess.saturating_sub(space.cost(pin));
+        }
+        self.apply(ShareStep::Release, released).await;
+        self.apply(ShareStep::Drop, dropped).await;
         let on_disk = self.take(take, space, &scan, spent).await?;
         if self.limit.is_some() {
             self.informers.budget.set(limit.saturating_sub(on_disk), is_full);
@@ -176,7 +176,11 @@ impl ShareKeeper {
         let mut on_disk = live.max(self.limit.and(stored).unwrap_or(0).saturating_add(spent));
         let estimated = space.used - scan.bytes;
         let needed = pins.first().map_or(0, |pin| space.cost(pin).saturating_add(estimated));
-        if on_disk > live && on_disk.saturating_add(needed) > space.limit && !scan.is_unpinning {
+        // Garbage must not eat up the space that is offered for uploads either.
+        if on_disk > live
+            && on_disk.saturating_add(needed.max((on_disk - live) / 2)) > space.limit
+            && !scan.is_unpinning
+        {
             self.collect_garbage().await?;
             on_disk = live;
         }
@@ -189,36 +193,11 @@ impl ShareKeeper {
         if stored != Some(on_disk) {
             self.set_stored_bytes(Some(on_disk)).await?;
         }
+        if !pins.is_empty() && !self.has_node() {
+            self.note_own_pins(&pins).await?;
+        }
         self.apply(ShareStep::Take, pins.into_iter().map(|pin| pin.key).collect()).await;
         Ok(on_disk)
-    }
-
-    async fn collect_garbage(&self) -> Result<(), ApiError> {
-        // Fetched blocks are protected like those of an upload, for an hour if their pin is evicted early.
-        if let Some(kept) = self.ipfs.kept_blocks() {
-            for stream in kept.ended().await? {
-                let keys = Vec::from_iter(
-                    stream.roots.iter().filter_map(shorten).map(|root| PinKey::from_cid(&root)),
-                );
-                let rows = self
-                    .pinset
-                    .view(move |view| {
-                        keys.iter().map(|key| read::tracker_row(view, key)).collect::<Result<Vec<_>, _>>()
-                    })
-                    .await?;
-                // In an open cluster, nobody uploads to a follower, so no pin is on its way.
-                let may_go = |row: &Option<TrackerRow>| {
-                    row.as_ref().map_or(self.roster.is_collaborative(), |row| {
-                        !row.state.wants_pin()
-                            && (self.roster.is_collaborative() || row.since >= stream.ended)
-                    })
-                };
-                if !rows.is_empty() && rows.iter().all(may_go) {
-                    kept.release(&stream).await?;
-                }
-            }
-        }
-        Ok(self.ipfs.collect_garbage().try_for_each(|_| std::future::ready(Ok(()))).await?)
     }
 
     /// Goes back to the pins that are allocated to this peer, after its limit or its role has changed. Returns whether that is done.
@@ -238,13 +217,6 @@ impl ShareKeeper {
         Ok(is_done)
     }
 
-    /// Kubo's own `StorageMax` is no limit: it only starts its garbage collection.
-    async fn capacity(&self) -> Result<u64, ApiError> {
-        let has_node = self.ipfs.kept_blocks().is_some_and(|kept| kept.roots().is_some());
-        let of_node = if has_node { self.ipfs.repo_stat().await?.storage_max } else { u64::MAX };
-        Ok(self.limit.map_or(of_node, |limit| limit.min(of_node)))
-    }
-
     async fn scan(&self, takes_any: bool, limit: u64) -> Result<ShareScan, ApiError> {
         let local = self.roster.local;
         self.pinset.read(move |store| ShareScan::read(store, local, takes_any, limit)).await
@@ -258,20 +230,5 @@ impl ShareKeeper {
             ))
             .await;
         }
-    }
-
-    /// Reads how many bytes this follower has put into the daemon, and not had collected. Kubo may hold others too.
-    async fn stored_bytes(&self) -> Result<Option<u64>, ApiError> {
-        let row = self.pinset.view(|view| view.get(Tree::Meta, SHARE_KEY)).await?;
-        Ok(row.map(|row| row.first_chunk().copied().map_or(0, u64::from_be_bytes)))
-    }
-
-    async fn set_stored_bytes(&self, bytes: Option<u64>) -> Result<(), ApiError> {
-        let mut batch = Batch::new();
-        match bytes {
-            Some(bytes) => batch.put(Tree::Meta, SHARE_KEY, bytes.to_be_bytes()),
-            None => batch.delete(Tree::Meta, SHARE_KEY),
-        }
-        self.pinset.read(|store| Ok(store.commit(batch, Durability::Lazy)?)).await
     }
 }

@@ -1,7 +1,7 @@
 //! Reads the pins at the edge of a follower's share, in bounded memory.
 
 use super::sample::keep_lowest;
-use crate::roster::storage_budget::OVER_LIMIT;
+
 use cluster_core::{
     PeerId, PinKey,
     follower_share::{Ranked, Seed},
@@ -9,7 +9,11 @@ use cluster_core::{
         TrackedState,
         read::{Tracked, TrackedCursor},
     },
-    ports::{Datastore, cluster_api::ApiError, ipfs_connector::says_no_room},
+    ports::{
+        Datastore,
+        cluster_api::ApiError,
+        ipfs_connector::{IpfsError, says_no_room},
+    },
 };
 use std::{cmp::Reverse, collections::BinaryHeap};
 
@@ -29,7 +33,7 @@ pub(super) struct ShareScan {
     pub(super) unmeasured: u64,
     pub(super) queued: usize,
     /// Copies that wait to be released.
-    pub(super) surplus: Vec<PinKey>,
+    pub(super) surplus: Vec<Ranked>,
     /// The bytes of those, and of the copies that are being unpinned.
     pub(super) leaving_bytes: u64,
     pub(super) is_unpinning: bool,
@@ -68,8 +72,8 @@ impl ShareScan {
                 let ranked = Ranked { rank: seed.rank(Seed::of_pin(&key)), key, size: row.size };
                 match row.state {
                     TrackedState::Remote | TrackedState::Surplus if is_eligible => {
-                        if row.state.is_kept() {
-                            note(&mut scan.surplus, &ranked.key);
+                        if row.state.is_kept() && scan.surplus.len() < WINDOW {
+                            scan.surplus.push(ranked.clone());
                         }
                         if row.size <= limit {
                             scan.outside += 1;
@@ -80,9 +84,11 @@ impl ShareScan {
                     // The planner moves an allocated one.
                     _ if says_no_room(&row.error) && is_allocated => {}
                     _ if says_no_room(&row.error) => {
-                        scan.is_disk_full |= !row.error.contains(OVER_LIMIT);
+                        scan.is_disk_full |= !row.error.contains(&IpfsError::OverFollowerLimit.to_string());
                         note(&mut scan.misfits, &ranked.key);
                     }
+                    // Nobody may have it, so no room is kept for it.
+                    TrackedState::PinError if row.size == 0 && is_eligible => {}
                     state => {
                         *(if row.size == 0 { &mut scan.unmeasured } else { &mut scan.measured }) += 1;
                         scan.bytes = scan.bytes.saturating_add(row.size);

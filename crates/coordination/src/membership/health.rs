@@ -30,6 +30,9 @@ const DAEMON_LIMIT: Duration = Duration::from_secs(5);
 /// as long as remote ones.
 const REPO_LIMIT: Duration = Duration::from_secs(15);
 
+/// The description of a member lists all members, so those of a thousand volunteers would take hundreds of megabytes.
+const MAX_VOLUNTEERS: usize = 32;
+
 /// Answers the questions of operators about this peer and the other members.
 pub(crate) struct Health {
     pub(crate) roster: Arc<Roster>,
@@ -76,10 +79,12 @@ impl Health {
     /// Requests every member's `PeerInfo`. Unreachable members yield an entry with an error; members that refuse the
     /// call are omitted.
     pub(crate) fn describe_members(&self) -> impl Stream<Item = PeerInfo> + Send + use<> {
+        let volunteers = self.roster.members().into_iter().filter(|peer| self.roster.is_volunteer(peer));
         let descriptions: FuturesUnordered<_> = self
             .roster
-            .members()
+            .own_members()
             .into_iter()
+            .chain(volunteers.take(MAX_VOLUNTEERS))
             .map(|peer| {
                 let roster = self.roster.clone();
                 async move {
@@ -124,7 +129,7 @@ impl Health {
     }
 
     pub(crate) async fn connect_graph(&self) -> Result<ConnectGraph, ApiError> {
-        let members = self.roster.members();
+        let members = self.roster.own_members();
         let mut graph = ConnectGraph {
             cluster_id: self.roster.local,
             peernames: Default::default(),

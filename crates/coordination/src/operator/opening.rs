@@ -46,6 +46,11 @@ impl Operator {
         {
             invited.notes.push(format!("Copies that were allocated to followers ({copies}) now move to trusted peers: see `health content`."));
         }
+        if self.roster.last_ping(&roster.local).ipfs_id == Some(roster.local) {
+            invited.notes.push(
+                "This peer's node is private, so followers that run Go get no content from it.".to_owned(),
+            );
+        }
         let min = self.config.settings.replication.0;
         if roster.is_collaborative() && usize::try_from(min).is_ok_and(|min| min > writers.len()) {
             invited.notes.push(format!("replication_factor_min is {min}, and only trusted peers count now: lower it, or new pins are refused."));
@@ -57,7 +62,8 @@ impl Operator {
             addresses.retain(|address| !is_loopback(address));
         }
         Ok(Opened {
-            invited,
+            token: invited.word,
+            notes: invited.notes,
             config: follower_config(self.config.secret.as_ref(), &addresses, &self.settings()),
         })
     }

@@ -48,8 +48,9 @@ impl RemoteTokens {
     }
 
     async fn ask(self: Arc<Self>, hash: Hash) {
-        let (_turn, roster, query) = (self.turns.acquire().await, &self.roster, PeerQuery::Token(hash));
-        if self.is_fresh(&hash) {
+        let (turn, roster, query) =
+            (timeout(ANSWER_LIMIT, self.turns.acquire()).await, &self.roster, PeerQuery::Token(hash));
+        if turn.is_err() || self.is_fresh(&hash) {
             return;
         }
         for writer in roster.some_writers() {

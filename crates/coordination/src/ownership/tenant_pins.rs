@@ -83,7 +83,7 @@ impl TenantPins {
     fn with_holders(&self, derived: Option<&Pin>, mut own: Pin) -> Pin {
         if let (Some(derived), Ok(most)) = (derived, usize::try_from(own.options.replication.max)) {
             let holders = if derived.is_everywhere() {
-                self.status.roster.members()
+                self.status.roster.own_members()
             } else {
                 derived.allocations.clone()
             };

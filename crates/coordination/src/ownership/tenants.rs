@@ -91,7 +91,7 @@ impl TenantService {
     }
 
     async fn accounts_of(&self, tenants: Vec<(Owner, Tenant)>) -> Result<Vec<Account>, ApiError> {
-        let (rows, peers) = (self.roster.rows(), self.roster.members().len());
+        let (rows, peers) = (self.roster.rows(), self.roster.own_members().len());
         let accounts = self.pinset.view(move |view| {
             let account = |(owner, tenant)| {
                 let (usage, name) = (usage::now(view, &owner, peers)?, label(&rows, &owner));
@@ -212,7 +212,7 @@ impl TenantApi for TenantService {
         last: Day,
     ) -> BoxStream<'static, Result<Vec<UsedOnDay>, ApiError>> {
         let (rows, store, peers) =
-            (self.roster.rows(), self.pinset.store.clone(), self.roster.members().len());
+            (self.roster.rows(), self.pinset.store.clone(), self.roster.own_members().len());
         let mut tenants = by_name(&rows);
         tenants.retain(|(owner, _)| only.as_ref().is_none_or(|only| only == owner));
         if let Some(owner) = only.filter(|_| tenants.is_empty()) {

@@ -2,7 +2,7 @@
 
 use super::Peer;
 use crate::roster::call_failed;
-use crate::roster::storage_budget::over_limit;
+use cluster_core::ports::ipfs_connector::IpfsError;
 use cluster_core::{
     Cid, PeerId, Pin, PinKey, StatusFilter,
     ports::{
@@ -123,20 +123,21 @@ impl PeerCalls for Peer {
             let (informers, _arriving) =
                 (self.informers.clone(), self.operator.inventory.work.uploads.clone());
             if informers.budget.offered() == Some(0) {
-                return Err(call_failed(over_limit()));
+                return Err(call_failed(IpfsError::OverFollowerLimit));
             }
             let (mut lease, mut bytes, (abort, registration)) =
                 (informers.budget.lease(), 0, AbortHandle::new_pair());
             let messages = messages.inspect(move |message| {
                 informers.on_stored(message.size() as u64);
                 bytes += message.size() as u64;
+                informers.budget.on_uploaded(message.size() as u64);
                 if lease.as_mut().is_some_and(|lease| !lease.grow_to(bytes)) {
                     abort.abort();
                 }
             });
             let stored = Abortable::new(self.ipfs.upload(messages.boxed()), registration)
                 .await
-                .unwrap_or_else(|_| Err(over_limit()));
+                .unwrap_or(Err(IpfsError::OverFollowerLimit));
             self.informers.on_pin_event();
             stored.map_err(call_failed)
         })

@@ -127,7 +127,10 @@ impl RecordService {
                 timeout(limit, question.ask(roster.local, &*roster.calls(peer))).await.ok()?.ok()?;
             IpnsRecord::verify(key, &BASE64.decode(answer?.as_bytes()).ok()?, now()).ok()
         };
-        let found = join_all(self.on_the_network().into_iter().take(FINDERS).map(ask)).await;
+        let found = join_all(
+            self.on_the_network().into_iter().filter(|peer| !roster.is_stalled(peer)).take(FINDERS).map(ask),
+        )
+        .await;
         IpnsRecord::newest(self.record(key).await.into_iter().chain(found.into_iter().flatten()))
     }
 

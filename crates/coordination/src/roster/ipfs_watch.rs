@@ -24,19 +24,6 @@ const LOG_EVERY: u32 = 10;
 /// A daemon that is only busy tells its ID within this time.
 const ID_LIMIT: Duration = Duration::from_secs(3);
 
-/// Returns once the daemon seems frozen. For calls that may take long on a daemon that runs.
-pub(crate) async fn until_frozen(ipfs: &dyn IpfsConnector) -> ApiError {
-    loop {
-        tokio::time::sleep(INTERVAL / 4).await;
-        if tokio::time::timeout(ID_LIMIT, ipfs.id()).await.is_err() {
-            return ApiError::Impossible {
-                what: "ask the IPFS daemon",
-                cause: "it does not respond".to_owned(),
-            };
-        }
-    }
-}
-
 /// What is known of the IPFS daemon. Clones share it.
 #[derive(Debug, Clone, Default)]
 pub struct IpfsWatch(Arc<Known>);
@@ -45,6 +32,8 @@ pub struct IpfsWatch(Arc<Known>);
 struct Known {
     id: ArcSwap<Option<IpfsId>>,
     is_down: AtomicBool,
+    /// When the running query began.
+    asked: parking_lot::Mutex<Option<tokio::time::Instant>>,
     is_in_doubt: AtomicBool,
     has_losses: AtomicBool,
     /// See [`IpfsWatch::lost_before`]; 0 for `None`.
@@ -71,6 +60,24 @@ impl IpfsWatch {
     /// Returns whether the last query of the daemon has failed.
     pub(crate) fn is_down(&self) -> bool {
         self.0.is_down.load(Ordering::Relaxed)
+    }
+
+    /// Returns whether the daemon seems frozen.
+    pub(crate) fn is_stalled(&self) -> bool {
+        self.0.asked.lock().is_some_and(|at| at.elapsed() >= ID_LIMIT)
+    }
+
+    /// Waits for that. For calls that may take long on a daemon that runs.
+    pub(crate) async fn until_stalled(&self) -> ApiError {
+        loop {
+            tokio::time::sleep(INTERVAL / 4).await;
+            if self.is_stalled() {
+                return ApiError::Impossible {
+                    what: "ask the IPFS daemon",
+                    cause: "it does not respond".to_owned(),
+                };
+            }
+        }
     }
 
     /// Notes that the daemon may have lost pins.
@@ -105,7 +112,10 @@ impl IpfsWatch {
     pub async fn run(self, ipfs: Arc<dyn IpfsConnector>, ready: impl FnOnce(&IpfsId)) {
         let (mut ready, mut failures_in_a_row) = (Some(ready), 0_u32);
         loop {
-            match round(ipfs.id()).await {
+            *self.0.asked.lock() = Some(tokio::time::Instant::now());
+            let answer = round(ipfs.id()).await;
+            *self.0.asked.lock() = None;
+            match answer {
                 Ok(id) => {
                     if std::mem::take(&mut failures_in_a_row) > 0 {
                         self.doubt();

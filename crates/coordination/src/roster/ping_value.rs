@@ -36,6 +36,9 @@ pub struct PeerReport {
     plans_since: u64,
     never_heals: bool,
     pub(crate) ipfs_down: bool,
+    /// Its IPFS daemon has not answered for some seconds. That steers uploads away, but moves no copy.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) ipfs_stalled: bool,
     /// Number of pins that have not fitted on it since its start.
     pub(crate) misfits: u64,
     /// What 0.4.0 sends and reads in place of the capabilities: its number of tables.

@@ -1,16 +1,9 @@
 //! Holds a follower to its storage limit where its share has not planned for the bytes: in uploads, and in pins that are
 //! allocated to it or larger than they said.
 
-use cluster_core::ports::ipfs_connector::{IpfsError, RepoStat};
+use cluster_core::ports::ipfs_connector::RepoStat;
 use parking_lot::Mutex;
 use std::sync::Arc;
-
-/// The planner takes this for a full peer.
-pub(crate) const OVER_LIMIT: &str = "no space for more content within this follower's storage limit";
-
-pub(crate) fn over_limit() -> IpfsError {
-    IpfsError::Storage { cause: OVER_LIMIT.to_owned() }
-}
 
 /// `None` on a peer without such a limit.
 #[derive(Debug, Clone, Default)]
@@ -25,6 +18,8 @@ struct Budget {
     leased: u64,
     /// The bytes of the leases that have ended since [`StorageBudget::take_spent`].
     spent: u64,
+    /// The bytes of uploads whose pins have not come yet.
+    uploaded: u64,
 }
 
 impl Budget {
@@ -45,6 +40,23 @@ impl StorageBudget {
         self.0.lock().as_mut().map_or(0, |budget| {
             budget.free = budget.free.saturating_sub(budget.spent);
             std::mem::take(&mut budget.spent)
+        })
+    }
+
+    pub(crate) fn has_spent(&self) -> bool {
+        self.0.lock().as_ref().is_some_and(|budget| budget.spent > 0)
+    }
+
+    pub(crate) fn on_uploaded(&self, bytes: u64) {
+        self.0.lock().iter_mut().for_each(|budget| budget.uploaded += bytes);
+    }
+
+    /// Returns how many of a pin's `bytes` were counted already when they were uploaded.
+    pub(crate) fn take_uploaded(&self, bytes: u64) -> u64 {
+        self.0.lock().as_mut().map_or(0, |budget| {
+            let taken = bytes.min(budget.uploaded);
+            budget.uploaded -= taken;
+            taken
         })
     }
 
@@ -72,6 +84,12 @@ pub(crate) struct Lease {
 }
 
 impl Lease {
+    /// Like [`Lease::grow_to`], for bytes that are not stored yet. If they do not fit, nothing is counted.
+    pub(crate) fn reserve(&mut self, bytes: u64) -> bool {
+        let left = self.budget.0.lock().as_ref().and_then(Budget::left).unwrap_or(0);
+        bytes.saturating_sub(self.bytes) <= left && self.grow_to(bytes)
+    }
+
     /// Returns whether so many bytes are within the limit.
     pub(crate) fn grow_to(&mut self, bytes: u64) -> bool {
         let more = bytes.saturating_sub(self.bytes);

@@ -232,7 +232,7 @@ impl LocalStatus {
         let repo = tokio::select! {
             biased;
             repo = self.ipfs.repo_stat() => repo?,
-            error = crate::roster::ipfs_watch::until_frozen(&*self.ipfs) => return Err(error),
+            error = self.watch.until_stalled() => return Err(error),
         };
         let counters = read_store(&self.store, |store| Ok(Counters::load(&*store.snapshot()?)?)).await?;
         let [pinned, bytes, unmeasured] =

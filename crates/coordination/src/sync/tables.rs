@@ -105,7 +105,9 @@ impl Tables {
         self.reload().await?;
         // Just after a start, a peer is connected but not yet heard.
         let connected = self.roster.connected().into_iter().filter(|peer| self.roster.is_rust_peer(peer));
-        self.exchange_with(Vec::from_iter(BTreeSet::from_iter(self.others().chain(connected)))).await;
+        // Volunteers learn of it from the next ping.
+        let told = self.others().chain(connected).filter(|peer| !self.roster.is_volunteer(peer));
+        self.exchange_with(Vec::from_iter(BTreeSet::from_iter(told))).await;
         Ok(())
     }
 
@@ -162,7 +164,10 @@ impl Tables {
         let comparing = async {
             loop {
                 round(async {
-                    self.informers.report(|report| report.ipfs_down = self.watch.is_down());
+                    self.informers.report(|report| {
+                        (report.ipfs_down, report.ipfs_stalled) =
+                            (self.watch.is_down(), self.watch.is_stalled())
+                    });
                     if self.reload().await.is_ok() && !self.roster.is_raft {
                         self.compare().await;
                         self.write_what_is_due().await;

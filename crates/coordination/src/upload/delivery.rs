@@ -92,7 +92,7 @@ impl Delivery {
     fn fail_over(&mut self, lost: PeerId) -> bool {
         let Some((missed, _)) = &self.replay else { return false };
         let Some(spare) = self.destinations.replace(lost, &self.roster) else { return false };
-        tracing::info!(target: "adder", peer = %lost, %spare, "a peer does not respond; sending the upload to another");
+        tracing::info!(target: "adder", peer = %lost, %spare, "a peer has failed or does not respond; sending the upload to another");
         self.add_receiver(spare, missed.clone());
         self.calls.abort(&lost);
         self.receivers.retain(|receiver| receiver.peer != lost);
@@ -135,12 +135,12 @@ impl Delivery {
     /// Drops a receiver that is too slow. One that the minimum needs is awaited without a limit, unless it can be replaced.
     fn on_stall(&mut self, peer: PeerId, waited: Duration) {
         let patience = if self.destinations.everywhere { PATIENCE } else { PATIENCE / 5 };
-        let is_unresponsive = self.roster.is_unresponsive(&peer);
+        let is_stalled = self.roster.is_stalled(&peer);
         if self.receivers.len() <= self.destinations.wanted {
-            if is_unresponsive {
+            if is_stalled {
                 self.fail_over(peer);
             }
-        } else if is_unresponsive || waited >= patience + self.began.elapsed() / SHARE {
+        } else if is_stalled || waited >= patience + self.began.elapsed() / SHARE {
             self.receivers.retain(|receiver| receiver.peer != peer);
             self.calls.abort(&peer);
             self.note_failure(&peer, "it takes the blocks too slowly");
@@ -153,10 +153,10 @@ impl Delivery {
     /// When fewer peers than needed have all blocks.
     pub(super) async fn finish(mut self) -> Result<(usize, Vec<PeerId>), ApiError> {
         let Destinations { wanted, everywhere, .. } = self.destinations;
-        let (mut storing, mut complete, mut unreachable, mut deadline) =
+        let (mut storing, mut complete, mut failed, mut deadline) =
             (Vec::new(), Vec::new(), Vec::new(), None);
         while deadline.is_none_or(|deadline| {
-            Instant::now() < deadline && self.calls.keys().any(|peer| !self.roster.is_unresponsive(peer))
+            Instant::now() < deadline && self.calls.keys().any(|peer| !self.roster.is_stalled(peer))
         }) {
             // Dropping a `Receiver` closes its block queue, which ends the stream to that peer.
             storing.extend(self.receivers.drain(..).map(|receiver| receiver.peer));
@@ -165,19 +165,18 @@ impl Delivery {
                 if matches!(outcome, Ok(Ok(()))) && storing.contains(&peer) {
                     complete.push(peer);
                 } else if self.note_end(&peer, outcome) {
-                    unreachable.push(peer);
+                    failed.push(peer);
                 }
                 storing.retain(|other| *other != peer);
             }
-            let frozen =
-                Vec::from_iter(storing.iter().copied().filter(|peer| self.roster.is_unresponsive(peer)));
+            let frozen = Vec::from_iter(storing.iter().copied().filter(|peer| self.roster.is_stalled(peer)));
             let is_short = complete.len() + storing.len() - frozen.len() < wanted;
             if complete.len() >= wanted {
                 // As with Go, scripts may expect each peer to have the blocks of a pin for all.
                 let grace = if everywhere { PATIENCE + self.began.elapsed() / SHARE } else { GRACE };
                 deadline.get_or_insert(Instant::now() + grace);
             } else if is_short
-                && let Some(lost) = unreachable.iter().chain(&frozen).find(|lost| self.fail_over(**lost))
+                && let Some(lost) = failed.iter().chain(&frozen).find(|lost| self.fail_over(**lost))
             {
                 storing.retain(|peer| peer != lost);
             } else if complete.len() + storing.len() < wanted {
@@ -218,7 +217,7 @@ impl Delivery {
         Err(self.too_few(0))
     }
 
-    /// Notes why a call has stored no complete copy. Returns whether its peer was unreachable.
+    /// Notes why a call has stored no complete copy. Returns whether another peer may do better.
     fn note_end(&mut self, peer: &PeerId, outcome: Result<Result<(), CallError>, JoinError>) -> bool {
         match &outcome {
             Ok(Ok(())) => self.note_failure(peer, ENDED_EARLY),
@@ -226,14 +225,13 @@ impl Delivery {
             Err(error) if error.is_cancelled() => {}
             Err(error) => self.note_failure(peer, error),
         }
-        matches!(outcome, Ok(Err(CallError::Unreachable { .. })))
+        matches!(outcome, Ok(Err(_)))
     }
 
     fn note_failure(&mut self, peer: &PeerId, cause: impl std::fmt::Display) {
         tracing::warn!(
             target: "adder", %peer, %cause,
-            "cannot send all blocks of an upload to a peer; its IPFS daemon will fetch the rest when pinning the \
-             content"
+            "cannot send all blocks of an upload to a peer; if it gets the pin, it fetches the rest"
         );
         self.cause = format!("{peer}: {cause}");
     }

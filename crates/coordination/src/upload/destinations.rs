@@ -54,16 +54,23 @@ impl Destinations {
                 };
                 let holders =
                     Vec::from_iter(holders.iter().filter(|peer| !departing.contains(peer)).copied());
-                if request.pin.user_allocations.is_empty() {
+                // The pieces of a CAR file must stay together.
+                let is_free =
+                    request.pin.user_allocations.is_empty() && (holders.is_empty() || request.is_version);
+                if is_free {
                     spares.clone_from(&candidates);
                 }
-                let avoids_frozen = request.pin.user_allocations.is_empty()
-                    && candidates.iter().any(|peer| roster.is_unresponsive(peer));
+                let avoids_frozen = is_free && candidates.iter().any(|peer| roster.is_stalled(peer));
                 // A peer that has just died is still a candidate, and each new version would go to the same holders.
                 let among_connected = (request.is_version || avoids_frozen).then(|| {
                     let running = roster.responding();
                     let of = |peers: &[PeerId]| {
-                        Vec::from_iter(peers.iter().copied().filter(|peer| running.contains(peer)))
+                        Vec::from_iter(
+                            peers
+                                .iter()
+                                .copied()
+                                .filter(|peer| running.contains(peer) && !roster.is_stalled(peer)),
+                        )
                     };
                     // Otherwise a short freeze would leave the pin with fewer copies for good.
                     let is_enough = |chosen: &Vec<_>| request.is_version || chosen.len() == max;
@@ -92,7 +99,8 @@ impl Destinations {
     /// Gives the place of `lost` to a spare that responds, and returns that.
     pub(super) fn replace(&mut self, lost: PeerId, roster: &Roster) -> Option<PeerId> {
         let responding = roster.responding();
-        let place = self.spares.iter().position(|peer| responding.contains(peer))?;
+        let place =
+            self.spares.iter().position(|peer| responding.contains(peer) && !roster.is_stalled(peer))?;
         let allocation = self.allocations.iter_mut().find(|peer| **peer == lost)?;
         *allocation = self.spares.remove(place);
         Some(*allocation)

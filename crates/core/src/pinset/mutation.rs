@@ -42,6 +42,17 @@ impl LaneRule {
     }
 }
 
+/// Whether this peer keeps a share.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Sharing {
+    /// It is no follower.
+    Never,
+    /// It does once its cluster is open to volunteers, which is never undone.
+    IfCollaborative,
+    /// It is a follower with a limit.
+    Always,
+}
+
 /// A mutable view of the writer's state, used while staging one input.
 #[derive(Debug)]
 pub struct Mutation<'a> {
@@ -55,7 +66,7 @@ pub struct Mutation<'a> {
     pub local: PeerId,
     /// Decides which pins go into the tracker's priority queue.
     pub lanes: LaneRule,
-    pub(super) sharing: super::sharing::Sharing,
+    pub(super) sharing: Sharing,
     /// The most recent revision number assigned to a tracker row.
     pub revision: &'a mut u64,
     /// The change feed entries collected for the current batch.

@@ -2,7 +2,7 @@
 
 use super::{
     TrackedState, TrackerOutcome, TrackerRow,
-    mutation::{Before, Mutation},
+    mutation::{Before, Mutation, Sharing},
 };
 use crate::{
     Pin, PinKey,
@@ -13,15 +13,10 @@ use crate::{
 /// Key of the row in [`Tree::Meta`] that a follower has while its tracker rows are those of a share.
 pub const SHARE_KEY: &[u8] = b"follower-share";
 
-/// Whether this peer keeps a share.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Sharing {
-    /// It is no follower.
-    Never,
-    /// It does once its cluster is open to volunteers, which is never undone.
-    IfCollaborative,
-    /// It is a follower with a limit.
-    Always,
+/// Returns the key of the row in [`Tree::Meta`] that says that Kubo had this pin before the share took it. It is the
+/// volunteer's own, and is never unpinned.
+pub fn own_pin_key(key: &PinKey) -> Vec<u8> {
+    [b"follower-own-pin/", key.as_bytes()].concat()
 }
 
 /// What becomes of a pin in a share.

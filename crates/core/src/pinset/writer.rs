@@ -29,11 +29,11 @@ use super::{
     fingerprint::Fingerprint,
     indexing,
     input::{Outcome, Ticket},
+    mutation::Sharing,
     mutation::{LaneRule, Mutation},
     newly_queued::NewlyQueued,
     position::Position,
     search_index::SearchIndex,
-    sharing::Sharing,
     staged::Staged,
     tracker_row::TrackerSignal,
 };

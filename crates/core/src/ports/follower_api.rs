@@ -1,14 +1,15 @@
 //! What hosts and volunteers learn about followers (reference/followers.md).
 
-use super::operator_api::Invited;
 use crate::{PeerId, time::UnixMillis};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-/// What lets volunteers follow. Both parts have the cluster secret.
+/// What lets volunteers follow. It has the cluster secret.
 pub struct Opened {
     /// The token.
-    pub invited: Invited,
+    pub token: Zeroizing<String>,
+    /// What the operator should know.
+    pub notes: Vec<String>,
     /// A `service.json` to publish.
     pub config: Zeroizing<String>,
 }

@@ -120,6 +120,9 @@ pub enum IpfsError {
         /// Bytes that it may use.
         limit: u64,
     },
+    /// A follower has reached its storage limit.
+    #[error("no space for more content within this follower's storage limit")]
+    OverFollowerLimit,
     /// The rest of an upload cannot fit, even if all garbage is collected.
     #[error(
         "no space for more content: the upload needs about {needed} more bytes, and the node has room for {room}. Unpin \
@@ -167,6 +170,7 @@ impl IpfsError {
             Self::MissingBlock(_)
             | Self::NobodyHas(_)
             | Self::Damaged { .. }
+            | Self::OverFollowerLimit
             | Self::NoSpace { .. }
             | Self::LargerThanNode { .. }
             | Self::TooLarge { .. } => ErrorKind::Unavailable,

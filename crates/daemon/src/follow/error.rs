@@ -20,6 +20,9 @@ pub enum FollowError {
         "this token is for a trusted peer (`cluster-service init --join`). Ask the host for that of `cluster-ctl followers open`"
     )]
     MemberToken,
+    /// A path is given, but leads to no token.
+    #[error("that file is missing, or has no token. For a configuration, give its URL")]
+    NoTokenFile,
     /// The name of the cluster is empty, begins with a dot, or contains `/` or a zero byte.
     #[error("{name:?} is not a valid cluster name: use a name that has no / and does not start with a dot")]
     Name {

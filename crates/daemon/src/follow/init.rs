@@ -3,11 +3,12 @@
 use super::{FollowError, Follower, Limits, gateway};
 use crate::init::{JoinArgument, JoinError, join, kubo_hint};
 use cluster_config::{
-    ALL_IS_PUBLIC, ConfigFormat, Environment, FOLLOWER_NODE, FOLLOWER_SETTINGS, Identity, IpfsKind,
+    ALL_IS_PUBLIC, ConfigFormat, Environment, FOLLOWER_NODE, FOLLOWER_SETTINGS, Identity, IpfsKind, Lookup,
     source_text,
 };
 use cluster_core::invitation::{Invitation, WordError};
 use cluster_runtime::{PRIVATE, make_private_folder, replace_file, say, sync_parent};
+use multiaddr::Multiaddr;
 use std::{
     fs::{self, Permissions},
     io,
@@ -102,8 +103,17 @@ pub fn init(
 ///
 /// # Errors
 /// If it does not exist or runs, or its folder cannot be written.
-pub fn update(follower: &Follower, options: &InitFollower) -> Result<(), FollowError> {
+pub fn update(
+    follower: &Follower,
+    options: &InitFollower,
+    environment: &Environment,
+) -> Result<(), FollowError> {
     follower.check_initialized()?;
+    if let Some(source) = &options.url
+        && renew(follower, source, environment).is_none()
+    {
+        say!("The follower peer for \"{}\" is already initialized: ignoring --init.", follower.name());
+    }
     let (base, has_limits) = (follower.base(), options.limits != Limits::default());
     let node = node_file(options).filter(|_| !follower.has_node());
     let _lock = (has_limits || node.is_some()).then(|| super::run::wait_for_lock(follower)).transpose()?;
@@ -127,6 +137,31 @@ pub fn update(follower: &Follower, options: &InitFollower) -> Result<(), FollowE
     Ok(())
 }
 
+/// Takes the host's present addresses from a newer token of the same cluster.
+fn renew(follower: &Follower, source: &str, environment: &Environment) -> Option<()> {
+    let (invitation, path) =
+        (invitation_in(source).ok()??, follower.base().join(ConfigFormat::Json.file_name()));
+    let config = follower.load(environment, Lookup::CopyFirst).ok()?;
+    let is_known = |address: &Multiaddr| {
+        address.clone().with_p2p(invitation.peer).is_ok_and(|it| config.cluster.peer_addresses.contains(&it))
+    };
+    if config.sourced.is_some()
+        || !path.exists()
+        || config.cluster.secret != invitation.secret
+        || invitation.addresses.iter().all(is_known)
+    {
+        return None;
+    }
+    let text = join::follow(invitation, Identity::load(follower.base(), environment).ok()?.id())
+        .inspect_err(|error| eprintln!("{error}"))
+        .ok()?;
+    replace_file(&path, PRIVATE, text.as_bytes())
+        .inspect_err(|error| eprintln!("cannot write {}: {error}", path.display()))
+        .ok()?;
+    say!("The token has new addresses of the host: wrote them to {}.", path.display());
+    Some(())
+}
+
 fn node_file(options: &InitFollower) -> Option<String> {
     let cap = options
         .limits
@@ -141,7 +176,7 @@ fn node_file(options: &InitFollower) -> Option<String> {
 fn note_on_kubo(limits: Limits) {
     if limits.storage.is_some_and(|size| size.bytes() > 0) {
         say!(
-            "Note: to stay within its limit, the follower runs Kubo's garbage collection. Pin what you keep there."
+            "Note: to stay within its limit, the follower runs Kubo's garbage collection. Keep your own files in MFS (`ipfs files`)."
         );
     }
     if limits.bandwidth.is_some_and(|size| size.bytes() > 0) {
@@ -162,7 +197,10 @@ fn invitation_in(source: &str) -> Result<Option<Invitation>, FollowError> {
         Invitation::read(source).map_err(Into::into)
     };
     let is_cut_off = source.len() > LONGEST_NAME && !source.contains(['/', '.']);
+    let is_path =
+        source.starts_with('.') || (is_read && [".json", ".toml"].iter().any(|end| source.ends_with(end)));
     match read {
+        Err(JoinError::Word(WordError::NoInvitation)) if is_path => Err(FollowError::NoTokenFile),
         Ok(invitation) if invitation.pass.is_some() => Err(FollowError::MemberToken),
         Err(JoinError::Word(WordError::NoInvitation)) if source != "-" && !is_cut_off => Ok(None),
         read => Ok(Some(read?)),

@@ -16,7 +16,7 @@ use cluster_coordination::{
     IpfsWatch, LostPinDetector, MetricsBoard, NameDeps, OperatorConfig, Peer, PeerConfig, PeerDeps, PlaceOn,
     Scrubber, SyncConfig, TrackerDeps, TrackerWorker,
 };
-use cluster_core::pinset::sharing::Sharing;
+use cluster_core::pinset::Sharing;
 use cluster_core::{
     Backoff, ClusterSecret, Multiaddr, PeerId, ReplicationFactors,
     metric::DiskMetric,

@@ -244,7 +244,7 @@ impl ClaimReconciler {
     async fn note_usage(&self) {
         loop {
             sleep(NOTE_EVERY).await;
-            let (rows, peers) = (self.roster.rows(), self.roster.members().len());
+            let (rows, peers) = (self.roster.rows(), self.roster.own_members().len());
             let noted = async {
                 let changed = self.pinset.read(move |store| {
                     let (view, today, mut changed) = (store.snapshot()?, Day::of(now()), Vec::new());

@@ -1,7 +1,7 @@
 //! Carries out one job of the tracker on the IPFS daemon.
 
 use super::running;
-use crate::roster::storage_budget::{Lease, over_limit};
+
 use crate::{Informers, pins::size_collector::measure};
 use cluster_core::ports::ipfs_connector::PinHolders;
 use cluster_core::{
@@ -11,12 +11,12 @@ use cluster_core::{
     ports::{
         Datastore, IpfsConnector,
         content::SMALL_PIN,
-        ipfs_connector::{IpfsError, IpfsPinRequest, PinProgress, ProgressSink, says_no_room},
+        ipfs_connector::{IpfsError, IpfsPinRequest, PinProgress, says_no_room},
     },
     tracker::{Action, InFlight, InFlightPin, Job, JobResult},
 };
 use cluster_runtime::TrackerPort;
-use futures_util::future::{AbortHandle, Abortable};
+
 use parking_lot::Mutex;
 use std::sync::Arc;
 use tokio::sync::Notify;
@@ -63,6 +63,7 @@ impl Tools {
             (Action::Unpin, _) if self.is_still_claimed(&job.key) => Ok(JobResult::Failed(
                 "a claim still wants this content, so its pin will come back".to_owned(),
             )),
+            (Action::Unpin, _) if self.is_volunteers_own(&job.key) => Ok(JobResult::Done { size: 0 }),
             (Action::Unpin, _) => ipfs.unpin(job.key.cid()).await.map(|()| JobResult::Done { size: 0 }),
             // The pin was removed while this job was starting. The tracker is notified of the removal separately.
             (_, None) => Ok(JobResult::Cancelled),
@@ -159,30 +160,6 @@ impl Tools {
             self.informers.report(|report| report.misfits += u64::from(is_news || report.misfits == 0));
         }
         pinned.map(|()| JobResult::Done { size: bytes })
-    }
-
-    /// Aborts a pin that outgrows both the size that the share has planned with, and the follower's free space.
-    async fn pin_within_limit(
-        &self,
-        key: &PinKey,
-        request: IpfsPinRequest,
-        sink: ProgressSink,
-        lease: Lease,
-    ) -> Result<(), IpfsError> {
-        let row = self.store.snapshot().and_then(|view| read::tracker_row(&*view, key)).ok().flatten();
-        let planned = match row {
-            Some(row) if !says_no_room(&row.error) => row.size,
-            Some(row) if self.informers.budget.offered() < Some(row.size) => return Err(over_limit()),
-            _ => 0,
-        };
-        let (lease, (abort, registration)) = (Mutex::new(lease), AbortHandle::new_pair());
-        let sink = Arc::new(move |progress: PinProgress| {
-            sink(progress);
-            if !lease.lock().grow_to(progress.bytes.unwrap_or(0).saturating_sub(planned)) {
-                abort.abort();
-            }
-        });
-        Abortable::new(self.ipfs.pin(request, sink), registration).await.unwrap_or_else(|_| Err(over_limit()))
     }
 
     /// Waits until no owner's quota has room for what was `fetched`. A small pin ends too soon to be worth a look.

@@ -44,7 +44,8 @@ impl RecordService {
     pub(crate) async fn announce(&self, key: PeerId) -> Option<String> {
         let (roster, question) = (&self.roster, &PeerQuery::AnnounceRecord(key.to_string()));
         let ask = |peer| async move {
-            match timeout(PATIENCE, question.ask::<Option<String>>(roster.local, &*roster.calls(peer))).await
+            let patience = if roster.is_stalled(&peer) { PATIENCE / 10 } else { PATIENCE };
+            match timeout(patience, question.ask::<Option<String>>(roster.local, &*roster.calls(peer))).await
             {
                 Ok(Ok(None)) => None,
                 Ok(Ok(Some(cause))) => Some(format!(

@@ -46,6 +46,7 @@ impl Tables {
         let mut peers = BTreeSet::from_iter(roster.heard().into_iter().chain(roster.connected()));
         peers.retain(|peer| {
             *peer != roster.local
+                && !roster.is_volunteer(peer)
                 && !roster.is_foreign(peer)
                 && roster.has(peer, Capability::TableSync) != Some(false)
         });

@@ -141,6 +141,21 @@ fn an_upload_fails_over_from_a_receiver_that_has_just_frozen_or_died() {
 }
 
 #[test]
+fn an_upload_fails_over_from_a_peer_whose_kubo_has_frozen_or_died() {
+    for dies in [false, true] {
+        let mut chosen = TestPeer::start(Holder::Kubo, &[("CLUSTER_DISK_METRICTTL", "5m")]).unwrap();
+        let spare = chosen.add_peer(Node, &[("CLUSTER_EMBEDDED_STORAGEMAX", "100MB")]).unwrap();
+        spare.until_offers(2).unwrap();
+        fill(&spare.path("file"), 1, 1000).unwrap();
+        let kubo = chosen.ipfs.kubo.as_mut().unwrap();
+        if dies { kubo.kill() } else { kubo.pause() }.unwrap();
+        let cid =
+            spare.ctl(&["add", "-Q", "--rmin=1", "--rmax=1", spare.path("file").to_str().unwrap()]).unwrap();
+        spare.own_blocks(cid.trim()).unwrap();
+    }
+}
+
+#[test]
 fn the_pin_of_a_lost_holder_is_fetched_from_outside_or_else_stays_allocated() {
     let outside = Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap();
     let settings = [WATCHFUL[0], ("CLUSTER_REPINGRACEPERIOD", "1s"), ("CLUSTER_IPFSHTTP_PINTIMEOUT", "2s")];

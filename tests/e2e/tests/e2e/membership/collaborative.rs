@@ -192,6 +192,37 @@ async fn a_limit_works_in_any_cluster_and_can_be_lifted() {
 }
 
 #[test]
+fn a_volunteer_keeps_its_own_pin_and_holds_up_no_wait() {
+    let host = TestPeer::start(Node, &[]).unwrap();
+    let follower =
+        Follower::beside_kubo(Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap()).unwrap();
+    let own = script(&host, "head -c 9000 /dev/urandom >file; ctl add -Q file").ok();
+    follower.ipfs.ipfs(&["add", host.path("file").to_str().unwrap()]).unwrap();
+    let running = follower.start(&[NAME, "run", "--init", &open(&host), "--storage-max=1MB"]).unwrap();
+    host.until("it is in the share", || Ok(shares(&host) == [1])).unwrap();
+    drop(running);
+    script(&host, "echo text >file; ctl add --wait file").ok();
+    let _running = follower.start(&[NAME, "run", "--storage-max=2KB"]).unwrap();
+    host.until("only the small one is", || {
+        Ok(listing(&host).followers[0].share.as_ref().is_some_and(|it| (1..100).contains(&it.bytes)))
+    })
+    .unwrap();
+    assert!(follower.ipfs.pins("recursive").unwrap().contains(&own));
+    assert_eq!(follower.ipfs.read_offline(&own).unwrap().len(), 9000);
+}
+
+#[test]
+fn a_follower_takes_allocated_uploads_up_to_its_limit() {
+    let host = TestPeer::start(Node, &[("CLUSTER_PINONLYONUNTRUSTEDPEERS", "true")]).unwrap();
+    let _follower = volunteer(&open(&host), 1_000_000);
+    host.until_offers(2).unwrap();
+    let add =
+        || script(&host, "head -c 300000 /dev/urandom >file; ctl add --wait --rmin=1 --rmax=1 file").code;
+    assert_eq!([add(), add(), add(), add()], [0, 0, 0, 2]);
+    assert!(health(&host).is_ok_and(|health| health.safe && health.on_untrusted_peers == 3));
+}
+
+#[test]
 fn opening_takes_trust_and_allocations_from_followers_but_not_their_tokens() {
     let mut fleet = Fleet::start("crdt", &[Node], &WATCHFUL);
     fleet.add_peer(Node, &[WATCHFUL[0], ("CLUSTER_FOLLOWERMODE", "true")]).unwrap();
