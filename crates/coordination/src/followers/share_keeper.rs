@@ -26,6 +26,8 @@ const SHORTEST_DELAY: Duration = Duration::from_millis(500);
 const IDLE_DELAY: Duration = Duration::from_mins(10);
 /// A share that is chosen from half a pinset would be fetched in vain. A round waits this long for the rest.
 const SYNC_WAIT: Duration = Duration::from_secs(20);
+/// An upload looks like garbage until its pin has come. A collection waits this long for that.
+const PIN_WAIT: Duration = Duration::from_secs(5);
 /// For this long after the disk was full, the share does not grow.
 const FULL_FOR: Duration = Duration::from_hours(6);
 
@@ -53,6 +55,8 @@ struct Rounds {
     settled_at: Option<u64>,
     /// The bytes with which the disk was full, and when.
     full_at: Option<(u64, Instant)>,
+    /// When bytes have last come that the share had not planned.
+    spent_at: Option<Instant>,
 }
 
 impl ShareKeeper {
@@ -69,7 +73,13 @@ impl ShareKeeper {
 
     async fn keep(&self) {
         let (mut rounds, failures) = (
-            Rounds { last: Instant::now(), delay: SHORTEST_DELAY, settled_at: None, full_at: None },
+            Rounds {
+                last: Instant::now(),
+                delay: SHORTEST_DELAY,
+                settled_at: None,
+                full_at: None,
+                spent_at: None,
+            },
             JobFailures::default(),
         );
         let (mut has_no_share, mut noted) = (false, Instant::now());
@@ -132,7 +142,10 @@ impl ShareKeeper {
             16
         };
         self.informers.report(|report| report.share = Some(sixteenths.max(1) as u8));
-        let is_settled = take.is_empty() && evict.is_empty() && !scan.is_unpinning;
+        rounds.spent_at =
+            (spent > 0).then(Instant::now).or(rounds.spent_at).filter(|at| at.elapsed() < PIN_WAIT);
+        let may_collect = !scan.is_unpinning && rounds.spent_at.is_none();
+        let is_settled = take.is_empty() && evict.is_empty() && may_collect;
 
         // An evicted copy may be the last one. But the limit comes first, and a Go host confirms nothing to a follower.
         let (mut excess, mut dropped, mut released) = (
@@ -147,7 +160,7 @@ impl ShareKeeper {
         }
         self.apply(ShareStep::Release, released).await;
         self.apply(ShareStep::Drop, dropped).await;
-        let on_disk = self.take(take, space, &scan, spent).await?;
+        let on_disk = self.take(take, space, &scan, spent, may_collect).await?;
         if self.limit.is_some() {
             self.informers.budget.set(limit.saturating_sub(on_disk), is_full);
         }
@@ -162,6 +175,7 @@ impl ShareKeeper {
         space: Space,
         scan: &ShareScan,
         spent: u64,
+        may_collect: bool,
     ) -> Result<u64, ApiError> {
         let waiting = self.unseeded(&pins).await?;
         // The estimate is only as good as the number of sizes behind it.
@@ -179,7 +193,7 @@ impl ShareKeeper {
         // Garbage must not eat up the space that is offered for uploads either.
         if on_disk > live
             && on_disk.saturating_add(needed.max((on_disk - live) / 2)) > space.limit
-            && !scan.is_unpinning
+            && may_collect
         {
             self.collect_garbage().await?;
             on_disk = live;

@@ -27,7 +27,7 @@ impl Tables {
         Ok(rows)
     }
 
-    /// Waits until the running peers have those of the stored `rows` that are for them, or are too slow.
+    /// Waits until the running peers, except volunteers, have those of the stored `rows` that are for them, or are too slow.
     pub(crate) async fn spread(&self, rows: &Rows) {
         let (roster, public) = (&self.roster, &rows.clone().open());
         let tell = |peer| async move {

@@ -49,12 +49,6 @@ fn volunteer(source: &str, limit: usize) -> (Running, Follower<()>) {
     )
 }
 
-async fn pinned<D>(follower: &Follower<D>) -> BTreeSet<String> {
-    let list = follower.said(&[NAME, "list"]).await.unwrap();
-    assert!(list.lines().all(|line| line.starts_with("pinned") || line.starts_with("remote")), "{list}");
-    list.lines().filter_map(|line| Some(line.strip_prefix("pinned")?.trim().to_owned())).collect()
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn twenty_quarters_hold_the_pinset_and_give_it_back_to_a_host_that_has_lost_it() {
     let mut host =
@@ -107,7 +101,7 @@ async fn twenty_quarters_hold_the_pinset_and_give_it_back_to_a_host_that_has_los
 
 #[tokio::test(flavor = "multi_thread")]
 async fn followers_get_a_new_pin_from_each_other() {
-    const SIZE: usize = 4 << 20;
+    const SIZE: usize = 2 << 20;
     let host = TestPeer::start(Node, &[]).unwrap();
     let token = open(&host);
     let followers = [(); 6].map(|()| volunteer(&token, 0));
@@ -182,9 +176,11 @@ async fn a_limit_works_in_any_cluster_and_can_be_lifted() {
     let host = TestPeer::start(Node, &WATCHFUL).unwrap();
     add(&host, 0..20, 1000, "");
     let server = FileServer::start(&published(&host).unwrap()).unwrap();
-    let (running, follower) = volunteer(&server.url("/service.toml"), 6000);
+    let (mut running, follower) = volunteer(&server.url("/service.toml"), 6000);
     host.until("it has a share", || Ok(shares(&host) == [5])).unwrap();
-    assert_eq!(pinned(&follower).await.len(), 5);
+    let is_settled =
+        |list: &str| [list.matches("pinned ").count(), list.matches("remote ").count()] == [5, 15];
+    follower.until_listed(&mut running, "the rest is remote", is_settled).await.unwrap();
     assert_eq!(health(&host).unwrap().single_copy, 20, "it is no holder of all pins");
     drop(running);
     let _running = follower.start(&[NAME, "run", "--storage-max=0"]).unwrap();
