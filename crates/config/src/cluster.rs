@@ -143,8 +143,7 @@ pub struct ClusterConfig {
     /// Make this peer a follower: it pins what other peers decide, and never changes the pinset.
     #[schemars(extend("hidden" = true))]
     pub follower_mode: bool,
-    /// For a follower: keep only a share of the pinset, of at most this size. With "0B", the storage_max of an embedded node
-    /// is the limit.
+    /// For a follower: keep only a share of the pinset, of at most this size. "0B" means no limit.
     #[default(ByteSize::mebibytes(0))]
     #[serde(with = "AnySize")]
     #[schemars(extend("ours" = true, "hidden" = true))]

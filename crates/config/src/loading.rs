@@ -194,12 +194,8 @@ impl Config {
 
     /// Returns the most bytes of content that this peer keeps, if it is a follower with a limit.
     pub fn follower_limit(&self) -> Option<u64> {
-        let own = Some(self.cluster.follower_storage_max).filter(|size| size.bytes() > 0);
-        Some(
-            own.or_else(|| self.embedded.as_ref()?.storage_max)
-                .filter(|_| self.cluster.follower_mode && self.consensus.crdt().is_some())?
-                .bytes(),
-        )
+        let is_follower = self.cluster.follower_mode && self.consensus.crdt().is_some();
+        Some(self.cluster.follower_storage_max.bytes()).filter(|bytes| is_follower && *bytes > 0)
     }
 
     fn from_entries(

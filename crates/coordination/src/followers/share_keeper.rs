@@ -203,13 +203,14 @@ impl ShareKeeper {
             room = room.and_then(|room| room.checked_sub(space.cost(pin)));
             room.is_some()
         });
+        if !pins.is_empty() && !self.has_node() {
+            self.note_own_pins(&pins).await?;
+        }
         on_disk += pins.iter().map(|pin| pin.size).sum::<u64>();
         if stored != Some(on_disk) {
             self.set_stored_bytes(Some(on_disk)).await?;
         }
-        if !pins.is_empty() && !self.has_node() {
-            self.note_own_pins(&pins).await?;
-        }
+
         self.apply(ShareStep::Take, pins.into_iter().map(|pin| pin.key).collect()).await;
         Ok(on_disk)
     }
