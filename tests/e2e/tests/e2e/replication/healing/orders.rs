@@ -174,7 +174,9 @@ fn a_pin_that_does_not_fit_goes_elsewhere() {
         .unwrap();
     assert!(fleet.members[1].own_blocks(&cid).unwrap() == blocks);
     assert!(fleet.ctl(&["status", "--verbose", &cid]).contains("Size: 58.0"));
-    assert!(!fleet.ctl(&["--enc", "json", "status", &cid]).contains("size"));
+    // With quotes, because an error or a peer ID can have these letters.
+    let plain = fleet.ctl(&["--enc", "json", "status", &cid]);
+    assert!(!plain.contains("\"size\""), "{plain}");
 }
 
 #[test]
