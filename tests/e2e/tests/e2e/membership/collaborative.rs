@@ -147,10 +147,16 @@ async fn a_follower_with_kubo_keeps_to_its_limit_and_is_flagged_for_blocks_that_
         )
     };
     let bytes = || large().iter().filter_map(|file| Some(file.metadata().ok()?.len())).sum::<u64>();
-    let running = follower.start(&[NAME, "run", "--init", &open(&host), "--storage-max=2MB"]).unwrap();
+    let mut running = follower.start(&[NAME, "run", "--init", &open(&host), "--storage-max=2MB"]).unwrap();
+    host.until("it has joined", || Ok(shares(&host) == [0])).unwrap();
+    let (seed, mut cids) =
+        (Seed::of_peer(&listing(&host).followers[0].peer.as_str().parse().unwrap()), Vec::new());
     for round in 0..3 {
-        add(&host, round * 10..(round + 1) * 10, SIZE, "");
-        std::thread::sleep(Duration::from_secs(2));
+        cids.extend(add(&host, round * 10..(round + 1) * 10, SIZE, ""));
+        cids.sort_by_cached_key(|cid| seed.rank(Seed::of_pin(&PinKey::from_cid(&cid.parse().unwrap()))));
+        let has_all =
+            |list: &str| cids[..6].iter().all(|cid| list.contains(&format!("{:<20} {cid}", "pinned")));
+        follower.until_listed(&mut running, "the six lowest ranks", has_all).await.unwrap();
         host.until("it has a share", || Ok(shares(&host) == [6] && bytes() <= 2_000_000)).unwrap();
     }
     drop(running);
