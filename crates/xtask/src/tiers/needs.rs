@@ -91,7 +91,7 @@ static NEEDS: &[Need] = &[
         "strace, and the permission to trace",
         "strace -f --seccomp-bpf -e trace=close -o /dev/null true",
     ),
-    given("python", "Python 3 with venv", "python3 -c 'import ensurepip, venv'"),
+    tool("python", "Python 3 with venv", "python3 -c 'import ensurepip, venv'"),
     tool(
         "node",
         "Node.js 20 or later, with npm",
@@ -101,6 +101,11 @@ static NEEDS: &[Need] = &[
         "browser",
         "Chromium, or CHROMIUM, its path; and the packages of `npm --prefix tests/ui ci`",
         r#"test -x "${CHROMIUM:-/usr/bin/chromium}" && test -d tests/ui/node_modules/@helia/verified-fetch"#,
+    ),
+    tool(
+        "applications",
+        "the packages of `tests/interop/clients/applications/install`",
+        "cd tests/interop/clients/applications && test -x node_modules/.bin/graph && test -x .venv/bin/ipwb",
     ),
     tool(
         "pebble",

@@ -95,6 +95,9 @@ fn installed(list: &str, commands: &[&[&str]]) -> PathBuf {
     lock.lock().unwrap();
     for entry in fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("clients")).unwrap() {
         let entry = entry.unwrap();
+        if entry.path().is_dir() {
+            continue;
+        }
         let (text, copy) = (fs::read(entry.path()).unwrap(), folder.join(entry.file_name()));
         if fs::read(&copy).ok().as_ref() != Some(&text) {
             fs::write(copy, text).unwrap();
