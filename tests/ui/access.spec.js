@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { createServer, request } from "node:http";
 import { expect } from "@playwright/test";
 import { PASSWORD, USER } from "./cluster.js";
-import { button, HOSTILE, link, row, SHOWN, signIn, test, title } from "./fixtures.js";
+import { button, copyable, file, HOSTILE, link, row, SHOWN, signIn, test, title } from "./fixtures.js";
 
 test("signs in and out by keyboard, and says when the password is wrong", async ({ page, peer }) => {
   const response = await page.goto(`${peer.url}/ui/`);
@@ -17,9 +17,9 @@ test("signs in and out by keyboard, and says when the password is wrong", async 
   await expect(title(page)).toHaveText("Nothing is pinned yet");
 
   await link(page, "Pins").press("Enter");
-  await expect(page.getByText("Add files, or pin a CID")).toBeVisible();
+  await expect(page.getByText("No pins yet")).toBeVisible();
   await expect(page.getByRole("main")).toBeFocused();
-  for (const key of ["Tab", "Tab", "Enter"]) await page.keyboard.press(key);
+  for (const key of ["Tab", "Enter"]) await page.keyboard.press(key);
   await expect(page.getByLabel("CID or IPFS path")).toBeFocused();
   await page.keyboard.press("Escape");
   await expect(button(page, "Pin a CID")).toBeFocused();
@@ -48,7 +48,7 @@ test("a token sees only what it may do, is named in the audit log, and ends when
   await page.getByLabel("Name").fill("ci@build");
   await page.getByRole("checkbox", { name: /^pin/ }).check();
   await button(page, "Create").click();
-  const token = await page.locator(".copyable code").innerText();
+  const token = await copyable(page, "Token");
   await button(page, "Done").click();
   await expect(row(page, "ci@build")).toContainText("in 90 days");
 
@@ -58,7 +58,6 @@ test("a token sees only what it may do, is named in the audit log, and ends when
     "Overview",
     "Peers",
     "Pins",
-    "Add",
     "Sites",
     "Tenants",
   ]);
@@ -89,11 +88,15 @@ test("a token sees only what it may do, is named in the audit log, and ends when
   await expect(guest.getByText("no longer accepted")).toBeVisible();
 });
 
-test("a token that may only pin gets only the view Add", async ({ page, peer }) => {
+test("a token that may only pin gets only the view Upload", async ({ page, peer }) => {
   const [{ token }] = await peer.call("POST", "tokens/uploader?scope=pin");
   await signIn(page, peer, "", token);
-  await expect(title(page)).toHaveText("Add");
-  await expect(page.getByRole("navigation").getByRole("link")).toHaveText(["Add"]);
+  await expect(title(page)).toHaveText("Upload");
+  await expect(page.getByRole("navigation").getByRole("link")).toHaveText(["Upload"]);
+  await page.getByLabel("Choose files").setInputFiles(file("a.txt", 3));
+  await button(page, "Start upload").click();
+  await button(page, "Share a.txt").click();
+  expect(await copyable(page, "CID")).toMatch(/^Qm/);
 });
 
 test("works behind a proxy that knows its users by a cookie", async ({ page, peer }) => {

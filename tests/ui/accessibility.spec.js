@@ -1,6 +1,6 @@
 import { expect } from "@playwright/test";
 import axe from "axe-core";
-import { button, HOSTILE, signIn, test } from "./fixtures.js";
+import { button, choose, file, HOSTILE, signIn, test } from "./fixtures.js";
 
 const LOOKS = /** @type {const} */ ([
   ["light", 1200],
@@ -45,7 +45,7 @@ test("every view passes axe and fits the window, in light and dark, wide and on 
     ["pins", "1 of 1", "Pin a CID"],
     [`pins/${cid}`, "History"],
     ["pins/removed", "gone"],
-    ["add", "Drop files"],
+    ["pins", "1 of 1", "Upload"],
     ["sites", "WWWW"],
     [`sites?name=${site}`, "Roll back", "Add a domain"],
     ["tenants", "acme", "Create a tenant"],
@@ -67,4 +67,9 @@ test("every view passes axe and fits the window, in light and dark, wide and on 
   await signIn(page, peer, "pins", token);
   await page.getByLabel("Select own").check();
   await check(page, "the pins of a tenant");
+  await choose(page, [file("W".repeat(200), 1), file("large", 2e6)]);
+  await check(page, "chosen files");
+  await button(page, "Upload 1 of 2").click();
+  await button(page, "List of uploads").click();
+  await check(page, "the upload queue");
 });

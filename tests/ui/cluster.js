@@ -11,7 +11,8 @@ import { expect } from "@playwright/test";
 
 export const USER = "ann";
 export const PASSWORD = "correct-hörse";
-const SERVICE = join(process.env.SUITE_BIN_DIR ?? join(import.meta.dirname, "../../target/debug"), "cluster-service");
+export const BINARIES = process.env.SUITE_BIN_DIR ?? join(import.meta.dirname, "../../target/debug");
+const SERVICE = join(BINARIES, "cluster-service");
 const QUICK_AND_LOCAL = {
   CLUSTER_MDNSINTERVAL: "0",
   CLUSTER_ENABLEPORTMAPPING: "false",

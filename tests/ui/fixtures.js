@@ -63,10 +63,36 @@ export async function signIn(page, peer, view = "", token = undefined) {
 
 /** Only a drop that the browser itself makes carries folders. @param {Page} page @param {string[]} files */
 export async function drop(page, ...files) {
-  const [browser, zone] = [await page.context().newCDPSession(page), page.locator(".drop strong")];
+  const [browser, zone] = [
+    await page.context().newCDPSession(page),
+    page.locator(page.url().endsWith("#/pins") ? "h1" : ".drop strong"),
+  ];
   await zone.scrollIntoViewIfNeeded();
   const { x = 0, y = 0 } = (await zone.boundingBox()) ?? {};
   for (const type of /** @type {const} */ (["dragEnter", "dragOver", "drop"])) {
     await browser.send("Input.dispatchDragEvent", { type, x, y, data: { items: [], files, dragOperationsMask: 1 } });
   }
 }
+
+/** @param {string} name @param {number} size */
+export const file = (name, size) => ({ name, mimeType: "text/plain", buffer: Buffer.alloc(size, "x") });
+
+/** @typedef {string[] | ReturnType<typeof file>[]} Files */
+
+/** @param {Page} page @param {Files} files */
+export async function choose(page, files, picker = "Choose files") {
+  await button(page, "Upload").click();
+  await page.getByLabel(picker).setInputFiles(files);
+}
+
+/** @param {Page} page @param {Files} files */
+export async function upload(page, files) {
+  await choose(page, files);
+  await button(page, "Start upload").click();
+}
+
+/** @param {Page} page */
+export const uploads = (page) => page.getByRole("region", { name: "Uploads" });
+
+/** The text that is offered for copying under a label. @param {Page} page @param {string} name */
+export const copyable = (page, name) => page.getByRole("group", { name, exact: true }).locator("code").innerText();

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect } from "@playwright/test";
-import { button, drop, link, row, signIn, test, title } from "./fixtures.js";
+import { button, copyable, drop, link, row, signIn, test, title } from "./fixtures.js";
 
 /** @param {string} name @param {Record<string, string>} files */
 function folder(name, files) {
@@ -70,7 +70,7 @@ test("a site is published, changed, rolled back and removed, by a tenant, its bu
   await page.getByRole("checkbox", { name: /^publish/ }).check();
   await page.getByLabel("Site to publish").fill("blog");
   await button(page, "Create").click();
-  const token = await page.locator(".copyable code").innerText();
+  const token = await copyable(page, "Token");
   await button(page, "Done").click();
   await expect(row(page, "build")).toContainText("publish:blog");
   await button(page, "Sign out").click();

@@ -1,7 +1,8 @@
-import { readFileSync } from "node:fs";
+import { execSync } from "node:child_process";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { expect } from "@playwright/test";
-import { cidOf } from "./cluster.js";
-import { button, link, row, signIn, test, title } from "./fixtures.js";
+import { BINARIES, cidOf } from "./cluster.js";
+import { button, copyable, link, row, signIn, test, title } from "./fixtures.js";
 
 const PAGE = `<h1>Hello</h1><script>parent.document.title = "taken"</script>`;
 const PICTURE = `<svg xmlns="http://www.w3.org/2000/svg" width="30" height="20" onload="alert(1)"><rect width="9" height="9"/></svg>`;
@@ -16,13 +17,12 @@ test("a tenant finds, sorts and unpins its own pins, and sees its quota", async 
   await signIn(page, peer, "", token);
   await expect(page.getByRole("navigation", { name: "Views" }).getByRole("link")).toHaveText([
     "Pins",
-    "Add",
     "Sites",
     "Usage",
     "Tokens",
     "Audit",
   ]);
-  await expect(page.getByRole("main")).toContainText("7 KiB of 9.8 KiB");
+  await expect(page.getByRole("main")).toContainText("7.2 kB of 10 kB");
   const names = page.locator("tbody a");
   await page.getByLabel("Order").selectOption("Largest first");
   await expect(names).toHaveText(["archive", "Quarterly Report 2026.pdf", "notes"]);
@@ -36,17 +36,10 @@ test("a tenant finds, sorts and unpins its own pins, and sees its quota", async 
   await page.getByLabel("Select this page").check();
   await expect(page.getByText("2 pins selected")).toBeVisible();
   await button(page, "Unpin selected").click();
-  await expect(page.getByRole("main")).toContainText("4 KiB of 9.8 KiB");
+  await expect(page.getByRole("main")).toContainText("4.1 kB of 10 kB");
   expect(await peer.call("GET", "allocations", undefined, other)).toHaveLength(1);
   await button(page, "Undo").click();
-  await expect(page.getByRole("main")).toContainText("7 KiB of 9.8 KiB");
-
-  await link(page, "Add").click();
-  await page
-    .getByLabel("Choose files")
-    .setInputFiles({ name: "big", mimeType: "text/plain", buffer: Buffer.alloc(5000) });
-  await button(page, "Add and pin").click();
-  await expect(page.getByRole("status")).toContainText("over the quota: the limit is 9.8 KiB, 7 KiB are in use");
+  await expect(page.getByRole("main")).toContainText("7.2 kB of 10 kB");
 
   await link(page, "Usage").click();
   const saved = page.waitForEvent("download");
@@ -81,7 +74,7 @@ test("a folder is browsed, and its files are previewed outside the origin, downl
   expect((await saved).suggestedFilename()).toBe("a page #1.html");
   expect(readFileSync(await (await saved).path(), "utf8")).toBe(PAGE);
   await button(page, "Share").click();
-  const shared = new URL(await page.getByRole("dialog").locator("code").innerText());
+  const shared = new URL(await copyable(page, "Link"));
   expect([shared.origin === peer.url, shared.pathname]).toEqual([false, `/ipfs/${cidOf(PAGE)}`]);
   expect(await (await fetch(shared)).text()).toBe(PAGE);
 });
@@ -90,14 +83,14 @@ test("the operator makes, limits, suspends and removes a tenant", async ({ page,
   await signIn(page, peer, "tenants");
   await button(page, "Create a tenant").click();
   await page.getByLabel("Name").fill("ann@example.org");
-  await page.getByLabel("Storage in GiB").fill("0.5");
+  await page.getByLabel("Storage").fill("0.5GiB");
   await button(page, "Create").click();
   await expect(title(page)).toHaveText("ann@example.org");
   await button(page, "Create a token").click();
   await page.getByLabel("Name").fill("ci");
   await page.getByRole("checkbox", { name: /^pin / }).check();
   await button(page, "Create").click();
-  const token = await page.getByRole("dialog").locator("code").innerText();
+  const token = await copyable(page, "Token");
   await button(page, "Done").click();
   await peer.add("hers", {}, undefined, token);
   await expect(page.getByRole("main")).toContainText("1,000 B of 512 MiB");
@@ -118,4 +111,48 @@ test("the operator makes, limits, suspends and removes a tenant", async ({ page,
   await button(page, "Remove tenant").click();
   await expect(page.getByText("No tenants yet")).toBeVisible();
   await expect.poll(() => peer.call("GET", "allocations")).toEqual([]);
+});
+
+test("a phone's first screen shows files, each with its type, share and download", async ({ page, peer }) => {
+  const [token, form] = [await peer.tenant("acme", { max_bytes: 400e6 }), new FormData()];
+  form.append("file", new Blob([PAGE]), "site%2Findex.html");
+  await peer.call("POST", "add?name=site", form, token);
+  for (const name of ["cat.jpg", "report.pdf"]) await peer.add(name, {}, new Blob([name]), token);
+  await page.setViewportSize({ width: 360, height: 640 });
+  await signIn(page, peer, "", token);
+  await expect(page.getByRole("main")).toContainText("of 400 MB");
+  await expect(button(page, "Upload")).toBeInViewport();
+  for (const [name, type] of Object.entries({ site: "folder", "cat.jpg": "image", "report.pdf": "document" }))
+    await expect(row(page, name).getByRole("img", { name: type })).toBeInViewport({ ratio: 1 });
+
+  for (const [name, filename] of Object.entries({ "cat.jpg": "cat.jpg", site: "site.tar" })) {
+    const saved = page.waitForEvent("download");
+    await button(page, `Download ${name}`).click();
+    expect((await saved).suggestedFilename()).toBe(filename);
+  }
+  await button(page, "Share cat.jpg").click();
+  expect(await (await fetch(await copyable(page, "Link"))).text()).toBe("cat.jpg");
+});
+
+test("a new token comes with the endpoint and a line that works when pasted", async ({ page, peer }, info) => {
+  mkdirSync(info.outputPath("public"));
+  for (const path of ["photo.jpg", "public/index.html"]) writeFileSync(info.outputPath(path), path);
+  await signIn(page, peer, "tokens", await peer.tenant("acme"));
+  for (const [scope, label, output] of /** @type {const} */ ([
+    ["pin", "Upload a file", '"cid"'],
+    ["read", "List the pins", "photo.jpg"],
+    ["publish", "Publish a folder", "k51"],
+  ])) {
+    await button(page, "Create a token").click();
+    await page.getByLabel("Name").fill(scope);
+    await page.locator(`[name=${scope}]`).check();
+    if (scope === "publish") await page.getByLabel("Site to publish").fill("blog");
+    await button(page, "Create").click();
+    expect(await copyable(page, "API endpoint")).toBe(peer.url);
+    const env = { PATH: `${BINARIES}:${process.env.PATH}` };
+    expect(String(execSync(await copyable(page, label), { cwd: info.outputPath(), env, stdio: "pipe" }))).toContain(
+      output,
+    );
+    await button(page, "Done").click();
+  }
 });

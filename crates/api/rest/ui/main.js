@@ -1,6 +1,7 @@
 // The entry point: finds out who the user is, and shows the sign-in form or the cluster.
 
 import { hasCode, object, remember } from "./lib/api.js";
+import * as uploads from "./lib/upload-queue.js";
 import { failure } from "./parts/basics.js";
 import { Shell } from "./shell.js";
 import { useEffect, useState } from "./vendor/hooks.js";
@@ -16,14 +17,21 @@ function Page() {
     /** @type {{session?: Session, signedOut?: boolean, ended?: boolean, error?: Error}} */ ({}),
   );
 
+  /** @param {Session} session */
+  function onSession(session) {
+    uploads.resume(session);
+    setState({ session });
+  }
+
   useEffect(() => {
     function onUnauthorized() {
+      uploads.pause();
       remember("");
       setState((old) => ({ signedOut: true, ended: old.ended || Boolean(old.session) }));
     }
     async function start() {
       try {
-        setState({ session: await object("GET", "session") });
+        onSession(await object("GET", "session"));
       } catch (error) {
         if (hasCode(error, 401)) return;
         setState({ error: /** @type {Error} */ (error) });
@@ -35,12 +43,13 @@ function Page() {
   }, []);
 
   function signOut() {
+    uploads.clear();
     remember("");
     setState({ signedOut: true });
   }
 
   if (state.session) return h(Shell, { session: state.session, signOut });
-  if (state.signedOut) return h(SignIn, { ended: Boolean(state.ended), onSession: (session) => setState({ session }) });
+  if (state.signedOut) return h(SignIn, { ended: Boolean(state.ended), onSession });
   return h("main", { class: "sign-in" }, failure(state.error));
 }
 

@@ -1,4 +1,4 @@
-// The frame around the views: navigation, the state of the connection, and notices.
+// The frame around the views: navigation, the state of the connection, notices and uploads.
 
 import { object } from "./lib/api.js";
 import { AppContext } from "./lib/context.js";
@@ -8,9 +8,10 @@ import { useRoute } from "./lib/route.js";
 import { siteOfToken } from "./lib/sites.js";
 import { badge, empty, foreign, heading, icon } from "./parts/basics.js";
 import { NoticeBar } from "./parts/notice.js";
+import { SignOutButton } from "./parts/sign-out.js";
+import { UploadPanel } from "./parts/upload-panel.js";
 import { useCallback, useEffect, useRef, useState } from "./vendor/hooks.js";
 import { h } from "./vendor/preact.js";
-import { Add } from "./views/add.js";
 import { AuditLog } from "./views/audit.js";
 import { Overview } from "./views/overview.js";
 import { Peers } from "./views/peers.js";
@@ -20,6 +21,7 @@ import { RemovedPins } from "./views/removed.js";
 import { Sites } from "./views/sites.js";
 import { TenantDetails, Tenants } from "./views/tenants.js";
 import { Tokens } from "./views/tokens.js";
+import { Upload } from "./views/upload.js";
 import { OwnUsage } from "./views/usage.js";
 
 /** @import { Children, Health, Notice, Scope, Session, Tenant } from "./lib/types.js" */
@@ -45,7 +47,7 @@ const VIEWS = [
   { path: "", title: "Overview", icon: "good", scope: "read", only: "operator", show: () => h(Overview, null) },
   { path: "peers", title: "Peers", icon: "peers", scope: "read", only: "operator", show: () => h(Peers, null) },
   { path: "pins", title: "Pins", icon: "pins", scope: "read", show: pinViews },
-  { path: "add", title: "Add", icon: "add", scope: "pin", show: () => h(Add, null) },
+  { path: "upload", title: "Upload", icon: "add", scope: "pin", show: () => h(Upload, null) },
   { path: "sites", title: "Sites", icon: "sites", scope: "read", show: ({ query }) => h(Sites, { query }) },
   { path: "usage", title: "Usage", icon: "usage", scope: "read", only: "tenant", show: () => h(OwnUsage, null) },
   { path: "tenants", title: "Tenants", icon: "tenants", scope: "read", only: "operator", show: tenantViews },
@@ -82,7 +84,10 @@ export function Shell({ session, signOut }) {
 
   const allowed = VIEWS.filter(
     ({ path, scope, only }) =>
-      (may(scope) || (path === "sites" && siteOfToken(session))) && only !== (session.tenant ? "operator" : "tenant"),
+      (may(scope) || (path === "sites" && siteOfToken(session))) &&
+      only !== (session.tenant ? "operator" : "tenant") &&
+      // Whoever can see the pins uploads from there.
+      !(path === "upload" && may("read")),
   );
   // A token with a single view gets it, whichever view the last user has left open.
   const view = route.view && allowed.length > 1 ? allowed.find(({ path }) => path === route.view) : allowed[0];
@@ -108,7 +113,7 @@ export function Shell({ session, signOut }) {
       { class: "account" },
       may("read") && badge(CONNECTION[connection]),
       hasSignedIn && h("span", { class: "user" }, foreign(session.tenant || session.name)),
-      hasSignedIn && h("button", { type: "button", onClick: signOut }, "Sign out"),
+      hasSignedIn && h(SignOutButton, { signOut }),
     ),
   );
   const lost =
@@ -127,12 +132,7 @@ export function Shell({ session, signOut }) {
     AppContext.Provider,
     { value: { session, may, health, account, tick, refresh, notify } },
     header,
-    h(
-      "main",
-      { ref: main, tabIndex: -1, class: connection },
-      lost,
-      view ? view.show(route) : unavailable,
-      h(NoticeBar, { notice, dismiss }),
-    ),
+    h("main", { ref: main, tabIndex: -1, class: connection }, lost, view ? view.show(route) : unavailable),
+    h("footer", { class: "dock" }, h(NoticeBar, { notice, dismiss }), h(UploadPanel, null)),
   );
 }

@@ -1,6 +1,7 @@
 // Numbers, times and identifiers as people read them.
 
-const UNITS = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
+const BINARY = { base: 1024, units: ["B", "KiB", "MiB", "GiB", "TiB", "PiB"] };
+const DECIMAL = { base: 1000, units: ["B", "kB", "MB", "GB", "TB", "PB"] };
 /** @type {[number, string][]} */
 const SPANS = [
   [86_400, "day"],
@@ -26,16 +27,39 @@ export function factors({ replication_factor_min: min, replication_factor_max: m
 }
 
 /** @param {number} value */
-export function bytes(value) {
-  const power = Math.min(Math.floor(Math.log2(Math.max(value, 1)) / 10), UNITS.length - 1);
-  return `${number(Number((value / 1024 ** power).toFixed(1)))} ${UNITS[power]}`;
+const isRoundDecimal = (value) => /^\d{1,3}0{3,}$/.test(String(value));
+
+/**
+ * A round decimal size, such as a quota of 400 MB, has decimal units, and any other has binary ones.
+ * @param {number} value @param {number} like a size that the value is compared with, and whose kind of unit it takes
+ */
+export function bytes(value, like = value) {
+  const { base, units } = isRoundDecimal(like) ? DECIMAL : BINARY;
+  const power = units.findLastIndex((_, power) => Math.max(value, 1) >= base ** power);
+  return `${number(Number((value / base ** power).toFixed(isRoundDecimal(value) && base === 1000 ? 2 : 1)))} ${units[power]}`;
+}
+
+/** @param {string} text such as "400MB" or "1.5 GiB" */
+export function parseBytes(text) {
+  const [, digits = "", unit] =
+    text
+      .trim()
+      .toLowerCase()
+      .match(/^(\d+(?:,\d{3})*(?:\.\d+)?) *(\w+)$/) ?? [];
+  for (const { base, units } of [DECIMAL, BINARY]) {
+    const power = units.findIndex((each) => each.toLowerCase() === unit);
+    if (power >= 0) return Math.round(Number(digits.replaceAll(",", "")) * base ** power);
+  }
+  throw new Error(`"${text}" is not a size. Give a number and a unit, such as 400 MB or 1.5 GiB.`);
 }
 
 /** The peer gives the figures of a quota in bytes. @param {string} error */
-export const withUnits = (error) =>
-  /over the quota: the limit is \d+ bytes/.test(error)
-    ? error.replace(/(\d+)(?: bytes|(?= are| more))/g, (_, value) => bytes(Number(value)))
+export function withUnits(error) {
+  const limit = error.match(/over the quota: the limit is (\d+) bytes/)?.[1];
+  return limit
+    ? error.replace(/(\d+)(?: bytes|(?= are| more))/g, (_, value) => bytes(Number(value), Number(limit)))
     : error;
+}
 
 /** @param {number} seconds */
 export function duration(seconds) {

@@ -2,8 +2,12 @@
 
 import { ApiError, commonHeaders, errorFrom, noAnswer, redirected, urlOf } from "./api.js";
 
-/** @import { Added, Query } from "./types.js" */
-/** @typedef {{path: string, content: Blob}} Entry */
+/** @import { Query } from "./types.js" */
+/** @typedef {{path: string, content: Blob, root?: number}} Entry `root` tells dropped folders of one name apart */
+/** @typedef {{name: string, type: "file" | "folder", entries: Entry[], size: number}} Item what becomes one pin */
+
+/** A connection that has died silently reports no error for many minutes. */
+const STALL_MS = 120_000;
 
 /** @param {Iterable<File>} files @returns {Entry[]} */
 export const pickedEntries = (files) =>
@@ -40,7 +44,8 @@ async function walk(entry) {
 /** Must be called during the drop event: the browser empties the list afterwards. @param {DataTransfer} drop */
 export async function droppedEntries(drop) {
   const roots = [...drop.items].flatMap((item) => item.webkitGetAsEntry() ?? []);
-  return roots.length ? (await Promise.all(roots.map(walk))).flat() : pickedEntries(drop.files);
+  if (!roots.length) return pickedEntries(drop.files);
+  return (await Promise.all(roots.map(walk))).flatMap((entries, root) => entries.map((entry) => ({ ...entry, root })));
 }
 
 /**
@@ -76,6 +81,17 @@ export const rootsOf = (entries) => [...new Set(entries.map(({ path }) => path.s
 /** @param {Entry[]} entries */
 export const sizeOf = (entries) => entries.reduce((sum, { content }) => sum + content.size, 0);
 
+/** One item for each outermost file or folder, without what is hidden. @param {Entry[]} picked @param {string[]} taken @returns {Item[]} */
+export function itemsOf(picked, taken) {
+  const left = new Set(select(picked, taken).left);
+  const groups = Map.groupBy(picked, (entry) => entry.root ?? entry.path.match(/^[^/]*\//)?.[0] ?? entry);
+  return [...groups.values()].flatMap((group) => {
+    const [[name = ""], { entries }] = [rootsOf(group), select(group, taken)];
+    const type = entries.some((entry) => entry.path === name && isFile(entry)) ? "file" : "folder";
+    return left.has(name) ? [] : { name, type, entries, size: sizeOf(entries) };
+  });
+}
+
 /**
  * Uses XMLHttpRequest, because fetch does not report the progress of an upload.
  * @template T @param {string} endpoint @param {Entry[]} entries @param {Query} query
@@ -92,30 +108,24 @@ export function send(endpoint, entries, query, onProgress, signal) {
     const xhr = new XMLHttpRequest();
     xhr.open("POST", urlOf(endpoint, query));
     for (const [name, value] of Object.entries(commonHeaders())) xhr.setRequestHeader(name, value);
-    xhr.upload.onprogress = (event) => onProgress(event.loaded / event.total);
+    const watch = () => setTimeout(() => xhr.abort(), STALL_MS);
+    let watchdog = watch();
+    xhr.upload.onprogress = ({ loaded, total }) => {
+      clearTimeout(watchdog);
+      if (loaded < total) watchdog = watch();
+      onProgress(loaded / total);
+    };
+    xhr.onloadend = () => clearTimeout(watchdog);
     xhr.onload = () => {
       if (!new URL(xhr.responseURL).pathname.endsWith(`/${endpoint}`)) reject(redirected());
       else if (xhr.status === 200) resolve(xhr.responseText);
       else reject(errorFrom(xhr.status, xhr.responseText));
+      if (xhr.status === 401) dispatchEvent(new Event("unauthorized"));
     };
     xhr.onerror = () => reject(noAnswer());
-    xhr.onabort = () => reject(new ApiError(0, "The upload was cancelled."));
+    xhr.onabort = () =>
+      reject(new ApiError(0, signal.aborted ? "The upload was cancelled." : "The upload has stalled."));
     signal.addEventListener("abort", () => xhr.abort());
     xhr.send(form);
   }).then((body) => JSON.parse(body));
-}
-
-/**
- * @param {Entry[]} entries @param {Query} options @param {(share: number) => void} onProgress @param {AbortSignal} signal
- * @returns {Promise<Added>} the root
- */
-export async function upload(entries, options, onProgress, signal) {
-  // Without a stream, every failure is an HTTP status.
-  const query = {
-    ...options,
-    "wrap-with-directory": rootsOf(entries).length > 1,
-    "stream-channels": "false",
-    "keep-pin": true,
-  };
-  return (await send("add", entries, query, onProgress, signal)).at(-1);
 }

@@ -26,7 +26,7 @@ export function judge({
   const survives = survives_losses
     ? `It survives the loss of ${count(survives_losses, "peer", "peers")}.`
     : single_copy
-      ? `It survives the loss of 0 peers: ${count(single_copy, "pin has", "pins have")} a single copy.`
+      ? `It survives the loss of 0 peers: ${count(single_copy, "pin has", "pins have")} a single copy. Invite another peer, or give the pins more copies.`
       : "It survives the loss of 0 peers: see the problems below.";
   if (below_factor) {
     const reason = `Every pin has its minimum, but ${count(below_factor, "pin is", "pins are")} below the replication factor. ${survives}`;
@@ -36,7 +36,7 @@ export function judge({
     return {
       tone: "plain",
       title: "Nothing is pinned yet",
-      reason: "Add files or pin a CID, and the cluster will keep copies of them.",
+      reason: "Upload files or pin a CID, and the cluster will keep copies of them.",
     };
   const reason = `${at_factor === 1 ? "The only pin has all its" : `All ${number(at_factor)} pins have all their`} copies. ${survives}`;
   return survives_losses

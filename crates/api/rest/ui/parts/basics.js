@@ -18,6 +18,17 @@ const ICONS = {
   usage: "M5 20v-7M12 20V4M19 20V9",
   folder: "M3 6h6l2 2h10v11H3z",
   file: "M6 3h8l4 4v14H6zM14 3v4h4",
+  document: "M6 3h8l4 4v14H6zM9 9h2M9 13h6M9 17h6",
+  image: "M4 4h16v16H4zM4 17l5-5 4 4 2-2 5 4M15 9h.1",
+  video: "M3 5h18v14H3zM10 9l5 3-5 3z",
+  audio: "M9 18V6l11-2v12M9 18a2.5 2.5 0 1 1-5 0 2.5 2.5 0 0 1 5 0M20 16a2.5 2.5 0 1 1-5 0 2.5 2.5 0 0 1 5 0",
+  archive: "M3 4h18v5H3zM5 9v11h14V9M10 13h4",
+  code: "M8 7l-5 5 5 5M16 7l5 5-5 5M13.5 5l-3 14",
+  share: "M9 15l6-6M11 6.5l2-2a4.6 4.6 0 0 1 6.5 6.5l-2 2M13 17.5l-2 2A4.6 4.6 0 0 1 4.5 13l2-2",
+  download: "M12 4v11M7.5 10.5 12 15l4.5-4.5M4 17v3h16v-3",
+  retry: "M20 4v5h-5M19.5 9a8 8 0 1 0 0 6",
+  close: "M6 6l12 12M18 6 6 18",
+  expand: "M6 15l6-6 6 6",
   audit: "M12 7v5l3 2M21 12a9 9 0 1 1-18 0 9 9 0 0 1 18 0",
 };
 
@@ -26,6 +37,14 @@ const ICONS = {
 /** @param {IconName} name */
 export const icon = (name) =>
   h("svg", { class: "icon", viewBox: "0 0 24 24", "aria-hidden": true }, h("path", { d: ICONS[name] }));
+
+/** The properties of a button that shows its label, or an icon in its place. @param {string} label @param {IconName} [name] */
+export function buttonFace(label, name) {
+  const [type, title] = [/** @type {const} */ ("button"), plain(label)];
+  return name
+    ? { type, class: "icon-button", title, "aria-label": title, children: icon(name) }
+    : { type, children: label };
+}
 
 /** @param {{label: string, tone: Tone}} state */
 export const badge = ({ label, tone }) => h("span", { class: `badge ${tone}` }, label);
@@ -101,6 +120,10 @@ export function table(rows, keyOf, columns) {
   const body = rows.map((row, index) => h("tr", { key: keyOf(row, index) }, cells(row)));
   return h("table", null, h("thead", null, h("tr", null, titles)), h("tbody", null, body));
 }
+
+/** A `Copyable` under its label. @param {string} label @param {string} text */
+export const labelled = (label, text) =>
+  h("div", { role: "group", "aria-label": label }, hint(label), h(Copyable, { label, text }));
 
 /** Text that is meant to be pasted elsewhere. @param {{text: string, label: string}} props */
 export function Copyable({ text, label }) {

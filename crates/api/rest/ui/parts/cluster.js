@@ -23,15 +23,19 @@ export function peerBadge({ up, draining, retired }) {
   return badge(draining ? { label: "Draining", tone: "busy" } : { label: "Up", tone: "good" });
 }
 
-/** @param {string} label @param {number} used @param {number} most @param {(value: number) => string} say */
+/** @param {string} label @param {number} share */
+export const fillBar = (label, share) =>
+  h("progress", { class: share < NEARLY_FULL ? "" : "bad", value: share, "aria-label": label });
+
+/** @param {string} label @param {number} used @param {number} most @param {(value: number, like?: number) => string} say */
 export function meter(label, used, most, say = bytes) {
   const share = most ? used / most : 1;
   return h(
     "div",
     { class: "fill" },
-    h("progress", { class: share < NEARLY_FULL ? "" : "bad", value: share, "aria-label": label }),
+    fillBar(label, share),
     h("span", null, `${Math.round(share * 100)}%`),
-    h("span", { class: "muted" }, `${say(used)} of ${say(most)}`),
+    h("span", { class: "muted" }, `${say(used, most)} of ${say(most)}`),
   );
 }
 

@@ -4,8 +4,10 @@ import { useApp } from "../lib/context.js";
 import { plain } from "../lib/format.js";
 import { useLayoutEffect, useRef, useState } from "../vendor/hooks.js";
 import { Fragment, h } from "../vendor/preact.js";
+import { buttonFace } from "./basics.js";
 
 /** @import { Children } from "../lib/types.js" */
+/** @import { IconName } from "./basics.js" */
 /** @typedef {{title: string, content: (close: () => void) => Children}} DialogProps */
 
 /** @param {DialogProps & {onClose: () => void}} props */
@@ -20,15 +22,15 @@ export function Dialog({ title, content, onClose }) {
   );
 }
 
-/** @param {DialogProps & {label: string, kind?: string}} props */
-export function DialogButton({ label, kind, title, content }) {
+/** @param {DialogProps & {label: string, kind?: string, icon?: IconName}} props */
+export function DialogButton({ label, kind, icon, title, content }) {
   const { refresh } = useApp();
   const [open, setOpen] = useState(false);
   function onClose() {
     setOpen(false);
     refresh();
   }
-  const button = h("button", { type: "button", class: kind, onClick: () => setOpen(true) }, label);
+  const button = h("button", { class: kind, ...buttonFace(label, icon), onClick: () => setOpen(true) });
   return h(Fragment, null, button, open && h(Dialog, { title, content, onClose }));
 }
 

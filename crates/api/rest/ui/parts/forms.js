@@ -3,9 +3,10 @@
 import { useApp } from "../lib/context.js";
 import { useState } from "../vendor/hooks.js";
 import { h } from "../vendor/preact.js";
-import { failure } from "./basics.js";
+import { buttonFace, failure } from "./basics.js";
 
 /** @import { Children, Notice } from "../lib/types.js" */
+/** @import { IconName } from "./basics.js" */
 /** @typedef {(name: string) => string} Values */
 
 /** @param {string} label @param {import("../vendor/preact.js").InputHTMLAttributes<HTMLInputElement>} input */
@@ -29,14 +30,14 @@ export function choice(label, select, options) {
 
 /**
  * Shows why `onSubmit` failed, and keeps what was typed.
- * @param {{submit: string, onSubmit: (values: Values) => Promise<unknown>, onCancel?: () => void, kind?: string, children?: Children}} props
+ * @param {{submit: string, onSubmit: (values: Values) => Promise<unknown>, onCancel?: () => void, kind?: string, disabled?: boolean, children?: Children}} props
  */
-export function Form({ submit, onSubmit, onCancel, kind = "primary", children }) {
+export function Form({ submit, onSubmit, onCancel, kind = "primary", disabled, children }) {
   const [state, setState] = useState(/** @type {{busy?: boolean, error?: Error}} */ ({}));
   /** @param {Event} event */
   function send(event) {
     event.preventDefault();
-    if (state.busy) return;
+    if (state.busy || disabled) return;
     const data = new FormData(/** @type {HTMLFormElement} */ (event.currentTarget));
     setState({ busy: true });
     onSubmit((name) => String(data.get(name) ?? "")).then(
@@ -45,7 +46,7 @@ export function Form({ submit, onSubmit, onCancel, kind = "primary", children })
     );
   }
   const cancel = onCancel && h("button", { type: "button", onClick: onCancel }, "Cancel");
-  const confirm = h("button", { type: "submit", class: kind, "aria-disabled": state.busy }, submit);
+  const confirm = h("button", { type: "submit", class: kind, "aria-disabled": state.busy || disabled }, submit);
   return h(
     "form",
     { class: "stack", onSubmit: send },
@@ -55,8 +56,8 @@ export function Form({ submit, onSubmit, onCancel, kind = "primary", children })
   );
 }
 
-/** A button whose outcome appears as a notice. @param {{label: string, run: () => Promise<Notice>, kind?: string}} props */
-export function Action({ label, run, kind }) {
+/** A button whose outcome appears as a notice. @param {{label: string, run: () => Promise<Notice>, kind?: string, icon?: IconName}} props */
+export function Action({ label, run, kind, icon }) {
   const { notify, refresh } = useApp();
   const [busy, setBusy] = useState(false);
   async function onClick() {
@@ -67,5 +68,5 @@ export function Action({ label, run, kind }) {
     refresh();
   }
   // A button that is really disabled would lose the keyboard's focus.
-  return h("button", { type: "button", class: kind, "aria-disabled": busy, onClick }, label);
+  return h("button", { class: kind, ...buttonFace(label, icon), "aria-disabled": busy, onClick });
 }

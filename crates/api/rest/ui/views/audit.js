@@ -67,7 +67,7 @@ export function AuditLog() {
       { class: "filters" },
       field("Search", {
         type: "search",
-        placeholder: "User, token, pin name or CID, then Enter",
+        placeholder: "User, token, pin or CID; then Enter",
         onChange: (event) => setFilter({ search: event.currentTarget.value.trim(), since, until: "" }),
       }),
       choice(

@@ -1,15 +1,14 @@
 // What a pin holds: the entries of a folder, or a preview of a file; with a download and a link to share.
 
-import { download, object } from "../lib/api.js";
-import { useApp } from "../lib/context.js";
+import { object } from "../lib/api.js";
 import { bytes } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { MOST_MEDIA, previewOf } from "../lib/preview.js";
 import { linkTo } from "../lib/route.js";
-import { Copyable, empty, foreign, hint, icon, identifier, loaded, pager, table, warning } from "../parts/basics.js";
-import { GatewayLink, gatewayUrl } from "../parts/cluster.js";
-import { closable, DialogButton } from "../parts/dialog.js";
-import { Action } from "../parts/forms.js";
+import { empty, foreign, hint, identifier, loaded, pager, table } from "../parts/basics.js";
+import { GatewayLink } from "../parts/cluster.js";
+import { DownloadButton, rowActions, ShareButton } from "../parts/file-actions.js";
+import { fileIcon } from "../parts/file-icon.js";
 import { useState } from "../vendor/hooks.js";
 import { Fragment, h } from "../vendor/preact.js";
 
@@ -18,29 +17,15 @@ import { Fragment, h } from "../vendor/preact.js";
 /** How many entries an answer of the peer has. */
 const PAGE = 200;
 
-/** The page holds a download until it is complete, so larger ones come from the gateway if there is one. */
-const MOST_HELD = 256 << 20;
-
 /** @param {{entry: Entry}} props */
-function EntryActions({ entry: { cid, name, type, size } }) {
-  const filename = type === "file" ? name : "";
-  const link = gatewayUrl(useApp().session, cid, { filename });
-  /** @param {() => void} close */
-  const content = (close) =>
-    closable(
-      close,
-      h(Copyable, { label: "link", text: link }),
-      warning("Anybody who has this link can read the content. The link cannot be taken back."),
-    );
-  const archive = type === "folder" ? { format: "tar", filename: `${name}.tar` } : { filename };
+function EntryActions({ entry }) {
+  const query = { filename: entry.type === "file" && entry.name };
   return h(
     "div",
     { class: "actions" },
-    type === "file" && (size <= MOST_HELD || !link)
-      ? h(Action, { label: "Download", run: () => download(`content/${cid}`, name) })
-      : h(GatewayLink, { cid, query: { ...archive, download: true }, label: "Download" }),
-    link && h(DialogButton, { label: "Share", title: `Share ${name}`, content }),
-    h(GatewayLink, { cid, query: { filename } }),
+    h(DownloadButton, entry),
+    h(ShareButton, entry),
+    h(GatewayLink, { cid: entry.cid, query }),
   );
 }
 
@@ -66,11 +51,12 @@ function folder(entries, linkOf) {
       h(
         "div",
         { class: "entry" },
-        icon(type === "folder" ? "folder" : "file"),
+        fileIcon({ name, type }),
         h("a", { class: "name", href: linkOf(name) }, foreign(name)),
       ),
     Size: ({ size }) => bytes(size),
     CID: ({ cid }) => identifier(cid),
+    Actions: rowActions,
   });
 }
 
@@ -112,7 +98,7 @@ export function Content({ root, name, path, isComplete }) {
   const size = found.data && steps.length > 0 && h("span", { class: "muted" }, ` · ${bytes(found.data.size)}`);
   return h(
     "section",
-    { class: "card" },
+    { class: "card file-table" },
     h("div", { class: "heading" }, h("h2", null, trail, size), found.data && h(EntryActions, { entry: found.data })),
     found.data || isComplete ? loaded(found, show) : hint("The content is shown once a peer has it."),
   );

@@ -11,6 +11,7 @@ import { card, empty, facts, foreign, hint, icon, loaded, pinLink, table, warnin
 import { byName, fill, peerBadge, peerName, problemList } from "../parts/cluster.js";
 import { Action } from "../parts/forms.js";
 import { h } from "../vendor/preact.js";
+import { UploadButton } from "./upload.js";
 
 /** @import { Health, Tone, Totals } from "../lib/types.js" */
 
@@ -82,7 +83,7 @@ function NewestPins() {
   const page = useLoad("", tick, (signal) =>
     readPage({ search: "", filter: "", order: "newest", isTenant: false }, "", signal),
   );
-  const add = may("pin") && h("a", { class: "button primary", href: "#/add" }, "Add files");
+  const add = may("pin") && h(UploadButton, null);
   return card(
     "Newest pins",
     loaded(page, ({ rows }) =>

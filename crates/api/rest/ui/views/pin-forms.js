@@ -15,8 +15,8 @@ import { Fragment, h } from "../vendor/preact.js";
 /** @param {Pin} [pin] */
 const expiryOf = (pin) => (pin && isTime(pin.expire_at) ? localTime(pin.expire_at) : "");
 
-/** @param {{pin?: Pin, name?: string}} props the values to begin with */
-export function OptionFields({ pin, name = pin?.name }) {
+/** @param {{pin?: Pin}} props the values to begin with */
+export function OptionFields({ pin }) {
   const { session, account } = useApp();
   const most = account.data?.replication;
   /** @param {string} label @param {string} name @param {number | undefined} value */
@@ -25,7 +25,6 @@ export function OptionFields({ pin, name = pin?.name }) {
   return h(
     Fragment,
     null,
-    field("Name", { name: "name", defaultValue: name }),
     h(
       "div",
       { class: "pair" },
@@ -39,7 +38,7 @@ export function OptionFields({ pin, name = pin?.name }) {
   );
 }
 
-/** What `OptionFields` hold, as query parameters. @param {Values} value */
+/** The name and what `OptionFields` hold, as query parameters. @param {Values} value */
 export function optionsFrom(value) {
   return {
     name: value("name"),
@@ -86,6 +85,7 @@ function NewPin({ close }) {
     Form,
     { submit: "Pin", onSubmit, onCancel: close },
     field("CID or IPFS path", { name: "cid", required: true, pattern: ".*\\w.*" }),
+    field("Name", { name: "name" }),
     h(OptionFields, null),
   );
 }
@@ -93,7 +93,6 @@ function NewPin({ close }) {
 export function NewPinButton() {
   return h(DialogButton, {
     label: "Pin a CID",
-    kind: "primary",
     title: "Pin a CID",
     content: (close) => h(NewPin, { close }),
   });
@@ -128,6 +127,7 @@ export function EditPin(props) {
   return h(
     Form,
     { submit: "Save", onSubmit, onCancel: props.close },
+    field("Name", { name: "name", defaultValue: pin.name }),
     h(OptionFields, { pin }),
     !useApp().may("unpin") &&
       hint("Your token cannot lower the copies or bring the expiry forward: that needs the scope unpin."),

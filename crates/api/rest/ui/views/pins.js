@@ -6,7 +6,7 @@ import { bytes, count, plain } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { FIGURES, readPage, readStatuses } from "../lib/pin-pages.js";
 import { linkTo } from "../lib/route.js";
-import { sizeOf, summarize } from "../lib/status.js";
+import { sizeOf, stateOf, summarize } from "../lib/status.js";
 import {
   badge,
   empty,
@@ -20,12 +20,15 @@ import {
   table,
   when,
 } from "../parts/basics.js";
+import { rowActions } from "../parts/file-actions.js";
+import { fileIcon, useTypes } from "../parts/file-icon.js";
 import { Action, choice, field } from "../parts/forms.js";
 import { useEffect, useState } from "../vendor/hooks.js";
 import { Fragment, h } from "../vendor/preact.js";
 import { NewPinButton } from "./pin-forms.js";
 import { restore } from "./removed.js";
-import { quota } from "./usage.js";
+import { UploadButton } from "./upload.js";
+import { quotaLine } from "./usage.js";
 
 /** @import { Row, Wanted } from "../lib/pin-pages.js" */
 /** @import { Totals } from "../lib/types.js" */
@@ -91,6 +94,7 @@ function PinTable({ rows, selected, setSelected }) {
     const status = statuses.data?.find(({ cid }) => cid === row.cid);
     return { ...row, summary: status && summarize(status), size: sizeOf(status) ?? 0 };
   });
+  const types = useTypes(summaries.filter(({ summary }) => summary?.held));
   /** @param {Row & {size: number}} row */
   function nameCell(row) {
     const others = [...selected].filter(([cid]) => cid !== row.cid);
@@ -101,6 +105,7 @@ function PinTable({ rows, selected, setSelected }) {
       "div",
       { class: "entry" },
       h("input", { type: "checkbox", checked, onChange, "aria-label": label }),
+      fileIcon({ name: row.name, type: types.get(row.cid) }),
       pinLink(row),
     );
   }
@@ -120,6 +125,10 @@ function PinTable({ rows, selected, setSelected }) {
       Status: ({ summary }) => badge(summary?.state ?? { label: "Asking…", tone: "plain" }),
       Copies: ({ summary, least }) => (summary ? `${summary.held} of ${Math.max(summary.wanted, least)}` : "–"),
       Changed: ({ created }) => when(created),
+      // Until a peer has the content, a link would only hang.
+      Actions: ({ cid, name, summary }) =>
+        (!summary || summary.held > 0 || summary.state === stateOf("sharded")) &&
+        rowActions({ cid, name, type: types.get(cid) }),
     }),
   );
 }
@@ -138,11 +147,7 @@ function Pages({ wanted, ...selection }) {
     if (cursor) return empty("No further pins", "This is the end of the list.");
     if (wanted.search) return empty("No pin matches", "Search for any part of a name, or for a whole CID.");
     if (wanted.filter) return empty("No pin matches", "No pin has this status now.");
-    return empty(
-      "No pins yet",
-      "Add files, or pin a CID that the peers can fetch.",
-      may("pin") && h("a", { class: "button primary", href: "#/add" }, "Add files"),
-    );
+    return empty("No pins yet", may("pin") && "Upload files, drop them here, or pin a CID that the peers can fetch.");
   }
   const pages = pager(
     `Page ${cursors.length + 1}`,
@@ -151,7 +156,7 @@ function Pages({ wanted, ...selection }) {
   );
   return h(
     "div",
-    { class: "card" },
+    { class: "card file-table" },
     wanted.filter === "stuck" && hint("These pins wait for repairs. Those that no peer can help are among them."),
     loaded(page, ({ rows }) => (rows.length ? h(PinTable, { rows, ...selection }) : nothing())),
     (cursor || next) && pages,
@@ -190,18 +195,14 @@ export function Pins({ query }) {
   return h(
     Fragment,
     null,
-    heading(
-      "Pins",
-      h("a", { class: "button", href: "#/pins/removed" }, "Recently unpinned"),
-      may("pin") && h(NewPinButton, null),
-    ),
-    isTenant ? account.data && quota(account.data) : h(PinsetTotal, null),
+    heading("Pins", may("pin") && [h(NewPinButton, null), h(UploadButton, null)]),
+    isTenant ? account.data && quotaLine(account.data) : h(PinsetTotal, null),
     h(
       "div",
-      { class: "filters" },
+      { class: "filters compact" },
       field("Search", {
         type: "search",
-        placeholder: "Part of a name, or a CID",
+        placeholder: "Search by name or CID",
         value: typed,
         onInput: (event) => setTyped(event.currentTarget.value),
       }),
@@ -218,5 +219,6 @@ export function Pins({ query }) {
         ),
     ),
     h(Pages, { key: JSON.stringify(wanted), wanted, selected, setSelected }),
+    h("p", null, h("a", { href: "#/pins/removed" }, "Recently unpinned")),
   );
 }

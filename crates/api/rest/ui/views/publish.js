@@ -2,6 +2,7 @@
 
 import { useApp } from "../lib/context.js";
 import { bytes, count, NAME } from "../lib/format.js";
+import { quotaRefusals } from "../lib/quota.js";
 import { endpoint, findSite, siteLink } from "../lib/sites.js";
 import { isFile, rootsOf, select, send, sizeOf } from "../lib/upload.js";
 import { card, failure, foreign, hint, warning } from "../parts/basics.js";
@@ -52,7 +53,7 @@ function leftOut(left) {
 
 /** @param {{id?: SiteId, draft: Draft, onEnd: () => void}} props */
 function PublishForm({ id, draft: { entries, left, hasFrontPage, root, files, size }, onEnd }) {
-  const { session, notify, refresh } = useApp();
+  const { session, account, notify, refresh } = useApp();
   const [share, setShare] = useState(/** @type {number | undefined} */ (undefined));
   const [existing, setExisting] = useState(/** @type {Site | undefined} */ (undefined));
   const stop = useRef(new AbortController()).current;
@@ -63,6 +64,8 @@ function PublishForm({ id, draft: { entries, left, hasFrontPage, root, files, si
     [],
   );
   const sending = share !== undefined;
+  // A new version may take the place of an old one, so only the peer can judge the number of pins.
+  const [refusal] = sending ? [] : quotaRefusals(account.data && { ...account.data, max_pins: null }, [{ size }]);
 
   /** @param {import("../parts/forms.js").Values} value */
   async function onSubmit(value) {
@@ -102,7 +105,7 @@ function PublishForm({ id, draft: { entries, left, hasFrontPage, root, files, si
   const input = { pattern: NAME, readOnly: sending, onInput: () => setExisting(undefined) };
   const form = h(
     Form,
-    { submit: "Publish", onSubmit, onCancel },
+    { submit: "Publish", onSubmit, onCancel, disabled: Boolean(refusal) },
     h("p", null, root && [h("strong", null, foreign(root)), " · "], `${count(files, "file")}, ${bytes(size)}`),
     !id &&
       h(
@@ -116,6 +119,7 @@ function PublishForm({ id, draft: { entries, left, hasFrontPage, root, files, si
         ? "This becomes the whole site, as soon as it has its copies."
         : "Up to 64 letters, digits and - _ . @. Visitors do not see the name.",
     ),
+    refusal && failure(new Error(refusal)),
     left.length > 0 && leftOut(left),
     !hasFrontPage && warning("There is no index.html at the top, so visitors will see a list of the files."),
     existing &&

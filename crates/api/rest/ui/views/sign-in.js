@@ -1,7 +1,9 @@
 // Asks for a password or a token.
 
 import { hasCode, object, remember } from "../lib/api.js";
-import { warning } from "../parts/basics.js";
+import { count } from "../lib/format.js";
+import { pendingJobs } from "../lib/upload-queue.js";
+import { hint, warning } from "../parts/basics.js";
 import { Form, field } from "../parts/forms.js";
 import { useState } from "../vendor/hooks.js";
 import { h } from "../vendor/preact.js";
@@ -35,6 +37,7 @@ export function SignIn({ ended, onSession }) {
     }
   }
 
+  const waiting = pendingJobs().length;
   const fields = byToken
     ? field("Token", { name: "token", type: "password", required: true })
     : [
@@ -49,6 +52,7 @@ export function SignIn({ ended, onSession }) {
       { class: "card stack" },
       h("h1", { class: "brand" }, h("img", { src: "icon.svg", alt: "" }), "Sign in to IPFS Cluster"),
       ended && warning("Your password or token is no longer accepted. Sign in again."),
+      waiting > 0 && hint(`${count(waiting, "upload")} will continue when you sign in to the same account.`),
       h(Form, { key: byToken, submit: "Sign in", onSubmit }, fields),
       h(
         "button",

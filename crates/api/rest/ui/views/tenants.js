@@ -2,7 +2,7 @@
 
 import { download, list, object, request } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
-import { bytes, count, NAME, number } from "../lib/format.js";
+import { bytes, count, NAME, number, parseBytes } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { linkTo } from "../lib/route.js";
 import { badge, empty, foreign, heading, hint, loaded, table, warning, when } from "../parts/basics.js";
@@ -17,38 +17,34 @@ import { Usage } from "./usage.js";
 /** @import { Tenant } from "../lib/types.js" */
 
 const SHOWN = 100;
-const GIB = 1 << 30;
 
-/** Each limit with its label, and how many of its units the form counts as one. */
-const LIMITS = /** @type {const} */ ([
-  ["max_bytes", "Storage in GiB", GIB],
-  ["max_pins", "Pins", 1],
-  ["replication", "Copies of a pin", 1],
-  ["max_requests", "Requests a second", 1],
+const COUNTS = /** @type {const} */ ([
+  ["max_pins", "Pins", "No limit"],
+  ["replication", "Copies of a pin", "Default"],
+  ["max_requests", "Requests a second", "No limit"],
 ]);
 
 /** Makes a tenant, or edits one. @param {{tenant?: Tenant, close: () => void}} props */
 function TenantForm({ tenant, close }) {
+  const storage = tenant && tenant.max_bytes !== null ? bytes(tenant.max_bytes) : "";
   /** @param {import("../parts/forms.js").Values} value */
   async function onSubmit(value) {
     const name = tenant?.name ?? value("name");
-    const limits = LIMITS.map(([key, , unit]) => [key, value(key) ? Math.round(Number(value(key)) * unit) : null]);
+    /** @type {[string, number | null][]} */
+    const limits = COUNTS.map(([key]) => [key, value(key) ? Number(value(key)) : null]);
+    // The field shows a rounded size, so it is sent only if it was changed.
+    if (value("storage") !== storage)
+      limits.push(["max_bytes", value("storage") ? parseBytes(value("storage")) : null]);
     await request(tenant ? "PATCH" : "POST", `tenants/${name}`, { body: JSON.stringify(Object.fromEntries(limits)) });
     close();
     location.hash = linkTo("tenants", { name });
   }
-  const fields = LIMITS.map(([name, label, unit]) => {
-    const [limit, step] = [tenant?.[name] ?? null, unit > 1 ? "any" : 1];
-    const placeholder = name === "replication" ? "Default" : "No limit";
-    return field(label, {
-      name,
-      type: "number",
-      min: 0,
-      step,
-      placeholder,
-      defaultValue: limit === null ? "" : String(limit / unit),
-    });
-  });
+  const fields = [
+    field("Storage", { name: "storage", placeholder: "No limit", defaultValue: storage }),
+    COUNTS.map(([name, label, placeholder]) =>
+      field(label, { name, type: "number", min: 0, placeholder, defaultValue: tenant?.[name]?.toString() }),
+    ),
+  ];
   return h(
     Form,
     { submit: tenant ? "Save" : "Create", onSubmit, onCancel: close },
@@ -57,6 +53,7 @@ function TenantForm({ tenant, close }) {
       hint("Up to 64 letters, digits and - _ . @."),
     ],
     h("div", { class: "pair" }, fields),
+    hint("Give the storage with a unit, such as 400 MB or 5 GiB."),
   );
 }
 
@@ -90,7 +87,7 @@ export function Tenants() {
             ? bytes(tenant.bytes)
             : meter(`Quota of ${tenant.name}`, tenant.bytes, tenant.max_bytes),
         Pins: ({ pins, max_pins }) => (max_pins === null ? number(pins) : `${number(pins)} of ${number(max_pins)}`),
-        "With copies": (tenant) => bytes(tenant.bytes_with_copies),
+        "With copies": (tenant) => bytes(tenant.bytes_with_copies, tenant.max_bytes ?? undefined),
         Created: ({ created }) => when(created),
       }),
     ];

@@ -4,11 +4,12 @@ import { list, object, request } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
 import { NAME } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
-import { badge, Copyable, empty, heading, hint, loaded, table, warning, when } from "../parts/basics.js";
+import { badge, empty, heading, hint, loaded, table, warning, when } from "../parts/basics.js";
 import { closable, DialogButton } from "../parts/dialog.js";
 import { checkbox, choice, Form, field } from "../parts/forms.js";
 import { useState } from "../vendor/hooks.js";
 import { Fragment, h } from "../vendor/preact.js";
+import { tokenUsage } from "./token-usage.js";
 
 /** @import { Token } from "../lib/types.js" */
 
@@ -30,14 +31,9 @@ const tokensOf = (tenant) => (tenant ? `tenants/${tenant}/tokens` : "tokens");
 
 /** @param {{tenant?: string, close: () => void}} props */
 function NewToken({ tenant, close }) {
-  const [token, setToken] = useState("");
+  const [{ token, scope }, setMade] = useState({ token: "", scope: "" });
   const [publishes, setPublishes] = useState(false);
-  if (token)
-    return closable(
-      close,
-      warning("Copy the token now. The cluster keeps only its hash, and cannot show it again."),
-      h(Copyable, { label: "token", text: token }),
-    );
+  if (token) return closable(close, tokenUsage(token, scope.split(",")));
   /** @param {import("../parts/forms.js").Values} value */
   async function onSubmit(value) {
     const scope = [...Object.keys(SCOPES).filter(value), ...(publishes ? [`publish:${value("site")}`] : [])].join(",");
@@ -46,7 +42,7 @@ function NewToken({ tenant, close }) {
     const made = await object("POST", `${tokensOf(tenant)}/${encodeURIComponent(value("name"))}`, {
       query: { scope, expires: value("expires") },
     });
-    setToken(made.token);
+    setMade({ token: made.token, scope });
   }
   /** @param {Event} event */
   function onChange(event) {

@@ -5,7 +5,7 @@ import { useApp } from "../lib/context.js";
 import { bytes, copies, count, number } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { card, facts, heading, hint, loaded, table, warning } from "../parts/basics.js";
-import { meter } from "../parts/cluster.js";
+import { fillBar, meter } from "../parts/cluster.js";
 import { Action } from "../parts/forms.js";
 import { Fragment, h } from "../vendor/preact.js";
 
@@ -14,7 +14,24 @@ import { Fragment, h } from "../vendor/preact.js";
 const DAYS = 30;
 
 /** @param {Tenant} tenant */
-export function quota(tenant) {
+const fullWarning = (tenant) =>
+  (tenant.bytes >= (tenant.max_bytes ?? Infinity) || tenant.pins >= (tenant.max_pins ?? Infinity)) &&
+  warning("The quota is used up. New pins are refused until others are unpinned, or the quota is raised.");
+
+/** Formats sizes in the kind of unit that the quota has. @param {Tenant} tenant @returns {(value: number) => string} */
+const sizesOf = (tenant) => (value) => bytes(value, tenant.max_bytes ?? value);
+
+/** The usage in one line, which leaves the screen to the files. @param {Tenant} tenant */
+export function quotaLine(tenant) {
+  const { max_bytes, max_pins } = tenant;
+  const stored = [sizesOf(tenant)(tenant.bytes), max_bytes !== null && ` of ${bytes(max_bytes)}`];
+  const pins = max_pins === null ? count(tenant.pins, "pin") : `${number(tenant.pins)} of ${count(max_pins, "pin")}`;
+  const bar = max_bytes ? fillBar("Stored against the quota", tenant.bytes / max_bytes) : null;
+  return [h("div", { class: "quota-line" }, hint([stored, " · ", pins]), bar), fullWarning(tenant)];
+}
+
+/** @param {Tenant} tenant */
+function quota(tenant) {
   /** @param {string} title @param {number} used @param {number | null} most @param {(value: number) => string} say */
   const figure = (title, used, most, say) =>
     h(
@@ -23,16 +40,15 @@ export function quota(tenant) {
       h("dt", null, title),
       h("dd", null, say(used), most !== null && meter(`${title} against the quota`, used, most, say)),
     );
-  const isFull = tenant.bytes >= (tenant.max_bytes ?? Infinity) || tenant.pins >= (tenant.max_pins ?? Infinity);
   return [
     h(
       "dl",
       { class: "figures quota" },
-      figure("Stored", tenant.bytes, tenant.max_bytes, bytes),
+      figure("Stored", tenant.bytes, tenant.max_bytes, sizesOf(tenant)),
       figure("Pins", tenant.pins, tenant.max_pins, number),
-      figure("With copies", tenant.bytes_with_copies, null, bytes),
+      figure("With copies", tenant.bytes_with_copies, null, sizesOf(tenant)),
     ),
-    isFull && warning("The quota is used up. New pins are refused until others are unpinned, or the quota is raised."),
+    fullWarning(tenant),
   ];
 }
 
@@ -72,8 +88,8 @@ export function Usage({ tenant, children }) {
     table(days.toReversed(), ({ day }) => day, {
       Day: ({ day }) => day,
       Pins: ({ pins }) => number(pins),
-      Stored: (day) => bytes(day.bytes),
-      "With copies": (day) => bytes(day.bytes_with_copies),
+      Stored: (day) => sizesOf(tenant)(day.bytes),
+      "With copies": (day) => sizesOf(tenant)(day.bytes_with_copies),
     }),
   ];
   const run = () => download("usage", `usage-${tenant.name}.csv`, { ...query, format: "csv" });
