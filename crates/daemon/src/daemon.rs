@@ -78,6 +78,7 @@ pub fn run(prepared: Prepared, bootstrap: &Bootstrap) -> Result<(), DaemonError>
 
 /// Creates the tokio runtime that a peer runs on.
 pub(crate) fn runtime() -> std::io::Result<Runtime> {
+    cluster_runtime::start_standby_thread()?;
     cluster_runtime::with_blocking_threads(&mut tokio::runtime::Builder::new_multi_thread(), BLOCKING_THREADS)
         .enable_all()
         .worker_threads(request_threads())

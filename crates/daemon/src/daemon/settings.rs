@@ -161,7 +161,7 @@ pub(super) fn informers(config: &Config) -> InformersConfig {
 }
 
 /// What the libp2p hosts call themselves.
-pub(super) const AGENT: &str = concat!("cluster-service/", env!("CARGO_PKG_VERSION"));
+pub(super) const AGENT: &str = cluster_runtime::USER_AGENT;
 
 pub(super) fn swarm(prepared: &Prepared) -> SwarmConfig {
     let cluster = &prepared.config.cluster;

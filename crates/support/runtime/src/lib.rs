@@ -15,6 +15,7 @@ pub mod simulation;
 mod sorter;
 mod spawn;
 mod spawned;
+mod standby;
 mod stop_signal;
 mod tasks;
 mod tls;
@@ -34,9 +35,13 @@ pub use printing::print;
 pub use sorter::{KeyedRow, SortKey, SortedRows, Sorter};
 pub use spawn::{blocking, spawn, with_blocking_threads};
 pub use spawned::{Spawned, TaskGone};
+pub use standby::start_standby_thread;
 pub use stop_signal::StopSignal;
 pub use tasks::{OnEnd, Tasks, delay_after, round};
 pub use tls::choose_tls_cryptography;
 pub use traces::{begin_traces, collects_traces};
 pub use tracker_port::TrackerPort;
 pub use worker_thread::WorkerThread;
+
+/// What this program calls itself towards other hosts. Many web servers refuse a request without a name.
+pub const USER_AGENT: &str = concat!("cluster-service/", env!("CARGO_PKG_VERSION"));

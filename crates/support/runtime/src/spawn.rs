@@ -36,7 +36,7 @@ pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'stat
         tokio::time::sleep(crate::simulation::delay()).await;
         return Ok(work());
     }
-    tokio::task::spawn_blocking(work).await.map_err(TaskGone::from)
+    crate::standby::run(work).await
 }
 
 #[cfg(test)]
@@ -48,6 +48,11 @@ mod tests {
         assert_eq!(spawn(async { 7 }).await.unwrap(), 7);
         let panicked = spawn(async { panic!("on purpose") }).await;
         assert!(panicked.is_err_and(|gone: TaskGone| gone.is_panic()));
-        assert_eq!(blocking(|| 8).await.unwrap(), 8);
+        crate::start_standby_thread().unwrap();
+        assert!(blocking(|| panic!("on purpose")).await.is_err_and(|gone| gone.is_panic()));
+        // The first waits for the second, which must not queue behind it.
+        let (sender, receiver) = std::sync::mpsc::channel();
+        let (received, _) = tokio::join!(blocking(move || receiver.recv()), blocking(move || sender.send(8)));
+        assert_eq!(received.unwrap(), Ok(8));
     }
 }

@@ -13,6 +13,9 @@ pub enum TaskGone {
     /// The task panicked, or its runtime stopped.
     #[error(transparent)]
     Tokio(#[from] JoinError),
+    /// The work panicked on the standby thread.
+    #[error("a blocking task panicked")]
+    Panicked,
     /// The simulated host on which the task ran was killed.
     #[error("the simulated host of this task was killed")]
     Killed,
@@ -21,7 +24,7 @@ pub enum TaskGone {
 impl TaskGone {
     /// Returns whether the task panicked.
     pub fn is_panic(&self) -> bool {
-        matches!(self, Self::Tokio(error) if error.is_panic())
+        matches!(self, Self::Panicked) || matches!(self, Self::Tokio(error) if error.is_panic())
     }
 }
 

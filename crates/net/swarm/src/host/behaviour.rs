@@ -29,10 +29,10 @@ const MAX_PENDING_INBOUND: u32 = 256;
 /// Limit on the outgoing connections whose handshake is not finished. Further ones are refused and counted.
 const MAX_PENDING_OUTBOUND: u32 = 128;
 
-/// Time between two pings on a connection.
-const PING_EVERY: Duration = Duration::from_secs(5);
+/// Time between two pings on a connection. They only clear away dead connections: `links` notices a silent peer much sooner.
+const PING_EVERY: Duration = Duration::from_secs(15);
 
-/// How long the reply to a ping may take. The connection is closed after two timeouts in a row, about half a minute
+/// How long the reply to a ping may take. The connection is closed after two timeouts in a row, 35 to 50 s
 /// after the other side has vanished.
 const PING_LIMIT: Duration = Duration::from_secs(10);
 

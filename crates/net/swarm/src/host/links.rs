@@ -1,4 +1,4 @@
-//! How far away each peer is, and whether it responds. A frozen peer keeps its connections for half a minute.
+//! How far away each peer is, and whether it responds. A frozen peer keeps its connections for up to 50 s.
 
 use cluster_core::PeerId;
 use std::{collections::HashMap, time::Duration};
