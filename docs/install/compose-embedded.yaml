@@ -9,8 +9,8 @@
 # Without a name of its own, this project would take over the volumes of compose.yaml.
 name: cluster-embedded
 
+# No image name: services that build one tag at the same time collide. They share the build cache.
 x-cluster: &cluster
-  image: cluster
   build:
     context: ../..
     dockerfile: docs/install/Dockerfile

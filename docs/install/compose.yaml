@@ -12,8 +12,8 @@ x-kubo: &kubo
 
 x-socket: &socket ./kubo-socket.sh:/container-init.d/kubo-socket.sh:ro
 
+# No image name: services that build one tag at the same time collide. They share the build cache.
 x-cluster: &cluster
-  image: cluster
   build:
     context: ../..
     dockerfile: docs/install/Dockerfile

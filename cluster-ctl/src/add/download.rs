@@ -30,7 +30,10 @@ async fn fetch(url: Url) -> io::Result<impl Stream<Item = io::Result<Bytes>>> {
     };
     let is_near = url.host_str().is_some_and(is_reached_directly);
     let builder = || {
-        let builder = reqwest::Client::builder().connect_timeout(CONNECT_LIMIT).read_timeout(SILENCE_LIMIT);
+        let builder = reqwest::Client::builder()
+            .user_agent(concat!("cluster-ctl/", env!("CARGO_PKG_VERSION")))
+            .connect_timeout(CONNECT_LIMIT)
+            .read_timeout(SILENCE_LIMIT);
         if is_near { builder.no_proxy() } else { builder }
     };
     let client = match builder().build() {

@@ -9,6 +9,7 @@ use cluster_bench::{
 use cluster_e2e::{
     closed_network::{ClosedNetwork, TCP, address_of, gauge, provide, public_address, run, until},
     metrics::memory,
+    mock_dht::MockDht,
 };
 use cluster_testkit::{
     files::fill,
@@ -16,6 +17,7 @@ use cluster_testkit::{
     peer::{Holder, TestPeer},
 };
 use serde_json::json;
+use sha2::{Digest, Sha256};
 use std::{
     io::{Read, Write},
     net::{Shutdown, TcpListener, TcpStream},
@@ -137,6 +139,63 @@ fn finding_a_provider_among_dead_servers_beside_kubo() {
     });
 }
 
+/// Adds a file of 10,000 blocks and 200 small ones, and prints how their announcement goes on.
+fn watch_announcements(label: &str, dht: &MockDht, add: &dyn Fn(&[&str])) {
+    // Time to fill the routing table, and for Kubo to estimate the size of the network.
+    thread::sleep(Duration::from_secs(60));
+    let (folder, mut roots, mut leaves) = (tempfile::tempdir().unwrap(), Vec::new(), Vec::new());
+    let mut write = |name: String, blocks: usize| {
+        let (path, seed) = (folder.path().join(name), (roots.len() + leaves.len()) as u64);
+        let content =
+            Vec::from_iter((seed..).take(blocks).flat_map(|number| number.to_be_bytes().repeat(32)));
+        let keys = content.chunks(256).map(|block| [&[0x12, 32], &Sha256::digest(block)[..]].concat());
+        if blocks == 1 {
+            roots.extend(keys)
+        } else {
+            leaves.extend(keys)
+        }
+        std::fs::write(&path, content).map(|()| path.display().to_string()).unwrap()
+    };
+    let files = Vec::from_iter(
+        (0..=200).map(|number| write(number.to_string(), if number == 0 { 10_000 } else { 1 })),
+    );
+    let began = Instant::now();
+    add(&Vec::from_iter(
+        ["add", "-Q", "--raw-leaves", "--chunker=size-256"]
+            .into_iter()
+            .chain(files.iter().map(String::as_str)),
+    ));
+    for seconds in (30..=300).step_by(30) {
+        thread::sleep(Duration::from_secs(seconds).saturating_sub(began.elapsed()));
+        let [pins, blocks] = [&roots, &leaves].map(|keys| dht.announced(keys.iter()));
+        println!("{label}, {seconds} s: {pins} of 200 pins, {blocks} of 10000 blocks");
+        if pins + blocks == 10_200 {
+            break;
+        }
+    }
+}
+
+fn announcing_among_silent_servers_beside_kubo() {
+    let Some(mut network) = ClosedNetwork::enter(TCP, 0) else { return };
+    run("ip addr add 11.0.0.1/32 dev lo");
+    let listen = "/ip4/11.0.0.1/tcp/4001";
+    for (silent, side) in [(15, "ours"), (40, "ours"), (15, "Kubo"), (40, "Kubo")] {
+        let (dht, label) = (MockDht::start(4000, silent).unwrap(), format!("{side}, {silent} % silent"));
+        network.bootstrap = dht.bootstrap();
+        if side == "ours" {
+            let peer = network.peer(None, &[("CLUSTER_EMBEDDED_PUBLICLISTENMULTIADDRESS", listen)]);
+            watch_announcements(&label, &dht, &|arguments| _ = peer.ctl(arguments).unwrap());
+        } else {
+            let kubo = network.kubo_with("client", |config| {
+                config["Addresses"]["Swarm"] = json!([listen]);
+                // Its default provider, which sweeps.
+                (config["Routing"], config["Provide"]) = (json!({"Type": "dhtclient"}), json!({}));
+            });
+            watch_announcements(&label, &dht, &|arguments| _ = kubo.ipfs(arguments).unwrap());
+        }
+    }
+}
+
 fn main() -> anyhow::Result<()> {
     cluster_bench::run_selected(
         "public",
@@ -145,6 +204,11 @@ fn main() -> anyhow::Result<()> {
                 "transfer",
                 "Serving a Kubo, fetching from it, and memory",
                 serving_fetching_and_memory_beside_kubo,
+            ),
+            (
+                "announce",
+                "Announcing to 4,000 servers, of which 15 or 40 % are silent",
+                announcing_among_silent_servers_beside_kubo,
             ),
             (
                 "lookup",

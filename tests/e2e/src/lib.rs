@@ -13,6 +13,7 @@ pub mod kubo_rpc;
 pub mod large_pinsets;
 pub mod many_peers;
 pub mod metrics;
+pub mod mock_dht;
 pub mod name_author;
 #[cfg(target_os = "linux")]
 pub mod namespaces;

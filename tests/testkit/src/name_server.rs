@@ -19,6 +19,10 @@ pub enum Record {
     A(Ipv4Addr),
     /// A `TXT` record of at most 255 bytes.
     Txt(String),
+    /// An IPv6 address.
+    Aaaa(std::net::Ipv6Addr),
+    /// Queries for the name get no answer.
+    Silence,
 }
 
 impl Record {
@@ -26,12 +30,16 @@ impl Record {
         match self {
             Self::A(_) => 1,
             Self::Txt(_) => 16,
+            Self::Aaaa(_) => 28,
+            Self::Silence => 0,
         }
     }
 
     fn data(&self) -> Vec<u8> {
         match self {
             Self::A(address) => address.octets().to_vec(),
+            Self::Aaaa(address) => address.octets().to_vec(),
+            Self::Silence => Vec::new(),
             Self::Txt(text) => [&[text.len() as u8], text.as_bytes()].concat(),
         }
     }
@@ -99,6 +107,9 @@ fn answer(packet: &[u8], known: &[(String, Record)]) -> Option<Vec<u8>> {
     let kind = u16::from_be_bytes(packet.get(at..at + 2)?.try_into().ok()?);
     let name = labels.join(".");
     let of_name: Vec<&Record> = known.iter().filter(|(n, _)| *n == name).map(|(_, record)| record).collect();
+    if of_name.contains(&&Record::Silence) {
+        return None;
+    }
     let records: Vec<&Record> = of_name.iter().copied().filter(|record| record.kind() == kind).collect();
     let status: u16 = if of_name.is_empty() { 0x8183 } else { 0x8180 };
     let mut answer = packet[..2].to_vec();

@@ -95,6 +95,19 @@ impl fmt::Display for Root {
 }
 
 impl Address {
+    /// Returns the canonical `ipfs://` or `ipns://` URI (IPIP-548), unless it is too long for the headers of a reverse proxy.
+    pub(crate) fn uri(&self, has_final_slash: bool) -> Option<String> {
+        let root = match &self.root {
+            Root::Cid(cid) => LongCid::new_v1(cid.codec(), *cid.hash()).to_string(),
+            Root::Name(name) => name.to_string(),
+        };
+        let path =
+            String::from_iter(self.names.iter().map(|name| format!("/{}", crate::headers::encoded(name))));
+        let uri =
+            format!("{}://{root}{path}{}", self.root.namespace(), if has_final_slash { "/" } else { "" });
+        (uri.len() <= 8192).then_some(uri)
+    }
+
     /// Returns the path of the URL on this origin, without a final slash.
     pub(crate) fn url(&self) -> String {
         match self.origin {

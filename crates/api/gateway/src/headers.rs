@@ -48,8 +48,7 @@ pub(crate) fn cache_for(reply: &mut Reply, time: Duration) {
 /// Lets every web page read the response. The gateway has no users, so a page learns nothing that its author could not
 /// ask for.
 pub(crate) fn allow_all_origins(headers: &mut HeaderMap, methods: &'static str) {
-    let exposed =
-        "Content-Length, Content-Range, X-Chunked-Output, X-Ipfs-Path, X-Ipfs-Roots, X-Stream-Output";
+    let exposed = "Content-Length, Content-Range, Ipfs-Uri, X-Chunked-Output, X-Ipfs-Path, X-Ipfs-Roots, X-Stream-Output";
     for (name, value) in [
         (header::ACCESS_CONTROL_ALLOW_ORIGIN, "*"),
         (header::ACCESS_CONTROL_ALLOW_METHODS, methods),

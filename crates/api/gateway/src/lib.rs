@@ -118,10 +118,14 @@ impl Gateway {
             Route::Redirect(status, location) => headers::redirect(status, &location),
             Route::Content(address) => {
                 let request = GatewayRequest::read(head, *address)?;
-                Box::pin(self.content(&request)).await.map_err(|error| match error {
+                let mut reply = Box::pin(self.content(&request)).await.map_err(|error| match error {
                     GatewayError::NotHeld(cid) if request.only_if_cached => GatewayError::NotCached(cid),
                     other => other,
-                })?
+                })?;
+                if let Some(uri) = request.address.uri(head.uri.path().ends_with('/')) {
+                    headers::set(&mut reply, "ipfs-uri", uri);
+                }
+                reply
             }
         };
         // The body keeps the permit until it is sent.

@@ -179,7 +179,10 @@ fn client(url: &Url) -> Result<reqwest::Client, FetchError> {
     let is_tls = url.scheme() == "https";
     let builder = || {
         // An https URL must not be redirected to plain http.
-        let builder = reqwest::Client::builder().connect_timeout(CONNECT_LIMIT).https_only(is_tls);
+        let builder = reqwest::Client::builder()
+            .user_agent(cluster_runtime::USER_AGENT)
+            .connect_timeout(CONNECT_LIMIT)
+            .https_only(is_tls);
         let builder = builder.dns_resolver(Arc::new(LocalNames));
         if is_reached_directly(url.host_str().unwrap_or_default()) { builder.no_proxy() } else { builder }
     };

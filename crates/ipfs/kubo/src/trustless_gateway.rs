@@ -81,8 +81,7 @@ impl GatewayUrl {
         if self.is_plain_http() {
             client = client.no_proxy().tls_certs_only([]).dns_resolver(Arc::new(Loopback));
         }
-        let agent = concat!("cluster-service/", env!("CARGO_PKG_VERSION"));
-        client.user_agent(agent).build().map_err(failed)
+        client.user_agent(cluster_runtime::USER_AGENT).build().map_err(failed)
     }
 }
 

@@ -119,7 +119,11 @@ impl<'a> Authority<'a> {
     async fn account(&self) -> Result<Account, OrderError> {
         let (file, config) = (self.account_file.lock().await, &self.certificates.config);
         cluster_runtime::choose_tls_cryptography();
-        let client = reqwest::Client::builder().timeout(REQUEST_LIMIT).build().map_err(other)?;
+        let client = reqwest::Client::builder()
+            .user_agent(cluster_runtime::USER_AGENT)
+            .timeout(REQUEST_LIMIT)
+            .build()
+            .map_err(other)?;
         let builder = Account::builder_with_http(Box::new(Http(client)));
         // Nothing is lost with an account, so a damaged one is replaced.
         if let Ok(stored) = serde_json::from_slice(&Zeroizing::new(fs::read(&*file).unwrap_or_default())) {

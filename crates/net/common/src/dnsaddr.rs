@@ -2,10 +2,11 @@
 
 use crate::{addresses, names};
 use cluster_core::{Multiaddr, PeerId, ports::BoxFuture};
+use futures_util::{StreamExt, stream::FuturesUnordered};
 use hickory_resolver::{TokioResolver, lookup::Lookup, net::NetError, proto::rr::RData};
 use libp2p::multiaddr::Protocol;
 use std::{collections::HashSet, time::Duration};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout_at};
 
 /// Timeout for resolving a `/dnsaddr/` address, including all nested DNS queries.
 const LIMIT: Duration = Duration::from_secs(5);
@@ -64,36 +65,28 @@ pub async fn look_up_with<T: PartialEq>(
     address: &Multiaddr,
     take: impl Fn(&Multiaddr) -> Option<T>,
 ) -> Result<Vec<T>, DomainError> {
-    timeout(LIMIT, search(address, take)).await.unwrap_or(Err(DomainError::Late))
-}
-
-/// Resolves `start` recursively, following nested `/dnsaddr/` records.
-async fn search<T: PartialEq>(
-    start: &Multiaddr,
-    take: impl Fn(&Multiaddr) -> Option<T>,
-) -> Result<Vec<T>, DomainError> {
-    let resolver = names::resolver()
-        .map_err(|error| DomainError::Unresolved { domain: start.to_string(), cause: error.to_string() })?;
-    let (mut pending, mut queried) = (vec![start.clone()], HashSet::new());
-    let (mut found, mut failure) = (Vec::new(), DomainError::NobodyNamed);
-    while let Some(address) = pending.pop() {
-        let Some(Protocol::Dnsaddr(domain)) = address.iter().next() else {
-            if let Some(place) = take(&address)
-                && found.len() < MAX_FOUND
-                && !found.contains(&place)
-            {
-                found.push(place);
+    let resolver = &names::resolver()
+        .map_err(|error| DomainError::Unresolved { domain: address.to_string(), cause: error.to_string() })?;
+    let (mut pending, mut queried, mut queries) =
+        (vec![address.clone()], HashSet::new(), FuturesUnordered::new());
+    let (mut found, mut failure, deadline) = (Vec::new(), DomainError::NobodyNamed, Instant::now() + LIMIT);
+    loop {
+        for address in pending {
+            if let Some(Protocol::Dnsaddr(domain)) = address.iter().next() {
+                let (domain, suffix) = (domain.into_owned(), Multiaddr::from_iter(address.iter().skip(1)));
+                if queried.len() < MAX_QUERIES && queried.insert(address.clone()) {
+                    // All at once, so that a name whose server is silent costs only its own peers.
+                    queries
+                        .push(async move { (timeout_at(deadline, query(resolver, &domain)).await, suffix) });
+                }
+            } else if found.len() < MAX_FOUND {
+                found.extend(take(&address).filter(|place| !found.contains(place)));
             }
-            continue;
-        };
-        if queried.len() == MAX_QUERIES || !queried.insert(address.clone()) {
-            continue;
         }
-        let suffix: Multiaddr = address.iter().skip(1).collect();
-        match query(&resolver, &domain).await {
-            Ok(named) => pending.extend(named.into_iter().filter(|named| named.ends_with(&suffix))),
-            Err(error) => failure = error,
-        }
+        let Some((answer, suffix)) = queries.next().await else { break };
+        pending =
+            answer.unwrap_or(Err(DomainError::Late)).map_err(|error| failure = error).unwrap_or_default();
+        pending.retain(|named| named.ends_with(&suffix));
     }
     if found.is_empty() { Err(failure) } else { Ok(found) }
 }

@@ -17,6 +17,9 @@ use std::{fs, net::IpAddr};
 /// changes with the network.
 const RESOLV_CONF: &str = "/etc/resolv.conf";
 
+/// Leaves time for one retry, and for dialling a peer's other addresses.
+const LIMIT: std::time::Duration = std::time::Duration::from_secs(7);
+
 /// The cached resolver settings and the contents of [`RESOLV_CONF`] that they came from. The settings are reloaded when
 /// the file changes.
 static CACHE: Mutex<Option<(Option<Vec<u8>>, Settings)>> = Mutex::new(None);
@@ -57,6 +60,14 @@ pub fn resolver() -> Result<TokioResolver, NetError> {
 pub fn ips(name: &str) -> BoxFuture<'_, Vec<IpAddr>> {
     Box::pin(async move {
         let Ok(resolver) = resolver() else { return Vec::new() };
-        resolver.lookup_ip(name).await.map(|found| found.iter().collect()).unwrap_or_default()
+        let Ok(Ok(found)) = tokio::time::timeout(LIMIT, resolver.lookup_ip(name)).await else {
+            return Vec::new();
+        };
+        // The versions of IP alternate: callers try only the first few, and the machine may lack one.
+        let mut counts = [0.., 0..];
+        let mut ranked =
+            Vec::from_iter(found.iter().map(|ip| (counts[usize::from(ip.is_ipv6())].next(), ip)));
+        ranked.sort_unstable();
+        ranked.into_iter().map(|(_, ip)| ip).collect()
     })
 }

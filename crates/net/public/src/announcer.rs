@@ -18,7 +18,7 @@ use cluster_core::{
 use cluster_runtime::TaskGone;
 use futures_util::future::join_all;
 use keys::{Entry, List};
-use region::Lane;
+use region::Lanes;
 use std::{
     sync::{Arc, atomic::Ordering::Relaxed},
     time::Duration,
@@ -37,11 +37,11 @@ const AHEAD: u128 = LAP / 20;
 /// The most keys that are in memory for one list.
 const PAGE: usize = 16 << 10;
 
-/// How many regions are served at once for new roots. Each takes lookups, which mostly wait.
-const ROOT_LANES: usize = 8;
+/// How many regions are served at once for new keys. Each takes lookups, which mostly wait for dead servers.
+const LANES: usize = 32;
 
-/// The same for other new blocks.
-const BLOCK_LANES: usize = 2;
+/// The same for renewals, which have time.
+const SWEEP_LANES: usize = 4;
 
 /// How long other new blocks wait, so that their root goes first, and a region is looked up once for many.
 const GATHER: Duration = Duration::from_secs(10);
@@ -67,6 +67,8 @@ type Result<T> = std::result::Result<T, DiskError>;
 /// Announces new roots, other new blocks, and all blocks again. None of the three waits for another's page.
 pub(crate) struct Announcer {
     pub(crate) dht: Arc<Dht>,
+    /// How many servers `dht` dials at once. A lane needs about six.
+    pub(crate) dials: usize,
     pub(crate) keys: Arc<AnnouncedKeys>,
     pub(crate) offered: Offered,
     /// Shifts the timeline, so that not all peers of the world visit the same servers at the same time.
@@ -102,8 +104,7 @@ impl Announcer {
     }
 
     async fn announce_new(&self, list: List) -> Result<()> {
-        let count = if list == List::Roots { ROOT_LANES } else { BLOCK_LANES };
-        let mut lanes: Vec<_> = (0..count).map(|_| Lane::new(&self.dht)).collect();
+        let mut lanes = Lanes::new(&self.dht, LANES.min(self.dials / 6));
         // Going round, so that a steady stream of new keys leaves none behind.
         let mut from = 0;
         loop {
@@ -117,9 +118,7 @@ impl Announcer {
             let page = self.on_disk(move |keys, _| Ok(keys.page(list, from..=u128::MAX, PAGE)?)).await?;
             from = page.get(PAGE - 1).map_or(0, |last| last.key.0);
             let taken: Vec<_> = page.iter().map(|entry| entry.key).collect();
-            let page = self.still_offered(page).await?;
-            let shares = page.chunks(page.len().div_ceil(count).max(1));
-            join_all(lanes.iter_mut().zip(shares).map(|(lane, share)| lane.announce(share))).await;
+            lanes.announce(&self.still_offered(page).await?).await;
             self.on_disk(move |keys, _| Ok(keys.remove(list, &taken)?)).await?;
         }
     }
@@ -148,7 +147,7 @@ impl Announcer {
 
     /// Renews each key when its place comes round. The only state is how far that has got, so a restart goes on there.
     async fn sweep(&self) -> Result<()> {
-        let mut lane = Lane::new(&self.dht);
+        let mut lanes = Lanes::new(&self.dht, SWEEP_LANES);
         loop {
             let now = self.due_now();
             // One cycle makes up for any absence. And the clock may have been set back.
@@ -168,7 +167,7 @@ impl Announcer {
                     self.keys.due_since.store((self.clock)().0.saturating_sub(late), Relaxed);
                     let page = read(PAGE).await?;
                     let end = page.get(PAGE - 1).map_or(to, place);
-                    lane.announce(&self.still_offered(page).await?).await;
+                    lanes.announce(&self.still_offered(page).await?).await;
                     end + 1
                 }
                 None if to < now => to + 1,

@@ -67,6 +67,19 @@ pub(crate) fn public_key(of_peer: &Keypair) -> Result<Keypair, PublicError> {
     Keypair::ed25519_from_bytes(Sha256::digest(signature)).map_err(PublicError::encryption)
 }
 
+impl PublicConfig {
+    /// Strangers must leave most descriptors to the stores, the APIs and the cluster.
+    pub(crate) fn affordable_connections(&self) -> usize {
+        self.max_connections
+            .min(usize::try_from(cluster_net_common::descriptors::raise_limit() / 8).unwrap_or(usize::MAX))
+    }
+
+    /// Returns how many servers of the DHT are dialled at once for announcements. Searches have half as many slots of their own.
+    pub(crate) fn dht_dials(&self) -> usize {
+        (self.affordable_connections() / 2).clamp(16, 200)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

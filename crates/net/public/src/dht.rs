@@ -1,5 +1,6 @@
 //! The public DHT (reference/public-network.md#the-dht). Why it is not libp2p's: adr/0020-strangers-get-a-host-of-their-own.md.
 
+mod backoff;
 mod key;
 pub(crate) mod message;
 mod records;
@@ -37,12 +38,14 @@ const MAX_REQUESTS: usize = 200;
 const LOOKUP_LIMIT: Duration = Duration::from_secs(60);
 
 /// Finds servers and records.
+#[derive(Clone)]
 pub(crate) struct Dht {
     own: PeerId,
     pub(crate) servers: Arc<dyn Servers>,
-    table: Mutex<Table>,
+    table: Arc<Mutex<Table>>,
+    backoff: Arc<Mutex<backoff::ServerBackoff>>,
     /// They are asked while the table is empty.
-    seeds: Mutex<Vec<FoundPeer>>,
+    seeds: Arc<Mutex<Vec<FoundPeer>>>,
 }
 
 /// The result of a lookup.
@@ -63,7 +66,13 @@ enum Asked {
 
 impl Dht {
     pub(crate) fn new(own: PeerId, servers: Arc<dyn Servers>) -> Self {
-        Self { own, servers, table: Mutex::new(Table::new(Key::of_peer(&own))), seeds: Mutex::default() }
+        let table = Arc::new(Mutex::new(Table::new(Key::of_peer(&own))));
+        Self { own, servers, table, backoff: Arc::default(), seeds: Arc::default() }
+    }
+
+    /// Shares all that is known, but reaches the servers in another way.
+    pub(crate) fn through(&self, servers: Arc<dyn Servers>) -> Self {
+        Self { servers, ..self.clone() }
     }
 
     pub(crate) fn set_seeds(&self, seeds: Vec<FoundPeer>) {
@@ -110,9 +119,14 @@ impl Dht {
         let (target, deadline) = (Key::of(request.key()), Instant::now() + LOOKUP_LIMIT);
         named.extend(self.nearest(request.key(), 2 * COPIES));
         let (mut known, mut running, mut requests) = (BTreeMap::new(), FuturesUnordered::new(), 0);
+        // A small network cannot spare a server that has come back.
+        let may_skip = self.known() >= COPIES;
         loop {
             for server in named.drain(..).filter(|server| server.id != self.own) {
-                known.entry(Key::of_peer(&server.id).distance(target)).or_insert((server, Asked::Not));
+                known.entry(Key::of_peer(&server.id).distance(target)).or_insert_with(|| {
+                    let is_skipped = may_skip && self.backoff.lock().skips(&server);
+                    (server, if is_skipped { Asked::Failed } else { Asked::Not })
+                });
             }
             while known.len() > MAX_REQUESTS {
                 known.pop_last();
@@ -151,11 +165,13 @@ impl Dht {
                 };
             let Some((server, asked)) = known.get_mut(&distance) else { continue };
             let Some(reply) = reply else {
+                late_at(*asked).inspect(|due| self.backoff.lock().on_failure(server, *due));
                 *asked = Asked::Failed;
                 self.table.lock().remove(&server.id);
                 continue;
             };
             *asked = Asked::Answered;
+            self.backoff.lock().on_answer();
             self.table.lock().add(server);
             if visit(server, &reply).is_break() {
                 break;

@@ -118,8 +118,8 @@ impl Host {
     }
 
     /// Returns a handle whose dials do not wait for those of the others.
-    pub(crate) fn with_own_dials(&self) -> Self {
-        Self { dials: Arc::new(Semaphore::new(DIALS_AT_ONCE)), ..self.clone() }
+    pub(crate) fn with_own_dials(&self, at_once: usize) -> Self {
+        Self { dials: Arc::new(Semaphore::new(at_once)), ..self.clone() }
     }
 
     pub(crate) fn is_direct(&self) -> bool {

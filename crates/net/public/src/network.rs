@@ -208,7 +208,8 @@ async fn run(
         config.upload_max,
         stop.clone(),
     );
-    let dht = Arc::new(Dht::new(host.id, Arc::new(StreamServers(host.with_own_dials()))));
+    let (dials, servers) = (config.dht_dials(), |dials| Arc::new(StreamServers(host.with_own_dials(dials))));
+    let dht = Arc::new(Dht::new(host.id, servers(dials / 2)));
     let service =
         records.map(|records| Arc::new(Service::new(host.clone(), dht.clone(), records, offered.clone())));
     let worker = match Worker::new(&key, &config, (host.clone(), inbox), bitswap.clone(), service.clone()) {
@@ -234,7 +235,8 @@ async fn run(
     tracing::info!(target: "public", id = %host.id, "joining the public IPFS network; all content of this peer is public");
 
     let (own, clock) = (Key::of_peer(&host.id), Box::new(cluster_runtime::now));
-    let announcer = Announcer { dht, keys, offered, own, clock };
+    let announcer =
+        Announcer { dht: Arc::new(dht.through(servers(dials))), dials, keys, offered, own, clock };
     let mut tasks = tokio::task::JoinSet::new();
     tasks.spawn(worker.run());
     tasks.spawn(announcer.run());

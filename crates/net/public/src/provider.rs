@@ -60,7 +60,12 @@ impl Providers {
         // A redirect or a proxy would lead past the check of the addresses.
         let client =
             Client::builder().redirect(Policy::none()).no_proxy().dns_resolver(Arc::new(PublicNames));
-        let client = client.https_only(true).pool_idle_timeout(Duration::from_secs(10)).build().ok();
+        let client = client
+            .user_agent(cluster_runtime::USER_AGENT)
+            .https_only(true)
+            .pool_idle_timeout(Duration::from_secs(10))
+            .build()
+            .ok();
         Self { host, bitswap, routing, client, recent: Mutex::default(), gateways: Mutex::default() }
     }
 

@@ -4,7 +4,9 @@ use super::keys::Entry;
 use crate::dht::{COPIES, Dht, Key};
 use cluster_core::Backoff;
 use cluster_ipns::FoundPeer;
+use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
+use parking_lot::Mutex;
 use std::{collections::BTreeMap, time::Duration};
 use tokio::time::{Instant, sleep};
 
@@ -13,6 +15,9 @@ const FRESH_FOR: Duration = Duration::from_secs(600);
 
 /// Lookups are aimed at no longer prefixes. Two million servers would need them; one attacker can pretend to be many.
 const MAX_AIM: u32 = 16;
+
+/// Keys with so many equal bits go to one lane. Among thousands of servers, few regions are larger, and get looked up twice.
+const SHARE_BITS: u32 = 7;
 
 /// The most lookups for one region.
 const MAX_LOOKUPS: usize = 24;
@@ -34,19 +39,46 @@ struct Region {
     found: Instant,
 }
 
+/// Announces keys in several regions at once.
+pub(super) struct Lanes<'a>(Vec<Lane<'a>>);
+
+impl<'a> Lanes<'a> {
+    pub(super) fn new(dht: &'a Dht, count: usize) -> Self {
+        Self((0..count.max(1)).map(|_| Lane { dht, last: None }).collect())
+    }
+
+    /// Announces keys that are in order. Waits for as long as the network cannot be reached.
+    pub(super) async fn announce(&mut self, entries: &[Entry]) {
+        let shares =
+            Vec::from_iter(entries.chunk_by(|one, next| one.key.shared_bits(next.key) >= SHARE_BITS));
+        let shares = Mutex::new(shares.into_iter());
+        let next = || shares.lock().next();
+        // A small network is a single region, in which all lanes would call the same servers.
+        while self.0[0].dht.known() < COPIES
+            && let Some(share) = next()
+        {
+            self.0[0].announce(share).await;
+        }
+        let mut running = Vec::new();
+        for lane in &mut self.0 {
+            running.push(async move {
+                while let Some(share) = next() {
+                    lane.announce(share).await;
+                }
+            });
+        }
+        join_all(running).await;
+    }
+}
+
 /// Announces keys, one region after the other.
-pub(super) struct Lane<'a> {
+struct Lane<'a> {
     dht: &'a Dht,
     last: Option<Region>,
 }
 
-impl<'a> Lane<'a> {
-    pub(super) fn new(dht: &'a Dht) -> Self {
-        Self { dht, last: None }
-    }
-
-    /// Announces keys that are in order. Waits for as long as the network cannot be reached.
-    pub(super) async fn announce(&mut self, mut entries: &[Entry]) {
+impl Lane<'_> {
+    async fn announce(&mut self, mut entries: &[Entry]) {
         let (mut failures, mut refusals) = (0, 0);
         while let Some(first) = entries.first() {
             let known =

@@ -66,7 +66,7 @@ impl Holdings for Numbered {
     }
 }
 
-/// Servers with full buckets. Every tenth is dead, but still named by the others.
+/// Servers with full buckets. Four in ten are dead, but still named by the others.
 struct World {
     servers: Vec<(Key, FoundPeer)>,
     began: Instant,
@@ -79,7 +79,7 @@ struct World {
 }
 
 fn is_dead(server: &FoundPeer) -> bool {
-    number(server.id.as_ref().digest()) % 10 == 9
+    number(server.id.as_ref().digest()) % 10 >= 6
 }
 
 impl World {
@@ -133,7 +133,8 @@ impl World {
         dht.set_seeds(self.servers.iter().take(3).map(|(_, server)| server.clone()).collect());
         let (offered, began) = (Offered { holdings: self.node.clone(), denylist }, self.began);
         let clock = Box::new(move || UnixMillis(1_800_000_000_000).plus(began.elapsed()));
-        let announcer = Announcer { dht, keys: keys.clone(), offered, own: Key::of_peer(&own), clock };
+        let announcer =
+            Announcer { dht, dials: 200, keys: keys.clone(), offered, own: Key::of_peer(&own), clock };
         timeout(time, announcer.run()).await.unwrap_err();
     }
 

@@ -69,15 +69,19 @@ impl Servers for StreamServers {
     }
 
     fn provide<'a>(&'a self, server: &'a FoundPeer, multihashes: Vec<&'a [u8]>) -> BoxFuture<'a, bool> {
-        let sending = async move {
-            let (mut stream, own) = (self.open(server).await?, self.0.announced());
+        let send = move |mut stream: BoxedStream| async move {
+            let own = self.0.announced();
             for some in multihashes.chunks(RECORDS_PER_WRITE) {
                 write_all(&mut stream, &add_provider(&own, some), ANSWER_LIMIT).await.ok()?;
             }
             // A server takes the messages of a stream in order, so this reply confirms the records.
             finish(stream, &Request::FindNode(own.id.to_bytes())).await
         };
-        Box::pin(async { matches!(timeout(PROVIDE_LIMIT, sending).await, Ok(Some(_))) })
+        Box::pin(async move {
+            // The wait for a dial slot does not count against the server.
+            let Some(stream) = self.open(server).await else { return false };
+            matches!(timeout(PROVIDE_LIMIT, send(stream)).await, Ok(Some(_)))
+        })
     }
 
     fn has_address(&self) -> bool {

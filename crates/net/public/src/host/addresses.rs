@@ -8,6 +8,7 @@ use cluster_net_common::{
     addresses::{ip, is_dns, is_dnsaddr, is_plain, is_public_ip, split},
     dnsaddr, names,
 };
+use futures_util::future::join_all;
 use libp2p::multiaddr::Protocol;
 use std::net::IpAddr;
 
@@ -49,40 +50,46 @@ pub(super) fn is_dialable(address: &Multiaddr) -> bool {
 
 /// Returns the addresses of `peer` that can be dialled, with IP addresses in place of names.
 pub(super) async fn resolve(peer: &FoundPeer) -> Vec<Multiaddr> {
-    let (mut resolved, mut names) = (Vec::new(), 0);
-    let mut open: Vec<_> = peer.addresses.iter().rev().cloned().collect();
-    while let Some(address) = open.pop() {
-        if !is_dialable(&address) {
-            continue;
+    // Names are resolved at once, so that a silent one does not use up the time of the others.
+    let expand = |address: Multiaddr| async move {
+        if !is_dnsaddr(&address) {
+            return vec![address];
         }
-        names += usize::from(is_dns(&address));
-        let (name, is_wanted): (_, fn(&IpAddr) -> bool) = match address.iter().next() {
-            _ if is_dns(&address) && names > MAX_NAMES => continue,
-            Some(Protocol::Dns(name)) => (name, |_| true),
-            Some(Protocol::Dns4(name)) => (name, IpAddr::is_ipv4),
-            Some(Protocol::Dns6(name)) => (name, IpAddr::is_ipv6),
-            Some(Protocol::Dnsaddr(_)) => {
-                let found = dnsaddr::look_up(&address.with(Protocol::P2p(peer.id))).await;
-                open.extend(found.unwrap_or_default().into_iter().map(|(_, address)| address));
-                continue;
-            }
-            _ => {
-                resolved.push(address);
-                continue;
-            }
-        };
-        let ips = names::ips(&name).await.into_iter().filter(is_wanted).take(2);
-        resolved.extend(ips.filter_map(|ip| match Endpoint::of(&address) {
-            Some((endpoint, length)) => {
-                Some(endpoint.at(ip, &name).iter().chain(address.iter().skip(length)).collect())
-            }
-            None => address.replace(0, |_| Some(ip.into())),
-        }));
-    }
+        let found = dnsaddr::look_up(&address.with(Protocol::P2p(peer.id))).await;
+        found.unwrap_or_default().into_iter().map(|(_, address)| address).collect()
+    };
+    let addresses = join_all(worth_trying(peer.addresses.clone()).map(expand)).await.concat();
+    let mut resolved = join_all(worth_trying(addresses).map(with_ips)).await.concat();
     // A WebSocket costs more round trips and copies.
     resolved.sort_by_key(|address| Endpoint::of(address).is_some());
     resolved.truncate(MAX_ADDRESSES);
     resolved
+}
+
+fn worth_trying(mut addresses: Vec<Multiaddr>) -> impl Iterator<Item = Multiaddr> {
+    // A machine may have only one version of IP, so /dns6/ has places of its own.
+    let mut places = [0..MAX_NAMES, 0..MAX_NAMES];
+    let mut has_place = |address: &Multiaddr| {
+        places[usize::from(matches!(address.iter().next(), Some(Protocol::Dns6(_))))].next().is_some()
+    };
+    addresses.retain(|address| is_dialable(address) && (!is_dns(address) || has_place(address)));
+    addresses.into_iter()
+}
+
+async fn with_ips(address: Multiaddr) -> Vec<Multiaddr> {
+    let (name, is_wanted): (_, fn(&IpAddr) -> bool) = match address.iter().next() {
+        Some(Protocol::Dns(name)) => (name, |_| true),
+        Some(Protocol::Dns4(name)) => (name, IpAddr::is_ipv4),
+        Some(Protocol::Dns6(name)) => (name, IpAddr::is_ipv6),
+        _ => return vec![address],
+    };
+    let at = |ip| match Endpoint::of(&address) {
+        Some((endpoint, length)) => {
+            Some(endpoint.at(ip, &name).iter().chain(address.iter().skip(length)).collect())
+        }
+        None => address.replace(0, |_| Some(ip.into())),
+    };
+    names::ips(&name).await.into_iter().filter(is_wanted).take(4).filter_map(at).collect()
 }
 
 /// Returns the URL of a provider that sends blocks over HTTPS, unless it names a private address.

@@ -55,7 +55,8 @@ impl Behaviour {
         let limits = ConnectionLimits::default()
             .with_max_established_per_peer(Some(MAX_PER_PEER))
             .with_max_pending_incoming(Some(MAX_PENDING))
-            .with_max_pending_outgoing(Some(MAX_PENDING))
+            // Above the sum of all dial slots, or a refused dial would pass for a dead server.
+            .with_max_pending_outgoing(Some(4 * MAX_PENDING))
             // Room for newcomers, while the connections that they displace are closing.
             .with_max_established_incoming(u32::try_from(2 * max_connections).ok());
         let identify = identify::Config::new("ipfs/0.1.0".to_owned(), key.public())

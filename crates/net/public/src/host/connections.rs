@@ -15,6 +15,9 @@ const IDLE_LIMIT: Duration = Duration::from_secs(300);
 /// A connection that was used within this time is closed only after all others.
 const RECENT: Duration = Duration::from_secs(60);
 
+/// A request protects its connection only briefly: announcing visits thousands of servers, and must not displace readers.
+const REQUEST_TIME: Duration = Duration::from_secs(3);
+
 /// One open connection.
 #[derive(Debug)]
 pub(super) struct Connection {
@@ -50,8 +53,10 @@ impl Connections {
         of_use: impl Fn(&PeerId) -> Option<Instant>,
     ) -> Vec<ConnectionId> {
         let rank = |(id, one): (&ConnectionId, &Connection)| {
-            let used = one.used.max(of_use(&one.peer));
-            (used.is_some_and(|at| at.elapsed() < RECENT), used.unwrap_or(one.since).max(one.since), *id)
+            let useful = of_use(&one.peer);
+            let is_in_use = useful.is_some_and(|at| at.elapsed() < RECENT)
+                || one.used.is_some_and(|at| at.elapsed() < REQUEST_TIME);
+            (is_in_use, one.used.max(useful).unwrap_or(one.since).max(one.since), *id)
         };
         let mut ranked: Vec<_> = self.0.iter().map(rank).collect();
         ranked.sort_unstable();

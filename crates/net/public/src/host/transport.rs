@@ -11,6 +11,7 @@ use futures_util::{
     FutureExt,
     io::{AsyncRead, AsyncWrite},
 };
+use libp2p::core::transport::timeout::TransportTimeout;
 use libp2p::{
     Transport,
     core::{
@@ -25,6 +26,9 @@ use std::{io, time::Duration};
 
 /// How long connecting and the handshake may take together.
 const HANDSHAKE_LIMIT: Duration = Duration::from_secs(8);
+
+/// Enough for three SYNs. Most dead servers answer none.
+const CONNECT_LIMIT: Duration = Duration::from_secs(4);
 
 /// Limit on the streams of one connection. Kubo opens one for each message with blocks, and they take a while to close.
 const MAX_STREAMS: u32 = 256;
@@ -52,7 +56,11 @@ pub(super) fn build(
         noise: noise::Config::new(key).map_err(PublicError::encryption)?,
     };
     let streams = relay
-        .or_transport(DialFilter::new(OwnPortTcp::default().or_transport(web_sockets), vouched.clone()))
+        .or_transport(DialFilter::new(
+            TransportTimeout::with_outgoing_timeout(OwnPortTcp::default(), CONNECT_LIMIT)
+                .or_transport(web_sockets),
+            vouched.clone(),
+        ))
         .upgrade(Version::V1)
         .authenticate(security)
         .multiplex(Multiplexer { max_streams: MAX_STREAMS as usize, max_unread: MAX_UNREAD as usize })

@@ -88,9 +88,7 @@ impl Worker {
         bitswap: Bitswap,
         dht: Option<Arc<dht::Service>>,
     ) -> Result<Self, PublicError> {
-        // Strangers must leave most descriptors to the stores, the APIs and the cluster.
-        let descriptors = usize::try_from(descriptors::raise_limit() / 8).unwrap_or(usize::MAX);
-        let max_connections = config.max_connections.min(descriptors);
+        let max_connections = config.affordable_connections();
         let (transport, relay) = transport::build(key, &host.vouched, WebSockets::new(handed_over))?;
         let meter = host.meter.clone();
         let transport =
@@ -291,7 +289,9 @@ impl Worker {
         let (latency, addresses, introduction) = Default::default();
         let stranger =
             PublicConnection { remote: remote.clone(), is_incoming, latency, addresses, introduction };
-        let one = Connection { peer, remote, is_incoming, is_relayed, since: Instant::now(), used: None };
+        // Somebody waits for an outgoing one, so it must not be the first to be trimmed.
+        let (since, used) = (Instant::now(), (!is_incoming).then(Instant::now));
+        let one = Connection { peer, remote, is_incoming, is_relayed, since, used };
         self.connections.0.insert(id, one);
         if !is_relayed {
             self.host.direct.lock().entry(peer).or_insert(stranger);

@@ -106,6 +106,10 @@ pub(crate) fn serve(mut stream: impl Read + Write, answer: &impl Fn(&str) -> Ans
         .map_while(Result::ok)
         .take_while(|line| !line.is_empty())
         .collect();
+    // Like many real servers.
+    head.iter()
+        .find(|line| line.starts_with("user-agent: cluster-service/"))
+        .ok_or(io::ErrorKind::PermissionDenied)?;
     let (status, body) =
         answer(head.first().and_then(|line| line.split(' ').nth(1)).ok_or(io::ErrorKind::UnexpectedEof)?);
     write!(stream, "HTTP/1.1 {status}\r\nContent-Length: {}\r\nConnection: close\r\n\r\n", body.len())?;

@@ -4,6 +4,11 @@ use cluster_e2e::{
     closed_network::{ClosedNetwork, TCP, address_of},
     hostile::Identity,
 };
+use cluster_e2e::{
+    closed_network::{gauge, until},
+    mock_dht::MockDht,
+};
+use cluster_testkit::name_server::{NameServer, Record};
 use cluster_testkit::{
     file_server::FileServer,
     http::Connection,
@@ -65,4 +70,29 @@ fn routers_http_providers_and_origins_are_used_but_no_private_address_of_a_stran
         200
     );
     alone.until_pinned(&from_origin).unwrap();
+}
+
+#[test]
+#[ignore = "needs namespaces"]
+fn a_bootstrap_peer_is_reached_beside_silent_names_and_unreachable_ipv6_addresses() {
+    let Some(network) = ClosedNetwork::enter(TCP, 0) else { return };
+    let (dht, runtime) = (MockDht::start(1, 0).unwrap(), tokio::runtime::Runtime::new().unwrap());
+    network.own.resolve_by(NameServer::RESOLV_CONF).unwrap();
+    let (names, link) =
+        (runtime.block_on(NameServer::start()).unwrap(), |to: &str| Record::Txt(format!("dnsaddr={to}")));
+    names.set(
+        "_dnsaddr.all.example",
+        ["/dnsaddr/a.example", "/dnsaddr/b.example", "/dnsaddr/c.example"].map(link),
+    );
+    names.set("_dnsaddr.a.example", [Record::Silence]);
+    names.set(
+        "_dnsaddr.b.example",
+        [link(&dht.bootstrap()[0].replace("/ip4/80.0.0.1", "/dns/server.example"))],
+    );
+    names.set("_dnsaddr.c.example", [Record::Silence]);
+    let unreachable = (1..=5).map(|last| Record::Aaaa([0x3fff, 0xfff, 0, 0, 0, 0, 0, last].into()));
+    names.set("server.example", unreachable.chain([Record::A([80, 0, 0, 1].into())]));
+
+    let peer = network.peer(None, &[("CLUSTER_EMBEDDED_PUBLICBOOTSTRAP", "/dnsaddr/all.example")]);
+    until("the peer has joined", || gauge(&peer, "dht_servers") == 1);
 }

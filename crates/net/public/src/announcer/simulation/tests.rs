@@ -22,7 +22,7 @@ async fn keys_arrive_on_a_tiny_network_and_on_one_with_an_empty_half() {
 
 #[tokio::test(start_paused = true)]
 async fn a_new_root_overtakes_the_backlog() {
-    let (world, keys) = (World::new(1000, 3000, |_| true), in_memory());
+    let (world, keys) = (World::new(4000, 3000, |_| true), in_memory());
     let pinning = async {
         sleep(Duration::from_secs(30)).await;
         world.node.0.store(3001, Relaxed);
@@ -44,4 +44,12 @@ async fn blocks_that_are_denied_or_gone_are_not_announced() {
     world.run(&keys, Denylist::of(&format!("/ipfs/{}", cid(1))), 21 * HOUR).await;
     let announced: Vec<_> = world.last.iter().map(|last| last.load(Relaxed) > 0).collect();
     assert_eq!((announced, keys.backlog(UnixMillis(0)).keys), (vec![true, false, true, false], 3));
+}
+
+#[tokio::test(start_paused = true)]
+async fn dead_servers_do_not_hold_up_new_keys_on_a_large_network() {
+    let (world, keys) = (World::new(4000, 10_000, |_| true), in_memory());
+    world.run(&keys, Denylist::default(), Duration::from_mins(5)).await;
+    assert_eq!(world.last.iter().filter(|last| last.load(Relaxed) > 0).count(), 10_000);
+    world.assert_watched_keys_arrived();
 }
