@@ -41,7 +41,9 @@ pub(crate) fn perform(parsed: Parsed, environment: &Environment) -> Result<(), T
             print(format_args!("\nAdditional help:\n\n-------------------\n\n{help}"));
             Ok(())
         }
-        Task::Perform { name, verb } => work(&named(&name)?, verb, environment),
+        Task::Perform { name, verb } => {
+            work(&named(&name).inspect(Follower::write_as_its_user)?, verb, environment)
+        }
     }
 }
 

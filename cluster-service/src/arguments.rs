@@ -281,12 +281,27 @@ pub(crate) enum IpfsVerb {
         /// Also make the pins of which Kubo has lost blocks, so that the cluster searches for those
         #[arg(long)]
         fetch_lost: bool,
+        /// Also keep the blocks that Kubo has not pinned, including its cache
+        #[arg(long)]
+        keep_unpinned: bool,
+        /// Go on although Kubo has a swarm.key, and its content may become public
+        #[arg(long)]
+        allow_public: bool,
+    },
+    /// Write the files by which programs find a Kubo, so that they find this peer
+    Link {
+        /// A folder that is no Kubo's. The default is ~/.ipfs
+        #[arg(value_name = "folder", env = "IPFS_PATH", hide_env_values = true)]
+        folder: Option<PathBuf>,
     },
     /// Copy the content of this peer's pins, and change the configuration to use the copy. Kubo must run
     Move {
         /// kubo or embedded
         #[arg(long, value_name = "name")]
         to: IpfsKind,
+        /// Go on although Kubo has a swarm.key, and its content may become public
+        #[arg(long)]
+        allow_public: bool,
     },
     /// Copy the content of the embedded node to a folder. The peer may run
     Backup {
@@ -301,10 +316,19 @@ pub(crate) enum IpfsVerb {
 impl IpfsVerb {
     pub(crate) fn command(self, base: PathBuf) -> Command {
         let command = match self {
-            Self::Adopt { folder, api, dry_run, peer_id, fetch_lost } => {
-                IpfsCommand::Adopt(cluster_admin::AdoptOptions { folder, api, dry_run, peer_id, fetch_lost })
+            Self::Adopt { folder, api, dry_run, peer_id, fetch_lost, keep_unpinned, allow_public } => {
+                IpfsCommand::Adopt(cluster_admin::AdoptOptions {
+                    folder,
+                    api,
+                    dry_run,
+                    peer_id,
+                    fetch_lost,
+                    keep_unpinned,
+                    allow_public,
+                })
             }
-            Self::Move { to } => IpfsCommand::Move(to),
+            Self::Link { folder } => IpfsCommand::Link(folder),
+            Self::Move { to, allow_public } => IpfsCommand::Move { to, allow_public },
             Self::Backup { folder } => IpfsCommand::Backup(folder),
             Self::TrustPinset => IpfsCommand::TrustPinset,
         };

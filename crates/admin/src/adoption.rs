@@ -10,12 +10,15 @@ mod journal;
 mod names;
 mod peer_id;
 mod pins;
+mod unpinned;
 
 pub use error::AdoptError;
 pub use peer_id::adopted_key;
 
+use crate::kubo_setup::{KuboSetup, SetupError};
 use crate::running_peer;
 use cluster_client::{Client, ClientError};
+use cluster_config::EmbeddedConfig;
 use cluster_config::{Config, Environment};
 use cluster_core::inventory::StateKind;
 use cluster_kubo::{Kubo, NamedPin};
@@ -25,7 +28,7 @@ use folder::{Key, KuboFolder};
 use indicatif::HumanBytes;
 use journal::Journal;
 use std::{
-    cell::Cell,
+    cell::{Cell, RefCell},
     fmt::Display,
     path::{Path, PathBuf},
     sync::Arc,
@@ -34,6 +37,9 @@ use std::{
 
 /// The longest call is a publication, which waits for its copies.
 const CALL_LIMIT: Duration = Duration::from_hours(6);
+
+/// Within this time, the peer reads a new denylist.
+const DENYLIST_DELAY: Duration = Duration::from_secs(3);
 
 /// The arguments of `ipfs adopt`.
 #[derive(Debug, Clone)]
@@ -48,6 +54,10 @@ pub struct AdoptOptions {
     pub peer_id: bool,
     /// Also make the pins of which it has lost blocks.
     pub fetch_lost: bool,
+    /// Also pin its blocks that nothing keeps.
+    pub keep_unpinned: bool,
+    /// Go on although a private Kubo's content becomes public.
+    pub allow_public: bool,
 }
 
 #[derive(PartialEq)]
@@ -67,6 +77,8 @@ struct Adoption<'a> {
     problems: Cell<u64>,
     /// How many were adopted earlier, and have been removed since.
     removed: Cell<u64>,
+    /// What only Kubo has, and the user may not need.
+    left: RefCell<Vec<String>>,
 }
 
 /// Lets the running peer of the folder `base` take over a Kubo.
@@ -90,10 +102,11 @@ pub fn adopt(
     runtime.block_on(Box::pin(async {
         let (kubo, peer) =
             (&Arc::new(folder.connect(options.api.as_deref()).await?), &connect(config, environment).await?);
+        let left = Box::pin(adopt_setup(&folder.setup(), (base, config, node), peer, options)).await?.into();
         let (copier, journal) =
             (Copier::new(kubo, (!options.dry_run).then_some(peer)), Journal::open(base, folder.id)?);
         Box::pin(
-            Adoption { options, kubo, peer, copier, journal, problems: 0.into(), removed: 0.into() }
+            Adoption { options, kubo, peer, copier, journal, problems: 0.into(), removed: 0.into(), left }
                 .run(base, &folder),
         )
         .await
@@ -103,6 +116,36 @@ pub fn adopt(
 async fn connect(config: &Config, environment: &Environment) -> Result<Client, AdoptError> {
     let client = running_peer::client(config, environment).ok_or(AdoptError::NoApi)?;
     Ok(client.timeout(CALL_LIMIT).build().await?)
+}
+
+/// Comes before any content, which a denylist or a swarm key may forbid to serve. Returns what is left behind.
+async fn adopt_setup(
+    setup: &KuboSetup<'_>,
+    (base, config, node): (&Path, &Config, &EmbeddedConfig),
+    peer: &Client,
+    options: &AdoptOptions,
+) -> Result<Vec<String>, AdoptError> {
+    let (own, mut lines, mut others) = (peer.id().await?, peer.all_peers().await?, 0);
+    while let Some(member) = lines.next().await.transpose()? {
+        others += usize::from(member.id != own.id);
+    }
+    if setup.is_private() && !options.allow_public {
+        // The running peer may have other variables than this command.
+        if config.serves_strangers() || own.ipfs.id != Some(own.id) {
+            return Err(SetupError::Private("this peer serves the public".to_owned()).into());
+        } else if others > 0 {
+            return Err(SetupError::Private("any of the other peers may serve the public".to_owned()).into());
+        }
+    }
+    let mut plan = setup.plan(base, config, node)?;
+    plan.carried.iter().for_each(|what| say!("this peer takes over {what}"));
+    if others > 0 && !plan.carried.is_empty() {
+        plan.left.push(format!("on the {others} other peers, any denylists and Import settings: copy them from this peer's folder"));
+    }
+    if !options.dry_run && plan.apply()? {
+        tokio::time::sleep(DENYLIST_DELAY).await;
+    }
+    Ok(plan.left)
 }
 
 impl Adoption<'_> {
@@ -115,15 +158,17 @@ impl Adoption<'_> {
             held.pins.len(),
             held.keys.len()
         );
-        let mut pinned = 0;
-        for kind in StateKind::ALL {
+        let (mut pinned, mut kinds) = (0, StateKind::ALL);
+        // They are what remains after all others.
+        kinds.sort_by_key(|kind| *kind == StateKind::UnpinnedUploads);
+        for kind in kinds {
             match kind {
                 StateKind::Pins => pinned = Box::pin(self.adopt_pins(&held.pins, &id)).await?,
                 // To Kubo, they are pins like any other.
                 StateKind::SurplusCopies => {}
-                // Kubo cannot tell them from its cache.
                 StateKind::UnpinnedUploads => {
-                    say!("unpinned blocks outside the file system are left behind: pin what you need.")
+                    let left = Box::pin(self.adopt_unpinned(&held, &id)).await?;
+                    self.left.borrow_mut().extend(left);
                 }
                 // Only a cluster peer has them.
                 StateKind::UnsentChanges | StateKind::MfsRoots | StateKind::GuardedTables => {}
@@ -135,6 +180,11 @@ impl Adoption<'_> {
                 StateKind::KuboKeys => Box::pin(self.adopt_names(&held.keys)).await?,
             }
         }
+        match folder.secret.as_ref().filter(|secret| cluster_ipns::key_file::keypair(secret).is_ok()) {
+_ if !self.options.peer_id => {}
+Some(_) if self.options.dry_run => {}
+Some(secret) => peer_id::take(base, folder, secret)?,
+None => self.problem("the peer ID", "its key cannot secure connections. RSA needs 2048, 3072 or 4096 bits, and an exponent from 65537"), }
         let (blocks, bytes) = self.copier.totals();
         if self.options.dry_run {
             say!("verified {blocks} blocks. Each copy needs {} ({bytes} bytes).", HumanBytes(bytes));
@@ -152,9 +202,7 @@ impl Adoption<'_> {
                 "verified and copied {blocks} blocks, {}. {pinned} pins have their copies.",
                 HumanBytes(bytes)
             );
-            if self.options.peer_id {
-                peer_id::take(base, folder)?;
-            }
+
             if self.holdings(folder).await? != held {
                 return Err(AdoptError::Changed);
             }
@@ -171,10 +219,15 @@ impl Adoption<'_> {
     }
 
     fn conclude(&self) -> Result<(), AdoptError> {
+        let left = self.left.borrow();
+        left.iter().for_each(|what| say!("left behind: {what}."));
         match (self.problems.get(), self.removed.get()) {
             (0, _) if self.options.dry_run => say!("nothing was changed."),
+            (0, 0) if left.is_empty() => {
+                say!("the cluster holds everything. Kubo may be stopped and deleted.")
+            }
             (0, 0) => say!(
-                "the cluster holds all pins, files and keys. Unless you need its unpinned blocks, Kubo may be stopped and deleted."
+                "the cluster holds all pins, files and keys. Unless you need what is left behind, Kubo may be stopped and deleted."
             ),
             (0, removed) => say!(
                 "the cluster holds everything but {removed} pins, keys or files that were removed from it since their adoption. To bring them back, \

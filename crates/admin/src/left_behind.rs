@@ -4,6 +4,7 @@
 use crate::{StateError, running_peer};
 use cluster_config::{Config, Environment};
 use cluster_consensus::{crdt::UNDELIVERED_KEY, raft::unapplied_changes};
+use cluster_core::ports::content::ContentBlocks;
 use cluster_core::{
     backup::Contents,
     inventory::StateKind,
@@ -13,6 +14,9 @@ use cluster_core::{
     },
     ports::datastore::{Datastore, Tree},
 };
+use cluster_kubo::Kubo;
+use cluster_unixfs::LongCid;
+use indicatif::HumanBytes;
 
 /// What a store has.
 #[derive(Default)]
@@ -148,4 +152,18 @@ pub fn after_content_backup(config: &Config, environment: &Environment) {
         // With Kubo, the command refuses.
         StateKind::KuboMfs | StateKind::KuboKeys => None,
     });
+}
+
+/// Describes blocks that only Kubo has, given their binary CIDs. Their size is estimated from a sample.
+pub(crate) async fn unpinned_blocks(kubo: &Kubo, cids: &[Vec<u8>]) -> Option<String> {
+    let (step, mut bytes) = (cids.len() / 512 + 1, 0);
+    for cid in cids.iter().step_by(step).filter_map(|cid| LongCid::try_from(&cid[..]).ok()) {
+        bytes += step * kubo.get_block(cid).await.ok().flatten().map_or(0, |block| block.len());
+    }
+    let what = format!(
+        "{} unpinned blocks, about {}: Kubo's cache, or the data of programs that never pin",
+        cids.len(),
+        HumanBytes(bytes as u64)
+    );
+    (!cids.is_empty()).then_some(what)
 }

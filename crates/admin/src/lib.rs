@@ -18,6 +18,8 @@ mod export;
 mod fill;
 mod go_store;
 mod import;
+mod kubo_link;
+mod kubo_setup;
 mod later_tables;
 mod left_behind;
 mod make_way;
@@ -46,6 +48,8 @@ pub use command::{
 };
 pub use error::StateError;
 pub use go_store::BesideGo;
+pub use kubo_link::{LinkError, as_kubo_config, link};
+pub use kubo_setup::{SetupError, import_settings};
 pub use left_behind::after_content_backup;
 pub use make_way::make_way;
 pub use move_content::{MoveError, run as move_content};

@@ -5,6 +5,7 @@
 
 mod transfer;
 
+use crate::kubo_setup::{KuboSetup, SetupError, SetupPlan, import_settings};
 use crate::{BesideGo, OpenedState, StateError, content};
 use cluster_config::{
     Config, ConsensusKind, EmbeddedConfig, Environment, GatewayConfig, IpfsKind, Prepared, RewriteError,
@@ -14,7 +15,10 @@ use cluster_core::{
     ports::{IpfsConnector, content::LongCid, ipfs_connector::IpfsError},
 };
 use cluster_datastore::EngineKind;
+use cluster_kubo::Kubo;
 use cluster_kubo::KuboConfigError;
+use serde_json::Value;
+use std::path::Path;
 use transfer::Transfer;
 
 /// Why content was not moved. The peer goes on as before.
@@ -29,6 +33,9 @@ pub enum MoveError {
     /// The configuration cannot be changed.
     #[error(transparent)]
     Configuration(#[from] RewriteError),
+    /// Kubo's settings or denylists cannot be taken over.
+    #[error(transparent)]
+    Setup(#[from] SetupError),
     /// Kubo's address cannot be used.
     #[error(transparent)]
     Kubo(#[from] KuboConfigError),
@@ -57,7 +64,12 @@ pub enum MoveError {
 ///
 /// # Errors
 /// If the content cannot be copied, or the configuration cannot be changed.
-pub fn run(prepared: &Prepared, to: IpfsKind, environment: &Environment) -> Result<(), MoveError> {
+pub fn run(
+    prepared: &Prepared,
+    to: IpfsKind,
+    allow_public: bool,
+    environment: &Environment,
+) -> Result<(), MoveError> {
     let config = &prepared.config;
     if (to == IpfsKind::Embedded) == config.embedded.is_some() {
         eprintln!("nothing to move: the peer's content is there already.");
@@ -72,9 +84,17 @@ pub fn run(prepared: &Prepared, to: IpfsKind, environment: &Environment) -> Resu
         tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(MoveError::Runtime)?;
     let kubo = content::kubo(prepared)?;
     runtime.block_on(kubo.id())?;
+    let mut setup = match to {
+        IpfsKind::Embedded => runtime.block_on(plan_setup(prepared, &embedded, &kubo, allow_public))?,
+        IpfsKind::Kubo => setup_of_node(prepared, &embedded),
+    };
     let node = content::node(prepared, &embedded)?;
     let transfer = Transfer::new(&*opened.store, kubo, node.clone(), to);
     let (left, pins) = (runtime.block_on(Box::pin(transfer.run()))?, transfer.pins.get());
+    if to == IpfsKind::Embedded {
+        setup.left.extend(runtime.block_on(transfer.blocks_only_in_kubo()));
+    }
+    setup.apply()?;
     node.close()?;
     opened.store.close().map_err(StateError::from)?;
 
@@ -87,8 +107,7 @@ pub fn run(prepared: &Prepared, to: IpfsKind, environment: &Environment) -> Resu
     let folder = folder.display();
     match (to, left.is_empty()) {
         (IpfsKind::Embedded, true) => eprintln!(
-            "moved {pins} pins to {folder}. The peer needs Kubo no longer. Kubo still has its copy, and any blocks that \
-             programs have stored there without a pin."
+            "moved {pins} pins to {folder}. The peer needs Kubo no longer. Kubo still has its copy."
         ),
         (IpfsKind::Embedded, false) => {
             eprintln!("moved {pins} pins to {folder}. Keep Kubo, because this is left behind:")
@@ -101,10 +120,55 @@ pub fn run(prepared: &Prepared, to: IpfsKind, environment: &Environment) -> Resu
         }
     }
     left.iter().for_each(|what| eprintln!("  > {what}"));
+    setup.carried.iter().for_each(|what| eprintln!("The peer has taken over {what}"));
+    if !setup.left.is_empty() {
+        eprintln!("Before you delete the old copy, check whether you need any of this, which stays behind:");
+    }
+    setup.left.iter().for_each(|what| eprintln!("  - {what}"));
     if to == IpfsKind::Embedded && config.gateway.is_none() {
         eprintln!("To read content over HTTP, add the section [api.gateway].");
     }
     Ok(())
+}
+
+async fn plan_setup(
+    prepared: &Prepared,
+    node: &EmbeddedConfig,
+    kubo: &Kubo,
+    allow_public: bool,
+) -> Result<SetupPlan, MoveError> {
+    // A token for Kubo's API may allow only what the peer needs.
+    let (config, folder) = kubo.config_and_folder().await.unwrap_or_default();
+    // In a container, Kubo may name a path at which this machine has another Kubo.
+    let in_folder =
+        |folder: &Path| serde_json::from_slice::<Value>(&std::fs::read(folder.join("config")).ok()?).ok();
+    let whole = folder
+        .as_deref()
+        .and_then(in_folder)
+        .filter(|it| it["Identity"]["PeerID"] == config["Identity"]["PeerID"]);
+    let setup = KuboSetup {
+        config: whole.as_ref().unwrap_or(&config),
+        folder: whole.as_ref().and(folder.as_deref()),
+    };
+    if setup.is_private() && node.public && !allow_public {
+        return Err(SetupError::Private("the node would serve the public".to_owned()).into());
+    }
+    let mut plan = setup.plan(&prepared.base, &prepared.config, node)?;
+    plan.left.extend(config.is_null().then(|| "all settings of Kubo, which does not show them".to_owned()));
+    Ok(plan)
+}
+
+fn setup_of_node(Prepared { base, config, .. }: &Prepared, node: &EmbeddedConfig) -> SetupPlan {
+    let (mut plan, lists) = (SetupPlan::default(), base.join(&config.cluster.denylist_folder));
+    plan.left.extend(
+        import_settings(base, node)
+            .iter()
+            .map(|(key, value)| format!("Import.{key} = {value}: set it in Kubo")),
+    );
+    plan.left.extend(
+        lists.exists().then(|| format!("the denylists in {}: Kubo reads only its own", lists.display())),
+    );
+    plan
 }
 
 /// Returns the settings that `init` would write for a node.

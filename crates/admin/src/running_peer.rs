@@ -18,7 +18,10 @@ pub(crate) fn client(config: &Config, environment: &Environment) -> Option<Clien
     let rest = config.restapi.as_ref()?;
     let mut client = match ApiAddress::of(rest)? {
         // The certificate was not issued for a local address.
-        ApiAddress::Port(address) if rest.ssl_cert_file.is_some() => {
+        ApiAddress::Port(address)
+            if rest.ssl_cert_file.is_some()
+                || config.https.iter().any(|https| https.apis.iter().any(|api| api == "restapi")) =>
+        {
             Client::builder(vec![Host::Tcp(address)]).https(CertificateCheck::Off)
         }
         ApiAddress::Port(address) => Client::builder(vec![Host::Tcp(address)]),
@@ -50,7 +53,7 @@ impl ApiAddress {
         rest.http_listen_multiaddress.iter().find_map(Self::parse)
     }
 
-    fn parse(address: &Multiaddr) -> Option<Self> {
+    pub(crate) fn parse(address: &Multiaddr) -> Option<Self> {
         let mut parts = address.iter();
         let ip: IpAddr = match parts.next()? {
             Protocol::Unix(path) => return Some(Self::Socket(PathBuf::from("/").join(path.as_ref()))),

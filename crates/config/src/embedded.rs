@@ -1,5 +1,6 @@
 //! The `ipfs_connector.embedded` section (reference/configuration.md#ipfs_connectorembedded).
 
+use crate::notation::ImportSettings;
 use crate::notation::{
     Addresses, AnySize, AtLeast, GatewayUrls, HOUR, MemorySize, OptionalDuration, PeerAddresses, SpaceLimit,
 };
@@ -9,6 +10,7 @@ use cluster_kubo::GatewayUrl;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use smart_default::SmartDefault;
+use std::collections::BTreeMap;
 use std::{path::PathBuf, str::FromStr, time::Duration};
 
 /// What `init` prints for a public node.
@@ -54,6 +56,10 @@ pub struct EmbeddedConfig {
     #[default(Some(30 * 24 * HOUR))]
     #[serde(with = "OptionalDuration")]
     pub verify_interval: Option<Duration>,
+    /// Kubo's settings Import.…, which decide the CIDs of what is added through the proxy, such as { CidVersion = "1" }.
+    #[serde(with = "ImportSettings")]
+    #[schemars(extend("hidden" = true))]
+    pub import: BTreeMap<String, String>,
     /// Join the public IPFS network. Everybody can then find and read all content of this peer, and its pins get
     /// content from external nodes.
     pub public: bool,
@@ -87,6 +93,22 @@ pub struct EmbeddedConfig {
     #[default(ByteSize::mebibytes(0))]
     #[serde(with = "AnySize")]
     pub public_upload_max: ByteSize,
+}
+
+impl EmbeddedConfig {
+    /// The keys of `import`. Kubo's other settings there change no CID.
+    pub const IMPORT_KEYS: [&str; 10] = [
+        "CidVersion",
+        "HashFunction",
+        "UnixFSChunker",
+        "UnixFSDAGLayout",
+        "UnixFSDirectoryMaxLinks",
+        "UnixFSFileMaxLinks",
+        "UnixFSHAMTDirectoryMaxFanout",
+        "UnixFSHAMTDirectorySizeEstimation",
+        "UnixFSHAMTDirectorySizeThreshold",
+        "UnixFSRawLeaves",
+    ];
 }
 
 const PUBLIC_LISTEN: [&str; 4] = [

@@ -3,6 +3,7 @@
 //! These are our own, because the notations are those of Go IPFS Cluster, and an error must say what was found and what
 //! is expected without showing a secret. An unset value (null or `""`) never gets here.
 
+use crate::EmbeddedConfig;
 use crate::{
     address::AddressUse,
     certificate_name::certificate_name,
@@ -162,6 +163,13 @@ notations! {
         read(list: Vec<String>) => list.iter()
             .map(|text| certificate_name(text).map_err(|expected| wrong(quote(text), expected)))
             .collect(),
+        write(value) => value,
+    }
+    ImportSettings: Map as BTreeMap<String, String> {
+        read(map: BTreeMap<String, String>) => match map.keys().find(|key| !EmbeddedConfig::IMPORT_KEYS.contains(&&***key)) {
+            Some(other) => Err(wrong(quote(other), format!("one of {}", EmbeddedConfig::IMPORT_KEYS.join(", ")))),
+            None => Ok(map),
+        },
         write(value) => value,
     }
     ApiNames: Texts as Vec<String> {

@@ -20,6 +20,18 @@ pub struct OpenApiError {
 }
 
 impl Config {
+    /// Returns whether anybody on another machine can read this peer's content.
+    pub fn serves_strangers(&self) -> bool {
+        self.embedded.as_ref().is_some_and(|node| node.public)
+            || self.https.is_some()
+            || self.cluster.gateway_url.is_some()
+            || !self
+                .gateway
+                .iter()
+                .flat_map(|gateway| &gateway.listen_multiaddress)
+                .all(crate::address::is_local)
+    }
+
     /// Lists the APIs that other machines can use without authentication, with one exposed address per API.
     pub fn open_apis(&self) -> Vec<OpenApiError> {
         let apis = [("api.restapi", &self.restapi), ("api.pinsvcapi", &self.pinsvcapi)];

@@ -12,6 +12,9 @@ use serde::{Deserialize, Serialize};
 use smart_default::SmartDefault;
 use std::{collections::BTreeMap, net::Ipv4Addr, path::PathBuf, time::Duration};
 
+/// The release and the beta. Kubo admits both.
+const COMPANION: [&str; 2] = ["nibjojkomfdiaoajekhjakgkdhaomnch", "hjoieblefckbooibpepigmacodalfndh"];
+
 /// Settings of the IPFS proxy, which answers in place of the IPFS daemon's API.
 #[derive(Debug, Clone, PartialEq, SmartDefault, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
@@ -35,6 +38,13 @@ pub struct ProxyConfig {
     /// File that holds the users and passwords, one user:password a line.
     #[schemars(extend("hidden" = true))]
     pub basic_auth_credentials_file: Option<PathBuf>,
+    /// Web pages and extensions that may use the proxy, besides its own origin. The default names IPFS Companion in Chromium.
+    #[default(COMPANION.map(|id| format!("chrome-extension://{id}")).into())]
+    #[schemars(extend("hidden" = true))]
+    pub cors_allowed_origins: Vec<String>,
+    /// With an embedded node, pin add answers only once a peer has the content, as with --timeout.
+    #[schemars(extend("hidden" = true))]
+    pub wait_for_pins: bool,
     /// File for the access log. If no file is named, its lines go to the peer's own log.
     pub log_file: Option<PathBuf>,
     /// Limits of a request.

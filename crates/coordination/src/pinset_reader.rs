@@ -165,6 +165,24 @@ impl PinsetReader {
         })
     }
 
+    /// Streams the pins that the operator has requested, with its own options.
+    pub(crate) fn pins_of_operator(&self) -> BoxStream<'static, Result<Vec<Pin>, ApiError>> {
+        let (store, mut cursor) = (self.store.clone(), Cursor::all(Tree::Pins));
+        stream(move || {
+            if cursor.is_done() {
+                return Ok(None);
+            }
+            let (view, mut own) = (store.snapshot()?, Vec::new());
+            for pin in read::decode_pins(cursor.next_page_of(&*view, PAGE)?) {
+                own.extend(match pin.is_claimed {
+                    true => claims::read::own_pin(&*view, &pin.key(), &Owner::Operator)?.map(|(pin, _)| pin),
+                    false => Some(pin),
+                });
+            }
+            Ok(Some(own))
+        })
+    }
+
     /// Streams the lines of an export, all from one snapshot of the store.
     pub(crate) fn pins_at_once(
         &self,

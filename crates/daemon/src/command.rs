@@ -99,6 +99,15 @@ impl DaemonOptions {
 /// The command failed. The message starts with the failed step, such as "loading identity", and is meant to be printed
 /// after the word `error`.
 pub fn run(command: Command, environment: &Environment) -> Result<(), CommandError> {
+    match &command {
+        // It writes into the folder of the user whose programs are to find the peer.
+        Command::Ipfs { command: IpfsCommand::Link(_), .. } => {}
+        Command::Init(options) => write_as_peer(&options.base),
+        Command::Daemon(DaemonOptions { base, .. })
+        | Command::Config(ConfigOptions { base, .. })
+        | Command::State(StateOptions { base, .. })
+        | Command::Ipfs { base, .. } => write_as_peer(base),
+    }
     match command {
         Command::Init(options) => init::run(&options, environment),
         Command::Daemon(options) => run_daemon(options, environment),
@@ -106,6 +115,11 @@ pub fn run(command: Command, environment: &Environment) -> Result<(), CommandErr
         Command::State(options) => state::run(options, environment),
         Command::Ipfs { base, command } => ipfs::run(&base, command, environment),
     }
+}
+
+/// Makes the files that root creates belong to the user of the peer in `base`.
+pub(crate) fn write_as_peer(base: &std::path::Path) {
+    cluster_runtime::write_as_owner_of(&[&cluster_config::Identity::path(base), base]);
 }
 
 fn run_daemon(options: DaemonOptions, environment: &Environment) -> Result<(), CommandError> {

@@ -62,6 +62,13 @@ impl Follower {
         Ok(Self { program, name: name.to_owned(), base: folder.join(name) })
     }
 
+    /// Makes the files that root creates belong to the follower's user.
+    pub fn write_as_its_user(&self) {
+        crate::command::write_as_peer(
+            self.base.parent().filter(|_| !self.base.exists()).unwrap_or(&self.base),
+        );
+    }
+
     /// Returns the name of the program, for messages.
     pub fn program(&self) -> &'static str {
         self.program

@@ -13,7 +13,7 @@ use futures_util::{future::try_join_all, stream};
 use indicatif::HumanBytes;
 use std::{
     cell::{Cell, RefCell},
-    collections::HashMap,
+    collections::{HashMap, HashSet},
     fmt, io,
     time::{Duration, Instant},
 };
@@ -35,6 +35,9 @@ pub(super) struct Copier<'a> {
     peer: Option<&'a Client>,
     /// The copied blocks by a hash of their CIDs, each with whether it is known to have no links.
     seen: RefCell<HashMap<[u8; 32], bool>>,
+    /// The blocks that Kubo keeps, by a hash of their multihashes, and the roots below which all are among them.
+    marked: RefCell<HashSet<[u8; 16]>>,
+    walked: RefCell<HashSet<[u8; 32]>>,
     /// The blocks that were made here, and that Kubo lacks.
     pub(super) made: RefCell<HashMap<LongCid, Block>>,
     bytes: Cell<u64>,
@@ -71,17 +74,35 @@ fn fingerprint(cid: &LongCid) -> [u8; 32] {
     access::hash(&LongCid::new_v1(cid.codec(), *cid.hash()).to_bytes())
 }
 
+fn mark_of(cid: &LongCid) -> [u8; 16] {
+    access::hash(&cid.hash().to_bytes()).first_chunk().copied().unwrap_or_default()
+}
+
 impl<'a> Copier<'a> {
     pub(super) fn new(kubo: &'a Kubo, peer: Option<&'a Client>) -> Self {
         Self {
             kubo,
             peer,
             seen: RefCell::default(),
+            marked: RefCell::default(),
+            walked: RefCell::default(),
             made: RefCell::default(),
             bytes: 0.into(),
             batch: RefCell::default(),
             told: Instant::now().into(),
         }
+    }
+
+    pub(super) fn mark(&self, cid: &LongCid) {
+        self.marked.borrow_mut().insert(mark_of(cid));
+    }
+
+    pub(super) fn is_marked(&self, cid: &LongCid) -> bool {
+        self.marked.borrow().contains(&mark_of(cid))
+    }
+
+    pub(super) fn has_walked(&self, root: &LongCid) -> bool {
+        self.walked.borrow().contains(&fingerprint(root))
     }
 
     /// Returns the number and the bytes of the distinct blocks so far.
@@ -102,9 +123,13 @@ impl<'a> Copier<'a> {
             let is_needed = |cid: &LongCid| self.seen.borrow().get(&fingerprint(cid)) != Some(&true);
             let cids = Vec::from_iter(walk.by_ref().filter(is_needed).take(AT_ONCE));
             if cids.is_empty() {
+                self.walked
+                    .borrow_mut()
+                    .extend((mode == PinMode::Recursive).then(|| fingerprint(&cid_format::lengthen(root))));
                 return Ok((loss.count > 0).then_some(loss));
             }
             for (cid, block) in cids.iter().zip(try_join_all(cids.iter().map(|cid| self.read(*cid))).await?) {
+                self.mark(cid);
                 let block = block.inspect(|block| self.keep(block));
                 if let Err(fault) = block
                     .and_then(|block| walk.follow(cid, &block.data).or(Err("has links that cannot be read")))

@@ -37,6 +37,9 @@ pub enum AdoptError {
     /// This file has the key of another Kubo.
     #[error("the node has the peer ID of another Kubo. To give that up, remove {}", .0.display())]
     OtherId(PathBuf),
+    /// Its settings or denylists cannot be taken over.
+    #[error(transparent)]
+    Setup(#[from] crate::SetupError),
     /// Kubo's address cannot be used.
     #[error(transparent)]
     Address(#[from] KuboConfigError),

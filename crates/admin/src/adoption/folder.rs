@@ -1,7 +1,10 @@
 //! Reads what only Kubo's folder has: its address, its private keys, and its last records. Nothing is written or locked.
 
 use super::error::{AdoptError, if_there};
+use crate::kubo_setup::KuboSetup;
+use cluster_core::ports::ipfs_connector::IpfsError;
 use cluster_core::{PeerId, UnixMillis, naming::Secret};
+use cluster_ipns::IpnsName;
 use cluster_ipns::{IpnsRecord, key_file, level_db};
 use cluster_kubo::{ApiSecret, Kubo, KuboConfig};
 use data_encoding::{BASE32_NOPAD, BASE64};
@@ -16,11 +19,14 @@ use std::{
 const ATTEMPTS: usize = 5;
 const DELAY: Duration = Duration::from_millis(500);
 
+const GATEWAY_LIMIT: Duration = Duration::from_secs(10);
+
 pub(super) struct KuboFolder {
     path: PathBuf,
     config: Value,
     pub(super) id: PeerId,
-    pub(super) secret: Secret,
+    /// `None` if the cluster cannot use the key of that ID.
+    pub(super) secret: Option<Secret>,
 }
 
 #[derive(PartialEq)]
@@ -38,7 +44,8 @@ pub(super) enum Last {
     /// It has no valid record, and expired ones cannot be read.
     Unknown,
     Record {
-        sequence: u64,
+        /// `None` if Kubo has only told the path.
+        sequence: Option<u64>,
         path: String,
     },
 }
@@ -51,8 +58,16 @@ impl KuboFolder {
         let pair = config["Identity"]["PrivKey"]
             .as_str()
             .and_then(|text| pair_in(BASE64.decode(text.as_bytes()).ok()?));
-        let (id, secret) = pair.ok_or(AdoptError::Unreadable(file, "usable Identity.PrivKey"))?;
+        let id = config["Identity"]["PeerID"]
+            .as_str()
+            .and_then(IpnsName::key)
+            .ok_or(AdoptError::Unreadable(file, "Identity.PeerID"))?;
+        let secret = pair.filter(|(own, _)| *own == id).map(|(_, secret)| secret);
         Ok(Self { path: path.to_owned(), config, id, secret })
+    }
+
+    pub(super) fn setup(&self) -> KuboSetup<'_> {
+        KuboSetup { config: &self.config, folder: Some(&self.path) }
     }
 
     pub(super) async fn connect(&self, given: Option<&str>) -> Result<Kubo, AdoptError> {
@@ -94,7 +109,7 @@ impl KuboFolder {
     pub(super) async fn keys(&self, kubo: &Kubo) -> Result<Vec<Key>, AdoptError> {
         let mut keys = vec![Key {
             name: "self".to_owned(),
-            pair: Some((self.id, self.secret.clone())),
+            pair: Some(self.id).zip(self.secret.clone()),
             last: Last::Nothing,
         }];
         for path in files_in(&self.path.join("keystore"))? {
@@ -116,18 +131,41 @@ impl KuboFolder {
         let records = self.records().await?;
         for key in &mut keys {
             let Some((id, _)) = key.pair else { continue };
-            let served = kubo
-                .stored_record(id)
-                .await
-                .and_then(|bytes| IpnsRecord::verify(id, &bytes, UnixMillis(0)).ok());
-            let stored = records.iter().flatten().filter(|record| record.name() == id).cloned();
-            key.last = match IpnsRecord::newest(stored.chain(served)) {
-                Some(record) => Last::Record { sequence: record.sequence(), path: record.value().to_owned() },
-                None if records.is_some() => Last::Nothing,
-                None => Last::Unknown,
+            let stored =
+                IpnsRecord::newest(records.iter().flatten().filter(|record| record.name() == id).cloned());
+            let path = match kubo.published_path(id).await {
+                // A denylist may forbid the name.
+                Err(IpfsError::Api { .. }) => None,
+                told => told?,
+            };
+            let served = if path.is_some() { self.served_record(kubo, id).await } else { None };
+            key.last = match (IpnsRecord::newest(stored.into_iter().chain(served)), path) {
+                (Some(record), _) => {
+                    Last::Record { sequence: Some(record.sequence()), path: record.value().to_owned() }
+                }
+                (None, Some(path)) => Last::Record { sequence: None, path },
+                (None, None) if records.is_some() => Last::Nothing,
+                (None, None) => Last::Unknown,
             };
         }
         Ok(keys)
+    }
+
+    /// A Kubo that runs offline gives a record only through its gateway.
+    async fn served_record(&self, kubo: &Kubo, id: PeerId) -> Option<IpnsRecord> {
+        let mut bytes = kubo.stored_record(id).await;
+        if bytes.is_none() {
+            let gateway = fs::read_to_string(self.path.join("gateway")).ok()?;
+            let client = reqwest::Client::builder()
+                .no_proxy()
+                .tls_certs_only([])
+                .timeout(GATEWAY_LIMIT)
+                .build()
+                .ok()?;
+            let url = format!("{}/ipns/{}?format=ipns-record", gateway.trim(), IpnsName::Key(id));
+            bytes = client.get(url).send().await.ok()?.bytes().await.ok();
+        }
+        IpnsRecord::verify(id, &bytes?, UnixMillis(0)).ok()
     }
 
     /// Returns the records in the datastore; `None` unless that is a LevelDB.
@@ -148,7 +186,7 @@ impl KuboFolder {
 
 fn pair_in(file: Vec<u8>) -> Option<(PeerId, Secret)> {
     let secret = key_file::read(&Secret(file).0).ok()?;
-    Some((key_file::keypair(&secret).ok()?.public().to_peer_id(), secret))
+    Some((key_file::signer(&secret).ok()?.public().to_peer_id(), secret))
 }
 
 fn files_in(folder: &Path) -> Result<Vec<PathBuf>, AdoptError> {

@@ -48,6 +48,9 @@ impl Adoption<'_> {
                 let label =
                     there.map_or_else(|| label_for(name, &address, &taken), |there| there.name.clone());
                 say!("{what} is the name {label}: {address}");
+                if *last == Last::Unknown && there.is_none_or(|name| name.versions.is_empty()) {
+                    self.left.borrow_mut().push(format!("any expired record of {what}, which this datastore does not give out. If the key is in use, publish it again"));
+                }
                 Box::pin(self.adopt_name(&what, &label, pair, last, there)).await?;
             }
         }
@@ -62,23 +65,19 @@ impl Adoption<'_> {
         last: &Last,
         there: Option<&Name>,
     ) -> Result<(), AdoptError> {
-        let (id, (sequence, path)) = (
+        // No key has published once a second since 1970.
+        let above_any = now().0 / 1000;
+        let (id, (known, path)) = (
             pair.0,
             match last {
                 Last::Record { sequence, path } => (*sequence, path),
                 _ if there.is_some() => return Ok(()),
                 Last::Nothing => return self.import(what, label, pair, 0).await.map(drop),
-                Last::Unknown => {
-                    say!(
-                        "it has no valid record, and expired ones cannot be read from this datastore. If it is in use, publish it again."
-                    );
-                    // No key has published once a second since 1970.
-                    return self.import(what, label, pair, now().0 / 1000).await.map(drop);
-                }
+                Last::Unknown => return self.import(what, label, pair, above_any).await.map(drop),
             },
         );
-        let (done, by_us) =
-            (format!("record {id} {sequence} {path:?}"), |version| format!("version {version} {id}"));
+        let (sequence, by_us) = (known.unwrap_or(above_any), |version| format!("version {version} {id}"));
+        let done = format!("record {id} {} {path:?}", known.unwrap_or(0));
         if self.journal.has(&done) {
             return Ok(());
         }

@@ -30,9 +30,9 @@ pub(super) fn check(base: &Path, node: &EmbeddedConfig, kubo: &KuboFolder) -> Re
     }
 }
 
-pub(super) fn take(base: &Path, kubo: &KuboFolder) -> Result<(), AdoptError> {
+pub(super) fn take(base: &Path, kubo: &KuboFolder, secret: &Secret) -> Result<(), AdoptError> {
     let path = base.join(FILE);
-    replace_file(&path, PRIVATE, &kubo.secret.0).map_err(AdoptError::at(&path))?;
+    replace_file(&path, PRIVATE, &secret.0).map_err(AdoptError::at(&path))?;
     say!("from its next start, this peer is {} on the public network. Stop Kubo before that.", kubo.id);
     Ok(())
 }

@@ -46,7 +46,7 @@ enum Copies {
     Stuck(String),
 }
 
-fn step(pin: &NamedPin) -> String {
+pub(super) fn step(pin: &NamedPin) -> String {
     format!("{} {}", pin.mode.name(), pin.cid)
 }
 

@@ -1,6 +1,7 @@
 //! Copies each kind of state from the old holder of a peer's content to the new one, and lists what stays behind.
 
 use super::MoveError;
+use crate::left_behind::unpinned_blocks;
 use crate::{StateError, progress::Progress};
 use cluster_blockstore::Node;
 use cluster_config::IpfsKind;
@@ -25,6 +26,7 @@ use cluster_fetch::{Unavailable, copy_content};
 use cluster_kubo::Kubo;
 use cluster_mfs::is_empty_root;
 use cluster_runtime::now;
+use cluster_unixfs::cid_format::built_in;
 use cluster_unixfs::cid_format::{lengthen, shorten};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use std::{cell::Cell, sync::Arc};
@@ -170,6 +172,22 @@ impl<'a> Transfer<'a> {
             );
         }
         Ok(left)
+    }
+
+    /// Describes what Kubo has, and the node still lacks after [`Transfer::run`].
+    pub(super) async fn blocks_only_in_kubo(&self) -> Option<String> {
+        let mut cids = Vec::new();
+        let is_moved = |cid: &_| {
+            built_in(cid).is_some()
+                || shorten(cid).is_some_and(|cid| self.node.has_here(&cid).unwrap_or(false))
+        };
+        match self.kubo.each_block(None, |cid| cids.extend((!is_moved(&cid)).then(|| cid.to_bytes()))).await {
+            Ok(()) => Some(
+                unpinned_blocks(&self.kubo, &cids).await?
+                    + ". Once the peer runs, `ipfs adopt --keep-unpinned` keeps them",
+            ),
+            Err(error) => Some(format!("any unpinned blocks, which Kubo does not list: {error}")),
+        }
     }
 
     /// Returns the state of a CID on this peer, where one that was removed lately counts as being unpinned.

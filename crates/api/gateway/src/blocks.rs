@@ -57,6 +57,9 @@ impl Blocks {
         if self.parts.denylist.denies_block(&cid) {
             return Err(GatewayError::Denied);
         }
+        if let Some(block) = cluster_unixfs::cid_format::built_in(&cid) {
+            return Ok(block.into());
+        }
         let block = match (&mut self.ahead, &self.selector) {
             (Some(ahead), _) => ahead.get(cid).await,
             (None, Some(selector)) => self.session.get_along(cid, selector).await,

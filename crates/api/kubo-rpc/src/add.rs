@@ -54,6 +54,7 @@ pub(crate) async fn add(service: &Arc<Service>, head: &Parts, body: Body) -> Res
     // A profile is a whole set of defaults, and takes the place of the daemon's.
     let settings = match arguments.text(&["profile"]) {
         Some(_) => ImportSettings::default(),
+        None if let Some(node) = &service.node => node.import_settings(),
         None => service.import_settings.read(&service.daemon, &head.headers).await,
     };
     let AddQuery { mut request, kept, is_streamed } = query(&arguments, &settings)?;

@@ -1,7 +1,6 @@
-//! Refuses a call from a web page unless the IPFS daemon's configuration names the page's origin.
+//! Refuses a call from a web page that `origins` has not admitted, unless the IPFS daemon's `API.HTTPHeaders` names it.
 //!
-//! The proxy has no list of origins of its own: the daemon's `API.HTTPHeaders` also decides on the CORS headers of
-//! forwarded calls. To learn what it allows, the proxy probes the daemon with a harmless request that carries the
+//! To learn what it allows, the proxy probes the daemon with a harmless request that carries the
 //! browser's headers.
 
 use crate::{
@@ -44,7 +43,7 @@ pub(crate) async fn check_listed(
     headers.insert(ORIGIN, origin.clone());
     let reply = probe(daemon, headers).await?;
     match daemon {
-        // The node refuses every page, and there is no setting to name.
+        // The node has no list besides that of the proxy.
         Upstream::Embedded => Err(Box::new(reply)),
         // A daemon that allows every origin answers `*` instead.
         Upstream::Daemon(_)

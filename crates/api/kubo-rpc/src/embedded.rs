@@ -9,7 +9,20 @@ use http::{HeaderMap, StatusCode, header};
 use std::collections::BTreeMap;
 
 /// The release of Kubo whose API the proxy follows. Kubo's command line asks for it before every other call.
-const VERSION: &str = concat!("0.43.0-ipfs-cluster-", env!("CARGO_PKG_VERSION"));
+pub(crate) const VERSION: &str = concat!("0.43.0-ipfs-cluster-", env!("CARGO_PKG_VERSION"));
+
+/// The repository version of that Kubo. Programs parse it as a number.
+const REPO_VERSION: &str = "18";
+
+/// Returns the architecture and the operating system, by their names in Go.
+pub(crate) fn platform() -> [&'static str; 2] {
+    [std::env::consts::ARCH, std::env::consts::OS].map(|name| match name {
+        "x86_64" => "amd64",
+        "aarch64" => "arm64",
+        "macos" => "darwin",
+        same => same,
+    })
+}
 
 /// Answers a call that neither the cluster nor the node handles.
 pub(crate) fn answer(path: &str, headers: &HeaderMap) -> Reply {
@@ -17,11 +30,21 @@ pub(crate) fn answer(path: &str, headers: &HeaderMap) -> Reply {
     if is_browser(headers) && !is_desktop_app(headers) {
         return error::answer(
             StatusCode::FORBIDDEN,
-            "web pages may not use the proxy of a peer with an embedded IPFS node",
+            "web pages may not use the proxy unless api.ipfsproxy.cors_allowed_origins lists their origin; \"*\" is not enough",
         );
     }
     match path {
-        "/api/v0/version" => object(StatusCode::OK, &BTreeMap::from([("Version", VERSION)])),
+        "/api/v0/version" => {
+            let system = platform().join("/");
+            let fields = [
+                ("Version", VERSION),
+                ("Commit", ""),
+                ("Repo", REPO_VERSION),
+                ("System", &system),
+                ("Golang", "rust"),
+            ];
+            object(StatusCode::OK, &BTreeMap::from(fields))
+        }
         // Kubo's clients show the message only with this status.
         _ => {
             let name = path.strip_prefix("/api/v0/").map_or(path.to_owned(), |call| call.replace('/', " "));

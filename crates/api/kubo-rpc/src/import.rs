@@ -4,7 +4,7 @@ use crate::{
     answer::{line, streamed},
     error::ProxyError,
     lines::Lines,
-    pins::{self, resolve},
+    pins::{self},
     service::Service,
 };
 use axum::body::Body;
@@ -64,7 +64,7 @@ async fn pinned(service: &Service, template: &PinRequest, answered: Bytes) -> By
         return answered;
     }
     let pinned = async {
-        let cid = resolve(&*service.cluster, &imported.root.cid.cid).await?;
+        let cid = service.cluster.resolve(crate::pins::path(&imported.root.cid.cid)?).await?;
         Ok::<_, ProxyError>(service.cluster.pin(pins::of(template, cid)).await?)
     };
     match pinned.await {

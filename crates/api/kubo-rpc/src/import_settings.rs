@@ -26,7 +26,7 @@ const OPTIONS: [(&str, &str); 7] = [
 ];
 
 #[derive(Debug, Clone, Default)]
-pub(crate) struct ImportSettings(Value);
+pub(crate) struct ImportSettings(pub(crate) Value);
 
 /// The settings that the daemon told last. Adding goes on with them while the daemon is away.
 #[derive(Debug, Default)]
@@ -52,6 +52,14 @@ impl KnownSettings {
 }
 
 impl ImportSettings {
+    pub(crate) fn from_texts(texts: impl IntoIterator<Item = (String, String)>) -> Self {
+        let unset = OPTIONS.map(|(setting, _)| (setting.to_owned(), Value::Null));
+        let typed = texts
+            .into_iter()
+            .map(|(key, text)| (key, serde_json::from_str(&text).unwrap_or(Value::String(text))));
+        Self(unset.into_iter().chain(typed).collect())
+    }
+
     /// Returns the options of `add` for which the daemon has a default, with that default.
     pub(crate) fn defaults(&self) -> impl Iterator<Item = (&'static str, String)> {
         let trickle =
@@ -67,7 +75,7 @@ impl ImportSettings {
         })
     }
 
-    fn get(&self, setting: &str) -> Option<String> {
+    pub(crate) fn get(&self, setting: &str) -> Option<String> {
         match &self.0[setting] {
             Value::Null => None,
             Value::String(text) => Some(text.clone()).filter(|text| !text.is_empty() && text != "default"),

@@ -22,6 +22,7 @@ mod ipfs_daemon;
 mod lines;
 mod metering;
 mod node;
+mod origins;
 mod pin_list;
 mod pins;
 mod piped_arguments;
@@ -119,6 +120,7 @@ impl ProxyConfig {
 struct Proxy {
     service: Arc<Service>,
     logins: Logins,
+    origins: origins::Origins,
     web_pages: WebPages,
     copied: CopiedHeaders,
 }
@@ -150,8 +152,9 @@ pub fn bind(
             uploads: Uploads::default(),
             import_settings: KnownSettings::default(),
         };
-        let web_pages = WebPages::new(&config.server);
-        let proxy = Arc::new(Proxy { service: Arc::new(service), logins, web_pages, copied });
+        let origins = origins::Origins::new(&config.server);
+        let web_pages = WebPages::new(&ServerConfig { cors: Default::default(), ..config.server.clone() });
+        let proxy = Arc::new(Proxy { service: Arc::new(service), logins, origins, web_pages, copied });
         let limit = from_fn_with_state((BodyUse::Streamed, error::answer as ErrorForm), request_body::limit);
         Ok(HttpServer::bind(ApiName::Proxy, respond.layer(limit).with_state(proxy), config.server).await?)
     })
@@ -194,9 +197,9 @@ impl Service {
         let api = &*cluster_for(&head, &self.cluster);
         match call {
             Call::PinAdd => pins::add(&self, api, &head, body).await,
-            Call::PinRemove => pins::remove(api, &head, body).await,
+            Call::PinRemove => pins::remove(&self, api, &head, body).await,
             Call::PinUpdate => pins::update(&self, api, &head).await,
-            Call::PinList => pin_list::list(api, &head).await,
+            Call::PinList => pin_list::list(&self, api, &head).await,
             Call::Add => add::add(&self, &head, body).await,
             Call::Node(command) => command.answer(self, head, body).await,
             Call::Put(put) => put::put(self, put, head, body).await,
@@ -210,6 +213,18 @@ impl Service {
 
 async fn respond(State(proxy): State<Arc<Proxy>>, request: Request) -> Reply {
     let (mut head, body) = request.into_parts();
+    let Some(origin) = proxy.origins.admit(&head) else { return dispatch(&proxy, head, body).await };
+    // Before the login, since a browser sends no credentials with a preflight.
+    if let Some(reply) = proxy.origins.cors.preflight(&head.method, &head.headers) {
+        return reply;
+    }
+    origins::remove_signs_of_browser(&mut head);
+    let (method, mut reply) = (head.method.clone(), Box::pin(dispatch(&proxy, head, body)).await);
+    proxy.origins.cors.decorate(&method, Some(&origin), reply.headers_mut());
+    reply
+}
+
+async fn dispatch(proxy: &Proxy, mut head: Parts, body: Body) -> Reply {
     proxy.logins.look_up(&head.headers).await;
     let by = match proxy.logins.log_in(&mut head, error::answer) {
         Ok(by) => by,
@@ -237,7 +252,7 @@ async fn respond(State(proxy): State<Arc<Proxy>>, request: Request) -> Reply {
     let (body, meter) = metering::counted(body, api.own_claims().filter(|_| is_for_daemon));
     let reply = match call {
         Some(call) => proxy.answer_call(call, head, body, from_daemon).await,
-        None => forward(&proxy, head, body).await,
+        None => forward(proxy, head, body).await,
     };
     meter.refusal().map_or(reply, |refusal| with_own_headers(ProxyError::Api(refusal).reply()))
 }

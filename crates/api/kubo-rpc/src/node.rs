@@ -9,9 +9,11 @@ pub(crate) mod common_options;
 mod dag;
 mod dag_import;
 mod dag_walk;
+mod describe;
 pub(crate) mod error;
 pub(crate) mod file_system;
 mod files;
+pub(crate) mod indirect;
 mod keyring;
 mod keys;
 mod listing;
@@ -20,15 +22,17 @@ mod names;
 mod network;
 mod output;
 pub(crate) mod path;
+pub(crate) mod pin_wait;
 pub(crate) mod provide_wait;
 mod put;
 mod refs;
-mod request;
+pub(crate) mod request;
 mod resolve;
 mod routing;
 mod storing;
 mod verify;
 
+use crate::import_settings::ImportSettings;
 use cluster_api_types::kubo::RepoStat;
 use cluster_core::ports::PublicSwarm;
 use cluster_gateway::GatewayParts;
@@ -58,6 +62,14 @@ pub struct NodeParts {
     pub folder: PathBuf,
     /// Returns how many blocks the node has. Must not block.
     pub count_blocks: Box<dyn Fn() -> u64 + Send + Sync>,
+    /// The key of the node's ID.
+    pub key: Arc<dyn cluster_ipns::Signer>,
+    /// What `config` shows, apart from the ID and `import`.
+    pub config: serde_json::Value,
+    /// Returns the settings `Import.…`, which an adoption changes while the peer runs.
+    pub import: Box<dyn Fn() -> std::collections::BTreeMap<String, String> + Send + Sync>,
+    /// Whether every call that pins waits for the content.
+    pub waits_for_pins: bool,
 }
 
 pub(crate) struct Node {
@@ -93,6 +105,10 @@ impl Node {
     pub(crate) fn repo_stat(&self) -> RepoStat {
         let repo_path = self.parts.folder.display().to_string();
         RepoStat { num_objects: (self.parts.count_blocks)(), repo_path, ..RepoStat::default() }
+    }
+
+    pub(crate) fn import_settings(&self) -> ImportSettings {
+        ImportSettings::from_texts((self.parts.import)())
     }
 
     fn swarm(&self) -> Result<Arc<dyn PublicSwarm>, CallError> {

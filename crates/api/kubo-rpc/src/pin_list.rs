@@ -1,140 +1,141 @@
-//! `pin/ls`: lists the pinset of the cluster, no matter which peers hold the content.
+//! `pin/ls`: lists the pins that the caller has made, no matter which peers hold the content.
 
 use crate::{answer::streamed, arguments::Arguments, cid_base::CidBase, error::ProxyError, pins::resolve};
+use crate::{
+    node::{indirect::IndirectPins, request::Request},
+    service::Service,
+};
 use axum::body::Body;
 use bytes::Bytes;
+use cid::Cid;
 use cluster_api_server::reply::{Reply, push_line};
 use cluster_api_types::{
     CidText,
     kubo::{KeyedPin, ListedPin},
 };
-use cluster_core::{
-    ErrorChain, Pin, PinKey, PinKind, PinKindFilter, PinMode,
-    ports::{ClusterApi, cluster_api::ApiError},
-};
+use cluster_core::{ErrorChain, Pin, PinKey, PinKind, ports::ClusterApi};
+use futures_util::TryStreamExt;
 use futures_util::{StreamExt, stream};
 use http::{Response, request::Parts};
+use std::sync::Arc;
 
-/// The filters and output options of a `pin/ls` call.
+/// Which pins a call asks for, and in which form.
 pub(crate) struct Selection {
-    /// Only pins of this mode; `None` means all.
-    mode: Option<PinMode>,
-    /// Only pins whose name contains this text.
+    kind: &'static str,
+    /// A part of their names.
     name: Option<String>,
     has_names: bool,
     base: CidBase,
+    /// One line for each pin, instead of one object for all.
     is_streamed: bool,
-    /// Set if only indirect pins were requested. The cluster has none, so the result is empty.
-    is_empty: bool,
+    has_entries: bool,
 }
 
-pub(crate) async fn list(api: &dyn ClusterApi, head: &Parts) -> Result<Reply, ProxyError> {
-    let arguments = Arguments::of(&head.uri);
-    let selection = Selection::of(&arguments)?;
-    let paths = arguments.plain();
-    if !paths.is_empty() {
-        return listed(api, paths, &selection).await;
-    }
-    // Omit the internal pins that sharding creates.
-    let (filter, _) = PinKindFilter::parse("pin,meta-pin");
-    let pages = api.allocations(filter);
-    if selection.is_streamed {
-        return Ok(
-            streamed(pages.map(move |page| written(page, |pin, out| selection.push_line(pin, out)))).await
-        );
-    }
-    // Stream a single JSON object. On error the closing brace is omitted, so that clients notice the truncation.
-    let mut is_first = true;
-    let entries =
-        pages.map(move |page| written(page, |pin, out| selection.push_entry(pin, &mut is_first, out)));
-    let whole = stream::iter([Ok(Bytes::from_static(b"{\"Keys\":{"))])
-        .chain(entries)
-        .chain(stream::iter([Ok(Bytes::from_static(b"}}\n"))]));
-    Ok(streamed(whole.boxed()).await)
-}
-
-/// Handles `pin/ls` with explicit `paths`. Fails if any of them is not pinned.
-async fn listed(
+pub(crate) async fn list(
+    service: &Arc<Service>,
     api: &dyn ClusterApi,
-    paths: Vec<String>,
-    selection: &Selection,
+    head: &Parts,
 ) -> Result<Reply, ProxyError> {
-    let (mut lines, mut entries, mut is_first) = (Vec::new(), b"{\"Keys\":{".to_vec(), true);
-    for path in paths {
-        let cid = resolve(api, &path).await?;
-        let pin = match api.allocation(PinKey::from_cid(&cid)).await {
-            Ok((pin, _)) if selection.has(&pin) && matches!(pin.kind, PinKind::Data | PinKind::Meta) => pin,
-            Ok(_) | Err(ApiError::NotPinned) => return Err(ProxyError::NotListed { path }),
-            Err(error) => return Err(error.into()),
-        };
-        // Echo the CID as the client gave it: the stored pin may use a different CID for the same content.
-        let pin = Pin { cid, ..pin };
-        selection.push_line(&pin, &mut lines);
-        selection.push_entry(&pin, &mut is_first, &mut entries);
+    let arguments = Arguments::of(&head.uri);
+    let (mut selection, paths) = (Selection::of(&arguments)?, arguments.plain());
+    // After an error the end is omitted, so that clients notice the truncation.
+    let [start, end] = if selection.is_streamed { [None; 2] } else { [Some("{\"Keys\":{"), Some("}}\n")] };
+    if !paths.is_empty() {
+        let mut body = Vec::from(start.unwrap_or_default());
+        for path in paths {
+            Box::pin(selection.push_path(service, api, head, path, &mut body)).await?;
+        }
+        body.extend(end.unwrap_or_default().bytes());
+        return Ok(Response::new(Body::from(body)));
     }
-    entries.extend_from_slice(b"}}\n");
-    Ok(Response::new(Body::from(if selection.is_streamed { lines } else { entries })))
+    let entries = match Request::beside(service, head)?
+        .filter(|_| selection.kind == "indirect" && selection.name.is_none())
+    {
+        Some(request) => {
+            let write = move |cid| {
+                let mut out = Vec::new();
+                selection.push(&cid, "indirect", "", &mut out);
+                out.into()
+            };
+            IndirectPins::new(request).list(write).map_err(|error| error.to_string()).boxed()
+        }
+        None => {
+            let write = move |page: Vec<Pin>| {
+                let mut out = Vec::new();
+                page.iter().for_each(|pin| _ = selection.push_pin(pin, &mut out));
+                out.into()
+            };
+            api.requested_pins().map_ok(write).map_err(|error| ErrorChain(&error).to_string()).boxed()
+        }
+    };
+    let [start, end] = [start, end].map(|text| stream::iter(text.map(|text| Ok(Bytes::from(text)))));
+    Ok(streamed(start.chain(entries).chain(end)).await)
 }
 
 impl Selection {
     pub(crate) fn of(arguments: &Arguments) -> Result<Self, ProxyError> {
-        let kind = arguments.text(&["type", "t"]).unwrap_or("all");
-        let mode = match kind {
-            "recursive" => Some(PinMode::Recursive),
-            "direct" => Some(PinMode::Direct),
-            "all" | "indirect" => None,
-            other => return Err(ProxyError::Type(other.to_owned())),
-        };
+        let given = arguments.text(&["type", "t"]).unwrap_or("all");
+        let kind = ["all", "direct", "indirect", "recursive"].into_iter().find(|kind| *kind == given);
         let name = arguments.text(&["name", "n"]).map(str::to_owned);
         Ok(Self {
-            mode,
+            kind: kind.ok_or_else(|| ProxyError::Type(given.to_owned()))?,
             has_names: name.is_some() || arguments.switch(&["names"]) == Some(true),
             name,
             base: CidBase::of(arguments)?,
             is_streamed: arguments.switch(&["stream", "s"]) == Some(true),
-            is_empty: kind == "indirect",
+            has_entries: false,
         })
     }
 
-    fn has(&self, pin: &Pin) -> bool {
-        !self.is_empty
-            && self.mode.is_none_or(|mode| mode == pin.depth.mode())
-            && self.name.as_ref().is_none_or(|name| pin.options.name.contains(name))
+    fn has(&self, kind: &str, name: &str) -> bool {
+        ["all", kind].contains(&self.kind) && self.name.as_ref().is_none_or(|part| name.contains(part))
     }
 
-    fn name_of(&self, pin: &Pin) -> Option<String> {
-        self.has_names.then(|| pin.options.name.clone())
+    async fn push_path(
+        &mut self,
+        service: &Arc<Service>,
+        api: &dyn ClusterApi,
+        head: &Parts,
+        path: String,
+        out: &mut Vec<u8>,
+    ) -> Result<(), ProxyError> {
+        let cid = resolve(service, head, &path).await?;
+        // Echo the CID as the client gave it: the stored pin may use a different CID for the same content.
+        if api
+            .requested_pin(PinKey::from_cid(&cid))
+            .await?
+            .is_some_and(|pin| self.push_pin(&Pin { cid, ..pin }, out))
+        {
+            return Ok(());
+        }
+        if let Some(request) = Request::beside(service, head)?.filter(|_| self.has("indirect", ""))
+            && let Some(root) = IndirectPins::new(request).root_of(&cid, &path).await?
+        {
+            self.push(&cid, &format!("indirect through {}", self.base.write(&root)), "", out);
+            return Ok(());
+        }
+        Err(ProxyError::NotListed { path })
     }
 
-    fn push_line(&self, pin: &Pin, out: &mut Vec<u8>) {
-        if self.has(pin) {
-            let (cid, name) = (CidText::from(self.base.write(&pin.cid)), self.name_of(pin));
-            push_line(&ListedPin { cid, name, r#type: pin.depth.mode().name() }, out);
+    /// Returns whether the pin is selected. The internal pins of sharding never are.
+    fn push_pin(&mut self, pin: &Pin, out: &mut Vec<u8>) -> bool {
+        let (kind, name) = (pin.depth.mode().name(), &pin.options.name);
+        let is_selected = matches!(pin.kind, PinKind::Data | PinKind::Meta) && self.has(kind, name);
+        if is_selected {
+            self.push(&pin.cid, kind, name, out);
         }
+        is_selected
     }
 
-    /// Appends `"<cid>":{…}`, with a comma before it unless it is the first.
-    fn push_entry(&self, pin: &Pin, is_first: &mut bool, out: &mut Vec<u8>) {
-        if !self.has(pin) {
-            return;
+    fn push(&mut self, cid: &Cid, r#type: &str, name: &str, out: &mut Vec<u8>) {
+        let (cid, name) = (self.base.write(cid), self.has_names.then(|| name.to_owned()));
+        if self.is_streamed {
+            return push_line(&ListedPin { cid: CidText::from(cid), name, r#type }, out);
         }
-        if !std::mem::take(is_first) {
-            out.push(b',');
-        }
-        let value = KeyedPin { r#type: pin.depth.mode().name(), name: self.name_of(pin) };
-        out.extend_from_slice(format!("\"{}\":", self.base.write(&pin.cid)).as_bytes());
-        push_line(&value, out);
+        let comma = if std::mem::replace(&mut self.has_entries, true) { "," } else { "" };
+        out.extend_from_slice(format!("{comma}\"{cid}\":").as_bytes());
+        push_line(&KeyedPin { r#type, name }, out);
         // Remove the line ending.
         out.pop();
     }
-}
-
-fn written(
-    page: Result<Vec<Pin>, ApiError>,
-    mut write: impl FnMut(&Pin, &mut Vec<u8>),
-) -> Result<Bytes, String> {
-    let pins = page.map_err(|error| ErrorChain(&error).to_string())?;
-    let mut out = Vec::new();
-    pins.iter().for_each(|pin| write(pin, &mut out));
-    Ok(out.into())
 }

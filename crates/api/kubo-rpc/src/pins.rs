@@ -1,5 +1,6 @@
 //! `pin/add`, `pin/rm` and `pin/update`, which change the pinset of the cluster.
 
+use crate::node::{pin_wait, request::Request};
 use crate::{
     answer::line, arguments::Arguments, cid_base::CidBase, error::ProxyError,
     node::provide_wait::ProvideWait, piped_arguments, service::Service,
@@ -19,12 +20,13 @@ use cluster_runtime::now;
 use cluster_unixfs::cid_format::lengthen;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use http::{Response, request::Parts};
+use std::sync::Arc;
 
 /// Maximum number of concurrent pins or unpins per call. Running them concurrently lets the store batch the writes.
 pub(crate) const MAX_CONCURRENT: usize = 64;
 
 pub(crate) async fn add(
-    service: &Service,
+    service: &Arc<Service>,
     api: &dyn ClusterApi,
     head: &Parts,
     body: Body,
@@ -40,8 +42,8 @@ pub(crate) async fn add(
     let (template, base) = (&template, CidBase::of(&arguments)?);
     let paths = paths(head, body).await?.into_iter();
     let cids = all(paths.map(|path| async move {
-        let cid = resolve(api, &path).await?;
-        api.pin(of(template, cid)).await?;
+        let cid = resolve(service, head, &path).await?;
+        pin_wait::pin(service, api, head, of(template, cid)).await?;
         Ok(cid)
     }))
     .await?;
@@ -51,13 +53,18 @@ pub(crate) async fn add(
     Ok(pins(&cids, base))
 }
 
-pub(crate) async fn remove(api: &dyn ClusterApi, head: &Parts, body: Body) -> Result<Reply, ProxyError> {
+pub(crate) async fn remove(
+    service: &Arc<Service>,
+    api: &dyn ClusterApi,
+    head: &Parts,
+    body: Body,
+) -> Result<Reply, ProxyError> {
     let arguments = Arguments::of(&head.uri);
     let (only_direct, base) =
         (arguments.switch(&["recursive", "r"]) == Some(false), CidBase::of(&arguments)?);
     let paths = paths(head, body).await?.into_iter();
     let cids = all(paths.map(|path| async move {
-        let cid = resolve(api, &path).await?;
+        let cid = resolve(service, head, &path).await?;
         let precondition = if only_direct { while_direct(api, cid).await? } else { Precondition::None };
         unpin(api, cid, precondition, head).await?;
         Ok(cid)
@@ -67,14 +74,15 @@ pub(crate) async fn remove(api: &dyn ClusterApi, head: &Parts, body: Body) -> Re
 }
 
 pub(crate) async fn update(
-    service: &Service,
+    service: &Arc<Service>,
     api: &dyn ClusterApi,
     head: &Parts,
 ) -> Result<Reply, ProxyError> {
     let arguments = Arguments::of(&head.uri);
     let (plain, base) = (arguments.plain(), CidBase::of(&arguments)?);
-    let from = resolve(api, plain.first().ok_or(ProxyError::Missing { name: "from-path" })?).await?;
-    let to = resolve(api, plain.get(1).ok_or(ProxyError::Missing { name: "to-path" })?).await?;
+    let from =
+        resolve(service, head, plain.first().ok_or(ProxyError::Missing { name: "from-path" })?).await?;
+    let to = resolve(service, head, plain.get(1).ok_or(ProxyError::Missing { name: "to-path" })?).await?;
     if PinKey::from_cid(&from) == PinKey::from_cid(&to) {
         // `from` and `to` are the same pin, so only check that it exists. Unpinning `from` would also remove `to`.
         api.allocation(PinKey::from_cid(&from)).await?;
@@ -84,9 +92,10 @@ pub(crate) async fn update(
     template.pin.options.pin_update = Some(from);
     let unpins = arguments.switch(&["unpin"]) != Some(false);
     if let Some(claims) = api.own_claims().filter(|_| unpins) {
-        claims.update(of(&template, to)).await?;
+        let update = async { Ok(claims.update(of(&template, to)).await?) };
+        pin_wait::around(service, api, head, &of(&template, to).pin, update).await?;
     } else {
-        api.pin(of(&template, to)).await?;
+        pin_wait::pin(service, api, head, of(&template, to)).await?;
         if unpins {
             unpin(api, from, Precondition::None, head).await?;
         }
@@ -120,11 +129,14 @@ pub(crate) fn of(template: &PinRequest, cid: Cid) -> PinRequest {
 }
 
 /// Resolves an argument such as `<cid>`, `<cid>/a` or `/ipns/<name>/a` to a CID.
-pub(crate) async fn resolve(api: &dyn ClusterApi, text: &str) -> Result<Cid, ProxyError> {
+pub(crate) async fn resolve(service: &Arc<Service>, head: &Parts, text: &str) -> Result<Cid, ProxyError> {
     let path = path(text)?;
     match path.as_cid() {
         Some(cid) => Ok(cid),
-        None => Ok(api.resolve(path).await?),
+        None if let Some(mut request) = Request::beside(service, head)? => {
+            Ok(Box::pin(request.resolve(text)).await?)
+        }
+        None => Ok(service.cluster.resolve(path).await?),
     }
 }
 
@@ -179,6 +191,10 @@ async fn unpin(
     match api.unpin(PinKey::from_cid(&cid), precondition, None, caller(head)).await {
         Err(ApiError::NotPinned | ApiError::Submit(SubmitError::Rejected(Rejection::NotPinned))) => {
             Err(ProxyError::NotPinned)
+        }
+        // Programs look for Kubo's words, and people for the reason.
+        Err(ApiError::Submit(SubmitError::Rejected(kept @ Rejection::KeptBy(_)))) => {
+            Err(ProxyError::Node(format!("not pinned or pinned indirectly: {kept}")))
         }
         unpinned => Ok(unpinned.map(drop)?),
     }

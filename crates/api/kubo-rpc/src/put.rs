@@ -8,7 +8,7 @@ use crate::{
     cid_base::CidBase,
     error::ProxyError,
     lines::Lines,
-    pins::{self, resolve},
+    pins::{self},
     service::Service,
 };
 use axum::body::Body;
@@ -107,7 +107,7 @@ impl RunningPut {
         let Some(template) = &self.template else { return Ok(last) };
         for root in std::mem::take(&mut self.roots) {
             let pinned = async {
-                let cid = resolve(&*self.service.cluster, &root).await?;
+                let cid = self.service.cluster.resolve(crate::pins::path(&root)?).await?;
                 Ok::<_, ProxyError>(self.service.cluster.pin(pins::of(template, cid)).await?)
             };
             pinned.await.map_err(|error| ErrorChain(&error).to_string())?;

@@ -42,6 +42,10 @@ pub(crate) fn needed(call: Option<Call>, head: &Parts) -> Scopes {
         // It depends on the name, and tenants have keys too. So these calls check the rest themselves.
         (Some(Call::Node(command)), _) if command.name() == "name/publish" => Scopes::PIN | Scopes::PUBLISH,
         (Some(Call::Node(command)), _) if command.name().starts_with("key/") => Scopes::ALL,
+        // Unlike Kubo's, the node's answers to these have no secrets.
+        (Some(Call::Node(command)), _) if ["config", "config/show", "diag/sys"].contains(&command.name()) => {
+            Scopes::READ
+        }
         (Some(Call::Node(command)), _) => match command.name().strip_prefix("files/") {
             Some("ls" | "read" | "stat") => Scopes::READ,
             Some("rm") => Scopes::UNPIN,
@@ -57,6 +61,7 @@ fn for_daemon(path: &str) -> Scopes {
     match path {
         // Kubo's command line asks for this before every call.
         "version" => Scopes::ALL | Scopes::PUBLISH,
+        "commands" | "diag/healthy" => Scopes::ALL,
         path if READING.contains(&path) => Scopes::READ,
         path if STORING.contains(&path) => Scopes::PIN,
         _ => Scopes::ADMIN,

@@ -1,7 +1,7 @@
 //! Layers for all endpoints: the check of web pages, authentication, CORS, redirects and common response headers.
 
 pub mod auth;
-mod cors;
+pub mod cors;
 pub mod redirect;
 pub mod token;
 pub mod web_pages;

@@ -31,22 +31,22 @@ pub struct Pins {
 /// A pin in a streamed response to `pin/ls`: one line.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "PascalCase")]
-pub struct ListedPin {
+pub struct ListedPin<'a> {
     /// The pinned content.
     pub cid: CidText,
     /// Its name; omitted unless the client asked for names.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
     /// `recursive` or `direct`.
-    pub r#type: &'static str,
+    pub r#type: &'a str,
 }
 
 /// A pin in a non-streaming `pin/ls` response, which maps each CID to one of these values.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "PascalCase")]
-pub struct KeyedPin {
+pub struct KeyedPin<'a> {
     /// `recursive` or `direct`.
-    pub r#type: &'static str,
+    pub r#type: &'a str,
     /// Its name; omitted unless the client asked for names.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,

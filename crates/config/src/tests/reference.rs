@@ -150,6 +150,8 @@ const ROWS: &[(&str, &str, bool, &str)] = &[
         r#""/ip4/127.0.0.1/tcp/5001""#,
     ),
     ("api.ipfsproxy.node_https", "CLUSTER_IPFSPROXY_NODEHTTPS", true, "false"),
+    ("api.ipfsproxy.cors_allowed_origins", "CLUSTER_IPFSPROXY_CORSALLOWEDORIGINS", true, ""),
+    ("api.ipfsproxy.wait_for_pins", "CLUSTER_IPFSPROXY_WAITFORPINS", true, "false"),
     ("api.ipfsproxy.log_file", "CLUSTER_IPFSPROXY_LOGFILE", false, r#""""#),
     ("api.ipfsproxy.read_timeout", "CLUSTER_IPFSPROXY_READTIMEOUT", false, r#""0s""#),
     ("api.ipfsproxy.read_header_timeout", "CLUSTER_IPFSPROXY_READHEADERTIMEOUT", false, r#""5s""#),

@@ -111,6 +111,10 @@ impl ClusterApi for Peer {
         Box::pin(async move { self.claims.own_pin(Owner::Operator, key).await?.ok_or(ApiError::NotPinned) })
     }
 
+    fn requested_pins(&self) -> BoxStream<'static, Result<Vec<Pin>, ApiError>> {
+        self.pinset.pins_of_operator()
+    }
+
     fn own_part_of_export(&self, line: Pin) -> BoxFuture<'_, Result<Option<Pin>, ApiError>> {
         Box::pin(self.pinset.read(|store| {
             Ok(exports::imported(&*store.snapshot()?, line, Vec::new(), cluster_runtime::now())?

@@ -109,6 +109,17 @@ impl ClusterApi for TenantView {
         })
     }
 
+    fn requested_pin(&self, key: PinKey) -> Answer<'_, Option<Pin>> {
+        Box::pin(async move {
+            Ok(self.peer.claims.own_pin(self.own.owner.clone(), key).await?.map(|(pin, _)| pin))
+        })
+    }
+
+    fn requested_pins(&self) -> Pages<Pin> {
+        let requested = |claim: Claim| (claim.is_live() && claim.is_request()).then_some(claim.pin);
+        self.own.all().map_ok(move |page| page.into_iter().filter_map(requested).collect()).boxed()
+    }
+
     fn allocations(&self, filter: PinKindFilter) -> Pages<Pin> {
         let own = self.own.clone();
         let pins = move |claims| {

@@ -198,6 +198,21 @@ pub trait ClusterApi: MembershipApi + BrowseApi + AddApi + RepairApi {
         self.allocation(key)
     }
 
+    /// Returns the pin that the caller has made, and can remove: none that only a name, an MFS or another owner keeps.
+    fn requested_pin(&self, key: PinKey) -> BoxFuture<'_, Result<Option<Pin>, ApiError>> {
+        Box::pin(async move {
+            match self.own_pin(key).await {
+                Err(ApiError::NotPinned) => Ok(None),
+                found => Ok(Some(found?.0)),
+            }
+        })
+    }
+
+    /// Streams all such pins, in pages.
+    fn requested_pins(&self) -> BoxStream<'static, Result<Vec<Pin>, ApiError>> {
+        self.allocations(PinKindFilter::ALL)
+    }
+
     /// Returns what the caller is to pin for a line of an export; `None` if the line was derived from claims.
     fn own_part_of_export(&self, line: Pin) -> BoxFuture<'_, Result<Option<Pin>, ApiError>> {
         Box::pin(std::future::ready(Ok(Some(line))))

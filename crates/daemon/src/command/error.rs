@@ -101,6 +101,9 @@ pub enum NodeCommandError {
     /// The pinset cannot be read.
     #[error(transparent)]
     State(#[from] StateError),
+    /// The files for programs cannot be written.
+    #[error(transparent)]
+    Link(#[from] cluster_admin::LinkError),
     /// The node failed.
     #[error(transparent)]
     Node(#[from] IpfsError),

@@ -10,7 +10,14 @@ use std::path::{Path, PathBuf};
 #[derive(Debug, Clone)]
 pub enum IpfsCommand {
     /// Move the content of a stopped peer to Kubo or to the embedded node.
-    Move(IpfsKind),
+    Move {
+        /// What holds it afterwards.
+        to: IpfsKind,
+        /// Go on although a private Kubo's content becomes public.
+        allow_public: bool,
+    },
+    /// Writes the files by which programs find a Kubo, into this folder or the usual one.
+    Link(Option<PathBuf>),
     /// Let a running peer take over what a running Kubo holds.
     Adopt(state::AdoptOptions),
     /// Copy the content of the embedded node to this new or empty folder. The peer may run.
@@ -21,7 +28,14 @@ pub enum IpfsCommand {
 
 pub(super) fn run(base: &Path, command: IpfsCommand, environment: &Environment) -> Result<(), CommandError> {
     match command {
-        IpfsCommand::Move(to) => Ok(state::move_content(&prepare(base, environment)?, to, environment)?),
+        IpfsCommand::Link(folder) => {
+            let folder = folder.unwrap_or_else(|| std::env::home_dir().unwrap_or_default().join(".ipfs"));
+            state::link(&Config::load(base, environment)?, &folder)
+                .map_err(|error| CommandError::Node { doing: "linking", error: error.into() })
+        }
+        IpfsCommand::Move { to, allow_public } => {
+            Ok(state::move_content(&prepare(base, environment)?, to, allow_public, environment)?)
+        }
         IpfsCommand::Adopt(options) => {
             Ok(state::adopt(base, &Config::load(base, environment)?, &options, environment)?)
         }

@@ -327,13 +327,20 @@ impl Assembly {
     }
 
     fn node_parts(&self, prepared: &Prepared) -> Option<NodeParts> {
-        let node = self.node.clone()?;
+        let (node, base, embedded) =
+            (self.node.clone()?, prepared.base.clone(), prepared.config.embedded.clone()?);
         Some(NodeParts {
             // The proxy's clients are users, and Kubo would fetch for them too.
             content: self.gateway_parts(&GatewayConfig { fetch_from_strangers: true, ..Default::default() }),
             swarm: self.public_network().map(|network| Arc::new(network) as _),
             agent: settings::AGENT,
-            folder: prepared.base.join(&prepared.config.embedded.as_ref()?.folder),
+            folder: base.join(&embedded.folder),
+            key: Arc::new(
+                self.public.as_ref().map_or(prepared.identity.keypair(), |public| &public.key).clone(),
+            ),
+            config: cluster_admin::as_kubo_config(&prepared.config),
+            import: Box::new(move || cluster_admin::import_settings(&base, &embedded)),
+            waits_for_pins: prepared.config.ipfsproxy.as_ref()?.wait_for_pins,
             count_blocks: Box::new(move || node.figures().blocks),
         })
     }

@@ -80,7 +80,7 @@ pub(super) fn proxy_config(
             credentials: credentials(proxy.basic_auth_credentials.as_ref()),
             log_file: proxy.log_file.as_ref().map(|file| base.join(file)),
             headers: BTreeMap::new(),
-            cors: CorsRules::default(),
+            cors: CorsRules { allowed_origins: proxy.cors_allowed_origins.clone(), ..CorsRules::default() },
         },
         node: config.embedded.is_none().then(|| proxy.node_multiaddress.clone()),
         node_https: proxy.node_https,

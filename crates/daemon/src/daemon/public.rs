@@ -15,7 +15,9 @@ use cluster_core::{
 };
 use cluster_datastore::FjallStore;
 use cluster_ipns::{Denylist, FoundPeer, PublicRouting};
-use cluster_public_net::{AnnouncedKeys, DhtRecords, Holdings, PublicConfig, PublicNetwork, PublicParts};
+use cluster_public_net::{
+    AnnouncedKeys, DhtRecords, Holdings, PublicConfig, PublicNetwork, PublicParts, public_key,
+};
 use cluster_runtime::{OnEnd, Tasks, WorkerThread};
 use prometheus::Registry;
 use serde::{Deserialize, Serialize};
@@ -72,6 +74,7 @@ impl PublicState {
 
 /// A running public host. Dropping it stops the host.
 pub(super) struct Public {
+    pub(super) key: cluster_core::Keypair,
     face: Arc<Face>,
     records: Option<Arc<DhtRecords>>,
     thread: WorkerThread,
@@ -96,10 +99,11 @@ impl Public {
         let records = || open_store(base, DHT_FOLDER, |store| Ok(DhtRecords::new(store, max_bytes)));
         let records = embedded.public_dht_server.then(records).transpose()?;
         let stop = CancellationToken::new();
+        let adopted =
+            cluster_admin::adopted_key(base).map_err(|error| DaemonError::AdoptedKey(error.into()))?;
+        let key = adopted.map_or_else(|| public_key(prepared.identity.keypair()), Ok)?;
         let parts = PublicParts {
-            peer_key: prepared.identity.keypair().clone(),
-            adopted_key: cluster_admin::adopted_key(base)
-                .map_err(|error| DaemonError::AdoptedKey(error.into()))?,
+            key: key.clone(),
             holdings: Arc::new(NodeHoldings(node.clone())),
             denylist,
             keys: keys.clone(),
@@ -111,7 +115,7 @@ impl Public {
         node_metrics::register_public(registry, &network)?;
         let face = Arc::new(Face { network, keys });
         node.go_public(Arc::<Face>::downgrade(&face));
-        Ok(Self { face, records, thread, stop })
+        Ok(Self { key, face, records, thread, stop })
     }
 
     pub(super) fn network(&self) -> &PublicNetwork {
@@ -144,7 +148,7 @@ impl Public {
 
     /// Returns whether all went well.
     pub(super) async fn stop(self) -> bool {
-        let Self { face, records, thread, stop } = self;
+        let Self { face, records, thread, stop, .. } = self;
         drop(stop);
         let close = move || face.keys.close().and(records.map_or(Ok(()), |records| records.close()));
         thread.wait().await & matches!(cluster_runtime::blocking(close).await, Ok(Ok(())))

@@ -31,8 +31,7 @@ impl PublicGuest {
         let stop = CancellationToken::new();
         let _stop = stop.clone().drop_guard();
         let parts = PublicParts {
-            peer_key: Keypair::generate_ed25519(),
-            adopted_key: None,
+            key: Keypair::generate_ed25519(),
             holdings: Arc::new(Nothing),
             denylist: Denylist::default(),
             keys: Arc::new(AnnouncedKeys::open(Arc::new(MemoryStore::new()))?),

@@ -162,7 +162,11 @@ impl FetchingConnector {
             if self.inner.has_block(cid).await? {
                 break;
             }
-            if let Ok(data) = session.get(cid).await {
+            let found = match cid_format::built_in(&cid) {
+                Some(data) => Ok(data.into()),
+                None => session.get(cid).await,
+            };
+            if let Ok(data) = found {
                 return self.inner.put_blocks(stream::iter([ContentBlock { cid, data }]).boxed()).await;
             }
             let left = limit.checked_sub(began.elapsed()).ok_or_else(|| IpfsError::NobodyHas(cid.into()))?;

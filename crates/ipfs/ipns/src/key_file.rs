@@ -1,5 +1,6 @@
 //! Private keys in the two formats of `ipfs key export` (reference/names.md#keys).
 
+use crate::signer::{RsaSigner, Signer};
 use aws_lc_rs::{
     encoding::AsDer,
     rsa::{self, KeySize},
@@ -20,6 +21,14 @@ const MAX_FILE: usize = 64 << 10;
 /// The types of keys, by their numbers in libp2p and in PKCS #8.
 const RSA: (u32, ObjectIdentifier) = (0, ObjectIdentifier::new_unwrap("1.2.840.113549.1.1.1"));
 const ED25519: (u32, ObjectIdentifier) = (1, ObjectIdentifier::new_unwrap("1.3.101.112"));
+
+/// In PKCS #8, these are curves of one algorithm.
+const SECP256K1: (u32, ObjectIdentifier) = (2, ObjectIdentifier::new_unwrap("1.3.132.0.10"));
+const P256: (u32, ObjectIdentifier) = (3, ObjectIdentifier::new_unwrap("1.2.840.10045.3.1.7"));
+const ELLIPTIC_CURVE: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.10045.2.1");
+
+/// In SEC 1, a version and the head of a byte string come before the 32 bytes of such a key.
+const SCALAR_PREFIX: [u8; 5] = [2, 1, 1, 4, 32];
 /// In PKCS #8, the 32 bytes of an Ed25519 key are a byte string of their own.
 const SEED_PREFIX: [u8; 2] = [4, 32];
 
@@ -28,7 +37,7 @@ const SEED_PREFIX: [u8; 2] = [4, 32];
 pub enum KeyError {
     /// The file is no key that can sign.
     #[error(
-        "this is no private key as `ipfs key export` writes it: Ed25519, secp256k1, or RSA of 2048 to 4096 bits, without a password"
+        "this is no private key as `ipfs key export` writes it: Ed25519, secp256k1, or RSA of 2048 to 8192 bits, without a password"
     )]
     Unreadable,
     /// PEM has no form for the key.
@@ -73,12 +82,25 @@ pub fn generate() -> Secret {
     Secret(key.to_protobuf_encoding().unwrap_or_default())
 }
 
-/// Makes a stored key ready to sign.
+/// Makes a stored key ready for libp2p, which refuses some that can sign records.
+///
+/// # Errors
+/// If libp2p cannot use it.
+pub fn keypair(secret: &Secret) -> Result<Keypair, KeyError> {
+    Keypair::from_protobuf_encoding(&secret.0).map_err(|_| KeyError::Unreadable)
+}
+
+/// Makes a stored key ready to sign records.
 ///
 /// # Errors
 /// If it is none.
-pub fn keypair(secret: &Secret) -> Result<Keypair, KeyError> {
-    Keypair::from_protobuf_encoding(&secret.0).map_err(|_| KeyError::Unreadable)
+pub fn signer(secret: &Secret) -> Result<Box<dyn Signer>, KeyError> {
+    match PrivateKey::decode(&secret.0[..]) {
+        Ok(PrivateKey { kind, data }) if kind == RSA.0 => {
+            Ok(Box::new(RsaSigner::read(&Secret(data).0).ok_or(KeyError::Unreadable)?))
+        }
+        _ => Ok(Box::new(keypair(secret)?)),
+    }
 }
 
 /// Reads a file in either format.
@@ -93,7 +115,7 @@ pub fn read(file: &[u8]) -> Result<Secret, KeyError> {
         key.data.truncate(64);
     }
     let secret = Secret(key.encode_to_vec());
-    keypair(&secret).map(|_| secret)
+    signer(&secret).map(|_| secret)
 }
 
 /// Takes the text also with other line ends, indented, or in UTF-16.
@@ -107,19 +129,36 @@ fn from_pem(file: &[u8]) -> Option<PrivateKey> {
     if info.algorithm.oid == RSA.1 {
         return Some(PrivateKey { kind: RSA.0, data: key.to_vec() });
     }
+    if info.algorithm.oid == ELLIPTIC_CURVE {
+        let scalar = AnyRef::from_der(key).ok()?.value().strip_prefix(&SCALAR_PREFIX)?.get(..32)?;
+        return match info.algorithm.parameters_oid().ok()? {
+            curve if curve == SECP256K1.1 => Some(PrivateKey { kind: SECP256K1.0, data: scalar.to_vec() }),
+            curve if curve == P256.1 => Some(PrivateKey { kind: P256.0, data: sec1(scalar, curve)? }),
+            _ => None,
+        };
+    }
     let seed = key.strip_prefix(&SEED_PREFIX).filter(|_| info.algorithm.oid == ED25519.1)?;
     let data = Keypair::ed25519_from_bytes(seed.to_vec()).ok()?.try_into_ed25519().ok()?.to_bytes().to_vec();
     Some(PrivateKey { kind: ED25519.0, data })
 }
 
+fn sec1(scalar: &[u8], curve: ObjectIdentifier) -> Option<Vec<u8>> {
+    let curve = curve.to_der().ok()?;
+    let fields = [&SCALAR_PREFIX, scalar, &[0xa0, curve.len() as u8], &curve].concat();
+    AnyRef::new(pkcs8::der::Tag::Sequence, &fields).ok()?.to_der().ok()
+}
+
 /// Writes a key as `pem-pkcs8-cleartext`.
 ///
 /// # Errors
-/// If it is neither Ed25519 nor RSA.
+/// If it is not Ed25519, secp256k1 or RSA.
 pub fn to_pem(secret: &Secret) -> Result<String, KeyError> {
     let write = |PrivateKey { kind, data }| {
         let (oid, parameters, key) = match kind {
             _ if kind == RSA.0 => (RSA.1, Some(AnyRef::NULL), data),
+            _ if kind == SECP256K1.0 => {
+                (ELLIPTIC_CURVE, Some((&SECP256K1.1).into()), sec1(&data, SECP256K1.1)?)
+            }
             _ if kind == ED25519.0 => (ED25519.1, None, [&SEED_PREFIX, data.get(..32)?].concat()),
             _ => return None,
         };
@@ -145,6 +184,8 @@ mod tests {
             assert_eq!(read(&file), Ok(secret.clone()));
             assert_eq!(read(&file[..file.len() / 2]), Err(KeyError::Unreadable));
         }
+        let secret = generate_secp256k1();
+        assert_eq!(read(to_pem(&secret).unwrap().as_bytes()), Ok(secret));
         assert_eq!(read(b""), Err(KeyError::Unreadable));
     }
 }

@@ -12,6 +12,7 @@ pub mod outbox;
 mod record;
 mod resolver;
 mod routing;
+mod signer;
 
 pub use denylist::{Denylist, DenylistError, DenylistFolders};
 pub use dnslink::{BadLink, Dns, FixedLinks, TxtRecord};
@@ -19,3 +20,4 @@ pub use name::{Domain, IpnsName, NotAName};
 pub use record::{IpnsRecord, RecordError};
 pub use resolver::{ClusterNames, KeepError, NameError, NameSources, Resolved, Resolver};
 pub use routing::{FoundPeer, PublicRouting};
+pub use signer::Signer;

@@ -1,9 +1,10 @@
 //! IPNS records (reference/names.md#ipns-records).
 
+use crate::Signer;
 use bytes::Bytes;
 use cid::Cid;
 use cluster_core::{PeerId, UnixMillis};
-use libp2p_identity::{Keypair, PublicKey};
+use libp2p_identity::PublicKey;
 use prost::Message;
 use serde::{Deserialize, Serialize, Serializer};
 use std::time::Duration;
@@ -85,11 +86,11 @@ fn as_bytes<S: Serializer>(bytes: &[u8], to: S) -> Result<S::Ok, S::Error> {
 
 /// Makes a record of version 2 around any `data`.
 #[cfg(feature = "fuzzing")]
-pub(crate) fn signed(key: &Keypair, data: Vec<u8>) -> Vec<u8> {
+pub(crate) fn signed(key: &dyn Signer, data: Vec<u8>) -> Vec<u8> {
     entry_of(key, data).encode_to_vec()
 }
 
-fn entry_of(key: &Keypair, data: Vec<u8>) -> Entry {
+fn entry_of(key: &dyn Signer, data: Vec<u8>) -> Entry {
     let signature = key.sign(&[SIGNED_PREFIX, &data].concat()).unwrap_or_default();
     // A short key is its own name.
     let public_key = Some(key.public().encode_protobuf())
@@ -151,7 +152,13 @@ impl IpnsRecord {
     }
 
     /// Signs a record that leads to `cid`.
-    pub fn issue(key: &Keypair, cid: &Cid, sequence: u64, until: UnixMillis, ttl: Duration) -> Option<Self> {
+    pub fn issue(
+        key: &dyn Signer,
+        cid: &Cid,
+        sequence: u64,
+        until: UnixMillis,
+        ttl: Duration,
+    ) -> Option<Self> {
         // With all nine decimals, as some readers expect.
         let form = time::macros::format_description!(
             "[year]-[month]-[day]T[hour]:[minute]:[second].[subsecond digits:9]Z"
@@ -167,7 +174,7 @@ impl IpnsRecord {
     }
 
     /// Makes the bytes of a record, for readers of both versions. `valid_until` is in RFC 3339.
-    pub fn sign(key: &Keypair, value: &str, sequence: u64, valid_until: &str, ttl: Duration) -> Vec<u8> {
+    pub fn sign(key: &dyn Signer, value: &str, sequence: u64, valid_until: &str, ttl: Duration) -> Vec<u8> {
         let (value, validity, ttl) = (value.as_bytes(), valid_until.as_bytes(), ttl.as_nanos() as u64);
         let data = Data { ttl, value, sequence, validity, validity_type: 0 };
         Entry {
@@ -231,6 +238,7 @@ impl IpnsRecord {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use libp2p_identity::Keypair;
 
     const NOW: UnixMillis = UnixMillis(1_000);
     const UNTIL: &str = "1970-01-01T00:00:11.000000001Z";

@@ -23,6 +23,7 @@ pub struct FileEdit<'a> {
     /// That of new blocks.
     format: Format,
     has_raw_leaves: bool,
+    chunk_size: usize,
     now: Mtime,
     offset: u64,
     unwritten: BytesMut,
@@ -40,7 +41,21 @@ impl<'a> FileEdit<'a> {
         let root = file.cloned().unwrap_or_else(|| Node::empty(Kind::File, format));
         root.check_file()?;
         let (format, has_raw_leaves) = (root.format, raw_leaves.unwrap_or(root.format != Format::Version0));
-        Ok(Self { dag, root, format, has_raw_leaves, now, offset: 0, unwritten: BytesMut::new() })
+        Ok(Self {
+            dag,
+            root,
+            format,
+            has_raw_leaves,
+            chunk_size: 256 << 10,
+            now,
+            offset: 0,
+            unwritten: BytesMut::new(),
+        })
+    }
+
+    /// Sets how many bytes a new leaf gets, instead of 256 KiB.
+    pub fn set_chunk_size(&mut self, bytes: usize) {
+        self.chunk_size = bytes.clamp(1, cluster_unixfs::MAX_CHUNK);
     }
 
     /// Empties the file. As with Kubo, its first leaf stays, without bytes.
@@ -113,8 +128,15 @@ impl<'a> FileEdit<'a> {
     async fn append(&mut self, zeros: u64, bytes: Bytes) -> Result<()> {
         if zeros > 0 || !bytes.is_empty() {
             let has_raw_leaves = self.has_raw_leaves || self.root.is_raw;
-            let mut trickle =
-                Trickle { dag: self.dag, format: self.format, has_raw_leaves, zeros, bytes, last_leaf: None };
+            let mut trickle = Trickle {
+                dag: self.dag,
+                format: self.format,
+                has_raw_leaves,
+                chunk_size: self.chunk_size,
+                zeros,
+                bytes,
+                last_leaf: None,
+            };
             trickle.append(&mut self.root, 0, isize::MAX).await?;
             if self.root.entries.len() <= LEAVES {
                 touch(&mut self.root, self.now);

@@ -10,7 +10,6 @@ use cluster_unixfs::{Link, node::Kind};
 pub(crate) const LEAVES: usize = 174;
 const MAX_LEVELS: usize = 32;
 const REPEATS: usize = 4;
-const CHUNK: usize = 256 << 10;
 static ZEROS: [u8; 4096] = [0; 4096];
 
 /// Appends `zeros` and then `bytes`.
@@ -18,6 +17,7 @@ pub(crate) struct Trickle<'a> {
     pub(crate) dag: &'a mut Dag,
     pub(crate) format: Format,
     pub(crate) has_raw_leaves: bool,
+    pub(crate) chunk_size: usize,
     pub(crate) zeros: u64,
     pub(crate) bytes: Bytes,
     /// Spares hashing the same leaf of zeros again and again.
@@ -76,7 +76,7 @@ impl Trickle<'_> {
             let zeros = self.zeros.min(ZEROS.len() as u64);
             self.zeros -= zeros;
             let chunk = match zeros {
-                0 => self.bytes.split_to(self.bytes.len().min(CHUNK)),
+                0 => self.bytes.split_to(self.bytes.len().min(self.chunk_size)),
                 _ => Bytes::from_static(&ZEROS[..zeros as usize]),
             };
             let leaf = match self.last_leaf.take() {

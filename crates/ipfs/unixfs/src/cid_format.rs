@@ -121,6 +121,14 @@ pub fn inlined<const S: usize>(cid: &CidGeneric<S>) -> Option<&[u8]> {
     (cid.hash().code() == HashFunction::IDENTITY.code()).then(|| cid.hash().digest())
 }
 
+/// Returns the block of the empty folder, if `cid` names it. Every Kubo has that, and programs start from it.
+pub fn built_in(cid: &LongCid) -> Option<&'static [u8]> {
+    const EMPTY_FOLDER: &[u8] = &[0x0a, 2, 8, 1];
+    // The first bytes of its SHA-256 spare all other blocks the hashing.
+    (cid.hash().digest().starts_with(&[0x59, 0x94, 0x84]) && matches(cid, EMPTY_FOLDER) == Some(true))
+        .then_some(EMPTY_FOLDER)
+}
+
 /// Returns whether `data` matches a CID; `None` if Kubo does not accept the CID's hash function.
 pub fn matches<const S: usize>(cid: &CidGeneric<S>, data: &[u8]) -> Option<bool> {
     let hash = HashFunction::from_code(cid.hash().code()).ok()?;

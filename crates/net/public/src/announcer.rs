@@ -16,7 +16,6 @@ use cluster_core::{
     ports::{datastore::StoreError, ipfs_connector::IpfsError},
 };
 use cluster_runtime::TaskGone;
-use futures_util::future::join_all;
 use keys::{Entry, List};
 use region::Lanes;
 use std::{

@@ -60,7 +60,10 @@ impl PublicError {
 
 /// Derives the key of the public host from that of its peer. So there is no second file to back up, and yet nobody can
 /// pass off a connection of one host as one of the other.
-pub(crate) fn public_key(of_peer: &Keypair) -> Result<Keypair, PublicError> {
+///
+/// # Errors
+/// If that key cannot sign.
+pub fn public_key(of_peer: &Keypair) -> Result<Keypair, PublicError> {
     // `derive_secret` does not take RSA keys. Signatures are deterministic, and the peer signs this text nowhere else.
     let signature =
         of_peer.sign(b"ipfs-cluster-rs: key of the public host").map_err(PublicError::encryption)?;

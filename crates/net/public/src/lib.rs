@@ -21,7 +21,7 @@ mod session;
 #[doc(hidden)]
 pub use announcer::simulation;
 pub use announcer::{AnnouncedKeys, Backlog};
-pub use config::{PublicConfig, PublicError};
+pub use config::{PublicConfig, PublicError, public_key};
 pub use dht::DhtRecords;
 pub use holdings::Holdings;
 pub use network::{PublicFigures, PublicNetwork, PublicParts};

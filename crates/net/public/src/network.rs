@@ -5,7 +5,6 @@ mod swarm;
 use crate::{
     AnnouncedKeys, Backlog, DhtRecords, Holdings, PublicConfig, PublicError,
     announcer::Announcer,
-    config::public_key,
     dht::{Dht, Key, Service, StreamServers},
     holdings::Offered,
     host::{Host, Worker},
@@ -41,10 +40,8 @@ const MAX_ORIGINS: usize = 32;
 
 /// What the public host works with.
 pub struct PublicParts {
-    /// The key of the peer. The host derives its own from it.
-    pub peer_key: Keypair,
-    /// A key that the host uses instead.
-    pub adopted_key: Option<Keypair>,
+    /// The key of the public host. It must not be that of its peer: see [`crate::public_key`].
+    pub key: Keypair,
     /// The content.
     pub holdings: Arc<dyn Holdings>,
     /// What is neither served, nor announced, nor fetched.
@@ -195,12 +192,8 @@ async fn run(
     parts: PublicParts,
     started: oneshot::Sender<Result<PublicNetwork, PublicError>>,
 ) {
-    let PublicParts { peer_key, adopted_key, holdings, denylist, keys, records, stop } = parts;
+    let PublicParts { key, holdings, denylist, keys, records, stop } = parts;
     let offered = Offered { holdings, denylist };
-    let key = match adopted_key.map_or_else(|| public_key(&peer_key), Ok) {
-        Ok(key) => key,
-        Err(error) => return drop(started.send(Err(error))),
-    };
     let (host, inbox) = Host::new(key.public().to_peer_id());
     let bitswap = Bitswap::among_strangers(
         Arc::new(host.clone()),

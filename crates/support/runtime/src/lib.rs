@@ -8,6 +8,7 @@ mod clock;
 mod feed;
 mod job_figures;
 mod new_file;
+mod owner;
 mod pinset;
 mod printing;
 #[cfg(feature = "simulation")]
@@ -30,6 +31,7 @@ pub use clock::{now, since_1970, steady_now, until};
 pub use feed::{Feed, FeedSender, News, feed};
 pub use job_figures::JobFigures;
 pub use new_file::{NewFile, PRIVATE, READABLE, make_private_folder, replace_file, sync_parent};
+pub use owner::write_as_owner_of;
 pub use pinset::{Effects, Group, GroupFailed, Pinset, start_pinset};
 pub use printing::print;
 pub use sorter::{KeyedRow, SortKey, SortedRows, Sorter};

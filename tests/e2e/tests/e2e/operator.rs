@@ -1,6 +1,7 @@
 //! Tests of what an operator does on an ordinary day: invite, get, restore, hand out tokens, audit, and ask the doctor.
 
 mod adopting;
+mod adopting_setup;
 mod backups;
 mod denylists;
 mod doctor;

@@ -1,5 +1,6 @@
 //! The calls that the node answers, and the options of Kubo that they refuse. A test holds the manual's table to both.
 
+use super::describe;
 use super::{
     block, dag, dag_import,
     error::CallError,
@@ -20,17 +21,22 @@ use tokio::time::Instant;
 
 type Handler = fn(Request) -> BoxFuture<'static, Result<Output, CallError>>;
 
-const COMMANDS: [(&str, Handler); 42] = [
+const COMMANDS: [(&str, Handler); 47] = [
     ("block/get", |request| Box::pin(block::get(request))),
     ("block/put", |request| Box::pin(put::block(request))),
     ("block/stat", |request| Box::pin(block::stat(request))),
     ("cat", |request| Box::pin(files::cat(request))),
+    ("commands", |_| Box::pin(async { Ok(describe::commands()) })),
+    ("config", |request| Box::pin(async move { describe::config(&request) })),
+    ("config/show", |request| Box::pin(async move { Ok(Output::object(&describe::whole_config(&request))) })),
     ("dag/export", |request| Box::pin(dag::export(request))),
     ("dag/get", |request| Box::pin(dag::get(request))),
     ("dag/import", |request| Box::pin(dag_import::import(request))),
     ("dag/put", |request| Box::pin(put::document(request))),
     ("dag/resolve", |request| Box::pin(resolve::to_block(request))),
     ("dag/stat", |request| Box::pin(dag::stat(request))),
+    ("diag/healthy", |request| Box::pin(describe::healthy(request))),
+    ("diag/sys", |request| Box::pin(describe::system(request))),
     ("files/chcid", |request| Box::pin(changing::set_format(request))),
     ("files/chmod", |request| Box::pin(changing::set_mode(request))),
     ("files/cp", |request| Box::pin(changing::copy(request))),
@@ -76,6 +82,10 @@ const REFUSED: [(&str, &[&str]); 7] = [
     ("swarm/peers", &["streams"]),
 ];
 
+/// The last word of these is no argument of the command before it.
+const SUBCOMMANDS: [&str; 6] =
+    ["commands/completion", "config/edit", "config/profile", "config/replace", "config/show", "refs/local"];
+
 /// These answer with content, whatever the option `encoding` says.
 const WITHOUT_ENCODING: [&str; 6] = ["block/get", "cat", "dag/export", "dag/get", "files/read", "get"];
 
@@ -83,10 +93,14 @@ const WITHOUT_ENCODING: [&str; 6] = ["block/get", "cat", "dag/export", "dag/get"
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Command(usize);
 
+pub(super) fn names() -> impl Iterator<Item = &'static str> {
+    COMMANDS.into_iter().map(|(name, _)| name)
+}
+
 impl Command {
     /// `path` is what follows `/api/v0/`. It may end with an argument.
     pub(crate) fn of(path: &str) -> Option<Self> {
-        let before = path.rsplit_once('/').filter(|_| path != "refs/local").map(|(before, _)| before);
+        let before = path.rsplit_once('/').filter(|_| !SUBCOMMANDS.contains(&path)).map(|(before, _)| before);
         COMMANDS.iter().position(|(name, _)| *name == path || Some(*name) == before).map(Self)
     }
 

@@ -2,7 +2,7 @@
 //!
 //! Programs count on these calls taking any option. So one that cannot be carried out is named in a warning, not refused.
 
-use super::{Node, error::CallError, output::within, request::OFFLINE};
+use super::{Node, error::CallError, output::within};
 use crate::{answer::ending, arguments::Arguments, call::Call, error::ProxyError};
 use axum::body::Body;
 use cluster_api_server::{reply::Reply, upload::reports::CHUNKED_OUTPUT};
@@ -19,24 +19,18 @@ pub(crate) struct CommonOptions {
     unmet: Vec<&'static str>,
 }
 
+pub(super) fn time_limit(arguments: &Arguments) -> Option<std::time::Duration> {
+    go_duration::parse(arguments.text(&["timeout"])?).ok().filter(|limit| !limit.is_zero())
+}
+
 impl CommonOptions {
     pub(crate) fn of(node: Option<&Node>, call: Call, head: &Parts) -> Self {
         let Some(node) = node.filter(|_| !matches!(call, Call::Node(_))) else { return Self::default() };
         let arguments = Arguments::of(&head.uri);
         let timeout = arguments.text(&["timeout"]);
-        let limit = timeout.and_then(|text| go_duration::parse(text).ok()).filter(|limit| !limit.is_zero());
-        // Holders fetch and announce whatever is pinned. The `local` of `add` is an option of the cluster.
-        let goes_online = match call {
-            Call::Add => arguments.switch(&["offline", "L"]) == Some(true),
-            _ => {
-                arguments.switch(OFFLINE) == Some(true)
-                    && (matches!(call, Call::PinAdd | Call::PinUpdate)
-                        || arguments
-                            .plain()
-                            .iter()
-                            .any(|path| path.trim_start_matches('/').starts_with("ipns")))
-            }
-        };
+        let limit = time_limit(&arguments);
+        // Holders announce whatever is added. The `local` of `add` is an option of the cluster.
+        let goes_online = call == Call::Add && arguments.switch(&["offline", "L"]) == Some(true);
         let options = [
             ("encoding", arguments.text(&["encoding", "enc"]).is_some_and(|name| name != "json")),
             ("offline", goes_online),
@@ -44,7 +38,6 @@ impl CommonOptions {
                 "pin-name",
                 arguments.text(&["pin-name"]).is_some() && arguments.switch(&["pin"]) == Some(false),
             ),
-            ("type=indirect", arguments.text(&["type", "t"]) == Some("indirect")),
             ("progress", matches!(call, Call::PinAdd) && arguments.switch(&["progress"]) == Some(true)),
             ("timeout", timeout.is_some() && limit.is_none()),
         ];

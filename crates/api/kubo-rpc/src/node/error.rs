@@ -28,6 +28,8 @@ pub(crate) enum CallError {
     NotFound(Box<LongCid>),
     #[error("block {0} not found locally, cannot provide")]
     NotHere(Box<LongCid>),
+    #[error("failed to get config value: \"{0} not found\"")]
+    NoSetting(String),
     #[error("key not found: {0:?}")]
     NoKey(String),
     #[error("peer ID represented as CIDv1 require libp2p-key multicodec: retry with /ipns/{0}")]
@@ -58,6 +60,10 @@ pub(crate) enum CallError {
     Files(Box<cluster_mfs::FilesError>),
     #[error("context deadline exceeded")]
     Late,
+    #[error(
+        "path '{0}' is not pinned by itself, and the search in the recursive pins has run out of time: give a longer --timeout"
+    )]
+    SearchCutShort(String),
     #[error("the call was cancelled")]
     Cancelled,
     #[error("import failed: {0}")]

@@ -85,6 +85,19 @@ impl Request {
         }
     }
 
+    /// Returns the format that the settings `Import.…` ask for.
+    fn default_format(&self) -> Result<Format, CallError> {
+        let settings = self.node.import_settings();
+        let hash = settings
+            .get("HashFunction")
+            .map_or(Ok(HashFunction::SHA2_256), |name| HashFunction::from_name(&name))?;
+        Ok(if settings.0["CidVersion"] == 1 || hash != HashFunction::SHA2_256 {
+            Format::Version1(hash)
+        } else {
+            Format::Version0
+        })
+    }
+
     /// A token that cannot unpin must not lose content in another way.
     fn check_may_replace(&self) -> Result<(), CallError> {
         Ok(caller(&self.head).check(Scopes::UNPIN, "overwrite or move a file").map_err(ApiError::from)?)
@@ -114,7 +127,10 @@ impl Request {
         Ok(Tree::lock(self.begin_change(action, self.arguments.plain().join(" ")).await?).await?)
     }
 
-    async fn commit(&self, tree: Tree) -> Result<Output, CallError> {
+    async fn commit(&self, mut tree: Tree) -> Result<Output, CallError> {
+        if let format @ Format::Version1(_) = self.default_format()? {
+            Box::pin(tree.set_format(&FilePath::default(), format)).await?;
+        }
         tree.commit(if self.switch(FLUSH)? == Some(false) { Durability::Lazy } else { Durability::Flushed })
             .await?;
         Ok(nothing())

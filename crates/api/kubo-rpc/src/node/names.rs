@@ -12,6 +12,7 @@ use super::{
 use crate::answer::line;
 use cluster_api_server::ipns_limits::{LEAST_LIFETIME_OF_TENANT, LIFETIME, TTL};
 use cluster_api_types::kubo::{content::ResolvedPath, keys::Published};
+use cluster_core::pin::Pin;
 use cluster_core::{
     access::Scopes,
     go_duration,
@@ -22,12 +23,18 @@ use cluster_core::{
     },
 };
 use cluster_ipns::IpnsName;
+use cluster_ipns::{IpnsRecord, NameError};
 use std::{sync::Arc, time::Duration};
 
 pub(super) async fn publish(mut request: Request) -> Result<Output, CallError> {
     check_options(&request)?;
     let (text, keys) = (request.first("ipfs-path").await?, Keyring::of(&request)?);
-    let known = key_meant(&keys, request.arguments.text(&["key", "k"]).unwrap_or(SELF)).await?;
+    let (is_operator, own_id) = (keys.by.tenant.is_none(), request.node.parts.key.public().to_peer_id());
+    let given = request.arguments.text(&["key", "k"]).unwrap_or(SELF);
+    let means_node = is_operator && (given == SELF || IpnsName::key(given) == Some(own_id));
+    // After `ipfs adopt --peer-id`, the node's key is that of a name.
+    let needs_alias = means_node && keys.all().await?.iter().all(|report| report.name.key != Some(own_id));
+    let known = key_meant(&keys, if needs_alias { SELF } else { given }).await?;
     let name = keys.name(&known.0)?;
     let (edit, by) = (edit_in(&request, &keys, known.1.as_ref())?, keys.by);
     let cid = match ContentPath::parse(&text)? {
@@ -40,17 +47,42 @@ pub(super) async fn publish(mut request: Request) -> Result<Output, CallError> {
             _ => return Err(CallError::Usage("a name cannot lead to a value inside of a block")),
         },
     };
-    if request.switch(&["resolve"])? != Some(false) {
-        request.block(&cid).await?;
-    }
+    // The version waits for its copies, which is in vain if nobody has the content.
+    super::pin_wait::read(&mut request, &Pin::new(as_root(&cid)?)).await?;
     let report =
         request.service.cluster.names()?.publish(name, NewContent::Cid(as_root(&cid)?), edit, by).await?;
+    if needs_alias {
+        Box::pin(point_node_at(&request, &report.address)).await?;
+    }
     let name = report.address.trim_start_matches("/ipns/").to_owned();
     Ok(Output::object(&Published { name, value: format!("/ipfs/{cid}") }))
 }
 
+/// Makes `/ipns/<the node's ID>` lead to `address`. `self` cannot have the node's key: all peers share it, and its address is given out.
+async fn point_node_at(request: &Request, address: &str) -> Result<(), CallError> {
+    let (key, names) = (&*request.node.parts.key, &request.node.offline.names);
+    let id = key.public().to_peer_id();
+    if names.record(id).await.is_ok_and(|record| record.value() == address) {
+        return Ok(());
+    }
+    // It does not expire, so that it outlasts the peer, which alone could renew it.
+    let record = IpnsRecord::sign(
+        key,
+        address,
+        cluster_runtime::now().0,
+        "2200-01-01T00:00:00.000000000Z",
+        Duration::from_mins(5),
+    );
+    if let Some(record) = IpnsRecord::stored(id, &record)
+        && let Err(error) = names.keep(record).await
+    {
+        tracing::warn!(target: "ipfsproxy", %error, "cannot point the node's own IPNS name at the name self");
+    }
+    Ok(())
+}
+
 fn check_options(request: &Request) -> Result<(), CallError> {
-    if is_offline(request) && request.node.swarm().is_ok() {
+    if request.is_offline() && request.node.swarm().is_ok() {
         // A public node announces every record.
         Err(CallError::left_out("name/publish", "offline"))
     } else if request.switch(&["v1compat"])? == Some(false) {
@@ -60,10 +92,6 @@ fn check_options(request: &Request) -> Result<(), CallError> {
     } else {
         Ok(())
     }
-}
-
-fn is_offline(request: &Request) -> bool {
-    Arc::ptr_eq(&request.content, &request.node.offline)
 }
 
 /// Finds a key by its name or its address, and checks that the caller may publish it. Returns what it is called, and its row.
@@ -140,7 +168,7 @@ pub(super) async fn resolve(mut request: Request) -> Result<Output, CallError> {
     };
     if request.is_on(&["nocache", "n"])? {
         let fresh =
-            request.content.names.for_visitors(request.content.denylist.clone(), !is_offline(&request));
+            request.content.names.for_visitors(request.content.denylist.clone(), !request.is_offline());
         Arc::make_mut(&mut request.content).names = fresh;
     }
     let is_recursive = request.switch(&["recursive", "r"])? != Some(false);
@@ -152,7 +180,13 @@ pub(super) async fn resolve(mut request: Request) -> Result<Output, CallError> {
         };
         Ok(path?)
     };
-    let path = within(deadline, Box::pin(lookup)).await?;
+    let path = match within(deadline, Box::pin(lookup)).await {
+        // As with Kubo, the stream just has no result.
+        Err(CallError::Name(NameError::NoRecord(_))) if request.is_on(&["stream", "s"])? => {
+            return Ok(Output::lines(Vec::new()));
+        }
+        path => path?,
+    };
     let resolved = ResolvedPath { path };
     Ok(if request.is_on(&["stream", "s"])? {
         Output::lines(vec![line(&resolved)])

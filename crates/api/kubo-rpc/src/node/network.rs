@@ -24,7 +24,13 @@ const INBOUND: u8 = 1;
 const OUTBOUND: u8 = 2;
 
 pub(super) async fn id(Request { service, node, arguments, .. }: Request) -> Result<Output, CallError> {
-    let IpfsId { id, addresses } = service.cluster.id().await.ipfs.map_err(std::io::Error::other)?;
+    let own = service.cluster.id().await;
+    let IpfsId { id, mut addresses } = own.ipfs.map_err(std::io::Error::other)?;
+    // To clients, a node without an address is offline. A private one has the ID and the addresses of its peer.
+    if id == own.id {
+        addresses = own.addresses;
+    }
+    addresses.extend(addresses.is_empty().then(|| Protocol::P2p(id).into()));
     if let Some(text) = arguments.plain().first()
         && IpnsName::key(text).ok_or(CallError::Usage("invalid peer id"))? != id
     {

@@ -21,7 +21,7 @@ pub(super) const PLAIN: &str = "text/plain";
 /// How many pieces a call may be ahead of its client. Then it waits.
 const PIECES_AHEAD: usize = 2;
 
-pub(super) type Pieces = BoxStream<'static, Result<Bytes, CallError>>;
+pub(crate) type Pieces = BoxStream<'static, Result<Bytes, CallError>>;
 
 pub(super) enum Output {
     Whole(Reply),

@@ -1,5 +1,6 @@
 //! `block/put` and `dag/put`: each file of the request becomes a block.
 
+use super::pin_wait;
 use super::{
     error::CallError,
     multicodec,
@@ -75,7 +76,12 @@ pub(super) async fn document(request: Request) -> Result<Output, CallError> {
 }
 
 fn hash(request: &Request, option: &str) -> Result<HashFunction, CallError> {
-    Ok(request.arguments.text(&[option]).map_or(Ok(HashFunction::SHA2_256), HashFunction::from_name)?)
+    let usual = request.node.import_settings().get("HashFunction");
+    Ok(request
+        .arguments
+        .text(&[option])
+        .or(usual.as_deref())
+        .map_or(Ok(HashFunction::SHA2_256), HashFunction::from_name)?)
 }
 
 /// Stores the blocks, and pins them if asked. Returns their CIDs and sizes.
@@ -107,8 +113,9 @@ async fn put(request: &Request, recipe: Recipe) -> Result<Vec<(LongCid, usize)>,
     })
     .await?;
     let api = cluster_for(&request.head, &request.service.cluster);
-    let pinned =
-        stream::iter(roots).map(|root| api.pin(pins::of(&template, root))).buffered(pins::MAX_CONCURRENT);
+    let pinned = stream::iter(roots)
+        .map(|root| pin_wait::pin(&request.service, &*api, &request.head, pins::of(&template, root)))
+        .buffered(pins::MAX_CONCURRENT);
     pinned.map_ok(drop).try_collect::<()>().await?;
     Ok(stored)
 }

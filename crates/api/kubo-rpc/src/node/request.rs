@@ -17,7 +17,7 @@ use std::{sync::Arc, time::Duration};
 
 pub(super) const OFFLINE: &[&str] = &["offline", "local", "L"];
 
-pub(super) struct Request {
+pub(crate) struct Request {
     pub(super) service: Arc<Service>,
     pub(super) node: Arc<Node>,
     pub(super) head: Parts,
@@ -30,6 +30,22 @@ pub(super) struct Request {
 }
 
 impl Request {
+    /// Makes one that reads for a call that the cluster answers; `None` with Kubo.
+    pub(crate) fn beside(service: &Arc<Service>, head: &Parts) -> Result<Option<Box<Self>>, ProxyError> {
+        let new =
+            |node| Self::new("pin/add", service.clone(), node, head.clone(), Body::empty()).map(Box::new);
+        service.node.clone().map(new).transpose()
+    }
+
+    /// Returns the block to which `path` leads, after one search at most.
+    pub(crate) async fn resolve(&mut self, path: &str) -> Result<cid::Cid, CallError> {
+        super::storing::as_root(&self.find(path).await?.cid)
+    }
+
+    pub(super) fn is_offline(&self) -> bool {
+        Arc::ptr_eq(&self.content, &self.node.offline)
+    }
+
     pub(super) fn new(
         command: &str,
         service: Arc<Service>,

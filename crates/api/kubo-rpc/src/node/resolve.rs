@@ -40,9 +40,10 @@ pub(super) async fn to_path(mut request: Request) -> Result<Output, CallError> {
 
 /// Reads the options for the DHT.
 pub(super) fn lookup_deadline(command: &str, request: &Request) -> Result<Option<Instant>, CallError> {
-    // A lookup ends after 16 records, which is also Kubo's default.
-    let is_other_count =
-        |(name, value): (&str, &str)| ["dht-record-count", "dhtrc"].contains(&name) && value != "16";
+    // A lookup ends after 16 records, which is also Kubo's default, and enough for whoever asks for fewer.
+    let is_other_count = |(name, value): (&str, &str)| {
+        ["dht-record-count", "dhtrc"].contains(&name) && !matches!(value.parse(), Ok(1..=16))
+    };
     if request.arguments.options().any(is_other_count) {
         return Err(CallError::left_out(command, "dht-record-count"));
     }

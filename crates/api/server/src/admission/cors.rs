@@ -22,20 +22,21 @@ const DEFAULT_ALLOWED_HEADERS: [&str; 3] = ["accept", "content-type", "x-request
 
 /// The CORS rules, with the `Access-Control-Expose-Headers` value precomputed.
 #[derive(Debug)]
-pub(crate) struct Cors {
+pub struct Cors {
     rules: CorsRules,
     exposed: Option<HeaderValue>,
 }
 
 impl Cors {
-    pub(crate) fn new(rules: CorsRules) -> Self {
+    /// Prepares the rules.
+    pub fn new(rules: CorsRules) -> Self {
         let exposed = (!rules.exposed_headers.is_empty()).then(|| rules.exposed_headers.join(", "));
         let exposed = exposed.and_then(|text| HeaderValue::from_str(&text).ok());
         Self { rules, exposed }
     }
 
     /// Answers a preflight request; `None` for other requests.
-    pub(crate) fn preflight(&self, method: &Method, request: &HeaderMap) -> Option<Reply> {
+    pub fn preflight(&self, method: &Method, request: &HeaderMap) -> Option<Reply> {
         let wanted = request.get(ACCESS_CONTROL_REQUEST_METHOD).filter(|_| method == Method::OPTIONS)?;
         let mut response = empty(StatusCode::NO_CONTENT);
         let headers = response.headers_mut();
@@ -64,7 +65,7 @@ impl Cors {
     }
 
     /// Adds CORS headers to the response of a request that is not a preflight.
-    pub(crate) fn decorate(&self, method: &Method, origin: Option<&HeaderValue>, response: &mut HeaderMap) {
+    pub fn decorate(&self, method: &Method, origin: Option<&HeaderValue>, response: &mut HeaderMap) {
         response.append(VARY, HeaderValue::from_static("Origin"));
         let Some(origin) = origin.filter(|_| self.allows_method(method.as_str())) else { return };
         let Some(origin) = self.allowed_origin(origin) else { return };

@@ -87,7 +87,7 @@ impl NameService {
             }
         }
         let key =
-            secret.map(|secret| key_file::keypair(&secret).map(|key| (key.public().to_peer_id(), secret)));
+            secret.map(|secret| key_file::signer(&secret).map(|key| (key.public().to_peer_id(), secret)));
         let mut name =
             Name::new(owner, label, key.transpose().or_else(|error| impossible(WHAT, error))?, now());
         if let Some(mut removed) = self.reread(&name).await? {
@@ -185,9 +185,9 @@ impl NameService {
         };
         let (until, ttl) =
             (now().plus(name.settings.lifetime), name.settings.ttl.min(name.settings.lifetime));
-        match key_file::keypair(secret)
+        match key_file::signer(secret)
             .ok()
-            .and_then(|key| IpnsRecord::issue(&key, &version.cid, version.sequence, until, ttl))
+            .and_then(|key| IpnsRecord::issue(&*key, &version.cid, version.sequence, until, ttl))
         {
             Some(record) => self.records.writes(&record, until, |_| Vec::new()).await,
             None => impossible("sign the record", "the stored key is damaged"),

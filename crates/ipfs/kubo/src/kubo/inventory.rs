@@ -2,9 +2,12 @@
 
 use super::Kubo;
 use crate::rpc::Deadline;
+use cluster_core::PeerId;
 use cluster_core::{PinMode, inventory::KuboState, ports::ipfs_connector::IpfsError};
+use cluster_unixfs::{LongCid, cid_format};
 use serde::Deserialize;
 use serde_json::Value;
+use std::path::PathBuf;
 
 /// A pin as the daemon lists it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -58,7 +61,7 @@ impl Kubo {
         };
         for Key { name, id } in self.query::<KeyList>("key/list?ipns-base=b58mh").await?.keys {
             let is_unused = match id.parse() {
-                Ok(key) if name == "self" => self.stored_record(key).await.is_none(),
+                Ok(key) if name == "self" => matches!(self.published_path(key).await, Ok(None)),
                 _ => false,
             };
             state.keys.extend((!is_unused).then_some((id, name)));
@@ -93,6 +96,60 @@ impl Kubo {
         pins.sort_by(|one, other| one.cid.cmp(&other.cid));
         pins.dedup_by(|one, other| one.cid == other.cid);
         Ok(pins)
+    }
+
+    /// Shows `visit` the CID of each block below `root`, up to the first that is lost; without a root, of each stored block.
+    ///
+    /// # Errors
+    /// If the daemon does not answer, or cannot list its store.
+    pub async fn each_block(
+        &self,
+        root: Option<&str>,
+        mut visit: impl FnMut(LongCid),
+    ) -> Result<(), IpfsError> {
+        let path = root.map_or("refs/local".to_owned(), |root| {
+            format!("refs?arg={}&recursive=true&unique=true&offline=true", escaped(root))
+        });
+        let deadline = || Deadline::within(self.request_timeout);
+        let listed = async {
+            let mut answer = self.rpc.open(&path, deadline()).await?;
+            while let Some(line) = answer.next_line(deadline()).await? {
+                let line: Value =
+                    serde_json::from_slice(&line).map_err(|error| answer.bad(error.to_string()))?;
+                line["Ref"].as_str().and_then(cid_format::parse).into_iter().for_each(&mut visit);
+            }
+            Ok(())
+        };
+        match listed.await {
+            Err(IpfsError::Api { .. }) if root.is_some() => Ok(()),
+            listed => listed,
+        }
+    }
+
+    /// Returns the daemon's configuration, without its secrets, and the path of its folder.
+    ///
+    /// # Errors
+    /// If the daemon does not tell.
+    pub async fn config_and_folder(&self) -> Result<(Value, Option<PathBuf>), IpfsError> {
+        let stat = self.query::<Value>("repo/stat").await.unwrap_or_default();
+        Ok((self.query("config/show").await?, stat["RepoPath"].as_str().map(PathBuf::from)))
+    }
+
+    /// Returns the path in the valid record of `key`. Unlike the record itself, an offline daemon tells that too.
+    ///
+    /// # Errors
+    /// Unless the daemon says that there is a record, or that there is none.
+    pub async fn published_path(&self, key: PeerId) -> Result<Option<String>, IpfsError> {
+        let means_none = |text: String| {
+            ["could not resolve name", "expired", "not found"].iter().any(|words| text.contains(words))
+        };
+        match self
+            .query::<Value>(&format!("name/resolve?arg={key}&recursive=false&nocache=true&offline=true"))
+            .await
+        {
+            Err(error @ IpfsError::Api { .. }) if means_none(error.to_string()) => Ok(None),
+            answer => Ok(answer?["Path"].as_str().map(str::to_owned)),
+        }
     }
 
     /// Returns the root of the file system, unless that is empty.

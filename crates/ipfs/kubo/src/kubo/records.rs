@@ -23,7 +23,7 @@ struct Value {
 }
 
 impl Kubo {
-    /// Returns the valid record that the daemon has stored, without asking its network.
+    /// Returns the valid record that the daemon has stored, without asking its network. One that runs offline returns none.
     pub async fn stored_record(&self, key: PeerId) -> Option<Bytes> {
         self.get_record(key, "&offline=true").await
     }

@@ -19,7 +19,6 @@ use cluster_core::{
 use cluster_net_common::{
     addresses::{ip, is_public, is_relayed, split},
     bitswap::{BITSWAP_PROTOCOLS, Bitswap},
-    descriptors,
     own_port::check_free,
 };
 use futures_util::StreamExt;

@@ -2,3 +2,4 @@
 
 mod endless;
 mod options;
+mod programs;

@@ -17,10 +17,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-const VERDICT: &str = "Kubo may be stopped and deleted";
+pub(super) const VERDICT: &str = "Kubo may be stopped and deleted";
 
 /// A public node that meets nobody.
-const ALONE: [(&str, &str); 4] = [
+pub(super) const ALONE: [(&str, &str); 4] = [
     ("CLUSTER_EMBEDDED_PUBLIC", "true"),
     ("CLUSTER_EMBEDDED_PUBLICLISTENMULTIADDRESS", "/ip4/127.0.0.1/tcp/0"),
     ("CLUSTER_EMBEDDED_PUBLICBOOTSTRAP", ""),
@@ -29,13 +29,13 @@ const ALONE: [(&str, &str); 4] = [
 
 /// Runs a script in which `kubo` works on the folder `kubo`, and `ipfs` talks to the proxy.
 #[track_caller]
-fn run(peer: &TestPeer, text: &str) -> String {
+pub(super) fn run(peer: &TestPeer, text: &str) -> String {
     let binary = KuboBinary::find_or_build(None).unwrap();
     let kubo = format!(r#"kubo() {{ IPFS_PATH=kubo IPFS_TELEMETRY=off {:?} "$@"; }}"#, binary.path());
     script(peer, &format!("{kubo}\n{}\n{text}", ipfs_function(peer))).ok()
 }
 
-fn start_kubo(peer: &TestPeer) -> KillOnDrop {
+pub(super) fn start_kubo(peer: &TestPeer) -> KillOnDrop {
     let mut daemon = Command::new(KuboBinary::find_or_build(None).unwrap().path());
     daemon.args(["daemon", "--offline"]).env("IPFS_PATH", peer.path("kubo")).env("IPFS_TELEMETRY", "off");
     let kubo = KillOnDrop(daemon.stdout(fs::File::create(peer.path("log")).unwrap()).spawn().unwrap());
@@ -44,7 +44,7 @@ fn start_kubo(peer: &TestPeer) -> KillOnDrop {
     kubo
 }
 
-fn adopt(peer: &TestPeer, options: &[&str]) -> Command {
+pub(super) fn adopt(peer: &TestPeer, options: &[&str]) -> Command {
     let mut command = Command::new(Programs::build().unwrap().service);
     command
         .arg("--config")
@@ -56,11 +56,11 @@ fn adopt(peer: &TestPeer, options: &[&str]) -> Command {
     command
 }
 
-fn object(peer: &TestPeer, path: &str) -> Value {
+pub(super) fn object(peer: &TestPeer, path: &str) -> Value {
     serde_json::from_slice(&peer.rest("GET", path).unwrap().body).unwrap()
 }
 
-fn text(peer: &TestPeer, file: &str) -> String {
+pub(super) fn text(peer: &TestPeer, file: &str) -> String {
     fs::read_to_string(peer.path(file)).unwrap().trim().to_owned()
 }
 

@@ -11,7 +11,7 @@ use cluster_core::ports::datastore::Durability;
 use cluster_mfs::{
     FilePath,
     FilesError::{self, Missing, Refused},
-    Format, Tree,
+    Tree,
 };
 use cluster_unixfs::{
     Mtime,
@@ -22,7 +22,8 @@ use std::collections::BTreeMap;
 type Outcome = Result<Output, CallError>;
 
 pub(in crate::node) async fn make_folder(request: Request) -> Outcome {
-    let (path, format) = (request.file_path(0, "path")?, request.cid_format()?.unwrap_or_default());
+    let (path, format) =
+        (request.file_path(0, "path")?, request.cid_format()?.unwrap_or(request.default_format()?));
     let mut tree = request.locked_tree("files mkdir").await?;
     tree.make_folder(&path, format, request.is_on(PARENTS)?).await?;
     request.commit(tree).await
@@ -58,7 +59,8 @@ pub(in crate::node) async fn copy(mut request: Request) -> Outcome {
         request.check_may_replace()?;
         tree.set(&to, Some(link), None).await?;
     } else {
-        let inserted = tree.insert(&to, link, request.is_on(PARENTS)?.then_some(Format::Version0)).await;
+        let inserted =
+            tree.insert(&to, link, request.is_on(PARENTS)?.then_some(request.default_format()?)).await;
         inserted.map_err(|error| after(format!("cp: cannot put node in path {to}"), error))?;
     }
     request.commit(tree).await

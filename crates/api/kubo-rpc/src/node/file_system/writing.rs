@@ -18,7 +18,8 @@ use cluster_mfs::{FileEdit, FilesError, Tree};
 use futures_util::TryStreamExt;
 
 pub(in crate::node) async fn write(request: Request) -> Result<Output, CallError> {
-    let (path, format) = (request.file_path(0, "path")?, request.cid_format()?.unwrap_or_default());
+    let (path, format) =
+        (request.file_path(0, "path")?, request.cid_format()?.unwrap_or(request.default_format()?));
     let offset = request.unsigned(&["offset", "o"], "cannot have negative write offset")?.unwrap_or(0);
     let count = request.unsigned(&["count", "n"], "cannot have negative byte count")?.unwrap_or(u64::MAX);
     let (parents, truncates) =
@@ -36,13 +37,19 @@ pub(in crate::node) async fn write(request: Request) -> Result<Output, CallError
         None if parents.is_none() => tree.check_parent(&path).await?,
         None => {}
     }
+    let settings = request.node.import_settings();
     let mut file = FileEdit::open(
         &mut tree.dag,
         node.as_deref(),
         format,
-        request.switch(&["raw-leaves"])?,
+        request.switch(&["raw-leaves"])?.or(settings.0["UnixFSRawLeaves"].as_bool()),
         this_moment(),
     )?;
+    if let Some(size) =
+        settings.get("UnixFSChunker").and_then(|name| name.strip_prefix("size-")?.parse().ok())
+    {
+        file.set_chunk_size(size);
+    }
     if truncates {
         file.truncate().await?;
     }

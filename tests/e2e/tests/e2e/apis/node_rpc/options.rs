@@ -35,7 +35,7 @@ fn what_is_asked_for_is_done_or_named() {
 
     for (option, value, is_named) in [
         ("encoding", "text", true),
-        ("offline", "true", true),
+        ("offline", "true", false),
         ("progress", "true", true),
         ("timeout", "30", true),
         ("encoding", "json", false),
