@@ -16,7 +16,7 @@ pub(crate) use name_args::{
     DomainArgs, DomainCommand, KeyFormatArg, NameCommand, PublishArgs, SettingsArgs, WhichName,
 };
 pub(crate) use operator_args::{
-    AuditArgs, BackupArgs, FollowersCommand, GetArgs, HistoryCommand, TokenCommand,
+    AuditArgs, BackupArgs, DenyCommand, FollowersCommand, GetArgs, HistoryCommand, TokenCommand,
 };
 pub(crate) use pin_args::{PinAddArgs, PinCommand, PinEditArgs, PinUpdateArgs, WaitArgs};
 pub(crate) use search_args::{OrderArg, SearchArgs};
@@ -24,6 +24,8 @@ pub(crate) use tenant_args::{LimitArgs, TenantCommand};
 
 use clap::{Args, Parser, Subcommand};
 use cluster_cli::Manuals;
+use cluster_client::go_duration::{self, DurationError};
+use std::time::Duration;
 
 /// Manage IPFS Cluster peers.
 #[derive(Debug, Parser)]
@@ -56,9 +58,9 @@ pub(crate) struct GlobalArgs {
     /// Output format: text or json
     #[arg(long, visible_alias = "enc", value_name = "format", default_value = "text")]
     pub(crate) encoding: String,
-    /// Time limit of each request in seconds; 0 means none
-    #[arg(short = 't', long, value_name = "seconds", default_value_t = 0)]
-    pub(crate) timeout: u64,
+    /// Time limit of each request, in seconds or as a duration such as 5m; 0 means none
+    #[arg(short = 't', long, value_name = "seconds", default_value = "0", value_parser = seconds_or_duration)]
+    pub(crate) timeout: Duration,
     /// Which pinset to show: "local" is the contacted peer's own, "strong" has every change acknowledged so far (Raft
     /// only)
     #[arg(long, value_name = "local|strong", default_value = "local")]
@@ -208,6 +210,9 @@ pub(crate) enum Command {
     /// Open the cluster to volunteers, and see what they hold
     #[command(subcommand)]
     Followers(FollowersCommand),
+    /// Take content down: no peer serves or accepts it
+    #[command(subcommand)]
+    Deny(DenyCommand),
     /// Show who has changed what, when, and through which peer
     Audit(AuditArgs),
     /// Show what the history of the pinset costs, and what holds up its pruning
@@ -322,6 +327,12 @@ pub(crate) enum RepairCommand {
 /// Commands about health.
 #[derive(Debug, Subcommand)]
 pub(crate) enum HealthCommand {
+    /// Show the certificates for HTTPS, and why an order fails
+    Certificates {
+        /// Order the failing ones at once
+        #[arg(long)]
+        retry: bool,
+    },
     /// Say whether the content is safe
     ///
     /// The exit status is 0 only if every pin has its minimum of living copies.
@@ -360,4 +371,8 @@ pub(crate) enum IpfsCommand {
         #[arg(long)]
         local: bool,
     },
+}
+
+fn seconds_or_duration(text: &str) -> Result<Duration, DurationError> {
+    text.parse().map(Duration::from_secs).or_else(|_| go_duration::parse(text))
 }

@@ -3,6 +3,7 @@
 mod access;
 mod add;
 mod backup;
+mod deny;
 mod files;
 mod follow;
 mod followers;
@@ -74,6 +75,7 @@ async fn dispatch(session: &mut Session, command: Command) -> Result<(), Failure
         Command::Token(command) => access::token(session, command).await,
         Command::Tenant(command) => tenants::tenant(session, command).await,
         Command::Followers(command) => followers::followers(session, command).await,
+        Command::Deny(command) => deny::deny(session, command).await,
         Command::Audit(args) => access::audit(session, args).await,
         Command::History { command } => history::history(session, command).await,
         Command::Peers(command) => peers::peers(session, command).await,

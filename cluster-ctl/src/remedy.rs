@@ -1,6 +1,6 @@
 //! Troubleshooting hints for failed requests.
 
-use cluster_client::{ClientError, ContactProblem, Host, TlsProblem};
+use cluster_client::{AnswerProblem, ClientError, ContactProblem, Host, TlsProblem};
 
 /// Returns a hint to append to the message of a connection or TLS error.
 pub(crate) fn for_connection(error: &ClientError) -> Option<&'static str> {
@@ -43,6 +43,15 @@ pub(crate) const UNKNOWN_NAME: &str = ". Check the name given with --host";
 /// verbatim.
 pub(crate) fn of_refusal(error: &ClientError) -> Option<&'static str> {
     match error {
+        ClientError::Server(error) if error.message.starts_with(r#"{"error":"#) => Some(PINNING_SERVICE),
+        ClientError::Answer { problem: AnswerProblem::Json(problem), .. }
+            if problem.contains("Pinning Service API") =>
+        {
+            Some(PINNING_SERVICE)
+        }
+        ClientError::Server(error) if error.message.starts_with("404 page not found") => {
+            Some("this is not the REST API of a peer: check the port in --host, which is 9094 by default")
+        }
         ClientError::Server(error) if error.code == 401 && error.message.contains("revoked") => None,
         ClientError::Server(error) if error.code == 401 => Some(
             "give the user and password of the API with --basic-auth <user>:<password> or in CLUSTER_CREDENTIALS",
@@ -71,6 +80,9 @@ pub(crate) fn of_refusal(error: &ClientError) -> Option<&'static str> {
         _ => None,
     }
 }
+
+const PINNING_SERVICE: &str =
+    "this is the port of the Pinning Service API: give --host that of the REST API, which is 9094 by default";
 
 const TOO_LONG: &str = "the name and the metadata are too large: they travel in the URL, which the peer's max_header_bytes \
     limits to about 8 KiB by default. Pin without them, and set them with `pin edit`";

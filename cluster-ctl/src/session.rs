@@ -56,14 +56,16 @@ pub(crate) async fn connect(global: &GlobalArgs) -> Result<Client, Failure> {
         None if global.force_http || (token.is_none() && global.basic_auth.is_empty()) => false,
         None if !hosts.iter().all(is_safe_without_tls) => true,
         // Scripts rely on a password meaning HTTPS, where the peer offers that.
-        None => token.is_none() && !global.https && offers_tls(&hosts).await,
+        None => {
+            token.is_none() && !global.https && offers_tls(&hosts).await && !takes_plain_http(&hosts).await
+        }
     };
     let https = (global.https || needs_tls).then_some(if global.no_check_certificate {
         CertificateCheck::Off
     } else {
         CertificateCheck::Full
     });
-    let timeout = (global.timeout > 0).then(|| Duration::from_secs(global.timeout));
+    let timeout = Some(global.timeout).filter(|timeout| !timeout.is_zero());
     let mut builder = Client::builder(hosts.clone());
     if hosts.iter().any(|host| matches!(host, Host::Libp2p { .. })) {
         builder = builder.connector(libp2p_connector(global, &hosts, timeout, https).await?);
@@ -95,12 +97,18 @@ pub(crate) async fn connect(global: &GlobalArgs) -> Result<Client, Failure> {
     })
 }
 
-fn is_safe_without_tls(host: &Host) -> bool {
+pub(crate) fn is_safe_without_tls(host: &Host) -> bool {
     match host {
         Host::Tcp(address) => address.ip().is_loopback(),
         Host::Dns { name, .. } => name == "localhost",
         Host::Unix(_) | Host::Libp2p { .. } => true,
     }
+}
+
+/// With `api.https`, a peer takes both on loopback, where its certificate does not fit. No password is sent.
+async fn takes_plain_http(hosts: &[Host]) -> bool {
+    let Ok(probe) = Client::builder(hosts.to_vec()).timeout(PROBE_LIMIT).build().await else { return false };
+    probe.version().await.err().is_none_or(|error| error.code() == 401)
 }
 
 /// Returns whether the first of the `hosts` that listens speaks TLS. No password is sent.

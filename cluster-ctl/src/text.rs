@@ -9,6 +9,7 @@ mod files;
 mod followers;
 mod health;
 mod history;
+pub(crate) mod hosting;
 mod id;
 mod names;
 mod pin;

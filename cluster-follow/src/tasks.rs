@@ -6,6 +6,7 @@ use crate::{
     running::{Api, RunningError},
 };
 use cluster_client::api_types::FollowerHealth;
+use cluster_config::ByteSize;
 use cluster_config::{ConfigFormat, Environment};
 use cluster_daemon::print;
 use cluster_daemon::{
@@ -152,8 +153,16 @@ fn show_health(health: &FollowerHealth, figures: &follow::SyncFigures) {
         "Trusted peer last heard: {}",
         silence.map_or("not since the start".to_owned(), |time| format!("{} ago", HumanDuration(time)))
     );
-    let limit = share.limit.map(|limit| format!(" of at most {}", BinaryBytes(limit))).unwrap_or_default();
-    say!("Held: {}{limit}, in {} of {} pins", BinaryBytes(share.bytes), share.pins, figures.pins);
+    let limit = share
+        .limit
+        .map(|limit| format!(" of at most {}", ByteSize::readable(limit, limit)))
+        .unwrap_or_default();
+    say!(
+        "Held: {}{limit}, in {} of {} pins",
+        ByteSize::readable(share.bytes, share.limit.unwrap_or(0)),
+        share.pins,
+        figures.pins
+    );
     say!("Served since the start: {}", BinaryBytes(health.served_bytes));
     let open = figures.pinning + figures.errors;
     if *connections == 0 {

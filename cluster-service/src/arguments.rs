@@ -85,6 +85,9 @@ pub(crate) struct InitArguments {
     /// Serve the gateway over HTTPS under this domain or IP address, with a certificate from Let's Encrypt. May be repeated
     #[arg(long = "domain", value_name = "name", value_delimiter = ',', value_parser = cluster_config::certificate_name)]
     domains: Vec<String>,
+    /// Also serve the web page and the APIs under that domain, on their own ports and with a password
+    #[arg(long, conflicts_with = "source_url")]
+    console: bool,
     /// Format of the configuration file: toml, or json, which Go IPFS Cluster can read too [default: toml; json if
     /// called ipfs-cluster-service]
     #[arg(long, value_name = "name")]
@@ -375,6 +378,7 @@ impl InitArguments {
             ipfs,
             public,
             domains,
+            console,
             format,
             custom_secret,
             credentials_file,
@@ -393,6 +397,7 @@ impl InitArguments {
             ipfs,
             public,
             domains,
+            console,
             format,
             peers,
             random_ports,

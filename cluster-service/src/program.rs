@@ -76,7 +76,11 @@ pub(crate) fn parse(
 fn answer(stop: Stop, program: &Program) -> ExitCode {
     let stop = match stop {
         Stop::NoCommand(help) => Stop::Usage(help),
-        Stop::UnknownCommand { group, .. } if group.is_empty() => Stop::Usage(program.help(&[])),
+        Stop::UnknownCommand { group, name, .. } if group.is_empty() => {
+            let code = Stop::Usage(program.help(&[])).report();
+            eprint!("{}", program.suggestion(&[], &name).unwrap_or_default());
+            return code;
+        }
         other => other,
     };
     stop.report()

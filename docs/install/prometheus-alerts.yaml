@@ -115,6 +115,18 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} lacks a certificate, or has not renewed it: cluster-service doctor says why"}
 
+      - alert: ClusterCertificateFailing
+        expr: ipfscluster_certificates_failing > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} cannot get {{ $value }} certificates: cluster-ctl health certificates says which, and why"}
+
+      - alert: ClusterContentNeverArrived
+        expr: max by (job) (ipfscluster_content_pins_never_arrived) > 0
+        for: 24h
+        labels: {severity: info}
+        annotations: {summary: "{{ $value }} pins wait for content that has never arrived: cluster-ctl pin ls --health never-arrived"}
+
       - alert: ClusterCertificateExpires
         expr: ipfscluster_certificates_seconds_left < 24 * 3600
         for: 1h

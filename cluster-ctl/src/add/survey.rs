@@ -112,8 +112,8 @@ fn checked_size(entry: &DirEntry, selection: &Selection) -> Result<u64, String> 
         if selection.is_recursive() {
             return Ok(0);
         }
-        // Scripts match on this text.
-        return Err(format!("{path} is a directory, but Recursive option is not set"));
+        // Scripts match on the text before the colon.
+        return Err(format!("{path} is a directory, but Recursive option is not set: add it with -r"));
     }
     if kind.is_symlink() {
         return Ok(0);

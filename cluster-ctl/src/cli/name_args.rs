@@ -1,7 +1,7 @@
 //! Flags of `publish` and `name` (reference/cluster-ctl.md#names).
 
 use clap::{Args, Subcommand, ValueEnum, builder::NonEmptyStringValueParser};
-use cluster_client::go_duration::parse_with_days;
+use cluster_client::go_duration;
 use std::{path::PathBuf, time::Duration};
 
 /// Flags of `publish`.
@@ -35,10 +35,10 @@ pub(crate) struct SettingsArgs {
     #[arg(long, value_name = "count")]
     pub(crate) keep: Option<u64>,
     /// For how long a record is valid, such as 48h or 30d; the cluster renews it
-    #[arg(long, value_name = "duration", value_parser = parse_with_days)]
+    #[arg(long, value_name = "duration", value_parser = go_duration::parse)]
     pub(crate) lifetime: Option<Duration>,
     /// For how long others may cache a record, such as 5m
-    #[arg(long, value_name = "duration", value_parser = parse_with_days)]
+    #[arg(long, value_name = "duration", value_parser = go_duration::parse)]
     pub(crate) ttl: Option<Duration>,
     /// Set both replication factors; -1 means every peer
     #[arg(short = 'r', long, value_name = "count", conflicts_with_all = ["replication_min", "replication_max"])]
@@ -87,7 +87,7 @@ pub(crate) enum NameCommand {
         #[command(flatten)]
         settings: SettingsArgs,
         /// How often a followed name is looked up, such as 5m
-        #[arg(long, value_name = "duration", value_parser = parse_with_days)]
+        #[arg(long, value_name = "duration", value_parser = go_duration::parse)]
         every: Option<Duration>,
     },
     /// Remove a name, unpin its versions, and delete its key for good

@@ -129,3 +129,24 @@ pub(crate) enum FollowersCommand {
     /// List the followers, their shares and spot checks, and what they cover
     Ls,
 }
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum DenyCommand {
+    /// Stop serving a CID, and refuse uploads and pins of it. Its pins stay
+    Add {
+        /// The content. Of a path or a gateway's link, the CID that it leads to is denied
+        #[arg(value_name = "CID|Path")]
+        path: String,
+        /// Why, for "deny ls" and the audit log
+        #[arg(long, value_name = "text", default_value = "", hide_default_value = true)]
+        reason: String,
+    },
+    /// List what is denied
+    Ls,
+    /// Serve a CID again
+    Rm {
+        /// The content
+        #[arg(value_name = "CID|Path")]
+        path: String,
+    },
+}

@@ -2,7 +2,7 @@
 
 use super::SearchArgs;
 use clap::{Args, Subcommand, builder::NonEmptyStringValueParser};
-use cluster_client::go_duration::parse_with_days;
+use cluster_client::go_duration;
 use std::{path::PathBuf, time::Duration};
 
 // The flags that need --follow repeat its conflicts, because clap waives a need that is in conflict.
@@ -48,6 +48,15 @@ pub(crate) enum PinCommand {
         filter: String,
         #[command(flatten)]
         search: SearchArgs,
+        /// Only this tenant's pins. --name and --metadata then mean its own
+        #[arg(long, value_name = "name", conflicts_with_all = ["cid", "removed"])]
+        tenant: Option<String>,
+        /// Only pins with this text in their name, in a tenant that keeps them, or in its name for them
+        #[arg(long = "search", value_name = "text", conflicts_with_all = ["cid", "removed"])]
+        text: Option<String>,
+        /// Only the pins that this figure of "health content" counts
+        #[arg(long, value_name = "figure", conflicts_with_all = ["cid", "removed", "tenant", "text", "SearchArgs"], value_parser = ["below-factor", "below-minimum", "single-copy", "no-copy", "never-arrived", "stuck"])]
+        health: Option<String>,
         /// List the unpinned pins that "pin restore" can bring back
         #[arg(long, conflicts_with = "order")]
         removed: bool,
@@ -74,7 +83,7 @@ pub(crate) struct PinAddArgs {
     #[arg(long, conflicts_with_all = NOT_TO_FOLLOW)]
     pub(crate) follow: bool,
     /// With --follow: how often the name is looked up, such as 5m
-    #[arg(long, value_name = "duration", value_parser = parse_with_days)]
+    #[arg(long, value_name = "duration", value_parser = go_duration::parse)]
     #[arg(requires = "follow", conflicts_with_all = NOT_TO_FOLLOW)]
     pub(crate) every: Option<Duration>,
     /// With --follow: how many versions stay pinned

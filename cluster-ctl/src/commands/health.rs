@@ -7,10 +7,33 @@ use std::{fs, io};
 /// Runs `health` with one of its commands: `content`, `graph`, `metrics`, `alerts`, `crdt`, `raft` or `bandwidth`.
 pub(super) async fn health(session: &mut Session, command: HealthCommand) -> Result<(), Failure> {
     match command {
+        HealthCommand::Certificates { retry: false } => {
+            session.print_all(session.client.certificates().await?).await
+        }
+        HealthCommand::Certificates { retry: true } => {
+            session.print_all(session.client.retry_certificates().await?).await
+        }
         HealthCommand::Content => {
             session.output.progress().set_message("asking the peers for their copies");
             let health = session.client.content_health().await?;
             session.output.object(&health)?;
+            for (figure, _) in
+                [("below-minimum", health.below_minimum), ("never-arrived", health.never_arrived)]
+                    .iter()
+                    .filter(|(_, pins)| *pins > 0)
+            {
+                session
+                    .output
+                    .note(&format!("These pins and their owners: cluster-ctl pin ls --health {figure}"));
+            }
+            if health.survives_losses == Some(0) && health.single_copy > 0 {
+                session.output.note(&if health.peers.len() < 2 {
+"To survive the loss of this machine, add a second one: cluster-ctl peers invite"
+} else {
+"To survive the loss of a peer, list these pins with `cluster-ctl pin ls --health single-copy`, and give \
+                     each a second copy with `cluster-ctl pin edit -r 2 <CID>` (a tenant's: `tenant edit --replication 2`)"
+});
+            }
             match health.not_known {
                 _ if health.safe => Ok(()),
                 Some(_) if health.below_minimum == 0 => Err(Failure::NotKnown),

@@ -6,6 +6,7 @@ use super::{
     parse::parse_path,
     publish::roll_back,
 };
+use crate::text::hosting::certificate_line;
 use crate::{
     cli::{DomainArgs, DomainCommand, NameCommand, WhichName},
     failure::Failure,
@@ -18,7 +19,9 @@ pub(super) async fn name(session: &mut Session, command: NameCommand) -> Result<
     match command {
         NameCommand::Ls { tenant } => {
             let names = session.client.names(tenant.as_deref()).list().await?;
-            session.print_all(names).await
+            session.print_all(names).await?;
+            note_certificates(session, None).await;
+            Ok(())
         }
         NameCommand::History(which) => {
             let name = match followed(&which)? {
@@ -45,10 +48,26 @@ pub(super) async fn name(session: &mut Session, command: NameCommand) -> Result<
         }
         NameCommand::Domain(DomainCommand::Add(DomainArgs { which, domain })) => {
             let status = names_of(session, &which).add_domain(&which.name, &domain).await?;
-            Ok(session.output.object(&status)?)
+            session.output.object(&status)?;
+            let gateway = session.client.session().await.unwrap_or_default().gateway_url;
+            if gateway.split(['/', ':']).nth(3) == Some(&status.domain) {
+                session.output.note(&"This is the gateway's own domain. /ipfs/ and /ipns/ stay with the gateway, so the site cannot have such folders, and shares its origin with all other content.");
+            }
+            note_certificates(session, Some(&status.domain)).await;
+            Ok(())
         }
         NameCommand::Domain(DomainCommand::Rm(DomainArgs { which, domain })) => {
             Ok(names_of(session, &which).remove_domain(&which.name, &domain).await?)
+        }
+    }
+}
+
+/// An older peer does not tell them, which is no failure of the command.
+async fn note_certificates(session: &mut Session, only: Option<&str>) {
+    let Ok(mut all) = session.client.certificates().await else { return };
+    while let Some(Ok(one)) = all.next().await {
+        if only.is_none_or(|name| name == one.name) {
+            session.output.note(&format!("certificate: {}", certificate_line(&one)));
         }
     }
 }

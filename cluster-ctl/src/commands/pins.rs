@@ -13,6 +13,7 @@ use cluster_client::{
     IpfsPath, PinKindFilter, TrackerStatus,
     api_types::{Pin, PinOptions, StoredPin},
 };
+use cluster_client::{Search, api_types::OwnedPin};
 
 pub(super) async fn pin(session: &mut Session, command: PinCommand) -> Result<(), Failure> {
     match command {
@@ -42,7 +43,9 @@ pub(super) async fn pin(session: &mut Session, command: PinCommand) -> Result<()
             }
             let waiting = WaitOptions::parse(&args.wait, TrackerStatus::Unpinned)?;
             let pin = if args.force {
-                session.client.unpin_by_force(&path).await?
+                let pin = session.client.unpin_by_force(&path).await?;
+                session.output.note(&format!("Peers serve it until they collect garbage, and it can be uploaded again. To put it on the denylist at once: cluster-ctl deny add --reason … {}", pin.cid));
+                pin
             } else {
                 session.client.unpin(&path).await?
             };
@@ -60,22 +63,33 @@ pub(super) async fn pin(session: &mut Session, command: PinCommand) -> Result<()
             restore::list(session, cid.as_deref(), since.as_deref(), &search).await
         }
         PinCommand::Ls { cid: Some(cid), .. } => {
-            let pin = session.client.allocation(&parse_cid(&cid)?).await?;
-            Ok(session.output.object(&pin)?)
+            let cid = parse_cid(&cid)?;
+            let pin = session.client.allocation(&cid).await?;
+            // A tenant may not ask, and a Go peer cannot tell.
+            let owners = session.client.owners(&cid).await.map(|found| found.owners).unwrap_or_default();
+            Ok(session.output.object(&OwnedPin { pin, owners })?)
         }
-        PinCommand::Ls { cid: None, filter, search, .. } => {
+        PinCommand::Ls { health: Some(figure), .. } => {
+            session.print_all(session.client.counted_pins(&figure.replace('-', "_")).await?).await
+        }
+        PinCommand::Ls { cid: None, filter, search, tenant, text, .. } => {
             if PinKindFilter::parse(&filter).0.is_only_bad() && filter != "bad-type" {
                 return Err(Failure::client("parsing filter flag", "invalid filter name"));
             }
-            let Some(search) = search::parse(&search, &filter)? else {
-                let pins = session.client.allocations(&filter).await?;
-                return session.print_all(pins).await;
-            };
-            let mut pins = session.client.search_pins(&search).await?;
-            while let Some(pin) = pins.next().await {
-                let pin = pin?;
-                if search.finds(&pin.options.name, pin.options.metadata.as_ref(), pin.timestamp) {
-                    session.output.object(&pin)?;
+            let search = search::parse(&search, &filter)?
+                .unwrap_or(Search { filter: Some(filter), ..Search::default() });
+            if tenant.is_some() || text.is_some() {
+                // A peer that knows no owners would ignore these flags, and list everybody's pins.
+                session.client.endpoints().await?;
+            }
+            if let Some(tenant) = &tenant {
+                session.client.tenant(tenant).await?;
+            }
+            let mut pins = session.client.owned_pins(&search, tenant.as_deref(), text.as_deref()).await?;
+            while let Some(found) = pins.next().await.transpose()? {
+                let Pin { options, timestamp, .. } = &found.pin;
+                if tenant.is_some() || search.finds(&options.name, options.metadata.as_ref(), *timestamp) {
+                    session.output.object(&found)?;
                 }
             }
             Ok(())

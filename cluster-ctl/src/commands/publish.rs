@@ -152,6 +152,12 @@ fn gateway_url(api: &Host, peer: api_types::Session) -> Option<String> {
     let ["", _, ip, "tcp", port, ..] = Vec::from_iter(peer.gateway.split('/'))[..] else { return None };
     let (ip, port) = (ip.parse::<IpAddr>().ok()?, port.parse().ok()?);
     match api {
+        // On the user's machine, that address leads elsewhere.
+        _ if ip.is_loopback()
+            && (matches!(api, Host::Libp2p { .. }) || !crate::session::is_safe_without_tls(api)) =>
+        {
+            None
+        }
         _ if !ip.is_unspecified() => Some(format!("http://{}", SocketAddr::new(ip, port))),
         Host::Tcp(address) => Some(format!("http://{}", SocketAddr::new(address.ip(), port))),
         Host::Dns { name, .. } => Some(format!("http://{name}:{port}")),

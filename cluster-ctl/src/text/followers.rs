@@ -2,11 +2,11 @@
 
 use super::{Text, amount, health::now};
 use crate::relative_time::relative;
+use cluster_client::api_types::core::byte_size::ByteSize;
 use cluster_client::api_types::{
     FollowerInvitation, Followers, Timestamp,
     core::{access, invitation::Invitation},
 };
-use indicatif::BinaryBytes;
 use std::io::{self, Write};
 
 impl Text for FollowerInvitation {
@@ -40,8 +40,15 @@ impl Text for Followers {
             write!(out, "{} | {} | ", follower.peer.as_str(), follower.peername)?;
             match &follower.share {
                 Some(share) => {
-                    write!(out, "{}, {}", part(share.pins), BinaryBytes(share.bytes))?;
-                    share.limit.map_or(Ok(()), |limit| write!(out, " of {}", BinaryBytes(limit)))?;
+                    write!(
+                        out,
+                        "{}, {}",
+                        part(share.pins),
+                        ByteSize::readable(share.bytes, share.limit.unwrap_or(0))
+                    )?;
+                    share
+                        .limit
+                        .map_or(Ok(()), |limit| write!(out, " of {}", ByteSize::readable(limit, limit)))?;
                 }
                 None => write!(out, "share not known")?,
             }

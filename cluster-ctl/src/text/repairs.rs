@@ -1,6 +1,7 @@
 //! Text output for `health content`, `peers drain` and `rebalance`, which Go IPFS Cluster does not have.
 
 use super::Text;
+use cluster_client::api_types::core::byte_size::ByteSize;
 use cluster_client::api_types::{ContentHealth, Drain, PeerContent, Problem, RebalancePlan};
 use indicatif::{BinaryBytes, HumanDuration};
 use serde::Serialize;
@@ -64,7 +65,7 @@ impl Text for ContentHealth {
         if self.on_untrusted_peers > 0 {
             writeln!(out, "depending on untrusted peers or followers: {}", pins(self.on_untrusted_peers))?;
         }
-        writeln!(out, "pins: {}", self.at_factor + self.below_factor)?;
+        writeln!(out, "pins: {}", self.at_factor + self.below_factor + self.never_arrived)?;
         for (name, count) in [
             ("at their factor", self.at_factor),
             ("below their factor", self.below_factor),
@@ -100,14 +101,19 @@ impl Text for Fills<'_> {
             let fill = |bytes| {
                 format!(
                     "{} ({:.1} %)",
-                    BinaryBytes(bytes),
+                    ByteSize::readable(bytes, peer.capacity),
                     100.0 * bytes as f64 / peer.capacity.max(1) as f64
                 )
             };
             match peer.bytes_after {
                 _ if !peer.up => write!(out, " | DOWN")?,
                 Some(after) => write!(out, " | {} -> {}", fill(peer.bytes), fill(after))?,
-                None => write!(out, " | {} of {}", fill(peer.bytes), BinaryBytes(peer.capacity))?,
+                None => write!(
+                    out,
+                    " | {} of {}",
+                    fill(peer.bytes),
+                    ByteSize::readable(peer.capacity, peer.capacity)
+                )?,
             }
             let state = [(peer.retired, " | RETIRED"), (peer.draining, " | DRAINING")]
                 .into_iter()

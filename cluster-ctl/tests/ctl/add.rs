@@ -153,7 +153,8 @@ async fn entries_that_cannot_be_added_are_reported_before_anything_is_sent() {
     let d = folder.path().join("d");
     let add = |flags: String| run(format!("--host {} add {flags}", server.host).leak());
     let plain = add(d.display().to_string()).await;
-    let text = format!("error : {} is a directory, but Recursive option is not set\n", d.display());
+    let text =
+        format!("error : {} is a directory, but Recursive option is not set: add it with -r\n", d.display());
     assert_eq!((plain.code, plain.err), (1, text));
     let missing = add(format!("{}/no", d.display())).await;
     assert_eq!(missing.err, format!("error : {}/no: No such file or directory (os error 2)\n", d.display()));

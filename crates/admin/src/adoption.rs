@@ -131,7 +131,10 @@ async fn adopt_setup(
     }
     if setup.is_private() && !options.allow_public {
         // The running peer may have other variables than this command.
-        if config.serves_strangers() || own.ipfs.id != Some(own.id) {
+        let session = peer.session().await?;
+        let has_open_gateway = !session.gateway_url.is_empty()
+            || session.gateway.parse().is_ok_and(|address| !cluster_config::is_local(&address));
+        if config.serves_strangers() || has_open_gateway || own.ipfs.id != Some(own.id) {
             return Err(SetupError::Private("this peer serves the public".to_owned()).into());
         } else if others > 0 {
             return Err(SetupError::Private("any of the other peers may serve the public".to_owned()).into());
@@ -140,7 +143,10 @@ async fn adopt_setup(
     let mut plan = setup.plan(base, config, node)?;
     plan.carried.iter().for_each(|what| say!("this peer takes over {what}"));
     if others > 0 && !plan.carried.is_empty() {
-        plan.left.push(format!("on the {others} other peers, any denylists and Import settings: copy them from this peer's folder"));
+        plan.left.push(
+            "on the other peers, any denylists and Import settings: copy them from this peer's folder"
+                .to_owned(),
+        );
     }
     if !options.dry_run && plan.apply()? {
         tokio::time::sleep(DENYLIST_DELAY).await;

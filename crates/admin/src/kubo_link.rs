@@ -17,7 +17,7 @@ pub enum LinkError {
     #[error("{} is the folder of a Kubo. Adopt and delete that first, or name another folder and set IPFS_PATH to it", .0.display())]
     Kubo(PathBuf),
     /// There is nothing to link to.
-    #[error("the peer needs an IPFS proxy without HTTPS: see api.ipfsproxy")]
+    #[error("the peer needs an IPFS proxy : see api.ipfsproxy")]
     NoProxy,
     /// A file cannot be written.
     #[error("{path}: {1}", path = .0.display())]
@@ -69,12 +69,7 @@ pub fn as_kubo_config(config: &Config) -> Value {
 /// If a Kubo has that folder, or the peer has no proxy.
 pub fn link(config: &Config, folder: &Path) -> Result<(), LinkError> {
     let addresses = as_kubo_config(config)["Addresses"].take();
-    let has_tls = config.https.iter().flat_map(|https| &https.apis).any(|api| api == "ipfsproxy");
-    let api = addresses["API"]
-        .as_str()
-        .filter(|api| !has_tls || api.starts_with("/unix"))
-        .ok_or(LinkError::NoProxy)?
-        .to_owned();
+    let api = addresses["API"].as_str().ok_or(LinkError::NoProxy)?.to_owned();
     // Programs keep settings of their own in it.
     let mut settings = fs::read(folder.join("config"))
         .map_or(json!({}), |file| serde_json::from_slice(&file).unwrap_or_default());

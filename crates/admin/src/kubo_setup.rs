@@ -16,6 +16,9 @@ use walkdir::WalkDir;
 /// Not in the configuration, which a running peer does not read again, and which may be read-only or come from a URL.
 const IMPORT_FILE: &str = "kubo-import.json";
 
+/// What is wrong with a block that Kubo refuses to read.
+pub(crate) const DENIED: &str = "is on a denylist (to copy it, start Kubo with IPFS_CONTENT_BLOCKING_DISABLE=1 and --offline. The peer will deny it too)";
+
 /// Why a Kubo's setup cannot be taken over.
 #[derive(Debug, thiserror::Error)]
 pub enum SetupError {
@@ -134,15 +137,25 @@ impl KuboSetup<'_> {
         }
     }
 
-    /// The peer reads `/etc/ipfs/denylists` by itself. The other two folders go with Kubo, or belong to another user.
+    /// The peer reads `/etc/ipfs/denylists` by itself. The other folders go with Kubo, or belong to another user.
     fn plan_denylists(&self, folder: &Path, own: &Path, plan: &mut SetupPlan) -> Result<(), SetupError> {
         let id = self.config["Identity"]["PeerID"].as_str().unwrap_or_default().replace(['/', '.'], "");
-        let of_user =
-            std::env::var_os("XDG_CONFIG_HOME").map_or(folder.join("../.config"), PathBuf::from).join("ipfs");
-        for (label, lists) in [("config", of_user), ("repo", folder.to_owned())]
-            .map(|(label, folder)| (label, folder.join("denylists")))
-        {
-            let Ok(lists) = lists.canonicalize() else { continue };
+        let variable = |name| std::env::var_os(name).map(PathBuf::from);
+        // Which user runs Kubo is not known: that of this command, or the one whose home has its folder.
+        let places = [
+            ("config", Some(folder.join("../.config/ipfs"))),
+            (
+                "home",
+                variable("XDG_CONFIG_HOME")
+                    .or(variable("HOME").map(|home| home.join(".config")))
+                    .map(|it| it.join("ipfs")),
+            ),
+            ("repo", Some(folder.to_owned())),
+        ];
+        let mut seen = std::collections::HashSet::new();
+        for (label, place) in places {
+            let lists = place.and_then(|place| place.join("denylists").canonicalize().ok());
+            let Some(lists) = lists.filter(|lists| seen.insert(lists.clone())) else { continue };
             if own.canonicalize().is_ok_and(|own| own.starts_with(&lists)) {
                 plan.left.push(format!(
                     "the denylists in {}, which is also this peer's cluster.denylist_folder",

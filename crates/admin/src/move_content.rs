@@ -150,7 +150,7 @@ async fn plan_setup(
         config: whole.as_ref().unwrap_or(&config),
         folder: whole.as_ref().and(folder.as_deref()),
     };
-    if setup.is_private() && node.public && !allow_public {
+    if setup.is_private() && (node.public || prepared.config.serves_strangers()) && !allow_public {
         return Err(SetupError::Private("the node would serve the public".to_owned()).into());
     }
     let mut plan = setup.plan(&prepared.base, &prepared.config, node)?;

@@ -20,7 +20,7 @@ pub(crate) fn client(config: &Config, environment: &Environment) -> Option<Clien
         // The certificate was not issued for a local address.
         ApiAddress::Port(address)
             if rest.ssl_cert_file.is_some()
-                || config.https.iter().any(|https| https.apis.iter().any(|api| api == "restapi")) =>
+                || (config.has_https("restapi") && !address.ip().is_loopback()) =>
         {
             Client::builder(vec![Host::Tcp(address)]).https(CertificateCheck::Off)
         }

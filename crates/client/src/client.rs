@@ -8,6 +8,7 @@ mod files;
 mod followers;
 mod health;
 mod history;
+mod hosting;
 mod names;
 mod operator;
 mod page;

@@ -117,6 +117,12 @@ impl<T: DeserializeOwned> Stream for Lines<T> {
                     }
                     continue;
                 }
+                // Every field of a status is optional, so this answer to `GET /pins` would pass for one.
+                if line.starts_with(br#"{"count":"#) {
+                    let problem = "it is a list of the Pinning Service API".to_owned();
+                    let error = this.problem(AnswerProblem::Json(problem));
+                    return this.end(error);
+                }
                 return match json::from_slice(&line) {
                     Ok(item) => Poll::Ready(Some(Ok(item))),
                     Err(_) if this.awaits_end && this.body.is_none() => this.end_as_cut(),

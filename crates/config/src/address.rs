@@ -75,7 +75,7 @@ fn udp_or_tcp(address: &Multiaddr) -> bool {
 
 /// Returns whether a listener on `address` is reachable only from this machine. `localhost` is the only host name
 /// considered local, because any other name may later resolve to a different address.
-pub(crate) fn is_local(address: &Multiaddr) -> bool {
+pub fn is_local(address: &Multiaddr) -> bool {
     match address.iter().next() {
         Some(Protocol::Ip4(ip)) => ip.is_loopback(),
         Some(Protocol::Ip6(ip)) => {

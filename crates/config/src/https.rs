@@ -1,11 +1,12 @@
 //! The `api.https` section (reference/configuration.md#apihttps).
 
+use crate::{SecretText, notation::EabKey};
 use crate::{
     embedded::parsed,
     notation::{ApiNames, AtLeast, CertificateNames, HttpsUrl, TcpAddresses},
 };
 use cluster_core::Multiaddr;
-use multiaddr::Protocol;
+use cluster_core::naming::Secret;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use smart_default::SmartDefault;
@@ -43,6 +44,16 @@ pub struct HttpsConfig {
     pub acme_directory: String,
     /// A contact address for the authority, when the account is made.
     pub acme_email: Option<String>,
+    /// The key ID for external account binding (EAB), which authorities other than Let's Encrypt may require.
+    #[schemars(extend("hidden" = true))]
+    pub acme_eab_id: Option<String>,
+    /// The HMAC key for that, in base64.
+    #[serde(with = "EabKey")]
+    #[schemars(extend("hidden" = true))]
+    pub acme_eab_key: Option<SecretText>,
+    /// File that holds this key.
+    #[schemars(extend("hidden" = true))]
+    pub acme_eab_key_file: Option<PathBuf>,
     /// A program that sets a TXT record for the authority. It gets "present" or "cleanup", the record's name, and its value.
     pub dns_command: Option<PathBuf>,
     /// A certificate of your own, in place of those from the authority. Needs ssl_key_file too.
@@ -51,14 +62,21 @@ pub struct HttpsConfig {
     pub ssl_key_file: Option<PathBuf>,
 }
 
+/// Authorities write it in either alphabet, with or without padding.
+pub(crate) fn decode_eab_key(text: &SecretText) -> Option<Secret> {
+    let text = text.expose().trim().trim_end_matches('=').replace('+', "-").replace('/', "_");
+    data_encoding::BASE64URL_NOPAD.decode(text.as_bytes()).ok().map(Secret)
+}
+
 impl HttpsConfig {
+    /// Returns the bytes of `acme_eab_key`.
+    pub fn eab_key(&self) -> Option<Secret> {
+        decode_eab_key(self.acme_eab_key.as_ref()?)
+    }
+
     /// Returns the port under which visitors reach HTTPS; `None` if the gateway is not served so.
     pub fn port(&self) -> Option<u16> {
-        let own = self
-            .listen_multiaddress
-            .iter()
-            .flatten()
-            .find_map(|part| if let Protocol::Tcp(port) = part { Some(port) } else { None })?;
+        let own = crate::public_urls::port_of(&self.listen_multiaddress)?;
         Some(if self.public_port == 0 { own } else { self.public_port })
     }
 }

@@ -80,6 +80,7 @@ mod passwords;
 mod peer_id;
 mod prepared;
 mod proxy;
+mod public_urls;
 mod random_ports;
 mod report;
 mod rewrite;
@@ -98,6 +99,7 @@ mod validation;
 mod variable;
 mod without_effect;
 
+pub use address::is_local;
 pub use certificate_name::certificate_name;
 pub use cluster::{ClusterConfig, ConnectionManagerConfig, PubsubConfig, ResourceManagerConfig};
 pub use cluster_core::byte_size::ByteSize;

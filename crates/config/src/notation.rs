@@ -214,6 +214,11 @@ notations! {
             .map_err(|error| wrong("an invalid value (not shown)", error)),
         write(value) => value.as_ref().map(|(text, _)| text),
     }
+    EabKey: Secret as Option<SecretText> {
+        read(text: SecretText) => crate::https::decode_eab_key(&text).map(|_| Some(text))
+            .ok_or_else(|| wrong("an invalid value (not shown)", "base64")),
+        write(value) => value,
+    }
     Passwords: SecretMap as Option<BTreeMap<String, SecretText>> {
         read(value: Value) => passwords(&value).map(Some),
         write(value) => value,

@@ -94,11 +94,17 @@ fn sample(path: &str, kind: Kind, default: &Value, files: &Path) -> (String, Val
     let list = |text: &str| (text.to_owned(), json!([text]));
     let name = path.rsplit('.').next().unwrap();
     match name {
-        "secret_file" | "private_key_file" | "basic_auth_credentials_file" | "api_secret_file" => {
+        "secret_file"
+        | "private_key_file"
+        | "basic_auth_credentials_file"
+        | "api_secret_file"
+        | "acme_eab_key_file" => {
             let path = files.join(name);
             text(path.to_str().unwrap())
         }
         "secret" => text(SECRET),
+        "import" => ("CidVersion:1".to_owned(), json!({"CidVersion": "1"})),
+        "acme_eab_key" => text("a2V5"),
         "api_secret" => text("bearer:token"),
         "private_key" => text(PEER_KEY),
         "id" => text(PEER),
@@ -146,6 +152,8 @@ fn sample(path: &str, kind: Kind, default: &Value, files: &Path) -> (String, Val
 /// Returns the other environment variables that must be set along with the key at `path` to pass validation.
 fn companions(path: &str) -> Vec<(&'static str, &'static str)> {
     match path {
+        "api.https.acme_eab_id" => vec![("CLUSTER_HTTPS_ACMEEABKEY", "a2V5")],
+        "api.https.acme_eab_key" | "api.https.acme_eab_key_file" => vec![("CLUSTER_HTTPS_ACMEEABID", "id")],
         "cluster.replication_factor_min" => vec![("CLUSTER_REPLICATIONFACTORMAX", "2")],
         "cluster.replication_factor_max" => vec![("CLUSTER_REPLICATIONFACTORMIN", "2")],
         "consensus.raft.heartbeat_timeout" => vec![("CLUSTER_RAFT_ELECTIONTIMEOUT", "78s")],
@@ -170,6 +178,7 @@ fn every_variable_takes_effect() {
     for (name, text) in [
         ("secret_file", SECRET),
         ("private_key_file", PEER_KEY),
+        ("acme_eab_key_file", "a2V5\n"),
         ("basic_auth_credentials_file", "user:word\n"),
         ("api_secret_file", "basic:user:word\n"),
     ] {
@@ -234,7 +243,7 @@ fn three_mistakes_are_three_reports_with_key_place_and_remedy() {
              hexadecimal digits (32 bytes)); expected 64 hexadecimal digits (32 bytes) (line 2)",
             "cluster.pin_recover_intervall: unknown key; did you mean cluster.pin_recover_interval? (line 3)",
             "api.restapi.read_timeout: found \"5 minutes\" (a duration must consist of numbers with units \
-             (ns, us, ms, s, m, h)); expected a duration such as \"5m0s\" or \"200ms\" (line 7)",
+             (ns, us, ms, s, m, h, d)); expected a duration such as \"5m0s\" or \"200ms\" (line 7)",
         ]
     );
 }

@@ -110,6 +110,8 @@ pub struct NameDeps {
     pub resolver: Resolver,
     /// Whether it does so for the paths in requests too. Kubo does that itself.
     pub resolves_paths: bool,
+    /// Follows the table of takedowns, for all that serves content.
+    pub takedowns: cluster_core::takedown::Takedowns,
     /// The network, if this peer is to announce records there.
     pub routing: Option<Arc<dyn RecordRouting>>,
 }
@@ -138,6 +140,10 @@ pub struct OperatorConfig {
     pub gateway: Option<Multiaddr>,
     /// The URL under which browsers reach a gateway.
     pub gateway_url: Option<String>,
+    /// The public URLs of the APIs, by the names of their sections.
+    pub api_urls: std::collections::BTreeMap<String, String>,
+    /// The users of a console under HTTPS, as JSON. An invited member gets them, since a browser may reach any peer under the name.
+    pub console_users: Option<cluster_core::naming::Secret>,
 }
 
 /// The settings that the peers of a cluster should share, and what else a newcomer or `doctor` needs to know of a peer.
@@ -158,6 +164,10 @@ pub struct PeerSettings {
     pub protected_apis: Vec<String>,
     /// The sections of those that have none.
     pub open_apis: Vec<String>,
+    /// The domain for which it orders a certificate, and the ACME directory.
+    pub acme: Option<(String, String)>,
+    /// Where browsers reach its gateway.
+    pub gateway_url: Option<String>,
     /// The IDs of the peers that it trusts, with its own; `None` for all.
     pub trusted: Option<Vec<String>>,
     /// Its clock, in milliseconds since 1970.

@@ -30,6 +30,7 @@ pub use pins::service::PinService;
 pub use pins::size_collector::SizeCollector;
 pub use pins::tracker_worker::{TrackerDeps, TrackerWorker, Witnesses};
 pub use publishing::names::NameService;
+pub use publishing::names::certificates::CERTIFICATE_STATES;
 pub use replication::ipfs_peering::IpfsPeering;
 pub use replication::lost_pins::LostPinDetector;
 pub use replication::repair::RepairService;

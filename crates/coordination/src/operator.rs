@@ -7,6 +7,7 @@ mod opening;
 mod peer_queries;
 mod presence;
 mod remote_tokens;
+mod takedowns;
 mod token_uses;
 mod tokens;
 
@@ -40,9 +41,14 @@ use cluster_core::{
     },
     trust::TrustSet,
 };
+use cluster_core::{
+    tables::DenyReasons,
+    takedown::{Takedown, Takedowns},
+};
 use cluster_fetch::ContentReader;
 use cluster_runtime::now;
 use cluster_unixfs::LongCid;
+use futures_util::StreamExt;
 use std::{sync::Arc, time::Duration};
 use zeroize::Zeroizing;
 
@@ -161,24 +167,55 @@ impl OperatorApi for Operator {
     }
 
     fn block(&self, cid: LongCid) -> BoxFuture<'_, Result<Bytes, ApiError>> {
-        Box::pin(async move { read_block(&self.content.session(Some(cid)), cid).await })
+        Box::pin(async move {
+            self.takedowns().check(&cid)?;
+            read_block(&self.content.session(Some(cid)), cid).await
+        })
     }
 
     fn blocks_below(&self, root: LongCid, cids: Vec<LongCid>) -> BoxFuture<'_, Vec<Bytes>> {
-        Box::pin(async move { self.content.session(Some(root)).get_many(&cids).await })
+        Box::pin(async move { self.content.session(Some(root)).get_many(&self.before_denied(cids)).await })
     }
 
     fn tree(&self, root: LongCid, cid: LongCid) -> BoxStream<'static, (LongCid, Bytes)> {
+        let denied = self.takedowns().clone();
         read_tree(&self.content.session(Some(root)), &cid)
+            .take_while(move |(cid, _)| std::future::ready(!denied.has(cid)))
+            .boxed()
     }
 
     fn file(&self, root: LongCid, length: u64) -> BoxStream<'static, Result<Bytes, ApiError>> {
-        read_file(&self.content.session(Some(root)), &root, length)
+        read_file(&self.content.session(Some(root)), &root, length, self.takedowns().clone())
     }
 
     fn stored_blocks(&self, cids: Vec<LongCid>) -> BoxFuture<'_, Vec<Bytes>> {
         // The client then asks for the next block alone, and learns of the error, or gets another peer's copy.
-        Box::pin(async move { self.ipfs.get_blocks(cids, MAX_BLOCK).await.unwrap_or_default() })
+        Box::pin(async move {
+            self.ipfs.get_blocks(self.before_denied(cids), MAX_BLOCK).await.unwrap_or_default()
+        })
+    }
+
+    fn api_url(&self, api: &str) -> Option<&str> {
+        self.config.api_urls.get(api).map(String::as_str)
+    }
+
+    fn deny(
+        &self,
+        cid: LongCid,
+        reason: Option<String>,
+        by: Caller,
+    ) -> BoxFuture<'_, Result<Vec<String>, ApiError>> {
+        Box::pin(self.set_denied(cid, reason, by))
+    }
+
+    fn denied(&self) -> Vec<Takedown> {
+        let mut all = Vec::from_iter(self.roster.rows().list::<DenyReasons>().map(|(_, row)| row));
+        all.sort_by_key(|row| row.time);
+        all
+    }
+
+    fn takedowns(&self) -> &Takedowns {
+        &self.roster.takedowns
     }
 
     fn gateway_url(&self) -> Option<&str> {

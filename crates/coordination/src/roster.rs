@@ -43,6 +43,7 @@ pub(crate) struct Roster {
     pub(crate) place_on: PlaceOn,
     /// Whether the consensus is Raft, which keeps a list of members.
     pub(crate) is_raft: bool,
+    pub(crate) takedowns: cluster_core::takedown::Takedowns,
     consensus: Arc<dyn Consensus>,
     trust: Arc<TrustSet>,
     network: Arc<dyn Network>,
@@ -75,6 +76,7 @@ impl Roster {
             is_follower: config.follower,
             place_on: config.place_on,
             is_raft: deps.members.is_some(),
+            takedowns: deps.names.takedowns.clone(),
             consensus: deps.consensus.clone(),
             trust: deps.trust.clone(),
             network: deps.network.clone(),
@@ -218,6 +220,7 @@ impl Roster {
 
     pub(crate) fn set_rows(&self, rows: Rows) {
         self.trust.follow(&rows);
+        self.takedowns.follow(&rows);
         let leaving = rows.keys::<Drains>().chain(rows.keys::<Retired>()).collect();
         let tokens = rows
             .versions::<Tokens>()

@@ -20,6 +20,25 @@ const UNITS: [(&str, u64); 9] = [
 ];
 
 impl ByteSize {
+    /// Formats a size for people, in the kind of unit in which `limit` was given: decimal units if that is a round
+    /// decimal number such as 400 MB, and otherwise binary ones.
+    pub fn readable(bytes: u64, limit: u64) -> String {
+        let is_decimal =
+            limit > 0 && limit.is_multiple_of(10u64.pow(limit.ilog10().saturating_sub(2).max(3)));
+        let (base, units) = if is_decimal {
+            (1000u64, ["B", "kB", "MB", "GB", "TB", "PB", "EB"])
+        } else {
+            (1024, ["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"])
+        };
+        let power = bytes.max(1).ilog(base);
+        let (unit, scale) = (units.get(power as usize).unwrap_or(&""), u128::from(base.pow(power)));
+        let hundredths = (u128::from(bytes) * 100 + scale / 2) / scale;
+        match (hundredths / 100, hundredths % 100) {
+            (whole, 0) if is_decimal || power == 0 => format!("{whole} {unit}"),
+            (whole, fraction) => format!("{whole}.{fraction:02} {unit}"),
+        }
+    }
+
     /// Creates a size of `count` MiB.
     pub const fn mebibytes(count: u64) -> Self {
         Self(count << 20)
@@ -57,6 +76,18 @@ impl fmt::Display for ByteSize {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_limit_is_shown_in_the_unit_in_which_it_was_given() {
+        for (bytes, limit, shown) in [
+            (400_000_000, 400_000_000, "400 MB"),
+            (1_234_567, 400_000_000, "1.23 MB"),
+            (1 << 30, 1 << 30, "1.00 GiB"),
+            (0, 0, "0 B"),
+        ] {
+            assert_eq!(ByteSize::readable(bytes, limit), shown);
+        }
+    }
 
     #[test]
     fn sizes_round_trip_through_their_shortest_form() {

@@ -15,16 +15,19 @@ pub enum Capability {
     ClaimsV2,
     /// Keeps pins off the followers of a cluster that is open to volunteers.
     Volunteers,
+    /// Obeys `deny add`.
+    Takedowns,
 }
 
 /// The names in a ping. They never change.
-const NAMES: [(Capability, &str); 6] = [
+const NAMES: [(Capability, &str); 7] = [
     (Capability::Facts, "facts"),
     (Capability::TableSync, "table-sync"),
     (Capability::Claims, "claims"),
     (Capability::Names, "names"),
     (Capability::ClaimsV2, "claims-v2"),
     (Capability::Volunteers, "volunteers"),
+    (Capability::Takedowns, "takedowns"),
 ];
 
 /// A set of capabilities.

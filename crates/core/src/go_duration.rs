@@ -6,7 +6,7 @@ use std::time::Duration;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum DurationError {
     /// The text is not a sequence of numbers with units.
-    #[error("a duration must consist of numbers with units (ns, us, ms, s, m, h)")]
+    #[error("a duration must consist of numbers with units (ns, us, ms, s, m, h, d)")]
     Form,
     /// The duration is below zero.
     #[error("a duration cannot be negative")]
@@ -19,17 +19,11 @@ pub enum DurationError {
 /// The maximum value of Go's `time.Duration`, which is an `i64` count of nanoseconds.
 const LONGEST_NANOS: u128 = i64::MAX as u128;
 
-/// Like [`parse`], but the text may begin with whole days, as in `90d` or `1d12h`.
-///
-/// # Errors
-/// As [`parse`].
-pub fn parse_with_days(text: &str) -> Result<Duration, DurationError> {
-    let Some((days, rest)) = text.split_once('d') else { return parse(text) };
-    let days = parse(&format!("{}h", 24 * u64::from(days.parse::<u32>().map_err(|_| DurationError::Form)?)))?;
-    Ok(days + if rest.is_empty() { Duration::ZERO } else { parse(rest)? })
-}
+// The client crate has been released with this name.
+pub use parse as parse_with_days;
 
 /// Parses a Go duration string such as `1h30m` or `1.5s`. Every number needs a unit, except for a plain `0`.
+/// Unlike Go, it also takes days of 24 hours: `30d`.
 ///
 /// # Errors
 /// When `text` is malformed, out of range or negative. No setting accepts a negative duration.
@@ -72,6 +66,7 @@ fn part_nanos(number: &str, unit: &str) -> Result<u128, DurationError> {
         "s" => 1_000_000_000,
         "m" => 60_000_000_000,
         "h" => 3_600_000_000_000,
+        "d" => 86_400_000_000_000,
         _ => return Err(DurationError::Form),
     };
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
@@ -83,7 +78,7 @@ fn part_nanos(number: &str, unit: &str) -> Result<u128, DurationError> {
         digits => digits.parse().map_err(|_| DurationError::TooLong)?,
     };
     let mut nanos = whole.checked_mul(scale).ok_or(DurationError::TooLong)?;
-    // Ignore digits beyond 18 decimal places: even for hours, the largest unit, they amount to less than 1 ns.
+    // Ignore digits beyond 18 decimal places: even for days, the largest unit, they amount to less than 1 ns.
     let digits = &fraction[..fraction.len().min(18)];
     if !digits.is_empty() {
         let value: u128 = digits.parse().map_err(|_| DurationError::Form)?;
@@ -144,6 +139,8 @@ mod tests {
             ("5m", "5m0s"),
             ("1h30m", "1h30m0s"),
             ("24h", "24h0m0s"),
+            ("30d", "720h0m0s"),
+            ("1.5d2h", "38h0m0s"),
             ("86400s", "24h0m0s"),
             ("0", "0s"),
             ("+0", "0s"),
@@ -178,7 +175,7 @@ mod tests {
             (".s", Form),
             ("1.2.3s", Form),
             ("5 m", Form),
-            ("5d", Form),
+            ("5w", Form),
             ("5m 3s", Form),
             ("5S", Form),
             ("--5s", Form),

@@ -35,6 +35,7 @@ pub mod ports;
 pub mod secret;
 pub mod status;
 pub mod tables;
+pub mod takedown;
 pub mod tenant;
 pub mod text;
 pub mod time;

@@ -100,14 +100,15 @@ pub enum OverQuota {
     },
     /// The limit on bytes.
     #[error(
-        "over the quota: the limit is {limit} bytes, {used} are in use, and this needs at least {more} more"
+        "over the quota: the limit is {limit} bytes, {used} are in use, and this needs at least {more} more, which is {} bytes too many",
+used.saturating_add(*more).saturating_sub(*limit)
     )]
     Bytes {
         /// The quota.
         limit: u64,
         /// The bytes of the tenant's pins, and of its other running uploads.
         used: u64,
-        /// What is known so far of the new content.
+        /// The size of the new content, as far as it is known.
         more: u64,
     },
 }

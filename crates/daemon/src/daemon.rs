@@ -13,6 +13,7 @@ mod https;
 mod inputs;
 mod job_metrics;
 mod joining;
+mod kubo_denylist;
 mod listen;
 mod metrics_endpoint;
 mod names;

@@ -1,6 +1,7 @@
 //! `init`: creates a base folder with a configuration, identity and peerstore (reference/cluster-service.md#init).
 
 mod choices;
+mod console;
 mod error;
 mod hidden_input;
 pub(crate) mod join;
@@ -44,6 +45,8 @@ pub struct InitOptions {
     pub public: bool,
     /// The names that get certificates for HTTPS (`--domain`).
     pub domains: Vec<String>,
+    /// Whether the web page and the APIs are served under the domain too.
+    pub console: bool,
     /// Format of the configuration file (`--format`): `toml` or `json`.
     pub format: String,
     /// Peers to trust and to connect to, separated by commas (`--peers`).
@@ -129,11 +132,18 @@ pub fn init(
         None => None,
     };
     let consensus = welcome.as_ref().map_or(consensus, join::Welcome::consensus);
+    // With Kubo, the peer has no gateway to serve under the domain.
+    let shares_domain = welcome.as_ref().filter(|_| options.ipfs == IpfsKind::Embedded || options.console);
+    let environment =
+        &shares_domain.map_or_else(|| environment.clone(), |welcome| welcome.with_domain(environment));
     let mut config = match source {
         None => configure(options, (engine, consensus), &peers, environment)?,
         Some(_) => Config::initial(base, environment).map_err(InitError::Environment)?,
     };
     protect(&mut config)?;
+    if options.console {
+        console::open(&mut config, base, welcome.as_ref().and_then(|welcome| welcome.console_users.clone()))?;
+    }
     // It is written before the configuration: without it, a Raft peer would begin a cluster of its own.
     match &welcome {
         Some(welcome) => {

@@ -27,18 +27,27 @@ impl Nginx {
         let (folder, ports) = (tempfile::tempdir().unwrap(), free_ports().unwrap());
         let behind = ["CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS", "CLUSTER_IPFSPROXY_LISTENMULTIADDRESS"];
         let servers = servers(folder.path(), ports, behind.map(|name| port_in(&peer.peer, name).unwrap()));
+        Self::serve(folder, ports, &servers)
+    }
+
+    /// Starts one that stands before something else than a peer, and listens on `port`.
+    pub fn with_servers(port: u16, servers: &str) -> Self {
+        Self::serve(tempfile::tempdir().unwrap(), [port; 2], servers)
+    }
+
+    fn serve(folder: tempfile::TempDir, ports: [u16; 2], servers: &str) -> Self {
         let paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
             .map(|kind| format!("{kind}_temp_path {kind};"));
         let paths = paths.concat();
         let text = format!(
-            "daemon off; master_process off; pid pid; error_log stderr; events {{}} http {{ access_log off; {paths} {servers} }}"
+            "daemon off; master_process off; user root; pid pid; error_log stderr; events {{}} http {{ access_log off; {paths} {servers} }}"
         );
         fs::write(folder.path().join("conf"), text).unwrap();
         let mut command = Command::new("nginx");
         command.env("PATH", format!("{}:/usr/sbin", std::env::var("PATH").unwrap()));
         let child = command.args(["-e", "stderr", "-c", "conf", "-p"]).arg(folder.path()).spawn().unwrap();
         let nginx = Self { child, folder, ports };
-        peer.until("nginx listens", || Ok(TcpStream::connect(("127.0.0.1", ports[1])).is_ok())).unwrap();
+        crate::closed_network::until("nginx listens", || TcpStream::connect(("127.0.0.1", ports[1])).is_ok());
         nginx
     }
 

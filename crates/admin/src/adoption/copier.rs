@@ -64,6 +64,7 @@ pub(super) async fn verified(kubo: &Kubo, cid: LongCid) -> Result<Result<Block, 
     Ok(match kubo.get_block(cid).await {
         Ok(Some(data)) if cid_format::matches(&cid, &data) == Some(true) => Ok(Block { cid, data }),
         Ok(Some(_)) => Err("is damaged"),
+        Ok(None) if kubo.denies(cid).await => Err(crate::kubo_setup::DENIED),
         Ok(None) => Err("is lost"),
         Err(IpfsError::BadAnswer { .. }) => Err("is too large for the node"),
         Err(error) => return Err(error),

@@ -159,6 +159,14 @@ impl Adoption<'_> {
         let is_held =
             is_covered && matches!(copies(&self.peer.status(&cid, Scope::Cluster).await?, id), Copies::All);
         let loss = if is_held { None } else { self.copier.copy(&cid, pin.mode, progress).await? };
+        // Kubo cannot even remove such a pin, and nobody could read it there.
+        if loss.is_some()
+            && term == Term::Lasting
+            && self.kubo.denies(cluster_unixfs::cid_format::lengthen(&cid)).await
+        {
+            self.left.borrow_mut().push(format!("{}, which {}", called(pin), crate::kubo_setup::DENIED));
+            return Ok(None);
+        }
         let is_whole = loss.inspect(|loss| self.problem(&called(pin), loss)).is_none();
         // No claim takes over what has lost blocks.
         let change = (!is_made).then(|| change_for(pin, there, if is_whole { term } else { Term::Lasting }));

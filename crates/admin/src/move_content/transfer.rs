@@ -184,7 +184,7 @@ impl<'a> Transfer<'a> {
         match self.kubo.each_block(None, |cid| cids.extend((!is_moved(&cid)).then(|| cid.to_bytes()))).await {
             Ok(()) => Some(
                 unpinned_blocks(&self.kubo, &cids).await?
-                    + ". Once the peer runs, `ipfs adopt --keep-unpinned` keeps them",
+                    + ". Once the peer runs, `ipfs adopt --keep-unpinned` keeps them. It also adopts all pins that Kubo has, so run it before you remove any",
             ),
             Err(error) => Some(format!("any unpinned blocks, which Kubo does not list: {error}")),
         }
@@ -296,7 +296,11 @@ impl<'a> Transfer<'a> {
         }
         match copy_content(root, depth, self.from.clone(), self.to.clone()).await? {
             Some(Unavailable { cid, failure }) if must_be_whole || failure.is_some() => {
-                let why = failure.map_or_else(|| "it is not stored".to_owned(), |failure| failure.0);
+                let why = match failure {
+                    Some(failure) => failure.0,
+                    None if self.kubo.denies(cid).await => format!("it {}", crate::kubo_setup::DENIED),
+                    None => "it is not stored".to_owned(),
+                };
                 Err(MoveError::Incomplete { root: root.into(), block: cid.into(), why })
             }
             Some(_) => Ok(false),

@@ -72,6 +72,8 @@ pub struct GatewayParts {
     pub denylist: Denylist,
     /// The hosts below which each root has a subdomain.
     pub subdomain_hosts: Vec<String>,
+    /// The hosts of the links to this gateway. They keep `/ipfs/` and `/ipns/` if they are also websites.
+    pub own_hosts: Vec<String>,
     /// Whether a host with a DNSLink is served as that website.
     pub websites: bool,
     /// Whether `/routing/v1` is served.
@@ -145,7 +147,10 @@ impl Gateway {
         let is_for_gateway = !matches!(route, Err(GatewayError::NoContentPath));
         let is_own = |host: &Host<'_>| {
             subdomain::split(host, hosts).is_some()
-                || (is_for_gateway && subdomain::is_listed(host.name, hosts))
+                || (is_for_gateway
+                    && [hosts, &self.parts.own_hosts]
+                        .iter()
+                        .any(|hosts| subdomain::is_listed(host.name, hosts)))
         };
         let Some(host) = Host::of(head).filter(|host| !is_own(host)) else {
             return route;

@@ -170,6 +170,7 @@ impl Setup {
             denylist: Denylist::of(&self.denied),
             subdomain_hosts: vec!["gw.example".to_owned()],
             websites: true,
+            own_hosts: Vec::new(),
             routing_api: true,
         };
         Client(Gateway::new(parts), cluster)

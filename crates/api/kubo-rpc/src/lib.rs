@@ -189,6 +189,27 @@ impl Proxy {
 }
 
 impl Service {
+    /// Refuses to forward a read of what is taken down. Only Kubo's own denylist can keep that out of a folder's archive.
+    async fn check_takedowns(&self, head: &Parts) -> Result<(), ProxyError> {
+        let denied = self.cluster.operator().ok().map(|operator| operator.takedowns());
+        let Some(denied) =
+            denied.filter(|denied| !denied.is_empty() && scopes::needed(None, head) == Scopes::READ)
+        else {
+            return Ok(());
+        };
+        for text in Arguments::of(&head.uri).plain() {
+            text.split('/')
+                .filter_map(cluster_unixfs::cid_format::parse)
+                .try_for_each(|cid| denied.check(&cid))?;
+            if let Ok(path) = pins::path(&text)
+                && let Ok(cid) = self.cluster.resolve(path).await
+            {
+                denied.check(&cid)?;
+            }
+        }
+        Ok(())
+    }
+
     async fn answer(self: Arc<Self>, call: Call, head: Parts, body: Body) -> Result<Reply, ProxyError> {
         if call == Call::PinList {
             self.cluster.check_readable().await?;
@@ -258,6 +279,9 @@ async fn dispatch(proxy: &Proxy, mut head: Parts, body: Body) -> Reply {
 }
 
 async fn forward(proxy: &Proxy, head: Parts, body: Body) -> Reply {
+    if let Err(refusal) = Box::pin(proxy.service.check_takedowns(&head)).await {
+        return with_own_headers(refusal.reply());
+    }
     let request = Request::from_parts(head, body);
     // The proxy serves `/token` itself; Kubo has no such endpoint.
     if proxy.logins.credentials.is_some()

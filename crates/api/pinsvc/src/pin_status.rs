@@ -37,9 +37,10 @@ pub(crate) fn describe(
 
 /// Lists the peers that failed, with their errors.
 fn failures(peers: &[PinStatusOnPeer]) -> String {
-    let failed = peers
-        .iter()
-        .filter(|peer| matches!(peer.status, TrackerStatus::PinError | TrackerStatus::ClusterError));
+    let failed = peers.iter().filter(|peer| {
+        matches!(peer.status, TrackerStatus::PinError | TrackerStatus::ClusterError)
+            || (peer.status == TrackerStatus::Pinning && !peer.error.is_empty())
+    });
     // The name of a peer that has long been silent is not known.
     let line = |peer: &PinStatusOnPeer| match &*peer.peername {
         "" => format!("{}: {}", peer.peer, peer.error),

@@ -52,10 +52,26 @@ pub(crate) async fn patch_pin(Cluster(api): Cluster, head: Parts, body: Bytes) -
         if pin == current {
             return Ok(tagged(&cluster_api_types::Pin::from(&current), &etag));
         }
+        let minimum = usize::try_from(pin.options.replication.min).unwrap_or(0);
         let replaces = pin.options.pin_update.take();
         let pin_request =
             PinRequest { pin, expires_in: None, precondition, request_id: None, replaces, by: caller(&head) };
         match api.pin(pin_request).await {
+            // The allocator counts only the peers that are added, but an edit is about all copies.
+            Err(ApiError::Submit(SubmitError::Rejected(Rejection::NotEnoughPeers {
+                needed,
+                wanted,
+                available,
+            }))) => {
+                let held = minimum.saturating_sub(needed);
+                let (needed, wanted, available) = (needed + held, wanted + held, available + held);
+                return Err(ApiError::Submit(SubmitError::Rejected(Rejection::NotEnoughPeers {
+                    needed,
+                    wanted,
+                    available,
+                }))
+                .into());
+            }
             Err(ApiError::Submit(SubmitError::Rejected(Rejection::PreconditionFailed))) => {}
             stored => {
                 return Ok(stored.map(|(pin, etag)| tagged(&cluster_api_types::Pin::from(&pin), &etag))?);
@@ -80,10 +96,16 @@ fn edited(current: &Pin, edit: &PinEdit) -> Result<Pin, RestError> {
         }
         return Ok(pin);
     }
-    if let Err(ReplicationError::MinAboveMax | ReplicationError::HalfEverywhere) = factors.policy() {
+    if let Err(error @ (ReplicationError::MinAboveMax | ReplicationError::HalfEverywhere)) = factors.policy()
+    {
         let (min, max) = (factors.min, factors.max);
+        let remedy = match (edit.replication_factor_min.and(edit.replication_factor_max), error) {
+            (None, _) => "give both factors",
+            (_, ReplicationError::MinAboveMax) => "the minimum cannot be above the maximum",
+            _ => "for a copy on every peer, both must be -1",
+        };
         return Err(bad_request(format!(
-            "the pin would have a minimum of {min} copies and a maximum of {max}: give both factors"
+            "the pin would have a minimum of {min} copies and a maximum of {max}: {remedy}"
         )));
     }
     // The holders are then chosen as for any CID that is pinned again.

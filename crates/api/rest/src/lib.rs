@@ -19,6 +19,7 @@ mod followers;
 pub mod fuzzing;
 mod health;
 mod history;
+mod hosting;
 mod names;
 mod ndjson;
 mod openapi;

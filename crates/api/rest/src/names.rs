@@ -94,8 +94,7 @@ fn edit_in(head: &Parts) -> Result<NameEdit, RestError> {
             SHORTEST_FOR_TENANT.iter().find(|(limited, _)| *limited == name && by.tenant.is_some());
         let ends = [for_tenant.map_or(*range.start(), |(_, shortest)| *shortest), *range.end()];
         let parse = |text| {
-            let ([least, most], given) =
-                (ends.map(go_duration::print_short), go_duration::parse_with_days(text));
+            let ([least, most], given) = (ends.map(go_duration::print_short), go_duration::parse(text));
             let given = given.ok().filter(|given| (ends[0]..=ends[1]).contains(given));
             let whole = given.map(|given| Duration::from_secs(given.as_secs()));
             whole.ok_or_else(|| bad_request(format!("{name} must be a duration from {least} to {most}")))

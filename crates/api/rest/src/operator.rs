@@ -81,7 +81,7 @@ pub(crate) async fn post_token(Cluster(api): Cluster, head: Parts) -> Answer {
         return Err(bad_request("the name of a token has up to 64 letters, digits and the signs - _ . @"));
     }
     let scopes = query.get("scope").ok_or_else(|| bad_request("scope is missing, such as scope=read,pin"))?;
-    let lifetime = query.get("expires").map(go_duration::parse_with_days).transpose().ok();
+    let lifetime = query.get("expires").map(go_duration::parse).transpose().ok();
     let lifetime = lifetime.filter(|lifetime| lifetime.is_none_or(|lifetime| !lifetime.is_zero()));
     let lifetime = lifetime.ok_or_else(|| bad_request("expires must be a duration such as 90d or 12h"))?;
     let token = api.operator()?.create_token(name, scopes.parse().map_err(bad_request)?, lifetime).await?;
@@ -169,7 +169,7 @@ pub(crate) fn secret(value: &impl serde::Serialize) -> Reply {
 /// Reads a time, or an age such as `10m`, as milliseconds since 1970.
 fn time(query: &Query<'_>, name: &str) -> Result<Option<u64>, RestError> {
     let Some(text) = query.get(name) else { return Ok(None) };
-    if let Ok(age) = go_duration::parse_with_days(text) {
+    if let Ok(age) = go_duration::parse(text) {
         return Ok(Some(now().0.saturating_sub(age.as_millis() as u64)));
     }
     let wrong = |_| {

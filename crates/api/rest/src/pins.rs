@@ -1,5 +1,6 @@
 //! Pins: adding, removing, finding and listing them (reference/rest-api.md#pins).
 
+use crate::hosting;
 use crate::{
     cluster::Cluster,
     consistency::Readable,
@@ -16,9 +17,9 @@ use cluster_api_server::{
     admission::auth::caller,
     pin_options,
     query::Query,
-    reply::{Reply, object, push_line},
+    reply::{Reply, object},
 };
-use cluster_api_types::{Pin, Resolved, StoredPin, TextCache};
+use cluster_api_types::{Pin, Resolved, StoredPin};
 use cluster_core::{
     Cid, PinKey, PinKindFilter, parse_cid,
     ports::{
@@ -28,6 +29,7 @@ use cluster_core::{
     },
 };
 use cluster_runtime::now;
+use futures_util::TryStreamExt;
 use http::{StatusCode, header, request::Parts};
 
 pub(crate) async fn post_pin(Cluster(api): Cluster, request: Request) -> Answer {
@@ -50,24 +52,30 @@ pub(crate) async fn delete_path(Cluster(api): Cluster, request: Request) -> Answ
     unpin(&*api, resolved(&*api, &head).await?, &head).await
 }
 
-pub(crate) async fn list_allocations(Readable(api): Readable, request: Request) -> Answer {
-    let query = Query::parse(request.uri().query());
+pub(crate) async fn list_allocations(Readable(api): Readable, head: http::request::Parts) -> Answer {
+    let query = Query::parse(head.uri.query());
     let (filter, unknown) = PinKindFilter::parse(query.get("filter").unwrap_or_default());
     if !unknown.is_empty() && filter.is_only_bad() {
         return Err(bad_request("invalid filter value"));
     }
-    let search = pin_search::search(&query, filter).map_err(bad_request)?;
-    let mut cache = TextCache::default();
-    let write = move |pin: &_, lines: &mut Vec<u8>| push_line(&Pin::from_core(pin, &mut cache), lines);
+    let (search, write, wants_owners) =
+        (pin_search::of_request(&*api, &head, filter)?, hosting::pin_writer(), hosting::wants_owners(&head));
     if search.is_all() && !Paging::is_requested(&query) {
         let at_once = query.switch("at-once") == Some("true");
         let pins = if at_once { api.pinset_at_once(filter) } else { api.allocations(filter) };
-        return Ok(ndjson::answer(pins, write).await);
+        return Ok(ndjson::answer(
+            Box::pin(pins.and_then(move |page| hosting::with_owners(api.clone(), page, wants_owners))),
+            write,
+        )
+        .await);
     }
     let digest = search.digest("");
     let read = move |after, limit| {
         let (api, search) = (api.clone(), search.clone());
-        async move { api.search_pins(search, after, limit).await.map(|found| (found.pins, found.next)) }
+        async move {
+            let found = api.search_pins(search, after, limit).await?;
+            Ok((hosting::with_owners(api, found.pins, wants_owners).await?, found.next))
+        }
     };
     pages::answer(&query, digest, read, write).await
 }

@@ -1,5 +1,6 @@
 //! The health of the content, drains, and rebalancing (reference/rest-api.md#copies).
 
+use crate::hosting;
 use crate::{
     cluster::Cluster,
     errors::{Answer, bad_request},
@@ -10,9 +11,9 @@ use crate::{
 use axum::extract::Request;
 use cluster_api_server::{
     query::Query,
-    reply::{empty, object, push_line},
+    reply::{empty, object},
 };
-use cluster_api_types::{ContentHealth, Drain, Pin, RebalancePlan};
+use cluster_api_types::{ContentHealth, Drain, RebalancePlan};
 use cluster_core::{
     PinKey,
     ports::{
@@ -34,22 +35,24 @@ pub(crate) async fn list_counted_pins(Cluster(api): Cluster, request: Request) -
         "below_minimum" => Figure::BelowMinimum,
         "single_copy" => Figure::SingleCopy,
         "no_copy" => Figure::NoCopy,
+        "never_arrived" => Figure::NeverArrived,
         "stuck" => Figure::Stuck,
         _ => {
             return Err(bad_request(
-                "expected at_factor, below_factor, below_minimum, single_copy, no_copy or stuck",
+                "expected at_factor, below_factor, below_minimum, single_copy, no_copy, never_arrived or stuck",
             ));
         }
     };
+    let (write, wants_owners) = (hosting::pin_writer(), hosting::wants_owners(&head));
     let read = move |after: Option<Vec<u8>>, limit| {
         let api = api.clone();
         async move {
             let after =
                 after.as_deref().map(PinKey::from_bytes).transpose().or(Err(ApiError::BadPosition))?;
-            api.counted_pins(figure, after, limit).await.map(|found| (found.pins, found.next))
+            let found = api.counted_pins(figure, after, limit).await?;
+            Ok((hosting::with_owners(api, found.pins, wants_owners).await?, found.next))
         }
     };
-    let write = |pin: &cluster_core::Pin, lines: &mut Vec<u8>| push_line(&Pin::from(pin), lines);
     pages::answer(&Query::parse(head.uri.query()), [figure as u8; 8], read, write).await
 }
 

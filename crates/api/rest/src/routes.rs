@@ -2,7 +2,7 @@
 
 use crate::{
     add, backup, bulk, cluster::Cluster, content, editing, errors, events, files, followers, health, history,
-    names, openapi, operator, peers, pins, repairs, statuses, tenants, web_page,
+    hosting, names, openapi, operator, peers, pins, repairs, statuses, tenants, web_page,
 };
 use axum::extract::Request;
 use cluster_api_server::{
@@ -50,6 +50,8 @@ pub(crate) fn table() -> Vec<Endpoint<Arc<dyn ClusterApi>>> {
         delete("/pins/ipld/{*path}", Permission::UNPIN, pins::delete_path).operation("unpinIpldPath"),
         get("/totals", Permission::READ, health::get_totals).operation("getTotals"),
         get("/events", Permission::READ, events::list_events).operation("listEvents"),
+        get("/certificates", Permission::READ, hosting::list_certificates).operation("listCertificates"),
+        get("/endpoints", Permission::LOGIN, hosting::get_endpoints).operation("getEndpoints"),
         get("/session", Permission::AnyOf(Scopes::ALL | Scopes::PUBLISH), operator::get_session)
             .operation("getSession"),
         get("/tokens", Permission::ADMIN, operator::list_tokens).operation("listTokens"),
@@ -119,6 +121,12 @@ pub(crate) fn table() -> Vec<Endpoint<Arc<dyn ClusterApi>>> {
         post("/repair/resume", Permission::ADMIN, repairs::post_resume).operation("resumeRepairs"),
         get("/backup", Permission::ADMIN, backup::get_backup).operation("previewBackup"),
         post("/backup", Permission::ADMIN, backup::post_backup).operation("backUp"),
+        post("/certificates/retry", Permission::ADMIN, hosting::list_certificates)
+            .operation("retryCertificates"),
+        get("/denied", Permission::READ, hosting::list_denied).operation("listDenied"),
+        post("/denied/{hash}", Permission::ADMIN, hosting::post_denied).operation("deny"),
+        delete("/denied/{hash}", Permission::ADMIN, hosting::delete_denied).operation("allow"),
+        get("/owners", Permission::READ, hosting::list_owners).operation("listOwners"),
         get("/followers", Permission::READ, followers::get_followers).operation("getFollowers"),
         post("/followers/open", Permission::ADMIN, followers::post_open).operation("openToFollowers"),
         get("/health/follower", Permission::READ, followers::get_health).operation("getFollowerHealth"),

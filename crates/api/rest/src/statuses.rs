@@ -38,8 +38,8 @@ pub(crate) async fn get_progress(Readable(api): Readable, request: Request) -> A
     Ok(object(StatusCode::OK, &GlobalPinInfo { cid, peer_map, ..GlobalPinInfo::default() }))
 }
 
-pub(crate) async fn list_statuses(Readable(api): Readable, request: Request) -> Answer {
-    let query = Query::parse(request.uri().query());
+pub(crate) async fn list_statuses(Readable(api): Readable, head: http::request::Parts) -> Answer {
+    let query = Query::parse(head.uri.query());
     let (scope, verbose) = (query.scope(), is_verbose(&query));
     if let Some(cids) = query.get("cids") {
         let keys: Result<Vec<PinKey>, _> =
@@ -55,7 +55,7 @@ pub(crate) async fn list_statuses(Readable(api): Readable, request: Request) -> 
     if !unknown.is_empty() && filter.is_all() {
         return Err(bad_request("invalid filter value"));
     }
-    let search = pin_search::search(&query, PinKindFilter::ALL).map_err(bad_request)?;
+    let search = pin_search::of_request(&*api, &head, PinKindFilter::ALL)?;
     if search.is_all() && !Paging::is_requested(&query) {
         return Ok(ndjson::answer(api.status_all(filter, scope), writer(verbose)).await);
     }

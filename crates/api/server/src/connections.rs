@@ -11,7 +11,7 @@ use crate::{
     config::ConnectionLimits,
     listener::{Accepted, ByteStream, Listener},
     responder::Responder,
-    tls::plain_http::refuse_plain_http,
+    tls::plain_http::{is_plain_from_loopback, refuse_plain_http},
     visitors::{Visitor, Visitors},
 };
 use futures_util::FutureExt;
@@ -80,6 +80,7 @@ const REFUSAL: &[u8] =
 pub(crate) struct Connections {
     pub(crate) responder: Arc<Responder>,
     pub(crate) tls: Option<TlsAcceptor>,
+    pub(crate) is_plain_on_loopback: bool,
     pub(crate) web_sockets: Option<TakeWebSocket>,
 
     pub(crate) limits: ConnectionLimits,
@@ -226,6 +227,11 @@ impl Connections {
     /// returns `None`.
     async fn secured(&self, stream: Accepted) -> io::Result<Option<Box<dyn ByteStream>>> {
         Ok(match (stream, &self.tls) {
+            (Accepted::Tcp(stream), _)
+                if self.is_plain_on_loopback && is_plain_from_loopback(&stream).await? =>
+            {
+                Some(Box::new(stream))
+            }
             (Accepted::Tcp(stream), Some(tls)) => match refuse_plain_http(stream).await? {
                 Some(stream) => Some(Box::new(tls.accept(stream).await?)),
                 None => None,

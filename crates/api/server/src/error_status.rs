@@ -18,7 +18,7 @@ pub fn status(error: &ApiError) -> StatusCode {
         return StatusCode::INTERNAL_SERVER_ERROR;
     }
     match error.kind() {
-        _ if matches!(error, ApiError::NotAllowed(_) | ApiError::NotForTenant(_))
+        _ if matches!(error, ApiError::NotAllowed(_) | ApiError::NotForTenant(_) | ApiError::Denied(_))
             || error.is_over_quota() =>
         {
             StatusCode::FORBIDDEN

@@ -31,6 +31,7 @@ pub struct HttpServer {
     /// The files of the certificate, if it comes from files.
     tls_files: Option<Tls>,
     web_sockets: Option<TakeWebSocket>,
+    is_plain_on_loopback: bool,
     log: Option<AccessLogFile>,
     listeners: Vec<Listener>,
     metrics: Option<HttpMetrics>,
@@ -53,6 +54,12 @@ impl HttpServer {
     pub fn with_certificates(self, certificates: Arc<dyn ResolvesServerCert>) -> Result<Self, BindError> {
         let tls = tls::settings(certificates).map_err(|source| BindError::tls(self.name, source))?;
         Ok(Self { tls: Some(tls), ..self })
+    }
+
+    /// Lets clients on this machine leave out TLS. The certificate is not for their address, and may not exist yet.
+    #[must_use]
+    pub fn with_plain_http_on_loopback(self) -> Self {
+        Self { is_plain_on_loopback: true, ..self }
     }
 
     /// Hands the connections that ask for a WebSocket to `take`.
@@ -127,6 +134,7 @@ impl HttpServer {
             tls: tls_files.as_ref().map(Tls::settings),
             tls_files,
             web_sockets: None,
+            is_plain_on_loopback: false,
             log,
             listeners,
             metrics: None,
@@ -162,6 +170,7 @@ impl HttpServer {
         let body_timeout = BodyTimeout::new(limits.read_timeout);
         let renewing = self.tls_files.map(|files| AbortOnDropHandle::new(tokio::spawn(files.renew())));
         let connections = Arc::new(Connections {
+            is_plain_on_loopback: self.is_plain_on_loopback,
             responder: Arc::new(Responder { name, api, log, metrics, body_timeout }),
             tls: self.tls.map(Into::into),
             web_sockets: self.web_sockets,

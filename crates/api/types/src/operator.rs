@@ -27,7 +27,7 @@ pub struct Session {
     pub has_password: bool,
     /// Where the gateway of the peer, or of its Kubo, listens; empty if there is none.
     pub gateway: String,
-    /// The setting `cluster.gateway_url`: where browsers reach a gateway.
+    /// Where browsers reach a gateway: `cluster.gateway_url`, or else the domain of `api.https`.
     pub gateway_url: String,
 }
 

@@ -27,6 +27,8 @@ pub struct ContentHealth {
     pub single_copy: u64,
     /// Pins without a living copy.
     pub no_copy: u64,
+    /// Tenants' pins whose content the cluster has never had. No other figure counts them.
+    pub never_arrived: u64,
     /// Pins that would lack copies for their minimum without untrusted peers and followers.
     pub on_untrusted_peers: u64,
     /// Copies in flight.
@@ -138,6 +140,7 @@ impl From<core::ContentHealth> for ContentHealth {
             below_minimum: census.below_minimum,
             single_copy: census.single_copy(),
             no_copy: census.no_copy(),
+            never_arrived: census.never_arrived,
             moving_copies: health.moving_copies,
             moving_bytes: health.moving_bytes,
             stuck: health.stuck,

@@ -47,7 +47,7 @@ impl Search {
             && self.created_before.is_none_or(|before| instant(created) < instant(before))
     }
 
-    fn pairs(&self) -> Vec<(String, String)> {
+    pub(super) fn pairs(&self) -> Vec<(String, String)> {
         let text =
             |key: &str, value: &Option<String>| value.as_ref().map(|value| (key.to_owned(), value.clone()));
         let time =

@@ -22,6 +22,9 @@ impl Document {
                 reject("apis", &format!("{name}, which has its own ssl_cert_file"), "only one of the two");
             }
         }
+        if https.acme_eab_id.is_some() != https.acme_eab_key.is_some() {
+            reject("acme_eab_id", "only one of acme_eab_id and acme_eab_key", "both, or none");
+        }
         if https.ssl_cert_file.is_some() || has_mistake {
             return;
         }

@@ -28,7 +28,14 @@ impl Operator {
             PeerQuery::Settings => serde_json::to_vec(&self.settings()),
             PeerQuery::Redeem { pass, peer } => {
                 self.redeem(&pass, peer.parse().map_err(call_failed)?).await.map_err(call_failed)?;
-                serde_json::to_vec(&self.settings())
+                let mut welcome = serde_json::json!(self.settings());
+                // Without a secret, anybody could ask a peer with Raft.
+                if let Some(users) =
+                    self.config.console_users.as_ref().filter(|_| self.config.secret.is_some())
+                {
+                    welcome["console_users"] = String::from_utf8_lossy(&users.0).into();
+                }
+                serde_json::to_vec(&welcome)
             }
             PeerQuery::Tables(question) => {
                 serde_json::to_vec(&Box::pin(self.tables.answer(&from, &question)).await?)

@@ -7,6 +7,7 @@ use crate::{
     },
     status::{ClusterStatus, merge::bare},
 };
+use cluster_core::ports::ipfs_connector::{says_no_room, says_not_fetched};
 use cluster_core::{
     Pin, PinKey, StatusFilter, TrackerStatus, UnixMillis,
     claims::{Claim, Owner, read},
@@ -26,6 +27,9 @@ use cluster_core::{
 use cluster_runtime::now;
 use futures_util::TryStreamExt;
 use std::{collections::HashMap, sync::Arc};
+
+/// Content that the cluster has is usually pinned within this time.
+const EXPLAIN_AFTER: std::time::Duration = std::time::Duration::from_secs(3);
 
 /// Reads for one tenant.
 #[derive(Clone)]
@@ -144,6 +148,9 @@ impl TenantPins {
         };
         // Until its size is known, the pin can still fail for the quota.
         let is_open = claim.size.is_none() && self.tenant.quota.max_bytes.is_some();
+        let is_awaited = claim.size.is_none()
+            && now().since(created) >= EXPLAIN_AFTER
+            && real.peers.iter().all(|on_peer| on_peer.status != TrackerStatus::Pinned);
         let pin = self.with_holders(Some(&real.pin), claim.pin);
         let seen = |on_peer: PinStatusOnPeer| match on_peer.status {
             _ if pin.is_remote_for(&on_peer.peer) => {
@@ -159,10 +166,32 @@ impl TenantPins {
                 verified: on_peer.verified.filter(|at| *at >= created),
                 attempt_count: if status == TrackerStatus::Pinned { 1 } else { on_peer.attempt_count },
                 size: claim.size.unwrap_or(0),
+                error: is_awaited
+                    .then(|| self.why_waiting(&on_peer))
+                    .flatten()
+                    .map_or(on_peer.error, str::to_owned),
                 ..on_peer
             },
         };
         GlobalPinStatus { peers: real.peers.into_iter().map(seen).collect(), pin, created }
+    }
+
+    /// Tells a tenant what it can do about content that no peer has. The holder's own error is advice for the operator.
+    fn why_waiting(
+        &self,
+        PinStatusOnPeer { peer, status, error, .. }: &PinStatusOnPeer,
+    ) -> Option<&'static str> {
+        let ping = self.status.roster.last_ping(peer);
+        let is_cut_off = ping.has_node(peer)
+            && ping.report.is_some_and(|report| !report.public_node && !report.has_gateways);
+        let has_given_up = says_not_fetched(error) && !says_no_room(error);
+        if is_cut_off && (has_given_up || *status == TrackerStatus::Pinning) {
+            Some(
+                "waiting for the content: this peer is not on the public IPFS network, so what the cluster lacks must be uploaded",
+            )
+        } else {
+            has_given_up.then_some("waiting for the content: nobody on the IPFS network has sent it. Keep a node that has it online, or upload it")
+        }
     }
 
     /// Keeps the events of the tenant's claims, and the statuses of the CIDs that it has pinned.

@@ -109,6 +109,21 @@ impl TenantService {
 }
 
 impl TenantApi for TenantService {
+    fn owners(&self, keys: Vec<PinKey>) -> BoxFuture<'_, Result<Vec<Vec<(String, String)>>, ApiError>> {
+        let rows = self.roster.rows();
+        Box::pin(self.pinset.view(move |view| {
+            let owners_of = |key| {
+                let claims = cluster_core::claims::read::on(view, key, None)?
+                    .into_iter()
+                    .filter(|claim| claim.is_live() && !claim.owner.is_operator());
+                Ok(Vec::from_iter(std::collections::BTreeSet::from_iter(
+                    claims.map(|claim| (label(&rows, &claim.owner), claim.pin.options.name)),
+                )))
+            };
+            keys.iter().map(owners_of).collect()
+        }))
+    }
+
     fn resolve(&self, name: &TenantName) -> Result<Owner, ApiError> {
         let found = name.as_id().or_else(|| Some(resolve(&self.roster.rows(), name)?.0));
         found.ok_or_else(|| no_such_tenant(name))

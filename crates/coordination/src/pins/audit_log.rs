@@ -64,6 +64,12 @@ impl AuditLog {
         self.pins.append_soon(&AuditEntry { cid: root.to_string(), name: cut(paths), ..entry(by, action) });
     }
 
+    /// Without a reason, the takedown was undone.
+    pub(crate) fn record_takedown(&self, by: &Caller, cid: String, reason: Option<String>) {
+        let action = if reason.is_some() { "deny" } else { "allow" };
+        self.other.append(&AuditEntry { cid, detail: cut(&reason.unwrap_or_default()), ..entry(by, action) });
+    }
+
     pub(crate) fn record_request(&self, by: &Caller, request: &str) {
         self.other.append(&entry(by, request));
     }

@@ -28,16 +28,19 @@ pub(crate) fn read_file(
     session: &ReadSession,
     root: &LongCid,
     length: u64,
+    denied: cluster_core::takedown::Takedowns,
 ) -> BoxStream<'static, Result<Bytes, ApiError>> {
-    let start = (FileReader::new(root, ..length), session.read_ahead(root, DagScope::Bytes(0..length)));
-    Box::pin(stream::try_unfold(start, |(mut file, mut blocks)| async move {
+    let start =
+        (FileReader::new(root, ..length), session.read_ahead(root, DagScope::Bytes(0..length)), denied);
+    Box::pin(stream::try_unfold(start, |(mut file, mut blocks, denied)| async move {
         let invalid = |error: ReadError| ApiError::BadImport(error.to_string());
         loop {
             match file.step().map_err(invalid)? {
                 Step::Need(cid) => {
+                    denied.check(&cid)?;
                     file.supply(blocks.get(cid).await.map_err(not_read(cid))?).map_err(invalid)?
                 }
-                Step::Ready(bytes) => return Ok(Some((bytes, (file, blocks)))),
+                Step::Ready(bytes) => return Ok(Some((bytes, (file, blocks, denied)))),
                 Step::End => return Ok(None),
             }
         }

@@ -3,6 +3,7 @@
 //! A version gets a claim (`version_claims`), waits for its copies, and only then enters the name's row (`update`). It comes from
 //! a user (`publish`) or from a lookup (`follow`). The jobs are in `jobs`.
 
+pub(crate) mod certificates;
 mod domains;
 mod follow;
 mod jobs;
@@ -14,6 +15,7 @@ mod reports;
 mod update;
 mod version_claims;
 
+use cluster_core::ports::name_api::CertificateState;
 use cluster_fetch::ContentReader;
 use std::{collections::HashSet, sync::Arc, time::Duration};
 
@@ -148,6 +150,10 @@ impl NameApi for NameService {
 
     fn add_domain(&self, name: NameRef, domain: String, by: Caller) -> Answer<'_, DomainReport> {
         Box::pin(self.assign(name, domain, by))
+    }
+
+    fn certificates(&self, tenant: Option<Owner>, retry: bool) -> BoxFuture<'_, Vec<CertificateState>> {
+        Box::pin(self.certificate_states(tenant, retry.then_some("*")))
     }
 
     fn remove_domain(&self, name: NameRef, domain: String) -> Answer<'_, ()> {

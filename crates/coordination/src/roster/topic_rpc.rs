@@ -61,6 +61,12 @@ impl TopicRpc {
         self.ask_those(topic, question, |_| true).await;
     }
 
+    /// Returns this peer's own answer, if it has the component.
+    pub(crate) fn ask_self(&self, topic: Topic, question: Value) -> Option<Value> {
+        let (_, answer) = self.answerers.lock().get(topic.name).cloned()?;
+        Some(answer(question))
+    }
+
     async fn ask_those(
         &self,
         topic: Topic,

@@ -22,6 +22,10 @@ use cluster_core::{
         tenant_api::Reservation,
     },
 };
+use cluster_core::{
+    ports::consensus::{Rejection, SubmitError},
+    tenant::OverQuota,
+};
 use cluster_unixfs::{Attributes, Block, Link, LongCid, Mtime, cid_format, symlink};
 use futures_util::StreamExt;
 use std::collections::VecDeque;
@@ -228,13 +232,15 @@ impl Upload {
             return Ok(());
         }
         for Block { cid, data } in blocks {
+            self.adding.roster.takedowns.check(&cid)?;
             if self.sent.contains(&Some(cid)) {
                 continue;
             }
             self.sent = [Some(cid), self.sent[0]];
             self.sent_bytes += data.len() as u64;
             if let Some(reservation) = &mut self.reservation {
-                reservation.grow(data.len() as u64).await?;
+                let grown = reservation.grow(data.len() as u64).await;
+                grown.map_err(|error| with_whole_size(error, self.request.size))?;
             }
             self.deliver(UploadMessage::Block(ContentBlock { cid, data })).await?;
         }
@@ -350,6 +356,16 @@ impl Upload {
         last.copies = Some(copies);
         self.report(AddReport::Added(last)).await
     }
+}
+
+/// Makes a refusal for the quota state what the whole upload needs, and not only the part that has arrived.
+fn with_whole_size(mut error: ApiError, size: Option<u64>) -> ApiError {
+    if let ApiError::Submit(SubmitError::Rejected(Rejection::OverQuota(OverQuota::Bytes { more, .. }))) =
+        &mut error
+    {
+        *more = size.unwrap_or(0).max(*more);
+    }
+    error
 }
 
 fn attributes_of(given: EntryAttributes) -> Attributes {

@@ -31,6 +31,16 @@ pub fn on(view: &dyn Snapshot, key: &PinKey, owner: Option<&Owner>) -> Result<Ve
     index::read_claims(key, owner, |tree, key| view.get(tree, key), |prefix| all(view, Tree::Tables, prefix))
 }
 
+/// Returns the owners who wait for `pin` if the cluster has never had its content, and otherwise none. The evidence is that a claim
+/// gets its size with the first complete copy. The operator's own pins have no such record, and so always count as lost.
+pub fn waiting_for(view: &dyn Snapshot, pin: &Pin) -> Result<Vec<Owner>, StoreError> {
+    let mut claims = if pin.is_claimed { on(view, &pin.key(), None)? } else { Vec::new() };
+    claims.retain(|claim| claim.is_live() && claim.pin.depth == pin.depth);
+    let has_arrived =
+        claims.iter().any(|claim| !claim.needs_size() || matches!(claim.source, super::Source::Mfs(_)));
+    Ok(claims.into_iter().filter(|_| !has_arrived).map(|claim| claim.owner).collect())
+}
+
 fn all(view: &dyn Snapshot, tree: Tree, prefix: &[u8]) -> Result<Vec<Row>, StoreError> {
     let (mut cursor, mut rows) = (Cursor::prefix(tree, prefix), Vec::new());
     while !cursor.is_done() {

@@ -10,6 +10,7 @@ use super::{
     search_index::{self, SearchIndex},
     stored_pin,
 };
+use crate::claims::{self, Owner};
 use crate::{
     Pin, PinKey, PinKind, PinKindFilter, UnixMillis,
     ports::datastore::{Cursor, MAX_PAGE, Snapshot, StoreError, Tree, prefix_end},
@@ -38,6 +39,10 @@ pub struct PinSearch {
     pub name_prefix: Option<String>,
     /// The name must have this in it, whatever the case of its letters. No index helps with that.
     pub name_part: Option<String>,
+    /// The same, in the name, in that of a tenant who has the pin, or in that tenant's name for it.
+    pub text: Option<String>,
+    /// Only this tenant's pins. The other conditions are then about its claims.
+    pub tenant: Option<Owner>,
     /// Entries that the metadata must have.
     pub metadata: Vec<(String, String)>,
     /// Matches pins created at or after this time.
@@ -117,6 +122,8 @@ impl Default for PinSearch {
             name: None,
             name_prefix: None,
             name_part: None,
+            text: None,
+            tenant: None,
             metadata: Vec::new(),
             created_from: None,
             created_before: None,
@@ -126,7 +133,20 @@ impl Default for PinSearch {
     }
 }
 
+fn contains(name: &str, part: &str) -> bool {
+    name.to_lowercase().contains(&part.to_lowercase())
+}
+
 impl PinSearch {
+    fn matches_by_owner(&self, view: &dyn Snapshot, pin: &Pin) -> Result<bool, StoreError> {
+        let Some(text) = self.text.as_ref().filter(|_| pin.is_claimed) else { return Ok(false) };
+        let has_text = |claim: &claims::Claim| {
+            contains(&claim.pin.options.name, text) || contains(&claim.owner.to_string(), text)
+        };
+        Ok(claims::read::on(view, &pin.key(), None)?.iter().any(|claim| claim.is_live() && has_text(claim))
+            && Self { text: None, ..self.clone() }.matches(pin))
+    }
+
     /// Returns whether the query filters by nothing but pin type, and requests no particular order.
     pub fn is_all(&self) -> bool {
         *self == Self { kinds: self.kinds, time: self.time, ..Self::default() }
@@ -139,10 +159,7 @@ impl PinSearch {
         self.kinds.matches(pin.kind)
             && self.name.as_ref().is_none_or(|name| *name == options.name)
             && self.name_prefix.as_ref().is_none_or(|prefix| options.name.starts_with(prefix.as_str()))
-            && self
-                .name_part
-                .as_ref()
-                .is_none_or(|part| options.name.to_lowercase().contains(&part.to_lowercase()))
+            && self.name_part.iter().chain(&self.text).all(|part| contains(&options.name, part))
             && self.metadata.iter().all(|(key, value)| options.metadata.get(key) == Some(value))
             && self.created_from.is_none_or(|from| created.is_some_and(|at| at >= from))
             && self.created_before.is_none_or(|before| created.is_some_and(|at| at < before))
@@ -216,6 +233,14 @@ pub fn page(
     after: Option<Vec<u8>>,
     limit: usize,
 ) -> Result<FoundPins, SearchError> {
+    if let Some(tenant) = &search.tenant {
+        let (claims, next) = claims::read::search(snapshot, tenant, search, after, limit.max(1))?;
+        let keys = Vec::from_iter(claims.iter().filter(|claim| claim.is_live()).map(|claim| claim.pin.key()));
+        return Ok(FoundPins {
+            pins: super::read::untagged_pins(snapshot, &keys)?.into_iter().flatten().collect(),
+            next,
+        });
+    }
     if matches!(search.order, SearchOrder::Name | SearchOrder::Largest) {
         return Err(SearchError::Order);
     }
@@ -242,7 +267,11 @@ pub fn page(
             let is_its_row = |pin: &Pin| {
                 !is_by_time || search.time.of(pin).is_some_and(|at| position.starts_with(&at.0.to_be_bytes()))
             };
-            found.pins.extend(pin.filter(|pin| search.matches(pin) && is_its_row(pin)));
+            if let Some(pin) = pin.filter(is_its_row)
+                && (search.matches(&pin) || search.matches_by_owner(snapshot, &pin)?)
+            {
+                found.pins.push(pin);
+            }
             found.next = Some(position);
         }
         if is_last {

@@ -9,6 +9,8 @@ pub struct Census {
     pub below_factor: u64,
     /// Pins with fewer living copies than their minimum.
     pub below_minimum: u64,
+    /// Pins whose content the cluster has never had. No other figure counts them.
+    pub never_arrived: u64,
     /// The pins by the number of their living copies. The last entry also has those with more.
     by_copies: [u64; 32],
     /// The fewest copies of any state that is no pin.

@@ -132,6 +132,9 @@ pub enum ApiError {
     /// A tenant may not do this.
     #[error("{0}")]
     NotForTenant(String),
+    /// This CID is denied.
+    #[error("{0} is on the denylist: the operator of the cluster has taken it down")]
+    Denied(String),
     /// A tenant has passed its limit on requests.
     #[error("{TOO_MANY_REQUESTS} {limit} a second, and all of them are used")]
     TooManyRequests {
@@ -177,7 +180,9 @@ impl ApiError {
             Self::BadPosition | Self::BadImport(_) | Self::AddInput(_) => ErrorKind::Invalid,
             Self::EventsGone { .. } => ErrorKind::Gone,
             Self::NotPinned | Self::UnknownPeer(_) | Self::NotFound(_) => ErrorKind::NotFound,
-            Self::FollowerMode | Self::NotAllowed(_) | Self::NotForTenant(_) => ErrorKind::Forbidden,
+            Self::FollowerMode | Self::NotAllowed(_) | Self::NotForTenant(_) | Self::Denied(_) => {
+                ErrorKind::Forbidden
+            }
             Self::TooManyRequests { .. } => ErrorKind::Busy,
             Self::Unsupported { .. } => ErrorKind::Unsupported,
             Self::Stopping => ErrorKind::Unavailable,

@@ -81,6 +81,22 @@ pub struct DomainReport {
     pub missing: Vec<String>,
 }
 
+/// How a certificate for HTTPS is doing. Peers exchange it, and times are in milliseconds since 1970.
+#[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+pub struct CertificateState {
+    /// What it is for.
+    pub name: String,
+    /// `None` while there is none.
+    pub expires: Option<u64>,
+    /// `None` for the operator's own.
+    pub next_order: Option<u64>,
+    /// Why the last attempt has failed; empty if it has not.
+    pub error: String,
+    /// What to do about that.
+    pub remedy: String,
+}
+
 type Answer<'a, T> = BoxFuture<'a, Result<T, ApiError>>;
 
 /// The operations. The APIs check the scopes. When a change returns, it is on disk, and the running peers have been told.
@@ -132,4 +148,7 @@ pub trait NameApi: Send + Sync + 'static {
 
     /// Undoes [`NameApi::add_domain`].
     fn remove_domain(&self, name: NameRef, domain: String) -> Answer<'_, ()>;
+
+    /// Lists the certificates: all, or those for a tenant's domains. With `retry`, those that are due are ordered at once.
+    fn certificates(&self, tenant: Option<Owner>, retry: bool) -> BoxFuture<'_, Vec<CertificateState>>;
 }

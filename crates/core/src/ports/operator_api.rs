@@ -7,6 +7,7 @@ use super::{
     follower_api::{FollowerHealth, FollowersReport, Opened},
     history::{HistoryReport, PruneOptions},
 };
+use crate::takedown::{Takedown, Takedowns};
 use crate::{
     Multiaddr, PeerId, Pin, PinKey, UnixMillis,
     access::{Caller, Grant, Rights},
@@ -203,4 +204,21 @@ pub trait OperatorApi: Send + Sync + 'static {
 
     /// Returns the URL under which browsers reach a gateway, if the operator has named one.
     fn gateway_url(&self) -> Option<&str>;
+
+    /// Returns the public URL of the API with this section, such as "restapi".
+    fn api_url(&self, api: &str) -> Option<&str>;
+
+    /// Denies a block on all peers, or with `None` for a reason allows it again. Returns warnings about peers that may still serve it.
+    fn deny(
+        &self,
+        cid: LongCid,
+        reason: Option<String>,
+        by: Caller,
+    ) -> BoxFuture<'_, Result<Vec<String>, ApiError>>;
+
+    /// Lists what is denied, the oldest first.
+    fn denied(&self) -> Vec<Takedown>;
+
+    /// Returns the denied blocks.
+    fn takedowns(&self) -> &Takedowns;
 }

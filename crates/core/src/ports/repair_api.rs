@@ -85,6 +85,8 @@ pub enum Figure {
     SingleCopy,
     /// Pins without a living copy.
     NoCopy,
+    /// The pins whose content the cluster has never had.
+    NeverArrived,
     /// Pins that wait for the planner. It only counts those that it cannot help, and they are among these.
     Stuck,
 }

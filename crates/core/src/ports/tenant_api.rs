@@ -26,6 +26,9 @@ pub struct Account {
 /// The highest usage of a tenant on a day.
 pub type UsedOnDay = (String, Day, Usage);
 
+/// A tenant's label, and what it calls a pin.
+pub type OwnerAndName = (String, String);
+
 /// Changes the settings of a tenant.
 pub type Edit = Box<dyn FnOnce(&mut Tenant) + Send>;
 
@@ -39,6 +42,9 @@ pub trait TenantApi: Send + Sync + 'static {
 
     /// Returns the name of `owner` if that [resolves](TenantApi::resolve) to it, and otherwise its ID.
     fn label(&self, owner: &Owner) -> String;
+
+    /// Returns for each key the tenants that keep it, each with its name for the pin.
+    fn owners(&self, keys: Vec<PinKey>) -> BoxFuture<'_, Result<Vec<Vec<OwnerAndName>>, ApiError>>;
 
     /// Lists the owners that have claims, but are not known as tenants.
     fn orphans(&self) -> BoxFuture<'_, Result<Vec<Account>, ApiError>>;

@@ -74,6 +74,10 @@ tables! {
     Domains "domain/": String => Assignment, Open, Kept, later_wins, Names;
     /// Whether `followers open` has made the copies of followers extra.
     Collaborative "collaborative": () => (), Open, Kept, later_wins, Volunteers;
+    /// The blocks that are taken down, by double hash.
+    Denied "denied/": String => (), Open, Kept, later_wins, Takedowns;
+    /// Their CIDs and the reasons, by the same key.
+    DenyReasons "deny-reason/": String => crate::takedown::Takedown, Guarded, Kept, later_wins, Takedowns;
 }
 
 /// The version with the greater time and author wins.

@@ -112,7 +112,10 @@ impl Assembly {
         let opened = OpenedState::open(prepared, bootstrap.beside_go)?;
         // Before the first connection, so that a follower is not trusted even for a moment.
         let rows = opened.store.snapshot().and_then(|view| stored::small_tables(&*view));
-        trust.follow(&rows.map_err(cluster_admin::StateError::from)?);
+        let (rows, takedowns) =
+            (rows.map_err(cluster_admin::StateError::from)?, denylists.denylist().takedowns().clone());
+        trust.follow(&rows);
+        takedowns.follow(&rows);
         let trusted: Trusted = Arc::new({
             let trust = trust.clone();
             move |peer| trust.is_trusted(peer)
@@ -187,6 +190,7 @@ impl Assembly {
                 resolver: names.clone(),
                 resolves_paths: content.node.is_some(),
                 routing: content.records,
+                takedowns,
             },
             consensus: consensus.port.clone(),
             members: consensus.members.clone(),
@@ -278,8 +282,10 @@ impl Assembly {
             servers.proxy = Some(server.with_limits(limits).with_metrics(metrics.clone()));
         }
         if let Some(gateway) = &config.gateway {
-            let server =
-                cluster_gateway::bind(listen::gateway_config(config, base), self.gateway_parts(gateway));
+            let server = cluster_gateway::bind(
+                listen::gateway_config(config, base),
+                GatewayParts { own_hosts: config.gateway_hosts(), ..self.gateway_parts(gateway) },
+            );
             servers.for_visitors.push(server.await.map_err(DaemonError::BindGateway)?);
         }
         if let Some(https) = https {
@@ -321,6 +327,7 @@ impl Assembly {
             names: self.names.clone(),
             denylist: self.denylists.denylist(),
             subdomain_hosts: config.subdomain_hosts.clone(),
+            own_hosts: Vec::new(),
             websites: config.websites,
             routing_api: config.routing_api,
         }

@@ -11,7 +11,7 @@ use std::{
 
 type Read = fn(&ContentHealth) -> u64;
 
-const GAUGES: [(&str, &str, Read); 12] = [
+const GAUGES: [(&str, &str, Read); 13] = [
     ("pins_at_factor", "Pins with all the living copies that they should have", |health| {
         health.census.at_factor
     }),
@@ -23,6 +23,9 @@ const GAUGES: [(&str, &str, Read); 12] = [
     }),
     ("pins_single_copy", "Pins with exactly one living copy", |health| health.census.single_copy()),
     ("pins_no_copy", "Pins without a living copy", |health| health.census.no_copy()),
+    ("pins_never_arrived", "Pins of tenants whose content the cluster has never had", |health| {
+        health.census.never_arrived
+    }),
     ("pins_stuck", "Pins that the planner cannot help", |health| health.stuck),
     ("peers_silent", "Peers that should hold pins and do not answer", |health| {
         health.peers.iter().filter(|peer| !peer.is_up && peer.pins > 0).count() as u64

@@ -6,13 +6,16 @@ use cluster_certificates::{
     CertificateStatus, Certificates, CertificatesConfig, OtherPeers, ServedName, Validity, covers,
 };
 use cluster_config::{Config, HttpsConfig};
+use cluster_coordination::CERTIFICATE_STATES;
 use cluster_coordination::{Peer, Topic, TopicRpc};
+use cluster_core::ports::name_api::CertificateState;
 use cluster_core::{Multiaddr, UnixMillis, ports::BoxFuture, tables::Audience};
 use cluster_public_net::PublicNetwork;
 use cluster_runtime::{OnEnd, Tasks, now};
 use multiaddr::Protocol;
 use prometheus::Registry;
 use serde_json::Value;
+use serde_json::json;
 use std::{
     fs,
     net::{IpAddr, TcpListener},
@@ -51,6 +54,7 @@ impl HttpsSettings {
             folder: base.join(CERTIFICATES_FOLDER),
             directory: config.acme_directory.clone(),
             email: config.acme_email.clone(),
+            external_account: config.acme_eab_id.clone().zip(config.eab_key()),
             dns_command: config.dns_command.as_ref().map(|program| base.join(program)),
             answers_http: !config.redirect_listen_multiaddress.is_empty(),
         };
@@ -66,6 +70,11 @@ impl HttpsSettings {
         let Some(TlsFiles { cert, .. }) = &self.files else { return self.acme.statuses() };
         let validity = fs::read(cert).ok().and_then(|text| Validity::of_pem(&text));
         vec![CertificateStatus { names: cert.display().to_string(), validity, failure: None }]
+    }
+
+    /// Blocks.
+    pub(crate) fn statuses_of_sites(&self) -> Vec<CertificateStatus> {
+        if self.is_from_files() { Vec::new() } else { self.acme.statuses_of_sites() }
     }
 
     /// Returns the listed names that the operator's own certificate is not for. Blocks.
@@ -121,6 +130,22 @@ impl Https {
         register_metrics(registry, settings.clone())?;
         let certificates =
             settings.files.is_none().then(|| Arc::new(Certificates::open(settings.acme.clone())));
+        let watched = certificates.clone();
+        let failing = move || {
+            watched
+                .iter()
+                .flat_map(|all| all.states(|_| false))
+                .filter(|state| !state.error.is_empty())
+                .count() as u64
+        };
+        node_metrics::register_all(
+            registry,
+            "certificates",
+            &[("failing", "Certificates whose last order has failed, including those of sites", |count| {
+                count
+            })],
+            failing,
+        )?;
         Ok(Self { settings, certificates })
     }
 
@@ -137,7 +162,7 @@ impl Https {
             return bind(config).await;
         };
         config.tls.clone_from(&https.settings.files);
-        Ok(https.secured(bind(config).await?)?)
+        Ok(https.secured(bind(config).await?)?.with_plain_http_on_loopback())
     }
 
     /// Binds the port of HTTPS if there is a gateway, and the one that redirects.
@@ -174,6 +199,18 @@ impl Https {
             .domains
             .iter()
             .map(|name| ServedName { name: name.clone(), is_shared: false });
+        let (settings, certificates) = (self.settings.clone(), self.certificates.clone());
+        peer.topic_rpc.answer_with(CERTIFICATE_STATES, move |retry| match &certificates {
+            Some(all) => json!(all.states(|name| retry == "*" || retry == name)),
+            None => {
+                let expires = settings.statuses().pop().and_then(|own| Some(own.validity?.until.0));
+                json!([CertificateState {
+                    name: settings.config.domains.join(", "),
+                    expires,
+                    ..Default::default()
+                }])
+            }
+        });
         let mut served = watch::channel(listed.collect()).1;
         if let Some(certificates) = self.certificates.clone() {
             served = certificates.served();

@@ -61,6 +61,14 @@ impl RunningPeer {
         let config = &prepared.config;
         let traces = Traces::start(&config.tracing, &config.cluster.peername, &prepared.identity.id());
         assembly.start_jobs(prepared, bootstrap, &tasks);
+        if assembly.node.is_none() {
+            let takedowns = assembly.denylists.denylist().takedowns().clone();
+            tasks.run_until_stop(
+                "takedowns",
+                OnEnd::Nothing,
+                super::kubo_denylist::keep_up(prepared.base.clone(), takedowns),
+            );
+        }
         assembly.start_raft(prepared, bootstrap, &tasks).await?;
         assembly.start_joining(bootstrap, &tasks);
         for address in assembly.swarm.network().local_addresses() {
@@ -167,10 +175,8 @@ impl RunningPeer {
 /// Returns the URL under which a browser on this machine gets the web page.
 fn web_page(rest: &HttpServer, config: &Config) -> Option<String> {
     let (scheme, address) = (if rest.is_secure() { "https" } else { "http" }, *rest.local_addrs().first()?);
-    let https = config.https.iter().filter(|https| https.apis.iter().any(|api| api == "restapi"));
-    // The certificate is for no other name.
-    if let Some(name) = https.flat_map(|https| &https.domains).find(|name| !name.contains(['*', ':'])) {
-        return Some(format!("{scheme}://{name}:{}/ui/", address.port()));
+    if let Some(url) = config.api_url("restapi") {
+        return Some(url + "/ui/");
     }
     Some(match address.ip().is_unspecified() {
         true => format!("{scheme}://localhost:{}/ui/", address.port()),

@@ -121,7 +121,18 @@ pub(super) fn peer(prepared: &Prepared, scratch: std::path::PathBuf, joins: bool
                 .gateway
                 .as_ref()
                 .and_then(|gateway| gateway.listen_multiaddress.first().cloned()),
-            gateway_url: cluster.gateway_url.clone(),
+            gateway_url: prepared.config.gateway_url(),
+            api_urls: ["restapi", "pinsvcapi", "ipfsproxy"]
+                .into_iter()
+                .filter_map(|api| Some((api.to_owned(), prepared.config.api_url(api)?)))
+                .collect(),
+            console_users: prepared
+                .config
+                .restapi
+                .as_ref()
+                .filter(|_| prepared.config.has_https("restapi"))
+                .and_then(|api| serde_json::to_vec(api.basic_auth_credentials.as_ref()?).ok())
+                .map(cluster_core::naming::Secret),
         },
     }
 }
@@ -136,6 +147,15 @@ pub(crate) fn shared(config: &Config) -> PeerSettings {
         allocate_by: config.allocator.allocate_by.clone(),
         protected_apis: config.apis_with_password(true),
         open_apis: config.apis_with_password(false),
+        acme: config
+            .https
+            .as_ref()
+            .filter(|https| https.ssl_cert_file.is_none() && !https.redirect_listen_multiaddress.is_empty())
+            .and_then(|https| {
+                let domain = config.public_host().filter(|host| host.parse::<std::net::IpAddr>().is_err())?;
+                Some((domain.to_owned(), https.acme_directory.clone()))
+            }),
+        gateway_url: config.gateway_url(),
         ..PeerSettings::default()
     }
 }

@@ -25,7 +25,12 @@ impl Report {
             self.found("certificate", cause, "give the path of an executable file, without arguments");
         }
         let now = now();
-        for status in https.statuses().iter().filter(|status| https.is_overdue(status, now)) {
+        for status in https
+            .statuses()
+            .iter()
+            .chain(&https.statuses_of_sites())
+            .filter(|status| status.failure.is_some() || https.is_overdue(status, now))
+        {
             let span = |millis: u64| match millis / 86_400_000 {
                 days @ 2.. => format!("{days} days"),
                 _ => go_duration::print_short(Duration::from_secs(millis / 1000)),
@@ -46,9 +51,9 @@ impl Report {
             let remedy = match &status.failure {
                 _ if https.is_from_files() => "replace the files: the peer reads them again by itself",
                 _ if !self.running => "start the peer",
-                Some((_, remedy)) => {
-                    &format!("{remedy}. The peer keeps trying, and does so at once after a restart")
-                }
+                Some((_, remedy)) => &format!(
+                    "{remedy}. The peer keeps trying; `cluster-ctl health certificates --retry` ends its backoff"
+                ),
                 None => "the order is under way: ask again in a minute",
             };
             let failure = status.failure.as_ref().map(|(cause, _)| format!(": {cause}"));

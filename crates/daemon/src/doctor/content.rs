@@ -3,9 +3,9 @@
 use super::Report;
 use cluster_admin::content::kubo_config;
 use cluster_config::Config;
+use cluster_core::byte_size::ByteSize;
 use cluster_core::ports::{IpfsConnector, ipfs_connector::IpfsError};
 use cluster_kubo::{Kubo, KuboConfig};
-use indicatif::BinaryBytes;
 use std::{fs, path::Path, time::Duration};
 
 /// The minor version of Kubo that this release is tested with, and the one below which a Kubo counts as old.
@@ -70,7 +70,7 @@ impl Report {
         if max > 0 && used >= max / 100 * FULL_PERCENT {
             self.found(
                 check,
-                format!("{what} is full, or nearly: it uses {} of {}", BinaryBytes(used), BinaryBytes(max)),
+                format!("{what} is full, or nearly: it uses {} of {}", ByteSize::readable(used, max), ByteSize::readable(max, max)),
                 format!("raise {setting}, run `cluster-ctl ipfs gc`, or add a peer and run `cluster-ctl rebalance`"),
             );
         }

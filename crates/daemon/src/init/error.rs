@@ -17,6 +17,9 @@ pub enum InitError {
     /// `--public` was given for a peer with Kubo.
     #[error("choosing the network: --public needs --ipfs embedded; Kubo has its own settings")]
     PublicKubo,
+    /// No certificate can be ordered.
+    #[error("--console needs --domain, or an invitation from a peer that has one")]
+    ConsoleWithoutDomain,
     /// No certificate can be had for a name of `--domain`.
     #[error("checking --domain: {0}")]
     Domain(String),

@@ -4,6 +4,7 @@
 use super::prompt::{self, PromptError};
 use crate::visiting::{VisitError, visit};
 use cluster_config::{Config, ConsensusConfig, ConsensusKind, TrustedPeers};
+use cluster_config::{DOMAINS_VARIABLE, Environment};
 use cluster_coordination::{PeerQuery, PeerSettings};
 use cluster_core::{
     ClusterSecret, Multiaddr, Named, PeerId,
@@ -59,8 +60,16 @@ pub(super) struct Welcome {
     secret: Option<ClusterSecret>,
     is_follower: bool,
     settings: PeerSettings,
+    pub(super) console_users: Option<zeroize::Zeroizing<String>>,
     /// The address of the peer that invited, with its ID.
     pub(super) address: Multiaddr,
+}
+
+#[derive(serde::Deserialize)]
+struct Answer {
+    #[serde(flatten)]
+    settings: PeerSettings,
+    console_users: Option<String>,
 }
 
 impl JoinArgument {
@@ -93,9 +102,15 @@ pub(super) fn accept(invitation: Invitation, newcomer: PeerId) -> Result<Welcome
     crate::daemon::runtime()?.block_on(async {
         let visited = visit(secret.as_ref(), peer, &addresses).await;
         let (calls, address) = visited.map_err(|error| JoinError::Visit(peer.into(), error))?;
-        let settings = question.ask(newcomer, &*calls).await?;
+        let Answer { settings, console_users } = question.ask(newcomer, &*calls).await?;
         let address = address.with(multiaddr::Protocol::P2p(peer));
-        Ok(Welcome { secret, is_follower: pass.is_none(), settings, address })
+        Ok(Welcome {
+            secret,
+            is_follower: pass.is_none(),
+            settings,
+            console_users: console_users.map(Into::into),
+            address,
+        })
     })
 }
 
@@ -114,6 +129,19 @@ pub(crate) fn follow(
 }
 
 impl Welcome {
+    /// Adds the cluster's domain and its authority, unless the user has named others. A follower gets no keys, so it cannot serve it.
+    pub(super) fn with_domain(&self, environment: &Environment) -> Environment {
+        let acme = self
+            .settings
+            .acme
+            .clone()
+            .filter(|_| !self.is_follower && environment.get(DOMAINS_VARIABLE).is_none());
+        let variables = acme.into_iter().flat_map(|(domain, directory)| {
+            [(DOMAINS_VARIABLE, domain), ("CLUSTER_HTTPS_ACMEDIRECTORY", directory)]
+        });
+        environment.clone().with(variables.filter(|(name, _)| environment.get(name).is_none()))
+    }
+
     pub(super) fn consensus(&self) -> ConsensusKind {
         if self.settings.cluster_name.is_some() { ConsensusKind::Crdt } else { ConsensusKind::Raft }
     }
@@ -123,6 +151,9 @@ impl Welcome {
         (cluster.secret, cluster.secret_file) = (self.secret.clone(), None::<PathBuf>);
         (cluster.replication_factor_min, cluster.replication_factor_max) = settings.replication;
         cluster.follower_mode = self.is_follower;
+        if cluster.gateway_url.is_none() && config.https.is_none() {
+            cluster.gateway_url.clone_from(&settings.gateway_url);
+        }
         config.allocator.allocate_by.clone_from(&settings.allocate_by);
         if let (ConsensusConfig::Crdt(crdt), Some(name)) = (&mut config.consensus, &settings.cluster_name) {
             crdt.cluster_name.clone_from(name);
@@ -136,6 +167,11 @@ impl Welcome {
         let role = if self.is_follower { "follow" } else { "join" };
         eprintln!("`cluster-service daemon` will {role} the cluster of {:?}.", self.settings.peername);
         let is_open = config.apis_with_password(true).is_empty();
+        if self.console_users.is_some() && config.https.is_some() && !config.has_https("restapi") {
+            eprintln!(
+                "warning: that peer serves the console and the APIs under the domain, but this one does not. To change that, repeat the command with --force --console"
+            );
+        }
         if is_open && !self.is_follower && !self.settings.protected_apis.is_empty() {
             eprintln!(
                 "warning: that peer's API has a password, but passwords are not handed on, and this peer has none: anybody \

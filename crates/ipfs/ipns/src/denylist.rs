@@ -8,19 +8,33 @@ pub use folders::{DenylistError, DenylistFolders};
 
 use crate::IpnsName;
 use cid::CidGeneric;
+use cluster_core::takedown::Takedowns;
+use cluster_unixfs::LongCid;
 use parking_lot::RwLock;
 use rules::{Root, Rules};
 use std::sync::Arc;
 
 /// The rules of all denylists. Clones share them, and see them change. The default denies nothing.
 #[derive(Clone, Default)]
-pub struct Denylist(Arc<RwLock<Vec<Arc<Rules>>>>);
+pub struct Denylist(Arc<RwLock<Vec<Arc<Rules>>>>, Takedowns);
 
 impl Denylist {
     /// Makes a denylist that never changes from the text of a file. Lines that are no rules are left out.
     pub fn of(text: &str) -> Self {
         let rules = file::read(text.as_bytes()).map(|(rules, _)| Arc::new(rules));
-        Self(Arc::new(RwLock::new(rules.into_iter().collect())))
+        Self(Arc::new(RwLock::new(rules.into_iter().collect())), Takedowns::default())
+    }
+
+    /// Returns the part that the cluster shares. No file can lift it.
+    pub fn takedowns(&self) -> &Takedowns {
+        &self.1
+    }
+
+    /// Returns whether `cid` is an empty file, folder or document. So much content has those that no rule may deny them.
+    pub fn is_exempt(cid: &LongCid) -> bool {
+        rules::EMPTY
+            .iter()
+            .any(|empty| empty.parse::<LongCid>().is_ok_and(|empty| empty.hash() == cid.hash()))
     }
 
     /// Returns whether a block must be neither sent nor announced. The CID's version and codec do not matter.
@@ -30,7 +44,9 @@ impl Denylist {
 
     /// Returns whether `/ipfs/<root>/<path>` is denied. `path` is not percent-encoded, and has no slash at its ends.
     pub fn denies_path<const S: usize>(&self, root: &CidGeneric<S>, path: &[u8]) -> bool {
-        !self.0.read().is_empty() && self.denies(&Root::Block(root.hash().to_bytes()), root.codec(), path)
+        self.1.has(root)
+            || (!self.0.read().is_empty()
+                && self.denies(&Root::Block(root.hash().to_bytes()), root.codec(), path))
     }
 
     /// As [`Denylist::denies_path`], for `/ipns/<name>/<path>`.

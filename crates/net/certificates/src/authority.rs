@@ -6,18 +6,17 @@ use crate::{
     certificates::Slot,
     dns_command::{self, TxtRecord},
 };
-use bytes::Bytes;
-use cluster_core::{ErrorChain, ports::BoxFuture};
+use crate::{order_error::OrderError, transport::Transport};
 use http_body_util::BodyExt;
 use instant_acme::{
-    Account, AuthorizationStatus, BodyWrapper, BytesResponse, ChallengeType, Error, HttpClient, Identifier,
-    NewAccount, NewOrder, Order, OrderStatus, Problem, RetryPolicy,
+    Account, AuthorizationStatus, ChallengeType, Error, ExternalAccountKey, Identifier, NewAccount, NewOrder,
+    Order, OrderStatus, RetryPolicy,
 };
-use std::{fs, io, path::PathBuf, time::Duration};
+use rcgen::{CertificateParams, DistinguishedName, KeyPair};
+use serde::{Deserialize, Serialize};
+use std::{fs, path::PathBuf, time::Duration};
 use tokio::sync::Mutex;
 use zeroize::Zeroizing;
-
-const REQUEST_LIMIT: Duration = Duration::from_secs(30);
 
 /// How the authority is asked whether it has checked the names, or has made the certificate.
 const POLLING: RetryPolicy = RetryPolicy::new().backoff(1.5).timeout(Duration::from_mins(3));
@@ -25,44 +24,11 @@ const POLLING: RetryPolicy = RetryPolicy::new().backoff(1.5).timeout(Duration::f
 /// Let's Encrypt has certificates for IP addresses only under this profile.
 const PROFILE_FOR_IPS: &str = "shortlived";
 
-/// Why there is no new certificate.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum OrderError {
-    #[error("the authority says: {}", .0.detail.as_deref().or(.0.r#type.as_deref()).unwrap_or("no"))]
-    Refused(Problem),
-    #[error("cannot talk with the authority: {}", ErrorChain(.0))]
-    Talk(Error),
-    #[error("the authority offers no challenge that this peer can answer")]
-    NoChallenge,
-    #[error("api.https.dns_command ({0}) has failed: {1}")]
-    DnsCommand(PathBuf, io::Error),
-    #[error("cannot store the account: {0}")]
-    Account(io::Error),
-    #[error("the authority has sent no certificate for this name")]
-    NoCertificate,
-}
-
-impl OrderError {
-    pub(crate) fn remedy(&self) -> &'static str {
-        match self {
-            Self::Refused(_) | Self::NoChallenge | Self::NoCertificate => {
-                "see that the name leads to this peer and that port 80 is open, or that api.https.dns_command waits for DNS. \
-                 A follower needs a name of its own"
-            }
-            Self::Talk(_) => "see that this machine can reach api.https.acme_directory",
-            Self::DnsCommand(..) => "run it by hand with: present _acme-challenge.<name>. <any text>",
-            Self::Account(_) => "see that the peer can write to its folder `certificates`",
-        }
-    }
-}
-
-impl From<Error> for OrderError {
-    fn from(error: Error) -> Self {
-        match error {
-            Error::Api(problem) => Self::Refused(problem),
-            other => Self::Talk(other),
-        }
-    }
+/// An order that may have been issued already. It is stored before the authority gets its key, and resumed after any failure.
+#[derive(Serialize, Deserialize)]
+struct StoredOrder {
+    url: String,
+    key: String,
 }
 
 pub(crate) struct Authority<'a> {
@@ -81,50 +47,115 @@ impl<'a> Authority<'a> {
         }
     }
 
-    pub(crate) async fn order(&self, slot: &Slot) -> Result<Certificate, OrderError> {
-        let mut order = match self.new_order(slot).await {
-            Err(OrderError::Refused(problem))
-                if problem.r#type.as_ref().is_some_and(|kind| kind.ends_with(":accountDoesNotExist")) =>
-            {
-                fs::remove_file(&*self.account_file.lock().await).map_err(OrderError::Account)?;
-                self.new_order(slot).await?
+    /// Gets a certificate. After a failure, also returns the authority's `Retry-After`.
+    pub(crate) async fn order(&self, slot: &Slot) -> Result<Certificate, (OrderError, Option<Duration>)> {
+        let stored = fs::read(self.certificates.config.order_file(&slot.subject))
+            .map(Zeroizing::new)
+            .unwrap_or_default();
+        let stored = serde_json::from_slice::<StoredOrder>(&stored).ok();
+        if stored.is_none() {
+            self.certificates.check_dns(slot, self.others).await.map_err(|error| (error, None))?;
+        }
+        let http = Transport::new().map_err(|error| (OrderError::Talk(error), None))?;
+        Box::pin(self.complete(slot, stored, &http)).await.map_err(|error| (error, *http.retry_after.lock()))
+    }
+
+    async fn complete(
+        &self,
+        slot: &Slot,
+        stored: Option<StoredOrder>,
+        http: &Transport,
+    ) -> Result<Certificate, OrderError> {
+        let file = self.certificates.config.order_file(&slot.subject);
+        let (mut order, key) = if let Some(resumed) = self.resume(stored, http).await? {
+            resumed
+        } else {
+            _ = fs::remove_file(&file);
+            let (order, key) = (self.validated_order(slot, http).await?, KeyPair::generate()?);
+            let text =
+                serde_json::to_string(&StoredOrder { url: order.url().to_owned(), key: key.serialize_pem() })
+                    .map_err(Error::from)?;
+            self.certificates.write(file.clone(), text.into()).await.map_err(OrderError::Storage)?;
+            (order, key)
+        };
+        if order.state().status == OrderStatus::Ready {
+            let mut request = CertificateParams::new(slot.subject.0.clone())?;
+            request.distinguished_name = DistinguishedName::new();
+            order.finalize_csr(request.serialize_request(&key)?.der()).await?;
+        }
+        let chain = order.poll_certificate(&POLLING).await?;
+        let certificate = Certificate::parse((key.serialize_pem() + &chain).into(), &slot.subject);
+        // A download that is cut short is worth repeating, but not a whole one for other names.
+        if certificate.is_none() && crate::Validity::of_pem(chain.as_bytes()).is_some() {
+            _ = fs::remove_file(file);
+        }
+        certificate.ok_or(OrderError::NoCertificate)
+    }
+
+    /// Returns `None` if the authority has dropped the order.
+    async fn resume(
+        &self,
+        stored: Option<StoredOrder>,
+        http: &Transport,
+    ) -> Result<Option<(Order, KeyPair)>, OrderError> {
+        let Some(StoredOrder { url, key }) = stored else { return Ok(None) };
+        match self.account(http).await?.order(url).await.map_err(OrderError::from) {
+            Ok(mut order) => Ok((order.state().status != OrderStatus::Invalid)
+                .then_some(order)
+                .zip(KeyPair::from_pem(&key).ok())),
+            Err(error @ OrderError::Refused(_)) if !error.is("rateLimited") => Ok(None),
+            Err(_) if *http.status.lock() == http::StatusCode::NOT_FOUND => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
+    async fn validated_order(&self, slot: &Slot, http: &Transport) -> Result<Order, OrderError> {
+        // An order that names the certificate which it replaces is exempt from rate limits.
+        let replaced = slot.certificate().filter(|_| slot.state.lock().suggested.is_some());
+        let mut order = match self.new_order(slot, replaced.as_deref(), http).await {
+            Err(error) if error.is("accountDoesNotExist") => {
+                _ = fs::remove_file(&*self.account_file.lock().await);
+                self.new_order(slot, None, http).await?
+            }
+            // The account of another peer may have ordered that one.
+            Err(_) if replaced.is_some() && http.retry_after.lock().is_none() => {
+                self.new_order(slot, None, http).await?
             }
             order => order?,
         };
         let mut records = Vec::new();
-        let proven = self.prove(slot, &mut order, &mut records).await;
+        let proven = self.prove(slot, &mut order, &mut records, http).await;
         for (program, record) in self.certificates.config.dns_command.iter().cycle().zip(&records) {
             if let Err(error) = dns_command::run(program, "cleanup", record).await {
                 tracing::warn!(target: "https", record = record.name, %error, "api.https.dns_command has not removed its record");
             }
         }
-        proven?;
-        let key = Zeroizing::new(order.finalize().await?);
-        let pem = [key.as_str(), &order.poll_certificate(&POLLING).await?].concat();
-        Certificate::parse(pem.into(), &slot.subject).ok_or(OrderError::NoCertificate)
+        proven.map(|()| order)
     }
 
-    async fn new_order(&self, slot: &Slot) -> Result<Order, OrderError> {
+    async fn new_order(
+        &self,
+        slot: &Slot,
+        replaced: Option<&Certificate>,
+        http: &Transport,
+    ) -> Result<Order, OrderError> {
         let identifier =
             |name: &String| name.parse().map_or_else(|_| Identifier::Dns(name.clone()), Identifier::Ip);
         let (account, identifiers) =
-            (self.account().await?, Vec::from_iter(slot.subject.0.iter().map(identifier)));
-        let mut order = NewOrder::new(&identifiers);
+            (self.account(http).await?, Vec::from_iter(slot.subject.0.iter().map(identifier)));
+        let mut order = replaced
+            .and_then(Certificate::identifier)
+            .into_iter()
+            .fold(NewOrder::new(&identifiers), NewOrder::replaces);
         if slot.subject.is_of_ips() && account.profiles().any(|profile| profile.name == PROFILE_FOR_IPS) {
             order = order.profile(PROFILE_FOR_IPS);
         }
         Ok(account.new_order(&order).await?)
     }
 
-    async fn account(&self) -> Result<Account, OrderError> {
+    async fn account(&self, http: &Transport) -> Result<Account, OrderError> {
         let (file, config) = (self.account_file.lock().await, &self.certificates.config);
-        cluster_runtime::choose_tls_cryptography();
-        let client = reqwest::Client::builder()
-            .user_agent(cluster_runtime::USER_AGENT)
-            .timeout(REQUEST_LIMIT)
-            .build()
-            .map_err(other)?;
-        let builder = Account::builder_with_http(Box::new(Http(client)));
+        let builder = Account::builder_with_http(Box::new(http.clone()));
         // Nothing is lost with an account, so a damaged one is replaced.
         if let Ok(stored) = serde_json::from_slice(&Zeroizing::new(fs::read(&*file).unwrap_or_default())) {
             return Ok(builder.from_credentials(stored).await?);
@@ -136,9 +167,17 @@ impl<'a> Authority<'a> {
             terms_of_service_agreed: true,
             only_return_existing: false,
         };
-        let (account, credentials) = builder.create(&new, config.directory.clone(), None).await?;
+        let binding =
+            config.external_account.as_ref().map(|(id, key)| ExternalAccountKey::new(id.clone(), &key.0));
+        let (account, credentials) = builder
+            .create(&new, config.directory.clone(), binding.as_ref())
+            .await
+            .map_err(|error| match error.into() {
+            OrderError::Refused(problem) => OrderError::NoAccount(problem),
+            other => other,
+        })?;
         let text = serde_json::to_string(&credentials).map_err(Error::from)?;
-        self.certificates.write(file.clone(), text.into()).await.map_err(OrderError::Account)?;
+        self.certificates.write(file.clone(), text.into()).await.map_err(OrderError::Storage)?;
         Ok(account)
     }
 
@@ -148,9 +187,10 @@ impl<'a> Authority<'a> {
         slot: &Slot,
         order: &mut Order,
         records: &mut Vec<TxtRecord>,
+        http: &Transport,
     ) -> Result<(), OrderError> {
         let (config, name) = (&self.certificates.config, &slot.subject.0[0]);
-        let program = config.dns_command.as_ref().filter(|_| name.starts_with('*') || !config.answers_http);
+        let program = config.dns_command_for(name);
         let mut authorizations = order.authorizations();
         while let Some(mut authorization) = authorizations.next().await.transpose()? {
             if authorization.status == AuthorizationStatus::Valid {
@@ -175,6 +215,9 @@ impl<'a> Authority<'a> {
         if let Ok(OrderStatus::Ready) = verdict {
             return Ok(());
         }
+        if http.retry_after.lock().is_some() {
+            return Ok(verdict.map(drop)?);
+        }
         // The challenge tells better than the order what went wrong.
         let mut authorizations = order.authorizations();
         while let Some(mut authorization) = authorizations.next().await.transpose()? {
@@ -182,30 +225,8 @@ impl<'a> Authority<'a> {
             challenges
                 .iter()
                 .find_map(|one| one.error.clone())
-                .map_or(Ok(()), |problem| Err(OrderError::Refused(problem)))?;
+                .map_or(Ok(()), |problem| Err(OrderError::Refused(problem.into())))?;
         }
         Err(verdict.map_or_else(OrderError::from, |_| OrderError::NoCertificate))
     }
-}
-
-/// With this, requests trust the same authorities and use the same proxy as all others of the peer.
-struct Http(reqwest::Client);
-
-impl HttpClient for Http {
-    fn request(
-        &self,
-        request: http::Request<BodyWrapper<Bytes>>,
-    ) -> BoxFuture<'static, Result<BytesResponse, Error>> {
-        let client = self.0.clone();
-        Box::pin(async move {
-            let (head, body) = request.into_parts();
-            let Ok(body) = body.collect().await;
-            let request = http::Request::from_parts(head, body.to_bytes()).try_into().map_err(other)?;
-            Ok(http::Response::from(client.execute(request).await.map_err(other)?).into())
-        })
-    }
-}
-
-fn other(error: reqwest::Error) -> Error {
-    Error::Other(error.into())
 }

@@ -2,6 +2,7 @@
 
 use crate::subject::Subject;
 use cluster_core::UnixMillis;
+use instant_acme::CertificateIdentifier;
 use rustls::{
     client::verify_server_name,
     crypto::ring,
@@ -10,6 +11,7 @@ use rustls::{
     sign::CertifiedKey,
 };
 use std::{sync::Arc, time::Duration};
+use x509_parser::extensions::ParsedExtension;
 use x509_parser::time::ASN1Time;
 use zeroize::Zeroizing;
 
@@ -74,6 +76,16 @@ impl Certificate {
         let secret = PrivateKeyDer::from_pem_slice(pem.as_bytes()).ok()?;
         let key = Arc::new(CertifiedKey::from_der(chain, secret, &ring::default_provider()).ok()?);
         Some(Self { key, validity: Validity::of_pem(pem.as_bytes())?, pem })
+    }
+
+    /// Returns what the authority knows it by.
+    pub(crate) fn identifier(&self) -> Option<CertificateIdentifier<'static>> {
+        let (_, parsed) = x509_parser::parse_x509_certificate(self.key.cert.first()?).ok()?;
+        let issuer = parsed.iter_extensions().find_map(|extension| match extension.parsed_extension() {
+            ParsedExtension::AuthorityKeyIdentifier(issuer) => issuer.key_identifier.as_ref(),
+            _ => None,
+        })?;
+        Some(CertificateIdentifier::new(issuer.0.into(), parsed.raw_serial().into()).into_owned())
     }
 }
 

@@ -1,6 +1,8 @@
 //! The certificates that a peer serves, and the challenges that it answers.
 
+use crate::failures::Failures;
 use crate::{CertificatesConfig, certificate::Certificate, subject::Subject};
+use cluster_core::{UnixMillis, ports::name_api::CertificateState};
 use cluster_runtime::{PRIVATE, make_private_folder, now, replace_file};
 use parking_lot::Mutex;
 use rustls::{
@@ -42,26 +44,44 @@ pub struct Certificates {
 pub(crate) struct Slot {
     pub(crate) subject: Subject,
     pub(crate) state: Mutex<State>,
+    /// Ends the sleep of its job.
+    pub(crate) wake: tokio::sync::Notify,
 }
 
 #[derive(Clone, Default)]
 pub(crate) struct State {
     pub(crate) certificate: Option<Arc<Certificate>>,
+    /// When the authority wants it renewed.
+    pub(crate) suggested: Option<UnixMillis>,
+    pub(crate) failures: Failures,
+    /// Whether a user has asked for the next order.
+    pub(crate) is_forced: bool,
     pub(crate) is_ordering: bool,
     pub(crate) is_shared: bool,
 }
 
 impl Slot {
     pub(crate) fn open(config: &CertificatesConfig, subject: Subject) -> Arc<Self> {
-        let state = State { certificate: config.read(&subject).map(Arc::new), ..State::default() };
+        let state = State {
+            certificate: config.read(&subject).map(Arc::new),
+            failures: config.read_failures(&subject),
+            ..State::default()
+        };
         if state.certificate.is_none() && config.file(&subject).exists() {
             tracing::warn!(target: "https", names = %subject, "the stored certificate is damaged, or for other names; replacing it");
         }
-        Arc::new(Self { subject, state: Mutex::new(state) })
+        Arc::new(Self { subject, state: Mutex::new(state), wake: Default::default() })
     }
 
     pub(crate) fn certificate(&self) -> Option<Arc<Certificate>> {
         self.state.lock().certificate.clone()
+    }
+
+    /// Returns when a new certificate is due. The authority can only bring that forward.
+    pub(crate) fn due(&self) -> UnixMillis {
+        let state = self.state.lock();
+        let usual = state.certificate.as_ref().map_or(UnixMillis(0), |it| it.validity.renewal());
+        state.suggested.map_or(usual, |suggested| suggested.min(usual))
     }
 }
 
@@ -83,6 +103,28 @@ impl Certificates {
         self.served.subscribe()
     }
 
+    /// Returns the state of each certificate. Those that are due, and that `retry` picks by their names, are ordered at once.
+    pub fn states(&self, retry: impl Fn(&str) -> bool) -> Vec<CertificateState> {
+        let describe = |slot: &Arc<Slot>| {
+            let (name, due) = (slot.subject.to_string(), slot.due());
+            let mut state = slot.state.lock();
+            if due <= now() && retry(&name) {
+                state.failures.retry();
+                state.is_forced = true;
+                slot.wake.notify_one();
+            }
+            let last = state.failures.last().cloned().unwrap_or_default();
+            CertificateState {
+                name,
+                expires: state.certificate.as_ref().map(|it| it.validity.until.0),
+                next_order: Some(due.max(state.failures.next_attempt()).0),
+                error: last.cause,
+                remedy: last.remedy,
+            }
+        };
+        self.slots.iter().chain(self.of_sites.lock().values()).map(describe).collect()
+    }
+
     /// Returns the answer to a challenge of the authority, for an order of this peer or of another behind the same name.
     pub fn answer_to(&self, token: &str) -> Option<String> {
         self.challenges.lock().iter().find(|(known, _)| known == token).map(|(_, answer)| answer.clone())
@@ -97,9 +139,16 @@ impl Certificates {
     /// Serves `certificate` from the next handshake on, and stores it.
     pub(crate) async fn take(&self, slot: &Slot, certificate: Certificate) {
         let pem = certificate.pem.clone();
-        slot.state.lock().certificate = Some(Arc::new(certificate));
+        {
+            let state = &mut *slot.state.lock();
+            (state.certificate, state.suggested, state.failures) =
+                (Some(Arc::new(certificate)), None, Failures::default());
+        }
         match self.write(self.config.file(&slot.subject), pem).await {
-            Ok(()) => _ = fs::remove_file(self.config.failure_file(&slot.subject)),
+            Ok(()) => {
+                _ = [self.config.failure_file(&slot.subject), self.config.order_file(&slot.subject)]
+                    .map(fs::remove_file)
+            }
             Err(error) => tracing::warn!(
                 target: "https", names = %slot.subject, %error,
                 "cannot store the new certificate, so it lasts only until the peer stops"
@@ -116,7 +165,7 @@ impl Certificates {
 
     pub(crate) fn update_served(&self) {
         let mut served = Vec::new();
-        for Slot { subject, state } in self.slots.iter().map(|slot| &**slot) {
+        for Slot { subject, state, .. } in self.slots.iter().map(|slot| &**slot) {
             let State { certificate, is_shared, .. } = state.lock().clone();
             if certificate.is_some_and(|certificate| certificate.validity.until > now()) {
                 served.extend(subject.0.iter().map(|name| ServedName { name: name.clone(), is_shared }));

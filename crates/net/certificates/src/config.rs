@@ -1,6 +1,8 @@
 //! Which certificates a peer has, and where they are kept.
 
+use crate::failures::Failures;
 use crate::{Validity, certificate::Certificate, subject::Subject};
+use cluster_core::naming::Secret;
 use std::{fs, path::PathBuf};
 use zeroize::Zeroizing;
 
@@ -15,6 +17,8 @@ pub struct CertificatesConfig {
     pub directory: String,
     /// The contact address of the account.
     pub email: Option<String>,
+    /// The key ID and the key that bind a new account to one that the operator has with the authority.
+    pub external_account: Option<(String, Secret)>,
     /// The program that sets TXT records.
     pub dns_command: Option<PathBuf>,
     /// Whether challenges over HTTP reach the peer.
@@ -33,16 +37,32 @@ pub struct CertificateStatus {
 }
 
 impl CertificatesConfig {
-    /// Reads the state of all certificates, and changes nothing. Blocks.
+    /// Reads the state of the certificates for `names`, and changes nothing. Blocks.
     pub fn statuses(&self) -> Vec<CertificateStatus> {
-        let status = |subject: Subject| CertificateStatus {
+        self.subjects().iter().map(|subject| self.status(subject)).collect()
+    }
+
+    /// The same for the domains that the sites had when the peer last ran.
+    pub fn statuses_of_sites(&self) -> Vec<CertificateStatus> {
+        let sites = fs::read_to_string(self.sites_file()).unwrap_or_default();
+        sites.lines().map(|domain| self.status(&Subject(vec![domain.to_owned()]))).collect()
+    }
+
+    fn status(&self, subject: &Subject) -> CertificateStatus {
+        CertificateStatus {
             names: subject.to_string(),
-            validity: self.read(&subject).map(|certificate| certificate.validity),
-            failure: fs::read_to_string(self.failure_file(&subject)).ok().and_then(|text| {
-                text.split_once('\n').map(|(cause, remedy)| (cause.to_owned(), remedy.to_owned()))
-            }),
-        };
-        self.subjects().into_iter().map(status).collect()
+            validity: self.read(subject).map(|certificate| certificate.validity),
+            failure: self.read_failures(subject).last().map(|last| (last.cause.clone(), last.remedy.clone())),
+        }
+    }
+
+    pub(crate) fn read_failures(&self, subject: &Subject) -> Failures {
+        serde_json::from_slice(&fs::read(self.failure_file(subject)).unwrap_or_default()).unwrap_or_default()
+    }
+
+    /// Returns the program if the authority checks `name` in DNS.
+    pub(crate) fn dns_command_for(&self, name: &str) -> Option<&PathBuf> {
+        self.dns_command.as_ref().filter(|_| name.starts_with('*') || !self.answers_http)
     }
 
     /// In the order of the names.
@@ -79,6 +99,14 @@ impl CertificatesConfig {
             subject.to_string().replace('*', "_")
         };
         self.authority_folder().join(name + ".pem")
+    }
+
+    pub(crate) fn sites_file(&self) -> PathBuf {
+        self.authority_folder().join("sites")
+    }
+
+    pub(crate) fn order_file(&self, subject: &Subject) -> PathBuf {
+        self.file(subject).with_extension("order")
     }
 
     pub(crate) fn failure_file(&self, subject: &Subject) -> PathBuf {

@@ -1,12 +1,10 @@
 //! Decides when a certificate is ordered, and by which of the peers behind its name.
 
 use crate::{
-    Certificates, OtherPeers,
-    authority::{Authority, OrderError},
-    certificates::Slot,
+    Certificates, OtherPeers, authority::Authority, certificates::Slot, failures::after_orders, renewal_info,
     subject::Subject,
 };
-use cluster_core::{Backoff, go_duration, text::plain};
+use cluster_core::{UnixMillis, go_duration, text::plain};
 use cluster_runtime::{now, random};
 use futures_util::{
     StreamExt,
@@ -17,16 +15,13 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
 };
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
-/// The pauses after an order that the authority has refused. Let's Encrypt allows five failed checks in an hour.
-const AFTER_REFUSAL: Backoff = Backoff { first: Duration::from_mins(1), max: Duration::from_hours(1) };
+/// No backoff takes more than this part of a certificate's lifetime.
+const ATTEMPTS_PER_LIFETIME: u32 = 30;
 
-/// The pauses after other failures.
-const AFTER_FAILURE: Backoff = Backoff { first: Duration::from_secs(2), max: Duration::from_mins(10) };
-
-/// No pause takes more than this part of a certificate's lifetime.
-const PAUSES_PER_LIFETIME: u32 = 30;
+/// How often the authority is asked for renewal information, unless it names an interval. Let's Encrypt wants twice a day at least.
+const INFO_EVERY: Duration = Duration::from_hours(6);
 
 /// How often the other peers are asked for a newer certificate: while one is due, and otherwise.
 const WHILE_DUE: Duration = Duration::from_secs(5);
@@ -42,11 +37,23 @@ impl Certificates {
         let listed = join_all(self.slots.iter().map(|slot| self.keep(slot, authority, others)));
         let of_sites = async {
             let (mut running, mut stops) = (FuturesUnordered::new(), BTreeMap::<String, AbortHandle>::new());
+            let mut stored = None;
             loop {
-                let wanted = sites();
+                let mut wanted = sites();
+                wanted.retain(|domain| !self.is_listed(domain));
+                if stored.as_ref() != Some(&wanted) {
+                    // Only the doctor reads it.
+                    _ = self
+                        .write(
+                            self.config.sites_file(),
+                            String::from_iter(wanted.iter().flat_map(|domain| [domain, "\n"])).into(),
+                        )
+                        .await;
+                    stored = Some(wanted.clone());
+                }
                 self.of_sites.lock().retain(|domain, _| wanted.contains(domain));
                 stops.extract_if(.., |domain, _| !wanted.contains(domain)).for_each(|(_, stop)| stop.abort());
-                for domain in wanted.into_iter().filter(|domain| !self.is_listed(domain)) {
+                for domain in wanted {
                     stops.entry(domain).or_insert_with_key(|domain| {
                         let slot = Slot::open(&self.config, Subject(vec![domain.clone()]));
                         self.of_sites.lock().insert(domain.clone(), slot.clone());
@@ -74,53 +81,79 @@ impl Certificates {
     }
 
     async fn keep(&self, slot: &Slot, authority: &Authority<'_>, others: &dyn OtherPeers) {
-        let validity = || slot.certificate().map(|certificate| certificate.validity);
-        let until_due =
-            || Duration::from_millis(validity().map_or(0, |it| it.renewal().0.saturating_sub(now().0)));
-        let bounded =
-            |pause: Duration| validity().map_or(pause, |it| pause.min(it.lifetime() / PAUSES_PER_LIFETIME));
-        let (mut failures, mut next_order) = (0, Instant::now());
+        let (mut stored, mut issued) = (slot.state.lock().failures.clone(), (0, UnixMillis(0)));
+        let mut info = (None, Instant::now());
+        self.update_served();
         loop {
+            let certificate = slot.certificate();
+            let (validity, limit) = (certificate.as_ref().map(|it| it.validity), backoff_limit(slot));
+            if let Some(certificate) = certificate.filter(|_| info.0 != validity || info.1 <= Instant::now())
+            {
+                let (suggested, again) =
+                    renewal_info::ask(&self.config.directory, &certificate).await.unzip();
+                suggested.inspect(|time| slot.state.lock().suggested = Some(*time));
+                info = (
+                    validity,
+                    Instant::now() + again.flatten().unwrap_or(INFO_EVERY).clamp(WHILE_DUE, 2 * INFO_EVERY),
+                );
+            }
+            if slot.due() > now() {
+                issued.0 = 0;
+            }
+            let until_order =
+                || slot.due().max(slot.state.lock().failures.next_attempt()).max(issued.1).since(now());
             // Each peer says so before it asks. Of two that begin together, at least one sees the other, and waits.
-            let wants_to_order = until_due().is_zero() && Instant::now() >= next_order;
+            let wants_to_order = until_order().is_zero();
             slot.state.lock().is_ordering = wants_to_order;
-            let is_ordered = self.compare(slot, others).await;
-            if wants_to_order && !is_ordered && until_due().is_zero() {
-                let outcome = authority.order(slot).await;
-                let pauses = if matches!(outcome, Ok(_) | Err(OrderError::Refused(_))) {
-                    AFTER_REFUSAL
-                } else {
-                    AFTER_FAILURE
-                };
-                // Also after a success: with a wrong clock, the new certificate may be due at once.
-                failures += 1;
-                let pause = bounded(pauses.after(failures));
-                next_order = Instant::now() + pause;
-                match outcome {
-                    Ok(certificate) => {
-                        let lasts = go_duration::print_short(certificate.validity.lifetime());
-                        self.take(slot, certificate).await;
-                        tracing::info!(target: "https", names = %slot.subject, %lasts, "got a certificate");
-                    }
-                    Err(error) => self.on_failure(slot, &error, pause).await,
-                }
+            let must_wait = self.compare(slot, others).await && !self.has_fresh_order(slot);
+            if wants_to_order && !must_wait && until_order().is_zero() && self.order(slot, authority).await {
+                // By a wrong clock, or the authority's word, the new certificate may be due at once.
+                issued = (issued.0 + 1, now().plus(after_orders(issued.0 + 1).min(backoff_limit(slot))));
             }
             slot.state.lock().is_ordering = false;
             self.update_served();
-            if until_due().is_zero() {
-                sleep(bounded(WHILE_DUE).mul_f64((random() % 1000 + 200) as f64 / 1200.0)).await;
-            } else {
-                (failures, next_order) = (0, Instant::now());
-                sleep(until_due().min(OTHERWISE)).await;
+            let failures = slot.state.lock().failures.clone();
+            if failures != stored && failures.last().is_some() {
+                _ = self
+                    .write(
+                        self.config.failure_file(&slot.subject),
+                        serde_json::json!(failures).to_string().into(),
+                    )
+                    .await;
             }
+            stored = failures;
+            let delay = match slot.due().since(now()) {
+                Duration::ZERO => WHILE_DUE.min(limit).mul_f64((random() % 1000 + 200) as f64 / 1200.0),
+                left => left.min(OTHERWISE).min(info.1.saturating_duration_since(Instant::now())),
+            };
+            _ = timeout(delay, slot.wake.notified()).await;
         }
     }
 
-    async fn on_failure(&self, slot: &Slot, error: &OrderError, pause: Duration) {
-        let (error, remedy) = (plain(&error.to_string()).to_string(), error.remedy());
-        let retry_in = go_duration::print_short(pause);
-        tracing::warn!(target: "https", names = %slot.subject, %error, %retry_in, "cannot get a certificate");
-        // Only the doctor reads it.
-        _ = self.write(self.config.failure_file(&slot.subject), format!("{error}\n{remedy}").into()).await;
+    /// Returns whether there is a new certificate.
+    async fn order(&self, slot: &Slot, authority: &Authority<'_>) -> bool {
+        let (error, retry_after) = match authority.order(slot).await {
+            Ok(certificate) => {
+                let lasts = go_duration::print_short(certificate.validity.lifetime());
+                self.take(slot, certificate).await;
+                tracing::info!(target: "https", names = %slot.subject, %lasts, "got a certificate");
+                return true;
+            }
+            Err(failure) => failure,
+        };
+        let (limit, cause, now) = (backoff_limit(slot), plain(&error.to_string()).to_string(), now());
+        let failures = &mut slot.state.lock().failures;
+        let is_repeated = failures.last().is_some_and(|last| last.cause == cause);
+        failures.add(&error, retry_after, limit, now);
+        let delay = failures.next_attempt().since(now);
+        if !is_repeated || delay > OTHERWISE {
+            let retry_in = go_duration::print_short(delay);
+            tracing::warn!(target: "https", names = %slot.subject, error = %cause, %retry_in, "cannot get a certificate");
+        }
+        false
     }
+}
+
+fn backoff_limit(slot: &Slot) -> Duration {
+    slot.certificate().map_or(Duration::MAX, |it| it.validity.lifetime() / ATTEMPTS_PER_LIFETIME)
 }

@@ -1,5 +1,6 @@
 //! What the peers behind one name tell each other (reference/wire-protocol.md#questions).
 
+use crate::failures::Failure;
 use crate::{
     Certificates,
     certificate::Certificate,
@@ -34,6 +35,9 @@ struct Answer {
     is_ordering: bool,
     /// Key and chain, if they last longer than the asker's.
     pem: Option<String>,
+    /// What the authority has last refused.
+    #[serde(default)]
+    failure: Option<Failure>,
 }
 
 impl Certificates {
@@ -49,10 +53,20 @@ impl Certificates {
         challenge.into_iter().for_each(|(token, answer)| self.add_challenge(token, answer));
         slot.state.lock().is_shared = true;
         self.update_served();
-        let State { certificate, is_ordering, .. } = slot.state.lock().clone();
+        let State { certificate, is_ordering, failures, .. } = slot.state.lock().clone();
+        let is_same = directory == self.config.directory
+            && certificate.as_ref().map_or(0, |ours| ours.validity.until.0) == until;
+        let (is_ordering, failure) =
+            (is_ordering || self.has_fresh_order(slot), is_same.then_some(failures.shared));
         let newer =
             certificate.filter(|ours| ours.validity.until.0 > until && directory == self.config.directory);
-        json!(Answer { is_ordering, pem: newer.map(|ours| ours.pem.to_string()) })
+        json!(Answer { is_ordering, failure, pem: newer.map(|ours| ours.pem.to_string()) })
+    }
+
+    /// Returns whether this peer has an order to resume, for which the others wait. They do so for an hour. Blocks.
+    pub(crate) fn has_fresh_order(&self, slot: &Slot) -> bool {
+        let stored = self.config.order_file(&slot.subject).metadata().and_then(|file| file.modified());
+        stored.is_ok_and(|at| at.elapsed().is_ok_and(|age| age < std::time::Duration::from_hours(1)))
     }
 
     fn question(&self, slot: &Slot, until: u64, challenge: Option<(String, String)>) -> Value {
@@ -76,13 +90,20 @@ impl Certificates {
         others.tell_all(self.question(slot, u64::MAX, Some((token.to_owned(), answer.to_owned())))).await;
     }
 
-    /// Takes a newer certificate from the others. Returns whether one of them is ordering.
+    /// Takes a newer certificate or failure from the others. Returns whether one of them is ordering.
     pub(crate) async fn compare(&self, slot: &Slot, others: &dyn OtherPeers) -> bool {
         let until = || slot.certificate().map_or(0, |ours| ours.validity.until.0);
-        let answers = others.ask(self.question(slot, until(), None)).await;
+        let asked_with = until();
+        let answers = others.ask(self.question(slot, asked_with, None)).await;
         let mut is_ordered = false;
-        for Answer { is_ordering, pem } in answers.into_iter().flat_map(serde_json::from_value) {
+        for Answer { is_ordering, pem, failure } in answers.into_iter().flat_map(serde_json::from_value) {
             (slot.state.lock().is_shared, is_ordered) = (true, is_ordered || is_ordering);
+            if let Some(theirs) = failure.filter(|_| until() == asked_with) {
+                let ours = &mut slot.state.lock().failures.shared;
+                if theirs.changed > ours.changed {
+                    *ours = theirs;
+                }
+            }
             let theirs = pem.and_then(|pem| Certificate::parse(Zeroizing::new(pem), &slot.subject));
             if let Some(newer) = theirs.filter(|theirs| theirs.validity.until.0 > until()) {
                 self.take(slot, newer).await;

@@ -74,6 +74,18 @@ impl Providers {
         self.recent.lock().iter().cloned().collect()
     }
 
+    fn remember(&self, provider: Provider) {
+        let mut recent = self.recent.lock();
+        recent.retain(|other| other.id != provider.id);
+        recent.truncate(RECENT - 1);
+        recent.push_front(provider);
+    }
+
+    /// Lets searches begin with a peer that the user has connected to. On a LAN, no DHT would name it.
+    pub(crate) fn prefer(&self, id: PeerId) {
+        self.remember(Provider { id, http: None });
+    }
+
     /// Connects to a peer, and returns it if it has the block.
     pub(crate) async fn reach(&self, peer: FoundPeer, named_by: NamedBy, cid: Cid) -> Option<Provider> {
         let (id, url) = (peer.id, peer.addresses.iter().find_map(http_url));
@@ -130,10 +142,7 @@ impl Providers {
     pub(crate) async fn probe(&self, provider: Provider, cid: Cid) -> Option<Provider> {
         let answer = timeout(PROBE_LIMIT, self.ask(&provider, vec![cid], WantKind::Have).next()).await;
         answer.ok()?.filter(|(_, answer)| *answer != Answer::Lacks)?;
-        let mut recent = self.recent.lock();
-        recent.retain(|other| other.id != provider.id);
-        recent.truncate(RECENT - 1);
-        recent.push_front(provider.clone());
+        self.remember(provider.clone());
         Some(provider)
     }
 

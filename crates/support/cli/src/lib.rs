@@ -9,6 +9,7 @@ mod manuals;
 mod program;
 mod rewrite;
 mod stop;
+mod suggestion;
 
 pub use manuals::Manuals;
 pub use program::Program;

@@ -3,7 +3,7 @@
 use crate::{
     Manuals, Stop, help,
     rewrite::{Rewritten, rewrite},
-    stop,
+    stop, suggestion,
 };
 use clap::{ArgMatches, Command, error::ErrorKind};
 use std::{ffi::OsString, io, process::ExitCode};
@@ -45,7 +45,8 @@ impl Program {
     pub fn parse(&self, words: impl Iterator<Item = OsString>) -> Result<ArgMatches, Stop> {
         let Rewritten { words, path, unknown } = rewrite(&self.command, words.collect());
         if let Some(name) = unknown {
-            let text = format!("No help topic for '{name}'\n");
+            let text =
+                format!("No help topic for '{name}'\n{}", self.suggestion(&path, &name).unwrap_or_default());
             return Err(Stop::UnknownCommand { name, group: path, text });
         }
         let words = std::iter::once(OsString::from(self.name)).chain(words);
@@ -62,6 +63,14 @@ impl Program {
                 Stop::Usage(format!("Incorrect Usage: {problem}\n\n{}", self.help(&path)))
             }
         })
+    }
+
+    /// Returns a line that names the command which was probably meant by `typed`, in the group at `path`.
+    pub fn suggestion(&self, path: &[String], typed: &str) -> Option<String> {
+        let group = path.iter().try_fold(&self.command, |group, name| group.find_subcommand(name))?;
+        let words = [self.name].into_iter().chain(path.iter().map(String::as_str));
+        let words: Vec<_> = words.chain([suggestion::nearest(group, typed)?]).collect();
+        Some(format!("Did you mean `{}`?\n", words.join(" ")))
     }
 
     /// Renders the help of the command at `path`; an empty path means the program itself.

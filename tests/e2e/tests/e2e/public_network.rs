@@ -1,9 +1,11 @@
 //! The embedded node on a closed copy of the public IPFS network, made of real Kubos (reference/public-network.md).
 //! Every test runs in a network namespace without a route out.
 
+mod acme;
 mod browser;
 mod gateway;
 mod hostile;
+mod hosting_guide;
 mod https;
 mod named_addresses;
 mod pebble;

@@ -26,8 +26,8 @@ use futures_util::{
 };
 use std::time::Duration;
 
-/// Without a `timeout`, a search ends after this time. The pinset may have terabytes.
-const SEARCH_LIMIT: Duration = Duration::from_secs(10);
+/// Without a `timeout`, a search ends after this time. The pinset may have terabytes, and scripts ask before each `pin add`.
+const SEARCH_LIMIT: Duration = Duration::from_secs(2);
 
 pub(crate) struct IndirectPins {
     request: Box<Request>,
@@ -37,11 +37,14 @@ pub(crate) struct IndirectPins {
     parents: Vec<LongCid>,
     found: Vec<LongCid>,
     seen: Seen,
+    /// Why a part of a pin was left out.
+    unread: Option<CallError>,
 }
 
 impl IndirectPins {
     pub(crate) fn new(mut request: Box<Request>) -> Box<Self> {
         request.go_offline();
+        request.ignore_denylists();
         let pages = cluster_for(&request.head, &request.service.cluster).requested_pins();
         let recursive = pages.err_into::<CallError>().map_ok(|page| {
             stream::iter(page.into_iter().filter(|pin| pin.depth != PinDepth::DIRECT).map(|pin| Ok(pin.cid)))
@@ -54,6 +57,7 @@ impl IndirectPins {
             parents,
             found,
             seen: Seen::up_to(MAX_DISTINCT),
+            unread: None,
         })
     }
 
@@ -67,7 +71,10 @@ impl IndirectPins {
                 continue;
             };
             // A pin that is still being fetched must not hide the others.
-            let Ok(block) = self.request.block(&parent).await else { continue };
+            let Ok(block) = self.request.block(&parent).await.map_err(|error| self.unread = Some(error))
+            else {
+                continue;
+            };
             self.found.extend(
                 links(&parent, &block).unwrap_or_default().into_iter().filter(|link| self.seen.is_new(link)),
             );
@@ -94,7 +101,7 @@ impl IndirectPins {
                     sink.send(write(cid)).await;
                 }
             }
-            Ok(())
+            self.unread.take().map_or(Ok(()), Err)
         })
     }
 

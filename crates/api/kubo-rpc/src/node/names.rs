@@ -1,5 +1,6 @@
 //! `name/publish` and `name/resolve`.
 
+use super::pin_wait;
 use super::{
     error::{CallError, NamingError},
     keyring::{Keyring, SELF},
@@ -48,9 +49,10 @@ pub(super) async fn publish(mut request: Request) -> Result<Output, CallError> {
         },
     };
     // The version waits for its copies, which is in vain if nobody has the content.
-    super::pin_wait::read(&mut request, &Pin::new(as_root(&cid)?)).await?;
-    let report =
-        request.service.cluster.names()?.publish(name, NewContent::Cid(as_root(&cid)?), edit, by).await?;
+    let (pin, service) = (Pin::new(as_root(&cid)?), request.service.clone());
+    pin_wait::read(&mut request, &pin, pin_wait::READ_FIRST).await?;
+    let published = service.cluster.names()?.publish(name, NewContent::Cid(pin.cid), edit, by);
+    let report = pin_wait::unless_missing(&mut request, &pin, published).await??;
     if needs_alias {
         Box::pin(point_node_at(&request, &report.address)).await?;
     }

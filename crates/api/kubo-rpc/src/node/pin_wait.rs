@@ -20,7 +20,10 @@ use std::{sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep};
 
 /// So much is read before the pin is made. Reading all would fetch a large DAG twice.
-const READ_FIRST: usize = 32 << 20;
+pub(super) const READ_FIRST: usize = 32 << 20;
+
+/// Most pins are done by then, and their content need not be read again.
+const CHECK_AFTER: Duration = Duration::from_secs(5);
 
 const MAX_DELAY: Duration = Duration::from_secs(1);
 
@@ -53,9 +56,12 @@ pub(crate) async fn around(
     let Some(mut request) = (if waits { Request::beside(service, head)? } else { None }) else {
         return change.await;
     };
+    // Until the holder of a direct pin hears of the change, it still reports "pinned".
+    let was_direct = api.allocation(pin.key()).await.is_ok_and(|(old, _)| old.depth == PinDepth::DIRECT);
+    let bytes = if was_direct || request.is_offline() { usize::MAX } else { READ_FIRST };
     // First, because a failed call cannot take its pin back: another caller may rely on it by then.
     while request.is_offline() || pin.options.origins.is_empty() {
-        match Box::pin(read(&mut request, pin)).await {
+        match Box::pin(read(&mut request, pin, bytes)).await {
             Err(CallError::NotFound(_)) if has_limit && !request.is_offline() => sleep(MAX_DELAY).await,
             outcome => {
                 outcome?;
@@ -64,17 +70,40 @@ pub(crate) async fn around(
         }
     }
     change.await?;
-    Box::pin(until_pinned(api, pin, has_limit)).await
+    let pinned = Box::pin(until_pinned(api, pin, has_limit));
+    if has_limit || !pin.options.origins.is_empty() {
+        pinned.await
+    } else {
+        unless_missing(&mut request, pin, pinned).await?
+    }
 }
 
-/// Fails if the content of `pin` cannot be had. Unless the request is offline, only its start is tried.
-pub(super) async fn read(request: &mut Request, pin: &Pin) -> Result<(), CallError> {
+/// Awaits `pinned`, but fails if the cluster lacks a block of `pin` and nobody else can be asked. The holders would search for minutes.
+pub(super) async fn unless_missing<T>(
+    request: &mut Request,
+    pin: &Pin,
+    pinned: impl Future<Output = T>,
+) -> Result<T, CallError> {
+    let is_isolated =
+        request.is_offline() || !request.node.swarm().is_ok_and(|swarm| !swarm.connections().is_empty());
+    let check = Box::pin(async {
+        sleep(CHECK_AFTER).await;
+        read(request, pin, usize::MAX).await
+    });
+    tokio::select! {
+    outcome = pinned => Ok(outcome),
+    Err(missing @ CallError::NotFound(_)) = check, if is_isolated => Err(missing),
+    }
+}
+
+/// Fails if the first `limit` bytes of the content of `pin` cannot be had.
+pub(super) async fn read(request: &mut Request, pin: &Pin, limit: usize) -> Result<(), CallError> {
     let (root, mut bytes) = (lengthen(&pin.cid), 0);
     let mut walk = DagWalk::new(root);
-    request.blocks = cluster_gateway::blocks::Blocks::new(request.content.clone(), false).uncached();
+    request.ignore_denylists();
     request.blocks.begin(root, Vec::new(), DagScope::Block);
     request.blocks.read_ahead(&root, pin.depth.into());
-    while let Some(cid) = walk.next_or_again().filter(|_| bytes < READ_FIRST || request.is_offline()) {
+    while let Some(cid) = walk.next_or_again().filter(|_| bytes < limit) {
         let block = request.block(&cid).await?;
         bytes += block.len();
         if pin.depth != PinDepth::DIRECT {
@@ -95,7 +124,8 @@ async fn until_pinned(api: &dyn ClusterApi, pin: &Pin, has_limit: bool) -> Resul
         if any(TrackerStatus::Pinning) || any(TrackerStatus::PinQueued) {
             worked = Instant::now();
         }
-        if !has_limit && worked.elapsed() >= MAX_IDLE {
+        let is_final = peers.iter().any(|peer| peer.error.starts_with("over the quota"));
+        if is_final || (!has_limit && worked.elapsed() >= MAX_IDLE) {
             let cause = peers
                 .iter()
                 .map(|peer| peer.error.as_str())

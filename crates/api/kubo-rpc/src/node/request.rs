@@ -27,6 +27,7 @@ pub(crate) struct Request {
     pub(super) blocks: Blocks,
     /// The lock only makes the request `Sync`.
     body: Mutex<Body>,
+    is_offline: bool,
 }
 
 impl Request {
@@ -39,11 +40,18 @@ impl Request {
 
     /// Returns the block to which `path` leads, after one search at most.
     pub(crate) async fn resolve(&mut self, path: &str) -> Result<cid::Cid, CallError> {
+        self.ignore_denylists();
         super::storing::as_root(&self.find(path).await?.cid)
     }
 
     pub(super) fn is_offline(&self) -> bool {
-        Arc::ptr_eq(&self.content, &self.node.offline)
+        self.is_offline
+    }
+
+    /// For calls that keep content and send none of it: a folder can be pinned although one of its files is denied.
+    pub(super) fn ignore_denylists(&mut self) {
+        Arc::make_mut(&mut self.content).denylist = Default::default();
+        self.blocks = Blocks::new(self.content.clone(), false).uncached();
     }
 
     pub(super) fn new(
@@ -57,7 +65,8 @@ impl Request {
         arguments.check_switches(OFFLINE)?;
         let (content, is_offline) = (node.online.clone(), arguments.switch(OFFLINE) == Some(true));
         let (base, blocks) = (CidBase::of(&arguments)?, Blocks::new(content.clone(), false));
-        let mut request = Self { service, node, head, arguments, base, content, blocks, body: body.into() };
+        let mut request =
+            Self { service, node, head, arguments, base, content, blocks, body: body.into(), is_offline };
         if is_offline {
             request.go_offline();
         }
@@ -66,7 +75,7 @@ impl Request {
 
     /// From now on, nobody outside of the cluster is asked, and no cached block passes for a stored one.
     pub(super) fn go_offline(&mut self) {
-        self.content = self.node.offline.clone();
+        (self.content, self.is_offline) = (self.node.offline.clone(), true);
         self.blocks = Blocks::new(self.content.clone(), false).uncached();
     }
 

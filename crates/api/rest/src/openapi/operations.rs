@@ -13,6 +13,7 @@ use cluster_api_types::{
     Invitation, Metric, Name, PeerAddBody, Pin, PinEdit, RaftHealth, RebalancePlan, RemovedPin, Resolved,
     Session, StoredPin, Tenant, TenantEdit, Token, TokenInfo, Totals, Version,
 };
+use cluster_api_types::{Certificate, Endpoints, OwnedPin, Owners, Takedown};
 use schemars::SchemaGenerator;
 use serde_json::{Map, Value, json};
 
@@ -161,9 +162,10 @@ fn pins() -> Vec<Operation> {
             )
             .fails(&[501]),
         operation("listAllocations", "List the pinset")
-            .takes(&[TYPE_FILTER, AT_ONCE])
+            .takes(&[TYPE_FILTER, AT_ONCE, OWNERS])
             .takes(&SEARCH)
-            .lines::<Pin>("The pins; without limit and cursor, all of them.")
+            .takes(&[SEARCH_TEXT, TENANT])
+            .lines::<OwnedPin>("The pins; without limit and cursor, all of them.")
             .header(NEXT_CURSOR)
             .fails(&[501]),
         operation("getAllocation", "Get one entry of the pinset")
@@ -174,6 +176,7 @@ fn pins() -> Vec<Operation> {
         operation("listStatuses", "List statuses of pins on the peers")
             .takes(&[LOCAL, STATUS_FILTER, CIDS, VERBOSE])
             .takes(&SEARCH)
+            .takes(&[SEARCH_TEXT, TENANT])
             .lines::<GlobalPinInfo>("The statuses.")
             .header(NEXT_CURSOR)
             .fails(&[501]),
@@ -282,8 +285,7 @@ fn copies() -> Vec<Operation> {
             .json::<ContentHealth>("The counts, also if the content is not safe.")
             .fails(&[412]),
         operation("listCountedPins", "List the pins that a figure counts")
-            .takes(&[FIGURE, LIMIT, PAGE_CURSOR])
-            .lines::<Pin>("The pins.")
+            .takes(&[FIGURE, LIMIT, PAGE_CURSOR, OWNERS]).lines::<OwnedPin>("The pins.")
             .header(NEXT_CURSOR)
             .fails(&[412]),
         operation("getDrain", "See how far the drain of a peer is")
@@ -366,6 +368,20 @@ fn access() -> Vec<Operation> {
             .takes(&[FOLLOWER])
             .json::<Invitation>("The invitation.")
             .fails(&[404, 412]),
+        operation("listCertificates", "List the certificates for HTTPS")
+            .lines::<Certificate>("For a tenant, those of its domains."),
+        operation("retryCertificates", "Order the failing certificates at once")
+            .lines::<Certificate>("Their state before that."),
+        operation("getEndpoints", "Get the public URLs of the APIs").json::<Endpoints>("The URLs."),
+        operation("listDenied", "List what is taken down").lines::<Takedown>("The oldest first."),
+        operation("deny", "Take a CID down on all peers")
+            .takes(&[CID, REASON])
+            .json::<Takedown>("The takedown.")
+            .fails(&[412]),
+        operation("allow", "Undo a takedown").takes(&[CID]).nothing("Done.").fails(&[404, 412]),
+        operation("listOwners", "List the tenants that keep some CIDs")
+            .takes(&[ROOTS])
+            .lines::<Owners>("One line for each CID, in their order."),
         operation("openToFollowers", "Open the cluster to volunteers")
             .json::<FollowerInvitation>("What they need.")
             .fails(&[404, 412]),

@@ -268,7 +268,15 @@ pub(super) const REPORT_DROPPED: Parameter = header(
 );
 pub(super) const FIGURE: Parameter = path(
     "figure",
-    OneOf(&["at_factor", "below_factor", "below_minimum", "single_copy", "no_copy", "stuck"]),
+    OneOf(&[
+        "at_factor",
+        "below_factor",
+        "below_minimum",
+        "single_copy",
+        "no_copy",
+        "never_arrived",
+        "stuck",
+    ]),
     "A count of /health/content.",
 );
 pub(super) const ROOTS: Parameter =
@@ -329,3 +337,11 @@ pub(super) const KEY_FORMAT: Parameter = query(
 );
 pub(super) const DELETE_KEY: Parameter =
     query("force", Text, "Must be \"true\": the key is deleted for good.");
+pub(super) const REASON: Parameter = query("reason", Text, "Why, for the list and the audit log.");
+pub(super) const OWNERS: Parameter =
+    query("owners", Text, "With \"true\", each pin names the tenants that keep it.");
+pub(super) const SEARCH_TEXT: Parameter = query(
+    "search",
+    Text,
+    "A part of the pin's name, of a tenant that keeps it, or of that tenant's name for it.",
+);

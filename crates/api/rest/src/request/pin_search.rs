@@ -1,11 +1,14 @@
 //! Parses the query parameters that filter and sort pin listings. Go IPFS Cluster ignores these parameters.
 
+use crate::errors::{RestError, bad_request};
 use cluster_api_server::query::Query;
 use cluster_api_types::Timestamp;
+use cluster_core::ports::cluster_api::ClusterApi;
 use cluster_core::{
     PinKindFilter, UnixMillis,
     pinset::search::{PinSearch, SearchOrder},
 };
+use http::request::Parts;
 
 /// An invalid query parameter. The error message is returned in a 400 response.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -32,6 +35,7 @@ pub(crate) fn search(query: &Query<'_>, kinds: PinKindFilter) -> Result<PinSearc
         name: text("name"),
         name_prefix: text("name-prefix"),
         name_part: text("name-contains"),
+        text: text("search"),
         metadata: query.metadata().map(|(key, value)| (key.to_owned(), value.to_owned())).collect(),
         created_from: time("created-from")?,
         created_before: time("created-before")?,
@@ -45,6 +49,16 @@ pub(crate) fn search(query: &Query<'_>, kinds: PinKindFilter) -> Result<PinSearc
         },
         ..PinSearch::default()
     })
+}
+
+/// Like [`search`], with the parameter `tenant`. A tenant's own view needs none.
+pub(crate) fn of_request(
+    api: &dyn ClusterApi,
+    head: &Parts,
+    kinds: PinKindFilter,
+) -> Result<PinSearch, RestError> {
+    let tenant = crate::tenants::tenant_meant(api, head)?.filter(|_| api.own_claims().is_none());
+    Ok(PinSearch { tenant, ..search(&Query::parse(head.uri.query()), kinds).map_err(bad_request)? })
 }
 
 #[cfg(test)]

@@ -55,3 +55,10 @@ async fn answer(mut stream: TcpStream) -> io::Result<()> {
     let _ = timeout(LINGER, tokio::io::copy(&mut rest, &mut tokio::io::sink())).await;
     Ok(())
 }
+
+pub(crate) async fn is_plain_from_loopback(stream: &TcpStream) -> io::Result<bool> {
+    let mut first = [0];
+    Ok(stream.peer_addr()?.ip().to_canonical().is_loopback()
+        && stream.peek(&mut first).await? > 0
+        && first[0] != HANDSHAKE)
+}

@@ -1,5 +1,6 @@
 //! The domains under which the gateways serve names (reference/names.md#domains).
 
+use super::certificates::{CERTIFICATE_STATES, by_name};
 use std::collections::{BTreeMap, BTreeSet};
 
 use cluster_core::{
@@ -20,7 +21,8 @@ use crate::publishing::names::update::address;
 /// Each domain takes a certificate.
 const MAX_FOR_TENANT: usize = 10;
 
-pub(super) type DomainsByKey = BTreeMap<PeerId, Vec<(String, Assignment)>>;
+/// Each domain comes with why its certificate is failing, if it is.
+pub(super) type DomainsByKey = BTreeMap<PeerId, Vec<(String, Assignment, Option<String>)>>;
 
 impl NameService {
     /// Lists the domains for which this peer is to have certificates. A follower cannot get any: nobody answers its challenges.
@@ -29,11 +31,12 @@ impl NameService {
     }
 
     pub(super) fn domains_by_key(&self) -> DomainsByKey {
-        let mut all = BTreeMap::<_, Vec<_>>::new();
-        self.roster
-            .rows()
-            .list::<Domains>()
-            .for_each(|(domain, to)| all.entry(to.key).or_default().push((domain, to)));
+        let (mut all, mut states) =
+            (DomainsByKey::new(), by_name(self.topic_rpc.ask_self(CERTIFICATE_STATES, Default::default())));
+        for (domain, to) in self.roster.rows().list::<Domains>() {
+            let error = states.remove(&domain).map(|state| state.error).filter(|error| !error.is_empty());
+            all.entry(to.key).or_default().push((domain, to, error));
+        }
         all
     }
 
@@ -86,6 +89,8 @@ impl NameService {
         };
         if before.is_none() {
             self.tables.write(write).await?;
+        } else {
+            self.certificate_states(None, Some(&domain)).await;
         }
         let host = addresses.is_empty().then(|| format!("{domain}. A <IP address of a peer with a gateway>"));
         Ok(DomainReport { domain, addresses, missing: host.into_iter().chain(text).collect() })

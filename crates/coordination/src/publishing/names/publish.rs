@@ -93,6 +93,7 @@ impl NameService {
         };
         let located = async { self.locate(&edited().await?.1, content, &by).await };
         let ((is_new, name), (cid, holders, restores)) = Box::pin(try_join(caught_up, located)).await?;
+        self.roster.takedowns.check(&cid)?;
         let candidate = Candidate { name, is_new, claim: (cid, random().max(1)), holders, restores };
         // In a task of its own, so that a client that goes away leaves no step half done.
         let this = self.clone();

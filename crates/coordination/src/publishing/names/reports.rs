@@ -88,7 +88,11 @@ impl NameService {
         notes.extend(Some(name.problem.1.clone()).filter(|cause| !cause.is_empty()));
         name.life.secret = Some(Secret::default());
         let domains = name.key.and_then(|key| domains.get(&key)).into_iter().flatten();
-        let domains = domains.filter(|(_, to)| to.is_of(&name)).map(|(domain, _)| domain.clone()).collect();
+        let domains = domains.filter(|(_, to, _)| to.is_of(&name));
+        notes.extend(domains.clone().filter_map(|(domain, _, error)| {
+            Some(format!("cannot get a certificate for {domain}: {}", error.as_ref()?))
+        }));
+        let domains = domains.map(|(domain, ..)| domain.clone()).collect();
         Ok(NameReport {
             name,
             called,

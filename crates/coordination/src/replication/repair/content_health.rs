@@ -22,6 +22,11 @@ use cluster_core::{
     },
     tables::{Drains, Retired},
 };
+use cluster_core::{
+    claims::{Owner, read::waiting_for},
+    pin::Pin,
+    ports::BoxFuture,
+};
 use futures_util::{TryStreamExt, future::join_all};
 use parking_lot::Mutex;
 use std::{
@@ -32,6 +37,9 @@ use std::{
 
 /// How long a peer is given to hear of the latest pins.
 const CATCHING_UP: Duration = Duration::from_secs(1);
+
+/// How many owners a problem names.
+const NAMED_OWNERS: usize = 5;
 
 /// The peers that have a complete surplus copy of a pin.
 type Surplus = BTreeMap<PinKey, Vec<PeerId>>;
@@ -171,7 +179,8 @@ impl RepairService {
         living: &Living,
         surplus: &mut Surplus,
         census: &mut Census,
-    ) -> Result<Option<Problem>, ApiError> {
+    ) -> Result<Vec<Problem>, ApiError> {
+        let (mut awaited, mut owners) = (None, std::collections::BTreeSet::new());
         use TrackerStatus::{PinError, PinQueued, Pinning, UnexpectedlyUnpinned};
         let failure = Arc::new(Mutex::new(None::<CallError>));
         let incomplete = answers
@@ -200,17 +209,24 @@ impl RepairService {
             (merge(sources.collect(), self.status.scratch.clone()), living.everywhere(), None);
         while let Some(page) = pages.try_next().await? {
             let pins = self.pinset.pins_of(page.iter().map(|status| status.pin.key()).collect()).await?;
+            let waiting = self.waiting_owners(pins.iter().map(|(pin, _)| pin)).await?;
             let pins: HashMap<_, _> = pins.iter().map(|(pin, _)| (pin.cid, pin)).collect();
             for status in &page {
                 let Some(pin) = pins.get(&status.pin.cid) else { continue };
                 let (set, lacking) =
                     (HolderSet::of(pin), Vec::from_iter(status.peers.iter().map(|on_peer| on_peer.peer)));
-                living.correct(
-                    census,
-                    set.as_ref().unwrap_or(&everywhere),
-                    &lacking,
-                    &surplus.remove(&pin.key()).unwrap_or_default(),
-                );
+                let (set, surplus) =
+                    (set.as_ref().unwrap_or(&everywhere), surplus.remove(&pin.key()).unwrap_or_default());
+                if let Some(waiting) = waiting
+                    .get(&pin.key())
+                    .filter(|_| surplus.is_empty() && living.copies(set, &lacking) == 0)
+                {
+                    living.count(census, -1, set, &[], &[]);
+                    (census.never_arrived, awaited) = (census.never_arrived + 1, Some(pin.cid));
+                    owners.extend(waiting.iter().cloned());
+                    continue;
+                }
+                living.correct(census, set, &lacking, &surplus);
                 if let Some(on_peer) = status.peers.iter().find(|on_peer| on_peer.status == PinError) {
                     let cause = || {
                         format!(
@@ -226,7 +242,27 @@ impl RepairService {
             }
         }
         let failure = failure.lock().take();
-        failure.map_or(Ok(failed), |error| Err(error.into()))
+        let names =
+            Vec::from_iter(owners.iter().take(NAMED_OWNERS).map(|owner| {
+                if owner.is_operator() { "the operator".to_owned() } else { owner.to_string() }
+            }))
+            .join(", ");
+        let more = if owners.len() > NAMED_OWNERS { " and others" } else { "" };
+        let cause = format!("the content that {names}{more} asked for has never arrived, so nothing is lost");
+        let awaited = awaited.map(|_| Problem { pins: census.never_arrived, cause, example: awaited });
+        failure.map_or(Ok(failed.into_iter().chain(awaited).collect()), |error| Err(error.into()))
+    }
+
+    /// Finds those of `pins` whose content has never arrived, each with who waits for it.
+    pub(super) fn waiting_owners<'a>(
+        &self,
+        pins: impl Iterator<Item = &'a Pin>,
+    ) -> BoxFuture<'_, Result<HashMap<PinKey, Vec<Owner>>, ApiError>> {
+        let claimed = Vec::from_iter(pins.filter(|pin| pin.is_claimed).cloned());
+        Box::pin(self.pinset.view(move |view| {
+            let all = claimed.iter().map(|pin| waiting_for(view, pin).map(|owners| (pin.key(), owners)));
+            all.filter(|found| !matches!(found, Ok((_, owners)) if owners.is_empty())).collect()
+        }))
     }
 
     fn problems_of_peers(&self, situation: &Situation, answers: &Answers) -> Vec<Problem> {

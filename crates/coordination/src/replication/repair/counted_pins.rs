@@ -62,7 +62,8 @@ impl RepairService {
             lists.iter().filter(|keys| keys.len() >= EXAMINED).filter_map(|keys| keys.last()).min().cloned();
         let keys = lists.into_iter().flatten().filter(|key| end.as_ref().is_none_or(|end| key <= end));
         let pins = self.pinset.pins_of(BTreeSet::from_iter(keys).into_iter().collect()).await?;
-        let pins = pins.into_iter().map(|(pin, _)| pin).collect();
+        let pins = Vec::from_iter(pins.into_iter().map(|(pin, _)| pin));
+        let waiting = self.waiting_owners(pins.iter()).await?;
 
         let leaving = self.roster.leaving();
         let counts = |GlobalPinStatus { pin, peers, .. }: &GlobalPinStatus| {
@@ -74,6 +75,13 @@ impl RepairService {
                 |peer: &PeerId| peers.iter().any(|on| on.peer == *peer && on.status == TrackerStatus::Pinned);
             let lacking = Vec::from_iter(set.peers.iter().copied().filter(|peer| !is_pinned(peer)));
             let surplus = peers.iter().filter(|on| !on.surplus.is_empty() && !set.peers.contains(&on.peer));
+            let has_running_holder = set.peers.iter().any(|peer| running.contains_key(peer));
+            if waiting.contains_key(&pin.key())
+                && has_running_holder
+                && living.copies(&set, &lacking) + surplus.clone().count() == 0
+            {
+                return figure == Figure::NeverArrived;
+            }
             let must_move = set.is_irregular() || pin.allocations.iter().any(|peer| leaving.contains(peer));
             (figure == Figure::Stuck && must_move)
                 || is_counted(figure, &living, &set, &lacking, &Vec::from_iter(surplus.map(|on| on.peer)))
@@ -117,6 +125,7 @@ fn is_counted(
         Figure::BelowMinimum => census.below_minimum,
         Figure::SingleCopy => census.single_copy(),
         Figure::NoCopy => census.no_copy(),
+        Figure::NeverArrived => census.never_arrived,
     };
     count > 0
 }

@@ -15,7 +15,7 @@ use percent_encoding::percent_decode_str;
 use std::collections::HashMap;
 
 /// The empty folder and the empty file, in their usual forms. Kubo skips rules for them too.
-const EMPTY: [&str; 7] = [
+pub(super) const EMPTY: [&str; 7] = [
     "QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn",
     "QmbFMke1KXqnYyBBWxB74N4c5SBnJMVAiMNRcGu6x1AwQH",
     "bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku",

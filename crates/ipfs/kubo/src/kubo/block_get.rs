@@ -12,6 +12,13 @@ use std::time::Duration;
 const BLOCK_DEADLINE: Duration = Duration::from_secs(10);
 
 impl Kubo {
+    /// Returns whether a denylist of the daemon has the block. To every other call here, such a block is missing.
+    pub async fn denies(&self, cid: LongCid) -> bool {
+        let path = format!("block/stat?arg={cid}&offline=true");
+        let answer = self.rpc.open(&path, Deadline::within(BLOCK_DEADLINE)).await;
+        matches!(answer, Err(IpfsError::Api { message, .. }) if message.contains("is blocked"))
+    }
+
     pub(super) async fn holds_block(&self, cid: LongCid) -> Result<bool, IpfsError> {
         Ok(self.call_offline("block/stat", cid, MAX_BODY).await?.is_some())
     }

@@ -22,6 +22,9 @@ const ANSWER_LIMIT: Duration = Duration::from_secs(10);
 /// How long a server may take for all records of a page.
 const PROVIDE_LIMIT: Duration = Duration::from_secs(45);
 
+/// By then, the host has noticed that a connection is closed.
+const RETRY_DELAY: Duration = Duration::from_millis(100);
+
 /// How many records are encoded at once.
 const RECORDS_PER_WRITE: usize = 128;
 
@@ -47,9 +50,23 @@ pub(crate) trait Servers: Send + Sync + 'static {
 pub(crate) struct StreamServers(pub(crate) Host);
 
 impl StreamServers {
-    async fn open(&self, server: &FoundPeer) -> Option<BoxedStream> {
-        self.0.connect(server, NamedBy::Stranger).await.ok()?;
-        Some(self.0.open(server.id, PROTOCOL).await.ok()?.1)
+    /// Runs `work` on a new stream. The wait for a dial slot does not count against `limit`.
+    async fn call<F: Future<Output = Option<Reply>>>(
+        &self,
+        server: &FoundPeer,
+        limit: Duration,
+        work: impl Fn(BoxedStream) -> F,
+    ) -> Option<Reply> {
+        // Either side may trim the connection at any time, and that must not pass for a dead server.
+        for _ in 0..2 {
+            self.0.connect(server, NamedBy::Stranger).await.ok()?;
+            let attempt = async { work(self.0.open(server.id, PROTOCOL).await.ok()?.1).await };
+            if let Some(reply) = timeout(limit, attempt).await.ok()? {
+                return Some(reply);
+            }
+            tokio::time::sleep(RETRY_DELAY).await;
+        }
+        None
     }
 }
 
@@ -65,22 +82,20 @@ async fn finish(mut stream: BoxedStream, request: &Request) -> Option<Reply> {
 
 impl Servers for StreamServers {
     fn ask<'a>(&'a self, server: FoundPeer, request: &'a Request) -> BoxFuture<'a, Option<Reply>> {
-        Box::pin(async move { timeout(ANSWER_LIMIT, finish(self.open(&server).await?, request)).await.ok()? })
+        Box::pin(async move { self.call(&server, ANSWER_LIMIT, |stream| finish(stream, request)).await })
     }
 
     fn provide<'a>(&'a self, server: &'a FoundPeer, multihashes: Vec<&'a [u8]>) -> BoxFuture<'a, bool> {
-        let send = move |mut stream: BoxedStream| async move {
-            let own = self.0.announced();
-            for some in multihashes.chunks(RECORDS_PER_WRITE) {
-                write_all(&mut stream, &add_provider(&own, some), ANSWER_LIMIT).await.ok()?;
-            }
-            // A server takes the messages of a stream in order, so this reply confirms the records.
-            finish(stream, &Request::FindNode(own.id.to_bytes())).await
-        };
         Box::pin(async move {
-            // The wait for a dial slot does not count against the server.
-            let Some(stream) = self.open(server).await else { return false };
-            matches!(timeout(PROVIDE_LIMIT, send(stream)).await, Ok(Some(_)))
+            let (own, multihashes) = (&self.0.announced(), &multihashes);
+            let send = |mut stream: BoxedStream| async move {
+                for some in multihashes.chunks(RECORDS_PER_WRITE) {
+                    write_all(&mut stream, &add_provider(own, some), ANSWER_LIMIT).await.ok()?;
+                }
+                // A server takes the messages of a stream in order, so this reply confirms the records.
+                finish(stream, &Request::FindNode(own.id.to_bytes())).await
+            };
+            self.call(server, PROVIDE_LIMIT, send).await.is_some()
         })
     }
 

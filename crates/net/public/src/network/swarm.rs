@@ -39,7 +39,9 @@ impl PublicSwarm for PublicNetwork {
             } else {
                 (FoundPeer { id, addresses }, NamedBy::User)
             };
-            host.connect(&peer, named_by).await.map_err(|error| SourceError(error.to_string()))
+            host.connect(&peer, named_by).await.map_err(|error| SourceError(error.to_string()))?;
+            self.providers.prefer(id);
+            Ok(())
         })
     }
 

@@ -19,7 +19,7 @@ fn all_is_as_before(profile: &str, gateway: &str) {
         &format!(
             r#"kubo init --profile=test,{profile},unixfs-v1-2025; kubo config Import.HashFunction blake3
             kubo config --json Addresses.Gateway '[{gateway}]'; kubo pin remote service add far http://127.0.0.1:1 hidden-token
-            for file in new loose page bad; do head -c 1500000 /dev/urandom >$file; done
+            for file in new loose page bad; do head -c 1500000 /dev/urandom >$file; done; truncate -s 100 bad
             cp -r kubo twin; {} >expected
             kubo add -Q bad >bad.cid; mkdir -p kubo/denylists/more; echo /ipfs/$(<bad.cid) >kubo/denylists/more/own.deny
             loose=$(kubo add -Q --pin=false loose); echo "{{\"file\":{{\"/\":\"$loose\"}}}}" | kubo dag put >loose.cid
@@ -32,6 +32,7 @@ fn all_is_as_before(profile: &str, gateway: &str) {
     let trial = Ran::of(&mut adopt(&peer, &["--dry-run"])).ok();
     for named in [
         "own.deny",
+        "which is on a denylist",
         "Import.CidVersion = 1",
         "Pinning.RemoteServices",
         "notes.txt",

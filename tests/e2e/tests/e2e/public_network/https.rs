@@ -186,8 +186,8 @@ fn peers_behind_one_name_share_the_certificate_and_the_challenge() {
     let both = format!("{NAME},third.example.org");
     let follower =
         peer_at(&network, Some(&first), &ips[2], &[(DOMAINS, &both), ("CLUSTER_FOLLOWERMODE", "true")]);
-    until("its order fails", || {
-        follower.peer.log_text().contains(&format!("names={NAME} error=the authority says"))
+    until("it orders nothing", || {
+        follower.peer.log_text().contains(&format!("names={NAME} error=the name leads to another web server"))
     });
     assert!(!follower.peer.base().join(format!("certificates/localhost_14000_dir/{NAME}.pem")).exists());
     // But it answers theirs.

@@ -21,6 +21,15 @@ pub(super) struct Pebble {
 impl Pebble {
     /// Its certificates last for `seconds`. Programs that start from now on trust it.
     pub(super) fn start(network: &ClosedNetwork, seconds: u64) -> Self {
+        Self::start_with(network, seconds, |_| ())
+    }
+
+    /// `change` edits its configuration.
+    pub(super) fn start_with(
+        network: &ClosedNetwork,
+        seconds: u64,
+        change: impl FnOnce(&mut serde_json::Value),
+    ) -> Self {
         let help = Command::new("pebble-challtestsrv").arg("-h").output().unwrap().stderr;
         let dns = match String::from_utf8_lossy(&help).contains("-dns01") {
             true => "-dns01=:53",
@@ -35,12 +44,14 @@ impl Pebble {
             authority: None,
             _name_server: KillOnDrop(name_server.unwrap()),
         };
-        let own = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
-        let config = json!({"pebble": {
-            "listenAddress": "127.0.0.1:14000", "managementListenAddress": "127.0.0.1:15000", "httpPort": 80, "tlsPort": 443,
+        let own =
+            rcgen::generate_simple_self_signed(["localhost", "acme.example.org"].map(str::to_owned)).unwrap();
+        let mut config = json!({"pebble": {
+            "listenAddress": "0.0.0.0:14000", "managementListenAddress": "127.0.0.1:15000", "httpPort": 80, "tlsPort": 443,
             "certificate": "own.pem", "privateKey": "own.key", "certificateValidityPeriod": seconds,
             "profiles": {"shortlived": {"description": "for tests", "validityPeriod": seconds}},
         }});
+        change(&mut config["pebble"]);
         for (name, text) in [
             ("own.pem", own.cert.pem()),
             ("own.key", own.key_pair.serialize_pem()),
@@ -87,7 +98,8 @@ impl Pebble {
 
     pub(super) fn point(&self, name: &str, ip: &str) {
         let record = json!({"host": name, "addresses": [ip]}).to_string();
-        until("the name is set", || self.curl(&["-d", &record, "http://127.0.0.1:8055/add-aaaa"]).is_ok());
+        let url = format!("http://127.0.0.1:8055/add-{}", if ip.contains(':') { "aaaa" } else { "a" });
+        until("the name is set", || self.curl(&["-d", &record, &url]).is_ok());
     }
 
     /// Writes a program for `dns_command`, which notes its calls in the file `calls`, and fails if it gets the secret.

@@ -168,6 +168,17 @@ tests:
         exp_samples:
           - {labels: '{alertname="ClusterCertificateOverdue", instance="a"}', value: 1}
           - {labels: '{alertname="ClusterCertificateExpires", instance="a"}', value: 1}
+  - name: a tenant's domain and content do not arrive
+    interval: 1m
+    input_series:
+      - {series: 'ipfscluster_certificates_failing{job="cluster", instance="a"}', values: 1x1500}
+      - {series: 'ipfscluster_content_pins_never_arrived{job="cluster", instance="a"}', values: 1x1500}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 25h
+        exp_samples:
+          - {labels: '{alertname="ClusterCertificateFailing", instance="a"}', value: 1}
+          - {labels: '{alertname="ClusterContentNeverArrived"}', value: 1}
   - name: a name is not renewed
     interval: 1m
     input_series:

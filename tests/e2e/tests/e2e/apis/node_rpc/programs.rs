@@ -68,7 +68,14 @@ fn pins_and_the_name_of_the_node_are_what_they_are_in_kubo() {
         .and_then(|_| pair.both(&format!("pin/rm?arg={EMPTY}"), None))
         .unwrap();
     pair.both(&format!("pin/add?arg={whole}&timeout=1m"), None).unwrap();
-    for limit in ["timeout=500ms", "offline=true"] {
+    assert!(
+        call(pair.ports[1], &format!("pin/add?arg={partial}&offline=true"))["Message"]
+            .as_str()
+            .unwrap()
+            .contains(NOWHERE)
+    );
+    // Below the root, Kubo searches despite `offline`.
+    for limit in ["timeout=500ms", "offline=true&timeout=2s"] {
         for call in
             [format!("add?arg={NOWHERE}"), format!("add?arg={partial}"), format!("rm?arg={NOWHERE}/a")]
         {
@@ -139,5 +146,25 @@ fn the_own_origin_and_the_listed_ones_may_call_and_no_others() {
                 assert_eq!((got.status, may_read), (status, status == 200), "{holder:?} {origin} {path}");
             }
         }
+    }
+}
+
+#[test]
+fn a_gap_in_large_content_fails_a_call_and_a_denied_file_does_not() {
+    let peer = TestPeer::start(Holder::Node, &[("CLUSTER_IPFSPROXY_WAITFORPINS", "true")]).unwrap();
+    let port = proxy_port(&peer);
+    std::fs::write(peer.path("large"), cluster_testkit::content::random_bytes(1, 34 << 20)).unwrap();
+    let large = peer.add(&peer.path("large"), &[]).unwrap();
+    let list = |last: &str| {
+        let document = serde_json::json!([{"/": large}, {"/": last}]).to_string();
+        let answer = send(&mut Connection::open(port).unwrap(), "dag/put", Some(document.as_bytes()));
+        serde_json::from_slice::<Value>(&answer.body).unwrap()["Cid"]["/"].as_str().unwrap().to_owned()
+    };
+    let (whole, partial) = (list(EMPTY), list(NOWHERE));
+    peer.ctl(&["deny", "add", "--reason", "notice", &large]).unwrap();
+    for name in ["pin/add", "name/publish"] {
+        let [whole, partial] = [&whole, &partial].map(|cid| call(port, &format!("{name}?arg={cid}")));
+        assert!(whole.is_object() && whole["Message"].is_null(), "{whole}");
+        assert!(partial["Message"].as_str().unwrap().contains(NOWHERE), "{partial}");
     }
 }

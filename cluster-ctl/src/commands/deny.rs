@@ -1,0 +1,29 @@
+//! `deny add`, `deny ls` and `deny rm` (reference/takedowns.md).
+
+use super::parse::{parse_cid, parse_path};
+use crate::{cli::DenyCommand, failure::Failure, session::Session};
+use cluster_client::Cid;
+
+pub(super) async fn deny(session: &mut Session, command: DenyCommand) -> Result<(), Failure> {
+    match command {
+        DenyCommand::Add { path, reason } => {
+            let made = session.client.deny(&resolve(session, &path).await?, &reason).await?;
+            session.output.object(&made)?;
+            made.warnings.iter().for_each(|warning| session.output.note(&format!("warning: {warning}")));
+            session.output.note(
+                &"The content stays stored: `pin rm --force` removes a pin, and `deny rm` serves it again.",
+            );
+            Ok(())
+        }
+        DenyCommand::Ls => session.print_all(session.client.denied().await?).await,
+        DenyCommand::Rm { path } => Ok(session.client.allow(&resolve(session, &path).await?).await?),
+    }
+}
+
+async fn resolve(session: &Session, text: &str) -> Result<Cid, Failure> {
+    let path = parse_path(text)?;
+    match path.as_cid() {
+        Some(cid) => Ok(cid),
+        None => parse_cid(&session.client.resolve(&path).await?.cid),
+    }
+}

@@ -1,0 +1,96 @@
+//! Owners of pins, takedowns and certificates.
+
+use super::{Call, Client};
+use crate::Cid;
+use crate::{ClientError, Lines, Search};
+use cluster_api_types::{Certificate, Endpoints, OwnedPin, Owners, Takedown};
+use http::Method;
+
+impl Client {
+    /// Lists pins with the tenants that keep them: those of one `tenant`, or with `text` in a name or in that of an owner.
+    /// A Go peer, or one before 0.5.0, ignores these two and names no owners.
+    ///
+    /// # Errors
+    /// See [`ClientError`].
+    pub async fn owned_pins(
+        &self,
+        search: &Search,
+        tenant: Option<&str>,
+        text: Option<&str>,
+    ) -> Result<Lines<OwnedPin>, ClientError> {
+        let pairs = search.pairs();
+        let more = [("tenant", tenant), ("search", text), ("owners", Some("true"))]
+            .into_iter()
+            .filter_map(|(key, value)| Some((key, value?)));
+        self.stream(
+            Call::new(Method::GET, "/allocations")
+                .query(pairs.iter().map(|(key, value)| (&**key, &**value)).chain(more)),
+        )
+        .await
+    }
+
+    /// Lists the pins that a figure of the content's health counts, such as `below_minimum`.
+    ///
+    /// # Errors
+    /// See [`ClientError`].
+    pub async fn counted_pins(&self, figure: &str) -> Result<Lines<OwnedPin>, ClientError> {
+        self.stream(Call::new(Method::GET, "/health/content/").segment(figure).query([("owners", "true")]))
+            .await
+    }
+
+    /// Returns the tenants that keep a CID.
+    ///
+    /// # Errors
+    /// See [`ClientError`].
+    pub async fn owners(&self, cid: &Cid) -> Result<Owners, ClientError> {
+        self.object(Call::new(Method::GET, "/owners").query([("cids", &*cid.to_string())])).await
+    }
+
+    /// Takes a CID down on all peers.
+    ///
+    /// # Errors
+    /// See [`ClientError`].
+    pub async fn deny(&self, cid: &Cid, reason: &str) -> Result<Takedown, ClientError> {
+        self.object(Call::new(Method::POST, &format!("/denied/{cid}")).query([("reason", reason)])).await
+    }
+
+    /// Undoes a takedown.
+    ///
+    /// # Errors
+    /// See [`ClientError`].
+    pub async fn allow(&self, cid: &Cid) -> Result<(), ClientError> {
+        self.nothing(Call::new(Method::DELETE, &format!("/denied/{cid}"))).await
+    }
+
+    /// Returns the public URLs of the APIs.
+    ///
+    /// # Errors
+    /// See [`ClientError`].
+    pub async fn endpoints(&self) -> Result<Endpoints, ClientError> {
+        self.object(Call::new(Method::GET, "/endpoints")).await
+    }
+
+    /// Lists the takedowns.
+    ///
+    /// # Errors
+    /// See [`ClientError`].
+    pub async fn denied(&self) -> Result<Lines<Takedown>, ClientError> {
+        self.stream(Call::new(Method::GET, "/denied")).await
+    }
+
+    /// Lists the certificates for HTTPS.
+    ///
+    /// # Errors
+    /// See [`ClientError`].
+    pub async fn certificates(&self) -> Result<Lines<Certificate>, ClientError> {
+        self.stream(Call::new(Method::GET, "/certificates")).await
+    }
+
+    /// Orders the failing certificates at once, and lists all.
+    ///
+    /// # Errors
+    /// See [`ClientError`].
+    pub async fn retry_certificates(&self) -> Result<Lines<Certificate>, ClientError> {
+        self.stream(Call::new(Method::POST, "/certificates/retry")).await
+    }
+}

@@ -1,0 +1,68 @@
+//! Denies a block on all peers, and allows it again (reference/takedowns.md).
+
+use super::Operator;
+use cluster_core::{
+    access::Caller,
+    ports::{cluster_api::ApiError, content::LongCid},
+    tables::{Denied, DenyReasons, Rows, Write},
+    takedown::{Takedown, double_hash},
+};
+use cluster_ipns::Denylist;
+use cluster_runtime::now;
+
+impl Operator {
+    pub(super) async fn set_denied(
+        &self,
+        cid: LongCid,
+        reason: Option<String>,
+        by: Caller,
+    ) -> Result<Vec<String>, ApiError> {
+        if Denylist::is_exempt(&cid) {
+            return Err(ApiError::Impossible {
+                what: "deny it",
+                cause: "it is empty, and part of much other content".to_owned(),
+            });
+        }
+        let (key, name) = (double_hash(&cid), by.name.as_deref().unwrap_or_default().to_owned());
+        let row =
+            reason.clone().map(|reason| Takedown { cid: cid.to_string(), reason, by: name, time: now() });
+        let writes = |known: &Rows| match &row {
+            Some(row) => Ok(vec![Write::set::<Denied>(&key, true), Write::put::<DenyReasons>(&key, row)]),
+            None if known.has::<Denied>(&key) => {
+                Ok(vec![Write::set::<Denied>(&key, false), Write::delete::<DenyReasons>(&key)])
+            }
+            None => Err(ApiError::NotFound(format!("{cid} is not denied"))),
+        };
+        self.tables.write(writes).await?;
+        self.pin_service.audit.record_takedown(&by, cid.to_string(), reason);
+        Ok(if row.is_some() { self.who_may_still_serve() } else { Vec::new() })
+    }
+
+    /// A client that gets fewer blocks asks for the next one alone, and learns why.
+    pub(super) fn before_denied(&self, cids: Vec<LongCid>) -> Vec<LongCid> {
+        cids.into_iter().take_while(|cid| !self.roster.takedowns.has(cid)).collect()
+    }
+
+    fn who_may_still_serve(&self) -> Vec<String> {
+        let (roster, heard, silent) = (&self.roster, self.roster.heard(), self.roster.not_responding());
+        let warning = |peer| {
+            let (ping, name) = (roster.last_ping(&peer), roster.name_of(&peer));
+            Some(match ping.report {
+                _ if !heard.contains(&peer) || silent.contains(&peer) => {
+                    format!("{name} does not respond, and stops serving it only once it is back in touch")
+                }
+                None => format!(
+                    "{name} is a Go peer or runs an old release: add the CID to a denylist of its Kubo"
+                ),
+                Some(report) if report.public_node || ping.has_node(&peer) => return None,
+                Some(_) => format!(
+                    "the Kubo of {name} still serves it, unless its folder denylists links to that peer's file takedowns.deny"
+                ),
+            })
+        };
+        std::collections::BTreeSet::from_iter(roster.known_writers([]).into_iter().chain([roster.local]))
+            .into_iter()
+            .filter_map(warning)
+            .collect()
+    }
+}
