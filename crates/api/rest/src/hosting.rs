@@ -18,7 +18,7 @@ use cluster_core::{
     PinKey,
     ports::{ClusterApi, cluster_api::ApiError},
 };
-use futures_util::{StreamExt, stream};
+use futures_util::stream;
 use http::{StatusCode, request::Parts};
 
 const MAX_REASON: usize = 1000;

@@ -7,7 +7,6 @@ use crate::{
     dns_command::{self, TxtRecord},
 };
 use crate::{order_error::OrderError, transport::Transport};
-use http_body_util::BodyExt;
 use instant_acme::{
     Account, AuthorizationStatus, ChallengeType, Error, ExternalAccountKey, Identifier, NewAccount, NewOrder,
     Order, OrderStatus, RetryPolicy,
