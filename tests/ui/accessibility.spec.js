@@ -29,6 +29,7 @@ test("every view passes axe and fits the window, in light and dark, wide and on 
   await peer.call("POST", `tokens/${"w".repeat(64)}?scope=read,pin`);
   const token = await peer.tenant("acme", { max_bytes: 1 << 20, max_pins: 10 });
   await peer.add("own", {}, undefined, token);
+  await peer.call("POST", `denied/${await peer.add("denied")}?reason=${"W".repeat(300)}`);
   const site = "W".repeat(64);
   for (const version of [cid, await peer.add("next")])
     await peer.call("POST", `names/${site}/publish?path=/ipfs/${version}`);
@@ -46,6 +47,7 @@ test("every view passes axe and fits the window, in light and dark, wide and on 
     [`pins/${cid}`, "History"],
     ["pins/removed", "gone"],
     ["pins", "1 of 1", "Upload"],
+    ["pins/takedowns", "WWWW", "Take down a CID"],
     ["sites", "WWWW"],
     [`sites?name=${site}`, "Roll back", "Add a domain"],
     ["tenants", "acme", "Create a tenant"],

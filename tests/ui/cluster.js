@@ -25,7 +25,7 @@ const QUICK_AND_LOCAL = {
 
 /** A port below the range that the system gives to outgoing connections, so that it stays free over a restart. */
 let nextPort = 12_000 + Math.floor(Math.random() * 16_000);
-async function freePort() {
+export async function freePort() {
   for (;;) {
     const port = nextPort++;
     const server = createServer().listen(port, "127.0.0.1");

@@ -10,6 +10,9 @@ export const HOSTILE = `<img src=x onerror=alert(1)>"'&amp;#?%2F+\u202egpj.exe`;
 /** How the page shows it. */
 export const SHOWN = HOSTILE.replace("\u202e", "\\u{202e}");
 
+/** The browser maps this name to loopback, so that the page takes its user for a remote one. */
+export const REMOTE = "console.test";
+
 /** @type {ReturnType<typeof base.extend<{cluster: Cluster, peer: Peer}>>} */
 export const test = base.extend({
   // biome-ignore lint/correctness/noEmptyPattern: Playwright reads a fixture's needs from this pattern
@@ -27,7 +30,7 @@ export const test = base.extend({
     page.on("console", (message) => /Content.Security.Policy/i.test(message.text()) && faults.push(message.text()));
     page.on("request", (request) => {
       const url = new URL(request.url());
-      const isLocal = url.hostname === "127.0.0.1" || url.protocol === "blob:";
+      const isLocal = ["127.0.0.1", REMOTE].includes(url.hostname) || url.protocol === "blob:";
       if (!isLocal || url.pathname === "/ui/x") faults.push(`a request for ${url}`);
     });
     await use(page);
@@ -47,18 +50,19 @@ export const row = (page, hasText) => page.getByRole("row").filter({ hasText });
 /** @param {Page} page */
 export const title = (page) => page.getByRole("heading", { level: 1 });
 
-/** @param {Page} page @param {Peer} peer @param {string} [token] the password is used without it */
-export async function signIn(page, peer, view = "", token = undefined) {
+/** @param {Page} page @param {{url: string}} peer @param {string} [token] the password is used without it */
+export async function signIn(page, peer, view = "", token = undefined, credentials = `${USER}:${PASSWORD}`) {
   await page.goto(`${peer.url}/ui/#/${view}`);
   if (token) {
     await button(page, "Use a token instead").click();
     await page.getByLabel("Token").fill(token);
   } else {
-    await page.getByLabel("User").fill(USER);
-    await page.getByLabel("Password").fill(PASSWORD);
+    const [user = "", password = ""] = credentials.split(/:(.*)/);
+    await page.getByLabel("User").fill(user);
+    await page.getByLabel("Password").fill(password);
   }
   await page.keyboard.press("Enter");
-  await expect(button(page, "Sign out")).toBeVisible();
+  await button(page, "Sign out").waitFor();
 }
 
 /** Only a drop that the browser itself makes carries folders. @param {Page} page @param {string[]} files */

@@ -1,4 +1,5 @@
 import { defineConfig } from "@playwright/test";
+import { REMOTE } from "./fixtures.js";
 
 export default defineConfig({
   // Each test runs up to three peers beside the browser.
@@ -13,6 +14,9 @@ export default defineConfig({
     // A zone other than UTC shows mistakes in the conversion of times.
     timezoneId: "Asia/Kolkata",
     screenshot: "only-on-failure",
-    launchOptions: { executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium" },
+    launchOptions: {
+      executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium",
+      args: [`--host-resolver-rules=MAP ${REMOTE} 127.0.0.1`],
+    },
   },
 });

@@ -19,6 +19,7 @@ import { PinDetails } from "./views/pin.js";
 import { Pins } from "./views/pins.js";
 import { RemovedPins } from "./views/removed.js";
 import { Sites } from "./views/sites.js";
+import { Takedowns } from "./views/takedowns.js";
 import { TenantDetails, Tenants } from "./views/tenants.js";
 import { Tokens } from "./views/tokens.js";
 import { Upload } from "./views/upload.js";
@@ -36,6 +37,7 @@ function tenantViews({ query }) {
 /** @param {Route} route */
 function pinViews({ item, query }) {
   if (item === "removed") return h(RemovedPins, null);
+  if (item === "takedowns") return h(Takedowns, null);
   return item ? h(PinDetails, { key: item, cid: item, path: query.get("path") ?? "" }) : h(Pins, { query });
 }
 

@@ -19,6 +19,9 @@ const STATES = new Map([
   ["remote", { label: "On other peers", tone: "plain" }],
 ]);
 
+/** @type {State} */
+export const TAKEN_DOWN = { label: "Taken down", tone: "bad" };
+
 /** @param {string} status @returns {State} */
 export const stateOf = (status) => STATES.get(status) ?? { label: "Unknown", tone: "plain" };
 
@@ -27,6 +30,7 @@ export function summarize(pin) {
   const statuses = Object.values(pin.peer_map ?? {}).map((copy) => copy.status);
   return {
     state: stateOf([...STATES.keys()].find((status) => statuses.includes(status)) ?? ""),
+    error: Object.values(pin.peer_map ?? {}).find((copy) => copy.error)?.error ?? "",
     held: statuses.filter((status) => status === "pinned").length,
     wanted: statuses.filter((status) => status !== "remote" && status !== "unpinned").length,
   };

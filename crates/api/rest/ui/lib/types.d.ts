@@ -54,6 +54,30 @@ export interface Pin {
   metadata: Record<string, string> | null;
   origins: string[] | null;
 }
+/** A tenant that keeps a pin, and its name for it. */
+export interface Owner {
+  tenant: string;
+  name: string;
+}
+export interface Takedown {
+  cid: string;
+  reason: string;
+  by: string;
+  time: string;
+  warnings?: string[];
+}
+export interface Certificate {
+  name: string;
+  expires: string | null;
+  next_order: string | null;
+  error: string;
+  remedy: string;
+}
+export interface Endpoints {
+  rest: string;
+  pinning: string;
+  proxy: string;
+}
 export interface Copy {
   peername: string;
   status: string;
@@ -163,6 +187,7 @@ export interface Health {
   below_minimum: number;
   single_copy: number;
   no_copy: number;
+  never_arrived: number;
   stuck: number;
   moving_copies: number;
   moving_bytes: number;

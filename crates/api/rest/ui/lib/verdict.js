@@ -14,12 +14,13 @@ export function judge({
   below_minimum,
   single_copy,
   no_copy,
+  never_arrived,
 }) {
   if (not_known && !below_minimum)
     return { tone: "warn", title: "It is not known whether your content is safe", reason: `The cause: ${not_known}.` };
   if (!safe) {
     const reason = below_minimum
-      ? `${count(below_minimum, "pin has", "pins have")} fewer living copies than the minimum${no_copy ? `, and ${count(no_copy, "has", "have")} none at all` : ""}. New pins count until their content has arrived.`
+      ? `${count(below_minimum, "pin has", "pins have")} fewer living copies than the minimum${no_copy ? `, and ${count(no_copy, "has", "have")} none at all` : ""}. Your own new pins count until their content has arrived.`
       : "See the problems below.";
     return { tone: "bad", title: "Your content is not safe", reason };
   }
@@ -32,13 +33,23 @@ export function judge({
     const reason = `Every pin has its minimum, but ${count(below_factor, "pin is", "pins are")} below the replication factor. ${survives}`;
     return { tone: "warn", title: "Your content is safe, but copies are missing", reason };
   }
+  const awaited = never_arrived
+    ? ` The content of ${count(never_arrived, at_factor ? "other pin" : "pin")} has never arrived.`
+    : "";
+  if (!at_factor && awaited)
+    return { tone: "plain", title: "No content has arrived yet", reason: `Nothing is lost.${awaited}` };
   if (!at_factor)
     return {
       tone: "plain",
       title: "Nothing is pinned yet",
       reason: "Upload files or pin a CID, and the cluster will keep copies of them.",
     };
-  const reason = `${at_factor === 1 ? "The only pin has all its" : `All ${number(at_factor)} pins have all their`} copies. ${survives}`;
+  const whole = awaited
+    ? count(at_factor, "pin has all its", "pins have all their")
+    : at_factor === 1
+      ? "The only pin has all its"
+      : `All ${number(at_factor)} pins have all their`;
+  const reason = `${whole} copies. ${survives}${awaited}`;
   return survives_losses
     ? { tone: "good", title: "Your content is safe", reason }
     : { tone: "warn", title: "One lost peer can lose content", reason };

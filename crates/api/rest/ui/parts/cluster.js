@@ -1,12 +1,13 @@
 // Pieces that show peers, problems and changes, shared by several views.
 
-import { queryString } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
 import { bytes, count, shortId } from "../lib/format.js";
+import { gatewayUrl } from "../lib/links.js";
+import { linkTo } from "../lib/route.js";
 import { h } from "../vendor/preact.js";
 import { badge, foreign, warning } from "./basics.js";
 
-/** @import { Audit, AuditEntry, PeerContent, Problem, Query, Session } from "../lib/types.js" */
+/** @import { Audit, AuditEntry, Owner, PeerContent, Problem, Query } from "../lib/types.js" */
 
 const NEARLY_FULL = 0.9;
 
@@ -75,20 +76,17 @@ export function AuditGaps({ audit }) {
     : null;
 }
 
-/**
- * Content is opened only at the gateway. On the API's origin, its scripts could act as the signed-in user.
- * @param {Session} session @param {string} cid or an address below /ipns/ @param {Query} query
- */
-export function gatewayUrl({ gateway, gateway_url }, cid, query) {
-  const port = gateway.match(/\/tcp\/(\d+)/)?.[1];
-  if (!gateway_url && !port) return "";
-  const path = cid.startsWith("/ipns/") ? cid.split("/").map(encodeURIComponent).join("/") : `/ipfs/${cid}`;
-  const url = new URL(`${gateway_url || `http://${location.hostname}:${port}`}${path}${queryString(query)}`);
-  return url.origin === location.origin ? "" : url.href;
-}
+/** @param {Owner} owner @param {string} shown a name that need not be repeated */
+export const ownerLine = ({ tenant, name }, shown) =>
+  h(
+    "p",
+    { class: "name" },
+    h("a", { href: linkTo("pins", { tenant }) }, tenant),
+    name && name !== shown && h("span", { class: "muted" }, " as ", foreign(name)),
+  );
 
-/** @param {{cid: string, query?: Query, label?: string}} props */
-export function GatewayLink({ cid, query = {}, label = "Open in gateway" }) {
+/** @param {{cid: string, query?: Query, label?: string, otherwise?: string}} props */
+export function GatewayLink({ cid, query = {}, label = "Open in gateway", otherwise }) {
   const href = gatewayUrl(useApp().session, cid, query);
-  return href ? h("a", { class: "button", href, target: "_blank", rel: "noopener noreferrer" }, label) : null;
+  return href ? h("a", { class: "button", href, target: "_blank", rel: "noopener noreferrer" }, label) : otherwise;
 }

@@ -42,5 +42,5 @@ export function closable(close, ...content) {
 
 /** The button that had the focus is gone once a form has given way to its result. @param {HTMLElement | null} element */
 function focus(element) {
-  if (element) queueMicrotask(() => element.focus());
+  if (element) queueMicrotask(() => element.focus({ preventScroll: true }));
 }

@@ -2,9 +2,10 @@
 
 import { download, object } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
+import { gatewayUrl, isLoopback, NO_ADDRESS } from "../lib/links.js";
 import { h } from "../vendor/preact.js";
 import { hint, labelled, warning } from "./basics.js";
-import { GatewayLink, gatewayUrl } from "./cluster.js";
+import { GatewayLink } from "./cluster.js";
 import { closable, DialogButton } from "./dialog.js";
 import { Action } from "./forms.js";
 
@@ -22,7 +23,8 @@ export function ShareButton({ cid, name, type, compact }) {
   const content = (close) =>
     closable(
       close,
-      link ? labelled("Link", link) : hint("There is no link, because this peer has no gateway."),
+      link ? labelled("Link", link) : hint(`There is no link. ${NO_ADDRESS}`),
+      link && isLoopback(link) && hint(`This link opens only on the peer's machine. ${NO_ADDRESS}`),
       labelled("CID", cid),
       warning("Anybody who has the link or the CID can read the content. Neither can be taken back."),
       h("div", null, h(GatewayLink, { cid, query })),
@@ -43,7 +45,7 @@ export function DownloadButton({ cid, name: given, compact }) {
     const format = type !== "file" && (type === "other" ? "car" : "tar");
     const link = gatewayUrl(session, cid, { format, filename: format ? `${name}.${format}` : name, download: true });
     if (type === "file" && (size <= MOST_HELD || !link)) return download(`content/${cid}`, name);
-    if (!link) throw new Error("Only single files can be downloaded, because this peer has no gateway.");
+    if (!link) throw new Error(`Only single files can be downloaded. ${NO_ADDRESS}`);
     // In this tab, an error page of the gateway would end the uploads.
     open(link, "_blank", "noreferrer");
     return begun;

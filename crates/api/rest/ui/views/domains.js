@@ -4,7 +4,8 @@ import { object, request } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
 import { useLoad } from "../lib/load.js";
 import { endpoint } from "../lib/sites.js";
-import { Copyable, hint, loaded, table, warning } from "../parts/basics.js";
+import { Copyable, failure, hint, loaded, table, warning } from "../parts/basics.js";
+import { CertificateState, isValid, useCertificates } from "../parts/certificates.js";
 import { closable, DialogButton } from "../parts/dialog.js";
 import { Form, field } from "../parts/forms.js";
 import { useState } from "../vendor/hooks.js";
@@ -70,7 +71,21 @@ function DnsCheck({ site, domain, close }) {
 
 /** @param {{site: Site}} props */
 export function Domains({ site }) {
-  const { may } = useApp();
+  const { may, session } = useApp();
+  const certificates = useCertificates();
+  /** @param {string} domain */
+  const certificateOf = (domain) => certificates.data?.find(({ name }) => name === domain);
+  /** @param {string} domain */
+  function linked(domain) {
+    if (!isValid(certificateOf(domain))) return domain;
+    const port = session.gateway_url.match(/^https:\/\/[^/]+(:\d+)(\/|$)/)?.[1] ?? "";
+    return h("a", { href: `https://${domain}${port}/`, target: "_blank", rel: "noopener noreferrer" }, domain);
+  }
+  /** Adding a domain again retries its certificate alone. @param {string} domain */
+  function state(domain) {
+    const certificate = certificateOf(domain);
+    return certificate ? h(CertificateState, { certificate, retry: () => assign(site, domain) }) : "–";
+  }
   /** @param {string} domain */
   function actions(domain) {
     /** @param {() => void} close */
@@ -106,9 +121,11 @@ export function Domains({ site }) {
     "section",
     { class: "card" },
     h("div", { class: "heading" }, h("h2", null, "Domains"), may("admin") && add),
+    failure(certificates.error),
     site.domains.length
       ? table(site.domains, (domain) => domain, {
-          Domain: (domain) => h("strong", null, domain),
+          Domain: (domain) => h("strong", null, linked(domain)),
+          ...(site.domains.some(certificateOf) && { Certificate: state }),
           ...(may("admin") && { Actions: actions }),
         })
       : hint("None yet. With a domain, visitors reach the site at an address such as www.example.org."),

@@ -8,12 +8,13 @@ import { FIGURES, readPage } from "../lib/pin-pages.js";
 import { linkTo } from "../lib/route.js";
 import { judge } from "../lib/verdict.js";
 import { card, empty, facts, foreign, hint, icon, loaded, pinLink, table, warning, when } from "../parts/basics.js";
+import { CertificateState, isFailing, useCertificates } from "../parts/certificates.js";
 import { byName, fill, peerBadge, peerName, problemList } from "../parts/cluster.js";
 import { Action } from "../parts/forms.js";
 import { h } from "../vendor/preact.js";
 import { UploadButton } from "./upload.js";
 
-/** @import { Health, Tone, Totals } from "../lib/types.js" */
+/** @import { Certificate, Health, Tone, Totals } from "../lib/types.js" */
 
 const NEWEST_PINS = 4;
 
@@ -40,6 +41,7 @@ function figures(health) {
     ["single_copy", "warn"],
     ["no_copy", "bad"],
     ["stuck", "bad"],
+    ["never_arrived", "busy"],
   ];
   const tiles = all.map(([filter, tone]) =>
     h(
@@ -81,7 +83,7 @@ function Moving({ health }) {
 function NewestPins() {
   const { tick, may } = useApp();
   const page = useLoad("", tick, (signal) =>
-    readPage({ search: "", filter: "", order: "newest", isTenant: false }, "", signal),
+    readPage({ search: "", filter: "", tenant: "", order: "newest", isTenant: false }, "", signal),
   );
   const add = may("pin") && h(UploadButton, null);
   return card(
@@ -98,14 +100,26 @@ function NewestPins() {
   );
 }
 
+/** @param {Certificate[]} certificates */
+const certificateTable = (certificates) =>
+  table(certificates, ({ name }) => name, {
+    Domain: ({ name }) => h("strong", null, name),
+    Certificate: (certificate) =>
+      h(CertificateState, { certificate, retry: () => request("POST", "certificates/retry") }),
+  });
+
 export function Overview() {
+  const certificates = useCertificates();
+  const { failing, others } = Object.groupBy(certificates.data ?? [], (each) =>
+    isFailing(each) ? "failing" : "others",
+  );
   return loaded(useApp().health, (health) => {
     const problems = problemList(health.problems);
     const peers = (health.peers ?? []).toSorted(byName);
     return [
       verdict(health),
       figures(health),
-      problems && card("Problems", problems),
+      (problems || failing) && card("Problems", problems, failing && certificateTable(failing)),
       card(
         "Peers",
         table(peers, ({ peer }) => peer, {
@@ -120,6 +134,11 @@ export function Overview() {
           hint(["One peer can keep only one copy. Invite another under ", h("a", { href: "#/peers" }, "Peers"), "."]),
       ),
       h("div", { class: "columns" }, h(Moving, { health }), h(NewestPins, null)),
+      (others || certificates.error) &&
+        card(
+          "Certificates",
+          loaded(certificates, () => others && certificateTable(others)),
+        ),
     ];
   });
 }

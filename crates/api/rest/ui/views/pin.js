@@ -4,24 +4,44 @@ import { hasCode, object, request } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
 import { bytes, count, factors, withUnits } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
+import { nameOf, withOwners } from "../lib/pin-pages.js";
 import { sizeOf, stateOf, summarize } from "../lib/status.js";
-import { badge, Copyable, card, empty, facts, foreign, heading, hint, loaded, table, when } from "../parts/basics.js";
-import { AuditGaps, actor, byName, peerName } from "../parts/cluster.js";
+import { useTakedowns } from "../lib/takedowns.js";
+import {
+  badge,
+  Copyable,
+  card,
+  empty,
+  facts,
+  foreign,
+  heading,
+  hint,
+  loaded,
+  table,
+  warning,
+  when,
+} from "../parts/basics.js";
+import { AuditGaps, actor, byName, ownerLine, peerName } from "../parts/cluster.js";
 import { DialogButton } from "../parts/dialog.js";
 import { Action } from "../parts/forms.js";
 import { Fragment, h } from "../vendor/preact.js";
 import { Content } from "./content.js";
 import { EditPin } from "./pin-forms.js";
 import { RestoreButton, restore } from "./removed.js";
+import { ForcedUnpin, TakeDownButton, undoButton } from "./takedowns.js";
 
-/** @import { Audit, Pin, PinStatus } from "../lib/types.js" */
+/** @import { Audit, Owner, Pin, PinStatus } from "../lib/types.js" */
 
-/** @param {string} cid @param {AbortSignal} signal @returns {Promise<{pin?: Pin, tag: string}>} */
-async function readPin(cid, signal) {
+/** @typedef {Pin & {owners?: Owner[]}} OwnedPin */
+
+/** @param {string} cid @param {boolean} isOperator @param {AbortSignal} signal @returns {Promise<{pin?: OwnedPin, tag: string}>} */
+async function readPin(cid, isOperator, signal) {
   try {
     const response = await request("GET", `allocations/${cid}`, { signal });
+    const found = [await response.json()];
+    const [pin] = isOperator ? await withOwners(found, signal) : found;
     // A reverse proxy that compresses marks the tag as weak.
-    return { pin: await response.json(), tag: (response.headers.get("ETag") ?? "").replace(/^W\/|"/g, "") };
+    return { pin, tag: (response.headers.get("ETag") ?? "").replace(/^W\/|"/g, "") };
   } catch (error) {
     if (hasCode(error, 404)) return { tag: "" };
     throw error;
@@ -84,8 +104,9 @@ function history(audit) {
   return [h(AuditGaps, { audit }), changes];
 }
 
-/** @param {{pin: Pin, tag: string, troubled: boolean}} props */
-function PinActions({ pin, tag, troubled }) {
+/** @param {{pin: OwnedPin, tag: string, troubled: boolean, isDenied: boolean}} props */
+function PinActions({ pin, tag, troubled, isDenied }) {
+  const { cid, owners = [] } = pin;
   const { may } = useApp();
   const retry = () => request("POST", `pins/${pin.cid}/recover`).then(() => ({ text: "The peers try again." }));
   async function unpin() {
@@ -99,20 +120,29 @@ function PinActions({ pin, tag, troubled }) {
     may("pin") &&
       pin.type === "pin" &&
       h(DialogButton, { label: "Edit", title: "Edit pin", content: (close) => h(EditPin, { pin, tag, close }) }),
-    may("unpin") && h(Action, { label: "Unpin", kind: "danger", run: unpin }),
+    owners.length
+      ? may("admin") &&
+          h(DialogButton, {
+            label: "Unpin",
+            kind: "danger",
+            title: "Unpin for all owners",
+            content: (close) => h(ForcedUnpin, { cid, owners, isDenied, close }),
+          })
+      : may("unpin") && h(Action, { label: "Unpin", kind: "danger", run: unpin }),
   );
 }
 
 /** @param {{cid: string, path: string}} props */
 export function PinDetails({ cid, path }) {
   const { tick, may, session } = useApp();
-  const stored = useLoad(cid, tick, (signal) => readPin(cid, signal));
+  const stored = useLoad(cid, tick, (signal) => readPin(cid, !session.tenant, signal));
   const status = useLoad(
     cid,
     tick,
     (signal) => /** @type {Promise<PinStatus>} */ (object("GET", `pins/${cid}`, { query: { verbose: true }, signal })),
   );
   const { pin, tag = "" } = stored.data ?? {};
+  const takedown = useTakedowns().of(pin?.cid ?? cid);
   // Every peer searches its log for this, so it is read again only when the pin has changed.
   const audit = useLoad(
     `${cid} ${stored.data?.tag}`,
@@ -122,7 +152,7 @@ export function PinDetails({ cid, path }) {
   const troubled = Object.values(status.data?.peer_map ?? {}).some(
     (copy) => copy.error || stateOf(copy.status).tone === "bad",
   );
-  const failure = session.tenant && Object.values(status.data?.peer_map ?? {}).find((copy) => copy.error)?.error;
+  const failure = session.tenant && status.data && summarize(status.data).error;
   const forget = () => request("DELETE", `pins/${cid}`).then(() => ({ text: "The pin is removed from the list." }));
   const gone = failure
     ? empty(
@@ -141,12 +171,28 @@ export function PinDetails({ cid, path }) {
     Fragment,
     null,
     heading(
-      foreign(pin ? pin.name || "Pin without a name" : status.data?.name || "Pin"),
-      pin && h(PinActions, { pin, tag, troubled }),
+      foreign(pin ? nameOf(pin) || "Pin without a name" : status.data?.name || "Pin"),
+      pin && h(PinActions, { pin, tag, troubled, isDenied: Boolean(takedown) }),
+      may("admin") && !session.tenant && (takedown ? undoButton(takedown) : h(TakeDownButton, { cid })),
     ),
     h(Copyable, { label: "CID", text: cid }),
     loaded(stored, () => [
-      pin && h(Content, { key: path, root: cid, name: pin.name || cid, path, isComplete }),
+      takedown &&
+        h(
+          "p",
+          { class: "note bad" },
+          "Taken down ",
+          when(takedown.time),
+          takedown.by && [" by ", foreign(takedown.by)],
+          takedown.reason && [": ", foreign(takedown.reason)],
+        ),
+      pin && failure && warning(foreign(withUnits(failure))),
+      pin?.owners?.[0] &&
+        card(
+          "Owners",
+          pin.owners.map((owner) => ownerLine(owner, "")),
+        ),
+      pin && !takedown && h(Content, { key: path, root: cid, name: nameOf(pin) || cid, path, isComplete }),
       pin ? options(pin, status.data) : h("div", { class: "card" }, gone),
       !(failure && !pin) && card("Holders", loaded(status, holders)),
       card("History", loaded(audit, history)),

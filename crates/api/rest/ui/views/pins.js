@@ -2,15 +2,17 @@
 
 import { list, object } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
-import { bytes, count, plain } from "../lib/format.js";
+import { bytes, count, plain, withUnits } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { FIGURES, readPage, readStatuses } from "../lib/pin-pages.js";
 import { linkTo } from "../lib/route.js";
-import { sizeOf, stateOf, summarize } from "../lib/status.js";
+import { sizeOf, stateOf, summarize, TAKEN_DOWN } from "../lib/status.js";
+import { useTakedowns } from "../lib/takedowns.js";
 import {
   badge,
   empty,
   failure,
+  foreign,
   heading,
   hint,
   identifier,
@@ -20,6 +22,7 @@ import {
   table,
   when,
 } from "../parts/basics.js";
+import { ownerLine } from "../parts/cluster.js";
 import { rowActions } from "../parts/file-actions.js";
 import { fileIcon, useTypes } from "../parts/file-icon.js";
 import { Action, choice, field } from "../parts/forms.js";
@@ -34,6 +37,7 @@ import { quotaLine } from "./usage.js";
 /** @import { Totals } from "../lib/types.js" */
 /** @typedef {{selected: Map<string, number>, setSelected: (sizes: Map<string, number>) => void}} Selection */
 
+const OWNERS_SHOWN = 3;
 const TYPING_MS = 250;
 const FILTERS = {
   "": "Any status",
@@ -86,15 +90,22 @@ function SelectionBar({ page, selected, setSelected }) {
   );
 }
 
+/** @param {Row} row */
+const ownersCell = ({ owners, name }) => [
+  owners.slice(0, OWNERS_SHOWN).map((owner) => ownerLine(owner, name)),
+  owners.length > OWNERS_SHOWN && hint(`and ${owners.length - OWNERS_SHOWN} more`),
+];
+
 /** @param {Selection & {rows: Row[]}} props */
 function PinTable({ rows, selected, setSelected }) {
   const cids = rows.map(({ cid }) => cid).join(",");
   const statuses = useLoad(cids, useApp().tick, (signal) => readStatuses(cids, signal));
+  const takedowns = useTakedowns();
   const summaries = rows.map((row) => {
     const status = statuses.data?.find(({ cid }) => cid === row.cid);
     return { ...row, summary: status && summarize(status), size: sizeOf(status) ?? 0 };
   });
-  const types = useTypes(summaries.filter(({ summary }) => summary?.held));
+  const types = useTypes(summaries.filter(({ cid, summary }) => summary?.held && !takedowns.of(cid)));
   /** @param {Row & {size: number}} row */
   function nameCell(row) {
     const others = [...selected].filter(([cid]) => cid !== row.cid);
@@ -120,13 +131,21 @@ function PinTable({ rows, selected, setSelected }) {
     }),
     table(summaries, ({ cid }) => cid, {
       Name: nameCell,
+      ...(rows.some(({ owners }) => owners.length) && { Owners: ownersCell }),
       Size: ({ size }) => (size ? bytes(size) : "–"),
       CID: ({ cid }) => identifier(cid),
-      Status: ({ summary }) => badge(summary?.state ?? { label: "Asking…", tone: "plain" }),
+      Status: ({ cid, summary }) =>
+        takedowns.of(cid)
+          ? badge(TAKEN_DOWN)
+          : [
+              badge(summary?.state ?? { label: "Asking…", tone: "plain" }),
+              summary?.error && h("p", { class: "detail cause" }, foreign(withUnits(summary.error))),
+            ],
       Copies: ({ summary, least }) => (summary ? `${summary.held} of ${Math.max(summary.wanted, least)}` : "–"),
       Changed: ({ created }) => when(created),
       // Until a peer has the content, a link would only hang.
       Actions: ({ cid, name, summary }) =>
+        !takedowns.of(cid) &&
         (!summary || summary.held > 0 || summary.state === stateOf("sharded")) &&
         rowActions({ cid, name, type: types.get(cid) }),
     }),
@@ -147,6 +166,7 @@ function Pages({ wanted, ...selection }) {
     if (cursor) return empty("No further pins", "This is the end of the list.");
     if (wanted.search) return empty("No pin matches", "Search for any part of a name, or for a whole CID.");
     if (wanted.filter) return empty("No pin matches", "No pin has this status now.");
+    if (wanted.tenant) return empty("No pin matches", "This tenant has no pins.");
     return empty("No pins yet", may("pin") && "Upload files, drop them here, or pin a CID that the peers can fetch.");
   }
   const pages = pager(
@@ -158,6 +178,7 @@ function Pages({ wanted, ...selection }) {
     "div",
     { class: "card file-table" },
     wanted.filter === "stuck" && hint("These pins wait for repairs. Those that no peer can help are among them."),
+    wanted.filter === "never_arrived" && hint("The cluster has never had this content, so nothing is lost."),
     loaded(page, ({ rows }) => (rows.length ? h(PinTable, { rows, ...selection }) : nothing())),
     (cursor || next) && pages,
   );
@@ -169,7 +190,11 @@ function PinsetTotal() {
     useApp().tick,
     (signal) => /** @type {Promise<Totals>} */ (object("GET", "totals", { signal })),
   );
-  return hint(totals.data ? `${count(totals.data.pins, "pin")} in all` : "…");
+  return hint([
+    totals.data ? `${count(totals.data.pins, "pin")} in all` : "…",
+    " · ",
+    h("a", { href: "#/pins/takedowns" }, "Takedowns"),
+  ]);
 }
 
 /** @param {{query: URLSearchParams}} props */
@@ -177,32 +202,38 @@ export function Pins({ query }) {
   const { may, session, account } = useApp();
   const [search = "", filter = "", order = ""] = ["search", "filter", "order"].map((name) => query.get(name) ?? "");
   const isTenant = Boolean(session.tenant);
+  const tenant = (!isTenant && query.get("tenant")) || "";
   const [typed, setTyped] = useState(search);
   const [selected, setSelected] = useState(/** @type {Map<string, number>} */ (new Map()));
   /** @param {Record<string, string>} change */
-  const show = (change) => location.replace(linkTo("pins", { search, filter, order, ...change }));
+  const show = (change) => location.replace(linkTo("pins", { search, filter, tenant, order, ...change }));
   useEffect(() => setTyped((old) => (old.trim() === search ? old : search)), [search]);
   useEffect(() => {
     if (typed.trim() === search) return;
     const timer = setTimeout(
-      () => location.replace(linkTo("pins", { search: typed.trim(), filter, order })),
+      () => location.replace(linkTo("pins", { search: typed.trim(), filter, tenant, order })),
       TYPING_MS,
     );
     return () => clearTimeout(timer);
-  }, [typed, search, filter, order]);
+  }, [typed, search, filter, tenant, order]);
 
-  const wanted = { search, filter, order: order || "newest", isTenant };
+  const wanted = { search, filter, tenant, order: order || "newest", isTenant };
   return h(
     Fragment,
     null,
-    heading("Pins", may("pin") && [h(NewPinButton, null), h(UploadButton, null)]),
-    isTenant ? account.data && quotaLine(account.data) : h(PinsetTotal, null),
+    heading(
+      tenant ? ["Pins of ", foreign(tenant)] : "Pins",
+      tenant
+        ? h("a", { class: "button", href: linkTo("pins", { search, filter, order }) }, "All owners")
+        : may("pin") && [h(NewPinButton, null), h(UploadButton, null)],
+    ),
+    isTenant ? account.data && quotaLine(account.data) : !tenant && h(PinsetTotal, null),
     h(
       "div",
       { class: "filters compact" },
       field("Search", {
         type: "search",
-        placeholder: "Search by name or CID",
+        placeholder: isTenant ? "Search by name or CID" : "Search by name, tenant or CID",
         value: typed,
         onInput: (event) => setTyped(event.currentTarget.value),
       }),

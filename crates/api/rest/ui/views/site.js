@@ -3,6 +3,7 @@
 import { object, request } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
 import { bytes, count, duration } from "../lib/format.js";
+import { gatewayUrl, NO_ADDRESS } from "../lib/links.js";
 import { useLoad } from "../lib/load.js";
 import { linkTo } from "../lib/route.js";
 import { endpoint, findSite, isOwn, mayPublish } from "../lib/sites.js";
@@ -126,6 +127,7 @@ export function SiteDetails({ id }) {
         : "This address stays the same, and leads to the current version.",
       !isOwn(session, id) && [" Tenant: ", h("a", { href: linkTo("tenants", { name: id.tenant }) }, id.tenant)],
     ]),
+    !gatewayUrl(session, site.address) && hint(`There is no link. ${NO_ADDRESS}`),
     site.notes.map((note) => warning(foreign(note))),
   ];
   const missing = empty(

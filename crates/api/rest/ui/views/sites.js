@@ -64,7 +64,8 @@ const siteTable = (sites, withTenants) =>
     ],
     Size: ({ versions: [current] }) => versionSize(current),
     Changed: ({ versions: [current] }) => when(current?.time ?? ""),
-    Gateway: ({ address, versions }) => versions.length > 0 && h(GatewayLink, { cid: address, label: "Open" }),
+    Gateway: ({ address, versions }) =>
+      versions.length > 0 && h(GatewayLink, { cid: address, label: "Open", otherwise: "No public address" }),
   });
 
 function SiteList() {

@@ -162,7 +162,11 @@ export function TenantDetails({ name }) {
   return h(
     Fragment,
     null,
-    heading(foreign(name), found.data && may("admin") && actions(found.data)),
+    heading(
+      foreign(name),
+      found.data && h("a", { class: "button", href: linkTo("pins", { tenant: name }) }, "Show pins"),
+      found.data && may("admin") && actions(found.data),
+    ),
     loaded(found, (tenant) => [
       tenant.suspended && warning("This tenant is suspended: its tokens are refused, and its pins are kept."),
       h(Usage, { tenant }, may("admin") && tokens),

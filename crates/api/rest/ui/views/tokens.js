@@ -11,7 +11,7 @@ import { useState } from "../vendor/hooks.js";
 import { Fragment, h } from "../vendor/preact.js";
 import { tokenUsage } from "./token-usage.js";
 
-/** @import { Token } from "../lib/types.js" */
+/** @import { Children, Endpoints, Token } from "../lib/types.js" */
 
 const SCOPES = {
   read: "See pins, sites, peers and health.",
@@ -31,18 +31,21 @@ const tokensOf = (tenant) => (tenant ? `tenants/${tenant}/tokens` : "tokens");
 
 /** @param {{tenant?: string, close: () => void}} props */
 function NewToken({ tenant, close }) {
-  const [{ token, scope }, setMade] = useState({ token: "", scope: "" });
+  const [usage, setUsage] = useState(/** @type {Children} */ (undefined));
   const [publishes, setPublishes] = useState(false);
-  if (token) return closable(close, tokenUsage(token, scope.split(",")));
+  if (usage) return closable(close, usage);
   /** @param {import("../parts/forms.js").Values} value */
   async function onSubmit(value) {
     const scope = [...Object.keys(SCOPES).filter(value), ...(publishes ? [`publish:${value("site")}`] : [])].join(",");
     if (!scope) throw new Error("Choose at least one scope.");
+    // A token is shown only once, so nothing may fail after it is made.
+    /** @type {Endpoints} */
+    const endpoints = await object("GET", "endpoints");
     /** @type {{token: string}} */
     const made = await object("POST", `${tokensOf(tenant)}/${encodeURIComponent(value("name"))}`, {
       query: { scope, expires: value("expires") },
     });
-    setMade({ token: made.token, scope });
+    setUsage(tokenUsage(made.token, scope.split(","), endpoints));
   }
   /** @param {Event} event */
   function onChange(event) {
