@@ -16,7 +16,7 @@ pub(crate) use name_args::{
     DomainArgs, DomainCommand, KeyFormatArg, NameCommand, PublishArgs, SettingsArgs, WhichName,
 };
 pub(crate) use operator_args::{
-    AuditArgs, BackupArgs, DenyCommand, FollowersCommand, GetArgs, HistoryCommand, TokenCommand,
+    AuditArgs, BackupArgs, DenyCommand, DisksCommand, FollowersCommand, GetArgs, HistoryCommand, TokenCommand,
 };
 pub(crate) use pin_args::{PinAddArgs, PinCommand, PinEditArgs, PinUpdateArgs, WaitArgs};
 pub(crate) use search_args::{OrderArg, SearchArgs};
@@ -210,6 +210,9 @@ pub(crate) enum Command {
     /// Open the cluster to volunteers, and see what they hold
     #[command(subcommand)]
     Followers(FollowersCommand),
+    /// List, drain or replace the disks of embedded nodes
+    #[command(subcommand)]
+    Disks(DisksCommand),
     /// Take content down: no peer serves or accepts it
     #[command(subcommand)]
     Deny(DenyCommand),

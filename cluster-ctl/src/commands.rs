@@ -4,6 +4,7 @@ mod access;
 mod add;
 mod backup;
 mod deny;
+mod disks;
 mod files;
 mod follow;
 mod followers;
@@ -75,6 +76,7 @@ async fn dispatch(session: &mut Session, command: Command) -> Result<(), Failure
         Command::Token(command) => access::token(session, command).await,
         Command::Tenant(command) => tenants::tenant(session, command).await,
         Command::Followers(command) => followers::followers(session, command).await,
+        Command::Disks(command) => disks::disks(session, command).await,
         Command::Deny(command) => deny::deny(session, command).await,
         Command::Audit(args) => access::audit(session, args).await,
         Command::History { command } => history::history(session, command).await,

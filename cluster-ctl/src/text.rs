@@ -5,6 +5,7 @@ mod access;
 mod added;
 mod backup;
 mod browse;
+mod disks;
 mod files;
 mod followers;
 mod health;

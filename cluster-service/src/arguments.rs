@@ -85,6 +85,9 @@ pub(crate) struct InitArguments {
     /// Serve the gateway over HTTPS under this domain or IP address, with a certificate from Let's Encrypt. May be repeated
     #[arg(long = "domain", value_name = "name", value_delimiter = ',', value_parser = cluster_config::certificate_name)]
     domains: Vec<String>,
+    /// Keep the embedded node's content in this folder, such as /mnt/a or /mnt/a=4TB. May be repeated
+    #[arg(long = "disk", value_name = "path[=size]", conflicts_with = "source_url")]
+    disks: Vec<cluster_config::NodeDisk>,
     /// Also serve the web page and the APIs under that domain, on their own ports and with a password
     #[arg(long, conflicts_with = "source_url")]
     console: bool,
@@ -378,6 +381,7 @@ impl InitArguments {
             ipfs,
             public,
             domains,
+            disks,
             console,
             format,
             custom_secret,
@@ -397,6 +401,7 @@ impl InitArguments {
             ipfs,
             public,
             domains,
+            disks,
             console,
             format,
             peers,

@@ -74,6 +74,12 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "at this rate, {{ $labels.instance }} is full within a day"}
 
+      - alert: ClusterDiskFailed
+        expr: ipfscluster_node_disk_failed > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "the disk {{ $labels.disk }} of {{ $labels.instance }} has failed: see `cluster-ctl disks ls`"}
+
       - alert: ClusterBlocksDamaged
         expr: delta(ipfscluster_node_damaged_blocks[1h]) > 0
         labels: {severity: warning}

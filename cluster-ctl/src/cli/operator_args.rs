@@ -150,3 +150,32 @@ pub(crate) enum DenyCommand {
         path: String,
     },
 }
+
+/// Commands about disks.
+#[derive(Debug, Subcommand)]
+pub(crate) enum DisksCommand {
+    /// Show the fill, errors and latency of each disk
+    Ls {
+        /// Only those of the contacted peer
+        #[arg(long)]
+        local: bool,
+    },
+    /// Move the blocks of a disk of the contacted peer to its other disks
+    Drain {
+        /// As "disks ls" shows it
+        path: String,
+        /// Wait until the disk may be removed
+        #[arg(short = 'w', long)]
+        wait: bool,
+    },
+    /// Let a disk take blocks again
+    Undrain {
+        /// As "disks ls" shows it
+        path: String,
+    },
+    /// Use the empty disk that is now mounted where another one was
+    Replace {
+        /// As "disks ls" shows it
+        path: String,
+    },
+}

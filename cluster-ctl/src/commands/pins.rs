@@ -66,7 +66,7 @@ pub(super) async fn pin(session: &mut Session, command: PinCommand) -> Result<()
             let cid = parse_cid(&cid)?;
             let pin = session.client.allocation(&cid).await?;
             // A tenant may not ask, and a Go peer cannot tell.
-            let owners = session.client.owners(&cid).await.map(|found| found.owners).unwrap_or_default();
+            let owners = session.client.owners(&cid).await.unwrap_or_default();
             Ok(session.output.object(&OwnedPin { pin, owners })?)
         }
         PinCommand::Ls { health: Some(figure), .. } => {

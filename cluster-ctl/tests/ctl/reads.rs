@@ -152,8 +152,8 @@ async fn lists_empty_full_and_broken() {
             "GET /pins".to_owned(),
             format!("GET /pins?cids={CID}%2Cbafkqaaa"),
             "GET /pins?filter=pinned%2Cerror&local=true".to_owned(),
-            "GET /allocations?filter=all".to_owned(),
-            "GET /allocations?filter=pin".to_owned(),
+            "GET /allocations?filter=all&owners=true".to_owned(),
+            "GET /allocations?filter=pin&owners=true".to_owned(),
             "POST /pins/recover".to_owned(),
             "GET /peers".to_owned(),
         ]

@@ -2,6 +2,7 @@
 
 use cluster_blockstore::{Node, NodeConfig};
 use cluster_config::{Config, EmbeddedConfig, Prepared};
+use cluster_core::disk::NodeDisk;
 use cluster_core::ports::{Datastore, ipfs_connector::IpfsError};
 use cluster_datastore::{FjallStore, OpenError};
 use cluster_kubo::{Kubo, KuboConfig, KuboConfigError};
@@ -40,6 +41,12 @@ pub fn node(prepared: &Prepared, embedded: &EmbeddedConfig) -> Result<Node, Ipfs
     let config = NodeConfig {
         id: prepared.identity.id(),
         folder: prepared.base.join(&embedded.folder),
+        disks: embedded
+            .disks
+            .iter()
+            .map(|disk| NodeDisk { folder: prepared.base.join(&disk.folder), ..*disk })
+            .collect(),
+        disk_timeout: embedded.disk_timeout,
         // A small node keeps 8 MiB free for compaction, and none works with less than 64 MiB.
         storage_max: embedded
             .storage_max

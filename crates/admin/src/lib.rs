@@ -56,6 +56,7 @@ pub use move_content::{MoveError, run as move_content};
 pub use online_export::run as export_from_running;
 pub use online_export_error::OnlineExportError;
 pub use opened::{OpenedState, writer};
+pub use running_peer::own_disks;
 pub use trial::try_stores;
 
 use cluster_config::Prepared;

@@ -90,7 +90,7 @@ pub fn run(
     };
     let node = content::node(prepared, &embedded)?;
     let transfer = Transfer::new(&*opened.store, kubo, node.clone(), to);
-    let (left, pins) = (runtime.block_on(Box::pin(transfer.run()))?, transfer.pins.get());
+    let (mut left, pins) = (runtime.block_on(Box::pin(transfer.run()))?, transfer.pins.get());
     if to == IpfsKind::Embedded {
         setup.left.extend(runtime.block_on(transfer.blocks_only_in_kubo()));
     }
@@ -98,13 +98,16 @@ pub fn run(
     node.close()?;
     opened.store.close().map_err(StateError::from)?;
 
-    let folder = prepared.base.join(&embedded.folder);
+    let disks = cluster_blockstore::find_disks(&prepared.base.join(&embedded.folder))?;
+    let folder = Vec::from_iter(disks.present.iter().map(|disk| disk.display().to_string())).join(" and ");
+    let missing = disks.missing.iter().filter(|_| to == IpfsKind::Kubo);
+    left.extend(missing.map(|(disk, cause)| format!("what is only on the disk {}: {cause}", disk.display())));
     Config::rewrite(&prepared.base, "what holds the content", |config| {
         config.embedded = (to == IpfsKind::Embedded).then_some(embedded);
         // Kubo has a gateway of its own on the same port.
         config.gateway.take_if(|gateway| to == IpfsKind::Kubo && *gateway == GatewayConfig::default());
     })?;
-    let folder = folder.display();
+
     match (to, left.is_empty()) {
         (IpfsKind::Embedded, true) => eprintln!(
             "moved {pins} pins to {folder}. The peer needs Kubo no longer. Kubo still has its copy."

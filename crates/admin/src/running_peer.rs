@@ -12,6 +12,22 @@ use std::{
 
 /// The peer reads all claims to count them.
 const PREVIEW_LIMIT: Duration = Duration::from_secs(60);
+const DISKS_LIMIT: Duration = Duration::from_secs(5);
+
+/// Asks the running peer about its disks.
+pub async fn own_disks(
+    config: &Config,
+    environment: &Environment,
+) -> Option<Vec<cluster_client::api_types::Disk>> {
+    client(config, environment)?
+        .timeout(DISKS_LIMIT)
+        .build()
+        .await
+        .ok()?
+        .disks(cluster_client::Scope::Local)
+        .await
+        .ok()
+}
 
 /// Returns `None` if the peer has no REST API that this machine can reach.
 pub(crate) fn client(config: &Config, environment: &Environment) -> Option<ClientBuilder> {

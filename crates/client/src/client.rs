@@ -4,6 +4,7 @@ mod add;
 mod backup;
 mod blocks;
 mod browse;
+mod disks;
 mod files;
 mod followers;
 mod health;

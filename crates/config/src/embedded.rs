@@ -4,8 +4,10 @@ use crate::notation::ImportSettings;
 use crate::notation::{
     Addresses, AnySize, AtLeast, GatewayUrls, HOUR, MemorySize, OptionalDuration, PeerAddresses, SpaceLimit,
 };
+use crate::notation::{Disks, PositiveDuration};
 use cluster_core::Multiaddr;
 use cluster_core::byte_size::ByteSize;
+use cluster_core::disk::NodeDisk;
 use cluster_kubo::GatewayUrl;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -44,7 +46,16 @@ pub struct EmbeddedConfig {
     /// Folder of the content, relative to the folder of this file. It may be on another disk.
     #[default("blocks")]
     pub folder: PathBuf,
-    /// Space that the folder may take, such as "500GB". With "0B", it may fill the disk, except for a reserve.
+    /// Folders on several disks for the content, such as "/mnt/a", or "/mnt/b=4TB" with a capacity. The index stays in `folder`,
+    /// which then gets new content only if it is listed too.
+    #[serde(with = "Disks")]
+    pub disks: Vec<NodeDisk>,
+    /// A disk has failed if a read takes this long, or a write three times as long.
+    #[default(Duration::from_secs(10))]
+    #[serde(with = "PositiveDuration")]
+    #[schemars(extend("hidden" = true))]
+    pub disk_timeout: Duration,
+    /// Space that the node may take on all disks, such as "500GB". With "0B", it may fill the disk, except for a reserve.
     #[serde(with = "SpaceLimit")]
     pub storage_max: Option<ByteSize>,
     /// Trustless gateways, such as "https://gateway.example". They are asked, in this order, for blocks of pins

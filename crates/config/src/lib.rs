@@ -102,7 +102,7 @@ mod without_effect;
 pub use address::is_local;
 pub use certificate_name::certificate_name;
 pub use cluster::{ClusterConfig, ConnectionManagerConfig, PubsubConfig, ResourceManagerConfig};
-pub use cluster_core::byte_size::ByteSize;
+pub use cluster_core::{byte_size::ByteSize, disk::NodeDisk};
 pub use consensus::{BatchingConfig, ConsensusConfig, ConsensusKind, CrdtConfig, RaftConfig};
 pub use convert::{Conversion, ConvertError, Converted};
 pub use datastore::DatastoreConfig;

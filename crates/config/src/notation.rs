@@ -15,6 +15,7 @@ use crate::{
     secret_text::SecretText,
 };
 use cluster_core::byte_size::ByteSize;
+use cluster_core::disk::NodeDisk;
 use cluster_core::{ClusterSecret, Multiaddr, PeerId, go_duration, metric::DiskMetric};
 use cluster_kubo::{ApiSecret, BadGatewayUrl, GatewayUrl};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -149,6 +150,10 @@ notations! {
         read(list: Vec<String>) => list.iter().map(|text| text.parse()).collect::<Result<_, BadGatewayUrl>>()
             // A refused URL may hold a password.
             .map_err(|error| wrong("another text (not shown)", error)),
+        write(value) => texts(value),
+    }
+    Disks: Texts as Vec<NodeDisk> {
+        read(list: Vec<String>) => list.iter().map(|text| text.parse().map_err(|expected| wrong(quote(text), expected))).collect(),
         write(value) => texts(value),
     }
     BrowserUrl: Label as Option<String> {

@@ -21,6 +21,7 @@ pub use config::{NameDeps, OperatorConfig, PeerConfig, PeerDeps, PeerSettings, P
 pub use followers::{ShareKeeper, SpotChecker, follower_config};
 pub use membership::Membership;
 pub use membership::trust_watch::TrustWatch;
+pub use operator::disks::DISKS;
 pub use ownership::claims::ClaimReconciler;
 pub use ownership::mfs::MfsService;
 pub use peer::Peer;

@@ -2,6 +2,7 @@
 
 mod backup;
 mod backup_gaps;
+pub(crate) mod disks;
 mod invitations;
 mod opening;
 mod peer_queries;
@@ -25,6 +26,7 @@ use crate::{
     roster::Roster,
 };
 use bytes::Bytes;
+use cluster_core::disk::{DiskAction, DiskReport};
 use cluster_core::{
     Multiaddr, Pin, PinKey,
     access::{Caller, Rights},
@@ -193,6 +195,14 @@ impl OperatorApi for Operator {
         Box::pin(async move {
             self.ipfs.get_blocks(self.before_denied(cids), MAX_BLOCK).await.unwrap_or_default()
         })
+    }
+
+    fn disks(&self, is_local: bool) -> BoxFuture<'_, Vec<DiskReport>> {
+        Box::pin(disks::list(&self.topic_rpc, is_local))
+    }
+
+    fn change_disk(&self, action: DiskAction, path: String) -> BoxFuture<'_, Result<(), ApiError>> {
+        Box::pin(disks::change(self.topic_rpc.clone(), action, path))
     }
 
     fn api_url(&self, api: &str) -> Option<&str> {

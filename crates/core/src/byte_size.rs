@@ -4,7 +4,7 @@ use std::fmt;
 
 /// A number of bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct ByteSize(u64);
+pub struct ByteSize(pub(crate) u64);
 
 /// Unit suffixes and their sizes in bytes. A size is displayed in the first unit that divides it evenly.
 const UNITS: [(&str, u64); 9] = [

@@ -13,6 +13,7 @@ pub mod capability;
 pub mod claims;
 pub mod closest;
 pub mod direct_host;
+pub mod disk;
 pub mod error_chain;
 pub mod error_kind;
 pub mod follower_share;

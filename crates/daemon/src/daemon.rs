@@ -5,6 +5,7 @@ mod background_jobs;
 mod consensus;
 mod content_metrics;
 mod counts;
+mod disks;
 mod drops;
 mod error;
 mod events;

@@ -58,13 +58,17 @@ impl Report {
         let identity = Identity::load(base, environment)
             .map_err(|error| report.found("identity", error, "restore identity.json from a backup"));
         report.check_settings(&config);
+        let runtime = crate::daemon::runtime()?;
+        if !runtime.block_on(report.check_disks(base, &config, environment)) {
+            return Ok(report);
+        }
         report.check_machine(base, &config, process);
         HttpsSettings::of(&config, base).inspect(|https| report.check_certificates(https));
-        crate::daemon::runtime()?.block_on(async {
+        runtime.block_on(async {
             if let Ok(identity) = &identity {
                 report.check_start(base, &config, identity.id());
             }
-            report.check_content(base, &config).await;
+            report.check_content(&config).await;
             if let Ok(identity) = identity {
                 report.check_peers(base, &config, identity.id(), &read_of(process, "cmdline")).await;
                 if let Some(node) = config.embedded.as_ref().filter(|node| node.public && report.running) {

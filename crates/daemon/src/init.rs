@@ -45,6 +45,8 @@ pub struct InitOptions {
     pub public: bool,
     /// The names that get certificates for HTTPS (`--domain`).
     pub domains: Vec<String>,
+    /// The folders for the content (`--disk`).
+    pub disks: Vec<cluster_config::NodeDisk>,
     /// Whether the web page and the APIs are served under the domain too.
     pub console: bool,
     /// Format of the configuration file (`--format`): `toml` or `json`.
@@ -141,6 +143,14 @@ pub fn init(
         Some(_) => Config::initial(base, environment).map_err(InitError::Environment)?,
     };
     protect(&mut config)?;
+    if !options.disks.is_empty() {
+        let disks = &mut config.embedded.as_mut().ok_or(InitError::DisksWithoutNode)?.disks;
+        disks.clone_from(&options.disks);
+        // In the configuration, a relative path would begin at the peer's folder.
+        for disk in disks {
+            disk.folder = std::path::absolute(&disk.folder).unwrap_or_else(|_| disk.folder.clone());
+        }
+    }
     if options.console {
         console::open(&mut config, base, welcome.as_ref().and_then(|welcome| welcome.console_users.clone()))?;
     }

@@ -18,8 +18,15 @@ use std::{fs, os::unix::fs::MetadataExt, path::Path, sync::Arc};
 /// Opens the node in `folder`, with a configuration that `change` has edited.
 pub fn try_open(folder: &Path, change: impl FnOnce(&mut NodeConfig)) -> Result<Node, IpfsError> {
     let (id, folder) = (PeerId::random(), folder.to_owned());
-    let mut config =
-        NodeConfig { id, folder, storage_max: None, verify_interval: None, unpin_disable: false };
+    let mut config = NodeConfig {
+        id,
+        folder,
+        disks: Vec::new(),
+        disk_timeout: std::time::Duration::from_secs(60),
+        storage_max: None,
+        verify_interval: None,
+        unpin_disable: false,
+    };
     change(&mut config);
     Node::open(config, |folder| {
         Ok::<Arc<dyn Datastore>, OpenError>(Arc::new(FjallStore::open_with_whole_keys(folder, 16 << 20)?))

@@ -9,6 +9,7 @@ mod bulk;
 mod cluster;
 mod consistency;
 mod content;
+mod disks;
 mod editing;
 mod errors;
 mod events;

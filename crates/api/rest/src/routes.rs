@@ -1,8 +1,8 @@
 //! The table of all endpoints of the REST API (reference/rest-api.md#endpoints).
 
 use crate::{
-    add, backup, bulk, cluster::Cluster, content, editing, errors, events, files, followers, health, history,
-    hosting, names, openapi, operator, peers, pins, repairs, statuses, tenants, web_page,
+    add, backup, bulk, cluster::Cluster, content, disks, editing, errors, events, files, followers, health,
+    history, hosting, names, openapi, operator, peers, pins, repairs, statuses, tenants, web_page,
 };
 use axum::extract::Request;
 use cluster_api_server::{
@@ -12,6 +12,7 @@ use cluster_api_server::{
     routes::{Endpoint, delete, for_tenants, get, patch, post},
     upload::Uploads,
 };
+use cluster_core::disk::DiskAction;
 use cluster_core::{access::Scopes, ports::ClusterApi};
 use std::sync::Arc;
 
@@ -123,6 +124,13 @@ pub(crate) fn table() -> Vec<Endpoint<Arc<dyn ClusterApi>>> {
         post("/backup", Permission::ADMIN, backup::post_backup).operation("backUp"),
         post("/certificates/retry", Permission::ADMIN, hosting::list_certificates)
             .operation("retryCertificates"),
+        get("/disks", Permission::READ, disks::list).operation("listDisks"),
+        post("/disks/drain", Permission::ADMIN, |api, head| disks::change(DiskAction::Drain, api, head))
+            .operation("drainDisk"),
+        delete("/disks/drain", Permission::ADMIN, |api, head| disks::change(DiskAction::Undrain, api, head))
+            .operation("undrainDisk"),
+        post("/disks/replace", Permission::ADMIN, |api, head| disks::change(DiskAction::Replace, api, head))
+            .operation("replaceDisk"),
         get("/denied", Permission::READ, hosting::list_denied).operation("listDenied"),
         post("/denied/{hash}", Permission::ADMIN, hosting::post_denied).operation("deny"),
         delete("/denied/{hash}", Permission::ADMIN, hosting::delete_denied).operation("allow"),

@@ -3,7 +3,7 @@
 use super::{Call, Client};
 use crate::Cid;
 use crate::{ClientError, Lines, Search};
-use cluster_api_types::{Certificate, Endpoints, OwnedPin, Owners, Takedown};
+use cluster_api_types::{Certificate, Endpoints, OwnedPin, Owners, PinOwner, Takedown};
 use http::Method;
 
 impl Client {
@@ -42,8 +42,10 @@ impl Client {
     ///
     /// # Errors
     /// See [`ClientError`].
-    pub async fn owners(&self, cid: &Cid) -> Result<Owners, ClientError> {
-        self.object(Call::new(Method::GET, "/owners").query([("cids", &*cid.to_string())])).await
+    pub async fn owners(&self, cid: &Cid) -> Result<Vec<PinOwner>, ClientError> {
+        let mut lines: Lines<Owners> =
+            self.stream(Call::new(Method::GET, "/owners").query([("cids", &*cid.to_string())])).await?;
+        Ok(lines.next().await.transpose()?.map(|line| line.owners).unwrap_or_default())
     }
 
     /// Takes a CID down on all peers.

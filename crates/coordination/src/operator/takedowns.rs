@@ -10,6 +10,8 @@ use cluster_core::{
 use cluster_ipns::Denylist;
 use cluster_runtime::now;
 
+const CONFIRM_LIMIT: std::time::Duration = std::time::Duration::from_secs(3);
+
 impl Operator {
     pub(super) async fn set_denied(
         &self,
@@ -35,7 +37,7 @@ impl Operator {
         };
         self.tables.write(writes).await?;
         self.pin_service.audit.record_takedown(&by, cid.to_string(), reason);
-        Ok(if row.is_some() { self.who_may_still_serve() } else { Vec::new() })
+        Ok(if row.is_some() { Box::pin(self.who_may_still_serve()).await } else { Vec::new() })
     }
 
     /// A client that gets fewer blocks asks for the next one alone, and learns why.
@@ -43,8 +45,20 @@ impl Operator {
         cids.into_iter().take_while(|cid| !self.roster.takedowns.has(cid)).collect()
     }
 
-    fn who_may_still_serve(&self) -> Vec<String> {
-        let (roster, heard, silent) = (&self.roster, self.roster.heard(), self.roster.not_responding());
+    async fn who_may_still_serve(&self) -> Vec<String> {
+        let (roster, heard) = (&self.roster, self.roster.heard());
+        // A peer that has just been cut off still counts as heard, so each must confirm.
+        let asked = roster
+            .known_writers([])
+            .into_iter()
+            .filter(|peer| *peer != roster.local && heard.contains(peer) && roster.is_rust_peer(peer));
+        let unconfirmed = |peer| async move {
+            let synced = tokio::time::timeout(CONFIRM_LIMIT, self.tables.exchange_with(vec![peer])).await;
+            synced.unwrap_or_default().is_empty().then_some(peer)
+        };
+        let silent = Vec::from_iter(
+            futures_util::future::join_all(asked.map(unconfirmed)).await.into_iter().flatten(),
+        );
         let warning = |peer| {
             let (ping, name) = (roster.last_ping(&peer), roster.name_of(&peer));
             Some(match ping.report {

@@ -151,6 +151,12 @@ impl TenantPins {
         let is_awaited = claim.size.is_none()
             && now().since(created) >= EXPLAIN_AFTER
             && real.peers.iter().all(|on_peer| on_peer.status != TrackerStatus::Pinned);
+        let takedown = self
+            .status
+            .roster
+            .takedowns
+            .has(&claim.pin.cid)
+            .then_some("the operator has taken this content down");
         let pin = self.with_holders(Some(&real.pin), claim.pin);
         let seen = |on_peer: PinStatusOnPeer| match on_peer.status {
             _ if pin.is_remote_for(&on_peer.peer) => {
@@ -166,9 +172,8 @@ impl TenantPins {
                 verified: on_peer.verified.filter(|at| *at >= created),
                 attempt_count: if status == TrackerStatus::Pinned { 1 } else { on_peer.attempt_count },
                 size: claim.size.unwrap_or(0),
-                error: is_awaited
-                    .then(|| self.why_waiting(&on_peer))
-                    .flatten()
+                error: takedown
+                    .or_else(|| is_awaited.then(|| self.why_waiting(&on_peer))?)
                     .map_or(on_peer.error, str::to_owned),
                 ..on_peer
             },

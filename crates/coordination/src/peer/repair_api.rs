@@ -14,7 +14,10 @@ use cluster_core::{
 impl RepairApi for Peer {
     fn content_health(&self) -> BoxFuture<'_, Result<ContentHealth, ApiError>> {
         Box::pin(async {
-            let mut health = self.repairs.content_health().await?;
+            let disks = Box::pin(crate::operator::disks::problems(&self.topic_rpc));
+            let (health, disks) = futures_util::future::join(self.repairs.content_health(), disks).await;
+            let mut health = health?;
+            health.problems.extend(disks);
             health.problems.extend(self.naming.problem());
             Ok(health)
         })

@@ -50,7 +50,11 @@ impl TopicRpc {
 
     /// Asks the running writers of this suite, and returns the answers that come in time.
     pub async fn ask(&self, topic: Topic, question: Value) -> Vec<Value> {
-        self.ask_those(topic, question, |peer| {
+        self.ask_within(ANSWER_LIMIT, topic, question).await
+    }
+
+    pub(crate) async fn ask_within(&self, limit: Duration, topic: Topic, question: Value) -> Vec<Value> {
+        self.ask_those(limit, topic, question, |peer| {
             self.roster.is_writer(peer) && self.is_in(topic.audience, peer)
         })
         .await
@@ -58,7 +62,7 @@ impl TopicRpc {
 
     /// Puts a question that is no secret to all running peers of this suite, and waits until they have answered.
     pub async fn tell_all(&self, topic: Topic, question: Value) {
-        self.ask_those(topic, question, |_| true).await;
+        self.ask_those(ANSWER_LIMIT, topic, question, |_| true).await;
     }
 
     /// Returns this peer's own answer, if it has the component.
@@ -69,6 +73,7 @@ impl TopicRpc {
 
     async fn ask_those(
         &self,
+        limit: Duration,
         topic: Topic,
         question: Value,
         is_asked: impl Fn(&PeerId) -> bool,
@@ -77,7 +82,7 @@ impl TopicRpc {
             (&self.roster, &PeerQuery::Counterpart { topic: topic.name.to_owned(), question });
         let mut peers = BTreeSet::from_iter(roster.heard().into_iter().chain(roster.connected()));
         peers.retain(|peer| *peer != roster.local && roster.is_rust_peer(peer) && is_asked(peer));
-        let ask = async |peer| timeout(ANSWER_LIMIT, question.ask(roster.local, &*roster.calls(peer))).await;
+        let ask = async |peer| timeout(limit, question.ask(roster.local, &*roster.calls(peer))).await;
         join_all(peers.into_iter().map(ask)).await.into_iter().flatten().flatten().collect()
     }
 

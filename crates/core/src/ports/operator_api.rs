@@ -7,6 +7,7 @@ use super::{
     follower_api::{FollowerHealth, FollowersReport, Opened},
     history::{HistoryReport, PruneOptions},
 };
+use crate::disk::{DiskAction, DiskReport};
 use crate::takedown::{Takedown, Takedowns};
 use crate::{
     Multiaddr, PeerId, Pin, PinKey, UnixMillis,
@@ -204,6 +205,12 @@ pub trait OperatorApi: Send + Sync + 'static {
 
     /// Returns the URL under which browsers reach a gateway, if the operator has named one.
     fn gateway_url(&self) -> Option<&str>;
+
+    /// Lists the disks of this peer, and unless `is_local` those of the trusted peers that answer.
+    fn disks(&self, is_local: bool) -> BoxFuture<'_, Vec<DiskReport>>;
+
+    /// Changes a disk of this peer.
+    fn change_disk(&self, action: DiskAction, path: String) -> BoxFuture<'_, Result<(), ApiError>>;
 
     /// Returns the public URL of the API with this section, such as "restapi".
     fn api_url(&self, api: &str) -> Option<&str>;

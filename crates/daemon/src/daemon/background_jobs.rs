@@ -99,6 +99,7 @@ impl Assembly {
                 Scrubber { store, ipfs: self.ipfs.clone(), tracker, interval }.run(),
             );
         }
+        super::disks::answer_questions(&self.peer.topic_rpc, self.node.clone(), prepared);
         if let Some(node) = self.node.clone() {
             let pins = NodePins {
                 node,

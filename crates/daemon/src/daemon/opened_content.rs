@@ -42,6 +42,7 @@ impl OpenedContent {
             }
         })?;
         node_metrics::register(registry, &node)?;
+        super::disks::register_metrics(registry, &node)?;
         let public = match embedded.public {
             true => Some(Public::start(prepared, embedded, &node, denylist, registry).await?),
             false => None,

@@ -3,6 +3,7 @@
 use super::Report;
 use cluster_admin::content::kubo_config;
 use cluster_config::Config;
+use cluster_config::Environment;
 use cluster_core::byte_size::ByteSize;
 use cluster_core::ports::{IpfsConnector, ipfs_connector::IpfsError};
 use cluster_kubo::{Kubo, KuboConfig};
@@ -18,17 +19,46 @@ const FULL_PERCENT: u64 = 90;
 const ANSWER_LIMIT: Duration = Duration::from_secs(10);
 
 impl Report {
-    pub(super) async fn check_content(&mut self, base: &Path, config: &Config) {
-        if let Some(embedded) = &config.embedded {
-            let packs = fs::read_dir(base.join(&embedded.folder).join("packs")).into_iter().flatten();
-            let used = packs.filter_map(|pack| Some(pack.ok()?.metadata().ok()?.len())).sum();
-            let max = embedded.storage_max.map_or(0, |size| size.bytes());
-            return self.check_fill(
-                "node-full",
-                "the embedded node",
-                (used, max),
-                "ipfs_connector.embedded.storage_max",
+    /// Returns false if the node's own folder has failed. Another check might then hang on it.
+    pub(super) async fn check_disks(
+        &mut self,
+        base: &Path,
+        config: &Config,
+        environment: &Environment,
+    ) -> bool {
+        let Some(embedded) = &config.embedded else { return true };
+        let told = if self.running { cluster_admin::own_disks(config, environment).await } else { None };
+        let is_usable = told.iter().flatten().all(|disk| !disk.has_index || disk.status != "failed");
+        let (used, failed) = if let Some(disks) = told {
+            let used = disks.iter().map(|disk| disk.bytes).sum();
+            (
+                used,
+                disks
+                    .into_iter()
+                    .filter(|disk| disk.status == "failed")
+                    .map(|disk| (disk.path.into(), disk.error))
+                    .collect(),
+            )
+        } else {
+            let found = cluster_blockstore::find_disks(&base.join(&embedded.folder)).unwrap_or_default();
+            let packs = found.present.iter().flat_map(|disk| fs::read_dir(disk.join("packs"))).flatten();
+            (packs.filter_map(|pack| Some(pack.ok()?.metadata().ok()?.len())).sum(), found.missing)
+        };
+        for (disk, cause) in failed {
+            self.found(
+                "disk-failed",
+                format!("the disk {} has failed: {cause}", disk.display()),
+                "mount it again, or replace it; `cluster-ctl disks drain` says when nothing needs it",
             );
+        }
+        let max = embedded.storage_max.map_or(0, |size| size.bytes());
+        self.check_fill("node-full", "the embedded node", (used, max), "ipfs_connector.embedded.storage_max");
+        is_usable
+    }
+
+    pub(super) async fn check_content(&mut self, config: &Config) {
+        if config.embedded.is_some() {
+            return;
         }
         let address = &config.ipfshttp.node_multiaddress;
         let checked =

@@ -20,6 +20,9 @@ pub enum InitError {
     /// No certificate can be ordered.
     #[error("--console needs --domain, or an invitation from a peer that has one")]
     ConsoleWithoutDomain,
+    /// Kubo has its own folder.
+    #[error("--disk needs --ipfs embedded")]
+    DisksWithoutNode,
     /// No certificate can be had for a name of `--domain`.
     #[error("checking --domain: {0}")]
     Domain(String),

@@ -43,7 +43,15 @@ async fn main() -> Result<()> {
 
 fn open(folder: &Path) -> Result<Node> {
     let (id, folder) = (PeerId::random(), folder.to_owned());
-    let config = NodeConfig { id, folder, storage_max: None, verify_interval: None, unpin_disable: false };
+    let config = NodeConfig {
+        id,
+        folder,
+        disks: Vec::new(),
+        disk_timeout: std::time::Duration::from_secs(60),
+        storage_max: None,
+        verify_interval: None,
+        unpin_disable: false,
+    };
     let index = |folder: &Path| {
         Ok::<Arc<dyn Datastore>, OpenError>(Arc::new(FjallStore::open_with_whole_keys(
             folder,

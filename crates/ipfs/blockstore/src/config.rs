@@ -10,7 +10,11 @@ pub struct NodeConfig {
     pub id: PeerId,
     /// The folder of the node's files.
     pub folder: PathBuf,
-    /// How many bytes the folder may take. With `None`, only the disk limits it.
+    /// The folders that get new packs. If there are none, `folder` does.
+    pub disks: Vec<crate::NodeDisk>,
+    /// A disk hangs if a read takes this long.
+    pub disk_timeout: Duration,
+    /// How many bytes the node may take. With `None`, only the disk limits it.
     pub storage_max: Option<u64>,
     /// Within this time, every block is read and checked once. With `None`, blocks are checked only when they are used.
     pub verify_interval: Option<Duration>,

@@ -12,7 +12,8 @@ mod public_host;
 mod store;
 pub mod upkeep_job;
 
+use cluster_core::disk::NodeDisk;
 pub use config::NodeConfig;
 pub use node::Node;
 pub use public_host::PublicHost;
-pub use store::{NodeFigures, UnknownPins, back_up, check_format, last_written};
+pub use store::{FoundDisks, NodeFigures, UnknownPins, back_up, check_format, find_disks, last_written};

@@ -1,8 +1,10 @@
 //! The node's implementation of the ports. It moves all work to threads that may block.
 
 mod changes;
+mod disks;
 mod public;
 mod roots;
+mod threads;
 mod upload;
 
 use crate::{
@@ -30,8 +32,7 @@ use futures_util::{FutureExt, StreamExt, TryStreamExt, future, stream};
 use std::sync::{Arc, OnceLock, Weak};
 use tokio::sync::{Mutex, OwnedMutexGuard, RwLock, Semaphore, mpsc};
 
-/// How many threads may read for the node at once, and how many may write. The pinset's readers share the pool of
-/// threads, so a slow content disk must not occupy all of it.
+/// How many threads may read for the node at once, and how many may write.
 const THREADS: usize = 8;
 
 /// The embedded IPFS node. Clones are handles of the same node.
@@ -39,8 +40,13 @@ const THREADS: usize = 8;
 pub struct Node {
     pub(crate) store: Arc<BlockStore>,
     pub(crate) public: Arc<OnceLock<Weak<dyn PublicHost>>>,
+    threads: Arc<threads::Threads>,
     readers: Arc<Semaphore>,
     writers: Arc<Semaphore>,
+    /// For reads that may wait for any disk, and so must not take the turns of the others.
+    checkers: Arc<Semaphore>,
+    /// For `id`: a node whose readers are all busy must not pass for one that is down.
+    liveness: Arc<Semaphore>,
     changes: changes::Changes,
     small_uploads: upload::SmallUploads,
     /// Held by a collection or a round of upkeep. Only one of them runs at a time.
@@ -70,7 +76,20 @@ impl Node {
         let (public, upkeep, deferral) = (Arc::<OnceLock<_>>::default(), Arc::default(), Arc::default());
         let changes = changes::batches(store.clone(), public.clone());
         let small_uploads = upload::batches(store.clone(), public.clone());
-        Ok(Self { store, public, readers, writers, changes, small_uploads, upkeep, deferral })
+        let (checkers, liveness) = (Semaphore::new(THREADS / 2).into(), Semaphore::new(1).into());
+        Ok(Self {
+            store,
+            public,
+            threads: threads::Threads::new()?.into(),
+            readers,
+            writers,
+            checkers,
+            liveness,
+            changes,
+            small_uploads,
+            upkeep,
+            deferral,
+        })
     }
 
     /// Returns how much the node stores. Does not block.
@@ -84,7 +103,7 @@ impl Node {
     /// # Errors
     /// When the disk fails, or a collection is not safe.
     pub async fn upkeep(&self) -> Result<Vec<Cid>> {
-        self.run(self.turn_to_collect().await, BlockStore::upkeep).await
+        self.run(self.turn_to_collect(), BlockStore::upkeep).await
     }
 
     /// Returns whether the node may lack pins, because its packs had blocks that its index did not know. It then collects
@@ -125,7 +144,7 @@ impl Node {
         pinset: u64,
         next_page: impl FnMut() -> Result<Option<Vec<(Cid, PinDepth)>>> + Send + 'static,
     ) -> Result<()> {
-        let turn = self.upkeep.clone().lock_owned().await;
+        let turn = self.upkeep.clone().lock_owned();
         self.run(turn, move |store, cancel| store.adopt_pins(pinset, next_page, cancel)).await
     }
 
@@ -155,29 +174,36 @@ impl Node {
         &self,
         work: impl FnOnce(&BlockStore) -> Result<T> + Send + 'static,
     ) -> Result<T> {
-        self.run(self.readers.clone().acquire_owned().await, |store, _| work(store)).await
+        self.run(self.readers.clone().acquire_owned(), |store, _| work(store)).await
+    }
+
+    async fn check<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&BlockStore) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
+        self.run(self.checkers.clone().acquire_owned(), |store, _| work(store)).await
     }
 
     async fn write<T: Send + 'static>(
         &self,
         work: impl FnOnce(&BlockStore) -> Result<T> + Send + 'static,
     ) -> Result<T> {
-        self.run(self.writers.clone().acquire_owned().await, |store, _| work(store)).await
+        self.run(self.writers.clone().acquire_owned(), |store, _| work(store)).await
     }
 
     /// Runs `work` on another thread, which holds `turn` meanwhile. Dropping the future sets the work's [`Cancel`].
     async fn run<T: Send + 'static>(
         &self,
-        turn: impl Send + 'static,
+        turn: impl Future<Output: Send + 'static>,
         work: impl FnOnce(&BlockStore, &Cancel) -> Result<T> + Send + 'static,
     ) -> Result<T> {
         let (store, cancel) = (self.store.clone(), Cancel::default());
-        let _cancels = cancel.on_drop();
-        let done = cluster_runtime::blocking(move || {
-            let _turn = turn;
-            work(&store, &cancel)
-        });
-        done.await.map_err(failed)?
+        let (_cancels, work) = (cancel.on_drop(), Box::new(work));
+        self.unless_hanging(async {
+            let turn = turn.await;
+            self.threads.run(move || (work(&store, &cancel), turn).0).await
+        })
+        .await
     }
 }
 
@@ -200,11 +226,11 @@ impl ContentBlocks for Node {
     }
 
     fn get_block(&self, cid: LongCid) -> BoxFuture<'_, Result<Option<Bytes>>> {
-        Box::pin(self.read(move |store| store.get(&cid)))
+        Box::pin(self.read_from_disk(Some(cid), move |store| store.get(&cid)))
     }
 
     fn get_blocks(&self, cids: Vec<LongCid>, bytes: usize) -> BoxFuture<'_, Result<Vec<Bytes>>> {
-        Box::pin(self.read(move |store| store.get_many(&cids, bytes)))
+        Box::pin(self.read_from_disk(cids.first().copied(), move |store| store.get_many(&cids, bytes)))
     }
 
     fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<()>> {
@@ -243,14 +269,15 @@ impl IpfsConnector for Node {
     fn id(&self) -> BoxFuture<'_, Result<IpfsId>> {
         let private = IpfsId { id: self.store.config.id, addresses: Vec::new() };
         let id = self.public_host().map_or(private, |host| host.id());
-        // Not through `read`: a node whose readers are all busy must not pass for one that is down.
-        Box::pin(self.run((), |store, _| store.check_folder().map(|()| id)))
+        Box::pin(
+            self.run(self.liveness.clone().acquire_owned(), |store, _| store.check_folder().map(|()| id)),
+        )
     }
 
     fn pin(&self, request: IpfsPinRequest, progress: ProgressSink) -> BoxFuture<'_, Result<()>> {
         // The tracker limits how many pins run at once.
         let public = self.public_host();
-        Box::pin(self.run((), move |store, cancel| {
+        Box::pin(self.run(future::ready(()), move |store, cancel| {
             store.pin(request.cid, request.depth, &*progress, cancel, Durability::Flushed)?;
             public.inspect(|host| host.on_pinned(&request.cid));
             Ok(())
@@ -283,7 +310,7 @@ impl IpfsConnector for Node {
     }
 
     fn held(&self, pins: Vec<IpfsPin>) -> BoxFuture<'_, Result<Vec<IpfsPin>>> {
-        Box::pin(self.read(move |store| store.held(pins)))
+        Box::pin(self.check(move |store| store.held(pins)))
     }
 
     fn pin_ls(&self, kind: IpfsPinStatus) -> BoxStream<'_, Result<IpfsPin>> {
@@ -299,7 +326,7 @@ impl IpfsConnector for Node {
     }
 
     fn resolve(&self, path: String) -> BoxFuture<'_, Result<Cid>> {
-        Box::pin(self.read(move |store| store.resolve(&path)))
+        Box::pin(self.check(move |store| store.resolve(&path)))
     }
 
     fn swarm_connect(&self, _: Multiaddr) -> BoxFuture<'_, Result<()>> {
@@ -313,7 +340,7 @@ impl IpfsConnector for Node {
     fn collect_garbage(&self) -> BoxStream<'_, Result<GcItem>> {
         let (sender, mut removed) = mpsc::channel(1);
         let collection = async move {
-            let turn = self.turn_to_collect().await;
+            let turn = self.turn_to_collect();
             // Sending fails only after the stream was dropped, which also cancels the collection.
             self.run(turn, move |store, cancel| store.collect(&|cids| _ = sender.blocking_send(cids), cancel))
                 .await
@@ -332,7 +359,7 @@ impl IpfsConnector for Node {
     }
 
     fn repo_stat(&self) -> BoxFuture<'_, Result<RepoStat>> {
-        Box::pin(self.read(BlockStore::repo_stat))
+        Box::pin(self.check(BlockStore::repo_stat))
     }
 
     fn config_value(&self, _: String) -> BoxFuture<'_, Result<Option<String>>> {

@@ -12,6 +12,12 @@ mod changes;
 mod collect;
 mod compact;
 mod counts;
+mod disk;
+mod disk_admin;
+mod disk_list;
+mod disk_marker;
+mod disks;
+mod drain;
 mod forecast;
 mod ledger;
 mod lost;
@@ -22,6 +28,7 @@ mod pack_file;
 mod pack_scan;
 mod packs;
 mod pins;
+mod prefetch;
 mod presence;
 mod put;
 mod put_log;
@@ -29,6 +36,7 @@ mod resolve;
 mod roots;
 mod rows;
 mod space;
+mod survey;
 mod unknown_pins;
 mod upkeep;
 mod uploads;
@@ -36,6 +44,7 @@ mod walk;
 
 pub(crate) use cancel::Cancel;
 pub(crate) use changes::Change;
+pub use disk_list::{FoundDisks, find_disks};
 pub use open::check_format;
 pub use pack_copy::{back_up, last_written};
 pub(crate) use put::Put;
@@ -57,16 +66,16 @@ use cluster_core::{
 };
 use cluster_unixfs::{LongCid, cid_format};
 use collect::Collection;
+use disk::Disk;
+use disks::Disks;
 use packs::Packs;
 use parking_lot::{Mutex, MutexGuard};
 use pins::Pinning;
 use put_log::PutLog;
+use rows::Pack;
 use rows::{LOCATIONS, Location, META};
 use space::Space;
-use std::{
-    path::{Path, PathBuf},
-    sync::Arc,
-};
+use std::{path::Path, sync::Arc};
 use upkeep::PendingUpkeep;
 use uploads::Uploads;
 
@@ -75,8 +84,7 @@ pub(crate) type Result<T> = std::result::Result<T, IpfsError>;
 pub(crate) struct BlockStore {
     pub(crate) config: NodeConfig,
     index: Arc<dyn Datastore>,
-    /// The folder of the packs.
-    folder: PathBuf,
+    pub(crate) disks: Arc<Disks>,
     /// Held by whoever writes to a pack or to the index.
     packs: Mutex<Packs>,
     log: PutLog,
@@ -91,9 +99,18 @@ pub(crate) struct BlockStore {
 
 impl BlockStore {
     pub(crate) fn close(&self) -> Result<()> {
+        self.check_answers()?;
         self.close_log();
+        // Only so that the next start need not list the packs.
+        _ = self.commit(Batch::new(), Durability::Lazy);
         let _packs = self.packs.lock();
         self.index.close().map_err(index_failed)
+    }
+
+    /// Fails while the disk of the index hangs.
+    pub(crate) fn check_answers(&self) -> Result<()> {
+        let home = &self.disks.home;
+        if *home.hangs.borrow() { Err(file_failed(&home.config.folder, &home.hang_error())) } else { Ok(()) }
     }
 
     pub(crate) fn has(&self, cid: &LongCid) -> Result<bool> {
@@ -137,14 +154,44 @@ impl BlockStore {
         Ok(Vec::new())
     }
 
+    /// A block on a disk that is out of service is hidden: it counts as missing, but stays in the index.
     fn locate(&self, key: &[u8]) -> Result<Option<Location>> {
-        self.row(LOCATIONS, key)?.map(|row| Location::decode(&row)).transpose()
+        let location = indexed_location(&*self.index, key)?;
+        let pack = location
+            .filter(|_| self.disks.hides_packs())
+            .map(|at| packs::stored(&*self.index, at.pack))
+            .transpose()?
+            .flatten();
+        Ok(location.filter(|_| pack.is_none_or(|pack| self.disks.with_id(pack.disk).is_some())))
+    }
+
+    /// Returns the disk of a pack, if it is in service.
+    fn disk_of(&self, pack: u64) -> Result<Option<&Arc<Disk>>> {
+        if self.disks.is_single() && !self.disks.hides_packs() {
+            return Ok(Some(&self.disks.home));
+        }
+        Ok(packs::stored(&*self.index, pack)?.and_then(|pack| self.disks.with_id(pack.disk)))
+    }
+
+    pub(crate) fn disk_with(&self, cid: &LongCid) -> Result<Option<Arc<Disk>>> {
+        self.locate(&rows::key_of(cid))?.map_or(Ok(None), |at| Ok(self.disk_of(at.pack)?.cloned()))
+    }
+
+    /// Lists committed packs, in the order of their numbers.
+    fn packs_where(&self, is_wanted: impl Fn(&Pack) -> bool) -> Result<Vec<(u64, Pack)>> {
+        packs::after(&*self.index, 0, MAX_PAGE)
+            .filter(|found| found.as_ref().map_or(true, |(_, pack)| is_wanted(pack)))
+            .collect()
+    }
+
+    fn read_record(&self, key: &[u8], location: Location) -> Result<Option<Bytes>> {
+        self.disk_of(location.pack)?.map_or(Ok(None), |disk| pack_file::read(disk, key, location))
     }
 
     /// Reads the block that was at `location` a moment ago. A damaged block is dropped, and then counts as missing.
     fn read(&self, key: &[u8], mut location: Location) -> Result<Option<Bytes>> {
         loop {
-            if let Some(block) = pack_file::read(&self.folder, key, location)? {
+            if let Some(block) = self.read_record(key, location)? {
                 return Ok(Some(block));
             }
             let mut packs = self.packs()?;
@@ -178,6 +225,16 @@ impl BlockStore {
     fn row(&self, tree: Tree, key: &[u8]) -> Result<Option<Vec<u8>>> {
         self.index.snapshot().and_then(|view| view.get(tree, key)).map_err(index_failed)
     }
+}
+
+/// Returns where the index says that a block is, also on a disk that is out of service.
+fn indexed_location(index: &dyn Datastore, key: &[u8]) -> Result<Option<Location>> {
+    let row = index.snapshot().and_then(|view| view.get(LOCATIONS, key)).map_err(index_failed)?;
+    row.map(|row| Location::decode(&row)).transpose()
+}
+
+fn disk_failed() -> IpfsError {
+    IpfsError::Storage { cause: "a disk has failed: see `cluster-ctl disks ls`".to_owned() }
 }
 
 /// Reads the row of [`META`] with this `name`, whose value is a number.

@@ -26,7 +26,7 @@ pub fn run(pins: NodePins, peer: Arc<dyn ClusterApi>) -> BoxFuture<'static, ()> 
         let mut broken = BTreeSet::new();
         loop {
             let pause = round(upkeep(&pins, &*peer, &mut broken)).await;
-            tokio::time::sleep(pause).await;
+            _ = tokio::time::timeout(pause, pins.node.store.disks.shared.has_work.notified()).await;
         }
     })
 }

@@ -81,6 +81,7 @@ static NEEDS: &[Need] = &[
         "unshare -m sh -c 'mount -t tmpfs none /tmp && cd /tmp && mkdir upper work root && \
          mount -t overlay none -o lowerdir=/,upperdir=upper,workdir=work root'",
     ),
+    given("bindfs", "bindfs, and the permission to use FUSE", "command -v bindfs && true <>/dev/fuse"),
     given(
         "nft",
         "nft, and a kernel that translates addresses",

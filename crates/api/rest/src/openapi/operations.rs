@@ -13,7 +13,7 @@ use cluster_api_types::{
     Invitation, Metric, Name, PeerAddBody, Pin, PinEdit, RaftHealth, RebalancePlan, RemovedPin, Resolved,
     Session, StoredPin, Tenant, TenantEdit, Token, TokenInfo, Totals, Version,
 };
-use cluster_api_types::{Certificate, Endpoints, OwnedPin, Owners, Takedown};
+use cluster_api_types::{Certificate, Disk, Endpoints, OwnedPin, Owners, Takedown};
 use schemars::SchemaGenerator;
 use serde_json::{Map, Value, json};
 
@@ -288,6 +288,10 @@ fn copies() -> Vec<Operation> {
             .takes(&[FIGURE, LIMIT, PAGE_CURSOR, OWNERS]).lines::<OwnedPin>("The pins.")
             .header(NEXT_CURSOR)
             .fails(&[412]),
+        operation("listDisks", "List the disks of the embedded nodes").takes(&[LOCAL]).json::<Vec<Disk>>("Those of the peers that answer."),
+        operation("drainDisk", "Move the blocks of a disk to the peer's other disks").takes(&[DISK]).nothing("It has begun.").fails(&[412]),
+        operation("undrainDisk", "Let a disk take blocks again").takes(&[DISK]).nothing("Done.").fails(&[412]),
+        operation("replaceDisk", "Use the empty disk that is mounted at a known path").takes(&[DISK]).nothing("Done.").fails(&[412]),
         operation("getDrain", "See how far the drain of a peer is")
             .takes(&[PEER])
             .json::<Drain>("The progress.")

@@ -345,3 +345,4 @@ pub(super) const SEARCH_TEXT: Parameter = query(
     Text,
     "A part of the pin's name, of a tenant that keeps it, or of that tenant's name for it.",
 );
+pub(super) const DISK: Parameter = query("path", Text, "A disk of this peer, as /disks lists it.");

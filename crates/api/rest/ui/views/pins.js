@@ -105,7 +105,10 @@ function PinTable({ rows, selected, setSelected }) {
     const status = statuses.data?.find(({ cid }) => cid === row.cid);
     return { ...row, summary: status && summarize(status), size: sizeOf(status) ?? 0 };
   });
-  const types = useTypes(summaries.filter(({ cid, summary }) => summary?.held && !takedowns.of(cid)));
+  /** A tenant cannot read the list, and is told in the status. @param {string} cid */
+  const isDenied = (cid) =>
+    takedowns.of(cid) || summaries.some((row) => row.cid === cid && row.summary?.error.endsWith("this content down"));
+  const types = useTypes(summaries.filter(({ cid, summary }) => summary?.held && !isDenied(cid)));
   /** @param {Row & {size: number}} row */
   function nameCell(row) {
     const others = [...selected].filter(([cid]) => cid !== row.cid);
@@ -135,7 +138,7 @@ function PinTable({ rows, selected, setSelected }) {
       Size: ({ size }) => (size ? bytes(size) : "–"),
       CID: ({ cid }) => identifier(cid),
       Status: ({ cid, summary }) =>
-        takedowns.of(cid)
+        isDenied(cid)
           ? badge(TAKEN_DOWN)
           : [
               badge(summary?.state ?? { label: "Asking…", tone: "plain" }),
@@ -145,7 +148,7 @@ function PinTable({ rows, selected, setSelected }) {
       Changed: ({ created }) => when(created),
       // Until a peer has the content, a link would only hang.
       Actions: ({ cid, name, summary }) =>
-        !takedowns.of(cid) &&
+        !isDenied(cid) &&
         (!summary || summary.held > 0 || summary.state === stateOf("sharded")) &&
         rowActions({ cid, name, type: types.get(cid) }),
     }),

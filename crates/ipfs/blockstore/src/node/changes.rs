@@ -44,6 +44,9 @@ impl Node {
     pub(super) async fn change(&self, change: Change) -> Result<()> {
         let cancel = Cancel::default();
         let _cancels = cancel.on_drop();
-        self.changes.call((change, cancel)).await.unwrap_or_else(super::stopped)
+        self.unless_hanging(async {
+            self.changes.call((change, cancel)).await.unwrap_or_else(super::stopped)
+        })
+        .await
     }
 }

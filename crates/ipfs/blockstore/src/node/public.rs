@@ -20,6 +20,7 @@ impl Node {
 
     /// Reads a block.
     pub fn read_here(&self, cid: &Cid) -> Result<Option<Bytes>> {
+        self.store.check_answers()?;
         self.store.get(&cid_format::lengthen(cid))
     }
 

@@ -133,13 +133,13 @@ impl Node {
             let (put, public) =
                 (Put { upload: upload.clone(), blocks: batch.clone(), last_root }, self.public_host());
             let result = match is_small {
-                true => self.small_uploads.call(put).await,
+                true => self.unless_hanging(async { Ok(self.small_uploads.call(put).await) }).await?,
                 false => self.write(move |store| put_and_announce(store, public, &[put])).await?.pop(),
             };
             let Some(need) = result.unwrap_or_else(super::stopped)? else {
                 return Ok(());
             };
-            let (turn, upload) = (self.turn_to_collect().await, upload.clone());
+            let (turn, upload) = (self.turn_to_collect(), upload.clone());
             let room = self.run(turn, move |store, cancel| {
                 store.check_rest(upload.forecast(), need, cancel).and_then(|()| store.make_room(need, cancel))
             });

@@ -5,107 +5,154 @@
 
 use super::{
     BlockStore, Result, file_failed,
-    ledger::{self, Use},
+    ledger::Use,
     meta_number, pack_file,
     pack_scan::{Record, Scan},
-    packs::Packs,
     rows::{self, META, PINS_UNKNOWN, PINSET, READ_DAMAGE, RECOUNT},
 };
+use super::{
+    disk::{Disk, HOME, Io},
+    rows::{Location, Pack},
+    survey::Survey,
+};
 use cluster_core::ports::datastore::{Batch, Durability};
+use cluster_unixfs::links;
 use std::{
     collections::HashSet,
     ops::Range,
     time::{Duration, Instant},
 };
+use std::{fs, io, sync::Arc};
 
 const LOG_EVERY: Duration = Duration::from_secs(5);
 
+/// So much of a pack is read in one operation of its disk.
+const STEP_BYTES: u64 = 8 << 20;
+
 impl BlockStore {
-    /// Returns whether the index both points to bytes that are not there, and lacks bytes that are. Packs were then
-    /// compacted between the two, and what the index says of blocks and pins is of another time.
-    pub(super) fn is_outdated(&self) -> Result<bool> {
-        let packs = self.packs()?;
-        if self.unknown_parts(&packs)?.is_empty() {
-            return Ok(false);
+    /// Afterwards the disks take new blocks. Only `at_start` can the index lack pins: later ones have rows although their blocks were away.
+    pub(super) fn catch_up(&self, surveys: Vec<Survey>, at_start: bool) -> Result<()> {
+        let parts = || surveys.iter().flat_map(|survey| &survey.unknown);
+        let (count, bytes) = (parts().count(), parts().map(|(_, part)| part.end - part.start).sum::<u64>());
+        if count > 0 {
+            tracing::info!(target: "node", packs = count, bytes, "reading the packs that the index does not know to their end");
         }
-        let lengths = pack_file::list(&self.folder)?;
-        for number in packs.cut_short()? {
-            let length = lengths.get(&number).copied().unwrap_or(0);
-            if ledger::of_pack(&*self.index, number)?
-                .iter()
-                .any(|(_, entry)| entry.offset + entry.size > length)
-            {
-                return Ok(true);
+        let (mut done, mut blocks, mut logged) = (0, 0, Instant::now());
+        for survey in &surveys {
+            let read = survey.unknown.iter().try_for_each(|(number, part)| {
+done += part.end - part.start;
+blocks += self.catch_up_with(survey, *number, part.clone(), at_start)?;
+if logged.elapsed() >= LOG_EVERY {
+logged = Instant::now();
+tracing::info!(target: "node", percent = done * 100 / bytes.max(1), blocks, "building the index from the packs");
+}
+Ok(())
+});
+            if unless_disk_fails(&survey.disk, read)?.is_some() {
+                let mut packs = self.packs()?;
+                packs.edit_totals(survey.id, |totals| {
+                    (totals.version, totals.is_dirty) = (survey.version, !survey.short.is_empty())
+                });
+                packs.resume(survey.id);
+                survey
+                    .short
+                    .iter()
+                    .for_each(|(number, length)| self.on_short_pack(&mut packs, *number, *length));
+                survey.disk.state.lock().is_synced = true;
             }
         }
-        Ok(false)
-    }
-
-    pub(super) fn knows_all_packs(&self) -> Result<bool> {
-        Ok(self.unknown_parts(&self.packs.lock())?.is_empty())
-    }
-
-    pub(super) fn catch_up(&self) -> Result<()> {
-        let mut packs = self.packs()?;
-        let parts = self.unknown_parts(&packs)?;
-        if !parts.is_empty() {
-            let bytes: u64 = parts.iter().map(|(_, part)| part.end - part.start).sum();
-            tracing::info!(target: "node", packs = parts.len(), bytes, "reading the packs that the index does not know to their end");
-            let (mut done, mut blocks, mut logged) = (0, 0, Instant::now());
-            for (number, part) in parts {
-                done += part.end - part.start;
-                blocks += self.catch_up_with(&mut packs, number, part)?;
-                if logged.elapsed() >= LOG_EVERY {
-                    logged = Instant::now();
-                    tracing::info!(target: "node", percent = done * 100 / bytes.max(1), blocks, "building the index from the packs");
-                }
+        if count > 0 {
+            let mut batch = Batch::new();
+            // The root of a pin may be on the missing disk, and its other blocks here.
+            if at_start && self.disks.is_incomplete() && self.unknown_pins()?.is_some() {
+                batch.put(META, READ_DAMAGE, []);
             }
             // A later failed write cuts the packs back to what the index knows.
-            packs.commit(Batch::new(), Durability::Flushed)?;
+            self.commit(batch, Durability::Flushed)?;
             tracing::info!(target: "node", blocks, "built the index from the packs");
         }
-        packs.resume();
         Ok(())
     }
 
-    /// Returns the packs that the index does not know to their end, and the bytes that it lacks of each.
-    fn unknown_parts(&self, packs: &Packs) -> Result<Vec<(u64, Range<u64>)>> {
-        let part = |(number, length)| match packs.all().get(&number) {
-            None => Some((number, 0..length)),
-            Some(pack) => (pack.bytes < length).then_some((number, pack.bytes..length)),
-        };
-        Ok(pack_file::list(&self.folder)?.into_iter().filter_map(part).collect())
-    }
-
     /// Returns the number of blocks that are new to the index.
-    fn catch_up_with(&self, packs: &mut Packs, number: u64, part: Range<u64>) -> Result<usize> {
-        let path = pack_file::path(&self.folder, number);
-        let failed = |error| file_failed(&path, &error);
-        let mut scan = Scan::open(&path, part).map_err(failed)?;
+    fn catch_up_with(
+        &self,
+        Survey { id, disk, .. }: &Survey,
+        mut number: u64,
+        part: Range<u64>,
+        at_start: bool,
+    ) -> Result<usize> {
+        let (records, (length, is_damaged)) = scan(disk, number, part)
+            .map_err(|error| file_failed(&pack_file::path(&disk.packs, number), &error))?;
+        let mut packs = self.packs()?;
+        // Another disk has a pack of this number, as when a backup was restored beside it.
+        if packs.get(number)?.is_some_and(|pack| pack.disk != *id) {
+            let old = std::mem::replace(&mut number, packs.new_number());
+            packs.change_folder(*id, move |folder| {
+                fs::rename(pack_file::path(folder, old), pack_file::path(folder, number))
+                    .and_then(|()| fs::File::open(folder)?.sync_all())
+            })?;
+        }
+        let known = packs.get(number)?.unwrap_or(Pack { disk: *id, ..Pack::default() });
+        packs.set(number, Some(known))?;
         let (mut batch, mut new, stamp) = (Batch::new(), HashSet::new(), self.due.stamp());
-        while let Some(Record { offset, key, block }) = scan.next_record().map_err(failed)? {
+        for (key, record) in &records {
             if new.contains(key) {
                 continue;
             }
-            if let Some(other) = self.locate(key)? {
-                if pack_file::read(&self.folder, key, other)?.is_some() {
+            if let Some(other) = super::indexed_location(&*self.index, key)? {
+                if self.read_record(key, other)?.is_some() {
                     continue;
                 }
                 packs.remove(key, other, &mut batch)?;
                 batch.put(META, RECOUNT, []);
             }
-            new.insert(key.to_vec());
-            packs.enter(key, block, (number, offset), Use::Unpinned(stamp), &mut batch)?;
+            new.insert(key);
+            packs.enter(key, Location { pack: number, ..*record }, Use::Unpinned(stamp), &mut batch)?;
         }
-        let (length, is_damaged) = scan.finish().map_err(failed)?;
-        packs.grow(number, length);
+        let whole = packs.get(number)?.map(|pack| Pack { bytes: length, ..pack });
+        packs.set(number, whole)?;
         // What a crash leaves after the end that the index knows was never part of a pin.
         if is_damaged && meta_number(&*self.index, PINSET)?.is_none() {
             batch.put(META, READ_DAMAGE, []);
         }
-        if !new.is_empty() && self.unknown_pins()?.is_none() {
+        if at_start && !new.is_empty() && self.unknown_pins()?.is_none() {
             batch.put(META, PINS_UNKNOWN, rows::number_row(cluster_runtime::now().0));
         }
         packs.commit(batch, Durability::Lazy).map(|()| new.len())
     }
+}
+
+/// A failure takes the disk out of service and is no error, unless that disk has the index.
+pub(super) fn unless_disk_fails<T>(disk: &Disk, result: Result<T>) -> Result<Option<T>> {
+    match result {
+        Err(error) if disk.id() != Some(HOME) => {
+            disk.id().inspect(|_| disk.fail(&error));
+            Ok(None)
+        }
+        result => result.map(Some),
+    }
+}
+
+type Records = Vec<(Vec<u8>, Location)>;
+
+/// Returns the intact records in a part of a pack, and the result of [`Scan::finish`].
+fn scan(disk: &Arc<Disk>, pack: u64, part: Range<u64>) -> io::Result<(Records, (u64, bool))> {
+    let scan = disk.run(Io::Lookup, move |disk| Scan::open(&pack_file::path(&disk.packs, pack), part))?;
+    let (mut state, mut is_done) = ((scan, Vec::new()), false);
+    while !is_done {
+        (state, is_done) = disk.run(Io::Read, move |_| {
+            let ((mut scan, mut records), mut bytes) = (state, 0);
+            while bytes < STEP_BYTES
+                && let Some(Record { offset, key, block }) = scan.next_record()?
+            {
+                let (length, is_leaf) = (block.len() as u64, links::is_dag_pb_leaf(block));
+                bytes += pack_file::record_length(key, length);
+                records.push((key.to_vec(), Location { pack, ordinal: 0, offset, length, is_leaf }));
+            }
+            Ok(((scan, records), bytes < STEP_BYTES))
+        })?;
+    }
+    let (scan, records) = state;
+    Ok((records, disk.run(Io::Write, |_| scan.finish())?))
 }

@@ -30,8 +30,8 @@ const STEP: usize = 1024;
 
 /// The state of a running collection.
 pub(super) struct Collection {
-    /// Blocks from this place on were written after the collection began.
-    young: Place,
+    /// Where the packs ended when the collection began.
+    ends: super::packs::Ends,
     /// The recoveries of the index so far. Another one may undo counts on which the collection relies.
     reloads: u64,
     verdicts: Mutex<Verdicts>,
@@ -62,7 +62,7 @@ impl Collection {
             Use::Held => 0,
             Use::Unpinned(stamp) => stamp,
         };
-        (place < self.young && !self.verdicts.lock().kept.has(place)).then_some(stamp)
+        (self.ends.include(place) && !self.verdicts.lock().kept.has(place)).then_some(stamp)
     }
 
     /// Decides to remove a block, unless somebody has kept it meanwhile.
@@ -133,8 +133,8 @@ impl BlockStore {
             // While this lock is held, no batch of an upload is half done, and no block is lost.
             let packs = self.packs()?;
             if !self.needs_recount()? {
-                let (young, reloads) = (packs.end(), packs.reloads());
-                let collection = Arc::new(Collection { young, reloads, verdicts: Mutex::default() });
+                let (ends, reloads) = (packs.ends()?, packs.reloads());
+                let collection = Arc::new(Collection { ends, reloads, verdicts: Mutex::default() });
                 *self.collection.lock() = Some(collection.clone());
                 break collection;
             }
@@ -201,12 +201,11 @@ impl BlockStore {
         goal: u64,
         cancel: &Cancel,
     ) -> Result<(Vec<(u64, u64)>, u64)> {
-        let packs = self.packs()?;
-        let loose = packs.all().iter().filter(|(_, pack)| pack.live_blocks > pack.pinned_blocks);
-        let loose: Vec<u64> = loose.map(|(number, _)| *number).collect();
-        drop(packs);
+        let loose = self.packs_where(|pack| {
+            pack.live_blocks > pack.pinned_blocks && self.disks.with_id(pack.disk).is_some()
+        })?;
         let (mut oldest_of_packs, mut bytes_by_stamp, mut sum) = (Vec::new(), BTreeMap::<u64, u64>::new(), 0);
-        for number in loose {
+        for (number, _) in loose {
             cancel.check()?;
             let (mut oldest, mut kept) = (None::<u64>, Vec::new());
             for (place, entry) in ledger::of_pack(&*self.index, number)? {
@@ -214,7 +213,7 @@ impl BlockStore {
                     oldest = Some(oldest.map_or(stamp, |oldest| oldest.min(stamp)));
                     *bytes_by_stamp.entry(stamp).or_default() += entry.size;
                     sum += entry.size;
-                } else if matches!(entry.used, Use::Unpinned(_)) && place < collection.young {
+                } else if matches!(entry.used, Use::Unpinned(_)) && collection.ends.include(place) {
                     kept.push(place);
                 }
             }

@@ -1,4 +1,4 @@
-//! Gives the space of removed blocks back: copies the other blocks of a pack to the newest pack, and deletes it.
+//! Gives the space of removed blocks back: copies the other blocks of a pack to the newest pack of its disk, and deletes it.
 //! A pack with lost blocks is kept, because they may become readable again.
 
 use super::{
@@ -19,6 +19,9 @@ const STEP_BYTES: u64 = 4 << 20;
 /// A step also ends after this many blocks.
 const STEP_BLOCKS: usize = 4096;
 
+/// So many keys are read in one operation of a disk. Each may cost a seek.
+const STEP_KEYS: usize = 32;
+
 impl BlockStore {
     pub(super) fn compact(&self, cancel: &Cancel) -> Result<()> {
         let wasteful = self.choose(|pack| pack.dead_bytes() * GARBAGE_SHARE >= pack.bytes)?;
@@ -26,7 +29,7 @@ impl BlockStore {
         let mut packs = self.packs()?;
         wasteful.iter().for_each(|(number, _)| packs.seal(*number));
         drop(packs);
-        wasteful.into_iter().try_for_each(|(number, _)| self.rewrite(number, cancel))
+        wasteful.into_iter().try_for_each(|(number, pack)| self.rewrite(number, &mut Some(pack.disk), cancel))
     }
 
     /// Compacts packs however little that gives back, if it brings `shortfall` to zero, and until it does.
@@ -42,7 +45,7 @@ impl BlockStore {
                 break;
             }
             self.packs()?.seal(number);
-            self.rewrite(number, cancel)?;
+            self.rewrite(number, &mut Some(pack.disk), cancel)?;
             left -= pack.dead_bytes();
         }
         Ok(())
@@ -50,38 +53,39 @@ impl BlockStore {
 
     /// Lists the packs to compact. The emptiest come first: they need the least room, and free some for the others.
     fn choose(&self, is_wanted: impl Fn(&Pack) -> bool) -> Result<Vec<(u64, Pack)>> {
-        let (damaged, packs) = (self.packs_with_lost_blocks()?, self.packs()?);
-        let chosen = packs.all().iter().filter(|(number, pack)| !damaged.contains(number) && is_wanted(pack));
-        let mut chosen: Vec<_> = chosen.map(|(number, pack)| (*number, *pack)).collect();
+        let damaged = self.packs_with_lost_blocks()?;
+        let mut chosen =
+            self.packs_where(|pack| is_wanted(pack) && self.disks.with_id(pack.disk).is_some())?;
+        chosen.retain(|(number, _)| !damaged.contains(number));
         chosen.sort_by_key(|(_, pack)| pack.live_bytes * 1024 / pack.bytes.max(1));
         Ok(chosen)
     }
 
-    fn rewrite(&self, number: u64, cancel: &Cancel) -> Result<()> {
+    /// Moves the blocks of a sealed pack to `disk`, or to another if that has no room.
+    pub(super) fn rewrite(&self, number: u64, disk: &mut Option<u64>, cancel: &Cancel) -> Result<()> {
         let (mut step, mut bytes) = (Vec::new(), 0);
         for (key, location) in self.blocks_in(number, cancel)? {
             cancel.check()?;
             bytes += location.length;
             step.extend(self.read(&key, location)?.map(|block| (key, location, block)));
             if bytes >= STEP_BYTES || step.len() >= STEP_BLOCKS {
-                self.copy(std::mem::take(&mut step))?;
+                self.copy(std::mem::take(&mut step), disk)?;
                 bytes = 0;
             }
         }
-        self.copy(step)?;
-        // No other upkeep runs, so a block that was lost since the pack was chosen still has its recount ahead.
-        if !self.needs_recount()? || !self.packs_with_lost_blocks()?.contains(&number) {
+        self.copy(step, disk)?;
+        if !self.packs_with_lost_blocks()?.contains(&number) {
             self.packs()?.delete_if_empty(number)?;
         }
         Ok(())
     }
 
-    fn copy(&self, blocks: Vec<(Vec<u8>, Location, Bytes)>) -> Result<()> {
+    fn copy(&self, blocks: Vec<(Vec<u8>, Location, Bytes)>, disk: &mut Option<u64>) -> Result<()> {
         let (mut packs, mut batch) = (self.packs()?, Batch::new());
         for (key, location, block) in blocks {
             if packs.use_of(location.place())?.is_some() {
                 let used = packs.remove(&key, location, &mut batch)?;
-                packs.append(&key, &pack_file::head(&key, &block), &block, used, &mut batch)?;
+                packs.append((&key, pack_file::head(&key, &block), &block), used, disk, &mut batch)?;
             }
         }
         packs.commit(batch, Durability::Lazy)
@@ -99,7 +103,13 @@ impl BlockStore {
         entries: &[(Place, Entry)],
         cancel: &Cancel,
     ) -> Result<Vec<(Vec<u8>, Location)>> {
-        let mut keys = pack_file::keys(&self.folder, number, entries.iter().map(|(_, entry)| entry.offset));
+        let (Some(disk), mut keys) = (self.disk_of(number)?, Vec::new()) else { return Ok(Vec::new()) };
+        for step in entries.chunks(STEP_KEYS) {
+            let offsets = Vec::from_iter(step.iter().map(|(_, entry)| entry.offset));
+            keys.extend(super::survey::look_up(disk, move |folder| {
+                Ok(pack_file::keys(folder, number, offsets.into_iter()))
+            })?);
+        }
         // Neighbours in the index share the blocks that it reads.
         keys.sort_unstable();
         keys.dedup();

@@ -33,6 +33,12 @@ impl BlockStore {
         Ok(self.row(META, RECOUNT)?.is_some())
     }
 
+    pub(super) fn ask_for_recount(&self) -> Result<()> {
+        let mut batch = Batch::new();
+        batch.put(META, RECOUNT, []);
+        self.commit(batch, Durability::Lazy)
+    }
+
     /// Takes the removed pins out of the counts, and counts anew if that is due.
     pub(super) fn update_counts(&self, cancel: &Cancel) -> Result<()> {
         loop {
@@ -114,7 +120,8 @@ impl BlockStore {
             add_pin(now, Some(pin), &mut batch);
         }
         packs.commit(batch, Durability::Lazy)?;
-        if is_broken && (now != pin || !self.due.has_reported.load(SeqCst)) {
+        if (is_broken && now != pin) || (now.health == Health::Broken && !self.due.has_reported.load(SeqCst))
+        {
             self.due.on_broken(pin.cid);
         }
         Ok(())
@@ -157,9 +164,8 @@ impl BlockStore {
             page?.into_iter().for_each(|(key, _)| batch.delete(UNPINS, key));
             self.commit(batch, Durability::Lazy)?;
         }
-        let (numbers, stamp): (Vec<u64>, _) =
-            (self.packs()?.all().keys().copied().collect(), self.due.stamp());
-        for number in numbers {
+        let stamp = self.due.stamp();
+        for (number, _) in self.packs_where(|_| true)? {
             cancel.check()?;
             let places = ledger::of_pack(&*self.index, number)?.into_iter().map(|(place, _)| place);
             let mut packs = self.packs()?;

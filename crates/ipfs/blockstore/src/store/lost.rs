@@ -14,8 +14,9 @@ use std::collections::BTreeSet;
 
 impl BlockStore {
     pub(super) fn lose(&self, packs: &mut Packs, key: &[u8], location: Location) -> Result<()> {
+        let folder = &self.disk_of(location.pack)?.unwrap_or(&self.disks.home).packs;
         tracing::error!(
-            target: "node", cid = %rows::cid_of(key)?, file = %pack_file::path(&self.folder, location.pack).display(),
+            target: "node", cid = %rows::cid_of(key)?, file = %pack_file::path(folder, location.pack).display(),
             "a stored block is damaged; if a pin needs it, it is fetched again. Check the disk"
         );
         let mut batch = Batch::new();
@@ -32,18 +33,26 @@ impl BlockStore {
         self.row(LOST, key)?.map(|row| Location::decode(&row)).transpose()
     }
 
+    /// Returns where a missing block was, if it is lost or on a disk that is out of service.
+    pub(super) fn last_location(&self, key: &[u8]) -> Result<Option<Location>> {
+        Ok(self.lost(key)?.or(super::indexed_location(&*self.index, key)?))
+    }
+
     /// Stores the lost blocks that can be read again, and forgets those that are back.
     pub(super) fn restore_lost(&self, cancel: &Cancel) -> Result<()> {
         self.visit_lost(|key, location| {
             cancel.check()?;
             // A file that still fails holds up nothing else.
-            let block = pack_file::read(&self.folder, key, location).unwrap_or_default();
+            let block = self.read_record(key, location).unwrap_or_default();
             let (mut packs, mut batch) = (self.packs()?, Batch::new());
             match (self.locate(key)?, block) {
                 (Some(_), _) => {}
-                (None, Some(block)) => {
-                    packs.append(key, &pack_file::head(key, &block), &block, Use::Held, &mut batch)?
-                }
+                (None, Some(block)) => packs.append(
+                    (key, pack_file::head(key, &block), &block),
+                    Use::Held,
+                    &mut None,
+                    &mut batch,
+                )?,
                 (None, None) => return Ok(()),
             }
             batch.delete(LOST, key);

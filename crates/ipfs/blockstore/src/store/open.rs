@@ -13,6 +13,7 @@ use super::{
     upkeep::PendingUpkeep,
     uploads::Uploads,
 };
+use super::{catch_up::unless_disk_fails, disks::Disks};
 use crate::NodeConfig;
 use cluster_core::ports::{
     Datastore,
@@ -21,10 +22,11 @@ use cluster_core::ports::{
 };
 use cluster_runtime::Sorter;
 use parking_lot::Mutex;
+use std::sync::atomic::Ordering::SeqCst;
 use std::{fs, io, path::Path, sync::Arc};
 
 /// The number of the format of the node's files (reference/embedded-node.md#files).
-const FORMAT_NUMBER: u8 = 3;
+const FORMAT_NUMBER: u8 = 4;
 
 pub(super) const PACKS_FOLDER: &str = "packs";
 pub(super) const INDEX: &str = "index";
@@ -80,31 +82,40 @@ impl BlockStore {
                 write_ledger(&*index, &config.folder)?;
             }
             // The counts of format 2 leave out what a dag-jose block signs. An unpin would subtract it all the same.
-            if format.is_some() {
+            if matches!(format.as_deref(), Some([1 | 2])) {
                 batch.put(META, RECOUNT, []);
             }
             batch.put(META, FORMAT, [FORMAT_NUMBER]);
             index.commit(batch, Durability::Flushed).map_err(index_failed)?;
         }
-        let space = Arc::new(Space::new(&config, &*index)?);
-        let packs = Mutex::new(Packs::open(&folder, index.clone(), space.clone())?);
+        let disks = Disks::open(&config)?;
+        let space = Arc::new(Space::new(&config, disks.clone(), &*index)?);
+        let packs = Mutex::new(Packs::open(disks.clone(), index.clone(), space.clone())?);
         let (uploads, due) = (Uploads::open(&*index)?, PendingUpkeep::new());
         let (pinning, collection) = (Mutex::default(), Mutex::default());
         let log = PutLog::open(&folder)?;
-        let store = Self { config, index, folder, packs, log, space, pinning, uploads, collection, due };
+        let store = Self { config, index, disks, packs, log, space, pinning, uploads, collection, due };
+        let surveys = store
+            .disks
+            .in_service()
+            .filter_map(|(id, disk)| unless_disk_fails(disk, store.survey(id, disk)).transpose());
+        let surveys = surveys.collect::<Result<Vec<_>>>()?;
+        // A disk that is no longer configured has not failed, but its blocks are missing all the same.
+        store.disks.shared.outages.fetch_add(store.disks.hides_packs().into(), SeqCst);
         // A full disk must not keep the content from being read. Each write tries the index again.
         if let Some(error) = store.packs().err()
-            && store.knows_all_packs()?
+            && surveys.iter().all(|survey| survey.unknown.is_empty())
             && !index_folder.join(CONDEMNED).exists()
         {
             tracing::warn!(target: "node", %error, "can read content, but not store any");
+            surveys.iter().for_each(|survey| survey.disk.state.lock().is_synced = true);
             return Ok(store);
         }
-        match store.is_outdated()? {
+        match store.is_outdated(&surveys)? {
             true => {
                 Err(condemn_index(&index_folder, "its index and its packs were copied at different times"))
             }
-            false => store.catch_up().and_then(|()| store.look_for_short_packs()).map(|()| store),
+            false => store.catch_up(surveys, true).map(|()| store),
         }
     }
 }

@@ -3,8 +3,10 @@
 //! Packs only grow, until one is deleted. By then its blocks are in another pack, which a plain copy of the folder may have
 //! passed or never listed. So the copy is complete only after a round in which no listed pack has vanished.
 
+use super::{FoundDisks, find_disks};
 use super::{Result, file_failed, open::PACKS_FOLDER, pack_file, put_log};
 use cluster_core::{UnixMillis, ports::ipfs_connector::IpfsError};
+use std::path::PathBuf;
 use std::{
     collections::BTreeMap,
     fs::{self, File},
@@ -22,11 +24,12 @@ const LOG_EVERY: Duration = Duration::from_secs(5);
 /// copy has every block that was stored at the start and is not collected meanwhile. Returns its size in bytes. Blocks.
 ///
 /// # Errors
-/// When `to` is not empty, or a disk fails.
+/// When `to` is not empty, or a disk fails. If one is missing from the start, the others are copied first.
 pub fn back_up(from: &Path, to: &Path) -> Result<u64> {
-    let (from, partial) = (from.join(PACKS_FOLDER), to.join(PARTIAL));
+    let (node, from, partial) = (from, from.join(PACKS_FOLDER), to.join(PARTIAL));
     // Nothing is created if there is no node.
-    pack_file::list(&from)?;
+    fs::read_dir(&from).map_err(|error| file_failed(&from, &error))?;
+    let FoundDisks { present, missing } = find_disks(node)?;
     if fs::read_dir(to).is_ok_and(|mut entries| entries.next().is_some()) {
         let cause = format!("{} is not empty: name a new folder for each backup", to.display());
         return Err(IpfsError::Storage { cause });
@@ -34,13 +37,13 @@ pub fn back_up(from: &Path, to: &Path) -> Result<u64> {
     cluster_runtime::make_private_folder(&partial).map_err(|error| file_failed(&partial, &error))?;
     // First, because its blocks move to the packs.
     let log = copy(&from.join(put_log::NAME), &partial.join(put_log::NAME))?;
-    let mut listed = list_until_stable(&from)?;
+    let mut listed = list_until_stable(&present)?;
     let (mut copied, mut logged) = (BTreeMap::new(), Instant::now());
     loop {
         let mut has_vanished = false;
-        for (done, (&number, length)) in listed.iter().enumerate() {
+        for (done, (&number, (path, length))) in listed.iter().enumerate() {
             if copied.get(&number) != Some(length) {
-                match copy(&pack_file::path(&from, number), &pack_file::path(&partial, number))? {
+                match copy(path, &pack_file::path(&partial, number))? {
                     Some(length) => _ = copied.insert(number, length),
                     None => has_vanished = true,
                 }
@@ -53,27 +56,54 @@ pub fn back_up(from: &Path, to: &Path) -> Result<u64> {
         if !has_vanished {
             break;
         }
-        listed = list_until_stable(&from)?;
+        listed = list_until_stable(&present)?;
     }
     let finished = File::open(&partial)
         .and_then(|folder| folder.sync_all())
         .and_then(|()| fs::rename(&partial, to.join(PACKS_FOLDER)))
         .and_then(|()| cluster_runtime::sync_parent(&partial));
-    finished.map(|()| copied.values().chain(&log).sum()).map_err(|error| file_failed(&partial, &error))
+    finished.map_err(|error| file_failed(&partial, &error))?;
+    let left = Vec::from_iter(missing.iter().map(|(disk, cause)| format!("{} ({cause})", disk.display())))
+        .join(", ");
+    if !left.is_empty() {
+        return Err(IpfsError::Storage {
+            cause: format!("the backup has the other disks, but lacks what is only on {left}"),
+        });
+    }
+    Ok(copied.values().chain(&log).sum())
 }
 
 /// Returns when the node or the copy in `folder` last stored a block, at the latest; `None` if it has none. Blocks.
 pub fn last_written(folder: &Path) -> Option<UnixMillis> {
-    let files = fs::read_dir(folder.join(PACKS_FOLDER)).ok()?;
+    let files = find_disks(folder)
+        .ok()?
+        .present
+        .into_iter()
+        .flat_map(|disk| fs::read_dir(disk.join(PACKS_FOLDER)))
+        .flatten();
     let newest = files.filter_map(|file| fs::metadata(file.ok()?.path()).ok()?.modified().ok()).max()?;
     Some(UnixMillis(newest.duration_since(UNIX_EPOCH).ok()?.as_millis() as u64))
 }
 
 /// One listing can miss both a pack that is deleted meanwhile and the new pack that has its blocks.
-fn list_until_stable(folder: &Path) -> Result<BTreeMap<u64, u64>> {
-    let mut before = pack_file::list(folder)?;
+fn list_until_stable(disks: &[PathBuf]) -> Result<BTreeMap<u64, (PathBuf, u64)>> {
+    let list = || {
+        let mut all = BTreeMap::new();
+        for folder in disks.iter().map(|disk| disk.join(PACKS_FOLDER)) {
+            let found = pack_file::numbers(&folder)
+                .and_then(|numbers| pack_file::lengths(&folder, numbers))
+                .map_err(|error| file_failed(&folder, &error))?;
+            all.extend(
+                found
+                    .into_iter()
+                    .map(|(number, length)| (number, (pack_file::path(&folder, number), length))),
+            );
+        }
+        Result::Ok(all)
+    };
+    let mut before = list()?;
     loop {
-        let now = pack_file::list(folder)?;
+        let now = list()?;
         if now.keys().eq(before.keys()) {
             return Ok(now);
         }

@@ -1,6 +1,7 @@
 //! The bytes of a pack: one record after the other, each with a header, a multihash and a block
 //! (reference/embedded-node.md#files).
 
+use super::disk::{Disk, Io};
 use super::{Result, file_failed, rows::Location};
 use bytes::Bytes;
 use rustix::{
@@ -14,10 +15,14 @@ use std::{
     os::unix::fs::FileExt,
     path::{Path, PathBuf},
 };
+use std::{io::Write, os::unix::fs::MetadataExt, sync::Arc};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 /// Length of the multihash (1 byte), length of the block (4 bytes), checksum of both (8 bytes).
 pub(super) const HEADER: usize = 13;
+
+/// Small records are written together, in pieces of this size.
+const BUFFER: usize = 128 * 1024;
 
 const SUFFIX: &str = ".pack";
 
@@ -25,26 +30,36 @@ pub(super) fn path(folder: &Path, pack: u64) -> PathBuf {
     folder.join(format!("{pack:08}{SUFFIX}"))
 }
 
-/// Returns the number and the length of each pack in `folder`.
-pub(super) fn list(folder: &Path) -> Result<BTreeMap<u64, u64>> {
-    let list = || {
-        let mut packs = BTreeMap::new();
-        for entry in fs::read_dir(folder)? {
-            let entry = entry?;
-            if let Some(number) =
-                entry.file_name().to_str().and_then(|name| name.strip_suffix(SUFFIX)?.parse().ok())
-            {
-                match fs::metadata(entry.path()) {
-                    Ok(metadata) => _ = packs.insert(number, metadata.len()),
-                    // A backup lists the packs while the node deletes some.
-                    Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                    Err(error) => return Err(error),
-                }
-            }
-        }
-        Ok(packs)
+/// Returns the numbers of the packs in `folder`.
+pub(super) fn numbers(folder: &Path) -> io::Result<Vec<u64>> {
+    let number = |entry: fs::DirEntry| entry.file_name().to_str()?.strip_suffix(SUFFIX)?.parse().ok();
+    fs::read_dir(folder)?.filter_map(|entry| entry.map(number).transpose()).collect()
+}
+
+/// Returns the lengths of those of the packs that exist.
+pub(super) fn lengths(folder: &Path, numbers: Vec<u64>) -> io::Result<BTreeMap<u64, u64>> {
+    let length = |number| match fs::metadata(path(folder, number)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => None,
+        found => Some(found.map(|file| (number, file.len()))),
     };
-    list().map_err(|error| file_failed(folder, &error))
+    numbers.into_iter().filter_map(length).collect()
+}
+
+/// Returns a number that changes when a file in `folder` is created or deleted, and when the folder is copied.
+pub(super) fn folder_version(folder: &Path) -> io::Result<u64> {
+    fs::metadata(folder)
+        .map(|found| (found.ctime().cast_unsigned() << 30) | found.ctime_nsec().cast_unsigned())
+}
+
+/// Appends to a pack that is `length` bytes long, and syncs it. No file stays open, so that a disk can be unmounted.
+pub(super) fn append(path: &Path, length: u64, pieces: &[Bytes]) -> io::Result<()> {
+    let file = File::options().append(true).open(path)?;
+    if file.metadata()?.len() != length {
+        return Err(io::Error::other("something else has changed its length"));
+    }
+    let mut out = io::BufWriter::with_capacity(BUFFER, &file);
+    pieces.iter().try_for_each(|piece| out.write_all(piece))?;
+    out.flush().and_then(|()| file.sync_data())
 }
 
 /// Returns the length of the record of a block of `length` bytes.
@@ -59,17 +74,26 @@ pub(super) fn head(key: &[u8], block: &[u8]) -> Vec<u8> {
 }
 
 /// Reads a block; `None` if the pack is gone, or does not hold the block intact at `location`.
-pub(super) fn read(folder: &Path, key: &[u8], location: Location) -> Result<Option<Bytes>> {
-    let path = path(folder, location.pack);
-    let length = record_length(key, location.length) as usize;
-    match File::open(&path).and_then(|file| read_range(&file, location.offset, length)) {
-        Ok(record) => {
-            let (stored_head, block) = record.split_at(HEADER + key.len());
-            let is_intact = stored_head == head(key, block);
-            Ok(is_intact.then(|| Bytes::from(record).slice(HEADER + key.len()..)))
-        }
-        Err(error) if is_damage(&error) => Ok(None),
-        Err(error) => Err(file_failed(&path, &error)),
+pub(super) fn read(
+    disk: &Arc<Disk>,
+    key: &[u8],
+    Location { pack, offset, length, .. }: Location,
+) -> Result<Option<Bytes>> {
+    let (length, key) = (record_length(key, length), key.to_vec());
+    let read = disk.run(Io::Read, move |disk| {
+        let file = File::open(path(&disk.packs, pack))?;
+        let record = disk
+            .prefetch
+            .around(&file, pack, offset..offset + length, || read_range(&file, offset, length as usize))?;
+        let (stored_head, block) = record.split_at(HEADER + key.len());
+        let is_intact = stored_head == head(&key, block);
+        is_intact
+            .then(|| Bytes::from(record).slice(HEADER + key.len()..))
+            .ok_or(io::ErrorKind::InvalidData.into())
+    });
+    match read {
+        Err(error) if is_damage(&error) || disk.id().is_none() => Ok(None),
+        read => read.map(Some).map_err(|error| file_failed(&path(&disk.packs, pack), &error)),
     }
 }
 
@@ -88,8 +112,10 @@ fn read_range(file: &File, offset: u64, length: usize) -> io::Result<Vec<u8>> {
 
 /// Tells lost data from failures that will pass, such as too many open files.
 pub(super) fn is_damage(error: &io::Error) -> bool {
-    matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof)
-        || matches!(Errno::from_io_error(error), Some(Errno::IO | Errno::UCLEAN | Errno::BADMSG))
+    matches!(
+        error.kind(),
+        io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof | io::ErrorKind::InvalidData
+    ) || matches!(Errno::from_io_error(error), Some(Errno::IO | Errno::UCLEAN | Errno::BADMSG))
 }
 
 /// Reads the multihashes of the records at `offsets`, as far as they can be read. They are not checked.

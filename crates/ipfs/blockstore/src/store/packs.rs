@@ -1,101 +1,129 @@
 //! The one writer of the packs, and of the rows that describe them.
 
 use super::{
-    Result, all_rows, file_failed, index_failed,
+    Result, file_failed, index_failed,
     ledger::{Entry, Ledger, Use},
     marks::Marks,
     meta_number, pack_file,
     rows::{self, LOCATIONS, Location, META, NEXT_PACK, PACKS, Pack, Place},
     space::Space,
 };
+use super::{
+    disk::Io,
+    disk_failed,
+    disks::Disks,
+    pages,
+    rows::{DISKS, DiskTotals},
+};
+use bytes::Bytes;
+use cluster_core::ports::datastore::MAX_PAGE;
 use cluster_core::ports::{
     Datastore,
     datastore::{Batch, Cursor, Durability},
 };
 use cluster_unixfs::links;
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     fs::{self, File},
-    io::{self, BufWriter, Seek, SeekFrom, Write},
-    path::{Path, PathBuf},
+    io,
+    path::Path,
     sync::Arc,
 };
 
 /// The most blocks in one pack. The list of a pack's blocks must fit in memory.
 const MAX_BLOCKS: u64 = 100_000;
 
-/// Small records are written together, in pieces of this size.
-const BUFFER: usize = 128 * 1024;
-
 /// The packs. A change consists of calls such as `append` and `remove`, and ends with `commit`.
 pub(super) struct Packs {
-    folder: PathBuf,
+    disks: Arc<Disks>,
     index: Arc<dyn Datastore>,
     space: Arc<Space>,
     ledger: Ledger,
-    all: BTreeMap<u64, Pack>,
-    /// The pack to which blocks are appended.
-    open: Option<(u64, BufWriter<File>)>,
+    /// For each disk, the pack to which blocks are appended.
+    open: BTreeMap<u64, u64>,
+    /// What the next commit appends to each pack.
+    pending: BTreeMap<u64, Vec<Bytes>>,
     /// No number is used twice: a reader or an older copy of the index may still hold a location in a deleted pack.
     next_number: u64,
-    /// This process writes only to the packs from this number on.
-    first_own: u64,
-    /// The packs that changed since the last commit. If a change failed, they stay here until [`Packs::recover`].
-    changed: BTreeSet<u64>,
-    has_appended: bool,
-    has_commit_failed: bool,
+    /// The packs that may be longer than the synced index knows, with their disks.
+    unsynced: BTreeMap<u64, u64>,
+    /// The rows that changed since the last commit. If a change failed, they stay here until [`Packs::recover`].
+    changed: BTreeMap<u64, Option<Pack>>,
+    have_totals_changed: bool,
+    pub(super) has_commit_failed: bool,
     reloads: u64,
+}
+
+/// Where the packs ended at some moment.
+pub(super) struct Ends {
+    next_number: u64,
+    blocks_of_open: BTreeMap<u64, u64>,
+}
+
+impl Ends {
+    /// Returns whether a block had been written by then.
+    pub(super) fn include(&self, place: Place) -> bool {
+        place.pack < self.next_number
+            && self.blocks_of_open.get(&place.pack).is_none_or(|end| place.ordinal < *end)
+    }
+}
+
+/// Reads the committed row of a pack.
+pub(super) fn stored(index: &dyn Datastore, number: u64) -> Result<Option<Pack>> {
+    let row = index.snapshot().and_then(|view| view.get(PACKS, &number.to_be_bytes()));
+    row.map_err(index_failed)?.map(|row| Pack::decode(&row)).transpose()
+}
+
+/// Reads the committed rows of the packs after the number `last`, `page` at a time.
+pub(super) fn after(
+    index: &dyn Datastore,
+    last: u64,
+    page: usize,
+) -> impl Iterator<Item = Result<(u64, Pack)>> {
+    let decode = |(key, row): (Vec<u8>, Vec<u8>)| Ok((rows::number_in(&key)?, Pack::decode(&row)?));
+    pages(index, Cursor::all(PACKS).after(last.to_be_bytes().to_vec()), page).flat_map(move |rows| {
+        rows.map_or_else(|error| vec![Err(error)], |rows| rows.into_iter().map(decode).collect())
+    })
 }
 
 impl Packs {
     /// Loads the packs as the index knows them, and changes no file.
-    pub(super) fn open(folder: &Path, index: Arc<dyn Datastore>, space: Arc<Space>) -> Result<Self> {
-        let after_files = pack_file::list(folder)?.last_key_value().map_or(1, |(last, _)| last + 1);
+    pub(super) fn open(disks: Arc<Disks>, index: Arc<dyn Datastore>, space: Arc<Space>) -> Result<Self> {
+        // A missing disk may have packs that the index does not know. The time in milliseconds is above their numbers.
+        let lowest = if disks.is_incomplete() { cluster_runtime::now().0 } else { 1 };
         let mut packs = Self {
-            folder: folder.to_owned(),
-            next_number: after_files.max(meta_number(&*index, NEXT_PACK)?.unwrap_or(0)),
-            first_own: 0,
+            next_number: meta_number(&*index, NEXT_PACK)?.unwrap_or(0).max(lowest),
+            // After `kill -9`, the index may show a deletion that a power cut could still undo.
+            has_commit_failed: index.sync().is_err(),
+            disks,
             index,
             space,
             ledger: Ledger::default(),
-            all: BTreeMap::new(),
-            open: None,
-            changed: BTreeSet::new(),
-            has_appended: false,
-            has_commit_failed: false,
+            open: BTreeMap::new(),
+            pending: BTreeMap::new(),
+            unsynced: BTreeMap::new(),
+            changed: BTreeMap::new(),
+            have_totals_changed: false,
             reloads: 0,
         };
-        // After `kill -9`, the index may show a deletion that a power cut could still undo.
-        packs.has_commit_failed = packs.index.sync().is_err();
-        packs.load()?;
-        packs.first_own = packs.next_number;
-        Ok(packs)
+        packs.load().map(|()| packs)
     }
 
-    /// Goes on appending to the last pack, if the index knows all of it.
-    pub(super) fn resume(&mut self) {
-        self.space.set_packs(self.all.values());
-        if let Some((&number, pack)) = self.all.last_key_value()
-            && let Ok(mut file) = File::options().write(true).open(pack_file::path(&self.folder, number))
-            && file.seek(SeekFrom::End(0)).is_ok_and(|end| end == pack.bytes)
-        {
-            self.open = Some((number, BufWriter::with_capacity(BUFFER, file)));
-            self.first_own = number;
-        }
+    /// Goes on appending to the last pack of a disk, if it has one.
+    pub(super) fn resume(&mut self, disk: u64) {
+        self.open.insert(disk, self.disks.totals_of(disk).last);
     }
 
-    /// If a change has failed, forgets it. Appending then goes on in a new pack.
+    /// If a change has failed, forgets it. Appending then goes on in new packs.
     pub(super) fn recover(&mut self) -> Result<()> {
         if self.has_commit_failed || !self.changed.is_empty() {
-            // Drop the buffer without writing it.
-            drop(self.open.take().map(|(_, file)| file.into_parts()));
+            (self.open, self.pending, self.ledger) = Default::default();
             self.reloads += 1;
             self.index.recover().and_then(|()| self.index.sync()).map_err(index_failed)?;
             self.load()?;
             self.drop_uncommitted()?;
-            self.ledger = Ledger::default();
             self.changed.clear();
-            (self.has_appended, self.has_commit_failed) = (false, false);
+            self.has_commit_failed = false;
         }
         Ok(())
     }
@@ -106,135 +134,180 @@ impl Packs {
     }
 
     fn load(&mut self) -> Result<()> {
-        let rows = all_rows(&*self.index, Cursor::all(PACKS))?.into_iter();
-        self.all = rows
-            .map(|(key, row)| Ok((rows::number_in(&key)?, Pack::decode(&row)?)))
-            .collect::<Result<_>>()?;
-        self.next_number = self.next_number.max(self.all.last_key_value().map_or(0, |(last, _)| last + 1));
-        self.space.set_packs(self.all.values());
+        let row = self.index.snapshot().and_then(|view| view.get(META, DISKS)).map_err(index_failed)?;
+        let mut totals = row.as_deref().map(DiskTotals::decode).transpose()?.unwrap_or_default();
+        // Format 3 has no totals. After a lowered limit, the reserve shrinks only once the large packs are known to be gone.
+        if row.is_none() || totals.values().any(|disk| disk.largest > self.space.pack_size()) {
+            totals.clear();
+            for found in after(&*self.index, 0, MAX_PAGE) {
+                let (number, pack) = found?;
+                totals.entry(pack.disk).or_default().add(number, &pack, 1);
+            }
+        }
+        totals.values().for_each(|disk| self.reserve_number(disk.last));
+        *self.disks.totals.lock() = totals;
         Ok(())
     }
 
     /// Drops what this process wrote for commits that failed. Nobody was told that it is stored.
-    fn drop_uncommitted(&self) -> Result<()> {
-        for (number, length) in pack_file::list(&self.folder)?.split_off(&self.first_own) {
-            let path = pack_file::path(&self.folder, number);
-            let dropped = match self.all.get(&number) {
-                None if number < self.next_number => fs::remove_file(&path),
-                Some(pack) if length > pack.bytes => {
-                    File::options().write(true).open(&path).and_then(|file| file.set_len(pack.bytes))
+    pub(super) fn drop_uncommitted(&mut self) -> Result<()> {
+        for (&number, &id) in &self.unsynced {
+            let Some(disk) = self.disks.with_id(id) else { continue };
+            let (path, pack) = (pack_file::path(&disk.packs, number), stored(&*self.index, number)?);
+            let dropped = disk.run(Io::Write, move |_| match (pack, path.metadata()) {
+                (None, Ok(_)) => fs::remove_file(&path),
+                (Some(pack), Ok(file)) if file.len() > pack.bytes => {
+                    File::options().write(true).open(&path)?.set_len(pack.bytes)
                 }
                 _ => Ok(()),
-            };
-            dropped.map_err(|error| file_failed(&path, &error))?;
+            });
+            // One disk that cannot be written must not hold up the others.
+            if self.disks.is_single() {
+                dropped.map_err(|error| file_failed(&disk.packs, &error))?;
+            }
         }
         Ok(())
     }
 
-    /// Returns the packs whose files are missing or too short.
-    pub(super) fn cut_short(&self) -> Result<Vec<u64>> {
-        let lengths = pack_file::list(&self.folder)?;
-        let short = self
-            .all
-            .iter()
-            .filter(|(number, pack)| lengths.get(number).is_none_or(|length| *length < pack.bytes));
-        Ok(short.map(|(number, _)| *number).collect())
+    pub(super) fn get(&self, number: u64) -> Result<Option<Pack>> {
+        self.changed.get(&number).map_or_else(|| stored(&*self.index, number), |pack| Ok(*pack))
     }
 
-    pub(super) fn all(&self) -> &BTreeMap<u64, Pack> {
-        &self.all
+    /// Replaces the row of a pack, and keeps the totals of the disks right.
+    pub(super) fn set(&mut self, number: u64, new: Option<Pack>) -> Result<()> {
+        for (pack, sign) in [(new, 1), (self.get(number)?, -1)] {
+            pack.inspect(|pack| self.edit_totals(pack.disk, |totals| totals.add(number, pack, sign)));
+        }
+        self.changed.insert(number, new);
+        Ok(())
     }
 
-    /// Returns a place that sorts after all blocks so far, and not after any later one.
-    pub(super) fn end(&self) -> Place {
-        let (pack, ordinal) =
-            self.open_pack().map_or((self.next_number, 0), |(number, pack)| (number, pack.blocks));
-        Place { pack, ordinal }
+    pub(super) fn edit_totals(&mut self, disk: u64, edit: impl FnOnce(&mut DiskTotals)) {
+        edit(self.disks.totals.lock().entry(disk).or_default());
+        self.have_totals_changed = true;
     }
 
-    fn open_pack(&self) -> Option<(u64, &Pack)> {
-        let (number, _) = self.open.as_ref()?;
-        Some((*number, self.all.get(number)?))
+    /// Runs `work`, which creates or deletes files among the packs, so that it does not pass for somebody else's.
+    pub(super) fn change_folder(
+        &mut self,
+        id: u64,
+        work: impl FnOnce(&Path) -> io::Result<()> + Send + 'static,
+    ) -> Result<()> {
+        let (before, after) = self.write(id, |folder| {
+            let before = pack_file::folder_version(folder)?;
+            work(folder).and_then(|()| Ok((before, pack_file::folder_version(folder)?)))
+        })?;
+        self.edit_totals(id, |totals| totals.version = if totals.version == before { after } else { 0 });
+        Ok(())
+    }
+
+    fn write<T: Send + 'static>(
+        &self,
+        id: u64,
+        work: impl FnOnce(&Path) -> io::Result<T> + Send + 'static,
+    ) -> Result<T> {
+        let disk = self.disks.with_id(id).ok_or_else(disk_failed)?;
+        disk.run(Io::Write, |disk| work(&disk.packs)).map_err(|error| file_failed(&disk.packs, &error))
+    }
+
+    /// Makes sure that no new pack gets this number, or a lower one.
+    pub(super) fn reserve_number(&mut self, number: u64) {
+        self.next_number = self.next_number.max(number + 1);
+    }
+
+    pub(super) fn new_number(&mut self) -> u64 {
+        self.next_number += 1;
+        self.next_number - 1
+    }
+
+    pub(super) fn ends(&self) -> Result<Ends> {
+        let blocks = |number: &u64| Ok((*number, self.get(*number)?.map_or(0, |pack| pack.blocks)));
+        Ok(Ends {
+            next_number: self.next_number,
+            blocks_of_open: self.open.values().map(blocks).collect::<Result<_>>()?,
+        })
     }
 
     /// Makes sure that nothing more is appended to the pack `number`.
     pub(super) fn seal(&mut self, number: u64) {
-        self.open.take_if(|(open, _)| *open == number);
+        self.open.retain(|_, open| *open != number);
     }
 
-    /// Appends a block, and adds its location to `batch`. `head` is [`pack_file::head`] of `key` and `block`.
+    /// Returns whether a pack is on a disk that is out of service.
+    fn is_hidden(&self, number: u64) -> Result<bool> {
+        Ok(self.get(number)?.is_some_and(|pack| self.disks.with_id(pack.disk).is_none()))
+    }
+
+    /// Appends a block, and adds its location to `batch`. `head` is [`pack_file::head`] of `key` and `block`. It goes to `disk` if
+    /// that has room, and `disk` is set to where it went.
     pub(super) fn append(
         &mut self,
-        key: &[u8],
-        head: &[u8],
-        block: &[u8],
-        used: Use,
+        (key, head, block): (&[u8], Vec<u8>, &Bytes),
+        mut used: Use,
+        disk: &mut Option<u64>,
         batch: &mut Batch,
     ) -> Result<()> {
+        // It takes the place, and the count, of a copy on a failed disk.
+        if self.disks.hides_packs()
+            && let Some(old) = super::indexed_location(&*self.index, key)?
+            && let counted @ Use::Pins(_) = self.remove(key, old, batch)?
+        {
+            used = counted;
+        }
+        // Small puts of one commit share a disk, and so its sync.
+        let shared =
+            || self.open.iter().find(|(_, number)| self.pending.contains_key(number)).map(|(id, _)| *id);
         let length = (head.len() + block.len()) as u64;
-        let has_room =
-            |pack: &Pack| pack.blocks < MAX_BLOCKS && pack.bytes + length <= self.space.pack_size();
-        let number = match self.open_pack() {
-            Some((number, pack)) if has_room(pack) => number,
-            _ => self.begin_pack()?,
+        let id = *disk.insert(self.disks.choose(disk.or_else(shared), length).ok_or_else(disk_failed)?);
+        let has_room = |pack: &Pack| {
+            pack.disk == id && pack.blocks < MAX_BLOCKS && pack.bytes + length <= self.space.pack_size()
         };
-        self.changed.insert(number);
-        self.has_appended = true;
-        self.with_file(|file| file.write_all(head).and_then(|()| file.write_all(block)))?;
-        let offset = self.all.get(&number).map_or(0, |pack| pack.bytes);
-        self.enter(key, block, (number, offset), used, batch)
+        let (number, offset) = match self.open.get(&id) {
+            Some(&number) if let Some(pack) = self.get(number)?.filter(has_room) => (number, pack.bytes),
+            _ => (self.begin_pack(id)?, 0),
+        };
+        let record = Location {
+            pack: number,
+            ordinal: 0,
+            offset,
+            length: block.len() as u64,
+            is_leaf: links::is_dag_pb_leaf(block),
+        };
+        self.enter(key, record, used, batch)?;
+        self.unsynced.insert(number, id);
+        self.pending.entry(number).or_default().extend([head.into(), block.clone()]);
+        Ok(())
     }
 
-    /// Takes the record of `block`, which is at `offset` of the pack `number`, into the index.
-    pub(super) fn enter(
-        &mut self,
-        key: &[u8],
-        block: &[u8],
-        (number, offset): (u64, u64),
-        used: Use,
-        batch: &mut Batch,
-    ) -> Result<()> {
-        let (length, is_leaf) = (block.len() as u64, links::is_dag_pb_leaf(block));
-        let size = pack_file::record_length(key, length);
-        let pack = self.grow(number, offset + size);
-        let location = Location { pack: number, ordinal: pack.blocks, offset, length, is_leaf };
-        pack.blocks += 1;
+    /// Takes a record at the end of a known pack into the index. It gets its ordinal here.
+    pub(super) fn enter(&mut self, key: &[u8], record: Location, used: Use, batch: &mut Batch) -> Result<()> {
+        let (pack, size) =
+            (self.get(record.pack)?.unwrap_or_default(), pack_file::record_length(key, record.length));
+        let location = Location { ordinal: pack.blocks, ..record };
+        self.set(record.pack, Some(Pack { blocks: pack.blocks + 1, bytes: record.offset + size, ..pack }))?;
         batch.put(LOCATIONS, key, location.encode());
-        self.update(location.place(), |_| Some(Entry { offset, size, used })).map(drop)
+        self.update(location.place(), |_| Some(Entry { offset: record.offset, size, used })).map(drop)
     }
 
-    /// Notes that the pack `number` is `length` bytes long.
-    pub(super) fn grow(&mut self, number: u64, length: u64) -> &mut Pack {
-        self.changed.insert(number);
-        let pack = self.all.entry(number).or_default();
-        self.space.add(0, length as i64 - pack.bytes as i64);
-        pack.bytes = length;
-        pack
-    }
-
-    fn begin_pack(&mut self) -> Result<u64> {
-        self.sync()?;
-        let (number, path) = (self.next_number, pack_file::path(&self.folder, self.next_number));
-        self.next_number += 1;
-        self.changed.insert(number);
-        let created = File::create(&path).and_then(|file| cluster_runtime::sync_parent(&path).map(|()| file));
-        self.open = Some((
-            number,
-            BufWriter::with_capacity(BUFFER, created.map_err(|error| file_failed(&path, &error))?),
-        ));
+    fn begin_pack(&mut self, disk: u64) -> Result<u64> {
+        let number = self.new_number();
+        self.set(number, Some(Pack { disk, ..Pack::default() }))?;
+        self.change_folder(disk, move |folder| {
+            File::create_new(pack_file::path(folder, number)).and_then(|_| File::open(folder)?.sync_all())
+        })?;
+        self.open.insert(disk, number);
         Ok(number)
     }
 
     fn sync(&mut self) -> Result<()> {
-        match std::mem::take(&mut self.has_appended) {
-            true => self.with_file(|file| file.flush().and_then(|()| file.get_ref().sync_data())),
-            false => Ok(()),
+        for (number, pieces) in std::mem::take(&mut self.pending) {
+            let pack = self.get(number)?.unwrap_or_default();
+            let length = pack.bytes - pieces.iter().map(|piece| piece.len() as u64).sum::<u64>();
+            self.write(pack.disk, move |folder| {
+                pack_file::append(&pack_file::path(folder, number), length, &pieces)
+            })?;
         }
-    }
-
-    fn with_file(&mut self, work: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>) -> Result<()> {
-        let Some((number, file)) = &mut self.open else { return Ok(()) };
-        work(file).map_err(|error| file_failed(&pack_file::path(&self.folder, *number), &error))
+        Ok(())
     }
 
     /// Removes a block from the index, and returns what it was stored for. Its bytes stay in the pack.
@@ -248,10 +321,11 @@ impl Packs {
         Ok(self.ledger.get(&*self.index, place)?.map(|entry| entry.used))
     }
 
-    /// Adds a pin to the counts of its `blocks`. Returns false, and adds nothing, if one of them has left its place.
+    /// Adds a pin to the counts of its `blocks`. Returns false, and adds nothing, if one of them has left its place or is hidden.
     pub(super) fn count(&mut self, blocks: &Marks) -> Result<bool> {
+        let hides = self.disks.hides_packs();
         for place in blocks.iter() {
-            if self.use_of(place)?.is_none() {
+            if self.use_of(place)?.is_none() || (hides && self.is_hidden(place.pack)?) {
                 return Ok(false);
             }
         }
@@ -284,9 +358,9 @@ impl Packs {
     ) -> Result<Option<Entry>> {
         let old = self.ledger.get(&*self.index, place)?;
         let new = new(old);
-        if let Some(pack) = self.all.get_mut(&place.pack).filter(|_| new != old) {
-            self.changed.insert(place.pack);
-            self.ledger.set(&*self.index, place, new)?;
+        if new != old
+            && let Some(mut pack) = self.get(place.pack)?
+        {
             for (entry, sign) in [(new, 1), (old, -1)] {
                 let Some(Entry { size, used, .. }) = entry else { continue };
                 let add = |sum: &mut u64, amount: u64| *sum = sum.saturating_add_signed(sign * amount as i64);
@@ -295,43 +369,60 @@ impl Packs {
                 add(&mut pack.pinned_blocks, matches!(used, Use::Pins(_)).into());
                 add(&mut pack.unpinned_bytes, if matches!(used, Use::Unpinned(_)) { size } else { 0 });
             }
-            self.space.add(i64::from(new.is_some()) - i64::from(old.is_some()), 0);
+            self.set(place.pack, Some(pack))?;
+            self.ledger.set(&*self.index, place, new)?;
         }
         Ok(old)
     }
 
     /// Deletes a sealed pack, if the index points to no block in it.
     pub(super) fn delete_if_empty(&mut self, number: u64) -> Result<()> {
-        let Some(pack) = self.all.get(&number).filter(|pack| pack.live_blocks == 0) else { return Ok(()) };
-        self.space.add(0, -(pack.bytes as i64));
-        self.all.remove(&number);
-        self.changed.insert(number);
+        let Some(pack) = self.get(number)?.filter(|pack| pack.live_blocks == 0) else { return Ok(()) };
+        self.set(number, None)?;
         let mut batch = Batch::new();
         batch.put(META, NEXT_PACK, rows::number_row(self.next_number));
+        // If the file stays, a start must find it.
+        let was_dirty = self.disks.totals_of(pack.disk).is_dirty;
+        self.edit_totals(pack.disk, |totals| totals.is_dirty = true);
+        let Some(disk) = self.disks.with_id(pack.disk).cloned() else {
+            return self.commit(batch, Durability::Lazy);
+        };
         self.commit(batch, Durability::Flushed)?;
-        let path = pack_file::path(&self.folder, number);
-        match fs::remove_file(&path) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(file_failed(&path, &error)),
-            _ => Ok(()),
+        let removed = self.change_folder(pack.disk, move |folder| {
+            match fs::remove_file(pack_file::path(folder, number)) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+                removed => removed,
+            }
+        });
+        // A disk that has turned read-only can still be drained.
+        if removed.is_err() && disk.state.lock().write_error.is_some() {
+            return Ok(());
         }
+        removed?;
+        self.edit_totals(pack.disk, |totals| totals.is_dirty = was_dirty);
+        self.commit(Batch::new(), Durability::Lazy)
     }
 
     /// Syncs the appended blocks, and then commits `batch` together with the new state of the packs.
     pub(super) fn commit(&mut self, mut batch: Batch, durability: Durability) -> Result<()> {
         self.sync()?;
         self.ledger.write(&mut batch);
-        for number in &self.changed {
-            match self.all.get(number) {
+        for (number, pack) in &self.changed {
+            match pack {
                 Some(pack) => batch.put(PACKS, number.to_be_bytes(), pack.encode()),
                 None => batch.delete(PACKS, number.to_be_bytes()),
             }
         }
+        if std::mem::take(&mut self.have_totals_changed) {
+            batch.put(META, DISKS, DiskTotals::encode(&self.disks.totals.lock()));
+        }
         self.space.add_index_rows(batch.len());
-        self.index
-            .commit(batch, durability)
-            .inspect_err(|_| self.has_commit_failed = true)
-            .map_err(index_failed)?;
+        let committed = self.disks.home.timed(Io::Write, || self.index.commit(batch, durability));
+        committed.inspect_err(|_| self.has_commit_failed = true).map_err(index_failed)?;
         self.changed.clear();
+        if durability == Durability::Flushed {
+            self.unsynced.retain(|_, disk| self.disks.with_id(*disk).is_none());
+        }
         Ok(())
     }
 }

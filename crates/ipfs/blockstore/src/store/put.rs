@@ -11,6 +11,7 @@ use cluster_core::ports::{
 use cluster_unixfs::{LongCid, cid_format};
 use std::collections::HashSet;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 
 /// A batch of an upload.
 #[derive(Clone)]
@@ -29,13 +30,32 @@ impl BlockStore {
     /// ended. If there is no room for a put, stores nothing of it, and returns what it needs. All share the syncs of the disk.
     pub(crate) fn put(&self, puts: &[Put]) -> Result<Vec<Result<Option<Need>>>> {
         let prepared = Vec::from_iter(puts.iter().map(|put| self.prepare(&put.upload, &put.blocks)));
-        let (mut packs, mut batch, mut appended) = (self.packs()?, Batch::new(), HashSet::new());
+        let mut packs = self.packs()?;
+        let before = Vec::from_iter(puts.iter().map(|put| put.upload.batches.load(Relaxed)));
+        self.put_prepared(puts, &prepared, &mut packs).or_else(|error| {
+            // The disk or the pack that has failed is not chosen again. After a failure of the index, a second attempt is in vain.
+            if packs.has_commit_failed || packs.recover().is_err() {
+                return Err(error);
+            }
+            puts.iter().zip(before).for_each(|(put, batches)| put.upload.batches.store(batches, Relaxed));
+            self.put_prepared(puts, &prepared, &mut packs)
+        })
+    }
+
+    fn put_prepared(
+        &self,
+        puts: &[Put],
+        prepared: &[Result<Vec<Record<'_>>>],
+        packs: &mut Packs,
+    ) -> Result<Vec<Result<Option<Need>>>> {
+        let (mut batch, mut appended) = (Batch::new(), HashSet::new());
         let (mut results, mut ending) = (Vec::new(), Vec::new());
         for (Put { upload, blocks, last_root }, records) in puts.iter().zip(prepared) {
-            let result = match last_root.map_or(Ok(()), |_| self.check_batches(upload)).and(records) {
-                Ok(records) => {
-                    Ok(self.stage(upload, blocks, records, &mut packs, (&mut batch, &mut appended))?)
-                }
+            let result = match last_root
+                .map_or(Ok(()), |_| self.check_batches(upload))
+                .and(records.as_ref().map_err(Clone::clone))
+            {
+                Ok(records) => Ok(self.stage(upload, blocks, records, packs, (&mut batch, &mut appended))?),
                 Err(error) => Err(error),
             };
             ending.extend(
@@ -43,7 +63,7 @@ impl BlockStore {
             );
             results.push(result);
         }
-        Upload::commit_ends(&ending, &mut packs, batch).map(|()| results)
+        Upload::commit_ends(&ending, packs, batch).map(|()| results)
     }
 
     /// Does what needs no lock.
@@ -69,12 +89,15 @@ impl BlockStore {
         &self,
         upload: &Upload,
         blocks: &[ContentBlock],
-        records: Vec<Record<'_>>,
+        records: &[Record<'_>],
         packs: &mut Packs,
         (batch, appended): (&mut Batch, &mut HashSet<Vec<u8>>),
     ) -> Result<Option<Need>> {
         let mut new = Vec::with_capacity(records.len());
-        for record in &records {
+        if upload.batches.load(Relaxed) == 0 {
+            upload.outages.store(self.disks.outages(), Relaxed);
+        }
+        for record in records {
             if !appended.contains(&record.0) && self.locate_and_keep(&record.0)?.is_none() {
                 new.push(record);
             }
@@ -95,7 +118,7 @@ impl BlockStore {
         self.space.add_index_rows(records.len() - new.len());
         upload.add_rows(records.iter().map(|(key, ..)| key.as_slice()), batch);
         for (key, head, data) in new {
-            packs.append(key, head, data, Use::Held, batch)?;
+            packs.append((key, head.clone(), data), Use::Held, &mut upload.disk.lock(), batch)?;
             appended.insert(key.clone());
         }
         Ok(None)

@@ -2,6 +2,7 @@
 //!
 //! Such a block is durable after one sync of a file that does not grow. Until it moves to a pack, it is read from memory.
 
+use super::disk::HOME;
 use super::{
     BlockStore, Result, file_failed,
     ledger::Use,
@@ -125,7 +126,12 @@ impl BlockStore {
         let mut file = self.log.file.lock();
         // What is written to a deleted file would not survive a crash.
         let is_deleted = access(&file.path, Access::EXISTS).is_err();
-        file.open.take_if(|_| is_deleted);
+        if is_deleted {
+            file.open = None;
+            self.packs()?.change_folder(HOME, |folder| {
+                File::options().append(true).create(true).open(folder.join(NAME)).map(drop)
+            })?;
+        }
         if is_deleted || file.end + record.len() > SIZE || self.log.blocks.read().len() >= MAX_BLOCKS {
             self.move_to_packs(&mut file)?;
         }
@@ -149,7 +155,7 @@ impl BlockStore {
     pub(super) fn close_log(&self) {
         let mut file = self.log.file.lock();
         if self.move_to_packs(&mut file).is_ok() {
-            _ = fs::remove_file(&file.path);
+            _ = self.packs.lock().change_folder(HOME, |folder| fs::remove_file(folder.join(NAME)));
         }
     }
 
@@ -167,7 +173,7 @@ impl BlockStore {
         for (key, block) in &*blocks {
             self.add_upload_of(key, &mut batch);
             if self.locate_and_keep(key)?.is_none() {
-                packs.append(key, &pack_file::head(key, block), block, Use::Held, &mut batch)?;
+                packs.append((key, pack_file::head(key, block), block), Use::Held, &mut None, &mut batch)?;
             }
         }
         packs.commit(batch, Durability::Flushed)?;

@@ -1,5 +1,6 @@
 //! The roots of the file systems. They are not counted, as that would take a walk for each change: a collection walks them.
 
+use super::walk::Visit;
 use super::{
     BlockStore, Cancel, Result, Upload, all_rows,
     rows::{self, META, NodePin, VERSION},
@@ -48,7 +49,15 @@ impl BlockStore {
     /// Keeps their blocks from the running collection.
     pub(super) fn mark_roots(&self, cancel: &Cancel) -> Result<()> {
         for (_, root) in self.roots()? {
-            self.walk(&NodePin::unfinished(root.cid, PinDepth::RECURSIVE), cancel, |_| Ok(()))?;
+            self.walk(&NodePin::unfinished(root.cid, PinDepth::RECURSIVE), cancel, |visit| match visit {
+                // The blocks below it may be on other disks, and are needed when that one returns.
+                Visit::Missing { cid, may_link: true }
+                    if super::indexed_location(&*self.index, &super::rows::key_of(&cid))?.is_some() =>
+                {
+                    Err(super::disk_failed())
+                }
+                _ => Ok(()),
+            })?;
         }
         Ok(())
     }

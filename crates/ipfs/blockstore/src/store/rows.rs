@@ -14,6 +14,7 @@ use cluster_core::{
     },
 };
 use cluster_unixfs::{LongCid, cid_format::RAW};
+use std::collections::BTreeMap;
 
 /// Multihash → [`Location`].
 pub(super) const LOCATIONS: Tree = Tree::Elements;
@@ -40,6 +41,8 @@ pub(super) const META: Tree = Tree::Meta;
 
 /// The number of the format.
 pub(super) const FORMAT: &[u8] = b"node-format";
+/// The [`DiskTotals`] of all disks.
+pub(super) const DISKS: &[u8] = b"disks";
 /// The lowest number that a new pack may have.
 pub(super) const NEXT_PACK: &[u8] = b"next-pack";
 /// Exists while the ledger's counts cannot be relied on, as after the loss of a block.
@@ -89,7 +92,7 @@ fn unreadable() -> IpfsError {
     IpfsError::Storage { cause: "a row of its index cannot be read".to_owned() }
 }
 
-/// Where a block is. Locations sort in the order in which the blocks were written.
+/// Where a block is. The locations of a pack sort in the order in which the blocks were written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub(super) struct Location {
     pub(super) pack: u64,
@@ -133,6 +136,8 @@ pub(super) struct Pack {
     pub(super) pinned_blocks: u64,
     /// The bytes of the blocks that the ledger shows as unpinned.
     pub(super) unpinned_bytes: u64,
+    /// The ID of the disk that it lies on.
+    pub(super) disk: u64,
 }
 
 impl Pack {
@@ -149,6 +154,7 @@ impl Pack {
             .int(self.live_bytes)
             .int(self.pinned_blocks)
             .int(self.unpinned_bytes)
+            .int(self.disk)
             .finish()
     }
 
@@ -162,8 +168,81 @@ impl Pack {
                 // Format 1 ends here.
                 pinned_blocks: row.int().unwrap_or(0),
                 unpinned_bytes: row.int().unwrap_or(0),
+                // Format 3 ends here.
+                disk: row.int().unwrap_or(super::disk::HOME),
             })
         })
+    }
+}
+
+/// The sums over the packs of one disk. With them, a start reads neither all rows of packs nor all files.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct DiskTotals {
+    pub(super) packs: u64,
+    pub(super) bytes: u64,
+    pub(super) live_blocks: u64,
+    pub(super) garbage_bytes: u64,
+    /// At least the size of the largest pack.
+    pub(super) largest: u64,
+    /// The highest number that a pack has had. No other pack grows.
+    pub(super) last: u64,
+    /// The [version](super::pack_file::folder_version) of the folder when its packs were last known.
+    pub(super) version: u64,
+    /// Whether something else has changed the folder, so that the next start must list it.
+    pub(super) is_dirty: bool,
+}
+
+impl DiskTotals {
+    /// `sign` is 1 or -1.
+    pub(super) fn add(&mut self, number: u64, pack: &Pack, sign: i64) {
+        let add = |sum: &mut u64, amount: u64| *sum = sum.saturating_add_signed(sign * amount as i64);
+        add(&mut self.packs, 1);
+        add(&mut self.bytes, pack.bytes);
+        add(&mut self.live_blocks, pack.live_blocks);
+        add(&mut self.garbage_bytes, pack.unpinned_bytes + pack.dead_bytes());
+        (self.largest, self.last) = (self.largest.max(pack.bytes), self.last.max(number));
+    }
+
+    pub(super) fn encode(all: &BTreeMap<u64, Self>) -> Vec<u8> {
+        let numbers = |(id, it): (&u64, &Self)| {
+            [
+                *id,
+                it.packs,
+                it.bytes,
+                it.live_blocks,
+                it.garbage_bytes,
+                it.largest,
+                it.last,
+                it.version,
+                it.is_dirty.into(),
+            ]
+        };
+        all.iter()
+            .filter(|(_, it)| it.packs > 0)
+            .flat_map(numbers)
+            .fold(RowWriter::new(VERSION), RowWriter::int)
+            .finish()
+    }
+
+    pub(super) fn decode(row: &[u8]) -> Result<BTreeMap<u64, Self>> {
+        let next = |row: &mut RowReader<'_>| {
+            let (id, packs, bytes, live_blocks) = (row.int()?, row.int()?, row.int()?, row.int()?);
+            let (garbage_bytes, largest, last, version) = (row.int()?, row.int()?, row.int()?, row.int()?);
+            Some((
+                id,
+                Self {
+                    packs,
+                    bytes,
+                    live_blocks,
+                    garbage_bytes,
+                    largest,
+                    last,
+                    version,
+                    is_dirty: row.int()? == 1,
+                },
+            ))
+        };
+        decode(row, |row| std::iter::from_fn(|| (!row.is_empty()).then(|| next(row))).collect())
     }
 }
 

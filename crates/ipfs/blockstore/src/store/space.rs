@@ -1,26 +1,22 @@
 //! How much space the node uses, and how much more it may use (reference/embedded-node.md#space).
 
-use super::{BlockStore, Result, file_failed, index_failed, rows::Pack};
+use super::disks::Disks;
+use super::{BlockStore, Result, index_failed};
 use crate::NodeConfig;
 use cluster_core::ports::{
     Datastore,
     ipfs_connector::{IpfsError, RepoStat},
 };
-use std::{
-    path::{Path, PathBuf},
-    sync::atomic::{
-        AtomicU64,
-        Ordering::{Relaxed, SeqCst},
-    },
+use std::sync::Arc;
+use std::sync::atomic::{
+    AtomicU64,
+    Ordering::{Relaxed, SeqCst},
 };
 
 const MIB: u64 = 1 << 20;
 
 /// What a row may take in the index at most, while it is both in the journal and in tables.
 const ROW_BYTES: u64 = 256;
-
-/// Left free on the disk, beside the room for compaction: the pinset's store often shares the disk, and must go on.
-const DISK_RESERVE: u64 = 64 * MIB;
 
 /// How much the node stores.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,13 +40,8 @@ pub(crate) struct Need {
 }
 
 pub(super) struct Space {
-    folder: PathBuf,
+    disks: Arc<Disks>,
     limit: u64,
-    pack_size: u64,
-    /// Larger than `pack_size` if the limit was lowered.
-    largest_pack: AtomicU64,
-    blocks: AtomicU64,
-    pack_bytes: AtomicU64,
     /// The size of the index when it was last measured, and an estimate of what was added since.
     index_bytes: AtomicU64,
     index_growth: AtomicU64,
@@ -58,16 +49,10 @@ pub(super) struct Space {
 }
 
 impl Space {
-    pub(super) fn new(config: &NodeConfig, index: &dyn Datastore) -> Result<Self> {
-        let (limit, (disk_size, _)) = (config.storage_max.unwrap_or(u64::MAX), disk(&config.folder)?);
+    pub(super) fn new(config: &NodeConfig, disks: Arc<Disks>, index: &dyn Datastore) -> Result<Self> {
         let space = Self {
-            folder: config.folder.clone(),
-            limit,
-            // Compaction needs room for a copy of one pack, so a small store has small packs.
-            pack_size: (limit.min(disk_size) / 64).clamp(4 * MIB, 256 * MIB),
-            largest_pack: AtomicU64::default(),
-            blocks: AtomicU64::default(),
-            pack_bytes: AtomicU64::default(),
+            disks,
+            limit: config.storage_max.unwrap_or(u64::MAX),
             index_bytes: AtomicU64::default(),
             index_growth: AtomicU64::default(),
             damaged_blocks: AtomicU64::default(),
@@ -76,20 +61,9 @@ impl Space {
         Ok(space)
     }
 
+    /// Compaction needs room for a copy of one pack, so a small store has small packs.
     pub(super) fn pack_size(&self) -> u64 {
-        self.pack_size
-    }
-
-    pub(super) fn set_packs<'a>(&self, packs: impl Iterator<Item = &'a Pack> + Clone) {
-        self.blocks.store(packs.clone().map(|pack| pack.live_blocks).sum(), Relaxed);
-        self.largest_pack.store(packs.clone().map(|pack| pack.bytes).max().unwrap_or(0), Relaxed);
-        self.pack_bytes.store(packs.map(|pack| pack.bytes).sum(), Relaxed);
-    }
-
-    pub(super) fn add(&self, blocks: i64, pack_bytes: i64) {
-        // Adding wraps around, so that a negative number subtracts.
-        self.blocks.fetch_add(blocks.cast_unsigned(), Relaxed);
-        self.pack_bytes.fetch_add(pack_bytes.cast_unsigned(), Relaxed);
+        (self.limit.min(self.disks.largest()) / 64).clamp(4 * MIB, 256 * MIB)
     }
 
     pub(super) fn add_index_rows(&self, rows: usize) {
@@ -108,28 +82,26 @@ impl Space {
     }
 
     fn used(&self) -> u64 {
-        [&self.pack_bytes, &self.index_bytes, &self.index_growth]
-            .map(|bytes| bytes.load(Relaxed))
-            .iter()
-            .sum()
+        self.disks.sum(|disk| disk.bytes) + self.index_bytes.load(Relaxed) + self.index_growth.load(Relaxed)
     }
 
     /// Returns what is used, and what uploads may use at most.
     pub(super) fn used_and_limit(&self) -> Result<(u64, u64)> {
-        let (used, (_, available)) = (self.used(), disk(&self.folder)?);
+        let (used, room) = (self.used(), self.disks.room()?);
+        let largest_pack = self.disks.totals.lock().values().map(|disk| disk.largest).max().unwrap_or(0);
         // A collection must always be able to copy one pack, and to write its changes to the index.
-        let reserve = self.largest_pack.load(Relaxed).max(self.pack_size) + self.pack_size;
-        Ok((used, self.limit.min(used + available.saturating_sub(DISK_RESERVE)).saturating_sub(reserve)))
+        let reserve = largest_pack.max(self.pack_size()) + self.pack_size();
+        Ok((used, self.limit.min(used + room).saturating_sub(reserve)))
     }
 
     /// Returns how many bytes must be freed before there is room for `need`.
     pub(super) fn shortfall(&self, index: &dyn Datastore, need: Need) -> Result<u64> {
-        if self.index_growth.load(Relaxed) > self.pack_size / 4 {
+        if self.index_growth.load(Relaxed) > self.pack_size() / 4 {
             self.measure_index(index)?;
         }
         let (used, limit) = self.used_and_limit()?;
         // Content that is stored already needs only rows, and may take a little of the reserve for them.
-        let of_reserve = if need.bytes == 0 { self.pack_size / 2 } else { 0 };
+        let of_reserve = if need.bytes == 0 { self.pack_size() / 2 } else { 0 };
         Ok((used + need.bytes + need.blocks * ROW_BYTES).saturating_sub(limit + of_reserve))
     }
 
@@ -140,28 +112,20 @@ impl Space {
 
     /// Returns whether the disk has room for `need`, if that may take all reserves.
     pub(super) fn fits_on_disk(&self, need: Need) -> Result<bool> {
-        disk(&self.folder).map(|(_, available)| available >= need.bytes + need.blocks * ROW_BYTES)
+        self.disks.measure_home().map(|available| available >= need.bytes + need.blocks * ROW_BYTES)
     }
 
     /// Returns whether half of the reserve is gone, as when the limit was lowered or others have filled the disk.
     pub(super) fn is_overdrawn(&self) -> Result<bool> {
-        self.used_and_limit().map(|(used, limit)| used > limit + self.pack_size)
+        self.used_and_limit().map(|(used, limit)| used > limit + self.pack_size())
     }
-}
-
-/// Returns the size of the disk that holds `folder`, and how many bytes are available on it.
-fn disk(folder: &Path) -> Result<(u64, u64)> {
-    let disk = rustix::fs::statvfs(folder).map_err(|error| file_failed(folder, &error.into()))?;
-    let available =
-        if disk.f_flag.contains(rustix::fs::StatVfsMountFlags::RDONLY) { 0 } else { disk.f_bavail };
-    Ok((disk.f_blocks.saturating_mul(disk.f_frsize), available.saturating_mul(disk.f_frsize)))
 }
 
 impl BlockStore {
     pub(crate) fn figures(&self) -> NodeFigures {
         let space = &self.space;
         NodeFigures {
-            blocks: space.blocks.load(Relaxed),
+            blocks: self.disks.sum(|disk| disk.live_blocks),
             bytes: space.used(),
             damaged_blocks: space.damaged_blocks.load(Relaxed),
         }
@@ -184,7 +148,7 @@ impl BlockStore {
         if self.due.is_blocked.load(SeqCst) || self.needs_recount()? || self.unknown_pins()?.is_some() {
             return Ok(0);
         }
-        Ok(self.packs.lock().all().values().map(|pack| pack.unpinned_bytes + pack.dead_bytes()).sum())
+        Ok(self.disks.targets().map(|disk| self.disks.totals_of(disk.id).garbage_bytes).sum())
     }
 
     /// Returns the error for a batch that has no room.

@@ -16,7 +16,6 @@ use cluster_runtime::now;
 use parking_lot::Mutex;
 use std::{
     collections::{BTreeMap, VecDeque},
-    ops::Bound::{Excluded, Unbounded},
     sync::{
         OnceLock,
         atomic::{AtomicBool, AtomicU64, Ordering::SeqCst},
@@ -26,6 +25,9 @@ use std::{
 
 /// How often the node tries to read the lost blocks again.
 const RESTORE_EVERY: Duration = Duration::from_mins(10);
+
+/// How often the lengths of the next packs are compared, apart from confirmations.
+const MEASURE_EVERY: Duration = Duration::from_secs(10);
 
 /// The work that waits for the next round of upkeep.
 pub(super) struct PendingUpkeep {
@@ -42,6 +44,12 @@ pub(super) struct PendingUpkeep {
     last_stamp: Mutex<u64>,
     /// When the lost blocks were last read again.
     restored: Mutex<Option<Instant>>,
+    /// The outages of disks for which a recount has been asked for.
+    pub(super) known_outages: AtomicU64,
+    /// The pack whose length was compared last, and when the upkeep did so.
+    pub(super) last_measured: AtomicU64,
+    measured: Mutex<Instant>,
+    pub(super) drains: Mutex<super::drain::Drains>,
     /// Packs to verify at once.
     suspect_packs: Mutex<VecDeque<u64>>,
     /// The packs that were found too short, with their lengths then.
@@ -60,6 +68,10 @@ impl PendingUpkeep {
             is_blocked: false.into(),
             has_reported: false.into(),
             verified_at: 0.into(),
+            known_outages: 0.into(),
+            last_measured: 0.into(),
+            measured: Instant::now().into(),
+            drains: Mutex::default(),
             last_stamp: Mutex::default(),
             suspect_packs: Mutex::default(),
             short_packs: Mutex::default(),
@@ -84,6 +96,14 @@ impl PendingUpkeep {
         self.has_uncounted.store(true, SeqCst);
     }
 
+    /// The broken pins may be whole now, and must not wait for their backoff.
+    pub(super) fn on_disk_return(&self) {
+        self.has_reported.store(false, SeqCst);
+        *self.restored.lock() = None;
+        self.short_packs.lock().clear();
+        self.on_uncounted();
+    }
+
     pub(super) fn on_suspect(&self, pack: u64) {
         self.suspect_packs.lock().push_back(pack);
     }
@@ -105,6 +125,11 @@ fn run_if(is_due: &AtomicBool, work: impl FnOnce() -> Result<()>) -> Result<()> 
 impl BlockStore {
     pub(crate) fn upkeep(&self, cancel: &Cancel) -> Result<Vec<Cid>> {
         self.check_folder()?;
+        self.reconcile_disks()?;
+        if self.due.measured.lock().elapsed() >= MEASURE_EVERY {
+            *self.due.measured.lock() = Instant::now();
+            self.look_for_short_packs()?;
+        }
         // A pack stays listed while it is verified, so that no pin is confirmed meanwhile.
         let next_suspect = || self.due.suspect_packs.lock().front().copied();
         while let Some(pack) = next_suspect() {
@@ -130,7 +155,11 @@ impl BlockStore {
                 made?;
             }
         }
-        self.empty_log()?;
+        self.drain_disks(cancel)?;
+        // With no disk left this fails, and the broken pins must be reported all the same.
+        if self.due.broken.lock().is_empty() {
+            self.empty_log()?;
+        }
         // The lists of uncounted and of removed pins leave deletion markers behind. A failure shows at the next write.
         _ = self.index.tidy();
         Ok(std::mem::take(&mut *self.due.broken.lock()))
@@ -144,19 +173,22 @@ impl BlockStore {
         let (last, at) = verified.unwrap_or_default();
         let rounds = self.row(META, ROUNDS)?.map(|row| rows::decode(&row, |row| row.int().zip(row.int())));
         let (mut began, mut completed) = rounds.transpose()?.unwrap_or_default();
-        let (next, ends, count) = {
-            let packs = self.packs()?;
-            let mut after_last = packs.all().range((Excluded(last), Unbounded)).chain(packs.all());
-            let ends = (packs.all().keys().next().copied(), packs.all().keys().next_back().copied());
-            (after_last.next().map(|(number, _)| *number), ends, packs.all().len())
+        let after = |last| {
+            super::packs::after(&*self.index, last, 1)
+                .next()
+                .transpose()
+                .map(|found| found.map(|(number, _)| number))
         };
-        let pause = interval.div_f64(count.max(1) as f64);
-        if let Some(next) = next.filter(|_| now().since(UnixMillis(at)) >= pause) {
+        let delay = interval
+            .div_f64(self.disks.totals.lock().values().map(|disk| disk.packs).sum::<u64>().max(1) as f64);
+        if now().since(UnixMillis(at)) >= delay
+            && let Some(next) = after(last)?.or(after(0)?)
+        {
             let mut batch = Batch::new();
             batch.put(META, VERIFIED, RowWriter::new(VERSION).int(next).int(now().0).finish());
-            began = if Some(next) == ends.0 { now().0 } else { began };
+            began = if Some(next) == after(0)? { now().0 } else { began };
             began = if self.verify(next, cancel)? { began } else { 0 };
-            completed = if Some(next) == ends.1 { began.max(completed) } else { completed };
+            completed = if after(next)?.is_none() { began.max(completed) } else { completed };
             batch.put(META, ROUNDS, RowWriter::new(VERSION).int(began).int(completed).finish());
             self.commit(batch, Durability::Lazy)?;
         }
@@ -177,6 +209,6 @@ impl BlockStore {
                 return Ok(false);
             }
         }
-        Ok(true)
+        Ok(self.disk_of(pack)?.is_some())
     }
 }

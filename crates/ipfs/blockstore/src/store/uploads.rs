@@ -45,7 +45,11 @@ pub(super) struct Uploads {
 /// A running upload. It counts as aborted if it is dropped before its end is stored.
 pub(crate) struct Upload {
     number: u64,
-    batches: AtomicU64,
+    pub(super) batches: AtomicU64,
+    /// The disk that gets its blocks while it has room, so that a failed disk breaks few pins.
+    pub(super) disk: Mutex<Option<u64>>,
+    /// The outages of disks before its first batch.
+    pub(super) outages: AtomicU64,
     is_complete: AtomicBool,
     pub(super) forecast: Mutex<Forecast>,
     running: Arc<Mutex<HashSet<u64>>>,
@@ -116,7 +120,16 @@ impl BlockStore {
         self.uploads.running.lock().insert(number);
         let (running, aborted) = (self.uploads.running.clone(), self.uploads.aborted.clone());
         let (batches, is_complete, forecast) = Default::default();
-        Upload { number, batches, is_complete, forecast, running, aborted }
+        Upload {
+            disk: Mutex::default(),
+            outages: 0.into(),
+            number,
+            batches,
+            is_complete,
+            forecast,
+            running,
+            aborted,
+        }
     }
 
     /// Adds an ended upload of one block to `batch`.
@@ -146,9 +159,15 @@ impl BlockStore {
     }
 
     /// If another write has failed meanwhile, the index was reopened, and may have lost batches that were not synced.
+    /// So may a disk that has failed.
     pub(super) fn check_batches(&self, upload: &Upload) -> Result<()> {
         if upload.batches.load(Relaxed) == 0 {
             return Ok(());
+        }
+        if upload.outages.load(Relaxed) != self.disks.outages() {
+            self.visit_uploaded(batches_of(upload.number), |key| {
+                self.locate(key)?.map(drop).ok_or_else(super::disk_failed)
+            })?;
         }
         let mut batches = 0;
         for page in pages(&*self.index, batches_of(upload.number), PAGE) {

@@ -46,7 +46,8 @@ impl BlockStore {
                 let key = rows::key_of(&cid);
                 self.index_if_logged(&key)?;
                 let Some(location) = self.locate_and_keep(&key)? else {
-                    let was_leaf = cid.codec() == DAG_PB && self.lost(&key)?.is_some_and(|lost| lost.is_leaf);
+                    let was_leaf =
+                        cid.codec() == DAG_PB && self.last_location(&key)?.is_some_and(|lost| lost.is_leaf);
                     visit(Visit::Missing { cid, may_link: may_link && !was_leaf })?;
                     continue;
                 };

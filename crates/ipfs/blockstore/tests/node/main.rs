@@ -1,6 +1,7 @@
 //! Tests the node through its ports, on a real disk.
 #![allow(clippy::unwrap_used)]
 
+mod disks;
 mod garbage;
 mod rebuilding;
 mod small_puts;

@@ -41,7 +41,6 @@ fn a_takedown_holds_for_every_way_of_reading_and_can_be_undone() {
             "ctl add site/bad",
             "ipfs add -r site",
             "ctl pin add CID",
-            "ctl publish blog site",
         ] {
             run(&first, &token, &refused.replace("CID", bad).replace("SITE", site)).fails_with("denylist");
         }

@@ -69,6 +69,8 @@ fn an_issued_certificate_outlasts_failed_downloads_and_a_restart_and_is_renewed_
     pebble.until_served(&peer, NAME);
     assert_eq!(pebble.issued(), 1);
 
+    // A process does not order twice within a minute.
+    peer.peer.stop().and_then(|()| peer.peer.start()).unwrap();
     window(2020);
     peer.until("it is renewed early", || Ok(pebble.issued() > 1)).unwrap();
 }

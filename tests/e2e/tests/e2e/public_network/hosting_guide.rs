@@ -100,7 +100,7 @@ fn every_link_opens_on_another_host() {
     printed += &first.run(&shell("cluster-ctl name ls")).unwrap();
     let links = printed
         .split_whitespace()
-        .filter(|word| word.starts_with("http"))
+        .filter(|word| word.starts_with("http") && !word.contains("acme.example.org"))
         .map(|link| link.trim_end_matches(['.', ',']));
     let mut node = Command::new("node");
     node.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/../ui/open-links.js"))

@@ -1,0 +1,44 @@
+//! Asks the peers about their disks (reference/disks.md).
+
+use crate::{Topic, TopicRpc};
+use cluster_core::{
+    disk::{DiskAction, DiskReport, DiskStatus},
+    ports::{cluster_api::ApiError, repair_api::Problem},
+    tables::Audience,
+};
+use serde_json::{Value, json};
+use std::{sync::Arc, time::Duration};
+
+/// The question `null` is answered with [`DiskReport`]s. An action and a path are answered with an error text, or `null`.
+pub const DISKS: Topic = Topic { name: "disks", audience: Audience::Guarded };
+
+/// A peer answers from memory, and `health content` must not wait long for a frozen one.
+const ANSWER_LIMIT: Duration = Duration::from_secs(2);
+
+pub(crate) async fn list(rpc: &TopicRpc, is_local: bool) -> Vec<DiskReport> {
+    let Some(own) = rpc.ask_self(DISKS, Value::Null) else { return Vec::new() };
+    let others = if is_local { Vec::new() } else { rpc.ask_within(ANSWER_LIMIT, DISKS, Value::Null).await };
+    [own].into_iter().chain(others).flat_map(serde_json::from_value::<Vec<DiskReport>>).flatten().collect()
+}
+
+pub(super) async fn change(rpc: Arc<TopicRpc>, action: DiskAction, path: String) -> Result<(), ApiError> {
+    match cluster_runtime::blocking(move || rpc.ask_self(DISKS, json!([action, path]))).await {
+        Ok(Some(Value::Null)) => Ok(()),
+        Ok(Some(Value::String(refusal))) => {
+            Err(ApiError::Impossible { what: "change the disk", cause: refusal })
+        }
+        _ => Err(ApiError::NotReady),
+    }
+}
+
+pub(crate) async fn problems(rpc: &TopicRpc) -> Vec<Problem> {
+    let failed = list(rpc, false).await.into_iter().filter(|disk| disk.status == DiskStatus::Failed);
+    failed
+        .map(|disk| {
+            Problem::general(format!(
+                "the disk {} of {} has failed: {}",
+                disk.path, disk.peername, disk.fault
+            ))
+        })
+        .collect()
+}

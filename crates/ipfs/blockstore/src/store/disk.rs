@@ -1,0 +1,306 @@
+//! One folder for packs: its I/O queue, and whether it is in service (`docs/adr/0033-a-failed-disk-is-hidden.md`).
+//!
+//! A thread that is stuck in the kernel cannot be stopped. So each disk has threads of its own, and callers stop waiting for them.
+
+use super::{disk_marker, open::PACKS_FOLDER, prefetch::Prefetch};
+use crate::NodeDisk;
+use parking_lot::Mutex;
+use rustix::{fs::StatVfsMountFlags, io::Errno};
+use std::{
+    collections::BTreeMap,
+    io::{self, ErrorKind},
+    os::unix::fs::MetadataExt,
+    path::PathBuf,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering::SeqCst},
+        mpsc::{self, RecvTimeoutError},
+    },
+    time::{Duration, Instant},
+};
+use tokio::{
+    runtime::{Builder, Runtime},
+    sync::{Notify, Semaphore, watch},
+};
+
+/// The ID of the node's own folder.
+pub(super) const HOME: u64 = 0;
+
+/// Time limits are counted in ticks, so that a process that was frozen does not blame its disks.
+pub(super) const TICK: Duration = Duration::from_secs(1);
+
+const READERS: usize = 4;
+
+/// A bad sector costs its blocks. So many errors in a row cost the disk.
+const MAX_ERRORS_IN_A_ROW: u64 = 32;
+
+/// The longest backoff, in ticks, before a disk that keeps failing is tried again.
+const MAX_BACKOFF: u64 = 600;
+
+/// For how many ticks a disk gets no blocks after a failed write.
+const WRITE_BACKOFF: u64 = 60;
+
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Io {
+    Read,
+    /// May take three times as long, because a sync also waits for what other programs have written.
+    Write,
+    /// Reads only metadata, and says little about the disk's latency and health.
+    Lookup,
+}
+
+/// What the disks of a node share.
+#[derive(Default)]
+pub(crate) struct Shared {
+    /// How often a disk has left service.
+    pub(super) outages: AtomicU64,
+    /// Wakes the upkeep.
+    pub(crate) has_work: Notify,
+    /// The free bytes of each file system, by its device.
+    pub(super) available: Mutex<BTreeMap<u64, u64>>,
+}
+
+pub(crate) struct Disk {
+    pub(super) config: NodeDisk,
+    pub(super) packs: PathBuf,
+    pub(super) state: Mutex<State>,
+    pub(super) prefetch: Prefetch,
+    pub(crate) readers: Arc<Semaphore>,
+    pub(crate) hangs: watch::Sender<bool>,
+    /// `None` for the node's own folder. It has the index, so nothing could go on without it.
+    pub(crate) threads: Option<Runtime>,
+    timeout: u64,
+    shared: Arc<Shared>,
+}
+
+#[derive(Default)]
+pub(super) struct State {
+    /// Which disk is in service here.
+    pub(super) id: Option<u64>,
+    /// Why none is.
+    pub(super) fault: String,
+    /// Whether the index knows all its packs.
+    pub(super) is_synced: bool,
+    /// Whether it is out of service, but has a marker again.
+    pub(super) has_returned: bool,
+    /// The last failed write, and the tick at which it is forgotten.
+    pub(super) write_error: Option<(String, u64)>,
+    pub(super) device: u64,
+    pub(super) size: u64,
+    pub(super) errors: u64,
+    /// A moving average over reads and writes.
+    pub(super) latency: Duration,
+    errors_in_a_row: u64,
+    ticks: u64,
+    /// For each running operation, the tick at which it hangs.
+    deadlines: Vec<u64>,
+    is_probed: bool,
+    backoff: u64,
+    retry_at: u64,
+}
+
+impl Drop for Disk {
+    fn drop(&mut self) {
+        self.threads.take().into_iter().for_each(Runtime::shutdown_background);
+    }
+}
+
+/// Returns whether an error is about the process or the space, and not about the disk's health.
+fn is_shortage(error: &io::Error) -> bool {
+    matches!(Errno::from_io_error(error), Some(Errno::MFILE | Errno::NFILE | Errno::NOMEM | Errno::NOSPC))
+}
+
+impl Disk {
+    pub(super) fn new(
+        config: NodeDisk,
+        is_home: bool,
+        timeout: Duration,
+        shared: Arc<Shared>,
+    ) -> io::Result<Arc<Self>> {
+        let threads =
+            || Builder::new_current_thread().thread_name("disk").thread_keep_alive(2 * TICK).build();
+        Ok(Arc::new(Self {
+            packs: config.folder.join(PACKS_FOLDER),
+            config,
+            state: State { id: is_home.then_some(HOME), ..State::default() }.into(),
+            prefetch: Prefetch::default(),
+            readers: Semaphore::new(READERS).into(),
+            hangs: watch::Sender::new(false),
+            threads: (!is_home).then(threads).transpose()?,
+            timeout: timeout.as_secs().max(1),
+            shared,
+        }))
+    }
+
+    pub(super) fn id(&self) -> Option<u64> {
+        self.state.lock().id
+    }
+
+    pub(crate) fn hang_error(&self) -> io::Error {
+        io::Error::new(ErrorKind::TimedOut, format!("it has not answered for {} s", self.timeout))
+    }
+
+    /// Runs `work` on a thread of this disk, and waits until that ends or the disk hangs.
+    pub(super) fn queue<T: Send + 'static>(
+        self: &Arc<Self>,
+        kind: Io,
+        work: impl FnOnce(&Self) -> io::Result<T> + Send + 'static,
+    ) -> io::Result<T> {
+        let Some(threads) = &self.threads else { return self.timed(kind, || work(self)) };
+        let (disk, (sender, result)) = (self.clone(), mpsc::channel());
+        if *self.hangs.borrow() {
+            return Err(self.hang_error());
+        }
+        threads.spawn_blocking(move || _ = sender.send(disk.timed(kind, || work(&disk))));
+        loop {
+            match result.recv_timeout(TICK / 4) {
+                Ok(result) => return result,
+                Err(RecvTimeoutError::Timeout) if !*self.hangs.borrow() => {}
+                Err(_) => return Err(self.hang_error()),
+            }
+        }
+    }
+
+    /// Like [`Disk::queue`], for work on the packs. It fails unless the disk is in service, and a write also if another is mounted here.
+    pub(super) fn run<T: Send + 'static>(
+        self: &Arc<Self>,
+        kind: Io,
+        work: impl FnOnce(&Self) -> io::Result<T> + Send + 'static,
+    ) -> io::Result<T> {
+        self.check_in_service()?;
+        self.queue(kind, move |disk| {
+            if kind == Io::Write {
+                disk.probe()?;
+            }
+            let began = Instant::now();
+            let result = work(disk);
+            if kind != Io::Lookup {
+                disk.record(kind, began.elapsed(), result.as_ref().err());
+            }
+            if kind == Io::Write || result.is_err() {
+                disk.probe()?;
+            }
+            result
+        })
+    }
+
+    /// Runs `work` on the caller's thread. If it takes too long, the disk counts as hanging.
+    pub(super) fn timed<T>(&self, kind: Io, work: impl FnOnce() -> T) -> T {
+        let mut state = self.state.lock();
+        let deadline = state.ticks + 1 + self.timeout * if kind == Io::Write { 3 } else { 1 };
+        state.deadlines.push(deadline);
+        let result = parking_lot::MutexGuard::unlocked(&mut state, work);
+        if let Some(own) = state.deadlines.iter().position(|other| *other == deadline) {
+            state.deadlines.swap_remove(own);
+        }
+        result
+    }
+
+    fn record(&self, kind: Io, took: Duration, error: Option<&io::Error>) {
+        let mut state = self.state.lock();
+        state.latency = (state.latency * 15 + took) / 16;
+        let Some(error) = error else { return state.errors_in_a_row = 0 };
+        // A collection may just have deleted the pack.
+        if is_shortage(error) || error.kind() == ErrorKind::NotFound {
+            return;
+        }
+        state.errors += 1;
+        if error.raw_os_error().is_none() || self.threads.is_none() {
+            return;
+        } else if kind == Io::Write {
+            return state.write_error = Some((error.to_string(), state.ticks + WRITE_BACKOFF));
+        }
+        state.errors_in_a_row += 1;
+        if state.errors_in_a_row >= MAX_ERRORS_IN_A_ROW {
+            drop(state);
+            self.fail(error);
+        }
+    }
+
+    fn check_in_service(&self) -> io::Result<u64> {
+        let state = self.state.lock();
+        state.id.ok_or_else(|| io::Error::other(state.fault.clone()))
+    }
+
+    /// Takes the disk out of service unless it still has its marker.
+    pub(super) fn probe(&self) -> io::Result<()> {
+        let id = self.check_in_service()?;
+        if id == HOME {
+            return Ok(());
+        }
+        let checked = disk_marker::read(&self.config.folder).and_then(|marker| {
+            if marker.id == id {
+                self.measure()
+            } else {
+                Err(io::Error::other("another disk is mounted there"))
+            }
+        });
+        checked.or_else(|error| {
+            if is_shortage(&error) {
+                return Err(error);
+            }
+            self.fail(&error);
+            self.check_in_service().map(drop)
+        })
+    }
+
+    pub(super) fn measure(&self) -> io::Result<()> {
+        let (found, device) = (rustix::fs::statvfs(&self.packs)?, self.packs.metadata()?.dev());
+        let mut state = self.state.lock();
+        (state.device, state.size) = (device, found.f_blocks.saturating_mul(found.f_frsize));
+        if found.f_flag.contains(StatVfsMountFlags::RDONLY) {
+            state.write_error = Some(("it is mounted read-only".to_owned(), state.ticks + 3));
+        }
+        self.shared.available.lock().insert(device, found.f_bavail.saturating_mul(found.f_frsize));
+        Ok(())
+    }
+
+    /// Takes the disk out of service. From now on its blocks count as missing.
+    pub(super) fn fail(&self, cause: &dyn std::fmt::Display) {
+        let (mut state, cause) = (self.state.lock(), cause.to_string());
+        if state.id.take().is_some() || state.fault != cause {
+            tracing::error!(target: "node", disk = %self.config.folder.display(), cause, "a disk is out of service; the blocks that pins need of it are fetched again");
+            state.errors += 1;
+            self.shared.outages.fetch_add(1, SeqCst);
+        }
+        let is_relapse = state.ticks < state.retry_at + MAX_BACKOFF;
+        state.backoff = if is_relapse { (2 * state.backoff).clamp(1, MAX_BACKOFF) } else { 1 };
+        state.retry_at = state.ticks + state.backoff;
+        (state.fault, state.is_synced, state.has_returned, state.errors_in_a_row) = (cause, false, false, 0);
+        self.shared.has_work.notify_one();
+    }
+
+    /// Notices a hang, and starts a look at the marker. Never waits for the disk.
+    pub(super) fn tick(self: &Arc<Self>) {
+        let mut state = self.state.lock();
+        state.ticks += 1;
+        let now = state.ticks;
+        state.write_error.take_if(|(_, until)| *until <= now);
+        let hangs = state.deadlines.iter().any(|deadline| *deadline <= now);
+        // A write that was given up on must have ended before the disk is used again.
+        let is_due =
+            !state.is_probed && (state.id.is_some() || (state.deadlines.is_empty() && state.retry_at <= now));
+        state.is_probed |= is_due;
+        drop(state);
+        if hangs != *self.hangs.borrow() {
+            match (hangs, &self.threads) {
+                (true, Some(_)) => self.fail(&self.hang_error()),
+                (true, None) => {
+                    tracing::error!(target: "node", disk = %self.config.folder.display(), "the disk of the index does not answer; the node is down until it does")
+                }
+                (false, _) => self.shared.has_work.notify_one(),
+            }
+            self.hangs.send_replace(hangs);
+        }
+        let (Some(threads), disk) = (self.threads.as_ref().filter(|_| is_due), self.clone()) else { return };
+        threads.spawn_blocking(move || {
+            if disk.id().is_some() {
+                _ = disk.timed(Io::Lookup, || disk.probe());
+            } else if disk.timed(Io::Lookup, || disk_marker::read(&disk.config.folder)).is_ok() {
+                disk.state.lock().has_returned = true;
+                disk.shared.has_work.notify_one();
+            }
+            disk.state.lock().is_probed = false;
+        });
+    }
+}

@@ -1,0 +1,43 @@
+//! The file by which a disk is known wherever it is mounted (reference/disks.md#files).
+
+use super::open::PACKS_FOLDER;
+use cluster_runtime::{make_private_folder, replace_file, sync_parent};
+use std::{
+    fs,
+    io::{self, ErrorKind},
+    path::Path,
+};
+
+pub(super) const NAME: &str = "cluster-disk";
+
+pub(super) struct Marker {
+    pub(super) id: u64,
+    /// The ID of the peer that has written it.
+    pub(super) peer: String,
+}
+
+/// Fails with [`ErrorKind::NotFound`] if no disk of a node is there.
+pub(super) fn read(folder: &Path) -> io::Result<Marker> {
+    let text = match folder.join(PACKS_FOLDER).metadata().and_then(|_| fs::read_to_string(folder.join(NAME)))
+    {
+        Err(error) if error.kind() == ErrorKind::NotFound => {
+            let remedy = "it is not mounted, or its files are gone. If a new disk is mounted there, run `cluster-ctl disks replace`";
+            return Err(io::Error::new(ErrorKind::NotFound, remedy));
+        }
+        read => read?,
+    };
+    let parse = |(id, peer): (&str, &str)| {
+        Some(Marker { id: u64::from_str_radix(id, 16).ok()?, peer: peer.to_owned() })
+    };
+    text.trim().split_once(' ').and_then(parse).ok_or_else(|| {
+        io::Error::other(format!("its file {NAME} is damaged: delete it, and restart the peer"))
+    })
+}
+
+/// Makes `folder` a new disk. Any packs in it stay.
+pub(super) fn create(folder: &Path, peer: String) -> io::Result<Marker> {
+    let (id, path) = (cluster_runtime::random().max(1), folder.join(NAME));
+    make_private_folder(&folder.join(PACKS_FOLDER))?;
+    replace_file(&path, 0o600, format!("{id:016x} {peer}\n").as_bytes())?;
+    sync_parent(&path).map(|()| Marker { id, peer })
+}

@@ -1,0 +1,179 @@
+//! A node with several disks. Renaming a folder stands for unmounting it.
+
+use super::{is_pinned, packs};
+use cluster_blockstore::{Node, back_up};
+use cluster_core::{
+    PinDepth,
+    disk::{DiskAction, DiskStatus, NodeDisk},
+    ports::IpfsConnector,
+};
+use cluster_testkit::{
+    content::{FileBlocks, pin},
+    embedded_node::{collect, file, is_whole, open, try_open},
+    waiting::holds_within,
+};
+use std::{fs, path::PathBuf, time::Duration};
+
+struct Server(tempfile::TempDir);
+
+impl Server {
+    fn new() -> Self {
+        Self(tempfile::tempdir().unwrap())
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.0.path().join(name)
+    }
+
+    fn open(&self, disks: &str) -> Node {
+        let disk = |name| self.path(name).to_str().unwrap().parse::<NodeDisk>().unwrap();
+        try_open(&self.path("node"), |config| config.disks = disks.split_whitespace().map(disk).collect())
+            .unwrap()
+    }
+
+    /// Returns a node with one file on each of two disks.
+    async fn filled(&self) -> (Node, [FileBlocks; 2]) {
+        let (node, files) = (self.open("a b"), [1, 2].map(|seed| file(seed, 200)));
+        for file in &files {
+            file.add(&node).await.unwrap();
+        }
+        (node, files)
+    }
+
+    fn unmount(&self, name: &str) {
+        self.mount(name, "away");
+        fs::create_dir(self.path(name)).unwrap();
+    }
+
+    /// Fails if anything was written below the mount point.
+    fn mount(&self, from: &str, at: &str) {
+        fs::rename(self.path(from), self.path(at)).unwrap();
+    }
+}
+
+async fn until(node: &Node, holds: impl Fn(&[DiskStatus]) -> bool) {
+    let round = async || {
+        node.upkeep().await.is_ok()
+            && holds(&Vec::from_iter(node.disks().iter().skip(1).map(|disk| disk.status)))
+    };
+    assert!(
+        holds_within(Duration::from_secs(60), round).await,
+        "{:?} {:?}",
+        node.disks(),
+        node.upkeep().await
+    );
+}
+
+#[tokio::test]
+async fn a_node_gains_disks_without_copying_and_a_pin_may_be_larger_than_each() {
+    let (server, old, large) = (Server::new(), file(1, 5), FileBlocks::random(2, 100, 256 << 10).unwrap());
+    old.add(&server.open("")).await.unwrap();
+    let node = server.open("a=20MB b=20MB");
+    let before = node.disks()[0].bytes;
+    large.add(&node).await.unwrap();
+    FileBlocks::random(3, 60, 256 << 10).unwrap().add(&node).await.unwrap_err();
+    assert!(is_whole(&node, &old).await && is_whole(&node, &large).await);
+    assert!(node.disks().iter().all(|disk| disk.bytes <= 20_000_000) && node.disks()[0].bytes == before);
+    drop(node);
+    let node = server.open("a b node");
+    assert!(node.repo_stat().await.unwrap().storage_max < 2 * node.disks()[1].free);
+}
+
+#[tokio::test]
+async fn a_missing_disk_costs_only_its_pins_and_brings_them_back_at_any_path() {
+    let server = Server::new();
+    let (node, [on_a, on_b]) = server.filled().await;
+    server.unmount("a");
+    file(3, 5).add(&node).await.unwrap();
+    assert_eq!(on_a.count_in(&node).await.unwrap(), 0);
+    assert_eq!(node.upkeep().await.unwrap(), [on_a.root]);
+    assert!(!is_pinned(&node, &on_a).await && is_pinned(&node, &on_b).await);
+    drop(node);
+
+    server.mount("b", "a");
+    fs::create_dir(server.path("b")).unwrap();
+    let node = server.open("a b");
+    collect(&node).await.unwrap_err();
+    assert!(is_whole(&node, &on_b).await);
+    server.mount("away", "b");
+    until(&node, |all| all == [DiskStatus::Ok; 2]).await;
+    assert_eq!((collect(&node).await.unwrap(), node.figures().damaged_blocks), (0, 0));
+    pin(&node, on_a.root, PinDepth::RECURSIVE).await.unwrap();
+    assert!(is_whole(&node, &on_a).await);
+}
+
+#[tokio::test]
+async fn a_replaced_disk_is_listed_until_its_pins_are_back() {
+    let server = Server::new();
+    let (node, [on_a, _]) = server.filled().await;
+    node.change_disk(DiskAction::Replace, server.path("a")).await.unwrap_err();
+    server.unmount("a");
+    until(&node, |all| all[0] == DiskStatus::Failed).await;
+    assert!(
+        back_up(&server.path("node"), &server.path("backup"))
+            .unwrap_err()
+            .to_string()
+            .contains("lacks what is only on")
+    );
+    node.change_disk(DiskAction::Replace, server.path("a")).await.unwrap();
+    until(&node, |_| node.disks()[3].drain_problems.concat().contains(&on_a.root.to_string())).await;
+    on_a.add(&node).await.unwrap();
+    until(&node, |all| all == [DiskStatus::Ok; 2]).await;
+    assert_eq!(collect(&node).await.unwrap(), 0);
+    assert!(is_whole(&node, &on_a).await);
+}
+
+#[tokio::test]
+async fn a_drain_outlasts_a_crash_and_takes_unpinned_uploads_along() {
+    let (server, unpinned) = (Server::new(), file(3, 5));
+    let (node, [on_a, on_b]) = server.filled().await;
+    unpinned.put(&node).await.unwrap();
+    node.change_disk(DiskAction::Drain, server.path("a")).await.unwrap();
+    node.change_disk(DiskAction::Drain, server.path("b")).await.unwrap_err();
+    drop(node);
+    let node = server.open("a b");
+    until(&node, |all| all[0] == DiskStatus::Drained).await;
+    assert!(packs(&server.path("a")).is_empty());
+    drop(node);
+    let node = server.open("b");
+    until(&node, |all| all == [DiskStatus::Ok]).await;
+    assert_eq!(collect(&node).await.unwrap(), 0);
+    for file in [on_a, on_b, unpinned] {
+        assert!(is_whole(&node, &file).await);
+    }
+}
+
+#[tokio::test]
+async fn a_backup_and_a_new_index_cover_all_disks_also_one_that_comes_late() {
+    let server = Server::new();
+    let (_, files) = server.filled().await;
+    back_up(&server.path("node"), &server.path("backup")).unwrap();
+    fs::remove_dir_all(server.path("node/index")).unwrap();
+    server.unmount("b");
+    let (node, copy) = (server.open("a b"), open(&server.path("backup")));
+    let mut pins = Some(Vec::from_iter(files.iter().map(|file| (file.root, PinDepth::RECURSIVE))));
+    node.adopt_pins(1, move || Ok(pins.take())).await.unwrap();
+    server.mount("away", "b");
+    until(&node, |all| all == [DiskStatus::Ok; 2]).await;
+    assert_eq!(collect(&node).await.unwrap(), 0);
+    for file in &files {
+        assert!(is_whole(&node, file).await && is_whole(&copy, file).await);
+    }
+}
+
+#[tokio::test]
+async fn packs_may_be_moved_or_copied_by_hand_but_the_disk_of_another_peer_is_refused() {
+    let server = Server::new();
+    let (_, files) = server.filled().await;
+    server.mount("a/packs/00000001.pack", "b/packs/00000001.pack");
+    fs::copy(server.path("b/packs/00000002.pack"), server.path("a/packs/00000002.pack")).unwrap();
+    let node = server.open("a b");
+    assert_eq!((node.upkeep().await.unwrap(), collect(&node).await.unwrap()), (Vec::new(), 0));
+    assert!(
+        is_whole(&node, &files[0]).await
+            && is_whole(&node, &files[1]).await
+            && packs(&server.path("a")).is_empty()
+    );
+    let other = Server::new();
+    assert!(other.open(server.path("b").to_str().unwrap()).disks()[1].fault.contains("belongs to the peer"));
+}
