@@ -3,6 +3,7 @@
 
 mod cluster_workload;
 mod content;
+mod drains;
 mod kills;
 mod load;
 mod peer;

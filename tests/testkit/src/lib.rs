@@ -29,6 +29,7 @@ pub mod ports;
 pub mod process;
 pub mod programs;
 pub mod raft_swarm;
+pub mod removable_disk;
 pub mod service;
 #[cfg(target_os = "linux")]
 pub mod small_disk;

@@ -68,6 +68,8 @@ impl Plan {
         }
         if self.dice.chance(33) {
             content::put_blocks(proxy, &bytes)?;
+            // On a busy machine, the unused connection has run into `read_header_timeout` by now.
+            connection.reopen()?;
             return send(request, connection);
         }
         before(&request);

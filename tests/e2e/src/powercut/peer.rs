@@ -1,6 +1,6 @@
 //! Runs a peer on a folder, either to populate its store or to read its pins back after a kill or a power cut.
 
-use super::content;
+use super::{content, drains};
 use crate::disk_replay::State;
 use anyhow::{Context as _, Result, bail, ensure};
 use cluster_testkit::{
@@ -29,6 +29,8 @@ pub enum Variant {
     Batching,
     /// With an embedded IPFS node. The clients then add content, and collect garbage.
     Embedded,
+    /// The same with three disks, which are drained in turn while the peer is recorded.
+    Draining,
 }
 
 /// The engine of the peer's store.
@@ -69,7 +71,11 @@ impl PeerProgram {
 
     /// Returns whether the clients add content.
     pub(super) fn has_content(&self) -> bool {
-        self.variant == Variant::Embedded
+        matches!(self.variant, Variant::Embedded | Variant::Draining)
+    }
+
+    pub(super) fn has_disks(&self) -> bool {
+        self.variant == Variant::Draining
     }
 
     /// Returns a name for reports.
@@ -78,6 +84,7 @@ impl PeerProgram {
             Variant::Default => "",
             Variant::Batching => " with batching",
             Variant::Embedded => " with an embedded node",
+            Variant::Draining => " with an embedded node on three disks",
         };
         format!("cluster-service on {}{variant}", self.engine.name())
     }
@@ -85,12 +92,15 @@ impl PeerProgram {
     /// Makes a new peer's folder.
     pub(super) fn init(&self, root: &Path) -> Result<()> {
         let [port] = free_ports()?;
-        let ipfs = if self.variant == Variant::Embedded { "embedded" } else { "kubo" };
+        let ipfs = if self.has_content() { "embedded" } else { "kubo" };
         let output = self
             .command(root, port)?
             .args(["init", "--datastore", self.engine.name(), "--ipfs", ipfs])
             .output()?;
         ensure!(output.status.success(), "init failed: {}", String::from_utf8_lossy(&output.stderr));
+        if self.has_disks() {
+            drains::DISKS.iter().try_for_each(|disk| fs::create_dir_all(root.join(disk)))?;
+        }
         Ok(())
     }
 
@@ -107,6 +117,9 @@ impl PeerProgram {
         command.env("CLUSTER_IPFSHTTP_NODEMULTIADDRESS", "/ip4/127.0.0.1/tcp/1");
         command.env("CLUSTER_ENABLEPORTMAPPING", "false");
         command.env("IPFS_CLUSTER_LOG_LEVEL", "warn");
+        if self.has_disks() {
+            command.env("CLUSTER_EMBEDDED_DISKS", format!("blocks,{}", drains::DISKS.join(",")));
+        }
         if self.variant == Variant::Batching {
             command.env("CLUSTER_CRDT_BATCHING_MAXBATCHSIZE", "100");
             command.env("CLUSTER_CRDT_BATCHING_MAXBATCHAGE", "150ms");
@@ -164,7 +177,12 @@ impl PeerProgram {
         }
         let mut peer = self.start(root)?;
         let state = peer.pins();
-        if let (Variant::Embedded, Ok(state)) = (self.variant, &state) {
+        if self.has_disks() {
+            drains::until_drained(peer.port).with_context(|| peer.errors())?;
+        }
+        if self.has_content()
+            && let Ok(state) = &state
+        {
             content::check(peer.port, peer.gateway, state.keys()).with_context(|| peer.errors())?;
         }
         peer.kill()?;

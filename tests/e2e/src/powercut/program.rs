@@ -40,6 +40,9 @@ struct Arguments {
     /// Give the peer an embedded IPFS node: clients add content and collect garbage, and all pinned content is read back
     #[arg(long, conflicts_with_all = ["batching", "raft"])]
     embedded: bool,
+    /// Give the node three disks, and drain one after the other during the power cuts
+    #[arg(long, requires = "embedded")]
+    drains: bool,
     /// Cut the power of three peers with Raft at the same time, instead of that of one peer
     #[arg(long, conflicts_with_all = ["batching", "engine"])]
     raft: bool,
@@ -94,6 +97,7 @@ fn run(arguments: Arguments) -> Result<bool> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs();
     let seed = arguments.seed.unwrap_or(now);
     let variant = match (arguments.embedded, arguments.batching) {
+        (true, _) if arguments.drains => Variant::Draining,
         (true, _) => Variant::Embedded,
         (false, true) => Variant::Batching,
         (false, false) => Variant::Default,

@@ -1,12 +1,13 @@
 //! Runs a single `cluster-service` peer under load for the power cut tests.
 
 use super::{
+    drains::drain_fullest,
     load::{Clock, put_load},
     peer::PeerProgram,
     talk,
 };
 use crate::disk_replay::{Operation, Recording, Running, State, Workload};
-use anyhow::{Result, ensure};
+use anyhow::{Result, anyhow, ensure};
 use cluster_testkit::{http::Connection, ports::free_ports};
 use std::{
     path::Path,
@@ -72,7 +73,19 @@ impl Workload for ServiceWorkload {
         }
         let clock = Clock::default();
         let proxy = self.program.has_content().then(|| self.proxy.load(Ordering::SeqCst));
-        put_load(&[port], self.requests, seed, proxy, &clock)?;
+        std::thread::scope(|scope| {
+            let load = scope.spawn(|| put_load(&[port], self.requests, seed, proxy, &clock));
+            while self.program.has_disks() && !load.is_finished() {
+                drain_fullest(port)?;
+            }
+            load.join().map_err(|_| anyhow!("a client panicked"))?
+        })?;
+        if self.program.has_disks() {
+            // Now no upload syncs what a drain has forgotten to.
+            for _ in 0..3 {
+                ensure!(drain_fullest(port)? > 0, "a drain had nothing to move");
+            }
+        }
         ensure!(clock.acknowledged() > self.requests / 2, "less than half of the requests succeeded");
         Ok(())
     }

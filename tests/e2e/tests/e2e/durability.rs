@@ -6,5 +6,6 @@ mod kill9;
 mod node_disk_full;
 mod powercut;
 pub(crate) mod restored_content;
+mod several_disks;
 mod store_disk_full;
 mod store_failed_sync;

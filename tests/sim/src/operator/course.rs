@@ -125,6 +125,9 @@ async fn run(world: &Arc<World>) -> Result<()> {
         if world.setup.has_tenants {
             Box::pin(claiming::act(world)).await;
         }
+        if world.setup.has_disks && world.chance(15) {
+            faults::lose_disk(world);
+        }
         if world.setup.has_names && world.chance(50) {
             publishing::act(world);
         }

@@ -9,7 +9,7 @@ use super::{
 };
 use bytes::Bytes;
 use cluster_unixfs::LongCid;
-use std::{ops::Range, sync::Arc};
+use std::{collections::BTreeMap, ops::Range, sync::Arc};
 use tokio::time::Instant;
 
 pub(super) fn reboot(world: &Arc<World>) -> Option<()> {
@@ -87,13 +87,43 @@ pub(super) fn vanish(world: &Arc<World>) -> Option<()> {
     world.note("vanished disks", &machine);
     let gone = std::mem::take(&mut machine.content.lock().blocks);
     machine.content.lock().pins.clear();
+    on_vanished(world, &gone);
+    Some(())
+}
+
+/// A node loses one of its two disks. That comes back, is replaced by an empty one, or stays away.
+pub(super) fn lose_disk(world: &Arc<World>) -> Option<()> {
+    let machine = world.pick(world.members())?;
+    let mut content =
+        Some(machine.content.lock()).filter(|content| content.is_node && content.failed_disk.is_none())?;
+    let on_disk = Vec::from_iter(content.blocks.keys().copied().filter(|_| world.chance(50)));
+    let gone = BTreeMap::from_iter(on_disk.iter().filter_map(|cid| content.lose(cid)));
+    content.failed_disk = Some(gone.clone());
+    drop(content);
+    world.note("failed disks", format_args!("{machine}, with {} blocks", gone.len()));
+    on_vanished(world, &gone);
+    let world = world.chance(75).then(|| world.clone())?;
+    world.clone().meanwhile(async move {
+        world.pause(500..30_000).await;
+        let hidden = machine.content.lock().failed_disk.take();
+        if let Some(mut blocks) = hidden.filter(|_| machine.is_member() && world.chance(70)) {
+            world.note("returned disks", &machine);
+            let mut content = machine.content.lock();
+            // A block that was stored again replaces its hidden copy.
+            blocks.append(&mut content.blocks);
+            content.blocks = blocks;
+        }
+    });
+    Some(())
+}
+
+fn on_vanished(world: &World, gone: &BTreeMap<LongCid, Bytes>) {
     let mut promises = world.promises.lock();
     promises
         .pins
         .values_mut()
         .filter(|pin| pin.dag.iter().any(|cid| gone.contains_key(cid)))
         .for_each(|pin| pin.vanished = Some(Instant::now()));
-    Some(())
 }
 
 pub(super) fn die(world: &Arc<World>) -> Option<()> {

@@ -38,13 +38,17 @@ impl Content {
 
     pub(super) fn read(&mut self, cid: &LongCid) -> Option<Bytes> {
         if self.is_node && self.blocks.get(cid).is_some_and(Bytes::is_empty) {
-            let broken =
-                Vec::from_iter(self.pins.iter().filter(|pin| self.below(pin).contains(cid)).copied());
-            self.pins.retain(|pin| !broken.contains(pin));
-            self.unfinished.extend(broken);
-            self.blocks.remove(cid);
+            self.lose(cid);
         }
         self.blocks.get(cid).cloned()
+    }
+
+    /// Takes a block from a node, which no longer confirms the pins that need it.
+    pub(super) fn lose(&mut self, cid: &LongCid) -> Option<(LongCid, Bytes)> {
+        let broken = Vec::from_iter(self.pins.iter().filter(|pin| self.below(pin).contains(cid)).copied());
+        self.pins.retain(|pin| !broken.contains(pin));
+        self.unfinished.extend(broken);
+        self.blocks.remove_entry(cid)
     }
 
     /// Lists the root, and the blocks that it links to if it can be read. No DAG here is deeper.
@@ -65,8 +69,15 @@ impl Content {
 
     fn collect_garbage(&mut self) {
         let roots = self.pins.union(&self.unfinished).chain(self.mfs_roots.values().map(|root| &root.cid));
+        let is_hidden =
+            |root: &&Cid| self.failed_disk.as_ref().is_some_and(|disk| disk.contains_key(&lengthen(root)));
         // Neither kind collects while it cannot tell what a pin needs.
-        if self.pins.iter().all(|root| self.intact(&lengthen(root)).is_some()) {
+        if self
+            .pins
+            .iter()
+            .chain(self.unfinished.iter().filter(is_hidden))
+            .all(|root| self.intact(&lengthen(root)).is_some())
+        {
             let uploaded = self.uploads.iter().flat_map(|(_, blocks)| blocks.clone());
             let needed = BTreeSet::from_iter(roots.flat_map(|root| self.below(root)).chain(uploaded));
             self.blocks.retain(|cid, _| needed.contains(cid));
@@ -284,7 +295,10 @@ impl IpfsConnector for Daemon {
     }
 
     fn repo_stat(&self) -> Reply<'_, RepoStat> {
-        self.with(|content| RepoStat { repo_size: 100 * content.blocks.len() as u64, storage_max: 1 << 20 })
+        self.with(|content| RepoStat {
+            repo_size: 100 * content.blocks.len() as u64,
+            storage_max: if content.failed_disk.is_some() { 1 << 19 } else { 1 << 20 },
+        })
     }
 
     fn config_value(&self, _: String) -> Reply<'_, Option<String>> {

@@ -58,6 +58,8 @@ pub(super) struct Setup {
     pub(super) has_snapshots: bool,
     pub(super) has_tenants: bool,
     pub(super) has_names: bool,
+    /// Whether embedded nodes have two disks, of which one may fail.
+    pub(super) has_disks: bool,
     /// Whether the machines reach a DHT, also across partitions.
     pub(super) has_dht: bool,
     /// The share of machines with an embedded node, in percent.
@@ -136,6 +138,8 @@ pub(super) struct Content {
     pub(super) is_node: bool,
     /// A rotten block is empty.
     pub(super) blocks: BTreeMap<LongCid, Bytes>,
+    /// The blocks that a failed disk hides.
+    pub(super) failed_disk: Option<BTreeMap<LongCid, Bytes>>,
     pub(super) pins: BTreeSet<Cid>,
     pub(super) unfinished: BTreeSet<Cid>,
     pub(super) uploads: Vec<(KeptStream, Vec<LongCid>)>,

@@ -9,6 +9,9 @@ use parking_lot::Mutex;
 use std::{fmt, ops::Range, sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep};
 
+/// The seeds below are known to catch the planted defects, and one more act would change all their runs.
+const FIRST_SEED_WITH_DISKS: u64 = 500;
+
 impl World {
     pub(super) fn new(seed: u64, trace: Trace) -> Arc<Self> {
         let mut dice = Dice::new(seed);
@@ -26,6 +29,7 @@ impl World {
             has_snapshots,
             has_tenants: is_hosting || !seed.is_multiple_of(4),
             has_names: seed.is_multiple_of(3),
+            has_disks: seed >= FIRST_SEED_WITH_DISKS && seed % 5 < 3,
             has_dht: !seed.is_multiple_of(9),
             nodes: if is_hosting { 100 } else { nodes },
         };

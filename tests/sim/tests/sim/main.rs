@@ -29,6 +29,11 @@ fn an_operator_who_believes_every_verdict_loses_nothing() {
 }
 
 #[test]
+fn single_disks_fail_and_return_under_the_operator() {
+    operator::SIMULATION.check_replay(&[516, 536]);
+}
+
+#[test]
 fn followers_that_come_and_go_spare_their_host() {
     let cost = operator::Crowd { online: 24, is_meshed: true }.run(|| 0).unwrap();
     assert!(cost.uploads < 3.5 && cost.copies > 4.5 && (1..32 << 10).contains(&cost.checks), "{cost:?}");

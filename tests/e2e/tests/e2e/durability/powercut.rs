@@ -109,3 +109,11 @@ fn a_peer_with_an_embedded_node_loses_no_content() {
     let summary = cut(&workload, 8, 1);
     assert!(summary.is_clean() && summary.checked > 0, "{summary}");
 }
+
+#[test]
+#[ignore = "needs strace"]
+fn a_peer_that_drains_its_disks_loses_no_content() {
+    let workload = ServiceWorkload::new(PeerProgram::find(Variant::Draining, Engine::Fjall).unwrap(), 96);
+    let summary = cut(&workload, 12, 1);
+    assert!(summary.is_clean() && summary.checked > 0, "{summary}");
+}

@@ -191,3 +191,19 @@ tests:
         eval_time: 10m
         exp_samples:
           - {labels: '{alertname="ClusterNameLapses", instance="a"}', value: 1}
+  - name: one disk of two fails, and is replaced
+    interval: 1m
+    input_series:
+      - {series: 'ipfscluster_node_disk_failed{job="cluster", instance="a", disk="/mnt/a"}', values: 0 1x4 0x4}
+      - {series: 'ipfscluster_node_disk_failed{job="cluster", instance="a", disk="/mnt/b"}', values: 0x10}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 1m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 4m
+        exp_samples:
+          - {labels: '{alertname="ClusterDiskFailed", instance="a"}', value: 1}
+      - expr: *firing
+        eval_time: 8m
+        exp_samples: []
