@@ -12,12 +12,13 @@ pub(crate) fn fill(folder: &Path) -> Result<()> {
 
 /// Drops all files below `folder` from the cache.
 #[cfg(target_os = "linux")]
-pub(crate) fn empty(folder: &Path) -> Result<()> {
+pub fn empty(folder: &Path) -> Result<()> {
     each_file(folder, |file| Ok(rustix::fs::fadvise(file, 0, None, rustix::fs::Advice::DontNeed)?))
 }
 
+/// Fails, because only Linux can do that.
 #[cfg(not(target_os = "linux"))]
-pub(crate) fn empty(_folder: &Path) -> Result<()> {
+pub fn empty(_folder: &Path) -> Result<()> {
     anyhow::bail!("dropping files from the cache needs Linux")
 }
 

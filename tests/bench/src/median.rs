@@ -1,7 +1,7 @@
 //! Computes the median of repeated measurements.
 
 /// Returns the median; `None` when there are no values.
-pub(crate) fn median(values: &[f64]) -> Option<f64> {
+pub fn median(values: &[f64]) -> Option<f64> {
     let mut sorted = values.to_vec();
     sorted.sort_by(f64::total_cmp);
     let middle = sorted.len() / 2;

@@ -51,7 +51,10 @@ pub fn cpu_seconds(pid: u32) -> Result<f64> {
 }
 
 /// Returns the bytes allocated on disk below a folder. Files that vanish meanwhile are not counted.
-pub(crate) fn disk_bytes(folder: &Path) -> Result<u64> {
+///
+/// # Errors
+/// If the folder cannot be read.
+pub fn disk_bytes(folder: &Path) -> Result<u64> {
     use std::os::unix::fs::MetadataExt;
     let mut total = 0;
     for entry in fs::read_dir(folder).with_context(|| format!("reading {}", folder.display()))? {

@@ -3,9 +3,9 @@
 
 mod far;
 mod loopback;
-mod table;
 
 use clap::Parser;
+use cluster_bench::table;
 use cluster_testkit::programs::Programs;
 use std::{path::PathBuf, time::Duration};
 

@@ -3,17 +3,19 @@
 use std::collections::HashMap;
 
 /// Takes the name of a row, and its figure.
-pub(crate) type Record<'a> = &'a mut dyn FnMut(&str, f64);
+pub type Record<'a> = &'a mut dyn FnMut(&str, f64);
 
+/// Figures by row and column, both in the order of their first use.
 #[derive(Default)]
-pub(crate) struct Table {
+pub struct Table {
     columns: Vec<&'static str>,
     rows: Vec<String>,
     cells: HashMap<(String, &'static str), f64>,
 }
 
 impl Table {
-    pub(crate) fn column(&mut self, name: &'static str) -> impl FnMut(&str, f64) {
+    /// Returns a function that records figures in this column.
+    pub fn column(&mut self, name: &'static str) -> impl FnMut(&str, f64) {
         self.columns.extend((!self.columns.contains(&name)).then_some(name));
         move |row, figure| {
             eprintln!("{name}: {row}: {figure:.3}");
@@ -22,7 +24,8 @@ impl Table {
         }
     }
 
-    pub(crate) fn print(&self) {
+    /// Prints the table as Markdown.
+    pub fn print(&self) {
         println!("| | {} |\n|---|{}", self.columns.join(" | "), "---:|".repeat(self.columns.len()));
         for row in &self.rows {
             let text = |figure: &f64| format!("{figure:.*}", if *figure < 50.0 { 2 } else { 0 });

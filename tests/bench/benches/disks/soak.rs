@@ -1,0 +1,195 @@
+//! Keeps three peers busy at a steady size, and shows what grows all the same.
+
+use crate::{
+    content::{Content, MIB, Upload},
+    peers::{self, USAGE},
+};
+use anyhow::{Context, Result, ensure};
+use cluster_bench::{cpu_seconds, median};
+use cluster_e2e::operator::tenant;
+use cluster_testkit::{dice::Dice, peer::TestPeer};
+use std::{
+    collections::BTreeMap,
+    fs,
+    path::PathBuf,
+    thread::sleep,
+    time::{Duration, Instant},
+};
+
+const PEERS: usize = 3;
+const PINNED: usize = 256 * MIB;
+const PAGES: usize = 20;
+const SETTINGS: [(&str, &str); 3] = [
+    ("CLUSTER_EMBEDDED_STORAGEMAX", "400MB"),
+    ("CLUSTER_REPLICATIONFACTORMIN", "2"),
+    ("CLUSTER_REPLICATIONFACTORMAX", "2"),
+];
+
+#[derive(clap::Args)]
+pub(crate) struct Options {
+    #[arg(default_value = "60", value_parser = clap::value_parser!(u64).range(1..))]
+    minutes: u64,
+    /// Uploads per second. Each comes with two reads and, on average, an unpin
+    #[arg(long, default_value = "8", value_parser = clap::value_parser!(u32).range(1..))]
+    rate: u32,
+    /// A folder for the peers' logs
+    #[arg(long)]
+    logs: Option<PathBuf>,
+}
+
+/// How often each kind of operation was tried, and how often it failed.
+#[derive(Default)]
+struct Tally(BTreeMap<&'static str, (u64, u64)>);
+
+impl Tally {
+    fn count<T>(&mut self, kind: &'static str, result: Result<T>) -> Option<T> {
+        let (tried, failed) = self.0.entry(kind).or_default();
+        *tried += 1;
+        *failed += u64::from(result.is_err());
+        result.inspect_err(|error| println!("FAILED {kind}: {error:#}")).ok()
+    }
+
+    fn text(&self) -> String {
+        Vec::from_iter(self.0.iter().map(|(kind, (tried, failed))| format!("{kind} {failed}/{tried}")))
+            .join(", ")
+    }
+}
+
+struct Load {
+    peers: Vec<TestPeer>,
+    /// The tenants' tokens, and `None` for the operator.
+    tokens: [Option<String>; 3],
+    /// Each with the numbers of the peer and the token that it came through.
+    files: Vec<(Upload, usize, usize)>,
+    /// The site's pages, by their path on the gateway.
+    pages: BTreeMap<String, Content>,
+    dice: Dice,
+    tally: Tally,
+}
+
+impl Load {
+    fn upload_read_and_unpin(&mut self) {
+        let Self { peers, tokens, files, dice, tally, .. } = self;
+        let (peer, token) = (dice.index(PEERS), dice.index(tokens.len()));
+        let upload =
+            tally.count("upload", Content::mixed(dice).upload(&peers[peer], tokens[token].as_deref()));
+        files.extend(upload.map(|upload| (upload, peer, token)));
+        for _ in 0..files.len().min(2) {
+            tally.count("read", files[dice.index(files.len())].0.read_back(&peers[dice.index(PEERS)]));
+        }
+        while files.iter().map(|(upload, ..)| upload.content.size).sum::<usize>() > PINNED {
+            let (upload, peer, token) = files.swap_remove(dice.index(files.len()));
+            tally.count("unpin", upload.unpin(&peers[peer], tokens[token].as_deref()));
+        }
+    }
+
+    /// Changes one page of the site, and reads it through any peer.
+    fn publish(&mut self) -> Result<()> {
+        let (folder, page) = (self.peers[0].path("site"), self.dice.index(PAGES).to_string());
+        let content = Content { seed: self.dice.next_u64(), size: 30_000 };
+        fs::create_dir_all(&folder)?;
+        fs::write(folder.join(&page), Vec::from_iter(content.chunks()).concat())?;
+        let printed =
+            self.peers[self.dice.index(PEERS)].ctl(&["publish", "site", &folder.to_string_lossy()])?;
+        let address =
+            printed.split_whitespace().find(|word| word.starts_with("/ipns/")).context("no address")?;
+        let path = format!("{address}/{page}");
+        self.pages.insert(path.clone(), content);
+        content.compare(&self.peers[self.dice.index(PEERS)], &path)
+    }
+
+    /// Creates a tenant, and removes it with its token and its pin.
+    fn short_lived_tenant(&mut self, name: &str) -> Result<()> {
+        let peer = &self.peers[self.dice.index(PEERS)];
+        peer.ctl(&["tenant", "create", name])?;
+        let token = peer.ctl(&["token", "create", "--tenant", name, "--scope", "admin"])?;
+        Content::mixed(&mut self.dice).upload(peer, Some(&token))?.read_back(peer)?;
+        peer.ctl(&["tenant", "rm", "--force", name]).map(drop)
+    }
+
+    fn run_for_a_minute(&mut self, minute: u64, rate: u32) {
+        let began = Instant::now();
+        let result = self.short_lived_tenant(&format!("guest-{minute}"));
+        self.tally.count("tenant", result);
+        for step in (0..60 * rate).take_while(|_| began.elapsed() < Duration::from_mins(1)) {
+            self.upload_read_and_unpin();
+            if step % (5 * rate) == 0 {
+                let result = self.publish();
+                self.tally.count("publish", result);
+            }
+            sleep((Duration::from_secs(1) * (step + 1) / rate).saturating_sub(began.elapsed()));
+        }
+    }
+
+    fn read_everything_back(&mut self) {
+        for peer in &self.peers {
+            let files = self.files.iter().map(|(upload, ..)| upload.read_back(peer));
+            let pages = self.pages.iter().map(|(path, content)| content.compare(peer, path));
+            files.chain(pages).for_each(|result| _ = self.tally.count("read back", result));
+        }
+    }
+}
+
+pub(crate) fn run(options: &Options) -> Result<()> {
+    let (disks, mut peers) = (peers::folders(2 * PEERS)?, Vec::new());
+    for (number, disks) in disks.chunks(2).enumerate() {
+        let mut peer = peers::start(peers.first(), disks, &SETTINGS)?;
+        if let Some(logs) = &options.logs {
+            fs::create_dir_all(logs)?;
+            peer.peer.keep_log(&logs.join(format!("peer-{number}.log")));
+            peer.peer.stop().and_then(|()| peer.start_again())?;
+        }
+        println!("peer {number}: {} in {}", peer.peer.rest(), peer.peer.base().display());
+        peers.push(peer);
+    }
+    let tokens = [None, Some("north"), Some("south")].map(|name| Some(tenant(&peers[0], name?, "")));
+    for peer in &peers {
+        peer.until_offers(PEERS)?;
+        for token in tokens.iter().flatten() {
+            peer.until("it knows the token", || Ok(peer.ctl(&["--token", token, "pin", "ls"]).is_ok()))?;
+        }
+    }
+    let pids = Vec::from_iter(peers.iter().filter_map(|peer| peer.peer.pid()).chain([std::process::id()]));
+    let cpu = || pids.iter().map(|pid| cpu_seconds(*pid)).sum::<Result<f64>>();
+    let (files, pages, tally) = Default::default();
+    let mut load = Load { peers, tokens, files, pages, dice: Dice::new(1), tally };
+    let mut samples = [const { Vec::new() }; PEERS];
+    for minute in 1..=options.minutes {
+        let before = cpu()?;
+        load.run_for_a_minute(minute, options.rate);
+        let (cores, files) = ((cpu()? - before) / 60.0, load.files.len());
+        println!("minute {minute}: {cores:.2} cores, {files} files; failed: {}", load.tally.text());
+        for (number, (peer, disks)) in load.peers.iter_mut().zip(disks.chunks(2)).enumerate() {
+            peer.peer.check_running()?;
+            let usage = peers::usage(peer, disks)?;
+            let cells = USAGE.iter().zip(usage).map(|(name, figure)| format!("{name} {figure:5.1}"));
+            println!("  peer {number} | {}", Vec::from_iter(cells).join(" | "));
+            samples[number].push(usage);
+        }
+    }
+    load.read_everything_back();
+    print_trends(&samples);
+    let health = load.tally.count("health", load.peers[0].ctl(&["health", "content"]));
+    println!("{}\nfailed: {}", health.unwrap_or_default(), load.tally.text());
+    ensure!(load.tally.0.values().all(|(_, failed)| *failed == 0), "some operations failed");
+    Ok(())
+}
+
+/// Compares the medians of the middle and the last fifth of the run. A figure is level if it has gained at most a tenth.
+fn print_trends(samples: &[Vec<[f64; USAGE.len()]>; PEERS]) {
+    let (count, fifth) = (samples[0].len(), samples[0].len().div_ceil(5));
+    println!("| middle → last fifth | peer 0 | peer 1 | peer 2 | |\n|---|---:|---:|---:|---|");
+    for (column, name) in USAGE.iter().enumerate() {
+        let pairs = samples.each_ref().map(|rows| {
+            let figures = Vec::from_iter(rows.iter().map(|row| row[column]));
+            [(count - fifth) / 2, count - fifth].map(|start| median(&figures[start..][..fifth]).unwrap())
+        });
+        let verdict = match pairs.iter().all(|[middle, late]| *late <= 1.1 * middle) {
+            _ if count < 5 => "too short to tell",
+            true => "level",
+            false => "GROWS",
+        };
+        let cells = pairs.map(|[middle, late]| format!("{middle:.1} → {late:.1}"));
+        println!("| {name} | {} | {verdict} |", cells.join(" | "));
+    }
+}
