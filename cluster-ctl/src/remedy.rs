@@ -49,7 +49,10 @@ pub(crate) fn of_refusal(error: &ClientError) -> Option<&'static str> {
         {
             Some(PINNING_SERVICE)
         }
-        ClientError::Server(error) if error.message.starts_with("404 page not found") => {
+        ClientError::Server(error)
+            if error.message.starts_with("404 page not found")
+                || error.message.starts_with(r#"{"Message":"#) =>
+        {
             Some("this is not the REST API of a peer: check the port in --host, which is 9094 by default")
         }
         ClientError::Server(error) if error.code == 401 && error.message.contains("revoked") => None,

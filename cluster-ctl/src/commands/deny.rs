@@ -11,7 +11,7 @@ pub(super) async fn deny(session: &mut Session, command: DenyCommand) -> Result<
             session.output.object(&made)?;
             made.warnings.iter().for_each(|warning| session.output.note(&format!("warning: {warning}")));
             session.output.note(
-                &"The content stays stored: `pin rm --force` removes a pin, and `deny rm` serves it again.",
+                &"The content stays stored: `pin rm --force` removes a pin, and `deny rm` serves it again. A changed file or site has another CID: to stop its owner, use `tenant suspend`.",
             );
             Ok(())
         }
@@ -21,7 +21,10 @@ pub(super) async fn deny(session: &mut Session, command: DenyCommand) -> Result<
 }
 
 async fn resolve(session: &Session, text: &str) -> Result<Cid, Failure> {
-    let path = parse_path(text)?;
+    // A notice names a page of a site by its domain.
+    let of_site =
+        || parse_path(&format!("/ipns/{}", text.split_once("://")?.1.split(['?', '#']).next()?)).ok();
+    let path = parse_path(text).or_else(|error| of_site().ok_or(error))?;
     match path.as_cid() {
         Some(cid) => Ok(cid),
         None => parse_cid(&session.client.resolve(&path).await?.cid),

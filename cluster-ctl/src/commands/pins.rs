@@ -44,7 +44,7 @@ pub(super) async fn pin(session: &mut Session, command: PinCommand) -> Result<()
             let waiting = WaitOptions::parse(&args.wait, TrackerStatus::Unpinned)?;
             let pin = if args.force {
                 let pin = session.client.unpin_by_force(&path).await?;
-                session.output.note(&format!("Peers serve it until they collect garbage, and it can be uploaded again. To put it on the denylist at once: cluster-ctl deny add --reason … {}", pin.cid));
+                session.output.note(&format!("Unless it is denied, peers serve it until they collect garbage, and it can be uploaded again. To put it on the denylist at once: cluster-ctl deny add --reason … {}", pin.cid));
                 pin
             } else {
                 session.client.unpin(&path).await?

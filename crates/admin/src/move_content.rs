@@ -89,8 +89,16 @@ pub fn run(
         IpfsKind::Kubo => setup_of_node(prepared, &embedded),
     };
     let node = content::node(prepared, &embedded)?;
+    if let Some(disk) =
+        node.disks().into_iter().find(|disk| disk.status == cluster_core::disk::DiskStatus::Failed)
+    {
+        return Err(IpfsError::Storage {
+            cause: format!("the disk {} has failed: {}", disk.path, disk.fault),
+        }
+        .into());
+    }
     let transfer = Transfer::new(&*opened.store, kubo, node.clone(), to);
-    let (mut left, pins) = (runtime.block_on(Box::pin(transfer.run()))?, transfer.pins.get());
+    let (left, pins) = (runtime.block_on(Box::pin(transfer.run()))?, transfer.pins.get());
     if to == IpfsKind::Embedded {
         setup.left.extend(runtime.block_on(transfer.blocks_only_in_kubo()));
     }
@@ -98,10 +106,7 @@ pub fn run(
     node.close()?;
     opened.store.close().map_err(StateError::from)?;
 
-    let disks = cluster_blockstore::find_disks(&prepared.base.join(&embedded.folder))?;
-    let folder = Vec::from_iter(disks.present.iter().map(|disk| disk.display().to_string())).join(" and ");
-    let missing = disks.missing.iter().filter(|_| to == IpfsKind::Kubo);
-    left.extend(missing.map(|(disk, cause)| format!("what is only on the disk {}: {cause}", disk.display())));
+    let folder = Vec::from_iter(node.disks().into_iter().map(|disk| disk.path)).join(" and ");
     Config::rewrite(&prepared.base, "what holds the content", |config| {
         config.embedded = (to == IpfsKind::Embedded).then_some(embedded);
         // Kubo has a gateway of its own on the same port.

@@ -66,7 +66,8 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
         ConsensusKind::Raft => trust_all_members(prepared, &*store)?,
     }
     let has_later_content = config.embedded.as_ref().is_some_and(|node| {
-        cluster_blockstore::last_written(&prepared.base.join(&node.folder)) > Some(created)
+        let disks = Vec::from_iter(node.disks.iter().map(|disk| prepared.base.join(&disk.folder)));
+        cluster_blockstore::last_written(&prepared.base.join(&node.folder), &disks) > Some(created)
     });
     pin_adoption::set_older_than_content(&*store, has_later_content || !manifest.lacks.is_empty())?;
     drop(store);
@@ -137,6 +138,7 @@ fn report(prepared: &Prepared, manifest: &Manifest, has_later_tables: bool) {
              them, run `state cleanup` and restore again"
         );
     }
+    eprintln!("content that was taken down since then may be served again: check `cluster-ctl deny ls`");
     if manifest.contents.tokens > 0 {
         eprintln!(
             "warning: tokens that were revoked since then may work again: check `cluster-ctl token ls`"

@@ -236,11 +236,7 @@ impl Answer {
     async fn into_object<T: DeserializeOwned>(self) -> Result<T, ClientError> {
         let Self { host, request, body, .. } = self.if_ok()?;
         let bytes = read_whole(body, &host, &request).await?;
-        json::from_slice(&bytes).map_err(|e| ClientError::Answer {
-            host,
-            request,
-            problem: AnswerProblem::Json(e.to_string()),
-        })
+        crate::lines::parse(&bytes).map_err(|problem| ClientError::Answer { host, request, problem })
     }
 
     fn into_lines<T: DeserializeOwned>(self) -> Lines<T> {

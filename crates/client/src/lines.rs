@@ -117,17 +117,11 @@ impl<T: DeserializeOwned> Stream for Lines<T> {
                     }
                     continue;
                 }
-                // Every field of a status is optional, so this answer to `GET /pins` would pass for one.
-                if line.starts_with(br#"{"count":"#) {
-                    let problem = "it is a list of the Pinning Service API".to_owned();
-                    let error = this.problem(AnswerProblem::Json(problem));
-                    return this.end(error);
-                }
-                return match json::from_slice(&line) {
+                return match parse(&line) {
                     Ok(item) => Poll::Ready(Some(Ok(item))),
                     Err(_) if this.awaits_end && this.body.is_none() => this.end_as_cut(),
-                    Err(error) => {
-                        let error = this.problem(AnswerProblem::Json(error.to_string()));
+                    Err(problem) => {
+                        let error = this.problem(problem);
                         this.end(error)
                     }
                 };
@@ -192,6 +186,15 @@ pub(crate) async fn read_whole(
         }
     }
     Ok(pieces.concat().into())
+}
+
+/// Parses a body, or one of its lines.
+pub(crate) fn parse<T: DeserializeOwned>(text: &[u8]) -> Result<T, AnswerProblem> {
+    // Every field of a status is optional, so that API's answers below `/pins` would pass for one.
+    if text.starts_with(br#"{"count":"#) || text.starts_with(br#"{"requestid":"#) {
+        return Err(AnswerProblem::Json("it comes from a Pinning Service API".to_owned()));
+    }
+    json::from_slice(text).map_err(|error| AnswerProblem::Json(error.to_string()))
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ mod opening;
 mod peer_queries;
 mod presence;
 mod remote_tokens;
-mod takedowns;
+pub(crate) mod takedowns;
 mod token_uses;
 mod tokens;
 

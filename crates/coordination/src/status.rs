@@ -71,7 +71,7 @@ impl ClusterStatus {
     /// Builds a placeholder status for `peer` from its last ping, for use when `peer` does not report a status.
     pub(crate) fn template(&self, peer: PeerId) -> PinStatusOnPeer {
         if peer == self.roster.local {
-            return PinStatusOnPeer { verified: None, ..self.local.template() };
+            return PinStatusOnPeer { verified: None, error: String::new(), ..self.local.template() };
         }
         let ping = self.roster.last_ping(&peer);
         crate::status::merge::template(peer, ping.peername, ping.ipfs_id.map(|id| (id, ping.ipfs_addresses)))

@@ -116,7 +116,17 @@ impl Decommission {
     pub(crate) async fn judge(&self, leaving: Leaving) -> Result<Risk, ApiError> {
         let mut risk = Risk::default();
         match Box::pin(self.examine(leaving, &mut risk)).await {
-            Ok(()) => Ok(risk),
+            Ok(()) => {
+                // The blocks that seem lost may be on a disk that is only unmounted.
+                if !risk.damaged.is_empty()
+                    && let Some(disk) =
+                        Box::pin(crate::operator::disks::failed_of(&self.roster, leaving.peer)).await
+                {
+                    let example = risk.damaged.iter().find_map(|problem| problem.example).unwrap_or_default();
+                    risk.left_behind.push(format!("its failed disk {disk} may have the missing blocks of pins such as {example}: mount it again, or remove those pins"));
+                }
+                Ok(risk)
+            }
             Err(Stop::Doubt(doubt)) => Ok(Risk { doubt: Some(doubt), ..risk }),
             Err(Stop::Failed(error)) => Err(error),
         }

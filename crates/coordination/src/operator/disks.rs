@@ -1,6 +1,8 @@
 //! Asks the peers about their disks (reference/disks.md).
 
+use crate::roster::{Roster, peer_query::PeerQuery};
 use crate::{Topic, TopicRpc};
+use cluster_core::PeerId;
 use cluster_core::{
     disk::{DiskAction, DiskReport, DiskStatus},
     ports::{cluster_api::ApiError, repair_api::Problem},
@@ -41,4 +43,11 @@ pub(crate) async fn problems(rpc: &TopicRpc) -> Vec<Problem> {
             ))
         })
         .collect()
+}
+
+/// Returns the path of a failed disk of `peer`.
+pub(crate) async fn failed_of(roster: &Roster, peer: PeerId) -> Option<String> {
+    let question = PeerQuery::Counterpart { topic: DISKS.name.to_owned(), question: Value::Null };
+    let disks: Vec<DiskReport> = question.ask(roster.local, &*roster.calls(peer)).await.ok()?;
+    disks.into_iter().find(|disk| disk.status == DiskStatus::Failed).map(|disk| disk.path)
 }

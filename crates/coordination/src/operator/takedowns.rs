@@ -1,16 +1,34 @@
 //! Denies a block on all peers, and allows it again (reference/takedowns.md).
 
 use super::Operator;
+use crate::roster::Roster;
 use cluster_core::{
     access::Caller,
     ports::{cluster_api::ApiError, content::LongCid},
     tables::{Denied, DenyReasons, Rows, Write},
     takedown::{Takedown, double_hash},
 };
+use cluster_core::{capability::Capability, ports::repair_api::Problem};
 use cluster_ipns::Denylist;
 use cluster_runtime::now;
 
 const CONFIRM_LIMIT: std::time::Duration = std::time::Duration::from_secs(3);
+
+/// Names the writers whose release knows no takedowns. They were off when one was made.
+pub(crate) fn not_obeyed(roster: &Roster) -> impl Iterator<Item = Problem> {
+    let is_old = |peer: &_| {
+        roster.is_writer(peer)
+            && roster.has(peer, Capability::Takedowns) == Some(false)
+            && !roster.takedowns.hashes().is_empty()
+    };
+    let problem = |peer| {
+        Problem::general(format!(
+            "{} runs an older release, and still serves what was taken down",
+            roster.name_of(&peer)
+        ))
+    };
+    roster.heard().into_iter().filter(is_old).map(problem)
+}
 
 impl Operator {
     pub(super) async fn set_denied(
@@ -29,6 +47,9 @@ impl Operator {
         let row =
             reason.clone().map(|reason| Takedown { cid: cid.to_string(), reason, by: name, time: now() });
         let writes = |known: &Rows| match &row {
+            Some(row) if row.reason.is_empty() && known.has::<Denied>(&key) => {
+                Ok(vec![Write::set::<Denied>(&key, true)])
+            }
             Some(row) => Ok(vec![Write::set::<Denied>(&key, true), Write::put::<DenyReasons>(&key, row)]),
             None if known.has::<Denied>(&key) => {
                 Ok(vec![Write::set::<Denied>(&key, false), Write::delete::<DenyReasons>(&key)])
@@ -63,7 +84,9 @@ impl Operator {
             let (ping, name) = (roster.last_ping(&peer), roster.name_of(&peer));
             Some(match ping.report {
                 _ if !heard.contains(&peer) || silent.contains(&peer) => {
-                    format!("{name} does not respond, and stops serving it only once it is back in touch")
+                    format!(
+                        "{name} does not respond, and stops serving it only once it is back in touch, with release 0.5.0 or later"
+                    )
                 }
                 None => format!(
                     "{name} is a Go peer or runs an old release: add the CID to a denylist of its Kubo"

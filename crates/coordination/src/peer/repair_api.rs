@@ -18,6 +18,7 @@ impl RepairApi for Peer {
             let (health, disks) = futures_util::future::join(self.repairs.content_health(), disks).await;
             let mut health = health?;
             health.problems.extend(disks);
+            health.problems.extend(crate::operator::takedowns::not_obeyed(&self.topic_rpc.roster));
             health.problems.extend(self.naming.problem());
             Ok(health)
         })

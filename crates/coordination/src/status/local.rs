@@ -71,12 +71,20 @@ impl LocalStatus {
         }
     }
 
-    /// Builds a status that identifies this peer, and says when all its blocks were last verified.
+    /// Builds a status that identifies this peer, and says when all its blocks were last verified. It has an error while
+    /// the embedded node is down. A Kubo that is down usually just restarts, but a node has lost its disk.
     pub(super) fn template(&self) -> PinStatusOnPeer {
         let known = self.watch.last();
         let ipfs = known.as_ref().as_ref().map(|id| (id.id, id.addresses.clone()));
+        let has_lost_disk =
+            self.watch.is_down() && self.ipfs.kept_blocks().is_some_and(|kept| kept.roots().is_some());
         PinStatusOnPeer {
             verified: self.ipfs.verified_at(),
+            error: if has_lost_disk {
+                "the folder of its embedded node hangs or is gone".to_owned()
+            } else {
+                String::new()
+            },
             ..crate::status::merge::template(self.id, self.peername.clone(), ipfs)
         }
     }
@@ -161,7 +169,7 @@ impl LocalStatus {
         let mut limit = FIRST_PAGE;
         let lost_before = self.watch.lost_before();
         let finds_lost = lost_before.is_some() && filter.matches(TrackerStatus::UnexpectedlyUnpinned);
-        let stored = if finds_lost { StatusFilter::ALL } else { filter };
+        let stored = if finds_lost || !template.error.is_empty() { StatusFilter::ALL } else { filter };
         let mut cursor = tracked(stored, || in_flight.all().into_keys().collect());
         if let Some(after) = &after {
             cursor = cursor.after(after);

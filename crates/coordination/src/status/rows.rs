@@ -76,6 +76,9 @@ pub(crate) fn on_peer(
 ) -> PinStatusOnPeer {
     let current = request.and_then(|request| Some((request, request.status(row)?)));
     let status = current.map_or(row.state.status(), |(_, status)| status);
+    if status == TrackerStatus::Pinned && !template.error.is_empty() {
+        return PinStatusOnPeer { status: TrackerStatus::ClusterError, verified: None, ..template.clone() };
+    }
     PinStatusOnPeer {
         status,
         timestamp: current.map_or(row.since, |(request, _)| request.since),
@@ -104,7 +107,12 @@ pub(crate) fn on_peer(
 
 /// Makes the status of a CID that a peer does not track.
 pub(crate) fn unpinned(template: &PinStatusOnPeer) -> PinStatusOnPeer {
-    PinStatusOnPeer { status: TrackerStatus::Unpinned, verified: None, ..template.clone() }
+    PinStatusOnPeer {
+        status: TrackerStatus::Unpinned,
+        verified: None,
+        error: String::new(),
+        ..template.clone()
+    }
 }
 
 /// Makes the status of a tracked pin.

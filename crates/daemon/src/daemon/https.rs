@@ -132,11 +132,8 @@ impl Https {
             settings.files.is_none().then(|| Arc::new(Certificates::open(settings.acme.clone())));
         let watched = certificates.clone();
         let failing = move || {
-            watched
-                .iter()
-                .flat_map(|all| all.states(|_| false))
-                .filter(|state| !state.error.is_empty())
-                .count() as u64
+            watched.iter().flat_map(|all| all.states(None)).filter(|state| !state.error.is_empty()).count()
+                as u64
         };
         node_metrics::register_all(
             registry,
@@ -201,7 +198,7 @@ impl Https {
             .map(|name| ServedName { name: name.clone(), is_shared: false });
         let (settings, certificates) = (self.settings.clone(), self.certificates.clone());
         peer.topic_rpc.answer_with(CERTIFICATE_STATES, move |retry| match &certificates {
-            Some(all) => json!(all.states(|name| retry == "*" || retry == name)),
+            Some(all) => json!(all.states(retry.as_str())),
             None => {
                 let expires = settings.statuses().pop().and_then(|own| Some(own.validity?.until.0));
                 json!([CertificateState {

@@ -17,13 +17,15 @@ pub(super) async fn keep_up(base: PathBuf, takedowns: Takedowns) {
     let mut written = None;
     loop {
         let (path, wanted) = (base.join(FILE), takedowns.hashes());
-        if written.as_ref() != Some(&wanted) {
+        // An unpin appends to the file too.
+        let length = path.metadata().ok().map(|file| file.len());
+        if written.as_ref().is_none_or(|(all, seen)| *all != wanted || *seen != length) {
             match cluster_runtime::blocking(move || update(&path, &wanted).map(|()| wanted))
                 .await
                 .map_err(io::Error::other)
                 .flatten()
             {
-                Ok(all) => written = Some(all),
+                Ok(all) => written = Some((all, length)),
                 Err(error) => {
                     tracing::warn!(target: "service", %error, "cannot write {FILE}");
                     tokio::time::sleep(AFTER_FAILURE).await;

@@ -28,7 +28,11 @@ impl OpenedContent {
         registry: &Registry,
     ) -> Result<Self, DaemonError> {
         let Some(embedded) = &prepared.config.embedded else {
-            let kubo = Arc::new(content::kubo(prepared)?.with_metrics(KuboMetrics::register(registry)?));
+            let kubo = Arc::new(
+                content::kubo(prepared)?
+                    .with_takedowns(prepared.base.join(super::kubo_denylist::FILE))
+                    .with_metrics(KuboMetrics::register(registry)?),
+            );
             // A follower has lent its Kubo's disk, and no more.
             let records = (!prepared.config.cluster.follower_mode).then(|| kubo.clone() as _);
             return Ok(Self { own: kubo, node: None, public: None, records, gateways });

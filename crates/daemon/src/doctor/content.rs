@@ -48,7 +48,7 @@ impl Report {
             self.found(
                 "disk-failed",
                 format!("the disk {} has failed: {cause}", disk.display()),
-                "mount it again, or replace it; `cluster-ctl disks drain` says when nothing needs it",
+                "mount it again, or replace it. Keep it while `cluster-ctl disks ls` lists it as failed",
             );
         }
         let max = embedded.storage_max.map_or(0, |size| size.bytes());

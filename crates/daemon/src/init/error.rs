@@ -18,7 +18,7 @@ pub enum InitError {
     #[error("choosing the network: --public needs --ipfs embedded; Kubo has its own settings")]
     PublicKubo,
     /// No certificate can be ordered.
-    #[error("--console needs --domain, or an invitation from a peer that has one")]
+    #[error("--console needs --domain, or an invitation as a member from a peer that has one")]
     ConsoleWithoutDomain,
     /// Kubo has its own folder.
     #[error("--disk needs --ipfs embedded")]

@@ -166,13 +166,23 @@ impl Welcome {
     pub(super) fn report(&self, config: &Config) {
         let role = if self.is_follower { "follow" } else { "join" };
         eprintln!("`cluster-service daemon` will {role} the cluster of {:?}.", self.settings.peername);
+        if config.https.as_ref().is_some_and(|https| https.acme_eab_id.is_none())
+            && self
+                .settings
+                .acme
+                .as_ref()
+                .is_some_and(|(_, directory)| !directory.contains("letsencrypt.org"))
+        {
+            eprintln!(
+                "if the authority needs external account binding, set acme_eab_id and acme_eab_key here too: they are not handed on."
+            );
+        }
         let is_open = config.apis_with_password(true).is_empty();
         if self.console_users.is_some() && config.https.is_some() && !config.has_https("restapi") {
             eprintln!(
                 "warning: that peer serves the console and the APIs under the domain, but this one does not. To change that, repeat the command with --force --console"
             );
-        }
-        if is_open && !self.is_follower && !self.settings.protected_apis.is_empty() {
+        } else if is_open && !self.is_follower && !self.settings.protected_apis.is_empty() {
             eprintln!(
                 "warning: that peer's API has a password, but passwords are not handed on, and this peer has none: anybody \
                  on this machine can unpin. Set basic_auth_credentials in api.restapi, api.pinsvcapi and api.ipfsproxy, as \

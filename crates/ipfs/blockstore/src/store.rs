@@ -165,6 +165,11 @@ impl BlockStore {
         Ok(location.filter(|_| pack.is_none_or(|pack| self.disks.with_id(pack.disk).is_some())))
     }
 
+    /// Returns whether a block that counts as missing is on a disk that is out of service.
+    fn is_hidden(&self, missing: &LongCid) -> Result<bool> {
+        Ok(self.disks.hides_packs() && indexed_location(&*self.index, &rows::key_of(missing))?.is_some())
+    }
+
     /// Returns the disk of a pack, if it is in service.
     fn disk_of(&self, pack: u64) -> Result<Option<&Arc<Disk>>> {
         if self.disks.is_single() && !self.disks.hides_packs() {

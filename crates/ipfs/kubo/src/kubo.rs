@@ -58,6 +58,8 @@ pub struct Kubo {
     unpin_timeout: Duration,
     repogc_timeout: Duration,
     unpin_disable: bool,
+    /// The denylist that the peer writes for this daemon.
+    takedowns: Option<std::path::PathBuf>,
     metrics: Option<KuboMetrics>,
     /// Tracks uploaded blocks that are protected from garbage collection until they are pinned.
     kept: Option<Records>,
@@ -86,6 +88,7 @@ impl Kubo {
             unpin_timeout: config.unpin_timeout,
             repogc_timeout: config.repogc_timeout,
             unpin_disable: config.unpin_disable,
+            takedowns: None,
             metrics: None,
             kept: None,
             stored_roots: broadcast::Sender::new(STORED_ROOTS),

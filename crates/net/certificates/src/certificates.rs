@@ -103,12 +103,14 @@ impl Certificates {
         self.served.subscribe()
     }
 
-    /// Returns the state of each certificate. Those that are due, and that `retry` picks by their names, are ordered at once.
-    pub fn states(&self, retry: impl Fn(&str) -> bool) -> Vec<CertificateState> {
+    /// Describes the certificates. First ends the backoff of the one named `retry`, or with `*` of all.
+    pub fn states(&self, retry: Option<&str>) -> Vec<CertificateState> {
         let describe = |slot: &Arc<Slot>| {
             let (name, due) = (slot.subject.to_string(), slot.due());
             let mut state = slot.state.lock();
-            if due <= now() && retry(&name) {
+            if due <= now()
+                && (retry == Some("*") || (retry == Some(&name) && state.failures.may_retry(now())))
+            {
                 state.failures.retry();
                 state.is_forced = true;
                 slot.wake.notify_one();

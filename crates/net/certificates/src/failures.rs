@@ -90,6 +90,11 @@ impl Failures {
         }
     }
 
+    /// Returns whether the owner of a site may retry. All tenants share the account, and Let's Encrypt allows five failures an hour.
+    pub(crate) fn may_retry(&self, now: UnixMillis) -> bool {
+        self.shared.count < 3 || now.since(UnixMillis(self.shared.changed)) >= Duration::from_mins(15)
+    }
+
     /// Ends the backoff at a user's request.
     pub(crate) fn retry(&mut self) {
         for failure in [&mut self.shared, &mut self.own, &mut self.dns] {

@@ -84,7 +84,13 @@ impl ClaimService {
         } else {
             by.check(Scopes::UNPIN, "unpin")?
         }
-        operation.kind.pin().map_or(Ok(()), |pin| self.roster.takedowns.check(&pin.cid))?;
+        // An edit brings nothing back, and a drain may need it.
+        let is_edit = matches!(operation.precondition, Precondition::IfMatch(_));
+        operation
+            .kind
+            .pin()
+            .filter(|_| !is_edit)
+            .map_or(Ok(()), |pin| self.roster.takedowns.check(&pin.cid))?;
         // A request with a number of its own overwrites nothing.
         let (pin, etag) = match by.scopes.allow(Scopes::UNPIN) || details.request.is_some() {
             true => self.submit_as(by, operation, &details).await?,

@@ -62,14 +62,21 @@ Ok(())
             }
         }
         if count > 0 {
-            let mut batch = Batch::new();
-            // The root of a pin may be on the missing disk, and its other blocks here.
-            if at_start && self.disks.is_incomplete() && self.unknown_pins()?.is_some() {
-                batch.put(META, READ_DAMAGE, []);
-            }
             // A later failed write cuts the packs back to what the index knows.
-            self.commit(batch, Durability::Flushed)?;
+            self.commit(Batch::new(), Durability::Flushed)?;
             tracing::info!(target: "node", blocks, "built the index from the packs");
+        }
+        // A new index cannot tell what the missing disk has. That may be the root of a pin whose other blocks are here.
+        let since = self.unknown_pins()?.map(|unknown| unknown.since);
+        if at_start
+            && self.disks.is_incomplete()
+            && (since.is_some()
+                || (meta_number(&*self.index, PINSET)?.is_none() && !self.disks.hides_packs()))
+        {
+            let mut batch = Batch::new();
+            batch.put(META, READ_DAMAGE, []);
+            batch.put(META, PINS_UNKNOWN, rows::number_row(since.unwrap_or_else(cluster_runtime::now).0));
+            self.commit(batch, Durability::Flushed)?;
         }
         Ok(())
     }

@@ -35,6 +35,8 @@ pub(super) struct Collection {
     /// The recoveries of the index so far. Another one may undo counts on which the collection relies.
     reloads: u64,
     verdicts: Mutex<Verdicts>,
+    /// Set if not all needed blocks are known. Then only what was unpinned before this stamp may go.
+    only_before: std::sync::OnceLock<u64>,
 }
 
 /// No block is in both sets: whoever comes first decides.
@@ -58,9 +60,9 @@ impl Collection {
     /// Returns since when a block is garbage, if it is.
     fn garbage_since(&self, place: Place, entry: Entry) -> Option<u64> {
         let stamp = match entry.used {
-            Use::Pins(_) => return None,
-            Use::Held => 0,
-            Use::Unpinned(stamp) => stamp,
+            Use::Held if self.only_before.get().is_none() => 0,
+            Use::Unpinned(stamp) if self.only_before.get().is_none_or(|limit| stamp < *limit) => stamp,
+            _ => return None,
         };
         (self.ends.include(place) && !self.verdicts.lock().kept.has(place)).then_some(stamp)
     }
@@ -134,35 +136,48 @@ impl BlockStore {
             let packs = self.packs()?;
             if !self.needs_recount()? {
                 let (ends, reloads) = (packs.ends()?, packs.reloads());
-                let collection = Arc::new(Collection { ends, reloads, verdicts: Mutex::default() });
+                let collection = Arc::new(Collection {
+                    ends,
+                    reloads,
+                    verdicts: Mutex::default(),
+                    only_before: Default::default(),
+                });
                 *self.collection.lock() = Some(collection.clone());
                 break collection;
             }
         };
-        let swept = self.mark(cancel).and_then(|()| self.sweep(&collection, goal, report, cancel));
+        let swept = self.mark(cancel).and_then(|doubt| {
+            if let Some(doubt) = doubt {
+                // A node is usually full of garbage, and needs room to fetch what a failed disk had.
+                let outage = super::meta_number(&*self.index, rows::OUTAGE)?.filter(|_| goal < u64::MAX);
+                _ = collection.only_before.set(outage.ok_or(doubt)?);
+            }
+            self.sweep(&collection, goal, report, cancel)
+        });
         *self.collection.lock() = None;
         swept.map(|()| collection.verdicts.lock().removed.iter().next().is_some())
     }
 
-    fn mark(&self, cancel: &Cancel) -> Result<()> {
+    /// Returns why more blocks may be needed than it has marked, if so.
+    fn mark(&self, cancel: &Cancel) -> Result<Option<IpfsError>> {
         // Blocks pass from an upload to a running pin, from there to a stored pin, and then into the counts. Looking in the
         // same order cannot miss blocks that pass on meanwhile.
         self.visit_uploaded(Cursor::all(UPLOADED), |key| {
             cancel.check()?;
             self.locate_and_keep(key).map(drop)
         })?;
-        self.mark_roots(cancel)?;
+        let doubt = (!self.mark_roots(cancel)?).then(super::disk_failed);
         let running = self.pinning.lock().walking.clone();
         running.iter().try_for_each(|pin| self.walk(pin, cancel, |_| Ok(())).map(drop))?;
         match self.count_pins(cancel)? {
-            MissingBlocks::Nothing => self.forget_lost(),
-            MissingBlocks::Leaves => Ok(()),
-            MissingBlocks::Links { root, missing } => Err(IpfsError::Storage {
+            MissingBlocks::Nothing => self.forget_lost().map(|()| doubt),
+            MissingBlocks::Leaves => Ok(doubt),
+            MissingBlocks::Links { root, missing } => Ok(Some(IpfsError::Storage {
                 cause: format!(
                     "no garbage was collected: the pin {root} has lost the block {missing}, so it is not known which other \
                      blocks it needs. Wait until the block is fetched again, or remove the pin"
                 ),
-            }),
+            })),
         }
     }
 
@@ -213,7 +228,10 @@ impl BlockStore {
                     oldest = Some(oldest.map_or(stamp, |oldest| oldest.min(stamp)));
                     *bytes_by_stamp.entry(stamp).or_default() += entry.size;
                     sum += entry.size;
-                } else if matches!(entry.used, Use::Unpinned(_)) && collection.ends.include(place) {
+                } else if matches!(entry.used, Use::Unpinned(_))
+                    && collection.ends.include(place)
+                    && collection.only_before.get().is_none()
+                {
                     kept.push(place);
                 }
             }

@@ -33,8 +33,20 @@ impl BlockStore {
         Ok(self.row(META, RECOUNT)?.is_some())
     }
 
-    pub(super) fn ask_for_recount(&self) -> Result<()> {
-        let mut batch = Batch::new();
+    /// Asks for a recount, which finds the pins that a failed disk has broken.
+    pub(super) fn on_outage(&self) -> Result<()> {
+        let (mut batch, mut are_counts_whole) =
+            (Batch::new(), !self.needs_recount()? && self.unknown_pins()?.is_none());
+        for page in pages(&*self.index, Cursor::all(UNCOUNTED), PAGE) {
+            for (key, _) in page? {
+                are_counts_whole &= self
+                    .stored_pin(&Cid::try_from(key).map_err(failed)?)?
+                    .is_none_or(|pin| pin.health == Health::Unfinished);
+            }
+        }
+        if are_counts_whole && !self.due.is_blocked.load(SeqCst) {
+            batch.put(META, rows::OUTAGE, rows::number_row(self.due.stamp()));
+        }
         batch.put(META, RECOUNT, []);
         self.commit(batch, Durability::Lazy)
     }
@@ -95,7 +107,7 @@ impl BlockStore {
         let blocks = self.walk(&pin, cancel, |visit| {
             is_whole &= matches!(visit, Visit::Stored(_));
             match visit {
-                Visit::Missing { cid, may_link: true } if was_whole => {
+                Visit::Missing { cid, may_link: true } if was_whole || self.is_hidden(&cid)? => {
                     *missing = MissingBlocks::Links { root: pin.cid.into(), missing: cid.into() };
                 }
                 Visit::Missing { .. } if was_whole && matches!(missing, MissingBlocks::Nothing) => {

@@ -75,9 +75,20 @@ impl BlockStore {
                 path.display()
             )
         })?;
+        _ = disk.queue(super::disk::Io::Lookup, Disk::probe);
+        let was_mounted = disks.list.lock().0.iter().any(|known| known.folder == path && known.is_mounted);
         let changed = match (action, self.id_at(disk)) {
             (DiskAction::Replace, _) if disk.id().is_some() => {
                 return Err("the old disk is still mounted there".to_owned());
+            }
+            (DiskAction::Replace, _) if was_mounted && !disks.is_mounted(disk) => {
+                return Err("no disk is mounted there".to_owned());
+            }
+            (DiskAction::Drain, _) if disks.removed().values().any(|old| old == path) => {
+                return Err(
+                    "that would drain the new disk. The old one is needed for as long as `disks ls` lists it"
+                        .to_owned(),
+                );
             }
             (DiskAction::Replace, _) => self.attach(disk, true),
             (_, None) => return Err("no disk of this peer is known at that path".to_owned()),
@@ -88,7 +99,7 @@ impl BlockStore {
                     .to_owned());
             }
             (DiskAction::Drain | DiskAction::Undrain, Some(id)) => disks.edit_list(|list| {
-                list.on_seen(id, &disk.config.folder);
+                list.on_seen(id, &disk.config.folder, false);
                 list.set_role(id, if action == DiskAction::Drain { Role::Draining } else { Role::InUse });
             }),
         };
@@ -110,7 +121,7 @@ impl BlockStore {
         }
         let outages = self.disks.outages();
         if self.due.known_outages.load(SeqCst) != outages {
-            self.ask_for_recount()?;
+            self.on_outage()?;
             self.due.known_outages.store(outages, SeqCst);
         }
         Ok(())

@@ -38,6 +38,8 @@ impl Role {
 pub(super) struct KnownDisk {
     pub(super) id: u64,
     pub(super) role: Role,
+    /// Whether it was a file system of its own, and not a folder on that of the system or the index.
+    pub(super) is_mounted: bool,
     pub(super) folder: PathBuf,
 }
 
@@ -53,10 +55,15 @@ impl DiskList {
             read => read.map_err(|error| file_failed(&path, &error))?,
         };
         let parse = |line: &str| {
-            let [id, role, folder] = Vec::from_iter(line.splitn(3, ' '))[..] else { return None };
+            let [id, role, kind, folder] = Vec::from_iter(line.splitn(4, ' '))[..] else { return None };
             let role =
                 [Role::InUse, Role::Draining, Role::Drained].into_iter().find(|it| it.name() == role)?;
-            Some(KnownDisk { id: u64::from_str_radix(id, 16).ok()?, role, folder: folder.into() })
+            Some(KnownDisk {
+                id: u64::from_str_radix(id, 16).ok()?,
+                role,
+                is_mounted: kind == "mount",
+                folder: folder.into(),
+            })
         };
         let damaged =
             || file_failed(&path, &io::Error::other("it is damaged: mount all disks, and delete it"));
@@ -64,8 +71,15 @@ impl DiskList {
     }
 
     pub(super) fn write(&self, node: &Path) -> Result<()> {
-        let line =
-            |disk: &KnownDisk| format!("{:016x} {} {}\n", disk.id, disk.role.name(), disk.folder.display());
+        let line = |disk: &KnownDisk| {
+            format!(
+                "{:016x} {} {} {}\n",
+                disk.id,
+                disk.role.name(),
+                if disk.is_mounted { "mount" } else { "folder" },
+                disk.folder.display()
+            )
+        };
         let (path, text) = (node.join(NAME), String::from_iter(self.0.iter().map(line)));
         cluster_runtime::replace_file(&path, 0o600, text.as_bytes())
             .map_err(|error| file_failed(&path, &error))
@@ -84,9 +98,14 @@ impl DiskList {
         self.0.iter_mut().filter(|disk| disk.id == id).for_each(|disk| disk.role = role);
     }
 
-    pub(super) fn on_seen(&mut self, id: u64, folder: &Path) {
+    pub(super) fn on_seen(&mut self, id: u64, folder: &Path, is_mounted: bool) {
         if self.expected_at(folder) != Some(id) {
-            self.0.push(KnownDisk { id, role: self.role(id).unwrap_or_default(), folder: folder.to_owned() });
+            self.0.push(KnownDisk {
+                id,
+                role: self.role(id).unwrap_or_default(),
+                is_mounted,
+                folder: folder.to_owned(),
+            });
         }
     }
 }
@@ -107,7 +126,7 @@ pub struct FoundDisks {
 pub fn find_disks(folder: &Path) -> Result<FoundDisks> {
     let (mut present, mut missing) = (BTreeMap::from([(HOME, folder.to_owned())]), BTreeMap::new());
     let list = DiskList::read(folder)?;
-    for KnownDisk { id, role, folder } in list.0.iter().filter(|disk| disk.id != HOME).cloned() {
+    for KnownDisk { id, role, folder, .. } in list.0.iter().filter(|disk| disk.id != HOME).cloned() {
         let (path, (sender, marker)) = (folder.clone(), mpsc::channel());
         std::thread::spawn(move || sender.send(disk_marker::read(&path)));
         let cause = match marker.recv_timeout(MARKER_LIMIT) {

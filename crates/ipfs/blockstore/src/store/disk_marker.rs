@@ -10,10 +10,13 @@ use std::{
 
 pub(super) const NAME: &str = "cluster-disk";
 
+#[derive(Clone, PartialEq)]
 pub(super) struct Marker {
     pub(super) id: u64,
     /// The ID of the peer that has written it.
     pub(super) peer: String,
+    /// The folder of that peer's node. A restored copy has the same ID and disks in its configuration, and must leave them alone.
+    pub(super) node: std::path::PathBuf,
 }
 
 /// Fails with [`ErrorKind::NotFound`] if no disk of a node is there.
@@ -26,18 +29,22 @@ pub(super) fn read(folder: &Path) -> io::Result<Marker> {
         }
         read => read?,
     };
-    let parse = |(id, peer): (&str, &str)| {
-        Some(Marker { id: u64::from_str_radix(id, 16).ok()?, peer: peer.to_owned() })
+    let parse = |text: &str| {
+        let [id, peer, node] = Vec::from_iter(text.splitn(3, ' '))[..] else { return None };
+        Some(Marker { id: u64::from_str_radix(id, 16).ok()?, peer: peer.to_owned(), node: node.into() })
     };
-    text.trim().split_once(' ').and_then(parse).ok_or_else(|| {
+    parse(text.trim()).ok_or_else(|| {
         io::Error::other(format!("its file {NAME} is damaged: delete it, and restart the peer"))
     })
 }
 
-/// Makes `folder` a new disk. Any packs in it stay.
-pub(super) fn create(folder: &Path, peer: String) -> io::Result<Marker> {
-    let (id, path) = (cluster_runtime::random().max(1), folder.join(NAME));
+/// Makes `folder` a disk. Any packs in it stay.
+pub(super) fn write(folder: &Path, Marker { id, peer, node }: &Marker) -> io::Result<()> {
     make_private_folder(&folder.join(PACKS_FOLDER))?;
-    replace_file(&path, 0o600, format!("{id:016x} {peer}\n").as_bytes())?;
-    sync_parent(&path).map(|()| Marker { id, peer })
+    replace_file(&folder.join(NAME), 0o600, format!("{id:016x} {peer} {}\n", node.display()).as_bytes())?;
+    sync_parent(&folder.join(NAME))
+}
+
+pub(super) fn new_id() -> u64 {
+    cluster_runtime::random().max(1)
 }

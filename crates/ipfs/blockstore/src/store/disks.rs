@@ -1,5 +1,6 @@
 //! All disks of a node: which are in service, how much room they have, and which gets a new block (reference/disks.md).
 
+use super::disk_marker::Marker;
 use super::{
     Result,
     disk::{Disk, HOME, Io, Shared, TICK},
@@ -9,6 +10,7 @@ use super::{
 };
 use crate::{NodeConfig, NodeDisk};
 use parking_lot::Mutex;
+use std::os::unix::fs::MetadataExt;
 use std::{
     collections::BTreeMap,
     io::{self, ErrorKind},
@@ -78,6 +80,19 @@ impl Disks {
         };
         std::thread::Builder::new().name("disk-watch".to_owned()).spawn(watch).map_err(failed)?;
         disks.measure_home()?;
+        // A marker that the list lacks shows that the list was lost. Then an empty folder may be the mount point of an old disk.
+        let marker =
+            |disk: &Arc<Disk>| disk.queue(Io::Lookup, |disk| disk_marker::read(&disk.config.folder)).ok();
+        let is_first_start = disks.list.lock().0.is_empty();
+        let found = Vec::from_iter(
+            disks.all.iter().skip(1).filter(|_| is_first_start).map(|disk| (disk, marker(disk))),
+        );
+        if found.iter().any(|(_, marker)| marker.as_ref().is_some_and(|marker| marker.peer == disks.peer)) {
+            let empty = found.iter().filter(|(_, marker)| marker.is_none());
+            disks.edit_list(|list| {
+                empty.for_each(|(disk, _)| list.on_seen(disk_marker::new_id(), &disk.config.folder, false))
+            })?;
+        }
         for disk in disks.all.iter().skip(1) {
             let is_new = disks.list.lock().expected_at(&disk.config.folder).is_none();
             match disks.identify(disk, is_new) {
@@ -90,7 +105,11 @@ impl Disks {
 
     /// Returns the ID of what is mounted at `disk`, if this node may use it. A folder without marker and packs is taken only if it `is_new`.
     pub(super) fn identify(&self, disk: &Arc<Disk>, is_new: bool) -> io::Result<u64> {
-        let peer = self.peer.clone();
+        let own = Marker {
+            id: disk_marker::new_id(),
+            peer: self.peer.clone(),
+            node: self.home.config.folder.canonicalize()?,
+        };
         let found = disk.queue(Io::Lookup, |disk| {
 // Through a link, it may be the node's own folder, or that of another node. Neither has a marker.
 if disk.config.folder.join(super::open::INDEX).exists() {
@@ -101,10 +120,11 @@ Err(error) if error.kind() == ErrorKind::NotFound => Ok(Err((error, disk.packs.e
 read => read.map(Ok),
 }
 })?;
+        let stored = found.as_ref().ok().cloned();
         let marker = match found {
             Ok(marker) => marker,
             Err((error, false)) if !is_new => return Err(error),
-            Err(_) => disk.queue(Io::Write, |disk| disk_marker::create(&disk.config.folder, peer))?,
+            Err(_) => own.clone(),
         };
         if let Some(other) = self.with_id(marker.id) {
             return Err(io::Error::other(format!(
@@ -117,10 +137,38 @@ read => read.map(Ok),
                 marker.peer,
                 disk_marker::NAME
             )));
+        } else if marker
+            .node
+            .canonicalize()
+            .is_ok_and(|node| node != own.node && node.join(super::open::INDEX).exists())
+        {
+            return Err(io::Error::other(format!(
+                "it belongs to the node in {}. To take it over, move that folder away",
+                marker.node.display()
+            )));
+        }
+        let own = Marker { id: marker.id, ..own };
+        if stored.as_ref() != Some(&own) {
+            let written = disk.queue(Io::Write, move |disk| disk_marker::write(&disk.config.folder, &own));
+            // A read-only disk is of use with its old marker.
+            written.or_else(|error| stored.map(drop).ok_or(error))?;
         }
         disk.queue(Io::Lookup, Disk::measure)?;
-        self.edit_list(|list| list.on_seen(marker.id, &disk.config.folder)).map_err(io::Error::other)?;
+        let is_mounted = self.is_mounted(disk);
+        self.edit_list(|list| list.on_seen(marker.id, &disk.config.folder, is_mounted))
+            .map_err(io::Error::other)?;
         Ok(marker.id)
+    }
+
+    /// Returns whether a folder is on another file system than the system and the index.
+    pub(super) fn is_mounted(&self, disk: &Arc<Disk>) -> bool {
+        let home = self.home.state.lock().device;
+        let device =
+            |folder: &std::path::Path| folder.ancestors().find_map(|it| Some(it.metadata().ok()?.dev()));
+        disk.queue(Io::Lookup, move |disk| {
+            Ok(![Some(home), device("/".as_ref())].contains(&device(&disk.config.folder)))
+        })
+        .unwrap_or(false)
     }
 
     pub(super) fn edit_list(&self, edit: impl FnOnce(&mut DiskList)) -> Result<()> {
@@ -168,9 +216,9 @@ read => read.map(Ok),
             .any(|(id, totals)| *id != HOME && totals.packs > 0 && self.with_id(*id).is_none())
     }
 
-    /// Returns whether a disk is out of service, also one of which the index knows nothing.
+    /// Returns whether a disk that may have packs is out of service, also if the index knows none.
     pub(super) fn is_incomplete(&self) -> bool {
-        self.in_service().count() < self.all.len() || !self.removed().is_empty()
+        self.list.lock().0.iter().any(|disk| disk.role != Role::Drained && self.with_id(disk.id).is_none())
     }
 
     pub(crate) fn is_single(&self) -> bool {

@@ -74,13 +74,13 @@ pub fn back_up(from: &Path, to: &Path) -> Result<u64> {
 }
 
 /// Returns when the node or the copy in `folder` last stored a block, at the latest; `None` if it has none. Blocks.
-pub fn last_written(folder: &Path) -> Option<UnixMillis> {
-    let files = find_disks(folder)
-        .ok()?
-        .present
-        .into_iter()
-        .flat_map(|disk| fs::read_dir(disk.join(PACKS_FOLDER)))
-        .flatten();
+/// One of its `disks` that cannot be read may have done so just now.
+pub fn last_written(folder: &Path, disks: &[PathBuf]) -> Option<UnixMillis> {
+    let list = |disk: &Path| fs::read_dir(disk.join(PACKS_FOLDER));
+    let Ok(listed) = disks.iter().map(|disk| list(disk)).collect::<io::Result<Vec<_>>>() else {
+        return Some(cluster_runtime::now());
+    };
+    let files = listed.into_iter().chain(list(folder)).flatten();
     let newest = files.filter_map(|file| fs::metadata(file.ok()?.path()).ok()?.modified().ok()).max()?;
     Some(UnixMillis(newest.duration_since(UNIX_EPOCH).ok()?.as_millis() as u64))
 }
@@ -91,7 +91,7 @@ fn list_until_stable(disks: &[PathBuf]) -> Result<BTreeMap<u64, (PathBuf, u64)>>
         let mut all = BTreeMap::new();
         for folder in disks.iter().map(|disk| disk.join(PACKS_FOLDER)) {
             let found = pack_file::numbers(&folder)
-                .and_then(|numbers| pack_file::lengths(&folder, numbers))
+                .map(|numbers| pack_file::lengths(&folder, numbers))
                 .map_err(|error| file_failed(&folder, &error))?;
             all.extend(
                 found

@@ -36,11 +36,11 @@ pub(super) fn numbers(folder: &Path) -> io::Result<Vec<u64>> {
     fs::read_dir(folder)?.filter_map(|entry| entry.map(number).transpose()).collect()
 }
 
-/// Returns the lengths of those of the packs that exist.
-pub(super) fn lengths(folder: &Path, numbers: Vec<u64>) -> io::Result<BTreeMap<u64, u64>> {
+/// Returns the lengths of those of the packs that exist. One whose length cannot be read counts as empty, so that it is verified.
+pub(super) fn lengths(folder: &Path, numbers: Vec<u64>) -> BTreeMap<u64, u64> {
     let length = |number| match fs::metadata(path(folder, number)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => None,
-        found => Some(found.map(|file| (number, file.len()))),
+        found => Some((number, found.map_or(0, |file| file.len()))),
     };
     numbers.into_iter().filter_map(length).collect()
 }

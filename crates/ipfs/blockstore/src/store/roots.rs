@@ -46,19 +46,16 @@ impl BlockStore {
         self.hand_over(upload, batch, durability)
     }
 
-    /// Keeps their blocks from the running collection.
-    pub(super) fn mark_roots(&self, cancel: &Cancel) -> Result<()> {
+    /// Keeps their blocks from the running collection. Returns false if a failed disk hides some of their links.
+    pub(super) fn mark_roots(&self, cancel: &Cancel) -> Result<bool> {
+        let mut is_complete = true;
         for (_, root) in self.roots()? {
-            self.walk(&NodePin::unfinished(root.cid, PinDepth::RECURSIVE), cancel, |visit| match visit {
-                // The blocks below it may be on other disks, and are needed when that one returns.
-                Visit::Missing { cid, may_link: true }
-                    if super::indexed_location(&*self.index, &super::rows::key_of(&cid))?.is_some() =>
-                {
-                    Err(super::disk_failed())
-                }
-                _ => Ok(()),
+            self.walk(&NodePin::unfinished(root.cid, PinDepth::RECURSIVE), cancel, |visit| {
+                is_complete &=
+                    !matches!(visit, Visit::Missing { cid, may_link: true } if self.is_hidden(&cid)?);
+                Ok(())
             })?;
         }
-        Ok(())
+        Ok(is_complete)
     }
 }

@@ -36,7 +36,7 @@ pub(super) fn look_up<T: Send + 'static>(
 pub(super) fn lengths(disk: &Arc<Disk>, numbers: &[u64]) -> Result<BTreeMap<u64, u64>> {
     let mut all = BTreeMap::new();
     for numbers in numbers.chunks(FEW_PACKS).map(<[u64]>::to_vec) {
-        all.extend(look_up(disk, |folder| pack_file::lengths(folder, numbers))?);
+        all.extend(look_up(disk, |folder| Ok(pack_file::lengths(folder, numbers)))?);
     }
     Ok(all)
 }

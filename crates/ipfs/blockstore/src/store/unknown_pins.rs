@@ -53,6 +53,7 @@ impl BlockStore {
             self.update_counts(cancel)?;
             self.count_pins(cancel)?;
             batch.delete(META, PINS_UNKNOWN);
+            batch.delete(META, rows::OUTAGE);
         }
         batch.delete(META, READ_DAMAGE);
         batch.put(META, PINSET, rows::number_row(pinset));

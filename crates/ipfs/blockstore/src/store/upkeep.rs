@@ -101,6 +101,7 @@ impl PendingUpkeep {
         self.has_reported.store(false, SeqCst);
         *self.restored.lock() = None;
         self.short_packs.lock().clear();
+        *self.drains.lock() = Default::default();
         self.on_uncounted();
     }
 

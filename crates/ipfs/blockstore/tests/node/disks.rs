@@ -177,3 +177,37 @@ async fn packs_may_be_moved_or_copied_by_hand_but_the_disk_of_another_peer_is_re
     let other = Server::new();
     assert!(other.open(server.path("b").to_str().unwrap()).disks()[1].fault.contains("belongs to the peer"));
 }
+
+#[tokio::test]
+async fn a_node_that_is_full_of_garbage_makes_room_for_what_a_dead_disk_had() {
+    let (server, large) = (Server::new(), |seed| FileBlocks::random(seed, 48, 256 << 10).unwrap());
+    let (node, on_a, garbage) = (server.open("a=30MB b=30MB"), large(1), large(2));
+    on_a.add(&node).await.unwrap();
+    garbage.add(&node).await.unwrap();
+    node.unpin(garbage.root).await.unwrap();
+    node.upkeep().await.unwrap();
+    server.unmount("a");
+    until(&node, |all| all[0] == DiskStatus::Failed).await;
+    node.upkeep().await.unwrap();
+    on_a.add(&node).await.unwrap();
+    assert!(is_whole(&node, &on_a).await && !is_whole(&node, &garbage).await);
+}
+
+#[tokio::test]
+async fn a_copy_of_the_node_gets_no_disk_and_a_lost_folder_makes_no_mount_point_a_new_disk() {
+    let (server, id, kept) = (Server::new(), cluster_core::PeerId::random(), file(1, 5));
+    let disks = ["a", "b"].map(|name| NodeDisk { folder: server.path(name), capacity: None });
+    let open = |name| {
+        try_open(&server.path(name), |config| (config.id, config.disks) = (id, disks.to_vec())).unwrap()
+    };
+    kept.add(&open("node")).await.unwrap();
+    assert!(open("copy").disks()[1].fault.contains("belongs to the node in"));
+    fs::remove_dir_all(server.path("node")).unwrap();
+    server.unmount("a");
+    drop(open("node"));
+    let node = open("node");
+    assert!(node.unknown_pins().await.unwrap().is_some());
+    server.mount("away", "a");
+    until(&node, |all| all[0] == DiskStatus::Ok).await;
+    assert!(is_whole(&node, &kept).await);
+}

@@ -11,12 +11,16 @@ use std::time::Duration;
 /// How long the daemon may take to answer for one block.
 const BLOCK_DEADLINE: Duration = Duration::from_secs(10);
 
+pub(super) fn is_denial<T>(answer: &Result<T, IpfsError>) -> bool {
+    matches!(answer, Err(IpfsError::Api { message, .. }) if message.contains("is blocked"))
+}
+
 impl Kubo {
     /// Returns whether a denylist of the daemon has the block. To every other call here, such a block is missing.
     pub async fn denies(&self, cid: LongCid) -> bool {
         let path = format!("block/stat?arg={cid}&offline=true");
         let answer = self.rpc.open(&path, Deadline::within(BLOCK_DEADLINE)).await;
-        matches!(answer, Err(IpfsError::Api { message, .. }) if message.contains("is blocked"))
+        is_denial(&answer)
     }
 
     pub(super) async fn holds_block(&self, cid: LongCid) -> Result<bool, IpfsError> {

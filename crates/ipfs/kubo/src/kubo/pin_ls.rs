@@ -17,6 +17,7 @@ use cluster_core::{
     with_cid_text,
 };
 use cluster_unixfs::cid_format::lengthen;
+use futures_util::TryStreamExt;
 use futures_util::{StreamExt, stream};
 use tokio::sync::SemaphorePermit;
 
@@ -35,8 +36,17 @@ impl Kubo {
     ) -> Result<IpfsPinStatus, IpfsError> {
         let kind = if depth == PinDepth::DIRECT { "direct" } else { "recursive" };
         let path = with_cid_text(&cid, |cid| ["pin/ls?stream=true&arg=", cid, "&type=", kind].concat());
-        let _turn = self.enter(Lane::Query, &path, deadline).await?;
+        let turn = self.enter(Lane::Query, &path, deadline).await?;
         match self.read_pin_status(&path, &cid, deadline).await {
+            // Kubo says nothing about a denied CID, except in the list of all pins.
+            answer if super::block_get::is_denial(&answer) => {
+                drop(turn);
+                let status =
+                    if depth == PinDepth::DIRECT { IpfsPinStatus::Direct } else { IpfsPinStatus::Recursive };
+                let is_listed =
+                    self.list_pins(status).try_any(|pin| std::future::ready(pin.cid == cid)).await?;
+                Ok(if is_listed { status } else { IpfsPinStatus::Unpinned })
+            }
             Err(IpfsError::Api { message, .. }) if message.trim_end().ends_with(NOT_PINNED) => {
                 Ok(IpfsPinStatus::Unpinned)
             }
@@ -66,6 +76,7 @@ impl Kubo {
     /// blocks, and outlives the loss of their disk.
     pub(super) async fn has_lost_root(&self, cid: Cid) -> bool {
         matches!(self.holds_block(lengthen(&cid)).await, Ok(false))
+            && !Box::pin(self.denies(lengthen(&cid))).await
     }
 
     pub(super) async fn query_held(&self, pins: Vec<IpfsPin>) -> Result<Vec<IpfsPin>, IpfsError> {

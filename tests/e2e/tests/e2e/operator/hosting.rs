@@ -71,6 +71,15 @@ fn a_kubo_that_links_to_the_file_of_takedowns_follows_it() {
         until_answers(&peer, &bad, status);
         peer.ctl(&["deny", next, &bad]).unwrap();
     }
+    until_answers(&peer, &bad, 200);
+    peer.ctl(&["deny", "add", &bad]).unwrap();
+    until_answers(&peer, &bad, 410);
+    peer.until("it counts as a copy", || Ok(peer.ctl(&["health", "content"]).is_ok())).unwrap();
+    peer.ctl(&["pin", "rm", "--force", &bad]).unwrap();
+    let kubo = peer.ipfs.kubo.as_ref().unwrap();
+    peer.until("Kubo has unpinned it", || Ok(!kubo.ipfs(&["pin", "ls", "-t", "recursive"])?.contains(&bad)))
+        .unwrap();
+    until_answers(&peer, &bad, 410);
 }
 
 #[test]
