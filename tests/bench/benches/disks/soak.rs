@@ -19,7 +19,8 @@ use std::{
 const PEERS: usize = 3;
 const PINNED: usize = 256 * MIB;
 const PAGES: usize = 20;
-const SETTINGS: [(&str, &str); 3] = [
+const SETTINGS: [(&str, &str); 4] = [
+    ("CLUSTER_CRDT_PRUNEINTERVAL", "5m"),
     ("CLUSTER_EMBEDDED_STORAGEMAX", "400MB"),
     ("CLUSTER_REPLICATIONFACTORMIN", "2"),
     ("CLUSTER_REPLICATIONFACTORMAX", "2"),

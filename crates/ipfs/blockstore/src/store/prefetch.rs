@@ -15,11 +15,14 @@ const RUN: u64 = 8 << 20;
 const PIECE: usize = 1 << 20;
 
 /// On a very slow disk, a run must not keep the other readers waiting.
-const RUN_LIMIT: Duration = Duration::from_millis(150);
+const RUN_LIMIT: Duration = Duration::from_millis(500);
+
+/// A read from the cache takes less.
+const SEEK: Duration = Duration::from_millis(5);
 
 /// Smaller blocks are not the chunks of a large file.
 const MIN_BLOCK: u64 = 64 << 10;
-const MAX_EXTENTS: usize = 256;
+const MAX_RUNS: usize = 256;
 
 /// A disk counts as slow once its reads have taken so much longer than an SSD's would.
 const SLOW: Duration = Duration::from_millis(30);
@@ -33,13 +36,30 @@ pub(super) struct Prefetch {
 
 #[derive(Default)]
 struct Recent {
-    /// The parts of packs that were read last.
-    extents: VecDeque<(u64, Range<u64>)>,
+    /// The runs in which blocks were read last, each with whether all of it was.
+    runs: VecDeque<(Run, bool)>,
     lag: Duration,
 }
 
+/// The numbers of a pack, and of a run in it. Runs are aligned, because the blocks of a file are asked for out of order.
+type Run = (u64, u64);
+
+impl Recent {
+    fn is_cached(&self, run: Run) -> Option<bool> {
+        self.runs.iter().find(|(other, _)| *other == run).map(|(_, is_cached)| *is_cached)
+    }
+
+    fn record(&mut self, run: Run, is_cached: bool, bytes: u64, took: Duration) {
+        let on_ssd = Duration::from_nanos(1_000_000 + 2 * bytes);
+        self.lag = (self.lag + took).saturating_sub(on_ssd).min(4 * SLOW);
+        self.runs.retain(|(other, _)| *other != run);
+        self.runs.truncate(MAX_RUNS - 1);
+        self.runs.push_front((run, is_cached));
+    }
+}
+
 impl Prefetch {
-    /// Calls `read`, which reads `wanted` of the pack `number`. If that continues an earlier read of a slow disk, reads on.
+    /// Calls `read`, which reads `wanted` of the pack `number`. On a slow disk, first reads the whole run if a block nearby was read before.
     pub(super) fn around<T>(
         &self,
         file: &File,
@@ -47,34 +67,42 @@ impl Prefetch {
         wanted: Range<u64>,
         read: impl FnOnce() -> T,
     ) -> T {
-        let any = |test: &dyn Fn(&Range<u64>) -> bool| {
-            self.recent.lock().extents.iter().any(|(pack, extent)| *pack == number && test(extent))
-        };
-        let is_cached = || any(&|extent| extent.start <= wanted.start && wanted.end <= extent.end);
-        if wanted.end - wanted.start < MIN_BLOCK || is_cached() {
+        let (run, length) = ((number, (wanted.end - 1) / RUN), wanted.end - wanted.start);
+        if length < MIN_BLOCK {
             return read();
         }
+        let is_cached = |run| self.recent.lock().is_cached(run);
         let is_slow = self.recent.lock().lag >= SLOW;
-        let is_run = is_slow && any(&|extent| (extent.start..extent.end + MIN_BLOCK).contains(&wanted.start));
-        let arm = is_run.then(|| self.arm.lock());
-        if is_run && is_cached() {
-            drop(arm);
-            return read();
-        }
-        let (began, result, mut end) = (Instant::now(), read(), wanted.end);
-        let mut piece = vec![0; if is_run { PIECE } else { 0 }];
-        while is_run
-            && end < wanted.start + RUN
-            && began.elapsed() < RUN_LIMIT
-            && let Ok(length @ 1..) = file.read_at(&mut piece, end)
+        let mut arm = (is_slow && is_cached(run) != Some(true)).then(|| self.arm.lock());
+        if arm.is_some()
+            && is_cached(run)
+                .map_or_else(|| is_cached((number, run.1.wrapping_sub(1))).is_some(), |cached| !cached)
         {
-            end += length as u64;
+            let (began, bytes) = (Instant::now(), read_run(file, run.1 * RUN));
+            self.recent.lock().record(run, true, bytes, began.elapsed());
         }
-        let (mut recent, on_ssd) =
-            (self.recent.lock(), Duration::from_nanos(1_000_000 + 2 * (end - wanted.start)));
-        recent.lag = (recent.lag + began.elapsed()).saturating_sub(on_ssd).min(4 * SLOW);
-        recent.extents.truncate(MAX_EXTENTS - 1);
-        recent.extents.push_front((number, wanted.start..end));
+        let was_cached = is_cached(run) == Some(true);
+        arm.take_if(|_| was_cached);
+        let (began, result) = (Instant::now(), read());
+        // The kernel may have evicted the run since.
+        if !was_cached || began.elapsed() >= SEEK {
+            self.recent.lock().record(run, false, length, began.elapsed());
+        }
         result
     }
+}
+
+/// Returns how many bytes it has read.
+fn read_run(file: &File, start: u64) -> u64 {
+    // The kernel's own read-ahead would go on beyond the run later, at the cost of two more seeks.
+    #[cfg(target_os = "linux")]
+    let _ = rustix::fs::fadvise(file, 0, None, rustix::fs::Advice::Random);
+    let (began, mut piece, mut done) = (Instant::now(), vec![0; PIECE], 0);
+    while done < RUN
+        && began.elapsed() < RUN_LIMIT
+        && let Ok(length @ 1..) = file.read_at(&mut piece, start + done)
+    {
+        done += length as u64;
+    }
+    done
 }
