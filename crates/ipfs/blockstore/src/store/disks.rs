@@ -137,10 +137,8 @@ read => read.map(Ok),
                 marker.peer,
                 disk_marker::NAME
             )));
-        } else if marker
-            .node
-            .canonicalize()
-            .is_ok_and(|node| node != own.node && node.join(super::open::INDEX).exists())
+        } else if marker.node.canonicalize().is_ok_and(|node| node != own.node)
+            && is_used_by(marker.node.clone(), disk)?
         {
             return Err(io::Error::other(format!(
                 "it belongs to the node in {}. To take it over, move that folder away",
@@ -312,4 +310,13 @@ read => read.map(Ok),
         };
         self.targets().min_by_key(rank).map(|target| target.id)
     }
+}
+
+/// Returns whether the node in the folder `node` has this very disk, and not the original of which it is a copy.
+fn is_used_by(node: PathBuf, disk: &Arc<Disk>) -> io::Result<bool> {
+    disk.queue(Io::Lookup, move |disk| {
+        let identity = |folder: &PathBuf| folder.metadata().ok().map(|found| (found.dev(), found.ino()));
+        let list = DiskList::read(&node).map_err(io::Error::other)?;
+        Ok(list.0.iter().any(|known| identity(&known.folder) == identity(&disk.config.folder)))
+    })
 }

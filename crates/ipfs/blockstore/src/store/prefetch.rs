@@ -84,9 +84,12 @@ impl Prefetch {
         let was_cached = is_cached(run) == Some(true);
         arm.take_if(|_| was_cached);
         let (began, result) = (Instant::now(), read());
-        // The kernel may have evicted the run since.
-        if !was_cached || began.elapsed() >= SEEK {
-            self.recent.lock().record(run, false, length, began.elapsed());
+        let (took, mut recent) = (began.elapsed(), self.recent.lock());
+        let is_evicted = was_cached && took >= SEEK;
+        if !was_cached || is_evicted {
+            // The kernel has probably dropped the following runs too.
+            recent.runs.retain(|(other, _)| !is_evicted || other.0 != number || other.1 < run.1);
+            recent.record(run, false, length, took);
         }
         result
     }

@@ -19,6 +19,9 @@ use yamux::{Connection, ConnectionError};
 /// Limit on the inbound streams that wait to be accepted. Further ones are reset.
 const MAX_WAITING: usize = 256;
 
+/// A dead connection with a full send buffer would never finish closing, and its peer would stay listed as connected.
+const CLOSE_LIMIT: std::time::Duration = std::time::Duration::from_secs(5);
+
 /// A multiplexer whose socket is read and written by another task. Dropping it ends that task and drops the socket.
 pub struct DrivenMuxer {
     inbound: mpsc::Receiver<Stream>,
@@ -82,13 +85,13 @@ async fn drive<S: AsyncRead + AsyncWrite + Unpin>(
         }
     });
     running.await?;
-    poll_fn(|cx| {
-        // From the first call on, the streams fail. The close itself may never complete on a dead connection.
+    let closing = poll_fn(|cx| {
+        // From the first call on, the streams fail.
         let closed = connection.poll_close(cx);
         ends.wake_readers();
         closed
-    })
-    .await
+    });
+    tokio::time::timeout(CLOSE_LIMIT, closing).await.unwrap_or(Err(ConnectionError::Closed))
 }
 
 impl StreamMuxer for DrivenMuxer {
