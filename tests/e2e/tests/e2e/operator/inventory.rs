@@ -56,7 +56,7 @@ fn expected(kind: StateKind, procedure: Procedure) -> Outcome {
         (MoveToNode, MfsRoots) => Absent,
 
         (Adopt, Pins | KuboMfs | KuboKeys) => Kept,
-        (Adopt, UnpinnedUploads) => Named("unpinned blocks outside the file system are left behind"),
+        (Adopt, UnpinnedUploads) => Named("To keep them, add --keep-unpinned"),
         (Adopt, SurplusCopies | UnsentChanges | MfsRoots | GuardedTables) => Absent,
     }
 }

@@ -147,7 +147,9 @@ fn the_commands_of_the_manual_work_and_a_build_job_can_do_nothing_else() {
     let blocks = include_str!("../../../../../docs/website.md")
         .split("```sh\n")
         .skip(1)
-        .map(|block| block.split_once("```").unwrap().0);
+        .map(|block| block.split_once("```").unwrap().0)
+        // `hosting_guide` runs the others, which set up machines.
+        .filter(|block| block.starts_with("cluster-ctl"));
     let ran = script(
         &peer,
         &format!(

@@ -32,7 +32,10 @@ fn tenants_share_a_cid(consensus: &'static str) {
         let (hers, his, all) = (listed(peer, &ann), listed(peer, &bob), listed(peer, ""));
         assert!(hers.contains("| hers |") && hers.contains("1--1"), "{hers}");
         assert!(his.contains("| his |") && his.contains("2--2"), "{his}");
-        assert!(all.contains("2--2") && !all.contains("his") && !all.contains("hers"), "{all}");
+        assert!(
+            all.contains("|  | PIN | Repl. Factor: 2--2") && all.ends_with(r#"ann "hers", bob "his""#),
+            "{all}"
+        );
     }
     script(&first, &format!("ctl pin rm {cid}")).fails_with("ann, bob");
     assert!(first.ctl(&["tenant", "usage", "bob", "--csv"]).unwrap().ends_with(",1,15,30"));
