@@ -94,5 +94,7 @@ fn a_bootstrap_peer_is_reached_beside_silent_names_and_unreachable_ipv6_addresse
     names.set("server.example", unreachable.chain([Record::A([80, 0, 0, 1].into())]));
 
     let peer = network.peer(None, &[("CLUSTER_EMBEDDED_PUBLICBOOTSTRAP", "/dnsaddr/all.example")]);
+    let port = cluster_testkit::peer::port_in(&peer.peer, "CLUSTER_METRICS_PROMETHEUSENDPOINT").unwrap();
+    until("it serves metrics", || std::net::TcpStream::connect(("127.0.0.1", port)).is_ok());
     until("the peer has joined", || gauge(&peer, "dht_servers") == 1);
 }
