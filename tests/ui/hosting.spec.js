@@ -87,7 +87,6 @@ test("a takedown by CID marks its other version, and warns of a peer that is dow
   await page.getByLabel("CID", { exact: true }).fill(cid);
   await page.getByLabel("Reason").fill("notice 4");
   await (await cluster.grow("beta")).kill();
-  await expect.poll(async () => JSON.stringify(await peer.call("GET", "monitor/metrics/ping"))).not.toContain("beta");
   await button(page, "Stop serving").click();
   await expect(page.getByRole("status")).toContainText(/Warning: .*beta/);
   await link(page, "Pins").click();

@@ -57,13 +57,7 @@ pub(crate) fn pin_writer() -> impl FnMut(&WithOwners, &mut Vec<u8>) {
 }
 
 pub(crate) async fn list_owners(Cluster(api): Cluster, head: Parts) -> Answer {
-    let query = Query::parse(head.uri.query());
-    let cids = query
-        .get("cids")
-        .unwrap_or_default()
-        .split(',')
-        .map(path::parse_cid)
-        .collect::<Result<Vec<_>, _>>()?;
+    let cids = path::cids_in_query(&head.uri)?;
     let found = api.tenants()?.owners(cids.iter().map(PinKey::from_cid).collect()).await?;
     lines(
         cids.iter()

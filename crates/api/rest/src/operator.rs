@@ -129,13 +129,7 @@ pub(crate) async fn list_removed(Cluster(api): Cluster, head: Parts) -> Answer {
 }
 
 pub(crate) async fn list_presence(Cluster(api): Cluster, head: Parts) -> Answer {
-    let query = Query::parse(head.uri.query());
-    let cids = query
-        .get("cids")
-        .unwrap_or_default()
-        .split(',')
-        .map(path::parse_cid)
-        .collect::<Result<Vec<_>, _>>()?;
+    let cids = path::cids_in_query(&head.uri)?;
     let found = api.operator()?.presence(cids.iter().map(PinKey::from_cid).collect()).await?;
     let lines =
         cids.iter().zip(found).map(|(cid, found)| ContentPresence { cid: cid.into(), content: found.into() });

@@ -72,7 +72,7 @@ impl Operator {
         let asked = roster
             .known_writers([])
             .into_iter()
-            .filter(|peer| *peer != roster.local && heard.contains(peer) && roster.is_rust_peer(peer));
+            .filter(|peer| *peer != roster.local && heard.contains(peer) && !roster.is_go_peer(peer));
         let unconfirmed = |peer| async move {
             let synced = tokio::time::timeout(CONFIRM_LIMIT, self.tables.exchange_with(vec![peer])).await;
             synced.unwrap_or_default().is_empty().then_some(peer)

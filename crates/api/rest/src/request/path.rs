@@ -1,6 +1,7 @@
 //! Parses the path of a request.
 
 use crate::errors::{RestError, bad_request};
+use cluster_api_server::query::Query;
 use cluster_core::{Cid, PinKey};
 use cluster_unixfs::LongCid;
 use http::Uri;
@@ -40,6 +41,11 @@ pub(crate) fn parse_block_cid(text: &str) -> Result<LongCid, RestError> {
 /// Parses the CID in the second segment of the path as the key of a pin.
 pub(crate) fn pin_key(uri: &Uri) -> Result<PinKey, RestError> {
     cid(uri).map(|cid| PinKey::from_cid(&cid))
+}
+
+/// Parses the parameter `cids`, which has commas between them.
+pub(crate) fn cids_in_query(uri: &Uri) -> Result<Vec<Cid>, RestError> {
+    Query::parse(uri.query()).get("cids").unwrap_or_default().split(',').map(parse_cid).collect()
 }
 
 pub(crate) fn parse_cid(text: &str) -> Result<Cid, RestError> {

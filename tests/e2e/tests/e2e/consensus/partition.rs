@@ -17,7 +17,7 @@ use std::{
 };
 
 /// Timeout for the peers to converge after the partition heals. A peer may wait 37 s before it redials.
-const LIMIT: Duration = Duration::from_secs(90);
+const LIMIT: Duration = Duration::from_secs(60);
 
 const POLL: Duration = Duration::from_millis(100);
 
