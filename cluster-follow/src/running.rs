@@ -93,6 +93,10 @@ impl Api {
         self.client(Some(ANSWER_LIMIT)).await.ok()?.follower_health().await.ok()
     }
 
+    pub(crate) async fn disks(&self) -> Option<Vec<cluster_client::api_types::Disk>> {
+        self.client(Some(ANSWER_LIMIT)).await.ok()?.disks(Scope::Local).await.ok()
+    }
+
     /// Lists the pins with their statuses.
     pub(crate) async fn list(&self, out: &mut dyn Write) -> Result<(), RunningError> {
         let mut pins = self.client(None).await?.status_all("", Scope::Local).await?;

@@ -119,8 +119,9 @@ fn list_all(program: &str, folder: &Path) -> Result<(), TaskError> {
 fn show_info(follower: &Follower, environment: &Environment) -> Result<(), TaskError> {
     let Info { source, ipfs_online } = follow::info(follower, environment)?;
     let api = Api::of(follower, environment)?;
-    let (online, figures, health) =
-        runtime()?.block_on(async { (api.answers().await, api.figures().await, api.health().await) });
+    let (online, figures, health, disks) = runtime()?.block_on(async {
+        (api.answers().await, api.figures().await, api.health().await, api.disks().await)
+    });
     say!("Information about follower peer for Cluster \"{}\":\n", follower.name());
     say!("Config folder: {}", follower.base().display());
     match source {
@@ -137,6 +138,9 @@ fn show_info(follower: &Follower, environment: &Environment) -> Result<(), TaskE
     }
     say!("Cluster Peer online: {online}");
     say!("IPFS peer online: {}", ipfs_online.unwrap_or(online));
+    for disk in disks.iter().flatten().filter(|disk| disk.status == "failed") {
+        say!("Disk {}: FAILED, {}", disk.path, disk.error);
+    }
     if let Some(figures) = figures {
         say!("Sync: {figures}");
         health.inspect(|health| show_health(health, &figures));

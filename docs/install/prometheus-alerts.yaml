@@ -76,7 +76,7 @@ groups:
 
       - alert: ClusterDiskFailed
         expr: ipfscluster_node_disk_failed > 0
-        for: 1m
+        for: 30s
         labels: {severity: critical}
         annotations: {summary: "the disk {{ $labels.disk }} of {{ $labels.instance }} has failed: see `cluster-ctl disks ls`"}
 

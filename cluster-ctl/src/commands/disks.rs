@@ -10,7 +10,8 @@ pub(super) async fn disks(session: &mut Session, command: DisksCommand) -> Resul
     let (action, path, wait) = match command {
         DisksCommand::Ls { local } => {
             let disks = session.client.disks(if local { Scope::Local } else { Scope::Cluster }).await?;
-            return Ok(disks.iter().try_for_each(|disk| session.output.object(disk))?);
+            disks.iter().try_for_each(|disk| session.output.object(disk))?;
+            return if local { Ok(()) } else { name_silent_peers(session).await };
         }
         DisksCommand::Drain { path, wait } => (DiskAction::Drain, path, wait),
         DisksCommand::Undrain { path } => (DiskAction::Undrain, path, false),
@@ -34,4 +35,14 @@ pub(super) async fn disks(session: &mut Session, command: DisksCommand) -> Resul
             .show_and_pause(session, format!("draining: {} left{problems}", BinaryBytes(disk.bytes)), &[])
             .await;
     }
+}
+
+async fn name_silent_peers(session: &mut Session) -> Result<(), Failure> {
+    let mut peers = session.client.all_peers().await?;
+    while let Some(peer) = peers.next().await.transpose()? {
+        if !peer.error.is_empty() {
+            session.output.note(&format!("warning: the disks of {} are not known: {}", peer.id, peer.error));
+        }
+    }
+    Ok(())
 }

@@ -15,6 +15,7 @@ mod inputs;
 mod job_metrics;
 mod joining;
 mod kubo_denylist;
+mod labelled_metrics;
 mod listen;
 mod metrics_endpoint;
 mod names;

@@ -60,6 +60,16 @@ impl FailingDisk {
         run("chattr", &["-i"], &[&self.disk.image])
     }
 
+    /// Makes all reads and writes of the device fail for good. What the kernel has cached can still be read.
+    ///
+    /// # Errors
+    /// If the device cannot be shrunk.
+    pub fn die(&self) -> Result<()> {
+        rustix::fs::syncfs(File::open(self.folder())?)?;
+        File::create(&self.disk.image)?;
+        run("sh", &["-c", r#"losetup --set-capacity "$(findmnt -no SOURCE "$0")""#], &[self.folder()])
+    }
+
     /// Mounts a copy of the disk as a power cut would leave it now, without data that is only in the page cache.
     ///
     /// # Errors

@@ -4,6 +4,7 @@ use super::Operator;
 use crate::roster::inventory_query::{InventoryQuery, Root};
 use cluster_core::{
     PeerId, Pin, PinKey,
+    disk::DiskStatus,
     pinset::{read, removed},
     ports::{cluster_api::ApiError, operator_api::Presence},
 };
@@ -31,11 +32,15 @@ impl Operator {
             answers.into_iter().filter_map(|(peer, answer)| Some((peer, answer.ok()??))).collect();
         let mut everybody = roster.members();
         everybody.extend(self.sync_status.writers().await.into_keys());
+        let mut failed = super::disks::list(&self.topic_rpc, false).await;
+        failed.retain(|disk| disk.status == DiskStatus::Failed);
         let is_silent =
             |peer: &PeerId| roster.is_admitted(peer) && answers.iter().all(|(asked, _)| asked != peer);
+        let may_have_more =
+            |peer: &PeerId| is_silent(peer) || failed.iter().any(|disk| disk.peer == peer.to_string());
         let judge = |(place, pin): (usize, &Pin)| {
             let holders = if pin.allocations.is_empty() { &everybody } else { &pin.allocations };
-            let least = if holders.iter().any(is_silent) { Presence::Unknown } else { Presence::Gone };
+            let least = if holders.iter().any(may_have_more) { Presence::Unknown } else { Presence::Gone };
             answers.iter().filter_map(|(_, answer)| answer.get(place).copied()).fold(least, Presence::max)
         };
         Ok(pins.iter().enumerate().map(judge).collect())

@@ -1,15 +1,11 @@
 //! Shows the disks of the embedded node to the API, to other peers and to Prometheus (reference/disks.md).
 
+use super::labelled_metrics::{Figure, collector};
 use cluster_blockstore::Node;
 use cluster_config::Prepared;
 use cluster_coordination::{DISKS, TopicRpc};
 use cluster_core::disk::{DiskReport, DiskStatus};
-use parking_lot::Mutex;
-use prometheus::{
-    GaugeVec, Opts, Registry,
-    core::{Collector, Desc},
-    proto::MetricFamily,
-};
+use prometheus::{Gauge, GaugeVec, Opts, Registry};
 use serde_json::json;
 
 pub(super) fn answer_questions(rpc: &TopicRpc, node: Option<Node>, prepared: &Prepared) {
@@ -26,9 +22,7 @@ pub(super) fn answer_questions(rpc: &TopicRpc, node: Option<Node>, prepared: &Pr
     });
 }
 
-type Read = fn(&DiskReport) -> f64;
-
-const GAUGES: [(&str, &str, Read); 5] = [
+const GAUGES: [Figure<DiskReport>; 5] = [
     ("failed", "Whether this disk is missing, hangs, or cannot be read or written", |disk| {
         (disk.status == DiskStatus::Failed).into()
     }),
@@ -38,34 +32,12 @@ const GAUGES: [(&str, &str, Read); 5] = [
     ("latency_seconds", "Moving average of the time of a read or write", |disk| disk.latency.as_secs_f64()),
 ];
 
-struct DiskMetrics {
-    /// The lock keeps two scrapes from adding to the same gauges.
-    node: Mutex<Node>,
-    gauges: Vec<(GaugeVec, Read)>,
-}
-
 pub(super) fn register_metrics(registry: &Registry, node: &Node) -> prometheus::Result<()> {
-    let gauge = |(name, help, read)| {
-        Ok((GaugeVec::new(Opts::new(format!("ipfscluster_node_disk_{name}"), help), &["disk"])?, read))
-    };
-    let gauges = GAUGES.into_iter().map(gauge).collect::<prometheus::Result<_>>()?;
-    registry.register(Box::new(DiskMetrics { node: node.clone().into(), gauges }))
-}
-
-impl Collector for DiskMetrics {
-    fn desc(&self) -> Vec<&Desc> {
-        self.gauges.iter().flat_map(|(gauge, _)| gauge.desc()).collect()
-    }
-
-    fn collect(&self) -> Vec<MetricFamily> {
-        let node = self.node.lock();
-        let disks = node.disks();
-        let families = self.gauges.iter().flat_map(|(gauge, read)| {
-            gauge.reset();
-            // A replaced disk shares its path with the new one.
-            disks.iter().for_each(|disk| gauge.with_label_values(&[&disk.path]).add(read(disk)));
-            gauge.collect()
-        });
-        families.collect()
-    }
+    let node = node.clone();
+    registry.register(collector(
+        &GAUGES,
+        |name, help| GaugeVec::new(Opts::new(format!("ipfscluster_node_disk_{name}"), help), &["disk"]),
+        Gauge::add,
+        move || node.disks().into_iter().map(|disk| (disk.path.clone(), disk)).collect(),
+    )?)
 }

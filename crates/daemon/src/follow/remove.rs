@@ -26,7 +26,7 @@ pub fn remove(follower: &Follower, force: bool) -> Result<RemoveAnswer, FollowEr
         follower.name(),
         base.display(),
         if follower.has_node() {
-            "That includes the content there."
+            "That includes the content there. Content on other disks stays."
         } else {
             "What it pinned in IPFS stays pinned."
         }

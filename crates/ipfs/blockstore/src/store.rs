@@ -22,6 +22,7 @@ mod forecast;
 mod ledger;
 mod lost;
 mod marks;
+mod old_garbage;
 mod open;
 mod pack_copy;
 mod pack_file;
@@ -190,7 +191,8 @@ impl BlockStore {
     }
 
     fn read_record(&self, key: &[u8], location: Location) -> Result<Option<Bytes>> {
-        self.disk_of(location.pack)?.map_or(Ok(None), |disk| pack_file::read(disk, key, location))
+        self.disk_of(location.pack)?
+            .map_or(Ok(None), |disk| pack_file::read(disk, disk::Io::Read(location.pack), key, location))
     }
 
     /// Reads the block that was at `location` a moment ago. A damaged block is dropped, and then counts as missing.
@@ -239,7 +241,9 @@ fn indexed_location(index: &dyn Datastore, key: &[u8]) -> Result<Option<Location
 }
 
 fn disk_failed() -> IpfsError {
-    IpfsError::Storage { cause: "a disk has failed: see `cluster-ctl disks ls`".to_owned() }
+    IpfsError::Storage {
+        cause: "a disk has failed; the operator sees it in `cluster-ctl disks ls`".to_owned(),
+    }
 }
 
 /// Reads the row of [`META`] with this `name`, whose value is a number.

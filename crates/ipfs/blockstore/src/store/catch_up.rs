@@ -148,7 +148,7 @@ fn scan(disk: &Arc<Disk>, pack: u64, part: Range<u64>) -> io::Result<(Records, (
     let scan = disk.run(Io::Lookup, move |disk| Scan::open(&pack_file::path(&disk.packs, pack), part))?;
     let (mut state, mut is_done) = ((scan, Vec::new()), false);
     while !is_done {
-        (state, is_done) = disk.run(Io::Read, move |_| {
+        (state, is_done) = disk.run(Io::Read(pack), move |_| {
             let ((mut scan, mut records), mut bytes) = (state, 0);
             while bytes < STEP_BYTES
                 && let Some(Record { offset, key, block }) = scan.next_record()?

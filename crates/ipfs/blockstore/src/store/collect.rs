@@ -23,7 +23,11 @@ use cluster_core::ports::{
 };
 use cluster_unixfs::LongCid;
 use parking_lot::Mutex;
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    ops::Range,
+    sync::{Arc, OnceLock},
+};
 
 /// So many blocks are removed in one commit. Uploads wait for one commit at most.
 const STEP: usize = 1024;
@@ -35,8 +39,8 @@ pub(super) struct Collection {
     /// The recoveries of the index so far. Another one may undo counts on which the collection relies.
     reloads: u64,
     verdicts: Mutex<Verdicts>,
-    /// Set if not all needed blocks are known. Then only what was unpinned before this stamp may go.
-    only_before: std::sync::OnceLock<u64>,
+    /// Set if not all needed blocks are known. Then only the old garbage may go, which has these stamps.
+    only: OnceLock<Range<u64>>,
 }
 
 /// No block is in both sets: whoever comes first decides.
@@ -60,8 +64,8 @@ impl Collection {
     /// Returns since when a block is garbage, if it is.
     fn garbage_since(&self, place: Place, entry: Entry) -> Option<u64> {
         let stamp = match entry.used {
-            Use::Held if self.only_before.get().is_none() => 0,
-            Use::Unpinned(stamp) if self.only_before.get().is_none_or(|limit| stamp < *limit) => stamp,
+            Use::Held if self.only.get().is_none() => 0,
+            Use::Unpinned(stamp) if self.only.get().is_none_or(|old| old.contains(&stamp)) => stamp,
             _ => return None,
         };
         (self.ends.include(place) && !self.verdicts.lock().kept.has(place)).then_some(stamp)
@@ -98,7 +102,7 @@ impl BlockStore {
         _ = self.due.is_behind.set(is_behind);
     }
 
-    /// Collects the oldest garbage until there is room for `need`. Returns whether there is.
+    /// Collects the oldest garbage until there is room for `need`. Returns whether there has been.
     pub(crate) fn make_room(&self, need: Need, cancel: &Cancel) -> Result<bool> {
         let shortfall = || self.space.measured_shortfall(&*self.index, need);
         if shortfall()? == 0 {
@@ -112,19 +116,20 @@ impl BlockStore {
         // Less would not be worth the copying of a pack.
         let mut least = self.space.pack_size() / 4;
         self.compact(cancel)?;
-        while let short @ 1.. = shortfall()? {
+        let has_room = loop {
+            // Not measured again: other batches may take the room at once, and the caller would be refused beside more garbage.
+            let short @ 1.. = shortfall()? else { break true };
             if !self.remove_garbage(short.max(least), &drop, cancel)? {
-                self.compact_for_room(&shortfall, cancel)?;
-                break;
+                break self.compact_for_room(&shortfall, cancel)?;
             }
             self.compact(cancel)?;
             // Garbage that is spread over many packs gives no space back at first.
             least = least.saturating_mul(2);
-        }
+        };
         if let freed_bytes @ 1.. = before.saturating_sub(self.figures().bytes) {
             tracing::info!(target: "node", freed_bytes, "collected the oldest garbage, because its space is needed");
         }
-        Ok(shortfall()? == 0)
+        Ok(has_room)
     }
 
     /// Removes about `goal` bytes of garbage from the index, the oldest first. Returns whether there was any.
@@ -140,7 +145,7 @@ impl BlockStore {
                     ends,
                     reloads,
                     verdicts: Mutex::default(),
-                    only_before: Default::default(),
+                    only: Default::default(),
                 });
                 *self.collection.lock() = Some(collection.clone());
                 break collection;
@@ -148,9 +153,7 @@ impl BlockStore {
         };
         let swept = self.mark(cancel).and_then(|doubt| {
             if let Some(doubt) = doubt {
-                // A node is usually full of garbage, and needs room to fetch what a failed disk had.
-                let outage = super::meta_number(&*self.index, rows::OUTAGE)?.filter(|_| goal < u64::MAX);
-                _ = collection.only_before.set(outage.ok_or(doubt)?);
+                _ = collection.only.set(self.old_garbage()?.filter(|_| goal < u64::MAX).ok_or(doubt)?);
             }
             self.sweep(&collection, goal, report, cancel)
         });
@@ -166,7 +169,7 @@ impl BlockStore {
             cancel.check()?;
             self.locate_and_keep(key).map(drop)
         })?;
-        let doubt = (!self.mark_roots(cancel)?).then(super::disk_failed);
+        let doubt = (!self.walk_roots(cancel, |_| Ok(()))?).then(super::disk_failed);
         let running = self.pinning.lock().walking.clone();
         running.iter().try_for_each(|pin| self.walk(pin, cancel, |_| Ok(())).map(drop))?;
         match self.count_pins(cancel)? {
@@ -230,7 +233,7 @@ impl BlockStore {
                     sum += entry.size;
                 } else if matches!(entry.used, Use::Unpinned(_))
                     && collection.ends.include(place)
-                    && collection.only_before.get().is_none()
+                    && collection.only.get().is_none()
                 {
                     kept.push(place);
                 }

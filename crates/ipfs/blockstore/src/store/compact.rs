@@ -32,23 +32,24 @@ impl BlockStore {
         wasteful.into_iter().try_for_each(|(number, pack)| self.rewrite(number, &mut Some(pack.disk), cancel))
     }
 
-    /// Compacts packs however little that gives back, if it brings `shortfall` to zero, and until it does.
+    /// Compacts packs however little that gives back, if it brings `shortfall` to zero, and until it does. Returns whether it did.
     pub(super) fn compact_for_room(
         &self,
         shortfall: &dyn Fn() -> Result<u64>,
         cancel: &Cancel,
-    ) -> Result<()> {
+    ) -> Result<bool> {
         let chosen = self.choose(|pack| pack.dead_bytes() > 0)?;
         let mut left: u64 = chosen.iter().map(|(_, pack)| pack.dead_bytes()).sum();
         for (number, pack) in chosen {
-            if !(1..=left).contains(&shortfall()?) {
-                break;
+            let short = shortfall()?;
+            if !(1..=left).contains(&short) {
+                return Ok(short == 0);
             }
             self.packs()?.seal(number);
             self.rewrite(number, &mut Some(pack.disk), cancel)?;
             left -= pack.dead_bytes();
         }
-        Ok(())
+        Ok(shortfall()? == 0)
     }
 
     /// Lists the packs to compact. The emptiest come first: they need the least room, and free some for the others.

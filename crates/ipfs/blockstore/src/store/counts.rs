@@ -35,18 +35,7 @@ impl BlockStore {
 
     /// Asks for a recount, which finds the pins that a failed disk has broken.
     pub(super) fn on_outage(&self) -> Result<()> {
-        let (mut batch, mut are_counts_whole) =
-            (Batch::new(), !self.needs_recount()? && self.unknown_pins()?.is_none());
-        for page in pages(&*self.index, Cursor::all(UNCOUNTED), PAGE) {
-            for (key, _) in page? {
-                are_counts_whole &= self
-                    .stored_pin(&Cid::try_from(key).map_err(failed)?)?
-                    .is_none_or(|pin| pin.health == Health::Unfinished);
-            }
-        }
-        if are_counts_whole && !self.due.is_blocked.load(SeqCst) {
-            batch.put(META, rows::OUTAGE, rows::number_row(self.due.stamp()));
-        }
+        let mut batch = Batch::new();
         batch.put(META, RECOUNT, []);
         self.commit(batch, Durability::Lazy)
     }

@@ -7,7 +7,7 @@ use crate::NodeDisk;
 use parking_lot::Mutex;
 use rustix::{fs::StatVfsMountFlags, io::Errno};
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     io::{self, ErrorKind},
     os::unix::fs::MetadataExt,
     path::PathBuf,
@@ -31,8 +31,8 @@ pub(super) const TICK: Duration = Duration::from_secs(1);
 
 const READERS: usize = 4;
 
-/// A bad sector costs its blocks. So many errors in a row cost the disk.
-const MAX_ERRORS_IN_A_ROW: u64 = 32;
+/// A bad region costs its blocks. Errors in so many packs, with no good read between them, cost the disk.
+const MAX_FAILING_PACKS: usize = 8;
 
 /// The longest backoff, in ticks, before a disk that keeps failing is tried again.
 const MAX_BACKOFF: u64 = 600;
@@ -42,10 +42,11 @@ const WRITE_BACKOFF: u64 = 60;
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Io {
-    Read,
+    /// Of the pack with this number.
+    Read(u64),
     /// May take three times as long, because a sync also waits for what other programs have written.
     Write,
-    /// Reads only metadata, and says little about the disk's latency and health.
+    /// Reads metadata or what is known to be damaged, which says little about the disk's latency and health.
     Lookup,
 }
 
@@ -64,7 +65,7 @@ pub(crate) struct Disk {
     pub(super) config: NodeDisk,
     pub(super) packs: PathBuf,
     pub(super) state: Mutex<State>,
-    pub(super) prefetch: Prefetch,
+
     pub(crate) readers: Arc<Semaphore>,
     pub(crate) hangs: watch::Sender<bool>,
     /// `None` for the node's own folder. It has the index, so nothing could go on without it.
@@ -90,7 +91,8 @@ pub(super) struct State {
     pub(super) errors: u64,
     /// A moving average over reads and writes.
     pub(super) latency: Duration,
-    errors_in_a_row: u64,
+    pub(super) prefetch: Arc<Prefetch>,
+    failing_packs: BTreeSet<u64>,
     ticks: u64,
     /// For each running operation, the tick at which it hangs.
     deadlines: Vec<u64>,
@@ -106,7 +108,7 @@ impl Drop for Disk {
 }
 
 /// Returns whether an error is about the process or the space, and not about the disk's health.
-fn is_shortage(error: &io::Error) -> bool {
+pub(super) fn is_shortage(error: &io::Error) -> bool {
     matches!(Errno::from_io_error(error), Some(Errno::MFILE | Errno::NFILE | Errno::NOMEM | Errno::NOSPC))
 }
 
@@ -123,7 +125,7 @@ impl Disk {
             packs: config.folder.join(PACKS_FOLDER),
             config,
             state: State { id: is_home.then_some(HOME), ..State::default() }.into(),
-            prefetch: Prefetch::default(),
+
             readers: Semaphore::new(READERS).into(),
             hangs: watch::Sender::new(false),
             threads: (!is_home).then(threads).transpose()?,
@@ -177,7 +179,9 @@ impl Disk {
             if kind != Io::Lookup {
                 disk.record(kind, began.elapsed(), result.as_ref().err());
             }
-            if kind == Io::Write || result.is_err() {
+            if result.is_err() {
+                disk.probe_uncached()?;
+            } else if kind == Io::Write {
                 disk.probe()?;
             }
             result
@@ -199,7 +203,7 @@ impl Disk {
     fn record(&self, kind: Io, took: Duration, error: Option<&io::Error>) {
         let mut state = self.state.lock();
         state.latency = (state.latency * 15 + took) / 16;
-        let Some(error) = error else { return state.errors_in_a_row = 0 };
+        let Some(error) = error else { return state.failing_packs.clear() };
         // A collection may just have deleted the pack.
         if is_shortage(error) || error.kind() == ErrorKind::NotFound {
             return;
@@ -207,11 +211,12 @@ impl Disk {
         state.errors += 1;
         if error.raw_os_error().is_none() || self.threads.is_none() {
             return;
-        } else if kind == Io::Write {
-            return state.write_error = Some((error.to_string(), state.ticks + WRITE_BACKOFF));
         }
-        state.errors_in_a_row += 1;
-        if state.errors_in_a_row >= MAX_ERRORS_IN_A_ROW {
+        let Io::Read(pack) = kind else {
+            return state.write_error = Some((error.to_string(), state.ticks + WRITE_BACKOFF));
+        };
+        state.failing_packs.insert(pack);
+        if state.failing_packs.len() >= MAX_FAILING_PACKS {
             drop(state);
             self.fail(error);
         }
@@ -244,6 +249,22 @@ impl Disk {
         })
     }
 
+    /// Like [`Disk::probe`], but a dead device does not pass because the kernel remembers its marker. This wakes a sleeping disk.
+    pub(super) fn probe_uncached(&self) -> io::Result<()> {
+        #[cfg(target_os = "linux")]
+        if let Ok(marker) = std::fs::File::open(self.config.folder.join(disk_marker::NAME)) {
+            _ = rustix::fs::fadvise(marker, 0, None, rustix::fs::Advice::DontNeed);
+        }
+        self.probe()
+    }
+
+    /// Forgets the errors and the stuck operations of the disk that was mounted here.
+    pub(super) fn reset(&self) {
+        let mut state = self.state.lock();
+        *state = State { ticks: state.ticks, fault: std::mem::take(&mut state.fault), ..State::default() };
+        self.hangs.send_replace(false);
+    }
+
     pub(super) fn measure(&self) -> io::Result<()> {
         let (found, device) = (rustix::fs::statvfs(&self.packs)?, self.packs.metadata()?.dev());
         let mut state = self.state.lock();
@@ -259,14 +280,15 @@ impl Disk {
     pub(super) fn fail(&self, cause: &dyn std::fmt::Display) {
         let (mut state, cause) = (self.state.lock(), cause.to_string());
         if state.id.take().is_some() || state.fault != cause {
-            tracing::error!(target: "node", disk = %self.config.folder.display(), cause, "a disk is out of service; the blocks that pins need of it are fetched again");
+            tracing::error!(target: "node", disk = %self.config.folder.display(), cause, "a disk is out of service; if pins need blocks of it, they are fetched again");
             state.errors += 1;
             self.shared.outages.fetch_add(1, SeqCst);
         }
         let is_relapse = state.ticks < state.retry_at + MAX_BACKOFF;
         state.backoff = if is_relapse { (2 * state.backoff).clamp(1, MAX_BACKOFF) } else { 1 };
         state.retry_at = state.ticks + state.backoff;
-        (state.fault, state.is_synced, state.has_returned, state.errors_in_a_row) = (cause, false, false, 0);
+        (state.fault, state.is_synced, state.has_returned) = (cause, false, false);
+        state.failing_packs.clear();
         self.shared.has_work.notify_one();
     }
 

@@ -4,10 +4,12 @@ use super::{
     BlockStore, Result,
     disk::{Disk, HOME},
     disk_list::Role,
-    failed,
+    disk_list::unless_hanging,
+    disk_marker, failed,
 };
 use cluster_core::disk::{DiskAction, DiskReport, DiskStatus};
 use std::{
+    io::ErrorKind,
     path::Path,
     sync::{Arc, atomic::Ordering::SeqCst},
 };
@@ -76,6 +78,17 @@ impl BlockStore {
             )
         })?;
         _ = disk.queue(super::disk::Io::Lookup, Disk::probe);
+        if action == DiskAction::Replace && disk.id().is_none() {
+            // Not in the disk's queue, which stays closed while a thread is stuck on the old disk.
+            let folder = path.to_owned();
+            match unless_hanging(move || disk_marker::read(&folder)) {
+                Err(error) if error.kind() == ErrorKind::NotFound => disk.reset(),
+                _ if *disk.hangs.borrow() => {
+                    return Err("the old disk hangs: unmount it with `umount -l`".to_owned());
+                }
+                _ => {}
+            }
+        }
         let was_mounted = disks.list.lock().0.iter().any(|known| known.folder == path && known.is_mounted);
         let changed = match (action, self.id_at(disk)) {
             (DiskAction::Replace, _) if disk.id().is_some() => {

@@ -13,8 +13,8 @@ use std::{
 
 const NAME: &str = "known-disks";
 
-/// How long a command waits for a disk's marker.
-const MARKER_LIMIT: Duration = Duration::from_secs(10);
+/// How long a command waits for a disk. One that sleeps must spin up first.
+const ANSWER_LIMIT: Duration = Duration::from_secs(20);
 
 #[derive(Clone, Copy, PartialEq, Default)]
 pub(super) enum Role {
@@ -127,18 +127,27 @@ pub fn find_disks(folder: &Path) -> Result<FoundDisks> {
     let (mut present, mut missing) = (BTreeMap::from([(HOME, folder.to_owned())]), BTreeMap::new());
     let list = DiskList::read(folder)?;
     for KnownDisk { id, role, folder, .. } in list.0.iter().filter(|disk| disk.id != HOME).cloned() {
-        let (path, (sender, marker)) = (folder.clone(), mpsc::channel());
-        std::thread::spawn(move || sender.send(disk_marker::read(&path)));
-        let cause = match marker.recv_timeout(MARKER_LIMIT) {
-            Ok(Ok(marker)) => {
+        let path = folder.clone();
+        let cause = match unless_hanging(move || disk_marker::read(&path)) {
+            Ok(marker) => {
                 present.extend(list.role(marker.id).map(|_| (marker.id, folder.clone())));
                 "another disk is mounted there".to_owned()
             }
-            Ok(Err(error)) => error.to_string(),
-            Err(_) => "it does not answer".to_owned(),
+            Err(error) => error.to_string(),
         };
         missing.extend((role != Role::Drained).then_some((id, (folder, cause))));
     }
     missing.retain(|id, _| !present.contains_key(id));
     Ok(FoundDisks { present: present.into_values().collect(), missing: missing.into_values().collect() })
+}
+
+/// Runs `work` on a thread that is left behind if the disk hangs.
+pub(super) fn unless_hanging<T: Send + 'static>(
+    work: impl FnOnce() -> io::Result<T> + Send + 'static,
+) -> io::Result<T> {
+    let (sender, result) = mpsc::channel();
+    std::thread::spawn(move || sender.send(work()));
+    result
+        .recv_timeout(ANSWER_LIMIT)
+        .map_err(|_| io::Error::new(ErrorKind::TimedOut, "it does not answer"))?
 }

@@ -3,6 +3,7 @@
 
 use super::{
     BlockStore, Cancel, Result,
+    disk::Io,
     ledger::Use,
     pack_file,
     packs::Packs,
@@ -43,7 +44,9 @@ impl BlockStore {
         self.visit_lost(|key, location| {
             cancel.check()?;
             // A file that still fails holds up nothing else.
-            let block = self.read_record(key, location).unwrap_or_default();
+            let block = self
+                .disk_of(location.pack)?
+                .and_then(|disk| pack_file::read(disk, Io::Lookup, key, location).ok()?);
             let (mut packs, mut batch) = (self.packs()?, Batch::new());
             match (self.locate(key)?, block) {
                 (Some(_), _) => {}

@@ -91,7 +91,10 @@ impl BlockStore {
         let disks = Disks::open(&config)?;
         let space = Arc::new(Space::new(&config, disks.clone(), &*index)?);
         let packs = Mutex::new(Packs::open(disks.clone(), index.clone(), space.clone())?);
-        let (uploads, due) = (Uploads::open(&*index)?, PendingUpkeep::new());
+        let (uploads, due) = (
+            Uploads::open(&*index)?,
+            PendingUpkeep::new(super::meta_number(&*index, super::rows::OLD_GARBAGE)?.unwrap_or(0)),
+        );
         let (pinning, collection) = (Mutex::default(), Mutex::default());
         let log = PutLog::open(&folder)?;
         let store = Self { config, index, disks, packs, log, space, pinning, uploads, collection, due };

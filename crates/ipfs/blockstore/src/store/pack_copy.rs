@@ -3,15 +3,18 @@
 //! Packs only grow, until one is deleted. By then its blocks are in another pack, which a plain copy of the folder may have
 //! passed or never listed. So the copy is complete only after a round in which no listed pack has vanished.
 
-use super::{FoundDisks, find_disks};
-use super::{Result, file_failed, open::PACKS_FOLDER, pack_file, put_log};
+use super::{
+    FoundDisks, Result, disk_list::unless_hanging, file_failed, find_disks, open::PACKS_FOLDER, pack_file,
+    put_log,
+};
 use cluster_core::{UnixMillis, ports::ipfs_connector::IpfsError};
-use std::path::PathBuf;
 use std::{
     collections::BTreeMap,
     fs::{self, File},
-    io,
-    path::Path,
+    io::{self, ErrorKind, Read, Seek, SeekFrom},
+    os::unix::fs::FileExt,
+    path::{Path, PathBuf},
+    sync::mpsc::{self, RecvTimeoutError},
     time::{Duration, Instant, UNIX_EPOCH},
 };
 
@@ -20,30 +23,38 @@ const PARTIAL: &str = "packs.partial";
 
 const LOG_EVERY: Duration = Duration::from_secs(5);
 
+/// How often a copy that has not ended is checked for a hanging source, and how much is read for that.
+const PROBE_EVERY: Duration = Duration::from_secs(2);
+const PROBE_BYTES: u64 = 4 << 20;
+
+const SALVAGE_BYTES: usize = 16 << 10;
+
+/// So many lengths are read within one time limit. Each may cost a seek.
+const LENGTHS_AT_ONCE: usize = 128;
+
 /// Copies the content of the node in the folder `from` to the new or empty folder `to`, which a node can then open. The
 /// copy has every block that was stored at the start and is not collected meanwhile. Returns its size in bytes. Blocks.
 ///
 /// # Errors
-/// When `to` is not empty, or a disk fails. If one is missing from the start, the others are copied first.
+/// When `to` is not empty, or a disk fails. If that is one of the node, all that can be read is copied first.
 pub fn back_up(from: &Path, to: &Path) -> Result<u64> {
     let (node, from, partial) = (from, from.join(PACKS_FOLDER), to.join(PARTIAL));
     // Nothing is created if there is no node.
     fs::read_dir(&from).map_err(|error| file_failed(&from, &error))?;
-    let FoundDisks { present, missing } = find_disks(node)?;
+    let mut disks = find_disks(node)?;
     if fs::read_dir(to).is_ok_and(|mut entries| entries.next().is_some()) {
         let cause = format!("{} is not empty: name a new folder for each backup", to.display());
         return Err(IpfsError::Storage { cause });
     }
     cluster_runtime::make_private_folder(&partial).map_err(|error| file_failed(&partial, &error))?;
     // First, because its blocks move to the packs.
-    let log = copy(&from.join(put_log::NAME), &partial.join(put_log::NAME))?;
-    let mut listed = list_until_stable(&present)?;
+    let log = disks.copy(&from.join(put_log::NAME), &partial.join(put_log::NAME))?;
     let (mut copied, mut logged) = (BTreeMap::new(), Instant::now());
     loop {
-        let mut has_vanished = false;
+        let (listed, mut has_vanished) = (disks.list_until_stable(), false);
         for (done, (&number, (path, length))) in listed.iter().enumerate() {
             if copied.get(&number) != Some(length) {
-                match copy(path, &pack_file::path(&partial, number))? {
+                match disks.copy(path, &pack_file::path(&partial, number))? {
                     Some(length) => _ = copied.insert(number, length),
                     None => has_vanished = true,
                 }
@@ -56,18 +67,18 @@ pub fn back_up(from: &Path, to: &Path) -> Result<u64> {
         if !has_vanished {
             break;
         }
-        listed = list_until_stable(&present)?;
     }
     let finished = File::open(&partial)
         .and_then(|folder| folder.sync_all())
         .and_then(|()| fs::rename(&partial, to.join(PACKS_FOLDER)))
         .and_then(|()| cluster_runtime::sync_parent(&partial));
     finished.map_err(|error| file_failed(&partial, &error))?;
-    let left = Vec::from_iter(missing.iter().map(|(disk, cause)| format!("{} ({cause})", disk.display())))
-        .join(", ");
+    let left =
+        Vec::from_iter(disks.missing.iter().map(|(disk, cause)| format!("{} ({cause})", disk.display())))
+            .join(", ");
     if !left.is_empty() {
         return Err(IpfsError::Storage {
-            cause: format!("the backup has the other disks, but lacks what is only on {left}"),
+            cause: format!("the backup has everything else, but lacks what cannot be read of {left}"),
         });
     }
     Ok(copied.values().chain(&log).sum())
@@ -85,45 +96,112 @@ pub fn last_written(folder: &Path, disks: &[PathBuf]) -> Option<UnixMillis> {
     Some(UnixMillis(newest.duration_since(UNIX_EPOCH).ok()?.as_millis() as u64))
 }
 
-/// One listing can miss both a pack that is deleted meanwhile and the new pack that has its blocks.
-fn list_until_stable(disks: &[PathBuf]) -> Result<BTreeMap<u64, (PathBuf, u64)>> {
-    let list = || {
-        let mut all = BTreeMap::new();
-        for folder in disks.iter().map(|disk| disk.join(PACKS_FOLDER)) {
-            let found = pack_file::numbers(&folder)
-                .map(|numbers| pack_file::lengths(&folder, numbers))
-                .map_err(|error| file_failed(&folder, &error))?;
-            all.extend(
-                found
-                    .into_iter()
-                    .map(|(number, length)| (number, (pack_file::path(&folder, number), length))),
-            );
+impl FoundDisks {
+    /// One listing can miss both a pack that is deleted meanwhile and the new pack that has its blocks.
+    fn list_until_stable(&mut self) -> BTreeMap<u64, (PathBuf, u64)> {
+        let mut before = None;
+        loop {
+            let mut now = BTreeMap::new();
+            self.present.retain(|disk| {
+                let listed = list(&disk.join(PACKS_FOLDER), &mut now);
+                listed.map_err(|error| self.missing.push((disk.clone(), error.to_string()))).is_ok()
+            });
+            if before.is_some_and(|before: BTreeMap<_, _>| now.keys().eq(before.keys())) {
+                return now;
+            }
+            before = Some(now);
         }
-        Result::Ok(all)
-    };
-    let mut before = list()?;
-    loop {
-        let now = list()?;
-        if now.keys().eq(before.keys()) {
-            return Ok(now);
+    }
+
+    /// Copies a file and returns its length; `None` if it is gone. One that cannot be read in full is noted as missing, or
+    /// its whole disk if that hangs.
+    fn copy(&mut self, from: &Path, to: &Path) -> Result<Option<u64>> {
+        let disk = from.ancestors().nth(2).unwrap_or(from);
+        if !self.present.iter().any(|other| other == disk)
+            || self.missing.iter().any(|(file, _)| file == from)
+        {
+            return Ok(Some(0));
         }
-        before = now;
+        let (paths, (sender, result)) = ([from, to].map(Path::to_owned), mpsc::channel());
+        std::thread::spawn(move || sender.send(copy(&paths[0], &paths[1])));
+        loop {
+            match result.recv_timeout(PROBE_EVERY) {
+                Ok(Ok(Copied::Whole(length))) => return Ok(Some(length)),
+                Ok(Ok(Copied::Gone)) => return Ok(None),
+                Ok(Ok(Copied::InPart(error))) => {
+                    break self.missing.push((from.to_owned(), error.to_string()));
+                }
+                Ok(Err(error)) => {
+                    let cause = format!("cannot copy {} to {}: {error}", from.display(), to.display());
+                    return Err(IpfsError::Storage { cause });
+                }
+                Err(RecvTimeoutError::Timeout) => {}
+                Err(error) => return Err(super::failed(error)),
+            }
+            // The target may be the slow one.
+            let (source, done) = (from.to_owned(), to.metadata().map_or(0, |file| file.len()));
+            if let Err(error) = unless_hanging(move || Ok(probe(&source, done))) {
+                self.present.retain(|other| other != disk);
+                break self.missing.push((disk.to_owned(), error.to_string()));
+            }
+        }
+        Ok(Some(0))
     }
 }
 
-/// Copies a file and returns its length; `None` if it is gone.
-fn copy(from: &Path, to: &Path) -> Result<Option<u64>> {
-    let mut source = match File::open(from) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-        other => other.map_err(|error| file_failed(from, &error))?,
+/// Adds the path and the length of each pack in `folder` to `packs`.
+fn list(folder: &Path, packs: &mut BTreeMap<u64, (PathBuf, u64)>) -> io::Result<()> {
+    let path = folder.to_owned();
+    for numbers in unless_hanging(move || pack_file::numbers(&path))?.chunks(LENGTHS_AT_ONCE) {
+        let (path, numbers) = (folder.to_owned(), numbers.to_vec());
+        let lengths = unless_hanging(move || Ok(pack_file::lengths(&path, numbers)))?;
+        packs.extend(
+            lengths.into_iter().map(|(number, length)| (number, (pack_file::path(folder, number), length))),
+        );
+    }
+    Ok(())
+}
+
+fn probe(path: &Path, offset: u64) -> io::Result<u64> {
+    let mut file = File::open(path)?;
+    file.seek(SeekFrom::Start(offset))?;
+    io::copy(&mut file.take(PROBE_BYTES), &mut io::sink())
+}
+
+enum Copied {
+    Whole(u64),
+    InPart(io::Error),
+    Gone,
+}
+
+/// Fails only for the target.
+fn copy(from: &Path, to: &Path) -> io::Result<Copied> {
+    let (found, mut source) = match File::open(from).and_then(|file| Ok((file.metadata()?, file))) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Copied::Gone),
+        Err(error) => return Ok(Copied::InPart(error)),
+        Ok(opened) => opened,
     };
-    let copied = File::create(to).and_then(|mut copy| {
-        let length = io::copy(&mut source, &mut copy)?;
-        // For `last_written`. A file system that refuses this makes the content look newer, which is the safe side.
-        _ = source.metadata().and_then(|found| copy.set_modified(found.modified()?));
-        copy.sync_all().map(|()| Some(length))
-    });
-    copied.map_err(|error| IpfsError::Storage {
-        cause: format!("cannot copy {} to {}: {error}", from.display(), to.display()),
-    })
+    let mut copy = File::create(to)?;
+    let copied = io::copy(&mut source, &mut copy)
+        .map(Copied::Whole)
+        .or_else(|_| salvage(&source, &copy, found.len()))?;
+    // For `last_written`. A file system that refuses this makes the content look newer, which is the safe side.
+    _ = source.metadata().and_then(|found| copy.set_modified(found.modified()?));
+    copy.sync_all().map(|()| copied)
+}
+
+/// Goes on with a copy that has failed, and leaves out the bad sectors. The blocks after them are found again.
+fn salvage(source: &File, copy: &File, length: u64) -> io::Result<Copied> {
+    let (mut buffer, mut copied) = (vec![0; SALVAGE_BYTES], Copied::Whole(length));
+    for offset in (copy.metadata()?.len()..length).step_by(SALVAGE_BYTES) {
+        let piece = &mut buffer[..(length - offset).min(SALVAGE_BYTES as u64) as usize];
+        match source.read_exact_at(piece, offset) {
+            Ok(()) => copy.write_all_at(piece, offset)?,
+            Err(error) => {
+                copy.set_len(offset + piece.len() as u64)?;
+                copied = Copied::InPart(error);
+            }
+        }
+    }
+    Ok(copied)
 }

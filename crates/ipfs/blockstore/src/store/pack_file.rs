@@ -1,7 +1,7 @@
 //! The bytes of a pack: one record after the other, each with a header, a multihash and a block
 //! (reference/embedded-node.md#files).
 
-use super::disk::{Disk, Io};
+use super::disk::{Disk, Io, is_shortage};
 use super::{Result, file_failed, rows::Location};
 use bytes::Bytes;
 use rustix::{
@@ -76,14 +76,15 @@ pub(super) fn head(key: &[u8], block: &[u8]) -> Vec<u8> {
 /// Reads a block; `None` if the pack is gone, or does not hold the block intact at `location`.
 pub(super) fn read(
     disk: &Arc<Disk>,
+    kind: Io,
     key: &[u8],
     Location { pack, offset, length, .. }: Location,
 ) -> Result<Option<Bytes>> {
     let (length, key) = (record_length(key, length), key.to_vec());
-    let read = disk.run(Io::Read, move |disk| {
+    let read = disk.run(kind, move |disk| {
         let file = File::open(path(&disk.packs, pack))?;
-        let record = disk
-            .prefetch
+        let prefetch = disk.state.lock().prefetch.clone();
+        let record = prefetch
             .around(&file, pack, offset..offset + length, || read_range(&file, offset, length as usize))?;
         let (stored_head, block) = record.split_at(HEADER + key.len());
         let is_intact = stored_head == head(&key, block);
@@ -93,6 +94,8 @@ pub(super) fn read(
     });
     match read {
         Err(error) if is_damage(&error) || disk.id().is_none() => Ok(None),
+        // Such as a stale handle or a lost permission. The block's pins must not pass for whole.
+        Err(error) if error.raw_os_error().is_some() && !is_shortage(&error) => Ok(None),
         read => read.map(Some).map_err(|error| file_failed(&path(&disk.packs, pack), &error)),
     }
 }

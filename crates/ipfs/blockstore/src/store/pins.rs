@@ -100,6 +100,9 @@ impl BlockStore {
         replaced.into_iter().for_each(|old| self.add_unpin(old, &mut batch));
         let is_counted = old.is_some_and(|old| old.is_counted && replaced.is_none())
             || (!pinning.is_resetting && packs.count(&blocks)?);
+        if !is_counted {
+            packs.hold(blocks.iter())?;
+        }
         add_pin(NodePin { health: Health::Whole, is_counted, ..wanted }, old, &mut batch);
         packs.commit(batch, durability)?;
         if replaced.is_some() {

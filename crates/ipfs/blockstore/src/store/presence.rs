@@ -30,6 +30,8 @@ impl BlockStore {
     /// Returns those of `pins` whose root can be read, and that have lost no block as far as the node can tell.
     pub(crate) fn held(&self, pins: Vec<IpfsPin>) -> Result<Vec<IpfsPin>> {
         self.check_folder()?;
+        // A failure takes the disk out of service, which shows below.
+        self.disks.in_service().for_each(|(_, disk)| _ = disk.queue(Io::Lookup, Disk::probe_uncached));
         self.look_for_short_packs()?;
         let mut held = Vec::new();
         for pin in pins {

@@ -1,9 +1,10 @@
 //! The roots of the file systems. They are not counted, as that would take a walk for each change: a collection walks them.
 
-use super::walk::Visit;
 use super::{
     BlockStore, Cancel, Result, Upload, all_rows,
+    marks::Marks,
     rows::{self, META, NodePin, VERSION},
+    walk::Visit,
 };
 use cluster_core::{
     PinDepth,
@@ -46,15 +47,16 @@ impl BlockStore {
         self.hand_over(upload, batch, durability)
     }
 
-    /// Keeps their blocks from the running collection. Returns false if a failed disk hides some of their links.
-    pub(super) fn mark_roots(&self, cancel: &Cancel) -> Result<bool> {
+    /// Passes the blocks of each to `found`. A running collection keeps them. Returns false if a failed disk hides some of their links.
+    pub(super) fn walk_roots(&self, cancel: &Cancel, found: impl Fn(Marks) -> Result<()>) -> Result<bool> {
         let mut is_complete = true;
         for (_, root) in self.roots()? {
             self.walk(&NodePin::unfinished(root.cid, PinDepth::RECURSIVE), cancel, |visit| {
                 is_complete &=
                     !matches!(visit, Visit::Missing { cid, may_link: true } if self.is_hidden(&cid)?);
                 Ok(())
-            })?;
+            })
+            .and_then(&found)?;
         }
         Ok(is_complete)
     }

@@ -47,8 +47,8 @@ pub(super) const DISKS: &[u8] = b"disks";
 pub(super) const NEXT_PACK: &[u8] = b"next-pack";
 /// Exists while the ledger's counts cannot be relied on, as after the loss of a block.
 pub(super) const RECOUNT: &[u8] = b"damage";
-/// The stamp of a disk's outage. What was unpinned before it is garbage, whatever the hidden blocks link to.
-pub(super) const OUTAGE: &[u8] = b"outage";
+/// The stamp below which garbage is [old](super::old_garbage).
+pub(super) const OLD_GARBAGE: &[u8] = b"old-garbage";
 /// Exists while the node may lack pins: since when.
 pub(super) const PINS_UNKNOWN: &[u8] = b"pins-unknown";
 /// Exists while the pins are unknown, if a pack that was read for the index is damaged.

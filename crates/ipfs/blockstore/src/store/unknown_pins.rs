@@ -53,7 +53,7 @@ impl BlockStore {
             self.update_counts(cancel)?;
             self.count_pins(cancel)?;
             batch.delete(META, PINS_UNKNOWN);
-            batch.delete(META, rows::OUTAGE);
+            batch.delete(META, rows::OLD_GARBAGE);
         }
         batch.delete(META, READ_DAMAGE);
         batch.put(META, PINSET, rows::number_row(pinset));

@@ -42,6 +42,7 @@ pub(super) struct PendingUpkeep {
     /// When the last complete round of verifying began; 0 if there has been none.
     verified_at: AtomicU64,
     last_stamp: Mutex<u64>,
+    pub(super) next_garbage_search: Mutex<Instant>,
     /// When the lost blocks were last read again.
     restored: Mutex<Option<Instant>>,
     /// The outages of disks for which a recount has been asked for.
@@ -61,7 +62,8 @@ pub(super) struct PendingUpkeep {
 }
 
 impl PendingUpkeep {
-    pub(super) fn new() -> Self {
+    /// All stamps will be above `last_stamp`, also if the clock was set back.
+    pub(super) fn new(last_stamp: u64) -> Self {
         Self {
             has_unpins: true.into(),
             has_uncounted: true.into(),
@@ -72,7 +74,8 @@ impl PendingUpkeep {
             last_measured: 0.into(),
             measured: Instant::now().into(),
             drains: Mutex::default(),
-            last_stamp: Mutex::default(),
+            last_stamp: last_stamp.into(),
+            next_garbage_search: Instant::now().into(),
             suspect_packs: Mutex::default(),
             short_packs: Mutex::default(),
             is_behind: OnceLock::new(),
@@ -86,6 +89,10 @@ impl PendingUpkeep {
         let mut last = self.last_stamp.lock();
         *last = (*last + 1).max(now().0 * 1000);
         *last
+    }
+
+    pub(super) fn last_stamp(&self) -> u64 {
+        *self.last_stamp.lock()
     }
 
     pub(super) fn on_unpin(&self) {
@@ -160,6 +167,7 @@ impl BlockStore {
         // With no disk left this fails, and the broken pins must be reported all the same.
         if self.due.broken.lock().is_empty() {
             self.empty_log()?;
+            self.find_old_garbage_if_due(cancel)?;
         }
         // The lists of uncounted and of removed pins leave deletion markers behind. A failure shows at the next write.
         _ = self.index.tidy();

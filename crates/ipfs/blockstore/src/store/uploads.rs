@@ -34,6 +34,9 @@ use std::{
 /// Rows of [`UPLOADED`] are long, so only a few are read at a time.
 const PAGE: usize = 16;
 
+/// The stamp of what an aborted upload leaves.
+pub(super) const ABORTED: u64 = 1;
+
 /// Numbers the uploads, and knows which are running.
 pub(super) struct Uploads {
     next_number: AtomicU64,
@@ -219,7 +222,7 @@ impl BlockStore {
     pub(super) fn release_aborted(&self) {
         let aborted = std::mem::take(&mut *self.uploads.aborted.lock());
         for upload in aborted {
-            if let Err(error) = self.release_as_of(upload, 1) {
+            if let Err(error) = self.release_as_of(upload, ABORTED) {
                 tracing::warn!(target: "node", %error, "cannot free the blocks of an aborted upload now; trying again in an hour");
             }
         }
@@ -241,7 +244,12 @@ impl BlockStore {
             self.locate(key).map(|location| location.into_iter().for_each(|at| _ = blocks.insert(at.place())))
         })?;
         let mut packs = self.packs()?;
-        packs.change(blocks.iter(), |used| if used == Use::Held { Use::Unpinned(stamp) } else { used })?;
+        packs.change(blocks.iter(), |used| match used {
+            Use::Held => Use::Unpinned(stamp),
+            // It may have become part of an MFS, and must not pass for old garbage.
+            Use::Unpinned(old) => Use::Unpinned(old.max(stamp)),
+            Use::Pins(_) => used,
+        })?;
         packs.commit(batch, Durability::Lazy)?;
         // An unfinished pin may need some of them.
         self.due.on_uncounted();

@@ -5,13 +5,18 @@ use cluster_blockstore::{Node, back_up};
 use cluster_core::{
     PinDepth,
     disk::{DiskAction, DiskStatus, NodeDisk},
-    ports::IpfsConnector,
+    ports::{
+        ContentBlocks, IpfsConnector,
+        datastore::Durability,
+        kept_roots::{KeptRoot, KeptRoots},
+    },
 };
 use cluster_testkit::{
     content::{FileBlocks, pin},
     embedded_node::{collect, file, is_whole, open, try_open},
     waiting::holds_within,
 };
+use futures_util::{StreamExt, stream};
 use std::{fs, path::PathBuf, time::Duration};
 
 struct Server(tempfile::TempDir);
@@ -43,6 +48,13 @@ impl Server {
     fn unmount(&self, name: &str) {
         self.mount(name, "away");
         fs::create_dir(self.path(name)).unwrap();
+    }
+
+    /// Whoever opens the first pack waits for ever.
+    fn hang(&self, name: &str) {
+        let pack = packs(&self.path(name)).remove(0);
+        fs::remove_file(&pack).unwrap();
+        assert!(std::process::Command::new("mkfifo").arg(pack).status().unwrap().success());
     }
 
     /// Fails if anything was written below the mount point.
@@ -113,7 +125,7 @@ async fn a_replaced_disk_is_listed_until_its_pins_are_back() {
         back_up(&server.path("node"), &server.path("backup"))
             .unwrap_err()
             .to_string()
-            .contains("lacks what is only on")
+            .contains("lacks what cannot be read of")
     );
     node.change_disk(DiskAction::Replace, server.path("a")).await.unwrap();
     until(&node, |_| node.disks()[3].drain_problems.concat().contains(&on_a.root.to_string())).await;
@@ -210,4 +222,106 @@ async fn a_copy_of_the_node_gets_no_disk_and_a_lost_folder_makes_no_mount_point_
     server.mount("away", "a");
     until(&node, |all| all[0] == DiskStatus::Ok).await;
     assert!(is_whole(&node, &kept).await);
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn a_backup_goes_on_past_a_disk_that_hangs_and_an_unreadable_pack() {
+    let server = Server::new();
+    let (_, [_, on_b]) = server.filled().await;
+    server.hang("a");
+    fs::create_dir_all(server.path("b/packs/00000000.pack/folder")).unwrap();
+    let error = back_up(&server.path("node"), &server.path("backup")).unwrap_err().to_string();
+    assert!(error.contains("/a (it does not answer)") && error.contains("00000000.pack ("), "{error}");
+    assert!(is_whole(&open(&server.path("backup")), &on_b).await);
+}
+
+/// Returns a node with an unpinned file, whose root is on `a` and whose leaves are old garbage on `b`.
+async fn with_split_garbage(server: &Server) -> (Node, FileBlocks) {
+    let (node, split) = (server.open("a=20MB b=20MB"), FileBlocks::random(1, 8, 256 << 10).unwrap());
+    node.put_blocks(stream::iter(split.blocks.last().cloned()).boxed()).await.unwrap();
+    split.add(&node).await.unwrap();
+    node.unpin(split.root).await.unwrap();
+    node.upkeep().await.unwrap();
+    (node, split)
+}
+
+/// Restarts without `a`, fills `b`, and mounts `a` again.
+async fn outlasts_a_full_disk(server: &Server, file: &FileBlocks) {
+    let node = server.open("a=20MB b=20MB");
+    node.upkeep().await.unwrap();
+    FileBlocks::random(2, 60, 256 << 10).unwrap().add(&node).await.unwrap_err();
+    server.mount("away", "a");
+    until(&node, |all| all == [DiskStatus::Ok; 2]).await;
+    assert!(is_whole(&node, file).await);
+}
+
+#[tokio::test]
+async fn a_pin_that_is_removed_and_restored_during_an_outage_keeps_its_blocks() {
+    let server = Server::new();
+    let (node, split) = with_split_garbage(&server).await;
+    pin(&node, split.root, PinDepth::RECURSIVE).await.unwrap();
+    server.unmount("a");
+    until(&node, |all| all[0] == DiskStatus::Failed).await;
+    node.unpin(split.root).await.unwrap();
+    node.upkeep().await.unwrap();
+    pin(&node, split.root, PinDepth::RECURSIVE).await.unwrap_err();
+    drop(node);
+    outlasts_a_full_disk(&server, &split).await;
+}
+
+#[tokio::test]
+async fn an_mfs_keeps_blocks_that_were_unpinned_before_an_outage() {
+    for is_unpinned_again in [false, true] {
+        let server = Server::new();
+        let (node, split) = with_split_garbage(&server).await;
+        let (staged, root) = (node.stage(), KeptRoot { cid: split.root, note: Vec::new() });
+        staged.put(split.blocks.clone()).await.unwrap();
+        staged.set("mfs".to_owned(), Some(root), Durability::Flushed).await.unwrap();
+        drop((staged, node));
+        if is_unpinned_again {
+            let node = server.open("a=20MB b=20MB");
+            pin(&node, split.root, PinDepth::RECURSIVE).await.unwrap();
+            node.unpin(split.root).await.unwrap();
+            node.upkeep().await.unwrap();
+        }
+        server.unmount("a");
+        outlasts_a_full_disk(&server, &split).await;
+    }
+}
+
+#[tokio::test]
+async fn a_pack_that_cannot_be_opened_costs_its_pins_but_not_the_disk() {
+    let server = Server::new();
+    let (node, [on_a, _]) = server.filled().await;
+    let pack = packs(&server.path("a")).remove(0);
+    fs::remove_file(&pack).and_then(|()| std::os::unix::fs::symlink(&pack, &pack)).unwrap();
+    drop(node);
+    let node = server.open("a b");
+    assert_eq!(node.upkeep().await.unwrap(), [on_a.root]);
+    assert_eq!(node.disks()[1].status, DiskStatus::Ok);
+    on_a.add(&node).await.unwrap();
+    node.change_disk(DiskAction::Drain, server.path("a")).await.unwrap();
+    until(&node, |all| all[0] == DiskStatus::Drained).await;
+    assert!(is_whole(&node, &on_a).await);
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn a_disk_is_replaced_while_a_thread_is_stuck_on_it() {
+    let server = Server::new();
+    let disks = vec![NodeDisk { folder: server.path("a"), capacity: None }];
+    let node = try_open(&server.path("node"), |config| {
+        (config.disks, config.disk_timeout) = (disks, Duration::from_secs(5))
+    })
+    .unwrap();
+    let kept = file(1, 5);
+    kept.add(&node).await.unwrap();
+    server.hang("a");
+    assert!(!is_whole(&node, &kept).await);
+    assert!(node.change_disk(DiskAction::Replace, server.path("a")).await.unwrap_err().contains("hangs"));
+    server.unmount("a");
+    node.change_disk(DiskAction::Replace, server.path("a")).await.unwrap();
+    kept.add(&node).await.unwrap();
+    assert!(is_whole(&node, &kept).await && node.disks()[1].errors == 0);
 }

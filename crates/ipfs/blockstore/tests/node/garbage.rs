@@ -66,6 +66,21 @@ async fn unpinned_content_goes_when_its_space_is_needed_and_the_oldest_first() {
     assert_eq!(whole().await, [false, true, false, false]);
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn uploads_that_take_each_others_room_are_not_refused_beside_garbage() {
+    let folder = tempfile::tempdir().unwrap();
+    let node = open_small(folder.path(), 60);
+    let client = async |client: u64| {
+        for round in 0..40 {
+            let file = large(100 * client + round, 1 + client as usize % 3);
+            file.add(&node).await.unwrap();
+            node.unpin(file.root).await.unwrap();
+        }
+    };
+    futures_util::future::join_all((0..6).map(client)).await;
+}
+
 #[tokio::test]
 async fn a_little_garbage_in_each_pack_makes_room_too() {
     let folder = tempfile::tempdir().unwrap();

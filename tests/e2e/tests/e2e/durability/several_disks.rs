@@ -9,6 +9,7 @@ use cluster_e2e::{
 };
 use cluster_testkit::{
     content::random_bytes,
+    failing_disk::FailingDisk,
     peer::{ContentNode, Holder::Node, LIMIT, PeerTemplate, TestPeer},
     ports::{free_ports, loopback},
     programs::Programs,
@@ -234,4 +235,24 @@ fn a_drain_and_its_command_outlast_a_kill() {
     peer.peer.kill().and_then(|()| peer.peer.start()).unwrap();
     peer.until_pinned(&cid).unwrap();
     assert!(peer.get(&format!("/ipfs/{cid}"), &[]).unwrap().body == content[0]);
+}
+
+#[test]
+#[ignore = "needs loop-devices"]
+fn a_dead_device_confirms_nothing_from_the_kernels_cache() {
+    let disk = FailingDisk::mount().unwrap();
+    let path = disk.folder().display().to_string();
+    let mut fleet = three_peers(&[(DISKS, &path)]);
+    let [_, removed] = [(); 2].map(|()| add(&mut fleet, MIB, 1));
+    let [peer, other, _] = &fleet.members[..] else { unreachable!() };
+    peer.ctl(&["pin", "rm", &removed]).unwrap();
+    peer.until("all is safe", || Ok(ctl(&peer.peer, &["health", "content"]).code == 0)).unwrap();
+
+    disk.die().unwrap();
+    until_says(peer, &["health", "content"], &format!("the disk {path} of"));
+    let listed = peer.ctl(&["pin", "ls", "--removed"]).unwrap();
+    assert!(listed.contains(&removed) && !listed.contains("GONE"), "{listed}");
+    peer.peer.freeze(true).unwrap();
+    let listed = ctl(&other.peer, &["disks", "ls"]);
+    assert!(listed.err.contains(&format!("the disks of {} are not known", peer.peer.id())), "{listed:?}");
 }
