@@ -23,6 +23,18 @@ pub fn open_with(engine: EngineKind, folder: &Path, budget: u64) -> Result<Arc<d
     }
 }
 
+/// Counts the rows in each tree of the fjall store in `folder`.
+pub fn count_rows(folder: &Path) -> Result<[(Tree, usize); Tree::ALL.len()], OpenError> {
+    let store = open(EngineKind::Fjall, folder)?;
+    Ok(Tree::ALL.map(|tree| {
+        let (mut cursor, mut count) = (Cursor::all(tree), 0);
+        while !cursor.is_done() {
+            count += cursor.next_page(&*store, MAX_PAGE).unwrap().len();
+        }
+        (tree, count)
+    }))
+}
+
 /// Memory budget in bytes. Kept small, so that fjall flushes to SSTables early.
 pub const BUDGET: u64 = 16 * 1024 * 1024;
 

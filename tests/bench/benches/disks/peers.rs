@@ -4,9 +4,15 @@ use crate::content::MIB;
 use anyhow::{Context, Result};
 use cluster_bench::disk_bytes;
 use cluster_e2e::metrics::memory;
-use cluster_testkit::peer::{Holder::Node, TestPeer};
-use std::{fs, path::Path};
+use cluster_testkit::{
+    engines::count_rows,
+    old_stores::copy_store,
+    peer::{Holder::Node, TestPeer},
+};
+use std::{fs, os::unix::fs::MetadataExt, path::Path};
 use tempfile::TempDir;
+
+const STORES: [&str; 2] = ["blocks/index", "store/1"];
 
 pub(crate) fn folders(count: usize) -> Result<Vec<TempDir>> {
     (0..count).map(|_| Ok(TempDir::new()?)).collect()
@@ -25,30 +31,60 @@ pub(crate) fn start(
 }
 
 /// The names of the figures that [`usage`] returns.
-pub(crate) const USAGE: [&str; 7] = [
+pub(crate) const USAGE: [&str; 8] = [
     "anon. memory, MiB",
     "open files",
     "threads",
     "packs, MiB",
     "index, MiB",
     "pinset, MiB",
+    "their journals, MiB",
     "audit log, MiB",
 ];
 
-pub(crate) fn usage(peer: &TestPeer, disks: &[TempDir]) -> Result<[f64; 7]> {
+pub(crate) fn usage(peer: &TestPeer, disks: &[TempDir]) -> Result<[f64; USAGE.len()]> {
     let pid = peer.peer.pid().context("the peer does not run")?;
     let count = |name| fs::read_dir(format!("/proc/{pid}/{name}")).map(|entries| entries.count() as f64);
     let size = |folder: &Path| disk_bytes(folder).map(|bytes| bytes as f64 / MIB as f64);
-    let [index, pinset, audit] =
-        ["blocks/index", "store", "audit"].map(|name| size(&peer.peer.base().join(name)));
+    let base = peer.peer.base();
+    let [index, pinset] =
+        STORES.map(|store| anyhow::Ok((size(&base.join(store))?, journals(&base.join(store))?)));
+    let ((index, of_index), (pinset, of_pinset)) = (index?, pinset?);
     let packs = disks.iter().map(|disk| size(disk.path())).sum::<Result<f64>>()?;
     Ok([
         memory(pid, "RssAnon:") as f64,
         count("fd")?,
         count("task")?,
         packs,
-        index?,
-        pinset?,
-        audit.unwrap_or(0.0),
+        index - of_index,
+        pinset - of_pinset,
+        of_index + of_pinset,
+        size(&base.join("audit")).unwrap_or(0.0),
     ])
+}
+
+/// In MiB. A journal grows to about 64 MiB, and then starts over.
+fn journals(store: &Path) -> Result<f64> {
+    let files = fs::read_dir(store.join("db"))?.filter_map(|entry| Some(entry.ok()?.path()));
+    let journals = files.filter(|path| path.extension().is_some_and(|end| end == "jnl"));
+    Ok(journals
+        .filter_map(|path| path.metadata().ok())
+        .map(|file| file.blocks() as f64 * 512.0 / MIB as f64)
+        .sum())
+}
+
+/// Counts the rows of each tree, in a copy of the peer's stores. The sizes of their files would hide a slow leak.
+pub(crate) fn rows(peer: &TestPeer) -> Result<Vec<(String, usize)>> {
+    let (copy, mut rows) = (TempDir::new()?, Vec::new());
+    peer.peer.freeze(true)?;
+    let copied = STORES
+        .iter()
+        .try_for_each(|store| copy_store(&peer.peer.base().join(store), &copy.path().join(store)));
+    peer.peer.freeze(false).and(copied)?;
+    for store in STORES {
+        rows.extend(
+            count_rows(&copy.path().join(store))?.map(|(tree, count)| (format!("{store}: {tree:?}"), count)),
+        );
+    }
+    Ok(rows)
 }

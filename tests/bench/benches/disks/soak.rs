@@ -5,7 +5,7 @@ use crate::{
     peers::{self, USAGE},
 };
 use anyhow::{Context, Result, ensure};
-use cluster_bench::{cpu_seconds, median};
+use cluster_bench::{cpu_seconds, median, table::Table};
 use cluster_e2e::operator::tenant;
 use cluster_testkit::{dice::Dice, peer::TestPeer};
 use std::{
@@ -19,6 +19,7 @@ use std::{
 const PEERS: usize = 3;
 const PINNED: usize = 256 * MIB;
 const PAGES: usize = 20;
+const QUARTERS: [&str; 4] = ["rows after a quarter", "half", "three quarters", "the whole run"];
 const SETTINGS: [(&str, &str); 4] = [
     ("CLUSTER_CRDT_PRUNEINTERVAL", "5m"),
     ("CLUSTER_EMBEDDED_STORAGEMAX", "400MB"),
@@ -154,7 +155,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     let cpu = || pids.iter().map(|pid| cpu_seconds(*pid)).sum::<Result<f64>>();
     let (files, pages, tally) = Default::default();
     let mut load = Load { peers, tokens, files, pages, dice: Dice::new(1), tally };
-    let mut samples = [const { Vec::new() }; PEERS];
+    let (mut samples, mut rows) = ([const { Vec::new() }; PEERS], Table::default());
     for minute in 1..=options.minutes {
         let before = cpu()?;
         load.run_for_a_minute(minute, options.rate);
@@ -167,9 +168,17 @@ pub(crate) fn run(options: &Options) -> Result<()> {
             println!("  peer {number} | {}", Vec::from_iter(cells).join(" | "));
             samples[number].push(usage);
         }
+        for (_, column) in (1..).zip(QUARTERS).filter(|(count, _)| minute == count * options.minutes / 4) {
+            let mut record = rows.column(column);
+            peers::rows(&load.peers[0])?
+                .iter()
+                .filter(|(_, count)| *count > 0)
+                .for_each(|(tree, count)| record(tree, *count as f64));
+        }
     }
     load.read_everything_back();
     print_trends(&samples);
+    rows.print();
     let health = load.tally.count("health", load.peers[0].ctl(&["health", "content"]));
     println!("{}\nfailed: {}", health.unwrap_or_default(), load.tally.text());
     ensure!(load.tally.0.values().all(|(_, failed)| *failed == 0), "some operations failed");
