@@ -5,8 +5,15 @@ use cluster_datastore::EngineKind;
 use cluster_testkit::{
     engines::{ON_DISK, numbered, numbers, open, write},
     failing_disk::FailingDisk,
+    files::files_below,
 };
-use std::{path::PathBuf, sync::Arc};
+use rustix::fs::{Advice, fadvise};
+use std::{
+    fmt::Debug,
+    fs::{self, File},
+    path::PathBuf,
+    sync::Arc,
+};
 
 fn store_on(disk: &FailingDisk) -> PathBuf {
     disk.folder().join("store")
@@ -52,14 +59,34 @@ fn all_survives(engine: EngineKind, disk: &FailingDisk, store: &dyn Datastore) {
     assert!(block(&*survivor) == block(store), "{engine}: another block");
 }
 
+/// The kernel may evict the unwritten data at any time, and ext4 may then refuse to read it until it is mounted again. That
+/// looks like a bad sector, so the store must not go on without it.
+fn needs_a_reboot(engine: EngineKind, disk: &FailingDisk, refusal: &dyn Debug) {
+    assert!(
+        files_below(&store_on(disk)).unwrap().iter().any(|file| fs::read(file).is_err()),
+        "{engine}: {refusal:?}"
+    );
+    let left = disk.after_power_cut().unwrap();
+    assert_eq!(
+        numbers(&*open(engine, &left.folder().join("store")).unwrap()),
+        Vec::from_iter(0..10),
+        "{engine}"
+    );
+}
+
 #[test]
 #[ignore = "needs loop-devices"]
 fn what_is_stored_after_a_failed_sync_survives_a_power_cut() {
-    for engine in ON_DISK {
+    for (engine, is_evicted) in ON_DISK.into_iter().flat_map(|engine| [(engine, false), (engine, true)]) {
         let disk = FailingDisk::mount().unwrap();
         let store = failed(engine, &disk);
-        store.recover().unwrap();
-        all_survives(engine, &disk, &*store);
+        for file in files_below(&store_on(&disk)).unwrap().iter().filter(|_| is_evicted) {
+            fadvise(File::open(file).unwrap(), 0, None, Advice::DontNeed).unwrap();
+        }
+        match store.recover() {
+            Ok(()) => all_survives(engine, &disk, &*store),
+            Err(refusal) => needs_a_reboot(engine, &disk, &refusal),
+        }
     }
 }
 
@@ -70,7 +97,9 @@ fn the_next_process_does_not_believe_a_failed_sync_either() {
         let disk = FailingDisk::mount().unwrap();
         // Drop the store without closing it, as if the process had been killed.
         drop(failed(engine, &disk));
-        let store = open(engine, &store_on(&disk)).unwrap();
-        all_survives(engine, &disk, &*store);
+        match open(engine, &store_on(&disk)) {
+            Ok(store) => all_survives(engine, &disk, &*store),
+            Err(refusal) => needs_a_reboot(engine, &disk, &refusal),
+        }
     }
 }

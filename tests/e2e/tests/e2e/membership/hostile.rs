@@ -205,6 +205,9 @@ async fn open_all(peer: &RawPeer, count: usize, protocol: impl Fn(usize) -> usiz
 async fn garbage_on_every_protocol_and_topic() {
     let honest = Honest::start(Trust::Everybody).await;
     let hostile = honest.raw_peer().await;
+    // While the send queue is empty. One flood can fill it, and then nothing of the next one arrives.
+    hostile.broadcast_heads(8, |seed| noise(seed, 100)).await;
+    hostile.broadcast_metrics(8, |seed| noise(seed, 100)).await;
     let calls = [
         call_to("Cluster.IDStream"),
         call_to("Cluster.PeerAdd"),
