@@ -130,10 +130,19 @@ impl KuboSetup<'_> {
         }
         adopted.extend(node.import.clone());
         for key in EmbeddedConfig::IMPORT_KEYS {
-            match (of_kubo.get(key), adopted.get(key)) {
-(None, None) => {}
-(Some(kubos), Some(ours)) if kubos == ours => plan.carried.push(format!("Import.{key} = {ours}")),
-(kubos, _) => plan.left.push(format!("Import.{key} = {}: this peer's differs, so a file may get another CID. See ipfs_connector.embedded.import", kubos.map_or("the default", String::as_str))), }
+            let value = of_kubo.get(key);
+            let setting = format!("Import.{key} = {}", value.map_or("the default", String::as_str));
+            if value != adopted.get(key) {
+                plan.left.push(format!(
+                    "{setting}: this peer's differs, so a file may get another CID. See ipfs_connector.embedded.import"
+                ));
+            } else if let Some(value) = value {
+                if !mfs_follows(key, value) {
+                    plan.left
+                        .push(format!("{setting} for the MFS: what `ipfs files` writes may get another CID"));
+                }
+                plan.carried.push(setting);
+            }
         }
     }
 
@@ -178,6 +187,18 @@ impl KuboSetup<'_> {
             }
         }
         Ok(())
+    }
+}
+
+/// The MFS cuts chunks of a fixed size, and shards folders by Kubo's defaults.
+fn mfs_follows(key: &str, value: &str) -> bool {
+    match key {
+        "UnixFSChunker" => value.starts_with("size-"),
+        "UnixFSDirectoryMaxLinks" => value == "0",
+        "UnixFSHAMTDirectoryMaxFanout" => value == "256",
+        "UnixFSHAMTDirectorySizeEstimation" => value == "links",
+        "UnixFSHAMTDirectorySizeThreshold" => matches!(value, "256KiB" | "262144"),
+        _ => true,
     }
 }
 

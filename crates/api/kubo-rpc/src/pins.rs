@@ -172,7 +172,7 @@ async fn all(
 
 /// Fails unless `cid` has a direct pin. Returns the condition that this pin has not changed since.
 async fn while_direct(api: &dyn ClusterApi, cid: Cid) -> Result<Precondition, ProxyError> {
-    match api.allocation(PinKey::from_cid(&cid)).await {
+    match api.own_pin(PinKey::from_cid(&cid)).await {
         Ok((pin, etag)) if pin.depth == PinDepth::DIRECT && pin.kind == PinKind::Data => {
             Ok(Precondition::IfMatch(etag))
         }
@@ -188,7 +188,7 @@ async fn unpin(
     precondition: Precondition,
     head: &Parts,
 ) -> Result<(), ProxyError> {
-    match api.unpin(PinKey::from_cid(&cid), precondition, None, caller(head)).await {
+    match api.unpin_own(PinKey::from_cid(&cid), precondition, caller(head)).await {
         Err(ApiError::NotPinned | ApiError::Submit(SubmitError::Rejected(Rejection::NotPinned))) => {
             Err(ProxyError::NotPinned)
         }

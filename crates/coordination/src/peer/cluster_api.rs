@@ -92,6 +92,22 @@ impl ClusterApi for Peer {
         })
     }
 
+    fn unpin_own(
+        &self,
+        key: PinKey,
+        precondition: Precondition,
+        by: Caller,
+    ) -> BoxFuture<'_, Result<Pin, ApiError>> {
+        Box::pin(async move {
+            match self.unpin(key.clone(), precondition, None, by.clone()).await {
+                Err(refusal @ ApiError::Submit(SubmitError::Rejected(Rejection::Claimed(_)))) => {
+                    self.claims.end_operators_pin(key, &by).await?.ok_or(refusal)
+                }
+                outcome => outcome,
+            }
+        })
+    }
+
     fn resolve(&self, path: IpfsPath) -> BoxFuture<'_, Result<Cid, ApiError>> {
         Box::pin(async move {
             let path = match (path.as_cid(), &self.names, path.as_str().strip_prefix("/ipns/")) {

@@ -282,8 +282,7 @@ impl Draft<'_> {
         let keeps_requests = self.rules == Rules::V2 && !shown.is_request();
         self.claims.retain(|claim| {
             claim.owner != *owner
-                || claim.is_operators_pin()
-                || (claim.is_listed() && !is_meant(claim))
+                || ((claim.is_listed() || claim.is_operators_pin()) && !is_meant(claim))
                 || (keeps_requests && claim.is_request())
         });
         self.own = Some(shown.pin.clone());

@@ -186,6 +186,16 @@ pub trait ClusterApi: MembershipApi + BrowseApi + AddApi + RepairApi {
         by: Caller,
     ) -> BoxFuture<'_, Result<Pin, ApiError>>;
 
+    /// Like [`ClusterApi::unpin`], but the operator is not refused because tenants have the CID too: only its own pin ends.
+    fn unpin_own(
+        &self,
+        key: PinKey,
+        precondition: Precondition,
+        by: Caller,
+    ) -> BoxFuture<'_, Result<Pin, ApiError>> {
+        self.unpin(key, precondition, None, by)
+    }
+
     /// Resolves a path to the CID to pin or unpin.
     fn resolve(&self, path: IpfsPath) -> BoxFuture<'_, Result<Cid, ApiError>>;
 

@@ -5,7 +5,7 @@ use super::{ClaimService, Details, operation};
 use cluster_core::{
     Pin, PinDepth, PinKey, PinOptions,
     access::{Caller, Scopes, weakening},
-    claims::{Action, Admission, Claim, Owner},
+    claims::{Action, Admission, Claim, Owner, Rules},
     pinset::removed,
     ports::{
         cluster_api::{ApiError, PinRequest},
@@ -67,6 +67,18 @@ impl ClaimService {
     ) -> Result<Pin, ApiError> {
         let operation = Operation { precondition, request_id, ..Operation::new(OperationKind::Unpin(key)) };
         Ok(self.request(&by, "unpin", operation, Details::default()).await?.0)
+    }
+
+    /// Ends the operator's pin beside those of tenants. `None` while a member of Raft would apply that differently.
+    pub(crate) async fn end_operators_pin(&self, key: PinKey, by: &Caller) -> Result<Option<Pin>, ApiError> {
+        if self.rules().await? == Rules::V1 {
+            return Ok(None);
+        }
+        let pin = self
+            .apply(key, Action::End { owner: Owner::Operator, request: None }, Precondition::None)
+            .await?;
+        self.pin_service.audit.record_pin(by, "unpin", &pin);
+        Ok(Some(pin))
     }
 
     /// Submits a pin or an unpin if `by` may make it. `action` is for the audit log.
@@ -189,7 +201,11 @@ impl ClaimService {
         let mut holders = removed.as_ref().map(|removed| removed.pin.allocations.clone()).unwrap_or_default();
         holders.retain(|peer| may_hold(peer) && !leaving.contains(peer));
         let found = match owner {
-            Owner::Operator => removed.map(|removed| Claim::new(Owner::Operator, removed.pin)),
+            Owner::Operator => match removed {
+                Some(removed) => Some(Claim::new(Owner::Operator, removed.pin)),
+                // Other claims have kept the CID in the pinset.
+                None => self.unpinned_claim(&owner, key.clone()).await?.filter(Claim::is_request),
+            },
             Owner::Tenant(_) => self.unpinned_claim(&owner, key.clone()).await?,
         };
         let unknown = || {
@@ -221,7 +237,7 @@ impl ClaimService {
         Ok(self.request(&by, "restore", operation, details).await?.0)
     }
 
-    /// Finds the claim that a tenant can restore. What it has not requested comes back as a plain pin.
+    /// Finds the claim that its owner can restore. What it has not requested comes back as a plain pin.
     async fn unpinned_claim(&self, owner: &Owner, key: PinKey) -> Result<Option<Claim>, ApiError> {
         let (tenant, mut own) =
             (self.settings(owner), self.pinset.claims_on(key, Some(owner.clone())).await?);

@@ -34,6 +34,7 @@ fn all_is_as_before(profile: &str, gateway: &str) {
         "own.deny",
         "which is on a denylist",
         "Import.CidVersion = 1",
+        "SizeEstimation = block for the MFS",
         "Pinning.RemoteServices",
         "notes.txt",
         "unpinned blocks, about 1.43 MiB",
@@ -102,6 +103,26 @@ fn private_content_needs_consent_and_unusual_keys_sign() {
         assert!(verdict.contains("Valid: true") && verdict.contains(&cid), "{verdict}");
     }
     assert_eq!(run(&peer, "ipfs key import -f pem-pkcs8-cleartext curve curve.pem"), text(&peer, "curve.id"));
+}
+
+#[test]
+fn an_open_gateway_needs_consent_and_obeys_the_denylists_of_the_user() {
+    let mut peer = TestPeer::start(Holder::Node, &[]).unwrap();
+    let [open, local] = ["0.0.0.0", "127.0.0.1"].map(|ip| format!("/ip4/{ip}/tcp/{}", peer.ipfs.gateway));
+    peer.peer.set_variable("CLUSTER_GATEWAY_LISTENMULTIADDRESS", &open);
+    peer.peer.stop().and_then(|()| peer.start_again()).unwrap();
+    let bad = run(
+        &peer,
+        r"kubo init --profile=test >/dev/null; printf '/key/swarm/psk/1.0.0/\n/base16/\n%064d\n' 5 >kubo/swarm.key
+        mkdir -p home/.config/ipfs/denylists; echo /ipfs/$(echo bad | kubo add -Q) | tee home/.config/ipfs/denylists/a.deny",
+    );
+    let _kubo = start_kubo(&peer);
+    // Only the running peer knows where it listens.
+    Ran::of(adopt(&peer, &[]).env("CLUSTER_GATEWAY_LISTENMULTIADDRESS", local)).fails_with("--allow-public");
+    Ran::of(adopt(&peer, &["--allow-public"]).env("HOME", peer.path("home")).env_remove("XDG_CONFIG_HOME"))
+        .ok();
+    run(&peer, "rm -r home");
+    assert_eq!(peer.get(&bad, &[]).unwrap().status, 410);
 }
 
 #[test]

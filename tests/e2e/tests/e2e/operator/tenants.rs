@@ -38,6 +38,20 @@ fn tenants_share_a_cid(consensus: &'static str) {
         );
     }
     script(&first, &format!("ctl pin rm {cid}")).fails_with("ann, bob");
+    let proxy = |call: &str| answer(&first, PROXY, "", &format!("POST /api/v0/pin/{call}&arg={cid}"));
+    assert!(proxy("rm?").1.contains("not pinned or pinned indirectly"));
+    for depth in ["recursive=false", "recursive=true"] {
+        let calls = ["add", "ls", "rm", "ls"].map(|call| proxy(&format!("{call}?{depth}&name=own")).0);
+        assert_eq!(calls, [200, 200, 200, 500], "{depth}");
+    }
+    first.ctl(&["pin", "restore", &cid]).unwrap();
+    second.until("the operator's pin is back", || Ok(listed(&second, "").contains("| own |"))).unwrap();
+    assert_eq!(proxy("rm?").0, 200);
+    second
+        .until("only the tenants' pins are left", || {
+            Ok(listed(&second, "").contains("|  | PIN | Repl. Factor: 2--2"))
+        })
+        .unwrap();
     assert!(first.ctl(&["tenant", "usage", "bob", "--csv"]).unwrap().ends_with(",1,15,30"));
 
     script_of(&second, &bob, &format!("ctl pin rm --wait {cid}")).ok();

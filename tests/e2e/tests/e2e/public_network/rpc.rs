@@ -38,6 +38,12 @@ fn kubos_command_line_steers_the_public_host() {
         [&key, "kubo/", "/ipfs/bitswap"].iter().all(|text| peers.contains(text))
     });
 
+    let unlisted = network.kubo_with("client", |config| config["Provide"]["Enabled"] = false.into());
+    let file = unlisted.add_random(1 << 20).unwrap();
+    let said =
+        run(&format!("ipfs swarm connect {}; ipfs --timeout 1m pin add {file}", address_of(&unlisted)));
+    assert!(said.ends_with(&format!("pinned {file} recursively")), "{said}");
+
     let (folder, _) = provide_folder(&stranger);
     until("the provider is found", || run(&format!("ipfs routing findprovs -n 1 {folder}")) == other);
     assert!(run(&format!("ipfs --offline cat {folder}/0")).contains("could not find"));

@@ -161,6 +161,11 @@ fn a_gap_in_large_content_fails_a_call_and_a_denied_file_does_not() {
         serde_json::from_slice::<Value>(&answer.body).unwrap()["Cid"]["/"].as_str().unwrap().to_owned()
     };
     let (whole, partial) = (list(EMPTY), list(NOWHERE));
+    // The status of a direct pin says nothing of the blocks below it.
+    let direct = list(&partial);
+    assert_eq!(call(port, &format!("pin/add?arg={direct}&recursive=false"))["Pins"][0], *direct);
+    assert!(call(port, &format!("pin/add?arg={direct}"))["Message"].as_str().unwrap().contains(NOWHERE));
+    assert_eq!(call(port, &format!("pin/ls?arg={direct}"))["Keys"][&direct]["Type"], "direct");
     peer.ctl(&["deny", "add", "--reason", "notice", &large]).unwrap();
     for name in ["pin/add", "name/publish"] {
         let [whole, partial] = [&whole, &partial].map(|cid| call(port, &format!("{name}?arg={cid}")));
