@@ -110,12 +110,14 @@ fn check_usage(machine: &Machine, claims: &[Claim]) -> Result<()> {
     for (name, tenant) in tables_of(machine)?.rows.list::<Tenants>() {
         let own = Vec::from_iter(claims.iter().filter(|claim| claim.owner == name));
         ensure!(own.is_empty() || tenant.removed.is_none(), "a removed tenant has claims: {name}");
-        let sizes = BTreeMap::from_iter(own.iter().filter_map(|claim| Some((claim.pin.cid, claim.size?))));
-        let counted = usage::now(&*machine.store().snapshot()?, &name, 1)?;
+        // Of several claims on a CID the largest counts, and one that no holder has measured counts as it was uploaded.
+let sorted = std::collections::BTreeSet::from_iter(own.iter().map(|claim| (claim.pin.cid, claim.charged())));
+let sizes = BTreeMap::from_iter(sorted);
+let counted = usage::now(&*machine.store().snapshot()?, &name, 1)?;
         let recount = (own.len() as u64, sizes.values().sum());
         ensure!(
             (counted.pins, counted.bytes) == recount,
-            "the counters differ from a recount: {name} on {machine}"
+            "the counters differ from a recount: {name} on {machine} has {counted:?} for {own:?}"
         );
     }
     Ok(())

@@ -66,7 +66,7 @@ impl RepairService {
         let mut groups = Vec::from_iter(sets.iter().map(|(set, pins)| (set, *pins, Vec::new())));
         for (peer, mut unknown) in behind {
             let cause = format!(
-                "{} has not heard of them: check that it trusts their author",
+                "{} has not heard of them: check that it trusts their author, or with Raft that it reaches the leader",
                 self.roster.name_of(&peer)
             );
             problems.push(Problem { pins: unknown, cause, example: None });

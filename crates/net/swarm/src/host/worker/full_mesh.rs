@@ -5,8 +5,8 @@
 use cluster_core::PeerId;
 use sha2::{Digest, Sha256};
 
-/// So many peers forward a ping anyway, in case a connection of the author is dead and not closed yet.
-const FORWARDERS: usize = 1;
+/// So many peers forward it anyway: a dead connection can stay open for longer than a metric lasts, and it may be the one to a forwarder.
+const FORWARDERS: usize = 2;
 
 /// A peer, and the subscribers that it is connected to.
 pub(super) struct Audience(Vec<PeerId>);
@@ -26,15 +26,11 @@ impl Audience {
         (FORWARDERS + 1 < others && others <= reach).then(hash)?.first_chunk().copied()
     }
 
-    /// Returns whether the author of this metric has sent it to everybody whom this peer could forward it to.
-    pub(super) fn has_received(&self, payload: &[u8]) -> bool {
-        self.trailer(usize::MAX).is_some_and(|trailer| payload.ends_with(&trailer))
-    }
-
-    /// Returns whether the peer `own` forwards the pings of `author` even then.
-    pub(super) fn is_forwarder(&self, own: &PeerId, author: &PeerId) -> bool {
+    /// Returns whether the peer `own` has to forward a metric that came straight from its `author`.
+    pub(super) fn must_forward(&self, own: &PeerId, author: &PeerId, payload: &[u8]) -> bool {
         let (before, after) = self.0.split_at(self.0.partition_point(|peer| peer <= author));
         after.iter().chain(before).take(FORWARDERS).any(|peer| peer == own)
+            || self.trailer(usize::MAX).is_none_or(|trailer| !payload.ends_with(&trailer))
     }
 }
 
@@ -43,21 +39,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_peer_forwards_unless_the_author_may_have_missed_somebody() {
+    fn two_peers_forward_unless_the_author_may_have_missed_somebody() {
         let peers = [(); 10].map(|()| PeerId::random());
         let audience = |count: usize| Audience::new(peers[..count].iter().copied());
         let forwarders = |trailer: Option<[u8; 8]>| {
             let payload = Vec::from_iter(b"metric".iter().copied().chain(trailer.into_iter().flatten()));
-            peers[1..]
-                .iter()
-                .filter(|own| {
-                    !audience(10).has_received(&payload) || audience(10).is_forwarder(own, &peers[0])
-                })
-                .count()
+            peers[1..].iter().filter(|own| audience(10).must_forward(own, &peers[0], &payload)).count()
         };
-        assert_eq!(
-            [audience(10).trailer(9), audience(10).trailer(8), audience(9).trailer(9)].map(forwarders),
-            [1, 9, 9]
-        );
+        assert_eq!([audience(10).trailer(9), audience(10).trailer(8), audience(9).trailer(9)].map(forwarders), [2, 9, 9]);
     }
 }

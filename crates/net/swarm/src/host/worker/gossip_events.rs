@@ -4,7 +4,7 @@ use super::Worker;
 use super::full_mesh::Audience;
 use cluster_core::{
     PeerId,
-    metric::PING,
+    
     ports::swarm::{PeerEvent, Verdict},
 };
 use libp2p::{
@@ -39,15 +39,10 @@ impl Worker {
     }
 
     fn must_forward(&self, message: &Message, from: PeerId) -> bool {
-        if message.topic != self.metrics_topic || message.source != Some(from) {
-            return true;
-        }
-        let audience = self.audience();
-        let is_ping = || (self.decode_metric)(&message.data).is_some_and(|metric| metric.name == PING);
-        !audience.has_received(&message.data) || (audience.is_forwarder(&self.shared.own, &from) && is_ping())
-    }
+        message.topic != self.metrics_topic || message.source != Some(from) || self.audience().must_forward(&self.shared.own, &from, &message.data)
+}
 
-    /// Resends our topic subscriptions to an already connected peer.
+/// Resends our topic subscriptions to an already connected peer.
     ///
     /// Gossipsub sends subscriptions only on a peer's first connection. A peer that reconnects after a power cut,
     /// before its old connection has timed out, would never learn them and so would not publish to us. Call this when
