@@ -2,7 +2,7 @@
 
 use crate::content::MIB;
 use anyhow::{Context, Result};
-use cluster_bench::disk_bytes;
+use cluster_bench::{disk_bytes, table::Record};
 use cluster_e2e::metrics::memory;
 use cluster_testkit::{
     engines::count_rows,
@@ -74,17 +74,16 @@ fn journals(store: &Path) -> Result<f64> {
 }
 
 /// Counts the rows of each tree, in a copy of the peer's stores. The sizes of their files would hide a slow leak.
-pub(crate) fn rows(peer: &TestPeer) -> Result<Vec<(String, usize)>> {
-    let (copy, mut rows) = (TempDir::new()?, Vec::new());
+pub(crate) fn record_rows(peer: &TestPeer, record: Record<'_>) -> Result<()> {
+    let copy = TempDir::new()?;
     peer.peer.freeze(true)?;
     let copied = STORES
         .iter()
         .try_for_each(|store| copy_store(&peer.peer.base().join(store), &copy.path().join(store)));
     peer.peer.freeze(false).and(copied)?;
     for store in STORES {
-        rows.extend(
-            count_rows(&copy.path().join(store))?.map(|(tree, count)| (format!("{store}: {tree:?}"), count)),
-        );
+        let counts = count_rows(&copy.path().join(store))?.into_iter().filter(|(_, count)| *count > 0);
+        counts.for_each(|(tree, count)| record(&format!("{store}: {tree:?}"), count as f64));
     }
-    Ok(rows)
+    Ok(())
 }

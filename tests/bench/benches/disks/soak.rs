@@ -12,6 +12,7 @@ use std::{
     collections::BTreeMap,
     fs,
     path::PathBuf,
+    process::Command,
     thread::sleep,
     time::{Duration, Instant},
 };
@@ -123,6 +124,30 @@ impl Load {
         }
     }
 
+    /// Sets the peers' clocks ahead, twice: removed pins and claims are kept for a week, and then their tombstones for a while.
+    fn skip_the_retention(&mut self) -> Result<()> {
+        let library = Command::new("faketime")
+            .args(["-m", "-f", "+0", "printenv", "LD_PRELOAD"])
+            .output()
+            .context("running faketime")?
+            .stdout;
+        for ahead in ["+8d", "+10d"] {
+            self.peers.iter_mut().try_for_each(|peer| peer.peer.stop())?;
+            for peer in &mut self.peers {
+                for (name, value) in [
+                    ("LD_PRELOAD", str::from_utf8(&library)?.trim()),
+                    ("FAKETIME", ahead),
+                    ("FAKETIME_DONT_FAKE_MONOTONIC", "1"),
+                ] {
+                    peer.peer.set_variable(name, value);
+                }
+                peer.start_again()?;
+            }
+            sleep(Duration::from_mins(3));
+        }
+        Ok(())
+    }
+
     fn read_everything_back(&mut self) {
         for peer in &self.peers {
             let files = self.files.iter().map(|(upload, ..)| upload.read_back(peer));
@@ -169,17 +194,17 @@ pub(crate) fn run(options: &Options) -> Result<()> {
             samples[number].push(usage);
         }
         for (_, column) in (1..).zip(QUARTERS).filter(|(count, _)| minute == count * options.minutes / 4) {
-            let mut record = rows.column(column);
-            peers::rows(&load.peers[0])?
-                .iter()
-                .filter(|(_, count)| *count > 0)
-                .for_each(|(tree, count)| record(tree, *count as f64));
+            peers::record_rows(&load.peers[0], &mut rows.column(column))?;
         }
     }
     load.read_everything_back();
     print_trends(&samples);
-    rows.print();
+
     let health = load.tally.count("health", load.peers[0].ctl(&["health", "content"]));
+    load.skip_the_retention()?;
+    peers::record_rows(&load.peers[0], &mut rows.column("ten days later"))?;
+    load.read_everything_back();
+    rows.print();
     println!("{}\nfailed: {}", health.unwrap_or_default(), load.tally.text());
     ensure!(load.tally.0.values().all(|(_, failed)| *failed == 0), "some operations failed");
     Ok(())
