@@ -47,9 +47,9 @@ impl ReqwestConnector {
             let builder =
                 reqwest::Client::builder().connect_timeout(CONNECT_TIMEOUT).pool_idle_timeout(KEEP_UNUSED);
             // By default, an upload would fail when the peer takes no data for 30 s, as while it waits for another peer.
-#[cfg(target_os = "linux")]
-let builder = builder.tcp_user_timeout(None);
-// Loading the system's CA certificates can dominate a short command's run time, so skip it with
+            #[cfg(target_os = "linux")]
+            let builder = builder.tcp_user_timeout(None);
+            // Loading the system's CA certificates can dominate a short command's run time, so skip it with
             // `tls_certs_only([])` unless certificates are verified.
             let builder = match https {
                 Some(CertificateCheck::Full) => builder,

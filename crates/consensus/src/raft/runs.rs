@@ -200,11 +200,11 @@ impl Runs {
     }
 
     /// Returns for how long `peer` has sent nothing, if it ever has.
-pub(super) fn silence_of(&self, peer: &PeerId) -> Option<Duration> {
-self.0.heard.lock().get(peer).map(|heard| heard.spoke.elapsed())
-}
+    pub(super) fn silence_of(&self, peer: &PeerId) -> Option<Duration> {
+        self.0.heard.lock().get(peer).map(|heard| heard.spoke.elapsed())
+    }
 
-/// Records a message from process `run` of `peer`, and returns whether to accept it.
+    /// Records a message from process `run` of `peer`, and returns whether to accept it.
     pub(super) fn hear(&self, peer: PeerId, run: RunId, now: Instant) -> Speaker {
         let mut all = self.0.heard.lock();
         let heard = all.entry(peer).or_insert_with(|| Heard::new(run, now));

@@ -123,7 +123,8 @@ pub(crate) fn reads(programs: &Path, record: Record<'_>) {
 pub(crate) fn many_peers(programs: &Path, record: Record<'_>) {
     let peers = cluster(programs, 24);
     let cpu = || peers.iter().map(|peer| cpu_seconds(peer.peer.pid().unwrap()).unwrap()).sum::<f64>();
-    thread::sleep(Duration::from_secs(20));
+    // Metrics are forwarded for half a minute after the last peer has connected to all.
+    thread::sleep(Duration::from_secs(60));
     let before = cpu();
     thread::sleep(Duration::from_secs(30));
     record("an idle peer among 24, % of a core", (cpu() - before) * 100.0 / 30.0 / 24.0);

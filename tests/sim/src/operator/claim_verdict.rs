@@ -17,7 +17,7 @@ use cluster_core::{
     tables::{Claims, Tenants},
 };
 use cluster_runtime::now;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) fn live_claims(machine: &Machine) -> Result<Vec<Claim>> {
     let rows = tables_of(machine)?.rows;
@@ -111,9 +111,9 @@ fn check_usage(machine: &Machine, claims: &[Claim]) -> Result<()> {
         let own = Vec::from_iter(claims.iter().filter(|claim| claim.owner == name));
         ensure!(own.is_empty() || tenant.removed.is_none(), "a removed tenant has claims: {name}");
         // Of several claims on a CID the largest counts, and one that no holder has measured counts as it was uploaded.
-let sorted = std::collections::BTreeSet::from_iter(own.iter().map(|claim| (claim.pin.cid, claim.charged())));
-let sizes = BTreeMap::from_iter(sorted);
-let counted = usage::now(&*machine.store().snapshot()?, &name, 1)?;
+        let sorted = BTreeSet::from_iter(own.iter().map(|claim| (claim.pin.cid, claim.charged())));
+        let sizes = BTreeMap::from_iter(sorted);
+        let counted = usage::now(&*machine.store().snapshot()?, &name, 1)?;
         let recount = (own.len() as u64, sizes.values().sum());
         ensure!(
             (counted.pins, counted.bytes) == recount,

@@ -1,9 +1,12 @@
 //! The status of this member, for operators.
 
-use std::time::Duration;
 use super::{Current, NodeId, RaftNode};
-use cluster_core::{PeerId, ports::consensus::{RaftHealth, RaftMember, RaftState}};
+use cluster_core::{
+    PeerId,
+    ports::consensus::{RaftHealth, RaftMember, RaftState},
+};
 use openraft::{Instant as _, async_runtime::WatchReceiver as _};
+use std::time::Duration;
 
 /// After so many election timeouts, a silent leader is reported.
 const SILENT_ELECTIONS: u32 = 5;
@@ -39,7 +42,7 @@ impl RaftNode {
         let metrics = metrics.borrow_watched();
         health.leader = metrics.current_leader.map(|node| node.peer());
         health.failure = health.failure.or_else(|| self.silent_leader(health.leader?));
-health.term = metrics.current_term;
+        health.term = metrics.current_term;
         health.last = metrics.last_log_index;
         health.committed = metrics.cluster_committed.map(|id| id.index);
         health.applied = instance.progress.borrow().map(|position| position.index);
@@ -62,10 +65,13 @@ health.term = metrics.current_term;
         health
     }
 
-/// While the other members hear the leader, they elect no new one, and this member sees no lag.
-fn silent_leader(&self, leader: PeerId) -> Option<String> {
-let limit = Duration::from_millis(self.settings.election_timeout_max) * SILENT_ELECTIONS;
-let silence = self.caller.runs.silence_of(&leader).filter(|silence| *silence > limit)?;
-Some(format!("this peer has not heard the leader for {} s, and may be behind: check the network between them", silence.as_secs()))
-}
+    /// While the other members hear the leader, they elect no new one, and this member sees no lag.
+    fn silent_leader(&self, leader: PeerId) -> Option<String> {
+        let limit = Duration::from_millis(self.settings.election_timeout_max) * SILENT_ELECTIONS;
+        let silence = self.caller.runs.silence_of(&leader).filter(|silence| *silence > limit)?;
+        Some(format!(
+            "this peer has not heard the leader for {} s, and may be behind: check the network between them",
+            silence.as_secs()
+        ))
+    }
 }

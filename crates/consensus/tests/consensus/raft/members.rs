@@ -74,6 +74,21 @@ fn a_peer_that_does_not_catch_up_gets_no_vote() {
 }
 
 #[test]
+fn a_member_reports_a_leader_that_it_does_not_hear() {
+    simulate(async {
+        let mut cluster = Cluster::start(1000).await;
+        let member = &cluster.members[(cluster.leader().await + 1) % 3];
+        member.consensus().submit(add(1)).await.unwrap();
+        cluster.wires.cut_off(member.peer);
+        let warning = until("a warning", || async { member.node().status().failure }).await;
+        assert!(warning.contains("has not heard the leader"), "{warning}");
+        cluster.wires.reconnect(member.peer);
+        until("no warning", || async { member.node().status().failure.is_none().then_some(()) }).await;
+        cluster.stop().await;
+    });
+}
+
+#[test]
 fn a_voter_loses_its_vote_and_gets_it_back() {
     simulate(async {
         let mut cluster = Cluster::start(1000).await;

@@ -68,7 +68,7 @@ pub struct RaftHealth {
     /// The state of this peer.
     pub state: RaftState,
     /// The cause of the failure in state [`RaftState::Failed`]. In other states, an optional warning that two processes
-    /// share a peer ID, or that a peer belongs to another cluster.
+    /// share a peer ID, that a peer belongs to another cluster, or that the leader is silent.
     pub failure: Option<String>,
     /// The leader, as far as this peer knows.
     pub leader: Option<PeerId>,

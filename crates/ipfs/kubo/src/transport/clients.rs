@@ -57,11 +57,11 @@ impl Clients {
             .connect_timeout(self.connect_timeout)
             .pool_max_idle_per_host(self.max_idle);
         #[cfg(target_os = "linux")]
-{
-// By default, an upload would fail when Kubo takes no data for 30 s, as while it collects garbage.
-client = client.tcp_user_timeout(None);
-}
-if !self.endpoint.is_tls() {
+        {
+            // By default, an upload would fail when Kubo takes no data for 30 s, as while it collects garbage.
+            client = client.tcp_user_timeout(None);
+        }
+        if !self.endpoint.is_tls() {
             // Without TLS, do not read the system's certificates: that takes time, and fails on systems that have none.
             client = client.tls_certs_only([]);
         }

@@ -78,6 +78,7 @@ pub(super) struct Worker {
     heads_topic: TopicHash,
     /// Up to so many subscribers, a broadcast of this peer goes to each of them directly.
     direct_reach: usize,
+    full_mesh: full_mesh::FullMesh,
     own_addresses: OwnAddresses,
     connections: HashMap<ConnectionId, Connection>,
     limits: ConnectionManagerConfig,
@@ -123,6 +124,7 @@ impl Worker {
             heads_topic: heads.hash(),
             own_addresses: OwnAddresses::new(&config.announce, &config.no_announce),
             direct_reach: super::gossip::direct_reach(&config.pubsub),
+            full_mesh: Default::default(),
             connections: HashMap::new(),
             limits: config.connection_manager,
             dialling: DialPlan::new(Instant::now()),
@@ -411,6 +413,7 @@ impl Worker {
         self.on_dialling_tick(now);
         self.use_relays(now);
         self.check_topics(now);
+        self.resend_metrics_if_due();
     }
 
     /// Syncs the swarm's blocklist with `State::forgotten`: disconnects and blocks removed peers, and unblocks

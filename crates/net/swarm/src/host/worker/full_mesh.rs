@@ -1,51 +1,142 @@
 //! Saves forwarding a metric that its author has sent to everybody (reference/wire-protocol.md#metric-messages).
 //!
-//! Gossipsub would have each of n peers receive it n times, and check its signature each time.
+//! Gossipsub would have each of n peers receive it n times, and check its signature each time. But a dead connection stays open for
+//! longer than a metric lasts. So a peer that misses a metric sends its own without the trailer, and that makes all resend and forward.
 
-use cluster_core::PeerId;
+use cluster_core::{Metric, PeerId, UnixMillis};
 use sha2::{Digest, Sha256};
+use std::{collections::HashMap, time::Duration};
 
-/// So many peers forward it anyway: a dead connection can stay open for longer than a metric lasts, and it may be the one to a forwarder.
-const FORWARDERS: usize = 2;
+/// The least and the most time for which one metric without the trailer has all others forwarded. Between them, its lifetime counts.
+const FORWARD_FOR: (Duration, Duration) = (Duration::from_secs(30), Duration::from_mins(10));
 
-/// A peer, and the subscribers that it is connected to.
-pub(super) struct Audience(Vec<PeerId>);
+/// Stands for a peer and the subscribers that it is connected to.
+pub(super) type Trailer = [u8; 8];
 
-impl Audience {
-    pub(super) fn new(peers: impl Iterator<Item = PeerId>) -> Self {
-        let mut peers = Vec::from_iter(peers);
-        peers.sort_unstable();
-        Self(peers)
+/// Returns `None` in a small cluster, or beyond the direct `reach` of a peer, where nothing is to gain.
+pub(super) fn trailer(mut peers: Vec<PeerId>, reach: usize) -> Option<Trailer> {
+    peers.sort_unstable();
+    let hash =
+        || peers.iter().fold(Sha256::new(), |hash, peer| hash.chain_update(peer.to_bytes())).finalize();
+    (3..=reach).contains(&peers.len().saturating_sub(1)).then(hash)?.first_chunk().copied()
+}
+
+#[derive(Default)]
+pub(super) struct FullMesh {
+    /// The latest own metrics that had a trailer, without it, and with their expiry.
+    own: HashMap<String, (Vec<u8>, UnixMillis)>,
+    /// When each metric of another peer is overdue.
+    due: HashMap<(PeerId, String), UnixMillis>,
+    forward_until: UnixMillis,
+    must_resend: bool,
+}
+
+impl FullMesh {
+    /// Returns what to send for an own metric.
+    pub(super) fn on_publish(
+        &mut self,
+        metric: Metric,
+        mut payload: Vec<u8>,
+        trailer: Option<Trailer>,
+    ) -> Vec<u8> {
+        self.own.remove(&metric.name);
+        if let Some(trailer) = trailer {
+            self.own.insert(metric.name, (payload.clone(), metric.expires.millis()));
+            payload.extend(trailer);
+        }
+        payload
     }
 
-    /// Returns what the author appends to a metric. Nothing is to gain in a small cluster, or beyond its direct `reach`.
-    pub(super) fn trailer(&self, reach: usize) -> Option<[u8; 8]> {
-        let others = self.0.len().saturating_sub(1);
-        let hash =
-            || self.0.iter().fold(Sha256::new(), |hash, peer| hash.chain_update(peer.to_bytes())).finalize();
-        (FORWARDERS + 1 < others && others <= reach).then(hash)?.first_chunk().copied()
+    /// Takes an accepted metric, and returns whether to forward it. `has_trailer` says whether it ends in this peer's trailer.
+    pub(super) fn on_metric(&mut self, metric: Metric, has_trailer: bool, now: UnixMillis) -> bool {
+        let (lifetime, key) = (metric.expires.millis().since(now), (metric.peer, metric.name));
+        if has_trailer {
+            // Its author renews it after half of its lifetime.
+            self.due.insert(key, now.plus(lifetime * 2 / 3));
+        } else {
+            self.due.remove(&key);
+            self.must_resend |= self.forward_until <= now;
+            self.forward_until =
+                self.forward_until.max(now.plus(lifetime.clamp(FORWARD_FOR.0, FORWARD_FOR.1)));
+        }
+        now < self.forward_until
     }
 
-    /// Returns whether the peer `own` has to forward a metric that came straight from its `author`.
-    pub(super) fn must_forward(&self, own: &PeerId, author: &PeerId, payload: &[u8]) -> bool {
-        let (before, after) = self.0.split_at(self.0.partition_point(|peer| peer <= author));
-        after.iter().chain(before).take(FORWARDERS).any(|peer| peer == own)
-            || self.trailer(usize::MAX).is_none_or(|trailer| !payload.ends_with(&trailer))
+    /// Returns the own metrics to send again.
+    pub(super) fn on_tick(&mut self, now: UnixMillis) -> Vec<Vec<u8>> {
+        let is_overdue = self.due.extract_if(|_, due| *due <= now).count() > 0;
+        let must_resend = std::mem::take(&mut self.must_resend) || is_overdue;
+        self.own
+            .values()
+            .filter(|(_, expires)| must_resend && now < *expires)
+            .map(|(payload, _)| payload.clone())
+            .collect()
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use cluster_core::metric::UnixNanos;
+
+    const PEERS: usize = 5;
+
+    /// Runs a cluster whose link between the peers 0 and 1 is `dead` in some seconds. Fails if a metric expires anywhere, and returns
+    /// the last second in which one was forwarded.
+    fn last_forwarded(phase: u64, dead: std::ops::Range<u64>, is_first_a_go_peer: bool) -> u64 {
+        let ids = [(); PEERS].map(|()| PeerId::random());
+        let (mut peers, trailer) = (ids.map(|_| FullMesh::default()), trailer(ids.to_vec(), PEERS));
+        let (mut expiry, mut last) = ([[30; PEERS]; PEERS], 0);
+        let metric = |author: usize, expires: u8| Metric {
+            name: "ping".to_owned(),
+            peer: ids[author],
+            value: String::new(),
+            expires: UnixNanos::from_millis(UnixMillis(1000 * u64::from(expires))),
+            valid: true,
+            weight: 0,
+            partitionable: false,
+            received_at: UnixNanos(0),
+        };
+        for (second, author) in (0..220).flat_map(|second| (0..PEERS).map(move |author| (second, author))) {
+            let (now, expires) = (UnixMillis(1000 * second), second as u8 + 30);
+            let mut sent = peers[author].on_tick(now);
+            if (second + phase * author as u64).is_multiple_of(15) {
+                let trailer = trailer.filter(|_| author > 0 || !is_first_a_go_peer);
+                sent.push(peers[author].on_publish(metric(author, expires), vec![expires], trailer));
+            }
+            for payload in sent {
+                let mut is_forwarded = false;
+                for to in (0..PEERS).rev().filter(|to| *to != author) {
+                    if is_forwarded || to + author != 1 || !dead.contains(&second) {
+                        is_forwarded |=
+                            peers[to].on_metric(metric(author, payload[0]), payload.len() > 1, now);
+                        expiry[author][to] = payload[0].into();
+                    }
+                }
+                last = if is_forwarded { second } else { last };
+            }
+            assert!(
+                (0..PEERS).all(|to| to == author || second + 5 < expiry[author][to]),
+                "{phase} {dead:?} {second}"
+            );
+        }
+        last
+    }
 
     #[test]
-    fn two_peers_forward_unless_the_author_may_have_missed_somebody() {
+    fn a_dead_link_lets_no_metric_expire_and_nothing_is_forwarded_without_one() {
+        for (phase, cut) in (0..15).flat_map(|phase| (30..45).map(move |cut| (phase, cut))) {
+            assert!((cut..cut + 130).contains(&last_forwarded(phase, cut..cut + 90, false)));
+            assert!(last_forwarded(phase, cut..cut + 90, true) > 200);
+        }
+        assert_eq!(last_forwarded(1, 0..0, false), 0);
+    }
+
+    #[test]
+    fn a_trailer_stands_for_all_peers_within_reach() {
         let peers = [(); 10].map(|()| PeerId::random());
-        let audience = |count: usize| Audience::new(peers[..count].iter().copied());
-        let forwarders = |trailer: Option<[u8; 8]>| {
-            let payload = Vec::from_iter(b"metric".iter().copied().chain(trailer.into_iter().flatten()));
-            peers[1..].iter().filter(|own| audience(10).must_forward(own, &peers[0], &payload)).count()
-        };
-        assert_eq!([audience(10).trailer(9), audience(10).trailer(8), audience(9).trailer(9)].map(forwarders), [2, 9, 9]);
+        let all = trailer(peers.to_vec(), 9);
+        assert!(all.is_some() && all == trailer(peers.into_iter().rev().collect(), 9));
+        assert!(all != trailer(peers[1..].to_vec(), 9) && trailer(peers.to_vec(), 8).is_none());
     }
 }

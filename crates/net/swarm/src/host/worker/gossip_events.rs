@@ -1,10 +1,11 @@
 //! Sends gossip, and decides whether received gossip is accepted.
 
-use super::Worker;
-use super::full_mesh::Audience;
+use super::{
+    Worker,
+    full_mesh::{self, Trailer},
+};
 use cluster_core::{
     PeerId,
-    
     ports::swarm::{PeerEvent, Verdict},
 };
 use libp2p::{
@@ -27,22 +28,36 @@ impl Worker {
     }
 
     pub(super) fn publish_metric(&mut self, mut payload: Vec<u8>) {
-        payload.extend(self.audience().trailer(self.direct_reach).into_iter().flatten());
+        if let Some(metric) = (self.decode_metric)(&payload) {
+            payload = self.full_mesh.on_publish(metric, payload, self.trailer());
+        }
         self.publish(self.metrics_topic.clone(), payload);
     }
 
-    fn audience(&self) -> Audience {
+    pub(super) fn resend_metrics_if_due(&mut self) {
+        for payload in self.full_mesh.on_tick(cluster_runtime::now()) {
+            self.publish(self.metrics_topic.clone(), payload);
+        }
+    }
+
+    fn trailer(&self) -> Option<Trailer> {
         let all = self.swarm.behaviour().gossip.all_peers();
         let subscribers =
             all.filter(|(_, topics)| topics.contains(&&self.metrics_topic)).map(|(peer, _)| *peer);
-        Audience::new(subscribers.chain([self.shared.own]))
+        full_mesh::trailer(subscribers.chain([self.shared.own]).collect(), self.direct_reach)
     }
 
-    fn must_forward(&self, message: &Message, from: PeerId) -> bool {
-        message.topic != self.metrics_topic || message.source != Some(from) || self.audience().must_forward(&self.shared.own, &from, &message.data)
-}
+    fn must_forward(&mut self, message: &Message, from: PeerId) -> bool {
+        let metric = (message.topic == self.metrics_topic).then(|| (self.decode_metric)(&message.data));
+        metric.flatten().is_none_or(|metric| {
+            let has_trailer = self.swarm.is_connected(&metric.peer)
+                && self.trailer().is_some_and(|trailer| message.data.ends_with(&trailer));
+            self.full_mesh.on_metric(metric, has_trailer, cluster_runtime::now())
+                || message.source != Some(from)
+        })
+    }
 
-/// Resends our topic subscriptions to an already connected peer.
+    /// Resends our topic subscriptions to an already connected peer.
     ///
     /// Gossipsub sends subscriptions only on a peer's first connection. A peer that reconnects after a power cut,
     /// before its old connection has timed out, would never learn them and so would not publish to us. Call this when
