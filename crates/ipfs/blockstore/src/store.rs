@@ -193,6 +193,7 @@ impl BlockStore {
     fn read_record(&self, key: &[u8], location: Location) -> Result<Option<Bytes>> {
         self.disk_of(location.pack)?
             .map_or(Ok(None), |disk| pack_file::read(disk, disk::Io::Read(location.pack), key, location))
+            .inspect_err(|_| _ = self.due.unreadable.lock().insert(location.pack, key.to_vec()))
     }
 
     /// Reads the block that was at `location` a moment ago. A damaged block is dropped, and then counts as missing.

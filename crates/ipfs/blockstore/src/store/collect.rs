@@ -169,19 +169,20 @@ impl BlockStore {
             cancel.check()?;
             self.locate_and_keep(key).map(drop)
         })?;
-        let doubt = (!self.walk_roots(cancel, |_| Ok(()))?).then(super::disk_failed);
+        let of_roots = self.walk_roots(cancel, |_| Ok(()))?;
         let running = self.pinning.lock().walking.clone();
         running.iter().try_for_each(|pin| self.walk(pin, cancel, |_| Ok(())).map(drop))?;
-        match self.count_pins(cancel)? {
-            MissingBlocks::Nothing => self.forget_lost().map(|()| doubt),
-            MissingBlocks::Leaves => Ok(doubt),
-            MissingBlocks::Links { root, missing } => Ok(Some(IpfsError::Storage {
-                cause: format!(
-                    "no garbage was collected: the pin {root} has lost the block {missing}, so it is not known which other \
-                     blocks it needs. Wait until the block is fetched again, or remove the pin"
-                ),
-            })),
-        }
+        let (what, root, missing) = match (self.count_pins(cancel)?, of_roots) {
+            (MissingBlocks::Links { root, missing }, _) => ("pin", root, missing),
+            (_, MissingBlocks::Links { root, missing }) => ("file system", root, missing),
+            (MissingBlocks::Nothing, MissingBlocks::Nothing) => return self.forget_lost().map(|()| None),
+            _ => return Ok(None),
+        };
+        let cause = format!(
+            "no garbage was collected: the {what} {root} has lost the block {missing}, so it is not known which other \
+             blocks it needs. Wait until the block is fetched again, or remove the {what}"
+        );
+        Ok(Some(IpfsError::Storage { cause }))
     }
 
     fn sweep(

@@ -17,7 +17,7 @@ use cluster_core::ports::datastore::{Batch, Cursor, Durability};
 use cluster_unixfs::LongCid;
 use std::sync::atomic::Ordering::SeqCst;
 
-/// Which blocks are missing from pins that were once whole.
+/// Which blocks are missing from pins or file systems that once had them.
 pub(super) enum MissingBlocks {
     Nothing,
     Leaves,
@@ -26,6 +26,20 @@ pub(super) enum MissingBlocks {
         root: Box<Cid>,
         missing: Box<LongCid>,
     },
+}
+
+impl MissingBlocks {
+    pub(super) fn add(&mut self, root: Cid, block: LongCid, may_link: bool) {
+        if may_link {
+            *self = Self::Links { root: root.into(), missing: block.into() };
+        } else if matches!(self, Self::Nothing) {
+            *self = Self::Leaves;
+        }
+    }
+
+    pub(super) fn are_links_known(&self) -> bool {
+        !matches!(self, Self::Links { .. })
+    }
 }
 
 impl BlockStore {
@@ -86,7 +100,7 @@ impl BlockStore {
                 }
             }
         }
-        self.due.is_blocked.store(matches!(missing, MissingBlocks::Links { .. }), SeqCst);
+        self.due.is_blocked.store(!missing.are_links_known(), SeqCst);
         self.due.has_reported.store(true, SeqCst);
         Ok(missing)
     }
@@ -95,14 +109,10 @@ impl BlockStore {
         let (mut is_whole, was_whole) = (true, pin.health != Health::Unfinished);
         let blocks = self.walk(&pin, cancel, |visit| {
             is_whole &= matches!(visit, Visit::Stored(_));
-            match visit {
-                Visit::Missing { cid, may_link: true } if was_whole || self.is_hidden(&cid)? => {
-                    *missing = MissingBlocks::Links { root: pin.cid.into(), missing: cid.into() };
-                }
-                Visit::Missing { .. } if was_whole && matches!(missing, MissingBlocks::Nothing) => {
-                    *missing = MissingBlocks::Leaves
-                }
-                _ => {}
+            if let Visit::Missing { cid, may_link } = visit
+                && (was_whole || (may_link && self.is_hidden(&cid)?))
+            {
+                missing.add(pin.cid, cid, may_link);
             }
             Ok(())
         })?;

@@ -6,8 +6,8 @@
 
 use super::{
     BlockStore, Cancel, Result,
-    counts::MissingBlocks,
-    ledger::Use,
+    ledger::{self, Use},
+    marks::Marks,
     meta_number,
     rows::{self, META, OLD_GARBAGE},
     uploads::ABORTED,
@@ -19,7 +19,7 @@ use std::{ops::Range, time::Instant};
 const REST_FACTOR: u32 = 100;
 
 impl BlockStore {
-    /// Returns the stamps of the old garbage. That of an aborted upload says nothing about when a block was last used.
+    /// Returns the stamps of the old garbage. An aborted upload may leave blocks that others need, so those count only after a search.
     pub(super) fn old_garbage(&self) -> Result<Option<Range<u64>>> {
         Ok(meta_number(&*self.index, OLD_GARBAGE)?.map(|limit| ABORTED + 1..limit))
     }
@@ -49,17 +49,30 @@ impl BlockStore {
             self.due.stamp()
         };
         self.update_counts(cancel)?;
-        let are_links_known = !matches!(self.count_pins(cancel)?, MissingBlocks::Links { .. })
-            && self.walk_roots(cancel, |blocks| {
-                let mut packs = self.packs()?;
-                packs.change(blocks.iter(), |used| match used {
-                    Use::Unpinned(stamp) => Use::Unpinned(stamp.max(limit)),
-                    other => other,
-                })?;
-                packs.commit(Batch::new(), Durability::Lazy)
-            })?;
+        let mut aborted = Marks::default();
+        for (number, _) in self.packs_where(|pack| pack.unpinned_bytes > 0)? {
+            cancel.check()?;
+            let entries = ledger::of_pack(&*self.index, number)?.into_iter();
+            entries
+                .filter(|(_, entry)| entry.used == Use::Unpinned(ABORTED))
+                .for_each(|(place, _)| _ = aborted.insert(place));
+        }
+        let are_links_known = self.count_pins(cancel)?.are_links_known()
+            && self
+                .walk_roots(cancel, |blocks| {
+                    let mut packs = self.packs()?;
+                    packs.change(blocks.iter(), |used| match used {
+                        Use::Unpinned(stamp) => Use::Unpinned(stamp.max(limit)),
+                        other => other,
+                    })?;
+                    packs.commit(Batch::new(), Durability::Lazy)
+                })?
+                .are_links_known();
         let (mut packs, mut batch) = (self.packs()?, Batch::new());
         if are_links_known && faults(&packs) == before {
+            packs.change(aborted.iter(), |used| {
+                if used == Use::Unpinned(ABORTED) { Use::Unpinned(ABORTED + 1) } else { used }
+            })?;
             batch.put(META, OLD_GARBAGE, rows::number_row(limit));
         }
         packs.commit(batch, Durability::Lazy)

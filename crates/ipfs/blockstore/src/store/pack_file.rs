@@ -94,8 +94,14 @@ pub(super) fn read(
     });
     match read {
         Err(error) if is_damage(&error) || disk.id().is_none() => Ok(None),
-        // Such as a stale handle or a lost permission. The block's pins must not pass for whole.
-        Err(error) if error.raw_os_error().is_some() && !is_shortage(&error) => Ok(None),
+        // Such as a stale handle. A missing permission says nothing about the block, and the operator must see it.
+        Err(error)
+            if error.raw_os_error().is_some()
+                && !is_shortage(&error)
+                && error.kind() != io::ErrorKind::PermissionDenied =>
+        {
+            Ok(None)
+        }
         read => read.map(Some).map_err(|error| file_failed(&path(&disk.packs, pack), &error)),
     }
 }

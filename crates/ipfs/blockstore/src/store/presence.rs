@@ -33,6 +33,12 @@ impl BlockStore {
         // A failure takes the disk out of service, which shows below.
         self.disks.in_service().for_each(|(_, disk)| _ = disk.queue(Io::Lookup, Disk::probe_uncached));
         self.look_for_short_packs()?;
+        // Any pin may need these packs.
+        let unreadable = self.due.unreadable.lock().clone();
+        for (pack, key) in unreadable {
+            self.drop_if_damaged(&key)?;
+            self.due.unreadable.lock().remove(&pack);
+        }
         let mut held = Vec::new();
         for pin in pins {
             if self.pin_status(&pin.cid)? == pin.status && self.get(&lengthen(&pin.cid))?.is_some() {

@@ -2,6 +2,7 @@
 
 use super::{
     BlockStore, Cancel, Result, Upload, all_rows,
+    counts::MissingBlocks,
     marks::Marks,
     rows::{self, META, NodePin, VERSION},
     walk::Visit,
@@ -47,17 +48,24 @@ impl BlockStore {
         self.hand_over(upload, batch, durability)
     }
 
-    /// Passes the blocks of each to `found`. A running collection keeps them. Returns false if a failed disk hides some of their links.
-    pub(super) fn walk_roots(&self, cancel: &Cancel, found: impl Fn(Marks) -> Result<()>) -> Result<bool> {
-        let mut is_complete = true;
+    /// Passes the blocks of each to `found`. A running collection keeps them.
+    pub(super) fn walk_roots(
+        &self,
+        cancel: &Cancel,
+        found: impl Fn(Marks) -> Result<()>,
+    ) -> Result<MissingBlocks> {
+        let mut missing = MissingBlocks::Nothing;
         for (_, root) in self.roots()? {
-            self.walk(&NodePin::unfinished(root.cid, PinDepth::RECURSIVE), cancel, |visit| {
-                is_complete &=
-                    !matches!(visit, Visit::Missing { cid, may_link: true } if self.is_hidden(&cid)?);
+            let blocks = self.walk(&NodePin::unfinished(root.cid, PinDepth::RECURSIVE), cancel, |visit| {
+                if let Visit::Missing { cid, may_link } = visit
+                    && self.last_location(&rows::key_of(&cid))?.is_some()
+                {
+                    missing.add(root.cid, cid, may_link);
+                }
                 Ok(())
-            })
-            .and_then(&found)?;
+            })?;
+            found(blocks)?;
         }
-        Ok(is_complete)
+        Ok(missing)
     }
 }

@@ -53,6 +53,8 @@ pub(super) struct PendingUpkeep {
     pub(super) drains: Mutex<super::drain::Drains>,
     /// Packs to verify at once.
     suspect_packs: Mutex<VecDeque<u64>>,
+    /// For each pack whose read has failed without a sign of damage, the key of that block.
+    pub(super) unreadable: Mutex<BTreeMap<u64, Vec<u8>>>,
     /// The packs that were found too short, with their lengths then.
     pub(super) short_packs: Mutex<BTreeMap<u64, u64>>,
     /// Says whether the pinset may be behind, so that garbage may turn out to be needed.
@@ -78,6 +80,7 @@ impl PendingUpkeep {
             next_garbage_search: Instant::now().into(),
             suspect_packs: Mutex::default(),
             short_packs: Mutex::default(),
+            unreadable: Mutex::default(),
             is_behind: OnceLock::new(),
             broken: Mutex::default(),
             restored: Mutex::default(),

@@ -225,6 +225,8 @@ impl BlockStore {
             if let Err(error) = self.release_as_of(upload, ABORTED) {
                 tracing::warn!(target: "node", %error, "cannot free the blocks of an aborted upload now; trying again in an hour");
             }
+            // A new stamp makes the search for old garbage due.
+            self.due.stamp();
         }
     }
 

@@ -1,15 +1,11 @@
 //! A node with several disks. Renaming a folder stands for unmounting it.
 
-use super::{is_pinned, packs};
+use super::{is_pinned, packs, set_mfs};
 use cluster_blockstore::{Node, back_up};
 use cluster_core::{
     PinDepth,
     disk::{DiskAction, DiskStatus, NodeDisk},
-    ports::{
-        ContentBlocks, IpfsConnector,
-        datastore::Durability,
-        kept_roots::{KeptRoot, KeptRoots},
-    },
+    ports::{ContentBlocks, IpfsConnector},
 };
 use cluster_testkit::{
     content::{FileBlocks, pin},
@@ -192,17 +188,21 @@ async fn packs_may_be_moved_or_copied_by_hand_but_the_disk_of_another_peer_is_re
 
 #[tokio::test]
 async fn a_node_that_is_full_of_garbage_makes_room_for_what_a_dead_disk_had() {
-    let (server, large) = (Server::new(), |seed| FileBlocks::random(seed, 48, 256 << 10).unwrap());
-    let (node, on_a, garbage) = (server.open("a=30MB b=30MB"), large(1), large(2));
-    on_a.add(&node).await.unwrap();
-    garbage.add(&node).await.unwrap();
-    node.unpin(garbage.root).await.unwrap();
-    node.upkeep().await.unwrap();
-    server.unmount("a");
-    until(&node, |all| all[0] == DiskStatus::Failed).await;
-    node.upkeep().await.unwrap();
-    on_a.add(&node).await.unwrap();
-    assert!(is_whole(&node, &on_a).await && !is_whole(&node, &garbage).await);
+    for is_aborted in [false, true] {
+        let (server, large) =
+            (Server::new(), |seed, chunks| FileBlocks::random(seed, chunks, 256 << 10).unwrap());
+        let (node, on_a) = (server.open("a=30MB b=30MB"), large(1, 48));
+        on_a.add(&node).await.unwrap();
+        let garbage = large(2, if is_aborted { 200 } else { 48 });
+        assert_eq!(garbage.add(&node).await.is_err(), is_aborted);
+        node.unpin(garbage.root).await.unwrap();
+        node.upkeep().await.unwrap();
+        server.unmount("a");
+        until(&node, |all| all[0] == DiskStatus::Failed).await;
+        node.upkeep().await.unwrap();
+        on_a.add(&node).await.unwrap();
+        assert!(is_whole(&node, &on_a).await && !is_whole(&node, &garbage).await);
+    }
 }
 
 #[tokio::test]
@@ -275,10 +275,8 @@ async fn an_mfs_keeps_blocks_that_were_unpinned_before_an_outage() {
     for is_unpinned_again in [false, true] {
         let server = Server::new();
         let (node, split) = with_split_garbage(&server).await;
-        let (staged, root) = (node.stage(), KeptRoot { cid: split.root, note: Vec::new() });
-        staged.put(split.blocks.clone()).await.unwrap();
-        staged.set("mfs".to_owned(), Some(root), Durability::Flushed).await.unwrap();
-        drop((staged, node));
+        set_mfs(&node, &split).await;
+        drop(node);
         if is_unpinned_again {
             let node = server.open("a=20MB b=20MB");
             pin(&node, split.root, PinDepth::RECURSIVE).await.unwrap();

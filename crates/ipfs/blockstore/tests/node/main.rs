@@ -11,7 +11,9 @@ use cluster_core::{
     Cid, PinDepth,
     ports::{
         ContentBlocks, IpfsConnector, KeptBlocks,
+        datastore::Durability,
         ipfs_connector::{IpfsError, IpfsPinRequest, IpfsPinStatus},
+        kept_roots::{KeptRoot, KeptRoots},
     },
 };
 use cluster_testkit::{
@@ -33,6 +35,12 @@ use std::{
 
 async fn is_pinned(node: &Node, file: &FileBlocks) -> bool {
     node.pin_status(file.root, PinDepth::RECURSIVE).await.unwrap() == IpfsPinStatus::Recursive
+}
+
+async fn set_mfs(node: &Node, file: &FileBlocks) {
+    let (staged, root) = (node.stage(), KeptRoot { cid: file.root, note: Vec::new() });
+    staged.put(file.blocks.clone()).await.unwrap();
+    staged.set("mfs".to_owned(), Some(root), Durability::Flushed).await.unwrap();
 }
 
 fn packs(folder: &Path) -> Vec<PathBuf> {
@@ -263,6 +271,18 @@ async fn nothing_is_collected_while_the_links_of_a_pinned_block_are_unknown() {
     );
     assert_eq!(file.count_in(&node).await.unwrap(), 5);
     node.unpin(file.root).await.unwrap();
+    assert_eq!(collect(&node).await.unwrap(), 5);
+}
+
+#[tokio::test]
+async fn an_mfs_that_has_lost_its_root_keeps_its_other_blocks() {
+    let folder = tempfile::tempdir().unwrap();
+    let (node, file) = (open(folder.path()), file(1, 5));
+    set_mfs(&node, &file).await;
+    damage(folder.path(), &file.blocks[5].data, 3);
+    assert!(collect(&node).await.unwrap_err().to_string().contains("the file system"));
+    assert_eq!(file.count_in(&node).await.unwrap(), 5);
+    set_mfs(&node, &self::file(2, 1)).await;
     assert_eq!(collect(&node).await.unwrap(), 5);
 }
 

@@ -29,6 +29,8 @@ pub(super) struct FullMesh {
     due: HashMap<(PeerId, String), UnixMillis>,
     forward_until: UnixMillis,
     must_resend: bool,
+    /// The others still forward until then. With a clock that is ahead, every metric is overdue.
+    ignore_overdue_until: UnixMillis,
 }
 
 impl FullMesh {
@@ -64,7 +66,11 @@ impl FullMesh {
 
     /// Returns the own metrics to send again.
     pub(super) fn on_tick(&mut self, now: UnixMillis) -> Vec<Vec<u8>> {
-        let is_overdue = self.due.extract_if(|_, due| *due <= now).count() > 0;
+        let is_overdue =
+            self.due.extract_if(|_, due| *due <= now).count() > 0 && self.ignore_overdue_until <= now;
+        if is_overdue {
+            self.ignore_overdue_until = now.plus(FORWARD_FOR.0);
+        }
         let must_resend = std::mem::take(&mut self.must_resend) || is_overdue;
         self.own
             .values()
