@@ -26,7 +26,7 @@ pub const MAX_AGE: Duration = Duration::from_secs(24 * 3600);
 
 /// Maximum number of event rows pruned per commit. A larger backlog, as after a long idle period, is spread over
 /// several commits.
-const TRIM_ROWS: usize = 64;
+pub(super) const TRIM_ROWS: usize = 64;
 
 const VERSION: u8 = 1;
 

@@ -93,6 +93,8 @@ pub struct Writer<B: Backend> {
     stale: Option<String>,
     /// Lower bound on the batch numbers in the `events` tree. Pruning starts here.
     oldest_event: u64,
+    /// The batch from which on old events are pruned again.
+    next_trim: u64,
     /// The search index that is being built.
     unfinished: Option<SearchIndex>,
     /// The first time after the committed tombstones of claims, once this batch has needed it.
@@ -133,6 +135,7 @@ impl<B: Backend> Writer<B> {
             lazy_since: None,
             stale: None,
             oldest_event: 0,
+            next_trim: 0,
             unfinished: None,
             after_tombstones: None,
         };

@@ -114,3 +114,15 @@ fn old_changes_stay_while_they_stand_in_for_a_row() {
     w.writer.reload().unwrap();
     w.assert_queued(&[1], 0);
 }
+
+#[test]
+fn old_changes_go_as_fast_as_new_ones_come() {
+    let mut w = World::new();
+    for number in 0..3000 {
+        w.now = w.now.plus(events::MAX_AGE / 100);
+        w.add([number]);
+        w.pinned([number]);
+    }
+    let kept = w.store.snapshot().unwrap().prefix(Tree::Events, &[], 2000).unwrap().len();
+    assert!((100..1200).contains(&kept), "{kept}");
+}

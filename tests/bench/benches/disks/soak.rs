@@ -124,27 +124,28 @@ impl Load {
         }
     }
 
-    /// Sets the peers' clocks ahead, twice: removed pins and claims are kept for a week, and then their tombstones for a while.
-    fn skip_the_retention(&mut self) -> Result<()> {
+    /// Goes on with the peers' clocks ahead. The stores keep events for a day and removed pins for a week, and only then stop growing.
+    fn run_past_the_retention(&mut self, options: &Options) -> Result<()> {
         let library = Command::new("faketime")
             .args(["-m", "-f", "+0", "printenv", "LD_PRELOAD"])
             .output()
             .context("running faketime")?
             .stdout;
-        for ahead in ["+8d", "+10d"] {
-            self.peers.iter_mut().try_for_each(|peer| peer.peer.stop())?;
-            for peer in &mut self.peers {
-                for (name, value) in [
-                    ("LD_PRELOAD", str::from_utf8(&library)?.trim()),
-                    ("FAKETIME", ahead),
-                    ("FAKETIME_DONT_FAKE_MONOTONIC", "1"),
-                ] {
-                    peer.peer.set_variable(name, value);
-                }
-                peer.start_again()?;
+
+        self.peers.iter_mut().try_for_each(|peer| peer.peer.stop())?;
+        for peer in &mut self.peers {
+            for (name, value) in [
+                ("LD_PRELOAD", str::from_utf8(&library)?.trim()),
+                ("FAKETIME", "+8d"),
+                ("CLUSTER_CATCHUPTIMEOUT", "1m"),
+                ("FAKETIME_DONT_FAKE_MONOTONIC", "1"),
+            ] {
+                peer.peer.set_variable(name, value);
             }
-            sleep(Duration::from_mins(3));
+            peer.start_again()?;
         }
+        self.peers.iter().try_for_each(|peer| peer.until_offers(PEERS))?;
+        (1..=5).for_each(|minute| self.run_for_a_minute(options.minutes + minute, options.rate));
         Ok(())
     }
 
@@ -201,8 +202,8 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     print_trends(&samples);
 
     let health = load.tally.count("health", load.peers[0].ctl(&["health", "content"]));
-    load.skip_the_retention()?;
-    peers::record_rows(&load.peers[0], &mut rows.column("ten days later"))?;
+    load.run_past_the_retention(options)?;
+    peers::record_rows(&load.peers[0], &mut rows.column("5 more minutes, 8 days later"))?;
     load.read_everything_back();
     rows.print();
     println!("{}\nfailed: {}", health.unwrap_or_default(), load.tally.text());

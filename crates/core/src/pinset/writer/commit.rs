@@ -113,7 +113,9 @@ impl<B: Backend> Writer<B> {
                 self.staged.put(Tree::Events, events::key(number), row.encode());
             }
             let total = self.counters.get(Counter::Changes);
-            if total > events::MAX_CHANGES || self.position.batch.is_multiple_of(1024) {
+            if total > events::MAX_CHANGES || self.position.batch >= self.next_trim {
+                // Rows must go faster than they come.
+                self.next_trim = self.position.batch + events::TRIM_ROWS as u64 / 2;
                 let (oldest, newest) = (&mut self.oldest_event, self.position.indexed);
                 let gone = events::trim(&mut self.staged, total, oldest, newest, now)?;
                 self.counters.sub(Counter::Changes, gone);
