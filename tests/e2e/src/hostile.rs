@@ -32,7 +32,8 @@ use tokio::sync::Notify;
 const CLUSTER_NAME: &str = "ipfs-cluster";
 
 /// Timeout for connecting to the peer under test and receiving its gossip subscriptions.
-const MEET_LIMIT: Duration = Duration::from_secs(20);
+/// It only guards against a hang: dozens of these peers share one thread, and connect to each other too.
+const MEET_LIMIT: Duration = Duration::from_mins(1);
 
 /// Number of messages to publish in a row before pausing to let the send queue drain.
 const BURST: u64 = 50;

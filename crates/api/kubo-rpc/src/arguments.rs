@@ -1,8 +1,10 @@
 //! Parses arguments and options of a call. Kubo's RPC has them in the path and in the query.
 
 use crate::error::ProxyError;
+use cluster_core::go_duration;
 use http::Uri;
 use percent_encoding::percent_decode_str;
+use std::time::Duration;
 
 pub(crate) struct Arguments {
     /// Positional arguments given as path segments after the command. They precede the query's `arg` parameters.
@@ -72,6 +74,22 @@ impl Arguments {
     fn find(&self, names: &[&str]) -> Option<&str> {
         let mut found = self.in_query.iter().filter(|(name, _)| names.contains(&name.as_str()));
         found.next().map(|(_, value)| value.as_str())
+    }
+
+    pub(crate) fn time_limit(&self) -> Option<Duration> {
+        go_duration::parse(self.text(&["timeout"])?).ok().filter(|limit| !limit.is_zero())
+    }
+}
+
+/// Turns a link such as `ipfs://<cid>/a`, or a path without its `/ipfs/`, into a full path.
+pub(crate) fn with_namespace(text: &str) -> String {
+    let link = text.split_once(':').map(|(scheme, rest)| (scheme.to_ascii_lowercase(), rest));
+    match link {
+        Some((scheme, rest)) if ["ipfs", "ipns", "ipld"].contains(&scheme.as_str()) => {
+            format!("/{scheme}/{}", rest.strip_prefix("//").unwrap_or(rest))
+        }
+        _ if text.starts_with('/') => text.to_owned(),
+        _ => format!("/ipfs/{text}"),
     }
 }
 

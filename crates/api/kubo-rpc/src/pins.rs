@@ -2,8 +2,13 @@
 
 use crate::node::{pin_wait, request::Request};
 use crate::{
-    answer::line, arguments::Arguments, cid_base::CidBase, error::ProxyError,
-    node::provide_wait::ProvideWait, piped_arguments, service::Service,
+    answer::line,
+    arguments::{Arguments, with_namespace},
+    cid_base::CidBase,
+    error::ProxyError,
+    node::provide_wait::ProvideWait,
+    piped_arguments,
+    service::Service,
 };
 use axum::body::Body;
 use cluster_api_server::{admission::auth::caller, pin_options, query::Query, reply::Reply};
@@ -143,17 +148,6 @@ pub(crate) async fn resolve(service: &Arc<Service>, head: &Parts, text: &str) ->
 /// Parses an IPFS path, a link such as `ipfs://<cid>/a`, or a path without its `/ipfs/`.
 pub(crate) fn path(text: &str) -> Result<IpfsPath, ProxyError> {
     Ok(IpfsPath::parse(&with_namespace(text))?)
-}
-
-pub(crate) fn with_namespace(text: &str) -> String {
-    let link = text.split_once(':').map(|(scheme, rest)| (scheme.to_ascii_lowercase(), rest));
-    match link {
-        Some((scheme, rest)) if ["ipfs", "ipns", "ipld"].contains(&scheme.as_str()) => {
-            format!("/{scheme}/{}", rest.strip_prefix("//").unwrap_or(rest))
-        }
-        _ if text.starts_with('/') => text.to_owned(),
-        _ => format!("/ipfs/{text}"),
-    }
 }
 
 /// Returns the paths to pin or unpin, from the URL and from the body, in which the `ipfs` CLI sends its stdin.

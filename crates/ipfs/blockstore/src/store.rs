@@ -80,6 +80,9 @@ use std::{path::Path, sync::Arc};
 use upkeep::PendingUpkeep;
 use uploads::Uploads;
 
+const PACKS_FOLDER: &str = "packs";
+const INDEX: &str = "index";
+
 pub(crate) type Result<T> = std::result::Result<T, IpfsError>;
 
 pub(crate) struct BlockStore {

@@ -6,7 +6,7 @@ use super::{Node, error::CallError, output::within};
 use crate::{answer::ending, arguments::Arguments, call::Call, error::ProxyError};
 use axum::body::Body;
 use cluster_api_server::{reply::Reply, upload::reports::CHUNKED_OUTPUT};
-use cluster_core::go_duration;
+
 use futures_util::{FutureExt, StreamExt, TryFutureExt, stream};
 use http::{HeaderValue, header::WARNING, request::Parts};
 use http_body_util::{BodyExt, StreamBody};
@@ -19,16 +19,12 @@ pub(crate) struct CommonOptions {
     unmet: Vec<&'static str>,
 }
 
-pub(super) fn time_limit(arguments: &Arguments) -> Option<std::time::Duration> {
-    go_duration::parse(arguments.text(&["timeout"])?).ok().filter(|limit| !limit.is_zero())
-}
-
 impl CommonOptions {
     pub(crate) fn of(node: Option<&Node>, call: Call, head: &Parts) -> Self {
         let Some(node) = node.filter(|_| !matches!(call, Call::Node(_))) else { return Self::default() };
         let arguments = Arguments::of(&head.uri);
         let timeout = arguments.text(&["timeout"]);
-        let limit = time_limit(&arguments);
+        let limit = arguments.time_limit();
         // Holders announce whatever is added. The `local` of `add` is an option of the cluster.
         let goes_online = call == Call::Add && arguments.switch(&["offline", "L"]) == Some(true);
         let options = [

@@ -117,7 +117,7 @@ impl IndirectPins {
         {
             return Ok(shorten(&first).filter(|_| first != cid));
         }
-        let limit = super::common_options::time_limit(&self.request.arguments).unwrap_or(SEARCH_LIMIT);
+        let limit = self.request.arguments.time_limit().unwrap_or(SEARCH_LIMIT);
         let search = async {
             if self.request.block(&cid).await.is_ok() {
                 while let Some(found) = self.next().await? {

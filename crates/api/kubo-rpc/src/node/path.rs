@@ -1,7 +1,7 @@
 //! Reads the paths in arguments, and follows them.
 
 use super::{error::CallError, multicodec::LIBP2P_KEY};
-use crate::pins::with_namespace;
+use crate::arguments::with_namespace;
 use cluster_core::ports::content::DagScope;
 use cluster_gateway::{GatewayParts, blocks::Blocks, error::GatewayError, target::trace};
 use cluster_ipns::IpnsName;

@@ -49,7 +49,7 @@ pub(crate) async fn around(
     change: impl Future<Output = Result<(), ProxyError>>,
 ) -> Result<(), ProxyError> {
     let arguments = Arguments::of(&head.uri);
-    let has_limit = super::common_options::time_limit(&arguments).is_some();
+    let has_limit = arguments.time_limit().is_some();
     let waits = has_limit
         || arguments.switch(OFFLINE) == Some(true)
         || service.node.as_ref().is_some_and(|node| node.parts.waits_for_pins);

@@ -2,7 +2,7 @@
 //!
 //! A thread that is stuck in the kernel cannot be stopped. So each disk has threads of its own, and callers stop waiting for them.
 
-use super::{disk_marker, open::PACKS_FOLDER, prefetch::Prefetch};
+use super::{PACKS_FOLDER, disk_marker, prefetch::Prefetch};
 use crate::NodeDisk;
 use parking_lot::Mutex;
 use rustix::{fs::StatVfsMountFlags, io::Errno};

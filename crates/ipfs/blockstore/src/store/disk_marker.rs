@@ -1,6 +1,6 @@
 //! The file by which a disk is known wherever it is mounted (reference/disks.md#files).
 
-use super::open::PACKS_FOLDER;
+use super::PACKS_FOLDER;
 use cluster_runtime::{make_private_folder, replace_file, sync_parent};
 use std::{
     fs,

@@ -111,15 +111,16 @@ impl Disks {
             node: self.home.config.folder.canonicalize()?,
         };
         let found = disk.queue(Io::Lookup, |disk| {
-// Through a link, it may be the node's own folder, or that of another node. Neither has a marker.
-if disk.config.folder.join(super::open::INDEX).exists() {
-return Err(io::Error::other("it has the index of a node. To use this node's own folder, write it as in the setting `folder`"));
-}
-match disk_marker::read(&disk.config.folder) {
-Err(error) if error.kind() == ErrorKind::NotFound => Ok(Err((error, disk.packs.exists()))),
-read => read.map(Ok),
-}
-})?;
+            // Through a link, it may be the node's own folder, or that of another node. Neither has a marker.
+            if disk.config.folder.join(super::INDEX).exists() {
+                let remedy = "To use this node's own folder, write it as in the setting `folder`";
+                return Err(io::Error::other(format!("it has the index of a node. {remedy}")));
+            }
+            match disk_marker::read(&disk.config.folder) {
+                Err(error) if error.kind() == ErrorKind::NotFound => Ok(Err((error, disk.packs.exists()))),
+                read => read.map(Ok),
+            }
+        })?;
         let stored = found.as_ref().ok().cloned();
         let marker = match found {
             Ok(marker) => marker,

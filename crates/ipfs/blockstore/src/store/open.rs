@@ -2,7 +2,7 @@
 //! (reference/embedded-node.md#when-the-index-is-built-again).
 
 use super::{
-    BlockStore, Result, failed, file_failed, index_failed,
+    BlockStore, INDEX, PACKS_FOLDER, Result, failed, file_failed, index_failed,
     ledger::{Entry, Ledger, Use},
     pack_file,
     packs::Packs,
@@ -27,9 +27,6 @@ use std::{fs, io, path::Path, sync::Arc};
 
 /// The number of the format of the node's files (reference/embedded-node.md#files).
 const FORMAT_NUMBER: u8 = 4;
-
-pub(super) const PACKS_FOLDER: &str = "packs";
-pub(super) const INDEX: &str = "index";
 
 /// Where an index that was set aside stays until the pins are known.
 const OLD_INDEX: &str = "index.old";

@@ -4,8 +4,7 @@
 //! passed or never listed. So the copy is complete only after a round in which no listed pack has vanished.
 
 use super::{
-    FoundDisks, Result, disk_list::unless_hanging, file_failed, find_disks, open::PACKS_FOLDER, pack_file,
-    put_log,
+    FoundDisks, PACKS_FOLDER, Result, disk_list::unless_hanging, file_failed, find_disks, pack_file, put_log,
 };
 use cluster_core::{UnixMillis, ports::ipfs_connector::IpfsError};
 use std::{

@@ -1,9 +1,10 @@
 //! Checks that the files behind the index are still there. The index is open, and would go on answering without them
 //! (reference/embedded-node.md#when-files-vanish).
 
-use super::{BlockStore, Result, open, pack_file};
 use super::{
+    BlockStore, INDEX, Result,
     disk::{Disk, Io},
+    pack_file,
     packs::{self, Packs},
     rows::Pack,
     survey::{FEW_PACKS, lengths, look_up},
@@ -15,7 +16,7 @@ use std::sync::{Arc, atomic::Ordering::SeqCst};
 impl BlockStore {
     /// Fails if the node's folder was deleted or unmounted.
     pub(crate) fn check_folder(&self) -> Result<()> {
-        let (home, index) = (&self.disks.home, self.config.folder.join(open::INDEX));
+        let (home, index) = (&self.disks.home, self.config.folder.join(INDEX));
         match home.timed(Io::Lookup, || [&home.packs, &index].into_iter().find(|path| !path.is_dir())) {
             None => Ok(()),
             Some(path) => Err(IpfsError::Storage {
