@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { createServer, request } from "node:http";
 import { expect } from "@playwright/test";
 import { PASSWORD, USER } from "./cluster.js";
-import { button, copyable, file, HOSTILE, link, row, SHOWN, signIn, test, title } from "./fixtures.js";
+import { button, copyable, file, goTo, HOSTILE, link, row, SHOWN, signIn, test, title } from "./fixtures.js";
 
 test("signs in and out by keyboard, and says when the password is wrong", async ({ page, peer }) => {
   const response = await page.goto(`${peer.url}/ui/`);
@@ -70,11 +70,11 @@ test("a token sees only what it may do, is named in the audit log, and ends when
   await guest.getByLabel("Name").fill("renamed");
   await button(guest, "Save").click();
   await expect(title(guest)).toHaveText("renamed");
-  await link(guest, "Peers").click();
+  await goTo(guest, "Peers");
   await expect(row(guest, "alpha")).toBeVisible();
   await expect(guest.getByRole("main").getByRole("button")).toHaveCount(0);
 
-  await link(page, "Audit").click();
+  await goTo(page, "Audit");
   await expect(row(page, SHOWN)).toContainText(USER);
   await page.getByLabel("Search").fill("ci@build");
   await page.keyboard.press("Enter");

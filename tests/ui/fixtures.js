@@ -50,6 +50,13 @@ export const row = (page, hasText) => page.getByRole("row").filter({ hasText });
 /** @param {Page} page */
 export const title = (page) => page.getByRole("heading", { level: 1 });
 
+/** Follows a link, and waits for its view: until then, a locator finds the rows of the last one.
+ * @param {Page} page @param {string} name */
+export async function goTo(page, name) {
+  await link(page, name).click();
+  await title(page).filter({ hasText: name }).waitFor();
+}
+
 /** @param {Page} page @param {{url: string}} peer @param {string} [token] the password is used without it */
 export async function signIn(page, peer, view = "", token = undefined, credentials = `${USER}:${PASSWORD}`) {
   await page.goto(`${peer.url}/ui/#/${view}`);

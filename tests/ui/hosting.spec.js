@@ -1,6 +1,6 @@
 import { expect } from "@playwright/test";
 import { cidOf, freePort } from "./cluster.js";
-import { button, copyable, HOSTILE, link, REMOTE, row, SHOWN, signIn, test, title } from "./fixtures.js";
+import { button, copyable, goTo, HOSTILE, link, REMOTE, row, SHOWN, signIn, test, title } from "./fixtures.js";
 
 /** Settings for HTTPS with an authority that is never reached. */
 const https = async () => ({
@@ -68,10 +68,10 @@ test("a takedown needs a reason, stops serving, is marked, and can be undone", a
   await button(page, "Stop serving").click();
   await expect(page.getByText("Taken down")).toContainText(`by ann: ${SHOWN}`);
   await expect.poll(status).toBe(410);
-  await link(page, "Pins").click();
+  await goTo(page, "Pins");
   await expect(row(page, "film")).toContainText("Taken down");
   await expect(button(page, "Share film")).toBeHidden();
-  await link(page, "Takedowns").click();
+  await goTo(page, "Takedowns");
   await expect(row(page, SHOWN)).toContainText("ann");
   await button(page, "Undo takedown").click();
   await expect(page.getByText("No takedowns")).toBeVisible();
@@ -89,7 +89,7 @@ test("a takedown by CID marks its other version, and warns of a peer that is dow
   await (await cluster.grow("beta")).kill();
   await button(page, "Stop serving").click();
   await expect(page.getByRole("status")).toContainText(/Warning: .*beta/);
-  await link(page, "Pins").click();
+  await goTo(page, "Pins");
   await expect(row(page, "Qm")).toContainText("Taken down");
 });
 

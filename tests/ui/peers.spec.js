@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { expect } from "@playwright/test";
-import { button, HOSTILE, link, row, SHOWN, signIn, test, title } from "./fixtures.js";
+import { button, goTo, HOSTILE, link, row, SHOWN, signIn, test, title } from "./fixtures.js";
 
 test("invites a peer, rebalances onto it, and drains it", async ({ page, peer, cluster }) => {
   for (let index = 0; index < 6; index++)
@@ -50,7 +50,7 @@ test("the verdict follows a peer's death, and a lost connection is shown", async
   await expect(title(page)).toHaveText("Your content is not safe");
   await expect(row(page, SHOWN)).toContainText("Down");
   await expect(page.locator(".figures > div", { hasText: "Below their minimum" }).locator("dd")).toHaveText("1");
-  await link(page, "Pins").click();
+  await goTo(page, "Pins");
   await expect(row(page, "twice")).toContainText(/Peer silent.*1 of 2/);
   await page.getByLabel("Status").selectOption("Failed or silent");
   await page.reload();
@@ -78,7 +78,7 @@ test("a figure leads to its pins, and a dead peer is retired in one task", async
   await expect(row(page, "on beta")).toContainText("1 of 2");
   await expect(page.locator("tbody a")).toHaveText(["on beta"]);
 
-  await link(page, "Peers").click();
+  await goTo(page, "Peers");
   await row(page, "beta").getByRole("button", { name: "Retire" }).click();
   const dialog = page.getByRole("dialog");
   await expect(dialog).toContainText("1 pin counts on it");
@@ -97,7 +97,7 @@ test("retiring warns of a pin on every peer that only the dead one has", async (
   await signIn(page, peer, `pins/${cid}`);
   await expect(row(page, "alpha").first()).toContainText("no space");
   await roomy.kill();
-  await link(page, "Peers").click();
+  await goTo(page, "Peers");
   await row(page, "beta").getByRole("button", { name: "Retire" }).click();
   await expect(button(page, "Remove it anyway")).toBeVisible();
   await expect(button(page, "Remove peer")).toBeHidden();

@@ -1,6 +1,6 @@
 import { expect } from "@playwright/test";
 import { cidOf, USER } from "./cluster.js";
-import { button, HOSTILE, link, row, SHOWN, signIn, test, title } from "./fixtures.js";
+import { button, goTo, HOSTILE, link, row, SHOWN, signIn, test, title } from "./fixtures.js";
 
 test("a new pin appears by itself, and is edited, unpinned and brought back", async ({ page, peer }) => {
   await signIn(page, peer, "pins");
@@ -38,7 +38,7 @@ test("a new pin appears by itself, and is edited, unpinned and brought back", as
 
   await peer.call("DELETE", `pins/${cid}`);
   await link(page, "Pins").click();
-  await link(page, "Recently unpinned").click();
+  await goTo(page, "Recently unpinned");
   await expect(row(page, "theirs")).toContainText("Still there");
   await row(page, "theirs").getByRole("button", { name: "Restore" }).click();
   await expect(page.getByText("Nothing to restore")).toBeVisible();

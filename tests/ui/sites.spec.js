@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect } from "@playwright/test";
-import { button, copyable, drop, link, row, signIn, test, title } from "./fixtures.js";
+import { button, copyable, drop, goTo, link, row, signIn, test, title } from "./fixtures.js";
 
 /** @param {string} name @param {Record<string, string>} files */
 function folder(name, files) {
@@ -42,7 +42,7 @@ test("a site is published, changed, rolled back and removed, by a tenant, its bu
     404,
   ]);
 
-  await link(page, "Sites").click();
+  await goTo(page, "Sites");
   await expect(row(page, "blog")).toContainText("/ipns/k51");
   await page.getByLabel("Choose a folder").setInputFiles(folder("dist", { "index.html": "two" }));
   await page.getByLabel("Name").fill("blog");

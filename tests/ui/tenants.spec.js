@@ -2,7 +2,7 @@ import { execSync } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { expect } from "@playwright/test";
 import { BINARIES, cidOf } from "./cluster.js";
-import { button, copyable, link, row, signIn, test, title } from "./fixtures.js";
+import { button, copyable, goTo, link, row, signIn, test, title } from "./fixtures.js";
 
 const PAGE = `<h1>Hello</h1><script>parent.document.title = "taken"</script>`;
 const PICTURE = `<svg xmlns="http://www.w3.org/2000/svg" width="30" height="20" onload="alert(1)"><rect width="9" height="9"/></svg>`;
@@ -45,7 +45,7 @@ test("a tenant finds, sorts and unpins its own pins, and sees its quota", async 
   const saved = page.waitForEvent("download");
   await button(page, "Download as CSV").click();
   expect(readFileSync(await (await saved).path(), "utf8")).toMatch(/^tenant,day,.*\r\n(acme,[-\d]+,\d+,\d+,\d+\r\n)+$/);
-  await link(page, "Tokens").click();
+  await goTo(page, "Tokens");
   await expect(row(page, "console")).toHaveText(/(just now|ago).*(just now|ago).*never/);
 });
 

@@ -93,10 +93,12 @@ test("uploads are cancelled and retried, and signing out asks before it stops th
   await button(page, "Cancel a").click();
   await expect(uploads(page)).toContainText(/b\d+% of.*aCancelled/);
   await button(page, "Cancel all").click();
-  await button(page, "Retry b").click();
+  const [retried] = await Promise.all([page.waitForRequest(/\/add\?/), button(page, "Retry b").click()]);
   await button(page, "Sign out").click();
   await expect(page.getByRole("dialog")).toContainText("1 unfinished upload");
   await button(page, "Sign out anyway").click();
+  // The browser aborts a request a little later. At full speed, it could be complete by then.
+  await expect.poll(() => retried.failure()?.errorText).toBe("net::ERR_ABORTED");
   await release();
   await signIn(page, peer, "", token);
   await expect(uploads(page)).toBeHidden();
