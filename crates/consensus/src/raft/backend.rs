@@ -88,7 +88,7 @@ impl Backend for RaftBackend {
             }
             RaftInput::ForgetRequests => {
                 let total = mutation.counters.get(Counter::Requests);
-                let gone = requests::trim(mutation.staged, total, mutation.now)?;
+                let gone = requests::trim(mutation.staged, total, requests::TRIM_ROWS, mutation.now)?;
                 mutation.counters.sub(Counter::Requests, gone);
             }
             RaftInput::Tables(change) => mutation.changes.extend(change.stage(mutation.staged)?),

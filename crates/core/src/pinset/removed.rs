@@ -12,8 +12,7 @@ use crate::{
 
 pub use super::removed_row::{KEPT_FOR, PREFIX};
 
-/// One removal in 256 looks at this many rows, and deletes the old ones. So they cannot pile up, and need no index.
-const SWEPT_ROWS: usize = 1024;
+const PAGE_ROWS: usize = 1024;
 
 /// A pin as it was when it was removed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -54,7 +53,7 @@ pub fn cursor() -> Cursor {
 /// When the store fails.
 pub fn page(view: &dyn Snapshot, cursor: &mut Cursor, now: UnixMillis) -> Result<Vec<Removed>, StoreError> {
     let mut found = Vec::new();
-    for (key, row) in cursor.next_page_of(view, SWEPT_ROWS)? {
+    for (key, row) in cursor.next_page_of(view, PAGE_ROWS)? {
         if let Ok(key) = PinKey::from_bytes(&key[PREFIX.len()..]) {
             // Nobody has asked for a derived pin. Tenants restore their own claims.
             found.extend(restorable(view, &key, &row, now)?.filter(|removed| !removed.pin.is_claimed));
@@ -68,15 +67,6 @@ impl Mutation<'_> {
         if before.pin.kind != PinKind::Data {
             return Ok(());
         }
-        let own = row_key(key);
-        // A key ends with a hash, so this picks removals, and the places where their sweeps begin, at random.
-        if own.last() == Some(&0) {
-            for (key, row) in self.staged.range_from(Tree::Meta, PREFIX, &own, SWEPT_ROWS)? {
-                if recent(&row, self.now).is_none() {
-                    self.staged.delete(Tree::Meta, key);
-                }
-            }
-        }
         if !before.pin.is_claimed {
             put(self.staged, key, before.value(), self.now);
             return Ok(());
@@ -84,7 +74,7 @@ impl Mutation<'_> {
         // A derived pin is kept for its holders, and must not displace what the operator can restore.
         let claims = staged_claims(self.staged, key, Some(&claims::Owner::Operator))?;
         let claimed = claims.into_iter().find(|claim| claim.is_operators_pin() && claim.is_live());
-        let earlier = self.staged.get(Tree::Meta, &own)?.and_then(|row| {
+        let earlier = self.staged.get(Tree::Meta, &row_key(key))?.and_then(|row| {
             let (at, value) = recent(&row, self.now)?;
             Some((Pin::decode(key, value).ok().filter(|pin| !pin.is_claimed)?, at))
         });

@@ -4,7 +4,10 @@ use super::{
     row_codec::{RowReader, RowWriter},
     staged::Staged,
 };
-use crate::{PinKey, UnixMillis, ports::datastore::Tree};
+use crate::{
+    PinKey, UnixMillis,
+    ports::datastore::{StoreError, Tree},
+};
 use std::time::Duration;
 
 /// How long a removed pin can be restored.
@@ -27,4 +30,18 @@ pub(super) fn recent(row: &[u8], now: UnixMillis) -> Option<(UnixMillis, &[u8])>
 /// Records the removal of a pin, whose encoding is `value`.
 pub(crate) fn put(staged: &mut Staged, key: &PinKey, value: &[u8], at: UnixMillis) {
     staged.put(Tree::Meta, row_key(key), RowWriter::new(VERSION).int(at.0).raw(value).finish());
+}
+
+/// Reads `limit` rows from the key `from` on, and deletes those that are too old. Returns the key of the next row, if any.
+pub(super) fn sweep(
+    staged: &mut Staged,
+    from: &[u8],
+    limit: usize,
+    now: UnixMillis,
+) -> Result<Option<Vec<u8>>, StoreError> {
+    let mut rows = staged.range_from(Tree::Meta, PREFIX, from, limit + 1)?.into_iter();
+    for (key, _) in rows.by_ref().take(limit).filter(|(_, row)| recent(row, now).is_none()) {
+        staged.delete(Tree::Meta, key);
+    }
+    Ok(rows.next().map(|(key, _)| key))
 }

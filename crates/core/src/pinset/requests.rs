@@ -20,8 +20,8 @@ pub const MAX_REQUESTS: u64 = 1_000_000;
 /// How long a request's outcome is retained for deduplicating retries.
 pub const MAX_AGE: Duration = Duration::from_secs(24 * 3600);
 
-/// Maximum number of request outcomes pruned per commit. Later commits prune the rest.
-const TRIM_ROWS: usize = 64;
+/// The smallest step of pruning. All members of Raft must prune alike, so this cannot change.
+pub const TRIM_ROWS: usize = 64;
 
 const VERSION: u8 = 1;
 
@@ -122,13 +122,13 @@ pub fn put(staged: &mut Staged, id: &RequestId, row: &RequestRow, now: UnixMilli
     staged.put(Tree::Requests, order, Vec::new());
 }
 
-/// Prunes the oldest request outcomes to enforce [`MAX_AGE`] and [`MAX_REQUESTS`]. Returns the number deleted.
+/// Prunes up to `limit` of the oldest request outcomes to enforce [`MAX_AGE`] and [`MAX_REQUESTS`]. Returns the number deleted.
 ///
 /// # Errors
 /// When the store fails.
-pub fn trim(staged: &mut Staged, total: u64, now: UnixMillis) -> Result<u64, StoreError> {
+pub fn trim(staged: &mut Staged, total: u64, limit: usize, now: UnixMillis) -> Result<u64, StoreError> {
     let mut gone = 0;
-    for (order, _) in staged.range(Tree::Requests, b"t", TRIM_ROWS)? {
+    for (order, _) in staged.range(Tree::Requests, b"t", limit)? {
         let time = UnixMillis(read_be(&order[1..]).unwrap_or(0));
         if total - gone <= MAX_REQUESTS && now.since(time) <= MAX_AGE {
             break;

@@ -19,13 +19,14 @@
 //! The writer has no thread and no clock. `cluster-runtime` runs it on a thread of its own.
 
 mod commit;
+mod retention;
 mod staging;
 mod submit;
 
 use super::{
     backend::Backend,
     counters::Counters,
-    events::{self, Change},
+    events::Change,
     fingerprint::Fingerprint,
     indexing,
     input::{Outcome, Ticket},
@@ -45,6 +46,7 @@ use crate::{
     },
 };
 use libp2p_identity::PeerId;
+use retention::Retention;
 use std::{sync::Arc, time::Duration};
 
 /// Maximum commit delay for a *lazy* input (one that is recoverable after a crash). The delay lets it share an fsync
@@ -91,10 +93,7 @@ pub struct Writer<B: Backend> {
     lazy_since: Option<UnixMillis>,
     /// Set to the cause when a failure may have left the in-memory state out of sync with the store.
     stale: Option<String>,
-    /// Lower bound on the batch numbers in the `events` tree. Pruning starts here.
-    oldest_event: u64,
-    /// The batch from which on old events are pruned again.
-    next_trim: u64,
+    retention: Retention,
     /// The search index that is being built.
     unfinished: Option<SearchIndex>,
     /// The first time after the committed tombstones of claims, once this batch has needed it.
@@ -134,8 +133,7 @@ impl<B: Backend> Writer<B> {
             has_flushed_input: false,
             lazy_since: None,
             stale: None,
-            oldest_event: 0,
-            next_trim: 0,
+            retention: Retention::default(),
             unfinished: None,
             after_tombstones: None,
         };
@@ -160,9 +158,8 @@ impl<B: Backend> Writer<B> {
         self.staged.rebase(self.store.snapshot()?);
         self.after_tombstones = None;
         let snapshot = self.store.snapshot()?;
-        // Starting at 0 would step over every pruned batch that the engine has not merged away: seconds in a large store.
-        self.oldest_event = events::trimmed(&*snapshot)?;
         self.counters = Counters::load(&*snapshot)?;
+        self.retention = Retention::load(&*snapshot, &self.counters)?;
         self.fingerprint = Fingerprint::load(&*snapshot)?;
         self.position = Position::load(&*snapshot)?;
         self.newly_queued = NewlyQueued::load(&*snapshot)?;

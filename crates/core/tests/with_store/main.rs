@@ -6,6 +6,7 @@ mod claims;
 mod naming;
 mod newly_queued;
 mod pinset;
+mod retention;
 mod search;
 mod staging;
 mod tables;

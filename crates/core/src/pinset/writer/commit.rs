@@ -6,7 +6,6 @@ use super::{
         counters::Counter,
         events::{self, EventBatch},
         input::{CommitFailed, Committed},
-        requests,
         tracker_row::TrackerSignal,
     },
     Writer,
@@ -105,6 +104,7 @@ impl<B: Backend> Writer<B> {
         let first_number = self.position.batch + 1;
         self.position.batch += self.changes.len().div_ceil(events::ROW_CHANGES).max(1) as u64;
         self.newly_queued.seal(&mut self.staged, &mut self.position, self.changes.len());
+        self.retention.prune_removed_pins(&mut self.staged, self.changes.len(), now)?;
         if !self.changes.is_empty() {
             self.counters.add(Counter::Changes, self.changes.len() as u64);
             let mut all = self.changes.drain(..);
@@ -112,20 +112,10 @@ impl<B: Backend> Writer<B> {
                 let row = EventBatch { time: now, changes: all.by_ref().take(events::ROW_CHANGES).collect() };
                 self.staged.put(Tree::Events, events::key(number), row.encode());
             }
-            let total = self.counters.get(Counter::Changes);
-            if total > events::MAX_CHANGES || self.position.batch >= self.next_trim {
-                // Rows must go faster than they come.
-                self.next_trim = self.position.batch + events::TRIM_ROWS as u64 / 2;
-                let (oldest, newest) = (&mut self.oldest_event, self.position.indexed);
-                let gone = events::trim(&mut self.staged, total, oldest, newest, now)?;
-                self.counters.sub(Counter::Changes, gone);
-            }
+            self.retention.prune_events(&mut self.staged, &mut self.counters, &self.position, now)?;
         }
-        let requests = self.counters.get(Counter::Requests);
-        let trims = requests > 0 && !self.backend.forgets_requests();
-        if trims && (requests > requests::MAX_REQUESTS || self.position.batch.is_multiple_of(64)) {
-            let gone = requests::trim(&mut self.staged, requests, now)?;
-            self.counters.sub(Counter::Requests, gone);
+        if !self.backend.forgets_requests() {
+            self.retention.prune_requests(&mut self.staged, &mut self.counters, &self.position, now)?;
         }
         self.counters.stage(&mut self.staged)?;
         self.fingerprint.stage(&mut self.staged)?;
