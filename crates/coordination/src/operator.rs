@@ -113,7 +113,7 @@ impl OperatorApi for Operator {
     }
 
     fn tokens(&self, tenant: Option<Owner>) -> BoxFuture<'_, Vec<KnownToken>> {
-        Box::pin(tokens::list(&self.tables, &self.token_uses, tenant))
+        Box::pin(tokens::list(&self.tables, tenant))
     }
 
     fn revoke_token(&self, name: TokenName) -> BoxFuture<'_, Result<(), ApiError>> {

@@ -1,11 +1,14 @@
 //! When this peer last took each token. Each peer keeps that for itself, so that using a token changes no table.
 
-use cluster_core::access::Grant;
+use cluster_core::{
+    access::Grant,
+    tables::{Rows, Tokens},
+};
 use cluster_runtime::{PRIVATE, blocking, make_private_folder, now, replace_file, spawn};
 use data_encoding::HEXLOWER;
 use parking_lot::Mutex;
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fs,
     path::{Path, PathBuf},
     sync::Arc,
@@ -14,6 +17,9 @@ use std::{
 
 /// A crash loses the uses of so long.
 const SAVE_AFTER: Duration = Duration::from_secs(10);
+
+/// Revoked tokens are forgotten only when the list reaches a multiple of this, because that reads all tokens.
+const PRUNE_EVERY: usize = 64;
 
 /// Milliseconds since 1970, by [`key`].
 pub(super) type Times = BTreeMap<String, u64>;
@@ -53,10 +59,14 @@ impl TokenUses {
         Arc::new(Self { folder: folder.to_owned(), state: Mutex::new((saved.unwrap_or_default(), false)) })
     }
 
-    pub(super) fn note(self: &Arc<Self>, grant: &Grant) {
+    /// `known` has all tokens that exist.
+    pub(super) fn note(self: &Arc<Self>, grant: &Grant, known: &Rows) {
         let was_saved = {
             let (times, is_unsaved) = &mut *self.state.lock();
-            times.insert(key(grant), now().0);
+            if times.insert(key(grant), now().0).is_none() && times.len().is_multiple_of(PRUNE_EVERY) {
+                let existing = BTreeSet::from_iter(known.list::<Tokens>().map(|(_, grant)| key(&grant)));
+                times.retain(|key, _| existing.contains(key));
+            }
             !std::mem::replace(is_unsaved, true)
         };
         if was_saved {
@@ -70,10 +80,5 @@ impl TokenUses {
 
     pub(super) fn all(&self) -> Times {
         self.state.lock().0.clone()
-    }
-
-    /// Forgets the tokens that `exist` no more.
-    pub(super) fn keep(&self, exists: impl Fn(&String) -> bool) {
-        self.state.lock().0.retain(|key, _| exists(key));
     }
 }

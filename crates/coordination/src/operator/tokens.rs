@@ -16,7 +16,7 @@ use cluster_core::{
 use cluster_runtime::now;
 use futures_util::future::join_all;
 use rand::distr::{Alphanumeric, SampleString};
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 use tokio::time::timeout;
 use zeroize::Zeroizing;
 
@@ -47,7 +47,7 @@ pub(super) fn find(tables: &Tables, uses: &Arc<TokenUses>, hash: &[u8; 32]) -> O
         .roster
         .token(hash)
         .filter(|(_, grant, author)| tables.hears_of_deletions(author) && is_valid(grant))?;
-    uses.note(&grant);
+    uses.note(&grant, &tables.roster.rows());
     Some((key, grant))
 }
 
@@ -66,10 +66,8 @@ pub(super) fn caller_of((key, grant): (String, Grant)) -> Option<Caller> {
     })
 }
 
-pub(super) async fn list(tables: &Tables, uses: &TokenUses, tenant: Option<Owner>) -> Vec<KnownToken> {
+pub(super) async fn list(tables: &Tables, tenant: Option<Owner>) -> Vec<KnownToken> {
     let (roster, rows) = (&tables.roster, tables.roster.rows());
-    let existing = BTreeSet::from_iter(rows.list::<Tokens>().map(|(_, grant)| token_uses::key(&grant)));
-    uses.keep(|key| existing.contains(key));
     let ask = async |peer| {
         timeout(USES_LIMIT, PeerQuery::TokenUses.ask::<Times>(roster.local, &*roster.calls(peer))).await
     };

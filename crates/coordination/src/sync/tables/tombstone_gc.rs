@@ -18,35 +18,45 @@ pub(super) const ASKED_AT_ONCE: usize = 32;
 /// The shortest pause between two tries.
 const DELAY: Duration = Duration::from_secs(1);
 
+/// The interval while more tombstones are due than one change drops. The other writers drop as many with each comparison.
+const BACKLOG_INTERVAL: Duration = Duration::from_secs(3);
+
 impl Tables {
     pub(super) async fn drop_tombstones(&self) {
-        let mut has_told = false;
+        let interval = (self.tombstone_age / 2).max(DELAY);
+        let (mut has_told, mut has_backlog) = (false, false);
         loop {
-            tokio::time::sleep((self.tombstone_age / 2).max(DELAY)).await;
+            tokio::time::sleep(if has_backlog { interval.min(BACKLOG_INTERVAL) } else { interval }).await;
             // If this fails, the next round tries again.
-            _ = self.drop_what_is_due(Scope::Small, &mut has_told).await;
-            _ = self.drop_what_is_due(Scope::WithPins, &mut true).await;
-            _ = self.drop_what_is_due(Scope::Public, &mut true).await;
+            let outcomes = [
+                self.drop_what_is_due(Scope::Small, &mut has_told).await,
+                self.drop_what_is_due(Scope::WithPins, &mut true).await,
+                self.drop_what_is_due(Scope::Public, &mut true).await,
+            ];
+            has_backlog = outcomes.iter().any(|outcome| matches!(outcome, Ok(true)));
         }
     }
 
-    /// `has_told` is whether the log says already that tombstones are kept.
-    async fn drop_what_is_due(&self, scope: Scope, has_told: &mut bool) -> Result<(), ApiError> {
+    /// Returns whether some were dropped, and more are due. `has_told` is whether the log says already that tombstones are kept.
+    async fn drop_what_is_due(&self, scope: Scope, has_told: &mut bool) -> Result<bool, ApiError> {
         let roster = &self.roster;
         roster.check_may_write()?;
         if !self.is_first_writer() {
-            return Ok(());
+            return Ok(false);
         }
         let writers = self.other_writers().await?;
         let authors = Vec::from_iter(writers.iter().copied().chain(roster.rows().keys::<Retired>()));
         let limit = UnixMillis(now().0.saturating_sub(self.tombstone_age.as_millis() as u64));
-        let mut floors = self
-            .pinset
-            .read(move |store| Ok(stored::due_floors(&*store.snapshot()?, limit, &authors)?))
-            .await?;
-        floors.retain(|table, _| scope.has(table));
+        let due_floors = |authors: Vec<PeerId>| {
+            self.pinset.view(move |view| {
+                let mut floors = stored::due_floors(view, limit, &authors)?;
+                floors.retain(|table, _| scope.has(table));
+                Ok(floors)
+            })
+        };
+        let floors = due_floors(authors.clone()).await?;
         if floors.is_empty() {
-            return Ok(());
+            return Ok(false);
         }
         let is_safe = match roster.is_raft {
             true => writers.iter().all(|member| roster.has(member, Capability::TableSync) == Some(true)),
@@ -67,7 +77,7 @@ impl Tables {
             tracing::info!(target: "cluster", "keeping the tombstones of revoked tokens: a writer is away, or runs an older release");
         }
         *has_told = !is_safe;
-        Ok(())
+        Ok(is_safe && !due_floors(authors).await?.is_empty())
     }
 
     async fn other_writers(&self) -> Result<BTreeSet<PeerId>, ApiError> {

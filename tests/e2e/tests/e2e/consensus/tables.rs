@@ -8,13 +8,14 @@ use cluster_testkit::peer::{Holder::Node, TestPeer};
 use std::{fs, ops::Range, os::unix::fs::PermissionsExt};
 
 /// Writes a file with tokens, as `state export --tables` would.
-fn made_up_tokens(peer: &TestPeer, numbers: Range<u32>) -> String {
+fn made_up_tokens(peer: &TestPeer, numbers: Range<u32>, are_revoked: bool) -> String {
     let line = |number: u32| {
         let grant = [&[1], &number.to_be_bytes().repeat(8)[..], &[1, 1, 0]].concat();
-        let (name, value) = (format!("token/made-up-{number}"), data_encoding::BASE64.encode(&grant));
+        let value = if are_revoked { String::new() } else { data_encoding::BASE64.encode(&grant) };
+        let name = format!("token/made-up-{number}");
         format!(
             "{}\n",
-            serde_json::json!({"name": name, "value": value, "time": 1, "author": peer.peer.id()})
+            serde_json::json!({"name": name, "value": value, "time": 1 + number, "author": peer.peer.id()})
         )
     };
     let file = peer.path("made-up.json");
@@ -67,6 +68,39 @@ fn a_revoked_token_is_dropped_only_when_all_know_and_no_backup_brings_it_back() 
 }
 
 #[test]
+fn a_backlog_of_tombstones_does_not_wait_for_the_regular_interval() {
+    // At the regular interval of 30 s, these would take longer than a test waits.
+    const STEPS: usize = 12;
+    let settings = [BRISK[0], ("CLUSTER_CATCHUPTIMEOUT", "60s")];
+    let mut fleet = Fleet::start("crdt", &[Node, Node], &settings);
+    let file = made_up_tokens(&fleet.members[0], 0..1024 * STEPS as u32, true);
+    fleet.members[0].peer.stop().unwrap();
+    import_tables(&mut fleet.members[0], &file);
+    let steps = |peer: &TestPeer| peer.peer.log_text().matches(DROPPED).count();
+    let is_done = || Ok(fleet.members.iter().map(steps).sum::<usize>() >= STEPS);
+    fleet.members[0].until("all are dropped", is_done).unwrap();
+    // Each write ends with a comparison, in which a peer that lags behind drops a step's worth.
+    (0..2 * STEPS).for_each(|number| drop(create(&fleet.members[number % 2], &format!("later-{number}"))));
+    assert!(fleet.members.iter_mut().all(|peer| !stored(peer).contains("made-up")));
+}
+
+#[test]
+fn a_peer_forgets_when_revoked_tokens_were_used() {
+    let mut peer = TestPeer::start(Node, &[]).unwrap();
+    assert!(works(&peer, &create(&peer, "living")));
+    for _ in 0..70 {
+        assert!(works(&peer, &create(&peer, "brief")));
+        revoke(&peer, "brief");
+    }
+    peer.peer.stop().unwrap();
+    let uses = fs::read_to_string(peer.peer.base().join("audit/token-uses.json")).unwrap();
+    assert!(uses.matches(':').count() < 64, "{uses}");
+    peer.peer.start().unwrap();
+    let listed = String::from_utf8(peer.rest("GET", "/tokens").unwrap().body).unwrap();
+    assert!(listed.contains(r#""last_used":"2"#), "{listed}");
+}
+
+#[test]
 fn a_member_of_raft_that_was_away_gets_the_tables_with_a_snapshot() {
     let mut fleet = Fleet::start("raft", &[Node, Node, Node], &BRISK);
     let revoked = create(&fleet.members[0], "revoked");
@@ -86,7 +120,7 @@ fn a_member_of_raft_that_was_away_gets_the_tables_with_a_snapshot() {
 #[test]
 fn thousands_of_tokens_reach_a_writer_and_none_reaches_a_follower_or_a_plain_export() {
     let mut fleet = Fleet::start("crdt", &[Node], &BRISK);
-    let file = made_up_tokens(&fleet.members[0], 0..5000);
+    let file = made_up_tokens(&fleet.members[0], 0..5000, false);
     fleet.members[0].peer.stop().unwrap();
     import_tables(&mut fleet.members[0], &file);
     fleet.add_peer(Node, &BRISK).unwrap();
