@@ -2,8 +2,8 @@
 
 use crate::{StateError, opened::tables_of};
 use cluster_core::{
-    PeerId,
-    claims::{Claim, Owner, read::own_pin},
+    PeerId, UnixMillis,
+    claims::{self, Claim, End, Owner, read::own_pin},
     pinset::read,
     ports::datastore::{Cursor, Datastore, MAX_PAGE, Tree},
     tables::{Change, stored},
@@ -32,6 +32,7 @@ pub(crate) fn merge(
         return Ok(false);
     };
     let (view, mut pins, mut own) = (restored.snapshot()?, Cursor::all(Tree::Pins), Vec::new());
+    let mut unpinned = Vec::new();
     while !pins.is_done() && stored::has_had_claims(&*view)? {
         for key in read::decode_pins(pins.next_page_of(&*view, MAX_PAGE)?)
             .iter()
@@ -43,6 +44,10 @@ pub(crate) fn merge(
             own.extend(
                 backed_up.or_else(|| own_pin(&*old, &key, &Owner::Operator).ok()?).map(|(pin, _)| pin),
             );
+            if matches!(old.get(Tree::Pins, key.as_bytes()), Ok(None)) {
+                let claims = claims::read::on(&*view, &key, None)?;
+                unpinned.extend(claims.into_iter().find(|claim| !claim.is_operators_pin()));
+            }
         }
     }
     drop(view);
@@ -52,6 +57,14 @@ pub(crate) fn merge(
         if own_pin(&*view, &pin.key(), &Owner::Operator)?.is_none() {
             (pin.allocations, pin.named) = Default::default();
             writes.push(Claim::new(Owner::Operator, pin).to_write());
+        }
+    }
+    // A derived pin goes only with an ended claim as evidence, and the later tables keep those for a week. The random number
+    // keeps this one from overwriting a claim that its owner has made on another peer.
+    for claim in unpinned {
+        if claims::read::on(&*view, &claim.pin.key(), None)?.is_empty() {
+            let end = Some(End { at: UnixMillis(0), failure: None });
+            writes.push(Claim { request: rand::random(), end, ..claim }.to_write());
         }
     }
     let rows = stored::stamp(&*view, writes, local, cluster_runtime::now())?;

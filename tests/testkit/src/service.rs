@@ -272,6 +272,14 @@ impl Service {
         self.launcher = launcher.to_vec();
     }
 
+    /// Shifts the peer's clock from its next start on, for example by `+8d`. Needs `faketime`, and replaces any wrapper command.
+    pub fn shift_clock(&mut self, offset: &str) {
+        // `faketime` itself would stay between the test and the peer, and swallow the signal that stops it.
+        let script = "library=$(faketime -m -f +0 printenv LD_PRELOAD) && \
+            LD_PRELOAD=$library FAKETIME=$0 FAKETIME_DONT_FAKE_MONOTONIC=1 exec \"$@\"";
+        self.launch_by(&["sh", "-c", script, offset].map(str::to_owned));
+    }
+
     /// Makes the peer run another program from its next start on, as after an upgrade.
     pub fn set_program(&mut self, program: &Path) {
         self.program = program.to_owned();

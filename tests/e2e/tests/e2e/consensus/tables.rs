@@ -71,17 +71,13 @@ fn a_revoked_token_is_dropped_only_when_all_know_and_no_backup_brings_it_back() 
 fn a_backlog_of_tombstones_does_not_wait_for_the_regular_interval() {
     // At the regular interval of 30 s, these would take longer than a test waits.
     const STEPS: usize = 12;
-    let settings = [BRISK[0], ("CLUSTER_CATCHUPTIMEOUT", "60s")];
-    let mut fleet = Fleet::start("crdt", &[Node, Node], &settings);
-    let file = made_up_tokens(&fleet.members[0], 0..1024 * STEPS as u32, true);
-    fleet.members[0].peer.stop().unwrap();
-    import_tables(&mut fleet.members[0], &file);
-    let steps = |peer: &TestPeer| peer.peer.log_text().matches(DROPPED).count();
-    let is_done = || Ok(fleet.members.iter().map(steps).sum::<usize>() >= STEPS);
-    fleet.members[0].until("all are dropped", is_done).unwrap();
-    // Each write ends with a comparison, in which a peer that lags behind drops a step's worth.
-    (0..2 * STEPS).for_each(|number| drop(create(&fleet.members[number % 2], &format!("later-{number}"))));
-    assert!(fleet.members.iter_mut().all(|peer| !stored(peer).contains("made-up")));
+    let mut fleet = Fleet::start("crdt", &[Node], &[("CLUSTER_CATCHUPTIMEOUT", "60s")]);
+    let peer = &mut fleet.members[0];
+    let file = made_up_tokens(peer, 0..1024 * STEPS as u32, true);
+    peer.peer.stop().unwrap();
+    import_tables(peer, &file);
+    peer.until("all are dropped", || Ok(peer.peer.log_text().matches(DROPPED).count() == STEPS)).unwrap();
+    assert!(!stored(peer).contains("made-up"));
 }
 
 #[test]

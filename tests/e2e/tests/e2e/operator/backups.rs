@@ -265,3 +265,24 @@ fn a_shared_cid_survives_a_restore_for_the_operator_and_an_import_for_the_tenant
         run(&peer, "", "for f in early late weak; do ipfs cat $(<$f.cid) | cmp - $f; done; ! grep cluster-derived pins.json").ok();
     }
 }
+
+#[test]
+#[ignore = "needs faketime"]
+fn a_restore_brings_back_no_pin_that_a_tenant_removed_over_a_week_ago() {
+    let mut peer = TestPeer::start(Node, &[]).unwrap();
+    let token = tenant(&peer, "acme", "");
+    run(&peer, &token, "for f in kept shared removed; do echo $f >$f; ctl add -Q --wait $f >$f.cid; done")
+        .ok();
+    run(&peer, "", "ctl pin add --no-status $(<shared.cid); ctl backup cluster.age").ok();
+    run(&peer, &token, "for f in shared removed; do ctl pin rm --no-status $(<$f.cid); done").ok();
+    run(&peer, "", "ctl pin rm --no-status $(<shared.cid)").ok();
+    peer.peer.shift_clock("+8d");
+    peer.peer.stop().and_then(|()| peer.peer.start()).unwrap();
+    until_prints(&peer, &token, "ctl pin ls --removed | wc -l", "0");
+    peer.peer.stop().unwrap();
+    run(&peer, "", "service state restore --force cluster.age; service state check").ok();
+    peer.peer.start().unwrap();
+    until_prints(&peer, "", "ctl pin ls | wc -l", "2");
+    run(&peer, "", "for f in kept shared; do ctl pin ls $(<$f.cid); ipfs cat $(<$f.cid) | cmp - $f; done")
+        .ok();
+}

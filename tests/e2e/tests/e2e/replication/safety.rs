@@ -210,14 +210,11 @@ fn importing_the_first_file_again_brings_a_removed_pin_back() {
 #[test]
 #[ignore = "needs faketime"]
 fn a_pruning_with_the_clock_a_year_ahead_does_not_stop_the_regular_ones() {
-    // `faketime` itself would stay between this test and the peer, and swallow the signal that stops it.
-    const A_YEAR_AHEAD: &str = "library=$(faketime -m -f +0 printenv LD_PRELOAD) && \
-        LD_PRELOAD=$library FAKETIME=+365d FAKETIME_DONT_FAKE_MONOTONIC=1 exec \"$@\"";
     let mut fleet = Fleet::start("crdt", &[Node], &[("CLUSTER_CRDT_PRUNEINTERVAL", "1s")]);
     let mut prunings = Vec::new();
-    for script in [A_YEAR_AHEAD, "exec \"$@\""] {
+    for offset in ["+365d", "+0"] {
         let peer = &mut fleet.members[0].peer;
-        peer.launch_by(&["sh", "-c", script, "sh"].map(str::to_owned));
+        peer.shift_clock(offset);
         peer.stop().and_then(|()| peer.start()).unwrap();
         (0..3).for_each(|_| drop(fleet.add(1, -1, &[])));
         let history = || {
