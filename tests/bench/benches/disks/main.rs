@@ -7,6 +7,7 @@ mod peers;
 mod scale;
 mod soak;
 mod spinning;
+mod trends;
 
 use anyhow::Result;
 use clap::Parser;

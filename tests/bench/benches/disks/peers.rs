@@ -2,14 +2,14 @@
 
 use crate::content::MIB;
 use anyhow::{Context, Result};
-use cluster_bench::{disk_bytes, table::Record};
+use cluster_bench::disk_bytes;
 use cluster_e2e::metrics::memory;
 use cluster_testkit::{
     engines::count_rows,
     old_stores::copy_store,
     peer::{Holder::Node, TestPeer},
 };
-use std::{fs, os::unix::fs::MetadataExt, path::Path};
+use std::{collections::BTreeMap, fs, os::unix::fs::MetadataExt, path::Path};
 use tempfile::TempDir;
 
 const STORES: [&str; 2] = ["blocks/index", "store/1"];
@@ -30,21 +30,38 @@ pub(crate) fn start(
     first.map_or_else(|| TestPeer::start(Node, &settings), |first| first.add_peer(Node, &settings))
 }
 
-/// The names of the figures that [`usage`] returns.
-pub(crate) const USAGE: [&str; 8] = [
-    "anon. memory, MiB",
-    "open files",
-    "threads",
-    "packs, MiB",
-    "index, MiB",
-    "pinset, MiB",
-    "their journals, MiB",
-    "audit log, MiB",
+/// What keeps a figure from growing under a steady load.
+pub(crate) enum Bound {
+    /// It must level off once the caches are full.
+    Level,
+    /// It may rise up to this limit, by design.
+    AtMost(f64),
+    /// It follows the number of rows, but rises and falls with compactions.
+    ByRows,
+}
+
+pub(crate) const USAGE: [(&str, Bound); 9] = [
+    ("anon. memory, MiB", Bound::Level),
+    ("open files", Bound::ByRows),
+    ("threads", Bound::Level),
+    ("open files without SSTables", Bound::Level),
+    ("packs, MiB", Bound::Level),
+    ("index, MiB", Bound::ByRows),
+    ("pinset, MiB", Bound::ByRows),
+    // Each store has up to two.
+    ("their journals, MiB", Bound::AtMost(4.0 * 64.0)),
+    ("audit log, MiB", Bound::AtMost(132.0)),
 ];
 
-pub(crate) fn usage(peer: &TestPeer, disks: &[TempDir]) -> Result<[f64; USAGE.len()]> {
+/// The figures of [`USAGE`].
+pub(crate) type Usage = [f64; USAGE.len()];
+
+pub(crate) fn usage(peer: &TestPeer, disks: &[TempDir]) -> Result<Usage> {
     let pid = peer.peer.pid().context("the peer does not run")?;
-    let count = |name| fs::read_dir(format!("/proc/{pid}/{name}")).map(|entries| entries.count() as f64);
+    let open = fs::read_dir(format!("/proc/{pid}/fd"))?.filter_map(|fd| fs::read_link(fd.ok()?.path()).ok());
+    // A deleted table that is still open does not count as one, so that such a leak shows.
+    let (tables, others): (Vec<_>, Vec<_>) = open
+        .partition(|path| path.parent().is_some_and(|folder| folder.ends_with("tables")) && path.exists());
     let size = |folder: &Path| disk_bytes(folder).map(|bytes| bytes as f64 / MIB as f64);
     let base = peer.peer.base();
     let [index, pinset] =
@@ -53,8 +70,9 @@ pub(crate) fn usage(peer: &TestPeer, disks: &[TempDir]) -> Result<[f64; USAGE.le
     let packs = disks.iter().map(|disk| size(disk.path())).sum::<Result<f64>>()?;
     Ok([
         memory(pid, "RssAnon:") as f64,
-        count("fd")?,
-        count("task")?,
+        (tables.len() + others.len()) as f64,
+        fs::read_dir(format!("/proc/{pid}/task"))?.count() as f64,
+        others.len() as f64,
         packs,
         index - of_index,
         pinset - of_pinset,
@@ -74,16 +92,18 @@ fn journals(store: &Path) -> Result<f64> {
 }
 
 /// Counts the rows of each tree, in a copy of the peer's stores. The sizes of their files would hide a slow leak.
-pub(crate) fn record_rows(peer: &TestPeer, record: Record<'_>) -> Result<()> {
+pub(crate) fn rows(peer: &TestPeer) -> Result<BTreeMap<String, usize>> {
     let copy = TempDir::new()?;
     peer.peer.freeze(true)?;
     let copied = STORES
         .iter()
         .try_for_each(|store| copy_store(&peer.peer.base().join(store), &copy.path().join(store)));
     peer.peer.freeze(false).and(copied)?;
+    let mut rows = BTreeMap::new();
     for store in STORES {
-        let counts = count_rows(&copy.path().join(store))?.into_iter().filter(|(_, count)| *count > 0);
-        counts.for_each(|(tree, count)| record(&format!("{store}: {tree:?}"), count as f64));
+        rows.extend(
+            count_rows(&copy.path().join(store))?.map(|(tree, count)| (format!("{store}: {tree:?}"), count)),
+        );
     }
-    Ok(())
+    Ok(rows)
 }

@@ -131,7 +131,7 @@ impl Node {
         USAGE
             .iter()
             .zip(peers::usage(&self.peer, &self.disks)?)
-            .for_each(|(name, figure)| record(name, figure));
+            .for_each(|((name, _), figure)| record(name, figure));
         for (after, is_killed) in [("after a stop", false), ("after kill -9", true)] {
             let restart = || {
                 // A node that has not written since its start would have nothing to recover.
@@ -147,7 +147,7 @@ impl Node {
             let health = || milliseconds(|| self.peer.ctl(&["health", "content"]).map(drop));
             record("`health content`, ms", median_of(5, health)?);
             let usage = peers::usage(&self.peer, &self.disks)?;
-            USAGE[..3].iter().zip(usage).for_each(|(name, figure)| record(name, figure));
+            USAGE[..3].iter().zip(usage).for_each(|((name, _), figure)| record(name, figure));
         }
         Ok(())
     }

@@ -3,16 +3,16 @@
 use crate::{
     content::{Content, MIB, Upload},
     peers::{self, USAGE},
+    trends,
 };
 use anyhow::{Context, Result, ensure};
-use cluster_bench::{cpu_seconds, median, table::Table};
+use cluster_bench::cpu_seconds;
 use cluster_e2e::operator::tenant;
 use cluster_testkit::{dice::Dice, peer::TestPeer};
 use std::{
     collections::BTreeMap,
     fs,
     path::PathBuf,
-    process::Command,
     thread::sleep,
     time::{Duration, Instant},
 };
@@ -20,7 +20,6 @@ use std::{
 const PEERS: usize = 3;
 const PINNED: usize = 256 * MIB;
 const PAGES: usize = 20;
-const QUARTERS: [&str; 4] = ["rows after a quarter", "half", "three quarters", "the whole run"];
 const SETTINGS: [(&str, &str); 4] = [
     ("CLUSTER_CRDT_PRUNEINTERVAL", "5m"),
     ("CLUSTER_EMBEDDED_STORAGEMAX", "400MB"),
@@ -30,10 +29,10 @@ const SETTINGS: [(&str, &str); 4] = [
 
 #[derive(clap::Args)]
 pub(crate) struct Options {
-    #[arg(default_value = "60", value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(default_value = "60", value_parser = clap::value_parser!(u64).range(4..))]
     minutes: u64,
     /// Uploads per second. Each comes with two reads and, on average, an unpin
-    #[arg(long, default_value = "8", value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, default_value = "10", value_parser = clap::value_parser!(u32).range(1..))]
     rate: u32,
     /// A folder for the peers' logs
     #[arg(long)]
@@ -126,22 +125,11 @@ impl Load {
 
     /// Goes on with the peers' clocks ahead. The stores keep events for a day and removed pins for a week, and only then stop growing.
     fn run_past_the_retention(&mut self, options: &Options) -> Result<()> {
-        let library = Command::new("faketime")
-            .args(["-m", "-f", "+0", "printenv", "LD_PRELOAD"])
-            .output()
-            .context("running faketime")?
-            .stdout;
-
         self.peers.iter_mut().try_for_each(|peer| peer.peer.stop())?;
         for peer in &mut self.peers {
-            for (name, value) in [
-                ("LD_PRELOAD", str::from_utf8(&library)?.trim()),
-                ("FAKETIME", "+8d"),
-                ("CLUSTER_CATCHUPTIMEOUT", "1m"),
-                ("FAKETIME_DONT_FAKE_MONOTONIC", "1"),
-            ] {
-                peer.peer.set_variable(name, value);
-            }
+            peer.peer.shift_clock("+8d");
+            // Tombstones stay so long.
+            peer.peer.set_variable("CLUSTER_CATCHUPTIMEOUT", "1m");
             peer.start_again()?;
         }
         self.peers.iter().try_for_each(|peer| peer.until_offers(PEERS))?;
@@ -181,7 +169,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     let cpu = || pids.iter().map(|pid| cpu_seconds(*pid)).sum::<Result<f64>>();
     let (files, pages, tally) = Default::default();
     let mut load = Load { peers, tokens, files, pages, dice: Dice::new(1), tally };
-    let (mut samples, mut rows) = ([const { Vec::new() }; PEERS], Table::default());
+    let (mut samples, mut rows) = ([const { Vec::new() }; PEERS], Vec::new());
     for minute in 1..=options.minutes {
         let before = cpu()?;
         load.run_for_a_minute(minute, options.rate);
@@ -190,42 +178,23 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         for (number, (peer, disks)) in load.peers.iter_mut().zip(disks.chunks(2)).enumerate() {
             peer.peer.check_running()?;
             let usage = peers::usage(peer, disks)?;
-            let cells = USAGE.iter().zip(usage).map(|(name, figure)| format!("{name} {figure:5.1}"));
+            let cells = USAGE.iter().zip(usage).map(|((name, _), figure)| format!("{name} {figure:5.1}"));
             println!("  peer {number} | {}", Vec::from_iter(cells).join(" | "));
             samples[number].push(usage);
         }
-        for (_, column) in (1..).zip(QUARTERS).filter(|(count, _)| minute == count * options.minutes / 4) {
-            peers::record_rows(&load.peers[0], &mut rows.column(column))?;
+        if (1..=4).any(|quarter| minute == quarter * options.minutes / 4) {
+            rows.push(peers::rows(&load.peers[0])?);
         }
     }
     load.read_everything_back();
-    print_trends(&samples);
+    let mut growing = trends::judge_usage(&samples);
 
     let health = load.tally.count("health", load.peers[0].ctl(&["health", "content"]));
     load.run_past_the_retention(options)?;
-    peers::record_rows(&load.peers[0], &mut rows.column("5 more minutes, 8 days later"))?;
+    growing.extend(trends::judge_rows(&rows, &peers::rows(&load.peers[0])?));
     load.read_everything_back();
-    rows.print();
     println!("{}\nfailed: {}", health.unwrap_or_default(), load.tally.text());
     ensure!(load.tally.0.values().all(|(_, failed)| *failed == 0), "some operations failed");
+    ensure!(growing.is_empty(), "still growing: {}", growing.join("; "));
     Ok(())
-}
-
-/// Compares the medians of the middle and the last fifth of the run. A figure is level if it has gained at most a tenth.
-fn print_trends(samples: &[Vec<[f64; USAGE.len()]>; PEERS]) {
-    let (count, fifth) = (samples[0].len(), samples[0].len().div_ceil(5));
-    println!("| middle → last fifth | peer 0 | peer 1 | peer 2 | |\n|---|---:|---:|---:|---|");
-    for (column, name) in USAGE.iter().enumerate() {
-        let pairs = samples.each_ref().map(|rows| {
-            let figures = Vec::from_iter(rows.iter().map(|row| row[column]));
-            [(count - fifth) / 2, count - fifth].map(|start| median(&figures[start..][..fifth]).unwrap())
-        });
-        let verdict = match pairs.iter().all(|[middle, late]| *late <= 1.1 * middle) {
-            _ if count < 5 => "too short to tell",
-            true => "level",
-            false => "GROWS",
-        };
-        let cells = pairs.map(|[middle, late]| format!("{middle:.1} → {late:.1}"));
-        println!("| {name} | {} | {verdict} |", cells.join(" | "));
-    }
 }
