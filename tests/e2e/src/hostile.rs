@@ -32,7 +32,6 @@ use tokio::sync::Notify;
 const CLUSTER_NAME: &str = "ipfs-cluster";
 
 /// Timeout for connecting to the peer under test and receiving its gossip subscriptions.
-/// It only guards against a hang: dozens of these peers share one thread, and connect to each other too.
 const MEET_LIMIT: Duration = Duration::from_mins(1);
 
 /// Number of messages to publish in a row before pausing to let the send queue drain.

@@ -85,8 +85,21 @@ impl RawPeer {
     /// # Errors
     /// As [`RawPeer::meet`].
     pub async fn meet_as(identity: Identity, secret: &str, address: &str) -> Result<Self> {
+        Self::meet_with(config(secret, identity)?, address).await
+    }
+
+    /// As [`RawPeer::meet`], but announces no address. A crowd that did would connect to each other, and starve the test's thread.
+    ///
+    /// # Errors
+    /// As [`RawPeer::meet`].
+    pub async fn meet_unannounced(secret: &str, address: &str) -> Result<Self> {
+        let no_announce = vec!["/ip4/127.0.0.0/ipcidr/8".parse()?];
+        Self::meet_with(SwarmConfig { no_announce, ..config(secret, Identity::random())? }, address).await
+    }
+
+    async fn meet_with(config: SwarmConfig, address: &str) -> Result<Self> {
         let (victim, address) = victim(address)?;
-        let this = Self::start(config(secret, identity)?, victim).await?;
+        let this = Self::start(config, victim).await?;
         this.recorder.meet(&this.host, address).await?;
         Ok(this)
     }

@@ -327,7 +327,8 @@ async fn open_many_connections(strangers: u32, peers: usize) {
     let honest = Honest::start(Trust::Everybody).await;
     let mut hostile = Vec::new();
     for _ in 0..peers {
-        hostile.push(honest.raw_peer().await);
+        hostile
+            .push(RawPeer::meet_unannounced(&honest.secret, honest.peers[0].swarm_address()).await.unwrap());
     }
     let port = honest.peers[0].swarm_address().split('/').nth(4).unwrap().parse::<u16>().unwrap();
     // Connect concurrently, so that all connections are open before the first handshake times out.
