@@ -34,8 +34,6 @@ pub(crate) fn start(
 pub(crate) enum Bound {
     /// It must level off once the caches are full.
     Level,
-    /// Its lowest value must level off. The allocator holds up to 150 MiB more for a moment, the more the busier the peer is.
-    LevelFloor,
     /// It may rise up to this limit, by design.
     AtMost(f64),
     /// It follows the number of rows, but rises and falls with compactions.
@@ -43,7 +41,7 @@ pub(crate) enum Bound {
 }
 
 pub(crate) const USAGE: [(&str, Bound); 9] = [
-    ("anon. memory, MiB", Bound::LevelFloor),
+    ("anon. memory, MiB", Bound::Level),
     ("open files", Bound::ByRows),
     ("threads", Bound::Level),
     ("open files without SSTables", Bound::Level),

@@ -8,19 +8,16 @@ use std::collections::{BTreeMap, BTreeSet};
 const LEVEL: f64 = 1.1;
 const GROWS: &str = "GROWS";
 
-/// Compares the middle and the last fifth of each peer's samples. Returns the names of what grows.
+/// Prints the medians of the middle and the last fifth of each peer's samples. Returns the names of what grows.
 pub(crate) fn judge_usage(samples: &[Vec<Usage>; 3]) -> Vec<String> {
     let (count, fifth, mut growing) = (samples[0].len(), samples[0].len().div_ceil(5), Vec::new());
     println!("| middle → last fifth | peer 0 | peer 1 | peer 2 | highest | |\n|---|---:|---:|---:|---:|---|");
     for (column, (name, bound)) in USAGE.into_iter().enumerate() {
         let figures = samples.each_ref().map(|rows| Vec::from_iter(rows.iter().map(|row| row[column])));
         let highest = figures.concat().into_iter().fold(0.0, f64::max);
-        let (statistic, of): (_, fn(&[f64]) -> _) = match bound {
-            Bound::LevelFloor => ("lowest", |figures| figures.iter().copied().reduce(f64::min).unwrap()),
-            _ => ("median", |figures| median(figures).unwrap()),
-        };
-        let pairs =
-            figures.map(|figures| [(count - fifth) / 2, count - fifth].map(|at| of(&figures[at..][..fifth])));
+        let pairs = figures.map(|figures| {
+            [(count - fifth) / 2, count - fifth].map(|at| median(&figures[at..][..fifth]).unwrap())
+        });
         let verdict = match bound {
             _ if pairs.iter().all(|[middle, late]| *late <= LEVEL * middle) => "level",
             Bound::AtMost(limit) if highest <= limit => &format!("below its limit of {limit}"),
@@ -28,7 +25,7 @@ pub(crate) fn judge_usage(samples: &[Vec<Usage>; 3]) -> Vec<String> {
             _ => GROWS,
         };
         let cells = pairs.map(|[middle, late]| format!("{middle:.1} → {late:.1}"));
-        println!("| {name}: {statistic} | {} | {highest:.1} | {verdict} |", cells.join(" | "));
+        println!("| {name} | {} | {highest:.1} | {verdict} |", cells.join(" | "));
         growing.extend((verdict == GROWS).then(|| name.to_owned()));
     }
     growing
