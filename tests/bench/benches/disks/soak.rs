@@ -2,12 +2,12 @@
 
 use crate::{
     content::{Content, MIB, Upload},
-    peers::{self, USAGE},
+    peers::{self, USAGE, Usage},
     trends,
 };
 use anyhow::{Context, Result, ensure};
 use cluster_bench::cpu_seconds;
-use cluster_e2e::operator::tenant;
+use cluster_e2e::{metrics::memory, operator::tenant};
 use cluster_testkit::{dice::Dice, peer::TestPeer};
 use std::{
     collections::BTreeMap,
@@ -16,13 +16,15 @@ use std::{
     thread::sleep,
     time::{Duration, Instant},
 };
+use tempfile::TempDir;
 
 const PEERS: usize = 3;
 const PINNED: usize = 256 * MIB;
 const PAGES: usize = 20;
-const SETTINGS: [(&str, &str); 4] = [
+/// Of each disk. `storage_max` would count the index's journal, whose rotation shifts load between peers this small.
+const CAPACITY: &str = "200MB";
+const SETTINGS: [(&str, &str); 3] = [
     ("CLUSTER_CRDT_PRUNEINTERVAL", "5m"),
-    ("CLUSTER_EMBEDDED_STORAGEMAX", "400MB"),
     ("CLUSTER_REPLICATIONFACTORMIN", "2"),
     ("CLUSTER_REPLICATIONFACTORMAX", "2"),
 ];
@@ -59,6 +61,8 @@ impl Tally {
 
 struct Load {
     peers: Vec<TestPeer>,
+    /// Two for each peer.
+    disks: Vec<TempDir>,
     /// The tenants' tokens, and `None` for the operator.
     tokens: [Option<String>; 3],
     /// Each with the numbers of the peer and the token that it came through.
@@ -67,6 +71,7 @@ struct Load {
     pages: BTreeMap<String, Content>,
     dice: Dice,
     tally: Tally,
+    samples: [Vec<Usage>; PEERS],
 }
 
 impl Load {
@@ -109,18 +114,29 @@ impl Load {
         peer.ctl(&["tenant", "rm", "--force", name]).map(drop)
     }
 
-    fn run_for_a_minute(&mut self, minute: u64, rate: u32) {
+    fn sample_usage(&mut self) -> Result<()> {
+        for ((peer, disks), samples) in self.peers.iter_mut().zip(self.disks.chunks(2)).zip(&mut self.samples)
+        {
+            peer.peer.check_running()?;
+            samples.push(peers::usage(peer, disks)?);
+        }
+        Ok(())
+    }
+
+    fn run_for_a_minute(&mut self, minute: u64, rate: u32) -> Result<()> {
         let began = Instant::now();
         let result = self.short_lived_tenant(&format!("guest-{minute}"));
         self.tally.count("tenant", result);
         for step in (0..60 * rate).take_while(|_| began.elapsed() < Duration::from_mins(1)) {
             self.upload_read_and_unpin();
             if step % (5 * rate) == 0 {
+                self.sample_usage()?;
                 let result = self.publish();
                 self.tally.count("publish", result);
             }
             sleep((Duration::from_secs(1) * (step + 1) / rate).saturating_sub(began.elapsed()));
         }
+        Ok(())
     }
 
     /// Goes on with the peers' clocks ahead. The stores keep events for a day and removed pins for a week, and only then stop growing.
@@ -133,8 +149,7 @@ impl Load {
             peer.start_again()?;
         }
         self.peers.iter().try_for_each(|peer| peer.until_offers(PEERS))?;
-        (1..=5).for_each(|minute| self.run_for_a_minute(options.minutes + minute, options.rate));
-        Ok(())
+        (1..=5).try_for_each(|minute| self.run_for_a_minute(options.minutes + minute, options.rate))
     }
 
     fn read_everything_back(&mut self) {
@@ -149,7 +164,8 @@ impl Load {
 pub(crate) fn run(options: &Options) -> Result<()> {
     let (disks, mut peers) = (peers::folders(2 * PEERS)?, Vec::new());
     for (number, disks) in disks.chunks(2).enumerate() {
-        let mut peer = peers::start(peers.first(), disks, &SETTINGS)?;
+        let disks = Vec::from_iter(disks.iter().map(|disk| format!("{}={CAPACITY}", disk.path().display())));
+        let mut peer = peers::start(peers.first(), &disks, &SETTINGS)?;
         if let Some(logs) = &options.logs {
             fs::create_dir_all(logs)?;
             peer.peer.keep_log(&logs.join(format!("peer-{number}.log")));
@@ -167,27 +183,28 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     }
     let pids = Vec::from_iter(peers.iter().filter_map(|peer| peer.peer.pid()).chain([std::process::id()]));
     let cpu = || pids.iter().map(|pid| cpu_seconds(*pid)).sum::<Result<f64>>();
-    let (files, pages, tally) = Default::default();
-    let mut load = Load { peers, tokens, files, pages, dice: Dice::new(1), tally };
-    let (mut samples, mut rows) = ([const { Vec::new() }; PEERS], Vec::new());
+    let (files, pages, tally, samples) = Default::default();
+    let mut load = Load { peers, disks, tokens, files, pages, dice: Dice::new(1), tally, samples };
+    let mut rows = Vec::new();
     for minute in 1..=options.minutes {
         let before = cpu()?;
-        load.run_for_a_minute(minute, options.rate);
+        load.run_for_a_minute(minute, options.rate)?;
         let (cores, files) = ((cpu()? - before) / 60.0, load.files.len());
         println!("minute {minute}: {cores:.2} cores, {files} files; failed: {}", load.tally.text());
-        for (number, (peer, disks)) in load.peers.iter_mut().zip(disks.chunks(2)).enumerate() {
-            peer.peer.check_running()?;
-            let usage = peers::usage(peer, disks)?;
+        for (number, usage) in load.samples.iter().filter_map(|samples| samples.last()).enumerate() {
             let cells = USAGE.iter().zip(usage).map(|((name, _), figure)| format!("{name} {figure:5.1}"));
             println!("  peer {number} | {}", Vec::from_iter(cells).join(" | "));
-            samples[number].push(usage);
         }
         if (1..=4).any(|quarter| minute == quarter * options.minutes / 4) {
+            // The allocator returns the buffers of transfers within this time, and only caches and leaks remain.
+            sleep(Duration::from_secs(10));
+            let idle = Vec::from_iter(pids[..PEERS].iter().map(|pid| memory(*pid, "RssAnon:")));
+            println!("anon. memory without load, MiB: {idle:?}");
             rows.push(peers::rows(&load.peers[0])?);
         }
     }
     load.read_everything_back();
-    let mut growing = trends::judge_usage(&samples);
+    let mut growing = trends::judge_usage(&load.samples);
 
     let health = load.tally.count("health", load.peers[0].ctl(&["health", "content"]));
     load.run_past_the_retention(options)?;
