@@ -185,7 +185,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     let cpu = || pids.iter().map(|pid| cpu_seconds(*pid)).sum::<Result<f64>>();
     let (files, pages, tally, samples) = Default::default();
     let mut load = Load { peers, disks, tokens, files, pages, dice: Dice::new(1), tally, samples };
-    let mut rows = Vec::new();
+    let mut rows = [const { BTreeMap::new() }; 4];
     for minute in 1..=options.minutes {
         let before = cpu()?;
         load.run_for_a_minute(minute, options.rate)?;
@@ -195,12 +195,20 @@ pub(crate) fn run(options: &Options) -> Result<()> {
             let cells = USAGE.iter().zip(usage).map(|((name, _), figure)| format!("{name} {figure:5.1}"));
             println!("  peer {number} | {}", Vec::from_iter(cells).join(" | "));
         }
-        if (1..=4).any(|quarter| minute == quarter * options.minutes / 4) {
+        let quarter = (4 * minute).div_ceil(options.minutes);
+        let minutes_left = quarter * options.minutes / 4 - minute;
+        // The history is pruned every 5 minutes, so a single count would only tell how long ago that was.
+        if minutes_left < 5 {
+            for (tree, count) in peers::rows(&load.peers[0])? {
+                let highest = rows[quarter as usize - 1].entry(tree).or_default();
+                *highest = count.max(*highest);
+            }
+        }
+        if minutes_left == 0 {
             // The allocator returns the buffers of transfers within this time, and only caches and leaks remain.
             sleep(Duration::from_secs(10));
             let idle = Vec::from_iter(pids[..PEERS].iter().map(|pid| memory(*pid, "RssAnon:")));
             println!("anon. memory without load, MiB: {idle:?}");
-            rows.push(peers::rows(&load.peers[0])?);
         }
     }
     load.read_everything_back();

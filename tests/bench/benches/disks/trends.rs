@@ -31,13 +31,13 @@ pub(crate) fn judge_usage(samples: &[Vec<Usage>; 3]) -> Vec<String> {
     growing
 }
 
-/// Prints the rows of each tree after each quarter of the run, and past the retention. Returns the trees that grow.
+/// Prints the rows of each tree at their peak late in each quarter of the run, and past the retention. Returns the trees that grow.
 pub(crate) fn judge_rows(
     quarters: &[BTreeMap<String, usize>],
     later: &BTreeMap<String, usize>,
 ) -> Vec<String> {
     let mut growing = Vec::new();
-    println!("| rows | after each quarter | 8 days later | |\n|---|---:|---:|---|");
+    println!("| rows | peak late in each quarter | 8 days later | |\n|---|---:|---:|---|");
     for tree in
         BTreeSet::from_iter(quarters.iter().flatten().filter(|(_, rows)| **rows > 0).map(|(tree, _)| tree))
     {
