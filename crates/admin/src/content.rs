@@ -12,7 +12,7 @@ use std::{path::Path, sync::Arc};
 const IPFS_CONNECTIONS: usize = 64;
 
 /// Memory for the caches and buffers of the node's index, in bytes.
-const INDEX_MEMORY: u64 = 96 << 20;
+pub const INDEX_MEMORY: u64 = 96 << 20;
 
 /// Makes the connector to Kubo; opens no connection yet.
 pub fn kubo(prepared: &Prepared) -> Result<Kubo, KuboConfigError> {

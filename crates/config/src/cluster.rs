@@ -190,7 +190,7 @@ pub struct ResourceManagerConfig {
     /// Limit the memory and the open files that connections may use.
     #[default(true)]
     pub enabled: bool,
-    /// Refuse incoming connections while the process uses more memory than this and the store's memory_budget
+    /// Refuse incoming connections while the process uses more memory than this and its caches' budgets
     /// together. 0 means a quarter of the machine's memory.
     #[serde(with = "OptionalNumber")]
     pub memory_limit_bytes: Option<u64>,

@@ -164,7 +164,7 @@ pub(super) fn config(config: &Config, embedded: &EmbeddedConfig, base: &Path) ->
         routers: embedded.public_routers.clone(),
         max_connections: embedded.public_max_connections,
         memory_bytes: config.cluster.resource_manager.memory_limit_bytes.unwrap_or(0),
-        store_bytes: config.datastore.memory_budget.bytes() + config.cluster.content_cache_size.bytes(),
+        store_bytes: settings::cache_bytes(config),
         upload_max: NonZeroU64::new(embedded.public_upload_max.bytes()),
         port_mapping: config.cluster.enable_port_mapping,
         agent: settings::AGENT.to_owned(),

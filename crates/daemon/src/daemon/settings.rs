@@ -1,5 +1,6 @@
 //! Converts the configuration into each component's settings. The HTTP servers' settings are in the `listen` module.
 
+use cluster_admin::content::INDEX_MEMORY;
 use cluster_config::{Config, ConsensusConfig, CrdtConfig, Prepared, RaftConfig, TrustedPeers};
 use cluster_consensus::crdt::{Batching, EngineConfig};
 use cluster_coordination::{
@@ -16,6 +17,12 @@ const HEARTBEATS: u32 = 3;
 
 /// Initial back-off before retrying a failed pin.
 const FIRST_RETRY: Duration = Duration::from_secs(5);
+
+/// Returns the memory of all caches. They fill over time and stay full, so limits on memory must allow for them.
+pub(super) fn cache_bytes(config: &Config) -> u64 {
+    let index = if config.embedded.is_some() { INDEX_MEMORY } else { 0 };
+    config.datastore.memory_budget.bytes() + config.cluster.content_cache_size.bytes() + index
+}
 
 pub(super) fn engine(crdt: &CrdtConfig, is_follower: bool) -> EngineConfig {
     EngineConfig {
@@ -200,8 +207,7 @@ pub(super) fn swarm(prepared: &Prepared) -> SwarmConfig {
         },
         resource_limits: limits.enabled.then(|| ResourceLimits {
             memory_bytes: limits.memory_limit_bytes.unwrap_or(0),
-            store_bytes: prepared.config.datastore.memory_budget.bytes()
-                + prepared.config.cluster.content_cache_size.bytes(),
+            store_bytes: cache_bytes(&prepared.config),
             file_descriptors: limits.file_descriptors_limit.unwrap_or(0),
         }),
         pubsub: PubsubConfig {
@@ -301,6 +307,13 @@ mod tests {
             (config.max_append_entries, config.trailing_logs, config.snapshot_threshold),
             (33, 44, 55)
         );
+    }
+
+    #[test]
+    fn the_memory_limit_allows_for_the_index_of_an_embedded_node() {
+        let mebibytes = |text: &str| swarm(&prepared(text).0).resource_limits.unwrap().store_bytes >> 20;
+        assert_eq!(mebibytes(CONFIGURED), 96 + 160);
+        assert_eq!(mebibytes(&format!("{CONFIGURED}[ipfs_connector.embedded]")), 96 + 160 + 96);
     }
 
     #[test]

@@ -29,6 +29,9 @@ const MAX_PENDING: u32 = 128;
 /// Limit on the connections to one peer. Kubo dials several addresses at once.
 const MAX_PER_PEER: u32 = 4;
 
+/// Strangers are refused this many bytes below the swarm's memory limit, so that the cluster's peers still get in.
+const CLUSTER_RESERVE: u64 = 64 << 20;
+
 #[derive(NetworkBehaviour)]
 pub(super) struct Behaviour {
     gate: InboundGate,
@@ -69,8 +72,7 @@ impl Behaviour {
         Self {
             gate: InboundGate::default(),
             limits: connection_limits::Behaviour::new(limits),
-            // Below the limit of the swarm, so that the cluster's peers are still let in when strangers no longer are.
-            memory: MemoryGate::new(config.memory_bytes, config.store_bytes / 2),
+            memory: MemoryGate::new(config.memory_bytes, config.store_bytes.saturating_sub(CLUSTER_RESERVE)),
             streams: Streams::new(Arc::new(inbound), Arc::new(())),
             identify: identify::Behaviour::new(identify),
             ping: ping::Behaviour::new(ping::Config::new().with_interval(Duration::from_secs(30))),
