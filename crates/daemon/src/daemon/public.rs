@@ -156,6 +156,7 @@ impl Public {
 }
 
 pub(super) fn config(config: &Config, embedded: &EmbeddedConfig, base: &Path) -> PublicConfig {
+    let limits = &config.cluster.resource_manager;
     PublicConfig {
         listen: embedded.public_listen_multiaddress.clone(),
         announce: embedded.public_announce_multiaddress.clone(),
@@ -163,7 +164,7 @@ pub(super) fn config(config: &Config, embedded: &EmbeddedConfig, base: &Path) ->
         servers_file: Some(base.join(SERVERS_FILE)),
         routers: embedded.public_routers.clone(),
         max_connections: embedded.public_max_connections,
-        memory_bytes: config.cluster.resource_manager.memory_limit_bytes.unwrap_or(0),
+        memory_bytes: if limits.enabled { limits.memory_limit_bytes.unwrap_or(0) } else { u64::MAX },
         store_bytes: settings::cache_bytes(config),
         upload_max: NonZeroU64::new(embedded.public_upload_max.bytes()),
         port_mapping: config.cluster.enable_port_mapping,

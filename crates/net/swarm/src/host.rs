@@ -14,7 +14,6 @@ mod handle;
 mod http_host;
 mod link_error;
 mod links;
-mod log_pace;
 mod mdns;
 mod named_tcp;
 mod own_addresses;

@@ -19,6 +19,7 @@ use cluster_core::{
 use cluster_net_common::{
     addresses::{ip, is_public, is_relayed, split},
     bitswap::{BITSWAP_PROTOCOLS, Bitswap},
+    log_pace::LogPace,
     own_port::check_free,
 };
 use futures_util::StreamExt;
@@ -27,10 +28,11 @@ use libp2p::{
     core::{ConnectedPoint, transport::ListenerId},
     identify,
     identity::Keypair,
+    memory_connection_limits::MemoryUsageLimitExceeded,
     multiaddr::Protocol,
     ping, relay,
     swarm::{
-        self, ConnectionId, FromSwarm, NetworkBehaviour, NewExternalAddrCandidate, SwarmEvent,
+        self, ConnectionId, FromSwarm, ListenError, NetworkBehaviour, NewExternalAddrCandidate, SwarmEvent,
         dial_opts::{DialOpts, PeerCondition},
     },
 };
@@ -76,6 +78,7 @@ pub(crate) struct Worker {
     relays: HashMap<ListenerId, PeerId>,
     /// The peers that use this host as their relay.
     relayed: HashSet<PeerId>,
+    memory_warnings: LogPace,
 }
 
 impl Worker {
@@ -117,6 +120,7 @@ impl Worker {
             possible_relays,
             relays,
             relayed,
+            memory_warnings: LogPace::default(),
         };
         worker.update_addresses();
         Ok(worker)
@@ -202,6 +206,16 @@ impl Worker {
             SwarmEvent::OutgoingConnectionError { peer_id: Some(peer), connection_id, error } => {
                 tracing::debug!(target: "public", %peer, %error, "cannot connect to a stranger");
                 self.dials.on_failed(&mut self.swarm, peer, connection_id, &error);
+            }
+            SwarmEvent::IncomingConnectionError { error: ListenError::Denied { cause }, .. } => {
+                if let Some(cause) = cause.downcast_ref::<MemoryUsageLimitExceeded>()
+                    && let Some(suppressed) = self.memory_warnings.due(Instant::now().into_std())
+                {
+                    tracing::warn!(
+                        target: "public", %cause, suppressed,
+                        "refused a connection from the public network; see cluster.resource_manager.memory_limit_bytes"
+                    );
+                }
             }
             SwarmEvent::NewListenAddr { address, .. } => {
                 // A relay may name any addresses for itself.

@@ -1,6 +1,7 @@
 //! Warns the operator when a limit makes this peer refuse incoming connections, without flooding the log.
 
-use super::{counters::SwarmCounters, log_pace::LogPace};
+use super::counters::SwarmCounters;
+use cluster_net_common::log_pace::LogPace;
 use libp2p::{
     connection_limits::Exceeded, memory_connection_limits::MemoryUsageLimitExceeded, swarm::ConnectionDenied,
 };

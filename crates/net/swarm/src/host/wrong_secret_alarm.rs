@@ -1,6 +1,7 @@
 //! Warns the operator about failed handshakes, which most likely mean a different secret, without flooding the log.
 
-use super::{counters::SwarmCounters, log_pace::LogPace};
+use super::counters::SwarmCounters;
+use cluster_net_common::log_pace::LogPace;
 use std::{fmt::Display, sync::Arc, time::Instant};
 
 /// Logs failed handshakes, at most once a minute. Each warning includes the number suppressed since the previous

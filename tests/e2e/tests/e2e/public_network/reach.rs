@@ -1,4 +1,4 @@
-//! How strangers reach a peer that does not listen on a public address.
+//! How strangers reach a peer that does not listen on a public address, or is short of memory.
 
 use super::{add, fetch};
 use cluster_e2e::closed_network::{
@@ -134,4 +134,25 @@ fn the_ports_that_a_router_maps_are_announced() {
             public_addresses(&peer).iter().any(|one| one.starts_with(&mapped))
         });
     }
+}
+
+#[test]
+#[ignore = "needs namespaces"]
+fn the_memory_limit_refuses_strangers_with_a_warning_unless_it_is_disabled() {
+    let Some(network) = ClosedNetwork::enter(TCP, 1) else { return };
+    let stranger = network.stranger();
+    let connect = |enabled| {
+        let settings = [
+            ("CLUSTER_RESOURCEMANAGER_ENABLED", enabled),
+            ("CLUSTER_RESOURCEMANAGER_MEMORYLIMITBYTES", "1"),
+            ("CLUSTER_CONTENTCACHESIZE", "0B"),
+            ("CLUSTER_FJALL_MEMORYBUDGET", "16MiB"),
+        ];
+        let peer = network.peer(None, &settings);
+        (stranger.ipfs(&["swarm", "connect", &public_address(&peer)]), peer)
+    };
+    let (connected, peer) = connect("true");
+    connected.unwrap_err();
+    until("the peer warns", || peer.peer.log_text().contains("refused a connection from the public network"));
+    connect("false").0.unwrap();
 }

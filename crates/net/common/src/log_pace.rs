@@ -7,7 +7,7 @@ const MIN_DELAY: Duration = Duration::from_secs(60);
 
 /// Rate-limits a log message to once a minute, and counts the suppressed occurrences.
 #[derive(Debug, Default)]
-pub(super) struct LogPace {
+pub struct LogPace {
     last: Option<Instant>,
     suppressed: u64,
 }
@@ -15,7 +15,7 @@ pub(super) struct LogPace {
 impl LogPace {
     /// Call this before writing a line. Returns `None` if the line must not be written, and counts it as suppressed.
     /// Otherwise returns how many lines were suppressed since the last written one.
-    pub(super) fn due(&mut self, now: Instant) -> Option<u64> {
+    pub fn due(&mut self, now: Instant) -> Option<u64> {
         if self.last.is_some_and(|last| now.saturating_duration_since(last) < MIN_DELAY) {
             self.suppressed += 1;
             return None;
