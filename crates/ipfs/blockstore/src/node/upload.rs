@@ -84,8 +84,8 @@ impl Node {
     pub(super) async fn store_upload(&self, messages: BoxStream<'static, UploadMessage>) -> Result<()> {
         let upload = Arc::new(self.store.begin_upload());
         let (mut messages, mut roots) = (messages.fuse(), UploadRoots::default());
-        let (mut storing, mut last) = (FuturesUnordered::new(), Vec::new());
-        while !messages.is_done() {
+        let (mut storing, mut last, mut result) = (FuturesUnordered::new(), Vec::new(), Ok(()));
+        'batches: while result.is_ok() && !messages.is_done() {
             let (mut batch, mut bytes) = (Vec::new(), 0);
             let mut time_is_up = std::pin::pin!(tokio::time::sleep(BATCH_TIME));
             while bytes < BATCH_BYTES && batch.len() < BATCH_BLOCKS {
@@ -98,7 +98,12 @@ impl Node {
                         bytes += message.size();
                         batch.extend(roots.note(message));
                     }
-                    Some(stored) = storing.next() => stored?,
+                    Some(stored) = storing.next() => {
+                        result = stored;
+                        if result.is_err() {
+                            break 'batches;
+                        }
+                    }
                     () = &mut time_is_up, if !batch.is_empty() => break,
                 }
             }
@@ -109,10 +114,11 @@ impl Node {
                 storing.push(self.store_batch(upload.clone(), batch.into(), None));
             }
             if storing.len() >= AT_ONCE {
-                storing.try_next().await?;
+                result = storing.try_next().await.map(drop);
             }
         }
-        storing.try_collect::<()>().await?;
+        // Also after an error: a batch that still runs would keep the upload's space in use when the caller retries.
+        storing.fold(result, async |result, stored| result.and(stored)).await?;
         let root = roots.finish()?.pop().ok_or(IpfsError::NoBlocks)?;
         match last.is_empty() {
             true => self.write(move |store| store.end_upload(&upload, &root)).await,
