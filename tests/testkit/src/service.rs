@@ -274,10 +274,7 @@ impl Service {
 
     /// Shifts the peer's clock from its next start on, for example by `+8d`. Needs `faketime`, and replaces any wrapper command.
     pub fn shift_clock(&mut self, offset: &str) {
-        // `faketime` itself would stay between the test and the peer, and swallow the signal that stops it.
-        let script = "library=$(faketime -m -f +0 printenv LD_PRELOAD) && \
-            LD_PRELOAD=$library FAKETIME=$0 FAKETIME_DONT_FAKE_MONOTONIC=1 exec \"$@\"";
-        self.launch_by(&["sh", "-c", script, offset].map(str::to_owned));
+        self.launch_by(&shifted_clock(offset));
     }
 
     /// Makes the peer run another program from its next start on, as after an upgrade.
@@ -431,4 +428,12 @@ impl Drop for Service {
         // Ignore the error: `drop` has no way to handle a failed kill.
         let _ = self.kill();
     }
+}
+
+/// Returns a wrapper command that shifts a program's clock by `offset`, with the library of Debian's `faketime`.
+///
+/// The program `faketime` would swallow signals, and fails if a killed process with the same ID has left a semaphore behind.
+pub fn shifted_clock(offset: &str) -> [String; 4] {
+    let library = "LD_PRELOAD=/usr/$LIB/faketime/libfaketimeMT.so.1";
+    ["env", library, "FAKETIME_DONT_FAKE_MONOTONIC=1", &format!("FAKETIME={offset}")].map(str::to_owned)
 }

@@ -7,6 +7,7 @@ use cluster_testkit::{
         TestPeer, port_in,
     },
     programs::Programs,
+    service::shifted_clock,
 };
 use serde_json::Value;
 use std::{
@@ -77,10 +78,11 @@ fn each_seeded_mistake_is_found_and_nothing_else() {
     let taken = format!("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS=/ip4/127.0.0.1/tcp/{}", port(&second));
     let open = format!("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS=/ip4/0.0.0.0/tcp/{}", port(&first));
     let copy = "mkdir $BASE.copy && mount -t tmpfs -o size=20m none $BASE.copy && cp -p $BASE/*.* $BASE.copy && IPFS_CLUSTER_PATH=$BASE.copy";
+    let ahead = format!("'{}'", shifted_clock("+90s").join("' '"));
     for (before, expected) in [
         ("", ""),
         (&*secret, "secret"),
-        ("faketime -m --exclude-monotonic -f +90s", "clock"),
+        (&ahead, "clock"),
         (&taken, "port"),
         ("CLUSTER_IPFSHTTP_NODEMULTIADDRESS=/ip4/127.0.0.1/tcp/1", "kubo-absent"),
         (&old, "kubo-old"),
