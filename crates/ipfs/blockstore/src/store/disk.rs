@@ -31,6 +31,9 @@ pub(super) const TICK: Duration = Duration::from_secs(1);
 
 const READERS: usize = 4;
 
+/// Far more than there are callers: a reader on one of these threads may wait for work that needs another.
+const MAX_THREADS: usize = 512;
+
 /// A bad region costs its blocks. Errors in so many packs, with no good read between them, cost the disk.
 const MAX_FAILING_PACKS: usize = 8;
 
@@ -119,8 +122,13 @@ impl Disk {
         timeout: Duration,
         shared: Arc<Shared>,
     ) -> io::Result<Arc<Self>> {
-        let threads =
-            || Builder::new_current_thread().thread_name("disk").thread_keep_alive(2 * TICK).build();
+        let threads = || {
+            cluster_runtime::with_blocking_threads(
+                Builder::new_current_thread().thread_name("disk"),
+                MAX_THREADS,
+            )
+            .build()
+        };
         Ok(Arc::new(Self {
             packs: config.folder.join(PACKS_FOLDER),
             config,
