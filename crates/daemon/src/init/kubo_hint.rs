@@ -3,13 +3,12 @@
 use cluster_core::Multiaddr;
 use multiaddr::Protocol;
 use std::{
-    io::ErrorKind,
     net::{SocketAddr, TcpStream},
     time::Duration,
 };
 
-/// A closed port of this machine refuses at once, unless the machine is busy. A timeout does not show that Kubo is absent.
-const CONNECT_LIMIT: Duration = Duration::from_secs(5);
+/// On this machine, a connection is accepted or refused at once.
+const CONNECT_LIMIT: Duration = Duration::from_millis(200);
 
 /// Prints the hint if `address` is a port of this machine on which nobody listens. Whoever names another machine knows
 /// of Kubo.
@@ -17,8 +16,7 @@ pub(crate) fn print_if_absent(address: &Multiaddr, command: &str) {
     let mut parts = address.iter();
     if let (Some(Protocol::Ip4(ip)), Some(Protocol::Tcp(port))) = (parts.next(), parts.next())
         && ip.is_loopback()
-        && TcpStream::connect_timeout(&SocketAddr::from((ip, port)), CONNECT_LIMIT)
-            .is_err_and(|error| error.kind() != ErrorKind::TimedOut)
+        && TcpStream::connect_timeout(&SocketAddr::from((ip, port)), CONNECT_LIMIT).is_err()
     {
         eprintln!(
             "no IPFS daemon answers at {address} yet. Start Kubo there, or run `{command}` for a peer \
