@@ -191,7 +191,7 @@ pub struct ResourceManagerConfig {
     #[default(true)]
     pub enabled: bool,
     /// Refuse incoming connections while the process uses more memory than this plus its caches (by default
-    /// 256 MiB, or 352 MiB with an embedded node). 0 means a quarter of the machine's memory.
+    /// 256 MiB, or 352 MiB without Kubo). 0 means a quarter of the machine's memory.
     #[serde(with = "OptionalNumber")]
     pub memory_limit_bytes: Option<u64>,
     /// How many incoming connections may be open. Each counts as an open file of the process. 0 means half of the
