@@ -284,7 +284,10 @@ impl<'a> Transfer<'a> {
     /// Like [`Self::copy`], for content that the peer can run without.
     async fn try_copy(&self, cid: Cid, depth: PinDepth) -> Result<bool, MoveError> {
         match self.copy(cid, depth, false).await {
-            Err(MoveError::Incomplete { .. } | MoveError::Ipfs(IpfsError::NoSpace { .. })) => Ok(false),
+            Err(
+                MoveError::Incomplete { .. }
+                | MoveError::Ipfs(IpfsError::NoSpace { .. } | IpfsError::NoSpaceWithFailedDisk),
+            ) => Ok(false),
             copied => copied,
         }
     }

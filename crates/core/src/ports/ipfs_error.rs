@@ -120,6 +120,12 @@ pub enum IpfsError {
         /// Bytes that it may use.
         limit: u64,
     },
+    /// The embedded node lacks space while one of its disks has failed. It names no path, because tenants see it too.
+    #[error(
+        "no space for more content, and a disk has failed: the operator sees it in `cluster-ctl disks ls`. Bring it \
+         back, replace it, or add a disk"
+    )]
+    NoSpaceWithFailedDisk,
     /// A follower has reached its storage limit.
     #[error("no space for more content within this follower's storage limit")]
     OverFollowerLimit,
@@ -172,6 +178,7 @@ impl IpfsError {
             | Self::Damaged { .. }
             | Self::OverFollowerLimit
             | Self::NoSpace { .. }
+            | Self::NoSpaceWithFailedDisk
             | Self::LargerThanNode { .. }
             | Self::TooLarge { .. } => ErrorKind::Unavailable,
             Self::Http { .. } | Self::Unreachable { .. } | Self::Unresolved { .. } => ErrorKind::Unavailable,

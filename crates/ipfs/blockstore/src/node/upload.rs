@@ -153,7 +153,9 @@ impl Node {
                 // Another upload may be first to take the room.
                 Ok(true) => continue,
                 Ok(false) => {}
-                Err(error @ IpfsError::TooLarge { .. }) => return Err(error),
+                Err(error @ (IpfsError::TooLarge { .. } | IpfsError::NoSpaceWithFailedDisk)) => {
+                    return Err(error);
+                }
                 Err(error) => tracing::warn!(target: "node", %error, "cannot make room for new content"),
             }
             return Err(self.store.no_space());

@@ -52,6 +52,10 @@ impl BlockStore {
     fn check_room(&self, needed: u64) -> Result<()> {
         let space = self.repo_stat()?;
         let room = space.storage_max - space.repo_size;
-        if needed > room { Err(IpfsError::TooLarge { needed, room }) } else { Ok(()) }
+        if needed > room {
+            Err(self.unless_disk_failed(IpfsError::TooLarge { needed, room }))
+        } else {
+            Ok(())
+        }
     }
 }

@@ -3,6 +3,7 @@
 use super::disks::Disks;
 use super::{BlockStore, Result, index_failed};
 use crate::NodeConfig;
+use cluster_core::disk::DiskStatus;
 use cluster_core::ports::{
     Datastore,
     ipfs_connector::{IpfsError, RepoStat},
@@ -157,8 +158,15 @@ impl BlockStore {
             return super::disk_failed();
         }
 
-        self.space
-            .used_and_limit()
-            .map_or_else(|error| error, |(used, limit)| IpfsError::NoSpace { used, limit })
+        self.space.used_and_limit().map_or_else(
+            |error| error,
+            |(used, limit)| self.unless_disk_failed(IpfsError::NoSpace { used, limit }),
+        )
+    }
+
+    /// Replaces an `error` that advises unpinning: while a disk has failed, that may free nothing.
+    pub(super) fn unless_disk_failed(&self, error: IpfsError) -> IpfsError {
+        let has_failed = self.disk_reports().iter().any(|disk| disk.status == DiskStatus::Failed);
+        if has_failed { IpfsError::NoSpaceWithFailedDisk } else { error }
     }
 }

@@ -5,7 +5,7 @@ use cluster_blockstore::{Node, back_up};
 use cluster_core::{
     PinDepth,
     disk::{DiskAction, DiskStatus, NodeDisk},
-    ports::{ContentBlocks, IpfsConnector},
+    ports::{ContentBlocks, IpfsConnector, ipfs_connector::says_no_room},
 };
 use cluster_testkit::{
     content::{FileBlocks, pin},
@@ -79,7 +79,8 @@ async fn a_node_gains_disks_without_copying_and_a_pin_may_be_larger_than_each() 
     let node = server.open("a=20MB b=20MB");
     let before = node.disks()[0].bytes;
     large.add(&node).await.unwrap();
-    FileBlocks::random(3, 60, 256 << 10).unwrap().add(&node).await.unwrap_err();
+    let refusal = FileBlocks::random(3, 60, 256 << 10).unwrap().add(&node).await.unwrap_err().to_string();
+    assert!(refusal.contains("Unpin content"), "{refusal}");
     assert!(is_whole(&node, &old).await && is_whole(&node, &large).await);
     assert!(node.disks().iter().all(|disk| disk.bytes <= 20_000_000) && node.disks()[0].bytes == before);
     drop(node);
@@ -250,7 +251,8 @@ async fn with_split_garbage(server: &Server) -> (Node, FileBlocks) {
 async fn outlasts_a_full_disk(server: &Server, file: &FileBlocks) {
     let node = server.open("a=20MB b=20MB");
     node.upkeep().await.unwrap();
-    FileBlocks::random(2, 60, 256 << 10).unwrap().add(&node).await.unwrap_err();
+    let refusal = FileBlocks::random(2, 60, 256 << 10).unwrap().add(&node).await.unwrap_err().to_string();
+    assert!(says_no_room(&refusal) && refusal.contains("a disk has failed"), "{refusal}");
     server.mount("away", "a");
     until(&node, |all| all == [DiskStatus::Ok; 2]).await;
     assert!(is_whole(&node, file).await);
