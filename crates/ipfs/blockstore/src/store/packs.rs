@@ -17,6 +17,7 @@ use super::{
 };
 use bytes::Bytes;
 use cluster_core::ports::datastore::MAX_PAGE;
+use cluster_core::ports::ipfs_connector::IpfsError;
 use cluster_core::ports::{
     Datastore,
     datastore::{Batch, Cursor, Durability},
@@ -258,7 +259,9 @@ impl Packs {
         let shared =
             || self.open.iter().find(|(_, number)| self.pending.contains_key(number)).map(|(id, _)| *id);
         let length = (head.len() + block.len()) as u64;
-        let id = *disk.insert(self.disks.choose(disk.or_else(shared), length).ok_or_else(disk_failed)?);
+        let chosen = self.disks.choose(disk.or_else(shared), length);
+        // Reported as a lack of space, so that the planner moves the pin to another peer.
+        let id = *disk.insert(chosen.ok_or(IpfsError::NoSpaceWithFailedDisk)?);
         let has_room = |pack: &Pack| {
             pack.disk == id && pack.blocks < MAX_BLOCKS && pack.bytes + length <= self.space.pack_size()
         };

@@ -155,9 +155,8 @@ impl BlockStore {
     /// Returns the error for a batch that has no room.
     pub(crate) fn no_space(&self) -> IpfsError {
         if !self.disks.is_single() && self.disks.targets().next().is_none() {
-            return super::disk_failed();
+            return IpfsError::NoSpaceWithFailedDisk;
         }
-
         self.space.used_and_limit().map_or_else(
             |error| error,
             |(used, limit)| self.unless_disk_failed(IpfsError::NoSpace { used, limit }),

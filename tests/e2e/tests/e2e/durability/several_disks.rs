@@ -136,6 +136,19 @@ fn without_room_the_pins_of_an_unplugged_disk_move() {
 
 #[test]
 #[ignore = "needs root, bindfs"]
+fn the_pins_of_a_peer_that_has_lost_all_its_disks_move() {
+    let (mut disk, path) = mount();
+    let mut fleet = three_peers(&[(DISKS, &path)]);
+    for size in [100, MIB, 10 * MIB] {
+        add(&mut fleet, size, 2);
+    }
+    disk.unplug().unwrap();
+    fleet.until_whole(fleet.id(0));
+    fleet.assert_readable(2);
+}
+
+#[test]
+#[ignore = "needs root, bindfs"]
 fn a_disk_that_hangs_spares_the_other_and_comes_back_whole() {
     let [(disk, path), (_other, other)] = [mount(), mount()];
     let mut fleet = three_peers(&[(DISKS, &format!("{path},{other}")), SHORT_TIMEOUT]);
