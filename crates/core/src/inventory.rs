@@ -1,10 +1,25 @@
 //! The kinds of state of which a peer can be the only holder (ADR 0029).
 
+use cid::Cid;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// The empty folder that `ipfs init` pins. It is nobody's data.
 pub const KUBO_INITIAL_PIN: &str = "QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn";
+
+/// The welcome documents that `ipfs init` pins: by default before Kubo 0.20, since then with `--empty-repo=false`. A
+/// repository keeps them through upgrades, so these are all editions since go-ipfs 0.4.0, newest first.
+const INIT_DOCS: [&str; 4] = [
+    "QmQPeNsJPyVWPFDVHb77w8G42Fvo15z4bG2X8D2GhfbSXc",
+    "QmS4ustL54uo8FzR9455qaxZwuMiUhyvMcX9Ba8nUH4uVv",
+    "QmVLDAhCY3X9P2uRudKAryuQFPM5zqA3Yij1dY8FpGbL7T",
+    "QmYwAPJzv5CZsnA625s3Xf2nemtYgPpHdWEz79ojWnPbdG",
+];
+
+/// Returns whether `ipfs init` pins `cid` by itself. Such a pin is nobody's data.
+pub fn is_pinned_by_ipfs_init(cid: &Cid) -> bool {
+    crate::with_cid_text(cid, |text| text == KUBO_INITIAL_PIN || INIT_DOCS.contains(&text))
+}
 
 /// A kind of state that can be lost with one peer.
 ///
@@ -50,7 +65,7 @@ impl StateKind {
 pub struct KuboState {
     /// The root of its MFS, unless that is empty.
     pub mfs_root: Option<String>,
-    /// The names of its IPNS keys, by their peer IDs. Every Kubo has `self`, which counts only while it has a valid record.
+    /// The names of its IPNS keys, by their peer IDs. Every Kubo has `self`, which counts only while a user's record for it is valid.
     pub keys: BTreeMap<String, String>,
 }
 
