@@ -8,7 +8,7 @@ use cluster_config::IpfsKind;
 use cluster_core::{
     Cid, PinDepth, PinKey,
     claims::Owner,
-    inventory::{KUBO_INITIAL_PIN, KuboState, StateKind},
+    inventory::{KuboState, StateKind, is_pinned_by_ipfs_init},
     pinset::{
         TrackedState,
         counters::Counters,
@@ -139,7 +139,7 @@ impl<'a> Transfer<'a> {
             while let Some(pin) = pins.try_next().await? {
                 let state = self.state_of(&pin.cid)?;
                 if state.is_none_or(|state| state == TrackedState::Remote)
-                    && pin.cid.to_string() != KUBO_INITIAL_PIN
+                    && !is_pinned_by_ipfs_init(&pin.cid)
                 {
                     untracked.push((pin.cid, status.depth(), state.is_some()));
                 }
@@ -286,7 +286,9 @@ impl<'a> Transfer<'a> {
         match self.copy(cid, depth, false).await {
             Err(
                 MoveError::Incomplete { .. }
-                | MoveError::Ipfs(IpfsError::NoSpace { .. } | IpfsError::NoSpaceWithFailedDisk),
+                | MoveError::Ipfs(
+                    IpfsError::NoSpace { .. } | IpfsError::NoSpaceWithFailedDisk | IpfsError::DiskFull { .. },
+                ),
             ) => Ok(false),
             copied => copied,
         }

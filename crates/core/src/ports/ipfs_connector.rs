@@ -199,6 +199,11 @@ pub trait IpfsConnector: ContentBlocks {
         Box::pin(std::future::ready(Ok(())))
     }
 
+    /// Returns whether a disk is out of service, but within its grace period. Its content and its room are expected back.
+    fn awaits_disk(&self) -> bool {
+        false
+    }
+
     /// Asks for the size of the repository.
     fn repo_stat(&self) -> BoxFuture<'_, Result<RepoStat, IpfsError>>;
 

@@ -126,6 +126,20 @@ pub enum IpfsError {
          back, replace it, or add a disk"
     )]
     NoSpaceWithFailedDisk,
+    /// A file system has refused a write: it is full, over its quota or read-only.
+    #[error(
+        "no space for more content: {cause}. Free space on the disk, raise its quota, or make it writable"
+    )]
+    DiskFull {
+        /// What the system or the daemon has said.
+        cause: String,
+    },
+    /// A pin waits for a disk that is in its grace period. The planners of all releases leave a pin with this text in place.
+    #[error(
+        "a disk is out of service, and is awaited for repin_grace_period: the operator sees it in `cluster-ctl disks ls`. \
+         Bring it back, or end the wait with `disks replace` or `disks drain`"
+    )]
+    DiskLate,
     /// A follower has reached its storage limit.
     #[error("no space for more content within this follower's storage limit")]
     OverFollowerLimit,
@@ -167,6 +181,35 @@ pub enum IpfsError {
 }
 
 impl IpfsError {
+    /// Converts an RPC error of the daemon, which reports a full disk only in its `message`.
+    pub fn from_daemon(path: String, status: u16, message: String) -> Self {
+        let (is_full, error) = (says_no_room(&message), Self::Api { path, status, message });
+        if is_full { Self::DiskFull { cause: error.to_string() } } else { error }
+    }
+
+    /// Returns this error, or [`Self::DiskFull`] if its `source` is of that kind.
+    #[must_use]
+    pub fn unless_full(self, source: &std::io::Error) -> Self {
+        use std::io::ErrorKind::{QuotaExceeded, ReadOnlyFilesystem, StorageFull};
+        match source.kind() {
+            StorageFull | QuotaExceeded | ReadOnlyFilesystem => Self::DiskFull { cause: self.to_string() },
+            _ => self,
+        }
+    }
+
+    /// Returns whether the content does not fit here, so that its pin is to move to another peer.
+    pub fn is_no_room(&self) -> bool {
+        matches!(
+            self,
+            Self::NoSpace { .. }
+                | Self::NoSpaceWithFailedDisk
+                | Self::DiskFull { .. }
+                | Self::OverFollowerLimit
+                | Self::TooLarge { .. }
+                | Self::LargerThanNode { .. }
+        )
+    }
+
     /// Classifies the error.
     pub fn kind(&self) -> ErrorKind {
         match self {
@@ -176,6 +219,8 @@ impl IpfsError {
             Self::MissingBlock(_)
             | Self::NobodyHas(_)
             | Self::Damaged { .. }
+            | Self::DiskFull { .. }
+            | Self::DiskLate
             | Self::OverFollowerLimit
             | Self::NoSpace { .. }
             | Self::NoSpaceWithFailedDisk
@@ -189,12 +234,21 @@ impl IpfsError {
     }
 }
 
-/// Returns whether the error in a pin's status says that the content does not fit, on the embedded node or on Kubo's disk.
-/// A disk that is read-only has no room either.
+/// Like [`IpfsError::is_no_room`], for an error that has come as text, as in a pin's status. Each such error of this release
+/// begins with the first phrase. The others are `ENOSPC`, `EDQUOT` and `EROFS` as Kubo, Go peers and older releases print them.
 pub fn says_no_room(error: &str) -> bool {
-    ["no space for more content", "no space left on device", "disk quota exceeded", "ead-only file system"]
-        .iter()
-        .any(|text| error.contains(text))
+    let error = error.to_ascii_lowercase();
+    [
+        "no space for more content",
+        "no space left on device",
+        "not enough space on the disk",
+        "disk quota exceeded",
+        "disc quota exceeded",
+        "quota exceeded (os error",
+        "read-only file system",
+    ]
+    .iter()
+    .any(|text| error.contains(text))
 }
 
 /// Returns whether the error in a pin's status says that the scrub has found the copy damaged.

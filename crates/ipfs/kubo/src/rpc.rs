@@ -250,7 +250,7 @@ impl Answer<'_> {
 
     /// Wraps an error message that the daemon sent mid-stream, after it had already responded with status 200.
     pub(crate) fn api(&self, message: String) -> IpfsError {
-        IpfsError::Api { path: self.path.to_owned(), status: StatusCode::OK.as_u16(), message }
+        IpfsError::from_daemon(self.path.to_owned(), StatusCode::OK.as_u16(), message)
     }
 
     async fn next_piece(&mut self, deadline: Deadline) -> Result<Option<Bytes>, IpfsError> {
@@ -278,7 +278,7 @@ impl Answer<'_> {
         }
         let (path, status) = (self.path.to_owned(), status.as_u16());
         match serde_json::from_slice::<ErrorAnswer>(&start) {
-            Ok(ErrorAnswer { message }) => IpfsError::Api { path, status, message },
+            Ok(ErrorAnswer { message }) => IpfsError::from_daemon(path, status, message),
             Err(_) => {
                 let mut body = String::from_utf8_lossy(&start).trim_end().to_owned();
                 if body.contains("API.Authorizations") {

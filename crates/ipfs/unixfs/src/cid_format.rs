@@ -21,6 +21,14 @@ pub const CBOR: u64 = 0x51;
 /// The multicodec code for plain `json`, which has no links.
 pub const JSON: u64 = 0x0200;
 
+/// Lists the CIDs under which the block `root` may be pinned. The embedded node knows only its multihash.
+pub fn aliases(root: &Cid) -> Vec<Cid> {
+    let others =
+        [RAW, DAG_PB, DAG_CBOR, DAG_JSON, DAG_JOSE, CBOR, JSON].map(|codec| Cid::new_v1(codec, *root.hash()));
+    let others = others.into_iter().chain(Cid::new_v0(*root.hash())).filter(|other| other != root);
+    [*root].into_iter().chain(others).collect()
+}
+
 /// The settings for new CIDs: version, hash function, and the maximum size of blocks to inline.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CidFormat {

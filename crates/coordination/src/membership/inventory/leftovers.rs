@@ -9,7 +9,7 @@ use cluster_core::{
     ports::{cluster_api::ApiError, ipfs_connector::IpfsPinStatus},
 };
 use cluster_runtime::now;
-use cluster_unixfs::cid_format::{lengthen, shorten};
+use cluster_unixfs::cid_format::{aliases, lengthen, shorten};
 use futures_util::{StreamExt, TryStreamExt};
 use std::{sync::Arc, time::Duration};
 
@@ -18,15 +18,6 @@ const PIN_FOLLOWS: Duration = Duration::from_mins(1);
 
 /// How many strays are named.
 const MAX_NAMED: usize = 20 * PINS_PER_CALL;
-
-/// raw, dag-pb, dag-cbor, dag-json, dag-jose, cbor and json.
-const CODECS: [u64; 7] = [0x55, 0x70, 0x71, 0x0129, 0x85, 0x51, 0x0200];
-
-/// Lists the CIDs under which the block `root` may be pinned. The node knows only its multihash.
-fn aliases(root: &Cid) -> Vec<Cid> {
-    let others = CODECS.into_iter().map(|codec| Cid::new_v1(codec, *root.hash()));
-    [*root].into_iter().chain(Cid::new_v0(*root.hash())).chain(others).collect()
-}
 
 impl Inventory {
     pub(super) async fn uploads(&self) -> Result<Uploads, ApiError> {

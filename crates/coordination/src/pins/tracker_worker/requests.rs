@@ -152,7 +152,7 @@ impl Tools {
             self.port.transition(TrackerInput::Measured { key: key.clone(), size: bytes }).await;
             return Ok(JobResult::Failed(usage::NO_ROOM.to_owned()));
         };
-        if pinned.as_ref().is_err_and(|error| says_no_room(&error.to_string())) {
+        if pinned.as_ref().is_err_and(IpfsError::is_no_room) {
             // The planner looks for a peer that has room for this size.
             let size = Box::pin(measure(&*self.ipfs, key.cid(), depth)).await.unwrap_or(0).max(bytes);
             self.port.transition(TrackerInput::Measured { key: key.clone(), size }).await;

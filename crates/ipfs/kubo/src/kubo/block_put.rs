@@ -37,7 +37,9 @@ impl Kubo {
             (Some(record), Ok(roots)) => record.end(now(), roots).await?,
             // The daemon has refused, perhaps for lack of space. As an upload of long ago, this one is released next. If
             // that cannot be noted, it is released after the usual time.
-            (Some(record), Err(IpfsError::Api { .. })) => _ = record.end(UnixMillis(0), &[]).await,
+            (Some(record), Err(IpfsError::Api { .. } | IpfsError::DiskFull { .. })) => {
+                _ = record.end(UnixMillis(0), &[]).await
+            }
             _ => {}
         }
         for root in stored?.iter().filter_map(shorten) {
@@ -72,6 +74,7 @@ impl Kubo {
     }
 
     async fn put_batch(&self, batch: Batch, record: Option<&Record>) -> Result<(), IpfsError> {
+        self.check_supported().await?;
         if let Some(record) = record {
             let guard = batch.guard()?;
             record.note(guard.cid).await?;

@@ -192,7 +192,7 @@ async fn drain(answer: &mut Answer<'_>) -> Result<(), IpfsError> {
     loop {
         match answer.next_line(deadline).await {
             Ok(Some(_)) => {}
-            Err(error @ IpfsError::Api { .. }) => return Err(error),
+            Err(error @ (IpfsError::Api { .. } | IpfsError::DiskFull { .. })) => return Err(error),
             Ok(None) | Err(_) => return Ok(()),
         }
     }

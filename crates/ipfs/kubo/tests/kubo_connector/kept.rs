@@ -56,7 +56,7 @@ async fn an_upload_that_the_daemon_refuses_is_due_for_release() {
     let kubo = Kubo::new(config(&mock)).unwrap().keeping_blocks(folder.path().join("kept"));
     let refusal = br#"{"Message":"no space left on device","Code":0,"Type":"error"}"#;
     mock.script(Endpoint::DagImport, Script::ending(End::Status(500, refusal.to_vec())));
-    kubo.put_blocks(stream::iter(blocks(2, 100)).boxed()).await.unwrap_err();
+    assert!(kubo.put_blocks(stream::iter(blocks(2, 100)).boxed()).await.unwrap_err().is_no_room());
     assert_eq!(kubo.ended().await.unwrap()[0].ended.0, 0);
 }
 

@@ -151,7 +151,7 @@ async fn on_disk<T: Send + 'static>(
 ) -> Result<T, IpfsError> {
     let failed = |cause: String| IpfsError::Record { cause };
     match blocking(work).await {
-        Ok(result) => result.map_err(|error| failed(error.to_string())),
+        Ok(result) => result.map_err(|error| failed(error.to_string()).unless_full(&error)),
         Err(gone) => Err(failed(gone.to_string())),
     }
 }
