@@ -34,6 +34,10 @@ jobs:
           cache-dependency-path: tests/fixtures/kubo/go.sum
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: apt-get update -qq && apt-get install -y -qq procps python3-venv
+      # .ci/run installs two older Kubos from conda-forge.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - run: .ci/run
 
   packages:

@@ -21,6 +21,12 @@ pub fn is_pinned_by_ipfs_init(cid: &Cid) -> bool {
     crate::with_cid_text(cid, |text| text == KUBO_INITIAL_PIN || INIT_DOCS.contains(&text))
 }
 
+/// Returns whether this record of the key `self` is the one that `ipfs init` publishes before Kubo 0.43. Kubo renews it
+/// for ever, and raises the number only when the path changes. `sequence` is `None` if the daemon does not tell it.
+pub fn is_published_by_ipfs_init(path: &str, sequence: Option<u64>) -> bool {
+    path.strip_prefix("/ipfs/") == Some(KUBO_INITIAL_PIN) && sequence.unwrap_or(0) == 0
+}
+
 /// A kind of state that can be lost with one peer.
 ///
 /// Every procedure that gives a verdict, copies state or deletes it goes through [`StateKind::ALL`], and matches without a

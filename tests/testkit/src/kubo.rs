@@ -256,13 +256,19 @@ impl Kubo {
     /// # Errors
     /// If the daemon has no gateway.
     pub fn gateway(&self) -> Result<String> {
-        let (file, deadline) = (self.repo_path().join("gateway"), Instant::now() + START_LIMIT);
-        // The gateway starts after the RPC API.
-        while !file.exists() && Instant::now() < deadline {
+        let deadline = Instant::now() + START_LIMIT;
+        // The gateway starts after the RPC API. Old daemons tell its address only in their output.
+        loop {
+            let log = fs::read_to_string(self.folder.path().join("log"))?;
+            if log.contains("Daemon is ready") {
+                let line = log.lines().find(|line| line.starts_with("Gateway") && line.contains("/ip4/"));
+                let address =
+                    line.and_then(|line| line.split_once("/ip4/")).context("Kubo has no gateway")?.1;
+                return Ok(format!("http://{}", address.replace("/tcp/", ":")));
+            }
+            ensure!(Instant::now() < deadline, "Kubo does not get ready:\n{log}");
             std::thread::sleep(Duration::from_millis(10));
         }
-        let url = fs::read_to_string(&file).with_context(|| format!("cannot read {}", file.display()))?;
-        Ok(url.trim().trim_end_matches('/').to_owned())
     }
 
     /// Returns the ID of the daemon's process, if it runs.

@@ -3,7 +3,7 @@
 use super::error::{AdoptError, if_there};
 use crate::kubo_setup::KuboSetup;
 use cluster_core::ports::ipfs_connector::IpfsError;
-use cluster_core::{PeerId, UnixMillis, naming::Secret};
+use cluster_core::{PeerId, UnixMillis, inventory::is_published_by_ipfs_init, naming::Secret};
 use cluster_ipns::IpnsName;
 use cluster_ipns::{IpnsRecord, key_file, level_db};
 use cluster_kubo::{ApiSecret, Kubo, KuboConfig};
@@ -147,6 +147,13 @@ impl KuboFolder {
                 (None, None) if records.is_some() => Last::Nothing,
                 (None, None) => Last::Unknown,
             };
+            // Without the number, the key may have been used, and its next record must outrank any other.
+            if let Last::Record { sequence: sequence @ Some(_), path } = &key.last
+                && id == self.id
+                && is_published_by_ipfs_init(path, *sequence)
+            {
+                key.last = Last::Nothing;
+            }
         }
         Ok(keys)
     }

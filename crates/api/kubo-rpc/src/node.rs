@@ -20,6 +20,7 @@ mod listing;
 mod multicodec;
 mod names;
 mod network;
+mod old_clients;
 mod output;
 pub(crate) mod path;
 pub(crate) mod pin_wait;

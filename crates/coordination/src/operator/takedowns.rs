@@ -93,7 +93,7 @@ impl Operator {
                 ),
                 Some(report) if report.public_node || ping.has_node(&peer) => return None,
                 Some(_) => format!(
-                    "the Kubo of {name} still serves it, unless its folder denylists links to that peer's file takedowns.deny"
+                    "the Kubo of {name} still serves it, unless its folder denylists links to that peer's file takedowns.deny (Kubo 0.24 or later)"
                 ),
             })
         };

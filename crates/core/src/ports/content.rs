@@ -138,8 +138,9 @@ pub trait ContentBlocks: Send + Sync + 'static {
         self.upload(blocks.map(UploadMessage::Block).boxed())
     }
 
-    /// Removes the blocks that do not match their CIDs, if the store cannot overwrite them. This may read the whole store.
-    fn drop_damaged(&self) -> BoxFuture<'_, Result<(), IpfsError>> {
+    /// Removes a block that does not match its CID, if the store cannot overwrite it. This may read the whole store, and
+    /// remove other damaged blocks too. [`IpfsError::Damaged`] says what the operator must do instead.
+    fn drop_damaged(&self, _cid: LongCid) -> BoxFuture<'_, Result<(), IpfsError>> {
         Box::pin(std::future::ready(Ok(())))
     }
 }

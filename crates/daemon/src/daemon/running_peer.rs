@@ -62,6 +62,8 @@ impl RunningPeer {
         let traces = Traces::start(&config.tracing, &config.cluster.peername, &prepared.identity.id());
         assembly.start_jobs(prepared, bootstrap, &tasks);
         if assembly.node.is_none() {
+            let version = super::kubo_version::check(cluster_admin::content::kubo_config(config));
+            tasks.run_until_stop("kubo version", OnEnd::Nothing, version);
             let takedowns = assembly.denylists.denylist().takedowns().clone();
             tasks.run_until_stop(
                 "takedowns",

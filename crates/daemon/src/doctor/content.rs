@@ -6,12 +6,8 @@ use cluster_config::Config;
 use cluster_config::Environment;
 use cluster_core::byte_size::ByteSize;
 use cluster_core::ports::{IpfsConnector, ipfs_connector::IpfsError};
-use cluster_kubo::{Kubo, KuboConfig};
+use cluster_kubo::{Kubo, KuboConfig, TooOld};
 use std::{fs, path::Path, time::Duration};
-
-/// The minor version of Kubo that this release is tested with, and the one below which a Kubo counts as old.
-const TESTED: u64 = 43;
-const OLD_BELOW: u64 = TESTED - 10;
 
 /// From this fill on, a store is nearly full.
 const FULL_PERCENT: u64 = 90;
@@ -76,11 +72,8 @@ impl Report {
     }
 
     async fn check_kubo(&mut self, kubo: &Kubo) -> Result<(), IpfsError> {
-        let version = kubo.version().await?;
-        let minor = version.strip_prefix("0.").and_then(|rest| rest.split('.').next()?.parse::<u64>().ok());
-        if minor.is_some_and(|minor| minor < OLD_BELOW) {
-            let cause = format!("Kubo {version} is old: this release is tested with 0.{TESTED}");
-            self.found("kubo-old", cause, "update Kubo");
+        if let Some(old) = TooOld::of(kubo.version().await?) {
+            self.found("kubo-old", old.to_string(), TooOld::REMEDY);
         }
         // A large repository may take long to say its size. That is no mistake.
         match kubo.repo_stat().await {

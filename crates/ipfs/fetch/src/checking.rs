@@ -63,7 +63,12 @@ pub(crate) async fn repair(
         };
         let damaged = |remedy| IpfsError::Damaged { cid: cid.into(), remedy };
         replaced += 1;
-        if replaced == 2 && blocks.drop_damaged().await.is_ok() {
+        let is_dropped = replaced == 2
+            && match blocks.drop_damaged(cid).await {
+                Err(error @ IpfsError::Damaged { .. }) => return Err(error),
+                dropped => dropped.is_ok(),
+            };
+        if is_dropped {
             // Only a failed read makes Kubo's cache forget the block.
             blocks.get_block(cid).await?;
         } else if replaced > 1 {

@@ -1,4 +1,4 @@
-//! The JSON objects of Kubo's RPC that the connector reads, as Kubo 0.43 sends them. The structs have only the keys
+//! The JSON objects of Kubo's RPC that the connector reads, as all supported versions send them. The structs have only the keys
 //! that the connector needs; all other keys are ignored.
 
 use serde::Deserialize;

@@ -39,7 +39,7 @@ use cluster_unixfs::LongCid;
 use libp2p_identity::PeerId;
 use multiaddr::Multiaddr;
 use serde::de::DeserializeOwned;
-use std::{path::PathBuf, time::Duration};
+use std::{path::PathBuf, sync::atomic::AtomicBool, time::Duration};
 use tokio::{
     sync::{Mutex, SemaphorePermit, broadcast},
     time::Instant,
@@ -65,8 +65,10 @@ pub struct Kubo {
     kept: Option<Records>,
     /// Broadcasts the root CID of each finished upload, so that a `pin/add` waiting for that content can be restarted.
     stored_roots: broadcast::Sender<Cid>,
-    /// The earliest time for the next `repo/verify`. Locked while one runs.
+    /// The earliest time for the next removal of damaged blocks. Locked while one runs.
     next_verify: Mutex<Option<Instant>>,
+    /// Whether the daemon's version has been accepted. A repository is only ever upgraded, so this lasts.
+    is_supported: AtomicBool,
 }
 
 /// Capacity of the `stored_roots` channel. A pin whose receiver lags may have missed its own root, so it restarts
@@ -93,6 +95,7 @@ impl Kubo {
             kept: None,
             stored_roots: broadcast::Sender::new(STORED_ROOTS),
             next_verify: Mutex::default(),
+            is_supported: AtomicBool::new(false),
         })
     }
 
@@ -171,8 +174,8 @@ impl ContentBlocks for Kubo {
         })
     }
 
-    fn drop_damaged(&self) -> BoxFuture<'_, Result<(), IpfsError>> {
-        Box::pin(self.verify_and_drop())
+    fn drop_damaged(&self, cid: LongCid) -> BoxFuture<'_, Result<(), IpfsError>> {
+        Box::pin(self.remove_damaged(cid))
     }
 }
 
@@ -215,6 +218,10 @@ impl IpfsConnector for Kubo {
 
     fn collect_garbage(&self) -> BoxStream<'_, Result<GcItem, IpfsError>> {
         self.stream_garbage()
+    }
+
+    fn denies(&self, cid: LongCid) -> BoxFuture<'_, bool> {
+        Box::pin(self.denies(cid))
     }
 
     fn kept_blocks(&self) -> Option<&dyn KeptBlocks> {

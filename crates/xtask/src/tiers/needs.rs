@@ -28,6 +28,12 @@ static NEEDS: &[Need] = &[
         "IPFS_BIN, the path of Kubo's `ipfs`; or Go, to build it",
         r#"if [ -n "$IPFS_BIN" ]; then test -x "$IPFS_BIN"; else go version; fi"#,
     ),
+    tool("kubo-0.40", "IPFS_0_40_BIN, the path of `ipfs` of Kubo 0.40.1", r#"test -x "$IPFS_0_40_BIN""#),
+    tool(
+        "go-ipfs-0.12",
+        "IPFS_0_12_BIN, the path of `ipfs` of go-ipfs 0.12.2",
+        r#"test -x "$IPFS_0_12_BIN""#,
+    ),
     tool("c++", "a C++ compiler", "command -v c++"),
     given(
         "go-cluster",

@@ -5,7 +5,7 @@ use super::{
     block, dag, dag_import,
     error::CallError,
     file_system::{changing, reading, writing},
-    files, keys, listing, names, network,
+    files, keys, listing, names, network, old_clients,
     output::{Output, within},
     put, refs,
     request::{OFFLINE, Request},
@@ -100,6 +100,7 @@ pub(super) fn names() -> impl Iterator<Item = &'static str> {
 impl Command {
     /// `path` is what follows `/api/v0/`. It may end with an argument.
     pub(crate) fn of(path: &str) -> Option<Self> {
+        let path = old_clients::current_name(path);
         let before = path.rsplit_once('/').filter(|_| !SUBCOMMANDS.contains(&path)).map(|(before, _)| before);
         COMMANDS.iter().position(|(name, _)| *name == path || Some(*name) == before).map(Self)
     }

@@ -8,7 +8,6 @@ use super::{
     path::Found,
     request::Request,
 };
-use crate::answer::line;
 use cluster_api_types::kubo::content::{DagStat, DagTotals};
 use cluster_core::ports::content::DagScope;
 use cluster_gateway::seen::Seen;
@@ -56,7 +55,7 @@ pub(super) async fn stat(mut request: Request) -> Result<Output, CallError> {
                     totals.shared_size += block.len() as u64;
                 }
                 if reports && reported.elapsed() >= PROGRESS_EVERY {
-                    sink.send(line(&totals)).await;
+                    sink.send(request.dag_stat_line(&totals)).await;
                     reported = Instant::now();
                 }
             }
@@ -64,7 +63,7 @@ pub(super) async fn stat(mut request: Request) -> Result<Output, CallError> {
         let DagTotals { total_size, shared_size, .. } = totals;
         totals.ratio =
             Some(if total_size == 0 { 1.0 } else { (total_size + shared_size) as f32 / total_size as f32 });
-        sink.send(line(&totals)).await;
+        sink.send(request.dag_stat_line(&totals)).await;
         Ok(())
     })))
 }

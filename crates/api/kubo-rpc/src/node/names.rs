@@ -132,7 +132,10 @@ fn edit_in(request: &Request, keys: &Keyring<'_>, name: Option<&Name>) -> Result
     let least = if keys.by.tenant.is_some() { LEAST_LIFETIME_OF_TENANT } else { *LIFETIME.start() };
     let lifetime = duration(&["lifetime", "t"], least, *LIFETIME.end())?;
     let ttl = duration(&["ttl"], Duration::ZERO, *TTL.end())?;
-    if let Some((ttl, lifetime)) = ttl.zip(lifetime).filter(|(ttl, lifetime)| ttl > lifetime) {
+    // The TTL in a record is capped at its lifetime anyway.
+    if let Some((ttl, lifetime)) = ttl.zip(lifetime).filter(|(ttl, lifetime)| ttl > lifetime)
+        && !request.has_old_default("ttl")
+    {
         return Err(NamingError::LongTtl(go_duration::print(ttl), go_duration::print(lifetime)).into());
     }
     let sequence = request.arguments.number(&["sequence"])?.map(|given| u64::try_from(given).unwrap_or(0));
@@ -146,8 +149,11 @@ fn edit_in(request: &Request, keys: &Keyring<'_>, name: Option<&Name>) -> Result
     // Programs repeat their settings in every call.
     let lifetime = lifetime.filter(|given| name.is_none_or(|name| name.settings.lifetime != *given));
     let ttl = ttl.filter(|given| name.is_none_or(|name| name.settings.ttl != *given));
+    let allowed = keys.check(&[Scopes::UNPIN], "change the settings of a name");
+    let [lifetime, ttl] = [("lifetime", lifetime), ("ttl", ttl)]
+        .map(|(option, given)| given.filter(|_| allowed.is_ok() || !request.has_old_default(option)));
     if lifetime.or(ttl).is_some() {
-        keys.check(&[Scopes::UNPIN], "change the settings of a name")?;
+        allowed?;
     }
     Ok(NameEdit { lifetime, ttl, sequence, ..NameEdit::default() })
 }

@@ -36,7 +36,7 @@ struct Recipe {
 
 pub(super) async fn block(request: Request) -> Result<Output, CallError> {
     let arguments = &request.arguments;
-    let format = arguments.text(&["format", "f"]);
+    let format = arguments.text(&["format", "f"]).or(request.old_block_format());
     let codec = match (format, arguments.text(&["cid-codec"]).unwrap_or("raw")) {
         (Some("v0" | "protobuf"), "raw") => DAG_PB,
         (Some("cbor"), "raw") => DAG_CBOR,

@@ -1,9 +1,13 @@
 //! Queries the daemon's identity, version, repository size and configuration.
 
 use super::Kubo;
-use crate::answer::{IdAnswer, RepoStatAnswer, VersionAnswer};
+use crate::{
+    answer::{IdAnswer, RepoStatAnswer, VersionAnswer},
+    release::{Release, TooOld},
+};
 use cluster_core::ports::ipfs_connector::{IpfsError, IpfsId, RepoStat};
 use multiaddr::Multiaddr;
+use std::sync::atomic::Ordering;
 
 impl Kubo {
     /// Queries the daemon's version, such as `0.43.0`.
@@ -12,6 +16,28 @@ impl Kubo {
     /// When the daemon does not answer in time, or its answer is not in the expected form.
     pub async fn version(&self) -> Result<String, IpfsError> {
         Ok(self.query::<VersionAnswer>("version").await?.version)
+    }
+
+    /// Returns whether the daemon says that it is older than `release`. It is asked each time, since it may be upgraded.
+    pub(super) async fn predates(&self, release: Release) -> bool {
+        self.version().await.is_ok_and(|version| release.is_after(&version))
+    }
+
+    /// Fails if the daemon is too old for uploads: it would accept the blocks, and not find them by their real CIDs.
+    pub(super) async fn check_supported(&self) -> Result<(), IpfsError> {
+        if !self.is_supported.load(Ordering::Relaxed) {
+            match self.version().await.map(TooOld::of) {
+                Ok(Some(old)) => {
+                    return Err(self.rpc.bad_answer("version", format!("{old}; {}", TooOld::REMEDY)));
+                }
+                Err(error @ (IpfsError::Unreachable { .. } | IpfsError::Timeout { .. })) => {
+                    return Err(error);
+                }
+                // A reverse proxy may forbid this call.
+                Ok(None) | Err(_) => self.is_supported.store(true, Ordering::Relaxed),
+            }
+        }
+        Ok(())
     }
 
     pub(super) async fn query_id(&self) -> Result<IpfsId, IpfsError> {

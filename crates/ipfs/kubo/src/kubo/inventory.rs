@@ -3,8 +3,15 @@
 use super::Kubo;
 use crate::rpc::Deadline;
 use cluster_core::PeerId;
-use cluster_core::{PinMode, inventory::KuboState, ports::ipfs_connector::IpfsError};
-use cluster_unixfs::{LongCid, cid_format};
+use cluster_core::{
+    PinMode,
+    inventory::{KuboState, is_published_by_ipfs_init},
+    ports::ipfs_connector::IpfsError,
+};
+use cluster_unixfs::{
+    LongCid, cid_format,
+    read::{Resolver, Step},
+};
 use serde::Deserialize;
 use serde_json::Value;
 use std::path::PathBuf;
@@ -61,12 +68,19 @@ impl Kubo {
         };
         for Key { name, id } in self.query::<KeyList>("key/list?ipns-base=b58mh").await?.keys {
             let is_unused = match id.parse() {
-                Ok(key) if name == "self" => matches!(self.published_path(key).await, Ok(None)),
+                Ok(key) if name == "self" => self.is_unpublished(key).await,
                 _ => false,
             };
             state.keys.extend((!is_unused).then_some((id, name)));
         }
         Ok(state)
+    }
+
+    async fn is_unpublished(&self, own_key: PeerId) -> bool {
+        match self.published_path(own_key).await {
+            Ok(Some(path)) => is_published_by_ipfs_init(&path, self.stored_sequence(own_key).await),
+            answer => answer.is_ok(),
+        }
     }
 
     /// Returns the daemon's peer ID, and the name of its program.
@@ -166,14 +180,22 @@ impl Kubo {
     /// # Errors
     /// If the daemon does not answer.
     pub async fn resolve_offline(&self, path: &str) -> Result<Option<String>, IpfsError> {
-        let path = escaped(path);
-        match self.query::<Value>(&format!("resolve?arg={path}&offline=true")).await {
-            Err(IpfsError::Api { .. }) => Ok(None),
-            answer => Ok(answer?["Path"]
-                .as_str()
-                .and_then(|path| path.strip_prefix("/ipfs/"))
-                .filter(|cid| !cid.contains('/'))
-                .map(str::to_owned)),
+        // Some Kubos, such as 0.40, ignore `offline` in `resolve`, and search the network for a lost folder.
+        let Some(path) = path.strip_prefix("/ipfs/") else { return Ok(None) };
+        let (root, names) = path.split_once('/').unwrap_or((path, ""));
+        let Some(mut found) = cid_format::parse(root) else { return Ok(None) };
+        let mut resolver = Resolver::new(&found, names);
+        loop {
+            match resolver.step() {
+                Ok(Step::Need(cid)) => {
+                    if self.read_block(cid).await?.is_none_or(|block| resolver.supply(block).is_err()) {
+                        return Ok(None);
+                    }
+                }
+                Ok(Step::Ready(cid)) => found = cid,
+                Ok(Step::End) if !resolver.ends_inside() => return Ok(Some(found.to_string())),
+                Ok(Step::End) | Err(_) => return Ok(None),
+            }
         }
     }
 }

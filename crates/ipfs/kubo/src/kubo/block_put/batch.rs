@@ -82,9 +82,12 @@ impl Batch {
         (self.blocks.len() as u64, self.bytes)
     }
 
-    /// Writes the batch as a CAR file without roots, and returns the file in pieces.
+    /// Writes the batch as a CAR file, and returns the file in pieces.
     pub(super) fn into_car(self) -> Result<Vec<Bytes>, IpfsError> {
-        let header = car::car_header(&[]).map_err(|error| IpfsError::Record { cause: error.to_string() })?;
+        // go-ipfs 0.12 refuses a file without roots, so this names the empty identity CID.
+        let root = LongCid::new_v1(RAW, Multihash::default());
+        let header =
+            car::car_header(&[root]).map_err(|error| IpfsError::Record { cause: error.to_string() })?;
         let (mut pieces, mut small) = (Vec::new(), BytesMut::from(header.as_slice()));
         for block in self.blocks {
             small.extend_from_slice(&car::before_block(&block));

@@ -19,8 +19,10 @@ use std::{
 };
 use tokio::time::timeout;
 
-const PIN_GUARD: &str = "block/put?allow-big-block=true&cid-codec=dag-cbor&mhtype=sha2-256&pin=true";
-const IMPORT: &str = "dag/import?allow-big-block=true&pin-roots=false&stats=true";
+/// All versions know `format`. go-ipfs 0.12 ignores its successor `cid-codec`, and would pin the guard as dag-pb.
+const PIN_GUARD: &str = "block/put?allow-big-block=true&format=cbor&mhtype=sha2-256&pin=true";
+/// The root of a batch is a placeholder, which must not be announced.
+const IMPORT: &str = "dag/import?allow-big-block=true&pin-roots=false&stats=true&fast-provide-root=false&fast-provide-dag=false";
 
 impl Kubo {
     /// Stores and pins the guard block of a batch ([`Batch::guard`]).
