@@ -1,7 +1,7 @@
 //! Downloads a file from a web server, and passes each piece on to the upload as it arrives.
 
 use bytes::Bytes;
-use cluster_client::{AddPiece, EntryAttributes, TransportError, api_types::core::is_reached_directly};
+use cluster_client::{AddPiece, EntryAttributes, TransportError};
 use futures_util::{Stream, StreamExt, TryStreamExt, stream};
 use reqwest::Url;
 use std::{io, time::Duration};
@@ -28,13 +28,12 @@ async fn fetch(url: Url) -> io::Result<impl Stream<Item = io::Result<Bytes>>> {
         let error = TransportError::new(error.without_url());
         io::Error::other(format!("{shown}: {error}"))
     };
-    let is_near = url.host_str().is_some_and(is_reached_directly);
     let builder = || {
-        let builder = reqwest::Client::builder()
+        reqwest::Client::builder()
             .user_agent(concat!("cluster-ctl/", env!("CARGO_PKG_VERSION")))
             .connect_timeout(CONNECT_LIMIT)
-            .read_timeout(SILENCE_LIMIT);
-        if is_near { builder.no_proxy() } else { builder }
+            .read_timeout(SILENCE_LIMIT)
+            .proxy(cluster_http_proxy::from_environment())
     };
     let client = match builder().build() {
         // On a system without CA certificates, the usual client cannot be built. Plain HTTP needs no certificates, so

@@ -19,7 +19,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// those after 5 seconds (`read_header_timeout`). A request sent at that moment would fail.
 const KEEP_UNUSED: Duration = Duration::from_secs(3);
 
-/// A connector based on reqwest. Honours proxy environment variables such as `HTTP_PROXY`, except for loopback and
+/// A connector based on reqwest. Honours `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY` as Go does, except for loopback and
 /// link-local addresses.
 #[derive(Debug)]
 pub struct ReqwestConnector {
@@ -56,6 +56,7 @@ impl ReqwestConnector {
                 Some(CertificateCheck::Off) => {
                     builder.tls_certs_only([]).tls_danger_accept_invalid_certs(true)
                 }
+                None if cluster_http_proxy::needs_ca_certificates() => builder,
                 None => builder.tls_certs_only([]),
             };
             match timeout {
@@ -85,7 +86,9 @@ impl ReqwestConnector {
                 host if host.is_reached_directly() => {
                     connector.direct = Some(build(builder().no_proxy())?);
                 }
-                _ => connector.proxied = Some(build(builder())?),
+                _ => {
+                    connector.proxied = Some(build(builder().proxy(cluster_http_proxy::from_environment()))?)
+                }
             }
         }
         Ok(connector)

@@ -1,26 +1,27 @@
 //! Forwards requests of any length to the IPFS daemon, and returns its responses.
 
-use crate::{hop_headers, socket_connector::SocketConnector};
+use crate::{
+    hop_headers,
+    socket_connector::SocketConnector,
+    tcp_connector::{TcpConnector, Via},
+};
 use axum::body::Body;
 use cluster_api_server::reply::Reply;
 use cluster_core::{ErrorChain, Multiaddr};
 use http::{
     HeaderMap, HeaderValue, Method, Request, Uri,
-    header::{AUTHORIZATION, EXPECT, HOST, TE},
+    header::{AUTHORIZATION, EXPECT, HOST, PROXY_AUTHORIZATION, TE},
     uri::{Authority, PathAndQuery, Scheme},
 };
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
 use hyper_util::{
-    client::legacy::{Client, Error as ClientError, connect::HttpConnector},
+    client::legacy::{Client, Error as ClientError},
     rt::{TokioExecutor, TokioTimer},
 };
 use multiaddr::Protocol;
 use rustls_platform_verifier::ConfigVerifierExt;
 use std::{path::Path, time::Duration};
 use tokio_rustls::rustls::{ClientConfig, RootCertStore};
-
-/// The timeout for connecting to the IPFS daemon.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long an unused connection is kept.
 const IDLE_LIMIT: Duration = Duration::from_secs(30);
@@ -44,8 +45,8 @@ pub(crate) struct ForwardError {
 }
 
 enum Route {
-    Port(Client<HttpsConnector<HttpConnector>, Body>),
-    Socket(Client<SocketConnector, Body>),
+    Port { client: Box<Client<HttpsConnector<TcpConnector>, Body>>, proxy_authorization: Option<HeaderValue> },
+    Socket(Box<Client<SocketConnector, Body>>),
 }
 
 pub(crate) struct IpfsDaemon {
@@ -66,7 +67,7 @@ impl IpfsDaemon {
             Some(Protocol::Unix(path)) => {
                 // A `/unix` multiaddress stores the socket path without its leading slash.
                 let connector = SocketConnector::new(Path::new("/").join(&*path));
-                let route = Route::Socket(builder().build(connector));
+                let route = Route::Socket(builder().build(connector).into());
                 let authority = Authority::from_static("localhost");
                 let node = node.clone();
                 return Ok(Self { route, scheme: Scheme::HTTP, authority, node, authorization: None });
@@ -79,25 +80,26 @@ impl IpfsDaemon {
         let Some(Protocol::Tcp(port)) = parts.next() else { return Err(kind()) };
         let https = https || parts.any(|part| matches!(part, Protocol::Https | Protocol::Tls));
         let authority = format!("{host}:{port}").parse().map_err(|_| kind())?;
+        let scheme = if https { Scheme::HTTPS } else { Scheme::HTTP };
+        let via =
+            Via::from_environment(&format!("{scheme}://{host}:{port}").parse::<Uri>().map_err(|_| kind())?);
+        let has_tls_proxy = matches!(via, Via::Forward(_)) && cluster_http_proxy::needs_ca_certificates();
         cluster_runtime::choose_tls_cryptography();
-        let tls = match https {
+        let tls = match https || has_tls_proxy {
             true => ClientConfig::with_platform_verifier()?,
             // Plain HTTP needs no CA certificates. Loading them is slow, and fails on systems that have none.
             false => {
                 ClientConfig::builder().with_root_certificates(RootCertStore::empty()).with_no_client_auth()
             }
         };
-        let mut tcp = HttpConnector::new();
-        tcp.enforce_http(false);
-        tcp.set_nodelay(true);
-        tcp.set_connect_timeout(Some(CONNECT_TIMEOUT));
+        let proxy_authorization = via.authorization();
+        let tcp = TcpConnector::new(via, tls.clone());
         let connector = HttpsConnectorBuilder::new()
             .with_tls_config(tls)
             .https_or_http()
             .enable_http1()
             .wrap_connector(tcp);
-        let scheme = if https { Scheme::HTTPS } else { Scheme::HTTP };
-        let route = Route::Port(builder().build(connector));
+        let route = Route::Port { client: builder().build(connector).into(), proxy_authorization };
         Ok(Self { route, scheme, authority, node: node.clone(), authorization: None })
     }
 
@@ -142,7 +144,12 @@ impl IpfsDaemon {
         let uri = uri.path_and_query(path).build().map_err(|error| self.failed(&error))?;
         *request.uri_mut() = uri;
         let response = match &self.route {
-            Route::Port(client) => client.request(request).await,
+            Route::Port { client, proxy_authorization } => {
+                request
+                    .headers_mut()
+                    .extend(proxy_authorization.clone().map(|value| (PROXY_AUTHORIZATION, value)));
+                client.request(request).await
+            }
             Route::Socket(client) => client.request(request).await,
         };
         let mut reply = response.map_err(|error: ClientError| self.failed(&error))?.map(Body::new);

@@ -31,6 +31,7 @@ mod repo;
 mod scopes;
 mod service;
 mod socket_connector;
+mod tcp_connector;
 mod upstream;
 
 pub use node::NodeParts;

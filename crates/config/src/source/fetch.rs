@@ -2,10 +2,7 @@
 
 use crate::Config;
 use crate::source_url::SourceUrl;
-use cluster_core::{
-    is_reached_directly,
-    text::{self, NotText},
-};
+use cluster_core::text::{self, NotText};
 use flate2::read::MultiGzDecoder;
 use reqwest::{
     Url,
@@ -183,8 +180,7 @@ fn client(url: &Url) -> Result<reqwest::Client, FetchError> {
             .user_agent(cluster_runtime::USER_AGENT)
             .connect_timeout(CONNECT_LIMIT)
             .https_only(is_tls);
-        let builder = builder.dns_resolver(Arc::new(LocalNames));
-        if is_reached_directly(url.host_str().unwrap_or_default()) { builder.no_proxy() } else { builder }
+        builder.dns_resolver(Arc::new(LocalNames)).proxy(cluster_http_proxy::from_environment())
     };
     let client = match builder().build() {
         // Building the client fails on a system without root certificates. Plain HTTP needs none, so retry without

@@ -1,7 +1,7 @@
 //! Traces of requests, sent to a collector over OTLP (reference/observability.md#traces).
 
 use cluster_config::TracingConfig;
-use cluster_core::{Multiaddr, PeerId, is_reached_directly};
+use cluster_core::{Multiaddr, PeerId};
 use multiaddr::Protocol;
 use opentelemetry::{KeyValue, global};
 use opentelemetry_otlp::{ExporterBuildError, SpanExporter, WithExportConfig, WithHttpConfig};
@@ -40,7 +40,7 @@ impl Traces {
         }
         let (host, port) = collector(&config.jaeger_agent_endpoint);
         let url = format!("http://{host}:{port}/v1/traces");
-        let exporter = match exporter(&url, is_reached_directly(&host)) {
+        let exporter = match exporter(&url) {
             Ok(inner) => LoggedExporter { inner, fails: AtomicBool::new(false) },
             Err(error) => {
                 tracing::warn!(
@@ -135,14 +135,15 @@ enum ExporterError {
     Thread,
 }
 
-/// Creates the OTLP exporter. If `directly` is set, proxy environment variables are ignored; the exporter's default
-/// HTTP client would apply them even to a local collector.
-fn exporter(url: &str, directly: bool) -> Result<SpanExporter, ExporterError> {
+/// Creates the OTLP exporter. Its default HTTP client would use a proxy even for a local collector.
+fn exporter(url: &str) -> Result<SpanExporter, ExporterError> {
     cluster_runtime::choose_tls_cryptography();
-    let make = move || {
+    let make = || {
         // Traces go over plain HTTP, so do not load the system's certificates: that fails on systems that have none.
-        let client = reqwest::blocking::Client::builder().timeout(EXPORT_LIMIT).tls_certs_only([]);
-        if directly { client.no_proxy() } else { client }.build()
+        let client = reqwest::blocking::Client::builder()
+            .timeout(EXPORT_LIMIT)
+            .proxy(cluster_http_proxy::from_environment());
+        if cluster_http_proxy::needs_ca_certificates() { client } else { client.tls_certs_only([]) }.build()
     };
     // Build the client on a separate thread: it creates its own tokio runtime, and runtimes cannot be nested.
     let thread = std::thread::Builder::new().name("traces".to_owned()).spawn(make);

@@ -74,7 +74,10 @@ impl GatewayUrl {
             }
         });
         // A gateway with subdomains is another host for each block, so its idle connections would pile up.
-        let mut client = Client::builder().redirect(redirects).pool_idle_timeout(Duration::from_secs(5));
+        let mut client = Client::builder()
+            .proxy(cluster_http_proxy::from_environment())
+            .redirect(redirects)
+            .pool_idle_timeout(Duration::from_secs(5));
         if self.is_localhost() {
             client = client.pool_max_idle_per_host(0);
         }

@@ -32,6 +32,7 @@ impl Transport {
     pub(crate) fn new() -> Result<Self, Box<Error>> {
         cluster_runtime::choose_tls_cryptography();
         let client = reqwest::Client::builder()
+            .proxy(cluster_http_proxy::from_environment())
             .user_agent(cluster_runtime::USER_AGENT)
             .timeout(REQUEST_LIMIT)
             .build()

@@ -10,6 +10,7 @@ const MAP: &[(&str, &[&str])] = &[
     ("core", &[]),
     ("unixfs", &[]),
     ("xsalsa20", &[]),
+    ("http-proxy", &["core"]),
     ("runtime", &["core"]),
     ("ipns", &["unixfs", "runtime", "core"]),
     ("mfs", &["unixfs", "core"]),
@@ -20,11 +21,11 @@ const MAP: &[(&str, &[&str])] = &[
     ("public-net", &["net-common", "ipns", "kubo", "unixfs", "runtime", "core"]),
     ("net", &["net-common", "xsalsa20", "runtime", "core"]),
     ("consensus", &["runtime", "core"]),
-    ("kubo", &["unixfs", "runtime", "core"]),
+    ("kubo", &["http-proxy", "unixfs", "runtime", "core"]),
     ("blockstore", &["unixfs", "runtime", "core"]),
-    ("certificates", &["runtime", "core"]),
+    ("certificates", &["http-proxy", "runtime", "core"]),
     ("fetch", &["unixfs", "runtime", "core"]),
-    ("config", &["kubo", "datastore", "runtime", "core"]),
+    ("config", &["http-proxy", "kubo", "datastore", "runtime", "core"]),
     (
         "admin",
         &[
@@ -50,7 +51,10 @@ const MAP: &[(&str, &[&str])] = &[
     ("rest", &["api-server", "api-types", "ipns", "unixfs", "runtime", "core"]),
     ("pinsvc", &["api-server", "api-types", "runtime", "core"]),
     ("gateway", &["api-server", "fetch", "ipns", "unixfs", "runtime", "core"]),
-    ("kubo-rpc", &["gateway", "api-server", "api-types", "mfs", "ipns", "unixfs", "runtime", "core"]),
+    (
+        "kubo-rpc",
+        &["http-proxy", "gateway", "api-server", "api-types", "mfs", "ipns", "unixfs", "runtime", "core"],
+    ),
     (
         "daemon",
         &[
@@ -75,16 +79,17 @@ const MAP: &[(&str, &[&str])] = &[
             "fetch",
             "config",
             "logging",
+            "http-proxy",
             "admin",
         ],
     ),
-    ("client", &["api-types"]),
+    ("client", &["http-proxy", "api-types"]),
     ("cli", &[]),
     ("xtask", &[]),
     ("same-features", &[]),
     ("service", &["daemon", "admin", "config", "cli", "same-features"]),
     ("follow", &["daemon", "config", "client", "cli"]),
-    ("ctl", &["backup", "client", "fetch", "net", "cli", "unixfs", "same-features"]),
+    ("ctl", &["http-proxy", "runtime", "backup", "client", "fetch", "net", "cli", "unixfs", "same-features"]),
 ];
 
 /// Crates that `core` may not depend on, directly or indirectly.

@@ -61,12 +61,14 @@ impl Clients {
             // By default, an upload would fail when Kubo takes no data for 30 s, as while it collects garbage.
             client = client.tcp_user_timeout(None);
         }
-        if !self.endpoint.is_tls() {
+        let has_tls_proxy =
+            self.endpoint.route == Route::Remote && cluster_http_proxy::needs_ca_certificates();
+        if !self.endpoint.is_tls() && !has_tls_proxy {
             // Without TLS, do not read the system's certificates: that takes time, and fails on systems that have none.
             client = client.tls_certs_only([]);
         }
         client = match &self.endpoint.route {
-            Route::Remote => client,
+            Route::Remote => client.proxy(cluster_http_proxy::from_environment()),
             Route::Direct => client.no_proxy(),
             Route::Socket(path) => client.no_proxy().unix_socket(path.as_path()),
         };

@@ -168,10 +168,18 @@ fn peers_behind_one_name_share_the_certificate_and_the_challenge() {
     // The name leads only to the first, which cannot reach the authority.
     pebble.point(NAME, &ips[0]);
     pebble.point("second.example.org", &ips[1]);
+    // No proxy is used for `localhost`.
+    pebble.point("acme.example.org", "127.0.0.1");
+    let directory = ("CLUSTER_HTTPS_ACMEDIRECTORY", "https://acme.example.org:14000/dir");
     let nowhere = ("HTTPS_PROXY", "http://127.0.0.1:1");
-    let first = peer_at(&network, None, &ips[0], &[(DOMAINS, NAME), nowhere, ("NO_PROXY", "127.0.0.1")]);
-    let mut second =
-        peer_at(&network, Some(&first), &ips[1], &[(DOMAINS, &format!("{NAME},second.example.org"))]);
+    let first =
+        peer_at(&network, None, &ips[0], &[(DOMAINS, NAME), directory, nowhere, ("NO_PROXY", "127.0.0.1")]);
+    let mut second = peer_at(
+        &network,
+        Some(&first),
+        &ips[1],
+        &[(DOMAINS, &format!("{NAME},second.example.org")), directory],
+    );
     pebble.until_served(&first, NAME);
     pebble.until_served(&second, "second.example.org");
     assert_eq!(Held::open(&pebble, &ips[0]).certificate(), Held::open(&pebble, &ips[1]).certificate());
@@ -184,12 +192,18 @@ fn peers_behind_one_name_share_the_certificate_and_the_challenge() {
 
     // A follower gets no key. It orders for itself, and nobody answers its challenge.
     let both = format!("{NAME},third.example.org");
-    let follower =
-        peer_at(&network, Some(&first), &ips[2], &[(DOMAINS, &both), ("CLUSTER_FOLLOWERMODE", "true")]);
+    let follower = peer_at(
+        &network,
+        Some(&first),
+        &ips[2],
+        &[(DOMAINS, &both), directory, ("CLUSTER_FOLLOWERMODE", "true")],
+    );
     until("it orders nothing", || {
         follower.peer.log_text().contains(&format!("names={NAME} error=the name leads to another web server"))
     });
-    assert!(!follower.peer.base().join(format!("certificates/localhost_14000_dir/{NAME}.pem")).exists());
+    assert!(
+        !follower.peer.base().join(format!("certificates/acme.example.org_14000_dir/{NAME}.pem")).exists()
+    );
     // But it answers theirs.
     pebble.point("third.example.org", &ips[2]);
     pebble.stop();
