@@ -69,16 +69,16 @@ pub(crate) enum Verb {
 
 #[derive(Debug, Args)]
 pub(crate) struct InitArguments {
-    /// Consensus: crdt or raft
-    #[arg(long, value_name = "name", default_value = "crdt")]
-    consensus: String,
+    /// Consensus: crdt or raft [default: crdt]
+    #[arg(long, value_name = "name")]
+    consensus: Option<String>,
     /// Datastore: fjall, or sled, which is slower and takes more disk space. Go IPFS Cluster's names (pebble, badger,
     /// badger3, leveldb) are accepted and mean fjall [default: fjall]
     #[arg(long, value_name = "name")]
     datastore: Option<String>,
-    /// What holds the content: kubo, a daemon that you run beside the peer, or embedded, an IPFS node inside it
-    #[arg(long, value_name = "name", default_value = "kubo")]
-    ipfs: IpfsKind,
+    /// What holds the content: kubo, a daemon that you run beside the peer, or embedded, an IPFS node inside it [default: kubo]
+    #[arg(long, value_name = "name")]
+    ipfs: Option<IpfsKind>,
     /// Let the embedded node join the public IPFS network. All its content becomes public
     #[arg(long)]
     public: bool,
@@ -99,7 +99,7 @@ pub(crate) struct InitArguments {
     #[arg(long, short = 's')]
     custom_secret: bool,
     /// Protect the REST API, the Pinning Service API and the IPFS proxy with the user:password lines of this file, or
-    /// with - of standard input
+    /// with - of standard input. On an existing peer, this changes only the passwords
     #[arg(long, value_name = "file|-", conflicts_with = "source_url")]
     credentials_file: Option<PathBuf>,
     /// Peers to trust and connect to: multiaddresses ending in /p2p/<peer ID>, comma separated. With /dnsaddr/<domain>,
@@ -115,7 +115,7 @@ pub(crate) struct InitArguments {
         conflicts_with_all = ["consensus", "custom_secret", "peers", "source_url"]
     )]
     join: Option<JoinArgument>,
-    /// Overwrite an existing configuration without asking
+    /// Overwrite an existing configuration, with its secret, without asking. A copy is kept
     #[arg(long, short)]
     force: bool,
     /// Listen on free ports instead of the usual ones
@@ -315,7 +315,7 @@ pub(crate) enum IpfsVerb {
         #[arg(value_name = "folder")]
         folder: PathBuf,
     },
-    /// After its index was built again, let the embedded node collect all that this peer's pinset does not name
+    /// Accept this peer's pinset as complete, after its store or the index of its embedded node was lost
     TrustPinset,
 }
 

@@ -72,6 +72,7 @@ async fn save(
         return Err(Failure::NotKnown);
     }
     new.as_file().sync_all().map_err(unwritable)?;
+    cluster_runtime::keep_copy_before_output(&path).map_err(unwritable)?;
     new.persist(&path).map_err(|error| unwritable(error.error))?;
     File::open(folder).and_then(|folder| folder.sync_all()).map_err(unwritable)?;
     if keys.cluster_secret {

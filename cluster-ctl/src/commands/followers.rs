@@ -25,7 +25,10 @@ pub(super) async fn followers(
     output.note(&DISCLOSED);
     invitation.notes.iter().for_each(|note| output.note(note));
     if let Some(path) = file {
-        fs::write(&path, &invitation.config).map_err(|error| cannot_write(&path, &error))?;
+        let target = path.canonicalize().unwrap_or_else(|_| path.clone());
+        cluster_runtime::keep_copy_if_changed(&target, invitation.config.as_bytes())
+            .and_then(|()| fs::write(&path, &invitation.config))
+            .map_err(|error| cannot_write(&path, &error))?;
         output.note(&format!("Wrote {}, which gives the same access. Publish it at a URL, for `cluster-follow NAME run --init URL`.", path.display()));
     }
     Ok(())

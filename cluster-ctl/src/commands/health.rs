@@ -51,7 +51,8 @@ pub(super) async fn health(session: &mut Session, command: HealthCommand) -> Res
             if file.is_empty() {
                 return Ok(session.output.bytes(&drawing)?);
             }
-            fs::write(&file, &drawing)
+            cluster_runtime::keep_copy_before_output(std::path::Path::new(&file))
+                .and_then(|()| fs::write(&file, &drawing))
                 .map_err(|e| Failure::client("creating output file", format!("{file}: {e}")))
         }
         HealthCommand::Metrics { name: None } => {

@@ -3,20 +3,20 @@
 use crate::program::{NO_IPFS, PROGRAM, failed, run_as, start_and_stop, text};
 use std::{fs, os::unix::fs::PermissionsExt, path::Path, process::Output};
 
-const SECRET: &str = "5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5";
+pub(crate) const SECRET: &str = "5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5";
 const PEER: &str = "12D3KooWEzimCSQfZVrDWeSuz9ybdt3L8G4ioYfsXeRRhN3cwsQW";
 /// An environment variable that makes the REST API listen on all interfaces, as Go IPFS Cluster's Docker Compose files
 /// do. Port 0 picks a free port.
 const OPEN_API: (&str, &str) = ("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS", "/ip4/0.0.0.0/tcp/0");
 /// Variables for `init` that let the daemon bind port 0. The ports of `--randomports` may be taken before it starts.
-const ANY_PORTS: &[(&str, &str)] = &[
+pub(crate) const ANY_PORTS: &[(&str, &str)] = &[
     ("CLUSTER_LISTENMULTIADDRESS", "/ip4/127.0.0.1/tcp/0"),
     ("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS", "/ip4/127.0.0.1/tcp/0"),
     ("CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS", "/ip4/127.0.0.1/tcp/0"),
     ("CLUSTER_IPFSPROXY_LISTENMULTIADDRESS", "/ip4/127.0.0.1/tcp/0"),
 ];
 
-fn run(base: &Path, arguments: &[&str], variables: &[(&str, &str)], input: &str) -> Output {
+pub(crate) fn run(base: &Path, arguments: &[&str], variables: &[(&str, &str)], input: &str) -> Output {
     let mut all = vec!["--config", base.to_str().unwrap()];
     all.extend(arguments);
     let output = run_as(Path::new(PROGRAM), &all, variables, input);
@@ -26,12 +26,12 @@ fn run(base: &Path, arguments: &[&str], variables: &[(&str, &str)], input: &str)
     output
 }
 
-fn mode(path: &Path) -> u32 {
+pub(crate) fn mode(path: &Path) -> u32 {
     fs::metadata(path).unwrap().permissions().mode() & 0o777
 }
 
 /// Returns a temporary directory, and a path inside it for `init` to create.
-fn new_base() -> (tempfile::TempDir, std::path::PathBuf) {
+pub(crate) fn new_base() -> (tempfile::TempDir, std::path::PathBuf) {
     let parent = tempfile::tempdir().unwrap();
     let base = parent.path().join("deeper/peer");
     (parent, base)

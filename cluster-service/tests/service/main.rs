@@ -3,5 +3,7 @@
 
 mod commands;
 mod go_folder;
+mod overwriting;
 mod program;
+mod proxies;
 mod state;

@@ -14,7 +14,7 @@ pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_cluster-service");
 /// The address of the IPFS daemon, at which nothing listens. Even `init` connects to it.
 pub(crate) static NO_IPFS: LazyLock<String> = LazyLock::new(|| loopback(free_ports::<1>().unwrap()[0]));
 
-fn command(program: &Path, variables: &[(&str, &str)]) -> Command {
+pub(crate) fn command(program: &Path, variables: &[(&str, &str)]) -> Command {
     let mut command = Command::new(program);
     command
         .env_clear()

@@ -2,7 +2,7 @@
 
 use crate::running_peer::ApiAddress;
 use cluster_config::Config;
-use cluster_runtime::{READABLE, make_private_folder, replace_file, say};
+use cluster_runtime::{READABLE, make_private_folder, replace_keeping_copy, say};
 use multiaddr::{Multiaddr, Protocol};
 use serde_json::{Value, json};
 use std::{
@@ -88,7 +88,7 @@ pub fn link(config: &Config, folder: &Path) -> Result<(), LinkError> {
     for (name, text) in [("api", api), ("config", format!("{settings:#}\n"))].into_iter().chain(gateway) {
         let path = folder.join(name);
         make_private_folder(folder)
-            .and_then(|()| replace_file(&path, READABLE, text.as_bytes()))
+            .and_then(|()| replace_keeping_copy(&path, READABLE, text.as_bytes()))
             .map_err(|error| LinkError::File(path.clone(), error))?;
         say!("wrote {}", path.display());
     }

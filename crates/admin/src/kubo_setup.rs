@@ -4,7 +4,7 @@
 mod settings;
 
 use cluster_config::{Config, EmbeddedConfig};
-use cluster_runtime::{READABLE, make_private_folder, replace_file};
+use cluster_runtime::{READABLE, make_private_folder, replace_keeping_copy};
 use serde_json::Value;
 use std::{
     collections::BTreeMap,
@@ -71,7 +71,7 @@ impl SetupPlan {
         {
             path.parent()
                 .map_or(Ok(()), make_private_folder)
-                .and_then(|()| replace_file(path, READABLE, content))
+                .and_then(|()| replace_keeping_copy(path, READABLE, content))
                 .map_err(at(path))?;
             has_changed = true;
         }

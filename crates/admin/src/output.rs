@@ -2,7 +2,7 @@
 //! complete.
 
 use crate::StateError;
-use cluster_runtime::{NewFile, READABLE};
+use cluster_runtime::{NewFile, READABLE, keep_copy_before_output};
 use std::{
     fs::{self, OpenOptions},
     io::{self, BufWriter, Write},
@@ -69,7 +69,7 @@ pub(crate) fn write_file<T>(
         new.file().set_permissions(metadata.permissions()).map_err(failed)?;
     }
     let written = fill(&mut BufWriter::with_capacity(BUFFER, new.file()), &path, write)?;
-    new.replace().map_err(failed)?;
+    keep_copy_before_output(file).and_then(|()| new.replace()).map_err(failed)?;
     Ok(written)
 }
 

@@ -124,7 +124,7 @@ impl Conversion {
 }
 
 /// Lists the keys and sections in which two configurations differ.
-fn differences(one: &Config, other: &Config) -> Vec<String> {
+pub(crate) fn differences(one: &Config, other: &Config) -> Vec<String> {
     let (one, other) = (one.sections(), other.sections());
     let has = |sections: &[Section], path: &str| sections.iter().any(|section| section.path == path);
     let value = |sections: &[Section], path: &str| {

@@ -135,6 +135,12 @@ impl Config {
         Ok((files.path(format).to_owned(), format))
     }
 
+    /// Returns the settings in the file of `base` alone, without variables and without fetching a URL, if they are valid.
+    pub fn stored(base: &Path) -> Option<Self> {
+        let (path, format) = Self::file(base).ok()?;
+        Some(Self::from_layers(&Self::read(&path).ok()?, &path, format, &Environment::default()).ok()?.config)
+    }
+
     /// Reads the text of a file.
     pub(crate) fn read(path: &Path) -> Result<Zeroizing<String>, ConfigError> {
         let bytes = std::fs::read(path).map(Zeroizing::new);
@@ -254,7 +260,7 @@ impl Loaded {
     }
 }
 
-fn read_entries(text: &str, place: &str, format: ConfigFormat) -> Result<Vec<Entry>, ConfigError> {
+pub(crate) fn read_entries(text: &str, place: &str, format: ConfigFormat) -> Result<Vec<Entry>, ConfigError> {
     syntax::read(text, format).map_err(|mistakes| ConfigError::Syntax {
         place: place.to_owned(),
         format,

@@ -1,9 +1,9 @@
 //! The passwords of a peer's three APIs: each of them can change the pinset (reference/access.md#passwords).
 
-use crate::{secret_file, sections::Config};
+use crate::{SecretText, secret_file, sections::Config};
 use cluster_core::{Multiaddr, pasted::unquoted};
 use multiaddr::Protocol;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 impl Config {
     /// Gives all three APIs the users of `text`, which has the form of a `basic_auth_credentials_file`.
@@ -11,13 +11,7 @@ impl Config {
     /// # Errors
     /// What is wrong with the text, without quoting it.
     pub fn protect_apis(&mut self, text: &str) -> Result<(), String> {
-        let users = secret_file::passwords(text)?;
-        if users.is_empty() || users.values().any(|password| password.expose().is_empty()) {
-            return Err("expected lines of user:password, and no empty password".to_owned());
-        }
-        if !text.trim_start().starts_with('{') {
-            check_lines(text)?;
-        }
+        let users = parse_users(text)?;
         let apis = self.restapi.iter_mut().chain(&mut self.pinsvcapi);
         let apis = apis.map(|api| (&mut api.basic_auth_credentials, &mut api.basic_auth_credentials_file));
         let proxy = self.ipfsproxy.iter_mut();
@@ -57,6 +51,18 @@ impl Config {
             )
         })
     }
+}
+
+/// Parses the file of `init --credentials-file`. Errors never quote it.
+pub(crate) fn parse_users(text: &str) -> Result<BTreeMap<String, SecretText>, String> {
+    let users = secret_file::passwords(text)?;
+    if users.is_empty() || users.values().any(|password| password.expose().is_empty()) {
+        return Err("expected lines of user:password, and no empty password".to_owned());
+    }
+    if !text.trim_start().starts_with('{') {
+        check_lines(text)?;
+    }
+    Ok(users)
 }
 
 /// Refuses the lines that would give a login which nobody has meant.

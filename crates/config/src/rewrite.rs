@@ -4,7 +4,7 @@ use crate::{
     environment::Environment, error::ConfigError, format::ConfigFormat, go_stores::GO_STORES,
     sections::Config,
 };
-use cluster_runtime::{PRIVATE, replace_file};
+use cluster_runtime::{PRIVATE, replace_keeping_copy};
 use std::{
     io,
     path::{Path, PathBuf},
@@ -46,20 +46,9 @@ impl Config {
                 config.to_json(loaded.go_stores.first().unwrap_or(&GO_STORES[0]))
             }
         };
-        let write = |path: PathBuf, text: &str| {
-            replace_file(&path, PRIVATE, text.as_bytes())
-                .map_err(|source| RewriteError::Write { path, source })
-        };
-        let mut old = path.clone().into_os_string();
-        old.push(".old");
-        let old = PathBuf::from(old);
-        write(old.clone(), &text)?;
-        write(path.clone(), &new)?;
-        tracing::info!(
-            target: "config",
-            "changed {what} in {}; the previous configuration is kept in {}",
-            path.display(), old.display()
-        );
+        replace_keeping_copy(&path, PRIVATE, new.as_bytes())
+            .map_err(|source| RewriteError::Write { path: path.clone(), source })?;
+        tracing::info!(target: "config", "changed {what} in {}", path.display());
         Ok(())
     }
 }

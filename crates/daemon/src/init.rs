@@ -6,6 +6,8 @@ mod error;
 mod hidden_input;
 pub(crate) mod join;
 pub(crate) mod kubo_hint;
+mod password;
+mod previous;
 mod prompt;
 
 pub use error::InitError;
@@ -19,7 +21,7 @@ use cluster_config::{
 };
 use cluster_core::{ClusterSecret, Multiaddr};
 use cluster_datastore::EngineKind;
-use cluster_runtime::{PRIVATE, make_private_folder, replace_file};
+use cluster_runtime::{PRIVATE, make_private_folder, replace_keeping_copy};
 use rand::{TryRngCore, rngs::OsRng};
 use std::{
     collections::BTreeSet,
@@ -34,13 +36,13 @@ use zeroize::Zeroizing;
 pub struct InitOptions {
     /// The folder to initialise.
     pub base: PathBuf,
-    /// Name of the consensus (`--consensus`): `crdt` or `raft`.
-    pub consensus: String,
+    /// Name of the consensus (`--consensus`): `crdt`, the default, or `raft`.
+    pub consensus: Option<String>,
     /// Name of the datastore (`--datastore`). Defaults to fjall. When writing a `service.json`, it defaults to pebble
     /// instead, so that Go IPFS Cluster can use the file too.
     pub datastore: Option<String>,
-    /// What holds the content (`--ipfs`).
-    pub ipfs: IpfsKind,
+    /// What holds the content (`--ipfs`). Defaults to Kubo.
+    pub ipfs: Option<IpfsKind>,
     /// Whether the embedded node joins the public IPFS network (`--public`).
     pub public: bool,
     /// The names that get certificates for HTTPS (`--domain`).
@@ -67,8 +69,14 @@ pub struct InitOptions {
     pub join: Option<JoinArgument>,
 }
 
+impl InitOptions {
+    fn ipfs(&self) -> IpfsKind {
+        self.ipfs.unwrap_or(IpfsKind::Kubo)
+    }
+}
+
 /// Creates or overwrites the files in a base folder, keeping any existing identity, and reports on standard error.
-/// Returns the new settings with the folder still locked. Returns `None` if nothing was changed, or if the settings
+/// Returns the new settings with the folder still locked. Returns `None` if at most passwords were changed, or if the settings
 /// come from a URL (which `init` does not fetch).
 ///
 /// # Errors
@@ -78,10 +86,10 @@ pub fn init(
     options: &InitOptions,
     environment: &Environment,
 ) -> Result<Option<(Config, Identity, ExecutionLock)>, InitError> {
-    if options.public && options.ipfs != IpfsKind::Embedded {
+    if options.public && options.ipfs() != IpfsKind::Embedded {
         return Err(InitError::PublicKubo);
     }
-    let environment = &with_domains(options, environment)?;
+    let (without_flags, environment) = (environment, &with_domains(options, environment)?);
     let is_piped = |path: Option<&Path>| path == Some(Path::new("-")) && !std::io::stdin().is_terminal();
     if is_piped(options.credentials_file.as_deref())
         && is_piped(options.join.as_ref().map(|word| word.0.as_ref()))
@@ -99,7 +107,7 @@ pub fn init(
     if credentials.is_some() {
         protect(&mut Config::initial(&options.base, environment).map_err(InitError::Environment)?)?;
     }
-    let consensus = parse_consensus(&options.consensus)?;
+    let consensus = parse_consensus(options.consensus.as_deref().unwrap_or("crdt"))?;
     let format = parse_format(&options.format)?;
     let source = options.source_url.as_deref().map(SourceUrl::parse).transpose()?;
     let mut peers = parse_peers(&options.peers, consensus)?;
@@ -109,21 +117,31 @@ pub fn init(
     });
     let (engine, note) = parse_datastore(datastore)?;
 
+    if let Some(users) = &credentials
+        && password::set_alone(options, engine, users, without_flags)?
+    {
+        return Ok(None);
+    }
+
     let base = &options.base;
     make_private_folder(base).map_err(|source| InitError::Write { path: base.clone(), source })?;
     let lock = ExecutionLock::acquire(base)?;
     let files = ConfigFiles::of(base);
     if files.may_overwrite(format)? && !options.force {
+        previous::announce(options);
         let question = "The configuration file will be overwritten. Continue? [y/n]:";
         if !confirm_on_terminal(question)? {
             return Ok(None);
         }
     }
 
-    let new_identity = match Identity::path(base).exists() {
-        true => None,
-        false => Some(Identity::for_new_peer(environment)?),
-    };
+    let old = Config::stored(base);
+    // Loading saves the identity that an old `service.json` has inside it.
+    let new_identity =
+        match Identity::path(base).exists() || Identity::load(base, &Environment::default()).is_ok() {
+            true => None,
+            false => Some(Identity::for_new_peer(environment)?),
+        };
     let own_id = || {
         new_identity
             .as_ref()
@@ -135,7 +153,7 @@ pub fn init(
     };
     let consensus = welcome.as_ref().map_or(consensus, join::Welcome::consensus);
     // With Kubo, the peer has no gateway to serve under the domain.
-    let shares_domain = welcome.as_ref().filter(|_| options.ipfs == IpfsKind::Embedded || options.console);
+    let shares_domain = welcome.as_ref().filter(|_| options.ipfs() == IpfsKind::Embedded || options.console);
     let environment =
         &shares_domain.map_or_else(|| environment.clone(), |welcome| welcome.with_domain(environment));
     let mut config = match source {
@@ -143,6 +161,9 @@ pub fn init(
         Some(_) => Config::initial(base, environment).map_err(InitError::Environment)?,
     };
     protect(&mut config)?;
+    if let Some(old) = old.as_ref().filter(|_| credentials.is_some()) {
+        previous::carry_over(old, &mut config, options, environment);
+    }
     if !options.disks.is_empty() {
         let disks = &mut config.embedded.as_mut().ok_or(InitError::DisksWithoutNode)?.disks;
         disks.clone_from(&options.disks);
@@ -164,7 +185,7 @@ pub fn init(
         None => drop(std::fs::remove_file(base.join(join::FILE))),
     }
     if let Some(url) = &source {
-        if options.ipfs == IpfsKind::Embedded {
+        if options.ipfs() == IpfsKind::Embedded {
             eprintln!("ignoring --ipfs: the configuration at {url} says what holds the content");
         }
         if !options.domains.is_empty() {
@@ -187,6 +208,7 @@ pub fn init(
     let path = files.path(format);
     write(path.to_owned(), text.as_bytes())?;
     eprintln!("configuration written to {}.", path.display());
+    old.inspect(|old| previous::warn_of_changes(old, &config));
     if let Some(identity) = new_identity {
         identity.save(base)?;
         eprintln!("new identity written to {}", Identity::path(base).display());
@@ -208,7 +230,7 @@ pub fn init(
             https.acme_directory
         );
     }
-    if options.ipfs == IpfsKind::Kubo {
+    if options.ipfs() == IpfsKind::Kubo {
         kubo_hint::print_if_absent(&config.ipfshttp.node_multiaddress, "init --force --ipfs embedded");
     }
     Ok(Some((config, Identity::load(base, environment)?, lock)))
@@ -237,7 +259,7 @@ fn configure(
     peers: &[Multiaddr],
     environment: &Environment,
 ) -> Result<Config, InitError> {
-    let mut config = Config::initial_with(engine, consensus, options.ipfs, &options.base, environment)
+    let mut config = Config::initial_with(engine, consensus, options.ipfs(), &options.base, environment)
         .map_err(InitError::Environment)?;
     if let Some(node) = &mut config.embedded {
         node.public |= options.public;
@@ -249,7 +271,7 @@ fn configure(
         let text = prompt::secret_on_terminal().map_err(InitError::AskSecret)?;
         config.cluster.secret = Some(ClusterSecret::parse_hex(&text)?);
         config.cluster.secret_file = None;
-    } else if environment.get("CLUSTER_SECRET").is_none() && config.cluster.secret_file.is_none() {
+    } else if !is_secret_given(&config, environment) {
         let mut bytes = Zeroizing::new([0; 32]);
         OsRng.try_fill_bytes(&mut *bytes).map_err(|error| InitError::Random(std::io::Error::other(error)))?;
         config.cluster.secret = Some(ClusterSecret::from_bytes(*bytes));
@@ -262,6 +284,10 @@ fn configure(
         }
     }
     Ok(config)
+}
+
+fn is_secret_given(config: &Config, environment: &Environment) -> bool {
+    environment.get("CLUSTER_SECRET").is_some() || config.cluster.secret_file.is_some()
 }
 
 fn read_credentials(file: &Path) -> Result<Zeroizing<String>, InitError> {
@@ -284,5 +310,5 @@ fn write_peerstore(path: PathBuf, peers: &[Multiaddr]) -> Result<(), InitError> 
 }
 
 fn write(path: PathBuf, bytes: &[u8]) -> Result<(), InitError> {
-    replace_file(&path, PRIVATE, bytes).map_err(|source| InitError::Write { path, source })
+    replace_keeping_copy(&path, PRIVATE, bytes).map_err(|source| InitError::Write { path, source })
 }

@@ -2,7 +2,7 @@
 
 use crate::secret_text::SecretText;
 use crate::source_url::SourceUrl;
-use cluster_runtime::{PRIVATE, replace_file};
+use cluster_runtime::{PRIVATE, keep_copy, replace_file};
 use serde::{Deserialize, Serialize};
 use std::{
     fs, io,
@@ -73,6 +73,13 @@ impl KeptCopy {
             text: SecretText::new(text),
         };
         let bytes = Zeroizing::new(serde_json::to_vec(&raw)?);
+        // The URL may no longer serve the secret under which backups were made.
+        let old = Zeroizing::new(fs::read(&self.0).unwrap_or_default());
+        if serde_json::from_slice::<RawCopy>(&old).is_ok_and(|old| old.text != raw.text)
+            && let Some(copy) = keep_copy(&self.0, &self.0)?
+        {
+            tracing::info!(target: "config", "the configuration has changed; the previous one is kept in {}", copy.display());
+        }
         replace_file(&self.0, PRIVATE, &bytes)
     }
 }

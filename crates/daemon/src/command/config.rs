@@ -2,7 +2,7 @@
 
 use super::CommandError;
 use cluster_config::{Config, ConfigFiles, Conversion, ConvertError, Converted, Environment, Report};
-use cluster_runtime::{NewFile, PRIVATE};
+use cluster_runtime::{NewFile, PRIVATE, keep_copy_if_changed};
 use std::{
     io::{self, Write},
     path::{Path, PathBuf},
@@ -94,7 +94,7 @@ fn run_convert(base: &Path, options: ConfigConvert) -> Result<(), ConvertError> 
 fn write(path: &Path, bytes: &[u8], force: bool) -> Result<(), ConvertError> {
     let written = NewFile::beside(path, PRIVATE).and_then(|mut new| {
         new.file().write_all(bytes)?;
-        if force { new.replace() } else { new.create() }
+        if force { keep_copy_if_changed(path, bytes).and_then(|()| new.replace()) } else { new.create() }
     });
     written.map_err(|source| match source.kind() {
         io::ErrorKind::AlreadyExists => ConvertError::Exists { path: path.to_owned() },

@@ -7,7 +7,7 @@ use cluster_config::{
     source_text,
 };
 use cluster_core::invitation::{Invitation, WordError};
-use cluster_runtime::{PRIVATE, make_private_folder, replace_file, say, sync_parent};
+use cluster_runtime::{PRIVATE, make_private_folder, replace_keeping_copy, say, sync_parent};
 use multiaddr::Multiaddr;
 use std::{
     fs::{self, Permissions},
@@ -123,13 +123,15 @@ pub fn update(
         Some(_) if base.join("store").exists() => {
             say!("This follower keeps its content in Kubo: ignoring --ipfs. To change that, remove it first.")
         }
-        Some(text) => replace_file(&base.join(FOLLOWER_NODE), PRIVATE, text.as_bytes()).map_err(failed)?,
+        Some(text) => {
+            replace_keeping_copy(&base.join(FOLLOWER_NODE), PRIVATE, text.as_bytes()).map_err(failed)?
+        }
         None => {}
     }
     if has_limits {
         let path = base.join(FOLLOWER_SETTINGS);
         let old = if path.exists() { fs::read_to_string(&path).map_err(failed)? } else { String::new() };
-        replace_file(&path, PRIVATE, options.limits.write_into(&old).as_bytes()).map_err(failed)?;
+        replace_keeping_copy(&path, PRIVATE, options.limits.write_into(&old).as_bytes()).map_err(failed)?;
         if !follower.has_node() {
             note_on_kubo(options.limits);
         }
@@ -155,7 +157,7 @@ fn renew(follower: &Follower, source: &str, environment: &Environment) -> Option
     let text = join::follow(invitation, Identity::load(follower.base(), environment).ok()?.id())
         .inspect_err(|error| eprintln!("{error}"))
         .ok()?;
-    replace_file(&path, PRIVATE, text.as_bytes())
+    replace_keeping_copy(&path, PRIVATE, text.as_bytes())
         .inspect_err(|error| eprintln!("cannot write {}: {error}", path.display()))
         .ok()?;
     say!("The token has new addresses of the host: wrote them to {}.", path.display());
@@ -218,7 +220,7 @@ fn make(base: &Path, identity: &Identity, files: &[(&str, String)]) -> Result<()
     let new = new.map_err(failed)?;
     identity.save(new.path())?;
     for (file, text) in files {
-        replace_file(&new.path().join(file), PRIVATE, text.as_bytes()).map_err(failed)?;
+        replace_keeping_copy(&new.path().join(file), PRIVATE, text.as_bytes()).map_err(failed)?;
     }
     fs::rename(new.path(), base).map_err(failed)?;
     // Dropping `new` would try to remove the folder under its temporary name, which no longer exists.

@@ -27,9 +27,7 @@ pub(super) fn open(
         });
         config.protect_apis(&text).map_err(InitError::Credentials)?;
     }
-    if let Some((user, password)) = users(config).and_then(|mut users| users.pop_first()) {
-        write(path.clone(), Zeroizing::new(format!("{user}:{}\n", password.expose())).as_bytes())?;
-    }
+    write_file(config, base)?;
     eprintln!(
         "the console will be at {url}/ui/. Open the ports of the three APIs: by default 9094, 9095 and 9097."
     );
@@ -38,4 +36,17 @@ pub(super) fn open(
         path.display()
     );
     Ok(())
+}
+
+/// Brings the file of a console up to date, unless the new `users` were read from it.
+pub(super) fn update_file(config: &Config, base: &Path, users: &str) -> Result<(), InitError> {
+    let is_outdated = fs::read_to_string(base.join(FILE)).is_ok_and(|old| old != users);
+    if is_outdated && config.has_https("restapi") { write_file(config, base) } else { Ok(()) }
+}
+
+fn write_file(config: &Config, base: &Path) -> Result<(), InitError> {
+    let first =
+        config.restapi.as_ref().and_then(|api| api.basic_auth_credentials.as_ref()?.first_key_value());
+    let Some((user, password)) = first else { return Ok(()) };
+    write(base.join(FILE), Zeroizing::new(format!("{user}:{}\n", password.expose())).as_bytes())
 }

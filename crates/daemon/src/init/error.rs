@@ -1,7 +1,7 @@
 //! Errors of `init`.
 
 use super::prompt::PromptError;
-use cluster_config::{ConfigError, IdentityError, LockError, SourceUrlError};
+use cluster_config::{ConfigError, IdentityError, LockError, PasswordError, SourceUrlError};
 use cluster_core::secret::SecretError;
 use std::{io, path::PathBuf};
 
@@ -64,6 +64,9 @@ pub enum InitError {
     /// The users and passwords cannot be read.
     #[error("reading --credentials-file: {0}")]
     Credentials(String),
+    /// The passwords of an existing peer cannot be changed.
+    #[error("setting the password: {0}")]
+    Password(#[source] PasswordError),
     /// No secret was entered.
     #[error("reading cluster secret: {0}")]
     AskSecret(#[source] PromptError),

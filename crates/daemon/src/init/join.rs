@@ -185,8 +185,7 @@ impl Welcome {
         } else if is_open && !self.is_follower && !self.settings.protected_apis.is_empty() {
             eprintln!(
                 "warning: that peer's API has a password, but passwords are not handed on, and this peer has none: anybody \
-                 on this machine can unpin. Set basic_auth_credentials in api.restapi, api.pinsvcapi and api.ipfsproxy, as \
-                 `init --credentials-file` does"
+                 on this machine can unpin. Set one with `init --credentials-file <file>`"
             );
         }
     }

@@ -8,6 +8,7 @@ mod clock;
 mod feed;
 mod job_figures;
 mod new_file;
+mod old_copy;
 mod owner;
 mod pinset;
 mod printing;
@@ -31,6 +32,9 @@ pub use clock::{now, since_1970, steady_now, until};
 pub use feed::{Feed, FeedSender, News, feed};
 pub use job_figures::JobFigures;
 pub use new_file::{NewFile, PRIVATE, READABLE, make_private_folder, replace_file, sync_parent};
+pub use old_copy::{
+    PEER_FILES, keep_copy, keep_copy_before_output, keep_copy_if_changed, replace_keeping_copy,
+};
 pub use owner::write_as_owner_of;
 pub use pinset::{Effects, Group, GroupFailed, Pinset, start_pinset};
 pub use printing::print;

@@ -117,7 +117,10 @@ async fn a_follower_follows_a_published_cluster() {
     assert_eq!(sorted(&program.said(&[NAME, "list"]).await.unwrap()), lines("offline", &[0, 2]));
 
     assert!(program.refused(&[NAME, "remove"]).await.unwrap().contains("use --force"));
+    let identity = std::fs::read(program.base().join("identity.json")).unwrap();
     program.said(&[NAME, "remove", "--force"]).await.unwrap();
+    let kept = program.base().with_file_name(".removed").join(NAME);
+    assert_eq!(std::fs::read(kept.join("identity.json.old")).unwrap(), identity);
     assert!(!program.base().exists());
 }
 

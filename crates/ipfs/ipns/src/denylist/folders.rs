@@ -179,6 +179,8 @@ impl DenylistFolders {
 fn may_be_list(name: &str) -> bool {
     !name.starts_with(['.', '~'])
         && !name.starts_with("readme")
+        // What `ipfs adopt` keeps of a list that it replaces.
+        && !name.contains(".deny.old")
         && !OF_BACKUPS.iter().any(|end| name.ends_with(end))
 }
 

@@ -32,6 +32,11 @@ fn init_protects_all_three_apis_and_the_doctor_names_each_open_one() {
         &invite(),
     ]));
     assert!(joined.err.contains("this peer has none"), "{joined:?}");
+    fs::write(&users, "ann:later").unwrap();
+    let mut remedy = std::process::Command::new(&program);
+    let set =
+        Ran::of(remedy.arg("-c").arg(half.path("open")).args(["init", "--credentials-file"]).arg(&users));
+    assert!(set.err.contains("no other setting") && half.path("open/join-through").exists(), "{set:?}");
 
     let arguments = ["--join", &invite(), "--credentials-file", users.to_str().unwrap()];
     let init = || Service::init_with(&program, &arguments, &half.path("closed"), "/ip4/127.0.0.1/tcp/1", &[]);

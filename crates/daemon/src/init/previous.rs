@@ -1,0 +1,44 @@
+//! What becomes of the secret and the disks when `init` overwrites a configuration.
+
+use super::{InitOptions, is_secret_given};
+use cluster_config::{Config, Environment, NodeDisk};
+use cluster_runtime::say;
+
+/// Precedes Go's question, which scripts wait for and which does not say what is at stake.
+pub(super) fn announce(options: &InitOptions) {
+    if options.credentials_file.is_some() {
+        say!("To change only the password, give --credentials-file without other flags.");
+    }
+    say!(
+        "All settings are written anew. That can replace the disks and the cluster secret, which is the key of backups. A copy of the file is kept."
+    );
+}
+
+/// Keeps the secret and the disks unless others are given: whoever sets a password does not mean to lose them.
+pub(super) fn carry_over(old: &Config, new: &mut Config, options: &InitOptions, environment: &Environment) {
+    if !options.custom_secret && !is_secret_given(new, environment) {
+        new.cluster.secret.clone_from(&old.cluster.secret);
+        new.cluster.secret_file.clone_from(&old.cluster.secret_file);
+    }
+    if let Some(node) = new.embedded.as_mut().filter(|node| node.disks.is_empty()) {
+        node.disks = disks(old).to_vec();
+    }
+}
+
+pub(super) fn warn_of_changes(old: &Config, new: &Config) {
+    if old.cluster.secret.is_some() && old.cluster.secret != new.cluster.secret {
+        eprintln!(
+            "warning: the cluster secret was replaced. Earlier backups, and peers that have not changed, still need the one in the kept copy"
+        );
+    }
+    for disk in disks(old).iter().filter(|old| disks(new).iter().all(|new| new.folder != old.folder)) {
+        eprintln!(
+            "warning: the disk {} is no longer in the configuration. Its content is not deleted",
+            disk.folder.display()
+        );
+    }
+}
+
+pub(super) fn disks(config: &Config) -> &[NodeDisk] {
+    config.embedded.as_ref().map(|node| node.disks.as_slice()).unwrap_or_default()
+}
