@@ -6,6 +6,7 @@ mod passphrase;
 mod reader;
 #[cfg(test)]
 mod tests;
+mod work_factor;
 mod writer;
 
 pub use keys::{Identity, KeyError, Recipient, parse_recipient};

@@ -1,16 +1,12 @@
 //! Reads a backup. age authenticates each chunk and the end, so damage and truncation need no checksum of ours.
 
-use crate::{Identity, Manifest, Passphrase};
+use crate::{Identity, Manifest, Passphrase, work_factor};
 use age::{DecryptError, Decryptor, stream::StreamReader};
 use cluster_core::ports::datastore::{Row, Tree};
 use std::io::{self, BufRead, BufReader, ErrorKind, Read};
 
 /// The longest manifest, key or value, in bytes.
 const MAX_PART: u32 = 64 << 20;
-
-/// The most work that a file may demand of scrypt, as a power of two. It is that of the `age` program. The library's default
-/// follows the speed of the machine, so a busy one would refuse a sound backup.
-const MAX_WORK_FACTOR: u8 = 22;
 
 /// Why a backup cannot be read.
 #[derive(Debug, thiserror::Error)]
@@ -26,10 +22,13 @@ pub enum ReadError {
     /// The passphrase does not fit.
     #[error("the passphrase is wrong")]
     WrongPassphrase,
+    /// It demands more memory than any backup of ours.
+    #[error("its scrypt work factor is {0}, and the limit is {max}", max = work_factor::MAX)]
+    WorkFactor(u8),
     /// It is not as it was written.
     #[error("it is truncated or damaged")]
     Damaged,
-    /// The disk has failed.
+    /// The disk has failed, or memory is short.
     #[error(transparent)]
     Io(io::Error),
 }
@@ -44,23 +43,29 @@ impl From<io::Error> for ReadError {
 }
 
 /// A backup of which only the header is read.
-pub struct Encrypted<R>(Decryptor<R>);
+pub struct Encrypted<R> {
+    decryptor: Decryptor<R>,
+    work_factor: Option<u8>,
+}
 
 impl<R: BufRead> Encrypted<R> {
     /// Reads the header.
     ///
     /// # Errors
     /// The input is not encrypted with age.
-    pub fn open(input: R) -> Result<Self, ReadError> {
-        Decryptor::new_buffered(input).map(Self).map_err(|error| match error {
-            DecryptError::Io(error) => error.into(),
-            _ => ReadError::NoBackup,
+    pub fn open(mut input: R) -> Result<Self, ReadError> {
+        let work_factor = work_factor::of_header(input.fill_buf()?);
+        Decryptor::new_buffered(input).map(|decryptor| Self { decryptor, work_factor }).map_err(|error| {
+            match error {
+                DecryptError::Io(error) => error.into(),
+                _ => ReadError::NoBackup,
+            }
         })
     }
 
     /// Returns whether a passphrase opens it, and no identity.
     pub fn needs_passphrase(&self) -> bool {
-        self.0.is_scrypt()
+        self.decryptor.is_scrypt()
     }
 
     /// Opens it with one of `identities`.
@@ -68,7 +73,10 @@ impl<R: BufRead> Encrypted<R> {
     /// # Errors
     /// None fits, or the manifest cannot be read.
     pub fn with_identities(self, identities: &[Identity]) -> Result<Reader<R>, ReadError> {
-        Reader::new(self.0.decrypt(identities.iter().map(|identity| &identity.0 as _)), ReadError::WrongKey)
+        Reader::new(
+            self.decryptor.decrypt(identities.iter().map(|identity| &identity.0 as _)),
+            ReadError::WrongKey,
+        )
     }
 
     /// Opens it with a passphrase.
@@ -76,9 +84,12 @@ impl<R: BufRead> Encrypted<R> {
     /// # Errors
     /// It does not fit, or the manifest cannot be read.
     pub fn with_passphrase(self, passphrase: Passphrase) -> Result<Reader<R>, ReadError> {
+        if let Some(factor) = self.work_factor.filter(|factor| *factor <= work_factor::MAX) {
+            work_factor::check_memory(factor).map_err(io::Error::other)?;
+        }
         let mut identity = age::scrypt::Identity::new(passphrase.0);
-        identity.set_max_work_factor(MAX_WORK_FACTOR);
-        Reader::new(self.0.decrypt(std::iter::once(&identity as _)), ReadError::WrongPassphrase)
+        identity.set_max_work_factor(work_factor::MAX);
+        Reader::new(self.decryptor.decrypt(std::iter::once(&identity as _)), ReadError::WrongPassphrase)
     }
 }
 
@@ -93,6 +104,7 @@ impl<R: Read> Reader<R> {
     fn new(input: Result<StreamReader<R>, DecryptError>, wrong_key: ReadError) -> Result<Self, ReadError> {
         let mut input = BufReader::new(input.map_err(|error| match error {
             DecryptError::NoMatchingKeys | DecryptError::DecryptionFailed => wrong_key,
+            DecryptError::ExcessiveWork { required, .. } => ReadError::WorkFactor(required),
             _ => ReadError::Damaged,
         })?);
         let mut line = Vec::new();

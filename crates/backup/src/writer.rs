@@ -1,6 +1,6 @@
 //! Writes a backup.
 
-use crate::{Manifest, Passphrase, Recipient};
+use crate::{Manifest, Passphrase, Recipient, work_factor};
 use age::{Encryptor, stream::StreamWriter};
 use cluster_core::ports::datastore::{Row, Tree};
 use std::io::{self, Write};
@@ -18,12 +18,16 @@ impl<W: Write> Writer<W> {
         Self::begin(encryptor.map_err(io::Error::other)?, manifest, out)
     }
 
-    /// Begins a backup under a passphrase. Deriving the key takes about a second.
+    /// Begins a backup under a passphrase. Deriving the key takes 256 MiB, and about a second.
     ///
     /// # Errors
-    /// When `out` fails.
+    /// When `out` fails, or memory is short.
     pub fn with_passphrase(passphrase: Passphrase, manifest: &Manifest, out: W) -> io::Result<Self> {
-        Self::begin(Encryptor::with_user_passphrase(passphrase.0), manifest, out)
+        work_factor::check_memory(work_factor::WRITTEN).map_err(io::Error::other)?;
+        let mut recipient = age::scrypt::Recipient::new(passphrase.0);
+        recipient.set_work_factor(work_factor::WRITTEN);
+        let encryptor = Encryptor::with_recipients(std::iter::once(&recipient as _));
+        Self::begin(encryptor.map_err(io::Error::other)?, manifest, out)
     }
 
     fn begin(encryptor: Encryptor, manifest: &Manifest, out: W) -> io::Result<Self> {

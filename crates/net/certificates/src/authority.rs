@@ -6,7 +6,7 @@ use crate::{
     certificates::Slot,
     dns_command::{self, TxtRecord},
 };
-use crate::{order_error::OrderError, transport::Transport};
+use crate::{order_error::OrderError, renewal_info::RenewalInfo, transport::Transport};
 use instant_acme::{
     Account, AuthorizationStatus, ChallengeType, Error, ExternalAccountKey, Identifier, NewAccount, NewOrder,
     Order, OrderStatus, RetryPolicy,
@@ -14,11 +14,14 @@ use instant_acme::{
 use rcgen::{CertificateParams, DistinguishedName, KeyPair};
 use serde::{Deserialize, Serialize};
 use std::{fs, path::PathBuf, time::Duration};
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, Semaphore};
 use zeroize::Zeroizing;
 
 /// How the authority is asked whether it has checked the names, or has made the certificate.
 const POLLING: RetryPolicy = RetryPolicy::new().backoff(1.5).timeout(Duration::from_mins(3));
+
+/// How many orders run at once; the others wait in line. Authorities limit requests and pending authorizations.
+const MAX_ORDERS: usize = 4;
 
 /// Let's Encrypt has certificates for IP addresses only under this profile.
 const PROFILE_FOR_IPS: &str = "shortlived";
@@ -35,6 +38,8 @@ pub(crate) struct Authority<'a> {
     others: &'a dyn OtherPeers,
     /// Held while the account is read or made, so that there is only one.
     account_file: Mutex<PathBuf>,
+    orders: Semaphore,
+    pub(crate) renewal_info: RenewalInfo,
 }
 
 impl<'a> Authority<'a> {
@@ -43,6 +48,8 @@ impl<'a> Authority<'a> {
             certificates,
             others,
             account_file: Mutex::new(certificates.config.authority_folder().join("account.json")),
+            orders: Semaphore::new(MAX_ORDERS),
+            renewal_info: RenewalInfo::new(certificates.config.directory.clone()),
         }
     }
 
@@ -55,6 +62,8 @@ impl<'a> Authority<'a> {
         if stored.is_none() {
             self.certificates.check_dns(slot, self.others).await.map_err(|error| (error, None))?;
         }
+        // After the check, so that names which lead nowhere do not hold up the others.
+        let _permit = self.orders.acquire().await;
         let http = Transport::new().map_err(|error| (OrderError::Talk(error), None))?;
         Box::pin(self.complete(slot, stored, &http)).await.map_err(|error| (error, *http.retry_after.lock()))
     }

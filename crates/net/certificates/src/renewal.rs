@@ -1,7 +1,7 @@
 //! Decides when a certificate is ordered, and by which of the peers behind its name.
 
 use crate::{
-    Certificates, OtherPeers, authority::Authority, certificates::Slot, failures::after_orders, renewal_info,
+    Certificates, OtherPeers, authority::Authority, certificates::Slot, failures::after_orders,
     subject::Subject,
 };
 use cluster_core::{UnixMillis, go_duration, text::plain};
@@ -19,9 +19,6 @@ use tokio::time::{Instant, sleep, timeout};
 
 /// No backoff takes more than this part of a certificate's lifetime.
 const ATTEMPTS_PER_LIFETIME: u32 = 30;
-
-/// How often the authority is asked for renewal information, unless it names an interval. Let's Encrypt wants twice a day at least.
-const INFO_EVERY: Duration = Duration::from_hours(6);
 
 /// How often the other peers are asked for a newer certificate: while one is due, and otherwise.
 const WHILE_DUE: Duration = Duration::from_secs(5);
@@ -89,13 +86,9 @@ impl Certificates {
             let (validity, limit) = (certificate.as_ref().map(|it| it.validity), backoff_limit(slot));
             if let Some(certificate) = certificate.filter(|_| info.0 != validity || info.1 <= Instant::now())
             {
-                let (suggested, again) =
-                    renewal_info::ask(&self.config.directory, &certificate).await.unzip();
+                let (suggested, again) = authority.renewal_info.ask(&certificate).await;
                 suggested.inspect(|time| slot.state.lock().suggested = Some(*time));
-                info = (
-                    validity,
-                    Instant::now() + again.flatten().unwrap_or(INFO_EVERY).clamp(WHILE_DUE, 2 * INFO_EVERY),
-                );
+                info = (validity, again);
             }
             if slot.due() > now() {
                 issued.0 = 0;

@@ -208,6 +208,10 @@ fn a_backup_is_guarded_and_a_bad_one_changes_nothing() {
     restore("", "peer/service.toml").fails_with("not a file of");
     restore("", "locked.age").fails_with("--passphrase-file");
     restore("CLUSTER_BACKUP_PASSPHRASE=other", "locked.age").fails_with("passphrase is wrong");
+    assert_eq!(run(&peer, "", "sed -n 2p locked.age | cut -d' ' -f4").ok(), "18");
+    run(&peer, "", "for n in 22 23; do sed \"2s/18$/$n/\" locked.age >$n.age; done").ok();
+    restore("ulimit -v 4000000; CLUSTER_BACKUP_PASSPHRASE=any", "22.age").fails_with("4096 MiB");
+    restore("CLUSTER_BACKUP_PASSPHRASE=any", "23.age").fails_with("the limit is 22");
     restore("CLUSTER_FOLLOWERMODE=true", "plain.age").fails_with("follower");
     assert!(run(&peer, "", "service state export").ok().contains("bafkqaaa"));
     restore("CLUSTER_BACKUP_PASSPHRASE='open sesame'", "locked.age").ok();

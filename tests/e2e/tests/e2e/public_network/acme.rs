@@ -25,7 +25,7 @@ fn front(pebble: &Pebble) -> Nginx {
             sub_filter_types *; sub_filter '"newNonce"' '"renewalInfo": "https://localhost:14001/info", "newNonce"';
             location / {{ proxy_pass https://127.0.0.1:14000; }}
             location /certZ {{ if (-f {folder}busy) {{ return 503; }} proxy_pass https://127.0.0.1:14000; }}
-            location ~ ^/info|renewalInfo {{ add_header Retry-After 1 always; try_files /window =404; }}
+            location ~ ^/info|renewalInfo {{ add_header Retry-After 1 always; try_files /window =503; }}
             location /order-plz {{
                 if (-f {folder}limited) {{
                     add_header Retry-After 3000 always;
@@ -69,8 +69,12 @@ fn an_issued_certificate_outlasts_failed_downloads_and_a_restart_and_is_renewed_
     pebble.until_served(&peer, NAME);
     assert_eq!(pebble.issued(), 1);
 
+    let refused = requests(&pebble, "\" 503 ");
     // A process does not order twice within a minute.
-    peer.peer.stop().and_then(|()| peer.peer.start()).unwrap();
+    peer.peer.stop().unwrap();
+    fs::remove_file(pebble.path("window")).unwrap();
+    peer.peer.start().unwrap();
+    until("it asks again after the Retry-After of an error", || requests(&pebble, "\" 503 ") >= refused + 2);
     window(2020);
     peer.until("it is renewed early", || Ok(pebble.issued() > 1)).unwrap();
 }
@@ -118,4 +122,33 @@ fn an_account_is_bound_to_an_external_one() {
     peer.ctl(&["health", "certificates", "--retry"]).unwrap();
     pebble.until_served(&peer, NAME);
     assert!(!peer.peer.log_text().contains(&key));
+}
+
+#[test]
+#[ignore = "needs namespaces, pebble"]
+fn at_most_four_orders_run_at_once() {
+    let Some(network) = ClosedNetwork::enter(TCP, 0) else { return };
+    let (pebble, ip) = (Pebble::start(&network, 3600), network.new_ip());
+    let (names, command) =
+        (Vec::from_iter((0..9).map(|number| format!("*.{number}.{NAME}"))).join(","), pebble.dns_command());
+    // Slow enough for unbounded orders to overlap.
+    fs::write(
+        &command,
+        fs::read_to_string(&command)
+            .unwrap()
+            .replace("exec curl", "[ \"$1\" = cleanup ] || sleep 1; exec curl"),
+    )
+    .unwrap();
+    let peer = peer_at(
+        &network,
+        None,
+        &ip,
+        &[("CLUSTER_HTTPS_DOMAINS", &names), ("CLUSTER_HTTPS_DNSCOMMAND", &command)],
+    );
+    peer.until("all are issued", || Ok(pebble.issued() >= 9)).unwrap();
+    let (calls, mut running) = (fs::read_to_string(pebble.path("calls")).unwrap(), 0);
+    for call in calls.lines() {
+        running += if call.starts_with("present") { 1 } else { -1 };
+        assert!(running <= 4, "{calls}");
+    }
 }
