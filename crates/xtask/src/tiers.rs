@@ -19,8 +19,8 @@ use std::{
 use tier::{Tier, classify};
 
 /// The simulators, each with its number of seeds in the gate.
-const SIMULATORS: [(&str, &str); 4] =
-    [("crdt", "300"), ("raft", "200"), ("planner", "100"), ("operator", "40")];
+const SIMULATORS: [(&str, &str); 5] =
+    [("crdt", "300"), ("raft", "200"), ("planner", "100"), ("operator", "40"), ("recovery", "14")];
 
 /// The benchmarks that also check correctness at a size that no test reaches, each with its needs.
 const CHECKING_BENCHMARKS: [(&str, &[&str]); 4] =

@@ -39,7 +39,7 @@ pub struct Defect {
     patches: Vec<Patch>,
 }
 
-/// One of the two simulators.
+/// A simulator that catches defects.
 #[derive(Debug, Clone, Copy, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Simulator {
@@ -47,6 +47,8 @@ pub enum Simulator {
     Crdt,
     /// Simulates Raft.
     Raft,
+    /// Simulates whole peers under an operator who follows recovery procedures.
+    Recovery,
 }
 
 #[derive(Debug, Deserialize)]
@@ -68,6 +70,7 @@ impl Simulator {
         match self {
             Self::Crdt => "crdt",
             Self::Raft => "raft",
+            Self::Recovery => "recovery",
         }
     }
 }

@@ -16,6 +16,8 @@ enum Simulator {
     Planner(Seeds),
     #[command(about = operator::SIMULATION.about)]
     Operator(Seeds),
+    #[command(about = operator::RECOVERY.about)]
+    Recovery(Seeds),
     Defects(defects::command::Arguments),
 }
 
@@ -25,6 +27,7 @@ fn main() -> anyhow::Result<ExitCode> {
         Simulator::Raft(seeds) => raft::SIMULATION.main(&seeds),
         Simulator::Planner(seeds) => planner::SIMULATION.main(&seeds),
         Simulator::Operator(seeds) => operator::SIMULATION.main(&seeds),
+        Simulator::Recovery(seeds) => operator::RECOVERY.main(&seeds),
         Simulator::Defects(arguments) => defects::command::run(&arguments).map(|()| ExitCode::SUCCESS),
     }
 }

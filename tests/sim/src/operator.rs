@@ -5,15 +5,17 @@
 //! and the Merkle-CRDT or Raft. The network, the disks and the IPFS daemon are simulated; the daemon behaves like the
 //! embedded node or like Kubo. `promises` says what must hold, and `verdict` checks it.
 //!
-//! Every third seed takes the course of `hosting`, which is about what tenants own.
+//! Every third seed takes the course of `hosting`, which is about what tenants own. The course of `drills` has seeds of its
+//! own, as [`RECOVERY`].
 //!
-//! A new feature joins as an entry of `course::ACTS` or `hosting::ACTS`.
+//! A new feature joins as an entry of `course::ACTS`, `hosting::ACTS` or `drills::DRILLS`.
 
 mod assembly;
 mod calls;
 mod claim_verdict;
 mod claiming;
 mod course;
+mod drills;
 mod faults;
 mod followers;
 mod hosting;
@@ -27,6 +29,7 @@ mod promises;
 mod publishing;
 mod recovery;
 mod retiring;
+mod stores;
 mod using;
 mod verdict;
 mod world;
@@ -54,4 +57,16 @@ pub const SIMULATION: Simulation<Tally> = Simulation {
             backups. Checks that nothing is lost or comes back",
     seeds: 3000,
     play: run,
+};
+
+/// The command `cargo xtask simulate recovery`.
+pub const RECOVERY: Simulation<Tally> = Simulation {
+    command: "recovery",
+    about: "Simulates an operator who follows the recovery procedures of the manual, and then pins, unpins, collects garbage, \
+            backs up and restarts. Checks that every upload can be read back, and that what is deleted goes",
+    seeds: 500,
+    play: |seed, trace| {
+        cluster_runtime::simulation::run(seed, course::play_drills(seed, trace))
+            .context("cannot start the async runtime")?
+    },
 };

@@ -181,7 +181,12 @@ fn settings(machine: &Machine, joins: bool) -> PeerConfig {
         place_on: PlaceOn::All,
         ping_interval: PING,
         tombstone_age: Duration::from_secs(8),
-        sync: SyncConfig { patience: Duration::from_mins(10), announce_interval: ANNOUNCE, joins },
+        sync: SyncConfig {
+            patience: Duration::from_mins(10),
+            announce_interval: ANNOUNCE,
+            joins,
+            batches: false,
+        },
         scratch: std::env::temp_dir(),
         // No folder can be made there, so there is no audit log.
         operator: OperatorConfig {
@@ -245,6 +250,7 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
         (config.ping_interval, config.storage_limit) =
             (15 * SECOND, machine.is_follower.then_some(FOLLOWER_LIMIT));
     }
+    config.sync.batches = world.setup.batches;
     let ping = config.ping_interval;
     let peer = Peer::new(config, parts);
     start(&peer)?;
@@ -316,6 +322,7 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
         );
         spawn(peer.repairs.clone().plan());
         spawn(peer.claim_upkeep.clone().run());
+        spawn(peer.recovery.clone().run());
     }
     machine.state.lock().running =
         Some(Arc::new(Running { host, peer: peer.clone(), link, trust, board, informers, inbox }));

@@ -1,7 +1,7 @@
 //! The course of one run: a cluster is set up, the acts follow each other at random, and then all comes to rest.
 
 use super::{
-    claiming, faults, hosting,
+    claiming, drills, faults, hosting,
     machine::new_store,
     meetings,
     model::{Machine, Tally, World},
@@ -71,7 +71,17 @@ const ACTS: [(usize, Act); 26] = [
 const COPIES: [Copying; 3] = [recovery::back_up, recovery::take_snapshot, recovery::export];
 
 pub(super) async fn play(seed: u64, trace: Trace) -> Result<Tally> {
-    let world = World::new(seed, trace);
+    play_in(World::new(seed, trace), seed).await
+}
+
+pub(super) async fn play_drills(seed: u64, trace: Trace) -> Result<Tally> {
+    let mut world = World::new(seed, trace);
+    let setup = drills::setup(&world, seed);
+    Arc::get_mut(&mut world).context("the world is shared")?.setup = setup;
+    play_in(world, seed).await
+}
+
+async fn play_in(world: Arc<World>, seed: u64) -> Result<Tally> {
     world.say(format_args!("{:?}", world.setup));
     let played = Box::pin(run(&world)).await;
     // The machines and the world hold each other.
@@ -95,6 +105,9 @@ async fn run(world: &Arc<World>) -> Result<()> {
         && retiring::invite(world.clone()).await.is_some()
     {}
     sleep(Duration::from_secs(3)).await;
+    if let Some(seed) = world.setup.drill {
+        return Box::pin(drills::run(world, seed)).await;
+    }
     if world.setup.is_hosting {
         return Box::pin(hosting::run(world)).await;
     }

@@ -40,7 +40,11 @@ impl Content {
         if self.is_node && self.blocks.get(cid).is_some_and(Bytes::is_empty) {
             self.lose(cid);
         }
-        self.blocks.get(cid).cloned()
+        self.blocks.get(cid).filter(|_| self.serves(cid)).cloned()
+    }
+
+    fn serves(&self, cid: &LongCid) -> bool {
+        self.blocks.contains_key(cid) && !self.denied.contains(cid)
     }
 
     /// Takes a block from a node, which no longer confirms the pins that need it.
@@ -106,15 +110,16 @@ impl Daemon {
     fn block_of_another_kubo(&self, cid: &LongCid) -> Option<Bytes> {
         let mut others =
             self.world.all().into_iter().filter(|other| self.world.is_connected(&self.machine, other));
-        others.find_map(|other| Some(other.content.lock()).filter(|content| !content.is_node)?.intact(cid))
+        others.find_map(|other| {
+            Some(other.content.lock()).filter(|content| !content.is_node && content.serves(cid))?.intact(cid)
+        })
     }
 
     /// Pins `root` if no block is missing. Returns those that are.
     fn try_to_pin(&self, root: Cid) -> Vec<LongCid> {
         let mut content = self.machine.content.lock();
         content.read(&lengthen(&root));
-        let missing =
-            Vec::from_iter(content.below(&root).into_iter().filter(|cid| !content.blocks.contains_key(cid)));
+        let missing = Vec::from_iter(content.below(&root).into_iter().filter(|cid| !content.serves(cid)));
         if missing.is_empty() && content.intact(&lengthen(&root)).is_some() {
             content.pins.insert(root);
         }
@@ -125,7 +130,7 @@ impl Daemon {
 
 impl ContentBlocks for Daemon {
     fn has_block(&self, cid: LongCid) -> Reply<'_, bool> {
-        self.with(move |content| content.blocks.contains_key(&cid))
+        self.with(move |content| content.serves(&cid))
     }
 
     fn get_block(&self, cid: LongCid) -> Reply<'_, Option<Bytes>> {
@@ -134,6 +139,7 @@ impl ContentBlocks for Daemon {
 
     fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> Reply<'_, ()> {
         Box::pin(async move {
+            let _arriving = self.machine.content.lock().arriving.clone();
             let (id, mut roots) = (cluster_runtime::random().to_string(), UploadRoots::default());
             let blocks: Vec<_> =
                 messages.filter_map(|message| std::future::ready(roots.note(message))).collect().await;
@@ -271,6 +277,10 @@ impl IpfsConnector for Daemon {
             .into_iter()
             .filter(move |_| status == IpfsPinStatus::Recursive);
         stream::iter(pins.map(move |cid| Ok(IpfsPin { cid, status }))).boxed()
+    }
+
+    fn denies(&self, cid: LongCid) -> BoxFuture<'_, bool> {
+        Box::pin(std::future::ready(self.machine.content.lock().denied.contains(&cid)))
     }
 
     fn resolve(&self, path: String) -> Reply<'_, Cid> {

@@ -8,7 +8,10 @@ use anyhow::Result;
 use cluster_coordination::Peer;
 use cluster_core::{
     Keypair, PeerId,
-    pinset::{events, format},
+    pinset::{
+        events, format,
+        store_origin::{self, StoreOrigin},
+    },
     ports::Datastore,
     tables::Change,
     trust::Trust,
@@ -65,6 +68,10 @@ impl Machine {
         let (id, number) = (key.public().to_peer_id(), world.machines.lock().len());
         let folder =
             Folder { store: new_store(&id)?, forgotten: BTreeSet::new(), peerstore: BTreeSet::new() };
+        // In the other courses, the stores are like those of a release that did not record this.
+        if world.setup.drill.is_some() {
+            store_origin::begin(&folder.store, StoreOrigin::First, cluster_runtime::now())?;
+        }
         let state = State {
             stage: Stage::Member,
             folder,

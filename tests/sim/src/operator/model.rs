@@ -44,8 +44,10 @@ impl fmt::Display for Tally {
 }
 
 /// What kind of cluster a seed has.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Setup {
+    /// The seed, if the run takes the course of `drills`.
+    pub(super) drill: Option<u64>,
     /// Whether the run takes the course of `hosting`.
     pub(super) is_hosting: bool,
     /// Whether the run is that of `followers`, with the intervals of a real cluster.
@@ -140,6 +142,10 @@ pub(super) struct Content {
     pub(super) blocks: BTreeMap<LongCid, Bytes>,
     /// The blocks that a failed disk hides.
     pub(super) failed_disk: Option<BTreeMap<LongCid, Bytes>>,
+    /// The denylist of a Kubo: it keeps these blocks and their pins, but answers as if they were missing.
+    pub(super) denied: BTreeSet<LongCid>,
+    /// Each upload that is arriving holds a clone.
+    pub(super) arriving: Arc<()>,
     pub(super) pins: BTreeSet<Cid>,
     pub(super) unfinished: BTreeSet<Cid>,
     pub(super) uploads: Vec<(KeptStream, Vec<LongCid>)>,

@@ -11,7 +11,7 @@ use cluster_core::{
     access::{Caller, Rights, Scopes},
     pinset::read,
     ports::{
-        ClusterApi, Datastore, MembershipApi,
+        BoxStream, ClusterApi, Datastore, MembershipApi,
         add_api::{AddPiece, AddReport, AddRequest, ImportChoices},
         cluster_api::{ApiError, PinRequest, Scope},
         consensus::{Precondition, SubmitError},
@@ -87,14 +87,15 @@ pub(super) fn api_for(peer: Arc<Peer>, by: &Caller) -> Result<Arc<dyn ClusterApi
     }
 }
 
+/// Makes a root with a few leaves of even a small file.
+pub(super) fn small_chunks() -> ImportChoices {
+    ImportChoices { chunker: Some("size-32".to_owned()), cid_version: Some(1), ..ImportChoices::default() }
+}
+
 pub(super) async fn upload(world: &World, machine: &Machine, by: Caller, bytes: [u8; 96]) -> Option<Cid> {
     let replication = some_factors(world)?;
     let request = AddRequest {
-        import: ImportChoices {
-            chunker: Some("size-32".to_owned()),
-            cid_version: Some(1),
-            ..ImportChoices::default()
-        },
+        import: small_chunks(),
         pin: PinOptions { replication, ..PinOptions::default() },
         is_local: world.chance(35),
         by,
@@ -105,9 +106,18 @@ pub(super) async fn upload(world: &World, machine: &Machine, by: Caller, bytes: 
 
 /// Uploads one file. Returns its CID if that was acknowledged.
 pub(super) async fn send(world: &World, machine: &Machine, request: AddRequest, bytes: Bytes) -> Option<Cid> {
+    send_parts(world, machine, request, stream::iter([bytes]).boxed()).await
+}
+
+pub(super) async fn send_parts(
+    world: &World,
+    machine: &Machine,
+    request: AddRequest,
+    parts: BoxStream<'static, Bytes>,
+) -> Option<Cid> {
     let replication = request.pin.replication;
     let file = AddPiece::File { path: b"file".to_vec(), attributes: Default::default() };
-    let pieces = stream::iter([file, AddPiece::Bytes(bytes)].map(Ok)).boxed();
+    let pieces = stream::iter([file]).chain(parts.map(AddPiece::Bytes)).map(Ok).boxed();
     let add = async |peer| api_for(peer, &request.by)?.add(request, pieces)?.try_collect::<Vec<_>>().await;
     let reports =
         machine.command(add).await?.inspect_err(|error| world.say(format_args!("  {error}"))).ok()?;

@@ -21,6 +21,7 @@ impl World {
         let (machines, links, promises, tally, failure, busy) = Default::default();
         let is_hosting = seed % 3 == 1;
         let setup = Setup {
+            drill: None,
             is_hosting,
             is_crowd: false,
             is_raft,

@@ -34,6 +34,12 @@ fn single_disks_fail_and_return_under_the_operator() {
 }
 
 #[test]
+fn work_goes_on_after_a_recovery() {
+    operator::RECOVERY.check(3);
+    operator::RECOVERY.check_replay(&[3]);
+}
+
+#[test]
 fn followers_that_come_and_go_spare_their_host() {
     let cost = operator::Crowd { online: 24, is_meshed: true }.run(|| 0).unwrap();
     assert!(cost.uploads < 3.5 && cost.copies > 4.5 && (1..32 << 10).contains(&cost.checks), "{cost:?}");
