@@ -1,6 +1,7 @@
 //! Executes the commands of the tracker's state machine: calls the IPFS daemon and passes the results to the
 //! pinset's writer thread.
 
+mod arrived_bytes;
 mod follower_limit;
 mod listing;
 mod requests;

@@ -12,6 +12,7 @@ mod getting;
 mod hosting;
 mod inventory;
 mod inviting;
+mod kubo_versions;
 mod name_keys;
 mod node_calls;
 mod node_names;

@@ -135,9 +135,22 @@ impl Tools {
             Some(lease) => Box::pin(self.pin_within_limit(key, request.pin, sink, lease)),
             None => self.ipfs.pin(request.pin, sink),
         };
+        let counted = Mutex::new(None);
+        let fetched = || progress().bytes.max(*counted.lock());
         let pinned = match is_large {
             Some(is_large) => {
-                let too_large = Box::pin(self.until_too_large(key, &is_large, || progress().bytes));
+                let too_large = Box::pin(async {
+                    let count = self.count_arrived((key.cid(), depth), progress, |bytes| {
+                        *counted.lock() = Some(bytes);
+                        if bytes > SMALL_PIN {
+                            is_large.notify_one();
+                        }
+                    });
+                    tokio::select! {
+                        () = self.until_too_large(key, &is_large, fetched) => {}
+                        () = async { count.await; std::future::pending::<()>().await } => {}
+                    }
+                });
                 tokio::select! { biased; pinned = pin_service => Some(pinned), () = too_large => None }
             }
             None => Some(pin_service.await),
@@ -149,7 +162,9 @@ impl Tools {
         }
         self.informers.on_stored(bytes);
         let Some(pinned) = pinned else {
-            self.port.transition(TrackerInput::Measured { key: key.clone(), size: bytes }).await;
+            self.port
+                .transition(TrackerInput::Measured { key: key.clone(), size: fetched().unwrap_or(0) })
+                .await;
             return Ok(JobResult::Failed(usage::NO_ROOM.to_owned()));
         };
         if pinned.as_ref().is_err_and(IpfsError::is_no_room) {

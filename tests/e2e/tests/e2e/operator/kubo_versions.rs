@@ -2,7 +2,7 @@
 
 use cluster_e2e::{
     kubo_rpc::proxy_port,
-    operator::{ctl, script, until_prints},
+    operator::{ctl, script, script_of, tenant, until_prints},
 };
 use cluster_testkit::{
     cluster::random_secret,
@@ -90,7 +90,7 @@ async fn whole_life(binary: Option<&KuboBinary>) {
     .ok();
     script(
         &first,
-        &format!(r#"timeout 3m "$CTL" --host "$REST" peers drain --wait {id}; ctl peers rm {id}"#),
+        &format!(r#"timeout 3m "$CTL" --host "$REST" peers drain --wait {id}; ctl peers rm --forget {id}"#),
     )
     .ok();
     drop(second);
@@ -134,7 +134,7 @@ async fn a_whole_life_with_go_ipfs_0_12() {
 
 #[test]
 #[ignore = "needs go-ipfs-0.12"]
-fn go_ipfs_0_12_announces_names_and_gets_its_rot_mended() {
+fn go_ipfs_0_12_announces_names_gets_its_rot_mended_and_is_stopped_at_a_quota() {
     let [first, second] =
         two_peers(Some(&named_in("IPFS_0_12_BIN")), &[("CLUSTER_IPFSHTTP_VERIFYINTERVAL", "2s")]);
     let (film, daemon) = (add(&first, "film"), kubo(&second));
@@ -167,6 +167,12 @@ fn go_ipfs_0_12_announces_names_and_gets_its_rot_mended() {
     second.until("the remedy is named", || Ok(second.peer.log_text().contains(command))).unwrap();
     fs::remove_file(&file).unwrap();
     until_mended();
+
+    // Without its last block, only the quota can end this fetch.
+    let (large, token) = (daemon.add_random(2 << 20).unwrap(), tenant(&second, "acme", "--max-bytes 1MiB"));
+    daemon.ipfs(&["block", "rm", daemon.ipfs(&["refs", &large]).unwrap().lines().last().unwrap()]).unwrap();
+    script_of(&second, &token, &format!("ctl pin add --no-status {large}")).ok();
+    until_prints(&second, &token, "ctl status | grep -o 'over the quota' | uniq", "over the quota");
 }
 
 #[test]
