@@ -6,12 +6,52 @@ has_peer() { [ -e "$1/service.toml" ] || [ -e "$1/service.json" ]; }
 # Prints the folder of the host that is mounted at $1, if there is one.
 mounted_at() { awk -v at="$1" '$5 == at { print $4 }' /proc/self/mountinfo; }
 
+# Prints the embedded node's folder and its disks, one a line, from the variables, the arguments and the configuration.
+node_folders() {
+    {
+        printf '%s\n' "${CLUSTER_EMBEDDED_FOLDER:-}"
+        {
+            printf '%s\n' "${CLUSTER_EMBEDDED_DISKS:-}"
+            printf '%s\n' "${1:-}" | tr ' ' '\n'
+            [ $# = 0 ] || shift
+            printf '%s\n' "$@"
+        } | awk 'NR == 1 || last == "--disk" || sub(/^--disk=/, "") { print } { last = $0 }' | tr , '\n'
+        quoted="\"[^\"]*\"|'[^']*'"
+        cat "$folder/service.toml" "$folder/service.json" 2>/dev/null | grep -Eo "$quoted|#.*|[]:=[]|[[:alnum:]_]+" | awk '
+            /^#/ { next }
+            /^[:=]$/ { wanted = last == "disks" || last == "folder"; next }
+            $0 == "[" { in_list = wanted; next }
+            $0 == "]" { in_list = wanted = 0; next }
+            { last = /^["\047]/ ? substr($0, 2, length($0) - 2) : $0; if (wanted) print last; wanted = in_list }'
+    } | sed -e 's|=[^/=]*$||' -e 's/^ *//' -e 's/ *$//' -e '/^$/d'
+}
+
+# Gives a disk to the user ipfs, with the node's files on it, but not with what else it has.
+give_disk() {
+    existing=$1
+    until [ -e "$existing" ]; do existing=$(dirname "$existing"); done
+    if [ "$(stat -Lc %d "$existing")" != "$(stat -c %d /)" ]; then
+        mkdir -p "$1"
+    elif [ ! -d "$1/packs" ] && [ -n "$(ls -A "$1")" ]; then
+        # The peer can write its configuration, and must not get a folder of the system that way.
+        return
+    fi
+    chown ipfs:ipfs "$1"
+    for name in packs cluster-disk index index.old known-disks; do
+        find "$1/$name" ! -user ipfs -exec chown -h ipfs:ipfs {} +
+    done
+}
+
 if [ "$(id -u)" = 0 ] && id ipfs >/dev/null 2>&1; then
     # Some files can belong to root: a folder that Docker created on the host for a volume, and what was written by commands
     # that ran in the container. Give them to the user ipfs, or the peer could not write them. That fails for files that are
     # mounted read-only, which the peer only has to read.
     mkdir -p "$folder"
     find "$folder/" ! -user ipfs -exec chown -h ipfs:ipfs {} + 2>/dev/null || true
+    node_folders "$@" | while IFS= read -r disk; do
+        case $disk in /*) ;; *) disk=$folder/$disk ;; esac
+        give_disk "$disk" 2>/dev/null || true
+    done
     exec setpriv --reuid=ipfs --regid=ipfs --init-groups "$0" "$@"
 fi
 
@@ -27,8 +67,8 @@ if ! has_peer "$folder"; then
     if has_peer "$folder/ipfs-cluster"; then
         # The volume was mounted at /data before. The configuration moves last, so that the next start finishes the rest.
         echo "moving the peer's files from $folder/ipfs-cluster to $folder" >&2
-        find "$folder/ipfs-cluster" -mindepth 1 -maxdepth 1 ! -name service.toml ! -name service.json -exec mv -t "$folder" {} +
-        find "$folder/ipfs-cluster" -mindepth 1 -maxdepth 1 -exec mv -t "$folder" {} +
+        find "$folder/ipfs-cluster" -mindepth 1 -maxdepth 1 ! -name service.toml ! -name service.json -exec mv -v --backup=numbered -t "$folder" {} + >&2
+        find "$folder/ipfs-cluster" -mindepth 1 -maxdepth 1 -exec mv -v --backup=numbered -t "$folder" {} + >&2
         rmdir "$folder/ipfs-cluster"
     elif [ -n "$(mounted_at "${folder%/*}")" ] && mounted_at "$folder" | grep -Eq '/[0-9a-f]{64}/_data$'; then
         # Docker has put an unnamed volume over the peer's folder. A new peer would start in it, in place of the user's.

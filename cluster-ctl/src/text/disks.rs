@@ -15,6 +15,7 @@ impl Text for Disk {
         }
         writeln!(out, " | Errors: {} | Latency: {:.1} ms", self.errors, self.latency_seconds * 1000.0)?;
         match &*self.status {
+            "drained" if !self.drain_problems.is_empty() => writeln!(out, "  > it has no packs left")?,
             "drained" if self.has_index => {
                 writeln!(out, "  > it has no packs, but keep it: the index stays there")?
             }

@@ -15,10 +15,13 @@ mod inputs;
 mod job_metrics;
 mod joining;
 mod kubo_denylist;
+mod kubo_version;
 mod labelled_metrics;
+mod late_mount;
 mod listen;
 mod metrics_endpoint;
 mod names;
+mod new_store;
 mod node_metrics;
 mod opened_content;
 mod peer_metrics;
@@ -39,6 +42,7 @@ pub use error::DaemonError;
 pub(crate) use https::{CERTIFICATES_FOLDER, HttpsSettings};
 pub(crate) use inputs::Inputs;
 pub use joining::Bootstrap;
+pub(crate) use late_mount::await_node_folder;
 pub(crate) use names::RECORDS_FOLDER;
 pub(crate) use public::{DHT_FOLDER, KEYS_FOLDER, PublicState, STATE_TOPIC};
 pub(crate) use public_file::read_public_file;
@@ -68,7 +72,11 @@ fn request_threads() -> usize {
 pub fn run(prepared: Prepared, bootstrap: &Bootstrap) -> Result<(), DaemonError> {
     let runtime = runtime().map_err(DaemonError::Runtime)?;
     let result = runtime.block_on(async {
-        let signals = StopSignal::listen().map_err(DaemonError::Runtime)?;
+        let mut signals = StopSignal::listen().map_err(DaemonError::Runtime)?;
+        tokio::select! {
+            () = await_node_folder(&prepared) => {}
+            _ = signals.next() => return Ok(Membership::Kept),
+        }
         let peer = Box::pin(RunningPeer::start(&prepared, bootstrap)).await?;
         until_stopped(peer, signals).await
     });

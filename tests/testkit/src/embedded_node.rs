@@ -22,6 +22,7 @@ pub fn try_open(folder: &Path, change: impl FnOnce(&mut NodeConfig)) -> Result<N
         id,
         folder,
         disks: Vec::new(),
+        disk_grace_period: std::time::Duration::ZERO,
         disk_timeout: std::time::Duration::from_secs(60),
         storage_max: None,
         verify_interval: None,

@@ -110,7 +110,11 @@ impl ShareKeeper {
             return Ok(());
         }
         rounds.full_at.take_if(|(_, at)| at.elapsed() >= FULL_FOR);
-        let mut limit = self.capacity().await?;
+        let Some(mut limit) = self.capacity().await? else {
+            self.informers.report(|report| report.share = report.share.or(Some(0)));
+            rounds.settled_at = None;
+            return Ok(());
+        };
         (rounds.last, rounds.settled_at) = (Instant::now(), None);
         let (is_collaborative, spent) = (self.roster.is_collaborative(), self.informers.budget.take_spent());
         let mut scan = self.scan(is_collaborative, limit).await?;

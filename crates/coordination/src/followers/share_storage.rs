@@ -65,9 +65,13 @@ impl ShareKeeper {
     }
 
     /// Kubo's own `StorageMax` is no limit: it only starts its garbage collection.
-    pub(super) async fn capacity(&self) -> Result<u64, ApiError> {
+    /// Returns `None` while a disk is late, because the share must not shrink to fit the others.
+    pub(super) async fn capacity(&self) -> Result<Option<u64>, ApiError> {
+        if self.ipfs.awaits_disk() {
+            return Ok(None);
+        }
         let of_node = if self.has_node() { self.ipfs.repo_stat().await?.storage_max } else { u64::MAX };
-        Ok(self.limit.map_or(of_node, |limit| limit.min(of_node)))
+        Ok((!self.ipfs.awaits_disk()).then(|| self.limit.map_or(of_node, |limit| limit.min(of_node))))
     }
 
     /// Reads how many bytes this follower has put into the daemon, and not had collected. Kubo may hold others too.

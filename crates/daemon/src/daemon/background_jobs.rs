@@ -101,6 +101,9 @@ impl Assembly {
         }
         super::disks::answer_questions(&self.peer.topic_rpc, self.node.clone(), prepared);
         if let Some(node) = self.node.clone() {
+            node.note_other_file("the peer's identity", &cluster_config::Identity::path(&prepared.base));
+            node.note_other_file("the peer's configuration", &prepared.base);
+            node.note_other_file("the store with the pinset", &self.opened.path);
             let pins = NodePins {
                 node,
                 store: self.opened.store.clone(),
@@ -141,6 +144,7 @@ impl Assembly {
             // The jobs below change the pinset or check that others trust this peer. A follower needs neither.
             return;
         }
+        jobs.run_until_stop("recovery", OnEnd::Nothing, self.peer.recovery.clone().run());
         let trust_watch = TrustWatch {
             local: prepared.identity.id(),
             trust: self.trust.clone(),

@@ -78,6 +78,10 @@ async fn follow(
     let base = follower.base().to_owned();
     let identity = Identity::load(&base, environment)?;
     let prepared = Prepared { base, config, identity, lock };
+    tokio::select! {
+        () = daemon::await_node_folder(&prepared) => {}
+        signal = signals.next() => return Err(FollowError::Interrupted { signal }),
+    }
     // Starting with an empty store next to a Go follower's state is fine: a follower syncs its pinset from other peers.
     let bootstrap = Bootstrap { beside_go: BesideGo::Accept, ..Bootstrap::default() };
     let peer = Box::pin(RunningPeer::start(&prepared, &bootstrap)).await?;

@@ -47,6 +47,7 @@ fn open(folder: &Path) -> Result<Node> {
         id,
         folder,
         disks: Vec::new(),
+        disk_grace_period: std::time::Duration::ZERO,
         disk_timeout: std::time::Duration::from_secs(60),
         storage_max: None,
         verify_interval: None,

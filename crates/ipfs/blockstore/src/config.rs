@@ -14,6 +14,8 @@ pub struct NodeConfig {
     pub disks: Vec<crate::NodeDisk>,
     /// A disk hangs if a read takes this long.
     pub disk_timeout: Duration,
+    /// How long the pins of a disk that is out of service wait for it.
+    pub disk_grace_period: Duration,
     /// How many bytes the node may take. With `None`, only the disk limits it.
     pub storage_max: Option<u64>,
     /// Within this time, every block is read and checked once. With `None`, blocks are checked only when they are used.

@@ -358,6 +358,10 @@ impl IpfsConnector for Node {
         self.store.verified_at()
     }
 
+    fn awaits_disk(&self) -> bool {
+        !self.store.disks.late().is_empty()
+    }
+
     fn repo_stat(&self) -> BoxFuture<'_, Result<RepoStat>> {
         Box::pin(self.check(BlockStore::repo_stat))
     }

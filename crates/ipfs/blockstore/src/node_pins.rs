@@ -5,19 +5,16 @@ use crate::{Node, UnknownPins, pin_adoption};
 use cluster_core::{
     Cid, PinKey, UnixMillis,
     pinset::{
-        TrackedState, TrackerInput, TrackerOutcome,
         counters::Counters,
         read::{self, TrackedCursor},
     },
     ports::{
-        BoxFuture, Consensus, ContentBlocks, Datastore, Network,
+        BoxFuture, Consensus, Datastore, Network,
         datastore::{MAX_PAGE, StoreError},
         ipfs_connector::IpfsError,
     },
 };
 use cluster_runtime::TrackerPort;
-use cluster_unixfs::cid_format::lengthen;
-use futures_util::future::join_all;
 use std::{
     collections::BTreeSet,
     sync::Arc,
@@ -80,6 +77,7 @@ enum NotReady {
 impl NodePins {
     /// Returns the job, which ends once the node knows its pins. It waits for the pinset only if the index was built again.
     pub fn job(self) -> BoxFuture<'static, ()> {
+        self.node.store.set_pinset(&self.store, &self.tracker);
         let deferral = self.node.defer_collections();
         Box::pin(self.adopt(Some(deferral)))
     }
@@ -117,38 +115,11 @@ impl NodePins {
             if !is_same && !self.read(move |store| has_pin_from_before(store, since)).await? {
                 return Err(NotReady::Unrelated);
             }
-            if !is_same {
-                self.find_surplus_copies().await?;
-                if self.read(pin_adoption::is_older_than_content).await? {
-                    return Err(NotReady::Outdated);
-                }
+            if !is_same && self.read(pin_adoption::is_older_than_content).await? {
+                return Err(NotReady::Outdated);
             }
         }
         Ok(pin_adoption::adopt(&self.node, self.store.clone(), id).await?)
-    }
-
-    /// Makes a surplus copy of each pin that is allocated to other peers, but whose root is here. A new store does not know
-    /// that this peer held it, perhaps as the only one.
-    async fn find_surplus_copies(&self) -> Result<(), NotReady> {
-        let mut cursor = TrackedCursor::of(&[TrackedState::Remote], BTreeSet::new());
-        loop {
-            let page;
-            (page, cursor) = self.read(move |store| Ok((cursor.next_page(store, MAX_PAGE)?, cursor))).await?;
-            if page.is_empty() {
-                // The node is about to forget that it was in doubt.
-                return Ok(self.read(|store| store.sync()).await?);
-            }
-            let mut found = Vec::new();
-            for key in page.into_iter().map(|tracked| tracked.key) {
-                if self.node.has_block(lengthen(&key.cid())).await? {
-                    found.push(self.tracker.transition(TrackerInput::Found { key }));
-                }
-            }
-            // A row that has changed meanwhile, or a failed write, is seen in the next attempt.
-            if join_all(found).await.contains(&TrackerOutcome::Ignored) {
-                return Err(NotReady::Behind);
-            }
-        }
     }
 
     /// Abandons those of the `broken` pins that the pinset does not want here: nobody would repair or remove them. An index

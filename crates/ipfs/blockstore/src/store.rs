@@ -33,6 +33,7 @@ mod prefetch;
 mod presence;
 mod put;
 mod put_log;
+mod quota;
 mod resolve;
 mod roots;
 mod rows;
@@ -42,6 +43,7 @@ mod unknown_pins;
 mod upkeep;
 mod uploads;
 mod walk;
+mod wanted;
 
 pub(crate) use cancel::Cancel;
 pub(crate) use changes::Change;
@@ -99,6 +101,7 @@ pub(crate) struct BlockStore {
     /// The collection that is running, if any.
     collection: Mutex<Option<Arc<Collection>>>,
     due: PendingUpkeep,
+    wanted: wanted::Wanted,
 }
 
 impl BlockStore {
@@ -172,6 +175,17 @@ impl BlockStore {
     /// Returns whether a block that counts as missing is on a disk that is out of service.
     fn is_hidden(&self, missing: &LongCid) -> Result<bool> {
         Ok(self.disks.hides_packs() && indexed_location(&*self.index, &rows::key_of(missing))?.is_some())
+    }
+
+    /// Returns whether a block that counts as missing is on a disk that is expected back.
+    fn is_late(&self, missing: &LongCid) -> Result<bool> {
+        let late = self.disks.late();
+        if !late.is_empty()
+            && let Some(at) = indexed_location(&*self.index, &rows::key_of(missing))?
+        {
+            return Ok(packs::stored(&*self.index, at.pack)?.is_some_and(|pack| late.contains(&pack.disk)));
+        }
+        Ok(false)
     }
 
     /// Returns the disk of a pack, if it is in service.
@@ -273,7 +287,7 @@ pub(crate) fn failed(error: impl std::error::Error + 'static) -> IpfsError {
 }
 
 fn file_failed(path: &Path, error: &std::io::Error) -> IpfsError {
-    IpfsError::Storage { cause: format!("{}: {error}", path.display()) }
+    IpfsError::Storage { cause: format!("{}: {error}", path.display()) }.unless_full(error)
 }
 
 /// Converts an error of the index. If that is damaged, also has the next start build it again.
@@ -283,6 +297,13 @@ fn index_failed(error: StoreError) -> IpfsError {
         StoreError::Damaged { path, detail } => {
             let why = format!("its index is damaged at {} ({detail})", path.display());
             open::condemn_index(&path, &why)
+        }
+        StoreError::DiskFull { path } => {
+            IpfsError::DiskFull { cause: format!("cannot write to {}", path.display()) }
+        }
+        StoreError::Io { action, path, source } => {
+            IpfsError::Storage { cause: format!("cannot {action} {}: {source}", path.display()) }
+                .unless_full(&source)
         }
         other => failed(other),
     }

@@ -37,7 +37,7 @@ async fn upkeep(pins: &NodePins, peer: &dyn ClusterApi, broken: &mut BTreeSet<Ci
     match pins.node.upkeep().await {
         Ok(newly_broken) => {
             for cid in newly_broken {
-                tracing::warn!(target: "node", %cid, "a pin has lost a block; fetching it again");
+                tracing::warn!(target: "node", %cid, "a pin has lost a block; fetching it again, unless its disk is awaited");
                 // If this fails, the tracker's regular check finds the pin.
                 _ = peer.recover(PinKey::from_cid(&cid), Scope::Local).await;
                 broken.insert(cid);
@@ -47,7 +47,8 @@ async fn upkeep(pins: &NodePins, peer: &dyn ClusterApi, broken: &mut BTreeSet<Ci
         }
         Err(error) => {
             tracing::warn!(target: "node", %error, "cannot verify blocks or collect garbage; trying again later");
-            delay_after(began, AFTER_FAILURE)
+            // Only a round notices that a quota has been raised.
+            delay_after(began, if error.is_no_room() { AFTER_FAILURE / 4 } else { AFTER_FAILURE })
         }
     }
 }

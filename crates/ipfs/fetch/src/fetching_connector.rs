@@ -110,6 +110,19 @@ impl FetchingConnector {
         Missing::new(request.cid, request.depth, self.inner.clone(), session)
     }
 
+    async fn fetch_and_pin(&self, request: IpfsPinRequest, progress: Progress) -> Result<(), IpfsError> {
+        if Box::pin(self.pin_if_small(&request, &progress)).await? {
+            return Ok(());
+        }
+        let _turn =
+            OptionFuture::from(self.small.as_ref().map(|small| small.turns_of_others.acquire())).await;
+        let attempt = || match self.kind {
+            Kind::Kubo => self.pin_on_kubo(request.clone(), progress.clone()).boxed(),
+            Kind::Node(limit, _) => self.pin_in_turn(request.clone(), progress.clone(), limit).boxed(),
+        };
+        self.pieces.pin(&request, || progress.reports(), attempt).await
+    }
+
     /// Pins small content on a node together with other pins, if it is stored or the peers have it. Returns whether it has.
     async fn pin_if_small(&self, request: &IpfsPinRequest, progress: &Progress) -> Result<bool, IpfsError> {
         let Some(small) = self.small.as_ref().filter(|_| cid_format::inlined(&request.cid).is_none()) else {
@@ -121,6 +134,8 @@ impl FetchingConnector {
             Some(data) => links_if_small(&ContentBlock { cid, data }, request.depth)
                 .filter(Vec::is_empty)
                 .map(|_| Vec::new()),
+            // The root may be on that disk.
+            None if self.inner.awaits_disk() => None,
             None => small.fetch(request, self.peers.priority_of(&request.holders)).await,
         };
         let Some(blocks) = blocks else { return Ok(false) };
@@ -356,16 +371,14 @@ impl IpfsConnector for FetchingConnector {
     fn pin(&self, request: IpfsPinRequest, sink: ProgressSink) -> BoxFuture<'_, Result<(), IpfsError>> {
         let progress = Progress(Arc::new((sink, Mutex::default())));
         Box::pin(async move {
-            if Box::pin(self.pin_if_small(&request, &progress)).await? {
-                return Ok(());
+            let was_late = self.awaits_disk();
+            match self.fetch_and_pin(request, progress).await {
+                // The room comes back with the disk. A lack of it would move the pin, or take it out of a follower's share.
+                Err(error) if error.is_no_room() && (was_late || self.awaits_disk()) => {
+                    Err(IpfsError::DiskLate)
+                }
+                ended => ended,
             }
-            let _turn =
-                OptionFuture::from(self.small.as_ref().map(|small| small.turns_of_others.acquire())).await;
-            let attempt = || match self.kind {
-                Kind::Kubo => self.pin_on_kubo(request.clone(), progress.clone()).boxed(),
-                Kind::Node(limit, _) => self.pin_in_turn(request.clone(), progress.clone(), limit).boxed(),
-            };
-            self.pieces.pin(&request, || progress.reports(), attempt).await
         })
     }
 
@@ -409,6 +422,10 @@ impl IpfsConnector for FetchingConnector {
         self.inner.collect_garbage()
     }
 
+    fn denies(&self, cid: LongCid) -> BoxFuture<'_, bool> {
+        self.inner.denies(cid)
+    }
+
     fn kept_blocks(&self) -> Option<&dyn KeptBlocks> {
         self.inner.kept_blocks()
     }
@@ -425,6 +442,10 @@ impl IpfsConnector for FetchingConnector {
             }),
             Kind::Node(..) => self.inner.repair(cid, depth),
         }
+    }
+
+    fn awaits_disk(&self) -> bool {
+        self.inner.awaits_disk()
     }
 
     fn repo_stat(&self) -> BoxFuture<'_, Result<RepoStat, IpfsError>> {

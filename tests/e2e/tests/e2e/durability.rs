@@ -2,9 +2,11 @@
 
 mod backup;
 mod bad_disk;
+mod disk_recovery;
 mod kill9;
 mod node_disk_full;
 mod powercut;
+mod recovery;
 pub(crate) mod restored_content;
 mod several_disks;
 mod store_disk_full;

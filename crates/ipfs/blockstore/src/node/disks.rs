@@ -4,12 +4,17 @@ use super::Node;
 use crate::store::{BlockStore, Result, failed};
 use cluster_core::disk::{DiskAction, DiskReport};
 use cluster_unixfs::LongCid;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 impl Node {
     /// Describes the node's own folder, and then its other disks. Does not block.
     pub fn disks(&self) -> Vec<DiskReport> {
         self.store.disk_reports()
+    }
+
+    /// Has the drain of a disk name `what`, if `path` is on the same device. Blocks.
+    pub fn note_other_file(&self, what: &str, path: &Path) {
+        self.store.note_other_file(what, path);
     }
 
     /// Begins or ends the drain of a disk, or takes a new one in its place.

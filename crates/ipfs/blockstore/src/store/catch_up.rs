@@ -123,6 +123,10 @@ Ok(())
         if is_damaged && meta_number(&*self.index, PINSET)?.is_none() {
             batch.put(META, READ_DAMAGE, []);
         }
+        // Any pin may want these blocks, also those that were here as garbage already.
+        if !records.is_empty() {
+            batch.delete(META, rows::COMPARED);
+        }
         if at_start && !new.is_empty() && self.unknown_pins()?.is_none() {
             batch.put(META, PINS_UNKNOWN, rows::number_row(cluster_runtime::now().0));
         }

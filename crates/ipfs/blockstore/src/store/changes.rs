@@ -19,7 +19,6 @@ impl BlockStore {
     /// Makes the changes durable, and returns the result of each. If there is no room for the blocks, the pins fail with
     /// [`IpfsError::MissingBlock`].
     pub(crate) fn change(&self, changes: &[(Change, Cancel)]) -> Result<Vec<Result<()>>> {
-        let reloads_before = self.packs()?.reloads();
         let blocks = changes.iter().flat_map(|(change, _)| match change {
             Change::Pin(_, blocks, _) => blocks.as_slice(),
             Change::Unpin(_) => &[],
@@ -30,6 +29,8 @@ impl BlockStore {
         if !put[0].blocks.is_empty() {
             self.put(&put)?.pop().transpose()?;
         }
+        // Only now: the put may have recovered from a full disk, and each pin looks for its blocks itself.
+        let reloads_before = self.packs()?.reloads();
         let results = Vec::from_iter(changes.iter().map(|(change, cancel)| match change {
             Change::Pin(pin, _, report) => self.pin(pin.cid, pin.depth, &**report, cancel, Durability::Lazy),
             Change::Unpin(cid) => self.unpin(cid, cancel),

@@ -135,6 +135,7 @@ impl BlockStore {
     /// Removes about `goal` bytes of garbage from the index, the oldest first. Returns whether there was any.
     fn remove_garbage(&self, goal: u64, report: &dyn Fn(Vec<LongCid>), cancel: &Cancel) -> Result<bool> {
         self.release_aborted();
+        self.keep_wanted(cancel)?;
         let collection = loop {
             self.update_counts(cancel)?;
             // While this lock is held, no batch of an upload is half done, and no block is lost.

@@ -116,6 +116,8 @@ impl BlockStore {
             }
             Ok(())
         })?;
+        // The tracker finishes the other pins, but never pins a surplus copy.
+        let is_finished = is_whole && pin.health != Health::Whole && self.is_surplus(&pin.cid)?;
         let _changing = self.pinning.lock();
         let (mut packs, mut batch) = (self.packs()?, Batch::new());
         if pin.is_counted || self.stored_pin(&pin.cid)? != Some(pin) {
@@ -126,7 +128,8 @@ impl BlockStore {
             packs.hold(blocks.iter())?;
         }
         let is_broken = was_whole && !is_whole;
-        let now = NodePin { is_counted, health: if is_broken { Health::Broken } else { pin.health }, ..pin };
+        let health = if is_finished && is_counted { Health::Whole } else { pin.health };
+        let now = NodePin { is_counted, health: if is_broken { Health::Broken } else { health }, ..pin };
         if now != pin {
             add_pin(now, Some(pin), &mut batch);
         }

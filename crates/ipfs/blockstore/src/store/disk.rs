@@ -2,8 +2,8 @@
 //!
 //! A thread that is stuck in the kernel cannot be stopped. So each disk has threads of its own, and callers stop waiting for them.
 
-use super::{PACKS_FOLDER, disk_marker, prefetch::Prefetch};
-use crate::NodeDisk;
+use super::{PACKS_FOLDER, disk_marker, prefetch::Prefetch, quota::Quota};
+use crate::{NodeConfig, NodeDisk};
 use parking_lot::Mutex;
 use rustix::{fs::StatVfsMountFlags, io::Errno};
 use std::{
@@ -74,6 +74,7 @@ pub(crate) struct Disk {
     /// `None` for the node's own folder. It has the index, so nothing could go on without it.
     pub(crate) threads: Option<Runtime>,
     timeout: u64,
+    grace_period: u64,
     shared: Arc<Shared>,
 }
 
@@ -89,6 +90,7 @@ pub(super) struct State {
     pub(super) has_returned: bool,
     /// The last failed write, and the tick at which it is forgotten.
     pub(super) write_error: Option<(String, u64)>,
+    pub(super) quota: Option<Quota>,
     pub(super) device: u64,
     pub(super) size: u64,
     pub(super) errors: u64,
@@ -102,6 +104,8 @@ pub(super) struct State {
     is_probed: bool,
     backoff: u64,
     retry_at: u64,
+    /// The tick at which its grace period began.
+    left_at: u64,
 }
 
 impl Drop for Disk {
@@ -112,14 +116,17 @@ impl Drop for Disk {
 
 /// Returns whether an error is about the process or the space, and not about the disk's health.
 pub(super) fn is_shortage(error: &io::Error) -> bool {
-    matches!(Errno::from_io_error(error), Some(Errno::MFILE | Errno::NFILE | Errno::NOMEM | Errno::NOSPC))
+    matches!(
+        Errno::from_io_error(error),
+        Some(Errno::MFILE | Errno::NFILE | Errno::NOMEM | Errno::NOSPC | Errno::DQUOT)
+    )
 }
 
 impl Disk {
     pub(super) fn new(
         config: NodeDisk,
         is_home: bool,
-        timeout: Duration,
+        node: &NodeConfig,
         shared: Arc<Shared>,
     ) -> io::Result<Arc<Self>> {
         let threads = || {
@@ -137,13 +144,20 @@ impl Disk {
             readers: Semaphore::new(READERS).into(),
             hangs: watch::Sender::new(false),
             threads: (!is_home).then(threads).transpose()?,
-            timeout: timeout.as_secs().max(1),
+            timeout: node.disk_timeout.as_secs().max(1),
+            grace_period: node.disk_grace_period.as_secs(),
             shared,
         }))
     }
 
     pub(super) fn id(&self) -> Option<u64> {
         self.state.lock().id
+    }
+
+    /// Returns whether it is not fully in service, but has been within the grace period. A start begins that anew.
+    pub(super) fn is_in_grace_period(&self) -> bool {
+        let state = self.state.lock();
+        !state.is_synced && state.ticks - state.left_at < self.grace_period
     }
 
     pub(crate) fn hang_error(&self) -> io::Error {
@@ -187,8 +201,11 @@ impl Disk {
             if kind != Io::Lookup {
                 disk.record(kind, began.elapsed(), result.as_ref().err());
             }
-            if result.is_err() {
+            if let Err(error) = &result {
                 disk.probe_uncached()?;
+                if matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded) {
+                    disk.on_full(error);
+                }
             } else if kind == Io::Write {
                 disk.probe()?;
             }
@@ -288,13 +305,17 @@ impl Disk {
     pub(super) fn fail(&self, cause: &dyn std::fmt::Display) {
         let (mut state, cause) = (self.state.lock(), cause.to_string());
         if state.id.take().is_some() || state.fault != cause {
-            tracing::error!(target: "node", disk = %self.config.folder.display(), cause, "a disk is out of service; if pins need blocks of it, they are fetched again");
+            tracing::error!(target: "node", disk = %self.config.folder.display(), cause, "a disk is out of service; unless it is back within repin_grace_period, its pins are fetched again");
             state.errors += 1;
             self.shared.outages.fetch_add(1, SeqCst);
         }
         let is_relapse = state.ticks < state.retry_at + MAX_BACKOFF;
         state.backoff = if is_relapse { (2 * state.backoff).clamp(1, MAX_BACKOFF) } else { 1 };
         state.retry_at = state.ticks + state.backoff;
+        // Or else a disk that returns only to fail again would never be given up.
+        if state.is_synced && state.backoff < MAX_BACKOFF {
+            state.left_at = state.ticks;
+        }
         (state.fault, state.is_synced, state.has_returned) = (cause, false, false);
         state.failing_packs.clear();
         self.shared.has_work.notify_one();

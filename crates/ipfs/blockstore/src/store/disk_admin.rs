@@ -10,6 +10,7 @@ use super::{
 use cluster_core::disk::{DiskAction, DiskReport, DiskStatus};
 use std::{
     io::ErrorKind,
+    os::unix::fs::MetadataExt,
     path::Path,
     sync::{Arc, atomic::Ordering::SeqCst},
 };
@@ -41,7 +42,33 @@ impl BlockStore {
             None => String::new(),
         };
         drop(state);
-        DiskReport { free, errors, latency, capacity, ..self.report(id, &disk.config.folder, fault) }
+        let mut report = self.report(id, &disk.config.folder, fault);
+        if id.is_some_and(|id| self.disks.role(id) != Role::InUse) {
+            report.drain_problems.extend(self.others_on_device(disk));
+        }
+        DiskReport { free, errors, latency, capacity, ..report }
+    }
+
+    /// Names what no drain moves, but would be lost with the device of `disk`.
+    fn others_on_device(&self, disk: &Disk) -> Vec<String> {
+        let device = disk.state.lock().device;
+        let mut others = self.disks.other_files.lock().clone();
+        for (id, other) in self.disks.in_service().filter(|(_, other)| other.packs != disk.packs) {
+            if self.disks.totals_of(id).packs > 0 || self.disks.targets().any(|target| target.id == id) {
+                others
+                    .push((other.state.lock().device, format!("the disk {}", other.config.folder.display())));
+            }
+        }
+        others
+            .iter()
+            .filter(|(on, _)| *on == device)
+            .map(|(_, what)| format!("its device also has {what}"))
+            .collect()
+    }
+
+    pub(crate) fn note_other_file(&self, what: &str, path: &Path) {
+        let found = path.metadata().map(|found| (found.dev(), format!("{what} ({})", path.display())));
+        self.disks.other_files.lock().extend(found);
     }
 
     fn report(&self, id: Option<u64>, folder: &Path, fault: String) -> DiskReport {
@@ -131,6 +158,15 @@ impl BlockStore {
                 // A failure shows in the disk's status.
                 _ = self.attach(disk, false);
             }
+        }
+        let late = self.disks.late();
+        if std::mem::replace(&mut *self.due.late_disks.lock(), late.clone())
+            .iter()
+            .any(|id| !late.contains(id))
+        {
+            // The pins that have waited for it must not wait for their backoff too.
+            self.due.has_reported.store(false, SeqCst);
+            self.due.on_uncounted();
         }
         let outages = self.disks.outages();
         if self.due.known_outages.load(SeqCst) != outages {

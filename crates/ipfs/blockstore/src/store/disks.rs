@@ -19,7 +19,7 @@ use std::{
 };
 
 /// Left free on each file system, beside the room for compaction: the pinset's store often shares it, and must go on.
-const DISK_RESERVE: u64 = 64 << 20;
+pub(super) const DISK_RESERVE: u64 = 64 << 20;
 
 pub(crate) struct Disks {
     pub(crate) home: Arc<Disk>,
@@ -32,6 +32,8 @@ pub(crate) struct Disks {
     /// Held while the list is written, which may hang.
     writing_list: Mutex<()>,
     pub(super) home_takes_blocks: bool,
+    /// What else the peer needs, each after its device.
+    pub(super) other_files: Mutex<Vec<(u64, String)>>,
     peer: String,
 }
 
@@ -54,8 +56,7 @@ impl Disks {
         }
         let as_disk = listed.extract_if(.., |disk| disk.folder == own).last();
         let home_takes_blocks = as_disk.is_some() || listed.is_empty();
-        let new =
-            |disk, is_home| Disk::new(disk, is_home, config.disk_timeout, shared.clone()).map_err(failed);
+        let new = |disk, is_home| Disk::new(disk, is_home, config, shared.clone()).map_err(failed);
         let home = new(as_disk.unwrap_or(NodeDisk { folder: own, capacity: None }), true)?;
         let all = [Ok(home.clone())]
             .into_iter()
@@ -70,6 +71,7 @@ impl Disks {
             list,
             writing_list,
             home_takes_blocks,
+            other_files: Mutex::default(),
             peer: config.id.to_string(),
         });
         let watched = Arc::downgrade(&disks);
@@ -220,6 +222,16 @@ impl Disks {
         self.list.lock().0.iter().any(|disk| disk.role != Role::Drained && self.with_id(disk.id).is_none())
     }
 
+    /// Lists the disks that are expected back. One that the operator has replaced, drained or taken out is not.
+    pub(crate) fn late(&self) -> Vec<u64> {
+        let awaited = |disk: &Arc<Disk>| {
+            let id = self.list.lock().expected_at(&disk.config.folder)?;
+            let is_elsewhere = self.with_id(id).is_some_and(|found| !Arc::ptr_eq(found, disk));
+            (self.role(id) == Role::InUse && !is_elsewhere).then_some(id)
+        };
+        self.all.iter().skip(1).filter(|disk| disk.is_in_grace_period()).filter_map(awaited).collect()
+    }
+
     pub(crate) fn is_single(&self) -> bool {
         self.all.len() == 1
     }
@@ -277,6 +289,7 @@ impl Disks {
                 .config
                 .capacity
                 .unwrap_or(u64::MAX)
+                .min(state.quota.as_ref().map_or(u64::MAX, |quota| quota.bytes.unwrap_or(0)))
                 .saturating_sub(bytes)
                 .min(self.available(state.device).saturating_sub(DISK_RESERVE));
             (is_ready && role == Role::InUse && state.write_error.is_none()).then_some(Target {

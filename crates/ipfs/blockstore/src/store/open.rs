@@ -92,9 +92,11 @@ impl BlockStore {
             Uploads::open(&*index)?,
             PendingUpkeep::new(super::meta_number(&*index, super::rows::OLD_GARBAGE)?.unwrap_or(0)),
         );
-        let (pinning, collection) = (Mutex::default(), Mutex::default());
+        let (pinning, collection, wanted) = Default::default();
         let log = PutLog::open(&folder)?;
-        let store = Self { config, index, disks, packs, log, space, pinning, uploads, collection, due };
+        let store =
+            Self { config, index, disks, packs, log, space, pinning, uploads, collection, due, wanted };
+        store.note_other_file("the node's index", &index_folder);
         let surveys = store
             .disks
             .in_service()

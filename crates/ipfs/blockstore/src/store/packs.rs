@@ -20,7 +20,7 @@ use cluster_core::ports::datastore::MAX_PAGE;
 use cluster_core::ports::ipfs_connector::IpfsError;
 use cluster_core::ports::{
     Datastore,
-    datastore::{Batch, Cursor, Durability},
+    datastore::{Batch, Cursor, Durability, StoreError},
 };
 use cluster_unixfs::links;
 use std::{
@@ -123,6 +123,12 @@ impl Packs {
             self.index.recover().and_then(|()| self.index.sync()).map_err(index_failed)?;
             self.load()?;
             self.drop_uncommitted()?;
+            for (id, disk) in self.disks.in_service() {
+                let bytes = self.disks.totals_of(id).bytes;
+                if let Some(quota) = &mut disk.state.lock().quota {
+                    quota.bytes.get_or_insert(bytes);
+                }
+            }
             self.changed.clear();
             self.has_commit_failed = false;
         }
@@ -421,6 +427,9 @@ impl Packs {
         }
         self.space.add_index_rows(batch.len());
         let committed = self.disks.home.timed(Io::Write, || self.index.commit(batch, durability));
+        if let Err(error @ StoreError::DiskFull { .. }) = &committed {
+            self.disks.home.on_full(error);
+        }
         committed.inspect_err(|_| self.has_commit_failed = true).map_err(index_failed)?;
         self.changed.clear();
         if durability == Durability::Flushed {

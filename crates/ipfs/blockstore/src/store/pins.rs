@@ -62,6 +62,13 @@ impl BlockStore {
         let reloads_before = self.packs()?.reloads();
         let mut progress = PinProgress { bytes: Some(0), ..PinProgress::default() };
         let walked = self.walk(&wanted, cancel, |visit| match visit {
+            // A new pin need not wait: it may only share the block.
+            Visit::Missing { cid: missing, .. }
+                if self.is_late(&missing)?
+                    && self.stored_pin(&cid)?.is_some_and(|old| old.health != Health::Unfinished) =>
+            {
+                Err(IpfsError::DiskLate)
+            }
             Visit::Missing { cid: missing, .. } => Err(IpfsError::MissingBlock(missing.into())),
             Visit::Invalid(error) => Err(error),
             Visit::Stored(location) => {

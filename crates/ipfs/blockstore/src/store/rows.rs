@@ -55,6 +55,8 @@ pub(super) const PINS_UNKNOWN: &[u8] = b"pins-unknown";
 pub(super) const READ_DAMAGE: &[u8] = b"read-damage";
 /// The ID of the pinset that the node's pins come from.
 pub(super) const PINSET: &[u8] = b"pinset";
+/// The ID of a pinset, and the batch of its change feed up to which its pins were [compared](super::wanted) with the blocks.
+pub(super) const COMPARED: &[u8] = b"compared";
 /// The pack that was verified last, and when.
 pub(super) const VERIFIED: &[u8] = b"verified";
 

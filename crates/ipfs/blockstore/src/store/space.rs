@@ -157,6 +157,13 @@ impl BlockStore {
         if !self.disks.is_single() && self.disks.targets().next().is_none() {
             return IpfsError::NoSpaceWithFailedDisk;
         }
+        if let Some(cause) = self
+            .disks
+            .in_service()
+            .find_map(|(_, disk)| Some(disk.state.lock().quota.as_ref()?.cause.clone()))
+        {
+            return IpfsError::DiskFull { cause };
+        }
         self.space.used_and_limit().map_or_else(
             |error| error,
             |(used, limit)| self.unless_disk_failed(IpfsError::NoSpace { used, limit }),

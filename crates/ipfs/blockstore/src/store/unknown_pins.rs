@@ -48,6 +48,7 @@ impl BlockStore {
         while self.adopt_page(&mut next_page, is_damaged)? {
             cancel.check()?;
         }
+        self.keep_wanted(cancel)?;
         if were_unknown {
             // Until they are counted, their blocks would be offered as free space.
             self.update_counts(cancel)?;

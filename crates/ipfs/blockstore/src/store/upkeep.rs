@@ -47,6 +47,8 @@ pub(super) struct PendingUpkeep {
     restored: Mutex<Option<Instant>>,
     /// The outages of disks for which a recount has been asked for.
     pub(super) known_outages: AtomicU64,
+    /// The disks that were late in the last round.
+    pub(super) late_disks: Mutex<Vec<u64>>,
     /// The pack whose length was compared last, and when the upkeep did so.
     pub(super) last_measured: AtomicU64,
     measured: Mutex<Instant>,
@@ -73,6 +75,7 @@ impl PendingUpkeep {
             has_reported: false.into(),
             verified_at: 0.into(),
             known_outages: 0.into(),
+            late_disks: Mutex::default(),
             last_measured: 0.into(),
             measured: Instant::now().into(),
             drains: Mutex::default(),
@@ -136,6 +139,7 @@ fn run_if(is_due: &AtomicBool, work: impl FnOnce() -> Result<()>) -> Result<()> 
 impl BlockStore {
     pub(crate) fn upkeep(&self, cancel: &Cancel) -> Result<Vec<Cid>> {
         self.check_folder()?;
+        self.probe_quotas();
         self.reconcile_disks()?;
         if self.due.measured.lock().elapsed() >= MEASURE_EVERY {
             *self.due.measured.lock() = Instant::now();
@@ -153,6 +157,8 @@ impl BlockStore {
             self.restore_lost(cancel)?;
         }
         self.release_aborted();
+        // A collection tries this again, and fails with the cause.
+        _ = self.keep_wanted(cancel);
         if self.needs_recount()? {
             self.due.on_unpin();
         }

@@ -23,12 +23,13 @@ use cluster_core::{
 use cluster_unixfs::LongCid;
 use parking_lot::Mutex;
 use std::{
-    collections::HashSet,
-    ops::Bound::Unbounded,
+    collections::{BTreeSet, HashSet},
+    ops::Bound::{Included, Unbounded},
     sync::{
         Arc,
         atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
     },
+    time::Duration,
 };
 
 /// Rows of [`UPLOADED`] are long, so only a few are read at a time.
@@ -36,6 +37,16 @@ const PAGE: usize = 16;
 
 /// The stamp of what an aborted upload leaves.
 pub(super) const ABORTED: u64 = 1;
+
+/// Most uploads are released by their pin within this time.
+const PIN_FOLLOWS: Duration = Duration::from_secs(5);
+
+/// Knows which uploads [`BlockStore::visit_new_uploads`] has yet to visit.
+#[derive(Default)]
+pub(super) struct UploadCursor {
+    next_number: u64,
+    pending: BTreeSet<u64>,
+}
 
 /// Numbers the uploads, and knows which are running.
 pub(super) struct Uploads {
@@ -119,8 +130,10 @@ impl Drop for Upload {
 
 impl BlockStore {
     pub(crate) fn begin_upload(&self) -> Upload {
+        let mut running = self.uploads.running.lock();
         let number = self.uploads.next_number.fetch_add(1, Relaxed);
-        self.uploads.running.lock().insert(number);
+        running.insert(number);
+        drop(running);
         let (running, aborted) = (self.uploads.running.clone(), self.uploads.aborted.clone());
         let (batches, is_complete, forecast) = Default::default();
         Upload {
@@ -209,6 +222,40 @@ impl BlockStore {
             }
         }
         Ok(roots)
+    }
+
+    /// Calls `visit` once for each complete upload that no pin has released soon after its end.
+    pub(super) fn visit_new_uploads(
+        &self,
+        cursor: &mut UploadCursor,
+        mut visit: impl FnMut(u64) -> Result<()>,
+    ) -> Result<()> {
+        let (running, next_number) = {
+            // Under these locks, each upload with a lower number runs or has its row.
+            let (_packs, running) = (self.packs.lock(), self.uploads.running.lock());
+            (running.clone(), self.uploads.next_number.load(Relaxed))
+        };
+        let from = Included(cursor.next_number.to_be_bytes().to_vec());
+        for (key, _) in all_rows(&*self.index, Cursor::range(UPLOADS, from, Unbounded))? {
+            cursor.pending.extend(Some(rows::number_in(&key)?).filter(|number| *number < next_number));
+        }
+        cursor.pending.extend(&running);
+        cursor.next_number = next_number;
+        for upload in cursor.pending.clone().into_iter().filter(|upload| !running.contains(upload)) {
+            if let Some(row) = self.row(UPLOADS, &upload.to_be_bytes())? {
+                let (ended, root) = rows::decode(&row, |row| row.int().zip(row.bytes()))?;
+                if cluster_runtime::now().since(UnixMillis(ended)) < PIN_FOLLOWS {
+                    continue;
+                }
+                if !root.is_empty() {
+                    visit(upload)?;
+                    // It may have completed a copy whose root came earlier.
+                    self.due.on_uncounted();
+                }
+            }
+            cursor.pending.remove(&upload);
+        }
+        Ok(())
     }
 
     pub(crate) fn uploaded_blocks(&self) -> Result<Vec<LongCid>> {
@@ -305,7 +352,7 @@ impl BlockStore {
     }
 }
 
-fn batches_of(upload: u64) -> Cursor {
+pub(super) fn batches_of(upload: u64) -> Cursor {
     Cursor::prefix(UPLOADED, &upload.to_be_bytes())
 }
 

@@ -5,7 +5,10 @@ use cluster_blockstore::{Node, back_up};
 use cluster_core::{
     PinDepth,
     disk::{DiskAction, DiskStatus, NodeDisk},
-    ports::{ContentBlocks, IpfsConnector, ipfs_connector::says_no_room},
+    ports::{
+        ContentBlocks, IpfsConnector,
+        ipfs_connector::{IpfsError, says_no_room, says_not_fetched},
+    },
 };
 use cluster_testkit::{
     content::{FileBlocks, pin},
@@ -324,4 +327,19 @@ async fn a_disk_is_replaced_while_a_thread_is_stuck_on_it() {
     node.change_disk(DiskAction::Replace, server.path("a")).await.unwrap();
     kept.add(&node).await.unwrap();
     assert!(is_whole(&node, &kept).await && node.disks()[1].errors == 0);
+}
+
+#[test]
+fn planners_of_all_releases_move_a_pin_off_a_full_disk_but_not_off_a_late_one() {
+    for errno in [rustix::io::Errno::NOSPC, rustix::io::Errno::DQUOT] {
+        let cause = std::io::Error::from(errno);
+        let of_kubo = IpfsError::from_daemon("pin/add".to_owned(), 500, cause.to_string().to_lowercase());
+        for error in [IpfsError::Storage { cause: String::new() }.unless_full(&cause), of_kubo] {
+            assert!(
+                error.is_no_room() && error.to_string().starts_with("no space for more content"),
+                "{error}"
+            );
+        }
+    }
+    assert!(!says_not_fetched(&IpfsError::DiskLate.to_string()));
 }

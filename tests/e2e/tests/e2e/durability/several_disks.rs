@@ -21,9 +21,10 @@ use std::{
     process::{Command, Stdio},
 };
 
-const DISKS: &str = "CLUSTER_EMBEDDED_DISKS";
+pub(super) const DISKS: &str = "CLUSTER_EMBEDDED_DISKS";
 const SHORT_TIMEOUT: (&str, &str) = ("CLUSTER_EMBEDDED_DISKTIMEOUT", "4s");
-const OFTEN: [(&str, &str); 4] = [
+const SHORT_GRACE: (&str, &str) = ("CLUSTER_REPINGRACEPERIOD", "3s");
+pub(super) const OFTEN: [(&str, &str); 4] = [
     ("CLUSTER_MONITORPINGINTERVAL", "2s"),
     ("CLUSTER_PUBSUBMON_CHECKINTERVAL", "1s"),
     ("CLUSTER_DISK_METRICTTL", "6s"),
@@ -37,7 +38,7 @@ fn mount() -> (RemovableDisk, String) {
 }
 
 /// Starts three peers. Only the first has `environment`.
-fn three_peers(environment: &[(&str, &str)]) -> Fleet {
+pub(super) fn three_peers(environment: &[(&str, &str)]) -> Fleet {
     let mut fleet = Fleet::start("crdt", &[Node], &[&OFTEN, environment].concat());
     fleet.members[0].limit = LIMIT;
     (0..2).for_each(|_| fleet.add_peer(Node, &OFTEN).unwrap());
@@ -45,7 +46,7 @@ fn three_peers(environment: &[(&str, &str)]) -> Fleet {
 }
 
 /// Adds a file to the first `factor` peers. On each, it goes to the first of the disks that are least full.
-fn add(fleet: &mut Fleet, size: usize, factor: usize) -> String {
+pub(super) fn add(fleet: &mut Fleet, size: usize, factor: usize) -> String {
     let content = random_bytes((fleet.files.len() as u64) << 32, size);
     let holders = Vec::from_iter((0..factor).map(|number| fleet.id(number))).join(",");
     let query = format!("replication={factor}&user-allocations={holders}");
@@ -53,6 +54,27 @@ fn add(fleet: &mut Fleet, size: usize, factor: usize) -> String {
     fleet.members[..factor].iter().for_each(|peer| peer.until_pinned(&cid).unwrap());
     fleet.files.insert(cid.clone(), content);
     cid
+}
+
+/// The day after a recovery: pins, unpins, collects garbage, backs up, restarts, and reads all back from `factor` holders.
+pub(super) fn go_on(fleet: &mut Fleet, factor: usize) {
+    let removed = [(); 2].map(|()| add(fleet, MIB, factor))[1].clone();
+    fleet.ctl(&["pin", "rm", &removed]);
+    fleet.files.remove(&removed);
+    fleet.until_whole("");
+    let peer = &mut fleet.members[0];
+    until_collected(peer, &removed);
+    let [state, content] = ["backup.age", "backup"].map(|name| peer.path(name).display().to_string());
+    peer.ctl(&["backup", &state]).and_then(|_| peer.peer.run(&["ipfs", "backup", &content])).unwrap();
+    peer.peer.stop().and_then(|()| peer.peer.start()).unwrap();
+    fleet.until_whole("");
+    fleet.assert_readable(factor);
+}
+
+#[track_caller]
+pub(super) fn until_collected(peer: &TestPeer, cid: &str) {
+    let is_gone = || Ok(peer.ctl(&["ipfs", "gc", "--local"]).is_ok() && peer.own_blocks(cid).is_err());
+    peer.until("its blocks are collected", is_gone).unwrap();
 }
 
 #[track_caller]
@@ -63,7 +85,7 @@ fn assert_served(fleet: &Fleet, cid: &str) {
 
 /// Waits until `peer` lists only one disk at `path`, and `holds` is true of it.
 #[track_caller]
-fn until_disk(peer: &TestPeer, path: &str, holds: impl Fn(&Disk) -> bool) {
+pub(super) fn until_disk(peer: &TestPeer, path: &str, holds: impl Fn(&Disk) -> bool) {
     let listed = || {
         let disks: Vec<Disk> = serde_json::from_value(json(peer, "/disks?local=true")).unwrap();
         Vec::from_iter(disks.into_iter().filter(|disk| disk.path.ends_with(path)))
@@ -73,7 +95,7 @@ fn until_disk(peer: &TestPeer, path: &str, holds: impl Fn(&Disk) -> bool) {
 }
 
 #[track_caller]
-fn until_says(peer: &TestPeer, arguments: &[&str], text: &str) {
+pub(super) fn until_says(peer: &TestPeer, arguments: &[&str], text: &str) {
     let waited = peer.until(text, || Ok(ctl(&peer.peer, arguments).out.contains(text)));
     assert!(waited.is_ok(), "{:?}\n{waited:?}", ctl(&peer.peer, arguments));
 }
@@ -90,6 +112,7 @@ fn an_unplugged_disk_is_named_fetched_again_and_replaced() {
     let ((mut disk, path), [port]) = (mount(), free_ports().unwrap());
     let mut fleet = three_peers(&[
         (DISKS, &format!("{path},blocks")),
+        SHORT_GRACE,
         ("CLUSTER_METRICS_ENABLESTATS", "true"),
         ("CLUSTER_METRICS_PROMETHEUSENDPOINT", &loopback(port)),
     ]);
@@ -120,14 +143,14 @@ fn an_unplugged_disk_is_named_fetched_again_and_replaced() {
     peer.until_offers(3).unwrap();
     add(&mut fleet, MIB, 2);
     until_disk(&fleet.members[0], &path, |disk| disk.bytes > MIB as u64);
-    fleet.assert_readable(2);
+    go_on(&mut fleet, 2);
 }
 
 #[test]
 #[ignore = "needs root, bindfs"]
 fn without_room_the_pins_of_an_unplugged_disk_move() {
     let [(mut disk, large), (_kept, small)] = [mount(), mount()];
-    let mut fleet = three_peers(&[(DISKS, &format!("{large}=64MB,{small}=16MB"))]);
+    let mut fleet = three_peers(&[(DISKS, &format!("{large}=64MB,{small}=16MB")), SHORT_GRACE]);
     add(&mut fleet, 10 * MIB, 2);
     disk.unplug().unwrap();
     fleet.until_whole(fleet.id(0));
@@ -138,7 +161,7 @@ fn without_room_the_pins_of_an_unplugged_disk_move() {
 #[ignore = "needs root, bindfs"]
 fn the_pins_of_a_peer_that_has_lost_all_its_disks_move() {
     let (mut disk, path) = mount();
-    let mut fleet = three_peers(&[(DISKS, &path)]);
+    let mut fleet = three_peers(&[(DISKS, &path), SHORT_GRACE]);
     for size in [100, MIB, 10 * MIB] {
         add(&mut fleet, size, 2);
     }
@@ -241,8 +264,10 @@ fn a_drain_and_its_command_outlast_a_kill() {
     peer.peer.set_variable(DISKS, &format!("{old}=64MB,{new}=64MB"));
     peer.peer.start().unwrap();
     let ended = drain.wait_with_output().unwrap();
-    let is_safe = ended.status.success() && String::from_utf8_lossy(&ended.stdout).contains("safe to remove");
-    assert!(is_safe, "{ended:?} {:?}", progress.last());
+    let said = String::from_utf8_lossy(&ended.stdout);
+    assert!(ended.status.success() && !said.contains("safe to remove"), "{ended:?} {:?}", progress.last());
+    // All temporary folders are on one device.
+    assert!(["identity", "store", "index", new].iter().all(|what| said.contains(what)), "{said}");
 
     fs::remove_dir_all(old).unwrap();
     peer.peer.kill().and_then(|()| peer.peer.start()).unwrap();

@@ -100,6 +100,27 @@ async fn twenty_quarters_hold_the_pinset_and_give_it_back_to_a_host_that_has_los
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_follower_keeps_its_share_while_its_disk_is_late() {
+    let (host, mut follower) = (TestPeer::start(Node, &[]).unwrap(), Follower::alone().unwrap());
+    let [disk, away] = ["disk", "away"].map(|name| host.path(name));
+    follower.set_variable("CLUSTER_EMBEDDED_DISKS", disk.to_str().unwrap());
+    let _running = follower
+        .start(&[NAME, "run", "--init", &open(&host), "--ipfs=embedded", "--storage-max=50MB"])
+        .unwrap();
+    add(&host, 0..3, 1 << 20, "replication=1");
+    host.until("it has its share", || Ok(shares(&host) == [3])).unwrap();
+    let status = format!("$CTL --host /unix{} status --local", follower.socket().display());
+    let count = |text| script(&host, &status).out.matches(text).count();
+
+    fs::rename(&disk, &away).unwrap();
+    host.until("its pins wait", || Ok(count("is awaited") == 3)).unwrap();
+    add(&host, 3..4, 1 << 20, "replication=1");
+    assert!(!holds_within(Duration::from_secs(3), async || count("REMOTE") > 1).await);
+    fs::rename(&away, &disk).unwrap();
+    host.until("its share is whole, and grows", || Ok(count(": PINNED") == 4)).unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn followers_get_a_new_pin_from_each_other() {
     const SIZE: usize = 2 << 20;
     let host = TestPeer::start(Node, &[]).unwrap();

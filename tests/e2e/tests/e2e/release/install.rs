@@ -133,6 +133,27 @@ fn the_start_script_takes_a_read_only_configuration() {
 
 #[test]
 #[ignore = "needs namespaces"]
+fn the_start_script_gives_all_disks_to_the_user_but_no_other_files() {
+    // The namespace has only the user root, so `chown` just names its files.
+    let commands = r#"
+        mkdir tools mnt && mount -t tmpfs none mnt
+        printf '#!/bin/sh\nprintf "%%s\\n" "$@"\n' >tools/chown
+        printf '#!/bin/sh\n' >tools/setpriv
+        echo ipfs:x:1000:1000::/:/bin/sh >passwd && mount --bind passwd /etc/passwd
+        chmod +x tools/*
+        mkdir -p mnt/a/packs mnt/a/photos mnt/b && : >mnt/a/packs/1.pack
+        CLUSTER_EMBEDDED_FOLDER=$PWD/mnt/ssd cluster-service init --ipfs embedded --disk "$PWD/mnt/a" --disk "$PWD/mnt/b=1GB" >/dev/null 2>&1
+        CLUSTER_EMBEDDED_DISKS="$PWD/mnt/c=1GB, $PWD/mnt/d/new" sh "$0" "init --disk $PWD/mnt/e" "--disk=$PWD/mnt/f g""#;
+    let folder = tempfile::tempdir().unwrap();
+    let said = with_mounts(folder.path(), commands);
+    for given in ["a", "a/packs/1.pack", "b", "c", "d/new", "e", "f g", "ssd"] {
+        assert!(said.contains(&format!("/mnt/{given}\n")), "{given}: {said}");
+    }
+    assert!(!said.contains("photos"), "{said}");
+}
+
+#[test]
+#[ignore = "needs namespaces"]
 fn the_start_script_starts_no_new_peer_over_a_hidden_one() {
     let commands = r#"
         unnamed=volumes/$(printf %064d 0)/_data
