@@ -8,7 +8,7 @@ use crate::{
 };
 use cluster_config::Prepared;
 use cluster_core::{
-    pinset::{events, format},
+    pinset::{events, format, store_origin::ORIGIN_KEY},
     ports::datastore::{Cursor, Datastore, Tree},
 };
 use cluster_runtime::{PRIVATE, make_private_folder, now, replace_file};
@@ -69,8 +69,8 @@ fn write_rows(store: &dyn Datastore, path: &Path) -> Result<(u64, ManifestFile),
         while !cursor.is_done() {
             for row in cursor.next_page_of(&*snapshot, PAGE)? {
                 // Skip the row with the ID of the pinset's change feed. A restored store then gets a new ID,
-                // which tells clients that their old feed positions are invalid.
-                if events::is_history(tree, &row.0) {
+                // which tells clients that their old feed positions are invalid. It gets its own origin too.
+                if events::is_history(tree, &row.0) || (tree == Tree::Meta && row.0 == ORIGIN_KEY) {
                     continue;
                 }
                 write_row(&mut out, tree, &row).map_err(failed)?;

@@ -1,12 +1,13 @@
 //! `state cleanup`: removes the state. The IPFS daemon keeps its pins: this peer forgets them without unpinning them.
 
 use crate::{
-    StateError, go_store,
+    StateError,
     left_behind::{self, Stored},
     old_states,
-    opened::{OldState, make_ready},
+    opened::{OldState, set_up},
 };
 use cluster_config::Prepared;
+use cluster_core::{pinset::store_origin::StoreOrigin, ports::Datastore};
 use cluster_datastore::{BuildPurpose, Building};
 
 /// Replaces the state with an empty one. On failure, the old state is kept.
@@ -14,32 +15,31 @@ pub fn run(prepared: &Prepared) -> Result<(), StateError> {
     let old = OldState::open(prepared)?;
     let building = old.generations.build(BuildPurpose::Cleanup)?;
     let store = building.store()?;
-    make_ready(&*store, &old.path, &prepared.identity.id())?;
-    go_store::accept_empty(&*store)?;
+    set_up(&*store, &old.path, &prepared.identity.id(), StoreOrigin::Replacement)?;
     drop(store);
-    let stored = old.store.as_deref().and_then(|store| Stored::read(store).ok()).unwrap_or_default();
+    let stored = old.store.as_deref().and_then(|store| Stored::read(store).ok());
     old.close()?;
     // A stopped peer cannot know whether another has them, and a private key cannot be made again.
-    if stored.contents.tenants + stored.contents.names > 0 {
-        finish_keeping(prepared, building)?;
-    } else {
-        finish(prepared, building)?;
-    }
-    left_behind::after_cleanup(&stored);
+    finish(
+        prepared,
+        building,
+        stored.as_ref().is_none_or(|stored| stored.contents.tenants + stored.contents.names > 0),
+    )?;
+    left_behind::after_cleanup(&stored.unwrap_or_default());
     tracing::info!(target: "service", "state removed");
     Ok(())
 }
 
-/// Switches to the newly built store. With Raft, the old store is moved aside instead of deleted.
-pub(crate) fn finish(prepared: &Prepared, building: Building) -> Result<(), StateError> {
-    if prepared.config.consensus.raft().is_none() {
-        return Ok(building.finish()?);
-    }
-    finish_keeping(prepared, building)
+/// Returns whether a store may have private keys that cannot be carried over.
+pub(crate) fn is_unreadable(store: Option<&dyn Datastore>) -> bool {
+    store.is_none_or(|store| Stored::read(store).is_err())
 }
 
-/// Switches to the newly built store, and moves the old one aside.
-pub(crate) fn finish_keeping(prepared: &Prepared, building: Building) -> Result<(), StateError> {
+/// Switches to the newly built store. The old one is moved aside if it is `needed`, and always with Raft.
+pub(crate) fn finish(prepared: &Prepared, building: Building, needed: bool) -> Result<(), StateError> {
+    if !building.replaces_files() || (!needed && prepared.config.consensus.raft().is_none()) {
+        return Ok(building.finish()?);
+    }
     let place = old_states::make_room(prepared)?;
     building.finish_keeping(&place)?;
     tracing::info!(target: "service", "the previous state is kept in {}", place.display());

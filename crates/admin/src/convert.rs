@@ -6,10 +6,9 @@
 use crate::{
     BesideGo, StateError,
     fill::fill_from_rows,
-    go_store,
     left_behind::{self, Stored},
     old_states,
-    opened::{OpenedState, make_ready},
+    opened::{OpenedState, origin_of_copy, set_up},
     progress::Progress,
 };
 use cluster_config::{Config, ConsensusKind, Environment, Prepared};
@@ -44,13 +43,12 @@ fn convert(prepared: &Prepared, opened: OpenedState, wanted: ConsensusKind) -> R
     }
     let building = opened.generations.build(BuildPurpose::Convert { consensus: wanted.name().to_owned() })?;
     let store = building.store()?;
-    make_ready(&*store, &opened.path, &prepared.identity.id())?;
-    go_store::accept_empty(&*store)?;
+    set_up(&*store, &opened.path, &prepared.identity.id(), origin_of_copy(&*opened.store)?)?;
     let count = {
         let view = opened.store.long_snapshot()?;
         let rows = backup::parts().into_iter().flat_map(|(tree, cursor)| rows(&*view, tree, cursor));
         let progress = Progress::of_pins_to_store("converting", stored.contents.pins);
-        fill_from_rows(prepared, wanted, &store, &opened.path, rows, &progress)?
+        fill_from_rows(prepared, wanted, &store, &opened.path, rows, |_| progress.advance(1))?
     };
     if wanted == ConsensusKind::Raft {
         trust_all_members(prepared, &*store)?;

@@ -3,7 +3,7 @@
 //! All rows are written in the order of their keys, in batches that the store writes as whole tables. In any other order,
 //! it would write each row again and again while it merges its tables, and the more often the larger the pinset is.
 
-use crate::{StateError, opened::writer, progress::Progress};
+use crate::{StateError, opened::writer};
 use cluster_config::{ConsensusKind, Prepared};
 use cluster_consensus::{
     crdt::{CrdtBackend, Packing},
@@ -56,12 +56,15 @@ pub(crate) fn fill_from_rows(
     store: &Arc<dyn Datastore>,
     scratch: &Path,
     rows: impl Iterator<Item = Result<(Tree, Row), StateError>>,
-    progress: &Progress,
+    mut on_pin: impl FnMut(&mut Pin),
 ) -> Result<u64, StateError> {
     let mut rows = rows.peekable();
     let pins = std::iter::from_fn(|| rows.next_if(|row| matches!(row, Ok((Tree::Pins, _))))?.ok());
-    let pins = pins.flat_map(|(_, row)| read::decode_pins(vec![row])).inspect(|_| progress.advance(1));
-    let count = fill(prepared, consensus, store, scratch, pins.map(Ok))?;
+    let pins = pins.flat_map(|(_, row)| read::decode_pins(vec![row])).map(|mut pin| {
+        on_pin(&mut pin);
+        Ok(pin)
+    });
+    let count = fill(prepared, consensus, store, scratch, pins)?;
     while rows.peek().is_some() {
         let mut staged = Staged::new(store.snapshot()?);
         while staged.bytes() < BULK_BYTES

@@ -5,10 +5,11 @@
 //! input can still be the wrong one, such as the empty file of a failed export, so the old pins are kept as an export.
 
 use crate::{
-    StateError, StateImport, cleanup, export,
+    StateError, StateImport, cleanup,
+    expiring::Expiring,
+    export,
     fill::{fill, sort_failed},
-    go_store,
-    opened::{OldState, make_ready, tables_of},
+    opened::{OldState, set_up, tables_of},
     output, pin_reader,
     progress::Progress,
 };
@@ -16,6 +17,7 @@ use cluster_config::Prepared;
 use cluster_core::{
     Pin,
     claims::exports,
+    pinset::store_origin::StoreOrigin,
     ports::datastore::{Cursor, Datastore, Tree},
     tables::{Change, Claims, stored},
 };
@@ -60,8 +62,7 @@ fn import(
     let building = old.generations.build(BuildPurpose::Import { source })?;
     let store = building.store()?;
     let peer = prepared.identity.id();
-    make_ready(&*store, &old.path, &peer)?;
-    go_store::accept_empty(&*store)?;
+    set_up(&*store, &old.path, &peer, StoreOrigin::Established)?;
     let sort_failed = |source| sort_failed(&old.path, source);
     let mut sorter = Sorter::new(old.path.clone());
     let total = pin_reader::read(input, prepared, options, |row| sorter.add(row).map_err(sort_failed))?;
@@ -93,13 +94,16 @@ fn import(
     let pins = pins.map(|pin| pin.map_err(sort_failed));
     let count = fill(prepared, prepared.config.consensus.kind(), &store, &old.path, pins)?;
     tables.into_iter().try_for_each(|tables| tables.store(&*store))?;
+    let expiring = Expiring::count(&*store)?;
     drop((store, progress));
     if let Some(store) = &old.store {
         keep_pins(&**store, &prepared.base)?;
     }
+    let is_unreadable = cleanup::is_unreadable(old.store.as_deref());
     old.close()?;
     // `finish` also closes the new store, which flushes any unsynced commits to disk.
-    cleanup::finish(prepared, building)?;
+    cleanup::finish(prepared, building, is_unreadable)?;
+    expiring.report();
     tracing::info!(target: "service", pins = count, "state imported");
     Ok(())
 }

@@ -1,8 +1,8 @@
 //! Says what each command that copies or replaces state leaves behind (ADR 0029). The notices go to standard error, and not to
 //! the log, where a level could hide them.
 
-use crate::{StateError, running_peer};
-use cluster_config::{Config, Environment};
+use crate::{BesideGo, OpenedState, StateError, running_peer};
+use cluster_config::{Config, Environment, Prepared};
 use cluster_consensus::{crdt::UNDELIVERED_KEY, raft::unapplied_changes};
 use cluster_core::ports::content::ContentBlocks;
 use cluster_core::{
@@ -11,6 +11,7 @@ use cluster_core::{
     pinset::{
         TrackedState,
         counters::{Counter, Counters},
+        store_origin::{self, StoreOrigin},
     },
     ports::datastore::{Datastore, Tree},
 };
@@ -22,7 +23,8 @@ use indicatif::HumanBytes;
 #[derive(Default)]
 pub(crate) struct Stored {
     pub(crate) contents: Contents,
-    surplus_copies: u64,
+    replaced_copies: u64,
+    has_lost_state: bool,
     has_unsent_changes: bool,
     /// The changes in Raft's log that are not in the pins and tables yet.
     pub(crate) unapplied: u64,
@@ -33,22 +35,25 @@ impl Stored {
         let unapplied = unapplied_changes(store)?;
         let view = store.long_snapshot()?;
         let counters = Counters::load(&*view)?;
-        let kept =
-            [TrackedState::Surplus, TrackedState::Replaced].map(|state| counters.get(Counter::State(state)));
         Ok(Self {
             contents: Contents::count(&*view)?,
-            surplus_copies: kept.iter().sum(),
+            replaced_copies: counters.get(Counter::State(TrackedState::Replaced)),
+            has_lost_state: store_origin::read(&*view)?.0 == StoreOrigin::Lost,
             has_unsent_changes: counters.get(Counter::Pending) > 0
                 || view.get(Tree::Meta, UNDELIVERED_KEY)?.is_some(),
             unapplied,
         })
     }
 
+    /// The peer finds its other surplus copies again by their pins.
     fn untracked_copies(&self) -> Option<String> {
-        let count = self.surplus_copies;
-        (count > 0).then(|| {
-            format!("the record of {count} surplus copies. They stay pinned here, and a drain finds them")
-        })
+        let count = self.replaced_copies;
+        (count > 0)
+            .then(|| format!("the record of {count} surplus copies of replaced pins. They stay pinned here"))
+    }
+
+    fn lost_pins(&self) -> Option<String> {
+        self.has_lost_state.then(|| "the state that this peer has lost: keep your earlier backups".into())
     }
 
     fn unapplied_changes(&self) -> Option<String> {
@@ -65,7 +70,7 @@ fn say(beginning: &str, left: impl FnMut(StateKind) -> Option<String>) {
 
 pub(crate) fn after_export(stored: &Stored, has_guarded: bool) {
     say("the export leaves out", |kind| match kind {
-        StateKind::Pins => None,
+        StateKind::Pins => stored.lost_pins(),
         StateKind::UnsentChanges => stored.unapplied_changes(),
         StateKind::GuardedTables => {
             let list = stored.contents.guarded().filter(|_| !has_guarded)?;
@@ -93,7 +98,8 @@ pub(crate) fn after_online_export(config: &Config, environment: &Environment) {
 pub(crate) fn after_store_backup(stored: &Stored, config: &Config) {
     let has_node = config.embedded.is_some();
     say("the backup leaves out", |kind| match kind {
-        StateKind::Pins | StateKind::SurplusCopies | StateKind::GuardedTables => None,
+        StateKind::Pins => stored.lost_pins(),
+        StateKind::SurplusCopies | StateKind::GuardedTables => None,
         // A stopped peer has none.
         StateKind::UnpinnedUploads => None,
         // A restore drops Raft's log.
@@ -132,7 +138,18 @@ pub(crate) fn after_cleanup(stored: &Stored) {
 }
 
 /// Says what `ipfs backup` has left out. It copies all blocks, but nothing that says why they are kept.
-pub fn after_content_backup(config: &Config, environment: &Environment) {
+/// `stopped` is given unless the peer runs.
+pub fn after_content_backup(config: &Config, environment: &Environment, stopped: Option<&Prepared>) {
+    let remedy = "Back up their holders too; `cluster-ctl status --local --filter remote,queued,pinning,error` lists them";
+    match stopped.map_or_else(|| running_peer::count_absent_pins(config, environment), count_absent_pins) {
+        Some(0) => {}
+        Some(count) => eprintln!(
+            "warning: the copy leaves out the content of pins that are only on other peers: {count}. {remedy}"
+        ),
+        None => eprintln!(
+            "warning: the copy leaves out the content of any pins that are only on other peers. {remedy}"
+        ),
+    }
     let preview = running_peer::preview(config, environment);
     say("the copy has only blocks. It leaves out", |kind| match kind {
         StateKind::Pins => Some("the pins: `cluster-ctl backup` saves them".into()),
@@ -152,6 +169,16 @@ pub fn after_content_backup(config: &Config, environment: &Environment) {
         // With Kubo, the command refuses.
         StateKind::KuboMfs | StateKind::KuboKeys => None,
     });
+}
+
+fn count_absent_pins(prepared: &Prepared) -> Option<u64> {
+    prepared.base.join(&prepared.config.datastore.folder).exists().then_some(())?;
+    let store = OpenedState::open(prepared, BesideGo::Ignore).ok()?.store;
+    let counters = Counters::load(&*store.snapshot().ok()?).ok()?;
+    store.close().ok()?;
+    let absent =
+        TrackedState::ALL.into_iter().filter(|state| state.wants_pin() || *state == TrackedState::Remote);
+    Some(absent.map(|state| counters.get(Counter::State(state))).sum())
 }
 
 /// Describes blocks that only Kubo has, given their binary CIDs. Their size is estimated from a sample.

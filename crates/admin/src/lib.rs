@@ -14,6 +14,7 @@ mod crdt_dot;
 mod crdt_info;
 mod crdt_mark;
 mod error;
+mod expiring;
 mod export;
 mod fill;
 mod go_store;

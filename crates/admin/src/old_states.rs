@@ -1,5 +1,5 @@
-//! Rotates the `store.old.<n>` folders, which keep stores replaced by a change of consensus or, with Raft, by
-//! `state cleanup` or `state import` (reference/behaviour.md#raft).
+//! Rotates the `store.old.<n>` folders, which keep the stores that `state` commands have replaced
+//! (reference/behaviour.md#raft).
 
 use crate::StateError;
 use cluster_config::Prepared;

@@ -5,7 +5,11 @@ use cluster_config::{Config, ConsensusKind, Prepared};
 use cluster_core::pinset::Sharing;
 use cluster_core::{
     PeerId,
-    pinset::{Backend, Writer, WriterConfig, events, format, mutation::LaneRule},
+    pinset::{
+        Backend, Writer, WriterConfig, events, format,
+        mutation::LaneRule,
+        store_origin::{self, StoreOrigin},
+    },
     ports::{
         consensus::AppliedOn,
         datastore::{Datastore, StoreError, Tree},
@@ -86,6 +90,9 @@ impl OpenedState {
         }
         let generations = Generations::open(&path, options(config))?;
         let store = generations.current()?;
+        if store.snapshot()?.prefix(Tree::Meta, &[], 1)?.is_empty() {
+            begin(&*store, StoreOrigin::Replacement)?;
+        }
         make_ready(&*store, &path, &id)?;
         if let Some(folder) = go_folder {
             match beside_go {
@@ -177,6 +184,31 @@ impl OpenedState {
         }
         Ok(None)
     }
+}
+
+/// Marks `store` as new.
+pub(crate) fn begin(store: &dyn Datastore, origin: StoreOrigin) -> Result<(), StoreError> {
+    store_origin::begin(store, origin, cluster_runtime::now())
+}
+
+/// Sets up the empty store with which a command replaces the state.
+pub(crate) fn set_up(
+    store: &dyn Datastore,
+    path: &Path,
+    peer: &PeerId,
+    origin: StoreOrigin,
+) -> Result<(), StateError> {
+    make_ready(store, path, peer)?;
+    go_store::accept_empty(store)?;
+    Ok(begin(store, origin)?)
+}
+
+/// Returns the origin of a store with the state of `source`. Copying does not bring a lost state back.
+pub(crate) fn origin_of_copy(source: &dyn Datastore) -> Result<StoreOrigin, StoreError> {
+    Ok(match store_origin::read(&*source.snapshot()?)?.0 {
+        StoreOrigin::First => StoreOrigin::Established,
+        other => other,
+    })
 }
 
 /// Upgrades `store` to the current format and records `peer` as its owner. Fails if another peer already owns it.

@@ -10,15 +10,16 @@ use crate::{
     BackupError, StateError, StateRestore,
     backup_files::Backup,
     cleanup,
+    expiring::Expiring,
     later_tables::{self, LaterUnpins},
-    opened::{make_ready, options},
+    opened::{begin, make_ready, options},
     restore_file, sequences,
 };
 use cluster_config::Prepared;
 use cluster_consensus::raft;
 use cluster_core::{
     UnixMillis,
-    pinset::format,
+    pinset::{format, store_origin::StoreOrigin},
     ports::datastore::{BULK_BYTES, Batch, Durability, StoreError, Tree},
 };
 use cluster_datastore::{BuildPurpose, Generations};
@@ -66,6 +67,7 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
     })?;
     store.commit(batch, Durability::Lazy)?;
     make_ready(&*store, &path, &peer)?;
+    begin(&*store, StoreOrigin::Established)?;
     format::forget_releases(&*store)?;
     // It may well be damaged, which is why it is replaced.
     let old = generations.current_of_any_engine().ok();
@@ -75,6 +77,7 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
         peer,
         if was_member { LaterUnpins::Undone } else { LaterUnpins::Kept },
     )?;
+    let is_unreadable = cleanup::is_unreadable(old.as_deref());
     drop(old.map(|old| old.close()));
     sequences::reserve(&*store, peer, UnixMillis(backup.manifest.created_unix_ms))?;
     if was_member {
@@ -86,8 +89,10 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
              `state cleanup`, then start with --bootstrap <member's address>"
         );
     }
+    let expiring = Expiring::count(&*store)?;
     drop(store);
-    cleanup::finish(prepared, building)?;
+    cleanup::finish(prepared, building, is_unreadable)?;
+    expiring.report();
     tracing::info!(target: "service", rows = backup.manifest.rows, "state restored");
     Ok(())
 }

@@ -6,11 +6,11 @@
 use crate::{
     BackupError, StateError, StateRestore, cleanup,
     convert::trust_all_members,
+    expiring::Expiring,
     fill::fill_from_rows,
-    go_store,
     import::keep_pins,
     later_tables::{self, LaterUnpins},
-    opened::{make_ready, options},
+    opened::{options, set_up},
     progress::Progress,
     sequences,
 };
@@ -19,7 +19,8 @@ use cluster_blockstore::pin_adoption;
 use cluster_config::{ConsensusKind, Prepared};
 use cluster_core::{
     UnixMillis,
-    pinset::removed,
+    backup::expiry,
+    pinset::{removed, store_origin::StoreOrigin},
     ports::datastore::{Datastore, Row, Tree},
     tables::{Change, OnlyListedTrusted, Retired, Trusted, Voucher, Write, stored},
 };
@@ -44,17 +45,22 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
     let generations = Generations::open(&path, options(config))?;
     let building = generations.build(BuildPurpose::Restore { source: source.display().to_string() })?;
     let store = building.store()?;
-    make_ready(&*store, &path, &prepared.identity.id())?;
-    go_store::accept_empty(&*store)?;
+    set_up(&*store, &path, &prepared.identity.id(), StoreOrigin::Established)?;
     let rows = checked(reader).map(|row| row.map_err(|error| unreadable(restore, error).into()));
     let progress = Progress::of_pins_to_store("restoring", manifest.contents.pins);
-    let pins = fill_from_rows(prepared, config.consensus.kind(), &store, &path, rows, &progress)?;
-    drop(progress);
-
     // It may well be damaged, which is why it is replaced.
     let old = generations.current_of_any_engine().ok();
+    let (replaced, mut postponed) = (old.as_ref().and_then(|old| old.snapshot().ok()), 0);
+    let pins = fill_from_rows(prepared, config.consensus.kind(), &store, &path, rows, |pin| {
+        progress.advance(1);
+        // A derived pin is counted by its claims.
+        postponed += u64::from(expiry::restore_pin(pin, replaced.as_deref(), now()) && !pin.is_claimed);
+    })?;
+    drop((progress, replaced));
     let has_later_tables =
         later_tables::merge(&*store, old.as_deref(), prepared.identity.id(), LaterUnpins::Undone)?;
+    postponed += expiry::restore_claims(&*store, now())?;
+    let expiring = Expiring::count(&*store)?.with_postponed(postponed);
     let created = UnixMillis(manifest.created_unix_ms);
     sequences::reserve(&*store, prepared.identity.id(), created)?;
     if let Some(old) = old {
@@ -72,12 +78,13 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
     pin_adoption::set_older_than_content(&*store, has_later_content || !manifest.lacks.is_empty())?;
     drop(store);
     if had_store {
-        cleanup::finish_keeping(prepared, building)?;
+        cleanup::finish(prepared, building, true)?;
     } else {
         building.finish()?;
     }
     tracing::info!(target: "service", pins, "state restored");
     report(prepared, &manifest, has_later_tables);
+    expiring.report();
     Ok(())
 }
 

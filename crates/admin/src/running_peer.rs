@@ -3,6 +3,7 @@
 use cluster_api_types::BackupPreview;
 use cluster_client::{CertificateCheck, Client, ClientBuilder, Credentials, Host};
 use cluster_config::{Config, Environment, HttpApiConfig};
+use cluster_core::pinset::tracker_row::INCOMPLETE;
 use multiaddr::{Multiaddr, Protocol};
 use std::{
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
@@ -53,9 +54,32 @@ pub(crate) fn client(config: &Config, environment: &Environment) -> Option<Clien
 
 /// Asks the peer what it has. Returns `None` if it does not say, as an earlier release does not.
 pub(crate) fn preview(config: &Config, environment: &Environment) -> Option<BackupPreview> {
+    ask(config, environment, async |client| client.backup_preview().await.ok())
+}
+
+/// Counts the pins of which the peer has no complete copy.
+pub(crate) fn count_absent_pins(config: &Config, environment: &Environment) -> Option<u64> {
+    ask(config, environment, async |client| {
+        let filter = "remote,pin_queued,pinning,pin_error,unexpectedly_unpinned";
+        let (mut statuses, mut count) =
+            (client.status_all(filter, cluster_client::Scope::Local).await.ok()?, 0);
+        while let Some(status) = statuses.next().await {
+            let mut own = status.ok()?.peer_map.into_iter().flatten();
+            count +=
+                u64::from(own.all(|(_, own)| own.surplus.is_empty() || own.surplus.starts_with(INCOMPLETE)));
+        }
+        Some(count)
+    })
+}
+
+fn ask<T>(
+    config: &Config,
+    environment: &Environment,
+    request: impl AsyncFnOnce(Client) -> Option<T>,
+) -> Option<T> {
     let client = client(config, environment)?.timeout(PREVIEW_LIMIT);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
-    runtime.block_on(async { client.build().await.ok()?.backup_preview().await.ok() })
+    runtime.block_on(async { request(client.build().await.ok()?).await })
 }
 
 /// The address at which this machine can reach the running peer's REST API.

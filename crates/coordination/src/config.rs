@@ -125,6 +125,8 @@ pub struct SyncConfig {
     pub announce_interval: Duration,
     /// Whether this peer is to join a cluster, so that it is not alone even if it knows nobody.
     pub joins: bool,
+    /// Whether `batching` holds this peer's changes back.
+    pub batches: bool,
 }
 
 /// The settings of the [`Operator`].
@@ -176,6 +178,8 @@ pub struct PeerSettings {
     pub followers: usize,
     /// Whether the cluster is open to volunteers.
     pub collaborative: bool,
+    /// Whether it has lost its state, and has found no peer to get it from.
+    pub has_lost_state: bool,
     /// The random number of its process.
     pub process: u64,
     /// The IDs that it knows two processes to use.

@@ -20,6 +20,8 @@ mod upload;
 pub use config::{NameDeps, OperatorConfig, PeerConfig, PeerDeps, PeerSettings, PlaceOn, SyncConfig};
 pub use followers::{ShareKeeper, SpotChecker, follower_config};
 pub use membership::Membership;
+pub use membership::inventory::LOST_STATE_REMEDY;
+pub use membership::recovery::Recovery;
 pub use membership::trust_watch::TrustWatch;
 pub use operator::disks::DISKS;
 pub use ownership::claims::ClaimReconciler;

@@ -4,6 +4,7 @@ mod decommission;
 pub(crate) mod health;
 pub(crate) mod inventory;
 mod join;
+pub(crate) mod recovery;
 mod removal;
 pub(crate) mod trust_watch;
 mod unreachable_peer;

@@ -65,6 +65,7 @@ pub(crate) struct Operator {
     pub(crate) tables: Arc<Tables>,
     pub(crate) sync_status: Arc<SyncStatus>,
     pub(crate) inventory: Arc<Inventory>,
+    pub(crate) recovery: Arc<crate::Recovery>,
     pub(crate) files: MfsService,
     pub(crate) records: Arc<RecordService>,
     pub(crate) topic_rpc: Arc<TopicRpc>,

@@ -10,7 +10,7 @@ mod tenant_view;
 use crate::followers::{Sampler, ShareKeeper, SpotChecker};
 use crate::{
     ClaimReconciler, CopyConfirmer, DuplicateIdDetector, GoRepair, HistoryPruner, Informers, Membership,
-    PeerConfig, PeerDeps, PinService, RepairService, SizeCollector, SyncStatus, Tables, TopicRpc,
+    PeerConfig, PeerDeps, PinService, Recovery, RepairService, SizeCollector, SyncStatus, Tables, TopicRpc,
     membership::{Decommission, health::Health, inventory::Inventory},
     operator::{Operator, TokenUses},
     ownership::{
@@ -50,6 +50,8 @@ pub struct Peer {
     pub tables: Arc<Tables>,
     /// Knows whether this peer may be behind.
     pub sync_status: Arc<SyncStatus>,
+    /// Brings a new store in line with the cluster and the IPFS daemon.
+    pub recovery: Arc<Recovery>,
     /// Notices two running peers with one identity.
     pub duplicate_ids: Arc<DuplicateIdDetector>,
     /// Finds the sizes of pins.
@@ -138,6 +140,7 @@ impl Peer {
             allocate_by: config.allocate_by,
             copies: CompleteCopies::new(roster.clone(), confirmer.clone()),
             hand_overs: Default::default(),
+            batches: config.sync.batches,
             typical_size: Default::default(),
             arrivals: Default::default(),
             audit: AuditLog::new(&config.operator.audit_folder),
@@ -179,6 +182,7 @@ impl Peer {
             reservations: pin_service.reservations.clone(),
             work: Default::default(),
         });
+        let recovery = Arc::new(Recovery::new(inventory.clone(), sync_status.clone()));
         let duplicate_ids = Arc::new(DuplicateIdDetector::new(roster.clone(), config.ping_interval));
         let pruning = Arc::new(HistoryPruner {
             roster: roster.clone(),
@@ -287,6 +291,7 @@ impl Peer {
             sync_status: sync_status.clone(),
             pruning: pruning.clone(),
             inventory,
+            recovery: recovery.clone(),
             duplicate_ids: duplicate_ids.clone(),
             config: config.operator,
             roster: roster.clone(),
@@ -353,6 +358,7 @@ impl Peer {
             repairs,
             tables,
             sync_status,
+            recovery,
             duplicate_ids,
             measuring,
             pruning,

@@ -1,5 +1,7 @@
 //! What a backup of the cluster has, and how one is requested (`docs/backup.md`).
 
+pub mod expiry;
+
 use crate::{
     pinset::{counters::Counters, removed},
     ports::{

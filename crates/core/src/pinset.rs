@@ -28,6 +28,7 @@ pub mod search;
 pub mod search_index;
 pub mod sharing;
 pub mod staged;
+pub mod store_origin;
 pub mod stored_pin;
 pub mod successors;
 pub mod tracker_row;

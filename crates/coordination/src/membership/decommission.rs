@@ -171,6 +171,10 @@ impl Decommission {
             || self.roster.last_ping(&leaving.peer).has_node(&leaving.peer)
         {
             risk.unknown_pins = self.only_strays(leaving).await?;
+            // A node that has lost its index too lists no pins.
+            if risk.unknown_pins.is_empty() && state.has_new_store() {
+                risk.doubt = LocalStates::of_writers(&self.sync_status).await.lost_state(roster);
+            }
         }
         Ok(())
     }

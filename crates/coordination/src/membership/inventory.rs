@@ -6,9 +6,11 @@ mod kubo_copies;
 mod leftovers;
 mod local_state;
 mod presence;
+mod store_state;
 
 pub(crate) use kubo_copies::{Exposure, KuboCopies};
 pub(crate) use local_state::{LocalState, LocalStates, is_in_pinset};
+pub use store_state::LOST_STATE_REMEDY;
 
 use crate::{
     Scrubber,
@@ -22,7 +24,7 @@ use crate::{
 };
 use background_task::Slow;
 use cluster_core::{
-    Cid, PinKey,
+    Cid, PinKey, UnixMillis,
     pinset::{
         TrackedState, TrackerRow,
         read::{self, Tracked, TrackedCursor},
@@ -32,7 +34,7 @@ use cluster_core::{
 use cluster_fetch::ContentReader;
 use cluster_fetch::{read_intact, salvage};
 use cluster_runtime::TrackerPort;
-use cluster_unixfs::cid_format::lengthen;
+use cluster_unixfs::{LongCid, cid_format::lengthen};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
@@ -96,14 +98,15 @@ impl Inventory {
             InventoryQuery::Surplus(among) => json!(self.surplus(among).await?),
             InventoryQuery::Intact(cids) => {
                 let cids = stream::iter(Vec::from_iter(cids.iter().filter_map(|cid| cid.parse().ok())));
-                let looks = cids.map(|cid| read_intact(&*self.ipfs, cid)).buffered(LOOKS_AT_ONCE);
-                json!(looks.try_any(|block| std::future::ready(block.is_some())).await?)
+                let looks = cids.map(|cid| self.may_be_intact(cid)).buffered(LOOKS_AT_ONCE);
+                json!(looks.try_any(std::future::ready).await?)
             }
             InventoryQuery::Presence(roots) => json!(self.presence(roots).await),
+            InventoryQuery::Removed { since, cids } => json!(self.removed(UnixMillis(since), cids).await?),
             InventoryQuery::Uploads => json!(self.uploads().await?),
             InventoryQuery::LocalState => json!(self.local_state().await?),
             InventoryQuery::Strays => {
-                json!(self.work.strays.get((), async move { this.strays().await }).await?)
+                json!(self.work.strays.get((), async move { this.strays(u64::MAX).await }).await?)
             }
             InventoryQuery::Salvage(root) => {
                 let salvage = async move {
@@ -127,6 +130,10 @@ impl Inventory {
                 Value::Null
             }
         })
+    }
+
+    async fn may_be_intact(&self, cid: LongCid) -> Result<bool, ApiError> {
+        Ok(read_intact(&*self.ipfs, cid).await?.is_some() || self.ipfs.denies(cid).await)
     }
 
     async fn tracked(&self, roots: &[Root]) -> Result<Vec<Tracked>, ApiError> {

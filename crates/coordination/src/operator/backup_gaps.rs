@@ -38,6 +38,10 @@ impl Operator {
     pub(super) async fn catch_up_for_backup(&self) -> Result<Vec<String>, ApiError> {
         let began = now();
         let mut states = LocalStates::of_writers(&self.sync_status).await;
+        // Not even a partial file, because it would replace the backup that is needed now.
+        if let Some(cause) = states.lost_state(&self.roster) {
+            return Err(impossible(cause));
+        }
         let deadline = Instant::now() + CLAIM_LIMIT;
         while !self.drop_claimed(&mut states, began).await? && Instant::now() < deadline {
             sleep(POLL_INTERVAL).await;
@@ -61,6 +65,7 @@ impl Operator {
         let (began, local, mut gaps) = (now(), self.roster.local, Gaps::default());
         gaps.states.answered.extend(LocalState::ask(&self.roster, local).await?.map(|state| (local, state)));
         self.drop_claimed(&mut gaps.states, began).await?;
+        gaps.behind = self.recovery.has_lost_state().then(|| gaps.states.lost_state(&self.roster)).flatten();
         Ok(self.describe(&gaps))
     }
 

@@ -107,6 +107,7 @@ impl Operator {
             time: now().0,
             followers: self.roster.heard().iter().filter(|peer| !self.roster.is_writer(peer)).count(),
             collaborative: self.roster.is_collaborative(),
+            has_lost_state: self.recovery.has_lost_state(),
             process: self.duplicate_ids.process,
             duplicate_ids,
             ..self.config.settings.clone()

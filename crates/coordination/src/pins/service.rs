@@ -36,6 +36,8 @@ pub struct PinService {
     pub(crate) allocate_by: Vec<String>,
     pub(crate) copies: Arc<CompleteCopies>,
     pub(crate) hand_overs: HandOvers,
+    /// Whether `batching` holds changes back.
+    pub(crate) batches: bool,
     /// The mean size of the pins that this peer holds. It stands in for sizes that are not known.
     pub(crate) typical_size: AtomicU64,
     pub(crate) arrivals: Arrivals,

@@ -91,6 +91,11 @@ impl Scrubber {
                     *owed += Duration::from_secs_f64(per_byte * length as f64).min(self.interval)
                 }
                 Ok(None) => break TrackerInput::Verified { key },
+                // Kubo refuses to read the block, which says nothing about the copy.
+                Err(IpfsError::Damaged { cid, .. }) if self.ipfs.denies(*cid).await => {
+                    tracing::info!(target: "pintracker", pin = %pin.cid, block = %cid, "a denylist of Kubo has a block of a pin, which cannot be verified or copied");
+                    return Ok(());
+                }
                 Err(error @ IpfsError::Damaged { .. }) => {
                     break TrackerInput::Damaged { key, revision: row.revision, error: error.to_string() };
                 }

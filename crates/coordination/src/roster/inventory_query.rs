@@ -25,7 +25,7 @@ pub enum InventoryQuery {
     Held(Vec<Root>),
     /// Answered with the complete surplus copies among these, or among all.
     Surplus(Option<Vec<Root>>),
-    /// Answered with whether one of these blocks can be read.
+    /// Answered with whether one of these blocks can be read, or is hidden by a denylist.
     Intact(Vec<String>),
     /// Answered with how much of each the IPFS daemon has, pinned or not.
     Presence(Vec<Root>),
@@ -35,6 +35,13 @@ pub enum InventoryQuery {
     LocalState,
     /// Answered with the daemon's pins that are not in the pinset.
     Strays,
+    /// Answered with those of the pins whose removal the peer has recorded.
+    Removed {
+        /// Earlier removals do not count. In milliseconds since 1970.
+        since: u64,
+        /// The CIDs of the pins.
+        cids: Vec<String>,
+    },
     /// Has the peer fetch and keep all blocks of a pin that any peer has. Answered with the others.
     Salvage(Root),
     /// Has the peer read its copies, because another cannot fetch them.

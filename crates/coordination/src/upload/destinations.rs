@@ -98,7 +98,9 @@ impl Destinations {
 
     /// Gives the place of `lost` to a spare that responds, and returns that.
     pub(super) fn replace(&mut self, lost: PeerId, roster: &Roster) -> Option<PeerId> {
-        let responding = roster.responding();
+        // The spares were ranked when the upload began. One may have been drained or removed since.
+        let (responding, departing, may_hold) = (roster.responding(), roster.departing(), roster.may_hold());
+        self.spares.retain(|peer| !departing.contains(peer) && may_hold(peer));
         let place =
             self.spares.iter().position(|peer| responding.contains(peer) && !roster.is_stalled(peer))?;
         let allocation = self.allocations.iter_mut().find(|peer| **peer == lost)?;

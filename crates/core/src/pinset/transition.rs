@@ -88,6 +88,11 @@ pub enum TrackerInput {
         /// Key of the pin.
         key: PinKey,
     },
+    /// The IPFS daemon has a pin that was removed while the store did not know of this copy.
+    FoundRemoved {
+        /// Key of the pin.
+        key: PinKey,
+    },
     /// A user asked for a failed pin or unpin to be retried immediately.
     Recover {
         /// Key of the pin.
@@ -109,6 +114,7 @@ impl TrackerInput {
             | Self::Released { key, .. }
             | Self::Share { key, .. }
             | Self::Found { key }
+            | Self::FoundRemoved { key }
             | Self::Recover { key } => key,
         }
     }
@@ -126,6 +132,7 @@ impl TrackerInput {
             | Self::Verified { .. }
             | Self::Share { .. }
             | Self::Found { .. }
+            | Self::FoundRemoved { .. }
             | Self::Recover { .. } => None,
         }
     }
@@ -149,7 +156,15 @@ impl Mutation<'_> {
     pub(super) fn transition(&mut self, input: TrackerInput) -> Result<TrackerOutcome, StoreError> {
         let now = self.now;
         let (key, wanted) = (input.key().clone(), input.revision());
-        let Some(old) = self.tracker_row(&key)? else { return Ok(TrackerOutcome::Ignored) };
+        let old = match self.tracker_row(&key)? {
+            Some(old) => old,
+            None if matches!(input, TrackerInput::FoundRemoved { .. }) => {
+                let row = TrackerRow::new(self.next_revision(), TrackedState::UnpinQueued, now);
+                self.put_tracker(&key, row, None);
+                return Ok(TrackerOutcome::Applied);
+            }
+            None => return Ok(TrackerOutcome::Ignored),
+        };
         if wanted.is_some_and(|revision| revision != old.revision) {
             return Ok(TrackerOutcome::Ignored);
         }
@@ -242,6 +257,7 @@ impl Mutation<'_> {
             | TrackerInput::Damaged { .. }
             | TrackerInput::Released { .. }
             | TrackerInput::Found { .. }
+            | TrackerInput::FoundRemoved { .. }
             | TrackerInput::Recover { .. } => return Ok(TrackerOutcome::Ignored),
         }
         self.put_tracker(&key, row, Some(&old));

@@ -188,6 +188,11 @@ pub trait IpfsConnector: ContentBlocks {
         None
     }
 
+    /// Returns whether a denylist of the daemon has the block. It then seems to be missing, even if it is stored.
+    fn denies(&self, _cid: LongCid) -> BoxFuture<'_, bool> {
+        Box::pin(std::future::ready(false))
+    }
+
     /// Returns when the last complete check of all blocks began, if the connector makes such checks by itself.
     fn verified_at(&self) -> Option<UnixMillis> {
         None

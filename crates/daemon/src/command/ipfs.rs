@@ -4,6 +4,7 @@ use super::{CommandError, NodeCommandError, prepare};
 use cluster_admin::{self as state, BesideGo, OpenedState, StateError, content};
 use cluster_blockstore::pin_adoption;
 use cluster_config::{Config, Environment, IpfsKind, Prepared};
+use cluster_core::pinset::store_origin::{self, StoreOrigin};
 use std::path::{Path, PathBuf};
 
 /// The subcommands of `ipfs`.
@@ -22,7 +23,7 @@ pub enum IpfsCommand {
     Adopt(state::AdoptOptions),
     /// Copy the content of the embedded node to this new or empty folder. The peer may run.
     Backup(PathBuf),
-    /// Let the embedded node of a stopped peer take the present pinset for complete.
+    /// Let a stopped peer take the present pinset for complete.
     TrustPinset,
 }
 
@@ -54,14 +55,18 @@ fn back_up(
 ) -> Result<(), NodeCommandError> {
     let embedded = config.embedded.as_ref().ok_or(NodeCommandError::HasKubo)?;
     let bytes = cluster_blockstore::back_up(&base.join(&embedded.folder), folder)?;
-    state::after_content_backup(config, environment);
+    state::after_content_backup(config, environment, prepare(base, environment).ok().as_ref());
     tracing::info!(target: "service", bytes, "content backed up");
     Ok(())
 }
 
 fn trust_pinset(prepared: &Prepared) -> Result<(), NodeCommandError> {
-    let embedded = prepared.config.embedded.as_ref().ok_or(NodeCommandError::HasKubo)?;
     let opened = OpenedState::open(prepared, BesideGo::Refuse)?;
+    store_origin::set(&*opened.store, StoreOrigin::Established).map_err(StateError::from)?;
+    let Some(embedded) = &prepared.config.embedded else {
+        eprintln!("the pinset counts as complete. Kubo keeps its other pins.");
+        return Ok(opened.store.close().map_err(StateError::from)?);
+    };
     let id = pin_adoption::pinset_id(&*opened.store).map_err(StateError::from)?;
     let runtime =
         tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(StateError::Thread)?;

@@ -8,7 +8,7 @@ use super::{
     https::{Https, HttpsSettings},
     inputs::Inputs,
     joining::Bootstrap,
-    listen, names, node_metrics,
+    listen, names, new_store, node_metrics,
     opened_content::OpenedContent,
     peer_metrics::PinsetMetrics,
     public::Public,
@@ -146,7 +146,13 @@ impl Assembly {
         let https = HttpsSettings::of(config, &prepared.base)
             .map(|https| Https::open(https, &registry))
             .transpose()?;
+        let has_run_before = new_store::has_run_before(prepared);
         let content = OpenedContent::open(prepared, denylists.denylist(), gateways, &registry).await?;
+        // A follower gives no verdict, and has no state of its own to lose.
+        if !config.cluster.follower_mode {
+            new_store::classify(&*opened.store, content.node.as_ref(), has_run_before)
+                .map_err(cluster_admin::StateError::from)?;
+        }
         if content.public.is_some() {
             informers.report_public_node();
         }

@@ -111,6 +111,7 @@ pub(super) fn peer(prepared: &Prepared, scratch: std::path::PathBuf, joins: bool
         tombstone_age: cluster.catch_up_timeout,
         sync: SyncConfig {
             patience: cluster.catch_up_timeout,
+            batches: prepared.config.consensus.crdt().is_some_and(|crdt| crdt.batching.is_on()),
             announce_interval: prepared
                 .config
                 .consensus

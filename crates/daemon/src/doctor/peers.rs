@@ -7,7 +7,7 @@ use crate::{
     visiting::{VisitError, visit},
 };
 use cluster_config::Config;
-use cluster_coordination::{PeerQuery, PeerSettings};
+use cluster_coordination::{LOST_STATE_REMEDY, PeerQuery, PeerSettings};
 use cluster_core::{Multiaddr, PeerId, go_duration, text::plain};
 use cluster_runtime::now;
 use futures_util::{StreamExt, future::join_all, stream};
@@ -46,6 +46,13 @@ impl Report {
         };
         let mut known = known_peers(base, config, command_line);
         let own_answers = self.ask_self(config, own, known.remove(&own).unwrap_or_default()).await;
+        if own_answers.iter().any(|answer| answer.has_lost_state) {
+            self.found(
+                "state-lost",
+                "this peer has lost its state: its store is newer than its content",
+                LOST_STATE_REMEDY,
+            );
+        }
         let is_doubled = BTreeSet::from_iter(own_answers.iter().map(|answer| answer.process)).len()
             > usize::from(self.running);
         let mut duplicate_ids = BTreeSet::from_iter(

@@ -73,6 +73,11 @@ impl Building {
         durable_file::replace(&place.join(CURRENT), &format!("{}\n", name.display()))
     }
 
+    /// Returns whether the old generation has a folder. That of a damaged store may be gone.
+    pub fn replaces_files(&self) -> bool {
+        self.old.exists()
+    }
+
     /// Makes this generation the current one, and returns the folder of the old one.
     fn switch(mut self) -> Result<PathBuf, StoreError> {
         if let Some(store) = self.store.take() {

@@ -3,10 +3,14 @@
 use super::{Inventory, Root, Strays, Uploads};
 use crate::pinset_reader::pages::PINS_PER_CALL;
 use cluster_core::{
-    Cid, PinKey,
-    inventory::KUBO_INITIAL_PIN,
-    pinset::{read, removed},
-    ports::{cluster_api::ApiError, ipfs_connector::IpfsPinStatus},
+    Cid, PinKey, UnixMillis,
+    inventory::is_pinned_by_ipfs_init,
+    pinset::{read, removed, store_origin},
+    ports::{
+        BoxStream,
+        cluster_api::ApiError,
+        ipfs_connector::{IpfsError, IpfsPin, IpfsPinStatus},
+    },
 };
 use cluster_runtime::now;
 use cluster_unixfs::cid_format::{aliases, lengthen, shorten};
@@ -44,23 +48,52 @@ impl Inventory {
         Ok(false)
     }
 
-    pub(super) async fn strays(&self) -> Result<Strays, ApiError> {
-        let mut strays = Strays::default();
-        for kind in [IpfsPinStatus::Recursive, IpfsPinStatus::Direct] {
-            let mut pages = self.ipfs.pin_ls(kind).chunks(PINS_PER_CALL).map(Result::<Vec<_>, _>::from_iter);
-            while let Some(page) = pages.try_next().await? {
-                for pin in self.unknown(page, |pin| vec![pin.cid]).await? {
-                    if pin.cid.to_string() != KUBO_INITIAL_PIN && !self.is_guard(&pin.cid).await? {
-                        strays.count += 1;
-                        strays.roots.extend((strays.roots.len() < MAX_NAMED).then(|| Root::from(&pin)));
-                    }
+    /// Lists the pins of the IPFS daemon, except those of `ipfs init`.
+    pub(crate) fn daemon_pins(&self) -> BoxStream<'_, Result<Vec<IpfsPin>, IpfsError>> {
+        let pins = self.ipfs.pin_ls(IpfsPinStatus::Recursive).chain(self.ipfs.pin_ls(IpfsPinStatus::Direct));
+        let pins = pins.try_filter(|pin| std::future::ready(!is_pinned_by_ipfs_init(&pin.cid)));
+        pins.chunks(PINS_PER_CALL).map(Result::from_iter).boxed()
+    }
+
+    /// Stops counting at `limit`.
+    pub(super) async fn strays(&self, limit: u64) -> Result<Strays, ApiError> {
+        let (mut strays, mut pages) = (Strays::default(), self.daemon_pins());
+        while strays.count < limit
+            && let Some(page) = pages.try_next().await?
+        {
+            for pin in self.unknown(page, |pin| vec![pin.cid]).await? {
+                if strays.count < limit && !self.is_guard(&pin.cid).await? {
+                    strays.count += 1;
+                    strays.roots.extend((strays.roots.len() < MAX_NAMED).then(|| Root::from(&pin)));
                 }
             }
         }
         Ok(strays)
     }
 
-    async fn is_guard(&self, pin: &Cid) -> Result<bool, ApiError> {
+    /// Returns those of `cids` that have left the pinset after `since`.
+    pub(super) async fn removed(
+        &self,
+        since: UnixMillis,
+        cids: Vec<String>,
+    ) -> Result<Vec<String>, ApiError> {
+        let found = self.pinset.view(move |view| {
+            // A pin that a backup lists as removed may have been made again after it.
+            let (since, mut found) = (since.max(store_origin::read(view)?.1), Vec::new());
+            for cid in cids {
+                let Ok(key) = cid.parse().map(|cid: Cid| PinKey::from_cid(&cid)) else { continue };
+                if removed::get(view, &key, now())?.is_some_and(|removed| removed.at >= since)
+                    && read::untagged_pin(view, &key)?.is_none()
+                {
+                    found.push(cid);
+                }
+            }
+            Ok(found)
+        });
+        found.await
+    }
+
+    pub(crate) async fn is_guard(&self, pin: &Cid) -> Result<bool, ApiError> {
         let Some(kept) = self.ipfs.kept_blocks() else { return Ok(false) };
         Ok(kept.is_guard(lengthen(pin)).await?)
     }

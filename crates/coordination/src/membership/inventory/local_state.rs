@@ -1,6 +1,6 @@
 //! The state of a peer that the pinset does not show, and how to ask for it (ADR 0029).
 
-use super::Inventory;
+use super::{Inventory, store_state::StoreState};
 use crate::{
     SyncStatus,
     ownership::mfs::FreshRoot,
@@ -25,7 +25,7 @@ use cluster_core::{
     },
     tables::{Tenants, Tokens},
 };
-use futures_util::{StreamExt, stream};
+use futures_util::{StreamExt, future::join, stream};
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, time::Duration};
 use tokio::time::timeout;
@@ -34,7 +34,7 @@ use tokio::time::timeout;
 const ANSWER_LIMIT: Duration = Duration::from_secs(5);
 
 /// Shorter than that, so that a Kubo that hangs does not silence its peer.
-const KUBO_LIMIT: Duration = Duration::from_secs(3);
+pub(super) const KUBO_LIMIT: Duration = Duration::from_secs(3);
 
 const ASKED_AT_ONCE: usize = 32;
 
@@ -53,6 +53,7 @@ pub(crate) struct LocalState {
     pub(crate) replaced_copies: u64,
     /// Whether it has tokens, tenants, names, or claims on its MFS roots.
     pub(crate) has_guarded_rows: bool,
+    pub(super) store: StoreState,
     pub(crate) kubo: KuboState,
     /// Why `kubo` is not known.
     pub(crate) kubo_error: Option<String>,
@@ -136,7 +137,8 @@ impl Inventory {
             }
             Ok((!view.prefix(Tree::Pending, &[], 1)?.is_empty(), has_names))
         });
-        let ((has_pending, has_names), kubo) = (stored.await?, self.kubo_state().await);
+        let (has_pending, has_names) = stored.await?;
+        let (kubo, store) = join(self.kubo_state(), Box::pin(self.store_state())).await;
         Ok(LocalState {
             has_unsent_changes: (has_pending && !self.roster.is_raft)
                 || !self.pinset.read(|store| Ok(cluster_ipns::outbox::keys(store)?)).await?.is_empty(),
@@ -152,6 +154,7 @@ impl Inventory {
                 || has_roots
                 || rows.keys::<Tokens>().next().is_some()
                 || rows.list::<Tenants>().any(|(_, tenant)| tenant.removed.is_none()),
+            store: store?,
             kubo_error: kubo.as_ref().err().cloned(),
             kubo: kubo.unwrap_or_default(),
             has_unlisted_content: false,

@@ -1,7 +1,8 @@
-//! A peer that departs may be wiped at any moment, so a change counts only once a peer that stays has it
-//! (reference/copies.md#the-verdict-of-a-drain).
+//! Gets changes to another writer before they are acknowledged: all those of a peer that departs, which may be wiped at
+//! any moment (reference/copies.md#the-verdict-of-a-drain), and the pins of uploads that `batching` would hold back.
 
 use super::PinService;
+use cluster_core::PeerId;
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use tokio::sync::Mutex;
 
@@ -16,15 +17,28 @@ pub(crate) struct HandOvers {
 impl PinService {
     /// Returns whether all changes that this peer has now are on a peer that stays. With Raft they always are.
     pub(crate) async fn hand_over(&self) -> bool {
+        !self.roster.is_departing() || self.replicate().await
+    }
+
+    /// Sends the pin of an upload at once. Without it, the copies on the other `holders` would be garbage.
+    pub(crate) async fn send_pin_of_upload(&self, holders: &[PeerId]) {
+        if self.batches && holders.iter().any(|peer| *peer != self.roster.local) {
+            // If no writer confirms it in time, it is on its way like any change without batching.
+            Box::pin(self.replicate()).await;
+        }
+    }
+
+    async fn replicate(&self) -> bool {
         let roster = &self.roster;
-        let Some(history) = self.consensus.history().filter(|_| roster.is_departing()) else { return true };
+        let Some(history) = self.consensus.history() else { return true };
         let HandOvers { asked, last } = &self.hand_overs;
         let turn = asked.fetch_add(1, SeqCst);
         let mut last = last.lock().await;
         if last.0 <= turn {
             let (covered, departing) = (asked.load(SeqCst), roster.departing());
             let mut writers = [roster.heard(), roster.connected()].concat();
-            writers.retain(|peer| !departing.contains(peer) && roster.is_writer(peer));
+            writers
+                .retain(|peer| *peer != roster.local && !departing.contains(peer) && roster.is_writer(peer));
             writers.sort_unstable();
             writers.dedup();
             let (foreign, ours): (Vec<_>, Vec<_>) =

@@ -109,7 +109,9 @@ impl RepairService {
         let mut health = ContentHealth {
             census,
             on_untrusted: sets.iter().filter(|(set, _)| needs_them(set)).map(|(_, pins)| pins).sum(),
-            doubt: may_be_behind
+            doubt: states
+                .lost_state(&self.roster)
+                .or(may_be_behind)
                 .or(losses)
                 .or(self.duplicate_id_problem().map(|duplicate_ids| duplicate_ids.cause)),
             silent_state: None,

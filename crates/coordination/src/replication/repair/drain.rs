@@ -20,6 +20,9 @@ use cluster_core::{
 /// How many of the pins that are not in the pinset are named.
 const NAMED: usize = 1000;
 
+const DENIED: &str = "Kubo cannot copy a pin with content that `cluster-ctl deny ls` lists. `deny rm` lets it move, and \
+    `pin rm --force` gives it up";
+
 fn pins(count: u64) -> String {
     if count == 1 { "1 pin".to_owned() } else { format!("{count} pins") }
 }
@@ -159,6 +162,10 @@ impl RepairService {
             && problems.is_empty()
             && self.roster.rows().has::<Drains>(&peer);
         problems.extend(if is_safe { risk.damaged } else { self.problems_of_planner(&situation, &progress) });
+        let has_kubo = !self.roster.last_ping(&peer).has_node(&peer);
+        if pins_left > 0 && !problems.is_empty() && has_kubo && !self.roster.takedowns.is_empty() {
+            problems.push(Problem::general(DENIED));
+        }
         let share = |bytes: u64, of: u64| {
             (u128::from(bytes) * u128::from(pins_left.min(of)) / u128::from(of.max(1))) as u64
         };

@@ -98,6 +98,7 @@ fn a_restored_backup_gives_exactly_the_same_state() {
     fs::create_dir(lab.store().join(lab.current())).unwrap();
     fs::write(lab.store().join(lab.current()).join("ENGINE"), "other").unwrap();
     lab.done(&["restore", "--force", &format!("{first}/manifest.json")]);
+    assert!(lab.peer.base().join("store.old.0").exists(), "an unreadable store may have private keys");
     assert_eq!(lab.done(&["export"]), before);
 }
 

@@ -1,0 +1,67 @@
+//! Announces the expiries that a restore or an import brings back. Their owners may have extended them since.
+
+use cluster_api_types::Timestamp;
+use cluster_core::{
+    PinKey, UnixSeconds,
+    backup::expiry::POSTPONED_BY,
+    ports::datastore::{Cursor, Datastore, MAX_PAGE, StoreError, Tree},
+};
+use cluster_runtime::now;
+
+/// How many pins are named.
+const NAMED: usize = 10;
+
+/// The pins with an expiry.
+#[derive(Default)]
+pub(crate) struct Expiring {
+    total: u64,
+    expired: u64,
+    postponed: u64,
+    first: Vec<(UnixSeconds, PinKey)>,
+}
+
+impl Expiring {
+    pub(crate) fn count(store: &dyn Datastore) -> Result<Self, StoreError> {
+        let (mut cursor, mut found, now) = (Cursor::all(Tree::ByExpiry), Self::default(), now().seconds());
+        while !cursor.is_done() {
+            for (index, _) in cursor.next_page(store, MAX_PAGE)? {
+                let Some((seconds, key)) = index.split_first_chunk() else { continue };
+                let at = UnixSeconds(u64::from_be_bytes(*seconds));
+                (found.total, found.expired) = (found.total + 1, found.expired + u64::from(at <= now));
+                if found.first.len() < NAMED {
+                    found.first.extend(PinKey::from_bytes(key).map(|key| (at, key)));
+                }
+            }
+        }
+        Ok(found)
+    }
+
+    pub(crate) fn with_postponed(self, postponed: u64) -> Self {
+        Self { postponed, ..self }
+    }
+
+    pub(crate) fn report(&self) {
+        let Self { total, expired, postponed, first } = self;
+        if *total > 0 {
+            eprintln!(
+                "warning: pins with an expiry, which may have been extended since: {total}. `cluster-ctl pin edit --expire-in \
+                 never <CID>` removes one. The first:"
+            );
+            first
+                .iter()
+                .for_each(|(at, key)| eprintln!("  {key} expires at {}", Timestamp::from(at.millis())));
+        }
+        if *postponed > 0 {
+            let days = POSTPONED_BY.as_secs() / (24 * 3600);
+            eprintln!(
+                "warning: expiries that had passed, and are postponed by {days} days from now: {postponed}"
+            );
+        }
+        if *expired > 0 {
+            eprintln!(
+                "warning: pins that have expired, and are unpinned when the peer starts: {expired}. `cluster-ctl pin restore <CID>` \
+                 brings one back until garbage is collected"
+            );
+        }
+    }
+}

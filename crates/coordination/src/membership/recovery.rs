@@ -1,0 +1,123 @@
+//! The job of a peer with a new store: it waits for the state of the cluster, and then tracks the content that the IPFS
+//! daemon already has (ADR 0034).
+
+mod untracked_pins;
+
+use super::inventory::{Inventory, LOST_STATE_REMEDY, LocalStates};
+use crate::{SyncStatus, sync::status::Changes};
+use cluster_core::{
+    Backoff, UnixMillis,
+    pinset::{
+        counters::Counters,
+        store_origin::{self, StoreOrigin},
+    },
+    ports::{BoxFuture, cluster_api::ApiError},
+};
+use cluster_runtime::round;
+use futures_util::future::join;
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+    time::Duration,
+};
+use tokio::time::{Instant, sleep};
+
+const RETRIES: Backoff = Backoff { first: Duration::from_millis(200), max: Duration::from_secs(10) };
+
+/// How long a peer that knows of others may take to reach one, before it reports its state as lost.
+const TIME_TO_CONNECT: Duration = Duration::from_secs(30);
+
+/// Runs on every writer, and ends when nothing is left to do.
+pub struct Recovery {
+    inventory: Arc<Inventory>,
+    sync_status: Arc<SyncStatus>,
+    has_lost_state: AtomicBool,
+}
+
+impl Recovery {
+    pub(crate) fn new(inventory: Arc<Inventory>, sync_status: Arc<SyncStatus>) -> Self {
+        Self { inventory, sync_status, has_lost_state: AtomicBool::new(false) }
+    }
+
+    /// Returns whether this peer has lost its state, and has found no peer to get it from.
+    pub(crate) fn has_lost_state(&self) -> bool {
+        self.has_lost_state.load(Relaxed)
+    }
+
+    /// Runs the job.
+    pub fn run(self: Arc<Self>) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let began = Instant::now();
+            join(until_done(|| self.establish(began)), self.track_daemon_pins()).await;
+        })
+    }
+
+    /// Returns whether the origin of the store is final.
+    async fn establish(&self, began: Instant) -> Result<bool, ApiError> {
+        let pinset = &self.inventory.pinset;
+        let next = match pinset.view(store_origin::read).await? {
+            (StoreOrigin::Established | StoreOrigin::First, _) => return Ok(true),
+            (StoreOrigin::Replacement, _) if self.inventory.has_strays().await? => StoreOrigin::Lost,
+            (StoreOrigin::Replacement, _) => StoreOrigin::WithoutContent,
+            (origin, created) => match Box::pin(self.sync(created)).await? {
+                Some(true) => StoreOrigin::Established,
+                Some(false) => return Ok(false),
+                None if origin == StoreOrigin::WithoutContent => {
+                    return Ok(self.sync_status.has_waited_enough(began));
+                }
+                None => {
+                    let is_alone =
+                        !self.sync_status.config.joins && self.sync_status.writers().await.is_empty();
+                    if (is_alone || began.elapsed() >= TIME_TO_CONNECT)
+                        && !self.has_lost_state.swap(true, Relaxed)
+                    {
+                        tracing::error!(target: "cluster", "this peer has lost its state, and writes no backup: {LOST_STATE_REMEDY}");
+                    }
+                    return Ok(false);
+                }
+            },
+        };
+        pinset.read(move |store| Ok(store_origin::set(store, next)?)).await?;
+        if self.has_lost_state.swap(false, Relaxed) {
+            tracing::info!(target: "cluster", "this peer has got its state back from another peer");
+        }
+        Ok(next == StoreOrigin::Established)
+    }
+
+    /// Gets the state from before `created`. Returns whether it has arrived; `None` if no running writer has it.
+    async fn sync(&self, created: UnixMillis) -> Result<Option<bool>, ApiError> {
+        let (Inventory { roster, pinset, .. }, sync_status) = (&*self.inventory, &self.sync_status);
+        let mut writers = sync_status.writers().await;
+        writers.retain(|_, is_present| *is_present);
+        if writers.is_empty() {
+            return Ok(None);
+        }
+        let mut sources = LocalStates::of_writers(sync_status).await.covering(created);
+        // A Go peer cannot be asked, so only its pins show that it has a state.
+        if pinset.view(Counters::load).await?.pins() > 0 {
+            sources.extend(writers.into_keys().filter(|peer| roster.is_foreign(peer)));
+        }
+        let Some(source) = sources.first() else { return Ok(None) };
+        Ok(Some(
+            sync_status.catch_up(Changes::Sent).await.is_ok()
+                && sync_status.get_changes(*source, Changes::Sent).await?,
+        ))
+    }
+}
+
+/// Repeats `attempt` until it returns true.
+async fn until_done<F: Future<Output = Result<bool, ApiError>>>(attempt: impl Fn() -> F) {
+    let mut delay = RETRIES.first;
+    while !round(Box::pin(attempt())).await.unwrap_or_else(log_failure) {
+        sleep(delay).await;
+        delay = RETRIES.longer(delay);
+    }
+}
+
+/// Other jobs report a daemon that is down, or a failing store.
+fn log_failure(error: ApiError) -> bool {
+    tracing::debug!(target: "cluster", %error, "cannot compare the new store with the IPFS daemon; trying again");
+    false
+}

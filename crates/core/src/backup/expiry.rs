@@ -1,0 +1,53 @@
+//! An expiry in a backup may have been extended or removed since. So a restore postpones those that have passed
+//! (`docs/backup.md`).
+
+use crate::{
+    Pin, UnixMillis, claims,
+    pinset::{read, removed},
+    ports::datastore::{Cursor, Datastore, MAX_PAGE, Snapshot, StoreError, Tree},
+    tables::{Change, Claims, Table, stored},
+};
+use std::time::Duration;
+
+/// The time that owners get to extend an expiry again.
+pub const POSTPONED_BY: Duration = Duration::from_hours(7 * 24);
+
+/// Corrects the expiry of a restored pin by what the `replaced` store knows. Returns whether it was postponed.
+pub fn restore_pin(pin: &mut Pin, replaced: Option<&dyn Snapshot>, now: UnixMillis) -> bool {
+    let Some(backed_up) = pin.options.expire_at else { return false };
+    // The replaced store may be damaged, so a failed read tells nothing.
+    let current = replaced.and_then(|view| read::untagged_pin(view, &pin.key()).ok()?);
+    let removed = replaced.and_then(|view| removed::get(view, &pin.key(), now).ok()?);
+    let has_expired = removed.as_ref().is_some_and(|removed| removed.pin.is_expired_at(removed.at));
+    if let Some(later) = current.or(removed.map(|removed| removed.pin)) {
+        pin.options.expire_at = later.options.expire_at.map(|at| at.max(backed_up));
+    }
+    !has_expired && postpone(pin, now)
+}
+
+/// Postpones the live claims that have expired, and counts them. Any later change by their owners wins over that.
+///
+/// # Errors
+/// When the store fails.
+pub fn restore_claims(store: &dyn Datastore, now: UnixMillis) -> Result<u64, StoreError> {
+    let (mut cursor, mut count) = (Cursor::prefix(Tree::Tables, Claims::SPEC.prefix.as_bytes()), 0);
+    while !cursor.is_done() {
+        let page = cursor.next_page(store, MAX_PAGE)?;
+        let mut due = Vec::from_iter(page.iter().filter_map(stored::typed::<Claims>).map(|(_, claim)| claim));
+        due.retain_mut(|claim| claim.is_live() && postpone(&mut claim.pin, now));
+        if !due.is_empty() {
+            let rows = claims::read::amendments(&*store.snapshot()?, &due, &[])?;
+            Change::from(rows).store(store)?;
+            count += due.len() as u64;
+        }
+    }
+    Ok(count)
+}
+
+fn postpone(pin: &mut Pin, now: UnixMillis) -> bool {
+    let is_due = pin.is_expired_at(now);
+    if is_due {
+        pin.options.expire_at = Some(now.plus(POSTPONED_BY).seconds());
+    }
+    is_due
+}

@@ -1,0 +1,37 @@
+//! Tells a first start from a start after the loss of the store (ADR 0034).
+
+use super::kubo_denylist;
+use cluster_blockstore::Node;
+use cluster_config::Prepared;
+use cluster_core::{
+    pinset::store_origin::{self, StoreOrigin},
+    ports::{Datastore, datastore::StoreError},
+};
+
+/// Looks for what every start leaves outside the store. Call this before the node is opened.
+pub(super) fn has_run_before(Prepared { base, config, .. }: &Prepared) -> bool {
+    match &config.embedded {
+        Some(embedded) => base.join(&embedded.folder).join("index").exists(),
+        None => base.join(kubo_denylist::FILE).exists(),
+    }
+}
+
+/// Records the origin of a new store, before any upload can reach the node.
+pub(super) fn classify(
+    store: &dyn Datastore,
+    node: Option<&Node>,
+    has_run_before: bool,
+) -> Result<(), StoreError> {
+    if store_origin::read(&*store.snapshot()?)?.0 != StoreOrigin::Replacement {
+        return Ok(());
+    }
+    let origin = match node {
+        // Not its pins: it lists none without its index, or while a disk is missing.
+        Some(node) if node.figures().blocks > 0 => StoreOrigin::Lost,
+        _ if !has_run_before => StoreOrigin::First,
+        Some(_) => StoreOrigin::WithoutContent,
+        // Kubo may not run yet, so a job asks it.
+        None => return Ok(()),
+    };
+    store_origin::set(store, origin)
+}

@@ -1,0 +1,308 @@
+//! Follows the recovery procedures of the manual, and the remedies that errors print. The cluster is used after each.
+
+use cluster_e2e::{
+    fleet::{Fleet, WATCHFUL},
+    operator::{Ran, script, script_of, tenant},
+};
+use cluster_testkit::{
+    peer::{
+        Holder::{self, Kubo, Node},
+        TestPeer,
+    },
+    programs::Programs,
+};
+use std::{fs, os::unix::fs::symlink};
+
+/// Runs a script that also has `service`.
+fn run(peer: &TestPeer, text: &str) -> Ran {
+    script(peer, &format!("service() {{ {:?} -c peer \"$@\"; }}\n{text}", Programs::build().unwrap().service))
+}
+
+/// Repeats a script until it succeeds.
+#[track_caller]
+fn until_ok(peer: &TestPeer, text: &str) {
+    let waited = peer.until(text, || Ok(run(peer, text).code == 0));
+    assert!(waited.is_ok(), "{:?}\n{waited:?}", run(peer, text));
+}
+
+fn stop(peer: &mut TestPeer) {
+    if peer.peer.pid().is_some() {
+        peer.peer.stop().unwrap();
+    }
+}
+
+/// Runs a script while the peer is stopped, and returns its standard error.
+#[track_caller]
+fn offline(peer: &mut TestPeer, text: &str) -> String {
+    stop(peer);
+    let ran = run(peer, text);
+    assert_eq!(ran.code, 0, "{ran:?}");
+    peer.peer.start().unwrap();
+    ran.err
+}
+
+/// Runs a script on the first peer of a stopped cluster, and resyncs the second.
+fn rebuild(fleet: &mut Fleet, text: &str) {
+    stop(&mut fleet.members[1]);
+    offline(&mut fleet.members[0], text);
+    offline(&mut fleet.members[1], "service state cleanup --force");
+}
+
+fn stored(peer: &TestPeer, cid: &str) -> Option<Vec<u8>> {
+    match &peer.ipfs.kubo {
+        Some(kubo) => kubo.read_offline(cid).ok(),
+        None => {
+            let read = peer.get(&format!("/ipfs/{cid}"), &[("Cache-Control", "only-if-cached")]).unwrap();
+            (read.status == 200).then_some(read.body)
+        }
+    }
+}
+
+/// Adds content that the fleet need not keep, with one copy on `holder`.
+fn add_on(fleet: &Fleet, holder: usize) -> String {
+    let add = format!(
+        "head -c 300K /dev/urandom | ctl add -Q --wait --replication 1 --allocs {} -",
+        fleet.id(holder)
+    );
+    run(&fleet.members[0], &add).ok()
+}
+
+fn until_gone(fleet: &Fleet, cid: &str) {
+    for peer in fleet.running() {
+        let is_gone = || match &peer.ipfs.kubo {
+            // The protection of the upload keeps its blocks a while longer.
+            Some(kubo) => Ok(!kubo.pins("recursive")?.iter().any(|pin| pin == cid)),
+            None => Ok(peer.ctl(&["ipfs", "gc", "--local"]).is_ok() && stored(peer, cid).is_none()),
+        };
+        peer.until("the removed pin is gone", is_gone).unwrap();
+    }
+}
+
+/// Pins, unpins, collects garbage, backs up to `cluster.age`, restarts, and reads everything back.
+#[track_caller]
+fn carry_on(fleet: &mut Fleet) {
+    let count = fleet.members.len();
+    let until_safe = |fleet: &Fleet| {
+        fleet.members[0].until_offers(count).unwrap();
+        fleet.running().for_each(|peer| until_ok(peer, "ctl health content"));
+    };
+    until_safe(fleet);
+    fleet.add(1, 1, &[count - 1]);
+    let removed = add_on(fleet, 0);
+    fleet.ctl(&["pin", "rm", "--no-status", &removed]);
+    until_gone(fleet, &removed);
+    until_ok(&fleet.members[0], "ctl ipfs gc; ctl backup --require-complete cluster.age");
+    fleet.members.iter_mut().for_each(|peer| _ = offline(peer, "service state check"));
+    until_safe(fleet);
+    let pins = fleet.allocations();
+    for (cid, bytes) in &fleet.files {
+        let is_stored = fleet.running().any(|peer| stored(peer, cid).as_ref() == Some(bytes));
+        assert!(is_stored && pins.contains_key(cid), "{cid}\n{}", fleet.logs());
+    }
+}
+
+fn start(consensus: &'static str, holders: &[Holder]) -> Fleet {
+    let mut fleet = Fleet::start(consensus, holders, &WATCHFUL);
+    (0..holders.len()).for_each(|holder| _ = fleet.add(1, 1, &[holder]));
+    until_ok(&fleet.members[0], "ctl health content; ctl backup --require-complete cluster.age");
+    fleet
+}
+
+#[track_caller]
+fn assert_lost(peer: &TestPeer) {
+    until_ok(peer, "ctl health content | grep 'NOT KNOWN.*lost its state'");
+    run(peer, "echo good >nightly.age; ctl backup nightly.age").fails_with("lost its state");
+    assert_eq!(run(peer, "cat nightly.age").ok(), "good");
+}
+
+fn lose_all_stores_and_restore(consensus: &'static str, holder: Holder) -> Fleet {
+    let mut fleet = start(consensus, &[holder; 2]);
+    let [moved, removed_meanwhile, unlisted] = [(); 3].map(|()| add_on(&fleet, 1));
+    rebuild(&mut fleet, "rm -r peer/store");
+    fleet.members[0].until_offers(2).unwrap();
+    fleet.running().for_each(assert_lost);
+
+    stop(&mut fleet.members[1]);
+    run(&fleet.members[1], "service state cleanup --force").ok();
+    offline(&mut fleet.members[0], "service state restore --force cluster.age");
+    // Neither pin is ever allocated to the peer that has its content.
+    let pin = format!("ctl pin add --no-status --replication 1 --allocs {}", fleet.id(0));
+    until_ok(
+        &fleet.members[0],
+        &format!("{pin} {removed_meanwhile}; ctl pin rm --no-status {removed_meanwhile}"),
+    );
+    fleet.members[1].peer.start().unwrap();
+    carry_on(&mut fleet);
+    run(&fleet.members[0], &format!("{pin} {moved}; ctl pin rm --no-status {moved}")).ok();
+    until_gone(&fleet, &removed_meanwhile);
+    until_gone(&fleet, &moved);
+    assert!(stored(&fleet.members[1], &unlisted).is_some(), "nobody has unpinned it");
+    fleet
+}
+
+#[test]
+fn kubos_are_restored_resynced_and_imported() {
+    let mut fleet = lose_all_stores_and_restore("crdt", Kubo);
+    offline(&mut fleet.members[1], "service state cleanup --force");
+    carry_on(&mut fleet);
+    rebuild(
+        &mut fleet,
+        "service state export -f pins.json; rm -r peer/store; service state import --force pins.json",
+    );
+    carry_on(&mut fleet);
+}
+
+#[test]
+fn raft_is_restored_and_recovers_from_a_lost_majority() {
+    let mut fleet = lose_all_stores_and_restore("raft", Node);
+    rebuild(&mut fleet, "service state raft recover-from-lost-majority --force");
+    carry_on(&mut fleet);
+}
+
+#[test]
+fn nodes_recover_from_a_mistake_an_old_store_a_lost_disk_and_a_lost_machine() {
+    let mut fleet = start("crdt", &[Node; 2]);
+    offline(&mut fleet.members[1], "service state backup saved");
+    let cid = fleet.files.keys().next().unwrap();
+    run(&fleet.members[0], &format!("ctl pin rm --wait {cid}; ctl pin restore {cid}")).ok();
+    offline(&mut fleet.members[1], "service state restore --force saved");
+    carry_on(&mut fleet);
+
+    let two_copies =
+        "for cid in $(ctl pin ls | cut -d ' ' -f 1); do ctl pin add --no-status --replication -1 $cid; done";
+    let copy_all = |fleet: &Fleet| {
+        run(&fleet.members[0], two_copies).ok();
+        until_ok(&fleet.members[0], "ctl health content | grep 'loss of 1 peer'");
+    };
+    copy_all(&fleet);
+    offline(&mut fleet.members[0], "rm -r peer/blocks");
+    carry_on(&mut fleet);
+
+    copy_all(&fleet);
+    let mut lost = fleet.members.remove(1);
+    lost.peer.kill().unwrap();
+    fleet.ctl(&["peers", "rm", "--forget", lost.peer.id()]);
+    carry_on(&mut fleet);
+}
+
+#[test]
+fn a_used_kubo_is_no_lost_state_but_a_deleted_store_is_until_the_operator_accepts_it() {
+    let mut fleet = Fleet::start("crdt", &[Kubo], &WATCHFUL);
+    let kubo = fleet.members[0].ipfs.kubo.as_ref().unwrap();
+    let own = kubo.add_random(1000).unwrap();
+    kubo.ipfs(&["pin", "add", &own]).unwrap();
+    until_ok(&fleet.members[0], "ctl health content | grep 'this ends with the first pin'");
+    fleet.members[0].until_offers(1).unwrap();
+    add_on(&fleet, 0);
+    until_ok(&fleet.members[0], "ctl health content");
+
+    offline(&mut fleet.members[0], "rm -r peer/store");
+    fleet.members[0].until_offers(1).unwrap();
+    fleet.add(1, 1, &[0]);
+    let peer = &mut fleet.members[0];
+    until_ok(peer, "service doctor | grep trust-pinset");
+    assert!(offline(peer, "service state export").contains("has lost"));
+    assert_lost(peer);
+    offline(peer, "service ipfs trust-pinset");
+    carry_on(&mut fleet);
+    assert!(stored(&fleet.members[0], &own).is_some());
+}
+
+#[test]
+fn a_content_backup_names_what_it_lacks_and_is_restored_under_a_new_identity() {
+    let mut old = start("crdt", &[Node; 2]);
+    let peer = &mut old.members[0];
+    let said = run(peer, "service ipfs backup blocks").err;
+    assert!(said.contains("only on other peers: 1."), "{said}");
+    let listing = said.split('`').nth(1).unwrap().replace("cluster-ctl", "ctl");
+    let elsewhere = run(peer, &format!("{listing} | grep -o '^Qm[^ :]*'")).ok();
+    assert!(offline(peer, "service ipfs backup stopped").contains("only on other peers: 1."));
+    let from = peer.path("").display().to_string();
+    old.members.iter_mut().for_each(stop);
+
+    let mut new = Fleet::start("crdt", &[Node], &WATCHFUL);
+    new.files = old.files.clone();
+    new.files.remove(&elsewhere).unwrap();
+    let secret = old.template.secret.as_ref().unwrap();
+    let restore = format!(
+        "rm -r peer/blocks; cp -Rp {from}/blocks peer
+        CLUSTER_SECRET={secret} service state restore --force {from}/cluster.age; service ipfs trust-pinset"
+    );
+    offline(&mut new.members[0], &restore);
+    new.members[0].until_offers(1).unwrap();
+    new.ctl(&["pin", "rm", "--no-status", &elsewhere]);
+    old.members.iter().for_each(|gone| _ = new.ctl(&["peers", "rm", "--forget", gone.peer.id()]));
+    carry_on(&mut new);
+}
+
+#[test]
+#[ignore = "needs faketime"]
+fn an_expiry_that_comes_back_is_postponed_or_announced() {
+    let mut peer = TestPeer::start(Node, &[]).unwrap();
+    let (token, add) =
+        (tenant(&peer, "acme", ""), "head -c 9K /dev/urandom | ctl add -Q --wait --expire-in 1h -");
+    let [own, tenants] = ["", &token].map(|token| script_of(&peer, token, add).ok());
+    let keep = format!("ctl pin edit --no-status --expire-in never {own}");
+    run(&peer, &format!("ctl backup cluster.age; service state export | grep {own} >pins.json; {keep}")).ok();
+    let said = offline(&mut peer, "service state restore --force cluster.age");
+    assert!(said.contains(&tenants) && !said.contains(&own), "the replaced store knows better: {said}");
+
+    peer.peer.shift_clock("+1d");
+    let later = cluster_testkit::service::shifted_clock("+1d").map(|word| format!("'{word}'")).join(" ");
+    let replace = format!("rm -r peer/store; {later} {:?} -c peer state", Programs::build().unwrap().service);
+    assert!(
+        offline(&mut peer, &format!("{replace} restore --force cluster.age")).contains("7 days from now: 2")
+    );
+    // Expired pins go in order, so the others have had their turn by the time that this one is gone.
+    for token in ["", &token] {
+        until_ok(&peer, &format!("CLUSTER_TOKEN={token} ctl pin add --no-status --expire-in 24h3s bafkqaaa"));
+        until_ok(&peer, "test $(ctl pin ls | wc -l) = 2");
+    }
+    run(&peer, &format!("ctl ipfs gc; {keep}")).ok();
+    assert!(stored(&peer, &own).is_some() && stored(&peer, &tenants).is_some());
+
+    assert!(
+        offline(&mut peer, &format!("{replace} import --force pins.json"))
+            .contains("when the peer starts: 1")
+    );
+    until_ok(&peer, &format!("ctl pin restore {own}"));
+    peer.until_pinned(&own).unwrap();
+}
+
+#[test]
+fn the_only_copy_of_denied_content_holds_up_a_drain() {
+    let mut fleet =
+        Fleet::start("crdt", &[Node, Kubo], &[WATCHFUL[0], ("CLUSTER_IPFSHTTP_PINTIMEOUT", "3s")]);
+    let (holder, id) = (&mut fleet.cluster.members[1], "$(ctl id | head -n 1 | cut -d ' ' -f 1)");
+    let kubo = holder.ipfs.kubo.as_mut().unwrap();
+    let lists = kubo.repo_path().join("denylists");
+    fs::create_dir(&lists).unwrap();
+    symlink(holder.peer.base().join("takedowns.deny"), lists.join("cluster.deny")).unwrap();
+    kubo.restart().unwrap();
+    let add = format!(
+        "mkdir -p site; echo $NAME >site/file; ctl add -rQ --local --wait --replication 1 --allocs {id} site"
+    );
+    let [kept, given_up] = ["kept", "given-up"].map(|name| {
+        until_ok(holder, &format!("NAME={name}; {add} >cid"));
+        let cid = run(holder, "cat cid").ok();
+        let file = holder.ipfs.kubo.as_ref().unwrap().ipfs(&["refs", &cid]).unwrap().trim().to_owned();
+        holder.ctl(&["deny", "add", &file]).unwrap();
+        holder.until("Kubo denies it", || Ok(stored(holder, &file).is_none())).unwrap();
+        cid
+    });
+    until_ok(holder, &format!("ctl peers drain {id} 2>&1 | grep 'deny rm'"));
+    run(holder, &format!("ctl pin rm --no-status --force {given_up}; for cid in $(ctl deny ls | cut -d ' ' -f 1); do ctl deny rm $cid; done")).ok();
+    until_ok(holder, &format!("ctl recover; ctl peers drain {id} | grep 'safe to switch off'"));
+    assert!(!holder.peer.log_text().contains("a copy is damaged"));
+    assert_eq!(stored(&fleet.members[0], &format!("{kept}/file")).unwrap(), b"kept\n");
+}
+
+#[test]
+fn with_batching_an_upload_outlives_the_peer_that_took_it() {
+    let batching =
+        [("CLUSTER_CRDT_BATCHING_MAXBATCHSIZE", "500"), ("CLUSTER_CRDT_BATCHING_MAXBATCHAGE", "1h")];
+    let mut fleet = Fleet::start("crdt", &[Node; 2], &batching);
+    let cid = fleet.add(1, 1, &[1]).remove(0);
+    fleet.members[0].peer.kill().unwrap();
+    fleet.members[1].until_pinned(&cid).unwrap();
+}
