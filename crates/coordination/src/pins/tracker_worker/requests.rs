@@ -147,6 +147,7 @@ impl Tools {
                         }
                     });
                     tokio::select! {
+                        biased;
                         () = self.until_too_large(key, &is_large, fetched) => {}
                         () = async { count.await; std::future::pending::<()>().await } => {}
                     }

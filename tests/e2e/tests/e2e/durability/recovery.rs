@@ -290,7 +290,7 @@ fn the_only_copy_of_denied_content_holds_up_a_drain() {
         holder.until("Kubo denies it", || Ok(stored(holder, &file).is_none())).unwrap();
         cid
     });
-    until_ok(holder, &format!("ctl peers drain {id} 2>&1 | grep 'deny rm'"));
+    until_ok(holder, &format!("ctl recover; ctl peers drain {id} 2>&1 | grep 'deny rm'"));
     run(holder, &format!("ctl pin rm --no-status --force {given_up}; for cid in $(ctl deny ls | cut -d ' ' -f 1); do ctl deny rm $cid; done")).ok();
     until_ok(holder, &format!("ctl recover; ctl peers drain {id} | grep 'safe to switch off'"));
     assert!(!holder.peer.log_text().contains("a copy is damaged"));
