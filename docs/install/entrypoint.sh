@@ -57,6 +57,7 @@ fi
 
 # Go's image splits all arguments into words, so people write "daemon --bootstrap …" as one string. The later arguments of
 # other commands stay whole, because they can be names of files.
+# shellcheck disable=SC2048,SC2086
 case " $* " in
 *[[:space:]]daemon[[:space:]]*) set -- $* ;;
 "  ") ;;

@@ -151,7 +151,7 @@ fn content_of_a_dead_peer_is_kept_however_it_has_come() {
     fleet.ctl(&["pin", "add", "--rmin=1", "--rmax=1", "--allocations", fleet.id(1), moved]);
     until_collected(peer, moved);
     fleet.files.remove(removed);
-    fleet.ctl(&["peers", "rm", &dead]);
+    fleet.ctl(&["peers", "rm", "--forget", &dead]);
     fleet.until_whole(&dead);
     go_on(&mut fleet, 1);
 }
