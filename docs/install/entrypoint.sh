@@ -31,7 +31,7 @@ give_disk() {
     existing=$1
     until [ -e "$existing" ]; do existing=$(dirname "$existing"); done
     if [ "$(stat -Lc %d "$existing")" != "$(stat -c %d /)" ]; then
-        mkdir -p "$1"
+        mkdir -p "$1" || return
     elif [ ! -d "$1/packs" ] && [ -n "$(ls -A "$1")" ]; then
         # The peer can write its configuration, and must not get a folder of the system that way.
         return
