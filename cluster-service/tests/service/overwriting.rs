@@ -48,8 +48,12 @@ fn a_password_changes_only_the_password() {
     assert_eq!(read(&base, "peerstore"), "/dnsaddr/cluster.example\n");
 
     // A script's variables still reach the file.
-    ok(&base, "init -f --ipfs embedded --credentials-file -", &[("CLUSTER_PEERNAME", "renamed")], "ann:word");
-    assert!(["renamed", SECRET, &disk].iter().all(|part| read(&base, "service.toml").contains(part)));
+    ok(&base, "init -f --credentials-file -", &[("CLUSTER_PEERNAME", "renamed")], "ann:word");
+    assert!(
+        ["renamed", "[consensus.raft]", SECRET, &disk]
+            .iter()
+            .all(|part| read(&base, "service.toml").contains(part))
+    );
     let said = ok(&base, "init -f", &[], "");
     assert!(said.contains("secret was replaced") && said.contains(&disk), "{said}");
 }

@@ -7,7 +7,10 @@ use crate::{
     opened::{OldState, set_up},
 };
 use cluster_config::Prepared;
-use cluster_core::{pinset::store_origin::StoreOrigin, ports::Datastore};
+use cluster_core::{
+    pinset::store_origin::{self, StoreOrigin},
+    ports::Datastore,
+};
 use cluster_datastore::{BuildPurpose, Building};
 
 /// Replaces the state with an empty one. On failure, the old state is kept.
@@ -16,6 +19,11 @@ pub fn run(prepared: &Prepared) -> Result<(), StateError> {
     let building = old.generations.build(BuildPurpose::Cleanup)?;
     let store = building.store()?;
     set_up(&*store, &old.path, &prepared.identity.id(), StoreOrigin::Replacement)?;
+    // A peer that has joined since the loss does not have the state either.
+    let origin = old.store.as_deref().and_then(|old| store_origin::read(&*old.snapshot().ok()?).ok());
+    if let Some((StoreOrigin::Lost, since)) = origin {
+        store_origin::begin(&*store, StoreOrigin::Replacement, since)?;
+    }
     drop(store);
     let stored = old.store.as_deref().and_then(|store| Stored::read(store).ok());
     old.close()?;

@@ -45,7 +45,7 @@ impl Expiring {
         if *total > 0 {
             eprintln!(
                 "warning: pins with an expiry, which may have been extended since: {total}. `cluster-ctl pin edit --expire-in \
-                 never <CID>` removes one. The first:"
+                 never <CID>` removes one, and `pin restore <CID>` undoes one; for a tenant's pin, use its token. The first:"
             );
             first
                 .iter()

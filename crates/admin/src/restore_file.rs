@@ -159,6 +159,11 @@ fn report(prepared: &Prepared, manifest: &Manifest, has_later_tables: bool) {
             manifest.peer
         );
     }
+    if prepared.config.consensus.crdt().is_some() {
+        eprintln!(
+            "on any followers, run `state cleanup`: until then, they miss the removal of each pin from before this restore"
+        );
+    }
     if !manifest.other_peers.is_empty() {
         let otherwise = match prepared.config.consensus.kind() {
             ConsensusKind::Crdt => {

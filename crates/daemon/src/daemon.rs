@@ -42,7 +42,7 @@ pub use error::DaemonError;
 pub(crate) use https::{CERTIFICATES_FOLDER, HttpsSettings};
 pub(crate) use inputs::Inputs;
 pub use joining::Bootstrap;
-pub(crate) use late_mount::await_node_folder;
+pub(crate) use late_mount::await_mounts;
 pub(crate) use names::RECORDS_FOLDER;
 pub(crate) use public::{DHT_FOLDER, KEYS_FOLDER, PublicState, STATE_TOPIC};
 pub(crate) use public_file::read_public_file;
@@ -74,7 +74,7 @@ pub fn run(prepared: Prepared, bootstrap: &Bootstrap) -> Result<(), DaemonError>
     let result = runtime.block_on(async {
         let mut signals = StopSignal::listen().map_err(DaemonError::Runtime)?;
         tokio::select! {
-            () = await_node_folder(&prepared) => {}
+            () = await_mounts(&prepared) => {}
             _ = signals.next() => return Ok(Membership::Kept),
         }
         let peer = Box::pin(RunningPeer::start(&prepared, bootstrap)).await?;

@@ -86,6 +86,7 @@ pub fn init(
     options: &InitOptions,
     environment: &Environment,
 ) -> Result<Option<(Config, Identity, ExecutionLock)>, InitError> {
+    let options = &previous::with_its_kinds(options);
     if options.public && options.ipfs() != IpfsKind::Embedded {
         return Err(InitError::PublicKubo);
     }
@@ -213,7 +214,10 @@ pub fn init(
         identity.save(base)?;
         eprintln!("new identity written to {}", Identity::path(base).display());
     }
-    write_peerstore(base.join(&config.cluster.peerstore_file), &peers)?;
+    let peerstore = base.join(&config.cluster.peerstore_file);
+    if credentials.is_none() || !peers.is_empty() || !peerstore.exists() {
+        write_peerstore(peerstore, &peers)?;
+    }
     if source.is_some() {
         return Ok(None);
     }

@@ -65,7 +65,9 @@ async fn pinned(service: &Service, template: &PinRequest, answered: Bytes) -> By
     }
     let pinned = async {
         let cid = service.cluster.resolve(crate::pins::path(&imported.root.cid.cid)?).await?;
-        Ok::<_, ProxyError>(service.cluster.pin(pins::of(template, cid)).await?)
+        let pin = service.cluster.pin(pins::of(template, cid)).await?;
+        service.cluster.send_batch().await;
+        Ok::<_, ProxyError>(pin)
     };
     match pinned.await {
         Ok(_) => answered,

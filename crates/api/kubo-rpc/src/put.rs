@@ -108,7 +108,9 @@ impl RunningPut {
         for root in std::mem::take(&mut self.roots) {
             let pinned = async {
                 let cid = self.service.cluster.resolve(crate::pins::path(&root)?).await?;
-                Ok::<_, ProxyError>(self.service.cluster.pin(pins::of(template, cid)).await?)
+                let pin = self.service.cluster.pin(pins::of(template, cid)).await?;
+                self.service.cluster.send_batch().await;
+                Ok::<_, ProxyError>(pin)
             };
             pinned.await.map_err(|error| ErrorChain(&error).to_string())?;
         }

@@ -24,7 +24,7 @@ use crate::{
 };
 use background_task::Slow;
 use cluster_core::{
-    Cid, PinKey, UnixMillis,
+    Cid, PinKey,
     pinset::{
         TrackedState, TrackerRow,
         read::{self, Tracked, TrackedCursor},
@@ -102,7 +102,15 @@ impl Inventory {
                 json!(looks.try_any(std::future::ready).await?)
             }
             InventoryQuery::Presence(roots) => json!(self.presence(roots).await),
-            InventoryQuery::Removed { since, cids } => json!(self.removed(UnixMillis(since), cids).await?),
+            InventoryQuery::HadOtherPeer(daemon) => {
+                let (mut gone, running) = (self.pinset.holders().await?, self.roster.responding());
+                gone.retain(|peer| !running.contains(peer));
+                json!(
+                    gone.iter()
+                        .filter_map(|peer| self.roster.last_ping(peer).ipfs_id)
+                        .any(|id| id.to_string() == daemon)
+                )
+            }
             InventoryQuery::Uploads => json!(self.uploads().await?),
             InventoryQuery::LocalState => json!(self.local_state().await?),
             InventoryQuery::Strays => {

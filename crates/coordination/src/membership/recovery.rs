@@ -4,7 +4,7 @@
 mod untracked_pins;
 
 use super::inventory::{Inventory, LOST_STATE_REMEDY, LocalStates};
-use crate::{SyncStatus, sync::status::Changes};
+use crate::{SyncStatus, roster::inventory_query::InventoryQuery, sync::status::Changes};
 use cluster_core::{
     Backoff, UnixMillis,
     pinset::{
@@ -13,7 +13,7 @@ use cluster_core::{
     },
     ports::{BoxFuture, cluster_api::ApiError},
 };
-use cluster_runtime::round;
+use cluster_runtime::{now, round};
 use futures_util::future::join;
 use std::{
     sync::{
@@ -29,7 +29,7 @@ const RETRIES: Backoff = Backoff { first: Duration::from_millis(200), max: Durat
 /// How long a peer that knows of others may take to reach one, before it reports its state as lost.
 const TIME_TO_CONNECT: Duration = Duration::from_secs(30);
 
-/// Runs on every writer, and ends when nothing is left to do.
+/// Ends when nothing is left to do.
 pub struct Recovery {
     inventory: Arc<Inventory>,
     sync_status: Arc<SyncStatus>,
@@ -50,8 +50,44 @@ impl Recovery {
     pub fn run(self: Arc<Self>) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             let began = Instant::now();
+            match (self.inventory.roster.is_follower, self.has_node()) {
+                (true, true) => return self.track_daemon_pins().await,
+                // The pins in a volunteer's Kubo may be the volunteer's own.
+                (true, false) => return,
+                (false, false) => until_done(|| self.find_predecessor()).await,
+                (false, true) => {}
+            }
             join(until_done(|| self.establish(began)), self.track_daemon_pins()).await;
         })
+    }
+
+    fn has_node(&self) -> bool {
+        self.inventory.ipfs.kept_blocks().is_some_and(|kept| kept.roots().is_some())
+    }
+
+    /// A store in a new folder replaces another after all, if its Kubo has served a peer that is gone. Returns whether that
+    /// is decided.
+    async fn find_predecessor(&self) -> Result<bool, ApiError> {
+        let Inventory { roster, pinset, .. } = &*self.inventory;
+        let (origin, created) = pinset.view(store_origin::read).await?;
+        if origin != StoreOrigin::First || now().since(created) >= self.sync_status.config.patience {
+            return Ok(true);
+        }
+        let (Some(daemon), writers) = (roster.last_ping(&roster.local).ipfs_id, roster.some_writers()) else {
+            return Ok(false);
+        };
+        let mut has_answer = false;
+        for writer in writers {
+            let answer = InventoryQuery::HadOtherPeer(daemon.to_string()).put(roster, writer).await?;
+            has_answer |= answer.is_some();
+            if answer == Some(true) {
+                pinset
+                    .read(move |store| Ok(store_origin::begin(store, StoreOrigin::Replacement, created)?))
+                    .await?;
+                break;
+            }
+        }
+        Ok(has_answer)
     }
 
     /// Returns whether the origin of the store is final.

@@ -2,11 +2,13 @@
 //! declares it lost, so only evidence of a loss that the pinset hides stands in the way.
 
 use super::Membership;
+use crate::roster::inventory_query::{InventoryQuery, Root};
 use cluster_core::{
-    PeerId, PinKey,
+    Cid, PeerId, Pin,
     inventory::StateKind,
     ports::{cluster_api::ApiError, files_api::FilesApi},
 };
+use futures_util::future::join_all;
 use std::collections::BTreeMap;
 
 impl Membership {
@@ -40,13 +42,7 @@ impl Membership {
         let mut newest = BTreeMap::new();
         newest.extend(roots.into_iter().map(|root| (root.owner, root.cid)));
         for cid in newest.into_values() {
-            if self
-                .pin_service
-                .copies
-                .complete_among(&self.roster.staying(), &PinKey::from_cid(&cid))
-                .await
-                .is_empty()
-            {
+            if !self.has_copy(cid).await {
                 return Ok(Some(format!(
                     "it does not answer, and no running peer has a copy of its latest files (MFS root {cid}). Start it, or \
                      give them up with `cluster-ctl files rm`"
@@ -54,5 +50,20 @@ impl Membership {
             }
         }
         Ok(None)
+    }
+
+    /// A surplus copy counts too, as on a disk that was taken over from the dead peer.
+    async fn has_copy(&self, cid: Cid) -> bool {
+        let (pin, staying) = (Pin::new(cid), self.roster.staying());
+        let surplus_on = |peer: &PeerId| {
+            InventoryQuery::Surplus(Some(vec![Root::of(&pin)])).put::<Vec<Root>>(&self.roster, *peer)
+        };
+        !self.pin_service.copies.complete_among(&staying, &pin.key()).await.is_empty()
+            || join_all(staying.iter().map(surplus_on))
+                .await
+                .iter()
+                .flatten()
+                .flatten()
+                .any(|roots| !roots.is_empty())
     }
 }

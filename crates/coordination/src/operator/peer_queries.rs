@@ -3,10 +3,11 @@
 use super::Operator;
 use crate::{
     PeerQuery, PeerSettings,
+    pinset_reader::pages::PINS_PER_CALL,
     roster::{call_failed, peer_query::UNKNOWN_QUERY},
 };
 use cluster_core::{
-    PeerId,
+    PeerId, UnixMillis,
     ports::{
         cluster_api::ApiError,
         operator_api::{AuditEntry, AuditQuery, AuditTrail},
@@ -45,6 +46,13 @@ impl Operator {
             }
             PeerQuery::Awaited => serde_json::to_vec(&Box::pin(self.sync_status.awaited()).await),
             PeerQuery::Hello { process } => serde_json::to_vec(&self.duplicate_ids.on_hello(from, process)),
+            // Followers see every removal anyway.
+            PeerQuery::Removed { since, mut cids } => {
+                cids.truncate(PINS_PER_CALL);
+                serde_json::to_vec(
+                    &self.inventory.removed(UnixMillis(since), cids).await.map_err(call_failed)?,
+                )
+            }
             PeerQuery::Audit(_)
             | PeerQuery::Inventory(_)
             | PeerQuery::Share

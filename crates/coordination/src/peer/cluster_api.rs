@@ -44,6 +44,10 @@ impl ClusterApi for Peer {
         Ok(&self.operator)
     }
 
+    fn send_batch(&self) -> BoxFuture<'_, ()> {
+        Box::pin(self.pin_service.send_batch())
+    }
+
     fn tenants(&self) -> Result<&dyn TenantApi, ApiError> {
         Ok(&self.tenancy)
     }

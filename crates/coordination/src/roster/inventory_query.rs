@@ -35,13 +35,8 @@ pub enum InventoryQuery {
     LocalState,
     /// Answered with the daemon's pins that are not in the pinset.
     Strays,
-    /// Answered with those of the pins whose removal the peer has recorded.
-    Removed {
-        /// Earlier removals do not count. In milliseconds since 1970.
-        since: u64,
-        /// The CIDs of the pins.
-        cids: Vec<String>,
-    },
+    /// Answered with whether the IPFS daemon with this ID has served a holder that is not connected now.
+    HadOtherPeer(String),
     /// Has the peer fetch and keep all blocks of a pin that any peer has. Answered with the others.
     Salvage(Root),
     /// Has the peer read its copies, because another cannot fetch them.

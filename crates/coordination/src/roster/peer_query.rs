@@ -31,6 +31,13 @@ pub enum PeerQuery {
     Token([u8; 32]),
     /// Asks, for a follower, how many bytes these pins have.
     Sizes(Vec<String>),
+    /// Answered with those of the pins whose removal the peer has recorded.
+    Removed {
+        /// Earlier removals do not count. In milliseconds since 1970.
+        since: u64,
+        /// The CIDs of the pins.
+        cids: Vec<String>,
+    },
     /// Asks a follower what it holds.
     Share,
     /// About what the peer holds. Answered only to trusted peers.

@@ -351,7 +351,9 @@ impl Upload {
         if let Some(roots) = pinned.filter(|_| !self.request.no_pin) {
             let allocations = &if destinations.everywhere { Vec::new() } else { last.allocations.clone() };
             self.adding.pin_roots(&roots, self.sent_bytes, &self.request, allocations, &mut last).await?;
-            self.adding.pin_service.send_pin_of_upload(&last.allocations).await;
+            if last.allocations != [self.adding.roster.local] {
+                self.adding.pin_service.send_batch().await;
+            }
         }
         self.reservation = None;
         last.copies = Some(copies);

@@ -131,6 +131,11 @@ pub trait ClusterApi: MembershipApi + BrowseApi + AddApi + RepairApi {
         Err(ApiError::Unsupported { what: "this request" })
     }
 
+    /// Sends what `batching` holds back to another writer. For the pin of an upload that did not come by `add`.
+    fn send_batch(&self) -> BoxFuture<'_, ()> {
+        Box::pin(std::future::ready(()))
+    }
+
     /// Returns the operations that manage tenants.
     ///
     /// # Errors

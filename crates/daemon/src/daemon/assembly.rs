@@ -151,6 +151,7 @@ impl Assembly {
         // A follower gives no verdict, and has no state of its own to lose.
         if !config.cluster.follower_mode {
             new_store::classify(&*opened.store, content.node.as_ref(), has_run_before)
+                .await
                 .map_err(cluster_admin::StateError::from)?;
         }
         if content.public.is_some() {

@@ -138,13 +138,13 @@ impl Assembly {
         jobs.run_until_stop("tidying", OnEnd::Stop, tidy(self.opened.store.clone()));
         let release = BlockRelease { store: self.opened.store.clone(), ipfs: self.ipfs.clone() };
         jobs.run_until_stop("block release", OnEnd::Stop, release.run());
+        jobs.run_until_stop("recovery", OnEnd::Nothing, self.peer.recovery.clone().run());
         let on_end = if config.cluster.follower_mode { OnEnd::Stop } else { OnEnd::Nothing };
         jobs.run_until_stop("share", on_end, self.peer.share_keeper.clone().run());
         if config.cluster.follower_mode {
             // The jobs below change the pinset or check that others trust this peer. A follower needs neither.
             return;
         }
-        jobs.run_until_stop("recovery", OnEnd::Nothing, self.peer.recovery.clone().run());
         let trust_watch = TrustWatch {
             local: prepared.identity.id(),
             trust: self.trust.clone(),

@@ -8,16 +8,19 @@ use cluster_core::{
     ports::{Datastore, datastore::StoreError},
 };
 
-/// Looks for what every start leaves outside the store. Call this before the node is opened.
+/// Looks for traces of an earlier start outside the store. Call this before the node is opened.
 pub(super) fn has_run_before(Prepared { base, config, .. }: &Prepared) -> bool {
     match &config.embedded {
         Some(embedded) => base.join(&embedded.folder).join("index").exists(),
-        None => base.join(kubo_denylist::FILE).exists(),
+        // `init` writes a peerstore, so a folder without one was put together from saved files.
+        None => {
+            base.join(kubo_denylist::FILE).exists() || !base.join(&config.cluster.peerstore_file).exists()
+        }
     }
 }
 
 /// Records the origin of a new store, before any upload can reach the node.
-pub(super) fn classify(
+pub(super) async fn classify(
     store: &dyn Datastore,
     node: Option<&Node>,
     has_run_before: bool,
@@ -27,7 +30,9 @@ pub(super) fn classify(
     }
     let origin = match node {
         // Not its pins: it lists none without its index, or while a disk is missing.
-        Some(node) if node.figures().blocks > 0 => StoreOrigin::Lost,
+        Some(node) if node.figures().blocks > 0 || matches!(node.unknown_pins().await, Ok(Some(_))) => {
+            StoreOrigin::Lost
+        }
         _ if !has_run_before => StoreOrigin::First,
         Some(_) => StoreOrigin::WithoutContent,
         // Kubo may not run yet, so a job asks it.

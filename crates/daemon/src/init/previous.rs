@@ -1,7 +1,8 @@
 //! What becomes of the secret and the disks when `init` overwrites a configuration.
 
 use super::{InitOptions, is_secret_given};
-use cluster_config::{Config, Environment, NodeDisk};
+use cluster_config::{Config, Environment, IpfsKind, NodeDisk};
+use cluster_datastore::EngineKind;
 use cluster_runtime::say;
 
 /// Precedes Go's question, which scripts wait for and which does not say what is at stake.
@@ -12,6 +13,19 @@ pub(super) fn announce(options: &InitOptions) {
     say!(
         "All settings are written anew. That can replace the disks and the cluster secret, which is the key of backups. A copy of the file is kept."
     );
+}
+
+/// With a password, the flags that decide where the pins and the content are default to what the peer has.
+pub(super) fn with_its_kinds(options: &InitOptions) -> InitOptions {
+    let mut options = options.clone();
+    if let Some(old) = options.credentials_file.as_ref().and_then(|_| Config::stored(&options.base)) {
+        options.consensus.get_or_insert_with(|| old.consensus.name().to_owned());
+        options.ipfs = options.ipfs.or(old.embedded.as_ref().map(|_| IpfsKind::Embedded));
+        if old.datastore.engine == EngineKind::Sled {
+            options.datastore.get_or_insert_with(|| "sled".to_owned());
+        }
+    }
+    options
 }
 
 /// Keeps the secret and the disks unless others are given: whoever sets a password does not mean to lose them.

@@ -51,6 +51,9 @@ pub(super) async fn import(mut request: Request) -> Result<Output, CallError> {
             root: ImportedRoot { cid: Link { cid: root.to_string().into() }, pin_error_msg },
         }));
     }
+    if pins_roots {
+        request.service.cluster.send_batch().await;
+    }
     if let Some(wait) = ProvideWait::of(&request.service, &request.arguments) {
         wait.until_found(Vec::from_iter(provided)).await?;
     }

@@ -117,6 +117,9 @@ async fn put(request: &Request, recipe: Recipe) -> Result<Vec<(LongCid, usize)>,
         .map(|root| pin_wait::pin(&request.service, &*api, &request.head, pins::of(&template, root)))
         .buffered(pins::MAX_CONCURRENT);
     pinned.map_ok(drop).try_collect::<()>().await?;
+    if is_pinned {
+        request.service.cluster.send_batch().await;
+    }
     Ok(stored)
 }
 

@@ -72,7 +72,7 @@ impl Inventory {
     }
 
     /// Returns those of `cids` that have left the pinset after `since`.
-    pub(super) async fn removed(
+    pub(crate) async fn removed(
         &self,
         since: UnixMillis,
         cids: Vec<String>,

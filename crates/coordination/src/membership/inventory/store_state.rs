@@ -19,7 +19,7 @@ use tokio::time::timeout;
 const SAME_INCIDENT: Duration = Duration::from_hours(24);
 
 /// What the operator can do about a lost state.
-pub const LOST_STATE_REMEDY: &str = "stop the peer and run `cluster-service state restore` with a backup, or start it with \
+pub const LOST_STATE_REMEDY: &str = "stop the peer and run `cluster-service state restore` with a backup, or run `state cleanup` and start it with \
     --bootstrap and a peer that has the state. If the pinset is right as it is, stop the peer and run `cluster-service ipfs trust-pinset`";
 
 /// What a store says about the state of the cluster. Times are in milliseconds since 1970. The default is an established

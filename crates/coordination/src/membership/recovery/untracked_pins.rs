@@ -3,8 +3,10 @@
 
 use super::{Recovery, log_failure, until_done};
 use crate::{
-    membership::inventory::Inventory, pinset_reader::pages::PINS_PER_CALL,
-    roster::inventory_query::InventoryQuery, sync::status::Changes,
+    membership::inventory::Inventory,
+    pinset_reader::pages::PINS_PER_CALL,
+    roster::peer_query::{PeerQuery, is_unknown},
+    sync::status::Changes,
 };
 use cluster_core::{
     Cid, PeerId, PinKey,
@@ -50,14 +52,15 @@ impl Recovery {
 
     /// Returns whether the listing is done.
     async fn list_daemon_pins(&self) -> Result<bool, ApiError> {
-        let inventory = &self.inventory;
+        let (inventory, is_follower) = (&self.inventory, self.inventory.roster.is_follower);
         let state = inventory
             .pinset
             .view(|view| Ok((view.get(Tree::Meta, UNLISTED_KEY)?, store_origin::read(view)?.0)));
         match state.await? {
             (None, _) => return Ok(true),
             // Before the pinset has arrived, every pin would get a row.
-            (_, StoreOrigin::Replacement | StoreOrigin::Lost) => return Ok(false),
+            _ if is_follower && !*self.sync_status.in_touch().borrow() => return Ok(false),
+            (_, StoreOrigin::Replacement | StoreOrigin::Lost) if !is_follower => return Ok(false),
             _ => {}
         }
         let mut pages = inventory.daemon_pins();
@@ -104,20 +107,23 @@ impl Recovery {
                 self.commit(batch).await?;
             }
         }
-        *has_asked_others |= asks_others;
+        // A follower cannot be alone for good.
+        *has_asked_others |= asks_others && (asked.len() > 1 || !roster.is_follower);
         Ok(false)
     }
 
     async fn removed_among(&self, keys: &[PinKey], asked: &[PeerId]) -> Result<Vec<PinKey>, ApiError> {
-        let Inventory { roster, pinset, ipfs, .. } = &*self.inventory;
-        let is_node = ipfs.kept_blocks().is_some_and(|kept| kept.roots().is_some());
+        let Inventory { roster, pinset, .. } = &*self.inventory;
         // In Kubo, another program may have pinned what the cluster had removed earlier.
-        let since = if is_node { 0 } else { pinset.view(store_origin::read).await?.1.0 };
+        let since = if self.has_node() { 0 } else { pinset.view(store_origin::read).await?.1.0 };
         let query =
-            InventoryQuery::Removed { since, cids: keys.iter().map(|key| key.cid().to_string()).collect() };
+            PeerQuery::Removed { since, cids: keys.iter().map(|key| key.cid().to_string()).collect() };
         let mut removed = Vec::new();
         for peer in asked {
-            let cids: Vec<String> = query.clone().put(roster, *peer).await?.unwrap_or_default();
+            let cids: Vec<String> = match query.ask(roster.local, &*roster.calls(*peer)).await {
+                Err(error) if is_unknown(&error) => continue,
+                answer => answer?,
+            };
             removed.extend(cids.iter().filter_map(|cid| Some(PinKey::from_cid(&cid.parse::<Cid>().ok()?))));
         }
         Ok(removed)

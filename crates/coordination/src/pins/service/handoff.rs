@@ -2,7 +2,6 @@
 //! any moment (reference/copies.md#the-verdict-of-a-drain), and the pins of uploads that `batching` would hold back.
 
 use super::PinService;
-use cluster_core::PeerId;
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use tokio::sync::Mutex;
 
@@ -20,9 +19,9 @@ impl PinService {
         !self.roster.is_departing() || self.replicate().await
     }
 
-    /// Sends the pin of an upload at once. Without it, the copies on the other `holders` would be garbage.
-    pub(crate) async fn send_pin_of_upload(&self, holders: &[PeerId]) {
-        if self.batches && holders.iter().any(|peer| *peer != self.roster.local) {
+    /// Sends the pin of an upload at once. Without it, the copies on other peers would be garbage.
+    pub(crate) async fn send_batch(&self) {
+        if self.batches {
             // If no writer confirms it in time, it is on its way like any change without batching.
             Box::pin(self.replicate()).await;
         }

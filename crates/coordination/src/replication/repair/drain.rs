@@ -20,7 +20,7 @@ use cluster_core::{
 /// How many of the pins that are not in the pinset are named.
 const NAMED: usize = 1000;
 
-const DENIED: &str = "Kubo cannot copy a pin with content that `cluster-ctl deny ls` lists. `deny rm` lets it move, and \
+const DENIED: &str = "if a pin does not move: Kubo cannot copy content that `cluster-ctl deny ls` lists. `deny rm` lets it move, and \
     `pin rm --force` gives it up";
 
 fn pins(count: u64) -> String {
@@ -163,7 +163,7 @@ impl RepairService {
             && self.roster.rows().has::<Drains>(&peer);
         problems.extend(if is_safe { risk.damaged } else { self.problems_of_planner(&situation, &progress) });
         let has_kubo = !self.roster.last_ping(&peer).has_node(&peer);
-        if pins_left > 0 && !problems.is_empty() && has_kubo && !self.roster.takedowns.is_empty() {
+        if pins_left > 0 && has_kubo && !self.roster.takedowns.is_empty() {
             problems.push(Problem::general(DENIED));
         }
         let share = |bytes: u64, of: u64| {

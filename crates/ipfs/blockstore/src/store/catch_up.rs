@@ -4,7 +4,7 @@
 //! Each pack is one commit, so a start that is interrupted goes on where it was.
 
 use super::{
-    BlockStore, Result, file_failed,
+    BlockStore, Result, disk_marker, file_failed,
     ledger::Use,
     meta_number, pack_file,
     pack_scan::{Record, Scan},
@@ -12,6 +12,7 @@ use super::{
 };
 use super::{
     disk::{Disk, HOME, Io},
+    disk_list::unless_hanging,
     rows::{Location, Pack},
     survey::Survey,
 };
@@ -68,17 +69,25 @@ Ok(())
         }
         // A new index cannot tell what the missing disk has. That may be the root of a pin whose other blocks are here.
         let since = self.unknown_pins()?.map(|unknown| unknown.since);
-        if at_start
-            && self.disks.is_incomplete()
-            && (since.is_some()
-                || (meta_number(&*self.index, PINSET)?.is_none() && !self.disks.hides_packs()))
-        {
+        let is_new = meta_number(&*self.index, PINSET)?.is_none() && !self.disks.hides_packs();
+        let lacks_disk = self.disks.is_incomplete() && (since.is_some() || is_new);
+        if at_start && (lacks_disk || (is_new && self.has_foreign_disk())) {
             let mut batch = Batch::new();
-            batch.put(META, READ_DAMAGE, []);
+            if lacks_disk {
+                batch.put(META, READ_DAMAGE, []);
+            }
             batch.put(META, PINS_UNKNOWN, rows::number_row(since.unwrap_or_else(cluster_runtime::now).0));
             self.commit(batch, Durability::Flushed)?;
         }
         Ok(())
+    }
+
+    /// Returns whether a disk is refused for the marker of another peer. Beside a new index, that was probably this
+    /// machine's earlier peer, whose pinset is yet to be restored.
+    fn has_foreign_disk(&self) -> bool {
+        let mut folders =
+            self.disks.all.iter().filter(|disk| disk.id().is_none()).map(|disk| disk.config.folder.clone());
+        folders.any(|folder| unless_hanging(move || disk_marker::read(&folder)).is_ok())
     }
 
     /// Returns the number of blocks that are new to the index.

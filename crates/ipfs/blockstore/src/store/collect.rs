@@ -181,7 +181,7 @@ impl BlockStore {
         };
         let cause = format!(
             "no garbage was collected: the {what} {root} has lost the block {missing}, so it is not known which other \
-             blocks it needs. Wait until the block is fetched again, or remove the {what}"
+             blocks it needs. Wait until the block is fetched again or its disk is back, or remove the {what}"
         );
         Ok(Some(IpfsError::Storage { cause }))
     }

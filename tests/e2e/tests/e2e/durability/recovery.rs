@@ -186,7 +186,7 @@ fn nodes_recover_from_a_mistake_an_old_store_a_lost_disk_and_a_lost_machine() {
 }
 
 #[test]
-fn a_used_kubo_is_no_lost_state_but_a_deleted_store_is_until_the_operator_accepts_it() {
+fn a_used_kubo_is_no_lost_state_but_a_lost_folder_is_until_the_operator_accepts_it() {
     let mut fleet = Fleet::start("crdt", &[Kubo], &WATCHFUL);
     let kubo = fleet.members[0].ipfs.kubo.as_ref().unwrap();
     let own = kubo.add_random(1000).unwrap();
@@ -196,7 +196,7 @@ fn a_used_kubo_is_no_lost_state_but_a_deleted_store_is_until_the_operator_accept
     add_on(&fleet, 0);
     until_ok(&fleet.members[0], "ctl health content");
 
-    offline(&mut fleet.members[0], "rm -r peer/store");
+    offline(&mut fleet.members[0], "mv peer lost; mkdir peer; cp -p lost/identity.json lost/service.* peer");
     fleet.members[0].until_offers(1).unwrap();
     fleet.add(1, 1, &[0]);
     let peer = &mut fleet.members[0];
@@ -259,6 +259,8 @@ fn an_expiry_that_comes_back_is_postponed_or_announced() {
         until_ok(&peer, "test $(ctl pin ls | wc -l) = 2");
     }
     run(&peer, &format!("ctl ipfs gc; {keep}")).ok();
+    script_of(&peer, &token, &keep.replace(&own, &tenants)).ok();
+    until_ok(&peer, "test $(ctl pin ls | grep -c 'Exp: ∞') = 2");
     assert!(stored(&peer, &own).is_some() && stored(&peer, &tenants).is_some());
 
     assert!(
@@ -302,7 +304,68 @@ fn with_batching_an_upload_outlives_the_peer_that_took_it() {
     let batching =
         [("CLUSTER_CRDT_BATCHING_MAXBATCHSIZE", "500"), ("CLUSTER_CRDT_BATCHING_MAXBATCHAGE", "1h")];
     let mut fleet = Fleet::start("crdt", &[Node; 2], &batching);
+    let block = cluster_e2e::operator::run(&fleet.members[0], "", "echo block | ipfs block put --pin").ok();
+    fleet.members[1].until_pinned(&block).unwrap();
     let cid = fleet.add(1, 1, &[1]).remove(0);
     fleet.members[0].peer.kill().unwrap();
     fleet.members[1].until_pinned(&cid).unwrap();
+}
+
+#[test]
+fn a_data_disk_outlives_the_rest_of_its_machine() {
+    let disk = tempfile::tempdir().unwrap();
+    let disks = [WATCHFUL[0], ("CLUSTER_EMBEDDED_DISKS", disk.path().to_str().unwrap())];
+    let mut old = Fleet::start("crdt", &[Node], &disks);
+    old.members[0].until_offers(1).unwrap();
+    old.add(1, 1, &[0]);
+    until_ok(&old.members[0], "ctl health content; ctl backup --require-complete cluster.age");
+    stop(&mut old.members[0]);
+
+    let mut new = Fleet::start("crdt", &[Node], &disks);
+    new.files = old.files.clone();
+    let (peer, secret) = (&mut new.members[0], old.template.secret.as_ref().unwrap());
+    offline(peer, &format!("rm {}/cluster-disk", disks[1].1));
+    assert_lost(peer);
+    run(peer, "ctl ipfs gc --local").fails_with("no garbage was collected");
+    let backup = old.members[0].path("cluster.age");
+    offline(
+        peer,
+        &format!(
+            "CLUSTER_SECRET={secret} service state restore --force {backup:?}; service ipfs trust-pinset"
+        ),
+    );
+    peer.until_offers(1).unwrap();
+    new.ctl(&["peers", "rm", "--forget", old.id(0)]);
+    carry_on(&mut new);
+}
+
+#[test]
+fn a_new_peer_takes_over_the_pins_in_the_kubo_of_a_lost_one() {
+    let mut fleet = start("crdt", &[Node, Kubo]);
+    let removed = add_on(&fleet, 1);
+    stop(&mut fleet.members[1]);
+    let kubo = fleet.members.remove(1).ipfs.kubo.take().unwrap();
+    let mut heir = fleet.template.make(kubo, &[]).unwrap();
+    heir.peer.join(&[fleet.members[0].peer.swarm_address()]);
+    heir.peer.start().unwrap();
+    until_ok(&fleet.members[0], "ctl health content");
+    fleet.ctl(&["pin", "rm", "--no-status", &removed]);
+    heir.until("it is unpinned", || Ok(!heir.pinned("recursive")?.contains(&removed))).unwrap();
+}
+
+#[test]
+fn a_follower_that_is_cleaned_up_drops_what_was_removed_after_a_restore() {
+    let mut fleet = start("crdt", &[Node]);
+    let follower = fleet.members[0].add_peer(Node, &[("CLUSTER_FOLLOWERMODE", "true")]).unwrap();
+    let cid = fleet.add(1, -1, &[]).remove(0);
+    follower.until_pinned(&cid).unwrap();
+    fleet.members.push(follower);
+    run(&fleet.members[0], "ctl backup cluster.age").ok();
+    stop(&mut fleet.members[1]);
+    assert!(
+        offline(&mut fleet.members[0], "service state restore --force cluster.age").contains("followers")
+    );
+    fleet.ctl(&["pin", "rm", "--no-status", &cid]);
+    offline(&mut fleet.members[1], "service state cleanup --force");
+    until_gone(&fleet, &cid);
 }
