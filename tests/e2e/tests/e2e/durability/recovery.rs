@@ -103,6 +103,7 @@ fn carry_on(fleet: &mut Fleet) {
 
 fn start(consensus: &'static str, holders: &[Holder]) -> Fleet {
     let mut fleet = Fleet::start(consensus, holders, &WATCHFUL);
+    fleet.members[0].until_offers(holders.len()).unwrap();
     (0..holders.len()).for_each(|holder| _ = fleet.add(1, 1, &[holder]));
     until_ok(&fleet.members[0], "ctl health content; ctl backup --require-complete cluster.age");
     fleet
