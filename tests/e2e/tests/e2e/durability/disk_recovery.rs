@@ -74,23 +74,28 @@ fn pins_wait_for_a_late_disk_until_it_is_back_replaced_or_drained() {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn a_start_waits_for_the_mount_of_the_nodes_own_folder() {
+fn a_start_waits_for_the_mount_of_the_store_or_of_the_nodes_own_folder() {
     let Some(_own) = OwnNetwork::enter().unwrap() else { return };
+    mount_late("CLUSTER_EMBEDDED_FOLDER", "mounted-folder");
+    mount_late("CLUSTER_FJALL_FOLDER", "mounted-store");
+}
+
+fn mount_late(variable: &str, record: &str) {
     let (mounts, [a]) = Mounts::new(["a"]);
-    let mut peer = TestPeer::start(Node, &[("CLUSTER_EMBEDDED_FOLDER", &format!("{a}/blocks"))]).unwrap();
+    let mut peer = TestPeer::start(Node, &[(variable, &format!("{a}/folder"))]).unwrap();
     let cid = upload(&peer, &[random_bytes(1, 100)], "").remove(0);
-    let give_up = format!("rm {}/mounted-folder", peer.peer.base().display());
-    for (remedy, has_content) in [("mount --bind a.disk a", true), (&give_up, false)] {
+    let give_up = format!("rm {}/{record}", peer.peer.base().display());
+    for (remedy, is_whole) in [("mount --bind a.disk a", true), (&give_up, false)] {
         peer.peer.stop().unwrap();
         mounts.run("umount a");
-        let warnings = |peer: &TestPeer| peer.peer.log_text().matches("mounted-folder").count();
+        let warnings = |peer: &TestPeer| peer.peer.log_text().matches(record).count();
         let before = warnings(&peer);
         peer.peer.launch().unwrap();
         peer.until("it waits", || Ok(warnings(&peer) > before)).unwrap();
         assert_eq!(fs::read_dir(&a).unwrap().count(), 0);
         mounts.run(remedy);
         peer.peer.until_it_answers().unwrap();
-        assert_eq!(peer.own_blocks(&cid).is_ok(), has_content);
+        assert_eq!(peer.own_blocks(&cid).is_ok() && peer.ctl(&["pin", "ls", &cid]).is_ok(), is_whole);
     }
 }
 

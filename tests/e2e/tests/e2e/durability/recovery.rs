@@ -144,7 +144,13 @@ fn lose_all_stores_and_restore(consensus: &'static str, holder: Holder) -> Fleet
 #[test]
 fn kubos_are_restored_resynced_and_imported() {
     let mut fleet = lose_all_stores_and_restore("crdt", Kubo);
-    offline(&mut fleet.members[1], "service state cleanup --force");
+    let peer = &mut fleet.members[1];
+    stop(peer);
+    let kubo = peer.ipfs.kubo.as_mut().unwrap();
+    let repo = kubo.stop().map(|()| kubo.repo_path()).unwrap();
+    run(peer, &format!("cp -Rp {repo:?} saved; rm -r {repo:?}; cp -Rp saved {repo:?}")).ok();
+    peer.ipfs.kubo.as_mut().unwrap().run().unwrap();
+    offline(peer, "service state cleanup --force");
     carry_on(&mut fleet);
     rebuild(
         &mut fleet,
@@ -183,6 +189,27 @@ fn nodes_recover_from_a_mistake_an_old_store_a_lost_disk_and_a_lost_machine() {
     let mut lost = fleet.members.remove(1);
     lost.peer.kill().unwrap();
     fleet.ctl(&["peers", "rm", "--forget", lost.peer.id()]);
+    carry_on(&mut fleet);
+}
+
+#[test]
+fn nodes_recover_from_a_content_backup_a_lost_index_and_an_old_mistake() {
+    let mut fleet = start("crdt", &[Node; 2]);
+    run(
+        &fleet.members[1],
+        "mkdir saved; cp -p peer/identity.json peer/service.* saved; service ipfs backup saved/blocks",
+    )
+    .ok();
+    offline(&mut fleet.members[1], "rm -r peer; mv saved peer");
+    carry_on(&mut fleet);
+
+    let (cid, secret) = (fleet.files.keys().next().unwrap(), fleet.template.secret.as_ref().unwrap());
+    let from_spare_folder = format!(
+        "ctl pin rm --wait {cid}; mkdir spare; cd spare; CLUSTER_SECRET={secret} service init --ipfs embedded
+        service state restore --force ../cluster.age; service state export | grep {cid} | ctl pin add --from -"
+    );
+    run(&fleet.members[0], &from_spare_folder).ok();
+    offline(&mut fleet.members[1], "rm -r peer/blocks/index; service state crdt mark-dirty");
     carry_on(&mut fleet);
 }
 
