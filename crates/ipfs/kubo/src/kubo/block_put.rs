@@ -74,10 +74,12 @@ impl Kubo {
     }
 
     async fn put_batch(&self, batch: Batch, record: Option<&Record>) -> Result<(), IpfsError> {
-        self.check_supported().await?;
-        if let Some(record) = record {
-            let guard = batch.guard()?;
+        let guard = record.map(|_| batch.guard()).transpose()?;
+        if let Some((record, guard)) = record.zip(guard.as_ref()) {
             record.note(guard.cid).await?;
+        }
+        self.check_supported().await?;
+        if let Some(guard) = guard {
             self.pin_guard(guard).await?;
         }
         self.import(batch).await
