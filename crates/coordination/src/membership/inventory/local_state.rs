@@ -1,6 +1,9 @@
 //! The state of a peer that the pinset does not show, and how to ask for it (ADR 0029).
 
-use super::{Inventory, store_state::StoreState};
+use super::{
+    Inventory,
+    store_state::{KUBO_LIMIT, StoreState},
+};
 use crate::{
     SyncStatus,
     ownership::mfs::FreshRoot,
@@ -11,7 +14,7 @@ use crate::{
     },
 };
 use cluster_core::{
-    Cid, PeerId, PinDepth, PinKey,
+    Cid, PeerId, PinDepth, PinKey, UnixMillis,
     inventory::KuboState,
     naming,
     pinset::{
@@ -33,9 +36,6 @@ use tokio::time::timeout;
 /// A peer that takes longer to answer counts as silent.
 const ANSWER_LIMIT: Duration = Duration::from_secs(5);
 
-/// Shorter than that, so that a Kubo that hangs does not silence its peer.
-pub(super) const KUBO_LIMIT: Duration = Duration::from_secs(3);
-
 const ASKED_AT_ONCE: usize = 32;
 
 /// What a peer has that may be nowhere else. Its pins and copies are too many, and have their own inquiries.
@@ -53,7 +53,7 @@ pub(crate) struct LocalState {
     pub(crate) replaced_copies: u64,
     /// Whether it has tokens, tenants, names, or claims on its MFS roots.
     pub(crate) has_guarded_rows: bool,
-    pub(super) store: StoreState,
+    store: StoreState,
     pub(crate) kubo: KuboState,
     /// Why `kubo` is not known.
     pub(crate) kubo_error: Option<String>,
@@ -83,6 +83,11 @@ impl LocalState {
         let late = CallError::Timeout { method: "Cluster.Ask", after: ANSWER_LIMIT };
         timeout(ANSWER_LIMIT, ask).await.unwrap_or(Err(late))
     }
+
+    /// Returns whether the peer has content from before its store, and has not synced yet.
+    pub(crate) fn has_new_store(&self) -> bool {
+        self.store.lost_at().is_some()
+    }
 }
 
 impl LocalStates {
@@ -105,6 +110,19 @@ impl LocalStates {
             }
         }
         states
+    }
+
+    /// Lists the writers that have the state which a store created at `time` lacks.
+    pub(crate) fn covering(&self, time: UnixMillis) -> Vec<PeerId> {
+        self.answered.iter().filter(|(_, state)| state.store.covers(time)).map(|(peer, _)| *peer).collect()
+    }
+
+    /// Describes a writer that has lost a state which none of the others has.
+    pub(crate) fn lost_state(&self, roster: &Roster) -> Option<String> {
+        let is_gone = |time| self.covering(time).is_empty();
+        let (peer, state) =
+            self.answered.iter().find(|(_, state)| state.store.lost_at().is_some_and(is_gone))?;
+        Some(state.store.describe_loss(&roster.name_of(peer)))
     }
 }
 

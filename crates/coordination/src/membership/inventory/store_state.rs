@@ -1,9 +1,8 @@
 //! Decides whether a peer has lost its state, and whether another one still has it (ADR 0034).
 
-use super::{Inventory, LocalState, LocalStates, local_state::KUBO_LIMIT};
-use crate::roster::Roster;
+use super::Inventory;
 use cluster_core::{
-    PeerId, UnixMillis,
+    UnixMillis,
     pinset::{
         counters::Counters,
         removed,
@@ -14,6 +13,9 @@ use cluster_core::{
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use tokio::time::timeout;
+
+/// Shorter than the time that a peer has to answer, so that a Kubo that hangs does not silence its peer.
+pub(super) const KUBO_LIMIT: Duration = Duration::from_secs(3);
 
 /// Stores that were replaced within this time may have been lost together.
 const SAME_INCIDENT: Duration = Duration::from_hours(24);
@@ -33,6 +35,29 @@ pub(crate) struct StoreState {
     covers_since: u64,
     /// Whether the content may just as well be that of a Kubo that was in use before the cluster.
     may_be_new_cluster: bool,
+}
+
+impl StoreState {
+    pub(super) fn lost_at(&self) -> Option<UnixMillis> {
+        self.lost_at.map(UnixMillis)
+    }
+
+    pub(super) fn covers(&self, loss: UnixMillis) -> bool {
+        self.covers_since < loss.0
+    }
+
+    /// Describes the loss and its remedy for the peer `name`.
+    pub(super) fn describe_loss(&self, name: &str) -> String {
+        if self.may_be_new_cluster {
+            format!(
+                "the pinset is empty, but the Kubo of {name} has pins. In a new cluster, this ends with the first pin. Otherwise {LOST_STATE_REMEDY}"
+            )
+        } else {
+            format!(
+                "{name} has lost its state: its store is newer than its content. To get it back, {LOST_STATE_REMEDY}"
+            )
+        }
+    }
 }
 
 impl Inventory {
@@ -61,37 +86,5 @@ impl Inventory {
 
     pub(crate) async fn has_strays(&self) -> Result<bool, ApiError> {
         Ok(self.strays(1).await?.count > 0)
-    }
-}
-
-impl LocalState {
-    /// Returns whether the peer has content from before its store, and has not synced yet.
-    pub(crate) fn has_new_store(&self) -> bool {
-        self.store.lost_at.is_some()
-    }
-}
-
-impl LocalStates {
-    /// Lists the writers that have the state which a store created at `time` lacks.
-    pub(crate) fn covering(&self, time: UnixMillis) -> Vec<PeerId> {
-        let covering = self.answered.iter().filter(|(_, state)| state.store.covers_since < time.0);
-        covering.map(|(peer, _)| *peer).collect()
-    }
-
-    /// Describes a writer that has lost a state which none of the others has.
-    pub(crate) fn lost_state(&self, roster: &Roster) -> Option<String> {
-        let is_gone = |time| self.covering(UnixMillis(time)).is_empty();
-        let (peer, state) =
-            self.answered.iter().find(|(_, state)| state.store.lost_at.is_some_and(is_gone))?;
-        let name = roster.name_of(peer);
-        Some(if state.store.may_be_new_cluster {
-            format!(
-                "the pinset is empty, but the Kubo of {name} has pins. In a new cluster, this ends with the first pin. Otherwise {LOST_STATE_REMEDY}"
-            )
-        } else {
-            format!(
-                "{name} has lost its state: its store is newer than its content. To get it back, {LOST_STATE_REMEDY}"
-            )
-        })
     }
 }
