@@ -1,9 +1,9 @@
 //! The `api.https` section (reference/configuration.md#apihttps).
 
-use crate::{SecretText, notation::EabKey};
 use crate::{
+    SecretText,
     embedded::parsed,
-    notation::{ApiNames, AtLeast, CertificateNames, HttpsUrl, TcpAddresses},
+    notation::{ApiNames, AtLeast, CertificateNames, EabKey, HttpsUrl, TcpAddresses, decode_eab_key},
 };
 use cluster_core::Multiaddr;
 use cluster_core::naming::Secret;
@@ -60,12 +60,6 @@ pub struct HttpsConfig {
     pub ssl_cert_file: Option<PathBuf>,
     /// Private key of that certificate.
     pub ssl_key_file: Option<PathBuf>,
-}
-
-/// Authorities write it in either alphabet, with or without padding.
-pub(crate) fn decode_eab_key(text: &SecretText) -> Option<Secret> {
-    let text = text.expose().trim().trim_end_matches('=').replace('+', "-").replace('/', "_");
-    data_encoding::BASE64URL_NOPAD.decode(text.as_bytes()).ok().map(Secret)
 }
 
 impl HttpsConfig {

@@ -220,7 +220,7 @@ notations! {
         write(value) => value.as_ref().map(|(text, _)| text),
     }
     EabKey: Secret as Option<SecretText> {
-        read(text: SecretText) => crate::https::decode_eab_key(&text).map(|_| Some(text))
+        read(text: SecretText) => decode_eab_key(&text).map(|_| Some(text))
             .ok_or_else(|| wrong("an invalid value (not shown)", "base64")),
         write(value) => value,
     }
@@ -320,4 +320,10 @@ pub enum TrustedPeers {
     Everyone,
     /// Only this peer and the listed peers.
     Only(Vec<PeerId>),
+}
+
+/// Authorities write the key for external account binding in either alphabet, with or without padding.
+pub(crate) fn decode_eab_key(text: &SecretText) -> Option<cluster_core::naming::Secret> {
+    let text = text.expose().trim().trim_end_matches('=').replace('+', "-").replace('/', "_");
+    data_encoding::BASE64URL_NOPAD.decode(text.as_bytes()).ok().map(cluster_core::naming::Secret)
 }

@@ -8,6 +8,7 @@ mod declared;
 mod floor;
 mod rows;
 mod seal_keys;
+mod staged;
 pub mod stored;
 mod trusting;
 mod watch;
@@ -20,6 +21,8 @@ pub use floor::{Floor, Floors};
 pub(crate) use rows::decode_version;
 pub use rows::{Rows, Version, Write};
 pub use seal_keys::SealKeys;
+pub use staged::staged_row;
+pub(crate) use staged::staged_version;
 pub use trusting::Voucher;
 pub use watch::Watch;
 

@@ -6,7 +6,7 @@ use cluster_core::{
     PeerId, PinKey,
     pinset::{RowReader, RowWriter, Staged, mutation::Mutation},
     ports::datastore::{StoreError, Tree},
-    tables::{Change, Rows, Seals, stored},
+    tables::{Change, Rows, Seals, staged_row},
 };
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use sha2::{Digest, Sha256};
@@ -58,7 +58,7 @@ impl CrdtBackend {
             let removal = PendingRow::Remove { since: mutation.now, observed: Vec::new(), heads: Vec::new() };
             self.set_pending(mutation, pin, Some(removal))?;
         }
-        if let Some(keys) = stored::staged_row::<Seals>(mutation.staged, &mutation.local)?
+        if let Some(keys) = staged_row::<Seals>(mutation.staged, &mutation.local)?
             && let Some(sealed) = seal(&mutation.local, &keys.0[0], rows)
         {
             let key = [WAITING, pin.as_bytes(), &Sha256::digest(&sealed)[..16]].concat();
@@ -97,7 +97,7 @@ impl CrdtBackend {
     ) -> Result<(), StoreError> {
         for (author, nonce, text) in sealed.iter().filter(|_| !self.is_follower).filter_map(|one| split(one))
         {
-            let keys = stored::staged_row::<Seals>(mutation.staged, &author)?;
+            let keys = staged_row::<Seals>(mutation.staged, &author)?;
             if let Some(rows) = keys.and_then(|keys| keys.0.iter().find_map(|key| open(key, nonce, text))) {
                 mutation.changes.extend(Change::from(rows).stage(mutation.staged)?);
             }

@@ -367,7 +367,8 @@ impl Draft<'_> {
             .map(|claim| (claim.name(), claim.encode()))
             .chain(deleted.map(|claim| (claim.name(), Vec::new())))
         {
-            let old = if self.noted.contains(&name) { stored::staged_version(staged, &name)? } else { None };
+            let old =
+                if self.noted.contains(&name) { crate::tables::staged_version(staged, &name)? } else { None };
             match old.filter(|old| !old.val.is_empty()) {
                 Some(Version { marker, .. }) => noted.push((name, Version { val, marker })),
                 None => written.push((name, Version { val, marker })),

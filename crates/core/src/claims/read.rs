@@ -9,7 +9,7 @@ use crate::{
     Pin, PinKey, UnixMillis,
     pinset::{
         self,
-        search::{PinSearch, SearchOrder},
+        search::query::{PinSearch, SearchOrder},
     },
     ports::consensus::Etag,
     ports::datastore::{Cursor, MAX_PAGE, Row, Snapshot, StoreError, Tree, prefix_end},

@@ -11,7 +11,7 @@ use crate::{
     PeerId,
     pinset::Staged,
     ports::datastore::{MAX_PAGE, StoreError, Tree},
-    tables::{Claims, Names, Records, Row, Table, stored},
+    tables::{Claims, Names, Records, Row, Table, staged_row, staged_version},
 };
 
 /// Computes the entries of `subjects`.
@@ -39,8 +39,7 @@ fn listed(view: &Staged, list: List, by: &[u8], limit: usize) -> Result<Vec<Stri
 
 fn of_claim(view: &Staged, name: &str) -> Result<Vec<Vec<u8>>, StoreError> {
     let row = name[Claims::SPEC.prefix.len()..].to_owned();
-    let claim =
-        stored::staged_row::<Claims>(view, &row)?.filter(|claim| is_of_name(claim) && claim.is_listed());
+    let claim = staged_row::<Claims>(view, &row)?.filter(|claim| is_of_name(claim) && claim.is_listed());
     let needing = |then: &[u8]| listed(view, List::Needing, &[name.as_bytes(), then].concat(), MAX_PAGE);
     Ok(match claim {
         Some(claim) if needing(&[0])?.is_empty() => {
@@ -62,7 +61,7 @@ fn of_key(view: &Staged, key: &PeerId) -> Result<Vec<Vec<u8>>, StoreError> {
     let mut entries = Vec::from_iter(records.iter().skip(1).map(|row| List::Expiries.entry(&[0; 8], row)));
     let mut newest = None;
     if let Some(row) = records.first()
-        && let Some(version) = stored::staged_version(view, &[Records::SPEC.prefix, row].concat())?
+        && let Some(version) = staged_version(view, &[Records::SPEC.prefix, row].concat())?
         && let Some(record) = KeptRecord::decode(&version.val)
     {
         // The row of a followed key outlasts its record, because the next one inherits `served`.
@@ -77,7 +76,7 @@ fn of_key(view: &Staged, key: &PeerId) -> Result<Vec<Vec<u8>>, StoreError> {
         newest = split_record_key(row).map(|(_, sequence)| (sequence, record));
     }
     for row in &names {
-        let due = stored::staged_row::<Names>(view, row)?.and_then(|name| renewal(&name, newest.as_ref()));
+        let due = staged_row::<Names>(view, row)?.and_then(|name| renewal(&name, newest.as_ref()));
         entries.extend(due.map(|time| List::Renewals.entry(&time.to_be_bytes(), row)));
     }
     Ok(entries)

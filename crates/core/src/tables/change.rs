@@ -51,7 +51,7 @@ impl Change {
             let mut floor = stored::staged_floor(staged, spec)?;
             let mut raised = self.floors.get(spec.prefix).cloned().unwrap_or_default();
             for (name, theirs) in self.rows.iter().filter(is_ours) {
-                let ours = stored::staged_version(staged, name)?;
+                let ours = super::staged_version(staged, name)?;
                 if let Some(new) = merged(name, ours.as_ref(), theirs)
                     && (ours.is_some() || !floor.covers(theirs))
                 {
@@ -61,7 +61,7 @@ impl Change {
                 raised.0.entry(theirs.marker.1).or_default();
             }
             for (name, gone) in self.gone.iter().filter(is_ours) {
-                if stored::staged_version(staged, name)?.as_ref() == Some(gone) {
+                if super::staged_version(staged, name)?.as_ref() == Some(gone) {
                     feed.extend(stored::replace(staged, name, Some(gone), None)?);
                 }
             }

@@ -5,6 +5,7 @@ use super::{
     ALL, Audience, Claims, Floor, Floors, Rows, Spec, Table, Tombstones, Version, Write,
     floor::{dropping, is_covered},
     rows::{VERSION, decode_version as decode, live, name_of, write_version},
+    staged_version,
 };
 use crate::{
     PeerId, UnixMillis,
@@ -186,18 +187,6 @@ pub fn overwrite(
         (None, None) => staged.delete(Tree::Tables, key),
     }
     Ok(None)
-}
-
-pub(crate) fn staged_version(staged: &Staged, name: &str) -> Result<Option<Version>, StoreError> {
-    Ok(staged.get(Tree::Tables, name.as_bytes())?.and_then(|row| decode(&row)))
-}
-
-/// Reads the row under `key`.
-///
-/// # Errors
-/// When the store fails.
-pub fn staged_row<T: Table>(staged: &Staged, key: &T::Key) -> Result<Option<T::Row>, StoreError> {
-    Ok(staged_version(staged, &name_of::<T>(key))?.as_ref().and_then(live::<T>))
 }
 
 /// Reads the row under `key`.

@@ -26,7 +26,7 @@ const COMMANDS: [(&str, Handler); 47] = [
     ("block/put", |request| Box::pin(put::block(request))),
     ("block/stat", |request| Box::pin(block::stat(request))),
     ("cat", |request| Box::pin(files::cat(request))),
-    ("commands", |_| Box::pin(async { Ok(describe::commands()) })),
+    ("commands", |_| Box::pin(async { Ok(describe::commands(names())) })),
     ("config", |request| Box::pin(async move { describe::config(&request) })),
     ("config/show", |request| Box::pin(async move { Ok(Output::object(&describe::whole_config(&request))) })),
     ("dag/export", |request| Box::pin(dag::export(request))),

@@ -4,9 +4,10 @@ use super::{
     dag_walk::{DagWalk, MAX_DISTINCT},
     error::CallError,
     output::Output,
+    path::as_root,
     provide_wait::ProvideWait,
     request::Request,
-    storing::{MAX_ROOTS, Storing, as_root, store},
+    storing::{MAX_ROOTS, Storing, store},
 };
 use crate::{answer::line, pins};
 use cluster_api_server::admission::auth::cluster_for;

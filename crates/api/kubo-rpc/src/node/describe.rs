@@ -14,10 +14,10 @@ const OTHER_CALLS: [&str; 8] =
     ["add", "pin/add", "pin/ls", "pin/rm", "pin/update", "repo/gc", "repo/stat", "version"];
 
 /// Lists only what works, since programs look here before they use a feature.
-pub(super) fn commands() -> Output {
+pub(super) fn commands(names: impl Iterator<Item = &'static str>) -> Output {
     let command = |name: &str, below: Vec<Value>| json!({"Name": name, "Subcommands": below, "Options": []});
     let mut groups = BTreeMap::<_, Vec<_>>::new();
-    for path in super::commands::names().chain(OTHER_CALLS) {
+    for path in names.chain(OTHER_CALLS) {
         let mut words = path.split('/');
         groups
             .entry(words.next().unwrap_or_default())

@@ -5,10 +5,10 @@ use super::{
     error::{CallError, NamingError},
     keyring::{Keyring, SELF},
     output::{Output, within},
+    path::as_root,
     path::{ContentPath, Root},
     request::Request,
     resolve::{all_steps, lookup_deadline, one_step},
-    storing::as_root,
 };
 use crate::answer::line;
 use cluster_api_server::ipns_limits::{LEAST_LIFETIME_OF_TENANT, LIFETIME, TTL};

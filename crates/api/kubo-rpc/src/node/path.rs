@@ -113,3 +113,8 @@ impl ContentPath {
 pub(super) fn below(names: &[String]) -> String {
     names.iter().flat_map(|name| ["/", name]).collect()
 }
+
+pub(super) fn as_root(cid: &LongCid) -> Result<cluster_core::Cid, CallError> {
+    cid_format::shorten(cid)
+        .ok_or(CallError::Usage("the CID is too long to be pinned: pin a block that links to it"))
+}

@@ -5,8 +5,9 @@ use super::{
     error::CallError,
     multicodec,
     output::Output,
+    path::as_root,
     request::Request,
-    storing::{MAX_ROOTS, as_root, store},
+    storing::{MAX_ROOTS, store},
 };
 use crate::{answer::line, pins};
 use cluster_api_server::admission::auth::cluster_for;

@@ -3,7 +3,7 @@
 use super::{
     Node,
     error::CallError,
-    path::{ContentPath, Found},
+    path::{ContentPath, Found, as_root},
 };
 use crate::{arguments::Arguments, cid_base::CidBase, error::ProxyError, piped_arguments, service::Service};
 use axum::body::Body;
@@ -41,7 +41,7 @@ impl Request {
     /// Returns the block to which `path` leads, after one search at most.
     pub(crate) async fn resolve(&mut self, path: &str) -> Result<cid::Cid, CallError> {
         self.ignore_denylists();
-        super::storing::as_root(&self.find(path).await?.cid)
+        as_root(&self.find(path).await?.cid)
     }
 
     pub(super) fn is_offline(&self) -> bool {

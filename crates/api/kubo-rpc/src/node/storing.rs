@@ -14,15 +14,12 @@ use cluster_api_server::{
         pieces::{KeptAttributes, pieces},
     },
 };
-use cluster_core::{
-    Cid,
-    ports::{
-        BoxStream,
-        add_api::{AddInputError, AddPiece},
-        content::{ContentBlock, MAX_BLOCK, UploadMessage},
-        ipfs_connector::IpfsError,
-        tenant_api::Reservation,
-    },
+use cluster_core::ports::{
+    BoxStream,
+    add_api::{AddInputError, AddPiece},
+    content::{ContentBlock, MAX_BLOCK, UploadMessage},
+    ipfs_connector::IpfsError,
+    tenant_api::Reservation,
 };
 use cluster_unixfs::{Block, LongCid, cid_format};
 use futures_util::{StreamExt, TryStreamExt, future::try_join, stream};
@@ -115,9 +112,4 @@ impl Storing<'_> {
     async fn send(&mut self, message: UploadMessage) -> Result<(), CallError> {
         self.node.send(message).await.or(Err(CallError::Cancelled))
     }
-}
-
-pub(super) fn as_root(cid: &LongCid) -> Result<Cid, CallError> {
-    cid_format::shorten(cid)
-        .ok_or(CallError::Usage("the CID is too long to be pinned: pin a block that links to it"))
 }

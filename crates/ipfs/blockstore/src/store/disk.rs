@@ -2,7 +2,7 @@
 //!
 //! A thread that is stuck in the kernel cannot be stopped. So each disk has threads of its own, and callers stop waiting for them.
 
-use super::{PACKS_FOLDER, disk_marker, prefetch::Prefetch, quota::Quota};
+use super::{PACKS_FOLDER, disk_marker, prefetch::Prefetch};
 use crate::{NodeConfig, NodeDisk};
 use parking_lot::Mutex;
 use rustix::{fs::StatVfsMountFlags, io::Errno};
@@ -106,6 +106,14 @@ pub(super) struct State {
     retry_at: u64,
     /// The tick at which its grace period began.
     left_at: u64,
+}
+
+/// A limit that only a failed write has shown.
+pub(super) struct Quota {
+    /// The bytes of the disk's packs; `None` until the failed write is undone.
+    pub(super) bytes: Option<u64>,
+    pub(super) cause: String,
+    pub(super) probed: Instant,
 }
 
 impl Drop for Disk {

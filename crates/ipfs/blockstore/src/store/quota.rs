@@ -3,7 +3,7 @@
 
 use super::{
     BlockStore,
-    disk::{Disk, Io},
+    disk::{Disk, Io, Quota},
     disks::DISK_RESERVE,
 };
 use std::{
@@ -17,14 +17,6 @@ const PROBE_EVERY: Duration = Duration::from_secs(15);
 
 /// More than a batch of an upload, so that it does not fit where that has failed.
 const PROBE_BYTES: u64 = 8 << 20;
-
-/// A limit that only a failed write has shown.
-pub(super) struct Quota {
-    /// The bytes of the disk's packs; `None` until the failed write is undone.
-    pub(super) bytes: Option<u64>,
-    pub(super) cause: String,
-    probed: Instant,
-}
 
 impl Disk {
     pub(super) fn on_full(&self, cause: &dyn std::fmt::Display) {

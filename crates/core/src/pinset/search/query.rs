@@ -1,0 +1,116 @@
+//! The conditions and the order of a search for pins.
+
+use crate::{Pin, PinKindFilter, UnixMillis, claims::Owner};
+use sha2::{Digest, Sha256};
+
+/// A query. A pin matches when it meets every condition that is given.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PinSearch {
+    /// The pin types to include in the results.
+    pub kinds: PinKindFilter,
+    /// The name must be exactly this.
+    pub name: Option<String>,
+    /// The name must begin with this.
+    pub name_prefix: Option<String>,
+    /// The name must have this in it, whatever the case of its letters. No index helps with that.
+    pub name_part: Option<String>,
+    /// The same, in the name, in that of a tenant who has the pin, or in that tenant's name for it.
+    pub text: Option<String>,
+    /// Only this tenant's pins. The other conditions are then about its claims.
+    pub tenant: Option<Owner>,
+    /// Entries that the metadata must have.
+    pub metadata: Vec<(String, String)>,
+    /// Matches pins created at or after this time.
+    pub created_from: Option<UnixMillis>,
+    /// Matches pins created before this time.
+    pub created_before: Option<UnixMillis>,
+    /// The order in which the pins are returned.
+    pub order: SearchOrder,
+    /// Which time of a pin the conditions and the order refer to.
+    pub time: PinTime,
+}
+
+/// One of the two times of a pin. They differ once it was edited.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum PinTime {
+    /// When the present version was created.
+    #[default]
+    Timestamp,
+    /// When the CID was first pinned.
+    FirstPinned,
+}
+
+impl PinTime {
+    pub(super) fn of(self, pin: &Pin) -> Option<UnixMillis> {
+        match self {
+            Self::Timestamp => pin.timestamp,
+            Self::FirstPinned => pin.created_second(),
+        }
+        .map(crate::UnixSeconds::millis)
+    }
+}
+
+/// The sort order of search results.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum SearchOrder {
+    /// The cheapest order: index order if the search uses an index, otherwise binary CID order.
+    #[default]
+    Any,
+    /// Latest first; pins without a time of creation are left out.
+    Newest,
+    /// Earliest first; pins without a time of creation are left out.
+    Oldest,
+    /// By name. Only the claims of a tenant can be sorted so.
+    Name,
+    /// By size. Only the claims of a tenant can be sorted so.
+    Largest,
+}
+
+impl Default for PinSearch {
+    fn default() -> Self {
+        Self {
+            kinds: PinKindFilter::ALL,
+            name: None,
+            name_prefix: None,
+            name_part: None,
+            text: None,
+            tenant: None,
+            metadata: Vec::new(),
+            created_from: None,
+            created_before: None,
+            order: SearchOrder::Any,
+            time: PinTime::Timestamp,
+        }
+    }
+}
+
+pub(super) fn contains(name: &str, part: &str) -> bool {
+    name.to_lowercase().contains(&part.to_lowercase())
+}
+
+impl PinSearch {
+    /// Returns whether the query filters by nothing but pin type, and requests no particular order.
+    pub fn is_all(&self) -> bool {
+        *self == Self { kinds: self.kinds, time: self.time, ..Self::default() }
+    }
+
+    /// Returns whether a pin matches.
+    pub fn matches(&self, pin: &Pin) -> bool {
+        let options = &pin.options;
+        let created = self.time.of(pin);
+        self.kinds.matches(pin.kind)
+            && self.name.as_ref().is_none_or(|name| *name == options.name)
+            && self.name_prefix.as_ref().is_none_or(|prefix| options.name.starts_with(prefix.as_str()))
+            && self.name_part.iter().chain(&self.text).all(|part| contains(&options.name, part))
+            && self.metadata.iter().all(|(key, value)| options.metadata.get(key) == Some(value))
+            && self.created_from.is_none_or(|from| created.is_some_and(|at| at >= from))
+            && self.created_before.is_none_or(|before| created.is_some_and(|at| at < before))
+    }
+
+    /// Hashes the query, together with any other parameters that affect the results (`also`). Pagination cursors embed
+    /// this hash so that they cannot be reused with a different query.
+    pub fn digest(&self, also: &str) -> [u8; 8] {
+        let digest = Sha256::digest(format!("{self:?} {also}"));
+        std::array::from_fn(|at| digest[at])
+    }
+}
