@@ -52,9 +52,11 @@ const fn fractions_of_roots<const N: usize>(degree: u32) -> [u32; N] {
     words
 }
 
-/// Returns the SIMD registers to hash in; `None` if the processor's SHA instructions are faster.
+/// Returns the SIMD registers to hash in; `None` if `sha2` is faster.
 fn registers() -> Option<Arch> {
     match Arch::new() {
+        // A development build optimises `sha2`, but not this crate, where each SIMD instruction is then a call.
+        _ if cfg!(debug_assertions) => None,
         #[cfg(target_arch = "x86_64")]
         arch @ Arch::V4(_) => Some(arch),
         #[cfg(target_arch = "x86_64")]
