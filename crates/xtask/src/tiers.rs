@@ -1,6 +1,7 @@
 //! `cargo xtask test`: runs a tier of tests, and names what this machine lacks for it (docs/contributing.md#tests).
 
 mod needs;
+mod nextest;
 mod programs;
 mod report;
 mod tier;
@@ -13,6 +14,7 @@ use crate::{
 use programs::TestProgram;
 use report::Report;
 use std::{
+    collections::BTreeMap,
     path::Path,
     process::{Command, ExitCode},
 };
@@ -31,7 +33,9 @@ const CHECKING_BENCHMARKS: [(&str, &[&str]); 4] =
     after_help = "Exit status: 0 if all passed, 1 if something failed, 2 if the machine lacks something."
 )]
 pub(crate) struct Options {
-    tier: Tier,
+    /// One or more, separated by commas
+    #[arg(required = true, num_args = 1, value_delimiter = ',', action = clap::ArgAction::Set)]
+    tiers: Vec<Tier>,
     /// Run only the tests whose names contain one of these
     filters: Vec<String>,
     /// As in .ci/run: run only a slice of soak, and accept the lack of what .ci/run cannot install
@@ -41,7 +45,7 @@ pub(crate) struct Options {
 
 impl Options {
     fn includes(&self, tier: Tier) -> bool {
-        self.tier == tier || self.tier == Tier::All
+        self.tiers.contains(&tier) || self.tiers.contains(&Tier::All)
     }
 
     fn matches(&self, name: &str) -> bool {
@@ -55,11 +59,7 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
         let mut command = cargo(&["test", "--workspace", "--no-fail-fast", "--"]);
         report.step("cargo test --workspace", &[], || process::run(command.args(&options.filters)))?;
     }
-    for tier in [Tier::E2e, Tier::Interop, Tier::Soak] {
-        if options.includes(tier) && !(tier == Tier::Soak && options.gate) {
-            run_tests(tier, &options.filters, &mut report)?;
-        }
-    }
+    run_tests(options, &mut report)?;
     if options.includes(Tier::E2e) && options.matches("playwright") {
         let mut npm = Command::new("npm");
         npm.arg("test")
@@ -73,38 +73,36 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
     report.finish(options.gate)
 }
 
-/// Runs the `#[test]` functions of a tier.
-fn run_tests(tier: Tier, filters: &[String], report: &mut Report) -> Result<()> {
-    let mut programs = TestProgram::build()?;
-    programs.sort_by(|one, other| one.name.cmp(&other.name));
-    let folder = cargo::target()?.join("debug");
-    for program in programs {
-        let mut selected = Vec::new();
-        for (name, reason) in program.tests(filters)? {
-            let class = classify(&program.package, &reason).map_err(|error| format!("{name}: {error}"))?;
-            if class.is_some_and(|(its_tier, needs)| its_tier == tier && report.can_run(&name, &needs)) {
-                selected.push(name);
+/// Runs the `#[test]` functions of the tiers e2e and interop in one pool, and then those of soak.
+fn run_tests(options: &Options, report: &mut Report) -> Result<()> {
+    let tiers = [Tier::E2e, Tier::Interop, Tier::Soak];
+    let tiers = Vec::from_iter(
+        tiers.into_iter().filter(|tier| options.includes(*tier) && !(*tier == Tier::Soak && options.gate)),
+    );
+    if tiers.is_empty() {
+        return Ok(());
+    }
+    let (mut pooled, mut soak) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
+    for program in TestProgram::build()? {
+        for (name, reason) in program.tests(&options.filters)? {
+            match classify(&program.package, &reason).map_err(|error| format!("{name}: {error}"))? {
+                Some((tier, needs)) if tiers.contains(&tier) && report.can_run(&name, &needs) => match tier {
+                    Tier::Soak => soak.entry(program.name.clone()).or_default().push(name),
+                    _ => pooled.push(name),
+                },
+                _ => {}
             }
         }
-        if selected.is_empty() {
-            continue;
-        }
-        let mut command = if tier == Tier::Soak {
-            let mut command =
-                cargo(&["test", "--release", "--workspace", "--features=all-tiers", "--test", &program.name]);
-            // Each of these tests loads the whole machine.
-            command.args(["--", "--nocapture", "--test-threads=1"]);
-            command
-        } else {
-            let mut command = program.command();
-            // Otherwise each test that runs in a process of its own would call Cargo.
-            command.env("SUITE_BIN_DIR", &folder);
-            command
-        };
-        command.args(["--include-ignored", "--exact"]).args(&selected);
-        report.step(&format!("{} ({} tests)", program.name, selected.len()), &[], || {
-            process::run(&mut command)
-        })?;
+    }
+    if !pooled.is_empty() {
+        report.step(&format!("{} tests", pooled.len()), &["nextest"], || nextest::run(&pooled))?;
+    }
+    for (program, tests) in soak {
+        let mut command =
+            cargo(&["test", "--release", "--workspace", "--features=all-tiers", "--test", &program]);
+        // Each of these tests loads the whole machine.
+        command.args(["--", "--nocapture", "--test-threads=1", "--include-ignored", "--exact"]).args(&tests);
+        report.step(&format!("{program} ({} tests)", tests.len()), &[], || process::run(&mut command))?;
     }
     Ok(())
 }

@@ -4,6 +4,7 @@ use crate::ports::{free_ports, loopback};
 use anyhow::{Context, Result, bail, ensure};
 use parking_lot::Mutex;
 use std::{
+    env,
     ffi::OsStr,
     fs::{self, File},
     io::{BufRead, BufReader, Write as _},
@@ -128,7 +129,7 @@ impl Service {
             started: Instant::now(),
             reader: None,
             log: Arc::default(),
-            log_file: None,
+            log_file: log_file_of(base, id)?,
         })
     }
 
@@ -428,6 +429,17 @@ impl Drop for Service {
         // Ignore the error: `drop` has no way to handle a failed kill.
         let _ = self.kill();
     }
+}
+
+/// Returns where `cargo xtask test` wants a peer's log. It is written as it comes, since a test may be killed at its time limit.
+fn log_file_of(base: &Path, id: &str) -> Result<Option<PathBuf>> {
+    let (Some(logs), Some(test)) = (env::var_os("CLUSTER_TEST_LOGS"), env::var_os("NEXTEST_TEST_NAME"))
+    else {
+        return Ok(None);
+    };
+    let folder = Path::new(&logs).join(test);
+    fs::create_dir_all(&folder)?;
+    Ok(Some(folder.join(format!("{}-{id}.log", base.file_name().unwrap_or_default().display()))))
 }
 
 /// Returns a wrapper command that shifts a program's clock by `offset`, with the library of Debian's `faketime`.

@@ -34,6 +34,7 @@ static NEEDS: &[Need] = &[
         "IPFS_0_12_BIN, the path of `ipfs` of go-ipfs 0.12.2",
         r#"test -x "$IPFS_0_12_BIN""#,
     ),
+    tool("nextest", "cargo-nextest", "cargo nextest --version"),
     tool("c++", "a C++ compiler", "command -v c++"),
     given(
         "go-cluster",
@@ -41,19 +42,24 @@ static NEEDS: &[Need] = &[
         r#"test -x "$CLUSTER_GO_BIN/ipfs-cluster-service""#,
     ),
     given(
-        "earlier-release",
-        "CLUSTER_BEFORE_BIN, a folder with cluster-service 0.2.0",
+        "release-0.2",
+        "CLUSTER_BEFORE_BIN, a folder with cluster-service 0.2.0; see `cargo xtask upgrade --from 0.2`",
         r#"test -x "$CLUSTER_BEFORE_BIN/cluster-service""#,
     ),
     given(
-        "last-release",
-        "CLUSTER_LAST_BIN, a folder with cluster-service 0.3.0",
+        "release-0.3",
+        "CLUSTER_LAST_BIN, a folder with cluster-service 0.3.0; see `cargo xtask upgrade --from 0.3`",
         r#"test -x "$CLUSTER_LAST_BIN/cluster-service""#,
     ),
     given(
         "release-0.4",
-        "CLUSTER_0_4_BIN, a folder with cluster-service 0.4.0",
+        "CLUSTER_0_4_BIN, a folder with cluster-service 0.4.0; see `cargo xtask upgrade --from 0.4`",
         r#"test -x "$CLUSTER_0_4_BIN/cluster-service""#,
+    ),
+    given(
+        "release-0.5",
+        "CLUSTER_0_5_BIN, a folder with cluster-service 0.5.0; see `cargo xtask upgrade`",
+        r#"test -x "$CLUSTER_0_5_BIN/cluster-service""#,
     ),
     given(
         "gateway-suite",

@@ -35,7 +35,7 @@ impl TestProgram {
         })
     }
 
-    pub(super) fn command(&self) -> Command {
+    fn command(&self) -> Command {
         let mut command = Command::new(&self.executable);
         command.current_dir(&self.package);
         command

@@ -52,6 +52,7 @@ impl Report {
         if lacking.is_empty() && self.steps.is_empty() {
             return Err("no test of this tier matches".into());
         }
+        println!("=== summary");
         for (need, skipped) in &lacking {
             println!("{} not run for lack of {}", skipped.len(), need.remedy);
             if skipped.len() <= LISTED {

@@ -20,7 +20,6 @@ use std::{
     path::PathBuf,
     time::{Duration, Instant},
 };
-use tokio::sync::{Mutex, MutexGuard};
 
 /// Timeout for conditions that must eventually hold. It is long, because the gossip heartbeat is 10 s and a dozen
 /// daemons may share two cores.
@@ -28,9 +27,6 @@ pub(crate) const LIMIT: Duration = Duration::from_secs(120);
 
 /// Polling interval while waiting for a condition.
 const POLL: Duration = Duration::from_millis(300);
-
-/// Serializes the mixed-cluster tests, because a small machine cannot run the daemons of several clusters at once.
-static TURN: Mutex<()> = Mutex::const_new(());
 
 /// A cluster of Go peers and ours, with their Kubos and network namespaces. Field order matters: `machines` must be
 /// dropped after the processes that run in the namespaces.
@@ -46,7 +42,6 @@ pub(crate) struct MixedCluster {
     folder: tempfile::TempDir,
     /// The network namespaces in which the peers and Kubos run.
     pub(crate) machines: TwoSides,
-    _turn: MutexGuard<'static, ()>,
 }
 
 impl MixedCluster {
@@ -58,7 +53,6 @@ impl MixedCluster {
         let go = GoPrograms::given()?;
         let ours = Programs::build()?;
         let binary = KuboBinary::find_or_build(None)?;
-        let turn = TURN.lock().await;
         let count = plan.go + plan.ours;
         let machines = TwoSides::build_in(plan.network, u8::try_from(count + plan.spare)?, 0)?;
         let started = Instant::now();
@@ -71,7 +65,7 @@ impl MixedCluster {
         }
         let ctls = [go.ctl, ours.ctl];
         let secret = random_secret()?;
-        let mut cluster = Self { peers: Vec::new(), kubos, ctls, secret, folder, machines, _turn: turn };
+        let mut cluster = Self { peers: Vec::new(), kubos, ctls, secret, folder, machines };
         for (number, family) in families(plan).into_iter().enumerate() {
             let program = match family {
                 Family::Go => &go.service,

@@ -7,8 +7,8 @@ use std::path::PathBuf;
 
 /// `CLUSTER_BEFORE_BIN` names a folder with the `cluster-service` of a release that cannot reconcile.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs earlier-release"]
-async fn a_cluster_is_upgraded_peer_by_peer_and_pruned_only_then() {
+#[ignore = "needs release-0.2"]
+async fn a_cluster_is_upgraded_from_0_2_and_pruned_only_then() {
     let before = PathBuf::from(std::env::var_os("CLUSTER_BEFORE_BIN").unwrap()).join("cluster-service");
     let mut peers = with_mocks();
     let mut first = imported(&peers, "first", 6000, 0).await;

@@ -47,13 +47,13 @@ fn upgrade_peer_by_peer(consensus: &'static str) {
 }
 
 #[test]
-#[ignore = "needs last-release"]
-fn the_merkle_crdt_is_upgraded_peer_by_peer() {
+#[ignore = "needs release-0.3"]
+fn the_merkle_crdt_is_upgraded_from_0_3() {
     upgrade_peer_by_peer("crdt");
 }
 
 #[test]
-#[ignore = "needs last-release"]
-fn raft_is_upgraded_peer_by_peer() {
+#[ignore = "needs release-0.3"]
+fn raft_is_upgraded_from_0_3() {
     upgrade_peer_by_peer("raft");
 }

@@ -1,4 +1,4 @@
-//! Tenants, names and MFS go on working through a rolling upgrade from 0.4.0.
+//! Tenants, names and MFS go on working through a rolling upgrade from 0.4.0 or 0.5.0.
 
 use cluster_e2e::{
     operator::{PINNING, answer, json, run, script, tenant, until_prints},
@@ -80,8 +80,9 @@ impl Customer {
     }
 }
 
-fn upgrade_peer_by_peer(consensus: &'static str) {
-    let old = PathBuf::from(std::env::var_os("CLUSTER_0_4_BIN").unwrap()).join("cluster-service");
+/// `variable` names the folder with the old program.
+fn upgrade_peer_by_peer(variable: &str, consensus: &'static str) {
+    let old = PathBuf::from(std::env::var_os(variable).unwrap()).join("cluster-service");
     let brisk = [("CLUSTER_MONITORPINGINTERVAL", "3s"), ("CLUSTER_RAFT_SNAPSHOTTHRESHOLD", "32")];
     let first = TestPeer::start_program(&old, consensus, Node, &brisk).unwrap();
     let fleet = Cluster::around(first, &[Node; 2], &brisk).unwrap();
@@ -101,6 +102,11 @@ fn upgrade_peer_by_peer(consensus: &'static str) {
         }
         for (number, peer) in peers.iter().enumerate() {
             customers.iter().for_each(|customer| customer.check(peer, number));
+            // An upgraded store is no new one, and an old peer's answers raise no doubt.
+            if step > number {
+                let is_sure = || Ok(run(peer, "", "ctl health content; ctl backup cluster.age").code == 0);
+                peer.until("it gives a verdict and a backup", is_sure).unwrap();
+            }
         }
     }
     let claims = customers.iter().map(Customer::claims).sum::<usize>();
@@ -123,12 +129,24 @@ fn upgrade_peer_by_peer(consensus: &'static str) {
 
 #[test]
 #[ignore = "needs release-0.4"]
-fn tenants_work_while_the_merkle_crdt_is_upgraded() {
-    upgrade_peer_by_peer("crdt");
+fn tenants_work_while_the_merkle_crdt_is_upgraded_from_0_4() {
+    upgrade_peer_by_peer("CLUSTER_0_4_BIN", "crdt");
 }
 
 #[test]
 #[ignore = "needs release-0.4"]
-fn tenants_work_while_raft_is_upgraded() {
-    upgrade_peer_by_peer("raft");
+fn tenants_work_while_raft_is_upgraded_from_0_4() {
+    upgrade_peer_by_peer("CLUSTER_0_4_BIN", "raft");
+}
+
+#[test]
+#[ignore = "needs release-0.5"]
+fn tenants_work_while_the_merkle_crdt_is_upgraded_from_0_5() {
+    upgrade_peer_by_peer("CLUSTER_0_5_BIN", "crdt");
+}
+
+#[test]
+#[ignore = "needs release-0.5"]
+fn tenants_work_while_raft_is_upgraded_from_0_5() {
+    upgrade_peer_by_peer("CLUSTER_0_5_BIN", "raft");
 }
