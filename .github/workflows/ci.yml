@@ -34,11 +34,22 @@ jobs:
           cache-dependency-path: tests/fixtures/kubo/go.sum
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: apt-get update -qq && apt-get install -y -qq procps python3-venv
-      # .ci/run installs two older Kubos from conda-forge.
+      # .ci/run installs its tools and two older Kubos from conda-forge.
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
       - run: .ci/run
+
+  advisories:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      # The gate checks licences and sources. This needs a network, for the RustSec database.
+      - run: cargo install --locked cargo-deny --version 0.19.0
+      - run: cargo deny --locked check advisories
 
   packages:
     runs-on: ubuntu-24.04

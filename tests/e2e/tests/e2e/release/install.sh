@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # The life of the Debian package. packages.rs runs this in a copy of the system; never run it on a machine itself.
 [ "${IN_A_COPY:-}" = yes ] || exit 1
 set -eux
@@ -16,6 +17,7 @@ chmod 755 /usr/bin/systemctl
 # Starts the unit's command as the unit's user, with its environment.
 start() {
     setting() { sed -n "s/^$1=//p" $unit; }
+    # shellcheck disable=SC2046 # ExecStart is a command with its arguments.
     setpriv --reuid "$(setting User)" --regid "$(setting Group)" --clear-groups env "$(setting Environment)" $(setting ExecStart) &
     peer=$!
     until cluster-ctl pin ls >/dev/null 2>&1; do kill -0 $peer && sleep 0.3 || exit 1; done

@@ -1,8 +1,9 @@
+# shellcheck shell=bash disable=SC2086 # The variables hold CIDs.
 # Each line must succeed, and print the same with Kubo and with the embedded node. `ipfs` is Kubo's command line. `rpc` is
 # curl, which shows the JSON itself and starts faster. With `refused`, only the status must agree.
 refused() { test "$(rpc "$@" -o /dev/null -w '%{http_code}')" = 500; }
 mkdir -p site/deep/empty many; echo hello >site/a.txt; cp site/a.txt 'site/deep/é <b>'; : >site/nil; seq 9000 >site/deep/long
-ln -s a.txt site/link; echo long >site/$(printf 'n%.0s' {1..150}); for n in {1..60}; do echo $n >many/$n; done
+ln -s a.txt site/link; echo long >"site/$(printf 'n%.0s' {1..150})"; for n in {1..60}; do echo $n >many/$n; done
 LOST=bafkreigaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa
 # A new Kubo has pinned the empty folder.
 mkdir empty; ipfs add -rQ empty
@@ -23,7 +24,7 @@ ipfs block put --pin --mhtype=sha2-512 --mhlen=24 --cid-base=base36 <site/a.txt
 for options in format=v0 f=protobuf format=cbor cid-codec={git-raw,0x71,nothing} mhtype={identity,blake2b-256} 'mhtype=blake3&mhlen=100' 'f=v0&cid-codec=json'; do rpc "block/put?$options" -F file=@site/a.txt; done
 for options in mhlen={4,33} mhtype={md5,nothing} 'f=v0&mhtype=sha1'; do refused "block/put?$options" -F file=@site/a.txt; echo $?; done
 head -c 2097153 /dev/zero >big; refused block/put -F file=@big && ipfs block put --allow-big-block big
-echo '{"zz":[1,-2,65536,9223372036854775807,1.0,0.1,-0.0,1e21,562949953421312.25,2.98023223876953125e-8,1.5e-7,2.2250738585072011e-308,null,true],"aaa":{"y":{},"x":[]},"b":"é\b\n\"<\u2028\ud83d\ude00"}' >plain
+printf '%s\n' '{"zz":[1,-2,65536,9223372036854775807,1.0,0.1,-0.0,1e21,562949953421312.25,2.98023223876953125e-8,1.5e-7,2.2250738585072011e-308,null,true],"aaa":{"y":{},"x":[]},"b":"é\b\n\"<\u2028\ud83d\ude00"}' >plain
 echo '{"site":{"/":"'$SITE'"},"in":{"list":[5,{"/":"'$V1'"}]},"bytes":{"/":{"bytes":"aGk"}},"no":{"/":1}}' >linking
 DOC=$(ipfs dag put --pin linking) && echo $DOC
 TEXT=$(ipfs dag put --store-codec=dag-json --hash=sha3-256 <linking) && echo $TEXT
@@ -35,7 +36,7 @@ rpc block/get?arg=$PB | rpc dag/put?input-codec=dag-pb -F file=@-
 echo '{"payload":"AXESIIlVZVHDkmZ5zFLHLhgqVhkFakcnQJ7pOibQWtcnyhH0","signatures":[{"protected":"eyJhbGciOiJFZERTQSJ9","signature":"-_9J","header":{"kid":"a"}}]}' >jws
 echo '{"ciphertext":"3XqLW28NHP-raqW8vMfIHOzko4N3IRaR","iv":"PSWIuAyO8CpevzCL","protected":"e30","tag":"WZAMBblhzDCsQWOAKdlkSA","recipients":[{"encrypted_key":"AQI"}]}' >jwe
 for cid in $(ipfs dag put --store-codec=dag-jose jws jwe); do echo $cid; rpc dag/get?arg=$cid; done
-for bytes in '\xa2\x61b\x01\x61a\x02' '\xf9\x3e\x00' '\xfa\x3f\xc0\x00\x00' '\x1b\xff\xff\xff\xff\xff\xff\xff\xff' '\x62\xff\xfe' '\xf7'; do printf $bytes | rpc 'dag/put?input-codec=dag-cbor' -F file=@-; done
+for bytes in '\xa2\x61b\x01\x61a\x02' '\xf9\x3e\x00' '\xfa\x3f\xc0\x00\x00' '\x1b\xff\xff\xff\xff\xff\xff\xff\xff' '\x62\xff\xfe' '\xf7'; do printf %b $bytes | rpc 'dag/put?input-codec=dag-cbor' -F file=@-; done
 for text in '' '[1}' '1 2' '{"a":1,"a":2}' '{"/":"nothing"}' 1e999 99999999999999999999; do echo "$text" | refused dag/put -F file=@-; echo $?; done
 for codec in raw json cbor dag-pb dag-jose nothing; do refused "dag/put?store-codec=$codec" -F file=@linking; echo $?; done
 
@@ -47,7 +48,7 @@ printf '%s\n' $SITE/a.txt $MANY/7 | ipfs cat -o 4 -l 3
 ! ipfs cat $SITE
 ! ipfs --offline cat $LOST
 for query in $SITE/{no,no/a} $MANY/no nothing /ipfs $SITE/a.txt\&{offset=-1,length=-1,offset=99,length=0}; do rpc "cat?arg=$query"; done
-rpc "cat?arg=$SITE/a.txt" -o /dev/null -D - | tr A-Z a-z | grep -E '^(content-type|x-content-length|x-stream-output):' | sort
+rpc "cat?arg=$SITE/a.txt" -o /dev/null -D - | tr '[:upper:]' '[:lower:]' | grep -E '^(content-type|x-content-length|x-stream-output):' | sort
 ipfs get -o got $V1 && diff -r --no-dereference got site && find got -printf '%p %m\n' | sort
 ipfs get -o dated $DATED && find dated -printf '%p %m %T@\n' | sort
 ipfs get $MANY && diff -r $MANY many
