@@ -50,7 +50,11 @@ if [ "$(id -u)" = 0 ] && id ipfs >/dev/null 2>&1; then
     find "$folder/" ! -user ipfs -exec chown -h ipfs:ipfs {} + 2>/dev/null || true
     node_folders "$@" | while IFS= read -r disk; do
         case $disk in /*) ;; *) disk=$folder/$disk ;; esac
-        give_disk "$disk" 2>/dev/null || true
+        # A disk that hangs must not keep the peer from starting with the others.
+        { give_disk "$disk" || true; } 2>/dev/null &
+        tenths=0
+        while kill -0 $! 2>/dev/null && [ $((tenths += 1)) -le 100 ]; do sleep 0.1; done
+        [ "$tenths" -le 100 ] || echo "$disk is slow: its files go to the user ipfs in the background" >&2
     done
     exec setpriv --reuid=ipfs --regid=ipfs --init-groups "$0" "$@"
 fi

@@ -48,14 +48,21 @@ fn a_password_changes_only_the_password() {
     assert_eq!(read(&base, "peerstore"), "/dnsaddr/cluster.example\n");
 
     // A script's variables still reach the file.
-    ok(&base, "init -f --credentials-file -", &[("CLUSTER_PEERNAME", "renamed")], "ann:word");
+    ok(&base, "init -f --credentials-file -", &[("CLUSTER_EMBEDDED_FOLDER", "elsewhere")], "ann:word");
+    let said = ok(&base, "init -f --credentials-file -", &[("CLUSTER_PEERNAME", "renamed")], "ann:word");
+    assert!(said.contains("these settings have changed: cluster.peername\n"), "{said}");
     assert!(
-        ["renamed", "[consensus.raft]", SECRET, &disk]
-            .iter()
-            .all(|part| read(&base, "service.toml").contains(part))
+        ["renamed", "elsewhere", "[consensus.raft]", SECRET, &disk].iter().all(|part| read(
+            &base,
+            "service.toml"
+        )
+        .contains(part))
     );
     let said = ok(&base, "init -f", &[], "");
     assert!(said.contains("secret was replaced") && said.contains(&disk), "{said}");
+    assert!(said.contains("passwords of the APIs were removed"), "{said}");
+    fs::write(base.join("service.toml"), "typo = 1").unwrap();
+    assert!(ok(&base, "init -f --credentials-file -", &[], "ann:word").contains("only in the kept copy"));
 }
 
 #[test]

@@ -8,10 +8,11 @@ use crate::{
     fill::fill_from_rows,
     left_behind::{self, Stored},
     old_states,
-    opened::{OpenedState, origin_of_copy, set_up},
+    opened::{OpenedState, set_up},
     progress::Progress,
 };
 use cluster_config::{Config, ConsensusKind, Environment, Prepared};
+use cluster_core::pinset::store_origin::{self, StoreOrigin};
 use cluster_core::{
     backup,
     ports::datastore::{Cursor, Datastore, Row, Snapshot, Tree},
@@ -43,7 +44,12 @@ fn convert(prepared: &Prepared, opened: OpenedState, wanted: ConsensusKind) -> R
     }
     let building = opened.generations.build(BuildPurpose::Convert { consensus: wanted.name().to_owned() })?;
     let store = building.store()?;
-    set_up(&*store, &opened.path, &prepared.identity.id(), origin_of_copy(&*opened.store)?)?;
+    set_up(&*store, &opened.path, &prepared.identity.id(), StoreOrigin::Established)?;
+    // Copying does not bring a lost state back.
+    let (origin, created) = store_origin::read(&*opened.store.snapshot()?)?;
+    if !matches!(origin, StoreOrigin::Established | StoreOrigin::First) {
+        store_origin::begin(&*store, origin, created)?;
+    }
     let count = {
         let view = opened.store.long_snapshot()?;
         let rows = backup::parts().into_iter().flat_map(|(tree, cursor)| rows(&*view, tree, cursor));

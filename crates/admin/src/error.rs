@@ -14,6 +14,9 @@ pub enum StateError {
     /// The store cannot be opened.
     #[error(transparent)]
     Open(#[from] OpenError),
+    /// The disk of the store is missing.
+    #[error(transparent)]
+    NotMounted(#[from] crate::NotMounted),
     /// Reading from or writing to the store failed.
     #[error("{0}{cause}", cause = Cause(.0))]
     Store(#[from] StoreError),

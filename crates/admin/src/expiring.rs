@@ -3,7 +3,7 @@
 use cluster_api_types::Timestamp;
 use cluster_core::{
     PinKey, UnixSeconds,
-    backup::expiry::POSTPONED_BY,
+    backup::expiry::{self, POSTPONED_BY},
     ports::datastore::{Cursor, Datastore, MAX_PAGE, StoreError, Tree},
 };
 use cluster_runtime::now;
@@ -22,18 +22,24 @@ pub(crate) struct Expiring {
 
 impl Expiring {
     pub(crate) fn count(store: &dyn Datastore) -> Result<Self, StoreError> {
-        let (mut cursor, mut found, now) = (Cursor::all(Tree::ByExpiry), Self::default(), now().seconds());
+        let (mut cursor, mut found) = (Cursor::all(Tree::ByExpiry), Self::default());
         while !cursor.is_done() {
             for (index, _) in cursor.next_page(store, MAX_PAGE)? {
                 let Some((seconds, key)) = index.split_first_chunk() else { continue };
-                let at = UnixSeconds(u64::from_be_bytes(*seconds));
-                (found.total, found.expired) = (found.total + 1, found.expired + u64::from(at <= now));
-                if found.first.len() < NAMED {
-                    found.first.extend(PinKey::from_bytes(key).map(|key| (at, key)));
-                }
+                let Ok(key) = PinKey::from_bytes(key) else { continue };
+                found.add(UnixSeconds(u64::from_be_bytes(*seconds)), key);
             }
         }
+        expiry::visit_hidden(store, |at, key| found.add(at, key))?;
         Ok(found)
+    }
+
+    fn add(&mut self, at: UnixSeconds, key: PinKey) {
+        self.total += 1;
+        self.expired += u64::from(at <= now().seconds());
+        self.first.push((at, key));
+        self.first.sort_by_key(|(at, _)| *at);
+        self.first.truncate(NAMED);
     }
 
     pub(crate) fn with_postponed(self, postponed: u64) -> Self {

@@ -84,6 +84,7 @@ impl OpenedState {
         (base, config, id): Owner<'_>,
         beside_go: BesideGo,
     ) -> Result<Self, StateError> {
+        crate::late_mount::check_store(base, config)?;
         let go_folder = go_store::find(base, &config.go_stores);
         if let (Some(folder), BesideGo::Refuse, false) = (&go_folder, beside_go, path.exists()) {
             return Err(go_store::refuse(folder.clone(), config.consensus.kind()));
@@ -201,14 +202,6 @@ pub(crate) fn set_up(
     make_ready(store, path, peer)?;
     go_store::accept_empty(store)?;
     Ok(begin(store, origin)?)
-}
-
-/// Returns the origin of a store with the state of `source`. Copying does not bring a lost state back.
-pub(crate) fn origin_of_copy(source: &dyn Datastore) -> Result<StoreOrigin, StoreError> {
-    Ok(match store_origin::read(&*source.snapshot()?)?.0 {
-        StoreOrigin::First => StoreOrigin::Established,
-        other => other,
-    })
 }
 
 /// Upgrades `store` to the current format and records `peer` as its owner. Fails if another peer already owns it.

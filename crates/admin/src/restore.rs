@@ -46,6 +46,7 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
     backup.verify()?;
 
     let path = prepared.base.join(&prepared.config.datastore.folder);
+    crate::late_mount::check_store(&prepared.base, &prepared.config)?;
     let generations = Generations::open(&path, options(&prepared.config))?;
 
     let building = generations.build(BuildPurpose::Restore { source: source.display().to_string() })?;

@@ -42,6 +42,7 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
     }
     let path = prepared.base.join(&config.datastore.folder);
     let had_store = path.exists();
+    crate::late_mount::check_store(&prepared.base, &prepared.config)?;
     let generations = Generations::open(&path, options(config))?;
     let building = generations.build(BuildPurpose::Restore { source: source.display().to_string() })?;
     let store = building.store()?;

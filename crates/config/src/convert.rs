@@ -109,7 +109,7 @@ impl Conversion {
             ConfigFormat::Json => (config.to_toml(), ConfigFormat::Toml),
         };
         let (again, _) = Config::from_text(&text, path, format, &nothing)?;
-        let keys = differences(&config, &again);
+        let keys = config.differences(&again);
         if !keys.is_empty() {
             return Err(ConvertError::Lost { keys, format });
         }
@@ -123,17 +123,19 @@ impl Conversion {
     }
 }
 
-/// Lists the keys and sections in which two configurations differ.
-pub(crate) fn differences(one: &Config, other: &Config) -> Vec<String> {
-    let (one, other) = (one.sections(), other.sections());
-    let has = |sections: &[Section], path: &str| sections.iter().any(|section| section.path == path);
-    let value = |sections: &[Section], path: &str| {
-        let mut keys = sections.iter().flat_map(|section| &section.keys);
-        keys.find(|key| key.path == path).map(|key| key.value.clone()).unwrap_or_default()
-    };
-    let sections = table::SECTIONS.iter().map(|section| section.path.as_str());
-    let sections = sections.filter(|path| has(&one, path) != has(&other, path)).map(str::to_owned);
-    let keys = table::keys().map(|key| &key.path);
-    let keys = keys.filter(|path| value(&one, path) != value(&other, path)).cloned();
-    sections.chain(keys).collect()
+impl Config {
+    /// Lists the keys and sections in which two configurations differ.
+    pub fn differences(&self, other: &Self) -> Vec<String> {
+        let (one, other) = (self.sections(), other.sections());
+        let has = |sections: &[Section], path: &str| sections.iter().any(|section| section.path == path);
+        let value = |sections: &[Section], path: &str| {
+            let mut keys = sections.iter().flat_map(|section| &section.keys);
+            keys.find(|key| key.path == path).map(|key| key.value.clone()).unwrap_or_default()
+        };
+        let sections = table::SECTIONS.iter().map(|section| section.path.as_str());
+        let sections = sections.filter(|path| has(&one, path) != has(&other, path)).map(str::to_owned);
+        let keys = table::keys().map(|key| &key.path);
+        let keys = keys.filter(|path| value(&one, path) != value(&other, path)).cloned();
+        sections.chain(keys).collect()
+    }
 }

@@ -1,8 +1,7 @@
 //! Gives the APIs of an existing configuration other users, and changes nothing else (reference/access.md#passwords).
 
 use crate::{
-    Config, ConfigError, Environment, Origin, convert::differences, edit, loading::read_entries,
-    passwords::parse_users, source,
+    Config, ConfigError, Environment, Origin, edit, loading::read_entries, passwords::parse_users, source,
 };
 use cluster_runtime::{PRIVATE, replace_keeping_copy};
 use serde_json::json;
@@ -74,7 +73,7 @@ impl PasswordChange {
         }
         let loaded = Config::from_layers(&text, &path, format, environment)?;
         let has_other_overrides = !Config::from_layers(&text, &path, format, &Environment::default())
-            .is_ok_and(|file| differences(&file.config, &loaded.config).iter().all(|key| key.contains(KEY)));
+            .is_ok_and(|file| file.config.differences(&loaded.config).iter().all(|key| key.contains(KEY)));
         let overridden_by = loaded.origins.into_iter().filter_map(|(key, origin)| match origin {
             Origin::Variable(name) if key.contains(KEY) => Some(name),
             _ => None,

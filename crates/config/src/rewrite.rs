@@ -46,7 +46,9 @@ impl Config {
                 config.to_json(loaded.go_stores.first().unwrap_or(&GO_STORES[0]))
             }
         };
-        replace_keeping_copy(&path, PRIVATE, new.as_bytes())
+        // The file may be a link.
+        path.canonicalize()
+            .and_then(|target| replace_keeping_copy(&target, PRIVATE, new.as_bytes()))
             .map_err(|source| RewriteError::Write { path: path.clone(), source })?;
         tracing::info!(target: "config", "changed {what} in {}", path.display());
         Ok(())

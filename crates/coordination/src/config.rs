@@ -180,6 +180,8 @@ pub struct PeerSettings {
     pub collaborative: bool,
     /// Whether it has lost its state, and has found no peer to get it from.
     pub has_lost_state: bool,
+    /// Whether its store refuses writes.
+    pub store_failing: bool,
     /// The random number of its process.
     pub process: u64,
     /// The IDs that it knows two processes to use.

@@ -128,6 +128,11 @@ impl Roster {
             || self.last_ping(peer).report.is_some_and(|report| report.ipfs_down || report.ipfs_stalled)
     }
 
+    /// Returns whether the store of another peer refuses writes.
+    pub(crate) fn has_failing_store(&self, peer: &PeerId) -> bool {
+        *peer != self.local && self.last_ping(peer).report.is_some_and(|report| report.store_failing)
+    }
+
     /// Lists this peer, and the connected ones that are not unresponsive.
     pub(crate) fn responding(&self) -> Vec<PeerId> {
         self.connected().into_iter().filter(|peer| !self.is_unresponsive(peer)).chain([self.local]).collect()

@@ -17,7 +17,6 @@ mod joining;
 mod kubo_denylist;
 mod kubo_version;
 mod labelled_metrics;
-mod late_mount;
 mod listen;
 mod metrics_endpoint;
 mod names;
@@ -42,7 +41,6 @@ pub use error::DaemonError;
 pub(crate) use https::{CERTIFICATES_FOLDER, HttpsSettings};
 pub(crate) use inputs::Inputs;
 pub use joining::Bootstrap;
-pub(crate) use late_mount::await_mounts;
 pub(crate) use names::RECORDS_FOLDER;
 pub(crate) use public::{DHT_FOLDER, KEYS_FOLDER, PublicState, STATE_TOPIC};
 pub(crate) use public_file::read_public_file;
@@ -74,7 +72,7 @@ pub fn run(prepared: Prepared, bootstrap: &Bootstrap) -> Result<(), DaemonError>
     let result = runtime.block_on(async {
         let mut signals = StopSignal::listen().map_err(DaemonError::Runtime)?;
         tokio::select! {
-            () = await_mounts(&prepared) => {}
+            () = cluster_admin::await_mounts(&prepared) => {}
             _ = signals.next() => return Ok(Membership::Kept),
         }
         let peer = Box::pin(RunningPeer::start(&prepared, bootstrap)).await?;

@@ -136,7 +136,7 @@ pub fn init(
         }
     }
 
-    let old = Config::stored(base);
+    let (old, had_file) = (Config::stored(base), Config::file(base).is_ok());
     // Loading saves the identity that an old `service.json` has inside it.
     let new_identity =
         match Identity::path(base).exists() || Identity::load(base, &Environment::default()).is_ok() {
@@ -209,7 +209,9 @@ pub fn init(
     let path = files.path(format);
     write(path.to_owned(), text.as_bytes())?;
     eprintln!("configuration written to {}.", path.display());
-    old.inspect(|old| previous::warn_of_changes(old, &config));
+    if had_file {
+        previous::warn_of_changes(old.as_ref(), &config, options);
+    }
     if let Some(identity) = new_identity {
         identity.save(base)?;
         eprintln!("new identity written to {}", Identity::path(base).display());
@@ -235,7 +237,11 @@ pub fn init(
         );
     }
     if options.ipfs() == IpfsKind::Kubo {
-        kubo_hint::print_if_absent(&config.ipfshttp.node_multiaddress, "init --force --ipfs embedded");
+        // Without these flags, the command would undo the join and the password.
+        let join = if options.join.is_some() { " --join <a new invitation>" } else { "" };
+        let password = if credentials.is_some() { " --credentials-file <file>" } else { "" };
+        let command = format!("init --force --ipfs embedded{join}{password}");
+        kubo_hint::print_if_absent(&config.ipfshttp.node_multiaddress, &command);
     }
     Ok(Some((config, Identity::load(base, environment)?, lock)))
 }
@@ -263,8 +269,11 @@ fn configure(
     peers: &[Multiaddr],
     environment: &Environment,
 ) -> Result<Config, InitError> {
-    let mut config = Config::initial_with(engine, consensus, options.ipfs(), &options.base, environment)
-        .map_err(InitError::Environment)?;
+    let mut config = match previous::settings_to_keep(options, (engine, consensus), environment) {
+        Some(old) => old,
+        None => Config::initial_with(engine, consensus, options.ipfs(), &options.base, environment)
+            .map_err(InitError::Environment)?,
+    };
     if let Some(node) = &mut config.embedded {
         node.public |= options.public;
     }

@@ -43,6 +43,7 @@ pub(crate) struct Health {
     pub(crate) watch: IpfsWatch,
     pub(crate) informers: Informers,
     pub(crate) sync_status: Arc<SyncStatus>,
+    pub(crate) inventory: Arc<super::inventory::Inventory>,
     pub(crate) peername: String,
     pub(crate) version: &'static str,
 }
@@ -225,7 +226,10 @@ impl Health {
 
     pub(crate) async fn collect_own_garbage(&self) -> Result<RepoGc, CallError> {
         let (keys, error) = match self.sync_status.until_garbage_is_known().await {
-            Ok(()) => (self.ipfs.collect_garbage().try_collect().await.map_err(call_failed)?, String::new()),
+            Ok(()) => {
+                Box::pin(self.inventory.keep_last_copies()).await.map_err(call_failed)?;
+                (self.ipfs.collect_garbage().try_collect().await.map_err(call_failed)?, String::new())
+            }
             Err(cause) => (Vec::new(), cause),
         };
         self.informers.on_pin_event();

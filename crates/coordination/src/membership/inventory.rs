@@ -3,6 +3,7 @@
 
 mod background_task;
 mod kubo_copies;
+mod last_copies;
 mod leftovers;
 mod local_state;
 mod presence;

@@ -95,7 +95,9 @@ impl Recovery {
         let pinset = &self.inventory.pinset;
         let next = match pinset.view(store_origin::read).await? {
             (StoreOrigin::Established | StoreOrigin::First, _) => return Ok(true),
-            (StoreOrigin::Replacement, _) if self.inventory.has_strays().await? => StoreOrigin::Lost,
+            (StoreOrigin::Replacement, created) if self.inventory.has_old_content(created).await? => {
+                StoreOrigin::Lost
+            }
             (StoreOrigin::Replacement, _) => StoreOrigin::WithoutContent,
             (origin, created) => match Box::pin(self.sync(created)).await? {
                 Some(true) => StoreOrigin::Established,

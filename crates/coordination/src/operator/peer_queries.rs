@@ -116,6 +116,7 @@ impl Operator {
             followers: self.roster.heard().iter().filter(|peer| !self.roster.is_writer(peer)).count(),
             collaborative: self.roster.is_collaborative(),
             has_lost_state: self.recovery.has_lost_state(),
+            store_failing: self.inventory.tracker.is_failing(),
             process: self.duplicate_ids.process,
             duplicate_ids,
             ..self.config.settings.clone()

@@ -85,6 +85,9 @@ impl PinService {
                 "this peer is leaving the cluster, and no peer that stays has stored the change".to_owned();
             return Err(SubmitError::Unknown { cause }.into());
         }
+        if self.batches && self.hand_overs.take_upload(&applied.pin.cid) {
+            self.send_batch().await;
+        }
         Ok((applied.pin, applied.etag))
     }
 

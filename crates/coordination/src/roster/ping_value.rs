@@ -39,6 +39,9 @@ pub struct PeerReport {
     /// Its IPFS daemon has not answered for some seconds. That steers uploads away, but moves no copy.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) ipfs_stalled: bool,
+    /// Its store refuses writes, so it can neither learn of a pin nor record that the pin does not fit.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) store_failing: bool,
     /// Number of pins that have not fitted on it since its start.
     pub(crate) misfits: u64,
     /// What 0.4.0 sends and reads in place of the capabilities: its number of tables.

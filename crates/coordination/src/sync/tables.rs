@@ -35,6 +35,7 @@ pub struct Tables {
     pub(crate) consensus: Arc<dyn Consensus>,
     pub(crate) informers: Informers,
     pub(crate) watch: IpfsWatch,
+    pub(crate) tracker: Arc<dyn cluster_runtime::TrackerPort>,
     pub(crate) trust: Arc<TrustSet>,
     pub(crate) network: Arc<dyn Network>,
     pub(crate) metrics: MetricsBoard,
@@ -166,7 +167,11 @@ impl Tables {
                 round(async {
                     self.informers.report(|report| {
                         (report.ipfs_down, report.ipfs_stalled) =
-                            (self.watch.is_down(), self.watch.is_stalled())
+                            (self.watch.is_down(), self.watch.is_stalled());
+                        let is_failing = self.tracker.is_failing();
+                        // That makes the planner look for pins to move.
+                        report.misfits += u64::from(is_failing && !report.store_failing);
+                        report.store_failing = is_failing;
                     });
                     if self.reload().await.is_ok() && !self.roster.is_raft {
                         self.compare().await;

@@ -348,7 +348,9 @@ impl Upload {
         if let Some(delivery) = self.delivery.take() {
             (copies, last.allocations) = delivery.finish().await?;
         }
-        if let Some(roots) = pinned.filter(|_| !self.request.no_pin) {
+        if self.request.no_pin {
+            self.adding.pin_service.expect_pins(pinned.iter().flatten().map(|(root, _)| *root));
+        } else if let Some(roots) = pinned {
             let allocations = &if destinations.everywhere { Vec::new() } else { last.allocations.clone() };
             self.adding.pin_roots(&roots, self.sent_bytes, &self.request, allocations, &mut last).await?;
             if last.allocations != [self.adding.roster.local] {

@@ -2,7 +2,7 @@
 //! (`docs/backup.md`).
 
 use crate::{
-    Pin, UnixMillis, claims,
+    Pin, PinKey, UnixMillis, UnixSeconds, claims,
     pinset::{read, removed},
     ports::datastore::{Cursor, Datastore, MAX_PAGE, Snapshot, StoreError, Tree},
     tables::{Change, Claims, Table, stored},
@@ -42,6 +42,29 @@ pub fn restore_claims(store: &dyn Datastore, now: UnixMillis) -> Result<u64, Sto
         }
     }
     Ok(count)
+}
+
+/// Visits the expiries of live claims that their pins do not show: a pin has only the latest one of its owners.
+///
+/// # Errors
+/// When the store fails.
+pub fn visit_hidden(
+    store: &dyn Datastore,
+    mut visit: impl FnMut(UnixSeconds, PinKey),
+) -> Result<(), StoreError> {
+    let mut cursor = Cursor::prefix(Tree::Tables, Claims::SPEC.prefix.as_bytes());
+    while !cursor.is_done() {
+        let view = store.snapshot()?;
+        for (_, claim) in cursor.next_page_of(&*view, MAX_PAGE)?.iter().filter_map(stored::typed::<Claims>) {
+            let Some(at) = claim.pin.options.expire_at.filter(|_| claim.is_live()) else { continue };
+            if read::untagged_pin(&*view, &claim.pin.key())?
+                .is_none_or(|pin| pin.options.expire_at != Some(at))
+            {
+                visit(at, claim.pin.key());
+            }
+        }
+    }
+    Ok(())
 }
 
 fn postpone(pin: &mut Pin, now: UnixMillis) -> bool {

@@ -14,6 +14,9 @@ pub const ORIGIN_KEY: &[u8] = b"origin";
 /// Key of the row in [`Tree::Meta`] that stays until the pins of the IPFS daemon were compared with a new store.
 pub const UNLISTED_KEY: &[u8] = b"daemon-pins-unlisted";
 
+/// Key of the row in [`Tree::Meta`] with a time at which the peer still ran with the store that this one replaces.
+const LAST_RUN_KEY: &[u8] = b"last-run";
+
 /// What is known of the state that a store began with. The numbers are stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StoreOrigin {
@@ -63,6 +66,29 @@ pub fn begin(store: &dyn Datastore, origin: StoreOrigin, now: UnixMillis) -> Res
 pub fn set(store: &dyn Datastore, origin: StoreOrigin) -> Result<(), StoreError> {
     let (_, created) = read(&*store.snapshot()?)?;
     store.commit(with_origin(origin, created), Durability::Flushed)
+}
+
+/// Records that the peer still ran with its previous store at `time`, unless an earlier start has.
+///
+/// # Errors
+/// When the store fails.
+pub fn note_last_run(store: &dyn Datastore, time: UnixMillis) -> Result<(), StoreError> {
+    if store.snapshot()?.get(Tree::Meta, LAST_RUN_KEY)?.is_some() {
+        return Ok(());
+    }
+    let mut batch = Batch::new();
+    batch.put(Tree::Meta, LAST_RUN_KEY, RowWriter::new(VERSION).int(time.0).finish());
+    store.commit(batch, Durability::Flushed)
+}
+
+/// Returns from when on the peer may have missed the removal of a pin.
+///
+/// # Errors
+/// When the store fails.
+pub fn missed_since(view: &dyn Snapshot) -> Result<UnixMillis, StoreError> {
+    let (_, created) = read(view)?;
+    let last_run = view.get(Tree::Meta, LAST_RUN_KEY)?.and_then(|row| RowReader::new(&row, VERSION)?.int());
+    Ok(last_run.map_or(created, |time| created.min(UnixMillis(time))))
 }
 
 fn with_origin(origin: StoreOrigin, created: UnixMillis) -> Batch {

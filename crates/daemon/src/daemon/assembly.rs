@@ -146,11 +146,11 @@ impl Assembly {
         let https = HttpsSettings::of(config, &prepared.base)
             .map(|https| Https::open(https, &registry))
             .transpose()?;
-        let has_run_before = new_store::has_run_before(prepared);
+        let (has_run_before, last_run) = (new_store::has_run_before(prepared), new_store::last_run(prepared));
         let content = OpenedContent::open(prepared, denylists.denylist(), gateways, &registry).await?;
         // A follower gives no verdict, and has no state of its own to lose.
         if !config.cluster.follower_mode {
-            new_store::classify(&*opened.store, content.node.as_ref(), has_run_before)
+            new_store::classify(&*opened.store, content.node.as_ref(), has_run_before, last_run)
                 .await
                 .map_err(cluster_admin::StateError::from)?;
         }

@@ -4,9 +4,11 @@ use super::kubo_denylist;
 use cluster_blockstore::Node;
 use cluster_config::Prepared;
 use cluster_core::{
+    UnixMillis,
     pinset::store_origin::{self, StoreOrigin},
     ports::{Datastore, datastore::StoreError},
 };
+use std::time::UNIX_EPOCH;
 
 /// Looks for traces of an earlier start outside the store. Call this before the node is opened.
 pub(super) fn has_run_before(Prepared { base, config, .. }: &Prepared) -> bool {
@@ -19,11 +21,19 @@ pub(super) fn has_run_before(Prepared { base, config, .. }: &Prepared) -> bool {
     }
 }
 
+/// Returns when a peer beside Kubo last saved its peerstore, if it has run in this folder.
+pub(super) fn last_run(Prepared { base, config, .. }: &Prepared) -> Option<UnixMillis> {
+    base.join(kubo_denylist::FILE).exists().then_some(())?;
+    let saved = base.join(&config.cluster.peerstore_file).metadata().ok()?.modified().ok()?;
+    Some(UnixMillis(saved.duration_since(UNIX_EPOCH).ok()?.as_millis().try_into().ok()?))
+}
+
 /// Records the origin of a new store, before any upload can reach the node.
 pub(super) async fn classify(
     store: &dyn Datastore,
     node: Option<&Node>,
     has_run_before: bool,
+    last_run: Option<UnixMillis>,
 ) -> Result<(), StoreError> {
     if store_origin::read(&*store.snapshot()?)?.0 != StoreOrigin::Replacement {
         return Ok(());
@@ -36,7 +46,7 @@ pub(super) async fn classify(
         _ if !has_run_before => StoreOrigin::First,
         Some(_) => StoreOrigin::WithoutContent,
         // Kubo may not run yet, so a job asks it.
-        None => return Ok(()),
+        None => return last_run.map_or(Ok(()), |time| store_origin::note_last_run(store, time)),
     };
     store_origin::set(store, origin)
 }

@@ -53,6 +53,13 @@ impl Report {
                 LOST_STATE_REMEDY,
             );
         }
+        if own_answers.iter().any(|answer| answer.store_failing) {
+            self.found(
+                "store",
+                "the store refuses writes, so this peer takes no changes; its log has the cause",
+                "free space on the store's disk, or raise its quota",
+            );
+        }
         let is_doubled = BTreeSet::from_iter(own_answers.iter().map(|answer| answer.process)).len()
             > usize::from(self.running);
         let mut duplicate_ids = BTreeSet::from_iter(

@@ -79,7 +79,7 @@ async fn follow(
     let identity = Identity::load(&base, environment)?;
     let prepared = Prepared { base, config, identity, lock };
     tokio::select! {
-        () = daemon::await_mounts(&prepared) => {}
+        () = cluster_admin::await_mounts(&prepared) => {}
         signal = signals.next() => return Err(FollowError::Interrupted { signal }),
     }
     // Starting with an empty store next to a Go follower's state is fine: a follower syncs its pinset from other peers.

@@ -1,7 +1,7 @@
 //! What becomes of the secret and the disks when `init` overwrites a configuration.
 
 use super::{InitOptions, is_secret_given};
-use cluster_config::{Config, Environment, IpfsKind, NodeDisk};
+use cluster_config::{Config, ConsensusKind, DOMAINS_VARIABLE, Environment, IpfsKind, NodeDisk};
 use cluster_datastore::EngineKind;
 use cluster_runtime::say;
 
@@ -28,6 +28,21 @@ pub(super) fn with_its_kinds(options: &InitOptions) -> InitOptions {
     options
 }
 
+/// With a password, variables and flags apply on top of the present settings, unless they ask for another kind of peer.
+pub(super) fn settings_to_keep(
+    options: &InitOptions,
+    kinds: (EngineKind, ConsensusKind),
+    environment: &Environment,
+) -> Option<Config> {
+    options.credentials_file.as_ref().and_then(|_| Config::stored(&options.base))?;
+    Config::load(&options.base, environment).ok().filter(|old| {
+        (old.datastore.engine, old.consensus.kind()) == kinds
+            && old.embedded.is_some() == (options.ipfs() == IpfsKind::Embedded)
+            && (old.https.is_some() || environment.non_empty(DOMAINS_VARIABLE).is_none())
+            && options.join.is_none()
+    })
+}
+
 /// Keeps the secret and the disks unless others are given: whoever sets a password does not mean to lose them.
 pub(super) fn carry_over(old: &Config, new: &mut Config, options: &InitOptions, environment: &Environment) {
     if !options.custom_secret && !is_secret_given(new, environment) {
@@ -39,7 +54,25 @@ pub(super) fn carry_over(old: &Config, new: &mut Config, options: &InitOptions, 
     }
 }
 
-pub(super) fn warn_of_changes(old: &Config, new: &Config) {
+/// `old` is `None` if the overwritten file was not valid by itself.
+pub(super) fn warn_of_changes(old: Option<&Config>, new: &Config, options: &InitOptions) {
+    let Some(old) = old else {
+        return eprintln!(
+            "warning: no setting of the previous configuration was taken over. If it had a cluster secret or disks, they are only in the kept copy"
+        );
+    };
+    let has_password =
+        |config: &Config| config.restapi.as_ref().is_some_and(|api| api.basic_auth_credentials.is_some());
+    if has_password(old) && !has_password(new) {
+        eprintln!(
+            "warning: the passwords of the APIs were removed. Set them with `init --credentials-file <file>`"
+        );
+    }
+    let mut changed = old.differences(new);
+    changed.retain(|key| !key.contains("basic_auth_credentials"));
+    if options.credentials_file.is_some() && !changed.is_empty() {
+        eprintln!("warning: besides the passwords, these settings have changed: {}", changed.join(", "));
+    }
     if old.cluster.secret.is_some() && old.cluster.secret != new.cluster.secret {
         eprintln!(
             "warning: the cluster secret was replaced. Earlier backups, and peers that have not changed, still need the one in the kept copy"

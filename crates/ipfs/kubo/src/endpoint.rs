@@ -36,6 +36,11 @@ pub struct EndpointError {
 }
 
 impl Endpoint {
+    /// Returns whether the environment names a proxy for it.
+    pub(crate) fn is_proxied(&self) -> bool {
+        self.route == Route::Remote && cluster_http_proxy::proxy_for(self.base.as_str()).is_some()
+    }
+
     /// Reads `/ip4|ip6|dns|dns4|dns6/<host>/tcp/<port>[/http|/https|/tls/http]` or `/unix/<path>`.
     pub(crate) fn from_multiaddr(node: &Multiaddr) -> Result<Self, EndpointError> {
         let fail = |reason| EndpointError { node: node.clone(), reason };

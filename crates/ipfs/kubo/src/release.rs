@@ -9,6 +9,8 @@ impl Release {
     const OLDEST: Self = Self(0, 12);
     /// `dht/get` and `dht/put` became `routing/get` and `routing/put`.
     pub(crate) const ROUTING: Self = Self(0, 14);
+    /// Blocks may have the hash BLAKE3.
+    pub(crate) const BLAKE3: Self = Self(0, 15);
     /// `routing/get` obeys `offline`, and `name/inspect` exists.
     pub(crate) const OFFLINE_RECORDS: Self = Self(0, 19);
     /// `repo/verify` has the option `drop`.

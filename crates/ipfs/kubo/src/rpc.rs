@@ -78,7 +78,12 @@ impl Rpc {
         Ok(Self {
             transport: Transport::new(config)?,
             authorization: config.api_secret.as_ref().map(|secret| secret.header()),
-            node: config.node.to_string(),
+            node: match crate::endpoint::Endpoint::from_multiaddr(&config.node) {
+                Ok(endpoint) if endpoint.is_proxied() => {
+                    format!("{} through a proxy (see HTTP_PROXY and NO_PROXY)", config.node)
+                }
+                _ => config.node.to_string(),
+            },
             throttle: Throttle::new(),
             metrics: None,
         })

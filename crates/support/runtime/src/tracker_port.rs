@@ -17,6 +17,11 @@ pub trait TrackerPort: Send + Sync + 'static {
     /// # Errors
     /// Returns `input` back if the writer's queue is full, so that the caller can retry.
     fn try_transition(&self, input: TrackerInput) -> Result<(), TrackerInput>;
+
+    /// Returns whether the store refuses writes, as on a full disk.
+    fn is_failing(&self) -> bool {
+        false
+    }
 }
 
 impl<I: Send + 'static> TrackerPort for Pinset<I> {
@@ -27,5 +32,9 @@ impl<I: Send + 'static> TrackerPort for Pinset<I> {
 
     fn try_transition(&self, input: TrackerInput) -> Result<(), TrackerInput> {
         self.try_transition(input)
+    }
+
+    fn is_failing(&self) -> bool {
+        self.life().borrow().is_none()
     }
 }

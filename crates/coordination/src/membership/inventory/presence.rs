@@ -31,7 +31,7 @@ impl Inventory {
         found.into_iter().map(|(_, presence)| presence).collect()
     }
 
-    async fn presence_of(&self, root: Root) -> Result<Presence, IpfsError> {
+    pub(super) async fn presence_of(&self, root: Root) -> Result<Presence, IpfsError> {
         if !self.ipfs.has_block(lengthen(&root.cid)).await? {
             return Ok(Presence::Gone);
         }

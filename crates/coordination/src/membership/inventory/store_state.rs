@@ -2,14 +2,17 @@
 
 use super::Inventory;
 use cluster_core::{
-    UnixMillis,
+    Pin, UnixMillis,
     pinset::{
-        counters::Counters,
-        removed,
+        read, removed,
         store_origin::{self, StoreOrigin},
     },
-    ports::cluster_api::ApiError,
+    ports::{
+        cluster_api::ApiError,
+        datastore::{Cursor, Snapshot, StoreError, Tree},
+    },
 };
+use cluster_runtime::now;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use tokio::time::timeout;
@@ -17,8 +20,10 @@ use tokio::time::timeout;
 /// Shorter than the time that a peer has to answer, so that a Kubo that hangs does not silence its peer.
 pub(super) const KUBO_LIMIT: Duration = Duration::from_secs(3);
 
-/// Stores that were replaced within this time may have been lost together.
-const SAME_INCIDENT: Duration = Duration::from_hours(24);
+/// How many pins are read to tell the age of a pinset. Their order is that of hashes, so they are a random sample.
+const SAMPLE: usize = 256;
+
+const NEVER: UnixMillis = UnixMillis(u64::MAX);
 
 /// What the operator can do about a lost state.
 pub const LOST_STATE_REMEDY: &str = "stop the peer and run `cluster-service state restore` with a backup, or run `state cleanup` and start it with \
@@ -60,31 +65,50 @@ impl StoreState {
     }
 }
 
+/// Returns when some of the store's pins were made, to the second. Removed ones count too.
+fn pin_times(view: &dyn Snapshot) -> Result<Vec<UnixMillis>, StoreError> {
+    let pins = read::decode_pins(Cursor::all(Tree::Pins).next_page_of(view, SAMPLE)?);
+    let removed = removed::page(view, &mut removed::cursor(), now())?.into_iter().map(|removed| removed.pin);
+    let time = |pin: Pin| pin.created_second().map_or(UnixMillis(0), |made| made.millis());
+    Ok(pins.into_iter().chain(removed).map(time).collect())
+}
+
 impl Inventory {
     pub(super) async fn store_state(&self) -> Result<StoreState, ApiError> {
-        let read = self.pinset.view(|view| {
-            let is_used =
-                Counters::load(view)?.pins() > 0 || !removed::cursor().next_page_of(view, 1)?.is_empty();
-            Ok((store_origin::read(view)?, is_used))
-        });
-        let ((origin, created), is_used) = read.await?;
-        let has_strays = async || timeout(KUBO_LIMIT, self.has_strays()).await.ok()?.ok();
+        let (origin, created) = self.pinset.view(store_origin::read).await?;
+        let has_old_content = async || timeout(KUBO_LIMIT, self.has_old_content(created)).await.ok()?.ok();
         let (is_lost, covers_since) = match origin {
-            StoreOrigin::Established => (false, 0),
-            StoreOrigin::First if is_used => (false, created.0),
-            StoreOrigin::First => (has_strays().await == Some(true), u64::MAX),
-            StoreOrigin::WithoutContent => (false, created.plus(SAME_INCIDENT).0),
-            StoreOrigin::Replacement => (has_strays().await != Some(false), u64::MAX),
-            StoreOrigin::Lost => (true, u64::MAX),
+            StoreOrigin::Established => (false, UnixMillis(0)),
+            StoreOrigin::First => {
+                let read = self.pinset.view(|view| {
+                    Ok((pin_times(view)?, !removed::cursor().next_page_of(view, 1)?.is_empty()))
+                });
+                let (times, has_removals) = read.await?;
+                match times.into_iter().min().or(has_removals.then_some(created)) {
+                    Some(oldest) => (false, oldest.max(created)),
+                    None => (has_old_content().await == Some(true), NEVER),
+                }
+            }
+            // Older pins may have come from a follower, without the tenants and keys.
+            StoreOrigin::WithoutContent => {
+                let times = self.pinset.view(pin_times).await?.into_iter();
+                let first_own = times.filter(|time| *time >= created.seconds().millis()).min();
+                (false, first_own.map_or(NEVER, |time| time.max(created)))
+            }
+            StoreOrigin::Replacement => (has_old_content().await != Some(false), NEVER),
+            StoreOrigin::Lost => (true, NEVER),
         };
         Ok(StoreState {
             lost_at: is_lost.then_some(created.0),
-            covers_since,
+            covers_since: covers_since.0,
             may_be_new_cluster: origin == StoreOrigin::First,
         })
     }
 
-    pub(crate) async fn has_strays(&self) -> Result<bool, ApiError> {
-        Ok(self.strays(1).await?.count > 0)
+    /// Returns whether there was content before a store that was `created` then. A follower may have given the pins back
+    /// before the IPFS daemon answers, so that none of the daemon's pins is a stray.
+    pub(crate) async fn has_old_content(&self, created: UnixMillis) -> Result<bool, ApiError> {
+        Ok(self.strays(1).await?.count > 0
+            || self.pinset.view(pin_times).await?.iter().any(|time| *time < created.seconds().millis()))
     }
 }

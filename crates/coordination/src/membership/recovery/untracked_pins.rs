@@ -115,7 +115,7 @@ impl Recovery {
     async fn removed_among(&self, keys: &[PinKey], asked: &[PeerId]) -> Result<Vec<PinKey>, ApiError> {
         let Inventory { roster, pinset, .. } = &*self.inventory;
         // In Kubo, another program may have pinned what the cluster had removed earlier.
-        let since = if self.has_node() { 0 } else { pinset.view(store_origin::read).await?.1.0 };
+        let since = if self.has_node() { 0 } else { pinset.view(store_origin::missed_since).await?.0 };
         let query =
             PeerQuery::Removed { since, cids: keys.iter().map(|key| key.cid().to_string()).collect() };
         let mut removed = Vec::new();

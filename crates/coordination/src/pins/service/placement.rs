@@ -20,8 +20,11 @@ impl PinService {
     /// Ranks the peers that could take a new copy, best first (reference/behaviour.md#allocation).
     pub(crate) fn candidates(&self, wanted: &[PeerId], excluded: &[PeerId]) -> Vec<PeerId> {
         let blacklist = [excluded, &self.roster.departing()].concat();
+        let mut failing = self.roster.heard();
+        failing.retain(|peer| self.roster.has_failing_store(peer));
         let placement = Placement { priority: wanted, blacklist: &blacklist };
-        self.metrics.rank(&self.allocate_by, placement, self.roster.may_hold())
+        let may_hold = self.roster.may_hold();
+        self.metrics.rank(&self.allocate_by, placement, |peer| may_hold(peer) && !failing.contains(peer))
     }
 
     pub(crate) fn typical_size(&self) -> u64 {

@@ -65,10 +65,11 @@ impl RepairService {
         let mut problems = self.problems_of_peers(&situation, &answers);
         let mut groups = Vec::from_iter(sets.iter().map(|(set, pins)| (set, *pins, Vec::new())));
         for (peer, mut unknown) in behind {
-            let cause = format!(
-                "{} has not heard of them: check that it trusts their author, or with Raft that it reaches the leader",
-                self.roster.name_of(&peer)
-            );
+            let remedy = match self.roster.has_failing_store(&peer) {
+                true => "its store refuses writes. Free space on that disk, or raise its quota",
+                false => "check that it trusts their author, or with Raft that it reaches the leader",
+            };
+            let cause = format!("{} has not heard of them: {remedy}", self.roster.name_of(&peer));
             problems.push(Problem { pins: unknown, cause, example: None });
             // Nobody can tell which pins these are, so assume the worst.
             groups

@@ -165,6 +165,7 @@ impl RepairService {
         let PageRequest { source, after, limit } = request;
         let prefix = match source {
             Source::Allocated(peer) => peer_prefix(&peer),
+            Source::Misfits(peer) if self.roster.has_failing_store(&peer) => peer_prefix(&peer),
             Source::Irregular => IRREGULAR.to_vec(),
             Source::Misfits(peer) => {
                 let (calls, failed) = (self.roster.calls(peer), StatusFilter::of(&[TrackerStatus::PinError]));
@@ -196,9 +197,14 @@ impl RepairService {
             async move { (peer, places, PinCall::ListedStatus.ask(&self.roster, peer, keys).await) }
         });
         for (peer, places, answers) in join_all(Vec::from_iter(asked)).await {
+            let is_failing = self.roster.has_failing_store(&peer);
             for (place, answer) in places.into_iter().zip(answers) {
                 let (found, Ok(status)) = (&mut surveyed[place], answer) else { continue };
-                found.copies.extend(state_of(&status.on_peer).map(|state| (peer, state)));
+                let state = match state_of(&status.on_peer) {
+                    state if is_failing && state != Some(CopyState::Complete) => Some(CopyState::NoRoom),
+                    state => state,
+                };
+                found.copies.extend(state.map(|state| (peer, state)));
                 found.size = found.size.max(status.on_peer.size);
             }
         }

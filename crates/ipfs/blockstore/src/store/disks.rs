@@ -115,7 +115,7 @@ impl Disks {
         let found = disk.queue(Io::Lookup, |disk| {
             // Through a link, it may be the node's own folder, or that of another node. Neither has a marker.
             if disk.config.folder.join(super::INDEX).exists() {
-                let remedy = "To use this node's own folder, write it as in the setting `folder`";
+                let remedy = "To use this node's own folder, write it as in the setting `folder`. To take over that of a dead peer, move its `index` away";
                 return Err(io::Error::other(format!("it has the index of a node. {remedy}")));
             }
             match disk_marker::read(&disk.config.folder) {

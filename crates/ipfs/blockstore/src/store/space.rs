@@ -157,6 +157,14 @@ impl BlockStore {
         if !self.disks.is_single() && self.disks.targets().next().is_none() {
             return IpfsError::NoSpaceWithFailedDisk;
         }
+        self.space.used_and_limit().map_or_else(
+            |error| error,
+            |(used, limit)| self.unless_disk_failed(IpfsError::NoSpace { used, limit }),
+        )
+    }
+
+    /// Replaces an `error` that advises unpinning, if a disk is over its quota or has failed.
+    pub(super) fn unless_disk_failed(&self, error: IpfsError) -> IpfsError {
         if let Some(cause) = self
             .disks
             .in_service()
@@ -164,14 +172,6 @@ impl BlockStore {
         {
             return IpfsError::DiskFull { cause };
         }
-        self.space.used_and_limit().map_or_else(
-            |error| error,
-            |(used, limit)| self.unless_disk_failed(IpfsError::NoSpace { used, limit }),
-        )
-    }
-
-    /// Replaces an `error` that advises unpinning: while a disk has failed, that may free nothing.
-    pub(super) fn unless_disk_failed(&self, error: IpfsError) -> IpfsError {
         let has_failed = self.disk_reports().iter().any(|disk| disk.status == DiskStatus::Failed);
         if has_failed { IpfsError::NoSpaceWithFailedDisk } else { error }
     }

@@ -74,6 +74,11 @@ impl Kubo {
     }
 
     async fn put_batch(&self, batch: Batch, record: Option<&Record>) -> Result<(), IpfsError> {
+        // The daemon would pin the guard, refuse the blocks, and then fail each collection.
+        if batch.has_blake3() && self.predates(crate::release::Release::BLAKE3).await {
+            let cause = "this daemon is older than Kubo 0.15, and cannot store blocks with the hash blake3: upgrade it";
+            return Err(self.rpc.bad_answer("version", cause));
+        }
         let guard = record.map(|_| batch.guard()).transpose()?;
         if let Some((record, guard)) = record.zip(guard.as_ref()) {
             record.note(guard.cid).await?;

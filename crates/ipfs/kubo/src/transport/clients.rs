@@ -61,6 +61,10 @@ impl Clients {
             // By default, an upload would fail when Kubo takes no data for 30 s, as while it collects garbage.
             client = client.tcp_user_timeout(None);
         }
+        if self.endpoint.is_proxied() && !self.endpoint.is_tls() {
+            // Some proxies, such as tinyproxy, close each connection without saying so. The next upload would fail on it.
+            client = client.pool_max_idle_per_host(0);
+        }
         let has_tls_proxy =
             self.endpoint.route == Route::Remote && cluster_http_proxy::needs_ca_certificates();
         if !self.endpoint.is_tls() && !has_tls_proxy {

@@ -88,6 +88,9 @@ fn mount_late(variable: &str, record: &str) {
     for (remedy, is_whole) in [("mount --bind a.disk a", true), (&give_up, false)] {
         peer.peer.stop().unwrap();
         mounts.run("umount a");
+        let doctor = String::from_utf8(peer.peer.command(&["doctor"]).unwrap().stdout).unwrap();
+        assert!(doctor.contains("is not mounted"), "{doctor}");
+        assert_eq!(peer.peer.run(&["state", "export"]).is_err(), record == "mounted-store");
         let warnings = |peer: &TestPeer| peer.peer.log_text().matches(record).count();
         let before = warnings(&peer);
         peer.peer.launch().unwrap();
@@ -97,6 +100,13 @@ fn mount_late(variable: &str, record: &str) {
         peer.peer.until_it_answers().unwrap();
         assert_eq!(peer.own_blocks(&cid).is_ok() && peer.ctl(&["pin", "ls", &cid]).is_ok(), is_whole);
     }
+
+    // What the last start has left below the mount point does not pass for the disk.
+    peer.peer.stop().unwrap();
+    mounts.run("mount --bind a.disk a");
+    peer.peer.start().and_then(|()| peer.peer.stop()).unwrap();
+    mounts.run("umount a");
+    assert!(String::from_utf8(peer.peer.command(&["doctor"]).unwrap().stdout).unwrap().contains(record));
 }
 
 #[test]
@@ -123,6 +133,27 @@ fn a_pin_leaves_a_disk_that_is_full_although_it_reports_room() {
     assert!(fleet.ctl(&["disks", "drain", "--wait", &a]).contains("safe to remove"));
     mounts.run("umount -l a");
     go_on(&mut fleet, 2);
+}
+
+#[test]
+#[ignore = "needs namespaces"]
+fn a_pin_leaves_a_peer_whose_store_is_full() {
+    let Some(_own) = OwnNetwork::enter().unwrap() else { return };
+    let (mounts, [a]) = Mounts::new(["a"]);
+    let mut fleet = Fleet::start("crdt", &[Node; 2], &OFTEN);
+    fleet.add_peer(Node, &[&OFTEN[..], &[("CLUSTER_FJALL_FOLDER", &format!("{a}/store"))]].concat()).unwrap();
+    let cid = fleet.add(1, 1, &[0]).remove(0);
+    fleet.until_whole("");
+    mounts.run("head -c 200M /dev/zero >a/filler || true");
+    // So large that the pin does not fit into the journal's last page.
+    let metadata = format!("--metadata=filler={}", data_encoding::HEXLOWER.encode(&random_bytes(1, 8000)));
+    let holders = format!("--allocations={},{}", fleet.id(0), fleet.id(2));
+    fleet.ctl(&["pin", "add", "--no-status", "--rmin=2", "--rmax=2", &holders, &metadata, &cid]);
+    fleet.members[1].until_pinned(&cid).unwrap();
+    let doctor = String::from_utf8(fleet.members[2].peer.command(&["doctor"]).unwrap().stdout).unwrap();
+    assert!(doctor.contains("refuses writes"), "{doctor}");
+    mounts.run("rm a/filler");
+    until_says(&fleet.members[2], &["--enc=json", "pin", "ls", &cid], "filler");
 }
 
 #[test]

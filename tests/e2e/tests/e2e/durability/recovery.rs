@@ -144,14 +144,17 @@ fn lose_all_stores_and_restore(consensus: &'static str, holder: Holder) -> Fleet
 #[test]
 fn kubos_are_restored_resynced_and_imported() {
     let mut fleet = lose_all_stores_and_restore("crdt", Kubo);
+    let removed_in_outage = add_on(&fleet, 1);
+    stop(&mut fleet.members[1]);
+    fleet.ctl(&["pin", "rm", "--no-status", &removed_in_outage]);
     let peer = &mut fleet.members[1];
-    stop(peer);
     let kubo = peer.ipfs.kubo.as_mut().unwrap();
     let repo = kubo.stop().map(|()| kubo.repo_path()).unwrap();
     run(peer, &format!("cp -Rp {repo:?} saved; rm -r {repo:?}; cp -Rp saved {repo:?}")).ok();
     peer.ipfs.kubo.as_mut().unwrap().run().unwrap();
     offline(peer, "service state cleanup --force");
     carry_on(&mut fleet);
+    until_gone(&fleet, &removed_in_outage);
     rebuild(
         &mut fleet,
         "service state export -f pins.json; rm -r peer/store; service state import --force pins.json",
@@ -334,6 +337,11 @@ fn with_batching_an_upload_outlives_the_peer_that_took_it() {
     let mut fleet = Fleet::start("crdt", &[Node; 2], &batching);
     let block = cluster_e2e::operator::run(&fleet.members[0], "", "echo block | ipfs block put --pin").ok();
     fleet.members[1].until_pinned(&block).unwrap();
+    let two_steps = format!(
+        "flags='--replication 1 --allocs {}'; cid=$(echo later | ctl add -Q --no-pin $flags -); ctl pin add --no-status $flags $cid >&2; echo $cid",
+        fleet.id(1)
+    );
+    fleet.members[1].until_pinned(&run(&fleet.members[0], &two_steps).ok()).unwrap();
     let cid = fleet.add(1, 1, &[1]).remove(0);
     fleet.members[0].peer.kill().unwrap();
     fleet.members[1].until_pinned(&cid).unwrap();
@@ -395,5 +403,64 @@ fn a_follower_that_is_cleaned_up_drops_what_was_removed_after_a_restore() {
     );
     fleet.ctl(&["pin", "rm", "--no-status", &cid]);
     offline(&mut fleet.members[1], "service state cleanup --force");
+    until_gone(&fleet, &cid);
+}
+
+#[test]
+fn a_store_vouches_only_for_what_was_lost_after_its_first_pin() {
+    let mut fleet = start("crdt", &[Node; 2]);
+    rebuild(&mut fleet, "rm -r peer/store peer/blocks");
+    fleet.members[0].until_offers(2).unwrap();
+    // Pins have their time to the second.
+    run(&fleet.members[0], "sleep 1").ok();
+    add_on(&fleet, 0);
+    fleet.running().for_each(assert_lost);
+
+    // Its store has replaced another, and vouches all the same.
+    let mut fleet = Fleet::start("crdt", &[Node], &WATCHFUL);
+    offline(&mut fleet.members[0], "service state cleanup --force");
+    fleet.add_peer(Node, &WATCHFUL).unwrap();
+    fleet.add(1, 1, &[1]);
+    fleet.until_whole("");
+    offline(&mut fleet.members[1], "service state cleanup --force");
+    carry_on(&mut fleet);
+}
+
+#[test]
+fn pins_that_a_follower_gives_back_do_not_hide_the_loss() {
+    let mut fleet = Fleet::start("crdt", &[Kubo], &WATCHFUL);
+    fleet.members[0].until_offers(1).unwrap();
+    let follower = fleet.members[0].add_peer(Node, &[("CLUSTER_FOLLOWERMODE", "true")]).unwrap();
+    let cid = fleet.add(1, -1, &[]).remove(0);
+    follower.until_pinned(&cid).unwrap();
+    let peer = &mut fleet.members[0];
+    peer.ipfs.kubo.as_mut().unwrap().stop().unwrap();
+    offline(peer, "rm -r peer/store; sleep 1");
+    until_ok(peer, &format!("ctl pin ls | grep {cid}"));
+    peer.ipfs.kubo.as_mut().unwrap().run().unwrap();
+    peer.until("it logs the loss", || Ok(peer.peer.log_text().contains("has lost its state"))).unwrap();
+    assert_lost(peer);
+}
+
+#[test]
+fn a_collection_keeps_the_last_copy_of_a_pin_whose_holder_is_dead() {
+    let mut fleet = Fleet::start("crdt", &[Node, Kubo, Node], &WATCHFUL);
+    let cid = fleet.add(1, 1, &[2]).remove(0);
+    fs::write(fleet.members[0].path("file"), &fleet.files[&cid]).unwrap();
+    let add =
+        format!("mkdir site; cp file site; ctl add -rQ --wait --replication 1 --allocs {} site", fleet.id(0));
+    let folder = run(&fleet.members[0], &add).ok();
+    let file = fleet.members[0].path("file").display().to_string();
+    fleet.members[1].ipfs.kubo.as_ref().unwrap().ipfs(&["add", "--pin=false", &file]).unwrap();
+    until_ok(&fleet.members[1], &format!("ctl pin ls | grep {cid}"));
+    fleet.members[2].peer.kill().unwrap();
+    fleet.members[0].until_offers(2).unwrap();
+    fleet.ctl(&["pin", "rm", "--no-status", &folder]);
+    until_gone(&fleet, &folder);
+    for peer in fleet.running() {
+        until_ok(peer, &format!("ctl ipfs gc --local; ctl status --local {cid} | grep Surplus"));
+        assert!(stored(peer, &cid).as_ref() == Some(&fleet.files[&cid]));
+    }
+    fleet.ctl(&["pin", "rm", "--no-status", &cid]);
     until_gone(&fleet, &cid);
 }

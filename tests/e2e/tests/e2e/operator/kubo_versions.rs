@@ -147,6 +147,9 @@ fn go_ipfs_0_12_announces_names_gets_its_rot_mended_and_is_stopped_at_a_quota() 
         .until("the DHT has the record", || Ok(daemon.ipfs(&resolve).is_ok_and(|path| path.ends_with(&film))))
         .unwrap();
 
+    script(&second, "echo new | ctl add -Q --local --hash blake3 -").fails_with("older than Kubo 0.15");
+    daemon.ipfs(&["repo", "gc"]).unwrap();
+
     let leaves = daemon.ipfs(&["refs", &film]).unwrap();
     let command = "cid format -b base32upper -f %M.data";
     let file = daemon.ipfs(&Vec::from_iter(command.split(' ').chain(leaves.lines().next()))).unwrap();

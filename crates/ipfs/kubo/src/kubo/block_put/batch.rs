@@ -27,6 +27,7 @@ const PIECE: usize = 64 << 10;
 const RAW: u64 = 0x55;
 pub(super) const DAG_CBOR: u64 = 0x71;
 const SHA2_256: u64 = 0x12;
+const BLAKE3: u64 = 0x1e;
 
 /// The text with which a guard block begins, after three bytes of CBOR.
 pub(super) const GUARD_MARK: &str = "kept until its content is pinned";
@@ -75,6 +76,10 @@ impl Batch {
         let hash = Multihash::wrap(SHA2_256, &Sha256::digest(&data));
         let hash = hash.map_err(|error| IpfsError::Record { cause: error.to_string() })?;
         Ok(Block { cid: LongCid::new_v1(DAG_CBOR, hash), data: data.into() })
+    }
+
+    pub(super) fn has_blake3(&self) -> bool {
+        self.blocks.iter().any(|block| block.cid.hash().code() == BLAKE3)
     }
 
     /// Returns the block count and total size in bytes.
