@@ -191,3 +191,20 @@ fn content_of_a_dead_peer_is_kept_however_it_has_come() {
     fleet.until_whole(&dead);
     go_on(&mut fleet, 1);
 }
+
+#[test]
+fn the_own_folder_of_a_dead_peer_is_taken_over_without_its_index() {
+    let mut fleet = Fleet::start("crdt", &[Node, Node], &OFTEN);
+    let cid = fleet.add(1, 1, &[1]).remove(0);
+    fleet.until_whole("");
+    fleet.members[1].peer.stop().unwrap();
+    let folder = fleet.members[1].peer.base().join("blocks");
+    let peer = &mut fleet.members[0];
+    peer.peer.set_variable(DISKS, &format!("blocks,{}", folder.display()));
+    peer.peer.stop().and_then(|()| peer.peer.start()).unwrap();
+    until_says(peer, &["disks", "ls", "--local"], "move its `index` away");
+    fs::rename(folder.join("index"), peer.path("index")).unwrap();
+    peer.peer.stop().and_then(|()| peer.peer.start()).unwrap();
+    until_says(peer, &["status", "--local", &cid], "Surplus");
+    assert!(peer.own_blocks(&cid).is_ok());
+}
