@@ -58,12 +58,12 @@ impl Report {
         let identity = Identity::load(base, environment)
             .map_err(|error| report.found("identity", error, "restore identity.json from a backup"));
         report.check_settings(&config);
-        if let Some(missing) = cluster_admin::missing_mounts(base, &config).pop() {
-            report.found("disk-failed", missing, "a start waits for the disk");
-            return Ok(report);
-        }
         let runtime = crate::daemon::runtime()?;
         if !runtime.block_on(report.check_disks(base, &config, environment)) {
+            return Ok(report);
+        }
+        if let Some(missing) = cluster_admin::missing_mounts(base, &config).pop() {
+            report.found("disk-failed", missing, "a start waits for the disk");
             return Ok(report);
         }
         report.check_machine(base, &config, process);

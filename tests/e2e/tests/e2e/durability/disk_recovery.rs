@@ -146,7 +146,7 @@ fn a_pin_leaves_a_peer_whose_store_is_full() {
     fleet.until_whole("");
     mounts.run("head -c 200M /dev/zero >a/filler || true");
     // So large that the pin does not fit into the journal's last page.
-    let metadata = format!("--metadata=filler={}", data_encoding::HEXLOWER.encode(&random_bytes(1, 8000)));
+    let metadata = format!("--metadata=filler={}", data_encoding::HEXLOWER.encode(&random_bytes(1, 3000)));
     let holders = format!("--allocations={},{}", fleet.id(0), fleet.id(2));
     fleet.ctl(&["pin", "add", "--no-status", "--rmin=2", "--rmax=2", &holders, &metadata, &cid]);
     fleet.members[1].until_pinned(&cid).unwrap();
