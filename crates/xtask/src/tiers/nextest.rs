@@ -10,8 +10,8 @@ use std::fs;
 /// Runs the tests with these names, ignored or not. If one fails, the logs of all peers stay.
 pub(super) fn run(tests: &[String]) -> Result<()> {
     let target = cargo::target()?;
-    let logs = target.join("test-logs");
-    _ = fs::remove_dir_all(&logs);
+    // Another run may be going on.
+    let logs = target.join("test-logs").join(std::process::id().to_string());
     // The same targets as in `TestProgram::build`, so that nothing is built again.
     let mut command = cargo_all_tiers(&["nextest", "run", "--locked", "--workspace", "--lib", "--tests"]);
     // Otherwise each test would call Cargo.
