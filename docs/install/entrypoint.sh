@@ -6,10 +6,10 @@ has_peer() { [ -e "$1/service.toml" ] || [ -e "$1/service.json" ]; }
 # Prints the folder of the host that is mounted at $1, if there is one.
 mounted_at() { awk -v at="$1" '$5 == at { print $4 }' /proc/self/mountinfo; }
 
-# Prints the embedded node's folder and its disks, one a line, from the variables, the arguments and the configuration.
+# Prints the folders of the store and of the embedded node, and the disks, one a line, from the variables, the arguments and the configuration.
 node_folders() {
     {
-        printf '%s\n' "${CLUSTER_EMBEDDED_FOLDER:-}"
+        printf '%s\n' "${CLUSTER_EMBEDDED_FOLDER:-}" "${CLUSTER_FJALL_FOLDER:-}" "${CLUSTER_SLED_FOLDER:-}"
         {
             printf '%s\n' "${CLUSTER_EMBEDDED_DISKS:-}"
             printf '%s\n' "${1:-}" | tr ' ' '\n'
@@ -26,7 +26,7 @@ node_folders() {
     } | sed -e 's|=[^/=]*$||' -e 's/^ *//' -e 's/ *$//' -e '/^$/d'
 }
 
-# Gives a disk to the user ipfs, with the node's files on it, but not with what else it has.
+# Gives a disk to the user ipfs, with the peer's files on it, but not with what else it has.
 give_disk() {
     existing=$1
     until [ -e "$existing" ]; do existing=$(dirname "$existing"); done
@@ -37,7 +37,9 @@ give_disk() {
         return
     fi
     chown ipfs:ipfs "$1"
-    for name in packs cluster-disk index index.old known-disks; do
+    # The generations of a store have numbers as names.
+    generations=$([ ! -e "$1/CURRENT" ] || find "$1/" -mindepth 1 -maxdepth 1 ! -name '*[!0-9]*' -printf '%f\n')
+    for name in packs cluster-disk index index.old known-disks LOCK CURRENT $generations; do
         find "$1/$name" ! -user ipfs -exec chown -h ipfs:ipfs {} +
     done
 }
