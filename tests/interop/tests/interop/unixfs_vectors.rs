@@ -78,6 +78,18 @@ fn check(file: &str, data: &[u8], rows: &[Row]) -> usize {
 #[test]
 #[ignore = "needs unixfs-vectors"]
 fn files_get_the_cids_that_go_ipfs_gave_them() {
+    // The four large files differ only in their lengths. This one is the longest.
+    assert_eq!(check_files(|file| !file.starts_with("repeat_") || file.ends_with("_175_1")), 960);
+}
+
+#[test]
+#[ignore = "soak, needs unixfs-vectors"]
+fn all_files_get_the_cids_that_go_ipfs_gave_them() {
+    assert_eq!(check_files(|_| true), 1536);
+}
+
+/// Checks the vectors of the files that are `wanted`, and returns their number.
+fn check_files(wanted: impl Fn(&str) -> bool) -> usize {
     let rows = rows();
     let check_file = |file: &str| -> usize {
         let mut data = Vec::new();
@@ -85,12 +97,7 @@ fn files_get_the_cids_that_go_ipfs_gave_them() {
         ruzstd::decoding::StreamingDecoder::new(packed).unwrap().read_to_end(&mut data).unwrap();
         rows.iter().filter(|((of, _), _)| of == file).map(|(_, rows)| check(file, &data, rows)).sum()
     };
-    let mut files: Vec<&String> = rows.keys().map(|(file, _)| file).collect();
+    let mut files: Vec<&String> = rows.keys().map(|(file, _)| file).filter(|file| wanted(file)).collect();
     files.dedup();
-    let every_second = |from| files.iter().skip(from).step_by(2).map(|file| check_file(file)).sum::<usize>();
-    let count = std::thread::scope(|scope| {
-        let other = scope.spawn(|| every_second(1));
-        every_second(0) + other.join().unwrap()
-    });
-    assert_eq!(count, 1536);
+    files.iter().map(|file| check_file(file)).sum()
 }

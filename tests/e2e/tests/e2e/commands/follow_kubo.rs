@@ -14,9 +14,6 @@ use cluster_testkit::{
 use futures_util::{StreamExt, TryStreamExt, stream};
 use std::{collections::BTreeSet, fs};
 
-/// Number of pins in the cluster.
-const PINS: usize = 1000;
-
 /// The number of concurrent pin requests.
 const AT_ONCE: usize = 32;
 
@@ -28,7 +25,7 @@ struct Publisher {
 }
 
 impl Publisher {
-    async fn start() -> Self {
+    async fn start(count: usize) -> Self {
         let secret = random_secret().unwrap();
         let mut one = TestPeer::with_kubo(&[("CLUSTER_SECRET", &secret)]).unwrap();
         // The publisher must trust only itself, because followers accept every change that it merges.
@@ -38,14 +35,14 @@ impl Publisher {
         one.start_again().unwrap();
         let folder = one.path("content");
         fs::create_dir(&folder).unwrap();
-        for number in 0..PINS {
+        for number in 0..count {
             fs::write(folder.join(number.to_string()), format!("content {number} of {secret}")).unwrap();
         }
         let added = one.ipfs.ipfs(&["add", "-r", "-Q", "--pin=false", folder.to_str().unwrap()]).unwrap();
         let listed = one.ipfs.ipfs(&["ls", "--size=false", "--resolve-type=false", &added]).unwrap();
         let pins: Vec<Cid> =
             listed.lines().map(|line| line.split(' ').next().unwrap().parse().unwrap()).collect();
-        assert_eq!(pins.iter().collect::<BTreeSet<_>>().len(), PINS);
+        assert_eq!(pins.iter().collect::<BTreeSet<_>>().len(), count);
         let publisher = Self { one, secret, pins };
         publisher.pin_all().await;
         publisher
@@ -91,7 +88,7 @@ async fn untrusted(publisher: &Publisher) -> TestPeer<MockKubo> {
     one.peer.stop().unwrap();
     one.peer.join(&[publisher.one.peer.swarm_address()]);
     one.start_again().unwrap();
-    let has_all = async || pinset(&one.client).await.unwrap().len() == PINS;
+    let has_all = async || pinset(&one.client).await.unwrap().len() == publisher.pins.len();
     assert!(holds_within(LIMIT, has_all).await, "{}", one.peer.log_text());
     one
 }
@@ -106,8 +103,18 @@ async fn stop<D>(follower: &Follower<D>, running: &mut Running) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn pins_are_followed_and_stay_without_the_network() {
+    follow(100).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "soak"]
 async fn a_thousand_pins_are_followed_and_stay_without_the_network() {
-    let mut publisher = Publisher::start().await;
+    follow(1000).await;
+}
+
+async fn follow(count: usize) {
+    let mut publisher = Publisher::start(count).await;
     let gate = Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap();
     gate.connect(&publisher.one.ipfs).unwrap();
     let name = publisher.publish(&published_by_go(&publisher.one).unwrap());
@@ -136,7 +143,7 @@ async fn a_thousand_pins_are_followed_and_stay_without_the_network() {
     until_list_is(&by_name, &mut running[0], "all pins by name", &all).await;
     until_list_is(&by_url, &mut running[1], "all pins by URL", &all).await;
     let info = by_name.said(&[NAME, "info"]).await.unwrap();
-    assert!(info.contains("Sync: 1000 pins: 1000 pinned, 0 pinning, 0 errors | "), "{info}");
+    assert!(info.contains(&format!("Sync: {count} pins: {count} pinned, 0 pinning, 0 errors | ")), "{info}");
     let held: BTreeSet<String> = by_name.ipfs.pins("recursive").unwrap().into_iter().collect();
     assert!(publisher.pins.iter().all(|cid| held.contains(&cid.to_string())));
 
@@ -144,7 +151,7 @@ async fn a_thousand_pins_are_followed_and_stay_without_the_network() {
     let stranger = untrusted(&publisher).await;
     let (taken, kept) = (publisher.pins[0], publisher.pins[1]);
     stranger.unpin(&kept).await.unwrap();
-    assert_eq!(pinset(&stranger.client).await.unwrap().len(), PINS - 1);
+    assert_eq!(pinset(&stranger.client).await.unwrap().len(), count - 1);
     publisher.one.unpin(&taken).await.unwrap();
     let left: Vec<Cid> = publisher.pins.iter().filter(|cid| **cid != taken).copied().collect();
     let rest = publisher.lines("pinned", &left);

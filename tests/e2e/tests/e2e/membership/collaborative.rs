@@ -1,7 +1,9 @@
 //! Clusters that are open to volunteers: shares, spot checks, and content that comes back from followers.
 
+mod quarters;
+
 use cluster_client::api_types::Followers;
-use cluster_core::{Keypair, PinKey, follower_share::Seed};
+use cluster_core::{PinKey, follower_share::Seed};
 use cluster_e2e::{
     fleet::{Fleet, WATCHFUL, health, upload},
     operator::{script, send},
@@ -16,7 +18,7 @@ use cluster_testkit::{
     peer::{Holder::Node, TestPeer},
     programs::Programs,
 };
-use std::{collections::BTreeSet, fs, ops::Range, time::Duration};
+use std::{fs, ops::Range, time::Duration};
 
 /// Returns the token.
 fn open(host: &TestPeer) -> String {
@@ -47,56 +49,6 @@ fn volunteer(source: &str, limit: usize) -> (Running, Follower<()>) {
             .unwrap(),
         follower,
     )
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn twenty_quarters_hold_the_pinset_and_give_it_back_to_a_host_that_has_lost_it() {
-    let mut host =
-        TestPeer::start(Node, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "5s"), ("CLUSTER_PINRECOVERINTERVAL", "5s")])
-            .unwrap();
-    host.limit = Duration::from_mins(5);
-    let (token, cids) = (open(&host), add(&host, 0..2000, 1000, "replication=1"));
-    let (mut followers, mut held) = (Vec::new(), BTreeSet::new());
-    for number in 0..20 {
-        // With random IDs, a rare run would cover less.
-        let (key, mut follower) =
-            (Keypair::ed25519_from_bytes([number; 32]).unwrap(), Follower::alone().unwrap());
-        follower.set_variable("CLUSTER_ID", &key.public().to_peer_id().to_string());
-        follower.set_variable(
-            "CLUSTER_PRIVATEKEY",
-            &data_encoding::BASE64.encode(&key.to_protobuf_encoding().unwrap()),
-        );
-        followers.push((
-            follower
-                .start(&[NAME, "run", "--init", &token, "--ipfs=embedded", "--storage-max=500KB"])
-                .unwrap(),
-            follower,
-        ));
-        host.until("it has joined", || Ok(listing(&host).followers.len() == followers.len())).unwrap();
-        let seed = Seed::of_peer(&key.public().to_peer_id());
-        let mut ranked = cids.clone();
-        ranked.sort_by_cached_key(|cid| seed.rank(Seed::of_pin(&PinKey::from_cid(&cid.parse().unwrap()))));
-        held.extend(ranked.into_iter().take(475));
-    }
-    assert!(held.len() >= 1980, "{}", held.len());
-    let uncovered = 2000 - held.len() as u64;
-    host.until("all have their shares", || {
-        std::thread::sleep(Duration::from_secs(1));
-        Ok(shares(&host) == [475; 20] && listing(&host).coverage[0] == uncovered)
-    })
-    .unwrap();
-    println!("{}", host.ctl(&["followers", "ls"]).unwrap());
-
-    host.peer.kill().unwrap();
-    fs::remove_dir_all(host.peer.base().join("blocks")).unwrap();
-    host.start_again().unwrap();
-    for (seed, cid) in (0..).zip(&cids).filter(|(_, cid)| held.contains(*cid)) {
-        host.until("it is back", || {
-            Ok(host.own_blocks(cid).is_ok_and(|car| car.ends_with(&random_bytes(seed << 32, 1000))))
-        })
-        .unwrap();
-    }
-    host.until("the rest is reported", || Ok(health(&host)?.no_copy == uncovered)).unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]

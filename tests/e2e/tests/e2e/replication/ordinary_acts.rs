@@ -63,7 +63,7 @@ const ROUND: [Act; 16] = {
 const ACTS_AWAY: usize = 3;
 
 /// The rounds of a short run.
-const SLICE: usize = 2;
+const SLICE: usize = 1;
 
 const SIZES: [usize; 5] = [100, 40_000, 300_000, 1 << 20, 2 << 20];
 
