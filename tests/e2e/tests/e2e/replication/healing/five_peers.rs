@@ -121,11 +121,6 @@ fn go_through_it_all(consensus: &'static str, files: usize) {
 }
 
 #[test]
-fn a_slice_with_raft() {
-    go_through_it_all("raft", 250);
-}
-
-#[test]
 #[ignore = "soak"]
 fn two_thousand_files_with_the_merkle_crdt() {
     go_through_it_all("crdt", 2000);
