@@ -225,7 +225,10 @@ fn until(what: &str, mut holds: impl FnMut() -> Result<bool>) -> Result<()> {
         if began.elapsed() > STEP_LIMIT {
             return Err(format!("waited {} s in vain until {what}", STEP_LIMIT.as_secs()).into());
         }
-        std::thread::sleep(Duration::from_millis(20));
+        // Each look takes processor time from the peers.
+        std::thread::sleep(
+            (began.elapsed() / 8).clamp(Duration::from_millis(20), Duration::from_millis(500)),
+        );
     }
     Ok(())
 }

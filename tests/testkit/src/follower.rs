@@ -7,6 +7,7 @@ use crate::{
     ports::{free_ports, loopback},
     programs::Programs,
     service::Service,
+    waiting::delay_after,
 };
 use anyhow::{Context, Result, bail, ensure};
 use rustix::{
@@ -199,7 +200,7 @@ impl<D> Follower<D> {
             if Instant::now() > deadline {
                 bail!("timed out waiting for: {what}: {output:?}\n{}", running.log()?);
             }
-            tokio::time::sleep(POLL).await;
+            tokio::time::sleep(delay_after(Instant::now() + LIMIT - deadline).max(POLL)).await;
         }
     }
 }

@@ -196,7 +196,8 @@ impl Connection {
 
     fn read_exact(&mut self, body: &mut Vec<u8>, len: usize) -> Result<()> {
         let start = body.len();
-        body.resize(start + len, 0);
+        // `resize` is many times slower in a debug build.
+        body.append(&mut vec![0; len]);
         Ok(self.stream.read_exact(&mut body[start..])?)
     }
 }
