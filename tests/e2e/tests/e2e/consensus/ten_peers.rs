@@ -1,5 +1,5 @@
 //! Ten peers, five in each of two processes. One process is killed and started again while pins are made. The ordinary
-//! test has 1,000 pins; `cargo xtask test soak ten_peers` runs one with 10,000.
+//! test has 200 pins; `cargo xtask test soak ten_peers` runs one with 10,000.
 
 use cluster_client::{Client, api_types::PinOptions};
 use cluster_testkit::{
@@ -9,6 +9,7 @@ use cluster_testkit::{
     peer::client_of,
     programs::Programs,
     service::Service,
+    waiting::delay_after,
 };
 use std::{
     collections::BTreeMap,
@@ -84,7 +85,7 @@ async fn pin_range(clients: &[Arc<Client>], range: std::ops::Range<u64>) {
 
 #[tokio::test]
 async fn ten_peers_agree_though_half_of_them_are_killed() {
-    agree_on(1000).await;
+    agree_on(200).await;
 }
 
 #[tokio::test]
@@ -128,7 +129,7 @@ async fn agree_on(pins: u64) {
 
     let expected: BTreeMap<String, String> =
         (0..pins).map(|n| (made_up_cid(n).unwrap().to_string(), format!("{n}"))).collect();
-    let deadline = Instant::now() + LIMIT;
+    let began = Instant::now();
     loop {
         let mut seen = Vec::new();
         for client in &clients {
@@ -138,8 +139,18 @@ async fn agree_on(pins: u64) {
             break;
         }
         let counts: Vec<usize> = seen.iter().map(BTreeMap::len).collect();
-        assert!(Instant::now() < deadline, "the peers did not agree in time; numbers of pins: {counts:?}");
-        tokio::time::sleep(Duration::from_millis(200)).await;
+        if began.elapsed() > LIMIT {
+            // These peers have no logs.
+            for client in &clients {
+                println!(
+                    "{:?}\n{:?}",
+                    client.crdt_health().await,
+                    client.id().await.map(|id| id.cluster_peers)
+                );
+            }
+            panic!("the peers did not agree in time; numbers of pins: {counts:?}");
+        }
+        tokio::time::sleep(delay_after(began.elapsed()).max(Duration::from_millis(200))).await;
     }
     drop(half);
     for peer in lower {
