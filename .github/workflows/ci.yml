@@ -51,6 +51,16 @@ jobs:
       - run: cargo install --locked cargo-deny --version 0.19.0
       - run: cargo deny --locked check advisories
 
+  fuzz:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      # The gate only mutates the seeds. Coverage guidance needs a build of its own.
+      - run: cargo xtask fuzz --seconds 30
+
   packages:
     runs-on: ubuntu-24.04
     timeout-minutes: 120

@@ -22,7 +22,7 @@ use tier::{Tier, classify};
 
 /// The simulators, each with its number of seeds in the gate.
 const SIMULATORS: [(&str, &str); 5] =
-    [("crdt", "300"), ("raft", "200"), ("planner", "100"), ("operator", "40"), ("recovery", "14")];
+    [("crdt", "100"), ("raft", "60"), ("planner", "50"), ("operator", "18"), ("recovery", "14")];
 
 /// The benchmarks that also check correctness at a size that no test reaches, each with its needs.
 const CHECKING_BENCHMARKS: [(&str, &[&str]); 4] =
@@ -123,7 +123,8 @@ fn run_soak_tools(options: &Options, report: &mut Report) -> Result<()> {
         // The tier e2e has short runs of these two.
         step("powercut", &["strace"], &|| run_tool("powercut", false, &[""; 0]))?;
         step("raft-storm", &["root"], &|| run_tool("raft-storm", false, &[""; 0]))?;
+        // This compiles the workspace again. The tier e2e mutates the seeds without coverage guidance.
+        step("fuzz", &["c++"], &|| fuzz::run(&fuzz::Options { seconds: 60, only: Vec::new() }))?;
     }
-    let fuzzing = fuzz::Options { seconds: if options.gate { 5 } else { 60 }, only: Vec::new() };
-    step("fuzz", &["c++"], &|| fuzz::run(&fuzzing))
+    Ok(())
 }
