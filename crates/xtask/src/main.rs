@@ -36,7 +36,7 @@ enum Task {
     Fuzz(fuzz::Options),
     /// Run a benchmark, or list them
     Bench(bench::Options),
-    /// Regenerate the fuzz seeds and the reference of the configuration keys
+    /// Regenerate the fuzz seeds and the tables of keys, routes, commands and flags in the reference
     Codegen,
     /// Build an archive and a Debian package (also `cargo package-release`)
     Package(package::Options),
@@ -77,6 +77,10 @@ fn run(task: Task) -> Result<ExitCode> {
             let generators = ["--ignored", "write_the_seeds", "write_the_keys"];
             process::run(
                 cargo::cargo(&["test", "--quiet", "--workspace", "--tests", "--"]).args(generators),
+            )?;
+            process::run(
+                cargo::cargo(&["test", "--quiet", "--workspace", "--tests", "the_reference_is_up_to_date"])
+                    .env("CLUSTER_CODEGEN", "1"),
             )?;
         }
         Task::Package(options) => package::run(&options)?,

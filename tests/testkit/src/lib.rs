@@ -16,6 +16,7 @@ pub mod fake_rest;
 pub mod file_server;
 pub mod files;
 pub mod follower;
+pub mod generated_docs;
 pub mod home_router;
 pub mod http;
 pub mod kubo;
