@@ -129,7 +129,7 @@ pub struct SyncConfig {
     pub batches: bool,
 }
 
-/// The settings of the [`Operator`].
+/// The settings of the services for the operator.
 #[derive(Debug, Clone, Default)]
 pub struct OperatorConfig {
     /// The cluster secret, for invitations.

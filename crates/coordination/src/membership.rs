@@ -19,10 +19,11 @@ use crate::{
 use cluster_core::{
     Multiaddr, PeerId,
     ports::{
-        Members, Network,
-        cluster_api::{ApiError, PeerInfo},
+        Members, MembershipApi, Network,
+        cluster_api::{Answer, ApiError, PeerInfo},
         consensus::MembershipError,
         members::MemberChange,
+        membership_api::Removal,
         rpc::CallError,
     },
     tables::Retired,
@@ -48,25 +49,6 @@ pub struct Membership {
 }
 
 impl Membership {
-    /// Adds a peer because a client asks for it. This readmits a forgotten peer.
-    pub(crate) async fn add(&self, peer: PeerId, addresses: Vec<Multiaddr>) -> Result<PeerInfo, ApiError> {
-        if peer != self.roster.local {
-            // It stays untrusted until it has answered, so a command that fails changes nothing.
-            self.network.allow(peer);
-            let refuse_again = |_: &_| {
-                if self.trust.is_forgotten(&peer) {
-                    self.network.forget(peer);
-                }
-            };
-            self.connect_and_remember(peer, addresses).await.inspect_err(refuse_again)?;
-            self.readmit(peer).await?;
-            self.add_to_list(peer).await?;
-            // It refuses changes for as long as it takes itself for removed.
-            self.tables.exchange_with(vec![peer]).await;
-        }
-        Ok(self.describe_joiner(peer).await?)
-    }
-
     /// Adds a peer because a peer asks for it. This does not readmit a forgotten peer.
     pub(crate) async fn accept(&self, joiner: PeerId) -> Result<PeerInfo, CallError> {
         if self.trust.is_forgotten(&joiner) {
@@ -88,14 +70,6 @@ impl Membership {
         members.change(MemberChange::Remove(peer)).await.map_err(call_failed)
     }
 
-    pub(crate) async fn set_voter(&self, peer: PeerId, votes: bool) -> Result<(), ApiError> {
-        let Some(members) = &self.members else {
-            return Err(ApiError::Unsupported { what: "voting on a peer that uses a Merkle-CRDT" });
-        };
-        let change = if votes { MemberChange::Promote(peer) } else { MemberChange::Demote(peer) };
-        Ok(members.change(change).await?)
-    }
-
     /// Fetches the `PeerInfo` of a joining peer. Adds the local peer to the member list in the result, because the
     /// newcomer may not know about it yet.
     async fn describe_joiner(&self, peer: PeerId) -> Result<PeerInfo, CallError> {
@@ -105,9 +79,7 @@ impl Membership {
         }
         Ok(info)
     }
-}
 
-impl Membership {
     /// Removes a peer for good, on all peers. Then its pins are reallocated.
     pub(super) async fn forget(&self, peer: PeerId) -> Result<(), ApiError> {
         match self.tables.retire(peer).await {
@@ -124,5 +96,42 @@ impl Membership {
     pub(super) async fn readmit(&self, peer: PeerId) -> Result<(), ApiError> {
         self.tables.clear::<Retired>(peer).await?;
         self.tables.set_forgotten(peer, false).await
+    }
+}
+
+impl MembershipApi for Membership {
+    /// This readmits a forgotten peer.
+    fn add_peer(&self, peer: PeerId, addresses: Vec<Multiaddr>) -> Answer<'_, PeerInfo> {
+        Box::pin(async move {
+            if peer != self.roster.local {
+                // It stays untrusted until it has answered, so a command that fails changes nothing.
+                self.network.allow(peer);
+                let refuse_again = |_: &_| {
+                    if self.trust.is_forgotten(&peer) {
+                        self.network.forget(peer);
+                    }
+                };
+                self.connect_and_remember(peer, addresses).await.inspect_err(refuse_again)?;
+                self.readmit(peer).await?;
+                self.add_to_list(peer).await?;
+                // It refuses changes for as long as it takes itself for removed.
+                self.tables.exchange_with(vec![peer]).await;
+            }
+            Ok(self.describe_joiner(peer).await?)
+        })
+    }
+
+    fn remove_peer(&self, peer: PeerId, removal: Removal) -> Answer<'_, ()> {
+        Box::pin(self.remove(peer, removal))
+    }
+
+    fn set_voter(&self, peer: PeerId, votes: bool) -> Answer<'_, ()> {
+        Box::pin(async move {
+            let Some(members) = &self.members else {
+                return Err(ApiError::Unsupported { what: "voting on a peer that uses a Merkle-CRDT" });
+            };
+            let change = if votes { MemberChange::Promote(peer) } else { MemberChange::Demote(peer) };
+            Ok(members.change(change).await?)
+        })
     }
 }

@@ -3,4 +3,5 @@
 pub(crate) mod claims;
 pub(crate) mod mfs;
 pub(crate) mod tenant_pins;
+mod tenant_view;
 pub(crate) mod tenants;

@@ -1,24 +1,24 @@
 //! The `Peer` type: it makes the types that do the work, and connects them.
 
-mod browse_api;
 mod calls;
-mod cluster_api;
-mod membership_api;
-mod repair_api;
-mod tenant_view;
 
-use crate::followers::{Sampler, ShareKeeper, SpotChecker};
 use crate::{
     ClaimReconciler, CopyConfirmer, DuplicateIdDetector, GoRepair, HistoryPruner, Informers, Membership,
     PeerConfig, PeerDeps, PinService, Recovery, RepairService, SizeCollector, SyncStatus, Tables, TopicRpc,
+    followers::{Sampler, ShareKeeper, SpotChecker},
     membership::{Decommission, health::Health, inventory::Inventory},
-    operator::{Operator, TokenUses},
+    operator::{
+        audit::AuditService, backup::BackupService, content::ContentService, disks::DiskService,
+        endpoints::Endpoints, followers::FollowerService, invitations::InvitationService,
+        peer_queries::QueryHandler, restore::RestoreService, takedowns::TakedownService,
+        tokens::TokenService,
+    },
     ownership::{
         claims::ClaimService,
         mfs::{LocalFiles, MfsService},
         tenants::TenantService,
     },
-    pins::{audit_log::AuditLog, service::CompleteCopies},
+    pins::{audit_log::AuditLog, requests::PinRequests, service::CompleteCopies},
     pinset_reader::PinsetReader,
     publishing::{names::NameService, records::RecordService},
     roster::Roster,
@@ -27,15 +27,15 @@ use crate::{
     upload::UploadService,
 };
 use cluster_core::{
-    ports::{HeadsExchange, IpfsConnector},
+    ports::{ClusterApi, HeadsExchange, IpfsConnector, cluster_api::OptionalPorts},
     tables::stored,
 };
-use cluster_ipns::Resolver;
 use std::sync::{Arc, Weak};
 
-/// One peer. It implements the ports through which clients and other peers call it, and passes each call to one of its
-/// fields. No field knows the `Peer`.
+/// One peer: its services, and the port through which other peers call it. No service knows the `Peer`.
 pub struct Peer {
+    /// The ports through which clients call the services.
+    pub api: Arc<ClusterApi>,
     /// Changes the pinset.
     pub pin_service: Arc<PinService>,
     /// Joins a cluster, and adds and removes peers.
@@ -70,16 +70,10 @@ pub struct Peer {
     pub share_keeper: Arc<ShareKeeper>,
     /// Checks the followers.
     pub spot_checker: Arc<SpotChecker>,
-    claims: Arc<ClaimService>,
-    operator: Operator,
-    tenancy: TenantService,
-    adding: UploadService,
-    status: Arc<ClusterStatus>,
+    queries: Arc<QueryHandler>,
     local_status: Arc<LocalStatus>,
-    health: Health,
-    pinset: Arc<PinsetReader>,
+    health: Arc<Health>,
     ipfs: Arc<dyn IpfsConnector>,
-    names: Option<Resolver>,
     informers: Informers,
     heads: Arc<dyn HeadsExchange>,
 }
@@ -200,7 +194,6 @@ impl Peer {
             claims: claims.clone(),
             roster: roster.clone(),
             pinset: pinset.clone(),
-
             tables: tables.clone(),
             sync_status: sync_status.clone(),
             limits: Default::default(),
@@ -211,7 +204,6 @@ impl Peer {
             claims: claims.clone(),
             tables: tables.clone(),
             sync_status: sync_status.clone(),
-
             content: deps.content.clone(),
             in_flight: deps.in_flight.clone(),
             work: Default::default(),
@@ -280,30 +272,29 @@ impl Peer {
             interval: 2 * config.ping_interval,
             followers: Default::default(),
         });
-        let operator = Operator {
-            share_keeper: share_keeper.clone(),
-            spot_checker: spot_checker.clone(),
-            remote_tokens: crate::operator::RemoteTokens::new(roster.clone()),
-            claims: claims.clone(),
-            files: files.clone(),
-            records,
-            token_uses: TokenUses::open(&config.operator.audit_folder),
-            topic_rpc: topic_rpc.clone(),
-            sync_status: sync_status.clone(),
-            pruning: pruning.clone(),
-            inventory: inventory.clone(),
-            recovery: recovery.clone(),
-            duplicate_ids: duplicate_ids.clone(),
-            config: config.operator,
+        let disks = DiskService(topic_rpc.clone());
+        let tokens = Arc::new(TokenService::new(tables.clone(), &config.operator.audit_folder));
+        let invitations = Arc::new(InvitationService {
+            secret: config.operator.secret.clone(),
             roster: roster.clone(),
-            pinset: pinset.clone(),
+            tables: tables.clone(),
+            network: deps.network.clone(),
+        });
+        let queries = Arc::new(QueryHandler {
+            config: config.operator.clone(),
+            roster: roster.clone(),
             pin_service: pin_service.clone(),
             tables: tables.clone(),
-            trust: deps.trust.clone(),
-            network: deps.network.clone(),
-            ipfs: deps.ipfs.clone(),
-            content: deps.content,
-        };
+            sync_status: sync_status.clone(),
+            inventory: inventory.clone(),
+            recovery: recovery.clone(),
+            records,
+            topic_rpc: topic_rpc.clone(),
+            duplicate_ids: duplicate_ids.clone(),
+            share_keeper: share_keeper.clone(),
+            invitations: invitations.clone(),
+            tokens: tokens.clone(),
+        });
         let repairs = Arc::new(RepairService {
             config: config.planner.clone(),
             roster: roster.clone(),
@@ -313,6 +304,8 @@ impl Peer {
             tables: tables.clone(),
             decommission: decommission.clone(),
             files: files.clone(),
+            naming: naming.clone(),
+            disks: disks.clone(),
             sync_status: sync_status.clone(),
             duplicate_ids: duplicate_ids.clone(),
             members: deps.members.clone(),
@@ -335,10 +328,11 @@ impl Peer {
             repinning: config.planner.heals,
             ping_interval: config.ping_interval,
         });
-        let health = Health {
+        let health = Arc::new(Health {
             roster: roster.clone(),
+            pinset: pinset.clone(),
             consensus: deps.consensus.clone(),
-            network: deps.network,
+            network: deps.network.clone(),
             metrics: deps.metrics,
             ipfs: deps.ipfs.clone(),
             watch: deps.watch,
@@ -347,12 +341,72 @@ impl Peer {
             inventory,
             peername: config.peername,
             version: config.version,
+        });
+        let optional = OptionalPorts {
+            audit: Some(Arc::new(AuditService {
+                roster: roster.clone(),
+                pinset: pinset.clone(),
+                pin_service: pin_service.clone(),
+            })),
+            backups: Some(Arc::new(BackupService {
+                secret: config.operator.secret.clone(),
+                roster: roster.clone(),
+                pinset: pinset.clone(),
+                tables: tables.clone(),
+                sync_status: sync_status.clone(),
+                recovery: recovery.clone(),
+                files: files.clone(),
+            })),
+            content: Some(Arc::new(ContentService {
+                content: deps.content,
+                ipfs: deps.ipfs.clone(),
+                denied: roster.takedowns.clone(),
+            })),
+            disks: Some(Arc::new(disks.clone())),
+            endpoints: Some(Arc::new(Endpoints { config: config.operator, ipfs: deps.ipfs.clone() })),
+            files: Some(Arc::new(files.clone())),
+            followers: Some(Arc::new(FollowerService {
+                queries: queries.clone(),
+                pinset: pinset.clone(),
+                network: deps.network,
+                spot_checker: spot_checker.clone(),
+            })),
+            health: Some(health.clone()),
+            history: Some(pruning.clone()),
+            invitations: Some(invitations),
+            membership: Some(membership.clone()),
+            names: Some(Arc::new(naming.clone())),
+            own_claims: None,
+            repairs: Some(repairs.clone()),
+            restores: Some(Arc::new(RestoreService {
+                roster: roster.clone(),
+                pinset: pinset.clone(),
+                claims: claims.clone(),
+                sync_status: sync_status.clone(),
+                disks,
+            })),
+            takedowns: Some(Arc::new(TakedownService {
+                roster: roster.clone(),
+                tables: tables.clone(),
+                pin_service: pin_service.clone(),
+            })),
+            tenants: Some(Arc::new(tenancy)),
+            tokens: Some(tokens),
         };
-        let go_repair =
-            GoRepair { roster, pinset: pinset.clone(), consensus: deps.consensus, scratch: config.scratch };
         let names = deps.names.resolves_paths.then_some(deps.names.resolver);
+        let api = Arc::new(ClusterApi {
+            consistency: pinset.clone(),
+            peers: health.clone(),
+            pins: Arc::new(PinRequests { claims, naming: naming.clone(), ipfs: deps.ipfs.clone(), names }),
+            pinset: pinset.clone(),
+            statuses: status,
+            uploads: Arc::new(adding),
+            optional,
+        });
+        let go_repair = GoRepair { roster, pinset, consensus: deps.consensus, scratch: config.scratch };
         let PeerDeps { ipfs, informers, heads, .. } = deps;
         Self {
+            api,
             pin_service,
             membership,
             confirmer,
@@ -370,16 +424,10 @@ impl Peer {
             files,
             share_keeper,
             spot_checker,
-            claims,
-            operator,
-            tenancy,
-            adding,
-            status,
+            queries,
             local_status,
             health,
-            pinset,
             ipfs,
-            names,
             informers,
             heads,
         }

@@ -1,25 +1,23 @@
 //! Reads the pinset from the store.
 
+mod api;
 mod changes;
 pub(crate) mod external_sort;
 pub(crate) mod pages;
 
 pub(crate) use changes::filtered;
 
-use crate::{
-    PeerDeps,
-    pinset_reader::pages::{FIRST_PAGE, PAGE, read_store, stream},
-};
+use crate::{PeerDeps, pinset_reader::pages::read_store};
 use cluster_core::{
-    PeerId, Pin, PinKey, PinKindFilter,
+    PeerId, Pin, PinKey,
     claims::{self, Claim, Owner},
     pinset::{
         counters::{Counter, Counters},
         read,
     },
     ports::{
-        BoxStream, Consensus, Datastore, HeadsExchange,
-        cluster_api::ApiError,
+        Consensus, ConsistencyApi, Datastore, HeadsExchange,
+        cluster_api::{Answer, ApiError},
         consensus::Etag,
         datastore::{Cursor, Snapshot, StoreError, Tree},
     },
@@ -60,15 +58,19 @@ impl PinsetReader {
         *self.ready.borrow()
     }
 
-    pub(crate) async fn check_readable(&self) -> Result<(), ApiError> {
-        if !self.is_readable() {
-            _ = timeout_at(self.started + STARTING, self.ready.clone().wait_for(|is_ready| *is_ready)).await;
+    /// See [`claims::read::own_pin`].
+    pub(crate) async fn requested_by(
+        &self,
+        owner: Owner,
+        key: PinKey,
+    ) -> Result<Option<(Pin, Etag)>, ApiError> {
+        if owner.is_operator() {
+            let stored = self.pin_of(key.clone()).await?;
+            if stored.as_ref().is_none_or(|(pin, _)| !pin.is_claimed) {
+                return Ok(stored);
+            }
         }
-        if self.is_readable() { Ok(()) } else { Err(ApiError::NotReady) }
-    }
-
-    pub(crate) async fn read_barrier(&self) -> Result<(), ApiError> {
-        Ok(self.consensus.read_barrier().await?)
+        self.view(move |view| claims::read::own_pin(view, &key, &owner)).await
     }
 
     /// Returns the number of the last batch that was committed to the store.
@@ -152,54 +154,20 @@ impl PinsetReader {
         })
         .await
     }
+}
 
-    /// Streams the pins in key order. Each page shows the pinset as it is when the page is read.
-    pub(crate) fn pins(&self, kinds: PinKindFilter) -> BoxStream<'static, Result<Vec<Pin>, ApiError>> {
-        let (store, mut cursor, mut limit) = (self.store.clone(), Cursor::all(Tree::Pins), FIRST_PAGE);
-        stream(move || {
-            if cursor.is_done() {
-                return Ok(None);
+impl ConsistencyApi for PinsetReader {
+    fn check_readable(&self) -> Answer<'_, ()> {
+        Box::pin(async move {
+            if !self.is_readable() {
+                _ = timeout_at(self.started + STARTING, self.ready.clone().wait_for(|is_ready| *is_ready))
+                    .await;
             }
-            let rows = cursor.next_page(&*store, std::mem::replace(&mut limit, PAGE))?;
-            Ok(Some(read::decode_pins(rows).into_iter().filter(|pin| kinds.matches(pin.kind)).collect()))
+            if self.is_readable() { Ok(()) } else { Err(ApiError::NotReady) }
         })
     }
 
-    /// Streams the pins that the operator has requested, with its own options.
-    pub(crate) fn pins_of_operator(&self) -> BoxStream<'static, Result<Vec<Pin>, ApiError>> {
-        let (store, mut cursor) = (self.store.clone(), Cursor::all(Tree::Pins));
-        stream(move || {
-            if cursor.is_done() {
-                return Ok(None);
-            }
-            let (view, mut own) = (store.snapshot()?, Vec::new());
-            for pin in read::decode_pins(cursor.next_page_of(&*view, PAGE)?) {
-                own.extend(match pin.is_claimed {
-                    true => claims::read::own_pin(&*view, &pin.key(), &Owner::Operator)?.map(|(pin, _)| pin),
-                    false => Some(pin),
-                });
-            }
-            Ok(Some(own))
-        })
-    }
-
-    /// Streams the lines of an export, all from one snapshot of the store.
-    pub(crate) fn pins_at_once(
-        &self,
-        kinds: PinKindFilter,
-    ) -> BoxStream<'static, Result<Vec<Pin>, ApiError>> {
-        let (store, mut cursor, mut snapshot) = (self.store.clone(), Cursor::all(Tree::Pins), None);
-        stream(move || {
-            let snapshot = match &snapshot {
-                Some(taken) => taken,
-                None => snapshot.insert(store.long_snapshot()?),
-            };
-            if cursor.is_done() {
-                return Ok(None);
-            }
-            let rows = cursor.next_page_of(&**snapshot, PAGE)?;
-            let pins = read::decode_pins(rows).into_iter().filter(|pin| kinds.matches(pin.kind));
-            Ok(Some(pins.map(|pin| claims::exports::exported(&**snapshot, pin)).collect::<Result<_, _>>()?))
-        })
+    fn read_barrier(&self) -> Answer<'_, ()> {
+        Box::pin(async move { Ok(self.consensus.read_barrier().await?) })
     }
 }

@@ -14,7 +14,7 @@ mod window;
 
 use crate::{PinService, ownership::claims::ClaimService, pinset_reader::PinsetReader, roster::Roster};
 use cluster_core::ports::{
-    BoxStream,
+    AddApi, BoxStream,
     add_api::{AddFormat, AddInputError, AddPiece, AddReport, AddRequest},
     cluster_api::ApiError,
 };
@@ -37,8 +37,8 @@ pub(crate) struct UploadService {
     pub(crate) claims: Arc<ClaimService>,
 }
 
-impl UploadService {
-    pub(crate) fn add(
+impl AddApi for UploadService {
+    fn add(
         &self,
         mut request: AddRequest,
         pieces: BoxStream<'static, Result<AddPiece, AddInputError>>,

@@ -11,7 +11,7 @@ pub use entry::{ENTRY_LEN, MAX_NAME_LEN, MAX_NAMES, MAX_PEERS, MAX_TOTAL_LEN, MA
 use crate::{
     Metric, UnixMillis,
     metric::{FREE_SPACE, PING, REPO_SIZE, UnixNanos},
-    ports::cluster_api::Alert,
+    ports::health_api::Alert,
 };
 use entry::Entry;
 use libp2p_identity::PeerId;

@@ -11,7 +11,7 @@ use cluster_core::{
     metric::UnixNanos,
     planner::PlannerConfig,
     ports::{
-        AddApi, IpfsConnector,
+        IpfsConnector,
         add_api::{AddPiece, AddReport, AddRequest, AddedEntry, EntryAttributes},
         cluster_api::ApiError,
     },
@@ -124,7 +124,8 @@ impl FakeCluster {
     /// Adds content, and returns all reports or the first error.
     pub async fn add(&self, request: AddRequest, pieces: Vec<AddPiece>) -> Result<Vec<AddReport>, ApiError> {
         let pieces = stream::iter(pieces.into_iter().map(Ok)).boxed();
-        let reports: Vec<Result<AddReport, ApiError>> = self.peer.add(request, pieces)?.collect().await;
+        let reports: Vec<Result<AddReport, ApiError>> =
+            self.peer.api.uploads.add(request, pieces)?.collect().await;
         reports.into_iter().collect()
     }
 

@@ -1,4 +1,4 @@
-//! A fake `ClusterApi` that records calls and returns results set by the test.
+//! A fake peer that records calls and returns results set by the test.
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "a panic fails the test")]
 
 pub mod pinset;
@@ -7,22 +7,25 @@ use cid::multihash::Multihash;
 use cluster_core::{
     Cid, Metric, Multiaddr, PeerId, Pin, PinKey, PinKind, PinKindFilter, StatusFilter, TrackerStatus,
     UnixMillis,
-    metric::UnixNanos,
+    metric::{PING, UnixNanos},
     pinset::{
         Change, ChangeKind, TrackedState,
         search::{FoundPins, PinSearch},
     },
     ports::{
-        AddApi, BoxFuture, BoxStream, BrowseApi, ClusterApi, RepairApi,
+        AddApi, BoxFuture, BoxStream, ClusterApi, ConsistencyApi, HealthApi, MembershipApi, PeerApi, PinApi,
+        PinsetApi, StatusApi,
         add_api::{AddInputError, AddPiece, AddReport, AddRequest, AddedEntry},
-        browse_api::{Event, EventPage, EventPosition, EventStart, FoundStatuses, Totals},
         cluster_api::{
-            Alert, ApiError, ConnectGraph, GlobalPinStatus, IpfsPath, MembershipApi, PeerInfo, PinRequest,
-            PinStatusOnPeer, Removal, RepoGc, Scope,
+            Answer, ApiError, GlobalPinStatus, IpfsPath, OptionalPorts, Pages, PeerInfo, PinRequest,
+            PinStatusOnPeer, RepoGc, Scope,
         },
         consensus::{CrdtHealth, Etag, Precondition, RaftHealth, RequestId},
+        health_api::{Alert, ConnectGraph},
         ipfs_connector::{IpfsId, RepoStat},
-        repair_api::{ContentHealth, Drain, Figure, Order, RebalancePlan},
+        membership_api::Removal,
+        pinset_api::{Event, EventPage, EventPosition, EventStart},
+        status_api::{FoundStatuses, Totals},
         swarm::Traffic,
     },
 };
@@ -41,16 +44,14 @@ pub const RESOLVED: &str = "bafkqaaa";
 /// A CID for which status lookups always fail.
 pub const FAILING: &str = "QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn";
 
-type Pages<T> = Mutex<Option<BoxStream<'static, Result<Vec<T>, ApiError>>>>;
-
 /// The peer behind an HTTP API under test.
 #[derive(Default)]
 pub struct FakeApi {
     calls: Mutex<Vec<String>>,
     requests: Mutex<Vec<PinRequest>>,
     failure: Mutex<Option<fn() -> ApiError>>,
-    pins: Pages<Pin>,
-    statuses: Pages<GlobalPinStatus>,
+    pins: Mutex<Option<Pages<Pin>>>,
+    statuses: Mutex<Option<Pages<GlobalPinStatus>>>,
     garbage: Mutex<Vec<RepoGc>>,
     metrics: Mutex<Vec<Metric>>,
     events_are_endless: AtomicBool,
@@ -71,6 +72,23 @@ impl FakeApi {
     /// Creates a peer that accepts pins without the cost of recording them.
     pub fn for_benchmark() -> Self {
         Self { is_for_benchmark: true, ..Self::default() }
+    }
+
+    /// Returns the ports that the fake implements. A request for another gets 501.
+    pub fn ports(self: &Arc<Self>) -> Arc<ClusterApi> {
+        Arc::new(ClusterApi {
+            consistency: self.clone(),
+            peers: self.clone(),
+            pins: self.clone(),
+            pinset: self.clone(),
+            statuses: self.clone(),
+            uploads: self.clone(),
+            optional: OptionalPorts {
+                health: Some(self.clone()),
+                membership: Some(self.clone()),
+                ..OptionalPorts::default()
+            },
+        })
     }
 
     /// Makes every call fail from now on.
@@ -210,107 +228,6 @@ pub fn etag() -> Etag {
     *ETAG
 }
 
-impl MembershipApi for FakeApi {
-    fn id(&self) -> BoxFuture<'_, PeerInfo> {
-        self.called("id".to_owned()).ok();
-        Box::pin(async { peer_info(1) })
-    }
-
-    fn peers(&self, _: bool) -> BoxStream<'static, Result<PeerInfo, ApiError>> {
-        match self.called("peers".to_owned()) {
-            Ok(()) => stream::iter([Ok(peer_info(1)), Ok(peer_info(2))]).boxed(),
-            Err(error) => stream::iter([Err(error)]).boxed(),
-        }
-    }
-
-    fn add_peer(&self, peer: PeerId, addresses: Vec<Multiaddr>) -> BoxFuture<'_, Result<PeerInfo, ApiError>> {
-        let answer = self.called(format!("add_peer {peer} {addresses:?}"));
-        Box::pin(async { answer.map(|()| peer_info(2)) })
-    }
-
-    fn remove_peer(
-        &self,
-        peer: PeerId,
-        Removal { forget, force }: Removal,
-    ) -> BoxFuture<'_, Result<(), ApiError>> {
-        let answer = self.called(format!("remove_peer {peer} {forget} {force}"));
-        Box::pin(async { answer })
-    }
-
-    fn connect_graph(&self) -> BoxFuture<'_, Result<ConnectGraph, ApiError>> {
-        let answer = self.called("connect_graph".to_owned()).map(|()| ConnectGraph {
-            cluster_id: peer(1),
-            peernames: [(peer(1), "alpha".to_owned())].into(),
-            ipfs_links: [(peer(3), vec![peer(4)])].into(),
-            cluster_links: [(peer(1), vec![])].into(),
-            trust_links: [(peer(1), true)].into(),
-            cluster_to_ipfs: [(peer(1), peer(3))].into(),
-        });
-        Box::pin(async { answer })
-    }
-
-    fn crdt_health(&self) -> BoxFuture<'_, Result<CrdtHealth, ApiError>> {
-        let answer = self.called("crdt_health".to_owned()).map(|()| CrdtHealth {
-            heads: vec![head()],
-            height: 7,
-            merged: 9,
-            missing: 2,
-            walks: 1,
-            elements: 5,
-            tombstones: 3,
-            pending: 4,
-            fingerprint: [0xab; 16],
-            reconciling: None,
-        });
-        Box::pin(async { answer })
-    }
-
-    fn raft_health(&self) -> Result<RaftHealth, ApiError> {
-        self.raft.lock().clone().ok_or(ApiError::Unsupported { what: "Raft" })
-    }
-
-    fn set_voter(&self, peer: PeerId, votes: bool) -> BoxFuture<'_, Result<(), ApiError>> {
-        let answer = self.called(format!("set_voter {peer} {votes}"));
-        Box::pin(async { answer })
-    }
-
-    fn alerts(&self) -> Vec<Alert> {
-        self.called("alerts".to_owned()).ok();
-        let alert = |metric: &Metric| Alert { metric: metric.clone(), triggered_at: UnixMillis(31_500) };
-        self.metrics.lock().iter().map(alert).collect()
-    }
-
-    fn traffic(&self) -> Vec<(String, Traffic)> {
-        self.called("traffic".to_owned()).ok();
-        vec![("/a/1.0".to_owned(), Traffic { received: 1, sent: 2, rate_received: 0.5, rate_sent: 0.0 })]
-    }
-
-    fn metric_names(&self) -> Vec<String> {
-        self.called("metric_names".to_owned()).ok();
-        self.metrics.lock().iter().map(|metric| metric.name.clone()).collect()
-    }
-
-    fn metrics(&self, name: &str) -> Vec<Metric> {
-        if let Some(pinset) = &self.pinset {
-            return pinset.metrics(name);
-        }
-        self.called(format!("metrics {name}")).ok();
-        self.metrics.lock().iter().filter(|metric| metric.name == name).cloned().collect()
-    }
-
-    fn collect_garbage(&self, scope: Scope) -> BoxFuture<'_, Result<Vec<RepoGc>, ApiError>> {
-        let answer = self.called(format!("collect_garbage {scope:?}"));
-        let outcomes = self.garbage.lock().clone();
-        Box::pin(async { answer.map(|()| outcomes) })
-    }
-
-    fn repo_stats(&self) -> BoxFuture<'_, Vec<RepoStat>> {
-        self.called("repo_stats".to_owned()).ok();
-        let of = |repo_size| RepoStat { repo_size, storage_max: 100 };
-        Box::pin(async move { vec![of(1), of(2)] })
-    }
-}
-
 /// The fixed results of every search, as (CID, index) pairs. The fake peer returns at most two per page.
 const FOUND: [(&str, u8); 3] = [(CID, 0), (RESOLVED, 1), (FAILING, 2)];
 
@@ -356,37 +273,6 @@ fn added(
     reports.filter_map(|report: Result<_, ApiError>| std::future::ready(report.transpose())).boxed()
 }
 
-impl RepairApi for FakeApi {
-    fn content_health(&self) -> BoxFuture<'_, Result<ContentHealth, ApiError>> {
-        Box::pin(std::future::ready(
-            self.called("content_health".to_owned()).map(|()| ContentHealth::default()),
-        ))
-    }
-
-    fn counted_pins(
-        &self,
-        _: Figure,
-        _: Option<PinKey>,
-        _: usize,
-    ) -> BoxFuture<'_, Result<FoundPins, ApiError>> {
-        unreachable!()
-    }
-
-    fn order(&self, order: Order) -> BoxFuture<'_, Result<(), ApiError>> {
-        Box::pin(std::future::ready(self.called(format!("order {order:?}"))))
-    }
-
-    fn drain(&self, peer: PeerId) -> BoxFuture<'_, Result<Drain, ApiError>> {
-        Box::pin(std::future::ready(self.called(format!("drain {peer}")).map(|()| Drain::default())))
-    }
-
-    fn plan_rebalance(&self) -> BoxFuture<'_, Result<RebalancePlan, ApiError>> {
-        Box::pin(std::future::ready(
-            self.called("plan_rebalance".to_owned()).map(|()| RebalancePlan::default()),
-        ))
-    }
-}
-
 impl AddApi for FakeApi {
     fn add(
         &self,
@@ -399,13 +285,172 @@ impl AddApi for FakeApi {
     }
 }
 
-impl BrowseApi for FakeApi {
-    fn search_pins(
+impl PeerApi for FakeApi {
+    fn id(&self) -> BoxFuture<'_, PeerInfo> {
+        self.called("id".to_owned()).ok();
+        Box::pin(async { peer_info(1) })
+    }
+
+    fn peers(&self, _: bool) -> BoxStream<'static, Result<PeerInfo, ApiError>> {
+        match self.called("peers".to_owned()) {
+            Ok(()) => stream::iter([Ok(peer_info(1)), Ok(peer_info(2))]).boxed(),
+            Err(error) => stream::iter([Err(error)]).boxed(),
+        }
+    }
+
+    fn raft_health(&self) -> Result<RaftHealth, ApiError> {
+        self.raft.lock().clone().ok_or(ApiError::Unsupported { what: "Raft" })
+    }
+
+    fn pings(&self) -> Vec<Metric> {
+        self.metrics(PING)
+    }
+}
+
+impl MembershipApi for FakeApi {
+    fn add_peer(&self, peer: PeerId, addresses: Vec<Multiaddr>) -> Answer<'_, PeerInfo> {
+        let answer = self.called(format!("add_peer {peer} {addresses:?}"));
+        Box::pin(async { answer.map(|()| peer_info(2)) })
+    }
+
+    fn remove_peer(&self, peer: PeerId, Removal { forget, force }: Removal) -> Answer<'_, ()> {
+        let answer = self.called(format!("remove_peer {peer} {forget} {force}"));
+        Box::pin(async { answer })
+    }
+
+    fn set_voter(&self, peer: PeerId, votes: bool) -> Answer<'_, ()> {
+        let answer = self.called(format!("set_voter {peer} {votes}"));
+        Box::pin(async { answer })
+    }
+}
+
+impl HealthApi for FakeApi {
+    fn connect_graph(&self) -> Answer<'_, ConnectGraph> {
+        let answer = self.called("connect_graph".to_owned()).map(|()| ConnectGraph {
+            cluster_id: peer(1),
+            peernames: [(peer(1), "alpha".to_owned())].into(),
+            ipfs_links: [(peer(3), vec![peer(4)])].into(),
+            cluster_links: [(peer(1), vec![])].into(),
+            trust_links: [(peer(1), true)].into(),
+            cluster_to_ipfs: [(peer(1), peer(3))].into(),
+        });
+        Box::pin(async { answer })
+    }
+
+    fn crdt_health(&self) -> Answer<'_, CrdtHealth> {
+        let answer = self.called("crdt_health".to_owned()).map(|()| CrdtHealth {
+            heads: vec![head()],
+            height: 7,
+            merged: 9,
+            missing: 2,
+            walks: 1,
+            elements: 5,
+            tombstones: 3,
+            pending: 4,
+            fingerprint: [0xab; 16],
+            reconciling: None,
+        });
+        Box::pin(async { answer })
+    }
+
+    fn traffic(&self) -> Vec<(String, Traffic)> {
+        self.called("traffic".to_owned()).ok();
+        vec![("/a/1.0".to_owned(), Traffic { received: 1, sent: 2, rate_received: 0.5, rate_sent: 0.0 })]
+    }
+
+    fn alerts(&self) -> Vec<Alert> {
+        self.called("alerts".to_owned()).ok();
+        let alert = |metric: &Metric| Alert { metric: metric.clone(), triggered_at: UnixMillis(31_500) };
+        self.metrics.lock().iter().map(alert).collect()
+    }
+
+    fn metric_names(&self) -> Vec<String> {
+        self.called("metric_names".to_owned()).ok();
+        self.metrics.lock().iter().map(|metric| metric.name.clone()).collect()
+    }
+
+    fn metrics(&self, name: &str) -> Vec<Metric> {
+        if let Some(pinset) = &self.pinset {
+            return pinset.metrics(name);
+        }
+        self.called(format!("metrics {name}")).ok();
+        self.metrics.lock().iter().filter(|metric| metric.name == name).cloned().collect()
+    }
+
+    fn collect_garbage(&self, scope: Scope) -> Answer<'_, Vec<RepoGc>> {
+        let answer = self.called(format!("collect_garbage {scope:?}"));
+        let outcomes = self.garbage.lock().clone();
+        Box::pin(async { answer.map(|()| outcomes) })
+    }
+}
+
+impl ConsistencyApi for FakeApi {
+    fn check_readable(&self) -> Answer<'_, ()> {
+        Box::pin(std::future::ready(if self.not_ready.load(Relaxed) {
+            Err(ApiError::NotReady)
+        } else {
+            Ok(())
+        }))
+    }
+
+    fn read_barrier(&self) -> Answer<'_, ()> {
+        let answer = self.called("read_barrier".to_owned());
+        Box::pin(async { answer })
+    }
+}
+
+impl PinApi for FakeApi {
+    fn pin(&self, request: PinRequest) -> Answer<'_, (Pin, Etag)> {
+        if let Some(pinset) = &self.pinset {
+            return pinset.pin(request);
+        }
+        if self.is_for_benchmark {
+            return Box::pin(std::future::ready(Ok((request.pin, etag()))));
+        }
+        let answer = self.called(format!("pin {}", request.pin.cid)).map(|()| (request.pin.clone(), etag()));
+        self.requests.lock().push(request);
+        Box::pin(async { answer })
+    }
+
+    fn unpin(
         &self,
-        search: PinSearch,
-        after: Option<Vec<u8>>,
-        limit: usize,
-    ) -> BoxFuture<'_, Result<FoundPins, ApiError>> {
+        key: PinKey,
+        precondition: Precondition,
+        request_id: Option<RequestId>,
+        _: cluster_core::access::Caller,
+    ) -> Answer<'_, Pin> {
+        if let Some(pinset) = &self.pinset {
+            return pinset.unpin(key);
+        }
+        let id = request_id.as_ref().map(RequestId::as_str);
+        let answer =
+            self.called(format!("unpin {key} {precondition:?} {id:?}")).map(|()| Pin::new(key.cid()));
+        Box::pin(async { answer })
+    }
+
+    fn resolve(&self, path: IpfsPath) -> Answer<'_, Cid> {
+        let answer = self.called(format!("resolve {}", path.as_str()));
+        Box::pin(async { answer.map(|()| RESOLVED.parse().unwrap()) })
+    }
+}
+
+impl PinsetApi for FakeApi {
+    fn allocation(&self, key: PinKey) -> Answer<'_, (Pin, Etag)> {
+        if let Some(pinset) = &self.pinset {
+            return pinset.allocation(key);
+        }
+        let answer = self.called(format!("allocation {key}")).map(|()| (Pin::new(key.cid()), etag()));
+        Box::pin(async { answer })
+    }
+
+    fn allocations(&self, filter: PinKindFilter) -> Pages<Pin> {
+        match self.called(format!("allocations {filter:?}")) {
+            Ok(()) => self.pins.lock().take().unwrap_or_else(|| stream::empty().boxed()),
+            Err(error) => stream::iter([Err(error)]).boxed(),
+        }
+    }
+
+    fn search_pins(&self, search: PinSearch, after: Option<Vec<u8>>, limit: usize) -> Answer<'_, FoundPins> {
         if let Some(pinset) = &self.pinset {
             return pinset.search_pins(search, after, limit);
         }
@@ -417,45 +462,16 @@ impl BrowseApi for FakeApi {
         Box::pin(async { answer })
     }
 
-    fn search_statuses(
-        &self,
-        search: PinSearch,
-        statuses: StatusFilter,
-        scope: Scope,
-        after: Option<Vec<u8>>,
-        limit: usize,
-    ) -> BoxFuture<'_, Result<FoundStatuses, ApiError>> {
-        let (named, bits) = (search.name.clone().unwrap_or_default(), statuses.bits());
-        let call = format!("search_statuses {named:?} {bits} {scope:?} {after:?} {limit}");
-        let answer = self.called(call).map(|()| {
-            let (cids, next) = found(after, limit);
-            FoundStatuses { statuses: cids.into_iter().map(status_of).collect(), next }
-        });
-        Box::pin(async { answer })
-    }
-
-    fn pinset_at_once(&self, kinds: PinKindFilter) -> BoxStream<'static, Result<Vec<Pin>, ApiError>> {
+    fn pinset_at_once(&self, kinds: PinKindFilter) -> Pages<Pin> {
         self.called(format!("pinset_at_once {kinds:?}")).ok();
         self.pins.lock().take().unwrap_or_else(|| stream::empty().boxed())
-    }
-
-    fn totals(&self) -> BoxFuture<'_, Result<Totals, ApiError>> {
-        if let Some(pinset) = &self.pinset {
-            return pinset.totals();
-        }
-        let answer = self.called("totals".to_owned()).map(|()| Totals {
-            kinds: vec![(PinKind::Data, 5), (PinKind::Meta, 2)],
-            statuses: vec![(TrackerStatus::Pinned, 6), (TrackerStatus::PinError, 1)],
-            peers: vec![(peer(1), 3)],
-        });
-        Box::pin(async { answer })
     }
 
     fn events(
         &self,
         start: EventStart,
         follow: bool,
-    ) -> BoxFuture<'_, Result<BoxStream<'static, Result<EventPage, ApiError>>, ApiError>> {
+    ) -> Answer<'_, BoxStream<'static, Result<EventPage, ApiError>>> {
         let answer = self.called(format!("events {start:?} {follow}")).map(|()| {
             let key = PinKey::from_cid(&CID.parse().unwrap());
             let kinds =
@@ -479,69 +495,8 @@ impl BrowseApi for FakeApi {
     }
 }
 
-impl ClusterApi for FakeApi {
-    fn check_readable(&self) -> BoxFuture<'_, Result<(), ApiError>> {
-        Box::pin(std::future::ready(if self.not_ready.load(Relaxed) {
-            Err(ApiError::NotReady)
-        } else {
-            Ok(())
-        }))
-    }
-
-    fn read_barrier(&self) -> BoxFuture<'_, Result<(), ApiError>> {
-        let answer = self.called("read_barrier".to_owned());
-        Box::pin(async { answer })
-    }
-
-    fn pin(&self, request: PinRequest) -> BoxFuture<'_, Result<(Pin, Etag), ApiError>> {
-        if let Some(pinset) = &self.pinset {
-            return pinset.pin(request);
-        }
-        if self.is_for_benchmark {
-            return Box::pin(std::future::ready(Ok((request.pin, etag()))));
-        }
-        let answer = self.called(format!("pin {}", request.pin.cid)).map(|()| (request.pin.clone(), etag()));
-        self.requests.lock().push(request);
-        Box::pin(async { answer })
-    }
-
-    fn unpin(
-        &self,
-        key: PinKey,
-        precondition: Precondition,
-        request_id: Option<RequestId>,
-        _: cluster_core::access::Caller,
-    ) -> BoxFuture<'_, Result<Pin, ApiError>> {
-        if let Some(pinset) = &self.pinset {
-            return pinset.unpin(key);
-        }
-        let id = request_id.as_ref().map(RequestId::as_str);
-        let answer =
-            self.called(format!("unpin {key} {precondition:?} {id:?}")).map(|()| Pin::new(key.cid()));
-        Box::pin(async { answer })
-    }
-
-    fn resolve(&self, path: IpfsPath) -> BoxFuture<'_, Result<Cid, ApiError>> {
-        let answer = self.called(format!("resolve {}", path.as_str()));
-        Box::pin(async { answer.map(|()| RESOLVED.parse().unwrap()) })
-    }
-
-    fn allocation(&self, key: PinKey) -> BoxFuture<'_, Result<(Pin, Etag), ApiError>> {
-        if let Some(pinset) = &self.pinset {
-            return pinset.allocation(key);
-        }
-        let answer = self.called(format!("allocation {key}")).map(|()| (Pin::new(key.cid()), etag()));
-        Box::pin(async { answer })
-    }
-
-    fn allocations(&self, filter: PinKindFilter) -> BoxStream<'static, Result<Vec<Pin>, ApiError>> {
-        match self.called(format!("allocations {filter:?}")) {
-            Ok(()) => self.pins.lock().take().unwrap_or_else(|| stream::empty().boxed()),
-            Err(error) => stream::iter([Err(error)]).boxed(),
-        }
-    }
-
-    fn status(&self, key: PinKey, scope: Scope) -> BoxFuture<'_, Result<GlobalPinStatus, ApiError>> {
+impl StatusApi for FakeApi {
+    fn status(&self, key: PinKey, scope: Scope) -> Answer<'_, GlobalPinStatus> {
         if let Some(pinset) = &self.pinset {
             return pinset.status(key, scope);
         }
@@ -552,11 +507,7 @@ impl ClusterApi for FakeApi {
         Box::pin(async { answer })
     }
 
-    fn status_all(
-        &self,
-        filter: StatusFilter,
-        scope: Scope,
-    ) -> BoxStream<'static, Result<Vec<GlobalPinStatus>, ApiError>> {
+    fn status_all(&self, filter: StatusFilter, scope: Scope) -> Pages<GlobalPinStatus> {
         if let Some(pinset) = &self.pinset {
             return pinset.status_all(filter);
         }
@@ -566,15 +517,50 @@ impl ClusterApi for FakeApi {
         }
     }
 
-    fn recover(&self, key: PinKey, scope: Scope) -> BoxFuture<'_, Result<GlobalPinStatus, ApiError>> {
+    fn search_statuses(
+        &self,
+        search: PinSearch,
+        statuses: StatusFilter,
+        scope: Scope,
+        after: Option<Vec<u8>>,
+        limit: usize,
+    ) -> Answer<'_, FoundStatuses> {
+        let (named, bits) = (search.name.clone().unwrap_or_default(), statuses.bits());
+        let call = format!("search_statuses {named:?} {bits} {scope:?} {after:?} {limit}");
+        let answer = self.called(call).map(|()| {
+            let (cids, next) = found(after, limit);
+            FoundStatuses { statuses: cids.into_iter().map(status_of).collect(), next }
+        });
+        Box::pin(async { answer })
+    }
+
+    fn recover(&self, key: PinKey, scope: Scope) -> Answer<'_, GlobalPinStatus> {
         let answer = self.called(format!("recover {key} {scope:?}")).map(|()| status_of(key.cid()));
         Box::pin(async { answer })
     }
 
-    fn recover_all(&self, scope: Scope) -> BoxStream<'static, Result<Vec<GlobalPinStatus>, ApiError>> {
+    fn recover_all(&self, scope: Scope) -> Pages<GlobalPinStatus> {
         match self.called(format!("recover_all {scope:?}")) {
             Ok(()) => self.statuses.lock().take().unwrap_or_else(|| stream::empty().boxed()),
             Err(error) => stream::iter([Err(error)]).boxed(),
         }
+    }
+
+    fn totals(&self) -> Answer<'_, Totals> {
+        if let Some(pinset) = &self.pinset {
+            return pinset.totals();
+        }
+        let answer = self.called("totals".to_owned()).map(|()| Totals {
+            kinds: vec![(PinKind::Data, 5), (PinKind::Meta, 2)],
+            statuses: vec![(TrackerStatus::Pinned, 6), (TrackerStatus::PinError, 1)],
+            peers: vec![(peer(1), 3)],
+        });
+        Box::pin(async { answer })
+    }
+
+    fn repo_stats(&self) -> BoxFuture<'_, Vec<RepoStat>> {
+        self.called("repo_stats".to_owned()).ok();
+        let of = |repo_size| RepoStat { repo_size, storage_max: 100 };
+        Box::pin(async move { vec![of(1), of(2)] })
     }
 }

@@ -77,7 +77,7 @@ pub(crate) async fn add(service: &Arc<Service>, head: &Parts, body: Body) -> Res
     };
     let to_files = Box::pin(ToFiles::of(service, head, &request)).await?;
     let wait = ProvideWait::of(service, &arguments).filter(|_| !request.only_hash);
-    let mut reports = service.cluster.add(request, pieces)?;
+    let mut reports = service.cluster.uploads.add(request, pieces)?;
     if let Some(to_files) = to_files {
         reports = to_files.follow(reports);
     }

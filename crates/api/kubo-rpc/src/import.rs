@@ -64,9 +64,9 @@ async fn pinned(service: &Service, template: &PinRequest, answered: Bytes) -> By
         return answered;
     }
     let pinned = async {
-        let cid = service.cluster.resolve(crate::pins::path(&imported.root.cid.cid)?).await?;
-        let pin = service.cluster.pin(pins::of(template, cid)).await?;
-        service.cluster.send_batch().await;
+        let cid = service.cluster.pins.resolve(crate::pins::path(&imported.root.cid.cid)?).await?;
+        let pin = service.cluster.pins.pin(pins::of(template, cid)).await?;
+        service.cluster.pins.send_batch().await;
         Ok::<_, ProxyError>(pin)
     };
     match pinned.await {
@@ -87,7 +87,7 @@ pub(crate) async fn add_car(service: &Service, head: &Parts, body: Body) -> Resu
     let silence = BodyTimeout::of(&head.extensions).max(SILENCE_LIMIT);
     let pieces = pieces(body, Multipart::of(&head.headers)?, silence, KeptAttributes::default());
     let Some(AddReport::Added(root)) =
-        service.cluster.add(request, pieces)?.try_collect::<Vec<_>>().await?.pop()
+        service.cluster.uploads.add(request, pieces)?.try_collect::<Vec<_>>().await?.pop()
     else {
         return Err(ProxyError::NothingToAdd);
     };

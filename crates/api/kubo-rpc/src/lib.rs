@@ -132,7 +132,7 @@ struct Proxy {
 /// When an address is not valid or in use, or the access log cannot be used.
 pub fn bind(
     config: ProxyConfig,
-    cluster: Arc<dyn ClusterApi>,
+    cluster: Arc<ClusterApi>,
     embedded: Option<NodeParts>,
 ) -> BoxFuture<'static, Result<HttpServer, StartProxyError>> {
     Box::pin(async move {
@@ -192,7 +192,7 @@ impl Proxy {
 impl Service {
     /// Refuses to forward a read of what is taken down. Only Kubo's own denylist can keep that out of a folder's archive.
     async fn check_takedowns(&self, head: &Parts) -> Result<(), ProxyError> {
-        let denied = self.cluster.operator().ok().map(|operator| operator.takedowns());
+        let denied = self.cluster.takedowns().ok().map(|takedowns| takedowns.denied());
         let Some(denied) =
             denied.filter(|denied| !denied.is_empty() && scopes::needed(None, head) == Scopes::READ)
         else {
@@ -203,7 +203,7 @@ impl Service {
                 .filter_map(cluster_unixfs::cid_format::parse)
                 .try_for_each(|cid| denied.check(&cid))?;
             if let Ok(path) = pins::path(&text)
-                && let Ok(cid) = self.cluster.resolve(path).await
+                && let Ok(cid) = self.cluster.pins.resolve(path).await
             {
                 denied.check(&cid)?;
             }
@@ -213,7 +213,7 @@ impl Service {
 
     async fn answer(self: Arc<Self>, call: Call, head: Parts, body: Body) -> Result<Reply, ProxyError> {
         if call == Call::PinList {
-            self.cluster.check_readable().await?;
+            self.cluster.consistency.check_readable().await?;
         }
         Arguments::of(&head.uri).check_switches(call.switches())?;
         let api = &*cluster_for(&head, &self.cluster);
@@ -228,7 +228,7 @@ impl Service {
             Call::Import if caller(&head).tenant.is_some() => import::add_car(&self, &head, body).await,
             Call::Import => import::import(self, head, body).await,
             Call::RepoStat => Ok(repo::stat(&self, api, &head).await),
-            Call::CollectGarbage => Ok(repo::collect_garbage(self.cluster.clone(), &head).await),
+            Call::CollectGarbage => Ok(repo::collect_garbage(self.cluster.health()?.clone(), &head).await),
         }
     }
 }
@@ -271,7 +271,7 @@ async fn dispatch(proxy: &Proxy, mut head: Parts, body: Body) -> Reply {
     let api = cluster_for(&head, &proxy.service.cluster);
     let is_for_daemon =
         matches!(call, None | Some(Call::Put(_))) && scopes::needed(call, &head) == Scopes::PIN;
-    let (body, meter) = metering::counted(body, api.own_claims().filter(|_| is_for_daemon));
+    let (body, meter) = metering::counted(body, api.optional.own_claims.as_deref().filter(|_| is_for_daemon));
     let reply = match call {
         Some(call) => proxy.answer_call(call, head, body, from_daemon).await,
         None => forward(proxy, head, body).await,

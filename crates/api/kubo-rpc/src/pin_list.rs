@@ -1,8 +1,12 @@
 //! `pin/ls`: lists the pins that the caller has made, no matter which peers hold the content.
 
-use crate::{answer::streamed, arguments::Arguments, cid_base::CidBase, error::ProxyError, pins::resolve};
 use crate::{
+    answer::streamed,
+    arguments::Arguments,
+    cid_base::CidBase,
+    error::ProxyError,
     node::{indirect::IndirectPins, request::Request},
+    pins::resolve,
     service::Service,
 };
 use axum::body::Body;
@@ -14,8 +18,7 @@ use cluster_api_types::{
     kubo::{KeyedPin, ListedPin},
 };
 use cluster_core::{ErrorChain, Pin, PinKey, PinKind, ports::ClusterApi};
-use futures_util::TryStreamExt;
-use futures_util::{StreamExt, stream};
+use futures_util::{StreamExt, TryStreamExt, stream};
 use http::{Response, request::Parts};
 use std::sync::Arc;
 
@@ -33,7 +36,7 @@ pub(crate) struct Selection {
 
 pub(crate) async fn list(
     service: &Arc<Service>,
-    api: &dyn ClusterApi,
+    api: &ClusterApi,
     head: &Parts,
 ) -> Result<Reply, ProxyError> {
     let arguments = Arguments::of(&head.uri);
@@ -65,7 +68,7 @@ pub(crate) async fn list(
                 page.iter().for_each(|pin| _ = selection.push_pin(pin, &mut out));
                 out.into()
             };
-            api.requested_pins().map_ok(write).map_err(|error| ErrorChain(&error).to_string()).boxed()
+            api.pinset.requested_pins().map_ok(write).map_err(|error| ErrorChain(&error).to_string()).boxed()
         }
     };
     let [start, end] = [start, end].map(|text| stream::iter(text.map(|text| Ok(Bytes::from(text)))));
@@ -94,7 +97,7 @@ impl Selection {
     async fn push_path(
         &mut self,
         service: &Arc<Service>,
-        api: &dyn ClusterApi,
+        api: &ClusterApi,
         head: &Parts,
         path: String,
         out: &mut Vec<u8>,
@@ -102,6 +105,7 @@ impl Selection {
         let cid = resolve(service, head, &path).await?;
         // Echo the CID as the client gave it: the stored pin may use a different CID for the same content.
         if api
+            .pinset
             .requested_pin(PinKey::from_cid(&cid))
             .await?
             .is_some_and(|pin| self.push_pin(&Pin { cid, ..pin }, out))

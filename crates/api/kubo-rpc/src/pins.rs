@@ -1,12 +1,11 @@
 //! `pin/add`, `pin/rm` and `pin/update`, which change the pinset of the cluster.
 
-use crate::node::{pin_wait, request::Request};
 use crate::{
     answer::line,
     arguments::{Arguments, with_namespace},
     cid_base::CidBase,
     error::ProxyError,
-    node::provide_wait::ProvideWait,
+    node::{pin_wait, provide_wait::ProvideWait, request::Request},
     piped_arguments,
     service::Service,
 };
@@ -32,7 +31,7 @@ pub(crate) const MAX_CONCURRENT: usize = 64;
 
 pub(crate) async fn add(
     service: &Arc<Service>,
-    api: &dyn ClusterApi,
+    api: &ClusterApi,
     head: &Parts,
     body: Body,
 ) -> Result<Reply, ProxyError> {
@@ -60,7 +59,7 @@ pub(crate) async fn add(
 
 pub(crate) async fn remove(
     service: &Arc<Service>,
-    api: &dyn ClusterApi,
+    api: &ClusterApi,
     head: &Parts,
     body: Body,
 ) -> Result<Reply, ProxyError> {
@@ -80,7 +79,7 @@ pub(crate) async fn remove(
 
 pub(crate) async fn update(
     service: &Arc<Service>,
-    api: &dyn ClusterApi,
+    api: &ClusterApi,
     head: &Parts,
 ) -> Result<Reply, ProxyError> {
     let arguments = Arguments::of(&head.uri);
@@ -90,13 +89,13 @@ pub(crate) async fn update(
     let to = resolve(service, head, plain.get(1).ok_or(ProxyError::Missing { name: "to-path" })?).await?;
     if PinKey::from_cid(&from) == PinKey::from_cid(&to) {
         // `from` and `to` are the same pin, so only check that it exists. Unpinning `from` would also remove `to`.
-        api.allocation(PinKey::from_cid(&from)).await?;
+        api.pinset.allocation(PinKey::from_cid(&from)).await?;
         return Ok(pins(&[from, to], base));
     }
     let mut template = template(head)?;
     template.pin.options.pin_update = Some(from);
     let unpins = arguments.switch(&["unpin"]) != Some(false);
-    if let Some(claims) = api.own_claims().filter(|_| unpins) {
+    if let Some(claims) = api.optional.own_claims.as_deref().filter(|_| unpins) {
         let update = async { Ok(claims.update(of(&template, to)).await?) };
         pin_wait::around(service, api, head, &of(&template, to).pin, update).await?;
     } else {
@@ -141,7 +140,7 @@ pub(crate) async fn resolve(service: &Arc<Service>, head: &Parts, text: &str) ->
         None if let Some(mut request) = Request::beside(service, head)? => {
             Ok(Box::pin(request.resolve(text)).await?)
         }
-        None => Ok(service.cluster.resolve(path).await?),
+        None => Ok(service.cluster.pins.resolve(path).await?),
     }
 }
 
@@ -165,8 +164,8 @@ async fn all(
 }
 
 /// Fails unless `cid` has a direct pin. Returns the condition that this pin has not changed since.
-async fn while_direct(api: &dyn ClusterApi, cid: Cid) -> Result<Precondition, ProxyError> {
-    match api.own_pin(PinKey::from_cid(&cid)).await {
+async fn while_direct(api: &ClusterApi, cid: Cid) -> Result<Precondition, ProxyError> {
+    match api.pinset.own_pin(PinKey::from_cid(&cid)).await {
         Ok((pin, etag)) if pin.depth == PinDepth::DIRECT && pin.kind == PinKind::Data => {
             Ok(Precondition::IfMatch(etag))
         }
@@ -177,12 +176,12 @@ async fn while_direct(api: &dyn ClusterApi, cid: Cid) -> Result<Precondition, Pr
 }
 
 async fn unpin(
-    api: &dyn ClusterApi,
+    api: &ClusterApi,
     cid: Cid,
     precondition: Precondition,
     head: &Parts,
 ) -> Result<(), ProxyError> {
-    match api.unpin_own(PinKey::from_cid(&cid), precondition, caller(head)).await {
+    match api.pins.unpin_own(PinKey::from_cid(&cid), precondition, caller(head)).await {
         Err(ApiError::NotPinned | ApiError::Submit(SubmitError::Rejected(Rejection::NotPinned))) => {
             Err(ProxyError::NotPinned)
         }

@@ -107,9 +107,9 @@ impl RunningPut {
         let Some(template) = &self.template else { return Ok(last) };
         for root in std::mem::take(&mut self.roots) {
             let pinned = async {
-                let cid = self.service.cluster.resolve(crate::pins::path(&root)?).await?;
-                let pin = self.service.cluster.pin(pins::of(template, cid)).await?;
-                self.service.cluster.send_batch().await;
+                let cid = self.service.cluster.pins.resolve(crate::pins::path(&root)?).await?;
+                let pin = self.service.cluster.pins.pin(pins::of(template, cid)).await?;
+                self.service.cluster.pins.send_batch().await;
                 Ok::<_, ProxyError>(pin)
             };
             pinned.await.map_err(|error| ErrorChain(&error).to_string())?;

@@ -14,7 +14,7 @@ use cluster_api_types::{
 };
 use cluster_core::{
     ErrorChain,
-    ports::{ClusterApi, cluster_api::Scope, ipfs_connector::GcItem},
+    ports::{ClusterApi, HealthApi, cluster_api::Scope, ipfs_connector::GcItem},
 };
 use futures_util::{FutureExt, StreamExt, stream};
 use http::{HeaderMap, Response, header::AUTHORIZATION, request::Parts, uri::PathAndQuery};
@@ -28,15 +28,15 @@ const STAT_LIMIT: usize = 64 << 10;
 
 /// Responds with the repo sizes summed over all members. The other fields come from the local daemon. A
 /// tenant gets its usage and its quota instead.
-pub(crate) async fn stat(service: &Service, api: &dyn ClusterApi, head: &Parts) -> Reply {
+pub(crate) async fn stat(service: &Service, api: &ClusterApi, head: &Parts) -> Reply {
     let wants_sizes = Arguments::of(&head.uri).switch(&["size-only", "s"]) == Some(true);
     let own = async {
-        match wants_sizes || api.own_claims().is_some() {
+        match wants_sizes || api.optional.own_claims.as_deref().is_some() {
             true => RepoStat::default(),
             false => own_stat(service, &head.headers).await.unwrap_or_default(),
         }
     };
-    let (sizes, mut stat) = futures_util::future::join(api.repo_stats(), own).await;
+    let (sizes, mut stat) = futures_util::future::join(api.statuses.repo_stats(), own).await;
     stat.repo_size = sizes.iter().fold(0, |sum, stat| stat.repo_size.saturating_add(sum));
     stat.storage_max = sizes.iter().fold(0, |sum, stat| stat.storage_max.saturating_add(sum));
     Response::new(Body::from(line(&stat)))
@@ -56,12 +56,12 @@ async fn own_stat(service: &Service, client: &HeaderMap) -> Option<RepoStat> {
 }
 
 /// Collects garbage on the daemons of all members, one after another.
-pub(crate) async fn collect_garbage(cluster: Arc<dyn ClusterApi>, head: &Parts) -> Reply {
+pub(crate) async fn collect_garbage(health: Arc<dyn HealthApi>, head: &Parts) -> Reply {
     let arguments = Arguments::of(&head.uri);
     let streams_errors = arguments.switch(&["stream-errors"]) == Some(true);
     let is_silent = arguments.switch(&["silent"]) == Some(true);
     let collected = async move {
-        let outcomes = match cluster.collect_garbage(Scope::Cluster).await {
+        let outcomes = match health.collect_garbage(Scope::Cluster).await {
             Ok(outcomes) => outcomes,
             Err(error) => return vec![Err(ErrorChain(&error).to_string())],
         };

@@ -8,7 +8,7 @@ use std::sync::Arc;
 /// State shared by all handlers. `cluster` executes intercepted calls, `daemon` is the proxied IPFS daemon, `peer` is
 /// the local peer's ID, and `uploads` limits concurrent uploads.
 pub(crate) struct Service {
-    pub(crate) cluster: Arc<dyn ClusterApi>,
+    pub(crate) cluster: Arc<ClusterApi>,
     pub(crate) daemon: Upstream,
     pub(crate) node: Option<Arc<Node>>,
     pub(crate) peer: PeerId,

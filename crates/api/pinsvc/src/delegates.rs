@@ -1,7 +1,7 @@
 //! Delegates: addresses of IPFS daemons to which a client can connect to deliver the content of a pin.
 
 use cluster_api_types::{AddrText, json};
-use cluster_core::{PeerId, Pin, metric::PING, ports::MembershipApi};
+use cluster_core::{PeerId, Pin, ports::PeerApi};
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,10 +19,10 @@ struct Ping {
 }
 
 impl Delegates {
-    pub(crate) fn read<A: MembershipApi + ?Sized>(api: &A) -> Self {
+    pub(crate) fn read(peers: &dyn PeerApi) -> Self {
         let addresses =
             |value: &str| json::from_slice::<Ping>(value.as_bytes()).unwrap_or_default().ipfs_addresses;
-        let pings = api.metrics(PING);
+        let pings = peers.pings();
         Self(pings.into_iter().map(|ping| (ping.peer, addresses(&ping.value))).collect())
     }
 

@@ -1,4 +1,4 @@
-//! The Pinning Service API (reference/pinning-service-api.md). The trait [`ClusterApi`] connects it to the peer.
+//! The Pinning Service API (reference/pinning-service-api.md). The ports of [`ClusterApi`] connect it to the peer.
 //!
 //! To list pins, `list_query` parses the parameters, `selection` finds the pins, and `listing` adds their statuses.
 //! A tenant can have several requests for one CID, so `requests` answers for it.
@@ -35,7 +35,7 @@ use std::sync::Arc;
 /// When an address is not valid or in use, or the files for HTTPS or the access log cannot be used.
 pub fn bind(
     config: ServerConfig,
-    cluster: Arc<dyn ClusterApi>,
+    cluster: Arc<ClusterApi>,
 ) -> BoxFuture<'static, Result<HttpServer, BindError>> {
     Box::pin(async move {
         let admission = Admission::new(&config, ApiName::Pinning, error::answer, Some(cluster.clone()));

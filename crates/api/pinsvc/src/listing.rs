@@ -12,7 +12,6 @@ use crate::{
 use cluster_api_types::pinsvc::{PinResults, PinStatus};
 use cluster_core::{
     Pin,
-    metric::PING,
     ports::cluster_api::{ApiError, Scope},
 };
 use futures_util::{StreamExt, stream};
@@ -30,10 +29,12 @@ const AHEAD: Duration = Duration::from_secs(1);
 pub(crate) async fn list(service: &Service, mut query: ListQuery) -> Result<PinResults, ApiError> {
     let (pins, mut count) = find_settled(service, &mut query).await?;
     let times: Vec<Created> = pins.iter().map(|(created, _)| *created).collect();
-    let delegates = Delegates::read(&*service.cluster);
+    let delegates = Delegates::read(&*service.cluster.peers);
     let lookups = pins.into_iter().map(|(created, pin)| {
         let api = service.cluster.clone();
-        async move { api.status(pin.key(), Scope::Cluster).await.map(|found| (created, pin, found.peers)) }
+        async move {
+            api.statuses.status(pin.key(), Scope::Cluster).await.map(|found| (created, pin, found.peers))
+        }
     });
     let mut lookups = stream::iter(lookups).buffered(LOOKUPS.min(query.limit));
     let (mut page, mut looked_at) = (Vec::new(), 0);
@@ -72,7 +73,7 @@ async fn find_settled(
     query.before = Some(query.before.map_or(latest, |before| before.min(latest)));
     let found = Selection::find(service, query).await?;
     let Some(&(newest, _)) = found.0.first() else { return Ok(found) };
-    let arrival = if service.cluster.metrics(PING).len() > 1 { ARRIVAL } else { ARRIVAL_ALONE };
+    let arrival = if service.cluster.peers.pings().len() > 1 { ARRIVAL } else { ARRIVAL_ALONE };
     if newest.plus(arrival) < began {
         return Ok(found);
     }

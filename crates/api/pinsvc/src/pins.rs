@@ -33,9 +33,9 @@ type Shared = State<Arc<Service>>;
 type Answer = Result<Reply, PinningError>;
 
 pub(crate) async fn list_pins(State(service): Shared, head: Parts) -> Answer {
-    service.cluster.check_readable().await?;
+    service.cluster.consistency.check_readable().await?;
     let query = ListQuery::parse(head.uri.query().unwrap_or_default())?;
-    match Requests::of(&*cluster_for(&head, &service.cluster)) {
+    match Requests::of(&cluster_for(&head, &service.cluster)) {
         Some(requests) => requests.list(&query).await,
         None => Ok(object(StatusCode::OK, &listing::list(&service, query).await?)),
     }
@@ -43,21 +43,21 @@ pub(crate) async fn list_pins(State(service): Shared, head: Parts) -> Answer {
 
 pub(crate) async fn post_pin(State(service): Shared, head: Parts, body: Bytes) -> Answer {
     let pin = Requested::read(&body)?.pin();
-    match Requests::of(&*cluster_for(&head, &service.cluster)) {
+    match Requests::of(&cluster_for(&head, &service.cluster)) {
         Some(requests) => requests.add(pin, None, &head).await,
-        None => request(&*service.cluster, pin, None, &head).await,
+        None => request(&service.cluster, pin, None, &head).await,
     }
 }
 
 pub(crate) async fn get_pin(State(service): Shared, head: Parts) -> Answer {
     let api = &*cluster_for(&head, &service.cluster);
-    api.check_readable().await?;
+    api.consistency.check_readable().await?;
     if let Some(requests) = Requests::of(api) {
         return requests.get(&head).await;
     }
     let pin = find(api, request_id(&head.uri)?).await?;
-    let found = api.status(pin.key(), Scope::Cluster).await?;
-    let delegates = Delegates::read(api);
+    let found = api.statuses.status(pin.key(), Scope::Cluster).await?;
+    let delegates = Delegates::read(&*api.peers);
     Ok(object(StatusCode::OK, &describe(&pin, status::of(&found.peers), &found.peers, &delegates)))
 }
 
@@ -70,12 +70,12 @@ pub(crate) async fn replace_pin(State(service): Shared, head: Parts, body: Bytes
     let requested = Requested::read(&body)?;
     let mut old = find(api, key.clone()).await?;
     if old.is_claimed {
-        old = api.own_pin(key.clone()).await?.0;
+        old = api.pinset.own_pin(key.clone()).await?.0;
     }
     let is_other = requested.cid != old.cid;
     let reply = request(api, requested.in_place_of(&old), is_other.then_some(old.cid), &head).await?;
     if is_other {
-        match api.unpin(key, Precondition::None, None, caller(&head)).await {
+        match api.pins.unpin(key, Precondition::None, None, caller(&head)).await {
             // Another request may have removed the old pin already.
             Ok(_) | Err(ApiError::Submit(SubmitError::Rejected(Rejection::NotPinned))) => {}
             Err(error) => return Err(error.into()),
@@ -90,12 +90,12 @@ pub(crate) async fn delete_pin(State(service): Shared, head: Parts) -> Answer {
         return requests.delete(&head).await;
     }
     let pin = find(api, request_id(&head.uri)?).await?;
-    api.unpin(pin.key(), Precondition::None, None, caller(&head)).await?;
+    api.pins.unpin(pin.key(), Precondition::None, None, caller(&head)).await?;
     Ok(empty(StatusCode::ACCEPTED))
 }
 
 /// Submits `pin` to the cluster. The response always has status `queued`, even if the content is already pinned.
-async fn request(api: &dyn ClusterApi, pin: Pin, replaces: Option<Cid>, head: &Parts) -> Answer {
+async fn request(api: &ClusterApi, pin: Pin, replaces: Option<Cid>, head: &Parts) -> Answer {
     let pin_request = PinRequest {
         pin,
         expires_in: None,
@@ -104,8 +104,8 @@ async fn request(api: &dyn ClusterApi, pin: Pin, replaces: Option<Cid>, head: &P
         replaces,
         by: caller(head),
     };
-    let (pin, _) = api.pin(pin_request).await?;
-    Ok(object(StatusCode::ACCEPTED, &describe(&pin, Status::Queued, &[], &Delegates::read(api))))
+    let (pin, _) = api.pins.pin(pin_request).await?;
+    Ok(object(StatusCode::ACCEPTED, &describe(&pin, Status::Queued, &[], &Delegates::read(&*api.peers))))
 }
 
 /// Parses the request ID from `/pins/{requestid}`. For the operator, that is the pin's CID.
@@ -118,7 +118,7 @@ fn request_id(uri: &Uri) -> Result<PinKey, PinningError> {
 }
 
 /// Looks up a pin. Pins of sharded content are reported as not found, since this API cannot create them.
-async fn find(api: &dyn ClusterApi, key: PinKey) -> Result<Pin, ApiError> {
-    let (pin, _) = api.allocation(key).await?;
+async fn find(api: &ClusterApi, key: PinKey) -> Result<Pin, ApiError> {
+    let (pin, _) = api.pinset.allocation(key).await?;
     if pin.kind == PinKind::Data { Ok(pin) } else { Err(ApiError::NotPinned) }
 }

@@ -48,8 +48,8 @@ pub(crate) struct Requests<'a> {
 
 impl<'a> Requests<'a> {
     /// Returns `None` for the operator.
-    pub(crate) fn of(api: &'a dyn ClusterApi) -> Option<Self> {
-        Some(Self { claims: api.own_claims()?, delegates: Delegates::read(api) })
+    pub(crate) fn of(api: &'a ClusterApi) -> Option<Self> {
+        Some(Self { claims: api.optional.own_claims.as_deref()?, delegates: Delegates::read(&*api.peers) })
     }
 
     fn describe(&self, claim: &Claim, status: Status, found: Option<&GlobalPinStatus>) -> PinStatus {

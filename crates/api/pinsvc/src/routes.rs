@@ -3,29 +3,29 @@
 use crate::{error, pins, service::Service};
 use axum::extract::Request;
 use cluster_api_server::{
-    admission::{ForTenants, Permission, token},
+    admission::{
+        ForTenants::{Own, Shared},
+        Permission, token,
+    },
     reply::empty,
     request_body::BodyUse,
-    routes::{Endpoint, delete, for_tenants, get, post},
+    routes::{Endpoint, delete, get, post},
 };
 use http::StatusCode;
 use std::sync::Arc;
 
 pub(crate) fn table() -> Vec<Endpoint<Arc<Service>>> {
-    let own = vec![
-        get("/pins", Permission::READ, pins::list_pins),
-        post("/pins", Permission::PIN, pins::post_pin).body(BodyUse::Whole),
-        get("/pins/{requestid}", Permission::READ, pins::get_pin),
-        post("/pins/{requestid}", Permission::UNPIN, pins::replace_pin).body(BodyUse::Whole),
-        delete("/pins/{requestid}", Permission::UNPIN, pins::delete_pin),
-    ];
-    let shared = vec![
-        get("/health", Permission::Open, async || empty(StatusCode::NO_CONTENT)),
-        post("/token", Permission::LOGIN, async |request: Request| {
+    vec![
+        get("/pins", Permission::READ, Own, pins::list_pins),
+        post("/pins", Permission::PIN, Own, pins::post_pin).body(BodyUse::Whole),
+        get("/pins/{requestid}", Permission::READ, Own, pins::get_pin),
+        post("/pins/{requestid}", Permission::UNPIN, Own, pins::replace_pin).body(BodyUse::Whole),
+        delete("/pins/{requestid}", Permission::UNPIN, Own, pins::delete_pin),
+        get("/health", Permission::Open, Shared, async || empty(StatusCode::NO_CONTENT)),
+        post("/token", Permission::LOGIN, Shared, async |request: Request| {
             token::post_token(&request, error::answer)
         }),
-    ];
-    for_tenants(ForTenants::Own, own).into_iter().chain(for_tenants(ForTenants::Shared, shared)).collect()
+    ]
 }
 
 #[cfg(test)]
@@ -44,9 +44,5 @@ mod tests {
             .collect();
         let served = table().into_iter().map(|endpoint| format!("{} {}", endpoint.method, endpoint.path));
         assert_eq!(listed, served.collect());
-        assert!(
-            table().iter().all(|endpoint| endpoint.tenants.is_some()),
-            "say how each endpoint treats tenants"
-        );
     }
 }

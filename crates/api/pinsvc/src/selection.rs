@@ -18,7 +18,6 @@ use crate::{
 use cluster_api_types::pinsvc::Status;
 use cluster_core::{
     PeerId, Pin, PinKey, PinKind, UnixMillis,
-    metric::PING,
     pinset::search::{FoundPins, PinSearch, SearchOrder},
     ports::cluster_api::{ApiError, Scope},
 };
@@ -120,7 +119,7 @@ impl<'a> Selection<'a> {
         let mut after = None;
         loop {
             let FoundPins { pins, next } =
-                self.service.cluster.search_pins(search.clone(), after, PAGE).await?;
+                self.service.cluster.pinset.search_pins(search.clone(), after, PAGE).await?;
             pins.into_iter().for_each(|pin| self.offer(pin));
             if next.is_none() {
                 return Ok(());
@@ -132,10 +131,10 @@ impl<'a> Selection<'a> {
     /// Collects pins newest-first until the page is full. The total number of matches is computed from the pinset's
     /// counters, to avoid reading the older pins.
     async fn walk_back(&mut self) -> Result<(), ApiError> {
-        let kinds = self.service.cluster.totals().await?.kinds;
+        let kinds = self.service.cluster.statuses.totals().await?.kinds;
         let all: u64 = kinds.iter().filter(|(kind, _)| *kind == PinKind::Data).map(|(_, total)| total).sum();
         let newer = match self.query.before {
-            Some(before) => self.service.newer.count(&*self.service.cluster, before, all).await?,
+            Some(before) => self.service.newer.count(&self.service.cluster, before, all).await?,
             None => 0,
         };
         let left = all.saturating_sub(self.hidden_in_time + newer);
@@ -147,7 +146,7 @@ impl<'a> Selection<'a> {
         // Start with a small page, which is usually enough unless many pins were created in the same second.
         let (mut after, mut limit) = (None, self.keep.min(PAGE));
         loop {
-            let found = self.service.cluster.search_pins(search.clone(), after, limit).await?;
+            let found = self.service.cluster.pinset.search_pins(search.clone(), after, limit).await?;
             limit = PAGE;
             for pin in found.pins {
                 if self.is_too_old(&pin) {
@@ -174,7 +173,7 @@ impl<'a> Selection<'a> {
     /// Fills `self.hidden` with the queued, pinning or failed pins that the status filter excludes.
     async fn hide(&mut self) -> Result<(), ApiError> {
         let (members, before) = (self.members(), self.query.before.filter(|_| self.query.search().is_none()));
-        let mut pages = self.service.cluster.status_all(status::unfinished(), Scope::Cluster);
+        let mut pages = self.service.cluster.statuses.status_all(status::unfinished(), Scope::Cluster);
         while let Some(page) = pages.next().await {
             let mut changed_later = Vec::new();
             for found in page? {
@@ -195,13 +194,13 @@ impl<'a> Selection<'a> {
     }
 
     fn members(&self) -> Vec<PeerId> {
-        self.service.cluster.metrics(PING).into_iter().map(|ping| ping.peer).collect()
+        self.service.cluster.peers.pings().into_iter().map(|ping| ping.peer).collect()
     }
 
     /// Collects the queued, pinning or failed pins that match the status filter.
     async fn find_unfinished(&mut self) -> Result<(), ApiError> {
         let (mut seen, members) = (KeySet::default(), self.members());
-        let mut pages = self.service.cluster.status_all(status::unfinished(), Scope::Cluster);
+        let mut pages = self.service.cluster.statuses.status_all(status::unfinished(), Scope::Cluster);
         while let Some(page) = pages.next().await {
             let mut keys = Vec::new();
             for found in page? {
@@ -229,7 +228,7 @@ impl<'a> Selection<'a> {
         let (mut recent, mut after) = (Vec::new(), None);
         while recent.len() < PAGE {
             let FoundPins { pins, next } =
-                self.service.cluster.search_pins(search.clone(), after, PAGE).await?;
+                self.service.cluster.pinset.search_pins(search.clone(), after, PAGE).await?;
             recent.extend(pins);
             after = next;
             if after.is_none() {
@@ -239,7 +238,7 @@ impl<'a> Selection<'a> {
         let unreported = recent.into_iter().filter(|pin| !seen.contains(&pin.key())).map(|pin| {
             let api = self.service.cluster.clone();
             async move {
-                let found = api.status(pin.key(), Scope::Cluster).await?;
+                let found = api.statuses.status(pin.key(), Scope::Cluster).await?;
                 Ok::<_, ApiError>((pin, status::of(&found.peers)))
             }
         });
@@ -260,7 +259,7 @@ impl<'a> Selection<'a> {
         let pins = keys.into_iter().map(|key| {
             let api = self.service.cluster.clone();
             async move {
-                match api.allocation(key).await {
+                match api.pinset.allocation(key).await {
                     Ok((pin, _)) => Ok(Some(pin)),
                     Err(ApiError::NotPinned) => Ok(None),
                     Err(error) => Err(error),

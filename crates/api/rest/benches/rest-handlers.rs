@@ -179,7 +179,7 @@ fn main() {
         let api = Arc::new(FakeApi::for_benchmark());
         let pin = Pin::new(CID.parse().unwrap());
         api.stream_pins(stream::iter((0..STREAMED / PAGE).map(move |_| Ok(vec![pin.clone(); PAGE]))));
-        let server = cluster_rest::bind(config(), api).await.unwrap();
+        let server = cluster_rest::bind(config(), api.ports()).await.unwrap();
         let address = server.local_addrs()[0];
         let (stop, stopped) = tokio::sync::oneshot::channel::<()>();
         let serving = tokio::spawn(server.serve(async { drop(stopped.await) }));

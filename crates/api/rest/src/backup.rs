@@ -1,22 +1,59 @@
 //! Backups of the cluster (reference/rest-api.md#backups).
 
 use crate::{
-    cluster::Cluster,
     content::never_shown,
     errors::{Answer, bad_request},
+    parameters::{
+        Kind::{Flag, Text},
+        in_query,
+    },
+    ports::Port,
+    route::{Operation, Permission, Refused, Route, get, post},
 };
 use axum::body::Body;
 use cluster_api_server::reply::object;
 use cluster_api_types::BackupPreview;
-use cluster_core::backup::BackupKeys;
+use cluster_core::{backup::BackupKeys, ports::BackupApi};
 use http::{HeaderValue, StatusCode, request::Parts};
 
-pub(crate) async fn get_backup(Cluster(api): Cluster) -> Answer {
-    let (contents, lacks) = api.operator()?.backup_preview().await?;
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        get("/backup", Permission::ADMIN, Refused, get_backup)
+            .operation("previewBackup", "Count what this peer would put into a backup")
+            .details(
+                "It counts `pins`, `tenants`, `tokens`, `claims` and `names`. `lacks` lists what the \
+                 peer has outside its store.",
+            )
+            .json::<BackupPreview>("The counts."),
+        post("/backup", Permission::ADMIN, Refused, post_backup)
+            .operation("backUp", "Back up everything except content")
+            .details(
+                "It streams the [encrypted file](state.md#cluster-backups), and says in \
+                 `X-Backup-Complete` whether that is complete. `recipients` are public keys of age, \
+                 separated by commas. `cluster-secret` says whether that decrypts it too; by default \
+                 only without recipients. It gets 412 for an unusable key, from a follower, and from a \
+                 peer that is behind and has no pins.",
+            )
+            .takes(&[
+                in_query("recipients", Text, "Comma-separated list of public keys of age."),
+                in_query(
+                    "cluster-secret",
+                    Flag,
+                    "Let the cluster secret decrypt it too. The default without recipients.",
+                ),
+            ])
+            .download("The file, encrypted with age.")
+            .header(("X-Backup-Complete", "false if the file's manifest names something that it lacks."))
+            .fails(&[412]),
+    ]
+}
+
+async fn get_backup(Port(backups): Port<dyn BackupApi>) -> Answer {
+    let (contents, lacks) = backups.preview().await?;
     Ok(object(StatusCode::OK, &BackupPreview::new(contents, lacks)))
 }
 
-pub(crate) async fn post_backup(Cluster(api): Cluster, head: Parts) -> Answer {
+async fn post_backup(Port(backups): Port<dyn BackupApi>, head: Parts) -> Answer {
     let (mut recipients, mut cluster_secret) = (Vec::new(), None);
     for (name, value) in form_urlencoded::parse(head.uri.query().unwrap_or_default().as_bytes()) {
         match (&*name, &*value) {
@@ -27,7 +64,7 @@ pub(crate) async fn post_backup(Cluster(api): Cluster, head: Parts) -> Answer {
         }
     }
     let cluster_secret = cluster_secret.unwrap_or(recipients.is_empty());
-    let backup = api.operator()?.backup(BackupKeys { recipients, cluster_secret }).await?;
+    let backup = backups.backup(BackupKeys { recipients, cluster_secret }).await?;
     let mut reply = never_shown(Body::from_stream(backup.file), "application/octet-stream");
     let is_complete = HeaderValue::from_static(if backup.is_complete { "true" } else { "false" });
     reply.headers_mut().insert("x-backup-complete", is_complete);

@@ -2,8 +2,14 @@
 //! each, in the same order (reference/rest-api.md#many-changes-at-once).
 
 mod lines;
-
-use crate::{cluster::Cluster, errors, ndjson, pins, request::conditions::parse_etag_text};
+use crate::{
+    errors, ndjson,
+    parameters::{Kind::Text, REPORT_DROPPED, in_query},
+    pins,
+    ports::Port,
+    request::conditions::parse_etag_text,
+    route::{Operation, Own, Permission, Route, Streamed, body_of, lines_of, post},
+};
 use axum::{Extension, extract::Request};
 use cluster_api_server::{
     admission::auth::caller,
@@ -21,7 +27,7 @@ use cluster_core::{
     access::{Caller, Scopes},
     claims::exports,
     ports::{
-        ClusterApi,
+        PinApi, PinsetApi,
         cluster_api::{ApiError, PinRequest},
         consensus::{Precondition, RequestId},
     },
@@ -36,6 +42,33 @@ use tokio_util::sync::CancellationToken;
 /// Maximum time to wait for the first body bytes of an `Expect: 100-continue` request before responding.
 const CONTINUE_LIMIT: Duration = Duration::from_secs(1);
 
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        post("/pins", Permission::AnyOf(Scopes::PIN | Scopes::UNPIN), Own, post_changes)
+            .body(Streamed)
+            .operation("change", "Make many changes")
+            .details(
+                "See [many changes at once](#many-changes-at-once). With `export=true`, a line that \
+                 was [derived from claims](tenants.md#exports) is skipped with the code 204.",
+            )
+            .takes(&[in_query(
+                "export",
+                Text,
+                "With \"true\", lines that were derived from claims are skipped, with the code 204.",
+            )])
+            .takes(&[REPORT_DROPPED])
+            .request_body(
+                "One JSON object per line. Read the answer while you send.",
+                body_of::<BulkChange>("application/x-ndjson"),
+            )
+            .answers(
+                "The outcome of each line, in the order of the lines, as soon as it is known. Changes \
+                 of the same CID are made in their order.",
+                lines_of::<BulkOutcome>,
+            ),
+    ]
+}
+
 #[derive(Clone, Copy)]
 struct Mode {
     /// See [`pins::replace`].
@@ -44,12 +77,19 @@ struct Mode {
     is_export: bool,
 }
 
-pub(crate) async fn post_changes(
-    Cluster(api): Cluster,
+#[derive(Clone)]
+struct Ports {
+    pins: Arc<dyn PinApi>,
+    pinset: Arc<dyn PinsetApi>,
+}
+
+async fn post_changes(
+    Port(pins): Port<dyn PinApi>,
+    Port(pinset): Port<dyn PinsetApi>,
     Extension(stopping): Extension<CancellationToken>,
     request: Request,
 ) -> Reply {
-    let (head, body) = request.into_parts();
+    let (api, (head, body)) = (Ports { pins, pinset }, request.into_parts());
     let mut lines = Lines::new(body, BodyTimeout::of(&head.extensions), stopping);
     let (by, mut first) = (caller(&head), Vec::new());
     let mode = Mode {
@@ -79,7 +119,7 @@ pub(crate) async fn post_changes(
 }
 
 /// Applies a group of changes concurrently. Changes to the same CID are applied in order.
-async fn make(api: &Arc<dyn ClusterApi>, by: &Caller, mode: Mode, lines: Vec<Line>) -> Vec<BulkOutcome> {
+async fn make(api: &Ports, by: &Caller, mode: Mode, lines: Vec<Line>) -> Vec<BulkOutcome> {
     let mut outcomes = Vec::with_capacity(lines.len());
     let (mut running, mut keys) = (Vec::new(), HashSet::new());
     for (number, line) in lines {
@@ -97,7 +137,7 @@ async fn make(api: &Arc<dyn ClusterApi>, by: &Caller, mode: Mode, lines: Vec<Lin
 }
 
 async fn outcome(
-    api: &Arc<dyn ClusterApi>,
+    api: &Ports,
     by: &Caller,
     mode: Mode,
     line: u64,
@@ -110,7 +150,7 @@ async fn outcome(
         }
     };
     let cid = change.cid.clone();
-    match change.make(&**api, by.clone(), mode).await {
+    match change.make(api, by.clone(), mode).await {
         Ok(outcome) => BulkOutcome { line, cid, code: outcome.code.max(StatusCode::OK.as_u16()), ..outcome },
         Err(error) => {
             let code = error_status::status(&error).as_u16();
@@ -209,17 +249,22 @@ impl Change {
     }
 
     /// Applies the change. The outcome has only what is known of the new pin.
-    async fn make(self, api: &dyn ClusterApi, by: Caller, mode: Mode) -> Result<BulkOutcome, ApiError> {
+    async fn make(
+        self,
+        Ports { pins, pinset }: &Ports,
+        by: Caller,
+        mode: Mode,
+    ) -> Result<BulkOutcome, ApiError> {
         let Self { key, pin, expires_in, precondition, request_id, .. } = self;
         let Some(pin) = pin else {
-            return api.unpin(key, precondition, request_id, by).await.map(|_| BulkOutcome::default());
+            return pins.unpin(key, precondition, request_id, by).await.map(|_| BulkOutcome::default());
         };
         let is_export = mode.is_export || pin.options.metadata.contains_key(exports::DERIVED);
-        let Some(pin) = (if is_export { api.own_part_of_export(pin).await? } else { Some(pin) }) else {
+        let Some(pin) = (if is_export { pinset.own_part_of_export(pin).await? } else { Some(pin) }) else {
             return Ok(BulkOutcome { code: StatusCode::NO_CONTENT.as_u16(), ..BulkOutcome::default() });
         };
         let pin_request = PinRequest { pin, expires_in, precondition, request_id, replaces: None, by };
-        let (_, etag, dropped) = pins::replace(api, pin_request, mode.reports_dropped).await?;
+        let (_, etag, dropped) = pins::replace(&**pins, &**pinset, pin_request, mode.reports_dropped).await?;
         Ok(BulkOutcome { etag: Some(etag.to_string()), dropped, ..BulkOutcome::default() })
     }
 }

@@ -1,9 +1,15 @@
 //! Blocks, files and the entries of folders, by their CIDs (reference/rest-api.md#content).
 
 use crate::{
-    cluster::Cluster,
     errors::{Answer, RestError, bad_request},
+    parameters::{
+        CID,
+        Kind::{Number, Text},
+        Parameter, ROOTS, in_query,
+    },
+    ports::Port,
     request::path,
+    route::{Operation, Permission, Route, Shared, bytes, get},
 };
 use axum::body::Body;
 use bytes::Bytes;
@@ -12,7 +18,7 @@ use cluster_api_server::{
     reply::{Reply, object},
 };
 use cluster_api_types::{CidText, Entries, Entry, EntryKind};
-use cluster_core::ports::ClusterApi;
+use cluster_core::ports::ContentApi;
 use cluster_unixfs::{
     LongCid, cid_format,
     links::stated_size,
@@ -20,6 +26,7 @@ use cluster_unixfs::{
 };
 use futures_util::{Stream, StreamExt, stream};
 use http::{HeaderValue, StatusCode, header, request::Parts};
+use serde_json::json;
 use std::convert::Infallible;
 
 /// How many entries of a folder one answer has. The root block of each is read.
@@ -28,15 +35,63 @@ const ENTRIES: usize = 200;
 /// How many of these blocks are read at once.
 const READ_AT_ONCE: usize = 16;
 
-async fn block(api: &dyn ClusterApi, cid: LongCid) -> Result<Bytes, RestError> {
+const BLOCKS_ROOT: Parameter =
+    in_query("root", Text, "A CID that the blocks are below. With it, the other peers are asked too.");
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        get("/blocks", Permission::READ, Shared, list_blocks)
+            .operation("listBlocks", "Read several blocks")
+            .details(
+                "It returns the first few, unverified, each after its length in four bytes, \
+                 big-endian. It ends after about 4 MiB, or before a block that this peer does not \
+                 store. With `root`, a CID that the blocks are below, other peers are asked too.",
+            )
+            .takes(&[ROOTS, BLOCKS_ROOT])
+            .download("The first few blocks, unverified, each after its length in four bytes, big-endian.")
+            .fails(&[412]),
+        get("/blocks/{hash}", Permission::READ, Shared, get_block)
+            .operation("getBlock", "Read a block from the cluster")
+            .details("It comes from this peer, or else from another, as a download.")
+            .takes(&[CID])
+            .answers("The block.", |_| json!({ "application/vnd.ipld.raw": { "schema": bytes() } }))
+            .fails(&[404, 412]),
+        get("/blocks/{hash}/tree", Permission::READ, Shared, get_tree)
+            .operation("getTree", "Stream the blocks of a file or folder")
+            .details(
+                "They come depth first: the binary CID and the bytes of each, both after their length. \
+                 It may end early, as before a block that cannot be read.",
+            )
+            .takes(&[CID, BLOCKS_ROOT])
+            .download(
+                "The binary CID and the bytes of each block, depth first, both after their length in \
+                 four bytes, big-endian.",
+            )
+            .fails(&[412]),
+        get("/entries/{hash}", Permission::READ, Shared, get_entries)
+            .operation("getEntries", "See what a CID stands for, and list a folder")
+            .details("It returns up to 200 [entries](objects.md#other-objects).")
+            .takes(&[CID, in_query("skip", Number(Some(0), None), "How many entries to leave out.")])
+            .json::<Entries>("Its type and size, and some entries.")
+            .fails(&[404]),
+        get("/content/{hash}", Permission::READ, Shared, get_file)
+            .operation("getFile", "Read a file from the cluster")
+            .details("It returns the file, or its first `length` bytes, as a download.")
+            .takes(&[CID, in_query("length", Number(Some(0), None), "Only the first so many bytes.")])
+            .download("Its bytes, as a download.")
+            .fails(&[404]),
+    ]
+}
+
+async fn block(content: &dyn ContentApi, cid: LongCid) -> Result<Bytes, RestError> {
     match cid_format::inlined(&cid) {
         Some(inlined) => Ok(Bytes::copy_from_slice(inlined)),
-        None => Ok(api.operator()?.block(cid).await?),
+        None => Ok(content.block(cid).await?),
     }
 }
 
-async fn kind_and_size(api: &dyn ClusterApi, cid: LongCid) -> Result<(EntryKind, u64), RestError> {
-    let root = block(api, cid).await?;
+async fn kind_and_size(content: &dyn ContentApi, cid: LongCid) -> Result<(EntryKind, u64), RestError> {
+    let root = block(content, cid).await?;
     Ok(match inspect(&cid, &root).map(|root| root.content) {
         Ok(Content::File(size)) => (EntryKind::File, size),
         Ok(Content::Folder) => (EntryKind::Folder, stated_size(&cid, &root)),
@@ -50,13 +105,14 @@ fn number(head: &Parts, name: &str) -> Result<Option<u64>, RestError> {
     number.map_err(|_| bad_request(format!("{name} must be a number")))
 }
 
-pub(crate) async fn get_entries(Cluster(api): Cluster, head: Parts) -> Answer {
-    let (api, cid, mut skip) = (&*api, path::block_cid(&head.uri)?, number(&head, "skip")?.unwrap_or(0));
+async fn get_entries(Port(content): Port<dyn ContentApi>, head: Parts) -> Answer {
+    let (content, cid, mut skip) =
+        (&*content, path::block_cid(&head.uri)?, number(&head, "skip")?.unwrap_or(0));
     let ((kind, size), mut reader, mut found) =
-        (kind_and_size(api, cid).await?, FolderReader::new(&cid), Vec::new());
+        (kind_and_size(content, cid).await?, FolderReader::new(&cid), Vec::new());
     while kind == EntryKind::Folder && found.len() <= ENTRIES {
         match reader.step().map_err(bad_request)? {
-            Step::Need(cid) => reader.supply(block(api, cid).await?).map_err(bad_request)?,
+            Step::Need(cid) => reader.supply(block(content, cid).await?).map_err(bad_request)?,
             Step::Ready(_) if skip > 0 => skip -= 1,
             Step::Ready(entry) => found.push(entry),
             Step::End => break,
@@ -67,7 +123,7 @@ pub(crate) async fn get_entries(Cluster(api): Cluster, head: Parts) -> Answer {
     let describe = |FolderEntry { name, link }| async move {
         let (kind, size) = match link.cid.codec() {
             cid_format::RAW => (EntryKind::File, link.cumulative_size),
-            _ => kind_and_size(api, link.cid).await.unwrap_or((EntryKind::Other, link.cumulative_size)),
+            _ => kind_and_size(content, link.cid).await.unwrap_or((EntryKind::Other, link.cumulative_size)),
         };
         Entry {
             name: String::from_utf8_lossy(&name).into_owned(),
@@ -80,24 +136,24 @@ pub(crate) async fn get_entries(Cluster(api): Cluster, head: Parts) -> Answer {
     Ok(object(StatusCode::OK, &Entries { kind, size, entries, more }))
 }
 
-pub(crate) async fn get_file(Cluster(api): Cluster, head: Parts) -> Answer {
+async fn get_file(Port(content): Port<dyn ContentApi>, head: Parts) -> Answer {
     let cid = path::block_cid(&head.uri)?;
-    let (EntryKind::File, size) = kind_and_size(&*api, cid).await? else {
+    let (EntryKind::File, size) = kind_and_size(&*content, cid).await? else {
         return Err(bad_request(format!("{cid} is not a file")));
     };
     let length = number(&head, "length")?.map_or(size, |length| length.min(size));
-    let pieces = api.operator()?.file(cid, length);
+    let pieces = content.file(cid, length);
     let mut reply = never_shown(Body::from_stream(pieces), "application/octet-stream");
     reply.headers_mut().insert(header::CONTENT_LENGTH, length.into());
     Ok(reply)
 }
 
-pub(crate) async fn get_block(Cluster(api): Cluster, head: Parts) -> Answer {
-    let block = api.operator()?.block(path::block_cid(&head.uri)?).await?;
+async fn get_block(Port(content): Port<dyn ContentApi>, head: Parts) -> Answer {
+    let block = content.block(path::block_cid(&head.uri)?).await?;
     Ok(never_shown(block.into(), "application/vnd.ipld.raw"))
 }
 
-pub(crate) async fn list_blocks(Cluster(api): Cluster, head: Parts) -> Answer {
+async fn list_blocks(Port(content): Port<dyn ContentApi>, head: Parts) -> Answer {
     let query = Query::parse(head.uri.query());
     let cids = query
         .get("cids")
@@ -106,8 +162,8 @@ pub(crate) async fn list_blocks(Cluster(api): Cluster, head: Parts) -> Answer {
         .map(path::parse_block_cid)
         .collect::<Result<_, _>>()?;
     let blocks = match query.get("root").map(path::parse_block_cid).transpose()? {
-        Some(root) => api.operator()?.blocks_below(root, cids).await,
-        None => api.operator()?.stored_blocks(cids).await,
+        Some(root) => content.blocks_below(root, cids).await,
+        None => content.stored_blocks(cids).await,
     };
     let length: usize = blocks.iter().map(|block| 4 + block.len()).sum();
     let mut reply = with_lengths(stream::iter(blocks));
@@ -115,11 +171,11 @@ pub(crate) async fn list_blocks(Cluster(api): Cluster, head: Parts) -> Answer {
     Ok(reply)
 }
 
-pub(crate) async fn get_tree(Cluster(api): Cluster, head: Parts) -> Answer {
+async fn get_tree(Port(content): Port<dyn ContentApi>, head: Parts) -> Answer {
     let cid = path::block_cid(&head.uri)?;
     let root = Query::parse(head.uri.query()).get("root").map_or(Ok(cid), path::parse_block_cid)?;
     Ok(with_lengths(
-        api.operator()?.tree(root, cid).flat_map(|(cid, block)| stream::iter([cid.to_bytes().into(), block])),
+        content.tree(root, cid).flat_map(|(cid, block)| stream::iter([cid.to_bytes().into(), block])),
     ))
 }
 

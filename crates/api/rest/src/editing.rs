@@ -1,10 +1,12 @@
 //! `PATCH /pins/{cid}`: changes the options that the body gives, and no others (reference/rest-api.md#editing-a-pin).
 
 use crate::{
-    cluster::Cluster,
     errors::{Answer, RestError, bad_request},
+    parameters::{CID, IF_MATCH},
     pins::tagged,
+    ports::Port,
     request::{conditions::Conditions, path},
+    route::{ETAG, Operation, Own, Permission, Route, Whole, body_of, patch},
 };
 use bytes::Bytes;
 use cluster_api_server::admission::auth::caller;
@@ -13,6 +15,7 @@ use cluster_core::{
     Pin, PinKind,
     pin::ReplicationError,
     ports::{
+        ConsistencyApi, PeerApi, PinApi, PinsetApi,
         cluster_api::{ApiError, PinRequest},
         consensus::{Precondition, Rejection, SubmitError},
     },
@@ -22,7 +25,28 @@ use http::request::Parts;
 /// How often an edit is tried again because somebody else has changed the pin between the read and the write.
 const ATTEMPTS: usize = 32;
 
-pub(crate) async fn patch_pin(Cluster(api): Cluster, head: Parts, body: Bytes) -> Answer {
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        patch("/pins/{hash}", Permission::PIN, Own, patch_pin)
+            .body(Whole)
+            .operation("editPin", "Change some options of a pin")
+            .details("See [editing a pin](#editing-a-pin).")
+            .takes(&[CID, IF_MATCH])
+            .request_body("The options to change.", body_of::<PinEdit>("application/json"))
+            .json::<cluster_api_types::Pin>("The pin. It is stored durably.")
+            .header(ETAG)
+            .fails(&[404, 412]),
+    ]
+}
+
+async fn patch_pin(
+    Port(consistency): Port<dyn ConsistencyApi>,
+    Port(peers): Port<dyn PeerApi>,
+    Port(pins): Port<dyn PinApi>,
+    Port(pinset): Port<dyn PinsetApi>,
+    head: Parts,
+    body: Bytes,
+) -> Answer {
     let key = path::pin_key(&head.uri)?;
     if body.is_empty() || head.uri.query().is_some_and(|query| !query.is_empty()) {
         return Err(bad_request(r#"give the options as JSON in the body, such as {"name": "report"}"#));
@@ -30,15 +54,15 @@ pub(crate) async fn patch_pin(Cluster(api): Cluster, head: Parts, body: Bytes) -
     let edit: PinEdit =
         json::from_slice(&body).map_err(|error| bad_request(format!("error decoding the edit: {error}")))?;
     let expected = Conditions::parse(&head.headers).map_err(bad_request)?.precondition;
-    api.check_readable().await?;
+    consistency.check_readable().await?;
     for _ in 0..ATTEMPTS {
         // With Raft, this peer may not have applied the latest version.
-        if api.raft_health().is_ok() {
-            api.read_barrier().await?;
+        if peers.raft_health().is_ok() {
+            consistency.read_barrier().await?;
         }
-        let (current, etag) = match api.own_pin(key.clone()).await {
+        let (current, etag) = match pinset.own_pin(key.clone()).await {
             // Only others have pinned it, so the operator's claim begins with the defaults.
-            Err(ApiError::NotPinned) => api
+            Err(ApiError::NotPinned) => pinset
                 .allocation(key.clone())
                 .await
                 .map(|(pin, etag)| (if pin.is_claimed { Pin::new(pin.cid) } else { pin }, etag))?,
@@ -56,7 +80,7 @@ pub(crate) async fn patch_pin(Cluster(api): Cluster, head: Parts, body: Bytes) -
         let replaces = pin.options.pin_update.take();
         let pin_request =
             PinRequest { pin, expires_in: None, precondition, request_id: None, replaces, by: caller(&head) };
-        match api.pin(pin_request).await {
+        match pins.pin(pin_request).await {
             // The allocator counts only the peers that are added, but an edit is about all copies.
             Err(ApiError::Submit(SubmitError::Rejected(Rejection::NotEnoughPeers {
                 needed,

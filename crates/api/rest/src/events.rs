@@ -1,16 +1,23 @@
 //! `GET /events`: a stream of changes (reference/rest-api.md#changes-as-they-happen).
 
 use crate::{
-    consistency::Readable,
     errors::{Answer, bad_request},
     ndjson,
+    parameters::{CONSISTENCY, Kind::Text, in_header, in_query},
+    ports::Readable,
+    route::{Operation, Own, Permission, Route, get, lines_of},
 };
 use axum::{Extension, extract::Request};
 use cluster_api_server::{admission::auth::CheckedToken, query::Query, reply::push_line};
 use cluster_api_types::Event;
-use cluster_core::ports::browse_api::{EventPage, EventStart};
+use cluster_core::ports::{
+    PinsetApi,
+    pinset_api::{EventPage, EventStart},
+};
 use futures_util::StreamExt;
 use http::{HeaderMap, HeaderName, HeaderValue, header};
+use schemars::SchemaGenerator;
+use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
 /// The header in which a reconnecting Server-Sent Events client sends its last cursor.
@@ -18,8 +25,47 @@ const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 
 const SERVER_SENT_EVENTS: &str = "text/event-stream";
 
-pub(crate) async fn list_events(
-    Readable(api): Readable,
+pub(crate) fn routes() -> Vec<Route> {
+    let events = |types: &mut SchemaGenerator| {
+        let mut content = lines_of::<Event>(types);
+        content["text/event-stream"] = json!({ "schema": { "type": "string" } });
+        content
+    };
+    vec![
+        get("/events", Permission::READ, Own, list_events)
+            .operation("listEvents", "Stream changes")
+            .details("See [changes as they happen](#changes-as-they-happen).")
+            .takes(&[
+                in_query(
+                    "cursor",
+                    Text,
+                    "Where to start: the cursor of an event of this peer, oldest, or now.",
+                ),
+                in_query(
+                    "follow",
+                    Text,
+                    "With the exact value \"false\", the stream ends after the latest change.",
+                ),
+                in_header(
+                    "Last-Event-ID",
+                    Text,
+                    "The last cursor that the client received. Takes precedence over the parameter \
+                 cursor.",
+                ),
+                in_header(
+                    "Accept",
+                    Text,
+                    "With text/event-stream the answer has the form of Server-Sent Events.",
+                ),
+                CONSISTENCY,
+            ])
+            .answers("The changes.", events)
+            .fails(&[410, 501]),
+    ]
+}
+
+async fn list_events(
+    Readable(pinset): Readable<dyn PinsetApi>,
     Extension(stopping): Extension<CancellationToken>,
     request: Request,
 ) -> Answer {
@@ -37,7 +83,7 @@ pub(crate) async fn list_events(
     let follow = query.get("follow") != Some("false");
     let token = request.extensions().get::<CheckedToken>().cloned();
     let is_allowed = move |_: &_| std::future::ready(token.as_ref().is_none_or(CheckedToken::still_works));
-    let pages = api.events(start, follow).await?.take_while(is_allowed).map(|page| page.map(events_of));
+    let pages = pinset.events(start, follow).await?.take_while(is_allowed).map(|page| page.map(events_of));
     // On shutdown, cut off only `follow` streams, whose clients reconnect and resume. Other clients would mistake a
     // truncated list of events for a complete one.
     let pages = pages.take_until(Box::pin(async move {

@@ -1,18 +1,43 @@
 //! Collaborative clusters (reference/followers.md#the-api).
 
-use crate::{cluster::Cluster, errors::Answer, operator::secret};
+use crate::{
+    errors::Answer,
+    ports::Port,
+    route::{Operation, Permission, Refused, Route, get, post},
+    tokens::secret,
+};
 use cluster_api_server::reply::object;
 use cluster_api_types::{FollowerHealth, FollowerInvitation, Followers};
+use cluster_core::ports::FollowerApi;
 use http::StatusCode;
 
-pub(crate) async fn post_open(Cluster(api): Cluster) -> Answer {
-    Ok(secret(&FollowerInvitation::from(api.operator()?.open_to_followers().await?)))
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        get("/followers", Permission::READ, Refused, get_followers)
+            .operation("getFollowers", "See what the followers hold")
+            .json::<Followers>("The followers.")
+            .fails(&[404, 412]),
+        post("/followers/open", Permission::ADMIN, Refused, post_open)
+            .operation("openToFollowers", "Open the cluster to volunteers")
+            .details("See [followers](followers.md#the-api).")
+            .json::<FollowerInvitation>("What they need.")
+            .fails(&[404, 412]),
+        get("/health/follower", Permission::READ, Refused, get_health)
+            .operation("getFollowerHealth", "See how this follower is doing")
+            .details("It returns the connections and the share of this peer.")
+            .json::<FollowerHealth>("Its figures.")
+            .fails(&[404]),
+    ]
 }
 
-pub(crate) async fn get_followers(Cluster(api): Cluster) -> Answer {
-    Ok(object(StatusCode::OK, &Followers::from(api.operator()?.followers().await?)))
+async fn post_open(Port(followers): Port<dyn FollowerApi>) -> Answer {
+    Ok(secret(&FollowerInvitation::from(followers.open().await?)))
 }
 
-pub(crate) async fn get_health(Cluster(api): Cluster) -> Answer {
-    Ok(object(StatusCode::OK, &FollowerHealth::from(api.operator()?.follower_health().await?)))
+async fn get_followers(Port(followers): Port<dyn FollowerApi>) -> Answer {
+    Ok(object(StatusCode::OK, &Followers::from(followers.report().await?)))
+}
+
+async fn get_health(Port(followers): Port<dyn FollowerApi>) -> Answer {
+    Ok(object(StatusCode::OK, &FollowerHealth::from(followers.health().await?)))
 }

@@ -1,10 +1,11 @@
 //! Health of the cluster and its IPFS daemons (reference/rest-api.md#health).
 
 use crate::{
-    cluster::Cluster,
-    consistency::Readable,
     errors::{Answer, answer},
+    parameters::{CONSISTENCY, Kind::Text, LOCAL, in_path},
+    ports::{Port, Readable},
     request::path,
+    route::{Operation, Own, Permission, Refused, Route, Shared, get, post},
 };
 use axum::extract::Request;
 use cluster_api_server::{
@@ -12,30 +13,89 @@ use cluster_api_server::{
     reply::{Reply, empty, object},
 };
 use cluster_api_types::{
-    Alert, Bandwidth, ConnectGraph, CrdtHealth, GlobalRepoGc, Metric, RaftHealth, Totals,
+    Alert, Bandwidth, BandwidthByProtocol, ConnectGraph, CrdtHealth, GlobalRepoGc, Metric, RaftHealth, Totals,
 };
-use cluster_core::ports::cluster_api::Scope;
+use cluster_core::ports::{HealthApi, PeerApi, StatusApi, cluster_api::Scope};
 use http::StatusCode;
 use std::collections::BTreeMap;
 
-pub(crate) async fn get_health() -> Reply {
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        get("/totals", Permission::READ, Own, get_totals)
+            .operation("getTotals", "Count pins without listing them")
+            .details(
+                "It says how many have each type, have each status on this peer, and are allocated to \
+                 each peer. This is fast even with many pins.",
+            )
+            .tag("pins")
+            .takes(&[CONSISTENCY])
+            .json::<Totals>("The numbers.")
+            .fails(&[501]),
+        get("/health", Permission::Open, Shared, get_health)
+            .operation("getHealth", "Check that the peer answers")
+            .nothing("The peer answers."),
+        post("/ipfs/gc", Permission::ADMIN, Refused, collect_garbage)
+            .operation("collectGarbage", "Collect garbage on the IPFS daemons")
+            .details("They run one after another, and the response comes when all have finished.")
+            .tag("ipfs")
+            .takes(&[LOCAL])
+            .json::<GlobalRepoGc>("The removed blocks, by peer."),
+        get("/health/graph", Permission::READ, Refused, get_graph)
+            .operation("getGraph", "Get the graph of connections")
+            .details("It says which peers and IPFS daemons are connected to each other.")
+            .json::<ConnectGraph>("The graph."),
+        get("/health/crdt", Permission::READ, Refused, get_crdt)
+            .operation("getCrdtHealth", "Get the state of the Merkle-CRDT")
+            .details("With Raft, it gets 501.")
+            .json::<CrdtHealth>("The state.")
+            .fails(&[501]),
+        get("/health/raft", Permission::READ, Refused, get_raft)
+            .operation("getRaftHealth", "Get the state of Raft")
+            .details("With the Merkle-CRDT, it gets 501.")
+            .json::<RaftHealth>("The state.")
+            .fails(&[501]),
+        get("/health/alerts", Permission::READ, Refused, list_alerts)
+            .operation("listAlerts", "List alerts, newest first")
+            .details(
+                "These are the last 1000 metrics that expired. On a follower, the array is always \
+                 empty.",
+            )
+            .json::<Vec<Alert>>("The alerts."),
+        get("/health/bandwidth", Permission::READ, Refused, get_bandwidth)
+            .operation("getBandwidth", "Get traffic by protocol")
+            .json::<BandwidthByProtocol>(
+                "Traffic by protocol: one entry for calls between peers, one for the exchange of \
+                 blocks, and libp2p for everything else.",
+            ),
+        get("/monitor/metrics", Permission::READ, Refused, list_metric_names)
+            .operation("listMetricNames", "List names of metrics")
+            .json::<Vec<String>>("The names."),
+        get("/monitor/metrics/{name}", Permission::READ, Refused, list_metrics)
+            .operation("listMetrics", "List the last metric of each peer")
+            .details("Expired ones are left out. For an unknown name, the array is empty.")
+            .takes(&[in_path("name", Text, "Name of a metric.")])
+            .json::<Vec<Metric>>("The metrics."),
+    ]
+}
+
+async fn get_health() -> Reply {
     empty(StatusCode::NO_CONTENT)
 }
 
-pub(crate) async fn get_graph(Cluster(api): Cluster) -> Answer {
-    Ok(object(StatusCode::OK, &ConnectGraph::from(&api.connect_graph().await?)))
+async fn get_graph(Port(health): Port<dyn HealthApi>) -> Answer {
+    Ok(object(StatusCode::OK, &ConnectGraph::from(&health.connect_graph().await?)))
 }
 
-pub(crate) async fn get_crdt(Cluster(api): Cluster) -> Answer {
-    Ok(object(StatusCode::OK, &CrdtHealth::from(&api.crdt_health().await?)))
+async fn get_crdt(Port(health): Port<dyn HealthApi>) -> Answer {
+    Ok(object(StatusCode::OK, &CrdtHealth::from(&health.crdt_health().await?)))
 }
 
-pub(crate) async fn get_raft(Cluster(api): Cluster) -> Answer {
-    Ok(object(StatusCode::OK, &RaftHealth::from(&api.raft_health()?)))
+async fn get_raft(Port(peers): Port<dyn PeerApi>) -> Answer {
+    Ok(object(StatusCode::OK, &RaftHealth::from(&peers.raft_health()?)))
 }
 
-pub(crate) async fn get_bandwidth(Cluster(api): Cluster) -> Reply {
-    let by_protocol: BTreeMap<String, Bandwidth> = api
+async fn get_bandwidth(Port(health): Port<dyn HealthApi>) -> Reply {
+    let by_protocol: BTreeMap<String, Bandwidth> = health
         .traffic()
         .iter()
         .map(|(protocol, traffic)| (protocol.clone(), Bandwidth::from(traffic)))
@@ -43,28 +103,28 @@ pub(crate) async fn get_bandwidth(Cluster(api): Cluster) -> Reply {
     object(StatusCode::OK, &by_protocol)
 }
 
-pub(crate) async fn list_alerts(Cluster(api): Cluster) -> Reply {
-    let alerts: Vec<Alert> = api.alerts().iter().map(Alert::from).collect();
+async fn list_alerts(Port(health): Port<dyn HealthApi>) -> Reply {
+    let alerts: Vec<Alert> = health.alerts().iter().map(Alert::from).collect();
     object(StatusCode::OK, &alerts)
 }
 
-pub(crate) async fn list_metric_names(Cluster(api): Cluster) -> Reply {
-    object(StatusCode::OK, &api.metric_names())
+async fn list_metric_names(Port(health): Port<dyn HealthApi>) -> Reply {
+    object(StatusCode::OK, &health.metric_names())
 }
 
-pub(crate) async fn list_metrics(Cluster(api): Cluster, request: Request) -> Answer {
+async fn list_metrics(Port(health): Port<dyn HealthApi>, request: Request) -> Answer {
     let name = path::segment(request.uri(), 2)?;
-    let metrics: Vec<Metric> = api.metrics(&name).iter().map(Metric::from).collect();
+    let metrics: Vec<Metric> = health.metrics(&name).iter().map(Metric::from).collect();
     Ok(object(StatusCode::OK, &metrics))
 }
 
-pub(crate) async fn get_totals(Readable(api): Readable) -> Answer {
-    Ok(object(StatusCode::OK, &Totals::from(&api.totals().await?)))
+async fn get_totals(Readable(statuses): Readable<dyn StatusApi>) -> Answer {
+    Ok(object(StatusCode::OK, &Totals::from(&statuses.totals().await?)))
 }
 
-pub(crate) async fn collect_garbage(Cluster(api): Cluster, request: Request) -> Answer {
+async fn collect_garbage(Port(health): Port<dyn HealthApi>, request: Request) -> Answer {
     let scope = Query::parse(request.uri().query()).scope();
-    let outcomes = api.collect_garbage(scope).await?;
+    let outcomes = health.collect_garbage(scope).await?;
     // A local GC failure becomes an HTTP error. A cluster-wide GC reports failures per peer in a 200 response.
     Ok(match outcomes.iter().find(|gc| scope == Scope::Local && !gc.error.is_empty()) {
         Some(failed) => answer(StatusCode::INTERNAL_SERVER_ERROR, &failed.error),

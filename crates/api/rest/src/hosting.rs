@@ -1,64 +1,75 @@
 //! Owners of pins, takedowns, certificates and public URLs (reference/rest-api.md#hosting).
 
 use crate::{
-    cluster::Cluster,
     errors::{Answer, bad_request},
     ndjson,
+    parameters::{CID, Kind::Text, ROOTS, in_query},
+    ports::Port,
     request::path,
+    route::{Operation, Own, Permission, Refused, Route, delete, get, post},
 };
 use cluster_api_server::{
     admission::auth::caller,
     query::Query,
     reply::{empty, object, push_line},
 };
-use cluster_api_types::Pin;
-use cluster_api_types::{Certificate, Endpoints, OwnedPin, Owners, PinOwner, Takedown, TextCache};
-use cluster_core::pin;
+use cluster_api_types::{Certificate, Endpoints, Owners, PinOwner, Takedown};
 use cluster_core::{
     PinKey,
-    ports::{ClusterApi, cluster_api::ApiError},
+    ports::{EndpointApi, NameApi, TakedownApi, TenantApi},
 };
 use futures_util::stream;
 use http::{StatusCode, request::Parts};
 
 const MAX_REASON: usize = 1000;
 
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        get("/certificates", Permission::READ, Own, list_certificates)
+            .operation("listCertificates", "List the certificates for HTTPS")
+            .details(
+                "Each [certificate](https.md#failures) has `name`, `expires`, `next_order`, `error` \
+                 and `remedy`. A tenant gets those of its domains.",
+            )
+            .lines::<Certificate>("For a tenant, those of its domains."),
+        get("/endpoints", Permission::LOGIN, Own, get_endpoints)
+            .operation("getEndpoints", "Get the public URLs of the APIs")
+            .details("It names those that have HTTPS: `rest`, `pinning`, `proxy`.")
+            .json::<Endpoints>("The URLs."),
+        post("/certificates/retry", Permission::ADMIN, Refused, list_certificates)
+            .operation("retryCertificates", "Order the failing certificates at once")
+            .details("It ends their backoff, and lists them.")
+            .lines::<Certificate>("Their state before that."),
+        get("/denied", Permission::READ, Refused, list_denied)
+            .operation("listDenied", "List what is taken down")
+            .details("Each [takedown](takedowns.md) has `cid`, `reason`, `by` and `time`.")
+            .lines::<Takedown>("The oldest first."),
+        post("/denied/{hash}", Permission::ADMIN, Refused, post_denied)
+            .operation("deny", "Take a CID down on all peers")
+            .details("The answer's `warnings` name the peers that may still serve it.")
+            .takes(&[CID, in_query("reason", Text, "Why, for the list and the audit log.")])
+            .json::<Takedown>("The takedown.")
+            .fails(&[412]),
+        delete("/denied/{hash}", Permission::ADMIN, Refused, delete_denied)
+            .operation("allow", "Undo a takedown")
+            .takes(&[CID])
+            .nothing("Done.")
+            .fails(&[404, 412]),
+        get("/owners", Permission::READ, Refused, list_owners)
+            .operation("listOwners", "List the tenants that keep some CIDs")
+            .details("Each line has `cid` and `owners`.")
+            .takes(&[ROOTS])
+            .lines::<Owners>("One line for each CID, in their order."),
+    ]
+}
+
 async fn lines<T: serde::Serialize + Send + Unpin + 'static>(all: Vec<T>) -> Answer {
     Ok(ndjson::answer(stream::iter([Ok(all)]), push_line).await)
 }
 
-/// A pin with the tenants that keep it.
-pub(crate) type WithOwners = (pin::Pin, Vec<PinOwner>);
-
-/// Returns whether a listing is to name owners. A tenant learns nothing about the others.
-pub(crate) fn wants_owners(head: &Parts) -> bool {
-    caller(head).tenant.is_none() && Query::parse(head.uri.query()).switch("owners") == Some("true")
-}
-
-pub(crate) async fn with_owners(
-    api: std::sync::Arc<dyn ClusterApi>,
-    pins: Vec<pin::Pin>,
-    is_wanted: bool,
-) -> Result<Vec<WithOwners>, ApiError> {
-    let keys = Vec::from_iter(pins.iter().filter(|pin| is_wanted && pin.is_claimed).map(pin::Pin::key));
-    let mut found = if keys.is_empty() { Vec::new() } else { api.tenants()?.owners(keys).await? }.into_iter();
-    let join = |pin: pin::Pin| {
-        let owners = pin.is_claimed.then(|| found.next()).flatten().into_iter().flatten();
-        (pin, owners.map(PinOwner::from).collect())
-    };
-    Ok(pins.into_iter().map(join).collect())
-}
-
-pub(crate) fn pin_writer() -> impl FnMut(&WithOwners, &mut Vec<u8>) {
-    let mut cache = TextCache::default();
-    move |(pin, owners), lines| {
-        push_line(&OwnedPin { pin: Pin::from_core(pin, &mut cache), owners: owners.clone() }, lines)
-    }
-}
-
-pub(crate) async fn list_owners(Cluster(api): Cluster, head: Parts) -> Answer {
+async fn list_owners(Port(tenants): Port<dyn TenantApi>, head: Parts) -> Answer {
     let cids = path::cids_in_query(&head.uri)?;
-    let found = api.tenants()?.owners(cids.iter().map(PinKey::from_cid).collect()).await?;
+    let found = tenants.owners(cids.iter().map(PinKey::from_cid).collect()).await?;
     lines(
         cids.iter()
             .zip(found)
@@ -71,11 +82,11 @@ pub(crate) async fn list_owners(Cluster(api): Cluster, head: Parts) -> Answer {
     .await
 }
 
-pub(crate) async fn list_denied(Cluster(api): Cluster) -> Answer {
-    lines(api.operator()?.denied().into_iter().map(Takedown::from).collect()).await
+async fn list_denied(Port(takedowns): Port<dyn TakedownApi>) -> Answer {
+    lines(takedowns.list().into_iter().map(Takedown::from).collect()).await
 }
 
-pub(crate) async fn post_denied(Cluster(api): Cluster, head: Parts) -> Answer {
+async fn post_denied(Port(takedowns): Port<dyn TakedownApi>, head: Parts) -> Answer {
     let (cid, reason) = (
         path::block_cid(&head.uri)?,
         Query::parse(head.uri.query()).get("reason").unwrap_or_default().to_owned(),
@@ -83,10 +94,9 @@ pub(crate) async fn post_denied(Cluster(api): Cluster, head: Parts) -> Answer {
     if reason.len() > MAX_REASON {
         return Err(bad_request(format!("a reason has up to {MAX_REASON} bytes")));
     }
-    let warnings = api.operator()?.deny(cid, Some(reason), caller(&head)).await?;
-    let mut made = api
-        .operator()?
-        .denied()
+    let warnings = takedowns.deny(cid, Some(reason), caller(&head)).await?;
+    let mut made = takedowns
+        .list()
         .into_iter()
         .rfind(|row| row.cid == cid.to_string())
         .map(Takedown::from)
@@ -95,24 +105,23 @@ pub(crate) async fn post_denied(Cluster(api): Cluster, head: Parts) -> Answer {
     Ok(object(StatusCode::OK, &made))
 }
 
-pub(crate) async fn delete_denied(Cluster(api): Cluster, head: Parts) -> Answer {
-    api.operator()?.deny(path::block_cid(&head.uri)?, None, caller(&head)).await?;
+async fn delete_denied(Port(takedowns): Port<dyn TakedownApi>, head: Parts) -> Answer {
+    takedowns.deny(path::block_cid(&head.uri)?, None, caller(&head)).await?;
     Ok(empty(StatusCode::NO_CONTENT))
 }
 
 /// A POST also ends their backoff.
-pub(crate) async fn list_certificates(Cluster(api): Cluster, head: Parts) -> Answer {
-    let all = api.names()?.certificates(caller(&head).tenant, !head.method.is_safe()).await;
+async fn list_certificates(Port(names): Port<dyn NameApi>, head: Parts) -> Answer {
+    let all = names.certificates(caller(&head).tenant, !head.method.is_safe()).await;
     lines(all.into_iter().map(Certificate::from).collect()).await
 }
 
-pub(crate) async fn get_endpoints(Cluster(api): Cluster) -> Answer {
-    let operator = api.operator()?;
+async fn get_endpoints(Port(endpoints): Port<dyn EndpointApi>) -> Answer {
     Ok(object(
         StatusCode::OK,
         &Endpoints::from(
             ["restapi", "pinsvcapi", "ipfsproxy"]
-                .map(|api| operator.api_url(api).unwrap_or_default().to_owned()),
+                .map(|api| endpoints.api_url(api).unwrap_or_default().to_owned()),
         ),
     ))
 }

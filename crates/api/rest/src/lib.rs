@@ -1,13 +1,12 @@
-//! The REST API (reference/rest-api.md). The trait [`ClusterApi`] connects it to the peer.
+//! The REST API (reference/rest-api.md). The ports of [`ClusterApi`] connect it to the peer.
 //!
-//! `routes` lists all endpoints and their handlers. Handlers only translate: a request into a call of `ClusterApi`, and
-//! the result into a response.
+//! Each subject's module declares its routes, and has their handlers. Handlers only translate: a request into a call of
+//! a port, and the result into a response.
 
 mod add;
+mod audit;
 mod backup;
 mod bulk;
-mod cluster;
-mod consistency;
 mod content;
 mod disks;
 mod editing;
@@ -24,15 +23,20 @@ mod hosting;
 mod names;
 mod ndjson;
 mod openapi;
-mod operator;
+mod owners;
 mod pages;
+mod parameters;
 mod peers;
 mod pins;
+mod ports;
+mod removed;
 mod repairs;
 mod request;
+mod route;
 mod routes;
 mod statuses;
 mod tenants;
+mod tokens;
 mod web_page;
 
 use cluster_api_server::{
@@ -47,7 +51,7 @@ use std::sync::Arc;
 /// When an address is not valid or in use, or the files for HTTPS or the access log cannot be used.
 pub fn bind(
     config: ServerConfig,
-    cluster: Arc<dyn ClusterApi>,
+    cluster: Arc<ClusterApi>,
 ) -> BoxFuture<'static, Result<HttpServer, BindError>> {
     Box::pin(async move {
         let admission = Admission::new(&config, ApiName::Rest, errors::answer, Some(cluster.clone()));

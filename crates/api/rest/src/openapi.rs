@@ -1,14 +1,13 @@
-//! The OpenAPI 3.1 description of the REST API. Paths, methods and permissions come from the table in `routes`, and the
-//! schemas from the types of `cluster-api-types`.
+//! The OpenAPI 3.1 description of the REST API. Operations come from the routes, and
+//! their schemas from the types of `cluster-api-types`.
 
-mod operation;
-mod operations;
-mod parameters;
-
-use crate::names::CHANGING_OPERATIONS;
-use cluster_api_server::{admission::Permission, routes::Endpoint};
+use crate::{
+    route::{Operation, Permission, Route, Shared, get},
+    routes::{Module, modules},
+};
+use cluster_api_server::reply::Reply;
 use schemars::{Schema, generate::SchemaSettings, transform::RecursiveTransform};
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 const DESCRIPTION: &str = "The REST API of a cluster peer. It is compatible with that of Go IPFS Cluster, and adds to it. x-scopes \
     lists the scopes of which a token needs one, unless it has all of x-scopes-together. x-tenants says whether a tenant's token \
@@ -38,32 +37,28 @@ const ERRORS: [(u16, &str); 14] = [
     (504, "The answer was not available in time."),
 ];
 
-/// Describes the endpoints of `table` that name an operation.
-pub(crate) fn document<S>(table: &[Endpoint<S>]) -> Value {
+pub(crate) fn routes() -> Vec<Route> {
+    let get_openapi = async || Reply::new(document().to_string().into());
+    vec![
+        get("/openapi.json", Permission::READ, Shared, get_openapi)
+            .operation("getOpenApi", "Get this document")
+            .json::<Map<String, Value>>("This document."),
+    ]
+}
+
+fn document() -> Value {
     // Defaults only say how leniently the client crate reads.
     let without_defaults = RecursiveTransform(|schema: &mut Schema| _ = schema.remove("default"));
     let settings = SchemaSettings::draft2020_12().for_serialize().with_transform(without_defaults);
     let mut types =
         settings.with(|settings| settings.definitions_path = "/components/schemas".into()).into_generator();
     let mut paths = json!({});
-    for (tag, operation) in operations::all() {
-        let Some(endpoint) = table.iter().find(|endpoint| endpoint.operation == Some(operation.id)) else {
-            continue;
-        };
-        let mut described = operation.describe(matches!(endpoint.permission, Permission::Open), &mut types);
-        described["tags"] = json!([tag]);
-        if let Some(treatment) = endpoint.tenants {
-            described["x-tenants"] = json!(format!("{treatment:?}").to_lowercase());
+    for Module { tag, routes, .. } in modules() {
+        for route in routes {
+            let (path, method) =
+                (route.endpoint.path.replace("{*", "{"), route.endpoint.method.as_str().to_lowercase());
+            paths[path][method] = route.describe(tag, &mut types);
         }
-        match endpoint.permission {
-            Permission::Open => described["security"] = json!([]),
-            _ if endpoint.operation.is_some_and(|id| CHANGING_OPERATIONS.contains(&id)) => {
-                described["x-scopes"] = json!(["admin"]);
-                described["x-scopes-together"] = json!(["pin", "unpin"]);
-            }
-            Permission::AnyOf(scopes) => described["x-scopes"] = json!(scopes.names()),
-        }
-        paths[endpoint.path.replace("{*", "{")][endpoint.method.as_str().to_ascii_lowercase()] = described;
     }
     let error =
         json!({ "application/json": { "schema": types.subschema_for::<cluster_api_types::Error>() } });
@@ -94,29 +89,20 @@ pub(crate) fn document<S>(table: &[Endpoint<S>]) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::routes::table;
 
     #[test]
-    fn each_operation_belongs_to_one_endpoint() {
-        let mut described = Vec::from_iter(operations::all().map(|(_, operation)| operation.id));
-        let mut served = Vec::from_iter(table().iter().filter_map(|endpoint| endpoint.operation));
-        described.sort_unstable();
-        served.sort_unstable();
-        assert_eq!(described, served);
-        assert!(served.windows(2).all(|pair| pair[0] != pair[1]));
-    }
-
-    #[test]
-    fn references_are_valid_and_placeholders_are_described() {
-        let document = document(&table());
+    fn references_are_valid_ids_are_unique_and_placeholders_are_described() {
+        let document = document();
         let text = document.to_string();
         assert!(text.contains("#/components/schemas/PinInfoShort"));
         for rest in text.split("\"$ref\":\"#").skip(1) {
             let reference = rest.split('"').next().unwrap();
             assert!(document.pointer(reference).is_some(), "{reference}");
         }
+        let mut ids = std::collections::BTreeSet::new();
         for (path, methods) in document["paths"].as_object().unwrap() {
             for (method, operation) in methods.as_object().unwrap() {
+                assert!(ids.insert(operation["operationId"].as_str().unwrap()), "{method} {path}");
                 let in_path =
                     operation["parameters"].as_array().unwrap().iter().filter(|it| it["in"] == "path");
                 let names = Vec::from_iter(in_path.map(|parameter| parameter["name"].as_str().unwrap()));

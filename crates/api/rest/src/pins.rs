@@ -1,16 +1,24 @@
 //! Pins: adding, removing, finding and listing them (reference/rest-api.md#pins).
 
-use crate::hosting;
 use crate::{
-    cluster::Cluster,
-    consistency::Readable,
     errors::{Answer, RestError, bad_request},
-    ndjson, pages,
+    ndjson,
+    owners::{OwnerLookup, pin_writer},
+    pages,
+    parameters::{
+        CID, CONSISTENCY, EXPIRE_AT, EXPIRE_IN, Group, IF_MATCH,
+        Kind::{Number, Text},
+        METADATA, ORIGINS, OWNERS, PIN_NAME, Parameter, REPLICATION, REPLICATION_MAX, REPLICATION_MIN,
+        REPORT_DROPPED, SEARCH, USER_ALLOCATIONS, WHOLE_PATH, in_header, in_path, in_query,
+    },
+    ports::{Port, Readable},
     request::{
         conditions::{Conditions, etag_header},
         paging::Paging,
         path, pin_search,
     },
+    route::{ETAG, NEXT_CURSOR, Operation, Own, Permission, Route, Shared, delete, get, post},
+    tenants::TenantMeant,
 };
 use axum::extract::Request;
 use cluster_api_server::{
@@ -19,11 +27,11 @@ use cluster_api_server::{
     query::Query,
     reply::{Reply, object},
 };
-use cluster_api_types::{Pin, Resolved, StoredPin};
+use cluster_api_types::{OwnedPin, Pin, Resolved, StoredPin};
 use cluster_core::{
     Cid, PinKey, PinKindFilter, parse_cid,
     ports::{
-        ClusterApi,
+        PinApi, PinsetApi, TenantApi,
         cluster_api::{ApiError, IpfsPath, PinRequest},
         consensus::{Etag, Precondition},
     },
@@ -32,67 +40,210 @@ use cluster_runtime::now;
 use futures_util::TryStreamExt;
 use http::{StatusCode, header, request::Parts};
 
-pub(crate) async fn post_pin(Cluster(api): Cluster, request: Request) -> Answer {
-    let (head, _) = request.into_parts();
-    pin(&*api, path::cid(&head.uri)?, &head).await
+const PATH: Parameter = in_path("path", Text, "A CID or name, and a path below it.");
+const IDEMPOTENCY_KEY: Parameter = in_header(
+    "Idempotency-Key",
+    Text,
+    "1 to 255 ASCII characters. A repeated request with the same key takes effect only once.",
+);
+const PIN_OPTIONS: Group = (
+    "[pin options](#pin-options-in-the-query)",
+    &[
+        REPORT_DROPPED,
+        PIN_NAME,
+        in_query("mode", Text, "Unknown values mean recursive."),
+        REPLICATION,
+        REPLICATION_MIN,
+        REPLICATION_MAX,
+        in_query("shard-size", Number(Some(0), None), "Size of a shard in bytes."),
+        USER_ALLOCATIONS,
+        EXPIRE_AT,
+        EXPIRE_IN,
+        METADATA,
+        in_query("pin-update", Text, "An existing pin whose options and allocations are copied."),
+        ORIGINS,
+        IF_MATCH,
+        in_header("If-None-Match", Text, "With the value *, make the change only if the CID is not pinned."),
+        IDEMPOTENCY_KEY,
+    ],
+);
+
+pub(crate) fn routes() -> Vec<Route> {
+    let as_pin = |target, route: Route| {
+        let route = route.takes(&[target]).takes_group(PIN_OPTIONS);
+        route.json::<StoredPin>("The pin. It is stored durably.").header(ETAG).fails(&[404, 412, 422, 501])
+    };
+    let as_unpin = |target, route: Route| {
+        let route = route.takes(&[
+            target,
+            in_query(
+                "force",
+                Text,
+                "With the exact value \"true\" and the scope admin, the pins of tenants on this CID \
+                 end too.",
+            ),
+            IF_MATCH,
+            IDEMPOTENCY_KEY,
+        ]);
+        route.json::<Pin>("The removed pin.").fails(&[404, 412, 422, 501])
+    };
+    vec![
+        get("/allocations", Permission::READ, Own, list_allocations)
+            .operation("listAllocations", "List the pinset")
+            .details(
+                "`filter` lists [pin types](objects.md#pins). With `at-once=true`, it returns an \
+                 [export](tenants.md#exports): the pinset as it was at one moment.",
+            )
+            .takes(&[
+                in_query(
+                    "filter",
+                    Text,
+                    "Comma-separated list of pin types: pin, meta-pin, clusterdag-pin, shard-pin, all.",
+                ),
+                in_query(
+                    "at-once",
+                    Text,
+                    "With the exact value \"true\", the answer is an export: a consistent snapshot of the \
+                 pinset, in which derived pins are marked.",
+                ),
+                OWNERS,
+            ])
+            .takes_group(SEARCH)
+            .lines::<OwnedPin>("The pins; without limit and cursor, all of them.")
+            .header(NEXT_CURSOR)
+            .fails(&[501]),
+        get("/allocations/{hash}", Permission::READ, Own, get_allocation)
+            .operation("getAllocation", "Get one entry of the pinset")
+            .details(
+                "Its [tag](#conditions) is in the header `ETag`. With `own=true`, it returns only the \
+                 caller's [claim](tenants.md#claims).",
+            )
+            .takes(&[
+                CID,
+                CONSISTENCY,
+                in_query(
+                    "own",
+                    Text,
+                    "With \"true\", the pin as the caller has requested it, without what other claims \
+                 add.",
+                ),
+            ])
+            .json::<Pin>("The pin.")
+            .header(ETAG)
+            .fails(&[404, 501]),
+        as_pin(CID, post("/pins/{hash}", Permission::PIN, Own, post_pin).operation("pin", "Pin a CID"))
+            .details(
+                "It replaces an existing pin, and returns the stored [pin](objects.md#pins) with its \
+                 [tag](#conditions) in the header `ETag`.",
+            ),
+        as_unpin(
+            CID,
+            delete("/pins/{hash}", Permission::UNPIN, Own, delete_pin).operation("unpin", "Remove a pin"),
+        )
+        .details(
+            "It returns the pin as it was. `force=true` also ends the [claims of \
+                 tenants](tenants.md#claims).",
+        ),
+        as_pin(
+            PATH,
+            post("/pins/ipfs/{*path}", Permission::PIN, Own, post_path)
+                .operation("pinIpfsPath", "Pin the content at a path under /ipfs"),
+        ),
+        as_pin(
+            PATH,
+            post("/pins/ipns/{*path}", Permission::PIN, Own, post_path)
+                .operation("pinIpnsPath", "Pin the content at a path under /ipns"),
+        ),
+        as_pin(
+            PATH,
+            post("/pins/ipld/{*path}", Permission::PIN, Own, post_path)
+                .operation("pinIpldPath", "Pin the content at a path under /ipld"),
+        ),
+        as_unpin(
+            PATH,
+            delete("/pins/ipfs/{*path}", Permission::UNPIN, Own, delete_path)
+                .operation("unpinIpfsPath", "Remove the pin of the content at a path under /ipfs"),
+        ),
+        as_unpin(
+            PATH,
+            delete("/pins/ipns/{*path}", Permission::UNPIN, Own, delete_path)
+                .operation("unpinIpnsPath", "Remove the pin of the content at a path under /ipns"),
+        ),
+        as_unpin(
+            PATH,
+            delete("/pins/ipld/{*path}", Permission::UNPIN, Own, delete_path)
+                .operation("unpinIpldPath", "Remove the pin of the content at a path under /ipld"),
+        ),
+        get("/resolve", Permission::READ, Shared, get_resolved)
+            .operation("resolve", "Find the CID at the end of a path")
+            .takes(&[WHOLE_PATH])
+            .json::<Resolved>("The CID."),
+    ]
 }
 
-pub(crate) async fn post_path(Cluster(api): Cluster, request: Request) -> Answer {
-    let (head, _) = request.into_parts();
-    pin(&*api, resolved(&*api, &head).await?, &head).await
+/// Only `force` needs it.
+type Tenants = Result<Port<dyn TenantApi>, RestError>;
+
+async fn post_pin(Port(pins): Port<dyn PinApi>, Port(pinset): Port<dyn PinsetApi>, head: Parts) -> Answer {
+    pin(&*pins, &*pinset, path::cid(&head.uri)?, &head).await
 }
 
-pub(crate) async fn delete_pin(Cluster(api): Cluster, request: Request) -> Answer {
-    let (head, _) = request.into_parts();
-    unpin(&*api, path::cid(&head.uri)?, &head).await
+async fn post_path(Port(pins): Port<dyn PinApi>, Port(pinset): Port<dyn PinsetApi>, head: Parts) -> Answer {
+    pin(&*pins, &*pinset, resolved(&*pins, &head).await?, &head).await
 }
 
-pub(crate) async fn delete_path(Cluster(api): Cluster, request: Request) -> Answer {
-    let (head, _) = request.into_parts();
-    unpin(&*api, resolved(&*api, &head).await?, &head).await
+pub(crate) async fn delete_pin(Port(pins): Port<dyn PinApi>, tenants: Tenants, head: Parts) -> Answer {
+    unpin(&*pins, tenants, path::cid(&head.uri)?, &head).await
 }
 
-pub(crate) async fn list_allocations(Readable(api): Readable, head: http::request::Parts) -> Answer {
+pub(crate) async fn delete_path(Port(pins): Port<dyn PinApi>, tenants: Tenants, head: Parts) -> Answer {
+    unpin(&*pins, tenants, resolved(&*pins, &head).await?, &head).await
+}
+
+async fn list_allocations(
+    Readable(pinset): Readable<dyn PinsetApi>,
+    owners: OwnerLookup,
+    tenant: TenantMeant,
+    head: Parts,
+) -> Answer {
     let query = Query::parse(head.uri.query());
     let (filter, unknown) = PinKindFilter::parse(query.get("filter").unwrap_or_default());
     if !unknown.is_empty() && filter.is_only_bad() {
         return Err(bad_request("invalid filter value"));
     }
-    let (search, write, wants_owners) =
-        (pin_search::of_request(&*api, &head, filter)?, hosting::pin_writer(), hosting::wants_owners(&head));
+    let (search, write) = (pin_search::of_request(tenant, &head, filter)?, pin_writer());
     if search.is_all() && !Paging::is_requested(&query) {
         let at_once = query.switch("at-once") == Some("true");
-        let pins = if at_once { api.pinset_at_once(filter) } else { api.allocations(filter) };
-        return Ok(ndjson::answer(
-            Box::pin(pins.and_then(move |page| hosting::with_owners(api.clone(), page, wants_owners))),
-            write,
-        )
-        .await);
+        let pins = if at_once { pinset.pinset_at_once(filter) } else { pinset.allocations(filter) };
+        return Ok(
+            ndjson::answer(Box::pin(pins.and_then(move |page| owners.clone().add_to(page))), write).await
+        );
     }
     let digest = search.digest("");
     let read = move |after, limit| {
-        let (api, search) = (api.clone(), search.clone());
+        let (pinset, owners, search) = (pinset.clone(), owners.clone(), search.clone());
         async move {
-            let found = api.search_pins(search, after, limit).await?;
-            Ok((hosting::with_owners(api, found.pins, wants_owners).await?, found.next))
+            let found = pinset.search_pins(search, after, limit).await?;
+            Ok((owners.add_to(found.pins).await?, found.next))
         }
     };
     pages::answer(&query, digest, read, write).await
 }
 
-pub(crate) async fn get_allocation(Readable(api): Readable, request: Request) -> Answer {
+async fn get_allocation(Readable(pinset): Readable<dyn PinsetApi>, request: Request) -> Answer {
     let (key, is_own) =
         (path::pin_key(request.uri())?, Query::parse(request.uri().query()).get("own") == Some("true"));
-    let (pin, etag) = if is_own { api.own_pin(key) } else { api.allocation(key) }.await?;
+    let (pin, etag) = if is_own { pinset.own_pin(key) } else { pinset.allocation(key) }.await?;
     Ok(tagged(&Pin::from(&pin), &etag))
 }
 
-async fn pin(api: &dyn ClusterApi, cid: Cid, head: &Parts) -> Answer {
+async fn pin(pins: &dyn PinApi, pinset: &dyn PinsetApi, cid: Cid, head: &Parts) -> Answer {
     let query = Query::parse(head.uri.query());
     let (pin, expires_in) = pin_options::pin(cid, &query, now()).map_err(bad_request)?;
     let Conditions { precondition, request_id } = Conditions::parse(&head.headers).map_err(bad_request)?;
     let request = PinRequest { pin, expires_in, precondition, request_id, replaces: None, by: caller(head) };
-    let (pin, etag, dropped) = replace(api, request, head.headers.contains_key(StoredPin::HEADER)).await?;
+    let (pin, etag, dropped) =
+        replace(pins, pinset, request, head.headers.contains_key(StoredPin::HEADER)).await?;
     let mut wire = Pin::from(&pin);
     // Empty metadata is `{}` in this response, but `null` in all others
     // (reference/rest-api.md#pin-options-in-the-query).
@@ -102,45 +253,48 @@ async fn pin(api: &dyn ClusterApi, cid: Cid, head: &Parts) -> Answer {
 
 /// Pins. Also returns what an earlier pin of the CID has lost, if the client `asks`: that costs a read of the store.
 pub(crate) async fn replace(
-    api: &dyn ClusterApi,
+    pins: &dyn PinApi,
+    pinset: &dyn PinsetApi,
     request: PinRequest,
     asks: bool,
 ) -> Result<(cluster_core::Pin, Etag, Vec<String>), ApiError> {
     let before = match asks {
-        true => {
-            api.own_pin(request.pin.key()).await.ok().map(|(before, _)| (before, request.pin.options.clone()))
-        }
+        true => pinset
+            .own_pin(request.pin.key())
+            .await
+            .ok()
+            .map(|(before, _)| (before, request.pin.options.clone())),
         false => None,
     };
-    let (pin, etag) = api.pin(request).await?;
+    let (pin, etag) = pins.pin(request).await?;
     let dropped = before.map(|(before, asked)| before.dropped_by(&asked, &pin.options));
     Ok((pin, etag, dropped.unwrap_or_default()))
 }
 
-pub(crate) async fn get_resolved(Cluster(api): Cluster, head: Parts) -> Answer {
+async fn get_resolved(Port(pins): Port<dyn PinApi>, head: Parts) -> Answer {
     let path = parse_path(Query::parse(head.uri.query()).get("path").unwrap_or_default())?;
-    Ok(object(StatusCode::OK, &Resolved { cid: (&api.resolve(path).await?).into() }))
+    Ok(object(StatusCode::OK, &Resolved { cid: (&pins.resolve(path).await?).into() }))
 }
 
 fn parse_path(text: &str) -> Result<IpfsPath, RestError> {
     IpfsPath::parse(text).map_err(|error| bad_request(format!("error parsing path: {error}")))
 }
 
-async fn unpin(api: &dyn ClusterApi, cid: Cid, head: &Parts) -> Answer {
+async fn unpin(pins: &dyn PinApi, tenants: Tenants, cid: Cid, head: &Parts) -> Answer {
     let Conditions { precondition, request_id } = Conditions::parse(&head.headers).map_err(bad_request)?;
     let (key, by) = (PinKey::from_cid(&cid), caller(head));
     let pin = match Query::parse(head.uri.query()).get("force") {
         Some("true") if precondition != Precondition::None => {
             return Err(bad_request("force takes no precondition"));
         }
-        Some("true") => api.tenants()?.unpin_by_force(key, by).await?,
-        _ => api.unpin(key, precondition, request_id, by).await?,
+        Some("true") => tenants?.0.unpin_by_force(key, by).await?,
+        _ => pins.unpin(key, precondition, request_id, by).await?,
     };
     Ok(object(StatusCode::OK, &Pin::from(&pin)))
 }
 
 /// Resolves the IPFS path in the request URL to a CID.
-async fn resolved(api: &dyn ClusterApi, head: &Parts) -> Result<Cid, RestError> {
+async fn resolved(pins: &dyn PinApi, head: &Parts) -> Result<Cid, RestError> {
     let text = path::below_first(&head.uri)?;
     // Allocation-free fast path for the common case, a plain `/ipfs/<cid>`.
     if let Some(cid) = text.strip_prefix("/ipfs/").and_then(|root| parse_cid(root).ok()) {
@@ -149,7 +303,7 @@ async fn resolved(api: &dyn ClusterApi, head: &Parts) -> Result<Cid, RestError> 
     let path = parse_path(&text)?;
     match path.as_cid() {
         Some(cid) => Ok(cid),
-        None => Ok(api.resolve(path).await?),
+        None => Ok(pins.resolve(path).await?),
     }
 }
 

@@ -1,34 +1,109 @@
 //! The health of the content, drains, and rebalancing (reference/rest-api.md#copies).
 
-use crate::hosting;
 use crate::{
-    cluster::Cluster,
     errors::{Answer, bad_request},
+    owners::{OwnerLookup, pin_writer},
     pages,
+    parameters::{Kind::OneOf, LIMIT, OWNERS, PAGE_CURSOR, PEER, in_path},
     peers::peer_in,
+    ports::Port,
     request::path,
+    route::{NEXT_CURSOR, Operation, Permission, Refused, Route, delete, get, post},
 };
 use axum::extract::Request;
 use cluster_api_server::{
     query::Query,
     reply::{empty, object},
 };
-use cluster_api_types::{ContentHealth, Drain, RebalancePlan};
+use cluster_api_types::{ContentHealth, Drain, OwnedPin, RebalancePlan};
 use cluster_core::{
     PinKey,
     ports::{
+        RepairApi,
         cluster_api::ApiError,
         repair_api::{Figure, Order},
     },
 };
-use http::StatusCode;
+use http::{StatusCode, request::Parts};
 
-pub(crate) async fn get_content_health(Cluster(api): Cluster) -> Answer {
-    Ok(object(StatusCode::OK, &ContentHealth::from(api.content_health().await?)))
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        get("/peers/{peer}/drain", Permission::READ, Refused, get_drain)
+            .operation("getDrain", "See how far the drain of a peer is")
+            .details("It says what is left to move, and whether the peer is safe to switch off.")
+            .takes(&[PEER])
+            .json::<Drain>("The progress.")
+            .fails(&[404, 412]),
+        post("/peers/{peer}/drain", Permission::ADMIN, Refused, post_drain)
+            .operation("drainPeer", "Move all pins away from a peer")
+            .takes(&[PEER])
+            .nothing("Stored for the whole cluster.")
+            .fails(&[404, 412]),
+        delete("/peers/{peer}/drain", Permission::ADMIN, Refused, delete_drain)
+            .operation("undrainPeer", "End the drain of a peer")
+            .takes(&[PEER])
+            .nothing("Stored for the whole cluster.")
+            .fails(&[404, 412]),
+        get("/rebalance/plan", Permission::READ, Refused, get_rebalance_plan)
+            .operation("planRebalance", "See what a rebalance would move")
+            .json::<RebalancePlan>("The plan.")
+            .fails(&[412]),
+        post("/rebalance", Permission::ADMIN, Refused, post_rebalance)
+            .operation("rebalance", "Even out the fill of the peers")
+            .nothing("Stored for the whole cluster.")
+            .fails(&[412]),
+        delete("/rebalance", Permission::ADMIN, Refused, delete_rebalance)
+            .operation("stopRebalance", "End a rebalance early")
+            .nothing("Stored for the whole cluster.")
+            .fails(&[412]),
+        post("/repair/pause", Permission::ADMIN, Refused, post_pause)
+            .operation("pauseRepairs", "Let no further copy move")
+            .nothing("Stored for the whole cluster.")
+            .fails(&[412]),
+        post("/repair/resume", Permission::ADMIN, Refused, post_resume)
+            .operation("resumeRepairs", "Let copies move again")
+            .nothing("Stored for the whole cluster.")
+            .fails(&[412]),
+        get("/health/content", Permission::READ, Refused, get_content_health)
+            .operation("getContentHealth", "Count the living copies of all pins")
+            .details("The status is 200 even if the content is not safe.")
+            .json::<ContentHealth>("The counts, also if the content is not safe.")
+            .fails(&[412]),
+        get("/health/content/{figure}", Permission::READ, Refused, list_counted_pins)
+            .operation("listCountedPins", "List the pins that a figure counts")
+            .details(
+                "The figures are `at_factor`, `below_factor`, `below_minimum`, `single_copy`, \
+                 `no_copy` and `never_arrived`. `stuck` lists all pins that wait for the planner.",
+            )
+            .takes(&[
+                in_path(
+                    "figure",
+                    OneOf(&[
+                        "at_factor",
+                        "below_factor",
+                        "below_minimum",
+                        "single_copy",
+                        "no_copy",
+                        "never_arrived",
+                        "stuck",
+                    ]),
+                    "A count of /health/content.",
+                ),
+                LIMIT,
+                PAGE_CURSOR,
+                OWNERS,
+            ])
+            .lines::<OwnedPin>("The pins.")
+            .header(NEXT_CURSOR)
+            .fails(&[412]),
+    ]
 }
 
-pub(crate) async fn list_counted_pins(Cluster(api): Cluster, request: Request) -> Answer {
-    let (head, _) = request.into_parts();
+async fn get_content_health(Port(repairs): Port<dyn RepairApi>) -> Answer {
+    Ok(object(StatusCode::OK, &ContentHealth::from(repairs.content_health().await?)))
+}
+
+async fn list_counted_pins(Port(repairs): Port<dyn RepairApi>, owners: OwnerLookup, head: Parts) -> Answer {
     let figure = match &*path::segment(&head.uri, 2)? {
         "at_factor" => Figure::AtFactor,
         "below_factor" => Figure::BelowFactor,
@@ -43,59 +118,58 @@ pub(crate) async fn list_counted_pins(Cluster(api): Cluster, request: Request) -
             ));
         }
     };
-    let (write, wants_owners) = (hosting::pin_writer(), hosting::wants_owners(&head));
     let read = move |after: Option<Vec<u8>>, limit| {
-        let api = api.clone();
+        let (repairs, owners) = (repairs.clone(), owners.clone());
         async move {
             let after =
                 after.as_deref().map(PinKey::from_bytes).transpose().or(Err(ApiError::BadPosition))?;
-            let found = api.counted_pins(figure, after, limit).await?;
-            Ok((hosting::with_owners(api, found.pins, wants_owners).await?, found.next))
+            let found = repairs.counted_pins(figure, after, limit).await?;
+            Ok((owners.add_to(found.pins).await?, found.next))
         }
     };
-    pages::answer(&Query::parse(head.uri.query()), [figure as u8; 8], read, write).await
+    pages::answer(&Query::parse(head.uri.query()), [figure as u8; 8], read, pin_writer()).await
 }
 
-pub(crate) async fn get_drain(Cluster(api): Cluster, request: Request) -> Answer {
+async fn get_drain(Port(repairs): Port<dyn RepairApi>, request: Request) -> Answer {
     let peer = peer_in(&request)?;
-    Ok(object(StatusCode::OK, &Drain::from(api.drain(peer).await?)))
+    Ok(object(StatusCode::OK, &Drain::from(repairs.drain(peer).await?)))
 }
 
-pub(crate) async fn post_drain(cluster: Cluster, request: Request) -> Answer {
+async fn post_drain(repairs: Port<dyn RepairApi>, request: Request) -> Answer {
     let peer = peer_in(&request)?;
-    give(cluster, Order::Drain(peer)).await
+    give(repairs, Order::Drain(peer)).await
 }
 
-pub(crate) async fn delete_drain(cluster: Cluster, request: Request) -> Answer {
+async fn delete_drain(repairs: Port<dyn RepairApi>, request: Request) -> Answer {
     let peer = peer_in(&request)?;
-    give(cluster, Order::Undrain(peer)).await
+    give(repairs, Order::Undrain(peer)).await
 }
 
-pub(crate) async fn get_rebalance_plan(Cluster(api): Cluster) -> Answer {
-    Ok(object(StatusCode::OK, &RebalancePlan::from(api.plan_rebalance().await?)))
+async fn get_rebalance_plan(Port(repairs): Port<dyn RepairApi>) -> Answer {
+    Ok(object(StatusCode::OK, &RebalancePlan::from(repairs.plan_rebalance().await?)))
 }
 
-pub(crate) async fn post_rebalance(cluster: Cluster, request: Request) -> Answer {
+async fn post_rebalance(repairs: Port<dyn RepairApi>, request: Request) -> Answer {
     // Whoever guesses this parameter must not set terabytes in motion.
     if Query::parse(request.uri().query()).get("dry-run").is_some() {
         return Err(bad_request("a dry run is GET /rebalance/plan"));
     }
-    give(cluster, Order::Rebalance).await
+    give(repairs, Order::Rebalance).await
 }
 
-pub(crate) async fn delete_rebalance(cluster: Cluster) -> Answer {
-    give(cluster, Order::StopRebalance).await
+async fn delete_rebalance(repairs: Port<dyn RepairApi>) -> Answer {
+    give(repairs, Order::StopRebalance).await
 }
 
-pub(crate) async fn post_pause(cluster: Cluster) -> Answer {
-    give(cluster, Order::Pause).await
+async fn post_pause(repairs: Port<dyn RepairApi>) -> Answer {
+    give(repairs, Order::Pause).await
 }
 
-pub(crate) async fn post_resume(cluster: Cluster) -> Answer {
-    give(cluster, Order::Resume).await
+async fn post_resume(repairs: Port<dyn RepairApi>) -> Answer {
+    give(repairs, Order::Resume).await
 }
 
-async fn give(Cluster(api): Cluster, order: Order) -> Answer {
-    api.order(order).await?;
+async fn give(Port(repairs): Port<dyn RepairApi>, order: Order) -> Answer {
+    repairs.order(order).await?;
     Ok(empty(StatusCode::NO_CONTENT))
 }

@@ -4,3 +4,4 @@ pub(crate) mod conditions;
 pub(crate) mod paging;
 pub(crate) mod path;
 pub(crate) mod pin_search;
+pub(crate) mod time;

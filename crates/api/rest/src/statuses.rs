@@ -1,15 +1,21 @@
 //! Statuses of pins, and recovery of failed ones (reference/rest-api.md#statuses).
 
 use crate::{
-    cluster::Cluster,
-    consistency::Readable,
-    errors::{Answer, bad_request},
+    errors::{Answer, RestError, bad_request},
     ndjson, pages,
+    parameters::{
+        CID, CONSISTENCY,
+        Kind::{Flag, Text},
+        LOCAL, Parameter, SEARCH, in_query,
+    },
+    ports::{Port, Readable},
     request::{
         paging::Paging,
         path::{parse_cid, pin_key},
         pin_search,
     },
+    route::{NEXT_CURSOR, Operation, Own, Permission, Route, get, post},
+    tenants::TenantMeant,
 };
 use axum::extract::Request;
 use cluster_api_server::{
@@ -17,36 +23,98 @@ use cluster_api_server::{
     reply::{Reply, object, push_line},
 };
 use cluster_api_types::{GlobalPinInfo, StatusLines, TextCache};
-use cluster_core::{PinKey, PinKindFilter, StatusFilter, ports::cluster_api::GlobalPinStatus};
+use cluster_core::{
+    PinKey, PinKindFilter, StatusFilter,
+    ports::{StatusApi, cluster_api::GlobalPinStatus},
+};
 use futures_util::{StreamExt, stream};
-use http::StatusCode;
+use http::{StatusCode, request::Parts};
 
 /// How many CIDs of one request are looked up concurrently.
 const LOOKUPS: usize = 16;
 
-pub(crate) async fn get_status(Readable(api): Readable, request: Request) -> Answer {
+const VERBOSE: Parameter =
+    in_query("verbose", Flag, "Also return the size of each copy, and when it was last verified.");
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        get("/pins", Permission::READ, Own, list_statuses)
+            .operation("listStatuses", "List statuses of pins on the peers")
+            .details(
+                "It returns [status answers](objects.md#status-answers). `filter` lists \
+                 [statuses](objects.md#statuses).",
+            )
+            .takes(&[
+                LOCAL,
+                in_query(
+                    "filter",
+                    Text,
+                    "Comma-separated list of statuses. error and queued stand for all statuses of that \
+                 kind.",
+                ),
+                in_query(
+                    "cids",
+                    Text,
+                    "Comma-separated list of CIDs. All other parameters except local are then ignored.",
+                ),
+                VERBOSE,
+            ])
+            .takes_group(SEARCH)
+            .lines::<GlobalPinInfo>("The statuses.")
+            .header(NEXT_CURSOR)
+            .fails(&[501]),
+        get("/pins/{hash}", Permission::READ, Own, get_status)
+            .operation("getStatus", "Get the status of one CID")
+            .details("If the CID is not in the pinset, the status is `unpinned`, not a 404.")
+            .takes(&[CID, LOCAL, CONSISTENCY, VERBOSE])
+            .json::<GlobalPinInfo>("The status.")
+            .fails(&[501]),
+        post("/pins/{hash}/recover", Permission::PIN, Own, recover_pin)
+            .operation("recover", "Retry one CID")
+            .details("It returns the status; 404 if `local=true` and the CID is not in the pinset.")
+            .takes(&[CID, LOCAL])
+            .json::<GlobalPinInfo>("The status of the CID.")
+            .fails(&[404]),
+        get("/progress/{hash}", Permission::LOGIN, Own, get_progress)
+            .operation("getProgress", "Get the status of one CID, without the options of its pin")
+            .takes(&[CID, LOCAL])
+            .json::<GlobalPinInfo>("The status."),
+        post("/pins/recover", Permission::PIN, Own, recover_all)
+            .operation("recoverAll", "Retry all failed pins")
+            .details("It lists those that were queued again, and those of peers that do not reply.")
+            .takes(&[LOCAL])
+            .lines::<GlobalPinInfo>("The pins that were queued again."),
+    ]
+}
+
+pub(crate) async fn get_status(Readable(statuses): Readable<dyn StatusApi>, request: Request) -> Answer {
     let query = Query::parse(request.uri().query());
-    let status = api.status(pin_key(request.uri())?, query.scope()).await?;
+    let status = statuses.status(pin_key(request.uri())?, query.scope()).await?;
     let convert = if is_verbose(&query) { GlobalPinInfo::verbose } else { GlobalPinInfo::from_core };
     Ok(object(StatusCode::OK, &convert(&status, &mut TextCache::default())))
 }
 
 /// Whoever may make a change may wait for it, but learns nothing else of the pin.
-pub(crate) async fn get_progress(Readable(api): Readable, request: Request) -> Answer {
-    let status = api.status(pin_key(request.uri())?, Query::parse(request.uri().query()).scope()).await?;
+async fn get_progress(Readable(statuses): Readable<dyn StatusApi>, request: Request) -> Answer {
+    let status =
+        statuses.status(pin_key(request.uri())?, Query::parse(request.uri().query()).scope()).await?;
     let GlobalPinInfo { cid, peer_map, .. } = GlobalPinInfo::from(&status);
     Ok(object(StatusCode::OK, &GlobalPinInfo { cid, peer_map, ..GlobalPinInfo::default() }))
 }
 
-pub(crate) async fn list_statuses(Readable(api): Readable, head: http::request::Parts) -> Answer {
+async fn list_statuses(
+    Readable(statuses): Readable<dyn StatusApi>,
+    tenant: Result<TenantMeant, RestError>,
+    head: Parts,
+) -> Answer {
     let query = Query::parse(head.uri.query());
     let (scope, verbose) = (query.scope(), is_verbose(&query));
     if let Some(cids) = query.get("cids") {
         let keys: Result<Vec<PinKey>, _> =
             cids.split(',').map(|text| parse_cid(text).map(|cid| PinKey::from_cid(&cid))).collect();
         let look_up = move |key: PinKey| {
-            let api = api.clone();
-            async move { api.status(key, scope).await.map(|status| vec![status]) }
+            let statuses = statuses.clone();
+            async move { statuses.status(key, scope).await.map(|status| vec![status]) }
         };
         let pages = stream::iter(keys?).map(look_up).buffer_unordered(LOOKUPS);
         return Ok(ndjson::answer(pages, writer(verbose)).await);
@@ -55,30 +123,30 @@ pub(crate) async fn list_statuses(Readable(api): Readable, head: http::request::
     if !unknown.is_empty() && filter.is_all() {
         return Err(bad_request("invalid filter value"));
     }
-    let search = pin_search::of_request(&*api, &head, PinKindFilter::ALL)?;
+    let search = pin_search::of_request(tenant?, &head, PinKindFilter::ALL)?;
     if search.is_all() && !Paging::is_requested(&query) {
-        return Ok(ndjson::answer(api.status_all(filter, scope), writer(verbose)).await);
+        return Ok(ndjson::answer(statuses.status_all(filter, scope), writer(verbose)).await);
     }
     let digest = search.digest(&format!("{filter:?} {scope:?}"));
     let read = move |after, limit| {
-        let (api, search) = (api.clone(), search.clone());
+        let (statuses, search) = (statuses.clone(), search.clone());
         async move {
-            let found = api.search_statuses(search, filter, scope, after, limit).await;
+            let found = statuses.search_statuses(search, filter, scope, after, limit).await;
             found.map(|found| (found.statuses, found.next))
         }
     };
     pages::answer(&query, digest, read, writer(verbose)).await
 }
 
-pub(crate) async fn recover_pin(Cluster(api): Cluster, request: Request) -> Answer {
+pub(crate) async fn recover_pin(Port(statuses): Port<dyn StatusApi>, request: Request) -> Answer {
     let scope = Query::parse(request.uri().query()).scope();
-    let status = api.recover(pin_key(request.uri())?, scope).await?;
+    let status = statuses.recover(pin_key(request.uri())?, scope).await?;
     Ok(object(StatusCode::OK, &GlobalPinInfo::from(&status)))
 }
 
-pub(crate) async fn recover_all(Cluster(api): Cluster, request: Request) -> Reply {
+async fn recover_all(Port(statuses): Port<dyn StatusApi>, request: Request) -> Reply {
     let scope = Query::parse(request.uri().query()).scope();
-    ndjson::answer(api.recover_all(scope), writer(false)).await
+    ndjson::answer(statuses.recover_all(scope), writer(false)).await
 }
 
 /// Returns a closure that appends a status to a buffer as one line of JSON.

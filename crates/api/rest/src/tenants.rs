@@ -1,12 +1,17 @@
 //! Tenants and their usage (reference/rest-api.md#tenants).
 
 use crate::{
-    cluster::Cluster,
     errors::{Answer, RestError, bad_request},
     ndjson,
+    parameters::{
+        Kind::{OneOf, Text},
+        Parameter, TENANT, TENANT_NAME, in_query,
+    },
+    ports::{Port, State},
     request::path,
+    route::{Operation, Own, Permission, Refused, Route, Whole, body_of, delete, get, patch, post},
 };
-use axum::body::Body;
+use axum::{body::Body, extract::FromRequestParts};
 use bytes::Bytes;
 use cluster_api_server::{
     admission::auth::caller,
@@ -16,7 +21,7 @@ use cluster_api_server::{
 use cluster_api_types::{DayUsage, Tenant, TenantEdit, Timestamp, json};
 use cluster_core::{
     claims::{Owner, TenantName},
-    ports::{BoxStream, ClusterApi, cluster_api::ApiError, tenant_api::Edit},
+    ports::{BoxStream, TenantApi, cluster_api::ApiError, tenant_api::Edit},
     tenant::Day,
 };
 use cluster_runtime::now;
@@ -28,14 +33,85 @@ const MAX_DAYS: u64 = 3660;
 
 const MAX_REPLICATION: u64 = 10_000;
 
-/// Returns the tenant that a request is about: the sender's own, or the one that the operator names in the query.
-pub(crate) fn tenant_meant(api: &dyn ClusterApi, head: &Parts) -> Result<Option<Owner>, RestError> {
-    reachable(api, head, Query::parse(head.uri.query()).get("tenant"))
+const TABLE_FORMAT: Parameter =
+    in_query("format", OneOf(&["json", "csv"]), "With csv, the answer is a table for a spreadsheet.");
+
+pub(crate) fn routes() -> Vec<Route> {
+    let settings = || body_of::<TenantEdit>("application/json");
+    vec![
+        get("/tenants", Permission::READ, Own, list_tenants)
+            .operation("listTenants", "List the tenants, with what they use now")
+            .details("With `orphans=true`, it lists the [orphans](tenants.md#ids-and-orphans).")
+            .takes(&[
+                TABLE_FORMAT,
+                in_query(
+                    "orphans",
+                    Text,
+                    "With \"true\", the owners that have data, but are not known as tenants.",
+                ),
+            ])
+            .lines::<Tenant>("The tenants. A tenant gets itself."),
+        get("/tenants/{name}", Permission::READ, Own, get_tenant)
+            .operation("getTenant", "See a tenant")
+            .takes(&[TENANT_NAME])
+            .json::<Tenant>("The tenant.")
+            .fails(&[404]),
+        get("/usage", Permission::READ, Own, list_usage)
+            .operation("listUsage", "List the highest usage of each day")
+            .details("By default, those of the last 30. A day is written as `2026-01-31`.")
+            .takes(&[
+                TENANT,
+                in_query("from", Text, "The first day, such as 2026-01-01. The default gives 30 days."),
+                in_query("to", Text, "The last day. The default is today."),
+                TABLE_FORMAT,
+            ])
+            .lines::<DayUsage>("One line for each tenant and day.")
+            .fails(&[404]),
+        post("/tenants/{name}", Permission::ADMIN, Refused, post_tenant)
+            .body(Whole)
+            .operation("createTenant", "Make a tenant")
+            .details("The body has its settings.")
+            .takes(&[TENANT_NAME])
+            .request_body("Its limits.", settings())
+            .json::<Tenant>("The tenant.")
+            .fails(&[412]),
+        patch("/tenants/{name}", Permission::ADMIN, Refused, patch_tenant)
+            .body(Whole)
+            .operation("editTenant", "Change, suspend or resume a tenant")
+            .details("The body has the settings to change.")
+            .takes(&[TENANT_NAME])
+            .request_body("What to change.", settings())
+            .json::<Tenant>("The tenant.")
+            .fails(&[404, 412]),
+        delete("/tenants/{name}", Permission::ADMIN, Refused, delete_tenant)
+            .operation("removeTenant", "Remove a tenant and its tokens")
+            .details("If it has pins, that needs `force=true`.")
+            .takes(&[
+                TENANT_NAME,
+                in_query("force", Text, "With the exact value \"true\", its pins are unpinned."),
+            ])
+            .nothing("Done.")
+            .fails(&[404, 412]),
+    ]
+}
+
+/// Extracts the tenant that a request is about: the sender's own, or the one that the operator names in the query.
+pub(crate) struct TenantMeant(pub(crate) Option<Owner>);
+
+impl FromRequestParts<State> for TenantMeant {
+    type Rejection = RestError;
+
+    async fn from_request_parts(head: &mut Parts, api: &State) -> Result<Self, RestError> {
+        match Query::parse(head.uri.query()).get("tenant") {
+            None => Ok(Self(caller(head).tenant)),
+            named => reachable(&**api.tenants()?, head, named).map(Self),
+        }
+    }
 }
 
 /// Returns the sender's own tenant, or the one that the operator has `named`.
 pub(crate) fn reachable(
-    api: &dyn ClusterApi,
+    tenants: &dyn TenantApi,
     head: &Parts,
     named: Option<&str>,
 ) -> Result<Option<Owner>, RestError> {
@@ -46,7 +122,7 @@ pub(crate) fn reachable(
         }
         // An unknown name stands for a tenant that has nothing, and can be given nothing.
         (None, Some(named)) => {
-            Ok(Some(api.tenants()?.resolve(&named).unwrap_or_else(|_| named.with_number(u64::MAX))))
+            Ok(Some(tenants.resolve(&named).unwrap_or_else(|_| named.with_number(u64::MAX))))
         }
         (own, _) => Ok(own),
     }
@@ -73,33 +149,33 @@ fn edit_in(head: &Parts, body: &[u8]) -> Result<Edit, RestError> {
     Ok(Box::new(move |tenant| edit.apply(tenant)))
 }
 
-pub(crate) async fn post_tenant(Cluster(api): Cluster, head: Parts, body: Bytes) -> Answer {
-    let account = api.tenants()?.create(name_in(&head)?, edit_in(&head, &body)?).await?;
+async fn post_tenant(Port(tenants): Port<dyn TenantApi>, head: Parts, body: Bytes) -> Answer {
+    let account = tenants.create(name_in(&head)?, edit_in(&head, &body)?).await?;
     Ok(object(StatusCode::OK, &Tenant::from(&account)))
 }
 
-pub(crate) async fn patch_tenant(Cluster(api): Cluster, head: Parts, body: Bytes) -> Answer {
-    let (tenants, edit) = (api.tenants()?, edit_in(&head, &body)?);
+async fn patch_tenant(Port(tenants): Port<dyn TenantApi>, head: Parts, body: Bytes) -> Answer {
+    let edit = edit_in(&head, &body)?;
     let account = tenants.edit(tenants.resolve(&name_in(&head)?)?, edit).await?;
     Ok(object(StatusCode::OK, &Tenant::from(&account)))
 }
 
-pub(crate) async fn delete_tenant(Cluster(api): Cluster, head: Parts) -> Answer {
+async fn delete_tenant(Port(tenants): Port<dyn TenantApi>, head: Parts) -> Answer {
     let force = Query::parse(head.uri.query()).get("force") == Some("true");
-    api.tenants()?.remove(api.tenants()?.resolve(&name_in(&head)?)?, force).await?;
+    tenants.remove(tenants.resolve(&name_in(&head)?)?, force).await?;
     Ok(empty(StatusCode::NO_CONTENT))
 }
 
-pub(crate) async fn get_tenant(Cluster(api): Cluster, head: Parts) -> Answer {
+async fn get_tenant(Port(tenants): Port<dyn TenantApi>, head: Parts) -> Answer {
     let accounts =
-        api.tenants()?.accounts(reachable(&*api, &head, Some(&path::segment(&head.uri, 1)?))?).await?;
+        tenants.accounts(reachable(&*tenants, &head, Some(&path::segment(&head.uri, 1)?))?).await?;
     Ok(object(StatusCode::OK, &accounts.first().map(Tenant::from)))
 }
 
-pub(crate) async fn list_tenants(Cluster(api): Cluster, head: Parts) -> Answer {
+async fn list_tenants(Port(tenants): Port<dyn TenantApi>, head: Parts) -> Answer {
     let accounts = match (caller(&head).tenant, Query::parse(head.uri.query()).get("orphans")) {
-        (None, Some("true")) => api.tenants()?.orphans(),
-        (own, _) => api.tenants()?.accounts(own),
+        (None, Some("true")) => tenants.orphans(),
+        (own, _) => tenants.accounts(own),
     };
     let tenants = accounts.await?.iter().map(Tenant::from).collect();
     let row = |tenant: &Tenant| {
@@ -112,7 +188,11 @@ pub(crate) async fn list_tenants(Cluster(api): Cluster, head: Parts) -> Answer {
     list(&head, stream::iter([Ok(tenants)]).boxed(), titles, row).await
 }
 
-pub(crate) async fn list_usage(Cluster(api): Cluster, head: Parts) -> Answer {
+async fn list_usage(
+    Port(tenants): Port<dyn TenantApi>,
+    TenantMeant(tenant): TenantMeant,
+    head: Parts,
+) -> Answer {
     let query = Query::parse(head.uri.query());
     let day = |name: &str| {
         let parse =
@@ -129,9 +209,8 @@ pub(crate) async fn list_usage(Cluster(api): Cluster, head: Parts) -> Answer {
     if last.0.checked_sub(first.0).is_none_or(|days| days >= MAX_DAYS) {
         return Err(bad_request("from must not be after to, nor more than ten years before it"));
     }
-    let (tenants, only) = (api.tenants()?, tenant_meant(&*api, &head)?);
     let days =
-        tenants.usage_by_day(only, first, last).map_ok(|days| days.iter().map(DayUsage::from).collect());
+        tenants.usage_by_day(tenant, first, last).map_ok(|days| days.iter().map(DayUsage::from).collect());
     let row = |DayUsage { tenant, day, pins, bytes, bytes_with_copies }: &DayUsage| {
         format!("{},{day},{pins},{bytes},{bytes_with_copies}\r\n", as_text(tenant))
     };

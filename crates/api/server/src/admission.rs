@@ -88,7 +88,7 @@ impl Admission {
         config: &ServerConfig,
         name: ApiName,
         error: ErrorForm,
-        cluster: Option<Arc<dyn ClusterApi>>,
+        cluster: Option<Arc<ClusterApi>>,
     ) -> Self {
         let pairs = config.headers.iter().flat_map(|(name, values)| values.iter().map(move |v| (name, v)));
         let headers = pairs.filter_map(|(header, value)| {

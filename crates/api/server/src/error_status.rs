@@ -78,8 +78,8 @@ mod tests {
         PeerId,
         pinset::search::SearchError,
         ports::{
-            browse_api::EventPosition, consensus::Rejection, datastore::StoreError,
-            ipfs_connector::IpfsError, rpc::CallError, swarm::ConnectError,
+            consensus::Rejection, datastore::StoreError, ipfs_connector::IpfsError,
+            pinset_api::EventPosition, rpc::CallError, swarm::ConnectError,
         },
     };
 

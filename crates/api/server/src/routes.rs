@@ -26,10 +26,8 @@ pub struct Endpoint<S> {
     pub path: &'static str,
     /// What a client needs to call it.
     pub permission: Permission,
-    /// Until it is [declared](for_tenants), tenants are refused.
-    pub tenants: Option<ForTenants>,
-    /// The `operationId` of the endpoint's entry in the OpenAPI document.
-    pub operation: Option<&'static str>,
+    /// How it treats a tenant's token.
+    pub tenants: ForTenants,
     body: BodyUse,
     handler: MethodRouter<S>,
 }
@@ -38,53 +36,52 @@ pub struct Endpoint<S> {
 pub fn get<S: Shared, T: 'static>(
     path: &'static str,
     permission: Permission,
+    tenants: ForTenants,
     handler: impl Handler<T, S>,
 ) -> Endpoint<S> {
-    Endpoint::new(Method::GET, path, permission, routing::get(handler))
+    Endpoint::new(Method::GET, path, permission, tenants, routing::get(handler))
 }
 
 /// Declares a `POST` endpoint.
 pub fn post<S: Shared, T: 'static>(
     path: &'static str,
     permission: Permission,
+    tenants: ForTenants,
     handler: impl Handler<T, S>,
 ) -> Endpoint<S> {
-    Endpoint::new(Method::POST, path, permission, routing::post(handler))
+    Endpoint::new(Method::POST, path, permission, tenants, routing::post(handler))
 }
 
 /// Declares a `PATCH` endpoint.
 pub fn patch<S: Shared, T: 'static>(
     path: &'static str,
     permission: Permission,
+    tenants: ForTenants,
     handler: impl Handler<T, S>,
 ) -> Endpoint<S> {
-    Endpoint::new(Method::PATCH, path, permission, routing::patch(handler))
+    Endpoint::new(Method::PATCH, path, permission, tenants, routing::patch(handler))
 }
 
 /// Declares a `DELETE` endpoint.
 pub fn delete<S: Shared, T: 'static>(
     path: &'static str,
     permission: Permission,
+    tenants: ForTenants,
     handler: impl Handler<T, S>,
 ) -> Endpoint<S> {
-    Endpoint::new(Method::DELETE, path, permission, routing::delete(handler))
-}
-
-/// Declares how these endpoints treat a tenant's token.
-pub fn for_tenants<S>(treatment: ForTenants, mut endpoints: Vec<Endpoint<S>>) -> Vec<Endpoint<S>> {
-    endpoints.iter_mut().for_each(|endpoint| endpoint.tenants = Some(treatment));
-    endpoints
+    Endpoint::new(Method::DELETE, path, permission, tenants, routing::delete(handler))
 }
 
 impl<S> Endpoint<S> {
     /// Creates an endpoint that ignores the body.
-    fn new(method: Method, path: &'static str, permission: Permission, handler: MethodRouter<S>) -> Self {
-        Self { method, path, permission, tenants: None, operation: None, body: BodyUse::Ignored, handler }
-    }
-
-    /// Sets the `operationId` in the OpenAPI document.
-    pub fn operation(self, id: &'static str) -> Self {
-        Self { operation: Some(id), ..self }
+    fn new(
+        method: Method,
+        path: &'static str,
+        permission: Permission,
+        tenants: ForTenants,
+        handler: MethodRouter<S>,
+    ) -> Self {
+        Self { method, path, permission, tenants, body: BodyUse::Ignored, handler }
     }
 
     /// Declares how the handler reads the request body.
@@ -108,8 +105,9 @@ pub fn router<S: Shared>(table: Vec<Endpoint<S>>, state: S, admission: Admission
     let mut router = Router::new()
         .fallback(not_found.layer(from_fn_with_state(admission.clone(), admission::lead_to_page)));
     for (path, endpoints) in paths {
+        let is_served = |method: &&str| endpoints.iter().any(|endpoint| endpoint.method == *method);
         let allowed =
-            endpoints.iter().map(|endpoint| endpoint.method.as_str()).collect::<Vec<_>>().join(", ");
+            Vec::from_iter(["GET", "POST", "PATCH", "DELETE"].into_iter().filter(is_served)).join(", ");
         let not_allowed = move || async move { (StatusCode::METHOD_NOT_ALLOWED, [(header::ALLOW, allowed)]) };
         let not_allowed = |body| not_allowed.clone().layer(login(body));
         // axum would give HEAD to the handler of GET, but Go IPFS Cluster responds with 405.
@@ -119,7 +117,6 @@ pub fn router<S: Shared>(table: Vec<Endpoint<S>>, state: S, admission: Admission
             methods = methods.put(not_allowed(BodyUse::Streamed));
         }
         for Endpoint { permission, tenants, body, handler, .. } in endpoints {
-            let tenants = tenants.unwrap_or(ForTenants::Refused);
             methods = methods.merge(handler.route_layer(admit(Rules { permission, tenants, body })));
         }
         router = router.route(path, methods);

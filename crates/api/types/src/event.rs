@@ -3,7 +3,7 @@
 use crate::{CidText, Timestamp};
 use cluster_core::{
     pinset::ChangeKind,
-    ports::browse_api::{Event as CoreEvent, EventPosition},
+    ports::pinset_api::{Event as CoreEvent, EventPosition},
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

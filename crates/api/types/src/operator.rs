@@ -4,7 +4,7 @@ use crate::{CidText, PeerText, Pin, Timestamp};
 use cluster_core::{
     UnixMillis,
     pinset::removed::{KEPT_FOR, Removed},
-    ports::operator_api,
+    ports::{audit_api, restore_api},
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -106,10 +106,10 @@ pub struct AuditTrail {
     pub missing: Vec<PeerText>,
 }
 
-impl From<operator_api::AuditTrail> for AuditTrail {
-    fn from(trail: operator_api::AuditTrail) -> Self {
+impl From<audit_api::AuditTrail> for AuditTrail {
+    fn from(trail: audit_api::AuditTrail) -> Self {
         let entries = trail.entries.into_iter().map(|(entry, peer, peername)| {
-            let operator_api::AuditEntry { time, by, token, action, cid, name, detail, tenant } = entry;
+            let audit_api::AuditEntry { time, by, token, action, cid, name, detail, tenant } = entry;
             let (time, peer) = (UnixMillis(time).into(), (&peer).into());
             AuditEntry { time, by, token, action, cid, name, detail, tenant, peer, peername }
         });
@@ -158,13 +158,13 @@ pub enum Presence {
     Unknown,
 }
 
-impl From<operator_api::Presence> for Presence {
-    fn from(presence: operator_api::Presence) -> Self {
+impl From<restore_api::Presence> for Presence {
+    fn from(presence: restore_api::Presence) -> Self {
         match presence {
-            operator_api::Presence::Whole => Self::Whole,
-            operator_api::Presence::Partial => Self::Partial,
-            operator_api::Presence::Gone => Self::Gone,
-            operator_api::Presence::Unknown => Self::Unknown,
+            restore_api::Presence::Whole => Self::Whole,
+            restore_api::Presence::Partial => Self::Partial,
+            restore_api::Presence::Gone => Self::Gone,
+            restore_api::Presence::Unknown => Self::Unknown,
         }
     }
 }

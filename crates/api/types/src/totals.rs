@@ -1,6 +1,6 @@
 //! The response of `GET /totals`, which Go IPFS Cluster does not have.
 
-use cluster_core::ports::browse_api::Totals as CoreTotals;
+use cluster_core::ports::status_api::Totals as CoreTotals;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

@@ -7,12 +7,14 @@ use crate::{
 };
 use cluster_core::{
     Metric, PeerId,
+    metric::PING,
     ports::{
-        Consensus, IpfsConnector, Network, PeerCalls,
-        cluster_api::{Alert, ApiError, ConnectGraph, PeerInfo, RepoGc, Scope},
+        BoxFuture, BoxStream, Consensus, HealthApi, IpfsConnector, Network, PeerApi,
+        cluster_api::{Answer, ApiError, PeerInfo, RepoGc, Scope},
         consensus::{CrdtHealth, RaftHealth},
-        ipfs_connector::RepoStat,
+        health_api::{Alert, ConnectGraph},
         rpc::CallError,
+        swarm::Traffic,
     },
 };
 use futures_util::{
@@ -26,16 +28,13 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 /// this whole peer look down to a remote caller.
 const DAEMON_LIMIT: Duration = Duration::from_secs(5);
 
-/// Timeout for fetching a member's IPFS repository size. It matches the 15 s RPC timeout, so that the local daemon gets
-/// as long as remote ones.
-const REPO_LIMIT: Duration = Duration::from_secs(15);
-
 /// The description of a member lists all members, so those of a thousand volunteers would take hundreds of megabytes.
 const MAX_VOLUNTEERS: usize = 32;
 
 /// Answers the questions of operators about this peer and the other members.
 pub(crate) struct Health {
     pub(crate) roster: Arc<Roster>,
+    pub(crate) pinset: Arc<PinsetReader>,
     pub(crate) consensus: Arc<dyn Consensus>,
     pub(crate) network: Arc<dyn Network>,
     pub(crate) metrics: MetricsBoard,
@@ -49,34 +48,6 @@ pub(crate) struct Health {
 }
 
 impl Health {
-    /// Returns this peer's `PeerInfo`, querying the IPFS daemon for its current identity.
-    pub(crate) async fn describe(&self) -> PeerInfo {
-        let ipfs = self.ipfs.id();
-        let late = |_| Err(format!("the IPFS daemon has not answered for {}s", DAEMON_LIMIT.as_secs()));
-        let ipfs = tokio::time::timeout(DAEMON_LIMIT, ipfs.map_err(|error| error.to_string()));
-        let ipfs = ipfs.await.unwrap_or_else(late);
-        if let Ok(id) = &ipfs {
-            self.watch.note(id.clone());
-        }
-        let network = &self.network;
-        let members = self.roster.members();
-        // A writer that has just joined has not pinged yet, but the next one to join needs its addresses.
-        let mut joining = if self.roster.is_raft { Vec::new() } else { self.roster.connected() };
-        joining.retain(|peer| !members.contains(peer) && self.roster.is_trusted(peer));
-        let others = members.iter().chain(&joining).filter(|peer| **peer != self.roster.local);
-        PeerInfo {
-            id: self.roster.local,
-            addresses: network.local_addresses(),
-            cluster_peers_addresses: others.flat_map(|peer| network.addresses_of(peer)).collect(),
-            cluster_peers: members,
-            version: self.version.to_owned(),
-            rpc_protocol_version: "/ipfscluster/1.0/rpc".to_owned(),
-            peername: self.peername.clone(),
-            ipfs,
-            error: None,
-        }
-    }
-
     /// Requests every member's `PeerInfo`. Unreachable members yield an entry with an error; members that refuse the
     /// call are omitted.
     pub(crate) fn describe_members(&self) -> impl Stream<Item = PeerInfo> + Send + use<> {
@@ -106,12 +77,10 @@ impl Health {
 
     /// Like [`Health::describe_members`], followed by the silent peers that hold pins or may change the pinset. A peer that
     /// does not answer has the name that it last gave.
-    pub(crate) fn describe_all(
-        &self,
-        pinset: Arc<PinsetReader>,
-    ) -> impl Stream<Item = Result<PeerInfo, ApiError>> + Send + use<> {
-        let (roster, sync_status, members) =
-            (self.roster.clone(), self.sync_status.clone(), self.roster.members());
+    fn describe_all(&self) -> impl Stream<Item = Result<PeerInfo, ApiError>> + Send + use<> {
+        let (roster, sync_status, pinset) =
+            (self.roster.clone(), self.sync_status.clone(), self.pinset.clone());
+        let members = roster.members();
         let silent = async move {
             let mut peers = BTreeSet::from_iter(sync_status.writers().await.into_keys());
             peers.extend(pinset.holders().await?);
@@ -129,101 +98,6 @@ impl Health {
         })
     }
 
-    pub(crate) async fn connect_graph(&self) -> Result<ConnectGraph, ApiError> {
-        let members = self.roster.own_members();
-        let mut graph = ConnectGraph {
-            cluster_id: self.roster.local,
-            peernames: Default::default(),
-            ipfs_links: Default::default(),
-            cluster_links: Default::default(),
-            trust_links: Default::default(),
-            cluster_to_ipfs: Default::default(),
-        };
-        let views = join_all(members.iter().map(|member| {
-            let calls = self.roster.calls(*member);
-            async move {
-                // With an async closure here, rustc 1.95 panics in incremental builds.
-                let peers = calls.peers().filter_map(|peer| std::future::ready(peer.ok()));
-                let peers = peers.collect::<Vec<_>>().await;
-                let swarm = match peers.iter().find(|peer| peer.id == *member) {
-                    Some(PeerInfo { ipfs: Ok(_), .. }) => calls.ipfs_swarm_peers().await.ok(),
-                    _ => None,
-                };
-                (*member, peers, swarm)
-            }
-        }));
-        for (member, peers, swarm) in views.await {
-            graph.trust_links.insert(member, self.roster.is_trusted(&member));
-            let links = graph.cluster_links.entry(member).or_default();
-            for peer in peers.into_iter().filter(|peer| peer.error.is_none()) {
-                if peer.id != member {
-                    links.push(peer.id);
-                    continue;
-                }
-                if let Ok(ipfs) = peer.ipfs {
-                    graph.cluster_to_ipfs.insert(member, ipfs.id);
-                    graph.ipfs_links.insert(ipfs.id, swarm.clone().unwrap_or_default());
-                }
-                graph.peernames.insert(member, peer.peername);
-            }
-            links.sort_unstable();
-        }
-        Ok(graph)
-    }
-
-    pub(crate) async fn crdt_health(&self) -> Result<CrdtHealth, ApiError> {
-        let health = self.consensus.crdt_health().await?;
-        health.ok_or(ApiError::Unsupported { what: "CRDT health on a peer that uses Raft" })
-    }
-
-    pub(crate) fn raft_health(&self) -> Result<RaftHealth, ApiError> {
-        let health = self.consensus.raft_health();
-        health.ok_or(ApiError::Unsupported { what: "Raft health on a peer that uses a Merkle-CRDT" })
-    }
-
-    pub(crate) fn alerts(&self) -> Vec<Alert> {
-        // A follower reports no alerts, because it can do nothing about them (reference/behaviour.md#followers).
-        if self.roster.is_follower {
-            return Vec::new();
-        }
-        let (is_listed, mut alerts) = (self.roster.listed(), self.metrics.alerts());
-        alerts.retain(|alert| is_listed(&alert.metric.peer));
-        alerts
-    }
-
-    pub(crate) fn metrics(&self, name: &str) -> Vec<Metric> {
-        let (is_listed, mut metrics) = (self.roster.listed(), self.metrics.metrics(name));
-        metrics.retain(|metric| is_listed(&metric.peer));
-        metrics
-    }
-
-    pub(crate) async fn collect_garbage(&self, scope: Scope) -> Result<Vec<RepoGc>, ApiError> {
-        if scope == Scope::Local {
-            return Ok(vec![self.collect_own_garbage().await?]);
-        }
-        let mut outcomes = Vec::new();
-        // Collect on one peer at a time. Garbage collection slows an IPFS daemon down, so running it everywhere at
-        // once would slow the whole cluster.
-        for peer in self.roster.peers_to_call() {
-            match self.roster.calls(peer).collect_garbage().await {
-                Ok(outcome) => outcomes.push(outcome),
-                Err(CallError::Refused { .. }) => {}
-                Err(error) => outcomes.push(RepoGc {
-                    peer,
-                    peername: if peer == self.roster.local {
-                        self.peername.clone()
-                    } else {
-                        self.roster.last_ping(&peer).peername
-                    },
-                    keys: Vec::new(),
-                    error: error.to_string(),
-                }),
-            }
-        }
-        outcomes.sort_by_cached_key(|outcome| outcome.peer.to_base58());
-        Ok(outcomes)
-    }
-
     pub(crate) async fn collect_own_garbage(&self) -> Result<RepoGc, CallError> {
         let (keys, error) = match self.sync_status.until_garbage_is_known().await {
             Ok(()) => {
@@ -235,13 +109,158 @@ impl Health {
         self.informers.on_pin_event();
         Ok(RepoGc { peer: self.roster.local, peername: self.peername.clone(), keys, error })
     }
+}
 
-    pub(crate) async fn repo_stats(&self) -> Vec<RepoStat> {
-        let calls = self.roster.peers_to_call().into_iter().map(|peer| self.roster.calls(peer));
-        let ask = async |calls: Arc<dyn PeerCalls>| {
-            tokio::time::timeout(REPO_LIMIT, calls.repo_stat()).await.ok()?.ok()
-        };
-        join_all(calls.map(ask)).await.into_iter().flatten().collect()
+impl PeerApi for Health {
+    fn id(&self) -> BoxFuture<'_, PeerInfo> {
+        Box::pin(async move {
+            let ipfs = self.ipfs.id();
+            let late = |_| Err(format!("the IPFS daemon has not answered for {}s", DAEMON_LIMIT.as_secs()));
+            let ipfs = tokio::time::timeout(DAEMON_LIMIT, ipfs.map_err(|error| error.to_string()));
+            let ipfs = ipfs.await.unwrap_or_else(late);
+            if let Ok(id) = &ipfs {
+                self.watch.note(id.clone());
+            }
+            let network = &self.network;
+            let members = self.roster.members();
+            // A writer that has just joined has not pinged yet, but the next one to join needs its addresses.
+            let mut joining = if self.roster.is_raft { Vec::new() } else { self.roster.connected() };
+            joining.retain(|peer| !members.contains(peer) && self.roster.is_trusted(peer));
+            let others = members.iter().chain(&joining).filter(|peer| **peer != self.roster.local);
+            PeerInfo {
+                id: self.roster.local,
+                addresses: network.local_addresses(),
+                cluster_peers_addresses: others.flat_map(|peer| network.addresses_of(peer)).collect(),
+                cluster_peers: members,
+                version: self.version.to_owned(),
+                rpc_protocol_version: "/ipfscluster/1.0/rpc".to_owned(),
+                peername: self.peername.clone(),
+                ipfs,
+                error: None,
+            }
+        })
+    }
+
+    fn peers(&self, with_silent: bool) -> BoxStream<'static, Result<PeerInfo, ApiError>> {
+        match with_silent {
+            true => Box::pin(self.describe_all()),
+            false => Box::pin(self.describe_members().map(Ok)),
+        }
+    }
+
+    fn raft_health(&self) -> Result<RaftHealth, ApiError> {
+        let health = self.consensus.raft_health();
+        health.ok_or(ApiError::Unsupported { what: "Raft health on a peer that uses a Merkle-CRDT" })
+    }
+
+    fn pings(&self) -> Vec<Metric> {
+        self.metrics(PING)
+    }
+}
+
+impl HealthApi for Health {
+    fn connect_graph(&self) -> Answer<'_, ConnectGraph> {
+        Box::pin(async move {
+            let members = self.roster.own_members();
+            let mut graph = ConnectGraph {
+                cluster_id: self.roster.local,
+                peernames: Default::default(),
+                ipfs_links: Default::default(),
+                cluster_links: Default::default(),
+                trust_links: Default::default(),
+                cluster_to_ipfs: Default::default(),
+            };
+            let views = join_all(members.iter().map(|member| {
+                let calls = self.roster.calls(*member);
+                async move {
+                    // With an async closure here, rustc 1.95 panics in incremental builds.
+                    let peers = calls.peers().filter_map(|peer| std::future::ready(peer.ok()));
+                    let peers = peers.collect::<Vec<_>>().await;
+                    let swarm = match peers.iter().find(|peer| peer.id == *member) {
+                        Some(PeerInfo { ipfs: Ok(_), .. }) => calls.ipfs_swarm_peers().await.ok(),
+                        _ => None,
+                    };
+                    (*member, peers, swarm)
+                }
+            }));
+            for (member, peers, swarm) in views.await {
+                graph.trust_links.insert(member, self.roster.is_trusted(&member));
+                let links = graph.cluster_links.entry(member).or_default();
+                for peer in peers.into_iter().filter(|peer| peer.error.is_none()) {
+                    if peer.id != member {
+                        links.push(peer.id);
+                        continue;
+                    }
+                    if let Ok(ipfs) = peer.ipfs {
+                        graph.cluster_to_ipfs.insert(member, ipfs.id);
+                        graph.ipfs_links.insert(ipfs.id, swarm.clone().unwrap_or_default());
+                    }
+                    graph.peernames.insert(member, peer.peername);
+                }
+                links.sort_unstable();
+            }
+            Ok(graph)
+        })
+    }
+
+    fn crdt_health(&self) -> Answer<'_, CrdtHealth> {
+        Box::pin(async move {
+            let health = self.consensus.crdt_health().await?;
+            health.ok_or(ApiError::Unsupported { what: "CRDT health on a peer that uses Raft" })
+        })
+    }
+
+    fn traffic(&self) -> Vec<(String, Traffic)> {
+        self.network.traffic()
+    }
+
+    fn alerts(&self) -> Vec<Alert> {
+        // A follower reports no alerts, because it can do nothing about them (reference/behaviour.md#followers).
+        if self.roster.is_follower {
+            return Vec::new();
+        }
+        let (is_listed, mut alerts) = (self.roster.listed(), self.metrics.alerts());
+        alerts.retain(|alert| is_listed(&alert.metric.peer));
+        alerts
+    }
+
+    fn metric_names(&self) -> Vec<String> {
+        self.metrics.metric_names()
+    }
+
+    fn metrics(&self, name: &str) -> Vec<Metric> {
+        let (is_listed, mut metrics) = (self.roster.listed(), self.metrics.metrics(name));
+        metrics.retain(|metric| is_listed(&metric.peer));
+        metrics
+    }
+
+    fn collect_garbage(&self, scope: Scope) -> Answer<'_, Vec<RepoGc>> {
+        Box::pin(async move {
+            if scope == Scope::Local {
+                return Ok(vec![self.collect_own_garbage().await?]);
+            }
+            let mut outcomes = Vec::new();
+            // Collect on one peer at a time. Garbage collection slows an IPFS daemon down, so running it everywhere at
+            // once would slow the whole cluster.
+            for peer in self.roster.peers_to_call() {
+                match self.roster.calls(peer).collect_garbage().await {
+                    Ok(outcome) => outcomes.push(outcome),
+                    Err(CallError::Refused { .. }) => {}
+                    Err(error) => outcomes.push(RepoGc {
+                        peer,
+                        peername: if peer == self.roster.local {
+                            self.peername.clone()
+                        } else {
+                            self.roster.last_ping(&peer).peername
+                        },
+                        keys: Vec::new(),
+                        error: error.to_string(),
+                    }),
+                }
+            }
+            outcomes.sort_by_cached_key(|outcome| outcome.peer.to_base58());
+            Ok(outcomes)
+        })
     }
 }
 

@@ -9,9 +9,7 @@ use crate::{
 use cluster_core::{
     PeerId,
     ports::{
-        cluster_api::{ApiError, Removal},
-        consensus::MembershipError,
-        members::MemberChange,
+        cluster_api::ApiError, consensus::MembershipError, members::MemberChange, membership_api::Removal,
     },
     tables::{Drains, VoteSuspended},
 };

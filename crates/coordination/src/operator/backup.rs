@@ -1,11 +1,19 @@
 //! Streams one snapshot of the store as an encrypted backup (reference/state.md#cluster-backups).
 
-use super::Operator;
-use crate::pinset_reader::pages;
+use crate::{
+    MfsService, Recovery, SyncStatus, Tables,
+    pinset_reader::{PinsetReader, pages},
+    roster::Roster,
+};
 use cluster_backup::{Identity, Manifest, Recipient, Writer, parse_recipient};
 use cluster_core::{
+    ClusterSecret,
     backup::{self, Backup, BackupKeys, Contents},
-    ports::{BoxStream, cluster_api::ApiError, datastore::Snapshot},
+    ports::{
+        BackupApi, BoxStream,
+        cluster_api::{Answer, ApiError},
+        datastore::Snapshot,
+    },
 };
 use cluster_runtime::now;
 use futures_util::TryStreamExt;
@@ -19,34 +27,53 @@ pub(super) fn impossible(cause: impl ToString) -> ApiError {
     ApiError::Impossible { what: "make a backup", cause: cause.to_string() }
 }
 
-impl Operator {
-    pub(super) async fn back_up(&self, keys: BackupKeys) -> Result<Backup, ApiError> {
-        if self.roster.is_follower {
-            return Err(impossible("a follower has no tenants, tokens or keys: ask a trusted peer"));
-        }
-        let recipients = self.recipients(&keys)?;
-        let lacks = Box::pin(self.catch_up_for_backup()).await?;
-        let (local, others) =
-            (self.roster.local, Vec::from_iter(self.sync_status.writers().await.into_keys()));
-        let snapshot = self.pinset.read(move |store| {
-            let (taken, view) = (now(), store.long_snapshot()?);
-            Ok((Manifest::new(local, &others, taken, Contents::count(&*view)?, lacks), view))
-        });
-        let (manifest, view) = snapshot.await?;
-        Ok(Backup { is_complete: manifest.lacks.is_empty(), file: encrypt(view, &manifest, &recipients)? })
+pub(crate) struct BackupService {
+    pub(crate) secret: Option<ClusterSecret>,
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) pinset: Arc<PinsetReader>,
+    pub(crate) tables: Arc<Tables>,
+    pub(crate) sync_status: Arc<SyncStatus>,
+    pub(crate) recovery: Arc<Recovery>,
+    pub(crate) files: MfsService,
+}
+
+impl BackupApi for BackupService {
+    fn backup(&self, keys: BackupKeys) -> Answer<'_, Backup> {
+        Box::pin(async move {
+            if self.roster.is_follower {
+                return Err(impossible("a follower has no tenants, tokens or keys: ask a trusted peer"));
+            }
+            let recipients = self.recipients(&keys)?;
+            let lacks = Box::pin(self.catch_up_for_backup()).await?;
+            let (local, others) =
+                (self.roster.local, Vec::from_iter(self.sync_status.writers().await.into_keys()));
+            let snapshot = self.pinset.read(move |store| {
+                let (taken, view) = (now(), store.long_snapshot()?);
+                Ok((Manifest::new(local, &others, taken, Contents::count(&*view)?, lacks), view))
+            });
+            let (manifest, view) = snapshot.await?;
+            Ok(Backup {
+                is_complete: manifest.lacks.is_empty(),
+                file: encrypt(view, &manifest, &recipients)?,
+            })
+        })
     }
 
-    pub(super) async fn preview_backup(&self) -> Result<(Contents, Vec<String>), ApiError> {
-        let lacks = Box::pin(self.local_gaps()).await?;
-        Ok((self.pinset.read(|store| Ok(Contents::count(&*store.long_snapshot()?)?)).await?, lacks))
+    fn preview(&self) -> Answer<'_, (Contents, Vec<String>)> {
+        Box::pin(async move {
+            let lacks = Box::pin(self.local_gaps()).await?;
+            Ok((self.pinset.read(|store| Ok(Contents::count(&*store.long_snapshot()?)?)).await?, lacks))
+        })
     }
+}
 
+impl BackupService {
     fn recipients(&self, keys: &BackupKeys) -> Result<Vec<Recipient>, ApiError> {
         let mut recipients = Vec::from_iter(keys.recipients.iter().map(|text| parse_recipient(text)));
         if keys.cluster_secret {
             let missing =
                 "the cluster has no secret to encrypt it with: give --recipient or --passphrase-file";
-            let secret = self.config.secret.as_ref().ok_or_else(|| impossible(missing))?;
+            let secret = self.secret.as_ref().ok_or_else(|| impossible(missing))?;
             recipients.push(Identity::of_cluster(secret).map(|identity| identity.recipient()));
         }
         recipients.into_iter().collect::<Result<_, _>>().map_err(impossible)

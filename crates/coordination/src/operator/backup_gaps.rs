@@ -1,6 +1,6 @@
 //! Brings into this peer's store what a backup needs, and names what stays outside (ADR 0029).
 
-use super::{Operator, backup::impossible};
+use super::backup::{BackupService, impossible};
 use crate::{
     membership::inventory::{LocalState, LocalStates},
     sync::status::Changes,
@@ -33,7 +33,7 @@ struct Gaps {
     has_orphans: bool,
 }
 
-impl Operator {
+impl BackupService {
     /// Gets what the writers have acknowledged so far. Returns what the store still lacks.
     pub(super) async fn catch_up_for_backup(&self) -> Result<Vec<String>, ApiError> {
         let began = now();

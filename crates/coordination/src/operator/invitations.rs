@@ -1,16 +1,20 @@
 //! Makes invitations, and trusts the peers that come with one (reference/access.md#invitations).
 
-use super::Operator;
+use crate::{Tables, roster::Roster};
 use cluster_core::{
-    Multiaddr, PeerId, access,
+    ClusterSecret, Multiaddr, PeerId, access,
     invitation::Invitation,
-    ports::{cluster_api::ApiError, operator_api::Invited},
+    ports::{
+        InvitationApi, Network,
+        cluster_api::{Answer, ApiError},
+        membership_api::Invited,
+    },
     tables::{Invitations, OnlyListedTrusted, Rows, Write},
     trust::Trust,
 };
 use cluster_runtime::now;
 use multiaddr::Protocol;
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 use zeroize::Zeroizing;
 
 /// How long the pass in an invitation makes newcomers trusted.
@@ -19,44 +23,56 @@ const PASS_LIFETIME: Duration = Duration::from_hours(24);
 /// More addresses make the word too long to handle.
 const MAX_ADDRESSES: usize = 6;
 
-impl Operator {
-    pub(super) async fn make_invitation(&self, follower: bool) -> Result<Invited, ApiError> {
-        let impossible = |cause: &str| Err(ApiError::Impossible { what: "invite", cause: cause.to_owned() });
-        let (addresses, mut notes) = (self.own_addresses(), Vec::new());
-        if self.roster.is_follower {
-            return Err(ApiError::FollowerMode);
-        } else if addresses.is_empty() {
-            return impossible("this peer has no address: see its setting cluster.listen_multiaddress");
-        } else if follower && self.roster.is_raft {
-            return impossible(
-                "with Raft, whoever has the cluster secret can change the pinset, so nobody can only follow",
-            );
-        }
-        if addresses.iter().all(is_loopback) {
-            notes.push("This peer listens only on loopback, so only this machine can join.".to_owned());
-        }
-        let pass = (!follower).then(|| Zeroizing::new(rand::random::<[u8; 16]>()));
-        match &pass {
-            Some(_) if self.roster.is_raft => {}
-            Some(pass) => {
-                let write = Write::put::<Invitations>(&key_of(&pass[..]), &now().plus(PASS_LIFETIME));
-                let with_ended = |known: &Rows| {
-                    let ended = known.list::<Invitations>().filter(|(_, end)| *end < now());
-                    Ok(ended.map(|(key, _)| Write::delete::<Invitations>(&key)).chain([write]).collect())
-                };
-                self.tables.write(with_ended).await?;
-            }
-            None => notes.extend(self.stop_trusting_strangers().await?),
-        }
-        let invitation =
-            Invitation { secret: self.config.secret.clone(), peer: self.roster.local, addresses, pass };
-        Ok(Invited { word: invitation.word(), notes })
-    }
+pub(crate) struct InvitationService {
+    pub(crate) secret: Option<ClusterSecret>,
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) tables: Arc<Tables>,
+    pub(crate) network: Arc<dyn Network>,
+}
 
+impl InvitationApi for InvitationService {
+    fn invite(&self, follower: bool) -> Answer<'_, Invited> {
+        Box::pin(async move {
+            let impossible =
+                |cause: &str| Err(ApiError::Impossible { what: "invite", cause: cause.to_owned() });
+            let (addresses, mut notes) = (self.own_addresses(), Vec::new());
+            if self.roster.is_follower {
+                return Err(ApiError::FollowerMode);
+            } else if addresses.is_empty() {
+                return impossible("this peer has no address: see its setting cluster.listen_multiaddress");
+            } else if follower && self.roster.is_raft {
+                return impossible(
+                    "with Raft, whoever has the cluster secret can change the pinset, so nobody can only follow",
+                );
+            }
+            if addresses.iter().all(is_loopback) {
+                notes.push("This peer listens only on loopback, so only this machine can join.".to_owned());
+            }
+            let pass = (!follower).then(|| Zeroizing::new(rand::random::<[u8; 16]>()));
+            match &pass {
+                Some(_) if self.roster.is_raft => {}
+                Some(pass) => {
+                    let write = Write::put::<Invitations>(&key_of(&pass[..]), &now().plus(PASS_LIFETIME));
+                    let with_ended = |known: &Rows| {
+                        let ended = known.list::<Invitations>().filter(|(_, end)| *end < now());
+                        Ok(ended.map(|(key, _)| Write::delete::<Invitations>(&key)).chain([write]).collect())
+                    };
+                    self.tables.write(with_ended).await?;
+                }
+                None => notes.extend(self.stop_trusting_strangers().await?),
+            }
+            let invitation =
+                Invitation { secret: self.secret.clone(), peer: self.roster.local, addresses, pass };
+            Ok(Invited { word: invitation.word(), notes })
+        })
+    }
+}
+
+impl InvitationService {
     /// A follower gets the secret. Where that is enough to be trusted, it could change the pinset.
     async fn stop_trusting_strangers(&self) -> Result<Vec<String>, ApiError> {
         let mut notes = Vec::new();
-        if self.trust.effective() == Trust::Everyone {
+        if self.tables.trust.effective() == Trust::Everyone {
             let known = self.network.known_peers().into_iter().map(|known| known.id);
             let trusted = known.chain(self.roster.heard()).filter(|peer| self.roster.is_writer(peer));
             let writes = trusted

@@ -1,34 +1,47 @@
 //! Answers the questions of other peers (reference/wire-protocol.md#questions).
 
-use super::Operator;
+use super::{invitations::InvitationService, tokens::TokenService};
 use crate::{
-    PeerQuery, PeerSettings,
+    DuplicateIdDetector, OperatorConfig, PeerQuery, PeerSettings, PinService, Recovery, ShareKeeper,
+    SyncStatus, Tables, TopicRpc,
+    membership::inventory::Inventory,
     pinset_reader::pages::PINS_PER_CALL,
-    roster::{call_failed, peer_query::UNKNOWN_QUERY},
+    publishing::records::RecordService,
+    roster::{Roster, call_failed, peer_query::UNKNOWN_QUERY},
 };
 use cluster_core::{
     PeerId, UnixMillis,
-    ports::{
-        cluster_api::ApiError,
-        operator_api::{AuditEntry, AuditQuery, AuditTrail},
-        rpc::CallError,
-    },
-    tables::Tenants,
+    ports::{audit_api::AuditQuery, rpc::CallError},
     trust::Trust,
 };
 use cluster_runtime::{blocking, now};
-use futures_util::{StreamExt, stream};
-use std::cmp::Reverse;
+use std::sync::Arc;
 
-/// How many peers are asked for their audit logs at once.
-const ASKED_AT_ONCE: usize = 32;
+pub(crate) struct QueryHandler {
+    pub(crate) config: OperatorConfig,
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) pin_service: Arc<PinService>,
+    pub(crate) tables: Arc<Tables>,
+    pub(crate) sync_status: Arc<SyncStatus>,
+    pub(crate) inventory: Arc<Inventory>,
+    pub(crate) recovery: Arc<Recovery>,
+    pub(crate) records: Arc<RecordService>,
+    pub(crate) topic_rpc: Arc<TopicRpc>,
+    pub(crate) duplicate_ids: Arc<DuplicateIdDetector>,
+    pub(crate) share_keeper: Arc<ShareKeeper>,
+    pub(crate) invitations: Arc<InvitationService>,
+    pub(crate) tokens: Arc<TokenService>,
+}
 
-impl Operator {
+impl QueryHandler {
     pub(crate) async fn answer(&self, from: PeerId, question: &[u8]) -> Result<Vec<u8>, CallError> {
         let answer = match serde_json::from_slice(question).map_err(|_| call_failed(UNKNOWN_QUERY))? {
             PeerQuery::Settings => serde_json::to_vec(&self.settings()),
             PeerQuery::Redeem { pass, peer } => {
-                self.redeem(&pass, peer.parse().map_err(call_failed)?).await.map_err(call_failed)?;
+                self.invitations
+                    .redeem(&pass, peer.parse().map_err(call_failed)?)
+                    .await
+                    .map_err(call_failed)?;
                 let mut welcome = serde_json::json!(self.settings());
                 // Without a secret, anybody could ask a peer with Raft.
                 if let Some(users) =
@@ -84,13 +97,12 @@ impl Operator {
             }
             PeerQuery::Token(hash) => {
                 // A follower knows no tenants, so it could not keep one to its own pins.
-                let found = super::tokens::find(&self.tables, &self.token_uses, &hash)
-                    .filter(|(_, grant)| grant.tenant.is_none());
+                let found = self.tokens.find(&hash).filter(|(_, grant)| grant.tenant.is_none());
                 serde_json::to_vec(
                     &found.map(|(name, grant)| (name, cluster_core::tables::Row::encode(&grant))),
                 )
             }
-            PeerQuery::TokenUses => serde_json::to_vec(&self.token_uses.all()),
+            PeerQuery::TokenUses => serde_json::to_vec(&self.tokens.uses.all()),
             PeerQuery::Inventory(query) => {
                 serde_json::to_vec(&Box::pin(self.inventory.answer(query)).await.map_err(call_failed)?)
             }
@@ -105,7 +117,7 @@ impl Operator {
     }
 
     pub(super) fn settings(&self) -> PeerSettings {
-        let trusted = match self.trust.effective() {
+        let trusted = match self.tables.trust.effective() {
             Trust::Everyone => None,
             Trust::Only(peers) => Some(peers.iter().map(ToString::to_string).collect()),
         };
@@ -121,43 +133,5 @@ impl Operator {
             duplicate_ids,
             ..self.config.settings.clone()
         }
-    }
-
-    pub(super) async fn gather_audit(&self, mut query: AuditQuery) -> Result<AuditTrail, ApiError> {
-        let tenant = query.tenant.clone();
-        if let Some(row) =
-            tenant.as_ref().and_then(|name| self.roster.rows().get::<Tenants>(&name.parse().ok()?))
-        {
-            query.since = query.since.max(Some(row.data_since.0));
-        }
-        let (limit, question, roster) = (query.limit, &PeerQuery::Audit(query), &self.roster);
-        // Trusted peers that are silent are asked too, so that the answer names them as missing.
-        let mut peers = roster.peers_to_call();
-        peers.extend(self.pinset.holders().await?.into_iter().filter(|_| !roster.is_follower));
-        peers.retain(|peer| roster.is_trusted(peer));
-        peers.sort_unstable();
-        peers.dedup();
-        let ask =
-            async |peer| (peer, question.ask::<Vec<AuditEntry>>(roster.local, &*roster.calls(peer)).await);
-        let asked = Vec::from_iter(peers.into_iter().map(ask));
-        let (mut answers, mut trail) = (stream::iter(asked).buffered(ASKED_AT_ONCE), AuditTrail::default());
-        while let Some((peer, answer)) = answers.next().await {
-            let Ok(mut entries) = answer else {
-                trail.missing.push(peer);
-                continue;
-            };
-            // 0.3.0 knows no tenants, and answers with all entries.
-            entries.retain(|entry| tenant.as_ref().is_none_or(|tenant| *tenant == entry.tenant));
-            for entry in &mut entries {
-                if let Ok(owner) = entry.tenant.parse() {
-                    entry.tenant = crate::ownership::tenants::label(&roster.rows(), &owner);
-                }
-            }
-            let name = roster.last_ping(&peer).peername;
-            trail.entries.extend(entries.into_iter().map(|entry| (entry, peer, name.clone())));
-            trail.entries.sort_by_key(|(entry, ..)| Reverse(entry.time));
-            trail.entries.truncate(limit);
-        }
-        Ok(trail)
     }
 }

@@ -1,18 +1,23 @@
 //! Denies a block on all peers, and allows it again (reference/takedowns.md).
 
-use super::Operator;
-use crate::roster::Roster;
+use crate::{PinService, Tables, roster::Roster};
 use cluster_core::{
     access::Caller,
-    ports::{cluster_api::ApiError, content::LongCid},
+    capability::Capability,
+    ports::{
+        TakedownApi,
+        cluster_api::{Answer, ApiError},
+        content::LongCid,
+        repair_api::Problem,
+    },
     tables::{Denied, DenyReasons, Rows, Write},
-    takedown::{Takedown, double_hash},
+    takedown::{Takedown, Takedowns, double_hash},
 };
-use cluster_core::{capability::Capability, ports::repair_api::Problem};
 use cluster_ipns::Denylist;
 use cluster_runtime::now;
+use std::{sync::Arc, time::Duration};
 
-const CONFIRM_LIMIT: std::time::Duration = std::time::Duration::from_secs(3);
+const CONFIRM_LIMIT: Duration = Duration::from_secs(3);
 
 /// Names the writers whose release knows no takedowns. They were off when one was made.
 pub(crate) fn not_obeyed(roster: &Roster) -> impl Iterator<Item = Problem> {
@@ -30,42 +35,52 @@ pub(crate) fn not_obeyed(roster: &Roster) -> impl Iterator<Item = Problem> {
     roster.heard().into_iter().filter(is_old).map(problem)
 }
 
-impl Operator {
-    pub(super) async fn set_denied(
-        &self,
-        cid: LongCid,
-        reason: Option<String>,
-        by: Caller,
-    ) -> Result<Vec<String>, ApiError> {
-        if Denylist::is_exempt(&cid) {
-            return Err(ApiError::Impossible {
-                what: "deny it",
-                cause: "it is empty, and part of much other content".to_owned(),
-            });
-        }
-        let (key, name) = (double_hash(&cid), by.name.as_deref().unwrap_or_default().to_owned());
-        let row =
-            reason.clone().map(|reason| Takedown { cid: cid.to_string(), reason, by: name, time: now() });
-        let writes = |known: &Rows| match &row {
-            Some(row) if row.reason.is_empty() && known.has::<Denied>(&key) => {
-                Ok(vec![Write::set::<Denied>(&key, true)])
+pub(crate) struct TakedownService {
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) tables: Arc<Tables>,
+    pub(crate) pin_service: Arc<PinService>,
+}
+
+impl TakedownApi for TakedownService {
+    fn deny(&self, cid: LongCid, reason: Option<String>, by: Caller) -> Answer<'_, Vec<String>> {
+        Box::pin(async move {
+            if Denylist::is_exempt(&cid) {
+                return Err(ApiError::Impossible {
+                    what: "deny it",
+                    cause: "it is empty, and part of much other content".to_owned(),
+                });
             }
-            Some(row) => Ok(vec![Write::set::<Denied>(&key, true), Write::put::<DenyReasons>(&key, row)]),
-            None if known.has::<Denied>(&key) => {
-                Ok(vec![Write::set::<Denied>(&key, false), Write::delete::<DenyReasons>(&key)])
-            }
-            None => Err(ApiError::NotFound(format!("{cid} is not denied"))),
-        };
-        self.tables.write(writes).await?;
-        self.pin_service.audit.record_takedown(&by, cid.to_string(), reason);
-        Ok(if row.is_some() { Box::pin(self.who_may_still_serve()).await } else { Vec::new() })
+            let (key, name) = (double_hash(&cid), by.name.as_deref().unwrap_or_default().to_owned());
+            let row =
+                reason.clone().map(|reason| Takedown { cid: cid.to_string(), reason, by: name, time: now() });
+            let writes = |known: &Rows| match &row {
+                Some(row) if row.reason.is_empty() && known.has::<Denied>(&key) => {
+                    Ok(vec![Write::set::<Denied>(&key, true)])
+                }
+                Some(row) => Ok(vec![Write::set::<Denied>(&key, true), Write::put::<DenyReasons>(&key, row)]),
+                None if known.has::<Denied>(&key) => {
+                    Ok(vec![Write::set::<Denied>(&key, false), Write::delete::<DenyReasons>(&key)])
+                }
+                None => Err(ApiError::NotFound(format!("{cid} is not denied"))),
+            };
+            self.tables.write(writes).await?;
+            self.pin_service.audit.record_takedown(&by, cid.to_string(), reason);
+            Ok(if row.is_some() { Box::pin(self.who_may_still_serve()).await } else { Vec::new() })
+        })
     }
 
-    /// A client that gets fewer blocks asks for the next one alone, and learns why.
-    pub(super) fn before_denied(&self, cids: Vec<LongCid>) -> Vec<LongCid> {
-        cids.into_iter().take_while(|cid| !self.roster.takedowns.has(cid)).collect()
+    fn list(&self) -> Vec<Takedown> {
+        let mut all = Vec::from_iter(self.roster.rows().list::<DenyReasons>().map(|(_, row)| row));
+        all.sort_by_key(|row| row.time);
+        all
     }
 
+    fn denied(&self) -> &Takedowns {
+        &self.roster.takedowns
+    }
+}
+
+impl TakedownService {
     async fn who_may_still_serve(&self) -> Vec<String> {
         let (roster, heard) = (&self.roster, self.roster.heard());
         // A peer that has just been cut off still counts as heard, so each must confirm.

@@ -1,6 +1,9 @@
 //! Makes, finds and revokes tokens. Their hashes are in a table (reference/access.md#tokens).
 
-use super::token_uses::{self, Times, TokenUses};
+use super::{
+    remote_tokens::RemoteTokens,
+    token_uses::{self, Times, TokenUses},
+};
 use crate::{PeerQuery, Tables};
 use cluster_core::{
     UnixMillis,
@@ -8,15 +11,16 @@ use cluster_core::{
     capability::Capability,
     claims::Owner,
     ports::{
-        cluster_api::ApiError,
-        operator_api::{KnownToken, TokenName},
+        BoxFuture, TokenApi,
+        cluster_api::{Answer, ApiError},
+        token_api::{KnownToken, TokenName},
     },
     tables::{Rows, Tenants, Tokens, Write},
 };
 use cluster_runtime::now;
 use futures_util::future::join_all;
 use rand::distr::{Alphanumeric, SampleString};
-use std::{sync::Arc, time::Duration};
+use std::{path::Path, sync::Arc, time::Duration};
 use tokio::time::timeout;
 use zeroize::Zeroizing;
 
@@ -32,6 +36,30 @@ const MAX_OF_TENANT: usize = 100;
 /// How long a list of tokens waits for a peer to say when it last took them.
 const USES_LIMIT: Duration = Duration::from_secs(2);
 
+pub(crate) struct TokenService {
+    tables: Arc<Tables>,
+    pub(super) uses: Arc<TokenUses>,
+    remote: Arc<RemoteTokens>,
+}
+
+impl TokenService {
+    /// `folder` keeps when each token was last used.
+    pub(crate) fn new(tables: Arc<Tables>, folder: &Path) -> Self {
+        Self { uses: TokenUses::open(folder), remote: RemoteTokens::new(tables.roster.clone()), tables }
+    }
+
+    pub(super) fn find(&self, hash: &[u8; 32]) -> Option<(String, Grant)> {
+        let Self { tables, uses, .. } = self;
+        // The time that the search takes tells of the hash, which is of no use.
+        let (key, grant, _) = tables
+            .roster
+            .token(hash)
+            .filter(|(_, grant, author)| tables.hears_of_deletions(author) && is_valid(grant))?;
+        uses.note(&grant, &tables.roster.rows());
+        Some((key, grant))
+    }
+}
+
 /// Returns the key of a token's row. No name has a slash.
 fn row_key(TokenName { tenant, name }: &TokenName) -> String {
     tenant.as_ref().map_or_else(|| name.clone(), |tenant| format!("{}/{name}", tenant.as_str()))
@@ -41,21 +69,11 @@ fn name_in(key: &str) -> &str {
     key.rsplit('/').next().unwrap_or(key)
 }
 
-pub(super) fn find(tables: &Tables, uses: &Arc<TokenUses>, hash: &[u8; 32]) -> Option<(String, Grant)> {
-    // The time that the search takes tells of the hash, which is of no use.
-    let (key, grant, _) = tables
-        .roster
-        .token(hash)
-        .filter(|(_, grant, author)| tables.hears_of_deletions(author) && is_valid(grant))?;
-    uses.note(&grant, &tables.roster.rows());
-    Some((key, grant))
-}
-
 fn is_valid(grant: &Grant) -> bool {
     grant.expires.is_none_or(|end| now() < end)
 }
 
-pub(super) fn caller_of((key, grant): (String, Grant)) -> Option<Caller> {
+fn caller_of((key, grant): (String, Grant)) -> Option<Caller> {
     is_valid(&grant).then(|| Caller {
         name: Some(name_in(&key).into()),
         is_token: true,
@@ -66,77 +84,103 @@ pub(super) fn caller_of((key, grant): (String, Grant)) -> Option<Caller> {
     })
 }
 
-pub(super) async fn list(tables: &Tables, tenant: Option<Owner>) -> Vec<KnownToken> {
-    let (roster, rows) = (&tables.roster, tables.roster.rows());
-    let ask = async |peer| {
-        timeout(USES_LIMIT, PeerQuery::TokenUses.ask::<Times>(roster.local, &*roster.calls(peer))).await
-    };
-    let takers =
-        roster.heard().into_iter().filter(|peer| roster.is_rust_peer(peer) && roster.is_writer(peer));
-    let answers =
-        Vec::from_iter(join_all(Vec::from_iter(takers.map(ask))).await.into_iter().flatten().flatten());
+impl TokenApi for TokenService {
+    fn caller_of(&self, token: &str) -> Option<Caller> {
+        let hash = access::hash(token.as_bytes());
+        caller_of(self.find(&hash).or_else(|| self.remote.get(hash))?)
+    }
 
-    let honoured = rows.versions::<Tokens>().filter(|(.., author)| tables.hears_of_deletions(author));
-    let known = honoured.filter_map(|(key, grant, _)| {
-        let grant = grant.filter(|grant| tenant.is_none() || grant.tenant == tenant)?;
-        let last_used = answers.iter().filter_map(|times| times.get(&token_uses::key(&grant))).max();
-        Some(KnownToken {
-            name: name_in(&key).to_owned(),
-            grant,
-            last_used: last_used.copied().map(UnixMillis),
+    fn look_up(&self, token: &str) -> Option<BoxFuture<'static, ()>> {
+        self.remote.refresh(access::hash(token.as_bytes()))
+    }
+
+    fn create(
+        &self,
+        name: TokenName,
+        Rights { scopes, publishes }: Rights,
+        lifetime: Option<Duration>,
+    ) -> Answer<'_, Zeroizing<String>> {
+        Box::pin(async move {
+            let mut token = Zeroizing::new(TOKEN_PREFIX.to_owned());
+            Alphanumeric.append_string(&mut rand::rng(), &mut token, LENGTH);
+            let expires = lifetime.map(|lifetime| now().plus(lifetime));
+            let (key, TokenName { tenant, name }) = (row_key(&name), name);
+            let grant = Grant {
+                hash: access::hash(token.as_bytes()),
+                scopes,
+                created: now(),
+                expires,
+                tenant,
+                publishes,
+            };
+            let roster = &self.tables.roster;
+            let runs_0_3 = |peer: &cluster_core::PeerId| {
+                roster.is_writer(peer) && roster.has(peer, Capability::TableSync) == Some(false)
+            };
+            let write = |known: &Rows| {
+                let impossible = |cause| Err(ApiError::Impossible { what: "create the token", cause });
+                if let Some(tenant) = &grant.tenant {
+                    if known.get::<Tenants>(tenant).is_none_or(|tenant| tenant.removed.is_some()) {
+                        return Err(ApiError::NotFound(format!("there is no tenant named {tenant}")));
+                    }
+                    if known.list::<Tokens>().filter(|(_, other)| other.tenant == grant.tenant).count()
+                        >= MAX_OF_TENANT
+                    {
+                        return impossible(format!("a tenant can have {MAX_OF_TENANT} tokens; revoke one"));
+                    }
+                }
+                if known.has::<Tokens>(&key) {
+                    impossible(format!("there is one named {name:?}; revoke it, or choose another name"))
+                } else if let Some(peer) = roster.members().into_iter().find(runs_0_3)
+                    && known.keys::<Tokens>().count() >= MAX_BESIDE_0_3
+                {
+                    impossible(format!(
+                        "{} runs 0.3.0, which takes only {MAX_BESIDE_0_3} tokens; upgrade it",
+                        roster.name_of(&peer)
+                    ))
+                } else {
+                    Ok(vec![Write::put::<Tokens>(&key, &grant)])
+                }
+            };
+            self.tables.write(write).await.map(|()| token)
         })
-    });
-    known.collect()
-}
+    }
 
-pub(super) async fn create(
-    tables: &Tables,
-    name: TokenName,
-    Rights { scopes, publishes }: Rights,
-    lifetime: Option<Duration>,
-) -> Result<Zeroizing<String>, ApiError> {
-    let mut token = Zeroizing::new(TOKEN_PREFIX.to_owned());
-    Alphanumeric.append_string(&mut rand::rng(), &mut token, LENGTH);
-    let expires = lifetime.map(|lifetime| now().plus(lifetime));
-    let (key, TokenName { tenant, name }) = (row_key(&name), name);
-    let grant =
-        Grant { hash: access::hash(token.as_bytes()), scopes, created: now(), expires, tenant, publishes };
-    let roster = &tables.roster;
-    let runs_0_3 = |peer: &cluster_core::PeerId| {
-        roster.is_writer(peer) && roster.has(peer, Capability::TableSync) == Some(false)
-    };
-    let write = |known: &Rows| {
-        let impossible = |cause| Err(ApiError::Impossible { what: "create the token", cause });
-        if let Some(tenant) = &grant.tenant {
-            if known.get::<Tenants>(tenant).is_none_or(|tenant| tenant.removed.is_some()) {
-                return Err(ApiError::NotFound(format!("there is no tenant named {tenant}")));
-            }
-            if known.list::<Tokens>().filter(|(_, other)| other.tenant == grant.tenant).count()
-                >= MAX_OF_TENANT
-            {
-                return impossible(format!("a tenant can have {MAX_OF_TENANT} tokens; revoke one"));
-            }
-        }
-        if known.has::<Tokens>(&key) {
-            impossible(format!("there is one named {name:?}; revoke it, or choose another name"))
-        } else if let Some(peer) = roster.members().into_iter().find(runs_0_3)
-            && known.keys::<Tokens>().count() >= MAX_BESIDE_0_3
-        {
-            impossible(format!(
-                "{} runs 0.3.0, which takes only {MAX_BESIDE_0_3} tokens; upgrade it",
-                roster.name_of(&peer)
-            ))
-        } else {
-            Ok(vec![Write::put::<Tokens>(&key, &grant)])
-        }
-    };
-    tables.write(write).await.map(|()| token)
-}
+    fn list(&self, tenant: Option<Owner>) -> BoxFuture<'_, Vec<KnownToken>> {
+        Box::pin(async move {
+            let (roster, rows) = (&self.tables.roster, self.tables.roster.rows());
+            let ask = async |peer| {
+                timeout(USES_LIMIT, PeerQuery::TokenUses.ask::<Times>(roster.local, &*roster.calls(peer)))
+                    .await
+            };
+            let takers =
+                roster.heard().into_iter().filter(|peer| roster.is_rust_peer(peer) && roster.is_writer(peer));
+            let answers = Vec::from_iter(
+                join_all(Vec::from_iter(takers.map(ask))).await.into_iter().flatten().flatten(),
+            );
 
-pub(super) async fn revoke(tables: &Tables, name: TokenName) -> Result<(), ApiError> {
-    let write = |known: &Rows| match known.has::<Tokens>(&row_key(&name)) {
-        true => Ok(vec![Write::delete::<Tokens>(&row_key(&name))]),
-        false => Err(ApiError::NotFound(format!("there is no token named {:?}", name.name))),
-    };
-    tables.write(write).await
+            let honoured =
+                rows.versions::<Tokens>().filter(|(.., author)| self.tables.hears_of_deletions(author));
+            let known = honoured.filter_map(|(key, grant, _)| {
+                let grant = grant.filter(|grant| tenant.is_none() || grant.tenant == tenant)?;
+                let last_used = answers.iter().filter_map(|times| times.get(&token_uses::key(&grant))).max();
+                Some(KnownToken {
+                    name: name_in(&key).to_owned(),
+                    grant,
+                    last_used: last_used.copied().map(UnixMillis),
+                })
+            });
+            known.collect()
+        })
+    }
+
+    fn revoke(&self, name: TokenName) -> Answer<'_, ()> {
+        Box::pin(async move {
+            let write = |known: &Rows| match known.has::<Tokens>(&row_key(&name)) {
+                true => Ok(vec![Write::delete::<Tokens>(&row_key(&name))]),
+                false => Err(ApiError::NotFound(format!("there is no token named {:?}", name.name))),
+            };
+            self.tables.write(write).await
+        })
+    }
 }

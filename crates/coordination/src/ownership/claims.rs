@@ -50,17 +50,6 @@ impl ClaimService {
         Ok(own.into_iter().find(|claim| claim.request == request && claim.is_listed()))
     }
 
-    /// See [`read::own_pin`].
-    pub(crate) async fn own_pin(&self, owner: Owner, key: PinKey) -> Result<Option<(Pin, Etag)>, ApiError> {
-        if owner.is_operator() {
-            let stored = self.pinset.pin_of(key.clone()).await?;
-            if stored.as_ref().is_none_or(|(pin, _)| !pin.is_claimed) {
-                return Ok(stored);
-            }
-        }
-        self.pinset.view(move |view| read::own_pin(view, &key, &owner)).await
-    }
-
     /// Makes or overwrites the claim with the number of `claim`.
     pub(crate) async fn put(
         &self,

@@ -16,7 +16,7 @@ use cluster_core::{
     claims::Owner,
     ports::{
         BoxFuture, IpfsConnector,
-        cluster_api::ApiError,
+        cluster_api::{Answer, ApiError},
         files_api::{ClaimedRoot, FilesApi, FilesChange, FilesRequest, FilesSource},
         kept_roots::KeptRoots,
     },
@@ -29,7 +29,6 @@ use std::{collections::BTreeMap, sync::Arc};
 use system::{Root, System};
 use tokio::sync::OnceCell;
 
-type Answer<'a, T> = BoxFuture<'a, Result<T, ApiError>>;
 /// Ordered, so that a simulation takes the same course each time.
 type ByOwner = Mutex<BTreeMap<Owner, Arc<System>>>;
 

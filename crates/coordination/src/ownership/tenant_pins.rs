@@ -7,7 +7,6 @@ use crate::{
     },
     status::{ClusterStatus, merge::bare},
 };
-use cluster_core::ports::ipfs_connector::{says_no_room, says_not_fetched};
 use cluster_core::{
     Pin, PinKey, StatusFilter, TrackerStatus, UnixMillis,
     claims::{Claim, Owner, read},
@@ -18,9 +17,10 @@ use cluster_core::{
     },
     ports::{
         BoxStream, Datastore,
-        browse_api::Event,
         cluster_api::{ApiError, GlobalPinStatus, PinStatusOnPeer, Scope},
         datastore::{Snapshot, StoreError},
+        ipfs_connector::{says_no_room, says_not_fetched},
+        pinset_api::Event,
     },
     tenant::Tenant,
 };

@@ -3,6 +3,7 @@
 mod rate_limit;
 mod removal;
 
+use super::{tenant_pins::TenantPins, tenant_view::TenantView};
 use crate::{
     SyncStatus, Tables,
     ownership::claims::ClaimService,
@@ -15,7 +16,7 @@ use cluster_core::{
     capability::Capability,
     claims::{Action, Owner, TenantName, read, usage},
     ports::{
-        BoxFuture, BoxStream, TenantApi,
+        BoxFuture, BoxStream, ClusterApi, TenantApi,
         cluster_api::ApiError,
         tenant_api::{Account, Edit, UsedOnDay},
     },
@@ -30,7 +31,6 @@ use std::{collections::BTreeMap, sync::Arc};
 pub(crate) struct TenantService {
     pub(crate) roster: Arc<Roster>,
     pub(crate) pinset: Arc<PinsetReader>,
-
     pub(crate) claims: Arc<ClaimService>,
     pub(crate) tables: Arc<Tables>,
     pub(crate) sync_status: Arc<SyncStatus>,
@@ -79,17 +79,6 @@ fn without_tokens(rows: &Rows, owner: &Owner, tenant: &Tenant) -> Vec<Write> {
 }
 
 impl TenantService {
-    /// Counts a request, or refuses it.
-    pub(crate) fn admit(&self, owner: &Owner, counts: bool) -> Result<Tenant, ApiError> {
-        let tenant = self.roster.tenant(owner)?;
-        match tenant.max_requests {
-            Some(limit) if !self.limits.take(owner, limit, counts) => {
-                Err(ApiError::TooManyRequests { limit })
-            }
-            _ => Ok(tenant),
-        }
-    }
-
     async fn accounts_of(&self, tenants: Vec<(Owner, Tenant)>) -> Result<Vec<Account>, ApiError> {
         let (rows, peers) = (self.roster.rows(), self.roster.own_members().len());
         let accounts = self.pinset.view(move |view| {
@@ -109,6 +98,16 @@ impl TenantService {
 }
 
 impl TenantApi for TenantService {
+    fn admit(&self, whole: &ClusterApi, owner: &Owner, counts: bool) -> Result<ClusterApi, ApiError> {
+        let tenant = self.roster.tenant(owner)?;
+        if let Some(limit) = tenant.max_requests.filter(|limit| !self.limits.take(owner, *limit, counts)) {
+            return Err(ApiError::TooManyRequests { limit });
+        }
+        let (pinset, status) = (self.pinset.clone(), self.claims.status.clone());
+        let own = TenantPins { owner: owner.clone(), tenant, pinset, status };
+        Ok(TenantView { claims: self.claims.clone(), own }.of(whole))
+    }
+
     fn owners(&self, keys: Vec<PinKey>) -> BoxFuture<'_, Result<Vec<Vec<(String, String)>>, ApiError>> {
         let rows = self.roster.rows();
         Box::pin(self.pinset.view(move |view| {

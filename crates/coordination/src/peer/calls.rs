@@ -2,27 +2,29 @@
 
 use super::Peer;
 use crate::roster::call_failed;
-use cluster_core::ports::ipfs_connector::IpfsError;
 use cluster_core::{
     Cid, PeerId, Pin, PinKey, StatusFilter,
     ports::{
-        BoxFuture, BoxStream, PeerCalls,
+        BoxFuture, BoxStream, PeerApi, PeerCalls,
         cluster_api::{LocalPinStatus, PeerInfo, RepoGc},
         consensus::{Operation, OperationKind},
         content::UploadMessage,
-        ipfs_connector::RepoStat,
+        ipfs_connector::{IpfsError, RepoStat},
         rpc::{CallError, Confirmation, Holdings},
     },
     tables::Rows,
 };
 use cluster_unixfs::cid_format::lengthen;
-use futures_util::future::{AbortHandle, Abortable};
-use futures_util::{StreamExt, stream};
+use futures_util::{
+    StreamExt,
+    future::{AbortHandle, Abortable},
+    stream,
+};
 use std::convert::identity;
 
 impl PeerCalls for Peer {
     fn id(&self) -> BoxFuture<'_, Result<PeerInfo, CallError>> {
-        Box::pin(async move { Ok(self.health.describe().await) })
+        Box::pin(async move { Ok(self.health.id().await) })
     }
 
     fn add_peer(&self, joiner: PeerId) -> BoxFuture<'_, Result<PeerInfo, CallError>> {
@@ -120,8 +122,7 @@ impl PeerCalls for Peer {
 
     fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<(), CallError>> {
         Box::pin(async move {
-            let (informers, _arriving) =
-                (self.informers.clone(), self.operator.inventory.work.uploads.clone());
+            let (informers, _arriving) = (self.informers.clone(), self.health.inventory.work.uploads.clone());
             if informers.budget.offered() == Some(0) {
                 return Err(call_failed(IpfsError::OverFollowerLimit));
             }
@@ -157,7 +158,7 @@ impl PeerCalls for Peer {
     }
 
     fn ask(&self, from: PeerId, question: Vec<u8>) -> BoxFuture<'_, Result<Vec<u8>, CallError>> {
-        Box::pin(async move { self.operator.answer(from, &question).await })
+        Box::pin(async move { self.queries.answer(from, &question).await })
     }
 
     fn reconcile(&self, from: PeerId, question: Vec<u8>) -> BoxFuture<'_, Result<Vec<u8>, CallError>> {

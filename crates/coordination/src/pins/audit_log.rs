@@ -4,8 +4,8 @@ use cluster_core::{
     Cid, Pin,
     access::Caller,
     ports::{
+        audit_api::{AuditEntry, AuditQuery},
         files_api::FilesRequest,
-        operator_api::{AuditEntry, AuditQuery},
     },
 };
 use cluster_runtime::{PRIVATE, blocking, make_private_folder, now, spawn};

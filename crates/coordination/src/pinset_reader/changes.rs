@@ -6,9 +6,9 @@ use cluster_core::{
     pinset::events,
     ports::{
         BoxStream, Datastore,
-        browse_api::{Event, EventPage, EventPosition, EventStart},
         cluster_api::ApiError,
         datastore::Snapshot,
+        pinset_api::{Event, EventPage, EventPosition, EventStart},
     },
 };
 use futures_util::{StreamExt, stream};

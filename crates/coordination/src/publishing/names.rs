@@ -15,7 +15,7 @@ mod reports;
 mod update;
 mod version_claims;
 
-use cluster_core::ports::name_api::CertificateState;
+use cluster_core::ports::{cluster_api::Answer, name_api::CertificateState};
 use cluster_fetch::ContentReader;
 use std::{collections::HashSet, sync::Arc, time::Duration};
 
@@ -80,8 +80,6 @@ pub(crate) struct State {
     /// How many names are about to lapse, and what is wrong with the first.
     lapsing: Mutex<(u64, String)>,
 }
-
-type Answer<'a, T> = BoxFuture<'a, Result<T, ApiError>>;
 
 fn impossible<T>(what: &'static str, cause: impl ToString) -> Result<T, ApiError> {
     Err(ApiError::Impossible { what, cause: cause.to_string() })

@@ -10,13 +10,24 @@ mod state_health;
 mod survey;
 
 use crate::{
-    DuplicateIdDetector, Informers, MetricsBoard, PinService, SyncStatus, Tables, membership::Decommission,
-    ownership::mfs::MfsService, pins::copy_confirmer::CopyConfirmer, pinset_reader::PinsetReader,
-    roster::Roster, status::ClusterStatus,
+    DuplicateIdDetector, Informers, MetricsBoard, NameService, PinService, SyncStatus, Tables,
+    membership::Decommission,
+    operator::{disks::DiskService, takedowns},
+    ownership::mfs::MfsService,
+    pins::copy_confirmer::CopyConfirmer,
+    pinset_reader::PinsetReader,
+    roster::Roster,
+    status::ClusterStatus,
 };
 use cluster_core::{
+    PeerId, PinKey,
+    pinset::search::FoundPins,
     planner::{PlannerConfig, Progress},
-    ports::Members,
+    ports::{
+        Members, RepairApi,
+        cluster_api::Answer,
+        repair_api::{ContentHealth, Drain, Figure, Order, RebalancePlan},
+    },
 };
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -32,6 +43,8 @@ pub struct RepairService {
     pub(crate) decommission: Arc<Decommission>,
     pub(crate) sync_status: Arc<SyncStatus>,
     pub(crate) files: MfsService,
+    pub(crate) naming: NameService,
+    pub(crate) disks: DiskService,
     pub(crate) duplicate_ids: Arc<DuplicateIdDetector>,
     /// The list of members; `None` with the Merkle-CRDT.
     pub(crate) members: Option<Arc<dyn Members>>,
@@ -40,4 +53,34 @@ pub struct RepairService {
     pub(crate) informers: Informers,
     /// The work of this peer's planner, as of its last round.
     pub(crate) progress: Mutex<Progress>,
+}
+
+impl RepairApi for RepairService {
+    fn content_health(&self) -> Answer<'_, ContentHealth> {
+        Box::pin(async {
+            let disks = Box::pin(self.disks.problems());
+            let (health, disks) = futures_util::future::join(self.judge_copies(), disks).await;
+            let mut health = health?;
+            health.problems.extend(disks);
+            health.problems.extend(takedowns::not_obeyed(&self.roster));
+            health.problems.extend(self.naming.problem());
+            Ok(health)
+        })
+    }
+
+    fn counted_pins(&self, figure: Figure, after: Option<PinKey>, limit: usize) -> Answer<'_, FoundPins> {
+        Box::pin(self.list_counted(figure, after, limit))
+    }
+
+    fn order(&self, order: Order) -> Answer<'_, ()> {
+        Box::pin(self.store_order(order))
+    }
+
+    fn drain(&self, peer: PeerId) -> Answer<'_, Drain> {
+        Box::pin(self.judge_drain(peer))
+    }
+
+    fn plan_rebalance(&self) -> Answer<'_, RebalancePlan> {
+        Box::pin(self.simulate_rebalance())
+    }
 }

@@ -7,13 +7,12 @@ use cluster_core::{
     allocation::{self, Placement},
     metric::{PING, UnixNanos},
     monitor::{MetricRefusal, Monitor, MonitorCounts, Taken},
-    ports::{PeerSet, cluster_api::Alert, swarm::Verdict},
+    ports::{PeerSet, health_api::Alert, swarm::Verdict},
 };
 use cluster_fetch::{ContentHost, ContentHosts};
 use cluster_runtime::{now, round};
 use parking_lot::Mutex;
-use std::collections::HashMap;
-use std::{sync::Arc, time::Duration};
+use std::{collections::HashMap, sync::Arc, time::Duration};
 
 /// Minimum interval between warnings about other peers' metrics.
 const WARN_EVERY: Duration = Duration::from_secs(60);

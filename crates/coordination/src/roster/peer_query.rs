@@ -3,7 +3,7 @@
 use crate::roster::{Roster, call_failed, inventory_query::InventoryQuery};
 use cluster_core::{
     PeerId,
-    ports::{PeerCalls, operator_api::AuditQuery, rpc::CallError},
+    ports::{PeerCalls, audit_api::AuditQuery, rpc::CallError},
 };
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 

@@ -21,7 +21,7 @@ use cluster_core::{
     },
 };
 use futures_util::{StreamExt, TryStreamExt, stream};
-use std::{collections::VecDeque, sync::Arc};
+use std::collections::VecDeque;
 
 /// Number of rows read at a time from the index of pins by peer.
 const PAGE: usize = 256;
@@ -65,7 +65,7 @@ impl Listing {
 
 impl ClusterStatus {
     /// Streams the merged statuses of all members, and of all other peers to which pins are allocated.
-    pub(super) fn list(self: &Arc<Self>, listing: Listing) -> Pages {
+    pub(super) fn list(&self, listing: Listing) -> Pages {
         let this = self.clone();
         let open = async move {
             let counters = this.pinset.read(|store| Ok(Counters::load(&*store.snapshot()?)?)).await?;
@@ -74,7 +74,7 @@ impl ClusterStatus {
         Box::pin(stream::once(open).try_flatten())
     }
 
-    fn list_with(self: &Arc<Self>, listing: &Listing, counters: &Counters) -> Pages {
+    fn list_with(&self, listing: &Listing, counters: &Counters) -> Pages {
         let (local, members) = (self.roster.local, self.roster.peers_to_call());
         let absent = counters.iter().filter_map(|(counter, _)| match counter {
             Counter::Peer(peer) if !self.roster.is_follower && !members.contains(&peer) => Some(peer),

@@ -19,9 +19,9 @@ use cluster_core::{
     planner::Progress,
     ports::{
         BoxStream, Datastore, IpfsConnector,
-        browse_api::{FoundStatuses, Totals},
         cluster_api::{ApiError, LocalPinStatus, PinStatusOnPeer},
         rpc::{Confirmation, Holdings},
+        status_api::{FoundStatuses, Totals},
     },
     tracker::{InFlight, confirmable},
 };

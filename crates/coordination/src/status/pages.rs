@@ -6,17 +6,16 @@ use cluster_core::{
     Pin, PinKey, StatusFilter, TrackerStatus,
     pinset::search::FoundPins,
     ports::{
-        browse_api::FoundStatuses,
         cluster_api::{ApiError, GlobalPinStatus, LocalPinStatus, Scope},
+        status_api::FoundStatuses,
     },
 };
 use futures_util::TryStreamExt;
-use std::sync::Arc;
 
 impl ClusterStatus {
     /// Reads a page of all peers' statuses.
     pub(crate) async fn page(
-        self: &Arc<Self>,
+        &self,
         statuses: StatusFilter,
         after: Option<PinKey>,
         limit: usize,

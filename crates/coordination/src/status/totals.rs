@@ -7,7 +7,7 @@ use cluster_core::{
         counters::{Counter, Counters},
         read,
     },
-    ports::{Datastore, browse_api::Totals, cluster_api::ApiError},
+    ports::{Datastore, cluster_api::ApiError, status_api::Totals},
     tracker::InFlight,
 };
 

@@ -4,8 +4,8 @@ use crate::{pinset_reader::PinsetReader, roster::Roster};
 use cluster_core::{
     PeerId,
     ports::{
-        Consensus, History,
-        cluster_api::ApiError,
+        Consensus, History, HistoryApi,
+        cluster_api::{Answer, ApiError},
         history::{HistoryReport, HoldUp, NamedPeer, Past, PeerHistory, PruneError, PruneOptions},
         rpc::CallError,
     },
@@ -43,10 +43,6 @@ impl HistoryPruner {
             what: "show or prune the history",
             cause: "this cluster uses Raft, which shortens its log by itself".to_owned(),
         })
-    }
-
-    pub(crate) async fn report(&self) -> Result<HistoryReport, ApiError> {
-        Ok(self.survey().await?.0)
     }
 
     /// Asks the other peers. Returns the report, and the writers.
@@ -97,41 +93,6 @@ impl HistoryPruner {
         }
     }
 
-    /// Prunes here, and tells the other peers. Returns the report from before.
-    pub(crate) async fn prune(&self, options: PruneOptions) -> Result<HistoryReport, ApiError> {
-        self.roster.check_may_write()?;
-        let refused = |cause| ApiError::Impossible { what: "prune the history", cause };
-        let (report, writers) = self.survey().await?;
-        let counts = |cause: HoldUp| !options.is_forced || cause == HoldUp::NeedsHistory;
-        let causes = report.held_up_by.iter().filter(|(_, cause)| counts(*cause)).take(NAMED);
-        let causes = Vec::from_iter(
-            causes.map(|((peer, _), cause)| format!("{} {}", self.describe(*peer), cause.explanation())),
-        );
-        if !causes.is_empty() {
-            return Err(refused(causes.join("; ")));
-        }
-        if options.is_dry_run || report.past.heads == 0 {
-            return Ok(report);
-        }
-        match self.history()?.prune(if options.is_forced { Vec::new() } else { writers }).await {
-            Ok(()) => {}
-            Err(PruneError::Store(error)) => return Err(error.into()),
-            Err(busy @ PruneError::Busy) => return Err(refused(busy.to_string())),
-            Err(PruneError::Behind(peer)) => {
-                let advice = "check that it trusts the peers that write, or prune with --force";
-                return Err(refused(format!(
-                    "{} lacks changes that this peer has: {advice}",
-                    self.describe(*peer)
-                )));
-            }
-        }
-        let Past { blocks, tombstones, .. } = report.past;
-        tracing::info!(target: "crdt", blocks, tombstones, "pruning the pinset's history");
-        // Being asked is what tells the others. One that is missed finds out within minutes.
-        self.survey().await?;
-        Ok(report)
-    }
-
     /// Runs the job that prunes once in `interval`, and warns of members that came too late for the whole history.
     pub async fn run(self: Arc<Self>, interval: Option<Duration>) {
         let Ok(history) = self.history() else { return };
@@ -176,5 +137,48 @@ impl HistoryPruner {
             );
         }
         *warned = late;
+    }
+}
+
+impl HistoryApi for HistoryPruner {
+    fn report(&self) -> Answer<'_, HistoryReport> {
+        Box::pin(async move { Ok(self.survey().await?.0) })
+    }
+
+    /// Prunes here, and tells the other peers.
+    fn prune(&self, options: PruneOptions) -> Answer<'_, HistoryReport> {
+        Box::pin(async move {
+            self.roster.check_may_write()?;
+            let refused = |cause| ApiError::Impossible { what: "prune the history", cause };
+            let (report, writers) = self.survey().await?;
+            let counts = |cause: HoldUp| !options.is_forced || cause == HoldUp::NeedsHistory;
+            let causes = report.held_up_by.iter().filter(|(_, cause)| counts(*cause)).take(NAMED);
+            let causes = Vec::from_iter(
+                causes.map(|((peer, _), cause)| format!("{} {}", self.describe(*peer), cause.explanation())),
+            );
+            if !causes.is_empty() {
+                return Err(refused(causes.join("; ")));
+            }
+            if options.is_dry_run || report.past.heads == 0 {
+                return Ok(report);
+            }
+            match self.history()?.prune(if options.is_forced { Vec::new() } else { writers }).await {
+                Ok(()) => {}
+                Err(PruneError::Store(error)) => return Err(error.into()),
+                Err(busy @ PruneError::Busy) => return Err(refused(busy.to_string())),
+                Err(PruneError::Behind(peer)) => {
+                    let advice = "check that it trusts the peers that write, or prune with --force";
+                    return Err(refused(format!(
+                        "{} lacks changes that this peer has: {advice}",
+                        self.describe(*peer)
+                    )));
+                }
+            }
+            let Past { blocks, tombstones, .. } = report.past;
+            tracing::info!(target: "crdt", blocks, tombstones, "pruning the pinset's history");
+            // Being asked is what tells the others. One that is missed finds out within minutes.
+            self.survey().await?;
+            Ok(report)
+        })
     }
 }

@@ -15,7 +15,7 @@ use crate::{
 };
 use cluster_core::{
     PeerId, go_duration,
-    ports::{Consensus, Network, rpc::CallError},
+    ports::{Consensus, ConsistencyApi, Network, rpc::CallError},
     touch::Touch,
 };
 use cluster_runtime::steady_now;

@@ -11,7 +11,7 @@ use anti_entropy::Exchanged;
 use cluster_core::{
     Keypair, PeerId, access,
     capability::Capability,
-    ports::{Consensus, Network, cluster_api::ApiError},
+    ports::{Consensus, ConsistencyApi, Network, cluster_api::ApiError},
     tables::{Audience, Rows, Table, Write, comparing::Scope, stored},
     trust::TrustSet,
 };

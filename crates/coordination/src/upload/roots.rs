@@ -30,7 +30,8 @@ impl UploadService {
         let mut new: Vec<PinKey> = Vec::new();
         for root in roots {
             let key = PinKey::from_cid(&root.0);
-            let before = self.claims.own_pin(request.by.owner(), key.clone()).await?.map(|(pin, _)| pin);
+            let before =
+                self.claims.pinset.requested_by(request.by.owner(), key.clone()).await?.map(|(pin, _)| pin);
             let pinned = self.pin_root(*root, uploaded, request, allocations, before.as_ref()).await;
             if let Err(error) = pinned {
                 for key in new {

@@ -3,7 +3,6 @@
 use cluster_core::{
     Cid, PinOptions, ReplicationFactors,
     ports::{
-        AddApi,
         add_api::{
             AddFormat, AddInputError, AddPiece, AddReport, AddRequest, AddedEntry, EntryAttributes,
             ImportChoices,
@@ -114,12 +113,12 @@ async fn an_upload_that_breaks_off_or_is_dropped_pins_nothing() {
     let cluster = FakeCluster::of(1);
     let broken = AddInputError::Broken("the client went away".to_owned());
     let pieces = long_file(2).into_iter().map(Ok).chain([Err(broken.clone())]);
-    let reports = cluster.peer.add(AddRequest::default(), stream::iter(pieces).boxed()).unwrap();
+    let reports = cluster.peer.api.uploads.add(AddRequest::default(), stream::iter(pieces).boxed()).unwrap();
     let reports: Vec<_> = reports.collect().await;
     assert!(matches!(&reports[..], [Err(ApiError::AddInput(error))] if *error == broken), "{reports:?}");
     let endless = stream::iter(long_file(2).into_iter().map(Ok)).chain(stream::pending());
     let request = AddRequest { progress: true, ..AddRequest::default() };
-    let mut reports = cluster.peer.add(request, endless.boxed()).unwrap();
+    let mut reports = cluster.peer.api.uploads.add(request, endless.boxed()).unwrap();
     assert!(matches!(reports.next().await, Some(Ok(AddReport::Read { bytes: 262_144, .. }))));
     drop(reports);
     // Paused time advances only when no task has work left.

@@ -1,6 +1,11 @@
 //! The interfaces to Kubo's file system, of which each owner has one on each peer with an embedded node (reference/files.md).
 
-use super::{BoxFuture, api_error::ApiError, content::ContentBlock, datastore::Durability};
+use super::{
+    BoxFuture,
+    cluster_api::{Answer, ApiError},
+    content::ContentBlock,
+    datastore::Durability,
+};
 use crate::{Cid, PeerId, UnixMillis, access::Caller, claims::Owner};
 
 /// A root of a file system that the cluster keeps.
@@ -45,27 +50,27 @@ pub struct FilesRequest {
 }
 
 /// The file systems of this peer, and the roots of all.
-pub trait FilesApi: Send + Sync {
+pub trait FilesApi: Send + Sync + 'static {
     /// Returns the present root; `None` if nothing was ever written.
-    fn root(&self, owner: Owner) -> BoxFuture<'_, Result<Option<Cid>, ApiError>>;
+    fn root(&self, owner: Owner) -> Answer<'_, Option<Cid>>;
 
     /// Begins a change of the caller's file system.
-    fn begin(&self, request: FilesRequest) -> BoxFuture<'_, Result<Box<dyn FilesChange>, ApiError>>;
+    fn begin(&self, request: FilesRequest) -> Answer<'_, Box<dyn FilesChange>>;
 
     /// Lists the roots of `owner`, or of all owners. Those of one file system come oldest first.
-    fn list(&self, owner: Option<Owner>) -> BoxFuture<'_, Result<Vec<ClaimedRoot>, ApiError>>;
+    fn list(&self, owner: Option<Owner>) -> Answer<'_, Vec<ClaimedRoot>>;
 
     /// Fetches a folder, adds its entries to the top folder, and returns the new root. Idempotent.
-    fn take(&self, owner: Owner, source: FilesSource) -> BoxFuture<'_, Result<Cid, ApiError>>;
+    fn take(&self, owner: Owner, source: FilesSource) -> Answer<'_, Cid>;
 
     /// Ends the claims of the file system on `peer`.
-    fn forget(&self, owner: Owner, peer: PeerId) -> BoxFuture<'_, Result<(), ApiError>>;
+    fn forget(&self, owner: Owner, peer: PeerId) -> Answer<'_, ()>;
 }
 
 /// A change of a file system. It has no effect unless it is committed.
 pub trait FilesChange: Send + Sync {
     /// Stores blocks, and protects them while the change lasts.
-    fn put(&mut self, blocks: Vec<ContentBlock>) -> BoxFuture<'_, Result<(), ApiError>>;
+    fn put(&mut self, blocks: Vec<ContentBlock>) -> Answer<'_, ()>;
 
     /// Returns the root, and keeps other changes from replacing it.
     fn lock(&mut self) -> BoxFuture<'_, Option<Cid>>;

@@ -1,5 +1,6 @@
 //! What hosts and volunteers learn about followers (reference/followers.md).
 
+use super::cluster_api::Answer;
 use crate::{PeerId, time::UnixMillis};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
@@ -85,4 +86,16 @@ pub struct FollowerHealth {
     pub share: Share,
     /// The bytes of content that it has sent to other peers since its start.
     pub served_bytes: u64,
+}
+
+/// Opens the cluster to followers, and reports on them.
+pub trait FollowerApi: Send + Sync + 'static {
+    /// Restricts trust, and makes the copies of followers extra.
+    fn open(&self) -> Answer<'_, Opened>;
+
+    /// Lists the followers, and what they cover.
+    fn report(&self) -> Answer<'_, FollowersReport>;
+
+    /// Says how this peer is doing as a follower.
+    fn health(&self) -> Answer<'_, FollowerHealth>;
 }

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, net::IpAddr, time::Duration};
 use super::{
     BoxFuture, BoxStream,
     add_api::{AddInputError, AddPiece, AddRequest},
-    api_error::ApiError,
+    cluster_api::{Answer, ApiError, Pages},
     long_cid::LongCid,
 };
 use crate::{
@@ -97,12 +97,10 @@ pub struct CertificateState {
     pub remedy: String,
 }
 
-type Answer<'a, T> = BoxFuture<'a, Result<T, ApiError>>;
-
 /// The operations. The APIs check the scopes. When a change returns, it is on disk, and the running peers have been told.
 pub trait NameApi: Send + Sync + 'static {
     /// Streams the names of `owner`, or of all.
-    fn list(&self, owner: Option<Owner>) -> BoxStream<'static, Result<Vec<NameReport>, ApiError>>;
+    fn list(&self, owner: Option<Owner>) -> Pages<NameReport>;
 
     /// Reports on one name.
     fn get(&self, name: NameRef) -> Answer<'_, NameReport>;

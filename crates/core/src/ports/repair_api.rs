@@ -1,6 +1,6 @@
 //! API operations on the copies of content: their health, drains, and rebalancing (reference/copies.md).
 
-use super::{BoxFuture, api_error::ApiError};
+use super::cluster_api::Answer;
 use crate::{Cid, PeerId, PinKey, pinset::search::FoundPins, planner::Census};
 use std::time::Duration;
 
@@ -145,25 +145,20 @@ pub enum Order {
 /// Reports on the copies of content, and directs the planner.
 pub trait RepairApi: Send + Sync + 'static {
     /// Counts the living copies. The cost follows the peers and the incomplete copies, not the pinset.
-    fn content_health(&self) -> BoxFuture<'_, Result<ContentHealth, ApiError>>;
+    fn content_health(&self) -> Answer<'_, ContentHealth>;
 
     /// Lists up to `limit` of the pins that a figure counts, in key order. A page may be empty although another follows.
-    fn counted_pins(
-        &self,
-        figure: Figure,
-        after: Option<PinKey>,
-        limit: usize,
-    ) -> BoxFuture<'_, Result<FoundPins, ApiError>>;
+    fn counted_pins(&self, figure: Figure, after: Option<PinKey>, limit: usize) -> Answer<'_, FoundPins>;
 
     /// Stores an order for the whole cluster. Repeating an order changes nothing.
     ///
     /// # Errors
-    /// [`ApiError::UnknownPeer`] or [`ApiError::Impossible`] if it cannot be carried out. Then nothing has changed.
-    fn order(&self, order: Order) -> BoxFuture<'_, Result<(), ApiError>>;
+    /// `UnknownPeer` or `Impossible` if it cannot be carried out. Then nothing has changed.
+    fn order(&self, order: Order) -> Answer<'_, ()>;
 
     /// Returns how far the drain of `peer` is.
-    fn drain(&self, peer: PeerId) -> BoxFuture<'_, Result<Drain, ApiError>>;
+    fn drain(&self, peer: PeerId) -> Answer<'_, Drain>;
 
     /// Works out what a rebalance would move, and moves nothing.
-    fn plan_rebalance(&self) -> BoxFuture<'_, Result<RebalancePlan, ApiError>>;
+    fn plan_rebalance(&self) -> Answer<'_, RebalancePlan>;
 }

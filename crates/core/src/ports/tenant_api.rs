@@ -1,8 +1,6 @@
 //! API operations for tenants: managing them, and what only their own view of the cluster has (reference/tenants.md).
 
-use super::{
-    BoxFuture, BoxStream, api_error::ApiError, pin_request::PinRequest, pin_status::GlobalPinStatus,
-};
+use super::cluster_api::{Answer, ApiError, ClusterApi, GlobalPinStatus, Pages, PinRequest};
 use crate::{
     Pin, PinKey,
     access::Caller,
@@ -34,6 +32,12 @@ pub type Edit = Box<dyn FnOnce(&mut Tenant) + Send>;
 
 /// Manages tenants. All running peers know of a change when it returns.
 pub trait TenantApi: Send + Sync + 'static {
+    /// Counts a request of `tenant`, and returns `whole` as the tenant sees it: with its pins, and no others.
+    ///
+    /// # Errors
+    /// If the tenant is suspended, or has used up its limit on requests. A request adds to that only if it `counts`.
+    fn admit(&self, whole: &ClusterApi, tenant: &Owner, counts: bool) -> Result<ClusterApi, ApiError>;
+
     /// Finds the tenant that has a name, or else the last one that had it. An ID stands for itself.
     ///
     /// # Errors
@@ -44,58 +48,53 @@ pub trait TenantApi: Send + Sync + 'static {
     fn label(&self, owner: &Owner) -> String;
 
     /// Returns for each key the tenants that keep it, each with its name for the pin.
-    fn owners(&self, keys: Vec<PinKey>) -> BoxFuture<'_, Result<Vec<Vec<OwnerAndName>>, ApiError>>;
+    fn owners(&self, keys: Vec<PinKey>) -> Answer<'_, Vec<Vec<OwnerAndName>>>;
 
     /// Lists the owners that have claims, but are not known as tenants.
-    fn orphans(&self) -> BoxFuture<'_, Result<Vec<Account>, ApiError>>;
+    fn orphans(&self) -> Answer<'_, Vec<Account>>;
 
     /// Makes a tenant without limits, and applies `edit`. With the ID of an orphan as its name, it gets that orphan's data.
-    fn create(&self, name: TenantName, edit: Edit) -> BoxFuture<'_, Result<Account, ApiError>>;
+    fn create(&self, name: TenantName, edit: Edit) -> Answer<'_, Account>;
 
     /// Changes a tenant.
-    fn edit(&self, owner: Owner, edit: Edit) -> BoxFuture<'_, Result<Account, ApiError>>;
+    fn edit(&self, owner: Owner, edit: Edit) -> Answer<'_, Account>;
 
     /// Removes a tenant and its tokens, or an orphan. If it has pins, that needs `force`; they are unpinned soon after.
-    fn remove(&self, owner: Owner, force: bool) -> BoxFuture<'_, Result<(), ApiError>>;
+    fn remove(&self, owner: Owner, force: bool) -> Answer<'_, ()>;
 
     /// Lists all tenants by name, or `only` one, which must exist.
-    fn accounts(&self, only: Option<Owner>) -> BoxFuture<'_, Result<Vec<Account>, ApiError>>;
+    fn accounts(&self, only: Option<Owner>) -> Answer<'_, Vec<Account>>;
 
     /// Streams the highest usage of each day from `first` to `last`, tenant by tenant. Removed tenants are included for the
     /// days on which they existed.
-    fn usage_by_day(
-        &self,
-        only: Option<Owner>,
-        first: Day,
-        last: Day,
-    ) -> BoxStream<'static, Result<Vec<UsedOnDay>, ApiError>>;
+    fn usage_by_day(&self, only: Option<Owner>, first: Day, last: Day) -> Pages<UsedOnDay>;
 
     /// Unpins a CID and ends all claims on it. Their owners see them as failed.
-    fn unpin_by_force(&self, key: PinKey, by: Caller) -> BoxFuture<'_, Result<Pin, ApiError>>;
+    fn unpin_by_force(&self, key: PinKey, by: Caller) -> Answer<'_, Pin>;
 }
 
 /// Bytes of a tenant's quota that a running upload has taken. Dropping this gives them back.
 pub trait Reservation: Send + Sync {
     /// Takes so many more bytes, or fails because the quota has no room for them.
-    fn grow(&mut self, bytes: u64) -> BoxFuture<'_, Result<(), ApiError>>;
+    fn grow(&mut self, bytes: u64) -> Answer<'_, ()>;
 }
 
 /// The claims of one tenant. Unlike its pins, there can be several on one CID.
 pub trait ClaimApi: Send + Sync + 'static {
     /// Streams the live and failed claims, newest first; only those on `keys`, unless there are none.
-    fn claims(&self, keys: Vec<PinKey>) -> BoxStream<'static, Result<Vec<Claim>, ApiError>>;
+    fn claims(&self, keys: Vec<PinKey>) -> Pages<Claim>;
 
     /// Makes a new claim, and then ends the one that it `replaces`. The quota need not have room for both.
-    fn claim(&self, pin: Pin, replaces: Option<Claim>, by: Caller) -> BoxFuture<'_, Result<Claim, ApiError>>;
+    fn claim(&self, pin: Pin, replaces: Option<Claim>, by: Caller) -> Answer<'_, Claim>;
 
     /// Pins `request`, and then unpins its `pin_update`, like [`ClaimApi::claim`].
-    fn update(&self, request: PinRequest) -> BoxFuture<'_, Result<(), ApiError>>;
+    fn update(&self, request: PinRequest) -> Answer<'_, ()>;
 
     /// Ends one claim.
-    fn release(&self, claim: Claim, by: Caller) -> BoxFuture<'_, Result<(), ApiError>>;
+    fn release(&self, claim: Claim, by: Caller) -> Answer<'_, ()>;
 
     /// Asks the peers for the status of each claim. Answers in the same order.
-    fn statuses(&self, claims: Vec<Claim>) -> BoxFuture<'_, Result<Vec<GlobalPinStatus>, ApiError>>;
+    fn statuses(&self, claims: Vec<Claim>) -> Answer<'_, Vec<GlobalPinStatus>>;
 
     /// Begins to count an upload that goes past the peer, straight to its IPFS daemon.
     fn reserve(&self) -> Box<dyn Reservation>;

@@ -268,7 +268,7 @@ impl Assembly {
         let https = self.https.as_ref();
         if let Some(api) = &config.pinsvcapi {
             let (settings, limits) = listen::server_config(api, base);
-            let bind = async |settings| cluster_pinsvc::bind(settings, self.peer.clone()).await;
+            let bind = async |settings| cluster_pinsvc::bind(settings, self.peer.api.clone()).await;
             let server = Https::bind_api(https, "pinsvcapi", settings, bind).await;
             let server = server.map_err(DaemonError::BindPinning)?.with_limits(limits);
             let server = server.with_metrics(metrics.clone());
@@ -280,7 +280,7 @@ impl Assembly {
             let bind = async |server| {
                 cluster_kubo_rpc::bind(
                     ProxyConfig { server, ..settings },
-                    self.peer.clone(),
+                    self.peer.api.clone(),
                     self.node_parts(prepared),
                 )
                 .await
@@ -311,7 +311,7 @@ impl Assembly {
         // Bind the REST API last: scripts wait for its port, and then assume that the other APIs are up too.
         if let Some(api) = &config.restapi {
             let (settings, limits) = listen::server_config(api, base);
-            let bind = async |settings| cluster_rest::bind(settings, self.peer.clone()).await;
+            let bind = async |settings| cluster_rest::bind(settings, self.peer.api.clone()).await;
             let server = Https::bind_api(https, "restapi", settings, bind).await?;
             let server = server.with_limits(limits).with_metrics(metrics);
             servers.rest = Some(Box::pin(listen::with_libp2p(server, api, tasks)).await?);

@@ -114,7 +114,11 @@ impl Assembly {
                 joins: !bootstrap.addresses.is_empty(),
             };
             jobs.run_until_stop("node pins", OnEnd::Nothing, pins.clone().job());
-            jobs.run_until_stop("node upkeep", OnEnd::Stop, upkeep_job::run(pins, self.peer.clone()));
+            jobs.run_until_stop(
+                "node upkeep",
+                OnEnd::Stop,
+                upkeep_job::run(pins, self.peer.api.statuses.clone()),
+            );
             jobs.run_until_stop("files", OnEnd::Stop, self.peer.files.clone().run());
         } else if let Some(delay) = config.ipfshttp.connect_swarms_delay {
             let swarms = IpfsPeering {
@@ -173,11 +177,17 @@ impl Assembly {
         }
         jobs.run_until_stop("planner", OnEnd::Stop, self.peer.repairs.clone().plan());
         if config.metrics.enable_stats {
-            let job =
-                content_metrics::run(self.registry.clone(), self.peer.clone(), config.monitor.check_interval);
+            let job = content_metrics::run(
+                self.registry.clone(),
+                self.peer.repairs.clone(),
+                config.monitor.check_interval,
+            );
             jobs.run_until_stop("content health", OnEnd::Nothing, job);
-            let job =
-                tenant_metrics::run(self.registry.clone(), self.peer.clone(), config.monitor.check_interval);
+            let job = tenant_metrics::run(
+                self.registry.clone(),
+                self.peer.api.clone(),
+                config.monitor.check_interval,
+            );
             jobs.run_until_stop("tenant usage", OnEnd::Nothing, job);
         }
     }

@@ -3,7 +3,7 @@
 use cluster_consensus::crdt::{WalkProgress, read_progress};
 use cluster_coordination::count;
 use cluster_core::{
-    ports::{Datastore, browse_api::Totals},
+    ports::{Datastore, status_api::Totals},
     tracker::InFlight,
 };
 use std::sync::Arc;

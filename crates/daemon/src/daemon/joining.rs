@@ -2,11 +2,7 @@
 
 use cluster_admin::BesideGo;
 use cluster_coordination::{Informers, Peer};
-use cluster_core::{
-    Multiaddr, Named, PeerId,
-    ports::{ClusterApi, cluster_api::Scope},
-    trust::Trust,
-};
+use cluster_core::{Multiaddr, Named, PeerId, ports::cluster_api::Scope, trust::Trust};
 use futures_util::StreamExt;
 use std::{path::PathBuf, sync::Arc, time::Duration};
 use tokio::sync::Notify;
@@ -91,6 +87,6 @@ pub(super) async fn join(
     }
     joined.notify_one();
     informers.publish_all_now();
-    let mut recovered = peer.recover_all(Scope::Local);
+    let mut recovered = peer.api.statuses.recover_all(Scope::Local);
     while recovered.next().await.is_some() {}
 }

@@ -4,7 +4,7 @@
 use cluster_coordination::{MetricsBoard, count};
 use cluster_core::{
     PeerId, TrackerStatus,
-    ports::{Datastore, browse_api::Totals},
+    ports::{Datastore, status_api::Totals},
     tracker::InFlight,
 };
 use prometheus::{

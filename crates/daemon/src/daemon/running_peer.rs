@@ -12,7 +12,7 @@ use super::{
 };
 use cluster_api_server::{ApiName, HttpServer};
 use cluster_config::{Config, Prepared};
-use cluster_core::ports::{ClusterApi, Datastore, Network};
+use cluster_core::ports::{Datastore, Network};
 use cluster_runtime::{OnEnd, Tasks, WorkerThread};
 use futures_util::{FutureExt, future::join_all};
 use std::{sync::Arc, time::Duration};
@@ -95,11 +95,6 @@ impl RunningPeer {
             threads.push(serve_visitors(servers.for_visitors, &serving)?);
         }
         Ok(Self { assembly, tasks, serving, threads, traces })
-    }
-
-    /// Returns a handle for calling the peer's API in-process.
-    pub fn api(&self) -> Arc<dyn ClusterApi> {
-        self.assembly.peer.clone()
     }
 
     /// Returns a handle to the peer's libp2p network.

@@ -23,13 +23,13 @@ const GAUGES: [(&str, &str, Read); 5] = [
 ];
 
 /// Runs the job.
-pub(super) async fn run(registry: Registry, peer: Arc<dyn ClusterApi>, interval: Duration) {
+pub(super) async fn run(registry: Registry, api: Arc<ClusterApi>, interval: Duration) {
     let register = |(name, help, read): (&str, &str, Read)| {
         let gauge = GaugeVec::new(Opts::new(format!("ipfscluster_tenant_{name}"), help), &["tenant"]).ok()?;
         registry.register(Box::new(gauge.clone())).ok().map(|()| (gauge, read, BTreeSet::new()))
     };
     let mut gauges = Vec::from_iter(GAUGES.into_iter().filter_map(register));
-    let Ok(tenants) = peer.tenants() else { return };
+    let Ok(tenants) = api.tenants() else { return };
     loop {
         let began = Instant::now();
         if let Ok(accounts) = round(tenants.accounts(None)).await {

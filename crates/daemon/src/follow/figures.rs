@@ -1,7 +1,7 @@
 //! Counters for a follower's sync progress.
 
 use cluster_consensus::crdt::WalkProgress;
-use cluster_core::{TrackerStatus, ports::browse_api::Totals};
+use cluster_core::{TrackerStatus, ports::status_api::Totals};
 use std::fmt;
 
 /// A follower's sync progress: counts of the CRDT blocks it has merged or is missing, and of its pins by status.

@@ -3,7 +3,7 @@
 use crate::node_pins::NodePins;
 use cluster_core::{
     Cid, PinKey,
-    ports::{BoxFuture, ClusterApi, cluster_api::Scope},
+    ports::{BoxFuture, StatusApi, cluster_api::Scope},
 };
 use cluster_runtime::{delay_after, round};
 use std::{
@@ -20,26 +20,26 @@ const LONGEST_DELAY: Duration = Duration::from_secs(10);
 const AFTER_FAILURE: Duration = Duration::from_secs(60);
 
 /// Runs the job that lets the node verify and count its blocks, and has the tracker fetch the pins that lost a block.
-pub fn run(pins: NodePins, peer: Arc<dyn ClusterApi>) -> BoxFuture<'static, ()> {
+pub fn run(pins: NodePins, statuses: Arc<dyn StatusApi>) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         // Pins that lost a block, and of which it is not known yet whether the pinset wants them.
         let mut broken = BTreeSet::new();
         loop {
-            let pause = round(upkeep(&pins, &*peer, &mut broken)).await;
+            let pause = round(upkeep(&pins, &*statuses, &mut broken)).await;
             _ = tokio::time::timeout(pause, pins.node.store.disks.shared.has_work.notified()).await;
         }
     })
 }
 
 /// Does one round, and returns the pause after it.
-async fn upkeep(pins: &NodePins, peer: &dyn ClusterApi, broken: &mut BTreeSet<Cid>) -> Duration {
+async fn upkeep(pins: &NodePins, statuses: &dyn StatusApi, broken: &mut BTreeSet<Cid>) -> Duration {
     let began = Instant::now();
     match pins.node.upkeep().await {
         Ok(newly_broken) => {
             for cid in newly_broken {
                 tracing::warn!(target: "node", %cid, "a pin has lost a block; fetching it again, unless its disk is awaited");
                 // If this fails, the tracker's regular check finds the pin.
-                _ = peer.recover(PinKey::from_cid(&cid), Scope::Local).await;
+                _ = statuses.recover(PinKey::from_cid(&cid), Scope::Local).await;
                 broken.insert(cid);
             }
             pins.abandon_unwanted(broken).await;

@@ -10,11 +10,7 @@ use cluster_core::{
     Cid, Pin, PinKey,
     access::Caller,
     claims::Owner,
-    ports::{
-        ClusterApi,
-        cluster_api::{ApiError, PinRequest},
-        consensus::Precondition,
-    },
+    ports::{cluster_api::PinRequest, consensus::Precondition},
 };
 use cluster_runtime::now;
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
@@ -96,10 +92,10 @@ async fn submit(world: &World, machine: &Machine, cid: Cid, owner: &Owner, act: 
     let answer = machine.command(async move |peer| {
         let api = api_for(peer, &by)?;
         match act {
-            Act::Pin | Act::PinThatExpires => api.pin(request(pin, by)).await.map(drop),
-            Act::Request => api.own_claims().ok_or(ApiError::NotPinned)?.claim(pin, None, by).await.map(drop),
-            Act::Unpin => api.unpin(key, Precondition::None, None, by).await.map(drop),
-            Act::Undo => api.operator()?.restore(key, by).await.map(drop),
+            Act::Pin | Act::PinThatExpires => api.pins.pin(request(pin, by)).await.map(drop),
+            Act::Request => api.own_claims()?.claim(pin, None, by).await.map(drop),
+            Act::Unpin => api.pins.unpin(key, Precondition::None, None, by).await.map(drop),
+            Act::Undo => api.restores()?.restore(key, by).await.map(drop),
         }
     });
     Some(outcome(world, answer.await))
@@ -156,8 +152,8 @@ async fn of_operator(world: &World, cid: Cid) -> Option<()> {
     (pin.options.name, pin.options.replication) = ("of the operator".to_owned(), some_factors(world)?);
     world.promises.lock().may_be_operators.extend((act == "pin").then_some(cid));
     let answer = machine.command(async move |peer| match act {
-        "pin" => peer.pin(request(pin, Caller::default())).await.map(drop),
-        "unpin" => peer.unpin(key, Precondition::None, None, Caller::default()).await.map(drop),
+        "pin" => peer.pins.pin(request(pin, Caller::default())).await.map(drop),
+        "unpin" => peer.pins.unpin(key, Precondition::None, None, Caller::default()).await.map(drop),
         _ => peer.tenants()?.unpin_by_force(key, Caller::default()).await.map(drop),
     });
     let outcome = outcome(world, answer.await);

@@ -12,11 +12,7 @@ use super::{
 };
 use crate::simulation::Trace;
 use anyhow::{Context, Result, bail};
-use cluster_core::{
-    Keypair,
-    ports::{BoxFuture, ClusterApi},
-    trust::Trust,
-};
+use cluster_core::{Keypair, ports::BoxFuture, trust::Trust};
 use cluster_runtime::spawn;
 use std::{future::ready, sync::Arc, time::Duration};
 use tokio::time::sleep;
@@ -99,7 +95,7 @@ async fn run(world: &Arc<World>) -> Result<()> {
         Machine::add(world, Keypair::ed25519_from_bytes(world.bytes::<32>())?, Trust::Everyone, false, None)?;
     sleep(Duration::from_secs(if world.setup.is_raft { 8 } else { 1 })).await;
     if world.setup.lists_trust {
-        founder.command(async |peer| peer.operator()?.invite(true).await).await.context("no answer")??;
+        founder.command(async |peer| peer.invitations()?.invite(true).await).await.context("no answer")??;
     }
     while world.members().iter().filter(|machine| !machine.is_follower).count() < 3
         && retiring::invite(world.clone()).await.is_some()

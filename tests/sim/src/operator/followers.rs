@@ -10,9 +10,9 @@ use super::{
 use crate::simulation::Trace;
 use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
-use cluster_core::Keypair;
 use cluster_core::{
-    ports::{add_api::AddRequest, cluster_api::ClusterApi, follower_api::CheckResult},
+    Keypair,
+    ports::{add_api::AddRequest, follower_api::CheckResult},
     trust::Trust,
 };
 use std::{collections::VecDeque, sync::Arc, time::Duration};
@@ -69,9 +69,7 @@ impl Crowd {
         let key = || Keypair::ed25519_from_bytes(world.bytes::<32>());
         let host = Machine::add(world, key()?, Trust::Everyone, false, None)?;
         sleep(Duration::from_secs(1)).await;
-        host.command(async |peer| peer.operator()?.open_to_followers().await)
-            .await
-            .context("no answer")??;
+        host.command(async |peer| peer.followers()?.open().await).await.context("no answer")??;
         let add = || {
             using::send(
                 world,
@@ -128,7 +126,7 @@ impl Crowd {
             copies += new.iter().filter(|cid| content.pins.contains(cid)).count();
         }
         let report =
-            host.command(async |peer| peer.operator()?.followers().await).await.context("no answer")??;
+            host.command(async |peer| peer.followers()?.report().await).await.context("no answer")??;
         let listed = report.followers.iter().filter(|(_, info)| info.is_online).count();
         // The network loses pings.
         ensure!((self.online * 9 / 10..=self.online).contains(&listed), "{listed} are listed as online");

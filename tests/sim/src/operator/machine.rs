@@ -5,14 +5,13 @@ use super::{
     model::{Content, Folder, Machine, Running, Stage, State, World},
 };
 use anyhow::Result;
-use cluster_coordination::Peer;
 use cluster_core::{
     Keypair, PeerId,
     pinset::{
         events, format,
         store_origin::{self, StoreOrigin},
     },
-    ports::Datastore,
+    ports::{ClusterApi, Datastore},
     tables::Change,
     trust::Trust,
 };
@@ -148,11 +147,11 @@ impl Machine {
     /// Gives the peer a command. Returns `None` if there is no answer.
     pub(super) async fn command<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
         &self,
-        command: impl FnOnce(Arc<Peer>) -> F,
+        command: impl FnOnce(Arc<ClusterApi>) -> F,
     ) -> Option<T> {
-        let answer = self
-            .running()
-            .map(|running| spawn_on(running.host, timeout(COMMAND_LIMIT, command(running.peer.clone()))))?;
+        let answer = self.running().map(|running| {
+            spawn_on(running.host, timeout(COMMAND_LIMIT, command(running.peer.api.clone())))
+        })?;
         answer.await.ok()?.ok()
     }
 }

@@ -10,7 +10,7 @@ use cluster_core::{
     access::Caller,
     claims::Owner,
     ports::{
-        BoxFuture, ClusterApi, RecordRouting,
+        BoxFuture, RecordRouting,
         add_api::{AddPiece, AddRequest, ImportChoices},
         content::SourceError,
         name_api::{NameEdit, NameRef, NewContent},

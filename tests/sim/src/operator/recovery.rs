@@ -16,7 +16,7 @@ use cluster_consensus::crdt::{CrdtBackend, Packing, UNDELIVERED_KEY};
 use cluster_core::{
     Cid, Pin, claims,
     pinset::{Input, Writer, format},
-    ports::{ClusterApi, Datastore, consensus::AppliedOn, datastore::Tree, history::PruneOptions},
+    ports::{Datastore, consensus::AppliedOn, datastore::Tree, history::PruneOptions},
 };
 use cluster_datastore::MemoryStore;
 use cluster_runtime::{now, random};
@@ -29,7 +29,7 @@ pub(super) async fn prune(world: Arc<World>) -> Option<()> {
 async fn prune_on(world: &World, machine: &Machine) -> Option<()> {
     let options =
         PruneOptions { is_dry_run: false, is_forced: !world.setup.has_snapshots && world.chance(30) };
-    let answer = machine.command(async move |peer| peer.operator()?.prune(options).await).await?;
+    let answer = machine.command(async move |peer| peer.history()?.prune(options).await).await?;
     world.note(
         if answer.is_ok() { "prunings" } else { "refused prunings" },
         format_args!("{machine}, {options:?}"),

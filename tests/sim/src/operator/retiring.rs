@@ -13,7 +13,7 @@ use cluster_coordination::{PeerQuery, PeerSettings};
 use cluster_core::{
     Keypair,
     invitation::Invitation,
-    ports::{ClusterApi, MembershipApi, RepairApi, cluster_api::Removal, repair_api::Order},
+    ports::{membership_api::Removal, repair_api::Order},
     tables::{Drains, Retired},
     trust::Trust,
 };
@@ -31,8 +31,9 @@ pub(super) async fn invite(world: Arc<World>) -> Option<()> {
     let (is_follower, key) =
         (world.setup.lists_trust && world.chance(20), Keypair::ed25519_from_bytes(world.bytes::<32>()).ok()?);
     let id = key.public().to_peer_id();
-    let init = inviter.command(async move |peer| {
-        let pass = Invitation::read(&peer.operator().ok()?.invite(is_follower).await.ok()?.word).ok()?.pass;
+    let peer = inviter.running()?.peer.clone();
+    let init = inviter.command(async move |api| {
+        let pass = Invitation::read(&api.invitations().ok()?.invite(is_follower).await.ok()?.word).ok()?.pass;
         let question =
             pass.map_or(PeerQuery::Settings, |pass| PeerQuery::Redeem { pass: *pass, peer: id.to_string() });
         question.ask::<PeerSettings>(id, &*peer).await.ok()
@@ -68,7 +69,7 @@ fn give_up(world: &Arc<World>, machine: Arc<Machine>) {
             if let Some(judge) = world.joined_writer().filter(|judge| judge.id != peer) {
                 let removal = Removal { forget: true, force: true };
                 if let Some(Ok(())) =
-                    judge.command(async move |api| api.remove_peer(peer, removal).await).await
+                    judge.command(async move |api| api.membership()?.remove_peer(peer, removal).await).await
                 {
                     break;
                 }
@@ -103,14 +104,15 @@ pub(super) async fn drain(world: Arc<World>) -> Option<()> {
 pub(super) async fn drain_of(world: Arc<World>, machine: Arc<Machine>) -> Option<()> {
     let first = world.writer().unwrap_or_else(|| machine.clone());
     let (peer, began) = (machine.id, Instant::now());
-    let begun = first.command(async move |api| api.order(Order::Drain(peer)).await).await;
+    let begun = first.command(async move |api| api.repairs()?.order(Order::Drain(peer)).await).await;
     world.note("drains", format_args!("{machine} on {first}: {begun:?}"));
     world.clone().meanwhile(async move {
         while matches!(begun, Some(Ok(()))) && began.elapsed() < PATIENCE && !world.promises.lock().is_closing
         {
             world.pause(0..3000).await;
             let (Some(judge), asked) = (world.writer(), Instant::now()) else { continue };
-            let Some(Ok(drain)) = judge.command(async move |api| api.drain(peer).await).await else {
+            let Some(Ok(drain)) = judge.command(async move |api| api.repairs()?.drain(peer).await).await
+            else {
                 continue;
             };
             world.say(format_args!("  {judge} on {machine}: {drain:?}"));
@@ -141,7 +143,9 @@ pub(super) async fn remove(world: Arc<World>) -> Option<()> {
         let (peer, asked, before) = (machine.id, Instant::now(), upsets());
         world.say(format_args!("{judge} is to remove {machine}"));
         let answer = judge
-            .command(async move |api| api.remove_peer(peer, Removal { forget: true, force: false }).await)
+            .command(async move |api| {
+                api.membership()?.remove_peer(peer, Removal { forget: true, force: false }).await
+            })
             .await;
         world.say(format_args!("  {judge} on the removal of {machine}: {answer:?}"));
         match answer {
@@ -176,7 +180,9 @@ pub(super) async fn remove_gone(world: Arc<World>) -> Option<()> {
     let machine = world.pick(world.all().into_iter().filter(|machine| machine.stage() == Stage::Gone))?;
     let (peer, judge) = (machine.id, world.joined_writer()?);
     let answer = judge
-        .command(async move |api| api.remove_peer(peer, Removal { forget: true, force: false }).await)
+        .command(async move |api| {
+            api.membership()?.remove_peer(peer, Removal { forget: true, force: false }).await
+        })
         .await;
     world.say(format_args!("{judge} removes the destroyed {machine}: {answer:?}"));
     answer?.ok()?;
@@ -227,7 +233,7 @@ pub(super) async fn finish_what_was_begun(world: &Arc<World>) -> Option<()> {
             other.start(world, None);
         }
         if other.is_member() && rows.has::<Drains>(&peer) {
-            machine.command(async move |api| api.order(Order::Undrain(peer)).await).await;
+            machine.command(async move |api| api.repairs()?.order(Order::Undrain(peer)).await).await;
         }
         let is_forgotten = world
             .members()

@@ -21,7 +21,7 @@ use cluster_core::{
         store_origin::{self, StoreOrigin},
     },
     ports::{
-        ClusterApi, Datastore,
+        Datastore,
         consensus::AppliedOn,
         datastore::{Durability, Row, Snapshot, Tree},
     },
@@ -35,7 +35,7 @@ use std::sync::Arc;
 pub(super) async fn complete_backup(machine: &Machine) -> Option<Option<Vec<u8>>> {
     let keys = BackupKeys { recipients: Vec::new(), cluster_secret: true };
     let download = machine.command(async |peer| {
-        let backup = peer.operator().ok()?.backup(keys).await.ok().filter(|backup| backup.is_complete)?;
+        let backup = peer.backups().ok()?.backup(keys).await.ok().filter(|backup| backup.is_complete)?;
         backup.file.try_concat().await.ok()
     });
     download.await

@@ -5,17 +5,16 @@ use super::{
     promises::{Blocks, Due, PinPromise, TokenPromise},
 };
 use bytes::Bytes;
-use cluster_coordination::Peer;
 use cluster_core::{
     Cid, Pin, PinKey, PinOptions, ReplicationFactors,
     access::{Caller, Rights, Scopes},
     pinset::read,
     ports::{
-        BoxStream, ClusterApi, Datastore, MembershipApi,
+        BoxStream, ClusterApi, Datastore,
         add_api::{AddPiece, AddReport, AddRequest, ImportChoices},
         cluster_api::{ApiError, PinRequest, Scope},
         consensus::{Precondition, SubmitError},
-        operator_api::TokenName,
+        token_api::TokenName,
     },
 };
 use cluster_runtime::now;
@@ -80,10 +79,10 @@ pub(super) fn dag_of(world: &World, cid: &Cid) -> Option<Vec<LongCid>> {
 }
 
 /// Returns the API as `by` sees it.
-pub(super) fn api_for(peer: Arc<Peer>, by: &Caller) -> Result<Arc<dyn ClusterApi>, ApiError> {
+pub(super) fn api_for(whole: Arc<ClusterApi>, by: &Caller) -> Result<Arc<ClusterApi>, ApiError> {
     match &by.tenant {
-        Some(tenant) => peer.admit(tenant, true),
-        None => Ok(peer),
+        Some(tenant) => whole.tenants()?.admit(&whole, tenant, true).map(Arc::new),
+        None => Ok(whole),
     }
 }
 
@@ -118,7 +117,8 @@ pub(super) async fn send_parts(
     let replication = request.pin.replication;
     let file = AddPiece::File { path: b"file".to_vec(), attributes: Default::default() };
     let pieces = stream::iter([file]).chain(parts.map(AddPiece::Bytes)).map(Ok).boxed();
-    let add = async |peer| api_for(peer, &request.by)?.add(request, pieces)?.try_collect::<Vec<_>>().await;
+    let add =
+        async |peer| api_for(peer, &request.by)?.uploads.add(request, pieces)?.try_collect::<Vec<_>>().await;
     let reports =
         machine.command(add).await?.inspect_err(|error| world.say(format_args!("  {error}"))).ok()?;
     let AddReport::Added(added) = reports.last()? else { return None };
@@ -146,7 +146,7 @@ async fn pin(
         replaces: None,
         by: Caller::default(),
     };
-    let answer = machine.command(async |peer| peer.pin(request).await).await;
+    let answer = machine.command(async |peer| peer.pins.pin(request).await).await;
     conclude(world, &cid, &outcome(world, answer), then);
 }
 
@@ -236,7 +236,7 @@ pub(super) async fn lift_expiry_of(world: &World, machine: &Machine, cid: Cid) -
 pub(super) async fn unpin_on(machine: &Machine, cid: Cid) -> Option<Result<Pin, ApiError>> {
     machine
         .command(async move |peer| {
-            peer.unpin(PinKey::from_cid(&cid), Precondition::None, None, Caller::default()).await
+            peer.pins.unpin(PinKey::from_cid(&cid), Precondition::None, None, Caller::default()).await
         })
         .await
 }
@@ -257,7 +257,7 @@ pub(super) async fn undo_unpin(world: Arc<World>) -> Option<()> {
     })?;
     world.note("restored pins", format_args!("{cid} on {machine}"));
     let answer = machine
-        .command(async move |peer| peer.operator()?.restore(PinKey::from_cid(&cid), Caller::default()).await)
+        .command(async move |peer| peer.restores()?.restore(PinKey::from_cid(&cid), Caller::default()).await)
         .await;
     // A peer that is behind may restore a version with an expiry.
     let expires = answer.iter().flatten().any(|pin| pin.options.expire_at.is_some());
@@ -280,7 +280,7 @@ pub(super) async fn collect_on(world: &World, machine: &Machine) -> Option<()> {
             .filter(|pin| pin.blocks != Blocks::Owed)
             .for_each(|pin| pin.blocks = Blocks::NotOwed);
     };
-    let collected = machine.command(async |peer| peer.collect_garbage(Scope::Local).await).await?;
+    let collected = machine.command(async |peer| peer.health()?.collect_garbage(Scope::Local).await).await?;
     lapse();
     world.note(
         if collected.is_ok_and(|all| all.iter().all(|one| one.error.is_empty())) {
@@ -297,8 +297,8 @@ pub(super) async fn create_token(world: Arc<World>) -> Option<()> {
     let (machine, name) = (world.writer()?, world.promises.lock().tokens.len().to_string());
     let word = machine
         .command(async |peer| {
-            peer.operator()?
-                .create_token(
+            peer.tokens()?
+                .create(
                     TokenName { tenant: None, name },
                     Rights { scopes: Scopes::ALL, publishes: None },
                     None,
@@ -319,7 +319,7 @@ pub(super) async fn revoke_token(world: Arc<World>) -> Option<()> {
     let (machine, place) = (world.writer()?, world.pick((0..live.len()).filter(|place| live[*place]))?);
     let answer = machine
         .command(async move |peer| {
-            peer.operator()?.revoke_token(TokenName { tenant: None, name: place.to_string() }).await
+            peer.tokens()?.revoke(TokenName { tenant: None, name: place.to_string() }).await
         })
         .await;
     world.note("revocations", format_args!("{place} on {machine}"));

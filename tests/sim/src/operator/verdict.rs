@@ -14,7 +14,7 @@ use cluster_core::{
     Cid, Pin, PinKey,
     pinset::{TrackedState, check, read},
     ports::{
-        ClusterApi, Datastore, RepairApi,
+        Datastore,
         datastore::{MAX_PAGE, Tree},
     },
     tables::Change,
@@ -161,7 +161,7 @@ pub(super) async fn ask_health_of(world: &World, machine: &Machine) -> Option<()
         Vec::from_iter(promises.pins.iter().filter(|(_, pin)| is_due(pin)).map(|(cid, _)| *cid))
     };
     let published = world.promises.lock().published.clone();
-    let health = machine.command(async |peer| peer.content_health().await).await?.ok()?;
+    let health = machine.command(async |peer| peer.repairs()?.content_health().await).await?.ok()?;
     // Publications go on meanwhile, and let older versions go.
     name_verdict::look(world).unwrap_or_else(|error| world.fail(format!("{error:#}")));
     let replaced = &published - &world.promises.lock().published;
@@ -211,7 +211,7 @@ pub(super) async fn judge(world: &World) -> Result<()> {
     for machine in &members {
         let running = machine.running().with_context(|| format!("a member does not run: {machine}"))?;
         for (name, token) in world.promises.lock().tokens.iter().enumerate() {
-            match (token.due, running.peer.operator()?.caller_of(&token.word)) {
+            match (token.due, running.peer.api.tokens()?.caller_of(&token.word)) {
                 (_, Some(_)) if machine.is_follower => {
                     bail!("a token works on a follower: {name} on {machine}")
                 }
@@ -232,7 +232,8 @@ pub(super) async fn judge(world: &World) -> Result<()> {
     claim_verdict::judge(world)?;
     name_verdict::judge(world)?;
     let judge = world.writer().context("no writer runs")?;
-    let health = judge.command(async |peer| peer.content_health().await).await.context("no answer")??;
+    let health =
+        judge.command(async |peer| peer.repairs()?.content_health().await).await.context("no answer")??;
     // An add without an answer may have left a pin of which nothing was promised.
     let unpromised =
         pins_of(&judge)?.iter().filter(|pin| !world.promises.lock().pins.contains_key(&pin.cid)).count()

@@ -8,9 +8,9 @@ use cluster_core::{
     pinset::search::{FoundPins, PinSearch, SearchOrder},
     ports::{
         BoxFuture, BoxStream,
-        browse_api::Totals,
         cluster_api::{ApiError, GlobalPinStatus, PinRequest, PinStatusOnPeer, Scope},
         consensus::Etag,
+        status_api::Totals,
     },
 };
 use futures_util::{StreamExt, stream};

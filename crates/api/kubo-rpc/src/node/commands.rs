@@ -1,8 +1,7 @@
 //! The calls that the node answers, and the options of Kubo that they refuse. A test holds the manual's table to both.
 
-use super::describe;
 use super::{
-    block, dag, dag_import,
+    block, dag, dag_import, describe,
     error::CallError,
     file_system::{changing, reading, writing},
     files, keys, listing, names, network, old_clients,
@@ -140,5 +139,5 @@ fn check_options(command: &'static str, Request { arguments, .. }: &Request) -> 
 }
 
 async fn repo_stat(Request { service, head, .. }: Request) -> Result<Output, CallError> {
-    Ok(Output::Whole(repo::stat(&service, &*service.cluster, &head).await))
+    Ok(Output::Whole(repo::stat(&service, &service.cluster, &head).await))
 }

@@ -53,7 +53,7 @@ pub(super) async fn import(mut request: Request) -> Result<Output, CallError> {
         }));
     }
     if pins_roots {
-        request.service.cluster.send_batch().await;
+        request.service.cluster.pins.send_batch().await;
     }
     if let Some(wait) = ProvideWait::of(&request.service, &request.arguments) {
         wait.until_found(Vec::from_iter(provided)).await?;
@@ -100,6 +100,9 @@ async fn pin_if_complete(
             walk.follow(&cid, &request.block(&cid).await?)?;
         }
     }
-    cluster_for(&request.head, &request.service.cluster).pin(pins::of(template, as_root(&root)?)).await?;
+    cluster_for(&request.head, &request.service.cluster)
+        .pins
+        .pin(pins::of(template, as_root(&root)?))
+        .await?;
     Ok(())
 }

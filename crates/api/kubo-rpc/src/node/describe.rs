@@ -53,15 +53,15 @@ pub(super) fn config(request: &Request) -> Result<Output, CallError> {
 
 /// Fails while the pinset is not readable, or the node's folder is not.
 pub(super) async fn healthy(Request { service, .. }: Request) -> Result<Output, CallError> {
-    service.cluster.check_readable().await?;
-    service.cluster.id().await.ipfs.map_err(std::io::Error::other)?;
+    service.cluster.consistency.check_readable().await?;
+    service.cluster.peers.id().await.ipfs.map_err(std::io::Error::other)?;
     Ok(Output::object(&"ok"))
 }
 
 pub(super) async fn system(Request { service, node, head, .. }: Request) -> Result<Output, CallError> {
     // A tenant learns nothing about the machine.
     let (is_operator, folder) = (caller(&head).tenant.is_none(), node.parts.folder.clone());
-    let (own, [arch, os]) = (service.cluster.id().await, platform());
+    let (own, [arch, os]) = (service.cluster.peers.id().await, platform());
     let mut ips = Vec::from_iter(
         own.addresses
             .iter()

@@ -45,7 +45,7 @@ impl IndirectPins {
     pub(crate) fn new(mut request: Box<Request>) -> Box<Self> {
         request.go_offline();
         request.ignore_denylists();
-        let pages = cluster_for(&request.head, &request.service.cluster).requested_pins();
+        let pages = cluster_for(&request.head, &request.service.cluster).pinset.requested_pins();
         let recursive = pages.err_into::<CallError>().map_ok(|page| {
             stream::iter(page.into_iter().filter(|pin| pin.depth != PinDepth::DIRECT).map(|pin| Ok(pin.cid)))
         });
@@ -88,7 +88,11 @@ impl IndirectPins {
         let (api, Some(cid)) = (cluster_for(&request.head, &request.service.cluster), shorten(cid)) else {
             return Ok(false);
         };
-        Ok(api.requested_pin(PinKey::from_cid(&cid)).await?.is_some_and(|pin| pin.depth != PinDepth::DIRECT))
+        Ok(api
+            .pinset
+            .requested_pin(PinKey::from_cid(&cid))
+            .await?
+            .is_some_and(|pin| pin.depth != PinDepth::DIRECT))
     }
 
     /// Streams what `write` makes of each block that has no recursive pin of its own.

@@ -20,7 +20,7 @@ use futures_util::TryStreamExt;
 pub(super) const SELF: &str = "self";
 
 pub(super) struct Keyring<'a> {
-    cluster: &'a dyn ClusterApi,
+    cluster: &'a ClusterApi,
     pub(super) names: &'a dyn NameApi,
     pub(super) by: Caller,
     owner: Owner,
@@ -29,7 +29,12 @@ pub(super) struct Keyring<'a> {
 impl<'a> Keyring<'a> {
     pub(super) fn of(request: &'a Request) -> Result<Self, CallError> {
         let (cluster, by) = (&*request.service.cluster, caller(&request.head));
-        Ok(Self { cluster, names: cluster.names()?, owner: by.tenant.clone().unwrap_or(Owner::Operator), by })
+        Ok(Self {
+            cluster,
+            names: &**cluster.names()?,
+            owner: by.tenant.clone().unwrap_or(Owner::Operator),
+            by,
+        })
     }
 
     /// Checks that the caller has all `needed` scopes.
@@ -64,7 +69,7 @@ impl<'a> Keyring<'a> {
     }
 
     pub(super) fn audit(&self, action: String) -> Result<(), CallError> {
-        self.cluster.operator()?.record(&self.by, action);
+        self.cluster.audit()?.record(&self.by, action);
         Ok(())
     }
 }

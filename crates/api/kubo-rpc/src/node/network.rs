@@ -24,7 +24,7 @@ const INBOUND: u8 = 1;
 const OUTBOUND: u8 = 2;
 
 pub(super) async fn id(Request { service, node, arguments, .. }: Request) -> Result<Output, CallError> {
-    let own = service.cluster.id().await;
+    let own = service.cluster.peers.id().await;
     let IpfsId { id, mut addresses } = own.ipfs.map_err(std::io::Error::other)?;
     // To clients, a node without an address is offline. A private one has the ID and the addresses of its peer.
     if id == own.id {
@@ -117,7 +117,13 @@ pub(super) fn bandwidth(request: Request) -> Result<Output, CallError> {
 
 /// Content travels on the cluster's network too, so both count.
 fn traffic(Request { service, node, .. }: &Request) -> Bandwidth {
-    let of_cluster = service.cluster.traffic().into_iter().map(|(_, traffic)| traffic);
+    let of_cluster = service
+        .cluster
+        .optional
+        .health
+        .iter()
+        .flat_map(|health| health.traffic())
+        .map(|(_, traffic)| traffic);
     of_cluster.chain(node.swarm().map(|swarm| swarm.traffic())).fold(Bandwidth::default(), |sum, part| {
         Bandwidth {
             total_in: sum.total_in + part.received,

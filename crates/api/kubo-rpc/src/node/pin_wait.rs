@@ -33,17 +33,17 @@ const MAX_IDLE: Duration = Duration::from_secs(10);
 /// Makes a pin, and waits for it if the call or the configuration asks for that.
 pub(crate) async fn pin(
     service: &Arc<Service>,
-    api: &dyn ClusterApi,
+    api: &ClusterApi,
     head: &Parts,
     new: PinRequest,
 ) -> Result<(), ProxyError> {
-    around(service, api, head, &new.pin.clone(), async { Ok(api.pin(new).await.map(drop)?) }).await
+    around(service, api, head, &new.pin.clone(), async { Ok(api.pins.pin(new).await.map(drop)?) }).await
 }
 
 /// Like [`pin`], for any `change` that makes `pin`.
 pub(crate) async fn around(
     service: &Arc<Service>,
-    api: &dyn ClusterApi,
+    api: &ClusterApi,
     head: &Parts,
     pin: &Pin,
     change: impl Future<Output = Result<(), ProxyError>>,
@@ -57,7 +57,8 @@ pub(crate) async fn around(
         return change.await;
     };
     // Until the holder of a direct pin hears of the change, it still reports "pinned".
-    let was_direct = api.allocation(pin.key()).await.is_ok_and(|(old, _)| old.depth == PinDepth::DIRECT);
+    let was_direct =
+        api.pinset.allocation(pin.key()).await.is_ok_and(|(old, _)| old.depth == PinDepth::DIRECT);
     let bytes = if was_direct || request.is_offline() { usize::MAX } else { READ_FIRST };
     // First, because a failed call cannot take its pin back: another caller may rely on it by then.
     while request.is_offline() || pin.options.origins.is_empty() {
@@ -113,10 +114,10 @@ pub(super) async fn read(request: &mut Request, pin: &Pin, limit: usize) -> Resu
     Ok(())
 }
 
-async fn until_pinned(api: &dyn ClusterApi, pin: &Pin, has_limit: bool) -> Result<(), ProxyError> {
+async fn until_pinned(api: &ClusterApi, pin: &Pin, has_limit: bool) -> Result<(), ProxyError> {
     let (began, mut worked, mut scope) = (Instant::now(), Instant::now(), Scope::Local);
     loop {
-        let peers = api.status(pin.key(), scope).await?.peers;
+        let peers = api.statuses.status(pin.key(), scope).await?.peers;
         let any = |status| peers.iter().any(|peer| peer.status == status);
         if any(TrackerStatus::Pinned) {
             return Ok(());

@@ -1,11 +1,11 @@
 //! `block/put` and `dag/put`: each file of the request becomes a block.
 
-use super::pin_wait;
 use super::{
     error::CallError,
     multicodec,
     output::Output,
     path::as_root,
+    pin_wait,
     request::Request,
     storing::{MAX_ROOTS, store},
 };
@@ -115,11 +115,11 @@ async fn put(request: &Request, recipe: Recipe) -> Result<Vec<(LongCid, usize)>,
     .await?;
     let api = cluster_for(&request.head, &request.service.cluster);
     let pinned = stream::iter(roots)
-        .map(|root| pin_wait::pin(&request.service, &*api, &request.head, pins::of(&template, root)))
+        .map(|root| pin_wait::pin(&request.service, &api, &request.head, pins::of(&template, root)))
         .buffered(pins::MAX_CONCURRENT);
     pinned.map_ok(drop).try_collect::<()>().await?;
     if is_pinned {
-        request.service.cluster.send_batch().await;
+        request.service.cluster.pins.send_batch().await;
     }
     Ok(stored)
 }

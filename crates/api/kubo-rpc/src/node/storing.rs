@@ -57,7 +57,8 @@ where
     let form = Multipart::of(&head.headers).map_err(ProxyError::from)?;
     let silence = BodyTimeout::of(&head.extensions).max(SILENCE_LIMIT);
     let pieces = pieces(request.take_body(), form, silence, KeptAttributes::default()).peekable();
-    let reservation = cluster_for(head, &service.cluster).own_claims().map(|claims| claims.reserve());
+    let reservation =
+        cluster_for(head, &service.cluster).optional.own_claims.as_deref().map(|claims| claims.reserve());
     let (node, mut messages) = mpsc::channel(BLOCKS_AHEAD);
     let stored = async {
         let (local, messages) =

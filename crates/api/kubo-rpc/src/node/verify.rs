@@ -22,9 +22,9 @@ pub(super) fn verify(request: Request) -> Result<Output, CallError> {
     }
     Ok(Output::Lines(produced(|sink| async move {
         let service = &request.service;
-        service.cluster.check_readable().await?;
+        service.cluster.consistency.check_readable().await?;
         // Not the node's own list, which leaves out the pins that it knows to be broken.
-        let mut pages = service.cluster.allocations(PinKindFilter::parse("pin").0);
+        let mut pages = service.cluster.pinset.allocations(PinKindFilter::parse("pin").0);
         while let Some(mut pins) = pages.try_next().await? {
             pins.retain(|pin| {
                 pin.depth != PinDepth::DIRECT

@@ -1,9 +1,11 @@
 //! Parses the query parameters that filter and sort pin listings. Go IPFS Cluster ignores these parameters.
 
-use crate::errors::{RestError, bad_request};
-use cluster_api_server::query::Query;
+use crate::{
+    errors::{RestError, bad_request},
+    tenants::TenantMeant,
+};
+use cluster_api_server::{admission::auth::caller, query::Query};
 use cluster_api_types::Timestamp;
-use cluster_core::ports::cluster_api::ClusterApi;
 use cluster_core::{
     PinKindFilter, UnixMillis,
     pinset::search::{PinSearch, SearchOrder},
@@ -53,11 +55,11 @@ pub(crate) fn search(query: &Query<'_>, kinds: PinKindFilter) -> Result<PinSearc
 
 /// Like [`search`], with the parameter `tenant`. A tenant's own view needs none.
 pub(crate) fn of_request(
-    api: &dyn ClusterApi,
+    TenantMeant(tenant): TenantMeant,
     head: &Parts,
     kinds: PinKindFilter,
 ) -> Result<PinSearch, RestError> {
-    let tenant = crate::tenants::tenant_meant(api, head)?.filter(|_| api.own_claims().is_none());
+    let tenant = tenant.filter(|_| caller(head).tenant.is_none());
     Ok(PinSearch { tenant, ..search(&Query::parse(head.uri.query()), kinds).map_err(bad_request)? })
 }
 

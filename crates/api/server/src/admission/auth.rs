@@ -9,7 +9,7 @@ use crate::{
 use cluster_core::{
     access::{Caller, TOKEN_PREFIX},
     claims::Owner,
-    ports::{ClusterApi, OperatorApi},
+    ports::{ClusterApi, TokenApi},
 };
 use futures_util::future::{BoxFuture, OptionFuture};
 use http::{HeaderMap, HeaderValue, Method, StatusCode, header, request::Parts};
@@ -36,21 +36,21 @@ pub fn caller(head: &Parts) -> Caller {
 
 /// Is among the extensions of a tenant's request.
 #[derive(Clone)]
-struct TenantView(Arc<dyn ClusterApi>);
+struct TenantView(Arc<ClusterApi>);
 
 /// Returns the cluster as the sender of a request sees it. `whole` is the operator's view.
-pub fn cluster_for(head: &Parts, whole: &Arc<dyn ClusterApi>) -> Arc<dyn ClusterApi> {
+pub fn cluster_for(head: &Parts, whole: &Arc<ClusterApi>) -> Arc<ClusterApi> {
     head.extensions.get().map_or(whole, |TenantView(view)| view).clone()
 }
 
 /// Is among the extensions of a request with a token of the cluster. A response without an end asks it again and again.
 #[derive(Clone)]
-pub struct CheckedToken(Arc<dyn ClusterApi>, Arc<str>);
+pub struct CheckedToken(Arc<dyn TokenApi>, Arc<str>);
 
 impl CheckedToken {
     /// Returns `false` once the token is revoked or has expired.
     pub fn still_works(&self) -> bool {
-        self.0.operator().is_ok_and(|operator| operator.caller_of(&self.1).is_some())
+        self.0.caller_of(&self.1).is_some()
     }
 }
 
@@ -59,13 +59,13 @@ pub struct Logins {
     /// The users, if the API has any.
     pub credentials: Option<Credentials>,
     /// Verifies tokens.
-    pub cluster: Option<Arc<dyn ClusterApi>>,
+    pub cluster: Option<Arc<ClusterApi>>,
 }
 
 impl Logins {
     /// Returns what must be awaited before [`Logins::log_in`]: a follower asks a trusted peer about the token.
     pub fn look_up(&self, headers: &HeaderMap) -> OptionFuture<BoxFuture<'static, ()>> {
-        cluster_token(headers).and_then(|token| self.operator()?.look_up_token(&token)).into()
+        cluster_token(headers).and_then(|token| self.tokens()?.look_up(&token)).into()
     }
 
     /// Finds out who has sent a request, and adds that to its extensions. The error is the response that refuses it.
@@ -80,9 +80,9 @@ impl Logins {
                 // The proxy would pass it on to Kubo.
                 head.headers.remove(header::AUTHORIZATION);
                 let message = "unauthorized: the token is unknown, revoked or expired";
-                let known = self.operator().and_then(|operator| operator.caller_of(&token));
-                if let Some(cluster) = &self.cluster {
-                    head.extensions.insert(CheckedToken(cluster.clone(), token.into()));
+                let known = self.tokens().and_then(|tokens| tokens.caller_of(&token));
+                if let Some(tokens) = self.tokens() {
+                    head.extensions.insert(CheckedToken(tokens.clone(), token.into()));
                 }
                 known.ok_or_else(|| refuse(error(StatusCode::UNAUTHORIZED, message), &[BAD_TOKEN]))?
             }
@@ -96,9 +96,10 @@ impl Logins {
         };
         if let Some((tenant, cluster)) = by.tenant.as_ref().zip(self.cluster.as_ref()) {
             // An upload cannot be sent again, so clients ask for the version until there is room for it.
-            let view = cluster.clone().admit(tenant, head.uri.path() != "/version");
+            let view =
+                cluster.tenants().and_then(|all| all.admit(cluster, tenant, head.uri.path() != "/version"));
             let view = view.map_err(|refusal| error_status::refusal(&refusal, error))?;
-            head.extensions.insert(TenantView(view));
+            head.extensions.insert(TenantView(view.into()));
         }
         if self.credentials.is_some() {
             head.extensions.insert(HasPassword);
@@ -124,13 +125,13 @@ impl Logins {
 
     /// Writes a request to the audit log.
     pub fn record(&self, by: &Caller, request: String) {
-        if let Some(operator) = self.operator() {
-            operator.record(by, request);
+        if let Some(audit) = self.cluster.as_ref().and_then(|cluster| cluster.audit().ok()) {
+            audit.record(by, request);
         }
     }
 
-    fn operator(&self) -> Option<&dyn OperatorApi> {
-        self.cluster.as_ref()?.operator().ok()
+    fn tokens(&self) -> Option<&Arc<dyn TokenApi>> {
+        self.cluster.as_ref()?.tokens().ok()
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::{
-    admission::{self, Admission},
+    admission::{Admission, ForTenants::Refused, Permission},
     config,
     credentials::Credentials,
     reply,
@@ -34,8 +34,8 @@ async fn an_api_needs_only_its_routes_and_its_form_of_errors() {
         cors: config::CorsRules::default(),
     };
     let table = vec![
-        get("/echo/{name}", admission::Permission::READ, async || "nothing"),
-        post("/echo/{name}", admission::Permission::PIN, async |body: String| body).body(BodyUse::Whole),
+        get("/echo/{name}", Permission::READ, Refused, async || "nothing"),
+        post("/echo/{name}", Permission::PIN, Refused, async |body: String| body).body(BodyUse::Whole),
     ];
     let router = routes::router(table, (), Admission::new(&config, ApiName::Rest, error, None));
     let server = HttpServer::bind(ApiName::Rest, router, config).await.unwrap();

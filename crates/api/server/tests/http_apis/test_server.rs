@@ -61,7 +61,7 @@ impl TestServer {
 
     pub(crate) async fn with(config: ServerConfig, limits: ConnectionLimits) -> Self {
         let api = Arc::new(FakeApi::default());
-        let server = cluster_rest::bind(config, api.clone()).await.unwrap().with_limits(limits);
+        let server = cluster_rest::bind(config, api.ports()).await.unwrap().with_limits(limits);
         Self::serve(server, api)
     }
 

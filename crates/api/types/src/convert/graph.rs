@@ -1,7 +1,7 @@
 //! Converts the connection graph to JSON structs.
 
 use crate::{ConnectGraph, PeerText, TextCache};
-use cluster_core::{PeerId, ports::cluster_api::ConnectGraph as CoreGraph};
+use cluster_core::{PeerId, ports::health_api::ConnectGraph as CoreGraph};
 use std::collections::BTreeMap;
 
 /// Empty maps and lists become `{}` and `[]`, never `null`.

@@ -1,7 +1,7 @@
 //! Converts metrics and alerts to JSON structs.
 
 use crate::{Alert, Metric, PeerText, Timestamp};
-use cluster_core::{Metric as CoreMetric, ports::cluster_api::Alert as CoreAlert};
+use cluster_core::{Metric as CoreMetric, ports::health_api::Alert as CoreAlert};
 
 impl From<&CoreMetric> for Metric {
     fn from(metric: &CoreMetric) -> Self {

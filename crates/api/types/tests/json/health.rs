@@ -7,7 +7,8 @@ use cluster_core::{
     Metric as CoreMetric, PeerId, UnixMillis,
     metric::UnixNanos,
     ports::{
-        cluster_api::{Alert as CoreAlert, ConnectGraph as CoreGraph, RepoGc as CoreRepoGc},
+        cluster_api::RepoGc as CoreRepoGc,
+        health_api::{Alert as CoreAlert, ConnectGraph as CoreGraph},
         ipfs_connector::GcItem,
     },
 };

@@ -11,6 +11,7 @@ use cluster_core::{
     PeerId, Pin, PinKind, PinKindFilter, TrackerStatus,
     pinset::tracker_row::INCOMPLETE,
     ports::{
+        PinsetApi,
         cluster_api::{ApiError, GlobalPinStatus, PinStatusOnPeer},
         consensus::SubmitError,
         ipfs_connector::says_not_fetched,
@@ -30,7 +31,7 @@ fn could_not_fetch(status: &PinStatusOnPeer) -> bool {
 
 impl Decommission {
     pub(super) async fn count_pins(&self, leaving: Leaving, risk: &mut Risk) -> Result<(), Stop> {
-        let mut pages = self.pinset.pins(PinKindFilter::ALL);
+        let mut pages = self.pinset.allocations(PinKindFilter::ALL);
         while let Some(mut page) = pages.try_next().await? {
             page.retain(|pin| pin.kind != PinKind::Meta);
             let confirmations = self.keep_unconfirmed(&mut page, leaving).await;

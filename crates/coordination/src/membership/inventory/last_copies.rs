@@ -8,7 +8,7 @@ use cluster_core::{
     pinset::{
         TrackedState, TrackerInput, TrackerOutcome, holder_sets::HolderSet, mutation::peer_prefix, read,
     },
-    ports::{cluster_api::ApiError, ipfs_connector::IpfsPinRequest, operator_api::Presence},
+    ports::{cluster_api::ApiError, ipfs_connector::IpfsPinRequest, restore_api::Presence},
 };
 use futures_util::{StreamExt, TryStreamExt, stream};
 use std::{collections::BTreeSet, sync::Arc};

@@ -1,7 +1,7 @@
 //! Looks whether all blocks below a root are on this peer. It reads only those with links.
 
 use super::{Inventory, LOOKS_AT_ONCE, Root};
-use cluster_core::ports::{ipfs_connector::IpfsError, operator_api::Presence};
+use cluster_core::ports::{ipfs_connector::IpfsError, restore_api::Presence};
 use cluster_fetch::walk_of;
 use cluster_unixfs::cid_format::lengthen;
 use futures_util::{StreamExt, TryStreamExt, stream};

@@ -87,8 +87,11 @@ impl ClaimService {
             let mut claim = Claim { size, uploaded, ..self.draft(owner, pin.clone()) };
             if let Err(refusal) = self.check_options(owner, &pin.options) {
                 // A pin from before its limit was lowered can still be edited.
-                let kept =
-                    self.own_pin(owner.clone(), key.clone()).await?.map(|(own, _)| own.options.replication);
+                let kept = self
+                    .pinset
+                    .requested_by(owner.clone(), key.clone())
+                    .await?
+                    .map(|(own, _)| own.options.replication);
                 let is_same =
                     |kept: &_| *kept == pin.options.replication && pin.options.user_allocations.is_empty();
                 claim.pin.options.replication = kept.filter(is_same).ok_or(refusal)?;

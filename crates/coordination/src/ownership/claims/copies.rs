@@ -4,7 +4,10 @@ use super::ClaimService;
 use cluster_core::{
     Cid, ErrorKind, PeerId, Pin, PinKey, TrackerStatus,
     claims::{ClaimId, Owner},
-    ports::cluster_api::{ApiError, Scope},
+    ports::{
+        StatusApi,
+        cluster_api::{ApiError, Scope},
+    },
 };
 
 /// How far the holders are with a claim.
@@ -30,7 +33,7 @@ impl ClaimService {
             return Ok(Copies::Refused(cause.to_owned()));
         }
         let (key, needed) = (claim.pin.key(), claim.pin.options.replication.needed());
-        let status = Box::pin(self.status.status(key.clone(), Scope::Cluster)).await?;
+        let status = self.status.status(key.clone(), Scope::Cluster).await?;
         let (mut pinned, mut working, mut cause) = (Vec::new(), 0, "too few of its holders run".to_owned());
         // Anybody may follow a pin that is on every peer. Only the word of a peer that was chosen, or is trusted, counts.
         let counts = |peer: &PeerId| {

@@ -15,10 +15,10 @@ use cluster_core::{
     pinset::{ChangeKind, TrackedState, TrackerRow, read},
     ports::{
         BoxFuture,
-        browse_api::{EventPage, EventStart},
         cluster_api::ApiError,
         consensus::Etag,
         datastore::{Snapshot, StoreError},
+        pinset_api::{EventPage, EventStart},
     },
     tables::{Tenants, stored},
     tenant::Day,

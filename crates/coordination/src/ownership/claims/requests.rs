@@ -8,6 +8,7 @@ use cluster_core::{
     claims::{Action, Admission, Claim, Owner, Rules},
     pinset::removed,
     ports::{
+        ConsistencyApi,
         cluster_api::{ApiError, PinRequest},
         consensus::{Etag, Operation, OperationKind, Precondition, Rejection, RequestId, SubmitError},
     },
@@ -47,7 +48,7 @@ impl ClaimService {
         {
             return Ok(OperationKind::PinUpdate { pin: pin.into(), from: from.cid() });
         }
-        let own = self.own_pin(owner.clone(), from.clone()).await?.map(|(own, _)| own);
+        let own = self.pinset.requested_by(owner.clone(), from.clone()).await?.map(|(own, _)| own);
         let Pin { options, depth, .. } =
             own.or(owner.is_operator().then(|| Pin::new(pin.cid))).ok_or(ApiError::NotPinned)?;
         let name = if pin.options.name.is_empty() { options.name.clone() } else { pin.options.name };
@@ -165,7 +166,7 @@ impl ClaimService {
             if self.roster.is_raft {
                 self.pinset.read_barrier().await?;
             }
-            let current = self.own_pin(by.owner(), operation.kind.key()).await?;
+            let current = self.pinset.requested_by(by.owner(), operation.kind.key()).await?;
             let refused = current.as_ref().and_then(|(current, _)| match &operation.kind {
                 OperationKind::Pin(new) => weakening(current, new, defaults),
                 _ => Some("overwrite a pin by an update"),
@@ -190,7 +191,7 @@ impl ClaimService {
 
     pub(crate) async fn restore(&self, key: PinKey, by: Caller) -> Result<Pin, ApiError> {
         let (owner, wanted) = (by.owner(), key.clone());
-        if self.own_pin(owner.clone(), key.clone()).await?.is_some() {
+        if self.pinset.requested_by(owner.clone(), key.clone()).await?.is_some() {
             return Err(ApiError::Impossible {
                 what: "restore the pin",
                 cause: "it is in the pinset".to_owned(),

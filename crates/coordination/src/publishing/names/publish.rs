@@ -1,7 +1,7 @@
 //! Publishes a version, and imports a key.
 
 use crate::pins::block_reader::not_read;
-use cluster_core::ports::content::DagScope;
+use cluster_core::ports::{AddApi, content::DagScope};
 use cluster_fetch::ReadAhead;
 use std::time::Duration;
 

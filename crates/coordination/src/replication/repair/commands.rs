@@ -6,6 +6,7 @@ use cluster_core::{
     pinset::counters::Counters,
     planner::{Balance, PageRequest, Situation, Source},
     ports::{
+        ConsistencyApi,
         cluster_api::ApiError,
         repair_api::{Order, RebalancePlan},
     },
@@ -31,7 +32,7 @@ impl RepairService {
         self.pinset.check_readable().await
     }
 
-    pub(crate) async fn order(&self, order: Order) -> Result<(), ApiError> {
+    pub(super) async fn store_order(&self, order: Order) -> Result<(), ApiError> {
         self.require_overview("direct the planner").await?;
         let situation = self.situation(&self.counters().await?);
         match order {
@@ -66,7 +67,7 @@ impl RepairService {
         Ok(balance)
     }
 
-    pub(crate) async fn plan_rebalance(&self) -> Result<RebalancePlan, ApiError> {
+    pub(super) async fn simulate_rebalance(&self) -> Result<RebalancePlan, ApiError> {
         self.require_overview("rebalance").await?;
         let (counters, situation, answers) = self.once_measured().await?;
         let (mut balance, mut plan) = (self.begin_balance(&situation, &answers)?, RebalancePlan::default());

@@ -9,23 +9,22 @@ use crate::{
     sync::status::Changes,
 };
 use cluster_core::{
-    PeerId, PinKey, StatusFilter, TrackerStatus, go_duration,
+    PeerId, PinKey, StatusFilter, TrackerStatus,
+    claims::{Owner, read::waiting_for},
+    go_duration,
+    pin::Pin,
     pinset::{
         counters::{Counter, Counters},
         holder_sets::HolderSet,
     },
     planner::{Census, Progress, Situation},
     ports::{
+        BoxFuture,
         cluster_api::ApiError,
         repair_api::{ContentHealth, PeerContent, Problem},
         rpc::CallError,
     },
     tables::{Drains, Retired},
-};
-use cluster_core::{
-    claims::{Owner, read::waiting_for},
-    pin::Pin,
-    ports::BoxFuture,
 };
 use futures_util::{TryStreamExt, future::join_all};
 use parking_lot::Mutex;
@@ -50,7 +49,7 @@ fn assigned(counters: &Counters, peer: &PeerId) -> u64 {
 }
 
 impl RepairService {
-    pub(crate) async fn content_health(&self) -> Result<ContentHealth, ApiError> {
+    pub(super) async fn judge_copies(&self) -> Result<ContentHealth, ApiError> {
         self.require_overview("judge the copies").await?;
         let states = LocalStates::of_writers(&self.sync_status).await;
         let may_be_behind = self.sync_status.catch_up(Changes::Sent).await.err();

@@ -26,7 +26,7 @@ const EXAMINED: usize = 500;
 type Keys = Vec<PinKey>;
 
 impl RepairService {
-    pub(crate) async fn counted_pins(
+    pub(super) async fn list_counted(
         &self,
         figure: Figure,
         after: Option<PinKey>,

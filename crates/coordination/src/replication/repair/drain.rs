@@ -114,7 +114,7 @@ impl RepairService {
         }
     }
 
-    pub(crate) async fn drain(&self, peer: PeerId) -> Result<Drain, ApiError> {
+    pub(super) async fn judge_drain(&self, peer: PeerId) -> Result<Drain, ApiError> {
         self.require_overview("report on a drain").await?;
         let counters = self.counters().await?;
         let situation = self.situation(&counters);

@@ -13,7 +13,7 @@ use crate::status::{
 use cluster_core::{
     PeerId, PinKey, PinKindFilter, StatusFilter, UnixSeconds,
     ports::{
-        BoxFuture, BoxStream,
+        BoxFuture, BoxStream, PinsetApi,
         cluster_api::{ApiError, GlobalPinStatus},
         rpc::CallError,
     },
@@ -232,7 +232,7 @@ impl GoRepair {
         };
         let recent = now();
         let mut seen = Difference::default();
-        let mut ours = self.pinset.pins(PinKindFilter::ALL);
+        let mut ours = self.pinset.allocations(PinKindFilter::ALL);
         while let Some(page) = ours.next().await {
             for pin in page? {
                 let key = pin.key();

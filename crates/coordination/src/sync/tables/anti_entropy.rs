@@ -8,7 +8,7 @@ use crate::roster::{
 use cluster_core::{
     PeerId,
     capability::Capability,
-    ports::{cluster_api::ApiError, rpc::CallError},
+    ports::{ConsistencyApi, cluster_api::ApiError, rpc::CallError},
     tables::{
         Audience, Change, Rows,
         comparing::{Answer, Comparison, Question, Scope},

@@ -5,7 +5,7 @@ use crate::roster::inventory_query::InventoryQuery;
 use cluster_core::{
     PeerId, access,
     capability::Capability,
-    ports::cluster_api::ApiError,
+    ports::{ConsistencyApi, cluster_api::ApiError},
     tables::{Rows, SealKeys, Seals, Write, comparing::Scope},
 };
 use cluster_runtime::random;

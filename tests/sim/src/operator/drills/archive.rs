@@ -11,7 +11,7 @@ use bytes::Bytes;
 use cluster_core::{
     Cid, Pin, PinKey, PinKindFilter, PinOptions, ReplicationFactors, UnixSeconds,
     access::Caller,
-    ports::{ClusterApi, add_api::AddRequest, cluster_api::PinRequest, consensus::Precondition},
+    ports::{add_api::AddRequest, cluster_api::PinRequest, consensus::Precondition},
     tenant::Tenant,
 };
 use cluster_unixfs::LongCid;
@@ -100,7 +100,7 @@ impl Archive {
             replaces: None,
             by,
         };
-        on.command(async |peer| api_for(peer, &request.by)?.pin(request).await)
+        on.command(async |peer| api_for(peer, &request.by)?.pins.pin(request).await)
             .await
             .context("no answer")??;
         Ok(())
@@ -110,7 +110,7 @@ impl Archive {
         let (file, machine) = (self.kept.remove(&cid).context("no such file")?, writer(world)?);
         world.note("unpins", format_args!("{cid} on {machine}"));
         let (key, by) = (PinKey::from_cid(&cid), file.owner.clone());
-        let unpin = async move |peer| api_for(peer, &by)?.unpin(key, Precondition::None, None, by).await;
+        let unpin = async move |peer| api_for(peer, &by)?.pins.unpin(key, Precondition::None, None, by).await;
         machine.command(unpin).await.context("no answer")??;
         self.deleted.insert(cid, file);
         Ok(())
@@ -151,7 +151,7 @@ impl Archive {
             own.retain(|_, file| file.owner == owner);
             let read = machine.command(async move |peer| {
                 let api = api_for(peer, &owner)?;
-                let pins = api.allocations(PinKindFilter::ALL).try_concat().await?;
+                let pins = api.pinset.allocations(PinKindFilter::ALL).try_concat().await?;
                 for Pin { cid, .. } in &pins {
                     ensure!(!deleted.contains_key(cid), "a removed pin is back: {cid}");
                 }
@@ -159,7 +159,7 @@ impl Archive {
                     ensure!(pins.iter().any(|pin| pin.cid == cid), "an acknowledged pin is lost: {cid}");
                     let mut blocks = Vec::new();
                     for block in file.dag {
-                        blocks.push(api.operator()?.block(block).await?);
+                        blocks.push(api.content()?.block(block).await?);
                     }
                     ensure!(blocks[1..].concat() == file.bytes, "other bytes are read: {cid}");
                 }

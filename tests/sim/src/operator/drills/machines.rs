@@ -13,7 +13,7 @@ use crate::operator::{
 };
 use anyhow::{Context, Result, bail, ensure};
 use cluster_consensus::raft::recover_from_lost_majority;
-use cluster_core::ports::{MembershipApi, RepairApi, cluster_api::Removal, repair_api::Order};
+use cluster_core::ports::{membership_api::Removal, repair_api::Order};
 use futures_util::{StreamExt, future::join, stream};
 use std::sync::Arc;
 use tokio::sync::mpsc;
@@ -86,10 +86,14 @@ pub(super) async fn lose_receiver(world: &Arc<World>, archive: &mut Archive) -> 
 /// Runs `peers drain --wait` for two minutes at most. Returns whether `leaving` is "safe to switch off".
 async fn drain(world: &World, judge: &Machine, leaving: &Machine) -> Result<bool> {
     let peer = leaving.id;
-    judge.command(async move |api| api.order(Order::Drain(peer)).await).await.context("no answer")??;
+    judge
+        .command(async move |api| api.repairs()?.order(Order::Drain(peer)).await)
+        .await
+        .context("no answer")??;
     for _ in 0..60 {
         world.pause(1_500..2_000).await;
-        let drain = judge.command(async move |api| api.drain(peer).await).await.context("no answer")??;
+        let drain =
+            judge.command(async move |api| api.repairs()?.drain(peer).await).await.context("no answer")??;
         world.say(format_args!("  {judge} on {leaving}: {drain:?}"));
         if drain.is_safe {
             return Ok(true);
@@ -102,7 +106,7 @@ async fn drain(world: &World, judge: &Machine, leaving: &Machine) -> Result<bool
 async fn remove(world: &World, judge: &Machine, leaving: &Machine) -> bool {
     let (peer, removal) = (leaving.id, Removal { forget: true, force: false });
     for _ in 0..3 {
-        let answer = judge.command(async move |api| api.remove_peer(peer, removal).await).await;
+        let answer = judge.command(async move |api| api.membership()?.remove_peer(peer, removal).await).await;
         world.say(format_args!("  {judge} on the removal of {leaving}: {answer:?}"));
         if matches!(answer, Some(Ok(()))) {
             return true;

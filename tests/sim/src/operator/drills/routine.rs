@@ -10,7 +10,7 @@ use crate::operator::{
     verdict::{self, pins_of},
 };
 use anyhow::{Context, Result, ensure};
-use cluster_core::{Pin, ports::RepairApi};
+use cluster_core::Pin;
 use std::sync::Arc;
 
 const MEMBERS: usize = 3;
@@ -82,7 +82,7 @@ async fn checked_backup(machine: &Machine, archive: &Archive) -> Result<Option<V
 }
 
 async fn says_safe(world: &World, machine: &Machine) -> bool {
-    let Some(Ok(health)) = machine.command(async |peer| peer.content_health().await).await else {
+    let Some(Ok(health)) = machine.command(async |peer| peer.repairs()?.content_health().await).await else {
         return false;
     };
     world.say(format_args!("  health on {machine}: {:?}, {:?}", health.doubt, health.problems));

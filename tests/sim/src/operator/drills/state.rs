@@ -177,7 +177,7 @@ pub(super) async fn undo_unpin(world: &Arc<World>, archive: &mut Archive) -> Res
     archive.delete(world, cid).await?;
     ensure!(until_agreed(world, 60).await, "an unpin does not reach all peers");
     let undo =
-        async move |peer| api_for(peer, &owner)?.operator()?.restore(PinKey::from_cid(&cid), owner).await;
+        async move |peer| api_for(peer, &owner)?.restores()?.restore(PinKey::from_cid(&cid), owner).await;
     writer(world)?.command(undo).await.context("no answer")??;
     archive.kept.extend(archive.deleted.remove_entry(&cid));
     Ok(())

@@ -11,7 +11,6 @@ use crate::operator::{
     using::collect_on,
 };
 use anyhow::Result;
-use cluster_core::ports::ClusterApi;
 use std::sync::Arc;
 
 /// Claims end after an export, which is then imported.

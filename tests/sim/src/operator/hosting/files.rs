@@ -23,7 +23,7 @@ use std::sync::Arc;
 
 /// Writes a file or removes it, as the proxy does. Returns the new root.
 async fn change(
-    api: Arc<dyn ClusterApi>,
+    api: Arc<ClusterApi>,
     owner: Owner,
     file: Cid,
     bytes: Option<Bytes>,
@@ -37,7 +37,7 @@ async fn change(
     }
     let source: Source = Box::new(move |cid| {
         let api = api.clone();
-        Box::pin(async move { Ok(api.operator()?.block(cid).await?) })
+        Box::pin(async move { Ok(api.content()?.block(cid).await?) })
     });
     let edit = Box::pin(async {
         let mut tree = Tree::lock(Dag::new(source, Some(change))).await?;

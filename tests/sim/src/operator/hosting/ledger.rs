@@ -87,7 +87,7 @@ pub(super) fn caller(owner: &Owner) -> Caller {
 pub(super) async fn request<T: Send + 'static, F: Future<Output = Result<T, ApiError>> + Send + 'static>(
     machine: &Machine,
     owner: &Owner,
-    work: impl FnOnce(Arc<dyn ClusterApi>, Owner) -> F + Send + 'static,
+    work: impl FnOnce(Arc<ClusterApi>, Owner) -> F + Send + 'static,
 ) -> Option<Result<T, ApiError>> {
     let owner = owner.clone();
     machine.command(async move |peer| work(api_for(peer, &caller(&owner))?, owner).await).await

@@ -8,10 +8,7 @@ use crate::operator::{
     retiring::{drain_of, finish_what_was_begun, invite, wipe},
     verdict::until_agreed,
 };
-use cluster_core::{
-    Cid,
-    ports::{MembershipApi, RepairApi, cluster_api::Removal},
-};
+use cluster_core::{Cid, ports::membership_api::Removal};
 use cluster_unixfs::cid_format::lengthen;
 use std::sync::Arc;
 use tokio::time::Instant;
@@ -56,7 +53,7 @@ pub(super) async fn believe_health(world: &Arc<World>, ledger: &mut Ledger) -> O
     machine.state.lock().stage = Stage::Member;
     for _ in 0..4 {
         let judge = world.writer()?;
-        let health = judge.command(async |peer| peer.content_health().await).await?.ok()?;
+        let health = judge.command(async |peer| peer.repairs()?.content_health().await).await?.ok()?;
         world.say(format_args!("  {judge}: {:?}, {:?}", health.doubt, health.census));
         if health.doubt.or(health.silent_state).is_none()
             && health.census.below_minimum == 0
@@ -79,7 +76,7 @@ pub(super) async fn retire(world: &Arc<World>, ledger: &mut Ledger) -> Option<()
     machine.state.lock().stage = Stage::Member;
     let (peer, removal) = (machine.id, Removal { forget: true, force: false });
     let judge = world.pick(world.members().into_iter().filter(|judge| judge.id != peer))?;
-    let answer = judge.command(async move |api| api.remove_peer(peer, removal).await).await;
+    let answer = judge.command(async move |api| api.membership()?.remove_peer(peer, removal).await).await;
     world.say(format_args!("{judge} on the removal of {machine}: {answer:?}"));
     answer?.ok().map(|()| destroy(world, &machine, "removals", Stage::Removed))
 }

@@ -14,7 +14,6 @@ use cluster_core::{
     claims::Owner,
     ports::{
         add_api::{AddRequest, ImportChoices},
-        cluster_api::ApiError,
         consensus::Precondition,
     },
 };
@@ -49,7 +48,7 @@ pub(super) async fn unpin(world: &World, ledger: &mut Ledger) -> Option<()> {
     let (owner, account) = world.pick(&mut ledger.accounts)?;
     let (cid, machine) = (world.pick(account.owed_pins())?, world.writer()?);
     let answer = request(&machine, owner, async move |api, owner| {
-        api.unpin(PinKey::from_cid(&cid), Precondition::None, None, caller(&owner)).await
+        api.pins.unpin(PinKey::from_cid(&cid), Precondition::None, None, caller(&owner)).await
     });
     let outcome = outcome(world, answer.await);
     world.note("unpins", format_args!("{cid} of {owner} on {machine}: {outcome:?}"));
@@ -69,7 +68,7 @@ pub(super) async fn replace(world: &World, ledger: &mut Ledger) -> Option<()> {
     upload_on(world, ledger, &machine, &owner, old).await?;
     set_room(world, &owner, world.pick([-50, 50, 150, 950, 5000])?).await;
     let answer = request(&machine, &owner, async move |api, owner| {
-        let (claims, mut pin) = (api.own_claims().ok_or(ApiError::NotPinned)?, Pin::new(new));
+        let (claims, mut pin) = (api.own_claims()?, Pin::new(new));
         let replaced = claims.claims(vec![PinKey::from_cid(&old)]).try_concat().await?.pop();
         pin.options.pin_update = Some(old);
         claims.claim(pin, replaced, caller(&owner)).await

@@ -14,7 +14,7 @@ use crate::operator::{
 use cluster_core::{
     access::{Rights, Scopes},
     claims::Owner,
-    ports::{ClusterApi, name_api::NameRef, operator_api::TokenName},
+    ports::{name_api::NameRef, token_api::TokenName},
     tenant::{Quota, Tenant},
 };
 use cluster_ipns::key_file;
@@ -39,7 +39,7 @@ pub(super) async fn create(
         TokenName { tenant: Some(owner.clone()), name: "app".to_owned() },
         Rights { scopes: Scopes::ALL, publishes: None },
     );
-    let token = machine.command(async |peer| peer.operator()?.create_token(name, rights, None).await).await;
+    let token = machine.command(async |peer| peer.tokens()?.create(name, rights, None).await).await;
     let token = token.and_then(Result::ok).map(|token| token.to_string());
     ledger.accounts.entry(owner.clone()).or_default().token = token;
     Some(owner)

@@ -18,8 +18,8 @@ use cluster_core::{
     claims::{Claim, Owner},
     ports::{
         ClusterApi,
-        browse_api::{EventPage, EventStart},
         cluster_api::ApiError,
+        pinset_api::{EventPage, EventStart},
     },
     tables::Tenants,
 };
@@ -100,15 +100,15 @@ async fn check_secrets(
     let key =
         request(machine, owner, async |api, _| api.names()?.export(site).await).await.and_then(Result::ok);
     let running = machine.running().context("a member does not run")?;
-    let operator = running.peer.operator()?;
-    let tenant_of = |account: &Account| operator.caller_of(account.token.as_ref()?)?.tenant;
+    let (api, tokens) = (&running.peer.api, running.peer.api.tokens()?);
+    let tenant_of = |account: &Account| tokens.caller_of(account.token.as_ref()?)?.tenant;
     ensure!(account.key.is_none() || key == account.key, "a private key is lost: of {owner}");
     ensure!(
         account.token.is_none() || tenant_of(account).as_ref() == Some(owner),
         "a token is lost: of {owner}"
     );
     for (id, old) in &ledger.removed {
-        ensure!(running.peer.clone().admit(id, false).is_err(), "a removed tenant is back: {id}");
+        ensure!(api.tenants()?.admit(api, id, false).is_err(), "a removed tenant is back: {id}");
         ensure!(key.is_none() || key != old.key, "a tenant exports the key of its predecessor: {owner}");
         ensure!(tenant_of(old).as_ref() != Some(owner), "the token of a removed tenant works: for {owner}");
     }
@@ -127,26 +127,25 @@ struct View {
 }
 
 impl View {
-    async fn read(api: Arc<dyn ClusterApi>, owner: Owner) -> Result<Self, ApiError> {
-        let (operator, (mut files, mut events, mut content)): (
-            _,
-            (BTreeSet<_>, BTreeSet<_>, BTreeMap<_, _>),
-        ) = (api.operator()?, Default::default());
+    async fn read(api: Arc<ClusterApi>, owner: Owner) -> Result<Self, ApiError> {
+        let (mut files, mut events, mut content) = (BTreeSet::new(), BTreeSet::new(), BTreeMap::new());
         let pins = BTreeSet::from_iter(
-            api.allocations(PinKindFilter::ALL).try_concat().await?.iter().map(|pin| pin.cid),
+            api.pinset.allocations(PinKindFilter::ALL).try_concat().await?.iter().map(|pin| pin.cid),
         );
-        let removed = operator.removed(caller(&owner).tenant).try_concat().await?;
+        let removed = api.restores()?.removed(caller(&owner).tenant).try_concat().await?;
         if let Some(root) = api.files()?.root(owner).await?.map(|root| lengthen(&root)) {
-            files.extend(links(&root, &operator.block(root).await?).iter().flatten().filter_map(shorten));
+            files.extend(
+                links(&root, &api.content()?.block(root).await?).iter().flatten().filter_map(shorten),
+            );
         }
-        let mut pages = api.events(EventStart::Oldest, false).await?;
+        let mut pages = api.pinset.events(EventStart::Oldest, false).await?;
         while let Some(page) = pages.try_next().await? {
             if let EventPage::Changes(page) = page {
                 events.extend(page.iter().map(|event| event.change.key.cid()));
             }
         }
         for cid in &pins | &files {
-            content.extend(operator.block(lengthen(&cid)).await.map(|bytes| (cid, bytes)));
+            content.extend(api.content()?.block(lengthen(&cid)).await.map(|bytes| (cid, bytes)));
         }
         Ok(Self { pins, files, events, restorable: removed.iter().map(|it| it.pin.cid).collect(), content })
     }

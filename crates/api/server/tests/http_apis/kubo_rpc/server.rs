@@ -45,7 +45,7 @@ impl TestProxy {
         };
         change(&mut config);
         let api = Arc::new(FakeApi::default());
-        let server = cluster_kubo_rpc::bind(config, api.clone(), None).await.unwrap();
+        let server = cluster_kubo_rpc::bind(config, api.ports(), None).await.unwrap();
         Self { daemon, server: TestServer::serve(server, api), _clock: hold_clock() }
     }
 

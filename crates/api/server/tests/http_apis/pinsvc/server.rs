@@ -31,7 +31,7 @@ impl TestService {
         let pinset = Arc::new(Pinset::default());
         let api = Arc::new(FakeApi::with_pinset(pinset.clone()));
         let server =
-            cluster_pinsvc::bind(ServerConfig { credentials, ..config() }, api.clone()).await.unwrap();
+            cluster_pinsvc::bind(ServerConfig { credentials, ..config() }, api.ports()).await.unwrap();
         Self { pinset, server: TestServer::serve(server, api) }
     }
 

@@ -1,7 +1,7 @@
 //! Tests of pagination, pin searches, `GET /totals` and `GET /events`.
 
 use crate::test_server::TestServer;
-use cluster_core::ports::{browse_api::EventPosition, cluster_api::ApiError};
+use cluster_core::ports::{cluster_api::ApiError, pinset_api::EventPosition};
 use cluster_testkit::fake_api::{CID, FAILING, RESOLVED};
 
 fn cids(body: &str) -> Vec<String> {

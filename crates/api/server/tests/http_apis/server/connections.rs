@@ -260,7 +260,8 @@ async fn each_listener_has_its_own_limit_of_connections() {
     let limits = ConnectionLimits { max_connections: 1, ..ConnectionLimits::default() };
     let mut two = config();
     two.listen.push("/ip4/127.0.0.1/tcp/0".parse().unwrap());
-    let server = cluster_rest::bind(two, Arc::new(FakeApi::default())).await.unwrap().with_limits(limits);
+    let server =
+        cluster_rest::bind(two, Arc::new(FakeApi::default()).ports()).await.unwrap().with_limits(limits);
     let addresses = server.local_addrs();
     tokio::spawn(server.serve(std::future::pending()));
     let mut first = connect(addresses[0]).await;
@@ -335,13 +336,13 @@ async fn several_addresses_and_those_that_fail() {
     let api = Arc::new(FakeApi::default());
     let mut two = config();
     two.listen.push(format!("{}/http", reserved_address()).parse().unwrap());
-    let server = cluster_rest::bind(two, api.clone()).await.unwrap();
+    let server = cluster_rest::bind(two, api.ports()).await.unwrap();
     let addresses = server.local_addrs();
     assert_eq!(addresses.len(), 2);
     let bind = |text: String| {
         let mut config = config();
         config.listen.push(text.parse().unwrap());
-        cluster_rest::bind(config, api.clone())
+        cluster_rest::bind(config, api.ports())
     };
     let taken = bind(format!("/ip4/127.0.0.1/tcp/{}", addresses[1].port())).await.unwrap_err();
     assert!(matches!(taken, BindError::Taken { .. }));

@@ -223,7 +223,7 @@ async fn files_that_cannot_be_used_are_named_with_what_is_wrong() {
     other.write();
     let secret = fs::read_to_string(other.path("key.pem")).unwrap();
     let first_line = secret.lines().nth(1).unwrap();
-    let bind = |pair: &Pair| cluster_rest::bind(pair.config(), Arc::new(FakeApi::default()));
+    let bind = |pair: &Pair| cluster_rest::bind(pair.config(), Arc::new(FakeApi::default()).ports());
     let write = |name: &str, text: &str| fs::write(pair.path(name), text).unwrap();
     let certificate = fs::read_to_string(other.path("cert.pem")).unwrap();
     let encrypted = secret.replace("PRIVATE KEY", "ENCRYPTED PRIVATE KEY");

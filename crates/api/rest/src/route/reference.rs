@@ -1,0 +1,45 @@
+//! Generates the tables of endpoints in `docs/reference/rest-api.md`.
+
+use super::{Permission, Route};
+use crate::routes::{Module, modules};
+use cluster_core::access::Scopes;
+use cluster_testkit::generated_docs::check_generated;
+use std::collections::BTreeMap;
+
+const HEADER: &str =
+    "| request | scope | query parameters | what it does | specific errors |\n|---|---|---|---|---|\n";
+
+fn row(route: &Route) -> String {
+    let Route { endpoint, summary, details, .. } = route;
+    let (method, path) = (&endpoint.method, endpoint.path.replace("{*", "{").replace("{hash}", "{cid}"));
+    let scope = match endpoint.permission {
+        Permission::Open => "none".to_owned(),
+        _ if route.needs_pin_and_unpin => "`pin` and `unpin`".to_owned(),
+        Permission::LOGIN => "any".to_owned(),
+        Permission::AnyOf(scopes) if scopes == Scopes::ALL | Scopes::PUBLISH => "any".to_owned(),
+        Permission::AnyOf(scopes) => format!("`{}`", scopes.names().join("` or `")),
+    };
+    let in_query = route.parameters.iter().filter(|(parameter, _)| parameter.place == "query");
+    let mut parameters = Vec::from_iter(
+        in_query
+            .map(|(parameter, group)| group.map_or_else(|| format!("`{}`", parameter.name), str::to_owned)),
+    );
+    parameters.dedup();
+    let status = if matches!(route.answers[..], [(204, ..)]) { " (204)" } else { "" };
+    let effect = format!("{summary}{status}. {details}");
+    let errors = Vec::from_iter(route.errors.iter().map(u16::to_string)).join(", ");
+    format!(
+        "| `{method} {path}` | {scope} | {} | {} | {errors} |\n",
+        parameters.join(", "),
+        effect.trim_end()
+    )
+}
+
+#[test]
+fn the_reference_is_up_to_date() {
+    let mut tables = BTreeMap::new();
+    for Module { section, routes, .. } in modules() {
+        tables.entry(section).or_insert_with(|| HEADER.to_owned()).extend(routes.iter().map(row));
+    }
+    check_generated("rest-api.md", tables);
+}

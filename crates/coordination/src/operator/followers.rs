@@ -1,0 +1,97 @@
+//! Opens the cluster to followers, and reports on them (reference/followers.md#opening-a-cluster).
+
+use super::{invitations::is_loopback, peer_queries::QueryHandler};
+use crate::{PlaceOn, SpotChecker, follower_config, pinset_reader::PinsetReader};
+use cluster_core::{
+    capability::Capability,
+    pinset::counters::{Counter, Counters},
+    ports::{
+        FollowerApi, InvitationApi, Network,
+        cluster_api::{Answer, ApiError},
+        follower_api::{FollowerHealth, FollowersReport, Opened},
+    },
+    tables::{Collaborative, OnlyListedTrusted, Write},
+};
+use std::sync::Arc;
+
+pub(crate) struct FollowerService {
+    /// A published configuration has what this tells a peer that joins.
+    pub(crate) queries: Arc<QueryHandler>,
+    pub(crate) pinset: Arc<PinsetReader>,
+    pub(crate) network: Arc<dyn Network>,
+    pub(crate) spot_checker: Arc<SpotChecker>,
+}
+
+impl FollowerApi for FollowerService {
+    fn open(&self) -> Answer<'_, Opened> {
+        Box::pin(async move {
+            let QueryHandler { roster, config, tables, invitations, .. } = &*self.queries;
+            if config.secret.is_none() {
+                let cause =
+                    "without cluster.secret, only trusted peers get content. Give all peers a secret first"
+                        .to_owned();
+                return Err(ApiError::Impossible { what: "open the cluster", cause });
+            }
+            tables.require(Capability::Volunteers).await?;
+            let mut invited = invitations.invite(true).await?;
+            let writers = roster.known_writers(self.pinset.holders().await?);
+            let mut writes = Vec::new();
+            // Another writer may trust everybody, although this one does not.
+            if !roster.rows().has::<OnlyListedTrusted>(&()) {
+                writes.extend(writers.iter().map(|peer| tables.vouch(*peer)));
+                writes.push(Write::set::<OnlyListedTrusted>(&(), true));
+            }
+            if roster.place_on == PlaceOn::Untrusted {
+                invited.notes.push("pin_only_on_untrusted_peers is set, so pins are allocated to followers, and their copies count.".to_owned());
+            } else if !roster.is_collaborative() {
+                writes.push(Write::set::<Collaborative>(&(), true));
+            }
+            if !writes.is_empty() {
+                tables.write(|_| Ok(writes)).await?;
+            }
+
+            let names = Vec::from_iter(writers.iter().map(|peer| roster.name_of(peer))).join(", ");
+            invited.notes.push(format!("Only these peers can change the pinset: {names}. If one is not yours, remove it with `peers rm --forget`."));
+            let counters = self.pinset.view(Counters::load).await?;
+            let is_misplaced =
+                |counter: &Counter| matches!(counter, Counter::Peer(peer) if roster.is_volunteer(peer));
+            if let copies @ 1.. = counters
+                .iter()
+                .filter(|(counter, _)| is_misplaced(counter))
+                .map(|(_, pins)| pins)
+                .sum::<u64>()
+            {
+                invited.notes.push(format!("Copies that were allocated to followers ({copies}) now move to trusted peers: see `health content`."));
+            }
+            if roster.last_ping(&roster.local).ipfs_id == Some(roster.local) {
+                invited.notes.push(
+                    "This peer's node is private, so followers that run Go get no content from it."
+                        .to_owned(),
+                );
+            }
+            let min = config.settings.replication.0;
+            if roster.is_collaborative() && usize::try_from(min).is_ok_and(|min| min > writers.len()) {
+                invited.notes.push(format!("replication_factor_min is {min}, and only trusted peers count now: lower it, or new pins are refused."));
+            }
+
+            let mut addresses = self.network.local_addresses();
+            addresses.extend(writers.iter().flat_map(|peer| self.network.addresses_of(peer)));
+            if !addresses.iter().all(is_loopback) {
+                addresses.retain(|address| !is_loopback(address));
+            }
+            Ok(Opened {
+                token: invited.word,
+                notes: invited.notes,
+                config: follower_config(config.secret.as_ref(), &addresses, &self.queries.settings()),
+            })
+        })
+    }
+
+    fn report(&self) -> Answer<'_, FollowersReport> {
+        Box::pin(self.spot_checker.report())
+    }
+
+    fn health(&self) -> Answer<'_, FollowerHealth> {
+        Box::pin(self.queries.share_keeper.health())
+    }
+}
