@@ -136,6 +136,7 @@ fn is_about_the_program(word: &str, next: Option<&OsString>) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use cluster_testkit::generated_docs::check_generated;
 
     fn parsed(line: &str) -> Result<Parsed, ExitCode> {
         let environment = Environment::of([("HOME", "/home/me")]);
@@ -154,6 +155,12 @@ mod tests {
     #[test]
     fn the_arguments_are_consistent() {
         command("cluster-follow").debug_assert();
+    }
+
+    #[test]
+    fn the_reference_is_up_to_date() {
+        let program = Program::new(command(""), "", NAMES, DESCRIPTION);
+        check_generated("cluster-follow.md", program.reference());
     }
 
     #[test]

@@ -89,9 +89,16 @@ fn answer(stop: Stop, program: &Program) -> ExitCode {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use cluster_testkit::generated_docs::check_generated;
 
     #[test]
     fn the_arguments_are_consistent() {
         Arguments::command().debug_assert();
+    }
+
+    #[test]
+    fn the_reference_is_up_to_date() {
+        let program = Program::new(Arguments::command(), "", NAMES, DESCRIPTION);
+        check_generated("cluster-service.md", program.reference());
     }
 }

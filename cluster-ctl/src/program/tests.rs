@@ -1,5 +1,6 @@
 use super::*;
 use crate::cli::{Command, PinCommand};
+use cluster_testkit::generated_docs::check_generated;
 
 fn words(line: &str) -> Result<Cli, Stop> {
     parse(&program("cluster-ctl"), line.split(' ').filter(|w| !w.is_empty()).map(OsString::from))
@@ -142,4 +143,9 @@ fn every_command_has_a_manual_page_and_is_completed() {
     }
     let error = make("man /proc/nowhere").unwrap_err().to_string();
     assert!(error.starts_with("cannot write /proc/nowhere: "), "{error}");
+}
+
+#[test]
+fn the_reference_is_up_to_date() {
+    check_generated("cluster-ctl.md", program("").reference());
 }

@@ -7,6 +7,7 @@
 mod help;
 mod manuals;
 mod program;
+mod reference;
 mod rewrite;
 mod stop;
 mod suggestion;

@@ -1,7 +1,7 @@
 //! Parses the command line of a program, and makes its help and manuals.
 
 use crate::{
-    Manuals, Stop, help,
+    Manuals, Stop, help, reference,
     rewrite::{Rewritten, rewrite},
     stop, suggestion,
 };
@@ -83,6 +83,12 @@ impl Program {
         let mut found = Vec::new();
         help::list(&self.command, self.name, &mut found);
         found
+    }
+
+    /// Renders the generated parts of the program's page in `docs/reference` as Markdown, each with its name: the
+    /// `global flags`, the table of all `commands`, and the `flags` of each command.
+    pub fn reference(&self) -> [(&'static str, String); 3] {
+        reference::render(&self.command)
     }
 
     /// Makes completions or manual pages, and returns what to print: the completions, or the names of the pages.
