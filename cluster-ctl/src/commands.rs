@@ -1,44 +1,145 @@
-//! The commands. Each function calls the API and prints the result.
+//! The commands (reference/cluster-ctl.md#commands). Each module is one subject, with the declarations of its commands,
+//! their functions and their text output.
 
-mod access;
 mod add;
+mod audit;
 mod backup;
 mod deny;
 mod disks;
 mod files;
-mod follow;
 mod followers;
+mod get;
 mod health;
 mod history;
-mod name_keys;
-mod name_options;
-mod names;
-mod parse;
-mod peer_names;
+mod ipfs;
+mod name;
 mod peers;
-mod pin_many;
-mod pin_options;
-mod pins;
-mod publish;
-mod repairs;
-mod restore;
-mod search;
-mod settle;
+pub(crate) mod pin;
+mod repair;
 mod status;
-mod tenants;
-mod waiting;
+mod tenant;
+mod token;
 mod watch;
 
 use crate::{
-    cli::{Cli, Command, IpfsCommand, RepairCommand},
     exit::Exit,
     failure::Failure,
+    global_flags::GlobalArgs,
     output::Output,
     session::{Session, connect},
 };
-use cluster_cli::Program;
+use clap::{Parser, Subcommand};
+use cluster_cli::{Manuals, Program};
 use cluster_client::Scope;
 use std::{io, process::ExitCode};
+
+/// Manage IPFS Cluster peers.
+#[derive(Debug, Parser)]
+#[command(disable_version_flag = true, subcommand_required = true, disable_help_subcommand = true)]
+pub(crate) struct Cli {
+    #[command(flatten)]
+    pub(crate) global: GlobalArgs,
+    #[command(subcommand)]
+    pub(crate) command: Command,
+}
+
+/// The commands.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Command {
+    /// Show the peer and its IPFS daemon
+    Id,
+    /// List, invite, add, drain, remove, promote or demote the peers of the cluster
+    #[command(subcommand)]
+    Peers(peers::PeersCommand),
+    /// Add files and folders to the cluster
+    ///
+    /// Their blocks are sent to the peers that are to hold them, and the root is pinned.
+    Add(Box<add::AddArgs>),
+    /// Fetch a file or folder from the cluster
+    ///
+    /// Each block is checked against its CID. The result appears only when it is whole.
+    Get(get::GetArgs),
+    /// Publish a folder, a file or a CID under an address that stays the same
+    ///
+    /// It sends what is new, waits for the minimum of copies, and prints the address. The first use makes the key.
+    ///
+    /// Hidden files are left out, except .well-known. The name remembers its settings.
+    Publish(name::publish::PublishArgs),
+    /// List, roll back or remove names, and manage their keys and domains
+    #[command(subcommand)]
+    Name(name::NameCommand),
+    /// List, take over or remove the file systems that `ipfs files` has made
+    #[command(subcommand)]
+    Files(files::FilesCommand),
+    /// Pin and unpin content, and list the pinset
+    #[command(subcommand)]
+    Pin(pin::PinCommand),
+    /// Show the status of pins on each peer
+    ///
+    /// Without a CID it shows all pins.
+    Status(status::StatusArgs),
+    /// Move copies until all peers are equally full
+    ///
+    /// The fill of a peer is its share of its capacity.
+    ///
+    /// Pins keep their spread over tags, and the allocations that a user named.
+    Rebalance(repair::RebalanceArgs),
+    /// Back up everything except content into one encrypted file
+    ///
+    /// It has the pins, tenants, tokens, claims, and the names with their keys. "cluster-service state restore" takes it.
+    ///
+    /// Without a passphrase or a recipient, its key is derived from the cluster secret.
+    Backup(backup::BackupArgs),
+    /// Pause or resume healing, drains and rebalancing
+    #[command(subcommand)]
+    Repair(repair::RepairCommand),
+    /// Retry failed pins
+    ///
+    /// Without a CID it retries all failed pins, and shows those that were queued again.
+    Recover(status::RecoverArgs),
+    /// Show changes of the pinset, and of statuses on the contacted peer, as they happen
+    ///
+    /// Each change has a cursor; give it to --cursor to resume after that change. With --enc json, each change is one
+    /// line.
+    Watch(watch::WatchArgs),
+    /// Show how many pins there are
+    Totals,
+    /// Create, list or revoke tokens with limited rights
+    #[command(subcommand)]
+    Token(token::TokenCommand),
+    /// Manage tenants: teams or customers with pins and quotas of their own
+    #[command(subcommand)]
+    Tenant(tenant::TenantCommand),
+    /// Open the cluster to volunteers, and see what they hold
+    #[command(subcommand)]
+    Followers(followers::FollowersCommand),
+    /// List, drain or replace the disks of embedded nodes
+    #[command(subcommand)]
+    Disks(disks::DisksCommand),
+    /// Take content down: no peer serves or accepts it
+    #[command(subcommand)]
+    Deny(deny::DenyCommand),
+    /// Show who has changed what, when, and through which peer
+    Audit(audit::AuditArgs),
+    /// Show what the history of the pinset costs, and what holds up its pruning
+    History {
+        #[command(subcommand)]
+        command: Option<history::HistoryCommand>,
+    },
+    /// Show the version of the peer
+    Version,
+    /// Show the health of the cluster
+    #[command(subcommand)]
+    Health(health::HealthCommand),
+    /// Manage the IPFS daemons
+    #[command(subcommand)]
+    Ipfs(ipfs::IpfsCommand),
+    #[command(flatten)]
+    Manuals(Manuals),
+    /// List all commands
+    #[command(hide = true)]
+    Commands,
+}
 
 /// Runs the command and returns the exit code.
 pub(crate) async fn run(program: &Program, cli: Cli, mut output: Output) -> ExitCode {
@@ -66,44 +167,31 @@ pub(crate) async fn run(program: &Program, cli: Cli, mut output: Output) -> Exit
 
 async fn dispatch(session: &mut Session, command: Command) -> Result<(), Failure> {
     match command {
-        Command::Id => peers::id(session).await,
+        Command::Id => Ok(session.output.object(&session.client.id().await?)?),
         Command::Add(args) => add::add(session, *args).await,
-        Command::Get(args) => crate::get::get(session, &parse::parse_path(&args.path)?, &args).await,
+        Command::Get(args) => get::get(session, &args).await,
         Command::Backup(args) => backup::backup(session, &args).await,
-        Command::Publish(args) => publish::publish(session, args).await,
-        Command::Name(command) => names::name(session, command).await,
+        Command::Publish(args) => name::publish::publish(session, args).await,
+        Command::Name(command) => name::name(session, command).await,
         Command::Files(command) => files::files(session, command).await,
-        Command::Token(command) => access::token(session, command).await,
-        Command::Tenant(command) => tenants::tenant(session, command).await,
+        Command::Token(command) => token::token(session, command).await,
+        Command::Tenant(command) => tenant::tenant(session, command).await,
         Command::Followers(command) => followers::followers(session, command).await,
         Command::Disks(command) => disks::disks(session, command).await,
         Command::Deny(command) => deny::deny(session, command).await,
-        Command::Audit(args) => access::audit(session, args).await,
+        Command::Audit(args) => audit::audit(session, args).await,
         Command::History { command } => history::history(session, command).await,
         Command::Peers(command) => peers::peers(session, command).await,
-        Command::Pin(command) => pins::pin(session, command).await,
-        Command::Status { cids, local, filter, search, watch, verbose } => {
-            if verbose {
-                session.client = session.client.verbose();
-            }
-            let request =
-                status::Request { cids: &cids, scope: scope(local), filter: &filter, search: &search, watch };
-            status::status(session, request).await
-        }
-        Command::Rebalance { dry_run: true, .. } => repairs::plan_rebalance(session).await,
-        Command::Rebalance { stop: true, .. } => Ok(session.client.stop_rebalance().await?),
-        Command::Rebalance { wait, .. } => repairs::rebalance(session, wait).await,
-        Command::Repair(RepairCommand::Pause) => Ok(session.client.pause_repairs().await?),
-        Command::Repair(RepairCommand::Resume) => Ok(session.client.resume_repairs().await?),
-        Command::Watch { cursor, no_follow } => watch::watch(session, cursor, !no_follow).await,
+        Command::Pin(command) => pin::pin(session, command).await,
+        Command::Status(args) => status::status(session, args).await,
+        Command::Rebalance(args) => repair::rebalance(session, args).await,
+        Command::Repair(command) => repair::repair(session, command).await,
+        Command::Watch(args) => watch::watch(session, args).await,
         Command::Totals => Ok(session.output.object(&session.client.totals().await?)?),
-        Command::Recover { cid, local } => status::recover(session, cid.as_deref(), scope(local)).await,
-        Command::Version => peers::version(session).await,
+        Command::Recover(args) => status::recover(session, args).await,
+        Command::Version => Ok(session.output.object(&session.client.version().await?)?),
         Command::Health(command) => health::health(session, command).await,
-        Command::Ipfs(IpfsCommand::Gc { local }) => {
-            session.output.progress().set_message("collecting garbage");
-            health::collect_garbage(session, scope(local)).await
-        }
+        Command::Ipfs(command) => ipfs::ipfs(session, command).await,
         Command::Manuals(_) | Command::Commands => Ok(()),
     }
 }

@@ -1,28 +1,29 @@
 //! The command-line client of the REST API. Each run executes one command.
 
-mod add;
-mod cli;
 mod commands;
 mod descriptors;
 mod domains;
-mod dot;
 mod exit;
 mod failure;
-mod get;
+mod global_flags;
 mod hosts;
 mod interruption;
 #[cfg(feature = "libp2p")]
 mod libp2p;
 mod link;
 mod output;
-mod pin_list;
+mod parse;
+mod peer_names;
+mod pin_options;
 mod program;
 mod progress;
-mod publish;
 mod relative_time;
 mod remedy;
+mod search;
 mod session;
+mod settle;
 mod text;
+mod waiting;
 
 use failure::Failure;
 use std::process::ExitCode;

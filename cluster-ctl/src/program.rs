@@ -1,6 +1,6 @@
 //! Parses the command line (reference/cluster-ctl.md#command-lines).
 
-use crate::cli::Cli;
+use crate::commands::Cli;
 use clap::{CommandFactory, FromArgMatches};
 use cluster_cli::{Program, Stop};
 use std::ffi::OsString;

@@ -1,5 +1,7 @@
 //! Formats times relative to now, such as "2 hours ago" (reference/cluster-ctl.md#text-output).
 
+use std::time::{SystemTime, UNIX_EPOCH};
+
 const MINUTE: i64 = 60;
 const HOUR: i64 = 60 * MINUTE;
 const DAY: i64 = 24 * HOUR;
@@ -7,6 +9,10 @@ const WEEK: i64 = 7 * DAY;
 const MONTH: i64 = 30 * DAY;
 const YEAR: i64 = 12 * MONTH;
 const LONG: i64 = 37 * YEAR;
+
+pub(crate) fn now() -> i64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |d| i64::try_from(d.as_secs()).unwrap_or(i64::MAX))
+}
 
 /// Formats `then` relative to `now`, such as "2 hours ago". Both are Unix times in seconds.
 pub(crate) fn relative(then: i64, now: i64) -> String {

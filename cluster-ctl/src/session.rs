@@ -1,15 +1,15 @@
 //! The context passed to every command: the REST API client and the output writer.
 
-#[cfg(feature = "libp2p")]
-use crate::{cli::HiddenText, libp2p::AnyConnector};
 use crate::{
-    cli::{Consistency, GlobalArgs},
     failure::Failure,
+    global_flags::{Consistency, GlobalArgs},
     hosts::Hosts,
     output::Output,
     remedy,
     text::Text,
 };
+#[cfg(feature = "libp2p")]
+use crate::{global_flags::HiddenText, libp2p::AnyConnector};
 use cluster_client::{
     BuildError, CertificateCheck, Client, Connector, ContactProblem, Credentials, Host, HostError, Lines,
     TlsProblem,

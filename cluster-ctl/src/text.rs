@@ -1,29 +1,9 @@
 //! Formats API responses as text (reference/cluster-ctl.md#text-output). Scripts parse this output, so it matches Go
 //! IPFS Cluster's byte for byte.
 
-mod access;
-mod added;
-mod backup;
-mod browse;
-mod disks;
-mod files;
-mod followers;
-mod health;
-mod history;
-pub(crate) mod hosting;
-mod id;
-mod names;
-mod pin;
-mod repairs;
-mod status;
-mod tenants;
-
-pub(crate) use access::Restorable;
 pub(crate) use cluster_client::api_types::core::text::plain;
-pub(crate) use history::{Pruned, pruning_on};
-pub(crate) use names::{Address, Versions};
-pub(crate) use repairs::{Fills, amount, left_to_drain, problem_line};
 
+use cluster_client::api_types::{CidText, Problem};
 use std::{
     fmt,
     io::{self, Write},
@@ -70,16 +50,47 @@ impl Text for String {
     }
 }
 
-impl Text for cluster_client::api_types::Version {
-    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
-        writeln!(out, "{}", self.version)
-    }
-}
-
 /// Returns a CID's string form. As in Go IPFS Cluster, an undefined CID prints as `b`, the bare base32 multibase
 /// prefix.
-fn cid(text: &cluster_client::api_types::CidText) -> &str {
+pub(crate) fn cid(text: &CidText) -> &str {
     if text.is_defined() { text } else { "b" }
+}
+
+/// Formats a number of pins or copies.
+pub(crate) fn amount(count: u64, (one, many): (&str, &str)) -> String {
+    format!("{count} {}", if count == 1 { one } else { many })
+}
+
+pub(crate) fn pins(count: u64) -> String {
+    amount(count, ("pin", "pins"))
+}
+
+pub(crate) fn problem_line(problem: &Problem) -> String {
+    let subject = if problem.pins > 0 { format!("{}: ", pins(problem.pins)) } else { String::new() };
+    let example = problem.example.as_ref().map(|cid| format!(" (such as {})", cid.as_str()));
+    format!("  > {subject}{}{}", problem.cause, example.unwrap_or_default())
+}
+
+/// Formats a size in units of 1000. Numbers below ten have one decimal (`1.2 GB`, `83 MB`).
+pub(crate) fn si_size(bytes: u64) -> String {
+    const UNITS: [&str; 7] = ["B", "kB", "MB", "GB", "TB", "PB", "EB"];
+    if bytes < 10 {
+        return format!("{bytes} B");
+    }
+    let mut unit = 0;
+    let mut divisor = 1u64;
+    while bytes / divisor >= 1000 && unit + 1 < UNITS.len() {
+        divisor *= 1000;
+        unit += 1;
+    }
+    // Round to one decimal, half up.
+    let tenths = (u128::from(bytes) * 10 + u128::from(divisor) / 2) / u128::from(divisor);
+    let name = UNITS.get(unit).copied().unwrap_or_default();
+    if tenths < 100 {
+        format!("{}.{} {name}", tenths / 10, tenths % 10)
+    } else {
+        format!("{:.0} {name}", tenths as f64 / 10.0)
+    }
 }
 
 #[cfg(test)]

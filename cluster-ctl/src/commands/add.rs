@@ -1,24 +1,80 @@
 //! The `add` command, which uploads files to the cluster (reference/cluster-ctl.md#adding-files).
 
-use super::{
+mod disk_reader;
+mod download;
+mod options;
+mod pieces;
+mod selection;
+mod source;
+mod survey;
+
+pub(super) use pieces::{PieceStream, Pieces, pieces};
+pub(super) use selection::Selection;
+pub(super) use source::Source;
+pub(super) use survey::{Survey, survey};
+
+use crate::{
+    failure::Failure,
     parse::parse_duration,
     peer_names::find_peer,
-    pin_options::{expire_at, factors, parse_metadata, report_dropped},
-    settle::wait_for,
-};
-use crate::{
-    add::{Pieces, Selection, Source, Survey, pieces, survey},
-    cli::{AddArgs, ImportArgs},
-    failure::Failure,
+    pin_options::report_dropped,
     session::Session,
+    settle::wait_for,
+    text::{Text, cid},
 };
+use clap::Args;
 use cluster_client::{
-    AddFormat, AddOptions, ClientError, ImportChoices, TrackerStatus, WaitFor,
-    api_types::{AddedOutput, PeerText, PinOptions},
+    ClientError, TrackerStatus, WaitFor,
+    api_types::{AddedOutput, PeerText},
 };
-use std::time::Duration;
+use options::{AddPinArgs, ImportArgs, options};
+use selection::SelectionArgs;
+use std::{
+    ffi::OsString,
+    io::{self, Write},
+    time::Duration,
+};
 
-const DEFAULT_HASH: &str = "sha2-256";
+/// Flags of `add`.
+#[derive(Debug, Args)]
+pub(crate) struct AddArgs {
+    /// Files, folders, pipes and URLs; - means standard input
+    #[arg(value_name = "path")]
+    paths: Vec<OsString>,
+    #[command(flatten)]
+    selection: SelectionArgs,
+    #[command(flatten)]
+    pin: AddPinArgs,
+    #[command(flatten)]
+    import: ImportArgs,
+    /// Put everything into a folder without a name; always done if several paths are given
+    #[arg(short = 'w', long)]
+    wrap_with_directory: bool,
+    /// Send the blocks only to the IPFS daemon of the contacted peer
+    #[arg(long)]
+    local: bool,
+    /// Print only CIDs
+    #[arg(short = 'q', long)]
+    quiet: bool,
+    /// Print only the CID of the root
+    #[arg(short = 'Q', long)]
+    quieter: bool,
+    /// Print all results together at the end; with --enc json, as one array
+    #[arg(long)]
+    no_stream: bool,
+    /// Wait until the peers have pinned the root
+    #[arg(long)]
+    wait: bool,
+    /// With --wait: give up after this duration, such as 30s; 0 means never
+    #[arg(
+        long,
+        visible_alias = "wt",
+        value_name = "duration",
+        default_value = "0",
+        hide_default_value = true
+    )]
+    wait_timeout: String,
+}
 
 pub(super) async fn add(session: &mut Session, args: AddArgs) -> Result<(), Failure> {
     if args.paths.is_empty() {
@@ -136,61 +192,8 @@ async fn known_peers(session: &mut Session, list: &str) -> Option<Vec<PeerText>>
     (!peers.is_empty()).then_some(peers)
 }
 
-fn options(args: &AddArgs) -> Result<AddOptions, Failure> {
-    let pin = &args.pin;
-    let (min, max) = factors(pin.replication, (pin.replication_min, pin.replication_max));
-    let format = match args.import.format.as_str() {
-        "" | "unixfs" => AddFormat::Files,
-        "car" => AddFormat::Car,
-        _ => return Err(Failure::client("", "format parameter is invalid")),
-    };
-    let wrap = args.wrap_with_directory || args.paths.len() > 1;
-    if wrap && format == AddFormat::Car {
-        let text = "only a single CAR file can be added and wrap-with-directory is not supported";
-        return Err(Failure::client("", text));
+impl Text for AddedOutput {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        writeln!(out, "added {} {}", cid(&self.cid), self.name)
     }
-    if args.import.nocopy {
-        let text = "nocopy is not supported: content added through the cluster is always copied to the IPFS daemons. \
-             Remove the nocopy option";
-        return Err(Failure::client("", text));
-    }
-    Ok(AddOptions {
-        pin: PinOptions {
-            name: pin.name.clone(),
-            replication_factor_min: min,
-            replication_factor_max: max,
-            expire_at: expire_at(&pin.expire_in)?,
-            metadata: parse_metadata(&pin.metadata)?,
-            ..PinOptions::default()
-        },
-        import: import(&args.import)?,
-        format,
-        is_local: args.local,
-        no_pin: pin.no_pin,
-        wrap,
-        progress: false,
-        preserve_mode: args.import.preserve_mode,
-        preserve_mtime: args.import.preserve_mtime,
-    })
-}
-
-fn import(args: &ImportArgs) -> Result<ImportChoices, Failure> {
-    let trickle = match args.layout.as_str() {
-        "" | "balanced" => false,
-        "trickle" => true,
-        _ => return Err(Failure::client("", "layout parameter is invalid")),
-    };
-    let is_default = args.hash == DEFAULT_HASH;
-    Ok(ImportChoices {
-        cid_version: if is_default { args.cid_version } else { Some(1) },
-        hash: (!is_default).then(|| args.hash.clone()),
-        raw_leaves: args.raw_leaves.then_some(true),
-        chunker: args.chunker.clone(),
-        trickle,
-        max_file_links: args.max_file_links,
-        max_directory_links: args.max_directory_links,
-        max_hamt_fanout: args.max_hamt_fanout,
-        inline: args.inline.then_some(args.inline_limit),
-        profile: args.profile.clone(),
-    })
 }

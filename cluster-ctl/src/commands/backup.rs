@@ -4,11 +4,12 @@
 //! replaces an earlier one, and is encrypted again under a passphrase, which thus never leaves this machine.
 
 use crate::{
-    cli::BackupArgs,
     failure::{Failure, eprint_line},
     interruption,
     session::Session,
+    text::Text,
 };
+use clap::Args;
 use cluster_backup::{Encrypted, Identity, Manifest, Passphrase, ReadError, Writer, parse_recipient};
 use cluster_client::BackupKeys;
 use std::{
@@ -18,6 +19,26 @@ use std::{
     path::{Path, PathBuf},
 };
 use tempfile::NamedTempFile;
+
+/// Flags of `backup`.
+#[derive(Debug, Args)]
+pub(crate) struct BackupArgs {
+    /// Where to write it; an existing file is replaced once the new one is verified
+    #[arg(value_name = "file")]
+    file: PathBuf,
+    /// Encrypt to this public key of age; may be repeated
+    #[arg(short = 'r', long, value_name = "age1…", group = "key")]
+    recipient: Vec<String>,
+    /// Ask for a passphrase, and encrypt with it
+    #[arg(short = 'p', long, group = "key")]
+    passphrase: bool,
+    /// Encrypt with the passphrase in this file [default: the one in CLUSTER_BACKUP_PASSPHRASE]
+    #[arg(long, value_name = "path", group = "key")]
+    passphrase_file: Option<PathBuf>,
+    /// If the backup would be incomplete, write nothing and exit with status 4
+    #[arg(long)]
+    require_complete: bool,
+}
 
 fn failed(problem: impl Display) -> Failure {
     Failure::client("backing up", problem)
@@ -110,4 +131,12 @@ fn verify(
     }
     copy.map(Writer::finish).transpose()?;
     Ok(rows.manifest)
+}
+
+impl Text for Manifest {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        let verdict = if self.lacks.is_empty() { "Complete" } else { "PARTIAL" };
+        let guarded = self.contents.guarded().map(|list| format!(", {list}")).unwrap_or_default();
+        writeln!(out, "{verdict} backup, without content | pins: {}{guarded}", self.contents.pins)
+    }
 }

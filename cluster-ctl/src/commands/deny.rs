@@ -1,8 +1,35 @@
-//! `deny add`, `deny ls` and `deny rm` (reference/takedowns.md).
+//! The `deny` commands (reference/takedowns.md).
 
-use super::parse::{parse_cid, parse_path};
-use crate::{cli::DenyCommand, failure::Failure, session::Session};
-use cluster_client::Cid;
+use crate::{
+    failure::Failure,
+    parse::{parse_cid, parse_path},
+    session::Session,
+    text::Text,
+};
+use clap::Subcommand;
+use cluster_client::{Cid, api_types::Takedown};
+use std::io::{self, Write};
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum DenyCommand {
+    /// Stop serving a CID, and refuse uploads and pins of it. Its pins stay
+    Add {
+        /// The content. Of a path or a gateway's link, the CID that it leads to is denied
+        #[arg(value_name = "CID|Path")]
+        path: String,
+        /// Why, for "deny ls" and the audit log
+        #[arg(long, value_name = "text", default_value = "", hide_default_value = true)]
+        reason: String,
+    },
+    /// List what is denied
+    Ls,
+    /// Serve a CID again
+    Rm {
+        /// The content
+        #[arg(value_name = "CID|Path")]
+        path: String,
+    },
+}
 
 pub(super) async fn deny(session: &mut Session, command: DenyCommand) -> Result<(), Failure> {
     match command {
@@ -28,5 +55,12 @@ async fn resolve(session: &Session, text: &str) -> Result<Cid, Failure> {
     match path.as_cid() {
         Some(cid) => Ok(cid),
         None => parse_cid(&session.client.resolve(&path).await?.cid),
+    }
+}
+
+impl Text for Takedown {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        let by = if self.by.is_empty() { String::new() } else { format!(" | By: {}", self.by) };
+        writeln!(out, "{} | {}{by} | Reason: {:?}", self.cid, self.time.date_and_time(), self.reason)
     }
 }

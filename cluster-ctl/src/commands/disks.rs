@@ -1,15 +1,54 @@
 //! The `disks` commands (reference/disks.md).
 
-use super::waiting::Waiting;
-use crate::{cli::DisksCommand, failure::Failure, session::Session};
-use cluster_client::{Scope, api_types::core::disk::DiskAction};
+use super::scope;
+use crate::{failure::Failure, session::Session, text::Text, waiting::Waiting};
+use clap::Subcommand;
+use cluster_client::{
+    Scope,
+    api_types::{
+        Disk,
+        core::{byte_size::ByteSize, disk::DiskAction},
+    },
+};
 use indicatif::BinaryBytes;
-use std::path::{Path, absolute};
+use std::{
+    io::{self, Write},
+    path::{Path, absolute},
+};
+
+/// Commands about disks.
+#[derive(Debug, Subcommand)]
+pub(crate) enum DisksCommand {
+    /// Show the fill, errors and latency of each disk
+    Ls {
+        /// Only those of the contacted peer
+        #[arg(long)]
+        local: bool,
+    },
+    /// Move the blocks of a disk of the contacted peer to its other disks
+    Drain {
+        /// As "disks ls" shows it
+        path: String,
+        /// Wait until the disk may be removed
+        #[arg(short = 'w', long)]
+        wait: bool,
+    },
+    /// Let a disk take blocks again
+    Undrain {
+        /// As "disks ls" shows it
+        path: String,
+    },
+    /// Use the empty disk that is now mounted where another one was
+    Replace {
+        /// As "disks ls" shows it
+        path: String,
+    },
+}
 
 pub(super) async fn disks(session: &mut Session, command: DisksCommand) -> Result<(), Failure> {
     let (action, path, wait) = match command {
         DisksCommand::Ls { local } => {
-            let disks = session.client.disks(if local { Scope::Local } else { Scope::Cluster }).await?;
+            let disks = session.client.disks(scope(local)).await?;
             disks.iter().try_for_each(|disk| session.output.object(disk))?;
             return if local { Ok(()) } else { name_silent_peers(session).await };
         }
@@ -45,4 +84,27 @@ async fn name_silent_peers(session: &mut Session) -> Result<(), Failure> {
         }
     }
     Ok(())
+}
+
+impl Text for Disk {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        let [bytes, capacity, free] =
+            [self.bytes, self.capacity, self.free].map(|bytes| ByteSize::readable(bytes, self.capacity));
+        let index = if self.has_index { " (index)" } else { "" };
+        write!(out, "{} | {}{index} | {} | {bytes}", self.peername, self.path, self.status.to_uppercase())?;
+        if self.capacity > 0 {
+            write!(out, " of {capacity}, takes {free} more")?;
+        }
+        writeln!(out, " | Errors: {} | Latency: {:.1} ms", self.errors, self.latency_seconds * 1000.0)?;
+        match &*self.status {
+            "drained" if !self.drain_problems.is_empty() => writeln!(out, "  > it has no packs left")?,
+            "drained" if self.has_index => {
+                writeln!(out, "  > it has no packs, but keep it: the index stays there")?
+            }
+            "drained" => writeln!(out, "  > safe to remove: nothing needs this disk")?,
+            "failed" => writeln!(out, "  > {}", self.error)?,
+            _ => {}
+        }
+        self.drain_problems.iter().try_for_each(|problem| writeln!(out, "  > keep it: {problem}"))
+    }
 }

@@ -1,8 +1,47 @@
 //! The `files` commands (reference/files.md#taking-over).
 
-use super::{parse::parse_cid, peer_names::find_peer};
-use crate::{cli::FilesCommand, failure::Failure, session::Session};
-use cluster_client::FilesSource;
+use crate::{
+    failure::Failure,
+    parse::parse_cid,
+    peer_names::find_peer,
+    session::Session,
+    text::{Text, si_size},
+};
+use clap::Subcommand;
+use cluster_client::{FilesSource, api_types::FilesRoot};
+use std::io::{self, Write};
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum FilesCommand {
+    /// List the roots of the file systems of all peers
+    Ls {
+        /// List only those of this tenant
+        #[arg(long)]
+        tenant: Option<String>,
+    },
+    /// Copy another peer's files into the file system of this peer, and print its new root
+    ///
+    /// If a name in the top folder is taken by other content, nothing changes.
+    Take {
+        /// The ID or name of the other peer
+        #[arg(required_unless_present = "root")]
+        peer: Option<String>,
+        /// Take this folder instead
+        #[arg(long, value_name = "CID", conflicts_with = "peer")]
+        root: Option<String>,
+        /// Act for this tenant
+        #[arg(long)]
+        tenant: Option<String>,
+    },
+    /// Unpin the file system of a peer that is gone
+    Rm {
+        /// The ID or name of that peer
+        peer: String,
+        /// Act for this tenant
+        #[arg(long)]
+        tenant: Option<String>,
+    },
+}
 
 pub(super) async fn files(session: &mut Session, command: FilesCommand) -> Result<(), Failure> {
     let Session { client, output, .. } = session;
@@ -21,5 +60,13 @@ pub(super) async fn files(session: &mut Session, command: FilesCommand) -> Resul
         FilesCommand::Rm { peer, tenant } => {
             Ok(client.remove_files(tenant.as_deref(), &find(&peer).await?).await?)
         }
+    }
+}
+
+impl Text for FilesRoot {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        let Self { peer, tenant, cid, size, changed } = self;
+        let label = if tenant.is_empty() { "" } else { " | Tenant: " };
+        writeln!(out, "{peer} | {cid} | {} | Changed: {changed}{label}{tenant}", si_size(*size))
     }
 }

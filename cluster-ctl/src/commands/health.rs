@@ -1,10 +1,61 @@
-//! The `health` and `ipfs` commands.
+//! The `health` commands.
 
-use crate::{cli::HealthCommand, dot, failure::Failure, session::Session};
-use cluster_client::{Scope, api_types::json};
-use std::{fs, io};
+pub(super) mod content;
+mod dot;
 
-/// Runs `health` with one of its commands: `content`, `graph`, `metrics`, `alerts`, `crdt`, `raft` or `bandwidth`.
+use crate::{
+    failure::Failure,
+    relative_time::{now, relative},
+    session::Session,
+    text::{Text, si_size},
+};
+use clap::Subcommand;
+use cluster_client::api_types::{
+    Alert, BandwidthByProtocol, Certificate, CrdtHealth, Metric, RaftHealth, json,
+};
+use std::{
+    fs,
+    io::{self, Write},
+};
+
+/// Commands about health.
+#[derive(Debug, Subcommand)]
+pub(crate) enum HealthCommand {
+    /// Show the certificates for HTTPS, and why an order fails
+    Certificates {
+        /// Order the failing ones at once
+        #[arg(long)]
+        retry: bool,
+    },
+    /// Say whether the content is safe
+    ///
+    /// The exit status is 0 only if every pin has its minimum of living copies.
+    Content,
+    /// Print the graph of connections in the DOT language
+    Graph {
+        /// Write to this file instead of standard output
+        #[arg(short = 'f', long, value_name = "path", default_value = "", hide_default_value = true)]
+        file: String,
+        /// Also draw IPFS daemons outside the cluster
+        #[arg(long)]
+        all_ipfs_peers: bool,
+    },
+    /// List each peer's last value of a metric, or the names of all metrics
+    Metrics {
+        /// Name of the metric
+        #[arg(value_name = "name")]
+        name: Option<String>,
+    },
+    /// List the latest alerts: metrics that have expired
+    Alerts,
+    /// Show the heads, missing blocks and fingerprint of the Merkle-CRDT
+    Crdt,
+    /// Show the leader, the members and the log of Raft
+    Raft,
+    /// Show the traffic by protocol
+    Bandwidth,
+}
+
 pub(super) async fn health(session: &mut Session, command: HealthCommand) -> Result<(), Failure> {
     match command {
         HealthCommand::Certificates { retry: false } => {
@@ -13,33 +64,7 @@ pub(super) async fn health(session: &mut Session, command: HealthCommand) -> Res
         HealthCommand::Certificates { retry: true } => {
             session.print_all(session.client.retry_certificates().await?).await
         }
-        HealthCommand::Content => {
-            session.output.progress().set_message("asking the peers for their copies");
-            let health = session.client.content_health().await?;
-            session.output.object(&health)?;
-            for (figure, _) in
-                [("below-minimum", health.below_minimum), ("never-arrived", health.never_arrived)]
-                    .iter()
-                    .filter(|(_, pins)| *pins > 0)
-            {
-                session
-                    .output
-                    .note(&format!("These pins and their owners: cluster-ctl pin ls --health {figure}"));
-            }
-            if health.survives_losses == Some(0) && health.single_copy > 0 {
-                session.output.note(&if health.peers.len() < 2 {
-"To survive the loss of this machine, add a second one: cluster-ctl peers invite"
-} else {
-"To survive the loss of a peer, list these pins with `cluster-ctl pin ls --health single-copy`, and give \
-                     each a second copy with `cluster-ctl pin edit -r 2 <CID>` (a tenant's: `tenant edit --replication 2`)"
-});
-            }
-            match health.not_known {
-                _ if health.safe => Ok(()),
-                Some(_) if health.below_minimum == 0 => Err(Failure::NotKnown),
-                _ => Err(Failure::NotSafe),
-            }
-        }
+        HealthCommand::Content => content::content(session).await,
         HealthCommand::Graph { file, all_ipfs_peers } => {
             let graph = session.client.graph().await?;
             let mut drawing = Vec::new();
@@ -82,8 +107,120 @@ pub(super) async fn health(session: &mut Session, command: HealthCommand) -> Res
     }
 }
 
-/// Runs `ipfs gc`: makes IPFS daemons delete blocks that are not pinned.
-pub(super) async fn collect_garbage(session: &mut Session, scope: Scope) -> Result<(), Failure> {
-    let outcome = session.client.collect_garbage(scope).await?;
-    Ok(session.output.object(&outcome)?)
+const NANOS: i64 = 1_000_000_000;
+
+impl Text for Metric {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        let value = if self.name == "freespace" && self.weight > 0 {
+            si_size(self.weight.unsigned_abs())
+        } else {
+            self.value.clone()
+        };
+        let expires = relative(self.expire / NANOS, now());
+        writeln!(out, "{} | {}: {value} | Expires in: {expires}", self.peer, self.name)
+    }
+}
+
+impl Text for Alert {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        let expired = relative(self.metric.expire / NANOS, now());
+        let triggered = relative(self.triggered_at.unix_seconds(), now());
+        let Metric { peer, name, .. } = &self.metric;
+        writeln!(out, "{peer}: {name}. Expired at: {expired}. Triggered at: {triggered}")
+    }
+}
+
+impl Text for CrdtHealth {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        writeln!(out, "Heads: {} | Height: {} | Dirty: {}", self.heads.len(), self.height, self.dirty)?;
+        self.heads.iter().try_for_each(|head| writeln!(out, "  - {head}"))?;
+        writeln!(
+            out,
+            "Blocks: {} known, {} merged, {} missing | Open walks: {}",
+            self.blocks_known, self.blocks_merged, self.blocks_missing, self.open_walks
+        )?;
+        writeln!(
+            out,
+            "Elements: {} | Tombstones: {} | Pending operations: {}",
+            self.elements, self.tombstones, self.pending_operations
+        )?;
+        writeln!(out, "Fingerprint: {}", self.fingerprint)?;
+        self.reconciling.iter().try_for_each(|progress| progress.write_text(out))
+    }
+}
+
+impl Text for RaftHealth {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        let index = |index: Option<u64>| index.map_or_else(|| "none".to_owned(), |index| index.to_string());
+        let leader = self.leader.as_ref().map_or_else(|| "none".to_owned(), ToString::to_string);
+        writeln!(
+            out,
+            "State: {} | Ready: {} | Term: {} | Leader: {leader}",
+            self.state, self.ready, self.term
+        )?;
+        writeln!(
+            out,
+            "Log: last {}, committed {}, applied {}, snapshot {}, purged {} | Entries: {} | Lag: {}",
+            index(self.last_index),
+            index(self.committed_index),
+            index(self.applied_index),
+            index(self.snapshot_index),
+            index(self.purged_index),
+            self.log_entries,
+            self.lag
+        )?;
+        for member in &self.members {
+            write!(out, "  - {} | {}", member.peer, member.role)?;
+            if let Some(lag) = member.lag {
+                write!(out, " | Lag: {lag}")?;
+            }
+            if let Some(heard) = member.heard_ms_ago {
+                write!(out, " | Heard {heard} ms ago")?;
+            }
+            writeln!(out)?;
+        }
+        if self.error.is_empty() { Ok(()) } else { writeln!(out, "Error: {}", self.error) }
+    }
+}
+
+impl Text for BandwidthByProtocol {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        self.iter().flatten().try_for_each(|(protocol, traffic)| {
+            writeln!(
+                out,
+                "{protocol:>25}: In: {:>7}. Out: {:>7}. RateIn: {:.2}B/s. RateOut: {:.2}B/s",
+                si_size(traffic.total_in.unsigned_abs()),
+                si_size(traffic.total_out.unsigned_abs()),
+                traffic.rate_in,
+                traffic.rate_out
+            )
+        })
+    }
+}
+
+pub(super) fn certificate_line(
+    Certificate { name, expires, next_order, error, remedy, .. }: &Certificate,
+) -> String {
+    let now = now();
+    let state = expires.map_or("MISSING".to_owned(), |end| {
+        format!(
+            "{} {}",
+            if end.unix_seconds() > now { "VALID until" } else { "EXPIRED at" },
+            end.date_and_time()
+        )
+    });
+    let next = next_order.map(|at| {
+        format!(
+            " | Next order: {}",
+            if at.unix_seconds() > now { at.date_and_time() } else { "now".to_owned() }
+        )
+    });
+    let error = (!error.is_empty()).then(|| format!(" | Failed: {error} | To do: {remedy}"));
+    format!("{name} | {state}{}{}", next.unwrap_or_default(), error.unwrap_or_default())
+}
+
+impl Text for Certificate {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        writeln!(out, "{}", certificate_line(self))
+    }
 }

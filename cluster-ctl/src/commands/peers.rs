@@ -1,20 +1,134 @@
-//! The `id`, `version` and `peers` commands.
+//! The `peers` commands, and the text output of `id` and `version`.
 
-use super::{access, peer_names::find_peer, repairs};
-use crate::{cli::PeersCommand, domains::peers_at, failure::Failure, session::Session};
-use cluster_client::{Multiaddr, PeerAddress, PeerId};
-use std::io::{IsTerminal, stdout};
+use crate::{
+    domains::peers_at,
+    failure::{Failure, eprint_line},
+    peer_names::find_peer,
+    session::Session,
+    text::{Text, pins, problem_line},
+    waiting::Waiting,
+};
+use clap::Subcommand;
+use cluster_client::{
+    Multiaddr, PeerAddress, PeerId,
+    api_types::{AddrText, Drain, Id, Invitation, Version},
+};
+use indicatif::{BinaryBytes, HumanDuration};
+use std::{
+    io::{self, IsTerminal, Write, stdout},
+    time::{Duration, Instant},
+};
 
-/// Prints the contacted peer and its IPFS daemon (`id`).
-pub(super) async fn id(session: &mut Session) -> Result<(), Failure> {
-    let id = session.client.id().await?;
-    Ok(session.output.object(&id)?)
+/// Commands about peers.
+#[derive(Debug, Subcommand)]
+pub(crate) enum PeersCommand {
+    /// List the peers and their IPFS daemons
+    Ls {
+        /// Also list the peers that have fallen silent
+        #[arg(short = 'a', long)]
+        all: bool,
+    },
+    /// Print a secret token with which a new machine joins
+    ///
+    /// There, run "cluster-service init --join" with the token, and then "cluster-service daemon".
+    Invite {
+        /// Invite somebody who may only follow the pinset
+        #[arg(long)]
+        follower: bool,
+    },
+    /// Add a peer to the cluster
+    ///
+    /// The contacted peer connects to the new peer. A peer that was removed with --forget is trusted again.
+    Add {
+        /// The peer's ID, or an address that ends in /p2p/<peer ID>; /dnsaddr/<domain> adds all peers that the domain
+        /// lists
+        #[arg(value_name = "peer ID|multiaddress")]
+        peer: String,
+        /// Further addresses of the peer
+        #[arg(value_name = "multiaddress")]
+        addresses: Vec<String>,
+    },
+    /// Move all pins away from a peer, and give it no new ones
+    ///
+    /// The drain goes on across restarts. Run the command again to see how far it is.
+    Drain {
+        /// The peer to empty
+        #[arg(value_name = "peer ID|name")]
+        peer: String,
+        /// Wait until the peer is safe to switch off
+        #[arg(long)]
+        wait: bool,
+    },
+    /// End a drain, so that the peer gets pins again
+    Undrain {
+        /// The peer
+        #[arg(value_name = "peer ID|name")]
+        peer: String,
+    },
+    /// Remove a peer from the cluster
+    ///
+    /// If the peer is running, the copies that pins need are first made on other peers.
+    ///
+    /// If that is not possible, or takes long, the command fails and says how many pins are at risk.
+    ///
+    /// With Raft the peer stops, and its pins are reallocated unless disable_repinning is set.
+    ///
+    /// With CRDT, it needs --forget. Run it on one peer: all stop trusting the removed one.
+    Rm {
+        /// The peer to remove
+        #[arg(value_name = "peer ID|name")]
+        peer: String,
+        /// Stop trusting the peer and refuse its connections until it is added again; its pins are reallocated
+        #[arg(long)]
+        forget: bool,
+        /// Do not copy first, even if the peer has copies that pins need
+        #[arg(long)]
+        force: bool,
+    },
+    /// Make a member a voter (Raft)
+    Promote {
+        /// The member
+        #[arg(value_name = "peer ID|name")]
+        peer: String,
+    },
+    /// Make a member a learner, which does not vote (Raft)
+    Demote {
+        /// The member
+        #[arg(value_name = "peer ID|name")]
+        peer: String,
+    },
 }
 
-/// Prints the version of the contacted peer (`version`).
-pub(super) async fn version(session: &mut Session) -> Result<(), Failure> {
-    let version = session.client.version().await?;
-    Ok(session.output.object(&version)?)
+/// Runs one of the commands of `peers`.
+pub(super) async fn peers(session: &mut Session, command: PeersCommand) -> Result<(), Failure> {
+    let client = session.client.clone();
+    let find =
+        async |text: &str| find_peer(&client, text).await.map_err(|e| Failure::client("parsing peer ID", e));
+    match command {
+        PeersCommand::Ls { all: true } => session.print_all(client.all_peers().await?).await,
+        PeersCommand::Ls { all: false } => list_members(session).await,
+        PeersCommand::Invite { follower } => invite(session, follower).await,
+        PeersCommand::Add { peer, addresses } => {
+            let new_peers = match peers_at(&peer).await? {
+                Some(peers) => peers.into_iter().collect(),
+                None if peer.starts_with('/') => vec![parse_new_peer(&peer, &addresses)?],
+                None => {
+                    let peer = find(&peer).await?;
+                    vec![(peer, addresses_of(peer, &addresses)?)]
+                }
+            };
+            for (peer, addresses) in new_peers {
+                let id = session.client.add_peer(&peer, &addresses).await?;
+                session.output.object(&id)?;
+            }
+            Ok(())
+        }
+        PeersCommand::Rm { peer, forget, force } => remove(session, &find(&peer).await?, forget, force).await,
+        PeersCommand::Drain { peer, wait } => drain(session, &find(&peer).await?, wait).await,
+        PeersCommand::Undrain { peer } => Ok(session.client.undrain(&find(&peer).await?).await?),
+        PeersCommand::Promote { peer } => Ok(session.client.set_voter(&find(&peer).await?, true).await?),
+        PeersCommand::Demote { peer } => Ok(session.client.set_voter(&find(&peer).await?, false).await?),
+    }
 }
 
 /// As in Go, a peer whose ping has expired is not listed, and scripts wait for that. So only a person is told of it.
@@ -35,38 +149,6 @@ async fn list_members(Session { client, output }: &mut Session) -> Result<(), Fa
         }
     }
     Ok(())
-}
-
-/// Runs one of the commands of `peers`.
-pub(super) async fn peers(session: &mut Session, command: PeersCommand) -> Result<(), Failure> {
-    let client = session.client.clone();
-    let find =
-        async |text: &str| find_peer(&client, text).await.map_err(|e| Failure::client("parsing peer ID", e));
-    match command {
-        PeersCommand::Ls { all: true } => session.print_all(client.all_peers().await?).await,
-        PeersCommand::Ls { all: false } => list_members(session).await,
-        PeersCommand::Invite { follower } => access::invite(session, follower).await,
-        PeersCommand::Add { peer, addresses } => {
-            let new_peers = match peers_at(&peer).await? {
-                Some(peers) => peers.into_iter().collect(),
-                None if peer.starts_with('/') => vec![parse_new_peer(&peer, &addresses)?],
-                None => {
-                    let peer = find(&peer).await?;
-                    vec![(peer, addresses_of(peer, &addresses)?)]
-                }
-            };
-            for (peer, addresses) in new_peers {
-                let id = session.client.add_peer(&peer, &addresses).await?;
-                session.output.object(&id)?;
-            }
-            Ok(())
-        }
-        PeersCommand::Rm { peer, forget, force } => remove(session, &find(&peer).await?, forget, force).await,
-        PeersCommand::Drain { peer, wait } => repairs::drain(session, &find(&peer).await?, wait).await,
-        PeersCommand::Undrain { peer } => Ok(session.client.undrain(&find(&peer).await?).await?),
-        PeersCommand::Promote { peer } => Ok(session.client.set_voter(&find(&peer).await?, true).await?),
-        PeersCommand::Demote { peer } => Ok(session.client.set_voter(&find(&peer).await?, false).await?),
-    }
 }
 
 async fn remove(session: &mut Session, peer: &PeerId, forget: bool, force: bool) -> Result<(), Failure> {
@@ -101,4 +183,108 @@ fn parse_new_peer(text: &str, more: &[String]) -> Result<(PeerId, Vec<Multiaddr>
 fn addresses_of(peer: PeerId, texts: &[String]) -> Result<Vec<Multiaddr>, Failure> {
     let whole = |text: &String| text.parse::<PeerAddress>()?.of(peer);
     texts.iter().map(|text| whole(text).map_err(|e| Failure::client(PARSING, e))).collect()
+}
+
+async fn invite(session: &mut Session, follower: bool) -> Result<(), Failure> {
+    let invitation = session.client.invite(follower).await?;
+    session.output.object(&invitation)?;
+    session.output.flush()?;
+    let power =
+        if follower { "read the pinset and all content" } else { "join, read all content, and unpin it" };
+    eprint_line(&format!(
+        "\nThis token is a secret: whoever has it can {power}.\nOn the new machine, run this and paste the token:\n\n    \
+         cluster-service init --ipfs embedded --join -\n    cluster-service daemon"
+    ));
+    invitation.notes.iter().for_each(|note| eprint_line(&format!("\n{note}")));
+    Ok(())
+}
+
+/// How long `drain --wait` waits for a peer that falls silent, once nothing is left to move. A restart is usually over by then.
+const SILENCE: Duration = Duration::from_secs(30);
+
+async fn drain(session: &mut Session, peer: &PeerId, wait: bool) -> Result<(), Failure> {
+    session.client.drain(peer).await?;
+    let (mut waiting, mut answered) = (Waiting::new(), None);
+    loop {
+        let drain = waiting.poll(async || session.client.drain_progress(peer).await).await?;
+        if !drain.draining {
+            return Err(Failure::client("draining", "somebody has ended the drain"));
+        }
+        if drain.safe_to_switch_off || !wait {
+            return Ok(session.output.object(&drain)?);
+        }
+        if !drain.silent {
+            answered = Some(Instant::now());
+        } else if drain.not_known.is_some() && answered.is_none_or(|last| last.elapsed() >= SILENCE) {
+            session.output.object(&drain)?;
+            return Err(Failure::NotKnown);
+        }
+        waiting.show_and_pause(session, left_to_drain(&drain), &drain.problems).await;
+    }
+}
+
+impl Text for Id {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        if !self.error.is_empty() {
+            let name = if self.peername.is_empty() {
+                String::new()
+            } else {
+                format!(" (the peer {:?})", self.peername)
+            };
+            return writeln!(out, "{} | ERROR: {}{name}", self.id, self.error);
+        }
+        let others = self.cluster_peers.as_ref().map_or(0, Vec::len).saturating_sub(1);
+        writeln!(out, "{} | {} | Sees {others} other peers", self.id, self.peername)?;
+        writeln!(out, "  > Addresses:")?;
+        write_sorted(&self.addresses, out)?;
+        if !self.ipfs.error.is_empty() {
+            return writeln!(out, "  > IPFS ERROR: {}", self.ipfs.error);
+        }
+        writeln!(out, "  > IPFS: {}", self.ipfs.id.as_deref().unwrap_or_default())?;
+        write_sorted(&self.ipfs.addresses, out)
+    }
+}
+
+fn write_sorted(addresses: &Option<Vec<AddrText>>, out: &mut dyn Write) -> io::Result<()> {
+    let mut sorted: Vec<&AddrText> = addresses.iter().flatten().collect();
+    sorted.sort();
+    sorted.into_iter().try_for_each(|address| writeln!(out, "    - {address}"))
+}
+
+impl Text for Version {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        writeln!(out, "{}", self.version)
+    }
+}
+
+impl Text for Invitation {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        writeln!(out, "{}", self.word)
+    }
+}
+
+fn left_to_drain(drain: &Drain) -> String {
+    if let Some(cause) = &drain.not_known {
+        return format!("NOT KNOWN: {cause}");
+    }
+    let bytes =
+        drain.bytes_left.filter(|bytes| *bytes > 0).map(|bytes| format!(" and {}", BinaryBytes(bytes)));
+    let time = drain.seconds_left.map(|left| format!(", about {}", HumanDuration(Duration::from_secs(left))));
+    format!(
+        "draining: {}{} left{}",
+        pins(drain.pins_left),
+        bytes.unwrap_or_default(),
+        time.unwrap_or_default()
+    )
+}
+
+impl Text for Drain {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        match self.safe_to_switch_off {
+            true if self.problems.is_empty() => writeln!(out, "drained: safe to switch off")?,
+            true => writeln!(out, "drained: safe to switch off, but these blocks were lost before")?,
+            false => writeln!(out, "{}", left_to_drain(self))?,
+        }
+        self.problems.iter().try_for_each(|problem| writeln!(out, "{}", problem_line(problem)))
+    }
 }

@@ -1,9 +1,57 @@
-//! The `status` and `recover` commands.
+//! The commands `status`, `recover` and `totals`.
 
-use super::{parse::parse_cid, search};
-use crate::{cli::SearchArgs, failure::Failure, session::Session};
-use cluster_client::{Cid, Lines, Scope, Search, StatusFilter, TrackerStatus, api_types::GlobalPinInfo};
-use std::{collections::BTreeMap, time::Duration};
+use super::scope;
+use crate::{
+    failure::Failure,
+    parse::parse_cid,
+    search::{self, SearchArgs},
+    session::Session,
+    text::{Text, cid, plain},
+};
+use clap::Args;
+use cluster_client::{
+    Cid, Lines, Scope, Search, StatusFilter, TrackerStatus,
+    api_types::{GlobalPinInfo, Totals},
+};
+use indicatif::BinaryBytes;
+use std::{
+    collections::BTreeMap,
+    io::{self, Write},
+    time::Duration,
+};
+
+/// Flags of `status`.
+#[derive(Debug, Args)]
+pub(crate) struct StatusArgs {
+    /// CIDs to show
+    #[arg(value_name = "CID")]
+    cids: Vec<String>,
+    /// Show only the status on the contacted peer
+    #[arg(long)]
+    pub(crate) local: bool,
+    /// Comma-separated list of statuses to show, such as pinned,error,queued
+    #[arg(long, value_name = "statuses", default_value = "", hide_default_value = true)]
+    filter: String,
+    #[command(flatten)]
+    search: SearchArgs,
+    /// Show each pin again whenever its status changes, and end when no peer is busy with these pins
+    #[arg(long)]
+    watch: bool,
+    /// Also show the size of each copy, and when it was last verified
+    #[arg(long)]
+    verbose: bool,
+}
+
+/// Flags of `recover`.
+#[derive(Debug, Args)]
+pub(crate) struct RecoverArgs {
+    /// CID to retry
+    #[arg(value_name = "CID")]
+    cid: Option<String>,
+    /// Retry only on the contacted peer
+    #[arg(long)]
+    local: bool,
+}
 
 /// Polling interval for `--watch`.
 const POLL_PAUSE: Duration = Duration::from_secs(1);
@@ -11,20 +59,14 @@ const POLL_PAUSE: Duration = Duration::from_secs(1);
 /// Maximum number of CIDs per request, to keep the URL within length limits.
 const CIDS_AT_ONCE: usize = 100;
 
-/// The arguments of `status`.
-pub(super) struct Request<'a> {
-    pub(super) cids: &'a [String],
-    pub(super) scope: Scope,
-    pub(super) filter: &'a str,
-    pub(super) search: &'a SearchArgs,
-    pub(super) watch: bool,
-}
-
 /// Runs `status`: prints the status of the given pins or of all pins. With `--watch`, also prints each change of a
 /// status.
-pub(super) async fn status(session: &mut Session, request: Request<'_>) -> Result<(), Failure> {
-    let Request { cids, scope, filter, search, watch } = request;
-    let search = search::parse(search, filter)?;
+pub(super) async fn status(session: &mut Session, args: StatusArgs) -> Result<(), Failure> {
+    let StatusArgs { cids, local, filter, search, watch, verbose } = args;
+    if verbose {
+        session.client = session.client.verbose();
+    }
+    let (scope, search) = (scope(local), search::parse(&search, &filter)?);
     if search.is_some() && !cids.is_empty() {
         return Err(Failure::client(
             "reading flags",
@@ -39,12 +81,12 @@ pub(super) async fn status(session: &mut Session, request: Request<'_>) -> Resul
             return if watch { follow(session, scope, Busy::of([status])).await } else { Ok(()) };
         }
         [] => {
-            if !filter.is_empty() && StatusFilter::parse(filter).0.is_all() {
+            if !filter.is_empty() && StatusFilter::parse(&filter).0.is_all() {
                 return Err(Failure::client("parsing filter flag", "invalid filter name"));
             }
             match &search {
                 Some(search) => session.client.search_statuses(search, scope).await?,
-                None => session.client.status_all(filter, scope).await?,
+                None => session.client.status_all(&filter, scope).await?,
             }
         }
         cids => session.client.status_of(cids, scope).await?,
@@ -127,15 +169,71 @@ async fn follow(session: &mut Session, scope: Scope, mut busy: Busy) -> Result<(
 }
 
 /// Runs `recover`: retries one pin, or all that failed.
-pub(super) async fn recover(session: &mut Session, cid: Option<&str>, scope: Scope) -> Result<(), Failure> {
-    match cid {
+pub(super) async fn recover(session: &mut Session, args: RecoverArgs) -> Result<(), Failure> {
+    let scope = scope(args.local);
+    match args.cid {
         Some(text) => {
-            let status = session.client.recover(&parse_cid(text)?, scope).await?;
+            let status = session.client.recover(&parse_cid(&text)?, scope).await?;
             Ok(session.output.object(&status)?)
         }
         None => {
             let statuses = session.client.recover_all(scope).await?;
             session.print_all(statuses).await
         }
+    }
+}
+
+impl Text for GlobalPinInfo {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        write!(out, "{}", cid(&self.cid))?;
+        if !self.name.is_empty() {
+            write!(out, " | {}", plain(&self.name))?;
+        }
+        writeln!(out, ":")?;
+        for (peer, status) in self.peers() {
+            let name = if status.peername.is_empty() { peer } else { status.peername.as_str() };
+            write!(out, "    > {name:<20} : {}", status.status.name().to_uppercase())?;
+            if !status.error.is_empty() {
+                write!(out, ": {}", plain(&status.error))?;
+            }
+            write!(
+                out,
+                " | {} | Attempts: {} | Priority: {}",
+                status.timestamp, status.attempt_count, status.priority_pin
+            )?;
+            if !status.surplus.is_empty() {
+                write!(out, " | Surplus copy: {}", plain(&status.surplus))?;
+            }
+            if let Some(size) = status.size {
+                write!(out, " | Size: {}", BinaryBytes(size))?;
+            }
+            match &status.verified {
+                Some(at) => write!(out, " | Verified: {at}")?,
+                None if status.size.is_some() => write!(out, " | Verified: not yet")?,
+                None => {}
+            }
+            writeln!(out)?;
+        }
+        Ok(())
+    }
+}
+
+impl Text for Totals {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        writeln!(out, "pins: {}", self.pins)?;
+        for (title, totals) in [
+            ("types", &self.types),
+            ("statuses on this peer", &self.statuses),
+            ("allocations", &self.allocations),
+        ] {
+            if totals.is_empty() {
+                continue;
+            }
+            writeln!(out, "{title}:")?;
+            for (name, total) in totals {
+                writeln!(out, "  > {name:<52} : {total}")?;
+            }
+        }
+        Ok(())
     }
 }

@@ -1,21 +1,37 @@
-//! The `watch` command, which prints pinset and status changes as they happen (reference/cluster-ctl.md#commands).
+//! The `watch` command, which prints pinset and status changes as they happen (reference/cluster-ctl.md#status).
 
-use crate::{failure::Failure, session::Session};
+use crate::{
+    failure::Failure,
+    session::Session,
+    text::{Text, cid},
+};
+use clap::Args;
 use cluster_client::{Client, ClientError, Host, Lines, api_types::Event};
-use std::time::Duration;
+use std::{
+    io::{self, Write},
+    time::Duration,
+};
 use tokio::time::sleep;
+
+/// Flags of `watch`.
+#[derive(Debug, Args)]
+pub(crate) struct WatchArgs {
+    /// Start after the change with this cursor; "oldest" starts with the oldest change that the peer keeps
+    #[arg(long, value_name = "cursor")]
+    cursor: Option<String>,
+    /// Stop after the latest change instead of waiting for more
+    #[arg(long)]
+    no_follow: bool,
+}
 
 /// Delay before reconnecting after the connection is lost.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// Prints events as they arrive. If the connection drops, reconnects and resumes after the last event. It never fails
 /// over to another peer, because a cursor is only valid on the peer that issued it.
-pub(super) async fn watch(
-    session: &mut Session,
-    cursor: Option<String>,
-    follow: bool,
-) -> Result<(), Failure> {
-    let mut reader = Reader { cursor, host: None, follow };
+pub(super) async fn watch(session: &mut Session, args: WatchArgs) -> Result<(), Failure> {
+    let follow = !args.no_follow;
+    let mut reader = Reader { cursor: args.cursor, host: None, follow };
     let mut lines = reader.open(&session.client).await?;
     loop {
         match lines.next().await {
@@ -67,5 +83,16 @@ impl Reader {
                 other => return other,
             }
         }
+    }
+}
+
+impl Text for Event {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        let Some(pin) = &self.cid else { return writeln!(out, "{} | cursor {}", self.kind, self.cursor) };
+        let what = match &self.status {
+            Some(status) => status.to_uppercase(),
+            None => self.kind.clone(),
+        };
+        writeln!(out, "{} | {} | {what} | cursor {}", cid(pin), self.time, self.cursor)
     }
 }

@@ -1,5 +1,5 @@
 use super::*;
-use crate::cli::{Command, PinCommand};
+use crate::commands::{Command, pin::PinCommand};
 use cluster_testkit::generated_docs::check_generated;
 
 fn words(line: &str) -> Result<Cli, Stop> {
@@ -70,8 +70,8 @@ fn secrets_are_not_shown() {
 
 #[test]
 fn switches_take_false() {
-    let Command::Status { local, .. } = words("status --local=false").unwrap().command else { panic!() };
-    assert!(!local);
+    let Command::Status(args) = words("status --local=false").unwrap().command else { panic!() };
+    assert!(!args.local);
     assert!(matches!(words("status --local=perhaps"), Err(Stop::Usage(_))));
 }
 

@@ -1,4 +1,4 @@
-use super::{Text, health::si_size};
+use super::{Text, si_size};
 use cluster_client::api_types::{Error, GlobalPinInfo, GlobalRepoGc, Id, Pin, Version, json};
 use serde::de::DeserializeOwned;
 

@@ -1,0 +1,205 @@
+//! Reads files on a dedicated thread, so that disk reads overlap with the upload.
+
+use super::{Selection, Source};
+use crate::failure::eprint_line;
+use bytes::Bytes;
+use cluster_client::{AddPiece, EntryAttributes};
+use std::{
+    fs::{self, File, Metadata},
+    io::{self, BufRead, BufReader, Read},
+    os::unix::fs::MetadataExt,
+    path::Path,
+    thread,
+};
+use tokio::sync::mpsc;
+use walkdir::DirEntry;
+
+/// Files are sent in pieces of at most this many bytes.
+const PIECE: usize = 256 << 10;
+
+/// Maximum number of pieces buffered for upload (8 MiB in total). Reading pauses while the buffer is full.
+const PIECES_AHEAD: usize = 32;
+
+/// Which file attributes (permissions, modification time) to include in the upload.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) struct SentAttributes {
+    pub(crate) mode: bool,
+    pub(crate) mtime: bool,
+}
+
+/// Reads `sources` on a dedicated thread. The thread is never joined, because it may be blocked on standard input.
+pub(super) fn read(
+    sources: Vec<Source>,
+    selection: Selection,
+    sent: SentAttributes,
+) -> mpsc::Receiver<io::Result<AddPiece>> {
+    let (pieces, taken) = mpsc::channel(PIECES_AHEAD);
+    let reader = DiskReader { pieces: pieces.clone(), selection, sent };
+    let started = thread::Builder::new().name("reader".to_owned()).spawn(move || {
+        for source in sources {
+            match reader.source(&source) {
+                Ok(()) => {}
+                Err(Stop::Gone) => return,
+                Err(Stop::Failed(error)) => {
+                    let _ = reader.pieces.blocking_send(Err(error));
+                    return;
+                }
+            }
+        }
+    });
+    if let Err(error) = started {
+        let _ = pieces.try_send(Err(error));
+    }
+    taken
+}
+
+struct DiskReader {
+    pieces: mpsc::Sender<io::Result<AddPiece>>,
+    selection: Selection,
+    sent: SentAttributes,
+}
+
+/// The reason the reader stopped before it had read all files.
+enum Stop {
+    /// The receiving end of the channel was dropped, so nobody needs the remaining data.
+    Gone,
+    Failed(io::Error),
+}
+
+impl DiskReader {
+    fn source(&self, source: &Source) -> Result<(), Stop> {
+        match source {
+            Source::Stdin { name } => self.stream(name, io::stdin().lock(), Path::new("standard input")),
+            // A socket, as from a service manager or ssh, cannot be opened by its path.
+            Source::Stream { path, name } if path == Path::new("/dev/stdin") => {
+                self.stream(name, io::stdin().lock(), path)
+            }
+            Source::Stream { path, name } => {
+                self.stream(name, File::open(path).map_err(|error| with_path(path, error))?, path)
+            }
+            Source::Disk { path, name } => {
+                for entry in self.selection.walk(path) {
+                    let entry = entry.map_err(|error| Stop::Failed(error.into()))?;
+                    let below = entry.path().strip_prefix(path).unwrap_or_else(|_| Path::new(""));
+                    let below = below.as_os_str().as_encoded_bytes();
+                    let slash = if below.is_empty() { &b""[..] } else { b"/" };
+                    self.entry(&entry, [name, slash, below].concat())?;
+                }
+                Ok(())
+            }
+            Source::Web { .. } => Ok(()),
+        }
+    }
+
+    fn stream(&self, name: &[u8], content: impl Read, path: &Path) -> Result<(), Stop> {
+        let mut content = BufReader::new(content);
+        if content.fill_buf().map_err(|error| with_path(path, error))?.is_empty() {
+            eprint_line(&format!("warning: {} is empty, and is added as an empty file", path.display()));
+        }
+        self.send(AddPiece::File { path: name.to_vec(), attributes: EntryAttributes::default() })?;
+        self.content(&mut content, path, None)
+    }
+
+    fn entry(&self, entry: &DirEntry, name: Vec<u8>) -> Result<(), Stop> {
+        let path = entry.path();
+        let failed = |error| with_path(path, error);
+        let kind = entry.file_type();
+        if kind.is_file() {
+            let mut file = File::open(path).map_err(failed)?;
+            let found = file.metadata().map_err(failed)?;
+            self.send(AddPiece::File { path: name, attributes: self.attributes(&found) })?;
+            return self.content(&mut file, path, Some(found.len()));
+        }
+        let found = fs::symlink_metadata(path).map_err(failed)?;
+        let attributes = self.attributes(&found);
+        if kind.is_dir() {
+            return self.send(AddPiece::Folder { path: name, attributes });
+        }
+        let target = fs::read_link(path).map_err(failed)?.into_os_string().into_encoded_bytes();
+        self.send(AddPiece::Symlink { path: name, target, attributes })
+    }
+
+    /// Sends a file's content. Fails if the length differs from `size`, which means the file changed while being read.
+    fn content(&self, content: &mut dyn Read, path: &Path, size: Option<u64>) -> Result<(), Stop> {
+        // Skip the length check for size 0: files in `/proc` and the like report 0 regardless of their content.
+        let size = size.filter(|size| *size > 0);
+        let mut total = 0;
+        loop {
+            let left = size.map_or(PIECE, |size| usize::try_from(size - total + 1).unwrap_or(PIECE));
+            let mut bytes = vec![0; left.min(PIECE)];
+            let count = match content.read(&mut bytes) {
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
+                result => result.map_err(|error| with_path(path, error))?,
+            };
+            total += count as u64;
+            if size.is_some_and(|size| total > size || (count == 0 && total < size)) {
+                let text = "its size changed while it was read; nothing was pinned";
+                return Err(with_path(path, io::Error::other(text)));
+            }
+            if count == 0 {
+                return Ok(());
+            }
+            bytes.truncate(count);
+            self.send(AddPiece::Bytes(Bytes::from(bytes)))?;
+        }
+    }
+
+    fn attributes(&self, found: &Metadata) -> EntryAttributes {
+        let nanos = u32::try_from(found.mtime_nsec()).unwrap_or_default();
+        EntryAttributes {
+            mode: self.sent.mode.then_some(found.mode() & 0o7777),
+            mtime: self.sent.mtime.then_some((found.mtime(), nanos)),
+        }
+    }
+
+    fn send(&self, piece: AddPiece) -> Result<(), Stop> {
+        self.pieces.blocking_send(Ok(piece)).map_err(|_| Stop::Gone)
+    }
+}
+
+fn with_path(path: &Path, error: io::Error) -> Stop {
+    Stop::Failed(io::Error::new(error.kind(), format!("{}: {error}", path.display())))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::commands::add::SelectionArgs;
+    use std::ffi::OsString;
+
+    fn content(mut bytes: &[u8], size: Option<u64>) -> Result<usize, String> {
+        let (pieces, mut taken) = mpsc::channel(PIECES_AHEAD);
+        let args = SelectionArgs {
+            recursive: true,
+            hidden: false,
+            ignore: Vec::new(),
+            ignore_rules_path: None,
+            stdin_name: OsString::new(),
+        };
+        let selection = Selection::new(&args).unwrap();
+        let reader = DiskReader { pieces, selection, sent: SentAttributes::default() };
+        match reader.content(&mut bytes, Path::new("a"), size) {
+            Ok(()) => {}
+            Err(Stop::Failed(error)) => return Err(error.to_string()),
+            Err(Stop::Gone) => panic!(),
+        }
+        let mut total = 0;
+        while let Ok(Ok(AddPiece::Bytes(bytes))) = taken.try_recv() {
+            total += bytes.len();
+        }
+        Ok(total)
+    }
+
+    #[test]
+    fn a_file_whose_size_changes_is_an_error() {
+        let bytes = vec![7; PIECE + 5];
+        let size = bytes.len() as u64;
+        let changed = "a: its size changed while it was read; nothing was pinned".to_owned();
+        assert_eq!(content(&bytes, Some(size)), Ok(bytes.len()));
+        assert_eq!(content(&bytes, Some(size - 1)), Err(changed.clone()));
+        assert_eq!(content(&bytes, Some(size + 1)), Err(changed.clone()));
+        assert_eq!(content(&bytes, Some(PIECE as u64)), Err(changed));
+        assert_eq!(content(&bytes, None), Ok(bytes.len()));
+        assert_eq!(content(&bytes, Some(0)), Ok(bytes.len()), "like a file in /proc");
+    }
+}

@@ -1,0 +1,144 @@
+//! Works out before the download where its parts go, and whether they can be written there.
+
+use super::{GetArgs, blocks::Blocks, cannot_write, failed, files};
+use crate::failure::Failure;
+use cluster_unixfs::{
+    Attributes, LongCid,
+    read::{Content, Inspected},
+};
+use futures_util::future::try_join_all;
+use indicatif::BinaryBytes;
+use rustix::fs::{Access, access, statvfs};
+use std::{
+    io,
+    os::unix::ffi::OsStrExt,
+    path::{Path, PathBuf},
+};
+
+/// How many entries that exist already are looked at at once.
+const AT_ONCE: usize = 16;
+
+/// What goes where.
+#[derive(Default)]
+pub(super) struct Plan {
+    /// The path of the whole.
+    pub(super) root: PathBuf,
+    /// The entries to fetch. Their paths are free, or have a file that may be replaced.
+    pub(super) new: Vec<(LongCid, PathBuf)>,
+    /// The folders that exist already, each before those in it.
+    pub(super) filled: Vec<(PathBuf, Attributes)>,
+}
+
+impl Plan {
+    /// If `path` is a folder, a folder's entries go into it, and anything else gets the `name` there.
+    pub(super) async fn make(
+        blocks: &Blocks,
+        cid: LongCid,
+        (path, name): (&Path, &str),
+        args: &GetArgs,
+    ) -> Result<Self, Failure> {
+        let content = if args.car { None } else { Some(files::open(blocks, &cid).await?.content) };
+        let is_into = path.is_dir() || path.as_os_str().as_bytes().ends_with(b"/");
+        let root = if is_into && content != Some(Content::Folder) {
+            path.join(name)
+        } else {
+            path.components().collect()
+        };
+        let (mut plan, mut bytes) = (Self { root: root.clone(), ..Self::default() }, 0);
+        // The user may name a folder by a link. No link in it is followed.
+        let start = if content == Some(Content::Folder) && root.is_dir() { root.join("") } else { root };
+        let size = if start.is_dir() { 0 } else { size_in_bytes(blocks, &cid, content).await? };
+        let mut open = vec![(cid, start, size)];
+        while !open.is_empty() {
+            let (mut taken, next) = (Vec::new(), open.split_off(open.len().saturating_sub(AT_ONCE)));
+            for (cid, path, size) in next {
+                if !args.car && path.symlink_metadata().is_ok_and(|found| !found.is_file()) {
+                    taken
+                        .push(async move { Ok::<_, Failure>((files::open(blocks, &cid).await?, cid, path)) });
+                } else {
+                    check_free(&path, args.force)?;
+                    check_writable(&path)?;
+                    bytes = size.saturating_add(bytes);
+                    plan.new.push((cid, path));
+                }
+            }
+            for (Inspected { content, attributes }, cid, path) in try_join_all(taken).await? {
+                match content {
+                    Content::Folder if path.symlink_metadata().is_ok_and(|found| found.is_dir()) => {
+                        let entries = files::list(blocks, &cid).await?.into_iter();
+                        open.extend(
+                            entries.map(|(name, link)| (link.cid, path.join(name), link.cumulative_size)),
+                        );
+                        plan.filled.push((path, attributes));
+                    }
+                    Content::Symlink(target)
+                        if path.read_link().is_ok_and(|old| old.as_os_str().as_bytes() == target) => {}
+                    _ => return Err(no_file(&path)),
+                }
+            }
+        }
+        plan.new.first().filter(|_| !args.force).map_or(Ok(()), |(_, path)| check_space(path, bytes))?;
+        Ok(plan)
+    }
+}
+
+/// Returns about how many bytes `content` has.
+async fn size_in_bytes(blocks: &Blocks, cid: &LongCid, content: Option<Content>) -> Result<u64, Failure> {
+    Ok(match content {
+        Some(Content::File(size)) => size,
+        Some(Content::Folder) => {
+            let entries = files::list(blocks, cid).await?;
+            entries.iter().fold(0, |sum, (_, link)| link.cumulative_size.saturating_add(sum))
+        }
+        _ => 0,
+    })
+}
+
+/// Fails unless `path` is free, or an ordinary file that may be replaced. Returns whether it is such a file.
+pub(super) fn check_free(path: &Path, force: bool) -> Result<bool, Failure> {
+    match path.symlink_metadata() {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
+        Err(error) => Err(cannot_write(path)(error)),
+        Ok(found) if !found.is_file() => Err(no_file(path)),
+        Ok(_) if force => Ok(true),
+        Ok(_) => Err(failed(format!(
+            "{} exists: give another path with -o, or replace it with --force",
+            path.display()
+        ))),
+    }
+}
+
+fn no_file(path: &Path) -> Failure {
+    failed(format!(
+        "{} exists and is no ordinary file, so it is never replaced: give another path with -o",
+        path.display()
+    ))
+}
+
+pub(super) fn folder_of(path: &Path) -> &Path {
+    path.parent().filter(|parent| *parent != Path::new("")).unwrap_or(Path::new("."))
+}
+
+/// Returns the folder in which `path`, or the first of its missing parents, is made.
+fn nearest_folder(path: &Path) -> &Path {
+    folder_of(path).ancestors().find(|folder| folder.exists()).unwrap_or(Path::new("."))
+}
+
+fn check_writable(path: &Path) -> Result<(), Failure> {
+    access(nearest_folder(path), Access::WRITE_OK | Access::EXEC_OK)
+        .map_err(|error| cannot_write(path)(error.into()))
+}
+
+fn check_space(path: &Path, bytes: u64) -> Result<(), Failure> {
+    let folder = nearest_folder(path);
+    let disk = statvfs(folder).ok().filter(|disk| disk.f_blocks > 0);
+    match disk.map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize)).filter(|free| *free < bytes) {
+        None => Ok(()),
+        Some(free) => {
+            let (bytes, folder, free) = (BinaryBytes(bytes), folder.display(), BinaryBytes(free));
+            Err(failed(format!(
+                "it has {bytes}, and the disk of {folder} has only {free} free. --force tries anyway"
+            )))
+        }
+    }
+}

@@ -1,0 +1,184 @@
+//! The `publish` and `name rollback` commands (reference/cluster-ctl.md#names). A file or folder is sent as a CAR file of
+//! the blocks that the cluster lacks.
+
+mod changes;
+mod importer;
+mod known_blocks;
+
+use super::{
+    Address,
+    options::{SettingsArgs, WhichName, print_notes, settings_of},
+};
+use crate::{
+    commands::add::{Selection, Source, Survey, pieces, survey},
+    failure::Failure,
+    parse::parse_path,
+    session::Session,
+};
+use changes::{Outcome, changes};
+use clap::Args;
+use cluster_client::{
+    AddFormat, Client, Host, IpfsPath, NameSettings, Names,
+    api_types::{self, Name},
+};
+use known_blocks::KnownBlocks;
+use std::{
+    net::{IpAddr, SocketAddr},
+    path::{Path, PathBuf},
+    sync::{Arc, atomic::Ordering::Relaxed},
+};
+use tokio::task::JoinHandle;
+
+/// Flags of `publish`.
+#[derive(Debug, Args)]
+pub(crate) struct PublishArgs {
+    #[command(flatten)]
+    which: WhichName,
+    /// What to publish: a folder, a file, or /ipfs/<CID>[/path]
+    #[arg(value_name = "path")]
+    path: PathBuf,
+    #[command(flatten)]
+    settings: SettingsArgs,
+}
+
+const READING: &str = "reading what to publish";
+const WAITING: &str = "waiting for the copies";
+
+pub(crate) async fn publish(session: &mut Session, args: PublishArgs) -> Result<(), Failure> {
+    let (WhichName { name, tenant }, settings) = (&args.which, settings_of(args.settings)?);
+    let names = session.client.names(tenant.as_deref());
+    let (published, gateway) = match ipfs_path(&args.path)? {
+        Some(path) => {
+            session.output.progress().set_message(WAITING);
+            (names.publish(name, &path, &settings).await?, find_gateway(session.client.clone()))
+        }
+        None => upload(session, &names, name, &args.path, &settings).await?,
+    };
+    report(session, &published, gateway).await
+}
+
+pub(super) async fn roll_back(
+    session: &mut Session,
+    which: WhichName,
+    version: Option<u64>,
+) -> Result<(), Failure> {
+    session.output.progress().set_message(WAITING);
+    let name = session.client.names(which.tenant.as_deref()).roll_back(&which.name, version).await?;
+    report(session, &name, find_gateway(session.client.clone())).await
+}
+
+/// Returns `None` for a path on the disk.
+fn ipfs_path(path: &Path) -> Result<Option<IpfsPath>, Failure> {
+    match path.to_str() {
+        Some(text) if text.starts_with("/ipfs/") => parse_path(text).map(Some),
+        Some(text) if !path.exists() => Ok(parse_path(text).ok()),
+        _ => Ok(None),
+    }
+}
+
+async fn upload(
+    session: &mut Session,
+    names: &Names,
+    name: &str,
+    path: &Path,
+    settings: &NameSettings,
+) -> Result<(Name, JoinHandle<Option<String>>), Failure> {
+    let (source, size) = check(session, path).await?;
+    session.output.progress().set_message("asking what the cluster has");
+    let known = KnownBlocks::of(names, name).await?;
+    let gateway = find_gateway(session.client.clone());
+    // Otherwise most of it may need no room.
+    let announced = known.is_empty().then_some(size);
+    let on_bytes = session.output.progress().measure_reading(size);
+    let read = pieces(vec![source], &Selection::of_site(), (false, false), on_bytes);
+    let outcome = Arc::new(Outcome::default());
+    let car =
+        changes(read.stream, known, outcome.clone()).map_err(|error| Failure::client(READING, error))?;
+    let published = names.upload(name, settings, AddFormat::Car, announced, car).await;
+    if let Some(cause) = outcome.failure.get() {
+        return Err(Failure::client(READING, cause));
+    }
+    let published = published?;
+    session.output.note(&format!(
+        "sent {} of {} bytes",
+        outcome.sent.load(Relaxed),
+        outcome.total.load(Relaxed)
+    ));
+    Ok((published, gateway))
+}
+
+/// Checks the files below `path`, and returns their size.
+async fn check(session: &mut Session, path: &Path) -> Result<(Source, u64), Failure> {
+    session.output.progress().set_message("checking the files");
+    // The result of a build is often a link, and nobody means to publish only that.
+    let real = if path.is_symlink() { path.canonicalize() } else { Ok(path.to_owned()) };
+    let real = real.map_err(|error| Failure::client(READING, format!("{}: {error}", path.display())))?;
+    let source = Source::Disk { path: real, name: b"root".to_vec() };
+    let sources = [source.clone()];
+    let surveyed = tokio::task::spawn_blocking(move || survey(&sources, &Selection::of_site())).await;
+    let Survey { total, has_files, notes } = surveyed
+        .map_err(|error| Failure::client(READING, error))?
+        .map_err(|text| Failure::client(READING, text))?;
+    notes.iter().for_each(|note| session.output.note(note));
+    if !has_files {
+        let problem = format!("{} has no files, and an empty folder is not published", path.display());
+        return Err(Failure::client(READING, problem));
+    }
+    Ok((source, total.unwrap_or_default()))
+}
+
+/// Asks in the background, since a distant peer takes some round trips. A failure says nothing about the publication.
+fn find_gateway(client: Client) -> JoinHandle<Option<String>> {
+    tokio::spawn(
+        async move { gateway_url(&client.answering_host().await.ok()?, client.session().await.ok()?) },
+    )
+}
+
+async fn report(
+    session: &mut Session,
+    name: &Name,
+    gateway: JoinHandle<Option<String>>,
+) -> Result<(), Failure> {
+    let (output, address, gateway) = (&mut session.output, &name.address, gateway.await.ok().flatten());
+    output.progress().end();
+    if let Some(current) = name.versions.first() {
+        let restores = current.restores.map(|earlier| format!(", as version {earlier}")).unwrap_or_default();
+        output.note(&format!("version {} of {} is {}{restores}", current.version, name.name, current.cid));
+        if let Some(gateway) = gateway {
+            output.note(&format!("  link          {gateway}{address}"));
+            output.note(&format!("  this version  {gateway}/ipfs/{}", current.cid));
+        }
+    }
+    let record = |domain: &str| format!("  DNSLink       _dnslink.{domain}. TXT \"dnslink={address}\"");
+    for domain in &name.domains {
+        output.note(&format!("  domain        {domain}"));
+        output.note(&record(domain));
+    }
+    if name.domains.is_empty() {
+        output.note(&record("<your domain>"));
+    }
+    print_notes(output, name);
+    Ok(output.object(&Address(name))?)
+}
+
+/// Returns where the gateway of `peer` is. One that listens on all addresses is reached like the peer's API.
+fn gateway_url(api: &Host, peer: api_types::Session) -> Option<String> {
+    if !peer.gateway_url.is_empty() {
+        return Some(peer.gateway_url.trim_end_matches('/').to_owned());
+    }
+    let ["", _, ip, "tcp", port, ..] = Vec::from_iter(peer.gateway.split('/'))[..] else { return None };
+    let (ip, port) = (ip.parse::<IpAddr>().ok()?, port.parse().ok()?);
+    match api {
+        // On the user's machine, that address leads elsewhere.
+        _ if ip.is_loopback()
+            && (matches!(api, Host::Libp2p { .. }) || !crate::session::is_safe_without_tls(api)) =>
+        {
+            None
+        }
+        _ if !ip.is_unspecified() => Some(format!("http://{}", SocketAddr::new(ip, port))),
+        Host::Tcp(address) => Some(format!("http://{}", SocketAddr::new(address.ip(), port))),
+        Host::Dns { name, .. } => Some(format!("http://{name}:{port}")),
+        Host::Unix(_) => Some(format!("http://localhost:{port}")),
+        Host::Libp2p { .. } => None,
+    }
+}

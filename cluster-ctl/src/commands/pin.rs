@@ -1,0 +1,269 @@
+//! The `pin` commands (reference/cluster-ctl.md#pins).
+
+mod add;
+mod edit;
+mod many;
+mod pin_list;
+mod restore;
+
+use crate::{
+    failure::Failure,
+    parse::{parse_cid, parse_path},
+    pin_options::{expire_at, report_dropped},
+    search::{self, SearchArgs},
+    session::Session,
+    settle::{WaitArgs, WaitOptions},
+    text::{Text, cid},
+};
+use add::{PinAddArgs, add_options, follow};
+use clap::{Args, Subcommand, builder::NonEmptyStringValueParser};
+use cluster_client::{
+    IpfsPath, PinKindFilter, PinMode, Search, TrackerStatus,
+    api_types::{OwnedPin, PeerText, Pin, PinOptions, StoredPin},
+};
+use edit::{PinEditArgs, edit_options};
+use many::pin_many;
+use std::io::{self, Write};
+
+/// Commands about pins.
+#[derive(Debug, Subcommand)]
+pub(crate) enum PinCommand {
+    /// Pin content
+    ///
+    /// If it is pinned already, all its options are replaced; "pin edit" changes single ones.
+    ///
+    /// The command returns when the pin is stored. With --wait it returns when the peers have pinned the content.
+    Add(PinAddArgs),
+    /// Change some options of a pin, and keep the others
+    Edit(PinEditArgs),
+    /// Unpin content
+    Rm(PinRmArgs),
+    /// Pin content with the options and allocations of an existing pin
+    ///
+    /// The existing pin stays. The IPFS daemons fetch only the blocks that differ.
+    Update(PinUpdateArgs),
+    /// Bring back an unpinned pin with its name, options and holders
+    ///
+    /// This works for 7 days. The content comes back as long as a peer has not collected it as garbage.
+    Restore {
+        /// The pin
+        #[arg(value_name = "CID", required_unless_present = "since", conflicts_with = "since")]
+        cid: Option<String>,
+        /// Restore all that was unpinned since then: an age such as 10m, or a time such as 2026-01-31T12:00:00Z
+        #[arg(long, value_name = "age|time")]
+        since: Option<String>,
+    },
+    /// List the pinset
+    Ls {
+        /// Show only this CID
+        #[arg(value_name = "CID")]
+        cid: Option<String>,
+        /// Comma-separated list of pin types: pin, meta-pin, clusterdag-pin, shard-pin, all
+        #[arg(long, value_name = "types", default_value = "all")]
+        filter: String,
+        #[command(flatten)]
+        search: SearchArgs,
+        /// Only this tenant's pins. --name and --metadata then mean its own
+        #[arg(long, value_name = "name", conflicts_with_all = ["cid", "removed"])]
+        tenant: Option<String>,
+        /// Only pins with this text in their name, in a tenant that keeps them, or in its name for them
+        #[arg(long = "search", value_name = "text", conflicts_with_all = ["cid", "removed"])]
+        text: Option<String>,
+        /// Only the pins that this figure of "health content" counts
+        #[arg(long, value_name = "figure", conflicts_with_all = ["cid", "removed", "tenant", "text", "SearchArgs"], value_parser = ["below-factor", "below-minimum", "single-copy", "no-copy", "never-arrived", "stuck"])]
+        health: Option<String>,
+        /// List the unpinned pins that "pin restore" can bring back
+        #[arg(long, conflicts_with = "order")]
+        removed: bool,
+        /// With --removed: only those unpinned since then, such as 10m
+        #[arg(long, value_name = "age|time", requires = "removed")]
+        since: Option<String>,
+    },
+}
+
+// As with `pin add`, the flags that need --follow repeat its conflicts.
+const NOT_TO_UNFOLLOW: [&str; 5] = ["force", "no_status", "wait", "wait_timeout", "wait_limit"];
+
+/// Flags of `pin rm`.
+#[derive(Debug, Args)]
+pub(crate) struct PinRmArgs {
+    /// What to unpin
+    #[arg(value_name = "CID|Path")]
+    path: String,
+    /// Also end the pins that tenants have of it; they see them as failed
+    #[arg(long)]
+    force: bool,
+    /// Stop following the path /ipns/<key or domain>, and unpin its versions
+    #[arg(long, conflicts_with_all = NOT_TO_UNFOLLOW)]
+    follow: bool,
+    /// With --follow: the tenant for whom it is followed
+    #[arg(long, value_name = "name", value_parser = NonEmptyStringValueParser::new())]
+    #[arg(requires = "follow", conflicts_with_all = NOT_TO_UNFOLLOW)]
+    tenant: Option<String>,
+    #[command(flatten)]
+    wait: WaitArgs,
+}
+
+/// Flags of `pin update`.
+#[derive(Debug, Args)]
+pub(crate) struct PinUpdateArgs {
+    /// The existing pin
+    #[arg(value_name = "existing CID")]
+    from: String,
+    /// What to pin
+    #[arg(value_name = "new CID|Path")]
+    to: String,
+    /// Name of the new pin
+    #[arg(short = 'n', long, value_name = "text", default_value = "", hide_default_value = true)]
+    name: String,
+    /// Unpin after this duration, such as 1h30m
+    #[arg(long, value_name = "duration", default_value = "", hide_default_value = true)]
+    expire_in: String,
+    #[command(flatten)]
+    wait: WaitArgs,
+}
+
+pub(super) async fn pin(session: &mut Session, command: PinCommand) -> Result<(), Failure> {
+    match command {
+        PinCommand::Add(args) => {
+            if let Some(from) = &args.from {
+                return pin_many(session, from, &args).await;
+            }
+            let path = parse_path(args.path.as_deref().unwrap_or_default())?;
+            if args.follow {
+                return follow(session, &path, &args).await;
+            }
+            let waiting = WaitOptions::parse(&args.wait, TrackerStatus::Pinned)?;
+            let options = add_options(&session.client, &args).await?;
+            let pin = replace(session, &path, &options).await?;
+            waiting.finish(session, &pin).await
+        }
+        PinCommand::Edit(args) => {
+            let (cid, waiting) =
+                (parse_cid(&args.cid)?, WaitOptions::parse(&args.wait, TrackerStatus::Pinned)?);
+            let pin = session.client.edit_pin(&cid, &edit_options(&session.client, &args).await?).await?;
+            waiting.finish(session, &pin).await
+        }
+        PinCommand::Rm(args) => {
+            let path = parse_path(&args.path)?;
+            if args.follow {
+                return Ok(session.client.names(args.tenant.as_deref()).unfollow(&path).await?);
+            }
+            let waiting = WaitOptions::parse(&args.wait, TrackerStatus::Unpinned)?;
+            let pin = if args.force {
+                let pin = session.client.unpin_by_force(&path).await?;
+                session.output.note(&format!("Unless it is denied, peers serve it until they collect garbage, and it can be uploaded again. To put it on the denylist at once: cluster-ctl deny add --reason … {}", pin.cid));
+                pin
+            } else {
+                session.client.unpin(&path).await?
+            };
+            waiting.finish(session, &pin).await
+        }
+        PinCommand::Update(args) => {
+            let path = parse_path(&args.to)?;
+            let waiting = WaitOptions::parse(&args.wait, TrackerStatus::Pinned)?;
+            let pin = replace(session, &path, &update_options(&args)?).await?;
+            waiting.finish(session, &pin).await
+        }
+        PinCommand::Restore { since: Some(since), .. } => restore::since(session, &since).await,
+        PinCommand::Restore { cid, since: None } => restore::one(session, &cid.unwrap_or_default()).await,
+        PinCommand::Ls { removed: true, cid, since, search, .. } => {
+            restore::list(session, cid.as_deref(), since.as_deref(), &search).await
+        }
+        PinCommand::Ls { cid: Some(cid), .. } => {
+            let cid = parse_cid(&cid)?;
+            let pin = session.client.allocation(&cid).await?;
+            // A tenant may not ask, and a Go peer cannot tell.
+            let owners = session.client.owners(&cid).await.unwrap_or_default();
+            Ok(session.output.object(&OwnedPin { pin, owners })?)
+        }
+        PinCommand::Ls { health: Some(figure), .. } => {
+            session.print_all(session.client.counted_pins(&figure.replace('-', "_")).await?).await
+        }
+        PinCommand::Ls { cid: None, filter, search, tenant, text, .. } => {
+            if PinKindFilter::parse(&filter).0.is_only_bad() && filter != "bad-type" {
+                return Err(Failure::client("parsing filter flag", "invalid filter name"));
+            }
+            let search = search::parse(&search, &filter)?
+                .unwrap_or(Search { filter: Some(filter), ..Search::default() });
+            if tenant.is_some() || text.is_some() {
+                // A peer that knows no owners would ignore these flags, and list everybody's pins.
+                session.client.endpoints().await?;
+            }
+            if let Some(tenant) = &tenant {
+                session.client.tenant(tenant).await?;
+            }
+            let mut pins = session.client.owned_pins(&search, tenant.as_deref(), text.as_deref()).await?;
+            while let Some(found) = pins.next().await.transpose()? {
+                let Pin { options, timestamp, .. } = &found.pin;
+                if tenant.is_some() || search.finds(&options.name, options.metadata.as_ref(), *timestamp) {
+                    session.output.object(&found)?;
+                }
+            }
+            Ok(())
+        }
+    }
+}
+
+async fn replace(session: &mut Session, path: &IpfsPath, options: &PinOptions) -> Result<Pin, Failure> {
+    let StoredPin { pin, dropped } = session.client.replace_pin(path, options).await?;
+    report_dropped(&mut session.output, &pin.cid, &dropped);
+    Ok(pin)
+}
+
+fn update_options(args: &PinUpdateArgs) -> Result<PinOptions, Failure> {
+    Ok(PinOptions {
+        name: args.name.clone(),
+        expire_at: expire_at(&args.expire_in)?,
+        pin_update: Some((&parse_cid(&args.from)?).into()),
+        ..PinOptions::default()
+    })
+}
+
+impl Text for Pin {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        let options = &self.options;
+        let direct = if options.mode == PinMode::Direct { "-DIRECT" } else { "" };
+        write!(
+            out,
+            "{} | {} | {}{direct} | ",
+            cid(&self.cid),
+            options.name,
+            self.kind.name().to_uppercase()
+        )?;
+        let (min, max) = (options.replication_factor_min, options.replication_factor_max);
+        if (min, max) == (-1, -1) {
+            write!(out, "Repl. Factor: -1 | Allocations: [everywhere]")?;
+        } else {
+            let mut peers: Vec<&PeerText> = self.allocations.iter().flatten().collect();
+            peers.sort();
+            let peers: Vec<&str> = peers.into_iter().map(PeerText::as_str).collect();
+            write!(out, "Repl. Factor: {min}--{max} | Allocations: [{}]", peers.join(" "))?;
+        }
+        match self.max_depth {
+            0 => write!(out, " | Direct")?,
+            depth if depth < 0 => write!(out, " | Recursive")?,
+            depth => write!(out, " | Recursive-{depth}")?,
+        }
+        let metadata = options.metadata.as_ref().is_some_and(|m| !m.is_empty());
+        write!(out, " | Metadata: {}", if metadata { "yes" } else { "no" })?;
+        let date = |time: cluster_client::api_types::Timestamp, none: &str| {
+            if time.is_zero() { none.to_owned() } else { time.date_and_time() }
+        };
+        writeln!(out, " | Exp: {} | Added: {}", date(options.expire_at, "∞"), date(self.timestamp, "unknown"))
+    }
+}
+
+impl Text for OwnedPin {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        if self.owners.is_empty() {
+            return self.pin.write_text(out);
+        }
+        // At the end, so that scripts find the other fields where they are.
+        let mut line = Vec::new();
+        self.pin.write_text(&mut line)?;
+        let owners =
+            Vec::from_iter(self.owners.iter().map(|owner| format!("{} {:?}", owner.tenant, owner.name)));
+        writeln!(out, "{} | Owners: {}", String::from_utf8_lossy(line.trim_ascii_end()), owners.join(", "))
+    }
+}

@@ -1,0 +1,71 @@
+//! The flags of `pin edit`.
+
+use crate::{
+    failure::Failure,
+    parse::parse_duration,
+    pin_options::{expire_at, parse_metadata, parse_peers},
+    settle::WaitArgs,
+};
+use clap::Args;
+use cluster_client::{
+    Client,
+    api_types::{PinEdit, Timestamp},
+};
+
+/// Flags of `pin edit`.
+#[derive(Debug, Args)]
+pub(crate) struct PinEditArgs {
+    /// The pin
+    #[arg(value_name = "CID")]
+    pub(super) cid: String,
+    /// Set both replication factors; -1 means every peer, and 0 the peer's default
+    #[arg(short = 'r', long, value_name = "count", conflicts_with_all = ["replication_min", "replication_max"])]
+    replication: Option<i32>,
+    /// How many peers must hold the pin at least
+    #[arg(long, visible_alias = "rmin", value_name = "count")]
+    replication_min: Option<i32>,
+    /// How many peers should hold the pin at most
+    #[arg(long, visible_alias = "rmax", value_name = "count")]
+    replication_max: Option<i32>,
+    /// With a new factor: comma-separated list of peers, by ID or name, that are preferred as further holders
+    #[arg(long, visible_alias = "allocs", value_name = "peers")]
+    allocations: Option<String>,
+    /// Name of the pin; "" removes it
+    #[arg(short = 'n', long, value_name = "text")]
+    name: Option<String>,
+    /// Unpin after this duration, such as 1h30m; "never" removes the expiry
+    #[arg(long, value_name = "duration|never")]
+    expire_in: Option<String>,
+    /// Set a key of the metadata; may be repeated
+    #[arg(long, value_name = "key=value")]
+    metadata: Vec<String>,
+    /// Remove a key of the metadata; may be repeated
+    #[arg(long, value_name = "key")]
+    remove_metadata: Vec<String>,
+    #[command(flatten)]
+    pub(super) wait: WaitArgs,
+}
+
+pub(super) async fn edit_options(client: &Client, args: &PinEditArgs) -> Result<PinEdit, Failure> {
+    let mut edit = PinEdit::default();
+    edit.name.clone_from(&args.name);
+    edit.replication_factor_min = args.replication.or(args.replication_min);
+    edit.replication_factor_max = args.replication.or(args.replication_max);
+    edit.user_allocations = parse_peers(client, args.allocations.as_deref().unwrap_or_default()).await?;
+    edit.expire_at = match args.expire_in.as_deref() {
+        None => None,
+        Some("never") => Some(Timestamp::ZERO),
+        // One user means "never" by it, and another "now".
+        Some(text) if parse_duration("parsing expire-in", text)?.is_zero() => {
+            return Err(Failure::client("parsing expire-in", "give a duration above zero, or \"never\""));
+        }
+        Some(text) => Some(expire_at(text)?),
+    };
+    edit.metadata.extend(args.remove_metadata.iter().map(|key| (key.clone(), None)));
+    edit.metadata
+        .extend(parse_metadata(&args.metadata)?.into_iter().flatten().map(|(key, value)| (key, Some(value))));
+    if edit == PinEdit::default() {
+        return Err(Failure::client("", "nothing to change: give a flag such as --name or --replication"));
+    }
+    Ok(edit)
+}

@@ -1,0 +1,206 @@
+//! The `tenant` commands (reference/tenants.md).
+
+use crate::{
+    failure::Failure,
+    session::Session,
+    text::{Text, si_size},
+};
+use clap::{Args, Subcommand};
+use cluster_client::{
+    UsageFilter,
+    api_types::{DayUsage, Tenant, TenantEdit, core::byte_size::ByteSize},
+};
+use std::io::{self, Write};
+
+/// Commands about tenants.
+#[derive(Debug, Subcommand)]
+pub(crate) enum TenantCommand {
+    /// Make a tenant
+    ///
+    /// Then give it a token: "token create --tenant <name>".
+    Create {
+        /// Up to 64 letters, digits and the signs - _ . @; or the ID of an orphan, whose data it gets
+        #[arg(value_name = "name")]
+        name: String,
+        #[command(flatten)]
+        limits: LimitArgs,
+    },
+    /// Change some limits of a tenant, and keep the others
+    ///
+    /// A new --replication applies to its existing pins too. A lower quota removes nothing.
+    Edit {
+        /// The tenant
+        #[arg(value_name = "name")]
+        name: String,
+        #[command(flatten)]
+        limits: LimitArgs,
+    },
+    /// List the tenants with what they use now
+    Ls {
+        /// Show only this tenant
+        #[arg(value_name = "name")]
+        name: Option<String>,
+        /// Print a table for a spreadsheet
+        #[arg(long, conflicts_with = "name")]
+        csv: bool,
+        /// List the unknown owners of data instead, as after a lost store. "tenant create" and "tenant rm" take their IDs
+        #[arg(long, conflicts_with_all = ["name", "csv"])]
+        orphans: bool,
+    },
+    /// Show the highest usage of each day
+    Usage {
+        /// Show only this tenant
+        #[arg(value_name = "name")]
+        name: Option<String>,
+        /// The first day, such as 2026-01-01 [default: for 30 days]
+        #[arg(long, value_name = "day")]
+        from: Option<String>,
+        /// The last day [default: today]
+        #[arg(long, value_name = "day")]
+        to: Option<String>,
+        /// Print a table for a spreadsheet
+        #[arg(long)]
+        csv: bool,
+    },
+    /// Refuse all tokens of a tenant; its pins stay
+    Suspend {
+        /// The tenant
+        #[arg(value_name = "name")]
+        name: String,
+    },
+    /// Let the tokens of a suspended tenant work again
+    Resume {
+        /// The tenant
+        #[arg(value_name = "name")]
+        name: String,
+    },
+    /// Remove a tenant and its tokens
+    Rm {
+        /// The tenant
+        #[arg(value_name = "name")]
+        name: String,
+        /// Also if it has pins; they are unpinned, and cannot be restored
+        #[arg(long)]
+        force: bool,
+    },
+}
+
+/// The limits of a tenant.
+#[derive(Debug, Args)]
+pub(crate) struct LimitArgs {
+    /// The most bytes without copies, such as 500GB or 2TiB
+    #[arg(long, value_name = "size|none", value_parser = size)]
+    max_bytes: Option<Limit>,
+    /// The most pins
+    #[arg(long, value_name = "count|none", value_parser = count)]
+    max_pins: Option<Limit>,
+    /// The most copies of a pin, which is also their default; with none, the peer's factors
+    #[arg(short = 'r', long, value_name = "count|none", value_parser = count)]
+    replication: Option<Limit>,
+    /// The most requests a second to each peer
+    #[arg(long, value_name = "count|none", value_parser = count)]
+    max_requests: Option<Limit>,
+}
+
+/// `None` for no limit.
+#[derive(Debug, Clone, Copy)]
+struct Limit(Option<u64>);
+
+fn limit(text: &str, number: Option<u64>, expected: &str) -> Result<Limit, String> {
+    if number.is_some() || text == "none" {
+        Ok(Limit(number))
+    } else {
+        Err(format!("give {expected}, or none"))
+    }
+}
+
+fn size(text: &str) -> Result<Limit, String> {
+    limit(
+        text,
+        ByteSize::parse(text).map(ByteSize::bytes),
+        "a whole number with a unit, such as 1500MB or 2TiB",
+    )
+}
+
+fn count(text: &str) -> Result<Limit, String> {
+    limit(text, text.parse().ok(), "a number")
+}
+
+pub(super) async fn tenant(session: &mut Session, command: TenantCommand) -> Result<(), Failure> {
+    let client = session.client.clone();
+    let suspended = |is_so| TenantEdit { suspended: Some(is_so), ..TenantEdit::default() };
+    let tenant = match command {
+        TenantCommand::Create { name, limits } => {
+            let tenant = client.create_tenant(&name, &edit_of(&limits)).await?;
+            note_orphans(session, &name).await;
+            tenant
+        }
+        TenantCommand::Ls { orphans: true, .. } => return session.print_all(client.orphans().await?).await,
+        TenantCommand::Edit { name, limits } => client.edit_tenant(&name, &edit_of(&limits)).await?,
+        TenantCommand::Suspend { name } => client.edit_tenant(&name, &suspended(true)).await?,
+        TenantCommand::Resume { name } => client.edit_tenant(&name, &suspended(false)).await?,
+        TenantCommand::Ls { name: Some(name), .. } => client.tenant(&name).await?,
+        TenantCommand::Ls { csv: true, .. } => {
+            return Ok(session.output.bytes(&client.tenants_csv().await?)?);
+        }
+        TenantCommand::Ls { .. } => return session.print_all(client.tenants().await?).await,
+        TenantCommand::Rm { name, force } => return Ok(client.remove_tenant(&name, force).await?),
+        TenantCommand::Usage { name, from, to, csv } => {
+            let [tenant, from, to] = [name, from, to].map(Option::unwrap_or_default);
+            let filter = UsageFilter { tenant, from, to };
+            return match csv {
+                true => Ok(session.output.bytes(&client.usage_csv(&filter).await?)?),
+                false => session.print_all(client.usage(&filter).await?).await,
+            };
+        }
+    };
+    Ok(session.output.object(&tenant)?)
+}
+
+/// Whoever creates a tenant again after a lost store expects its files.
+async fn note_orphans(session: &mut Session, name: &str) -> Option<()> {
+    let mut orphans = session.client.orphans().await.ok()?;
+    loop {
+        // A peer of 0.4.0 answers with its tenants.
+        let id = orphans.next().await?.ok().filter(|orphan| orphan.created.unix_seconds() <= 0)?.name;
+        if id.starts_with(&format!("{name}@@")) {
+            session.output.note(&format!("the files of an earlier {name} are kept as the orphan {id}. `files ls --tenant {id}` shows their roots, and `files take --tenant {name} --root <CID>` gives them to this tenant"));
+        }
+    }
+}
+
+fn edit_of(limits: &LimitArgs) -> TenantEdit {
+    let given = [limits.max_pins, limits.max_bytes, limits.replication, limits.max_requests];
+    let [max_pins, max_bytes, replication, max_requests] = given.map(|limit| limit.map(|limit| limit.0));
+    TenantEdit { max_pins, max_bytes, replication, max_requests, suspended: None }
+}
+
+impl Text for Tenant {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        let of = |limit: Option<String>| limit.map(|limit| format!(" of {limit}")).unwrap_or_default();
+        let or = |limit: Option<u64>, otherwise: &str| {
+            limit.map_or(otherwise.to_owned(), |limit| limit.to_string())
+        };
+        writeln!(
+            out,
+            "{} | Pins: {}{} | Size: {}{} | With copies: {} | Replication: {} | Requests a second: {}{}",
+            self.name,
+            self.pins,
+            of(self.max_pins.map(|pins| pins.to_string())),
+            si_size(self.bytes),
+            of(self.max_bytes.map(si_size)),
+            si_size(self.bytes_with_copies),
+            or(self.replication, "default"),
+            or(self.max_requests, "any"),
+            if self.suspended { " | SUSPENDED" } else { "" },
+        )
+    }
+}
+
+impl Text for DayUsage {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        let (Self { tenant, day, pins, .. }, size, all) =
+            (self, si_size(self.bytes), si_size(self.bytes_with_copies));
+        writeln!(out, "{tenant} | {day} | Pins: {pins} | Size: {size} | With copies: {all}")
+    }
+}

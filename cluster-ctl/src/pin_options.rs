@@ -1,0 +1,56 @@
+//! Converts flags to the options of a pin.
+
+use crate::{failure::Failure, output::Output, parse::parse_duration, peer_names::find_peer};
+use cluster_client::{
+    Client,
+    api_types::{PeerText, Timestamp},
+};
+use std::{
+    collections::BTreeMap,
+    time::{SystemTime, UNIX_EPOCH},
+};
+
+/// `--replication` outranks the two other flags.
+pub(crate) fn factors(both: i32, apart: (i32, i32)) -> (i32, i32) {
+    if both == 0 { apart } else { (both, both) }
+}
+
+/// Says what the earlier pin of `cid` has lost by being replaced.
+pub(crate) fn report_dropped(output: &mut Output, cid: &str, dropped: &[String]) {
+    if !dropped.is_empty() {
+        let dropped = dropped.join(", ");
+        output.note(&format!(
+            "{cid} was pinned already, and has lost {dropped}. `pin edit` changes only what is given"
+        ));
+    }
+}
+
+pub(crate) async fn parse_peers(client: &Client, list: &str) -> Result<Option<Vec<PeerText>>, Failure> {
+    let mut peers = Vec::new();
+    for text in list.split(',').filter(|_| !list.is_empty()) {
+        let peer = find_peer(client, text.trim()).await.map_err(|problem| {
+            Failure::client("decoding allocations", format!("some peer IDs could not be decoded\n{problem}"))
+        })?;
+        peers.push(PeerText::from(&peer));
+    }
+    Ok((!peers.is_empty()).then_some(peers))
+}
+
+/// Parses pairs such as `key=value`.
+pub(crate) fn parse_metadata(pairs: &[String]) -> Result<Option<BTreeMap<String, String>>, Failure> {
+    let parsed: Option<BTreeMap<String, String>> =
+        pairs.iter().map(|p| p.split_once('=').map(|(k, v)| (k.to_owned(), v.to_owned()))).collect();
+    let metadata = parsed
+        .ok_or_else(|| Failure::client("parsing metadata", "metadata were not in the format key=value"))?;
+    Ok((!metadata.is_empty()).then_some(metadata))
+}
+
+/// Converts `--expire-in` to the time at which the pin expires. Without it the pin never expires.
+pub(crate) fn expire_at(expire_in: &str) -> Result<Timestamp, Failure> {
+    if expire_in.is_empty() {
+        return Ok(Timestamp::ZERO);
+    }
+    let duration = parse_duration("parsing expire-in", expire_in)?;
+    let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().saturating_add(duration);
+    Ok(Timestamp::from_unix(i64::try_from(at.as_secs()).unwrap_or(i64::MAX), at.subsec_nanos()))
+}
