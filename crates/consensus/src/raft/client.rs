@@ -3,15 +3,14 @@
 use super::{
     NodeId,
     caller::Caller,
-    codec,
     log_store::RaftLogStore,
-    messages::{Answer, Request},
-    type_config::{LogId, TypeConfig},
+    messages::{Answer, AppendAnswer, Request},
+    type_config::TypeConfig,
 };
 use cluster_core::ports::raft::{RaftCallError, RaftLane};
 use openraft::{
     errors::{NetworkError, RPCError, Unreachable},
-    raft::{AppendEntriesRequest, AppendEntriesResponse},
+    raft::{AppendEntriesRequest, AppendError, AppendResult},
 };
 use std::time::Duration;
 use tokio::time::Instant;
@@ -36,26 +35,28 @@ impl Client {
         self.caller.waiting_members.may_wait(&self.target.peer(), now)
     }
 
-    /// Returns whether this peer has purged entries after `from`. If so, the other member needs a snapshot.
-    pub(super) fn is_gone(&self, from: Option<&LogId>) -> bool {
-        self.log.purged() > from.map(codec::position)
-    }
-
     /// Sends an `AppendEntries` request, which may carry no entries and only update the commit index.
     pub(super) async fn append(
         &self,
         request: AppendEntriesRequest<TypeConfig>,
         lane: RaftLane,
         limit: Duration,
-    ) -> Result<AppendEntriesResponse<TypeConfig>, CallError> {
-        let last = request.entries.last().map(|entry| entry.log_id).or(request.prev_log_id);
+    ) -> Result<AppendResult<TypeConfig>, CallError> {
+        let before = request.prev_log_id;
+        let last = request.entries.last().map(|entry| entry.log_id).or(before);
         // The leader may be the only voter, so it must not wait for a learner.
         let _awaited = last
             .filter(|_| self.caller.spares.is_voter(self.target.peer()))
             .map(|last| self.log.flush_reports().await_answer(last.index));
         let request = Request::Append(request);
         match self.caller.call_on(self.target.peer(), lane, &request, limit).await.map_err(call_error)? {
-            Answer::Append(answer) => Ok(answer),
+            Answer::Append(AppendAnswer::Success) => Ok(Ok(last)),
+            Answer::Append(AppendAnswer::PartialSuccess(taken)) => Ok(Ok(taken)),
+            Answer::Append(AppendAnswer::Conflict) => {
+                let log_id = before.ok_or_else(|| unexpected("the start of the log cannot conflict"))?;
+                Ok(Err(AppendError::Conflict { log_id, hint: None }))
+            }
+            Answer::Append(AppendAnswer::HigherVote(vote)) => Ok(Err(AppendError::HigherVote(vote))),
             answer => Err(refused(answer)),
         }
     }

@@ -89,14 +89,11 @@ fn read_membership(mut row: RowReader<'_>) -> Option<RaftMembership> {
     }
     let nodes: BTreeMap<NodeId, EmptyNode> =
         read_nodes(&mut row)?.into_iter().map(|node| (node, EmptyNode::default())).collect();
-    let known = configs.iter().flatten().all(|voter| nodes.contains_key(voter));
-    if !row.is_empty() || !known {
+    // An empty set of voters has no majority. openraft does not check that.
+    if !row.is_empty() || configs.iter().any(BTreeSet::is_empty) {
         return None;
     }
-    // An empty membership is valid: a peer stores one until it first learns the cluster's members.
-    if configs.is_empty() && nodes.is_empty() {
-        return Some(RaftMembership::default());
-    }
+    // No sets at all are valid: a peer stores that until it first learns the cluster's members.
     RaftMembership::new(configs, nodes).ok()
 }
 
@@ -218,5 +215,7 @@ mod tests {
         let none = StoredMembership::default();
         assert_eq!(stored_membership(&membership_row(&none)), Some(none.clone()));
         assert_eq!(stored_membership(&MembershipRow::default()), Some(none));
+        let no_majority = Membership::new_with_defaults(vec![nodes(&mut random), BTreeSet::new()], []);
+        assert_eq!(stored_membership(&membership_row(&StoredMembership::new(None, no_majority))), None);
     }
 }

@@ -55,8 +55,8 @@ impl RaftConfig {
             // Resend entries that a member acknowledged but later lost. A member that lost its whole store is demoted
             // to learner until it has caught up (`node/entering.rs`).
             allow_log_reversion: Some(true),
-            // Require a new election after a leader restarts. Otherwise it would serve reads based on its stored commit
-            // index, which is written without a flush and may be stale.
+            // Otherwise a leader that restarts because its store fails would take the leadership back at once, before
+            // any healthy voter stands for election.
             enable_leader_restore: Some(false),
             ..openraft::Config::default()
         }

@@ -126,11 +126,6 @@ impl RaftLogStore {
         ))
     }
 
-    /// Returns the position of the last purged entry, which directly precedes the first entry in the log.
-    pub(super) fn purged(&self) -> Option<LogPosition> {
-        self.shared.memory.lock().tail.purged()
-    }
-
     /// Returns the position of the last entry, or of the last purged one when the log is empty.
     pub fn last(&self) -> Option<LogPosition> {
         self.shared.memory.lock().tail.last()
@@ -269,11 +264,7 @@ impl RaftLogReader<TypeConfig> for RaftLogStore {
     }
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry>, io::Error> {
-        let entries = self.read(start..end, READ_BYTES).await?;
-        // When a member loses its disk, openraft rewinds and may ask for entries that are already purged.
-        // Return an empty list in that case: openraft treats it as "no new entries", and `Pipeline` ends the
-        // replication stream.
-        Ok(if entries.first().is_some_and(|first| first.log_id.index > start) { Vec::new() } else { entries })
+        self.read(start..end, READ_BYTES).await
     }
 }
 

@@ -15,9 +15,7 @@ use cluster_core::{
     pinset::{RowReader, RowWriter},
     ports::raft::{MAX_RAFT_MESSAGE, RaftLane},
 };
-use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, VoteRequest, VoteResponse,
-};
+use openraft::raft::{AppendEntriesRequest, TransferLeaderRequest, VoteRequest, VoteResponse};
 
 const VERSION: u8 = 2;
 
@@ -73,10 +71,20 @@ pub(super) enum Request {
     Newcomer,
 }
 
-/// The answer to a [`Request`]. `Append` and `Vote` wrap openraft's own response types.
+/// The answer to [`Request::Append`]. It lacks openraft's conflict hint, which earlier releases cannot read. The leader
+/// finds the last common entry by binary search instead.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum AppendAnswer {
+    Success,
+    PartialSuccess(Option<LogId>),
+    Conflict,
+    HigherVote(Vote),
+}
+
+/// The answer to a [`Request`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Answer {
-    Append(AppendEntriesResponse<TypeConfig>),
+    Append(AppendAnswer),
     Vote(VoteResponse<TypeConfig>),
     /// Whether the receiver takes over as leader.
     Transfer(bool),
@@ -286,13 +294,14 @@ impl Request {
 
 fn write_vote_request(row: RowWriter, request: &VoteRequest<TypeConfig>) -> RowWriter {
     optional(request.last_log_id.as_ref(), vote(row, &request.vote))
-        .byte(u8::from(request.leadership_transfer))
+        .byte(u8::from(request.leadership_transfer_from.is_some()))
 }
 
 fn read_vote_request(row: &mut RowReader<'_>) -> Option<VoteRequest<TypeConfig>> {
     let vote = take_vote(row)?;
     let mut request = VoteRequest::new(vote, read_optional(row)?);
-    request.leadership_transfer = flag(row)?;
+    // The message does not say which leader asked for the election. `RaftNode::handle` replaces this placeholder.
+    request.leadership_transfer_from = flag(row)?.then_some(vote);
     Some(request)
 }
 
@@ -300,10 +309,10 @@ impl Answer {
     pub(super) fn encode(&self) -> Vec<u8> {
         let row = RowWriter::new(VERSION);
         match self {
-            Self::Append(AppendEntriesResponse::Success) => row.byte(1),
-            Self::Append(AppendEntriesResponse::PartialSuccess(last)) => optional(last.as_ref(), row.byte(2)),
-            Self::Append(AppendEntriesResponse::Conflict) => row.byte(3),
-            Self::Append(AppendEntriesResponse::HigherVote(higher)) => vote(row.byte(4), higher),
+            Self::Append(AppendAnswer::Success) => row.byte(1),
+            Self::Append(AppendAnswer::PartialSuccess(last)) => optional(last.as_ref(), row.byte(2)),
+            Self::Append(AppendAnswer::Conflict) => row.byte(3),
+            Self::Append(AppendAnswer::HigherVote(higher)) => vote(row.byte(4), higher),
             Self::Vote(answer) => optional(answer.last_log_id.as_ref(), vote(row.byte(5), &answer.vote))
                 .byte(u8::from(answer.vote_granted)),
             Self::Transfer(taken) => row.byte(6).byte(u8::from(*taken)),
@@ -338,10 +347,10 @@ impl Answer {
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
         let mut row = RowReader::new(bytes, VERSION).filter(|_| bytes.len() <= MAX_RAFT_MESSAGE)?;
         let answer = match row.byte()? {
-            1 => Self::Append(AppendEntriesResponse::Success),
-            2 => Self::Append(AppendEntriesResponse::PartialSuccess(read_optional(&mut row)?)),
-            3 => Self::Append(AppendEntriesResponse::Conflict),
-            4 => Self::Append(AppendEntriesResponse::HigherVote(take_vote(&mut row)?)),
+            1 => Self::Append(AppendAnswer::Success),
+            2 => Self::Append(AppendAnswer::PartialSuccess(read_optional(&mut row)?)),
+            3 => Self::Append(AppendAnswer::Conflict),
+            4 => Self::Append(AppendAnswer::HigherVote(take_vote(&mut row)?)),
             5 => {
                 let vote = take_vote(&mut row)?;
                 let last = read_optional(&mut row)?;

@@ -22,8 +22,8 @@ use openraft::{
     impls::EmptyNode,
     network::{RPCOption, RaftNetworkV2},
     raft::{
-        AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderError,
-        TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+        AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderError, TransferLeaderRequest,
+        TransferLeaderResponse, VoteRequest, VoteResponse,
     },
 };
 use std::{future::Future, time::Duration};
@@ -173,7 +173,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
         &mut self,
         request: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<TypeConfig>, CallError> {
+    ) -> Result<AppendResult<TypeConfig>, CallError> {
         self.append(request, RaftLane::Log, option.hard_ttl()).await
     }
 

@@ -21,14 +21,14 @@ use futures_util::{
 };
 use openraft::{
     base::BoxFuture,
-    errors::{NetworkError, RPCError},
-    raft::{AppendEntriesRequest, AppendEntriesResponse, StreamAppendResult},
+    errors::RPCError,
+    raft::{AppendEntriesRequest, AppendResult},
 };
 use std::time::Duration;
 use tokio::time::Instant;
 
 /// The result of one request.
-pub(super) type Appended = Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>;
+pub(super) type Appended = Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>;
 
 /// Maximum number of in-flight requests. At this limit, new entries accumulate and are sent in one later request.
 const WINDOW: usize = 4;
@@ -149,16 +149,8 @@ impl<'s, S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Pipeline<'s
     fn take(&mut self, mut request: AppendEntriesRequest<TypeConfig>, now: Instant) {
         // Discard any delayed request: it carries only a commit index, which `request` supersedes.
         self.held = None;
-        match request.entries.last() {
-            Some(_) => self.pace.note(request.entries.len(), now),
-            // The member's next entries are purged, so end the stream: it needs a snapshot. The stream's first request
-            // is exempt, because it may be a heartbeat, which the member needs even during a snapshot transfer.
-            None if self.sent_commit.is_some() && self.client.is_gone(request.prev_log_id.as_ref()) => {
-                let gone = NetworkError::from_string("the next entries are purged");
-                self.under_way.push_back(Box::pin(async { (Err(gone.into()), false) }));
-                return;
-            }
-            None => {}
+        if !request.entries.is_empty() {
+            self.pace.note(request.entries.len(), now);
         }
         if self.pace.expects_more(now) && !self.client.is_peer_waiting(now) {
             let Some(last) = request.entries.last() else {
@@ -199,19 +191,10 @@ async fn append(
     lane: RaftLane,
     limit: Duration,
 ) -> (Appended, bool) {
-    let before = request.prev_log_id;
-    let last = request.entries.last().map(|entry| entry.log_id).or(before);
-    match client.append(request, lane, limit).await {
-        Ok(answer) => {
-            let is_whole = match &answer {
-                AppendEntriesResponse::Success => true,
-                AppendEntriesResponse::PartialSuccess(taken) => *taken == last,
-                _ => false,
-            };
-            (Ok(answer.into_stream_result(before, last)), is_whole)
-        }
-        Err(error) => (Err(error), false),
-    }
+    let last = request.entries.last().map(|entry| entry.log_id).or(request.prev_log_id);
+    let answer = client.append(request, lane, limit).await;
+    let is_whole = matches!(answer, Ok(Ok(taken)) if taken == last);
+    (answer, is_whole)
 }
 
 #[cfg(test)]
@@ -221,7 +204,7 @@ mod tests {
             caller::Caller,
             codec::log_id,
             log_store::RaftLogStore,
-            messages::{Answer, Request},
+            messages::{Answer, AppendAnswer, Request},
             network::Network,
             position::LogPosition,
             runs::RunId,
@@ -261,7 +244,7 @@ mod tests {
                 let committed = request.leader_commit.map_or(0, |id| id.index);
                 self.1.lock().push((lane, request.entries.len(), committed));
             }
-            let mut answer = Answer::Append(AppendEntriesResponse::Success).encode();
+            let mut answer = Answer::Append(AppendAnswer::Success).encode();
             answer.extend(self.0.to_bytes());
             Box::pin(async { Ok(answer) })
         }
@@ -375,22 +358,6 @@ mod tests {
             let rested = |time: u128| (rests.as_millis()..=rests.as_millis() + 1).contains(&time);
             assert!(matches!(times[..], [0, second, third] if rested(second) && rested(third)), "{times:?}");
         }
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn a_stream_ends_when_its_next_entries_are_purged() {
-        let taker = Arc::new(Taker(RunId::random(), Mutex::default()));
-        let (mut log, _) = RaftLogStore::open(Arc::new(MemoryStore::new())).unwrap();
-        log.purge(log_id(LogPosition { term: 1, index: 4 })).await.unwrap();
-        let mut network = Network { caller: Caller::new(taker.clone()), log };
-        let client = network.new_client(PeerId::random().into(), &EmptyNode {}).await;
-        let mut heartbeat = Pipeline::new(&client, stream::iter([request(3..3, 2)]), Duration::from_secs(1));
-        assert!(matches!(heartbeat.next().await, Some((Ok(Ok(_)), true))));
-        let input = stream::iter([request(5..5, 4), request(4..4, 3), request(5..5, 4)]);
-        let mut pipeline = Pipeline::new(&client, input, Duration::from_secs(1));
-        assert!(matches!(pipeline.next().await, Some((Ok(Ok(_)), true))));
-        assert!(matches!(pipeline.next().await, Some((Err(RPCError::Network(_)), false))));
-        assert_eq!(taker.1.lock().iter().filter(|(_, _, committed)| *committed == 3).count(), 0);
     }
 
     #[test]

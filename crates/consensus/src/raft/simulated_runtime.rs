@@ -84,6 +84,20 @@ impl Instant for MachineInstant {
     fn now() -> Self {
         simulation::host_elapsed().map_or_else(|| Self::Real(time::Instant::now()), Self::Simulated)
     }
+
+    fn checked_add(&self, time: Duration) -> Option<Self> {
+        match self {
+            Self::Simulated(at) => at.checked_add(time).map(Self::Simulated),
+            Self::Real(at) => at.checked_add(time).map(Self::Real),
+        }
+    }
+
+    fn checked_sub(&self, time: Duration) -> Option<Self> {
+        match self {
+            Self::Simulated(at) => at.checked_sub(time).map(Self::Simulated),
+            Self::Real(at) => at.checked_sub(time).map(Self::Real),
+        }
+    }
 }
 
 impl AsyncRuntime for SimulatedRuntime {

@@ -117,12 +117,7 @@ pub(super) fn of_snapshot(
 ) -> Result<(), Unsound> {
     let Some(last) = applied.last else { return Err("it does not name its last log entry") };
     of_leader(from, vote)?;
-    if last.term > vote.leader_id.term || !is_in_reach(last) {
-        return Err("it is of a later term than its leader's");
-    }
-    if committed.is_some_and(|committed| last > committed && last.index <= committed.index) {
-        return Err("it contradicts what is committed here");
-    }
+    of_place(last, vote.leader_id.term, committed)?;
     let members = stored_membership(&applied.membership);
     if members.is_none_or(|members| members.membership().voter_ids().next().is_none()) {
         return Err("it leaves the cluster without a voter");

@@ -4,6 +4,7 @@ use super::*;
 use crate::raft::{
     ChunkName, ClusterId, LogPosition, NodeId, Place, ProposalBytes, Section,
     codec::{RaftMembership, StoredMembership, log_id},
+    messages::AppendAnswer,
     type_config::{Entry, Vote},
 };
 use cluster_core::{
@@ -14,7 +15,7 @@ use cluster_core::{
 use openraft::{
     EntryPayload,
     impls::EmptyNode,
-    raft::{AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, VoteRequest, VoteResponse},
+    raft::{AppendEntriesRequest, TransferLeaderRequest, VoteRequest, VoteResponse},
 };
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -118,7 +119,7 @@ fn requests() -> Vec<Seed> {
         leader_commit: None,
     };
     let mut pre_vote = VoteRequest::new(vote(), Some(log_id(place(9))));
-    pre_vote.leadership_transfer = true;
+    pre_vote.leadership_transfer_from = Some(pre_vote.vote);
     let transfer = TransferLeaderRequest::new(vote(), peer(2).into(), Some(log_id(place(9))));
     let install = Request::Install { vote: vote(), applied: applied(), chunks: 3, digest: [7; 32] };
     let Chunk { place: begin, upto, .. } = chunk();
@@ -143,10 +144,10 @@ fn requests() -> Vec<Seed> {
 fn answers() -> Vec<Seed> {
     let last = Some(log_id(place(9)));
     [
-        ("success", Answer::Append(AppendEntriesResponse::Success)),
-        ("partial-success", Answer::Append(AppendEntriesResponse::PartialSuccess(last))),
-        ("conflict", Answer::Append(AppendEntriesResponse::Conflict)),
-        ("higher-vote", Answer::Append(AppendEntriesResponse::HigherVote(vote()))),
+        ("success", Answer::Append(AppendAnswer::Success)),
+        ("partial-success", Answer::Append(AppendAnswer::PartialSuccess(last))),
+        ("conflict", Answer::Append(AppendAnswer::Conflict)),
+        ("higher-vote", Answer::Append(AppendAnswer::HigherVote(vote()))),
         ("vote", Answer::Vote(VoteResponse::new(vote(), last, true))),
         ("transfer", Answer::Transfer(true)),
         ("chunk-taken", Answer::ChunkTaken),

@@ -20,7 +20,7 @@ fn requests() -> Vec<Request> {
         entry(8, EntryPayload::Normal(ProposalBytes([1, 2, 3].as_slice().into()))),
     ];
     let mut pre_vote = VoteRequest::new(vote(4), Some(id(9)));
-    pre_vote.leadership_transfer = true;
+    pre_vote.leadership_transfer_from = Some(pre_vote.vote);
     let applied = AppliedRow {
         last: Some(LogPosition { term: 1, index: 2 }),
         membership: MembershipRow::default(),
@@ -64,11 +64,11 @@ fn requests() -> Vec<Request> {
 
 fn answers() -> Vec<Answer> {
     vec![
-        Answer::Append(AppendEntriesResponse::Success),
-        Answer::Append(AppendEntriesResponse::PartialSuccess(Some(id(3)))),
-        Answer::Append(AppendEntriesResponse::PartialSuccess(None)),
-        Answer::Append(AppendEntriesResponse::Conflict),
-        Answer::Append(AppendEntriesResponse::HigherVote(vote(9))),
+        Answer::Append(AppendAnswer::Success),
+        Answer::Append(AppendAnswer::PartialSuccess(Some(id(3)))),
+        Answer::Append(AppendAnswer::PartialSuccess(None)),
+        Answer::Append(AppendAnswer::Conflict),
+        Answer::Append(AppendAnswer::HigherVote(vote(9))),
         Answer::Vote(VoteResponse::new(vote(8), Some(id(2)), true)),
         Answer::Transfer(true),
         Answer::ChunkTaken,

@@ -5,7 +5,7 @@ use super::{
         clocks::MAX_AHEAD,
         cluster_id::{ClusterId, complaint},
         codec::{log_id, position, stored_membership},
-        messages::UNREADABLE,
+        messages::{AppendAnswer, UNREADABLE},
         position::LogPosition,
         proposal::{Proposal, ProposalError, tables_in},
         rows::{AppliedRow, CLUSTER, cluster_row},
@@ -21,7 +21,7 @@ use cluster_core::{
     PeerId, UnixMillis,
     ports::datastore::{Durability, StoreError},
 };
-use openraft::async_runtime::WatchReceiver as _;
+use openraft::{async_runtime::WatchReceiver as _, raft::AppendError};
 use tokio::time::Instant;
 
 type Snapshot = alias::SnapshotOf<TypeConfig, SnapshotBody>;
@@ -128,13 +128,18 @@ impl RaftNode {
         }
         match request {
             Request::Append(request) => match instance.raft.append_entries(request).await {
-                Ok(answer) => Answer::Append(answer),
+                Ok(Ok(_)) => Answer::Append(AppendAnswer::Success),
+                Ok(Err(AppendError::Conflict { .. })) => Answer::Append(AppendAnswer::Conflict),
+                Ok(Err(AppendError::HigherVote(vote))) => Answer::Append(AppendAnswer::HigherVote(vote)),
                 Err(error) => failed(&error),
             },
-            Request::Vote(request) => match instance.raft.vote(request).await {
-                Ok(answer) => Answer::Vote(answer),
-                Err(error) => failed(&error),
-            },
+            Request::Vote(mut request) => {
+                // openraft waives a lease only for the leader that holds it, so name that one. No read relies on it.
+                if let Some(leader) = &mut request.leadership_transfer_from {
+                    *leader = instance.raft.server_metrics().borrow_watched().vote;
+                }
+                instance.raft.vote(request).await.map_or_else(|error| failed(&error), Answer::Vote)
+            }
             Request::PreVote(request) => match instance.raft.pre_vote(request).await {
                 Ok(answer) => Answer::Vote(answer),
                 Err(error) => failed(&error),
@@ -173,7 +178,7 @@ impl RaftNode {
             },
             Request::ReadIndex => {
                 self.caller.waiting_members.note(from, Instant::now());
-                self.confirmed_index(&instance).await
+                instance.confirmed_index().await
             }
             request @ (Request::Change(_) | Request::Lag(_) | Request::HandOver(_)) => {
                 self.answer_as_leader(&request).await

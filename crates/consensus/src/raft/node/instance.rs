@@ -23,7 +23,7 @@ pub(super) struct Instance {
 impl Instance {
     /// Waits until openraft ends by itself, and returns the reason.
     pub(super) async fn ended(&self) -> String {
-        // Wait on the metrics that rarely change: the others would wake this task several times for each entry.
+        // Wait on the metrics that change least often: the others would wake this task several times for each entry.
         let mut rare = self.raft.server_metrics();
         while rare.changed().await.is_ok() {}
         let state = self.raft.metrics().borrow_watched().running_state.clone();
@@ -75,7 +75,8 @@ impl Instance {
             ServerState::Learner => RaftState::Learner,
             ServerState::Follower => RaftState::Follower,
             ServerState::Candidate => RaftState::Candidate,
-            ServerState::Shutdown => RaftState::Stopped,
+            // The supervisor withdraws an instance before it stops it, so this one has ended by itself.
+            ServerState::Shutdown => RaftState::Failed,
         }
     }
 

@@ -48,7 +48,7 @@ impl RaftNode {
             let began = TypeConfig::now();
             // First confirm that this peer is still the leader. If it is not, its list of members may be out
             // of date.
-            let answer = self.confirmed_index(instance).await;
+            let answer = instance.confirmed_index().await;
             if !matches!(answer, Answer::ReadIndex(_)) {
                 return answer;
             }
@@ -104,7 +104,7 @@ impl RaftNode {
     /// Demotes a voter that has come back with an empty store. It has lost its log and the record of its votes, so it
     /// cannot safely vote. The demotion needs a majority of the other voters.
     pub(super) async fn take_vote(&self, instance: &Instance, peer: PeerId) -> Answer {
-        let answer = self.confirmed_index(instance).await;
+        let answer = instance.confirmed_index().await;
         if !matches!(answer, Answer::ReadIndex(_)) {
             return answer;
         }
@@ -160,7 +160,7 @@ impl RaftNode {
             return Answer::Refused(ChangeRefused::NotVoter(to));
         }
         if to == instance.local {
-            let answer = self.confirmed_index(&instance).await;
+            let answer = instance.confirmed_index().await;
             return if matches!(answer, Answer::ReadIndex(_)) { Answer::Done } else { answer };
         }
         self.hand_over(&instance, Some(to)).await
@@ -320,24 +320,20 @@ impl RaftNode {
                 self.give_cluster_id(instance).await;
             }
             if instance.is_change_unfinished() {
-                // The membership change may still be in progress rather than abandoned, so give it time to complete.
-                tokio::time::sleep(CHANGE_TIMEOUT).await;
-                if instance.is_change_unfinished() {
-                    instance.complete_change().await;
-                }
+                instance.complete_change().await;
             }
             let needs_id = instance.leader() == Some(instance.local) && self.caller.identity.get().is_none();
             tokio::select! {
                 biased;
                 changed = metrics.changed() => if changed.is_err() { return },
-                () = tokio::time::sleep(CALL_TIMEOUT), if needs_id => {}
+                () = tokio::time::sleep(CALL_TIMEOUT), if needs_id || instance.is_change_unfinished() => {}
             }
         }
     }
 
     /// Gives the cluster an ID, if this peer is the leader and there is none yet.
     async fn give_cluster_id(&self, instance: &Instance) {
-        let Answer::ReadIndex(index) = self.confirmed_index(instance).await else { return };
+        let Answer::ReadIndex(index) = instance.confirmed_index().await else { return };
         if !instance.wait_until_applied(index).await || self.caller.identity.get().is_some() {
             return;
         }
@@ -350,7 +346,7 @@ impl RaftNode {
 
 impl Instance {
     /// Returns whether this peer is the leader and the committed membership is a joint configuration (old and new
-    /// voters), which means that a membership change is only half done.
+    /// voters). A change of one voter takes a single entry, so this is a half-done change of an earlier release.
     fn is_change_unfinished(&self) -> bool {
         let metrics = self.raft.server_metrics();
         let metrics = metrics.borrow_watched();

@@ -14,7 +14,7 @@ use openraft::{
     Raft,
     base::BoxStream,
     errors::{ClientWriteError, Fatal},
-    raft::WriteResult,
+    raft::{WriteOption, WriteResult},
 };
 use std::time::Duration;
 use tokio::{
@@ -68,7 +68,7 @@ async fn run(raft: Raft<TypeConfig, RaftStateMachine>, mut queue: mpsc::Receiver
         if due.is_none() && !group.is_empty() {
             crowd.on_sent(group.len(), Instant::now());
             let (proposals, replies): (Vec<_>, Vec<_>) = group.drain(..).unzip();
-            let results = raft.client_write_many(proposals).await;
+            let results = raft.client_write_many(proposals, WriteOption::default()).await;
             under_way.push(answer(results, replies));
         }
         tokio::select! {

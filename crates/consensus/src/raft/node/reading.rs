@@ -11,21 +11,15 @@
 //! read arrived.
 
 use super::{
-    super::{codec::position, type_config::Vote},
-    Answer, Instance, NodeId, RaftNode, Request, SHORT_DELAY,
+    Answer, Instance, RaftNode, Request, SHORT_DELAY,
     rounds::{Index, ReadReply, WAITING},
 };
-use cluster_core::{
-    Backoff,
-    ports::{consensus::BarrierError, raft::RaftLane},
-};
-use futures_util::{StreamExt as _, stream::FuturesUnordered};
+use cluster_core::{Backoff, ports::consensus::BarrierError};
 use openraft::{
-    async_runtime::WatchReceiver as _,
     errors::{LinearizableReadError, RaftError},
-    raft::{AppendEntriesRequest, AppendEntriesResponse, linearizable_read::LinearizerOption},
+    raft::linearizable_read::LinearizerOption,
 };
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 use tokio::{
     sync::mpsc,
     time::{Instant, timeout_at},
@@ -142,9 +136,7 @@ impl RaftNode {
             return Err(self.no_leader());
         };
         let answer = if leader == self.config.local {
-            timeout_at(until, self.confirmed_index(&instance))
-                .await
-                .map_err(|_| "no answer in time".to_owned())?
+            timeout_at(until, instance.confirmed_index()).await.map_err(|_| "no answer in time".to_owned())?
         } else {
             self.caller
                 .call(leader, &Request::ReadIndex, until.saturating_duration_since(Instant::now()))
@@ -158,67 +150,19 @@ impl RaftNode {
     }
 }
 
-impl RaftNode {
+impl Instance {
     /// Returns the read index once a majority has confirmed that this peer is still the leader. The confirmation must
-    /// come from heartbeats sent after this call. A leader lease would avoid these heartbeats, but is safe only if all
+    /// come from requests sent after this call. A leader lease would avoid these requests, but is safe only if all
     /// clocks run at the same rate.
-    pub(super) async fn confirmed_index(&self, instance: &Instance) -> Answer {
-        // Get the read index from openraft, but confirm leadership separately below. With this option, openraft relies
-        // on its lease, that is, on earlier heartbeats. Its stricter options are unreliable, because it cannot
-        // distinguish the answers to two requests that end with the same entry.
-        let option = LinearizerOption::new(None, true).with_wait_timeout(ROUND_TIMEOUT);
-        let read = match instance.raft.get_read_linearizer(option).await {
-            Ok(linearizer) => position(linearizer.read_log_id().log_id()),
+    pub(super) async fn confirmed_index(&self) -> Answer {
+        let option = LinearizerOption::new(Some(Duration::ZERO), true).with_wait_timeout(ROUND_TIMEOUT);
+        match self.raft.get_read_linearizer(option).await {
+            Ok(linearizer) => Answer::ReadIndex(linearizer.read_log_id().log_id().index),
             Err(RaftError::APIError(LinearizableReadError::ForwardToLeader(to))) => {
-                return Answer::NotLeader(to.leader_id.map(|node| node.peer()));
+                Answer::NotLeader(to.leader_id.map(|node| node.peer()))
             }
-            Err(error) => return Answer::Failed(error.to_string()),
-        };
-        // This peer was the leader in `read.term`. Ask the voters whether another leader has been elected since.
-        if self.is_followed(instance, read.term).await {
-            Answer::ReadIndex(read.index)
-        } else {
-            Answer::Failed("no majority has confirmed who leads".to_owned())
+            Err(RaftError::APIError(_)) => Answer::Failed("no majority has confirmed who leads".to_owned()),
+            Err(error) => Answer::Failed(error.to_string()),
         }
-    }
-
-    /// Sends a heartbeat to all voters, and returns true once a majority confirms that this peer is still the leader of
-    /// `term`. A membership change in progress requires a majority of both the old and the new voters.
-    async fn is_followed(&self, instance: &Instance, term: u64) -> bool {
-        let local = NodeId::from(instance.local);
-        let configs = {
-            let metrics = instance.raft.metrics();
-            let metrics = metrics.borrow_watched();
-            metrics.membership_config.membership().get_joint_config().clone()
-        };
-        let heartbeat = AppendEntriesRequest {
-            vote: Vote::new_committed(term, local),
-            prev_log_id: None,
-            leader_commit: None,
-            entries: Vec::new(),
-        };
-        let heartbeat = &Request::Append(heartbeat);
-        let others: BTreeSet<NodeId> =
-            configs.iter().flatten().copied().filter(|node| *node != local).collect();
-        let calls = others.into_iter().map(|node| async move {
-            let answer = self.caller.call_on(node.peer(), RaftLane::Control, heartbeat, ROUND_TIMEOUT).await;
-            match answer {
-                Ok(Answer::Append(AppendEntriesResponse::HigherVote(_))) => None,
-                Ok(Answer::Append(_)) => Some(node),
-                _ => None,
-            }
-        });
-        let mut calls: FuturesUnordered<_> = calls.collect();
-        let mut following = BTreeSet::from([local]);
-        let is_majority = |following: &BTreeSet<NodeId>, voters: &BTreeSet<NodeId>| {
-            voters.intersection(following).count() > voters.len() / 2
-        };
-        while !configs.iter().all(|voters| is_majority(&following, voters)) {
-            match calls.next().await {
-                Some(node) => following.extend(node),
-                None => return false,
-            }
-        }
-        true
     }
 }

@@ -8,7 +8,7 @@ use super::{
     proposing::Proposer,
 };
 use cluster_runtime::{Pinset, WorkerThread};
-use openraft::Raft;
+use openraft::{Raft, errors::RaftError};
 use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 
@@ -39,7 +39,11 @@ impl Running {
         let (spool, progress) = (machine.spool(), machine.progress());
         let local = node.config.local;
         let network = Network { caller: node.caller.clone(), log: log.clone() };
-        let raft = Raft::new(NodeId::from(local), node.settings.clone(), network, log, machine).await?;
+        let raft = Raft::new(NodeId::from(local), node.settings.clone(), network, log, machine).await;
+        let raft = raft.map_err(|error| match error {
+            RaftError::APIError(error) => StartRaftError::Config(Box::new(error)),
+            RaftError::Fatal(fatal) => fatal.into(),
+        })?;
         let proposer = Proposer::start(raft.clone());
         let instance = Arc::new(Instance { local, raft, proposer, spool, progress });
         Ok(Self { instance, log: thread, stopping })

@@ -5,7 +5,8 @@ use super::{
         AppliedRow, Chunk, ClusterId, Digest, LogPosition, NodeId, Place, RaftConfig, RaftNode, RaftParts,
         Section,
         codec::{self, StoredMembership, log_id},
-        messages::{Answer, Request},
+        entry_row,
+        messages::{Answer, AppendAnswer, Request},
         rows::spool_key,
         runs::RunId,
         snapshot::sum_of,
@@ -26,7 +27,7 @@ use cluster_core::{
 use cluster_datastore::MemoryStore;
 use openraft::{
     EntryPayload, Membership,
-    raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest},
+    raft::{AppendEntriesRequest, TransferLeaderRequest, VoteRequest},
 };
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use tokio::time::Instant;
@@ -136,9 +137,13 @@ impl Forge {
     }
 
     async fn send(&self, request: &Request) -> Answer {
+        self.send_from(self.leader, request).await
+    }
+
+    async fn send_from(&self, from: PeerId, request: &Request) -> Answer {
         let mut bytes = request.encode();
         Trailer { cluster: Some(self.cluster), run: self.run, at: UnixMillis(0) }.append(&mut bytes);
-        let answer = self.node.answer(self.leader, &bytes).await;
+        let answer = self.node.answer(from, &bytes).await;
         Answer::decode(RunId::split(&answer).unwrap().0).unwrap()
     }
 
@@ -158,7 +163,7 @@ impl Forge {
     /// Asserts that the node still accepts valid requests from its leader.
     async fn works(&self) {
         let heartbeat = Request::Append(self.append(Some(at(2)), vec![], Some(at(2))));
-        assert_eq!(self.send(&heartbeat).await, Answer::Append(AppendEntriesResponse::Success));
+        assert_eq!(self.send(&heartbeat).await, Answer::Append(AppendAnswer::Success));
     }
 }
 
@@ -207,7 +212,7 @@ async fn impossible_entries_are_refused() {
     forge.refuses(Request::Append(many), "cannot be read").await;
     // Correct entries are accepted.
     let next = append(Some(at(2)), vec![change(3), changed(of_term(2, 4))]);
-    assert_eq!(forge.send(&next).await, Answer::Append(AppendEntriesResponse::Success));
+    assert_eq!(forge.send(&next).await, Answer::Append(AppendAnswer::Success));
     assert_eq!(rows(&forge.store, Tree::RaftLog).len(), 5);
     forge.node.stop().await;
 }
@@ -234,10 +239,39 @@ async fn impossible_votes_are_refused() {
     // A deposed leader's request is not treated as forged; it gets the normal `HigherVote` response.
     let mut newer = forge.append(Some(at(2)), vec![changed(of_term(3, 3))], Some(of_term(3, 3)));
     newer.vote = forge.vote(3, true, forge.leader);
-    assert_eq!(forge.send(&Request::Append(newer)).await, Answer::Append(AppendEntriesResponse::Success));
+    assert_eq!(forge.send(&Request::Append(newer)).await, Answer::Append(AppendAnswer::Success));
     let deposed = forge.append(Some(of_term(2, 3)), vec![], Some(at(2)));
     let answer = forge.send(&Request::Append(deposed)).await;
-    assert!(matches!(answer, Answer::Append(AppendEntriesResponse::HigherVote(_))), "{answer:?}");
+    assert!(matches!(answer, Answer::Append(AppendAnswer::HigherVote(_))), "{answer:?}");
+    forge.node.stop().await;
+}
+
+#[tokio::test]
+async fn only_the_successor_of_a_working_leader_gets_a_vote() {
+    let forge = Forge::start().await;
+    for is_successor in [false, true] {
+        let mut request = VoteRequest::new(forge.vote(3, false, forge.other), Some(log_id(at(2))));
+        request.leadership_transfer_from = is_successor.then(|| forge.vote(2, true, forge.leader));
+        let answer = forge.send_from(forge.other, &Request::Vote(request)).await;
+        assert!(matches!(&answer, Answer::Vote(vote) if vote.vote_granted == is_successor), "{answer:?}");
+    }
+    forge.node.stop().await;
+}
+
+/// Only leaders of earlier releases write a joint configuration.
+#[tokio::test]
+async fn a_new_leader_completes_a_joint_configuration() {
+    let forge = Forge::start().await;
+    let voters = BTreeSet::from([NodeId::from(forge.local)]);
+    let joint = EntryPayload::Membership(Membership::new_with_defaults(vec![voters.clone(); 2], []));
+    let entries = vec![Entry { log_id: log_id(at(3)), payload: joint }];
+    forge.send(&Request::Append(forge.append(Some(at(2)), entries, Some(at(3))))).await;
+    let transfer = TransferLeaderRequest::new(forge.vote(2, true, forge.leader), forge.local.into(), None);
+    forge.send(&Request::TransferLeader(transfer)).await;
+    // Entry 4 begins the new term.
+    forge.node.wait_for(5, Instant::now() + Duration::from_secs(30)).await;
+    let last = entry_row::read_row(5, &rows(&forge.store, Tree::RaftLog)[5].1).unwrap();
+    assert_eq!(last.payload, EntryPayload::Membership(Membership::new_with_defaults(vec![voters], [])));
     forge.node.stop().await;
 }
 
@@ -305,13 +339,14 @@ fn chunks() -> Vec<Chunk> {
 async fn a_forged_snapshot_is_refused_and_a_sound_one_is_taken_afterwards() {
     let forge = Forge::start().await;
     let sound = || Forged::of(&forge, &chunks());
-    let cases: [(&str, Change); 11] = [
+    let cases: [(&str, Change); 12] = [
         ("is not whole", |forged, _| forged.digest[7] ^= 1),
         ("is not whole", |forged, _| forged.count += 1),
         ("does not name its last log entry", |forged, _| forged.applied.last = None),
         ("of a later term", |forged, _| forged.applied.last = Some(of_term(3, 50))),
         ("of a later term", |forged, _| forged.applied.last = Some(of_term(1, u64::MAX))),
         ("contradicts", |forged, _| forged.applied.last = Some(of_term(2, 1))),
+        ("contradicts", |forged, _| forged.applied.last = Some(of_term(0, 50))),
         ("from a later log entry", |forged, _| forged.applied.membership.position = Some(at(51))),
         ("without a voter", |forged, _| forged.applied.membership.members = Vec::new()),
         ("belongs to another cluster", |forged, _| forged.applied.cluster = Some(ClusterId::random())),
