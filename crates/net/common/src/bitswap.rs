@@ -6,8 +6,10 @@
 //! dequeues entries only when it is ready to write. This batches concurrent wants into one message, and keeps messages
 //! from piling up for a stalled peer.
 //!
-//! On the public network, [`strangers`] adds limits, and [`asks`] takes the place of the want list: there the caller
-//! chooses whom to ask.
+//! On the public network, [`strangers`] adds limits, and [`asks`] takes the place of the want list. The two share streams,
+//! frames and messages, but must stay apart. The want list chooses among all connected peers, repeats a want until the
+//! block comes, and takes it from anybody. That would tell every stranger what this peer fetches. So there the
+//! caller chooses one provider, each want is sent once, and the bytes that a request may bring are limited.
 
 mod answer_writer;
 mod answers;
