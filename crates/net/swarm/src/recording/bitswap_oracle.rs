@@ -1,4 +1,5 @@
-//! Reads bitswap messages with a generated decoder, to check the hand-written one against it.
+//! Reads recorded bitswap messages. It has a schema of its own because its readings are what the tests expect of the
+//! product's decoder: a mistake in a shared schema would be in both.
 
 use cluster_consensus::crdt::BlockId;
 use prost::{Message, encoding::decode_varint};
