@@ -63,6 +63,16 @@ impl Connection {
         Ok((status, body))
     }
 
+    /// Like [`Self::fetch`], but fails unless the status is 200.
+    pub(crate) async fn fetch_ok(&mut self, request: &[u8]) -> Result<Vec<u8>> {
+        let (status, body) = self.fetch(request).await?;
+        if status != 200 {
+            let line = request.split(|byte| *byte == b'\r').next().unwrap_or_default();
+            bail!("{}: status {status}: {}", text(line), text(&body));
+        }
+        Ok(body)
+    }
+
     /// Sends a request and reads the response headers. Read the body with [`Self::piece`].
     pub(crate) async fn send(&mut self, request: &[u8]) -> Result<u16> {
         if self.closing {
@@ -222,7 +232,7 @@ impl Connection {
     }
 }
 
-/// Converts a header value to a trimmed string.
+/// Converts bytes to a trimmed string.
 fn text(value: &[u8]) -> String {
     String::from_utf8_lossy(value.trim_ascii()).into_owned()
 }

@@ -1,8 +1,9 @@
 //! Runs the stub IPFS daemon and the no-op HTTP server ("empty handler") as child processes, and controls the stub.
 
 use super::connection::{Connection, get, post};
+use super::launch;
 use super::process::{Process, within};
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result};
 use std::net::SocketAddr;
 use std::time::Duration;
 use tokio::process::Command;
@@ -25,7 +26,7 @@ pub(crate) struct Server {
 impl Server {
     /// Starts a stub IPFS daemon that delays each response by `delay` milliseconds.
     pub(crate) fn stub(delay: f64) -> Result<Self> {
-        Self::start(&[SERVE_STUB, "--with-stdin", "--delay", &delay.to_string()])
+        Self::start(&[SERVE_STUB, &delay.to_string()])
     }
 
     /// Starts the no-op HTTP server.
@@ -34,7 +35,7 @@ impl Server {
     }
 
     fn start(arguments: &[&str]) -> Result<Self> {
-        let mut command = Command::new(std::env::current_exe().context("finding this program's own path")?);
+        let mut command = Command::from(launch::child()?);
         command.args(arguments);
         let (process, line) = Process::start_server(command, arguments[0])?;
         let address = line.strip_prefix("listening on ").and_then(|address| address.parse().ok());
@@ -75,11 +76,7 @@ impl Server {
     }
 
     async fn fetch(&self, request: &[u8]) -> Result<Vec<u8>> {
-        let exchange = async { Connection::open(self.address, 4096).await?.fetch(request).await };
-        let (status, body) = within(LIMIT, "an answer of the stub", exchange).await??;
-        if status != 200 {
-            bail!("the stub answered {status}");
-        }
-        Ok(body)
+        let exchange = async { Connection::open(self.address, 4096).await?.fetch_ok(request).await };
+        within(LIMIT, "an answer of the stub", exchange).await?
     }
 }

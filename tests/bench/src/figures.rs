@@ -1,6 +1,6 @@
 //! The figures that the benchmark reports, their targets ("bars"), and the recorded samples.
 
-use super::median::median;
+use super::statistics::median;
 use super::suite::Side;
 use super::sync_probe::SyncProbes;
 use std::collections::BTreeMap;
@@ -220,7 +220,7 @@ impl Results {
 
     /// Returns the median of the values measured for `figure` on `side` (our implementation or Go's).
     pub(crate) fn median(&self, side: Side, figure: Figure) -> Option<f64> {
-        median(self.samples.get(&(figure, side))?)
+        median(self.samples.get(&(figure, side))?).ok()
     }
 
     /// Returns all samples.

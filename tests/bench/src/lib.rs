@@ -1,4 +1,5 @@
-//! The benchmark: puts real peer processes under load, and measures the machine's own limits as a baseline.
+//! The harness of the benchmarks: command line, repetition, statistics, tables, and what a process uses. The private
+//! modules are the benchmark `suite`, which puts real peers under load.
 
 mod cluster;
 mod connection;
@@ -7,19 +8,19 @@ mod figures;
 pub mod file_cache;
 mod histogram;
 mod import_file;
-mod launch;
+pub mod launch;
 mod limits;
 mod load;
 mod measure;
-mod median;
 mod peer;
 mod process;
-mod procfs;
+pub mod procfs;
 mod program;
 mod report;
 mod server;
 mod settings;
 mod stage;
+pub mod statistics;
 mod stream;
 mod stub;
 mod suite;
@@ -27,7 +28,4 @@ mod sync_probe;
 pub mod table;
 pub mod timing;
 
-pub use launch::{Measurement, run_selected};
-pub use median::median;
-pub use procfs::{cpu_seconds, disk_bytes};
-pub use program::{main, stub_main};
+pub use program::run_suite;

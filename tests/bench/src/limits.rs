@@ -7,7 +7,7 @@ use super::settings::Settings;
 use super::sync_probe;
 use anyhow::{Context, Result};
 use std::fs;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 /// A description of the benchmark machine and its measured baseline performance.
 #[derive(Debug)]
@@ -37,17 +37,8 @@ pub(crate) async fn measure(settings: &Settings) -> Result<Limits> {
     ];
     let server = Server::empty()?;
     for connections in [1, 16, 256] {
-        let load = Load {
-            api: server.address(),
-            connections,
-            seed: settings.seed,
-            first: 0,
-            until: Until::Time(time),
-            warm_up: Duration::from_millis(200),
-            remember: false,
-            check_every: None,
-            token: None,
-        };
+        let (until, warm_up) = (Until::Time(time), Duration::from_millis(200));
+        let load = Load { until, warm_up, ..Load::new(settings, server.address(), connections) };
         let (mine, theirs) = (procfs::cpu_seconds(std::process::id())?, procfs::cpu_seconds(server.id())?);
         let outcome = load.run().await?;
         let requests = outcome.next.max(1) as f64;
@@ -85,40 +76,7 @@ fn machine(settings: &Settings) -> Result<String> {
     };
     Ok(format!(
         "{}; {model}, {cores} cores, memory {memory}, kernel {}, {disk}, load average before the run {load}",
-        today()?,
+        time::OffsetDateTime::now_utc().date(),
         kernel.trim()
     ))
-}
-
-/// Returns today's date, UTC.
-fn today() -> Result<String> {
-    let days = SystemTime::now().duration_since(UNIX_EPOCH).context("the clock")?.as_secs() / 86_400;
-    Ok(date_of(days))
-}
-
-/// Turns days since 1970 into a date. Years are counted from March, so that a leap day is the last day of its year, and
-/// in eras of 400 years, after which the calendar repeats.
-fn date_of(days: u64) -> String {
-    let days = days + 719_468;
-    let (era, day) = (days / 146_097, days % 146_097);
-    let year = (day - day / 1_460 + day / 36_524 - day / 146_096) / 365;
-    let in_year = day - (365 * year + year / 4 - year / 100);
-    let from_march = (5 * in_year + 2) / 153;
-    let month = if from_march < 10 { from_march + 3 } else { from_march - 9 };
-    let year = year + era * 400 + u64::from(month <= 2);
-    format!("{year:04}-{month:02}-{:02}", in_year - (153 * from_march + 2) / 5 + 1)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::date_of;
-
-    #[test]
-    fn dates_are_right_around_leap_days() {
-        assert_eq!(date_of(0), "1970-01-01");
-        assert_eq!(date_of(11_016), "2000-02-29");
-        assert_eq!(date_of(11_017), "2000-03-01");
-        assert_eq!(date_of(20_453), "2025-12-31");
-        assert_eq!(date_of(20_454), "2026-01-01");
-    }
 }

@@ -3,11 +3,13 @@
 use super::{
     connection::{Connection, bearer, get},
     histogram::Histogram,
+    settings::Settings,
 };
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use cluster_testkit::cids;
 use std::{
     net::SocketAddr,
+    ops::Range,
     sync::{
         Arc,
         atomic::{AtomicU64, Ordering},
@@ -151,6 +153,38 @@ pub(crate) struct Running {
 }
 
 impl Load {
+    /// Returns a load on `api`, with the durations and the seed of the settings.
+    pub(crate) fn new(settings: &Settings, api: SocketAddr, connections: usize) -> Self {
+        Self {
+            api,
+            connections,
+            seed: settings.seed,
+            first: 0,
+            until: Until::Time(settings.load_time()),
+            warm_up: settings.warm_up_time(),
+            remember: false,
+            check_every: None,
+            token: None,
+        }
+    }
+
+    /// Makes it send exactly the pins with these indexes, and count them all.
+    pub(crate) fn of_pins(self, pins: Range<u64>) -> Self {
+        Self {
+            first: pins.start,
+            until: Until::Count(pins.end - pins.start),
+            warm_up: Duration::ZERO,
+            ..self
+        }
+    }
+
+    /// Sends these pins, and fails unless all are acknowledged.
+    pub(crate) async fn fill(self, pins: Range<u64>) -> Result<Outcome> {
+        let outcome = self.of_pins(pins.clone()).run().await?;
+        ensure!(outcome.latency.len() == pins.end - pins.start, "filling a peer: {}", outcome.describe());
+        Ok(outcome)
+    }
+
     /// Connects and starts sending.
     pub(crate) async fn start(&self) -> Result<Running> {
         let mut connections = Vec::with_capacity(self.connections);
@@ -388,7 +422,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_counted_load_sends_exactly_that_many() {
-        let (listener, api) = listen(0).await.unwrap();
+        let (listener, api) = listen().await.unwrap();
         tokio::spawn(serve(listener, EmptyHandler));
         let mut outcome = load(api, Until::Count(1000)).run().await.unwrap();
         outcome.acked.sort_unstable();
@@ -418,7 +452,7 @@ mod tests {
 
     #[tokio::test]
     async fn refused_and_unreadable_pins_are_counted() {
-        let (listener, api) = listen(0).await.unwrap();
+        let (listener, api) = listen().await.unwrap();
         tokio::spawn(serve(listener, Forgetful));
         let mut load = load(api, Until::Count(100));
         load.check_every = Some(10);
@@ -430,7 +464,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_peer_that_goes_away_ends_the_load() {
-        let (listener, api) = listen(0).await.unwrap();
+        let (listener, api) = listen().await.unwrap();
         let server = tokio::spawn(async move {
             for _ in 0..4 {
                 drop(listener.accept().await);

@@ -37,6 +37,10 @@ impl Measure {
     pub(crate) async fn run(self, stage: &mut Stage<'_>, results: &mut Results) -> Result<()> {
         match self {
             Self::Limits => Ok(()),
+            Self::Events | Self::Pages | Self::Indexes if stage.suite.side == Side::Go => {
+                results.note(Side::Go, "has no events, pages or search indexes");
+                Ok(())
+            }
             Self::Acks => acks::run(stage, results).await,
             Self::Tracked => tracked::run(stage, results).await,
             Self::Empty => empty::run(stage, results).await,

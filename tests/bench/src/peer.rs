@@ -1,4 +1,7 @@
 //! A benchmarked peer, ours or Go's: a temporary folder set up by `init`, and the daemon that runs on it.
+//!
+//! The `Service` of the tests would distort the figures. It parses each line of the log, of which there is one for each
+//! request, and looks for a started peer only every 2 ms. It also blocks the thread that generates the load and handles signals.
 
 use super::{
     connection::{Connection, get},
@@ -13,7 +16,7 @@ use cluster_testkit::{
 };
 use std::{
     net::SocketAddr,
-    path::PathBuf,
+    path::{Path, PathBuf},
     time::{Duration, Instant},
 };
 use tempfile::TempDir;
@@ -22,6 +25,8 @@ use tokio::process::Command;
 /// Minimum uptime before a daemon is stopped. A Go 1.1.6 daemon may hang if it is stopped sooner.
 const YOUNG: Duration = Duration::from_secs(2);
 
+/// Timeout for `state import` and `state export`.
+pub(crate) const TRANSFER_LIMIT: Duration = Duration::from_secs(1800);
 const INIT_LIMIT: Duration = Duration::from_secs(60);
 const STOP_LIMIT: Duration = Duration::from_secs(300);
 /// Timeout for a starting daemon to serve its first correct API response.
@@ -131,6 +136,13 @@ impl Peer {
         Process::start(command, &name)?.wait_success(limit).await
     }
 
+    /// Runs `state import` or `state export` with `file`, and returns how long it took.
+    pub(crate) async fn transfer(&self, command: &str, file: &Path) -> Result<Duration> {
+        let (name, began) = (file.to_str().context("the folder's name is not valid UTF-8")?, Instant::now());
+        self.run(&["state", command, "-f", name], TRANSFER_LIMIT).await?;
+        Ok(began.elapsed())
+    }
+
     /// Runs the command-line client against this peer. Returns an error on a nonzero exit status.
     pub(crate) async fn ctl(&self, arguments: &[&str]) -> Result<()> {
         let mut command = self.command(&self.suite.ctl);
@@ -152,6 +164,13 @@ impl Peer {
     pub(crate) async fn start_and_wait(&self) -> Result<Daemon> {
         let mut daemon = self.start()?;
         daemon.first_answer(&cids::text(u64::MAX, 0), 404).await?;
+        Ok(daemon)
+    }
+
+    /// Starts the daemon and waits until it shows the first pin generated from `seed`.
+    pub(crate) async fn start_with_pins(&self, seed: u64) -> Result<Daemon> {
+        let mut daemon = self.start()?;
+        daemon.first_answer(&cids::text(seed, 0), 200).await?;
         Ok(daemon)
     }
 

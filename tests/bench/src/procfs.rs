@@ -1,4 +1,4 @@
-//! Reads memory, CPU time and disk use of a process from `/proc`.
+//! Reads memory, CPU time and disk use of a process from `/proc`. That fails if the process has ended.
 
 use anyhow::{Context, Result};
 use std::fs;
@@ -7,23 +7,22 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-const MIB: f64 = 1024.0 * 1024.0;
 /// Clock ticks per second, the unit of CPU times in `/proc/<pid>/stat`. It is 100 on all supported Linux systems.
 const TICKS: f64 = 100.0;
 
 /// Returns the resident set size in MiB.
-pub(crate) fn rss_mib(pid: u32) -> Result<f64> {
-    kib_line(&format!("/proc/{pid}/status"), "VmRSS:")
+pub fn rss_mib(pid: u32) -> Result<f64> {
+    Ok(number(pid, "status", "VmRSS:")? as f64 / 1024.0)
 }
 
-/// Returns the peak of the resident set since the start or the last [`reset_peak`], in MiB.
-pub(crate) fn peak_mib(pid: u32) -> Result<f64> {
-    kib_line(&format!("/proc/{pid}/status"), "VmHWM:")
+/// Returns the peak of the resident set since the start or the last `reset_peak`, in MiB.
+pub fn peak_mib(pid: u32) -> Result<f64> {
+    Ok(number(pid, "status", "VmHWM:")? as f64 / 1024.0)
 }
 
 /// Returns the proportional set size in MiB.
 pub(crate) fn pss_mib(pid: u32) -> Result<f64> {
-    kib_line(&format!("/proc/{pid}/smaps_rollup"), "Pss:")
+    Ok(number(pid, "smaps_rollup", "Pss:")? as f64 / 1024.0)
 }
 
 /// Resets the process's peak RSS (`VmHWM`) to its current RSS.
@@ -32,16 +31,16 @@ pub(crate) fn reset_peak(pid: u32) -> Result<()> {
 }
 
 /// Returns the bytes the process caused to be written to disk.
-pub(crate) fn write_bytes(pid: u32) -> Result<u64> {
-    let text = fs::read_to_string(format!("/proc/{pid}/io")).context("reading /proc/<pid>/io")?;
-    let value = text.lines().find_map(|line| line.strip_prefix("write_bytes:")).context("no write_bytes")?;
-    Ok(value.trim().parse()?)
+pub fn write_bytes(pid: u32) -> Result<u64> {
+    number(pid, "io", "write_bytes:")
+}
+
+/// Returns the bytes that the process has passed to calls that write.
+pub fn passed_bytes(pid: u32) -> Result<u64> {
+    number(pid, "io", "wchar:")
 }
 
 /// Returns the CPU time used so far, in seconds.
-///
-/// # Errors
-/// If the process has ended.
 pub fn cpu_seconds(pid: u32) -> Result<f64> {
     let text = fs::read_to_string(format!("/proc/{pid}/stat")).context("reading /proc/<pid>/stat")?;
     let (_, after) = text.rsplit_once(')').context("no name in stat")?;
@@ -68,12 +67,11 @@ pub fn disk_bytes(folder: &Path) -> Result<u64> {
     Ok(total)
 }
 
-fn kib_line(file: &str, name: &str) -> Result<f64> {
-    let text = fs::read_to_string(file).with_context(|| format!("reading {file}"))?;
-    let value = text.lines().find_map(|line| line.strip_prefix(name));
-    let kib = value.and_then(|value| value.split_ascii_whitespace().next());
-    let kib: f64 = kib.with_context(|| format!("no {name} in {file}"))?.parse()?;
-    Ok(kib * 1024.0 / MIB)
+fn number(pid: u32, file: &str, name: &str) -> Result<u64> {
+    let file = format!("/proc/{pid}/{file}");
+    let text = fs::read_to_string(&file).with_context(|| format!("reading {file}"))?;
+    let value = text.lines().find_map(|line| line.strip_prefix(name)?.split_ascii_whitespace().next());
+    Ok(value.with_context(|| format!("no {name} in {file}"))?.parse()?)
 }
 
 /// Watches the proportional set size of a process until dropped.

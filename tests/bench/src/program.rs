@@ -1,16 +1,16 @@
-//! Entry points of `suite` and `kubo-stub`: arguments, runtime, signals, exit status.
+//! The entry point of `suite`: arguments, runtime, signals, exit status.
 
 use super::control::{SERVE_EMPTY, SERVE_STUB};
 use super::figures::Results;
+use super::launch;
 use super::limits;
 use super::report;
 use super::server::{EmptyHandler, listen, serve};
 use super::settings::{Measure, Settings};
 use super::stage::Stage;
-use super::stub::{self, StubArguments};
+use super::stub;
 use super::suite::{self, Side};
 use anyhow::{Context, Result};
-use clap::Parser;
 use std::process::ExitCode;
 use tokio::io::AsyncReadExt;
 use tokio::signal::unix::{SignalKind, signal};
@@ -20,20 +20,12 @@ const INTERRUPTED: u8 = 130;
 
 /// Runs the benchmark, or the helper server that the first argument selects. The benchmark re-executes itself to start
 /// these servers.
-pub fn main() -> ExitCode {
-    let mut arguments = std::env::args_os();
-    let program = arguments.next();
-    let first = arguments.next();
-    match first.as_ref().and_then(|first| first.to_str()) {
-        Some(SERVE_STUB) => run(serve_stub(StubArguments::parse_from(program.into_iter().chain(arguments)))),
-        Some(SERVE_EMPTY) => run(serve_empty()),
-        _ => run(measure(Settings::parse())),
+pub fn run_suite() -> ExitCode {
+    match Vec::from_iter(launch::command_line().skip(1)).as_slice() {
+        [server, delay] if server == SERVE_STUB => run(until_stdin_ends(stub::run(delay))),
+        [server] if server == SERVE_EMPTY => run(until_stdin_ends(serve_empty())),
+        _ => run(measure(launch::options())),
     }
-}
-
-/// The entry point of `kubo-stub`, which runs the stub IPFS daemon as a standalone program.
-pub fn stub_main() -> ExitCode {
-    run(serve_stub(StubArguments::parse()))
 }
 
 /// Runs `program` until it completes or a signal arrives. Either way the future is dropped before the process exits,
@@ -64,18 +56,10 @@ fn run(program: impl Future<Output = Result<ExitCode>>) -> ExitCode {
     })
 }
 
-async fn serve_stub(arguments: StubArguments) -> Result<ExitCode> {
-    if arguments.with_stdin {
-        until_stdin_ends(stub::run(&arguments)).await
-    } else {
-        stub::run(&arguments).await.map(|()| ExitCode::SUCCESS)
-    }
-}
-
-async fn serve_empty() -> Result<ExitCode> {
-    let (listener, address) = listen(0).await?;
+async fn serve_empty() -> Result<()> {
+    let (listener, address) = listen().await?;
     println!("listening on {address}");
-    until_stdin_ends(serve(listener, EmptyHandler)).await
+    serve(listener, EmptyHandler).await
 }
 
 /// Runs `server` until stdin reaches EOF. Stdin is a pipe from the parent process, so the server exits with the parent.
@@ -93,7 +77,6 @@ async fn until_stdin_ends(server: impl Future<Output = Result<()>>) -> Result<Ex
 }
 
 async fn measure(settings: Settings) -> Result<ExitCode> {
-    crate::launch::enter_repository()?;
     let measures = settings.measures();
     let suites = if measures == [Measure::Limits] { Vec::new() } else { suite::find(&settings)? };
     println!("settings: {}", settings.describe());

@@ -89,9 +89,9 @@ impl Answer {
     }
 }
 
-/// Listens on the given loopback port, or on any free port if `port` is 0.
-pub(crate) async fn listen(port: u16) -> Result<(TcpListener, SocketAddr)> {
-    let listener = TcpListener::bind(("127.0.0.1", port)).await.with_context(|| format!("port {port}"))?;
+/// Listens on a free loopback port.
+pub(crate) async fn listen() -> Result<(TcpListener, SocketAddr)> {
+    let listener = TcpListener::bind("127.0.0.1:0").await?;
     let address = listener.local_addr()?;
     Ok((listener, address))
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 /// Measure real cluster peers through their REST API, and what the machine itself can do
 #[derive(Debug, Clone, Parser)]
-#[command(name = "suite", bin_name = "cargo xtask bench suite", arg_required_else_help = true)]
+#[command(arg_required_else_help = true)]
 pub(crate) struct Settings {
     /// What to measure
     #[arg(value_enum)]

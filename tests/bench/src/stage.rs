@@ -4,21 +4,15 @@ use super::{
     control::Server,
     figures::Results,
     import_file,
-    load::{Load, Until},
+    load::Load,
     peer::{Daemon, Peer},
     procfs,
     settings::{SeedBy, Settings},
     suite::Suite,
 };
 use anyhow::{Context, Result, bail};
-use cluster_testkit::cids;
-use std::{
-    net::SocketAddr,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 
-/// Timeout for `state import` and `state export`.
-pub(crate) const TRANSFER_LIMIT: Duration = Duration::from_secs(1800);
 /// Timeout for a peer to become idle.
 const SETTLE_LIMIT: Duration = Duration::from_secs(3600);
 /// A peer that uses less than this share of one core counts as idle.
@@ -66,32 +60,34 @@ pub(crate) struct Large {
 }
 
 impl Stage<'_> {
+    /// Makes an empty peer, and its stub IPFS daemon with a response delay of `delay` milliseconds.
+    pub(crate) async fn create(&self, delay: f64) -> Result<(Peer, Server)> {
+        let stub = Server::stub(delay)?;
+        let (peer, _) = Peer::create(self.suite, stub.address(), self.settings, &[]).await?;
+        Ok((peer, stub))
+    }
+
+    /// Makes a peer with `count` imported pins, which its stub IPFS daemon holds already.
+    pub(crate) async fn import(&self, count: u64) -> Result<(Peer, Server)> {
+        let (peer, stub) = self.create(self.settings.delay).await?;
+        let file = peer.scratch("pins");
+        import_file::write(&file, self.settings.seed, count)?;
+        peer.transfer("import", &file).await?;
+        std::fs::remove_file(&file)?;
+        stub.preload(self.settings.seed, count).await?;
+        Ok((peer, stub))
+    }
+
     /// Starts an empty peer.
     pub(crate) async fn fresh(&self) -> Result<RunningPeer> {
-        let stub = Server::stub(self.settings.delay)?;
-        let (peer, _) = Peer::create(self.suite, stub.address(), self.settings, &[]).await?;
+        let (peer, stub) = self.create(self.settings.delay).await?;
         let daemon = peer.start_and_wait().await?;
         Ok(RunningPeer { daemon, peer, stub })
     }
 
     /// Returns a [`Load`] aimed at `peer`, with the durations and the seed taken from the settings.
     pub(crate) fn load(&self, peer: &Peer, connections: usize) -> Load {
-        Load { api: peer.api(), connections, ..self.load_template() }
-    }
-
-    /// Like [`Self::load`], but the caller must set `api`.
-    pub(crate) fn load_template(&self) -> Load {
-        Load {
-            api: SocketAddr::from(([127, 0, 0, 1], 0)),
-            connections: 16,
-            seed: self.settings.seed,
-            first: 0,
-            until: Until::Time(self.settings.load_time()),
-            warm_up: self.settings.warm_up_time(),
-            remember: false,
-            check_every: None,
-            token: None,
-        }
+        Load::new(self.settings, peer.api(), connections)
     }
 
     /// Starts the peer that holds the large pinset, creating it on first use, and waits until it is idle.
@@ -104,8 +100,7 @@ impl Stage<'_> {
         if !large.settled {
             large.stub.set_delay(settings.drain_delay).await?;
             let began = Instant::now();
-            let mut daemon = large.peer.start()?;
-            daemon.first_answer(&cids::text(settings.seed, 0), 200).await?;
+            let mut daemon = large.peer.start_with_pins(settings.seed).await?;
             settle(&mut daemon).await?;
             let (seconds, peak) = (began.elapsed().as_secs_f64(), procfs::peak_mib(daemon.id())?);
             let note = format!("first start: idle after {seconds:.0} s, RSS peak {peak:.0} MiB");
@@ -114,8 +109,7 @@ impl Stage<'_> {
             large.stub.set_delay(settings.delay).await?;
             large.settled = true;
         }
-        let mut daemon = large.peer.start()?;
-        daemon.first_answer(&cids::text(settings.seed, 0), 200).await?;
+        let mut daemon = large.peer.start_with_pins(settings.seed).await?;
         settle(&mut daemon).await?;
         Ok((daemon, large))
     }
@@ -123,29 +117,15 @@ impl Stage<'_> {
     async fn fill(&self, results: &mut Results) -> Result<Large> {
         let count = self.settings.pins();
         results.note(self.suite.side, &format!("making {count} pins by {:?}", self.settings.seed_by));
-        let stub = Server::stub(self.settings.delay)?;
-        let (peer, _) = Peer::create(self.suite, stub.address(), self.settings, &[]).await?;
-        match self.settings.seed_by {
-            SeedBy::Import => {
-                let file = peer.scratch("pins");
-                import_file::write(&file, self.settings.seed, count)?;
-                let name = file.to_str().context("the folder's name is not valid UTF-8")?;
-                peer.run(&["state", "import", "-f", name], TRANSFER_LIMIT).await?;
-                std::fs::remove_file(&file)?;
-                stub.preload(self.settings.seed, count).await?;
-            }
+        let (peer, stub) = match self.settings.seed_by {
+            SeedBy::Import => self.import(count).await?,
             SeedBy::Load => {
-                let daemon = peer.start_and_wait().await?;
-                let mut load = self.load(&peer, 256);
-                load.until = Until::Count(count);
-                load.warm_up = Duration::ZERO;
-                let outcome = load.run().await?;
-                if outcome.latency.len() != count {
-                    bail!("loading the pinset: {}", outcome.describe());
-                }
+                let RunningPeer { daemon, peer, stub } = self.fresh().await?;
+                self.load(&peer, 256).fill(0..count).await?;
                 daemon.stop().await?;
+                (peer, stub)
             }
-        }
+        };
         Ok(Large { peer, stub, count, settled: false })
     }
 }

@@ -105,7 +105,7 @@ mod tests {
     }
 
     async fn read(pieces: &'static [&'static str]) -> anyhow::Result<Vec<String>> {
-        let (listener, api) = listen(0).await.unwrap();
+        let (listener, api) = listen().await.unwrap();
         tokio::spawn(serve(listener, Pieces(pieces)));
         let mut found = Vec::new();
         let limit = Duration::from_secs(20);

@@ -1,5 +1,5 @@
 //! A stand-in IPFS daemon. It answers the RPC calls that a cluster peer makes (reference/behaviour.md#calls-to-ipfs),
-//! after a fixed delay.
+//! after a fixed delay. Unlike the mock Kubo of the tests, it is built to cost little, since it shares the processor with the peer.
 //!
 //! These control endpoints respond without delay:
 //!
@@ -13,7 +13,6 @@ mod pins;
 
 use super::server::{Answer, Handler, Request, listen, serve};
 use anyhow::{Context, Result};
-use clap::Parser;
 use cluster_client::PeerId;
 use cluster_testkit::cids;
 use delay::DelayLine;
@@ -29,25 +28,10 @@ use std::{
 /// Size of one chunk of a streamed pin list.
 const CHUNK: usize = 64 * 1024;
 
-/// Answer the calls that a cluster peer makes to its IPFS daemon, after a fixed delay, and count them
-#[derive(Debug, Clone, Parser)]
-#[command(name = "kubo-stub")]
-pub(crate) struct StubArguments {
-    /// Milliseconds before each answer
-    #[arg(long, default_value_t = 5.0)]
-    pub(crate) delay: f64,
-    /// Port on the loopback; 0 chooses a free one
-    #[arg(long, default_value_t = 0)]
-    pub(crate) port: u16,
-    /// Exit when standard input ends
-    #[arg(long)]
-    pub(crate) with_stdin: bool,
-}
-
-/// Runs the stub until its process is ended; prints its address first.
-pub(crate) async fn run(arguments: &StubArguments) -> Result<()> {
-    let (listener, address) = listen(arguments.port).await?;
-    let delay = DelayLine::start(Duration::try_from_secs_f64(arguments.delay / 1e3)?)?;
+/// Runs the stub, with a delay of so many milliseconds, until its process is ended; prints its address first.
+pub(crate) async fn run(delay: &str) -> Result<()> {
+    let (listener, address) = listen().await?;
+    let delay = DelayLine::start(Duration::try_from_secs_f64(delay.parse::<f64>()? / 1e3)?)?;
     println!("listening on {address}");
     serve(listener, Stub { id: PeerId::random(), state: Arc::default(), delay }).await
 }

@@ -3,8 +3,8 @@
 //! A single probe is unreliable: on a shared disk the rate can change tenfold within seconds. So all probes are kept,
 //! and targets that scale with the sync rate apply only if the probes agree.
 
-use super::median::median;
 use super::settings::Settings;
+use super::statistics::median;
 use anyhow::{Context, Result};
 use std::io::Write;
 use std::time::{Duration, Instant};
@@ -42,14 +42,14 @@ impl SyncProbes {
     /// Returns the median sync rate, by which disk-bound targets are scaled. Returns `None` if the probes vary too
     /// much.
     pub(crate) fn steady_rate(&self) -> Option<f64> {
-        let middle = median(&self.0)?;
+        let middle = median(&self.0).ok()?;
         (self.greatest() - self.least() <= STEADY * middle).then_some(middle)
     }
 
     /// Summarizes the measured disk sync rates, with a warning if they suggest that the benchmark results are
     /// unreliable.
     pub(crate) fn describe(&self, acks_at_one: &[f64]) -> Vec<String> {
-        let Some(middle) = median(&self.0) else { return Vec::new() };
+        let Ok(middle) = median(&self.0) else { return Vec::new() };
         let mut lines = vec![format!(
             "append + fdatasync of 256 B, {} probes beside the loads: median {middle:.0}/s, {:.0} to {:.0}",
             self.0.len(),

@@ -34,14 +34,16 @@ pub fn patient(mut peer: TestPeer) -> TestPeer {
     peer
 }
 
-/// Runs `round` for the node and for Kubo in turn, and prints how many times as fast the node is.
-pub fn compare(what: &str, mut round: impl FnMut(usize) -> Duration) {
-    let mut sums = [Duration::ZERO; 2];
-    (0..2 * ROUNDS).for_each(|turn| sums[turn % 2] += round(turn % 2));
-    println!(
-        "{what}: {:.2} times as fast as Kubo ({:.1?}, {:.1?})",
-        sums[1].div_duration_f64(sums[0]),
-        sums[0],
-        sums[1]
-    );
+/// Runs `turn` for each of `N` sides, `rounds` times over, and returns the total time of each side. They take turns because
+/// a machine's speed drifts within seconds.
+pub fn take_turns<const N: usize>(rounds: usize, mut turn: impl FnMut(usize) -> Duration) -> [Duration; N] {
+    let mut sums = [Duration::ZERO; N];
+    (0..N * rounds).for_each(|number| sums[number % N] += turn(number % N));
+    sums
+}
+
+/// Runs `turn` for the node and for Kubo, and prints how many times as fast the node is.
+pub fn compare(what: &str, turn: impl FnMut(usize) -> Duration) {
+    let [node, kubo] = take_turns(ROUNDS, turn);
+    println!("{what}: {:.2} times as fast as Kubo ({node:.1?}, {kubo:.1?})", kubo.div_duration_f64(node));
 }

@@ -6,7 +6,6 @@
 use crate::{
     cluster::Cluster,
     connection::{Connection, get},
-    load::Until,
     peer::Daemon,
     process::within,
     stage::{RunningPeer, Stage, settle},
@@ -119,13 +118,7 @@ pub(super) async fn fill(
     count: u64,
     connections: usize,
 ) -> Result<()> {
-    let mut load = stage.load(&one.peer, connections);
-    load.until = Until::Count(count);
-    load.warm_up = Duration::ZERO;
-    let outcome = load.run().await?;
-    if outcome.latency.len() != count {
-        bail!("filling a peer: {}", outcome.describe());
-    }
+    stage.load(&one.peer, connections).fill(0..count).await?;
     watch(&mut one.daemon, one.peer.api(), stage.settings.seed, count).await.map(drop)
 }
 
@@ -144,9 +137,7 @@ pub(super) async fn holder(
     settle(&mut holder.daemon).await?;
     holder.daemon.stop().await?;
     holder.stub.set_delay(settings.delay).await?;
-    let mut daemon = holder.peer.start()?;
-    daemon.first_answer(&cids::text(settings.seed, 0), 200).await?;
-    holder.daemon = daemon;
+    holder.daemon = holder.peer.start_with_pins(settings.seed).await?;
     Ok(holder)
 }
 
@@ -182,7 +173,7 @@ mod tests {
     #[tokio::test]
     async fn a_listing_has_a_pin_if_it_has_a_line() {
         for (listing, expected) in [("", false), ("{}\n", true)] {
-            let (listener, api) = listen(0).await.unwrap();
+            let (listener, api) = listen().await.unwrap();
             tokio::spawn(serve(listener, Listing(listing)));
             assert_eq!(any(api).await.unwrap(), expected);
         }

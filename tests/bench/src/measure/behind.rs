@@ -5,7 +5,6 @@ use crate::{
     cluster::{Blocks, Cluster, stop},
     connection::{Connection, get},
     figures::{Figure, Results},
-    load::Until,
     peer::Daemon,
     procfs,
     settings::Consensus,
@@ -99,15 +98,8 @@ async fn fill(
     peers: &mut [RunningPeer],
     pins: Range<u64>,
 ) -> Result<()> {
-    let mut load = stage.load(&peers[0].peer, 256);
-    load.first = pins.start;
-    load.until = Until::Count(pins.end - pins.start);
-    load.warm_up = Duration::ZERO;
-    let outcome = load.run().await?;
+    let outcome = stage.load(&peers[0].peer, 256).fill(pins).await?;
     results.note(stage.suite.side, &format!("one of {PEERS} voters stopped: {}", outcome.describe()));
-    if outcome.latency.len() != pins.end - pins.start {
-        bail!("filling a cluster: {}", outcome.describe());
-    }
     for one in peers {
         settle(&mut one.daemon).await?;
     }

@@ -3,10 +3,10 @@
 use crate::{
     control::Server,
     figures::{Figure, Results},
-    median::median,
     peer::Peer,
     procfs,
     stage::Stage,
+    statistics::median,
 };
 use anyhow::{Context, Result};
 use cluster_testkit::cids;
@@ -39,7 +39,7 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
         ids.push(began.elapsed().as_secs_f64() * 1e3);
     }
     for (figure, values) in [(Figure::Init, &inits), (Figure::EmptyFirst, &firsts), (Figure::CtlId, &ids)] {
-        results.record(side, figure, median(values).context("no samples were taken")?);
+        results.record(side, figure, median(values)?);
     }
     results.record(side, Figure::EmptyRss, rss);
     results.note(side, &format!("empty: idle PSS {pss:.1} MiB; medians of {} runs", inits.len()));

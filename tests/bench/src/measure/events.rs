@@ -7,7 +7,6 @@ use crate::{
     load::Until,
     process::within,
     stage::Stage,
-    suite::Side,
 };
 use anyhow::{Context, Result, bail};
 use cluster_client::api_types::Event;
@@ -35,10 +34,6 @@ const CUT_OFF: (u64, u64) = (300, 2_500);
 
 pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<()> {
     let side = stage.suite.side;
-    if side == Side::Go {
-        results.note(side, "has no events");
-        return Ok(());
-    }
     let seed = stage.settings.seed;
     let one = stage.fresh().await?;
     let api = one.peer.api();
@@ -121,10 +116,7 @@ async fn change_one(api: SocketAddr, seed: u64, stop: Arc<AtomicBool>) -> Result
 /// Pins the generated CID with this `index`, and returns the pin's ETag without quotes.
 async fn pin(connection: &mut Connection, seed: u64, index: u64, name: &str) -> Result<String> {
     let path = format!("/pins/ipfs/{}?name={name}", cids::as_str(&cids::text(seed, index)));
-    let (status, body) = connection.fetch(&post(&path)).await?;
-    if status != 200 {
-        bail!("POST {path}: status {status}: {}", String::from_utf8_lossy(&body));
-    }
+    connection.fetch_ok(&post(&path)).await?;
     let tag = connection.take_etag().context("a pin without a tag")?;
     Ok(tag.trim_matches('"').to_owned())
 }

@@ -2,11 +2,11 @@
 
 use crate::{
     figures::{Figure, Results},
-    median::median,
     stage::Stage,
+    statistics::median,
     stream::lines,
 };
-use anyhow::{Context, Result};
+use anyhow::Result;
 use std::time::Duration;
 
 const LIMIT: Duration = Duration::from_secs(900);
@@ -48,7 +48,7 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
                     break;
                 }
             }
-            let time = median(&times).context("no samples were taken")?;
+            let time = median(&times)?;
             slowest = slowest.max(time);
             let matches = if matches > 0 { format!(" ({matches} matches)") } else { String::new() };
             texts.push(format!("{filter} {time:.1}{matches}"));

@@ -4,10 +4,10 @@ use super::{arrival, newcomer};
 use crate::{
     cluster::{Blocks, Cluster},
     figures::{Figure, Results},
-    peer::Peer,
+    peer::{Peer, TRANSFER_LIMIT},
     process::within,
     procfs::disk_bytes,
-    stage::{Stage, TRANSFER_LIMIT, settle},
+    stage::{Stage, settle},
     suite::Side,
 };
 use anyhow::{Context, Result};

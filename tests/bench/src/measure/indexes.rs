@@ -5,7 +5,6 @@ use crate::{
     load::{Load, Until},
     peer::Daemon,
     stage::Stage,
-    suite::Side,
 };
 use anyhow::{Context, Result, bail, ensure};
 use cluster_testkit::{cids, dice::Dice, stored::forget_search_indexes};
@@ -26,12 +25,8 @@ type Place = Option<(String, u64)>;
 
 pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<()> {
     let side = stage.suite.side;
-    if side == Side::Go {
-        results.note(side, "has no search indexes");
-        return Ok(());
-    }
-    let (seed, quick) = (stage.settings.seed, stage.settings.quick);
-    let template = stage.load_template();
+    let settings = stage.settings;
+    let (seed, quick) = (settings.seed, settings.quick);
     let (daemon, large) = stage.start_large(results).await?;
     daemon.stop().await?;
     forget_search_indexes(&large.peer.data())?;
@@ -44,13 +39,11 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
         daemon.first_answer(&wanted, 200).await?;
         let began = Instant::now();
         let load = Load {
-            api: large.peer.api(),
-            connections: CONNECTIONS,
             // Use a different seed, so that later benchmarks can still generate unused CIDs from the main seed.
             seed: seed.wrapping_add(2_000_000 + kills),
             until: Until::Time(Duration::from_secs(600)),
             warm_up: Duration::ZERO,
-            ..template.clone()
+            ..Load::new(settings, large.peer.api(), CONNECTIONS)
         };
         let load = load.start().await?;
         let found = place(&daemon).await?;

@@ -5,14 +5,14 @@ use super::arrival;
 use crate::{
     cluster::{Blocks, Cluster},
     figures::{Figure, Results},
-    median::median,
     peer::{Daemon, Peer},
     procfs,
-    stage::{RunningPeer, Stage, TRANSFER_LIMIT, settle},
+    stage::{RunningPeer, Stage, settle},
+    statistics::median,
     suite::{Side, Suite},
 };
 use anyhow::{Context, Result, bail};
-use cluster_testkit::{cids, dice::Dice};
+use cluster_testkit::dice::Dice;
 use std::{
     collections::BTreeMap,
     io::{BufRead, BufReader},
@@ -96,7 +96,7 @@ async fn join(stage: &Stage<'_>, ours: &Suite, results: &mut Results, task: &Tas
             holder.daemon.check_alive()?;
         }
     }
-    let of = |side| rates.get(&side).and_then(|rates| median(rates)).context("no samples were taken");
+    let of = |side| median(rates.get(&side).map_or(&[], Vec::as_slice));
     let (go, own) = (of(Side::Go)?, of(Side::Ours)?);
     results.record(Side::Go, task.rate, go);
     results.record(Side::Ours, task.rate, own);
@@ -112,8 +112,7 @@ async fn join(stage: &Stage<'_>, ours: &Suite, results: &mut Results, task: &Tas
     let mut served: [Vec<f64>; 2] = Default::default();
     for _ in 0..stage.settings.newcomers() {
         for (peer, rates) in [&go_peer, &own_peer].into_iter().zip(&mut served) {
-            let mut daemon = peer.start()?;
-            daemon.first_answer(&cids::text(stage.settings.seed, 0), 200).await?;
+            let mut daemon = peer.start_with_pins(stage.settings.seed).await?;
             settle(&mut daemon).await?;
             let (newcomer, rate) = scene.arrive(stage.suite, peer, results).await?;
             rates.push(rate);
@@ -122,8 +121,7 @@ async fn join(stage: &Stage<'_>, ours: &Suite, results: &mut Results, task: &Tas
         }
     }
     let [at_go, at_ours] = served.map(|rates| median(&rates));
-    let ratio = at_ours.zip(at_go).map(|(ours, go)| ours / go);
-    results.record(Side::Ours, task.serving, ratio.context("no samples were taken")?);
+    results.record(Side::Ours, task.serving, at_ours? / at_go?);
     Ok(())
 }
 
@@ -261,11 +259,7 @@ async fn elements(daemon: &Daemon) -> Result<u64> {
 /// Exports a stopped peer's state and returns the lines, sorted.
 async fn export(peer: &Peer) -> Result<Vec<Vec<u8>>> {
     let file = peer.scratch("export");
-    peer.run(
-        &["state", "export", "-f", file.to_str().context("the folder's name is not valid UTF-8")?],
-        TRANSFER_LIMIT,
-    )
-    .await?;
+    peer.transfer("export", &file).await?;
     let mut exported: Vec<Vec<u8>> =
         BufReader::new(std::fs::File::open(&file)?).split(b'\n').collect::<std::io::Result<_>>()?;
     exported.sort_unstable();

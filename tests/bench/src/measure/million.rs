@@ -2,7 +2,6 @@
 
 use crate::{
     figures::{Figure, Results},
-    load::Until,
     procfs::{self, PssWatch},
     stage::{Large, Stage, settle},
 };
@@ -21,10 +20,7 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
     let empty = procfs::disk_bytes(&one.peer.data())?;
     let before = procfs::write_bytes(pid)?;
     let pss = PssWatch::start(pid);
-    let mut load = stage.load(&one.peer, 256);
-    load.until = Until::Count(count);
-    load.warm_up = Duration::ZERO;
-    let outcome = load.run().await?;
+    let outcome = stage.load(&one.peer, 256).of_pins(0..count).run().await?;
     results.note(side, &format!("{count} pins at c = 256: {}", outcome.describe()));
     results.record(side, Figure::MillionRate, outcome.rate());
     results.record(side, Figure::MillionRss, procfs::peak_mib(pid)?);

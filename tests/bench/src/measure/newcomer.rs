@@ -4,13 +4,12 @@ use super::arrival::{self, Arrival};
 use crate::{
     cluster::{BATCH, Blocks, Cluster},
     figures::{Figure, Results},
-    median::median,
     peer::Peer,
     procfs,
     stage::{Stage, settle},
+    statistics::median,
 };
 use anyhow::{Context, Result};
-use cluster_testkit::cids;
 
 /// The pinset that the joining peer fetches, and the figures under which the results are recorded.
 struct Task {
@@ -63,8 +62,7 @@ pub(super) async fn join_large(stage: &mut Stage<'_>, results: &mut Results) -> 
     let mut large = stage.large.take().context("no large pinset")?;
     let cluster = Cluster::new(stage, Blocks::AsSet)?;
     cluster.admit(&mut large.peer);
-    let mut holder = large.peer.start()?;
-    holder.first_answer(&cids::text(stage.settings.seed, 0), 200).await?;
+    let holder = large.peer.start_with_pins(stage.settings.seed).await?;
     let (arrival, cpu, peak) = newcomer(&cluster, stage, &large.peer, large.count).await?;
     let listed = arrival.all.as_secs_f64();
     results.note(
@@ -104,7 +102,7 @@ async fn run(stage: &Stage<'_>, results: &mut Results, task: &Task) -> Result<()
     }
     for (figure, age) in [(task.first, (|a| a.first) as fn(&Arrival) -> _), (task.all, |a| a.all)] {
         let ages: Vec<f64> = arrivals.iter().map(|arrival| age(arrival).as_secs_f64()).collect();
-        results.record(side, figure, median(&ages).context("no samples were taken")?);
+        results.record(side, figure, median(&ages)?);
     }
     holder.daemon.stop().await
 }

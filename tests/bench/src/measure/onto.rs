@@ -2,12 +2,11 @@
 
 use crate::{
     figures::{Figure, Results},
-    load::Until,
+    load::Load,
     procfs,
     stage::Stage,
 };
 use anyhow::Result;
-use std::time::Duration;
 
 pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<()> {
     let side = stage.suite.side;
@@ -21,16 +20,10 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
         }
     };
     let settings = stage.settings;
-    let template = stage.load_template();
     let (daemon, large) = stage.start_large(results).await?;
     procfs::reset_peak(daemon.id())?;
-    let mut load = template;
-    load.api = large.peer.api();
-    load.connections = 256;
-    load.first = large.count;
-    load.until = Until::Count(settings.more());
-    load.warm_up = Duration::ZERO;
-    let outcome = load.run().await?;
+    let pins = large.count..large.count + settings.more();
+    let outcome = Load::new(settings, large.peer.api(), 256).of_pins(pins).run().await?;
     results.note(
         side,
         &format!(

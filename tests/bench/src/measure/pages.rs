@@ -6,12 +6,11 @@ use crate::{
     file_cache,
     histogram::Histogram,
     import_file::DESCRIBED,
-    load::{Load, Until},
+    load::Load,
     procfs,
     settings::SeedBy,
     stage::Stage,
     stream::lines,
-    suite::Side,
 };
 use anyhow::{Context, Result, bail, ensure};
 use std::{
@@ -30,15 +29,11 @@ const BUFFER: usize = 64 * 1024;
 
 pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<()> {
     let side = stage.suite.side;
-    if side == Side::Go {
-        results.note(side, "has no pages");
-        return Ok(());
-    }
-    let (rest, template) = (stage.settings.rest(), stage.load_template());
-    let described = stage.settings.seed_by == SeedBy::Import;
+    let settings = stage.settings;
+    let described = settings.seed_by == SeedBy::Import;
     let (daemon, large) = stage.start_large(results).await?;
     let (api, count, folder) = (large.peer.api(), large.count, large.peer.data());
-    tokio::time::sleep(rest).await;
+    tokio::time::sleep(settings.rest()).await;
     file_cache::fill(&folder)?;
     let mut searches = vec![
         (Figure::PageStatus, "/pins?local=true&filter=pinned", count),
@@ -87,15 +82,7 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
 
     let idle = procfs::rss_mib(daemon.id())?;
     procfs::reset_peak(daemon.id())?;
-    let load = Load {
-        api,
-        connections: 4,
-        first: count,
-        until: Until::Count(WRITES),
-        warm_up: Duration::ZERO,
-        ..template
-    };
-    let load = load.start().await?;
+    let load = Load::new(settings, api, 4).of_pins(count..count + WRITES).start().await?;
     let mut seen = vec![0u8; usize::try_from(count)?];
     let mut added = 0u64;
     let timing = lines(api, "/allocations", LIMIT, |line| match number_of(line) {

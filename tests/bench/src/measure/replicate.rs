@@ -90,10 +90,7 @@ impl Path {
         let cid = cids::as_str(cid);
         let (pin, look) = (post(&format!("/pins/ipfs/{cid}")), get(&format!("/allocations/{cid}")));
         let began = Instant::now();
-        match self.from.exchange(&pin).await? {
-            200 => {}
-            status => bail!("POST /pins/ipfs/{cid}: status {status}"),
-        }
+        self.from.fetch_ok(&pin).await?;
         let acked = began.elapsed();
         while began.elapsed() < LIMIT {
             match self.to.exchange(&look).await? {
@@ -110,15 +107,9 @@ impl Path {
         let cid = cids::as_str(cid);
         let (pin, look) = (post(&format!("/pins/ipfs/{cid}")), get(&format!("/pins/{cid}")));
         let began = Instant::now();
-        match self.from.exchange(&pin).await? {
-            200 => {}
-            status => bail!("POST /pins/ipfs/{cid}: status {status}"),
-        }
+        self.from.fetch_ok(&pin).await?;
         while began.elapsed() < LIMIT {
-            let (status, body) = self.from.fetch(&look).await?;
-            if status != 200 {
-                bail!("GET /pins/{cid}: status {status}");
-            }
+            let body = self.from.fetch_ok(&look).await?;
             if memchr::memmem::find_iter(&body, PINNED).count() == PEERS {
                 return Ok(began.elapsed());
             }
@@ -149,9 +140,9 @@ mod tests {
     }
 
     async fn pin_seen(by: InTurn) -> anyhow::Result<super::Times> {
-        let (listener, from) = listen(0).await?;
+        let (listener, from) = listen().await?;
         tokio::spawn(serve(listener, EmptyHandler));
-        let (listener, to) = listen(0).await?;
+        let (listener, to) = listen().await?;
         tokio::spawn(serve(listener, by));
         let mut path =
             Path { from: Connection::open(from, BUFFER).await?, to: Connection::open(to, BUFFER).await? };

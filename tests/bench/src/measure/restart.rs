@@ -2,19 +2,18 @@
 
 use crate::{
     figures::{Figure, Results},
-    load::Until,
-    median::median,
+    load::{Load, Until},
     procfs,
     stage::{Stage, settle},
+    statistics::median,
 };
-use anyhow::{Context, Result};
+use anyhow::Result;
 use cluster_testkit::cids;
 use std::time::Duration;
 
 pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<()> {
     let side = stage.suite.side;
     let settings = stage.settings;
-    let template = stage.load_template();
     let (mut daemon, large) = stage.start_large(results).await?;
     let wanted = cids::text(settings.seed, large.count / 2);
     tokio::time::sleep(settings.rest()).await;
@@ -30,12 +29,11 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
         daemon = large.peer.start()?;
         stops.push(daemon.first_answer(&wanted, 200).await?.as_secs_f64());
     }
-    results.record(side, Figure::RestartStop, median(&stops).context("no samples were taken")?);
+    results.record(side, Figure::RestartStop, median(&stops)?);
 
     let mut kills = Vec::new();
     for round in 0..settings.slow_repeats() as u64 {
-        let mut load = template.clone();
-        load.api = large.peer.api();
+        let mut load = Load::new(settings, large.peer.api(), 16);
         // Use a different seed, so that later benchmarks can still generate unused CIDs from the main seed.
         load.seed = settings.seed.wrapping_add(1_000_000 + round);
         load.until = Until::Time(Duration::from_secs(600));
@@ -46,7 +44,7 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
         daemon = large.peer.start()?;
         kills.push(daemon.first_answer(&wanted, 200).await?.as_secs_f64());
     }
-    results.record(side, Figure::RestartKill, median(&kills).context("no samples were taken")?);
+    results.record(side, Figure::RestartKill, median(&kills)?);
     results.note(side, &format!("restarts, s: after stops {stops:.3?}, after kills under load {kills:.3?}"));
     settle(&mut daemon).await?;
     daemon.stop().await

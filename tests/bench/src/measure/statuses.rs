@@ -2,12 +2,12 @@
 
 use crate::{
     figures::{Figure, Results},
-    median::median,
     procfs,
     stage::Stage,
+    statistics::median,
     stream::lines,
 };
-use anyhow::{Context, Result, bail};
+use anyhow::{Result, bail};
 use std::time::Duration;
 
 const LIMIT: Duration = Duration::from_secs(900);
@@ -42,8 +42,8 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
         if let Some(figure) = figure {
             results.record(side, figure, cpu * 1e6);
         }
-        let first = median(&firsts).context("no samples were taken")?;
-        let total = median(&totals).context("no samples were taken")?;
+        let first = median(&firsts)?;
+        let total = median(&totals)?;
         if figure == Some(Figure::StatusCpu) {
             results.record(side, Figure::StatusFirst, first);
             results.record(side, Figure::StatusTotal, total);

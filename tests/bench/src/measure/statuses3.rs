@@ -4,12 +4,12 @@ use super::arrival;
 use crate::{
     cluster::{BATCH, Blocks, Cluster, stop},
     figures::{Figure, Results},
-    median::median,
     procfs,
     stage::{Stage, settle},
+    statistics::median,
     stream::lines,
 };
-use anyhow::{Context, Result, bail};
+use anyhow::{Result, bail};
 use std::time::Duration;
 
 const PEERS: usize = 3;
@@ -58,8 +58,8 @@ pub(super) async fn run(stage: &Stage<'_>, results: &mut Results) -> Result<()> 
         totals.push(timing.total.as_secs_f64());
     }
     let peak = procfs::peak_mib(id)?;
-    results.record(side, Figure::Statuses3First, median(&firsts).context("no samples were taken")?);
-    results.record(side, Figure::Statuses3Total, median(&totals).context("no samples were taken")?);
+    results.record(side, Figure::Statuses3First, median(&firsts)?);
+    results.record(side, Figure::Statuses3Total, median(&totals)?);
     results.record(side, Figure::Statuses3Rss, peak);
     results.note(
         side,

@@ -3,15 +3,14 @@
 
 use crate::{
     connection::{Connection, bearer},
-    control::Server,
     figures::{Figure, Results},
-    load::{Load, Until},
-    median::median,
-    peer::Peer,
+    load::Load,
+    peer::TRANSFER_LIMIT,
     procfs,
-    stage::{RunningPeer, Stage, TRANSFER_LIMIT, until_idle},
+    stage::{RunningPeer, Stage, until_idle},
+    statistics::median,
 };
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use cluster_client::api_types::core::{
     PeerId,
     access::{self, Grant, Scopes, TOKEN_PREFIX},
@@ -22,10 +21,7 @@ use cluster_testkit::cids;
 use data_encoding::BASE64;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use serde_json::json;
-use std::{
-    net::SocketAddr,
-    time::{Duration, Instant},
-};
+use std::{net::SocketAddr, time::Instant};
 
 const PINS_OF_A_TENANT: u64 = 100;
 const ROUNDS: u64 = 3;
@@ -35,10 +31,7 @@ async fn call(api: SocketAddr, request: &str, token: Option<&str>, body: &str) -
     let (token, length) = (bearer(token), body.len());
     let bytes =
         format!("{request} HTTP/1.1\r\nHost: 127.0.0.1\r\n{token}Content-Length: {length}\r\n\r\n{body}");
-    let (status, answer) = Connection::open(api, 64 << 10).await?.fetch(bytes.as_bytes()).await?;
-    let answer = String::from_utf8(answer)?;
-    ensure!(status == 200, "{request}: {status}: {answer}");
-    Ok(answer)
+    Ok(String::from_utf8(Connection::open(api, 64 << 10).await?.fetch_ok(bytes.as_bytes()).await?)?)
 }
 
 /// Starts a peer with `count` tenants, and returns their tokens. They are imported, because each request that makes one reads all.
@@ -66,8 +59,7 @@ async fn start(stage: &Stage<'_>, count: u64) -> Result<(RunningPeer, Vec<String
         }
         tokens.push(token);
     }
-    let stub = Server::stub(stage.settings.drain_delay)?;
-    let (peer, _) = Peer::create(stage.suite, stub.address(), stage.settings, &[]).await?;
+    let (peer, stub) = stage.create(stage.settings.drain_delay).await?;
     let file = peer.scratch("tables");
     std::fs::write(&file, lines)?;
     peer.run(&["state", "import", "-f", "--tables", &file.to_string_lossy(), "/dev/null"], TRANSFER_LIMIT)
@@ -97,7 +89,7 @@ async fn time_reads(api: SocketAddr, token: &str) -> Result<[f64; 2]> {
             times.push(began.elapsed().as_secs_f64());
             ensure!(answer.lines().count() as u64 == lines, "{request}: {answer}");
         }
-        *seconds = median(&times).context("no samples were taken")?;
+        *seconds = median(&times)?;
     }
     Ok(medians)
 }
@@ -148,8 +140,8 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
     results.note(side, &format!("one more tenant: {:.0?}", began.elapsed()));
     one.stub.set_delay(stage.settings.delay).await?;
     for round in 0..ROUNDS {
-        let (first, until) = (claims + 2 * round * in_a_round, Until::Count(in_a_round));
-        let load = Load { first, until, warm_up: Duration::ZERO, ..stage.load(&one.peer, 16) };
+        let first = claims + 2 * round * in_a_round;
+        let load = stage.load(&one.peer, 16).of_pins(first..first + in_a_round);
         let plain = cost(&mut one, load.clone()).await?;
         let own =
             cost(&mut one, Load { first: first + in_a_round, token: tokens.last().cloned(), ..load }).await?;

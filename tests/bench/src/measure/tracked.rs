@@ -2,7 +2,6 @@
 
 use crate::{
     figures::{Figure, Results},
-    load::Until,
     stage::Stage,
 };
 use anyhow::{Result, bail};
@@ -15,13 +14,7 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
     let side = stage.suite.side;
     let one = stage.fresh().await?;
     let count = stage.settings.queued();
-    let mut load = stage.load(&one.peer, 16);
-    load.warm_up = Duration::ZERO;
-    load.until = Until::Count(count);
-    let outcome = load.run().await?;
-    if outcome.errors > 0 {
-        bail!("filling the queue: {}", outcome.describe());
-    }
+    stage.load(&one.peer, 16).fill(0..count).await?;
     let began = Instant::now();
     let start = one.stub.calls("pin/add").await?;
     // Exclude the last 5 % of the pins: by then the queue is too short to keep all workers busy.

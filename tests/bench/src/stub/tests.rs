@@ -10,7 +10,7 @@ use std::{
 };
 
 async fn stub(delay: Duration) -> Connection {
-    let (listener, address) = listen(0).await.unwrap();
+    let (listener, address) = listen().await.unwrap();
     let delay = DelayLine::start(delay).unwrap();
     tokio::spawn(serve(listener, Stub { id: PeerId::random(), state: Arc::default(), delay }));
     Connection::open(address, 4096).await.unwrap()

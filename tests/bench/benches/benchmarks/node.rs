@@ -1,8 +1,9 @@
 //! The embedded node beside Kubo: adding, reading, pinning and memory.
-//! Machine speed drifts, so the two take turns and their total times are compared.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
-use cluster_bench::timing::{GIB, compare, patient, remove, timed};
+use cluster_bench::{
+    launch::Measurement,
+    timing::{GIB, compare, patient, remove, timed},
+};
 use cluster_e2e::{metrics::memory, nginx::Nginx};
 use cluster_testkit::{
     files::fill,
@@ -191,18 +192,13 @@ fn kubo_and_the_node_give_each_other_ten_gibibytes_and_many_files() {
     }
 }
 
-fn main() -> anyhow::Result<()> {
-    cluster_bench::run_selected(
-        "node",
-        &[
-            ("adding", "Adding, and the memory afterwards", adding_and_memory_beside_kubo),
-            ("reading", "`get` and the gateway; needs nginx and curl", reading_beside_kubo),
-            ("pinning", "Pinning 1 GiB that another peer has", pinning_between_two_peers_beside_kubo),
-            (
-                "exchange",
-                "10 GiB and 100,000 files to and from Kubo; needs 30 GB of disk",
-                kubo_and_the_node_give_each_other_ten_gibibytes_and_many_files,
-            ),
-        ],
-    )
-}
+pub(crate) const MEASUREMENTS: &[Measurement] = &[
+    ("adding", "Adding, and the memory afterwards", adding_and_memory_beside_kubo),
+    ("reading", "`get` and the gateway; needs nginx and curl", reading_beside_kubo),
+    ("pinning", "Pinning 1 GiB that another peer has", pinning_between_two_peers_beside_kubo),
+    (
+        "exchange",
+        "10 GiB and 100,000 files to and from Kubo; needs 30 GB of disk",
+        kubo_and_the_node_give_each_other_ten_gibibytes_and_many_files,
+    ),
+];

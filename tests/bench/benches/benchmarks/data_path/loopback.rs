@@ -1,10 +1,7 @@
 //! Measures peers that share one machine.
 
-use crate::{
-    far::{download, run, seconds},
-    table::Record,
-};
-use cluster_bench::{cpu_seconds, timing::remove};
+use super::far::{download, run, seconds};
+use cluster_bench::{procfs::cpu_seconds, statistics::median_of, table::Record, timing::remove};
 use cluster_e2e::{fleet::upload, metrics::memory};
 use cluster_testkit::{
     content::random_bytes,
@@ -35,9 +32,7 @@ fn cluster(programs: &Path, size: usize) -> Vec<TestPeer> {
 }
 
 fn median(mut round: impl FnMut() -> f64) -> f64 {
-    let mut figures = [(); 5].map(|()| round());
-    figures.sort_by(f64::total_cmp);
-    figures[2]
+    median_of(5, || Ok(round())).unwrap()
 }
 
 /// Adds new content to exactly these peers. It stays in the first one's file `content`.

@@ -1,7 +1,7 @@
 //! Judges whether what a peer uses levels off.
 
-use crate::peers::{Bound, USAGE, Usage};
-use cluster_bench::median;
+use super::peers::{Bound, USAGE, Usage};
+use cluster_bench::statistics::median;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A figure is level if it gains no more than this factor.

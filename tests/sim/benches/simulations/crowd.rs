@@ -1,6 +1,6 @@
 //! Counts the messages of up to 1,000 simulated peers.
 
-fn main() -> anyhow::Result<()> {
+pub(crate) fn run() -> anyhow::Result<()> {
     for replicas in [10, 100, 1000] {
         let summary = cluster_sim::crdt::crowd(replicas)?;
         let minutes = summary.millis as f64 / 60_000.0;

@@ -1,48 +1,68 @@
 //! Measures the fjall store under the write load of a busy peer.
 //!
-//! Usage: `cargo xtask bench store-ingest [PINS] [BUDGET_MIB] [PINS_PER_SECOND]`. The store is created below `TMPDIR`.
+//! The store is created below `TMPDIR`.
 //! Prints the throughput, commit times, memory, bytes written and stored, and the time to reopen the store after closing
 //! it and after a kill.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
+use anyhow::Result;
+use cluster_bench::{launch, procfs, statistics::percentiles};
 use cluster_core::ports::datastore::{Batch, Datastore, Durability, Tree};
 use cluster_datastore::FjallStore;
 use rand::{Rng as _, RngCore as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
-use std::path::Path;
-use std::process::Command;
+use std::path::{Path, PathBuf};
+use std::process::{self, Command};
+use std::thread;
 use std::time::{Duration, Instant};
-use std::{env, fs, thread};
 
 const BATCH: u64 = 256;
 const BUCKETS: u16 = 4096;
 /// Number of batches between writing a pin and updating its status.
 const LAG: u64 = 40;
 
-fn main() {
-    let args: Vec<String> = env::args().collect();
-    let number = |at: usize, default: u64| args.get(at).map_or(default, |text| text.parse().unwrap());
-    let (pins, budget) = (number(1, 1_000_000), number(2, 96) * 1024 * 1024);
-    if let Some(role) = env::var_os("INGEST_CHILD") {
-        return reopened(Path::new(&args[3]), budget, role == "write");
+#[derive(clap::Parser)]
+pub(crate) struct Options {
+    #[arg(default_value = "1000000")]
+    pins: u64,
+    /// The store's memory, in MiB
+    #[arg(default_value = "96")]
+    budget: u64,
+    /// Pins per second; 0 is no limit
+    #[arg(default_value = "0")]
+    rate: u64,
+    #[arg(long, hide = true)]
+    reopen: Option<PathBuf>,
+    #[arg(long, hide = true)]
+    write: bool,
+}
+
+pub(crate) fn run(Options { pins, budget, rate, reopen, write }: Options) -> Result<()> {
+    if let Some(folder) = reopen {
+        reopened(&folder, pins, budget << 20, write);
+        return Ok(());
     }
     let parent = tempfile::tempdir().unwrap();
     let folder = &parent.path().join("store");
     let started = Instant::now();
-    let store = FjallStore::open(folder, budget).unwrap();
+    let store = FjallStore::open(folder, budget << 20)?;
     println!("created in {:?}", started.elapsed());
-    ingest(&store, pins, number(3, 0));
+    ingest(&store, pins, rate);
     let idle = settle(&store);
-    println!("idle after {idle:?}: {} bytes written per pin, RSS {} MiB", written() / pins, rss_mib());
+    println!(
+        "idle after {idle:?}: {} bytes written per pin, RSS {} MiB",
+        procfs::write_bytes(process::id())? / pins,
+        rss_mib()
+    );
     let close = Instant::now();
     store.close().unwrap();
     drop(store);
-    println!("closed in {:?}; {} bytes at rest per pin", close.elapsed(), at_rest(folder) / pins);
-    child(folder, pins, budget, "read");
-    // The first child process rewrites half of the pins and kills itself; the second measures reopening after that
-    // crash.
-    child(folder, pins, budget, "write");
-    child(folder, pins, budget, "read");
+    println!("closed in {:?}; {} bytes at rest per pin", close.elapsed(), procfs::disk_bytes(folder)? / pins);
+    // The second child rewrites half of the pins and kills itself; the third measures reopening after that crash.
+    for write in [None, Some("--write"), None] {
+        let sizes = [pins, budget].map(|number| number.to_string());
+        launch::child()?.args(sizes).arg("--reopen").arg(folder).args(write).status()?;
+    }
+    Ok(())
 }
 
 /// Returns a deterministic, CID-like key for pin number `pin`: a version, a codec and a fake hash.
@@ -83,16 +103,11 @@ fn ingest(store: &FjallStore, pins: u64, rate: u64) {
         }
     }
     let elapsed = started.elapsed();
-    times.sort_unstable();
-    let at = |share: f64| times[((times.len() - 1) as f64 * share) as usize];
     println!(
-        "{} pins in {elapsed:?}: {:.0} pins/s; commit p50 {:?} p99 {:?} p99.9 {:?} max {:?}; CPU {:.1} µs/pin; RSS at most {peak} MiB",
+        "{} pins in {elapsed:?}: {:.0} pins/s; commit {}; CPU {:.1} µs/pin; RSS at most {peak} MiB",
         batches * BATCH,
         (batches * BATCH) as f64 / elapsed.as_secs_f64(),
-        at(0.5),
-        at(0.99),
-        at(0.999),
-        at(1.0),
+        percentiles(times),
         (cpu_seconds() - cpu) * 1e6 / (batches * BATCH) as f64
     );
 }
@@ -157,14 +172,13 @@ fn settle(store: &FjallStore) -> Duration {
 }
 
 /// Runs in a child process: reopens the store and reads. If `write` is set, it then writes and kills itself.
-fn reopened(folder: &Path, budget: u64, write: bool) {
+fn reopened(folder: &Path, pins: u64, budget: u64, write: bool) {
     let started = Instant::now();
     let store = FjallStore::open(folder, budget).unwrap();
     let opened = started.elapsed();
     let snapshot = store.snapshot().unwrap();
     assert!(snapshot.get(Tree::Pins, &key(1)).unwrap().is_some());
     let first = started.elapsed();
-    let pins: u64 = env::args().nth(1).map_or(1_000_000, |text| text.parse().unwrap());
     let reads = 50_000;
     let timed = |keys: &dyn Fn(u64) -> u64, expected: bool| {
         let begun = Instant::now();
@@ -184,45 +198,14 @@ fn reopened(folder: &Path, budget: u64, write: bool) {
     drop(snapshot);
     if write {
         ingest(&store, pins / 2, 0);
-        Command::new("kill").args(["-9", &std::process::id().to_string()]).status().unwrap();
+        Command::new("kill").args(["-9", &process::id().to_string()]).status().unwrap();
     }
 }
 
-fn child(folder: &Path, pins: u64, budget: u64, role: &str) {
-    let mut command = Command::new(env::current_exe().unwrap());
-    command.args([pins.to_string(), (budget / 1024 / 1024).to_string()]).arg(folder);
-    command.env("INGEST_CHILD", role).status().unwrap();
-}
-
 fn rss_mib() -> u64 {
-    field("/proc/self/status", "VmRSS:") / 1024
+    procfs::rss_mib(process::id()).unwrap() as u64
 }
 
-/// Returns the CPU time of this process in seconds. The system counts it in ticks of 10 ms.
 fn cpu_seconds() -> f64 {
-    let text = fs::read_to_string("/proc/self/stat").unwrap_or_default();
-    let after_name = text.rsplit_once(')').map_or("", |(_, rest)| rest);
-    let ticks = after_name.split_whitespace().skip(11).take(2).filter_map(|field| field.parse::<f64>().ok());
-    ticks.sum::<f64>() / 100.0
-}
-
-fn written() -> u64 {
-    field("/proc/self/io", "write_bytes:")
-}
-
-fn field(file: &str, name: &str) -> u64 {
-    let text = fs::read_to_string(file).unwrap_or_default();
-    let line = text.lines().find_map(|line| line.strip_prefix(name));
-    line.and_then(|rest| rest.split_whitespace().next()?.parse().ok()).unwrap_or(0)
-}
-
-fn at_rest(folder: &Path) -> u64 {
-    use std::os::unix::fs::MetadataExt as _;
-    let entries = fs::read_dir(folder).unwrap().map(Result::unwrap);
-    entries
-        .map(|entry| match entry.metadata().unwrap() {
-            metadata if metadata.is_dir() => at_rest(&entry.path()),
-            metadata => metadata.blocks() * 512,
-        })
-        .sum()
+    procfs::cpu_seconds(process::id()).unwrap()
 }

@@ -1,11 +1,10 @@
 //! Content over a long link, among many peers and to a crowd, beside plain HTTP, Kubo and an earlier release.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod far;
 mod loopback;
 
 use clap::Parser;
-use cluster_bench::table;
+use cluster_bench::table::Table;
 use cluster_testkit::programs::Programs;
 use std::{path::PathBuf, time::Duration};
 
@@ -24,7 +23,7 @@ enum Measure {
 }
 
 #[derive(Parser)]
-struct Options {
+pub(crate) struct Options {
     #[arg(default_values = ["far", "reads", "peers", "viewers", "uploads"])]
     measures: Vec<Measure>,
     /// A folder with the programs of an earlier release
@@ -44,8 +43,8 @@ struct Options {
     no_kubo: bool,
 }
 
-fn main() {
-    let (options, mut table) = (Options::parse(), table::Table::default());
+pub(crate) fn run(options: Options) {
+    let mut table = Table::default();
     let ours = Programs::build().unwrap().service.parent().unwrap().to_owned();
     let releases =
         Vec::from_iter([("ours", ours)].into_iter().chain(options.before.map(|folder| ("before", folder))));

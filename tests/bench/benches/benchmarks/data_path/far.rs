@@ -1,7 +1,9 @@
 //! Transfers between two distant machines. The content is on machine 0, and the clients are on machine 1.
 
-use crate::table::Record;
-use cluster_bench::timing::{remove, timed};
+use cluster_bench::{
+    table::Record,
+    timing::{remove, timed},
+};
 use cluster_e2e::far_apart::FarApart;
 use cluster_testkit::{
     cids::made_up_cid,

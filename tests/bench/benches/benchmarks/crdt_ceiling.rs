@@ -1,10 +1,10 @@
 //! Measures how many pins per second the CRDT writer stores on disk.
 //!
 //! There is no HTTP, so this is an upper bound on a peer's throughput.
-//! `cargo xtask bench crdt-ceiling [PINS] [GROUP]` stores PINS pins in groups of GROUP.
 //! Each group is one flushed batch with all indexes, tracker rows, events and the rows of the Merkle-CRDT.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
+use anyhow::Result;
+use cluster_bench::{procfs, statistics::percentiles};
 use cluster_consensus::crdt::{CrdtBackend, Packing};
 use cluster_core::{
     Cid, PeerId, Pin, ReplicationFactors, UnixMillis,
@@ -21,13 +21,19 @@ use std::{
     time::{Duration, Instant, SystemTime, UNIX_EPOCH},
 };
 
-fn main() {
-    let mut arguments = std::env::args().skip(1).map(|a| a.parse::<u64>().unwrap());
-    let (pins, group) = (arguments.next().unwrap_or(200_000), arguments.next().unwrap_or(256));
-    let folder = std::env::temp_dir().join(format!("ceiling-{}", std::process::id()));
-    std::fs::create_dir_all(&folder).unwrap();
-    let store: Arc<dyn Datastore> = Arc::new(FjallStore::open(&folder, 96 * 1024 * 1024).unwrap());
-    format::ensure(&*store, &folder).unwrap();
+#[derive(clap::Parser)]
+pub(crate) struct Options {
+    #[arg(default_value = "200000")]
+    pins: u64,
+    /// Pins in each group
+    #[arg(default_value = "256")]
+    group: u64,
+}
+
+pub(crate) fn run(Options { pins, group }: Options) -> Result<()> {
+    let (folder, pid) = (tempfile::tempdir()?, std::process::id());
+    let store: Arc<dyn Datastore> = Arc::new(FjallStore::open(folder.path(), 96 * 1024 * 1024)?);
+    format::ensure(&*store, folder.path())?;
     let config = WriterConfig {
         local: PeerId::random(),
         replication: ReplicationFactors::EVERYWHERE,
@@ -54,38 +60,20 @@ fn main() {
         committing.push(at.elapsed());
     }
     let took = start.elapsed();
-    committing.sort_unstable();
-    let quantile = |q: f64| committing[((committing.len() - 1) as f64 * q) as usize];
-    let io = std::fs::read_to_string("/proc/self/io").unwrap();
-    let status = std::fs::read_to_string("/proc/self/status").unwrap();
-    let number = |text: &str, key: &str| -> u64 {
-        let line = text.lines().find(|l| l.starts_with(key)).unwrap();
-        line.split_whitespace().nth(1).unwrap().parse().unwrap()
-    };
+    let (written, rss, peak) = (procfs::write_bytes(pid)?, procfs::rss_mib(pid)?, procfs::peak_mib(pid)?);
     println!("{pins} pins in groups of {group}: {:.0} pins/s", pins as f64 / took.as_secs_f64());
     println!("staging {:.1} us a pin", staging.as_secs_f64() * 1e6 / pins as f64);
-    println!(
-        "commit p50 {:?} p99 {:?} p99.9 {:?} max {:?}",
-        quantile(0.5),
-        quantile(0.99),
-        quantile(0.999),
-        quantile(1.0)
-    );
+    println!("commit {}", percentiles(committing));
     let waited = Instant::now();
     while store.is_compacting() && waited.elapsed() < Duration::from_secs(60) {
         std::thread::sleep(Duration::from_millis(50));
     }
-    let io_after = std::fs::read_to_string("/proc/self/io").unwrap();
     println!(
-        "written {} B a pin ({} when compaction was idle), at rest {} B a pin, RSS {} MiB, peak {} MiB",
-        number(&io, "write_bytes:") / pins,
-        number(&io_after, "write_bytes:") / pins,
-        store.disk_usage().unwrap() / pins,
-        number(&status, "VmRSS:") / 1024,
-        number(&status, "VmHWM:") / 1024
+        "written {} B a pin ({} when compaction was idle), at rest {} B a pin, RSS {rss:.0} MiB, peak {peak:.0} MiB",
+        written / pins,
+        procfs::write_bytes(pid)? / pins,
+        store.disk_usage()? / pins,
     );
     drop(writer);
-    store.close().unwrap();
-    drop(store);
-    std::fs::remove_dir_all(&folder).unwrap();
+    Ok(store.close()?)
 }

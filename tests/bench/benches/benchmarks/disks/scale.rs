@@ -1,12 +1,12 @@
 //! What must not grow with the content of a node, or with the number of its packs.
 
-use crate::{
+use super::{
     content::{Content, MIB},
     peers::{self, USAGE},
 };
 use anyhow::{Context, Result, ensure};
 use cluster_bench::{
-    median,
+    statistics::median_of,
     table::{Record, Table},
     timing::{GIB, patient, timed},
 };
@@ -175,8 +175,4 @@ impl Node {
 fn milliseconds(work: impl FnOnce() -> Result<()>) -> Result<f64> {
     let began = Instant::now();
     work().map(|()| began.elapsed().as_secs_f64() * 1e3)
-}
-
-fn median_of(rounds: usize, mut round: impl FnMut() -> Result<f64>) -> Result<f64> {
-    median(&(0..rounds).map(|_| round()).collect::<Result<Vec<_>>>()?).context("no rounds")
 }

@@ -1,6 +1,6 @@
 //! The embedded node's RPC API beside Kubo's, one call after the other.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
+use cluster_bench::launch::Measurement;
 use cluster_e2e::kubo_rpc::{Pair, send};
 use cluster_testkit::{http::Connection, kubo::write_random};
 use serde_json::Value;
@@ -100,9 +100,5 @@ fn the_node_is_faster_than_kubo() {
     assert!(ratios.iter().all(|ratio| *ratio >= BAR));
 }
 
-fn main() -> anyhow::Result<()> {
-    cluster_bench::run_selected(
-        "rpc",
-        &[("calls", "`cat`, `dag put`, `dag get` and `files write`", the_node_is_faster_than_kubo)],
-    )
-}
+pub(crate) const MEASUREMENTS: &[Measurement] =
+    &[("calls", "`cat`, `dag put`, `dag get` and `files write`", the_node_is_faster_than_kubo)];

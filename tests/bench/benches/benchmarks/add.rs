@@ -1,8 +1,9 @@
 //! Adding through a peer with Kubo, beside Kubo's own commands.
-//! Machine speed drifts, so the compared variants take turns and their total times are compared.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
-use cluster_bench::timing::{GIB, remove, timed};
+use cluster_bench::{
+    launch::Measurement,
+    timing::{GIB, remove, take_turns, timed},
+};
 use cluster_e2e::metrics::memory;
 use cluster_testkit::{
     cluster::Cluster,
@@ -44,19 +45,15 @@ fn adding_is_as_fast_as_with_ipfs_add() {
     let pid = one.peer.pid().unwrap();
     let before = peak_memory(pid);
     for (what, files, size) in [("a file of 1 GiB", 1, GIB), ("20,000 files of 8 KiB", 20_000, 8 << 10)] {
-        let (mut ours, mut others) = (Duration::ZERO, Duration::ZERO);
         let path = one.path("content");
-        for _ in 0..ROUNDS {
+        let [others, ours] = take_turns(ROUNDS, |side| {
             fill(&path, files, size).unwrap();
-            others += timed(|| one.ipfs.ipfs(&["add", "-rQ", path.to_str().unwrap()]).unwrap()).1;
+            let arguments = ["add", "-r", "-Q", path.to_str().unwrap()];
+            let (_, taken) =
+                timed(|| if side == 0 { one.ipfs.ipfs(&arguments) } else { one.ctl(&arguments) }.unwrap());
             remove(&path);
-            fill(&path, files, size).unwrap();
-            let (output, taken) =
-                timed(|| one.ctl_output(&["add", "-r", "-Q", path.to_str().unwrap()]).unwrap());
-            assert!(output.status.success(), "{output:?}");
-            ours += taken;
-            remove(&path);
-        }
+            taken
+        });
         println!("memory grew by {} MiB", peak_memory(pid) - before);
         compare(&format!("{what}, beside ipfs add"), ours, others);
     }
@@ -125,35 +122,27 @@ fn slow_clients_do_not_slow_others_down() {
     let add = || {
         let path = one.path("content");
         fill(&path, 1, GIB / 2).unwrap();
-        let (output, taken) = timed(|| one.ctl_output(&["add", "-Q", path.to_str().unwrap()]).unwrap());
-        assert!(output.status.success(), "{output:?}");
-        taken
+        timed(|| one.ctl(&["add", "-Q", path.to_str().unwrap()]).unwrap()).1
     };
-    let (mut beside, mut alone) = (Duration::ZERO, Duration::ZERO);
     // A round is short, and the difference small, so more rounds are needed than elsewhere.
-    for _ in 0..2 * ROUNDS {
-        alone += add();
-        beside += thread::scope(|scope| {
+    let [alone, beside] = take_turns(2 * ROUNDS, |side| match side {
+        0 => add(),
+        _ => thread::scope(|scope| {
             let (_running, stop) = channel();
             scope.spawn(move || upload_slowly(port, &stop));
             thread::sleep(Duration::from_secs(2));
             add()
-        });
-    }
+        }),
+    });
     compare(&format!("512 MiB beside {CLIENTS} slow clients, beside without"), beside, alone);
 }
 
-fn main() -> anyhow::Result<()> {
-    cluster_bench::run_selected(
-        "add",
-        &[
-            ("one-peer", "1 GiB and 20,000 files, beside `ipfs add`", adding_is_as_fast_as_with_ipfs_add),
-            (
-                "two-peers",
-                "512 MiB to two peers, beside `ipfs dag import`",
-                adding_to_two_peers_is_as_fast_as_importing_a_ready_car,
-            ),
-            ("slow-clients", "512 MiB while 500 slow clients upload", slow_clients_do_not_slow_others_down),
-        ],
-    )
-}
+pub(crate) const MEASUREMENTS: &[Measurement] = &[
+    ("one-peer", "1 GiB and 20,000 files, beside `ipfs add`", adding_is_as_fast_as_with_ipfs_add),
+    (
+        "two-peers",
+        "512 MiB to two peers, beside `ipfs dag import`",
+        adding_to_two_peers_is_as_fast_as_importing_a_ready_car,
+    ),
+    ("slow-clients", "512 MiB while 500 slow clients upload", slow_clients_do_not_slow_others_down),
+];

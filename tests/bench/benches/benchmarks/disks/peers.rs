@@ -1,8 +1,8 @@
 //! Starts peers with several disks, and reads what they use.
 
-use crate::content::MIB;
+use super::content::MIB;
 use anyhow::{Context, Result};
-use cluster_bench::disk_bytes;
+use cluster_bench::procfs::disk_bytes;
 use cluster_e2e::metrics::memory;
 use cluster_testkit::{
     engines::count_rows,

@@ -1,12 +1,12 @@
 //! Keeps three peers busy at a steady size, and shows what grows all the same.
 
-use crate::{
+use super::{
     content::{Content, MIB, Upload},
     peers::{self, USAGE, Usage},
     trends,
 };
 use anyhow::{Context, Result, ensure};
-use cluster_bench::cpu_seconds;
+use cluster_bench::procfs::cpu_seconds;
 use cluster_e2e::{metrics::memory, operator::tenant};
 use cluster_testkit::{dice::Dice, peer::TestPeer};
 use std::{

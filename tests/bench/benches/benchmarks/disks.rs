@@ -1,5 +1,4 @@
 //! Peers with several disks: an hour under load, spinning disks, and many gibibytes or packs.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod content;
 mod disk_model;
@@ -13,7 +12,7 @@ use anyhow::Result;
 use clap::Parser;
 
 #[derive(Parser)]
-enum Measure {
+pub(crate) enum Measure {
     /// Three peers with uploads, reads, unpins, tenants and publishing at a steady size
     Soak(soak::Options),
     /// Readers of large files on modelled disks. Needs root, FUSE, loop devices and mkfs.ext4
@@ -30,8 +29,8 @@ enum Measure {
     },
 }
 
-fn main() -> Result<()> {
-    match Measure::parse() {
+pub(crate) fn run(measure: Measure) -> Result<()> {
+    match measure {
         Measure::Soak(options) => soak::run(&options),
         Measure::Spinning(options) => spinning::run(&options),
         Measure::Size { gibibytes } => scale::size(gibibytes),

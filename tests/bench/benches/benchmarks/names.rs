@@ -1,6 +1,6 @@
 //! Renewing many IPNS names, and publishing a changed site.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
+use cluster_bench::launch::Measurement;
 use cluster_client::api_types::Name;
 use cluster_e2e::{
     closed_network::{ClosedNetwork, TCP},
@@ -68,20 +68,11 @@ fn changing_one_of_ten_thousand_files_sends_under_a_hundredth() {
     change_one_file(10_000);
 }
 
-fn main() -> anyhow::Result<()> {
-    cluster_bench::run_selected(
-        "names",
-        &[
-            (
-                "renewal",
-                "10,000 names in a DHT of Kubos; needs namespaces",
-                ten_thousand_names_are_renewed_in_time,
-            ),
-            (
-                "change",
-                "The traffic for one changed file of 10,000",
-                changing_one_of_ten_thousand_files_sends_under_a_hundredth,
-            ),
-        ],
-    )
-}
+pub(crate) const MEASUREMENTS: &[Measurement] = &[
+    ("renewal", "10,000 names in a DHT of Kubos; needs namespaces", ten_thousand_names_are_renewed_in_time),
+    (
+        "change",
+        "The traffic for one changed file of 10,000",
+        changing_one_of_ten_thousand_files_sends_under_a_hundredth,
+    ),
+];

@@ -1,6 +1,6 @@
 //! Several readers of large files, on one modelled disk and on four.
 
-use crate::{
+use super::{
     content::{Content, MIB},
     disk_model::{Counts, DiskModel},
     peers,

@@ -11,7 +11,7 @@ fn heap() -> usize {
     stats.bytes_allocated - stats.bytes_deallocated
 }
 
-fn main() -> anyhow::Result<()> {
+pub(crate) fn run() -> anyhow::Result<()> {
     println!(
         "| followers | reach each other | memory, KiB | metrics, B/s | queries, B/s | checks, B/s | copies of a new pin | uploads of it |"
     );

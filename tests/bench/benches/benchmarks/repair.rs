@@ -1,7 +1,9 @@
 //! How fast the planner moves copies, and what it costs.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
-use cluster_bench::timing::{GIB, remove, timed};
+use cluster_bench::{
+    launch::Measurement,
+    timing::{GIB, remove, take_turns, timed},
+};
 use cluster_e2e::{
     fleet::{Fleet, health, upload},
     metrics::scrape,
@@ -23,7 +25,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-const ROUNDS: u32 = 3;
+const ROUNDS: usize = 3;
 
 /// Puts `files` on the first of two nodes, as one pin or as a pin each. Returns how long they take to get to the second:
 /// a single file by raising its factor, all else by a drain.
@@ -58,14 +60,12 @@ fn transfer(files: usize, size: u64, as_one: bool) -> Duration {
 }
 
 fn a_drain_beside_one_large_pin() {
-    let (small, mut sums) = (GIB / 10_000, [Duration::ZERO; 4]);
-    for _ in 0..ROUNDS {
-        let works = [(1, GIB, true), (64, GIB / 64, false), (10_000, small, true), (10_000, small, false)];
-        sums.iter_mut()
-            .zip(works)
-            .for_each(|(sum, (files, size, as_one))| *sum += transfer(files, size, as_one) / ROUNDS);
-    }
-    let [file, large, folder, small] = sums;
+    let small = GIB / 10_000;
+    let works = [(1, GIB, true), (64, GIB / 64, false), (10_000, small, true), (10_000, small, false)];
+    let [file, large, folder, small] = take_turns(ROUNDS, |side| {
+        let (files, size, as_one) = works[side];
+        transfer(files, size, as_one) / ROUNDS as u32
+    });
     println!("1 GiB as one file: {file:.2?}");
     for (what, taken) in [("64 pins", large), ("one pin of 10,000 files", folder), ("10,000 pins", small)] {
         println!("a drain of {what}: {taken:.2?}, {:.2} of the file's rate", file.div_duration_f64(taken));
@@ -141,12 +141,7 @@ async fn the_planner_beside_a_million_pins() {
     }
 }
 
-fn main() -> anyhow::Result<()> {
-    cluster_bench::run_selected(
-        "repair",
-        &[
-            ("drain", "Draining 1 GiB, beside replicating one file", a_drain_beside_one_large_pin),
-            ("planner", "Replacing a lost peer among a million pins", the_planner_beside_a_million_pins),
-        ],
-    )
-}
+pub(crate) const MEASUREMENTS: &[Measurement] = &[
+    ("drain", "Draining 1 GiB, beside replicating one file", a_drain_beside_one_large_pin),
+    ("planner", "Replacing a lost peer among a million pins", the_planner_beside_a_million_pins),
+];

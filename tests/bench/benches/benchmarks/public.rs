@@ -1,9 +1,9 @@
 //! The public node beside Kubo, in a network namespace.
 //! `PUBLIC_SPEED_DIVISOR` makes the content smaller, for a trial.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use cluster_bench::{
-    cpu_seconds,
+    launch::Measurement,
+    procfs::cpu_seconds,
     timing::{GIB, compare, patient, remove, timed},
 };
 use cluster_e2e::{
@@ -196,25 +196,16 @@ fn announcing_among_silent_servers_beside_kubo() {
     }
 }
 
-fn main() -> anyhow::Result<()> {
-    cluster_bench::run_selected(
-        "public",
-        &[
-            (
-                "transfer",
-                "Serving a Kubo, fetching from it, and memory",
-                serving_fetching_and_memory_beside_kubo,
-            ),
-            (
-                "announce",
-                "Announcing to 4,000 servers, of which 15 or 40 % are silent",
-                announcing_among_silent_servers_beside_kubo,
-            ),
-            (
-                "lookup",
-                "Finding a provider while half of the DHT is dead",
-                finding_a_provider_among_dead_servers_beside_kubo,
-            ),
-        ],
-    )
-}
+pub(crate) const MEASUREMENTS: &[Measurement] = &[
+    ("transfer", "Serving a Kubo, fetching from it, and memory", serving_fetching_and_memory_beside_kubo),
+    (
+        "announce",
+        "Announcing to 4,000 servers, of which 15 or 40 % are silent",
+        announcing_among_silent_servers_beside_kubo,
+    ),
+    (
+        "lookup",
+        "Finding a provider while half of the DHT is dead",
+        finding_a_provider_among_dead_servers_beside_kubo,
+    ),
+];

@@ -2,9 +2,9 @@
 //!
 //! Usage: `cargo xtask bench node-scale BLOCKS`. With `engines` in place of a number, it compares the node's packs with
 //! fjall's separated values.
-#![allow(clippy::print_stdout)]
 
 use anyhow::{Context as _, Result, bail, ensure};
+use cluster_bench::procfs::{disk_bytes, passed_bytes, peak_mib};
 use cluster_blockstore::{Node, NodeConfig};
 use cluster_core::{
     PeerId,
@@ -18,8 +18,8 @@ use futures_util::TryStreamExt;
 use std::{
     cell::Cell,
     fs,
-    os::unix::fs::MetadataExt,
     path::Path,
+    process,
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -77,10 +77,10 @@ async fn many(folder: &Path, blocks: u64) -> Result<()> {
         roots.push(file.root);
     }
     println!(
-        "stored and pinned {:?} in {:.1?}; peak memory {} MiB",
+        "stored and pinned {:?} in {:.1?}; peak memory {:.0} MiB",
         node.figures(),
         began.elapsed(),
-        peak_memory()?
+        peak_mib(process::id())?
     );
     for how in ["without closing", "after closing"] {
         drop(node);
@@ -90,7 +90,10 @@ async fn many(folder: &Path, blocks: u64) -> Result<()> {
         println!("opened {how}, and looked up a block, in {:.2?}", began.elapsed());
         node.close()?;
     }
-    println!("the index takes {} bytes for each block", size(&folder.join("index")) / node.figures().blocks);
+    println!(
+        "the index takes {} bytes for each block",
+        disk_bytes(&folder.join("index"))? / node.figures().blocks
+    );
     drop(node);
     let node = open(folder)?;
     node.unpin(*roots.last().context("no files")?).await?;
@@ -118,9 +121,9 @@ async fn many(folder: &Path, blocks: u64) -> Result<()> {
         FileBlocks::random((1 << 62) + seed, 1, 8192)?.add(&node).await?;
     }
     println!(
-        "added 2000 files of 8 KiB in {:.2?}; peak memory of the whole run {} MiB",
+        "added 2000 files of 8 KiB in {:.2?}; peak memory of the whole run {:.0} MiB",
         began.elapsed(),
-        peak_memory()?
+        peak_mib(process::id())?
     );
 
     let blocks = node.figures().blocks;
@@ -189,33 +192,15 @@ async fn engines(folder: &Path) -> Result<()> {
 
 /// Returns a function that prints the time and the bytes written since its last call, and the size of `folder`.
 fn reporter(folder: &Path) -> Result<impl FnMut(&str) -> Result<()>> {
-    let mut last = (Instant::now(), number_in("io", "wchar:")?);
+    let mut last = (Instant::now(), passed_bytes(process::id())?);
     Ok(move |what: &str| {
-        let (began, written) = std::mem::replace(&mut last, (Instant::now(), number_in("io", "wchar:")?));
+        let (began, written) = std::mem::replace(&mut last, (Instant::now(), passed_bytes(process::id())?));
         println!(
             "{what}: {:.1?}, {} MiB written, {} MiB on disk",
             last.0 - began,
             (last.1 - written) / MIB,
-            size(folder) / MIB
+            disk_bytes(folder)? / MIB
         );
         Ok(())
     })
-}
-
-fn size(path: &Path) -> u64 {
-    let inside = fs::read_dir(path).into_iter().flatten().flatten().map(|entry| size(&entry.path()));
-    inside.sum::<u64>() + fs::metadata(path).map_or(0, |metadata| metadata.blocks() * 512)
-}
-
-fn peak_memory() -> Result<u64> {
-    Ok(number_in("status", "VmHWM:")? >> 10)
-}
-
-fn number_in(file: &str, name: &str) -> Result<u64> {
-    let text = fs::read_to_string(Path::new("/proc/self").join(file))?;
-    Ok(text
-        .lines()
-        .find_map(|line| line.strip_prefix(name)?.split_whitespace().next())
-        .context("no such line")?
-        .parse()?)
 }

@@ -1,0 +1,37 @@
+//! Each module is a benchmark, which the first argument names. `cargo xtask bench` lists their first lines.
+#![allow(clippy::unwrap_used, clippy::expect_used)]
+
+mod add;
+mod crdt_ceiling;
+mod data_path;
+mod disks;
+mod names;
+mod node;
+mod public;
+mod repair;
+mod rpc;
+mod store_ingest;
+mod suite;
+
+use anyhow::{Result, bail};
+use cluster_bench::launch::{benchmark, enter_repository, options, run_selected};
+use std::process::ExitCode;
+
+fn main() -> Result<ExitCode> {
+    enter_repository()?;
+    match benchmark().as_str() {
+        "add" => run_selected(add::MEASUREMENTS)?,
+        "crdt-ceiling" => crdt_ceiling::run(options())?,
+        "data-path" => data_path::run(options()),
+        "disks" => disks::run(options())?,
+        "names" => run_selected(names::MEASUREMENTS)?,
+        "node" => run_selected(node::MEASUREMENTS)?,
+        "public" => run_selected(public::MEASUREMENTS)?,
+        "repair" => run_selected(repair::MEASUREMENTS)?,
+        "rpc" => run_selected(rpc::MEASUREMENTS)?,
+        "store-ingest" => store_ingest::run(options())?,
+        "suite" => return Ok(suite::run()),
+        other => bail!("there is no benchmark {other:?}"),
+    }
+    Ok(ExitCode::SUCCESS)
+}
