@@ -33,6 +33,7 @@ pub mod pin;
 pub mod pinset;
 pub mod planner;
 pub mod ports;
+pub mod rate_limit;
 pub mod secret;
 pub mod status;
 pub mod tables;

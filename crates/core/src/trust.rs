@@ -52,14 +52,7 @@ impl TrustSet {
         forgotten: BTreeSet<PeerId>,
         list: Box<dyn ForgottenPeers>,
     ) -> Self {
-        Self {
-            local,
-            with_tables: RwLock::new(trust.clone()),
-            trust,
-            retired: RwLock::default(),
-            forgotten: RwLock::new(forgotten),
-            list: Some(list),
-        }
+        Self { forgotten: RwLock::new(forgotten), list: Some(list), ..Self::fixed(local, trust) }
     }
 
     /// Creates a set without persistent storage, which therefore does not support [`TrustSet::set_forgotten`].

@@ -6,6 +6,7 @@ use cluster_client::{AddFormat, AddOptions, AddPiece, Client};
 use cluster_core::{
     Cid, PinMode, access,
     ports::{ContentBlocks, ipfs_connector::IpfsError},
+    rate_limit::OncePer,
 };
 use cluster_kubo::Kubo;
 use cluster_unixfs::{Block, LongCid, Walk, car, cid_format, links::links};
@@ -42,7 +43,7 @@ pub(super) struct Copier<'a> {
     pub(super) made: RefCell<HashMap<LongCid, Block>>,
     bytes: Cell<u64>,
     batch: RefCell<Vec<u8>>,
-    told: Cell<Instant>,
+    told: RefCell<OncePer>,
 }
 
 /// The blocks of a DAG that Kubo cannot supply.
@@ -90,7 +91,7 @@ impl<'a> Copier<'a> {
             made: RefCell::default(),
             bytes: 0.into(),
             batch: RefCell::default(),
-            told: Instant::now().into(),
+            told: OncePer::after(TELL_EVERY, Instant::now()).into(),
         }
     }
 
@@ -167,8 +168,7 @@ impl<'a> Copier<'a> {
 
     fn tell(&self, progress: &Progress) {
         let doing = format!("verified {}", HumanBytes(self.bytes.get()));
-        if !progress.describe(doing.clone()) && self.told.get().elapsed() >= TELL_EVERY {
-            self.told.set(Instant::now());
+        if !progress.describe(doing.clone()) && self.told.borrow_mut().due(Instant::now()).is_some() {
             eprintln!("{doing} in {} blocks so far", self.totals().0);
         }
     }

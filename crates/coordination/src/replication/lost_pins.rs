@@ -11,6 +11,7 @@ use cluster_core::{
         datastore::{Cursor, Tree},
         ipfs_connector::{IpfsPin, IpfsPinStatus},
     },
+    rate_limit::OncePer,
 };
 use cluster_runtime::{TrackerPort, now, round};
 use futures_util::future::join_all;
@@ -35,7 +36,7 @@ pub struct LostPinDetector {
     ipfs: Arc<dyn IpfsConnector>,
     tracker: Arc<dyn TrackerPort>,
     watch: IpfsWatch,
-    sampled: Instant,
+    sampled: OncePer,
     /// Where the next sample is taken.
     samples: Cursor,
     /// Number of lost pins that were found since all pins were last compared.
@@ -55,7 +56,8 @@ impl LostPinDetector {
         watch: IpfsWatch,
     ) -> Self {
         watch.doubt();
-        Self { store, ipfs, tracker, watch, sampled: Instant::now(), samples: pinned(), lost: 0 }
+        let sampled = OncePer::after(SAMPLE_EVERY, Instant::now().into_std());
+        Self { store, ipfs, tracker, watch, sampled, samples: pinned(), lost: 0 }
     }
 
     /// Runs the job.
@@ -70,8 +72,7 @@ impl LostPinDetector {
 
     async fn compare_if_due(&mut self) {
         // While the daemon is down, the watch logs that, and raises a doubt once it is back.
-        if self.sampled.elapsed() >= SAMPLE_EVERY {
-            self.sampled = Instant::now();
+        if self.sampled.due(Instant::now().into_std()).is_some() {
             let mut samples = self.samples.clone();
             if let Ok((_, 1..)) = self.compare(&mut samples, SAMPLE).await {
                 self.watch.doubt();

@@ -18,6 +18,7 @@ use crate::{
         datastore::{Snapshot, StoreError, Tree},
         ipfs_connector::IpfsPin,
     },
+    rate_limit::TokenBucket,
     tables::stored,
 };
 use std::{
@@ -70,11 +71,10 @@ pub struct Tracker {
     picks: u32,
     /// Cursor of the periodic check of pinned CIDs: the last `by-status` key read, or `None` at the start of a pass.
     checks: Option<Vec<u8>>,
-    /// Token bucket for rate-limiting checks: how many may start now.
-    check_credit: f64,
+    /// How many checks may start now.
+    check_credit: TokenBucket<UnixMillis>,
     /// How many pin requests may run beyond `concurrent_pins`. Each small pin adds one, and any other halves them.
     extra_pins: usize,
-    last_tick: Option<UnixMillis>,
 }
 
 impl Tracker {
@@ -94,9 +94,8 @@ impl Tracker {
             catching_up: CatchingUp::new(),
             picks: 0,
             checks: None,
-            check_credit: 0.0,
+            check_credit: TokenBucket::holding(0.0),
             extra_pins: 0,
-            last_tick: None,
             config,
         }
     }
@@ -331,14 +330,11 @@ impl Tracker {
     ) -> Result<(), StoreError> {
         self.retries.look(now, view)?;
         self.catching_up.on_tick(now, view)?;
-        // Spread the checks evenly over the pass with a token bucket that refills at `rate` checks per second.
-        let passed = self.last_tick.map_or(0.0, |last| now.since(last).as_secs_f64());
-        self.last_tick = Some(now);
+        // Spread the checks evenly over the pass.
         let pass = self.config.check_pass.as_secs_f64().max(1.0);
-        let rate = (pinned as f64 / pass).min(f64::from(self.config.checks_per_second));
-        self.check_credit = (self.check_credit + passed * rate).min(f64::from(self.config.checks_per_second));
-        while self.check_credit >= 1.0 && self.count(Action::Check) < self.config.concurrent_checks {
-            self.check_credit -= 1.0;
+        let most = f64::from(self.config.checks_per_second);
+        self.check_credit.refill(now, (pinned as f64 / pass).min(most), most);
+        while self.count(Action::Check) < self.config.concurrent_checks && self.check_credit.take() {
             if !self.check_next(now, view, commands)? {
                 break;
             }

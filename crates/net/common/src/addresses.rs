@@ -77,6 +77,11 @@ pub fn split(address: &Multiaddr) -> Option<(PeerId, Multiaddr)> {
     }
 }
 
+/// Returns `address` without its trailing `/p2p/<id>`, if it has one.
+pub fn without_peer(address: &Multiaddr) -> Multiaddr {
+    split(address).map_or_else(|| address.clone(), |(_, rest)| rest)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -10,7 +10,6 @@ pub mod dnsaddr;
 #[doc(hidden)]
 pub mod fuzzing;
 pub mod inbound_gate;
-pub mod log_pace;
 pub mod memory_gate;
 pub mod multiplexer;
 pub mod names;

@@ -1,6 +1,6 @@
 //! Measures and caps the bytes that are transferred in a second.
 
-use cluster_core::ports::content::Priority;
+use cluster_core::{ports::content::Priority, rate_limit::Pacer};
 use parking_lot::Mutex;
 use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
@@ -30,7 +30,7 @@ impl RecentBytes {
 pub struct BandwidthCap {
     bytes_per_second: u64,
     queues: [tokio::sync::Mutex<()>; Priority::ALL.len()],
-    reserved_until: Mutex<Option<Instant>>,
+    pacer: Mutex<Pacer>,
 }
 
 impl BandwidthCap {
@@ -53,12 +53,8 @@ impl BandwidthCap {
         for urgent in self.queues[..priority as usize].iter().rev() {
             drop(urgent.lock().await);
         }
-        let due = {
-            let (mut until, now) = (self.reserved_until.lock(), Instant::now());
-            let start = until.filter(|until| *until + BURST > now).unwrap_or(now);
-            *until.insert(start + Duration::from_secs_f64(bytes as f64 / self.bytes_per_second as f64))
-        };
-        sleep_until(due).await;
+        let turn = self.pacer.lock().reserve(Instant::now().into_std(), bytes, self.bytes_per_second, BURST);
+        sleep_until(turn.end.into()).await;
     }
 }
 

@@ -1,22 +1,20 @@
 //! Limits the requests a second of each tenant, with a token bucket that holds those of one second.
 
-use cluster_core::claims::Owner;
+use cluster_core::{claims::Owner, rate_limit::TokenBucket};
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use tokio::time::Instant;
 
 #[derive(Default)]
-pub(crate) struct RequestLimits(Mutex<HashMap<Owner, (f64, Instant)>>);
+pub(crate) struct RequestLimits(Mutex<HashMap<Owner, TokenBucket<std::time::Instant>>>);
 
 impl RequestLimits {
     /// Returns whether one more request may be made now, and uses that up if it `counts`.
     pub(super) fn take(&self, tenant: &Owner, limit: u64, counts: bool) -> bool {
-        let (mut buckets, now, limit) = (self.0.lock(), Instant::now(), limit as f64);
-        let (left, since) = buckets.entry(tenant.clone()).or_insert((limit, now));
-        *left = (*left + (now - std::mem::replace(since, now)).as_secs_f64() * limit).min(limit);
-        let is_allowed = *left >= 1.0;
-        *left -= f64::from(u8::from(is_allowed && counts));
-        is_allowed
+        let (mut buckets, limit) = (self.0.lock(), limit as f64);
+        let bucket = buckets.entry(tenant.clone()).or_insert(TokenBucket::holding(limit));
+        bucket.refill(Instant::now().into_std(), limit, limit);
+        if counts { bucket.take() } else { bucket.has_token() }
     }
 }
 

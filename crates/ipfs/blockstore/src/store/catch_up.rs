@@ -16,7 +16,10 @@ use super::{
     rows::{Location, Pack},
     survey::Survey,
 };
-use cluster_core::ports::datastore::{Batch, Durability};
+use cluster_core::{
+    ports::datastore::{Batch, Durability},
+    rate_limit::OncePer,
+};
 use cluster_unixfs::links;
 use std::{
     collections::HashSet,
@@ -38,17 +41,17 @@ impl BlockStore {
         if count > 0 {
             tracing::info!(target: "node", packs = count, bytes, "reading the packs that the index does not know to their end");
         }
-        let (mut done, mut blocks, mut logged) = (0, 0, Instant::now());
+        let (mut done, mut blocks, mut logged) = (0, 0, OncePer::after(LOG_EVERY, Instant::now()));
         for survey in &surveys {
             let read = survey.unknown.iter().try_for_each(|(number, part)| {
-done += part.end - part.start;
-blocks += self.catch_up_with(survey, *number, part.clone(), at_start)?;
-if logged.elapsed() >= LOG_EVERY {
-logged = Instant::now();
-tracing::info!(target: "node", percent = done * 100 / bytes.max(1), blocks, "building the index from the packs");
-}
-Ok(())
-});
+                done += part.end - part.start;
+                blocks += self.catch_up_with(survey, *number, part.clone(), at_start)?;
+                if logged.due(Instant::now()).is_some() {
+                    let percent = done * 100 / bytes.max(1);
+                    tracing::info!(target: "node", percent, blocks, "building the index from the packs");
+                }
+                Ok(())
+            });
             if unless_disk_fails(&survey.disk, read)?.is_some() {
                 let mut packs = self.packs()?;
                 packs.edit_totals(survey.id, |totals| {

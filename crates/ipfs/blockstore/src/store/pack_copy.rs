@@ -6,7 +6,7 @@
 use super::{
     FoundDisks, PACKS_FOLDER, Result, disk_list::unless_hanging, file_failed, find_disks, pack_file, put_log,
 };
-use cluster_core::{UnixMillis, ports::ipfs_connector::IpfsError};
+use cluster_core::{UnixMillis, ports::ipfs_connector::IpfsError, rate_limit::OncePer};
 use std::{
     collections::BTreeMap,
     fs::{self, File},
@@ -48,7 +48,7 @@ pub fn back_up(from: &Path, to: &Path) -> Result<u64> {
     cluster_runtime::make_private_folder(&partial).map_err(|error| file_failed(&partial, &error))?;
     // First, because its blocks move to the packs.
     let log = disks.copy(&from.join(put_log::NAME), &partial.join(put_log::NAME))?;
-    let (mut copied, mut logged) = (BTreeMap::new(), Instant::now());
+    let (mut copied, mut logged) = (BTreeMap::new(), OncePer::after(LOG_EVERY, Instant::now()));
     loop {
         let (listed, mut has_vanished) = (disks.list_until_stable(), false);
         for (done, (&number, (path, length))) in listed.iter().enumerate() {
@@ -58,8 +58,7 @@ pub fn back_up(from: &Path, to: &Path) -> Result<u64> {
                     None => has_vanished = true,
                 }
             }
-            if logged.elapsed() >= LOG_EVERY {
-                logged = Instant::now();
+            if logged.due(Instant::now()).is_some() {
                 tracing::info!(target: "node", done = done + 1, of = listed.len(), "copying the packs");
             }
         }

@@ -11,6 +11,7 @@ use cluster_core::{
     UnixMillis,
     pinset::RowWriter,
     ports::datastore::{Batch, Durability},
+    rate_limit::OncePer,
 };
 use cluster_runtime::now;
 use parking_lot::Mutex;
@@ -44,14 +45,14 @@ pub(super) struct PendingUpkeep {
     last_stamp: Mutex<u64>,
     pub(super) next_garbage_search: Mutex<Instant>,
     /// When the lost blocks were last read again.
-    restored: Mutex<Option<Instant>>,
+    restored: Mutex<OncePer>,
     /// The outages of disks for which a recount has been asked for.
     pub(super) known_outages: AtomicU64,
     /// The disks that were late in the last round.
     pub(super) late_disks: Mutex<Vec<u64>>,
     /// The pack whose length was compared last, and when the upkeep did so.
     pub(super) last_measured: AtomicU64,
-    measured: Mutex<Instant>,
+    measured: Mutex<OncePer>,
     pub(super) drains: Mutex<super::drain::Drains>,
     /// Packs to verify at once.
     suspect_packs: Mutex<VecDeque<u64>>,
@@ -77,7 +78,7 @@ impl PendingUpkeep {
             known_outages: 0.into(),
             late_disks: Mutex::default(),
             last_measured: 0.into(),
-            measured: Instant::now().into(),
+            measured: OncePer::after(MEASURE_EVERY, Instant::now()).into(),
             drains: Mutex::default(),
             last_stamp: last_stamp.into(),
             next_garbage_search: Instant::now().into(),
@@ -86,7 +87,7 @@ impl PendingUpkeep {
             unreadable: Mutex::default(),
             is_behind: OnceLock::new(),
             broken: Mutex::default(),
-            restored: Mutex::default(),
+            restored: OncePer::new(RESTORE_EVERY).into(),
         }
     }
 
@@ -112,7 +113,7 @@ impl PendingUpkeep {
     /// The broken pins may be whole now, and must not wait for their backoff.
     pub(super) fn on_disk_return(&self) {
         self.has_reported.store(false, SeqCst);
-        *self.restored.lock() = None;
+        *self.restored.lock() = OncePer::new(RESTORE_EVERY);
         self.short_packs.lock().clear();
         *self.drains.lock() = Default::default();
         self.on_uncounted();
@@ -141,8 +142,7 @@ impl BlockStore {
         self.check_folder()?;
         self.probe_quotas();
         self.reconcile_disks()?;
-        if self.due.measured.lock().elapsed() >= MEASURE_EVERY {
-            *self.due.measured.lock() = Instant::now();
+        if self.due.measured.lock().due(Instant::now()).is_some() {
             self.look_for_short_packs()?;
         }
         // A pack stays listed while it is verified, so that no pin is confirmed meanwhile.
@@ -152,8 +152,7 @@ impl BlockStore {
             self.due.suspect_packs.lock().pop_front();
         }
         self.verify_next_if_due(cancel)?;
-        if self.due.restored.lock().is_none_or(|last| last.elapsed() >= RESTORE_EVERY) {
-            *self.due.restored.lock() = Some(Instant::now());
+        if self.due.restored.lock().due(Instant::now()).is_some() {
             self.restore_lost(cancel)?;
         }
         self.release_aborted();

@@ -1,5 +1,6 @@
 //! The limits that Bitswap has on the public network, where anybody can connect.
 
+use cluster_core::rate_limit::Pacer;
 use parking_lot::Mutex;
 use std::{num::NonZeroU64, sync::Arc, time::Duration};
 use tokio::{
@@ -27,8 +28,7 @@ pub(super) struct Strangers {
     pub(super) turns: Semaphore,
     /// Bytes per second.
     upload_max: Option<NonZeroU64>,
-    /// When all that was sent so far is paid for.
-    paid_until: Mutex<Instant>,
+    upload: Mutex<Pacer>,
 }
 
 impl Strangers {
@@ -37,19 +37,14 @@ impl Strangers {
             unasked_bytes: Arc::new(Semaphore::new(MAX_UNASKED_BYTES)),
             turns: Semaphore::new(MAX_SERVED),
             upload_max,
-            paid_until: Mutex::new(Instant::now()),
+            upload: Mutex::default(),
         }
     }
 
     /// Waits until `bytes` may be sent. Callers get their turns in the order of their calls.
     pub(super) async fn pace(&self, bytes: usize) {
         let Some(rate) = self.upload_max else { return };
-        let turn = {
-            let mut paid_until = self.paid_until.lock();
-            let turn = Instant::now().max(*paid_until);
-            *paid_until = turn + Duration::from_secs_f64(bytes as f64 / rate.get() as f64);
-            turn
-        };
-        sleep_until(turn).await;
+        let turn = self.upload.lock().reserve(Instant::now().into_std(), bytes, rate.get(), Duration::ZERO);
+        sleep_until(turn.start.into()).await;
     }
 }

@@ -15,11 +15,11 @@ use crate::{PublicConfig, PublicError, dht};
 use cluster_core::{
     ErrorChain, Multiaddr, PeerId,
     ports::{Introduction, PublicConnection, swarm::PeerEvent},
+    rate_limit::OncePer,
 };
 use cluster_net_common::{
-    addresses::{ip, is_public, is_relayed, split},
+    addresses::{ip, is_public, is_relayed, without_peer},
     bitswap::{BITSWAP_PROTOCOLS, Bitswap},
-    log_pace::LogPace,
     own_port::check_free,
 };
 use futures_util::StreamExt;
@@ -78,7 +78,7 @@ pub(crate) struct Worker {
     relays: HashMap<ListenerId, PeerId>,
     /// The peers that use this host as their relay.
     relayed: HashSet<PeerId>,
-    memory_warnings: LogPace,
+    memory_warnings: OncePer,
 }
 
 impl Worker {
@@ -120,7 +120,7 @@ impl Worker {
             possible_relays,
             relays,
             relayed,
-            memory_warnings: LogPace::default(),
+            memory_warnings: OncePer::new(Duration::from_mins(1)),
         };
         worker.update_addresses();
         Ok(worker)
@@ -406,10 +406,6 @@ impl Worker {
             self.host.own.send_replace(own);
         }
     }
-}
-
-fn without_peer(address: &Multiaddr) -> Multiaddr {
-    split(address).map_or_else(|| address.clone(), |(_, place)| place)
 }
 
 fn listen(swarm: &mut Swarm<Behaviour>, addresses: &[Multiaddr]) -> Result<(), PublicError> {

@@ -1,6 +1,6 @@
 //! The known peers: their addresses, their rank for dialling, and whether they are connected.
 
-use super::{own_addresses::without_peer, routing};
+use super::routing::{self, without_peer};
 use cluster_core::{Multiaddr, PeerId, ports::swarm::KnownPeer};
 use libp2p::multiaddr::Protocol;
 use std::collections::{HashMap, HashSet};

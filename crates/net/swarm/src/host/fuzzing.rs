@@ -3,8 +3,8 @@
 use super::{
     address_book::{AddressBook, MAX_ADDRESSES},
     mdns::message as multicast,
-    own_addresses::without_peer,
-    peerstore, routing,
+    peerstore,
+    routing::{self, without_peer},
 };
 use cluster_core::{Multiaddr, PeerId};
 use prost::encoding::decode_varint;

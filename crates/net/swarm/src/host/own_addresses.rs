@@ -1,6 +1,6 @@
 //! Which addresses this peer advertises.
 
-use super::routing;
+use super::routing::{self, without_peer};
 use cluster_core::Multiaddr;
 use libp2p::multiaddr::Protocol;
 use std::{collections::VecDeque, net::IpAddr};
@@ -130,15 +130,6 @@ fn in_network(ip: IpAddr, network: IpAddr, bits: u8) -> bool {
         }
         _ => false,
     }
-}
-
-/// Removes a final `/p2p/<id>`.
-pub(super) fn without_peer(address: &Multiaddr) -> Multiaddr {
-    let mut address = address.clone();
-    if matches!(address.iter().last(), Some(Protocol::P2p(_))) {
-        address.pop();
-    }
-    address
 }
 
 #[cfg(test)]

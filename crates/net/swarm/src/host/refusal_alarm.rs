@@ -1,17 +1,21 @@
 //! Warns the operator when a limit makes this peer refuse incoming connections, without flooding the log.
 
 use super::counters::SwarmCounters;
-use cluster_net_common::log_pace::LogPace;
+use cluster_core::rate_limit::OncePer;
 use libp2p::{
     connection_limits::Exceeded, memory_connection_limits::MemoryUsageLimitExceeded, swarm::ConnectionDenied,
 };
-use std::{fmt::Display, sync::Arc, time::Instant};
+use std::{
+    fmt::Display,
+    sync::Arc,
+    time::{Duration, Instant},
+};
 
 /// Logs refused connections, at most once a minute. Each warning includes the number suppressed since the previous
 /// warning.
 #[derive(Debug)]
 pub(super) struct RefusalAlarm {
-    pace: LogPace,
+    pace: OncePer,
     /// The limit for connections per peer. Reaching it causes no warning, because the refused peer is connected
     /// already.
     per_peer: u32,
@@ -20,7 +24,7 @@ pub(super) struct RefusalAlarm {
 
 impl RefusalAlarm {
     pub(super) fn new(per_peer: u32, counters: Arc<SwarmCounters>) -> Self {
-        Self { pace: LogPace::default(), per_peer, counters }
+        Self { pace: OncePer::new(Duration::from_mins(1)), per_peer, counters }
     }
 
     /// Notes that a connection from `remote` was refused.

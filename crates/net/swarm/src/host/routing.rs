@@ -2,7 +2,7 @@
 
 use cluster_core::{Multiaddr, PeerId};
 pub(super) use cluster_net_common::addresses::{
-    ip, is_dns, is_dnsaddr, is_loopback, is_plain, is_public, is_relayed,
+    ip, is_dns, is_dnsaddr, is_loopback, is_plain, is_public, is_relayed, without_peer,
 };
 use libp2p::{
     StreamProtocol,

@@ -1,20 +1,24 @@
 //! Warns the operator about failed handshakes, which most likely mean a different secret, without flooding the log.
 
 use super::counters::SwarmCounters;
-use cluster_net_common::log_pace::LogPace;
-use std::{fmt::Display, sync::Arc, time::Instant};
+use cluster_core::rate_limit::OncePer;
+use std::{
+    fmt::Display,
+    sync::Arc,
+    time::{Duration, Instant},
+};
 
 /// Logs failed handshakes, at most once a minute. Each warning includes the number suppressed since the previous
 /// warning.
 #[derive(Debug)]
 pub(super) struct WrongSecretAlarm {
-    pace: LogPace,
+    pace: OncePer,
     counters: Arc<SwarmCounters>,
 }
 
 impl WrongSecretAlarm {
     pub(super) fn new(counters: Arc<SwarmCounters>) -> Self {
-        Self { pace: LogPace::default(), counters }
+        Self { pace: OncePer::new(Duration::from_mins(1)), counters }
     }
 
     /// Notes a failed handshake with `remote`.

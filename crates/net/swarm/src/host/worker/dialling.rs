@@ -8,8 +8,7 @@ use crate::host::{
     address_book::{LAST_RANK, MAX_ADDRESSES},
     dnsaddr::{DomainError, PeerAddresses},
     link_error::LinkError,
-    own_addresses::without_peer,
-    routing,
+    routing::{self, without_peer},
 };
 use cluster_core::{Multiaddr, PeerId, ports::swarm::ConnectError};
 use libp2p::{

@@ -3,7 +3,6 @@
 use super::Worker;
 use crate::host::{
     address_book::MAX_ADDRESSES,
-    own_addresses::without_peer,
     protocols::OWN_RPC_PROTOCOL,
     routing::{self, LAN_PROTOCOL, WAN_PROTOCOL},
 };
@@ -35,7 +34,8 @@ impl Worker {
             (state.book.set_advertised(peer, &addresses), state.book.identified(&peer, is_rust_peer))
         };
         let peer_address = if connection.inbound { addresses.first() } else { Some(&connection.remote) };
-        let peer_address = peer_address.map(without_peer).filter(|address| !routing::is_relayed(address));
+        let peer_address =
+            peer_address.map(routing::without_peer).filter(|address| !routing::is_relayed(address));
         self.note_relay(peer, &info.protocols, peer_address.as_ref());
         let behaviour = self.swarm.behaviour_mut();
         let public: Vec<Multiaddr> =
