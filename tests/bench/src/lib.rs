@@ -6,7 +6,6 @@ mod connection;
 mod control;
 mod figures;
 pub mod file_cache;
-mod histogram;
 mod import_file;
 pub mod launch;
 mod limits;

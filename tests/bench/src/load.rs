@@ -2,8 +2,8 @@
 
 use super::{
     connection::{Connection, bearer, get},
-    histogram::Histogram,
     settings::Settings,
+    statistics::Latencies,
 };
 use anyhow::{Context, Result, bail, ensure};
 use cluster_testkit::cids;
@@ -56,11 +56,11 @@ pub(crate) enum Until {
     Count(u64),
 }
 
-/// The statistics from one run of the load generator.
-#[derive(Debug)]
+/// The statistics from one run of the load generator, or from one of its connections.
+#[derive(Debug, Default)]
 pub(crate) struct Outcome {
     /// Latencies of the requests acknowledged after the warm-up.
-    pub(crate) latency: Histogram,
+    pub(crate) latency: Latencies,
     /// Duration of the run, excluding the warm-up.
     pub(crate) elapsed: Duration,
     /// Number of refused or failed requests, including connection errors.
@@ -82,6 +82,11 @@ pub(crate) struct Outcome {
 }
 
 impl Outcome {
+    fn note_error(&mut self, error: String) {
+        self.errors += 1;
+        self.first_error.get_or_insert(error);
+    }
+
     /// Returns the acknowledgements per second, excluding the warm-up.
     pub(crate) fn rate(&self) -> f64 {
         self.latency.len() as f64 / self.elapsed.as_secs_f64().max(1e-9)
@@ -90,13 +95,10 @@ impl Outcome {
     /// Formats a summary of the latencies and any failures.
     pub(crate) fn describe(&self) -> String {
         let mut text = format!(
-            "{} acks in {:.1} s, p50 {:.2} p99 {:.2} p99.9 {:.2} max {:.1} ms, longest gap {:.0} ms, {} errors",
+            "{} acks in {:.1} s, {}, longest gap {:.0} ms, {} errors",
             self.latency.len(),
             self.elapsed.as_secs_f64(),
-            self.latency.quantile_ms(0.5),
-            self.latency.quantile_ms(0.99),
-            self.latency.quantile_ms(0.999),
-            self.latency.max_ms(),
+            self.latency,
             self.longest_gap.as_secs_f64() * 1e3,
             self.errors,
         );
@@ -134,22 +136,11 @@ impl Shared {
     }
 }
 
-#[derive(Debug)]
-struct Share {
-    latency: Histogram,
-    errors: u64,
-    first_error: Option<String>,
-    acked: Vec<u64>,
-    checked: u64,
-    unreadable: u64,
-    last_counted: Option<Instant>,
-}
-
 /// A running load generator. It stops when its [`Until`] condition is met or the peer disconnects.
 #[derive(Debug)]
 pub(crate) struct Running {
     shared: Arc<Shared>,
-    workers: tokio::task::JoinSet<Share>,
+    workers: tokio::task::JoinSet<Outcome>,
 }
 
 impl Load {
@@ -243,46 +234,27 @@ impl Running {
     }
 }
 
-fn gather(shared: &Shared, shares: Vec<Share>) -> Outcome {
-    let mut latency = Histogram::new();
-    let mut acked = Vec::new();
-    let (mut errors, mut checked, mut unreadable) = (0, 0, 0);
-    let mut first_error = None;
-    let mut last = shared.count_from;
-    for share in shares {
-        latency.merge(&share.latency);
-        acked.extend(share.acked);
-        errors += share.errors;
-        checked += share.checked;
-        unreadable += share.unreadable;
-        first_error = first_error.or(share.first_error);
-        last = last.max(share.last_counted.unwrap_or(last));
-    }
-    let end = shared.end.unwrap_or(last);
-    Outcome {
-        latency,
-        elapsed: end.saturating_duration_since(shared.count_from),
-        errors,
-        first_error,
+fn gather(shared: &Shared, shares: Vec<Outcome>) -> Outcome {
+    let mut all = Outcome {
         stalls: shared.stalls.load(Ordering::Relaxed),
         longest_gap: Duration::from_micros(shared.longest_gap.load(Ordering::Relaxed)),
-        acked,
         next: shared.next.load(Ordering::Relaxed).min(shared.past),
-        checked,
-        unreadable,
+        ..Outcome::default()
+    };
+    for share in shares {
+        all.latency.merge(&share.latency);
+        all.acked.extend(share.acked);
+        all.errors += share.errors;
+        all.checked += share.checked;
+        all.unreadable += share.unreadable;
+        all.first_error = all.first_error.or(share.first_error);
+        all.elapsed = all.elapsed.max(share.elapsed);
     }
+    Outcome { elapsed: shared.end.map_or(all.elapsed, |end| end - shared.count_from), ..all }
 }
 
-async fn work(load: Load, shared: Arc<Shared>, mut connection: Connection) -> Share {
-    let mut share = Share {
-        latency: Histogram::new(),
-        errors: 0,
-        first_error: None,
-        acked: Vec::new(),
-        checked: 0,
-        unreadable: 0,
-        last_counted: None,
-    };
+async fn work(load: Load, shared: Arc<Shared>, mut connection: Connection) -> Outcome {
+    let mut share = Outcome::default();
     let mut request = PinRequest::new(load.token.as_deref());
     let mut reader = None;
     loop {
@@ -305,7 +277,7 @@ async fn work(load: Load, shared: Arc<Shared>, mut connection: Connection) -> Sh
                 }
                 if now >= shared.count_from && shared.end.is_none_or(|end| now <= end) {
                     share.latency.record(now - sent);
-                    share.last_counted = Some(now);
+                    share.elapsed = now - shared.count_from;
                 }
                 if load.check_every.is_some_and(|every| index.is_multiple_of(every)) {
                     share.checked += 1;
@@ -326,13 +298,6 @@ async fn work(load: Load, shared: Arc<Shared>, mut connection: Connection) -> Sh
         }
     }
     share
-}
-
-impl Share {
-    fn note_error(&mut self, error: String) {
-        self.errors += 1;
-        self.first_error.get_or_insert(error);
-    }
 }
 
 async fn readable(api: SocketAddr, reader: &mut Option<Connection>, cid: &str) -> bool {

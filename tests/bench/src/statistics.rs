@@ -1,7 +1,7 @@
 //! Sums up repeated measurements.
 
 use anyhow::{Result, bail};
-use std::time::Duration;
+use std::{fmt, time::Duration};
 
 /// Returns the median.
 ///
@@ -26,21 +26,61 @@ pub fn median_of(rounds: usize, mut round: impl FnMut() -> Result<f64>) -> Resul
     median(&(0..rounds).map(|_| round()).collect::<Result<Vec<_>>>()?)
 }
 
-/// Formats the exact percentiles of `times`, which must not be empty.
-pub fn percentiles(mut times: Vec<Duration>) -> String {
-    times.sort_unstable();
-    let at = |share: f64| times[((times.len() - 1) as f64 * share) as usize];
-    format!("p50 {:?} p99 {:?} p99.9 {:?} max {:?}", at(0.5), at(0.99), at(0.999), at(1.0))
+/// Measured latencies, in microseconds. All are kept: the longest load needs a few dozen megabytes for that.
+#[derive(Debug, Default)]
+pub struct Latencies(Vec<u32>);
+
+impl Latencies {
+    /// Records one sample.
+    pub fn record(&mut self, latency: Duration) {
+        self.0.push(u32::try_from(latency.as_micros()).unwrap_or(u32::MAX));
+    }
+
+    pub(crate) fn merge(&mut self, other: &Self) {
+        self.0.extend(&other.0);
+    }
+
+    pub(crate) fn len(&self) -> u64 {
+        self.0.len() as u64
+    }
+
+    /// Returns the latency at quantile `share` (0 to 1) in milliseconds, or 0 if there is no sample.
+    pub(crate) fn quantile_ms(&self, share: f64) -> f64 {
+        let rank = (self.0.len() as f64 * share).ceil() as usize;
+        rank.checked_sub(1).map_or(0.0, |index| f64::from(*self.0.clone().select_nth_unstable(index).1) / 1e3)
+    }
+
+    pub(crate) fn max_ms(&self) -> f64 {
+        self.quantile_ms(1.0)
+    }
+}
+
+impl fmt::Display for Latencies {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let [p50, p99, p999, max] = [0.5, 0.99, 0.999, 1.0].map(|share| self.quantile_ms(share));
+        write!(f, "p50 {p50:.2} p99 {p99:.2} p99.9 {p999:.2} max {max:.1} ms")
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::median;
+    use super::*;
 
     #[test]
     fn the_median_is_the_middle() {
         assert_eq!(median(&[3.0, 1.0, 2.0]).ok(), Some(2.0));
         assert_eq!(median(&[4.0, 1.0, 2.0, 3.0]).ok(), Some(2.5));
         assert_eq!(median(&[]).ok(), None);
+    }
+
+    #[test]
+    fn quantiles_are_those_of_all_merged_samples() {
+        let (mut low, mut high) = (Latencies::default(), Latencies::default());
+        (1..=990).rev().for_each(|millis| low.record(Duration::from_millis(millis)));
+        (991..=1000).for_each(|millis| high.record(Duration::from_millis(millis)));
+        high.merge(&low);
+        assert_eq!(high.len(), 1000);
+        assert_eq!([high.quantile_ms(0.5), high.quantile_ms(0.99), high.max_ms()], [500.0, 990.0, 1000.0]);
+        assert_eq!(Latencies::default().quantile_ms(0.99), 0.0);
     }
 }

@@ -4,7 +4,7 @@
 //! Each group is one flushed batch with all indexes, tracker rows, events and the rows of the Merkle-CRDT.
 
 use anyhow::Result;
-use cluster_bench::{procfs, statistics::percentiles};
+use cluster_bench::{procfs, statistics::Latencies};
 use cluster_consensus::crdt::{CrdtBackend, Packing};
 use cluster_core::{
     Cid, PeerId, Pin, ReplicationFactors, UnixMillis,
@@ -43,7 +43,7 @@ pub(crate) fn run(Options { pins, group }: Options) -> Result<()> {
     let mut writer = Writer::open(store.clone(), CrdtBackend::new(Packing::Immediate), config).unwrap();
     let now = || UnixMillis(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis() as u64);
     let start = Instant::now();
-    let (mut staging, mut committing) = (Duration::ZERO, Vec::new());
+    let (mut staging, mut committing) = (Duration::ZERO, Latencies::default());
     for first in (0..pins).step_by(group as usize) {
         let at = Instant::now();
         for n in first..(first + group).min(pins) {
@@ -57,13 +57,13 @@ pub(crate) fn run(Options { pins, group }: Options) -> Result<()> {
         staging += at.elapsed();
         let at = Instant::now();
         writer.commit(now()).unwrap();
-        committing.push(at.elapsed());
+        committing.record(at.elapsed());
     }
     let took = start.elapsed();
     let (written, rss, peak) = (procfs::write_bytes(pid)?, procfs::rss_mib(pid)?, procfs::peak_mib(pid)?);
     println!("{pins} pins in groups of {group}: {:.0} pins/s", pins as f64 / took.as_secs_f64());
     println!("staging {:.1} us a pin", staging.as_secs_f64() * 1e6 / pins as f64);
-    println!("commit {}", percentiles(committing));
+    println!("commit {committing}");
     let waited = Instant::now();
     while store.is_compacting() && waited.elapsed() < Duration::from_secs(60) {
         std::thread::sleep(Duration::from_millis(50));

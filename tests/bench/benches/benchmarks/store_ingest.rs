@@ -5,7 +5,7 @@
 //! it and after a kill.
 
 use anyhow::Result;
-use cluster_bench::{launch, procfs, statistics::percentiles};
+use cluster_bench::{launch, procfs, statistics::Latencies};
 use cluster_core::ports::datastore::{Batch, Datastore, Durability, Tree};
 use cluster_datastore::FjallStore;
 use rand::{Rng as _, RngCore as _, SeedableRng as _};
@@ -75,7 +75,7 @@ fn key(pin: u64) -> [u8; 36] {
 
 fn ingest(store: &FjallStore, pins: u64, rate: u64) {
     let mut random = ChaCha8Rng::seed_from_u64(7);
-    let mut times = Vec::new();
+    let mut times = Latencies::default();
     let cpu = cpu_seconds();
     let started = Instant::now();
     let batches = pins / BATCH;
@@ -97,17 +97,16 @@ fn ingest(store: &FjallStore, pins: u64, rate: u64) {
         }
         let before = Instant::now();
         store.commit(rows, Durability::Flushed).unwrap();
-        times.push(before.elapsed());
+        times.record(before.elapsed());
         if batch % 64 == 0 {
             peak = peak.max(rss_mib());
         }
     }
     let elapsed = started.elapsed();
     println!(
-        "{} pins in {elapsed:?}: {:.0} pins/s; commit {}; CPU {:.1} µs/pin; RSS at most {peak} MiB",
+        "{} pins in {elapsed:?}: {:.0} pins/s; commit {times}; CPU {:.1} µs/pin; RSS at most {peak} MiB",
         batches * BATCH,
         (batches * BATCH) as f64 / elapsed.as_secs_f64(),
-        percentiles(times),
         (cpu_seconds() - cpu) * 1e6 / (batches * BATCH) as f64
     );
 }

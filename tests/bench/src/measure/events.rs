@@ -3,10 +3,10 @@
 use crate::{
     connection::{Connection, get, post},
     figures::{Figure, Results},
-    histogram::Histogram,
     load::Until,
     process::within,
     stage::Stage,
+    statistics::Latencies,
 };
 use anyhow::{Context, Result, bail};
 use cluster_client::api_types::Event;
@@ -39,7 +39,8 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
     let api = one.peer.api();
     let mut readers = JoinSet::new();
     for number in 0..READERS {
-        let mut seen = Seen::new(cids::digest(seed, CHANGED), cids::digest(seed, LAST));
+        let mut seen =
+            Seen { changed: cids::digest(seed, CHANGED), last: cids::digest(seed, LAST), ..Seen::default() };
         let mut dice = Dice::new(seed.wrapping_add(number));
         readers.spawn(async move {
             let read = read_all(api, &mut seen, &mut dice);
@@ -58,7 +59,7 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
     let tags = changes.await.context("the task that changes one pin panicked")??;
     pin(&mut Connection::open(api, BUFFER).await?, seed, LAST, "last").await?;
 
-    let (mut latency, mut wrong, mut cuts) = (Histogram::new(), 0, 0);
+    let (mut latency, mut wrong, mut cuts) = (Latencies::default(), 0, 0);
     while let Some(seen) = readers.join_next().await {
         let seen = seen.context("a reader panicked")??;
         latency.merge(&seen.latency);
@@ -122,7 +123,7 @@ async fn pin(connection: &mut Connection, seed: u64, index: u64, name: &str) -> 
 }
 
 /// A reader's record of the events that it has received.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Seen {
     /// For each pin, whether its `pinned` event has been followed by a status event.
     pins: HashMap<[u8; 32], bool>,
@@ -134,24 +135,11 @@ struct Seen {
     last: [u8; 32],
     wrong: u64,
     cuts: u64,
-    latency: Histogram,
+    latency: Latencies,
     cursor: Option<String>,
 }
 
 impl Seen {
-    fn new(changed: [u8; 32], last: [u8; 32]) -> Self {
-        Self {
-            pins: HashMap::new(),
-            changed,
-            tags: Vec::new(),
-            last,
-            wrong: 0,
-            cuts: 0,
-            latency: Histogram::new(),
-            cursor: None,
-        }
-    }
-
     /// Checks and records one line of the event stream. Returns `true` on the `pinned` event of the sentinel pin
     /// [`LAST`], which tells the client to stop reading.
     fn take(&mut self, line: &[u8]) -> Result<bool> {

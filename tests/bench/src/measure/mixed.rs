@@ -4,9 +4,9 @@
 use crate::{
     connection::{Connection, get, post},
     figures::{Figure, Results},
-    histogram::Histogram,
     procfs,
     stage::Stage,
+    statistics::Latencies,
 };
 use anyhow::{Context, Result};
 use cluster_testkit::{cids, dice::Dice};
@@ -50,9 +50,9 @@ const KINDS: [Kind; 7] = [
 ];
 
 /// The results of one connection.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Share {
-    times: Vec<Histogram>,
+    times: [Latencies; KINDS.len()],
     answered: u64,
     refused: u64,
     errors: u64,
@@ -60,9 +60,9 @@ struct Share {
 }
 
 impl Share {
-    fn new() -> Self {
-        let times = KINDS.iter().map(|_| Histogram::new()).collect();
-        Self { times, answered: 0, refused: 0, errors: 0, first_error: None }
+    fn fail(&mut self, error: String) {
+        self.errors += 1;
+        self.first_error.get_or_insert(error);
     }
 
     fn merge(&mut self, other: Self) {
@@ -95,7 +95,7 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
         let client = Client { api, seed, count, number, began, end: began + time };
         clients.spawn(client.run(connection));
     }
-    let mut all = Share::new();
+    let mut all = Share::default();
     while let Some(share) = clients.join_next().await {
         all.merge(share.context("a client panicked")?);
     }
@@ -147,7 +147,7 @@ impl Client {
         let pause = Duration::from_secs(1) * CONNECTIONS / RATE;
         let mut due = self.began + pause * self.number / CONNECTIONS;
         let mut dice = Dice::new(self.seed ^ (u64::from(self.number) << 32));
-        let mut share = Share::new();
+        let mut share = Share::default();
         let mut added = Vec::new();
         let mut next = self.count + u64::from(self.number) * 1_000_000;
         while due < self.end {
@@ -192,13 +192,6 @@ impl Client {
             due += pause;
         }
         share
-    }
-}
-
-impl Share {
-    fn fail(&mut self, error: String) {
-        self.errors += 1;
-        self.first_error.get_or_insert(error);
     }
 }
 

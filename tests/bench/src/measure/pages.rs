@@ -4,12 +4,12 @@ use crate::{
     connection::{Connection, get},
     figures::{Figure, Results},
     file_cache,
-    histogram::Histogram,
     import_file::DESCRIBED,
     load::Load,
     procfs,
     settings::SeedBy,
     stage::Stage,
+    statistics::Latencies,
     stream::lines,
 };
 use anyhow::{Context, Result, bail, ensure};
@@ -112,9 +112,9 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
 
 /// Fetches every page of a search over one connection and returns the per-page latencies. `found` is the expected total
 /// number of pins.
-async fn pages(api: SocketAddr, path: &str, found: u64) -> Result<Histogram> {
+async fn pages(api: SocketAddr, path: &str, found: u64) -> Result<Latencies> {
     let mut connection = Connection::open(api, BUFFER).await?;
-    let mut times = Histogram::new();
+    let mut times = Latencies::default();
     let (mut cursor, mut listed) = (None::<String>, 0);
     for _ in 0..PAGES {
         let request = match &cursor {

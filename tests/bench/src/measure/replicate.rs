@@ -5,8 +5,8 @@ use crate::{
     cluster::{Blocks, Cluster, stop},
     connection::{Connection, get, post},
     figures::{Figure, Results},
-    histogram::Histogram,
     stage::{Stage, settle},
+    statistics::Latencies,
 };
 use anyhow::{Context, Result, bail};
 use cluster_testkit::cids::{self, CidText};
@@ -43,7 +43,8 @@ pub(super) async fn run(stage: &Stage<'_>, results: &mut Results) -> Result<()> 
     for one in &mut peers {
         settle(&mut one.daemon).await?;
     }
-    let (mut seen, mut acked, mut pinned) = (Histogram::new(), Histogram::new(), Histogram::new());
+    let (mut seen, mut acked, mut pinned) =
+        (Latencies::default(), Latencies::default(), Latencies::default());
     let half = WARM_UP + settings.replicated();
     for index in WARM_UP..half {
         tokio::time::sleep(PIN_PAUSE).await;
