@@ -2,13 +2,14 @@
 //! file, and [`Machine`] runs them.
 
 use anyhow::{Context, Result, bail, ensure};
+use cluster_testkit::{kept_logs::create_log, process::KillOnDrop};
 use std::{
     collections::VecDeque,
     ffi::OsString,
-    fs::{self, File},
+    fs,
     net::TcpStream,
     path::{Path, PathBuf},
-    process::{Child, Command, ExitStatus, Stdio},
+    process::{Command, ExitStatus, Stdio},
     time::{Duration, Instant},
 };
 
@@ -126,13 +127,14 @@ pub fn lay_out_programs(folder: &Path, service: &Path, ctl: &Path, go_service: O
 }
 
 /// Simulates one machine in a guide: a working directory, environment variables, and at most one running peer.
+/// The guide's own commands start that peer, so `Cluster` does not.
 #[derive(Debug)]
 pub struct Machine {
     folder: PathBuf,
     path: OsString,
     variables: Vec<(String, String)>,
     rest: String,
-    daemon: Option<Child>,
+    daemon: Option<KillOnDrop>,
 }
 
 impl Machine {
@@ -216,21 +218,20 @@ impl Machine {
             "{:?} is not a single command that keeps running",
             block.text
         );
-        let log = File::create(self.file("log"))?;
+        let log = create_log(&self.file("log"), "guide")?;
         let mut shell = self.shell(&format!("exec {}", block.text));
-        let mut child = shell.stdout(log.try_clone()?).stderr(log).spawn()?;
+        let mut child = KillOnDrop(shell.stdout(log.try_clone()?).stderr(log).spawn()?);
         let deadline = Instant::now() + LIMIT;
         while TcpStream::connect(&self.rest).is_err() {
-            if let Some(status) = child.try_wait()? {
+            if let Some(status) = child.0.try_wait()? {
                 bail!("{}ended with {status}:\n{}", block.text, self.log());
             }
             if Instant::now() > deadline {
-                child.kill()?;
                 bail!("{}does not answer:\n{}", block.text, self.log());
             }
             std::thread::sleep(POLL);
         }
-        self.set("PID", child.id().to_string());
+        self.set("PID", child.0.id().to_string());
         self.daemon = Some(child);
         Ok(())
     }
@@ -243,13 +244,11 @@ impl Machine {
         let mut child = self.daemon.take().context("no peer runs")?;
         let deadline = Instant::now() + LIMIT;
         loop {
-            if let Some(status) = child.try_wait()? {
+            if let Some(status) = child.0.try_wait()? {
                 ensure!(status.success(), "the peer ended with {status}:\n{}", self.log());
                 return Ok(());
             }
             if Instant::now() > deadline {
-                child.kill()?;
-                child.wait()?;
                 bail!("the peer does not stop:\n{}", self.log());
             }
             std::thread::sleep(POLL);
@@ -259,16 +258,6 @@ impl Machine {
     /// Returns what the peer logged since its last start.
     pub fn log(&self) -> String {
         fs::read_to_string(self.file("log")).unwrap_or_default()
-    }
-}
-
-impl Drop for Machine {
-    fn drop(&mut self) {
-        if let Some(mut child) = self.daemon.take() {
-            // Ignore errors: nothing more can be done if the kill fails.
-            let _ = child.kill();
-            let _ = child.wait();
-        }
     }
 }
 

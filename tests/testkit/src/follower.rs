@@ -1,10 +1,12 @@
 //! A test harness that runs the `cluster-follow` binary with its own IPFS daemon.
 
 use crate::{
+    kept_logs::create_log,
     kubo::Kubo,
     mock_kubo::MockKubo,
     peer::{LIMIT, TestPeer},
     ports::{free_ports, loopback},
+    process::KillOnDrop,
     programs::Programs,
     service::Service,
     waiting::delay_after,
@@ -18,7 +20,7 @@ use std::{
     fs::{self, File, OpenOptions},
     io,
     path::{Path, PathBuf},
-    process::{Child, Command, Output, Stdio},
+    process::{Command, Output, Stdio},
     time::{Duration, Instant},
 };
 
@@ -154,9 +156,9 @@ impl<D> Follower<D> {
     /// When it cannot be started.
     pub fn start(&self, arguments: &[&str]) -> Result<Running> {
         let log = self.folder().join("log");
-        let file = File::create(&log)?;
+        let file = create_log(&log, "follower")?;
         let child = self.command(arguments).stdout(file.try_clone()?).stderr(file).spawn()?;
-        Ok(Running { child, log })
+        Ok(Running { child: KillOnDrop(child), log })
     }
 
     /// Starts a command on a new pseudo-terminal, as if it were run interactively.
@@ -171,13 +173,13 @@ impl<D> Follower<D> {
         let terminal = OpenOptions::new().read(true).write(true).open(name)?;
         tcsetwinsize(&terminal, Winsize { ws_row: 24, ws_col: COLUMNS, ws_xpixel: 0, ws_ypixel: 0 })?;
         let log = self.folder().join("log");
-        let mut shown = File::create(&log)?;
+        let mut shown = create_log(&log, "follower")?;
         let mut command = self.command(arguments);
         command.env("TERM", "xterm").stdout(terminal.try_clone()?).stderr(terminal);
         let child = command.spawn()?;
         // `io::copy` fails, and so ends the thread, when the last process closes the terminal.
         std::thread::spawn(move || io::copy(&mut File::from(watcher), &mut shown));
-        Ok(Running { child, log })
+        Ok(Running { child: KillOnDrop(child), log })
     }
 
     /// Waits until the output of the `list` command satisfies `holds`. The follower must be running.
@@ -209,7 +211,7 @@ impl<D> Follower<D> {
 #[derive(Debug)]
 pub struct Running {
     /// The process.
-    pub child: Child,
+    pub child: KillOnDrop,
     log: PathBuf,
 }
 
@@ -243,7 +245,7 @@ impl Running {
     pub async fn until_ended(&mut self) -> Result<Option<i32>> {
         let deadline = Instant::now() + LIMIT;
         loop {
-            if let Some(status) = self.child.try_wait()? {
+            if let Some(status) = self.child.0.try_wait()? {
                 return Ok(status.code());
             }
             ensure!(Instant::now() < deadline, "it does not end:\n{}", self.log()?);
@@ -252,17 +254,9 @@ impl Running {
     }
 
     fn check_runs(&mut self) -> Result<()> {
-        let ended = self.child.try_wait()?;
+        let ended = self.child.0.try_wait()?;
         ensure!(ended.is_none(), "it ended:\n{}", self.log()?);
         Ok(())
-    }
-}
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        // Ignore errors: the process may have exited already.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
     }
 }
 

@@ -1,6 +1,7 @@
 //! Real Kubo daemons. The program is found or built once; each daemon runs in a new folder, on free loopback ports, and
 //! without public peers.
 
+use crate::kept_logs::create_log;
 use anyhow::{Context, Result, bail, ensure};
 use std::{
     ffi::OsStr,
@@ -157,6 +158,7 @@ impl Kubo {
     ) -> Result<Self> {
         let mut kubo = Self::init(binary, launcher)?;
         kubo.ipfs(&["config", "Addresses.API", &format!("/ip4/{api}/tcp/5001")])?;
+        kubo.ipfs(&["config", "Addresses.Gateway", &format!("/ip4/{api}/tcp/0")])?;
         let swarm = format!("[\"/ip4/{swarm}/tcp/4001\"]");
         kubo.ipfs(&["config", "--json", "Addresses.Swarm", &swarm])?;
         kubo.run()?;
@@ -226,7 +228,7 @@ impl Kubo {
         let file = self.folder.path().join("repo/api");
         // A killed daemon leaves its old addresses behind.
         let _ = (fs::remove_file(&file), fs::remove_file(self.repo_path().join("gateway")));
-        let log = File::create(self.folder.path().join("log"))?;
+        let log = create_log(&self.folder.path().join("log"), "kubo")?;
         let child = self.daemon().stdout(log.try_clone()?).stderr(log).spawn();
         self.child = Some(child.with_context(|| format!("cannot run {}", self.program.display()))?);
         let deadline = Instant::now() + START_LIMIT;

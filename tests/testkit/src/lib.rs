@@ -1,4 +1,4 @@
-//! What the tests share: clusters of real peers on loopback, real and mock Kubo, and faulty disks and networks.
+//! What the tests share: clusters of real peers, real and mock Kubo, and faulty disks and networks.
 
 pub mod adding;
 pub mod bulk;
@@ -19,6 +19,7 @@ pub mod follower;
 pub mod generated_docs;
 pub mod home_router;
 pub mod http;
+pub mod kept_logs;
 pub mod kubo;
 pub mod mock_kubo;
 pub mod name_server;

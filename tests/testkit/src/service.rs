@@ -1,10 +1,12 @@
 //! A real peer: `cluster-service` as a process, in a new folder and on free loopback ports.
 
-use crate::ports::{free_ports, loopback};
+use crate::{
+    kept_logs::kept_log,
+    ports::{free_ports, loopback},
+};
 use anyhow::{Context, Result, bail, ensure};
 use parking_lot::Mutex;
 use std::{
-    env,
     ffi::OsStr,
     fs::{self, File},
     io::{BufRead, BufReader, Write as _},
@@ -61,6 +63,8 @@ impl Service {
     /// people use its network.
     ///
     /// `program` may also be Go's `ipfs-cluster-service`, which has the same files, variables and commands.
+    ///
+    /// Tests get their peers from [`Cluster`](crate::cluster::Cluster), unless `init` or the folder is what they test.
     ///
     /// # Errors
     /// If `init` fails.
@@ -129,7 +133,7 @@ impl Service {
             started: Instant::now(),
             reader: None,
             log: Arc::default(),
-            log_file: log_file_of(base, id)?,
+            log_file: kept_log(&format!("peer-{id}"))?,
         })
     }
 
@@ -429,17 +433,6 @@ impl Drop for Service {
         // Ignore the error: `drop` has no way to handle a failed kill.
         let _ = self.kill();
     }
-}
-
-/// Returns where `cargo xtask test` wants a peer's log. It is written as it comes, since a test may be killed at its time limit.
-fn log_file_of(base: &Path, id: &str) -> Result<Option<PathBuf>> {
-    let (Some(logs), Some(test)) = (env::var_os("CLUSTER_TEST_LOGS"), env::var_os("NEXTEST_TEST_NAME"))
-    else {
-        return Ok(None);
-    };
-    let folder = Path::new(&logs).join(test);
-    fs::create_dir_all(&folder)?;
-    Ok(Some(folder.join(format!("{}-{id}.log", base.file_name().unwrap_or_default().display()))))
 }
 
 /// Returns a wrapper command that shifts a program's clock by `offset`, with the library of Debian's `faketime`.

@@ -96,7 +96,7 @@ async fn a_follower_follows_a_published_cluster() {
         assert!(error.contains("someone else has the lock. ") && error.ends_with(remedy), "{error}");
     }
     assert!(program.said(&[NAME, "stop"]).await.unwrap().contains("has stopped"));
-    assert!(running.child.wait().unwrap().success(), "{}", running.log().unwrap());
+    assert!(running.child.0.wait().unwrap().success(), "{}", running.log().unwrap());
     assert!(!program.socket().exists(), "the socket still exists");
     assert!(program.said(&[NAME, "stop"]).await.unwrap().contains("is not running"));
     assert_eq!(sorted(&program.said(&[NAME, "list"]).await.unwrap()), lines("offline", &[0, 2]));
@@ -110,8 +110,8 @@ async fn a_follower_follows_a_published_cluster() {
         running.until_logged("peer started").await.unwrap();
         assert!(running.log().unwrap().contains("ignoring --init"), "{}", running.log().unwrap());
         assert!(running.log().unwrap().contains("using the cached copy"), "{}", running.log().unwrap());
-        running.child.kill().unwrap();
-        running.child.wait().unwrap();
+        running.child.0.kill().unwrap();
+        running.child.0.wait().unwrap();
         assert!(program.socket().exists(), "a crash leaves the socket");
     }
     assert_eq!(sorted(&program.said(&[NAME, "list"]).await.unwrap()), lines("offline", &[0, 2]));

@@ -37,7 +37,7 @@ async fn run_waits_for_the_ipfs_daemon_and_uses_the_gateway_for_names() {
     let mut running = program.start(&[NAME, "run"]).unwrap();
     running.until_logged("Checking if IPFS is online").await.unwrap();
     assert!(program.said(&[NAME, "stop"]).await.unwrap().contains("has stopped"));
-    assert_eq!(running.child.wait().unwrap().code(), Some(1), "{}", running.log().unwrap());
+    assert_eq!(running.child.0.wait().unwrap().code(), Some(1), "{}", running.log().unwrap());
 }
 
 #[tokio::test]
