@@ -2,7 +2,8 @@
 #![allow(clippy::unwrap_used, reason = "a failure here fails the calling test")]
 
 use cluster_testkit::{
-    peer::{ContentNode, PeerTemplate, TestPeer},
+    cluster::Cluster,
+    peer::{Holder, JOINED, Network, Program, TestPeer},
     two_sides::TwoSides,
 };
 use std::{
@@ -19,7 +20,7 @@ use tun_tap::{Iface, Mode};
 const QUEUE: Duration = Duration::from_millis(100);
 
 /// The machines 0 and 1.
-pub struct FarApart(pub TwoSides);
+pub struct FarApart(pub Arc<TwoSides>);
 
 impl FarApart {
     /// Each direction carries `mbit` Mbit/s.
@@ -30,7 +31,7 @@ impl FarApart {
         sides.replace_cable([left.name(), right.name()]).unwrap();
         carry(left.clone(), right.clone(), round_trip / 2, mbit);
         carry(right, left, round_trip / 2, mbit);
-        Self(sides)
+        Self(Arc::new(sides))
     }
 
     /// Prepares to run `program` on a machine.
@@ -48,29 +49,17 @@ impl FarApart {
         consensus: &'static str,
         environment: &[(&str, &str)],
     ) -> [TestPeer; 2] {
-        let mut template = PeerTemplate::of_program(service.to_owned(), consensus, environment);
-        template.secret = Some("7".repeat(64));
-        let start = |machine: u8, first: Option<&TestPeer>| {
-            let (own, control) = (self.0.address(machine), self.0.control_address(machine));
-            let (rest, swarm) = (format!("/ip4/{control}/tcp/9094"), format!("/ip4/{own}/tcp/9096"));
-            let listen = [
-                ("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS", &*rest),
-                ("CLUSTER_LISTENMULTIADDRESS", &swarm),
-                ("CLUSTER_GATEWAY_LISTENMULTIADDRESS", "/ip4/0.0.0.0/tcp/8080"),
-            ];
-            let mut new = template.make(ContentNode { kubo: None, gateway: 8080 }, &listen).unwrap();
-            new.peer.set_variable(listen[0].0, "/ip4/0.0.0.0/tcp/9094");
-            new.peer.launch_by(&self.0.launcher(machine));
-            new.peer.join(first.map(|first| first.peer.swarm_address()).as_slice());
-            new.limit = Duration::from_mins(10);
-            new.started().unwrap()
-        };
-        let first = start(0, None);
-        let second = start(1, Some(&first));
-        second.until("it has joined", || Ok(second.peer.log_text().contains("joined the cluster"))).unwrap();
-        let peers = [first, second];
-        peers.iter().for_each(|peer| peer.until_offers(2).unwrap());
-        peers
+        let cluster = Cluster::new(environment).unwrap().program(Program::At(service.to_owned().leak()));
+        let mut cluster = cluster.consensus(consensus).network(Network::Namespaces(self.0.clone()));
+        cluster.template.limit = Duration::from_mins(10);
+        for _ in 0..2 {
+            let new = &mut cluster.grow(Holder::Node, &[]).unwrap().peer;
+            new.set_variable(crate::operator::REST, "/ip4/0.0.0.0/tcp/9094");
+            new.start().unwrap();
+        }
+        cluster.members[1].until_logged(JOINED).unwrap();
+        cluster.members.iter().for_each(|peer| peer.until_offers(2).unwrap());
+        cluster.members.try_into().unwrap()
     }
 }
 

@@ -6,7 +6,12 @@ use cluster_client::{
     api_types::{BulkAction, History},
 };
 use cluster_testkit::{
-    bulk, cids::made_up_cid, cluster::Cluster, mock_kubo::MockKubo, peer::TestPeer, waiting,
+    bulk,
+    cids::made_up_cid,
+    cluster::Cluster,
+    mock_kubo::MockKubo,
+    peer::{Mock, TestPeer},
+    waiting,
 };
 use serde_json::json;
 use std::{collections::BTreeMap, fs, ops::Range};
@@ -19,25 +24,23 @@ pub fn with_mocks() -> Cluster<MockKubo> {
 }
 
 /// Starts a peer with so many pins, each with so many `labels` in its metadata.
-pub async fn imported(peers: &Cluster<MockKubo>, name: &str, pins: u64, labels: u8) -> One {
-    let mut one = peers.make_in(&peers.path(name)).await.unwrap();
+pub fn imported(peers: &Cluster<MockKubo>, name: &str, pins: u64, labels: u8) -> One {
+    let one = peers.make(Mock, &[("CLUSTER_PEERNAME", name)]).unwrap();
     let metadata = BTreeMap::from_iter((0..labels).map(|label| (label, "x")));
     let line = |number| {
         format!("{}\n", json!({"cid": made_up_cid(number).unwrap().to_string(), "metadata": metadata}))
     };
-    let file = peers.path("pins.json");
+    let file = one.path("pins.json");
     fs::write(&file, String::from_iter((0..pins).map(line))).unwrap();
     one.peer.run(&["state", "import", "--force", file.to_str().unwrap()]).unwrap();
-    one.peer.start().unwrap();
-    one
+    one.started().unwrap()
 }
 
 /// Starts an empty peer that joins `other`.
-pub async fn joined(peers: &Cluster<MockKubo>, name: &str, other: &One) -> One {
-    let mut one = peers.make_in(&peers.path(name)).await.unwrap();
+pub fn joined(peers: &Cluster<MockKubo>, name: &str, other: &One) -> One {
+    let mut one = peers.make(Mock, &[("CLUSTER_PEERNAME", name)]).unwrap();
     one.peer.join(&[other.peer.swarm_address()]);
-    one.peer.start().unwrap();
-    one
+    one.started().unwrap()
 }
 
 /// Pins or unpins the made-up CIDs of `numbers`.

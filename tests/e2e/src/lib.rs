@@ -6,7 +6,6 @@ pub mod disagreement;
 #[cfg(target_os = "linux")]
 pub mod disk_replay;
 pub mod far_apart;
-pub mod fleet;
 pub mod guide;
 pub mod hostile;
 pub mod kubo_rpc;

@@ -1,4 +1,4 @@
-//! Runs many real peers in one process.
+//! Runs many real peers in one process, so that one signal kills them all. `Cluster` gives each peer a process.
 
 use anyhow::{Context, Result};
 use cluster_config::Environment;

@@ -5,18 +5,19 @@ use cluster_testkit::{
     kubo::KuboBinary,
     peer::{TestPeer, port_in},
     ports::free_ports,
+    process::KillOnDrop,
     programs::Programs,
 };
 use std::{
     fs,
     net::TcpStream,
     path::Path,
-    process::{Child, Command, Output, Stdio},
+    process::{Command, Output, Stdio},
 };
 
 /// An nginx before the REST API and the IPFS proxy of a peer.
 pub struct Nginx {
-    child: Child,
+    _process: KillOnDrop,
     folder: tempfile::TempDir,
     ports: [u16; 2],
 }
@@ -46,7 +47,7 @@ impl Nginx {
         let mut command = Command::new("nginx");
         command.env("PATH", format!("{}:/usr/sbin", std::env::var("PATH").unwrap()));
         let child = command.args(["-e", "stderr", "-c", "conf", "-p"]).arg(folder.path()).spawn().unwrap();
-        let nginx = Self { child, folder, ports };
+        let nginx = Self { _process: KillOnDrop(child), folder, ports };
         crate::closed_network::until("nginx listens", || TcpStream::connect(("127.0.0.1", ports[1])).is_ok());
         nginx
     }
@@ -85,13 +86,5 @@ impl Nginx {
             .stdin(Stdio::null())
             .output()
             .unwrap()
-    }
-}
-
-impl Drop for Nginx {
-    fn drop(&mut self) {
-        // Ignore errors: the process may have exited already.
-        _ = self.child.kill();
-        _ = self.child.wait();
     }
 }

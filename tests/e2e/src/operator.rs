@@ -62,12 +62,13 @@ pub fn ctl(peer: &Service, arguments: &[&str]) -> Ran {
     Ran::of(Command::new(Programs::build().unwrap().ctl).args(["--host", peer.rest()]).args(arguments))
 }
 
-/// Runs a script of bash in the peer's temporary folder, where `ctl` talks to the peer. It ends at the first failure.
+/// Runs a script of bash in the peer's temporary folder, where `ctl` talks to the peer and `service` works on its
+/// folder. It ends at the first failure.
 pub fn script(peer: &TestPeer, text: &str) -> Ran {
     let (programs, mut bash) = (Programs::build().unwrap(), Command::new("bash"));
-    bash.args(["-ec", &format!("ctl() {{ \"$CTL\" --host \"$REST\" \"$@\"; }}\n{text}")])
-        .current_dir(peer.path(""));
-    Ran::of(bash.env("CTL", programs.ctl).env("REST", peer.peer.rest()))
+    let functions = r#"ctl() { "$CTL" --host "$REST" "$@"; }; service() { "$SERVICE" -c peer "$@"; }"#;
+    bash.args(["-ec", &format!("{functions}\n{text}")]).current_dir(peer.path(""));
+    Ran::of(bash.env("CTL", programs.ctl).env("SERVICE", programs.service).env("REST", peer.peer.rest()))
 }
 
 /// `request` is method, path and body, with a space between them.
@@ -109,7 +110,12 @@ pub fn until_charged(peer: &TestPeer, name: &str, pins: u64, bytes: u64) {
         .unwrap_or_else(|error| panic!("{}\n{error}", usage()));
 }
 
-/// As [`script_of`], where `ipfs` also talks to the peer's proxy.
+/// As [`script`], where `ipfs` also talks to the peer's proxy.
+pub fn script_with_ipfs(peer: &TestPeer, text: &str) -> Ran {
+    script(peer, &format!("{}\n{text}", ipfs_function(peer)))
+}
+
+/// As [`script_with_ipfs`] with a token. A failure inside a pipeline ends it too.
 pub fn run(peer: &TestPeer, token: &str, text: &str) -> Ran {
     script_of(peer, token, &format!("set -o pipefail\n{}\n{text}", ipfs_function(peer)))
 }
@@ -117,8 +123,25 @@ pub fn run(peer: &TestPeer, token: &str, text: &str) -> Ran {
 /// Repeats [`run`] until it prints `expected`.
 #[track_caller]
 pub fn until_prints(peer: &TestPeer, token: &str, text: &str, expected: &str) {
-    let waited = peer.until(expected, || Ok(run(peer, token, text).out == expected));
-    assert!(waited.is_ok(), "{text}: {:?}\n{waited:?}", run(peer, token, text));
+    until_ran(
+        peer,
+        &format!("{text} prints {expected}"),
+        || run(peer, token, text),
+        |ran| ran.out == expected,
+    );
+}
+
+/// Repeats `command` until its outcome satisfies `holds`.
+#[track_caller]
+pub fn until_ran(peer: &TestPeer, what: &str, command: impl Fn() -> Ran, holds: impl Fn(Ran) -> bool) {
+    let waited = peer.until(what, || Ok(holds(command())));
+    assert!(waited.is_ok(), "{:?}\n{waited:?}", command());
+}
+
+/// Repeats [`script_with_ipfs`] until it succeeds.
+#[track_caller]
+pub fn until_ok(peer: &TestPeer, text: &str) {
+    until_ran(peer, text, || script_with_ipfs(peer, text), |ran| ran.code == 0);
 }
 
 /// Gets a JSON document from the REST API.

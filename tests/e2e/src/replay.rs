@@ -3,9 +3,7 @@
 
 use crate::hostile::{Player, Requests, Session};
 use anyhow::{Context, Result, ensure};
-use cluster_testkit::{
-    http::Connection, mock_kubo::MockKubo, peer::client_of, programs::Programs, service::Service,
-};
+use cluster_testkit::{mock_kubo::MockKubo, peer::TestPeer};
 use serde_json::Value;
 use std::{
     path::{Path, PathBuf},
@@ -33,23 +31,19 @@ pub fn status_path(cid: &str) -> String {
 /// # Errors
 /// When something differs. The error also has the log of our peer.
 pub async fn replay(session: &Session) -> Result<Requests> {
-    let folder = tempfile::tempdir()?;
-    let mock = MockKubo::start().await?;
     let variables = [("CLUSTER_SECRET", session.secret.as_str()), ("CLUSTER_MONITORPINGINTERVAL", "2s")];
-    let mut peer = Service::init(&Programs::build()?.service, folder.path(), &mock.api(), &variables)?;
-    peer.start()?;
-    let requests = compare(session, &mut peer).await.with_context(|| peer.log_text())?;
-    peer.stop()?;
-    peer.run(&["state", "check"])?;
-    let export = String::from_utf8(peer.command(&["state", "export"])?.stdout)?;
+    let mut one = TestPeer::with_mock(&variables).await?;
+    let requests = compare(session, &one).await.with_context(|| one.peer.log_text())?;
+    one.peer.stop()?;
+    one.peer.run(&["state", "check"])?;
+    let export = one.peer.run(&["state", "export"])?;
     same_lines("state export", &export, session.export.iter().map(String::as_str))?;
     Ok(requests)
 }
 
-async fn compare(session: &Session, peer: &mut Service) -> Result<Requests> {
-    client_of(peer)?;
+async fn compare(session: &Session, peer: &TestPeer<MockKubo>) -> Result<Requests> {
     let played = session.identity()?.id();
-    let player = Player::meet(session.clone(), peer.swarm_address()).await?;
+    let player = Player::meet(session.clone(), peer.peer.swarm_address()).await?;
     player.broadcast().await?;
     let response =
         |path: &str| session.responses.get(path).with_context(|| format!("the session has no {path}"));
@@ -57,21 +51,21 @@ async fn compare(session: &Session, peer: &mut Service) -> Result<Requests> {
     let pinset = response("/allocations")?;
     until(async || {
         player.rebroadcast().await?;
-        same_lines("GET /allocations", &get(peer, "/allocations")?, pinset.lines())?;
+        same_lines("GET /allocations", &peer.rest_text("/allocations")?, pinset.lines())?;
         // The pinset may look complete before all blocks are merged, so check the block counts too.
-        let health: Value = serde_json::from_str(&get(peer, "/health/crdt")?)?;
+        let health: Value = serde_json::from_str(&peer.rest_text("/health/crdt")?)?;
         let found = (&health["blocks_merged"], &health["blocks_missing"], &health["dirty"]);
         let wanted = (&session.blocks.len().into(), &0.into(), &false.into());
         ensure!(found == wanted, "GET /health/crdt: {health}");
         // Our peer lists the impersonated Go peer as a member once it has received the replayed metrics.
-        let graph: Value = serde_json::from_str(&get(peer, "/id")?)?;
+        let graph: Value = serde_json::from_str(&peer.rest_text("/id")?)?;
         ensure!(graph["cluster_peers"].as_array().is_some_and(|all| all.len() == 2), "GET /id: {graph}");
         Ok(())
     })
     .await?;
 
     let own = entries(response("/pins?local=true")?)?;
-    let gathered = entries(&get(peer, "/pins")?)?;
+    let gathered = entries(&peer.rest_text("/pins")?)?;
     ensure!(own.len() == gathered.len(), "GET /pins: {} of {} entries", gathered.len(), own.len());
     for (own, gathered) in own.iter().zip(&gathered) {
         same_status(&played, own, gathered)?;
@@ -79,10 +73,10 @@ async fn compare(session: &Session, peer: &mut Service) -> Result<Requests> {
     for entry in &own {
         let cid = entry["cid"].as_str().context("a status without a CID")?;
         let own = serde_json::from_str(response(&status_path(cid))?)?;
-        same_status(&played, &own, &serde_json::from_str(&get(peer, &format!("/pins/{cid}"))?)?)?;
+        same_status(&played, &own, &serde_json::from_str(&peer.rest_text(&format!("/pins/{cid}"))?)?)?;
     }
     let id: Value = serde_json::from_str(response("/id")?)?;
-    let peers = entries(&get(peer, "/peers")?)?;
+    let peers = entries(&peer.rest_text("/peers")?)?;
     let listed = peers
         .iter()
         .find(|entry| entry["id"] == id["id"])
@@ -91,7 +85,7 @@ async fn compare(session: &Session, peer: &mut Service) -> Result<Requests> {
     ensure!(listed == id, "GET /peers lists {listed}\nbut the peer itself reported {id}");
 
     // Our peer must not have made any blocks of its own.
-    let health: Value = serde_json::from_str(&get(peer, "/health/crdt")?)?;
+    let health: Value = serde_json::from_str(&peer.rest_text("/health/crdt")?)?;
     ensure!(health["blocks_known"] == session.blocks.len(), "GET /health/crdt: {health}");
     Ok(player.requests())
 }
@@ -124,13 +118,6 @@ fn entries(body: &str) -> Result<Vec<Value>> {
         serde_json::Deserializer::from_str(body).into_iter().collect::<serde_json::Result<_>>()?;
     all.sort_by_key(|entry| entry["cid"].to_string());
     Ok(all)
-}
-
-fn get(peer: &Service, path: &str) -> Result<String> {
-    let response = Connection::open_to(peer.socket()?)?.request("GET", path)?;
-    ensure!(response.stream_error.is_none(), "GET {path}: {:?}", response.stream_error);
-    ensure!(matches!(response.status, 200 | 204), "GET {path}: status {}", response.status);
-    Ok(String::from_utf8(response.body)?)
 }
 
 /// Compares lines regardless of their order.

@@ -4,7 +4,7 @@
 use cluster_testkit::{
     cluster::Cluster,
     http::Connection,
-    peer::{ContentNode, TestPeer, port_in},
+    peer::{TestPeer, port_in},
 };
 use std::fs;
 
@@ -46,7 +46,7 @@ pub fn until_only(peer: &TestPeer, living: &str, revoked: &str) {
 }
 
 /// Waits until any member has logged `text`.
-pub fn until_logged(fleet: &Cluster<ContentNode>, text: &str) {
+pub fn until_logged(fleet: &Cluster, text: &str) {
     let is_logged = || Ok(fleet.members.iter().any(|peer| peer.peer.log_text().contains(text)));
     fleet.members[0].until(text, is_logged).unwrap();
 }

@@ -1,38 +1,37 @@
-//! The fixture for tests of several peers. They share a secret, and each has its own IPFS node: Kubo, a mock, or an embedded one.
+//! The one way to start real peers. The consensus, the program and the network are parameters of the cluster, and the
+//! IPFS daemon is one of each peer.
+
+mod added_files;
+mod comparing;
+mod converging;
+mod one_peer;
+mod raft;
+
+pub use added_files::{WATCHFUL, health, upload};
+pub use comparing::{export, raw_pinset};
 
 use crate::{
-    cids::ipfs_path,
-    kubo::{Kubo, KuboBinary},
-    mock_kubo::MockKubo,
-    peer::{CONNECT_SOON, ContentNode, Holder, Ipfs, LIMIT, PeerTemplate, TestPeer},
-    programs::Programs,
-    service::Service,
+    kubo::Kubo,
+    peer::{CONNECT_SOON, ContentNode, Daemon, Holder, LIMIT, Network, PeerTemplate, Program, TestPeer},
     two_sides::TwoSides,
-    waiting::delay_after,
 };
 use anyhow::{Result, anyhow, bail};
 use cluster_client::{
-    Cid, Client, Lines, Scope, TrackerStatus,
+    Cid, Client, Scope,
     api_types::{GlobalPinInfo, Pin, PinOptions},
 };
-use std::{
-    collections::BTreeMap,
-    fs::File,
-    io::Read,
-    path::{Path, PathBuf},
-    sync::Arc,
-    thread,
-    time::Instant,
-};
+use futures_util::TryStreamExt as _;
+use std::{collections::BTreeMap, fs::File, io::Read, path::Path, sync::Arc, thread, time::Duration};
 
-/// The peers and their temporary folder.
+/// Peers that share a secret. `D` is their IPFS node.
 #[derive(Debug)]
-pub struct Cluster<D = Kubo> {
+pub struct Cluster<D = ContentNode> {
     /// The peers. `members[0]` is the bootstrap peer for the others.
     pub members: Vec<TestPeer<D>>,
-    /// The settings of the members. A change applies to later ones with a mock.
+    /// The settings of the members. A change applies to later ones.
     pub template: PeerTemplate,
-    folder: Arc<tempfile::TempDir>,
+    /// The content that the cluster must keep, by CID.
+    pub files: BTreeMap<String, Vec<u8>>,
 }
 
 /// Generates a random cluster secret, which isolates the cluster from those of other tests.
@@ -45,121 +44,117 @@ pub fn random_secret() -> Result<String> {
     Ok(data_encoding::HEXLOWER.encode(&bytes))
 }
 
-impl Cluster {
-    /// Starts real Kubos and their peers. `environment` sets variables for every peer.
-    ///
-    /// # Errors
-    /// When a process fails to start, or the peers do not see each other in time.
-    pub async fn start(count: usize, environment: &[(&str, &str)]) -> Result<Self> {
-        let (mut cluster, binary) =
-            (Self::new(&[&CONNECT_SOON, environment].concat())?, KuboBinary::find_or_build(None)?);
-        let daemons = thread::scope(|scope| {
-            let starting = Vec::from_iter((0..count).map(|_| scope.spawn(|| Kubo::start(&binary))));
-            Vec::from_iter(
-                starting.into_iter().map(|kubo| kubo.join().map_err(|_| anyhow!("a thread has panicked"))?),
-            )
-        });
-        for kubo in daemons {
-            cluster.members.push(cluster.make(&cluster.next_folder(), kubo?, &[])?.started()?);
-        }
-        cluster.until_all_see(count).await?;
-        Ok(cluster)
-    }
-
-    /// Adds `size` random bytes to the IPFS daemon of member `number`, without pinning them.
-    ///
-    /// # Errors
-    /// When the daemon fails.
-    pub fn add(&self, number: usize, size: u64) -> Result<Cid> {
-        self.members[number].add_random(size)
-    }
-}
-
-impl Cluster<ContentNode> {
-    /// Starts a member for each of `holders` beside `first`, with its program, consensus and secret.
-    ///
-    /// # Errors
-    /// As [`Cluster::add_peer`].
-    pub fn around(first: TestPeer, holders: &[Holder], environment: &[(&str, &str)]) -> Result<Self> {
-        let mut cluster =
-            Self { template: first.template.clone(), folder: first.folder.clone(), members: vec![first] };
-        holders.iter().try_for_each(|holder| cluster.add_peer(*holder, environment))?;
-        Ok(cluster)
-    }
-
-    /// Starts another member, and waits until all members can allocate pins to each other.
-    ///
-    /// # Errors
-    /// When a process fails to start, or on timeout.
-    pub fn add_peer(&mut self, holder: Holder, environment: &[(&str, &str)]) -> Result<()> {
-        self.members.push(self.members[0].add_peer(holder, environment)?);
-        self.members.iter().try_for_each(|member| member.until_offers(self.members.len()))
-    }
-}
-
-impl Cluster<MockKubo> {
-    /// Makes a peer in `folder`, without starting it or counting it as a member.
-    ///
-    /// # Errors
-    /// When `init` fails.
-    pub async fn make_in(&self, folder: &Path) -> Result<TestPeer<MockKubo>> {
-        let mock = MockKubo::start().await?;
-        self.make(folder, mock, &[])
-    }
-
-    /// Adds a member, without starting it. With `machines`, it runs on the one that has its number.
-    ///
-    /// # Errors
-    /// When `init` fails.
-    pub async fn grow(&mut self, machines: Option<&TwoSides>) -> Result<&mut Service> {
-        let (number, folder) = (self.members.len(), self.next_folder());
-        let member = match machines {
-            None => self.make_in(&folder).await?,
-            Some(machines) => {
-                let (machine, mock) =
-                    (u8::try_from(number)?, MockKubo::bind((machines.host_address(), 0).into()).await?);
-                let rest = format!("/ip4/{}/tcp/9094", machines.control_address(machine));
-                let swarm = format!("/ip4/{}/tcp/9096", machines.address(machine));
-                let listen = [
-                    ("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS", &*rest),
-                    ("CLUSTER_LISTENMULTIADDRESS", &*swarm),
-                ];
-                let mut member = self.make(&folder, mock, &listen)?;
-                member.peer.launch_by(&machines.launcher(machine));
-                member.peer.set_arguments(&["--allow-open-api"]);
-                member
-            }
-        };
-        self.members.push(member);
-        Ok(&mut self.members[number].peer)
-    }
-}
-
 impl<D> Cluster<D> {
-    /// Prepares a cluster with the Merkle-CRDT and without members. `environment` sets variables for every peer.
+    /// Prepares a cluster without members: our program with the Merkle-CRDT, on loopback. `environment` sets variables
+    /// for every peer.
     ///
     /// # Errors
-    /// When the programs cannot be built.
+    /// As [`random_secret`].
     pub fn new(environment: &[(&str, &str)]) -> Result<Self> {
-        let mut template = PeerTemplate::of_program(Programs::service_to_test()?, "crdt", environment);
-        template.secret = Some(random_secret()?);
-        Ok(Self { members: Vec::new(), template, folder: Arc::new(tempfile::tempdir()?) })
+        let template = PeerTemplate {
+            program: Program::Ours,
+            consensus: "crdt",
+            network: Network::Loopback,
+            init: Vec::new(),
+            secret: Some(random_secret()?),
+            limit: LIMIT,
+            environment: environment.iter().map(|&(name, value)| (name.into(), value.into())).collect(),
+            made: Arc::default(),
+        };
+        Ok(Self { members: Vec::new(), template, files: BTreeMap::new() })
     }
 
-    fn next_folder(&self) -> PathBuf {
-        self.path(&format!("peer-{}", self.members.len()))
+    /// Selects `crdt` or `raft`.
+    #[must_use]
+    pub fn consensus(mut self, consensus: &'static str) -> Self {
+        self.template.consensus = consensus;
+        self
     }
 
-    /// The peer is named after its folder, and joins the first member.
-    fn make(&self, folder: &Path, ipfs: D, more: &[(&str, &str)]) -> Result<TestPeer<D>>
-    where
-        D: Ipfs,
-    {
-        let name = folder.file_name().unwrap_or_default().to_string_lossy();
-        let variables = [&[("CLUSTER_PEERNAME", &*name)], more].concat();
-        let mut member = self.template.make_in(folder, self.folder.clone(), ipfs, &variables)?;
-        member.peer.join(self.members.first().map(|first| first.peer.swarm_address()).as_slice());
-        Ok(member)
+    /// Selects the program.
+    #[must_use]
+    pub fn program(mut self, program: Program) -> Self {
+        self.template.program = program;
+        self
+    }
+
+    /// Selects the network.
+    #[must_use]
+    pub fn network(mut self, network: impl Into<Network>) -> Self {
+        self.template.network = network.into();
+        self
+    }
+
+    /// Starts a member beside each of `daemons`, without waiting until they see each other.
+    ///
+    /// # Errors
+    /// When a process fails to start.
+    pub fn with_members(mut self, daemons: impl IntoIterator<Item: Daemon<Running = D>>) -> Result<Self> {
+        daemons.into_iter().try_for_each(|daemon| self.grow(daemon, &[])?.peer.start())?;
+        Ok(self)
+    }
+
+    /// Adds a member named `peer-<number>`, without starting it. `more` sets variables for it alone.
+    ///
+    /// # Errors
+    /// As [`Cluster::make`].
+    pub fn grow(
+        &mut self,
+        daemon: impl Daemon<Running = D>,
+        more: &[(&str, &str)],
+    ) -> Result<&mut TestPeer<D>> {
+        let number = self.members.len();
+        let member =
+            self.make(daemon, &[&[("CLUSTER_PEERNAME", &*format!("peer-{number}"))], more].concat())?;
+        self.members.push(member);
+        Ok(&mut self.members[number])
+    }
+
+    /// Makes a peer that will join the first member, without starting it or counting it as a member.
+    ///
+    /// # Errors
+    /// When its daemon does not start, or `init` fails.
+    pub fn make<N: Daemon>(&self, daemon: N, more: &[(&str, &str)]) -> Result<TestPeer<N::Running>> {
+        self.make_in(None, daemon, more)
+    }
+
+    /// As [`Cluster::make`]. `base` puts the peer's folder elsewhere, such as on a faulty disk.
+    ///
+    /// # Errors
+    /// As [`Cluster::make`].
+    pub fn make_in<N: Daemon>(
+        &self,
+        base: Option<&Path>,
+        daemon: N,
+        more: &[(&str, &str)],
+    ) -> Result<TestPeer<N::Running>> {
+        let mut made = self.template.make(base, daemon, more)?;
+        made.peer.join(self.members.first().map(|first| first.peer.swarm_address()).as_slice());
+        Ok(made)
+    }
+
+    /// Returns the cluster secret.
+    pub fn secret(&self) -> &str {
+        self.template.secret.as_deref().unwrap_or_default()
+    }
+
+    /// Returns the machines of [`Network::Namespaces`].
+    ///
+    /// # Errors
+    /// With another network.
+    pub fn machines(&self) -> Result<&TwoSides> {
+        let Network::Namespaces(machines) = &self.template.network else { bail!("there are no machines") };
+        Ok(machines)
+    }
+
+    /// Returns the peer ID of a member.
+    pub fn id(&self, number: usize) -> &str {
+        self.members[number].peer.id()
+    }
+
+    /// Returns the numbers of the members that run `program`.
+    pub fn of(&self, program: Program) -> Vec<usize> {
+        (0..self.members.len()).filter(|number| self.members[*number].program() == program).collect()
     }
 
     /// Returns the members whose daemon runs.
@@ -169,113 +164,16 @@ impl<D> Cluster<D> {
 
     /// Returns the logs of all members.
     pub fn logs(&self) -> String {
-        Vec::from_iter(self.members.iter().map(|member| member.peer.log_text())).join("\n---\n")
+        self.members
+            .iter()
+            .map(|member| format!("--- {}\n{}\n", member.name(), member.peer.log_text()))
+            .collect()
     }
 
-    /// Keeps the temporary folder after the test, and returns its path.
-    pub fn keep(&self) -> PathBuf {
-        std::mem::forget(self.folder.clone());
-        self.folder.path().to_owned()
-    }
-
-    /// Restarts a stopped member and replaces its API client, whose pooled connections are stale.
-    ///
-    /// # Errors
-    /// When it does not start.
-    pub fn start_again(&mut self, number: usize) -> Result<()> {
-        self.members[number].start_again()
-    }
-
-    /// Waits until every running member sees `count` members.
-    ///
-    /// # Errors
-    /// On timeout.
-    pub async fn until_all_see(&self, count: usize) -> Result<()> {
-        self.converge("members are seen", async |member| {
-            let seen = member.client.id().await?.cluster_peers.unwrap_or_default().len();
-            Ok((seen == count, format!("sees {seen} members")))
-        })
-        .await
-    }
-
-    /// Waits until every running member can allocate pins to all members. The metrics that this needs may arrive after
-    /// the members see each other.
-    ///
-    /// # Errors
-    /// On timeout.
-    pub async fn until_all_can_allocate(&self) -> Result<()> {
-        self.converge("metrics of all members", async |member| {
-            let mut seen = Vec::new();
-            for name in ["ping", "freespace", "tag:group"] {
-                seen.push((name, member.client.metrics(name).await?.len()));
-            }
-            Ok((seen.iter().all(|(_, count)| *count == self.members.len()), format!("{seen:?}")))
-        })
-        .await
-    }
-
-    /// Waits until `look` returns `true` for every running member. `look` also returns a description of the member's
-    /// state, for the error message.
-    ///
-    /// # Errors
-    /// On timeout. The error includes each member's description and log.
-    pub async fn converge<F>(&self, what: &str, look: F) -> Result<()>
-    where
-        F: AsyncFn(&TestPeer<D>) -> Result<(bool, String)>,
-    {
-        let began = Instant::now();
-        loop {
-            let mut views = Vec::new();
-            let mut holds = true;
-            for member in self.running() {
-                let (ok, view) = match look(member).await {
-                    Ok(seen) => seen,
-                    Err(error) => (false, format!("{error:#}")),
-                };
-                holds &= ok;
-                views.push(format!("{}: {view}", member.peer.base().display()));
-            }
-            if holds {
-                return Ok(());
-            }
-            if began.elapsed() > LIMIT {
-                bail!("timed out waiting for: {what}\n{}\n{}", views.join("\n"), self.logs());
-            }
-            tokio::time::sleep(delay_after(began.elapsed())).await;
-        }
-    }
-
-    /// Waits until every running member reports the statuses `wanted` for `cid`. `wanted[i]` is the status on member
-    /// `i`.
-    ///
-    /// # Errors
-    /// On timeout.
-    pub async fn until_statuses(&self, cid: &Cid, wanted: &[TrackerStatus]) -> Result<()> {
-        self.converge(&format!("statuses of {cid}"), async |member| {
-            let seen = self.statuses(member, cid).await?;
-            Ok((seen.iter().map(Option::as_ref).eq(wanted.iter().map(Some)), format!("{seen:?}")))
-        })
-        .await
-    }
-
-    /// Asks `member` for the cluster-wide status of `cid`. Returns one entry per member, in the order of `members`.
-    ///
-    /// # Errors
-    /// When it does not answer.
-    pub async fn statuses(&self, member: &TestPeer<D>, cid: &Cid) -> Result<Vec<Option<TrackerStatus>>> {
-        let info = member.client.status(cid, Scope::Cluster).await?;
-        let by_peer: BTreeMap<String, TrackerStatus> = info
-            .peer_map
-            .into_iter()
-            .flatten()
-            .map(|(peer, status)| (peer.to_string(), status.status))
-            .collect();
-        Ok(self.members.iter().map(|m| by_peer.get(m.peer.id()).copied()).collect())
-    }
-
-    /// Returns a path in the temporary folder.
-    pub fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
+    /// Keeps the members' folders after the test, and returns their paths.
+    pub fn keep(&self) -> Vec<&Path> {
+        self.members.iter().for_each(|member| std::mem::forget(member.folder.clone()));
+        self.members.iter().map(|member| member.folder.path()).collect()
     }
 
     /// Pins `cid` through the API of member `number` and returns the stored pin.
@@ -283,29 +181,62 @@ impl<D> Cluster<D> {
     /// # Errors
     /// When the peer refuses.
     pub async fn pin(&self, number: usize, cid: &Cid, options: &PinOptions) -> Result<Pin> {
-        Ok(self.members[number].client.pin(&ipfs_path(cid)?, options).await?)
+        self.members[number].pin(cid, options).await
     }
+}
 
-    /// Unpins a CID through one member.
+impl Cluster {
+    /// Starts a member for each of `holders`, as [`Cluster::with_peers`] does.
     ///
     /// # Errors
-    /// When the peer refuses.
-    pub async fn unpin(&self, number: usize, cid: &Cid) -> Result<()> {
-        self.members[number].client.unpin(&ipfs_path(cid)?).await?;
-        Ok(())
+    /// As [`Cluster::add_peer`].
+    pub fn start(consensus: &'static str, holders: &[Holder], environment: &[(&str, &str)]) -> Result<Self> {
+        let mut cluster = Self::new(&[])?.consensus(consensus).with_peers(holders, environment)?;
+        // Tests wait through this one for repairs, which take long on a busy machine.
+        cluster.members[0].limit = Duration::from_mins(5);
+        Ok(cluster)
     }
 
-    /// Runs `cluster-ctl` against one member and returns what it prints.
+    /// Calls [`Cluster::add_peer`] for each of `holders`. `environment` does not apply to later members.
     ///
     /// # Errors
-    /// When it cannot be run or fails; the error includes its output.
-    pub fn ctl(&self, number: usize, arguments: &[&str]) -> Result<String> {
-        let output = self.members[number].ctl_output(arguments)?;
-        let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-        if !output.status.success() {
-            bail!("cluster-ctl {arguments:?}: {}{}", text(&output.stdout), text(&output.stderr));
-        }
-        Ok(text(&output.stdout))
+    /// As [`Cluster::add_peer`].
+    pub fn with_peers(mut self, holders: &[Holder], environment: &[(&str, &str)]) -> Result<Self> {
+        holders.iter().try_for_each(|holder| self.add_peer(*holder, environment))?;
+        Ok(self)
+    }
+
+    /// Starts another member, and waits until all members can allocate pins to each other.
+    ///
+    /// # Errors
+    /// When a process fails to start, or on timeout.
+    pub fn add_peer(&mut self, holder: Holder, environment: &[(&str, &str)]) -> Result<()> {
+        let new = self.make(holder, environment)?;
+        let Some(first) = self.members.first() else {
+            self.members.push(new.started()?);
+            return Ok(());
+        };
+        self.members.push(first.admit(new)?);
+        self.members.iter().try_for_each(|member| member.until_offers(self.members.len()))
+    }
+}
+
+impl Cluster<Kubo> {
+    /// Starts real Kubos, all at once, and their peers. `environment` sets variables for every peer.
+    ///
+    /// # Errors
+    /// When a process fails to start, or the peers do not see each other in time.
+    pub async fn with_kubos(count: usize, environment: &[(&str, &str)]) -> Result<Self> {
+        let kubos: Result<Vec<Kubo>> = thread::scope(|scope| {
+            let starting = Vec::from_iter((0..count).map(|_| scope.spawn(|| Holder::Kubo.start_kubo(None))));
+            starting
+                .into_iter()
+                .map(|kubo| kubo.join().map_err(|_| anyhow!("a thread has panicked"))?)
+                .collect()
+        });
+        let cluster = Self::new(&[&CONNECT_SOON, environment].concat())?.with_members(kubos?)?;
+        cluster.until_all_see(count).await?;
+        Ok(cluster)
     }
 }
 
@@ -314,13 +245,8 @@ impl<D> Cluster<D> {
 /// # Errors
 /// When the peer does not answer.
 pub async fn pinset(client: &Client) -> Result<BTreeMap<String, String>> {
-    let mut pins = client.allocations("").await?;
-    let mut all = BTreeMap::new();
-    while let Some(pin) = pins.next().await {
-        let pin: Pin = pin?;
-        all.insert(pin.cid.to_string(), pin.options.name);
-    }
-    Ok(all)
+    let pins: Vec<Pin> = client.allocations("").await?.try_collect().await?;
+    Ok(pins.into_iter().map(|pin| (pin.cid.to_string(), pin.options.name)).collect())
 }
 
 /// Asks one peer for the cluster-wide statuses that match `filter`.
@@ -328,10 +254,5 @@ pub async fn pinset(client: &Client) -> Result<BTreeMap<String, String>> {
 /// # Errors
 /// When the peer does not answer.
 pub async fn statuses(client: &Client, filter: &str) -> Result<Vec<GlobalPinInfo>> {
-    let mut lines: Lines<GlobalPinInfo> = client.status_all(filter, Scope::Cluster).await?;
-    let mut all = Vec::new();
-    while let Some(info) = lines.next().await {
-        all.push(info?);
-    }
-    Ok(all)
+    Ok(client.status_all(filter, Scope::Cluster).await?.try_collect().await?)
 }

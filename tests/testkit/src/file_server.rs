@@ -33,7 +33,15 @@ impl FileServer {
     /// # Errors
     /// If there is no free port.
     pub fn start(text: &str) -> io::Result<Self> {
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+        Self::start_on(Ipv4Addr::LOCALHOST, text)
+    }
+
+    /// Does the same on another address of this machine.
+    ///
+    /// # Errors
+    /// If there is no free port.
+    pub fn start_on(address: Ipv4Addr, text: &str) -> io::Result<Self> {
+        let listener = TcpListener::bind((address, 0))?;
         let mut server =
             Self { address: listener.local_addr()?, shared: Arc::new(Shared::default()), thread: None };
         server.serve(text);

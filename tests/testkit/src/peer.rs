@@ -1,16 +1,21 @@
-//! The fixture of the end-to-end tests: one peer, its IPFS node and an API client.
+//! One peer of a [`Cluster`](crate::cluster::Cluster), with its IPFS node and an API client.
 
 mod content_node;
+mod daemon;
+mod network;
+mod program;
 mod template;
 
 pub use content_node::{ContentNode, Holder};
-pub use template::{Ipfs, PeerTemplate};
+pub use daemon::{Daemon, Ipfs, Mock};
+pub use network::{Namespace, Network};
+pub use program::Program;
+pub use template::PeerTemplate;
 
 use crate::{
     cids::ipfs_path,
     http::{Connection, Response},
-    kubo::{Kubo, KuboBinary},
-    mock_kubo::MockKubo,
+    kubo::Kubo,
     programs::Programs,
     service::Service,
     waiting::delay_after,
@@ -18,14 +23,15 @@ use crate::{
 use anyhow::{Context, Result, bail, ensure};
 use cluster_client::{
     Cid, Client, Host, Scope, TrackerStatus,
-    api_types::{PinInfoShort, PinOptions},
+    api_types::{Pin, PinInfoShort, PinOptions},
 };
 use futures_util::FutureExt as _;
 use std::{
+    borrow::Borrow,
     collections::BTreeSet,
     fmt,
-    path::PathBuf,
-    process::Output,
+    path::{Path, PathBuf},
+    process::{Command, Output},
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -34,13 +40,16 @@ use std::{
 pub const LIMIT: Duration = Duration::from_secs(60);
 
 /// Timers with which peers, and their Kubos, find each other soon.
-pub(crate) const CONNECT_SOON: [(&str, &str); 2] =
+pub const CONNECT_SOON: [(&str, &str); 2] =
     [("CLUSTER_IPFSHTTP_CONNECTSWARMSDELAY", "100ms"), ("CLUSTER_PEERWATCHINTERVAL", "500ms")];
+
+/// Logged by a peer that has joined through another.
+pub const JOINED: &str = "joined the cluster";
 
 /// Polling interval while waiting for a condition.
 const POLL: Duration = Duration::from_millis(10);
 
-/// A peer, its IPFS node (a [`ContentNode`], a [`Kubo`] or a [`MockKubo`]), a client, and their temporary folder.
+/// A peer, its IPFS node (a [`ContentNode`], a [`Kubo`] or a mock), a client, and their temporary folder.
 pub struct TestPeer<D = ContentNode> {
     /// The peer.
     pub peer: Service,
@@ -61,22 +70,13 @@ impl<D> fmt::Debug for TestPeer<D> {
     }
 }
 
-impl TestPeer<Kubo> {
-    /// Starts a real Kubo and a peer. `environment` sets variables for the peer.
-    ///
-    /// # Errors
-    /// When the Kubo or the peer fails to start.
-    pub fn with_kubo(environment: &[(&str, &str)]) -> Result<Self> {
-        let kubo = Kubo::start(&KuboBinary::find_or_build(None)?)?;
-        PeerTemplate::new("crdt", environment)?.make(kubo, &[])?.started()
-    }
-
+impl<D: Borrow<Kubo>> TestPeer<D> {
     /// Adds `size` random bytes to the IPFS daemon, without pinning them.
     ///
     /// # Errors
     /// When the daemon fails.
     pub fn add_random(&self, size: u64) -> Result<Cid> {
-        Ok(self.ipfs.add_random(size)?.parse()?)
+        Ok(self.ipfs.borrow().add_random(size)?.parse()?)
     }
 
     /// Lists the pins of one kind (`recursive`, `direct`) in the IPFS daemon.
@@ -84,23 +84,12 @@ impl TestPeer<Kubo> {
     /// # Errors
     /// When the daemon fails.
     pub fn pinned(&self, kind: &str) -> Result<BTreeSet<String>> {
-        Ok(self.ipfs.pins(kind)?.into_iter().collect())
-    }
-}
-
-impl TestPeer<MockKubo> {
-    /// Starts a mock IPFS daemon and a peer. `environment` sets variables for the peer.
-    ///
-    /// # Errors
-    /// When the mock or the peer fails to start.
-    pub async fn with_mock(environment: &[(&str, &str)]) -> Result<Self> {
-        let mock = MockKubo::start().await?;
-        PeerTemplate::new("crdt", environment)?.make(mock, &[])?.started()
+        Ok(self.ipfs.borrow().pins(kind)?.into_iter().collect())
     }
 }
 
 impl<D> TestPeer<D> {
-    /// Starts a peer that [`PeerTemplate::make`] has made.
+    /// Starts a peer that has only been made.
     ///
     /// # Errors
     /// When the peer does not start.
@@ -119,9 +108,15 @@ impl<D> TestPeer<D> {
         Ok(())
     }
 
-    /// Returns the name of the peer's folder.
+    /// Returns the name that the test gave the peer, or else its ID.
     pub fn name(&self) -> &str {
-        self.peer.base().file_name().and_then(|name| name.to_str()).unwrap_or_default()
+        let given = self.peer.variables().iter().find(|(name, _)| name == "CLUSTER_PEERNAME");
+        given.map_or(self.peer.id(), |(_, name)| name)
+    }
+
+    /// Returns the program that made the peer.
+    pub fn program(&self) -> Program {
+        self.template.program
     }
 
     /// Returns a path in the temporary folder.
@@ -133,9 +128,8 @@ impl<D> TestPeer<D> {
     ///
     /// # Errors
     /// When the peer refuses.
-    pub async fn pin(&self, cid: &Cid, options: &PinOptions) -> Result<()> {
-        self.client.pin(&ipfs_path(cid)?, options).await?;
-        Ok(())
+    pub async fn pin(&self, cid: &Cid, options: &PinOptions) -> Result<Pin> {
+        Ok(self.client.pin(&ipfs_path(cid)?, options).await?)
     }
 
     /// Unpins a CID and waits until the peer has stored the change.
@@ -191,10 +185,18 @@ impl<D> TestPeer<D> {
     /// # Errors
     /// When it fails; the error includes its output.
     pub fn ctl(&self, arguments: &[&str]) -> Result<String> {
-        let output = self.ctl_output(arguments)?;
+        Ok(self.ctl_with(&Programs::build()?.ctl, arguments)?.trim().to_owned())
+    }
+
+    /// As [`TestPeer::ctl`] with another client, such as Go's. The output is not trimmed.
+    ///
+    /// # Errors
+    /// When it fails; the error includes its output.
+    pub fn ctl_with(&self, ctl: &Path, arguments: &[&str]) -> Result<String> {
+        let output = Command::new(ctl).args(["--host", self.peer.rest()]).args(arguments).output()?;
         let [printed, errors] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
-        ensure!(output.status.success(), "cluster-ctl {arguments:?}: {printed}{errors}");
-        Ok(printed.trim().to_owned())
+        ensure!(output.status.success(), "{} {arguments:?}: {printed}{errors}", ctl.display());
+        Ok(printed.into_owned())
     }
 
     /// Sends a request to the REST API.
@@ -203,6 +205,18 @@ impl<D> TestPeer<D> {
     /// When the peer does not answer.
     pub fn rest(&self, method: &str, path: &str) -> Result<Response> {
         Connection::open_to(self.peer.socket()?)?.request(method, path)
+    }
+
+    /// Returns the body of the REST API's answer to a GET request.
+    ///
+    /// # Errors
+    /// Unless it is a success, and complete.
+    pub fn rest_text(&self, path: &str) -> Result<String> {
+        let response = self.rest("GET", path)?;
+        ensure!(response.stream_error.is_none(), "GET {path}: {:?}", response.stream_error);
+        // An empty list has the status 204.
+        ensure!(matches!(response.status, 200 | 204), "GET {path}: status {}", response.status);
+        Ok(String::from_utf8(response.body)?)
     }
 
     /// Waits until the status of `cid` on this peer contains `text`, such as `"pinned"` with the quotes.
@@ -238,6 +252,14 @@ impl<D> TestPeer<D> {
         Ok(())
     }
 
+    /// Waits until the peer has logged `text`.
+    ///
+    /// # Errors
+    /// On timeout.
+    pub fn until_logged(&self, text: &str) -> Result<()> {
+        self.until(text, || Ok(self.peer.log_text().contains(text)))
+    }
+
     /// Waits until this peer could allocate pins to `count` peers.
     ///
     /// # Errors
@@ -254,7 +276,7 @@ impl<D> TestPeer<D> {
     /// # Errors
     /// When it cannot be run.
     pub fn ctl_output(&self, arguments: &[&str]) -> Result<Output> {
-        let mut command = std::process::Command::new(Programs::build()?.ctl);
+        let mut command = Command::new(Programs::build()?.ctl);
         Ok(command.args(["--host", self.peer.rest()]).args(arguments).output()?)
     }
 }

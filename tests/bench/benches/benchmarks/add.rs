@@ -62,10 +62,10 @@ fn adding_is_as_fast_as_with_ipfs_add() {
 
 #[tokio::main(flavor = "multi_thread", worker_threads = 2)]
 async fn adding_to_two_peers_is_as_fast_as_importing_a_ready_car() {
-    let cluster = Cluster::start(2, &[]).await.unwrap();
+    let cluster = Cluster::with_kubos(2, &[]).await.unwrap();
     let scratch = Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap();
     let (mut ours, mut others) = (Duration::ZERO, Duration::ZERO);
-    let (path, car) = (cluster.path("content"), cluster.path("content.car"));
+    let (path, car) = (cluster.members[0].path("content"), cluster.members[0].path("content.car"));
     for _ in 0..ROUNDS {
         fill(&path, 1, GIB / 2).unwrap();
         let root = scratch.add(&path).unwrap();
@@ -80,7 +80,7 @@ async fn adding_to_two_peers_is_as_fast_as_importing_a_ready_car() {
         })
         .1;
         fill(&path, 1, GIB / 2).unwrap();
-        let (root, taken) = timed(|| cluster.ctl(0, &["add", "-Q", path.to_str().unwrap()]).unwrap());
+        let (root, taken) = timed(|| cluster.members[0].ctl(&["add", "-Q", path.to_str().unwrap()]).unwrap());
         ours += taken;
         for member in &cluster.members {
             assert!(member.ipfs.read_offline(root.trim()).unwrap() == fs::read(&path).unwrap());

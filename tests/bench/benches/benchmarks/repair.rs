@@ -4,13 +4,10 @@ use cluster_bench::{
     launch::Measurement,
     timing::{GIB, remove, take_turns, timed},
 };
-use cluster_e2e::{
-    fleet::{Fleet, health, upload},
-    metrics::scrape,
-};
+use cluster_e2e::metrics::scrape;
 use cluster_testkit::{
     cids::made_up_cid,
-    cluster::random_secret,
+    cluster::{Cluster, health, random_secret, upload},
     files::fill,
     mock_kubo::{MockKubo, PinnedAs},
     peer::{Holder::Node, client_of},
@@ -30,7 +27,7 @@ const ROUNDS: usize = 3;
 /// Puts `files` on the first of two nodes, as one pin or as a pin each. Returns how long they take to get to the second:
 /// a single file by raising its factor, all else by a drain.
 fn transfer(files: usize, size: u64, as_one: bool) -> Duration {
-    let fleet = Fleet::start("crdt", &[Node; 2], &[]);
+    let fleet = Cluster::start("crdt", &[Node; 2], &[]).unwrap();
     let (from, to, path) = (&fleet.members[0], &fleet.members[1], fleet.members[0].path("content"));
     let pins = if as_one { 1 } else { files };
     let mut cid = String::new();

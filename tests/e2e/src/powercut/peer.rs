@@ -1,4 +1,5 @@
 //! Runs a peer on a folder, either to populate its store or to read its pins back after a kill or a power cut.
+//! `Cluster` cannot: these folders are rebuilt from a recording, and the daemon runs under the recorder.
 
 use super::{content, drains};
 use crate::disk_replay::State;
@@ -6,12 +7,13 @@ use anyhow::{Context as _, Result, bail, ensure};
 use cluster_testkit::{
     http::{Connection, Response},
     ports::{free_ports, loopback},
+    process::KillOnDrop,
     programs::Programs,
 };
 use std::{
     fs::{self, File},
     path::{Path, PathBuf},
-    process::{Child, Command, Stdio},
+    process::{Command, Stdio},
     time::{Duration, Instant},
 };
 
@@ -144,10 +146,11 @@ impl PeerProgram {
             .stdout(Stdio::null())
             .stderr(File::create(log.path())?);
         let child = command.spawn().context("cannot start cluster-service")?;
-        let mut peer = Peer { child, port, gateway, proxy: self.has_content().then_some(proxy), log };
+        let mut peer =
+            Peer { child: KillOnDrop(child), port, gateway, proxy: self.has_content().then_some(proxy), log };
         let deadline = Instant::now() + START_LIMIT;
         while let Err(error) = peer.id() {
-            if let Some(status) = peer.child.try_wait()? {
+            if let Some(status) = peer.child.0.try_wait()? {
                 bail!("the peer ended with {status}: {}", peer.errors());
             }
             ensure!(
@@ -196,7 +199,7 @@ impl PeerProgram {
 /// A running peer. It is killed when this value is dropped.
 #[derive(Debug)]
 pub(super) struct Peer {
-    child: Child,
+    child: KillOnDrop,
     port: u16,
     gateway: u16,
     /// The port of the proxy, if an embedded node is behind it.
@@ -222,8 +225,8 @@ impl Peer {
 
     /// Kills the peer with SIGKILL.
     pub(super) fn kill(&mut self) -> Result<()> {
-        self.child.kill()?;
-        self.child.wait()?;
+        self.child.0.kill()?;
+        self.child.0.wait()?;
         Ok(())
     }
 
@@ -249,12 +252,4 @@ pub(super) fn pins_of(response: &Response) -> Result<State> {
         ensure!(state.insert(cid, name).is_none(), "listed twice: {pin}");
     }
     Ok(state)
-}
-
-impl Drop for Peer {
-    fn drop(&mut self) {
-        // Ignore errors: the process may have exited already.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
 }

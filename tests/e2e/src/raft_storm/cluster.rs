@@ -2,25 +2,29 @@
 
 use super::{links::Links, options::StormOptions, rest_apis::RestApis};
 use anyhow::{Context as _, Result};
-use cluster_testkit::{mock_kubo::MockKubo, two_sides::TwoSides};
+use cluster_testkit::{
+    mock_kubo::MockKubo,
+    peer::{Mock, Network},
+    two_sides::TwoSides,
+};
 use std::time::Instant;
 
-/// The peers, each with a mock IPFS daemon. Field order matters: the network namespaces must outlive the peers.
+/// The peers, each with a mock IPFS daemon, and the record of their partitions.
 pub(super) struct Cluster {
     pub(super) all: cluster_testkit::cluster::Cluster<MockKubo>,
     /// During a partition, which of its two sides each peer is on.
     is_right: Option<Vec<bool>>,
     links: Links,
-    runtime: tokio::runtime::Runtime,
-    machines: Option<TwoSides>,
+    /// Runs the mocks.
+    _runtime: tokio::runtime::Runtime,
 }
 
 impl Cluster {
     /// Starts the peers. The first one forms a cluster, which the others join.
     pub(super) fn start(options: &StormOptions) -> Result<Self> {
-        let machines = match options.partitions {
-            0 => None,
-            _ => Some(TwoSides::build(u8::try_from(options.peers)?, 0)?),
+        let network = match options.partitions {
+            0 => Network::Loopback,
+            _ => TwoSides::build(u8::try_from(options.peers)?, 0)?.into(),
         };
         let timeout = format!("{}ms", options.election_timeout.as_millis());
         let mut all = cluster_testkit::cluster::Cluster::new(&[
@@ -33,17 +37,17 @@ impl Cluster {
             ("CLUSTER_DISK_METRICTTL", "5s"),
             // Disable repinning, so that every change of a pin appears in the clients' history.
             ("CLUSTER_DISABLEREPINNING", "true"),
-        ])?;
-        all.template.consensus = "raft";
+        ])?
+        .consensus("raft")
+        .network(network);
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
-        let mut made = Self { all, is_right: None, links: Links::default(), runtime, machines };
-        for number in 0..options.peers {
-            let log = made.all.path(&format!("peer-{number}.log"));
-            let peer = made.runtime.block_on(made.all.grow(made.machines.as_ref()))?;
-            peer.keep_log(&log);
-            peer.start()?;
+        for _ in 0..options.peers {
+            let _entered = runtime.enter();
+            let member = all.grow(Mock, &[])?;
+            member.peer.keep_log(&member.path("peer.log"));
+            member.peer.start()?;
         }
-        Ok(made)
+        Ok(Self { all, is_right: None, links: Links::default(), _runtime: runtime })
     }
 
     /// Returns the addresses of the peers' REST APIs.
@@ -78,8 +82,7 @@ impl Cluster {
 
     /// Partitions the network in two. `is_right[n]` says which side peer `n` is on.
     pub(super) fn partition(&mut self, is_right: Vec<bool>) -> Result<()> {
-        let machines = self.machines.as_ref().context("there are no machines")?;
-        machines.divide(&is_right)?;
+        self.all.machines()?.divide(&is_right)?;
         self.links.cut(&is_right, Instant::now());
         self.is_right = Some(is_right);
         Ok(())
@@ -87,7 +90,7 @@ impl Cluster {
 
     pub(super) fn reconnect(&mut self) -> Result<()> {
         if self.is_right.take().is_some() {
-            self.machines.as_ref().context("there are no machines")?.reconnect()?;
+            self.all.machines()?.reconnect()?;
             self.links.reconnect(Instant::now());
         }
         Ok(())

@@ -34,7 +34,7 @@ pub fn storm(options: &StormOptions) -> Result<StormSummary> {
         summary.failures.push(format!("{error:#}"));
     }
     if !summary.failures.is_empty() {
-        summary.failures.push(format!("folders and logs are kept in {}", cluster.all.keep().display()));
+        summary.failures.push(format!("folders and logs are kept in {:?}", cluster.all.keep()));
     }
     Ok(summary)
 }

@@ -3,7 +3,6 @@
 mod history;
 mod partition;
 mod raft;
-mod raft_peers;
 mod raft_storm;
 mod raft_trouble;
 mod tables;

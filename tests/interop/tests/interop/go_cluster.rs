@@ -1,4 +1,4 @@
-//! Tests clusters that mix Go IPFS Cluster 1.1.6 peers with ours, on private addresses, with real Kubos.
+//! Tests clusters that mix Go IPFS Cluster 1.1.6 peers with ours, each in its own network namespace, with real Kubos.
 //!
 //! `cargo xtask test interop go_cluster` runs these tests. `CLUSTER_GO_BIN` must name the folder of the Go programs.
 //! Other variables, with defaults in parentheses:
@@ -15,10 +15,13 @@ mod chaos;
 mod claims;
 mod followed;
 mod meshes;
+mod plan;
 mod recorded;
 mod relayed;
 mod settled;
 mod soak;
+mod text;
+mod usage;
 mod without_a_peer;
 
 /// Reads a number from an environment variable, if it is set.

@@ -2,177 +2,122 @@
 //! APIs must report the cluster's state. Runs only if `CLUSTER_GO_BIN` names a folder with the Go IPFS Cluster 1.1.6
 //! binaries.
 
-use cluster_client::{Cid, Client, Scope, TrackerStatus, api_types::PinOptions};
+use cluster_client::{Cid, TrackerStatus, api_types::PinOptions};
 use cluster_testkit::{
-    cids::{identity_cid, ipfs_path},
-    cluster::{pinset, random_secret},
-    kubo::{Kubo, KuboBinary, write_random},
-    peer::client_of,
+    cids::identity_cid,
+    cluster::{Cluster, pinset},
+    kubo::{Kubo, write_random},
+    peer::{Holder, Program, TestPeer},
     programs::{GoPrograms, Programs},
-    service::Service,
     waiting::holds_within,
 };
-use std::{
-    path::{Path, PathBuf},
-    process::Command,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 
 /// Timeout for conditions that must eventually hold. A Go peer may take 2.6 minutes to rebroadcast its heads.
 const LIMIT: Duration = Duration::from_secs(200);
 
-struct Side {
-    name: &'static str,
-    peer: Service,
-    ipfs: Kubo,
-    client: Client,
-    ctl: PathBuf,
+/// Adds a member that runs `program`.
+fn add_member(cluster: &mut Cluster<Kubo>, program: Program) {
+    cluster.template.program = program;
+    cluster.grow(Holder::Kubo.start_kubo(None).unwrap(), &[]).unwrap().peer.start().unwrap();
 }
 
-impl Side {
-    /// Runs the CLI of this peer's implementation, which must succeed. Prints and returns its output.
-    fn ctl(&self, arguments: &[&str]) -> String {
-        let output =
-            Command::new(&self.ctl).args(["--host", self.peer.rest()]).args(arguments).output().unwrap();
-        let text = String::from_utf8_lossy(&output.stdout).into_owned();
-        println!("{}$ ctl {}\n{text}", self.name, arguments.join(" "));
-        assert!(output.status.success(), "{text}{}", String::from_utf8_lossy(&output.stderr));
-        text
-    }
-
-    async fn status(&self, cid: &Cid) -> Vec<TrackerStatus> {
-        let info = self.client.status(cid, Scope::Cluster).await.unwrap();
-        info.peer_map.into_iter().flatten().map(|(_, status)| status.status).collect()
-    }
-
-    async fn until_status(&self, cid: &Cid, wanted: [TrackerStatus; 2]) {
-        if !holds_within(LIMIT, async || self.status(cid).await == wanted).await {
-            let seen = self.status(cid).await;
-            panic!("{} sees {seen:?} of {cid}, not {wanted:?}\n{}", self.name, self.peer.log_text());
-        }
-    }
-
-    /// Returns the line of `bitswap stat` that says how many blocks the IPFS daemon fetched from others.
-    fn blocks_fetched(&self) -> String {
-        let stat = self.ipfs.ipfs(&["bitswap", "stat"]).unwrap();
-        stat.lines().find(|line| line.contains("blocks received")).unwrap().to_owned()
-    }
-
-    fn holds(&self, cid: &Cid) -> bool {
-        self.ipfs.pins("recursive").unwrap().contains(&cid.to_string())
-    }
+fn start(programs: &[Program]) -> Cluster<Kubo> {
+    let environment =
+        [("CLUSTER_IPFSHTTP_CONNECTSWARMSDELAY", "2s"), ("CLUSTER_CRDT_REBROADCASTINTERVAL", "5s")];
+    let mut cluster = Cluster::new(&environment).unwrap();
+    cluster.template.limit = LIMIT;
+    programs.iter().for_each(|program| add_member(&mut cluster, *program));
+    cluster
 }
 
-fn side(
-    name: &'static str,
-    service: &Path,
-    ctl: &Path,
-    folder: &Path,
-    secret: &str,
-    joins: Option<&Side>,
-) -> Side {
-    let ipfs = Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap();
-    let environment = [
-        ("CLUSTER_SECRET", secret),
-        ("CLUSTER_PEERNAME", name),
-        ("CLUSTER_IPFSHTTP_CONNECTSWARMSDELAY", "2s"),
-        ("CLUSTER_CRDT_REBROADCASTINTERVAL", "5s"),
-    ];
-    let mut peer = Service::init(service, &folder.join(name), ipfs.api(), &environment).unwrap();
-    peer.join(&joins.map(|other| other.peer.swarm_address()).into_iter().collect::<Vec<_>>());
-    peer.start().unwrap();
-    let client = client_of(&peer).unwrap();
-    Side { name, peer, ipfs, client, ctl: ctl.to_owned() }
+/// Runs the CLI of the peer's implementation, which must succeed.
+fn ctl(side: &TestPeer<Kubo>, arguments: &[&str]) -> String {
+    let is_go = side.program() == Program::Go;
+    let ctl = if is_go { GoPrograms::given().unwrap().ctl } else { Programs::build().unwrap().ctl };
+    side.ctl_with(&ctl, arguments).unwrap()
+}
+
+/// Returns the line of `bitswap stat` that says how many blocks the IPFS daemon fetched from others.
+fn blocks_fetched(side: &TestPeer<Kubo>) -> String {
+    let stat = side.ipfs.ipfs(&["bitswap", "stat"]).unwrap();
+    stat.lines().find(|line| line.contains("blocks received")).unwrap().to_owned()
+}
+
+fn holds(side: &TestPeer<Kubo>, cid: &Cid) -> bool {
+    side.pinned("recursive").unwrap().contains(&cid.to_string())
 }
 
 #[tokio::test]
 #[ignore = "needs go-cluster"]
 async fn a_go_peer_and_one_of_ours_share_pins() {
-    let theirs = GoPrograms::given().unwrap();
-    let programs = Programs::build().unwrap();
-    let folder = tempfile::tempdir().unwrap();
-    let secret = random_secret().unwrap();
-    let go = side("go", &theirs.service, &theirs.ctl, folder.path(), &secret, None);
-    let ours = side("ours", &programs.service, &programs.ctl, folder.path(), &secret, Some(&go));
-    let sides = [&go, &ours];
-    for side in sides {
-        let sees_both = async || side.client.id().await.unwrap().cluster_peers.unwrap_or_default().len() == 2;
-        let meets = holds_within(LIMIT, sees_both).await;
-        assert!(meets, "{} sees nobody\n{}", side.name, side.peer.log_text());
-    }
+    let cluster = start(&[Program::Go, Program::Ours]);
+    let sides @ [go, ours] = [&cluster.members[0], &cluster.members[1]];
+    cluster.until_all_see(2).await.unwrap();
 
     let (pinned, unpinned) = ([TrackerStatus::Pinned; 2], [TrackerStatus::Unpinned; 2]);
-    for (from, to) in [(&go, &ours), (&ours, &go)] {
+    for (from, to) in [(go, ours), (ours, go)] {
         // Add the content only to the Kubo of `to`, then pin it through `from`.
-        let cid: Cid = to.ipfs.add_random(1 << 20).unwrap().parse().unwrap();
-        let started = Instant::now();
-        let named = PinOptions { name: format!("by {}", from.name), ..PinOptions::default() };
-        from.client.pin(&ipfs_path(&cid).unwrap(), &named).await.unwrap();
+        let cid = to.add_random(1 << 20).unwrap();
+        let named = PinOptions { name: format!("by {}", from.name()), ..PinOptions::default() };
+        from.pin(&cid, &named).await.unwrap();
+        cluster.until_statuses(&cid, &pinned).await.unwrap();
         for side in sides {
-            side.until_status(&cid, pinned).await;
-            assert!(side.holds(&cid));
+            assert!(holds(side, &cid));
             assert_eq!(side.client.allocation(&cid).await.unwrap().options.name, named.name);
-        }
-        println!("pinned by {} on both after {:?}", from.name, started.elapsed());
-        for side in sides {
-            let status = side.ctl(&["status", &cid.to_string()]);
+            let status = ctl(side, &["status", &cid.to_string()]);
             assert_eq!(status.matches(": PINNED").count(), 2, "{status}");
             assert!(status.contains(&named.name), "{status}");
         }
     }
     assert_eq!(pinset(&go.client).await.unwrap(), pinset(&ours.client).await.unwrap());
 
+    cluster.until_all_can_allocate().await.unwrap();
     for side in sides {
         for metric in ["ping", "freespace", "tag:group"] {
-            // Metrics of the Go peer come every 15 s.
-            let has_both = async || side.client.metrics(metric).await.unwrap().len() == 2;
-            let came = holds_within(LIMIT, has_both).await;
-            let shown = side.ctl(&["health", "metrics", metric]);
-            assert!(came, "{}: {shown}", side.name);
+            ctl(side, &["health", "metrics", metric]);
         }
     }
 
     // Files that are added through one peer are streamed to the other, which counts as a copy. Its IPFS daemon need not
     // fetch any block.
-    for (from, to) in [(&go, &ours), (&ours, &go)] {
-        let file = folder.path().join("added");
+    for (from, to) in [(go, ours), (ours, go)] {
+        let file = from.path("added");
         write_random(&file, 5 << 20).unwrap();
-        let before = to.blocks_fetched();
+        let before = blocks_fetched(to);
         let added =
-            from.ctl(&["add", "-Q", "--name", "added", "--rmin=2", "--rmax=2", file.to_str().unwrap()]);
+            ctl(from, &["add", "-Q", "--name", "added", "--rmin=2", "--rmax=2", file.to_str().unwrap()]);
         let added: Cid = added.trim().parse().unwrap();
+        cluster.until_statuses(&added, &pinned).await.unwrap();
         for side in sides {
-            side.until_status(&added, pinned).await;
             assert_eq!(side.ipfs.read_offline(&added.to_string()).unwrap(), std::fs::read(&file).unwrap());
         }
-        assert_eq!(to.blocks_fetched(), before);
-        from.client.unpin(&ipfs_path(&added).unwrap()).await.unwrap();
-        for side in sides {
-            side.until_status(&added, unpinned).await;
-        }
+        assert_eq!(blocks_fetched(to), before);
+        from.unpin(&added).await.unwrap();
+        cluster.until_statuses(&added, &unpinned).await.unwrap();
     }
 
     for side in sides {
-        let peers = side.ctl(&["peers", "ls"]);
+        let peers = ctl(side, &["peers", "ls"]);
         assert_eq!(peers.matches("Sees 1 other peers").count(), 2, "{peers}");
         assert!(!peers.contains("ERROR"), "{peers}");
-        let all = side.ctl(&["status"]);
+        let all = ctl(side, &["status"]);
         assert_eq!(all.matches(": PINNED").count(), 4, "{all}");
         assert!(!all.contains("ERROR"), "{all}");
-        assert_eq!(side.ctl(&["pin", "ls"]).lines().count(), 2);
-        side.ctl(&["health", "graph"]);
-        side.ctl(&["recover"]);
-        let gc = side.ctl(&["ipfs", "gc"]);
+        assert_eq!(ctl(side, &["pin", "ls"]).lines().count(), 2);
+        ctl(side, &["health", "graph"]);
+        ctl(side, &["recover"]);
+        let gc = ctl(side, &["ipfs", "gc"]);
         assert!(!gc.contains("ERROR"), "{gc}");
     }
 
-    for (from, cid) in [&ours, &go].into_iter().zip(pinset(&go.client).await.unwrap().into_keys()) {
+    for (from, cid) in [ours, go].into_iter().zip(pinset(&go.client).await.unwrap().into_keys()) {
         let cid: Cid = cid.parse().unwrap();
-        from.client.unpin(&ipfs_path(&cid).unwrap()).await.unwrap();
+        from.unpin(&cid).await.unwrap();
+        cluster.until_statuses(&cid, &unpinned).await.unwrap();
         for side in sides {
-            side.until_status(&cid, unpinned).await;
-            let is_gone = holds_within(LIMIT, async || !side.holds(&cid)).await;
-            assert!(is_gone, "{} still holds {cid}", side.name);
+            let is_gone = holds_within(LIMIT, async || !holds(side, &cid)).await;
+            assert!(is_gone, "{} still holds {cid}", side.name());
         }
     }
     assert!(pinset(&go.client).await.unwrap().is_empty() && pinset(&ours.client).await.unwrap().is_empty());
@@ -181,33 +126,28 @@ async fn a_go_peer_and_one_of_ours_share_pins() {
 #[tokio::test]
 #[ignore = "needs go-cluster"]
 async fn a_go_peer_confirms_its_copies_and_is_removed_without_a_loss() {
-    let theirs = GoPrograms::given().unwrap();
-    let (programs, folder) = (Programs::build().unwrap(), tempfile::tempdir().unwrap());
-    let secret = random_secret().unwrap();
-    let go = side("go", &theirs.service, &theirs.ctl, folder.path(), &secret, None);
-    let ours = side("ours", &programs.service, &programs.ctl, folder.path(), &secret, Some(&go));
-    for metric in ["ping", "freespace", "tag:group"] {
-        assert!(holds_within(LIMIT, async || ours.client.metrics(metric).await.unwrap().len() == 2).await);
-    }
-    let cid: Cid = ours.ipfs.add_random(1 << 20).unwrap().parse().unwrap();
+    let cluster = start(&[Program::Go, Program::Ours]);
+    cluster.until_all_can_allocate().await.unwrap();
+    let [go, ours] = cluster.members.try_into().unwrap();
+    let cid = ours.add_random(1 << 20).unwrap();
     let text = cid.to_string();
     let content = ours.ipfs.read_offline(&text).unwrap();
-    let pin = |options: &[&str]| ours.ctl(&[&["pin", "add", "--no-status"], options, &[&text]].concat());
+    let pin = |options: &[&str]| ctl(&ours, &[&["pin", "add", "--no-status"], options, &[&text]].concat());
     pin(&["--replication", "1", "--allocations", ours.peer.id(), "--wait"]);
 
     go.ipfs.pause().unwrap();
     pin(&["--replication", "2"]);
     pin(&["--replication", "1", "--allocations", go.peer.id()]);
-    assert!(ours.ctl(&["status", "--local"]).contains("Surplus copy") && ours.holds(&cid));
+    assert!(ctl(&ours, &["status", "--local"]).contains("Surplus copy") && holds(&ours, &cid));
     go.ipfs.resume().unwrap();
-    assert!(go.ctl(&["status"]).contains("REMOTE"));
-    assert!(holds_within(LIMIT, async || !ours.holds(&cid)).await, "{}", ours.peer.log_text());
-    ours.ctl(&["ipfs", "gc"]);
+    assert!(ctl(&go, &["status"]).contains("REMOTE"));
+    assert!(holds_within(LIMIT, async || !holds(&ours, &cid)).await, "{}", ours.peer.log_text());
+    ctl(&ours, &["ipfs", "gc"]);
     assert!(go.ipfs.read_offline(&text).unwrap() == content);
 
-    ours.ctl(&["peers", "rm", "--forget", go.peer.id()]);
+    ctl(&ours, &["peers", "rm", "--forget", go.peer.id()]);
     drop(go);
-    ours.ctl(&["ipfs", "gc", "--local"]);
+    ctl(&ours, &["ipfs", "gc", "--local"]);
     assert!(ours.ipfs.read_offline(&text).unwrap() == content);
 }
 
@@ -217,18 +157,15 @@ const CHAIN: usize = 3000;
 #[tokio::test]
 #[ignore = "needs go-cluster"]
 async fn our_peer_helps_a_go_peer_that_was_killed_during_its_first_sync() {
-    let theirs = GoPrograms::given().unwrap();
-    let programs = Programs::build().unwrap();
-    let folder = tempfile::tempdir().unwrap();
-    let secret = random_secret().unwrap();
-    let ours = side("ours", &programs.service, &programs.ctl, folder.path(), &secret, None);
+    let mut cluster = start(&[Program::Ours]);
     for number in 0..CHAIN {
         let cid = identity_cid(&format!("link {number}")).unwrap();
-        ours.client.pin(&ipfs_path(&cid).unwrap(), &PinOptions::default()).await.unwrap();
+        cluster.pin(0, &cid, &PinOptions::default()).await.unwrap();
     }
-    let wanted = pinset(&ours.client).await.unwrap();
+    let wanted = pinset(&cluster.members[0].client).await.unwrap();
     assert_eq!(wanted.len(), CHAIN);
-    let mut go = side("go", &theirs.service, &theirs.ctl, folder.path(), &secret, Some(&ours));
+    add_member(&mut cluster, Program::Go);
+    let go = &mut cluster.members[1];
     let deadline = Instant::now() + LIMIT;
     let known = loop {
         let known = pinset(&go.client).await.map_or(0, |pins| pins.len());
@@ -245,23 +182,12 @@ async fn our_peer_helps_a_go_peer_that_was_killed_during_its_first_sync() {
     go.peer.kill().unwrap();
     println!("killed with {known} of {CHAIN} pins");
     assert!(known < CHAIN, "the Go peer got all pins before it could be killed");
-    go.peer.start().unwrap();
-    go.client = client_of(&go.peer).unwrap();
-    let again = Instant::now();
-    let (mut seen, deadline) = (0, Instant::now() + LIMIT);
-    while pinset(&go.client).await.unwrap() != wanted {
-        let now = pinset(&go.client).await.unwrap().len();
-        if now != seen {
-            println!("{:?} after its restart it has {now} pins", again.elapsed());
-            seen = now;
-        }
-        assert!(Instant::now() < deadline, "{seen} of {CHAIN}\n{}", ours.peer.log_text());
-        tokio::time::sleep(Duration::from_millis(500)).await;
-    }
-    println!("{:?} after its restart it has all pins", again.elapsed());
-    assert!(
-        ours.peer.log_text().contains("missed some pins or unpins; resending them"),
-        "{}",
-        ours.peer.log_text()
-    );
+    go.start_again().unwrap();
+    let has_all = async |side: &TestPeer<Kubo>| {
+        let pins = pinset(&side.client).await?;
+        Ok((pins == wanted, format!("{} of {CHAIN}", pins.len())))
+    };
+    cluster.converge("the Go peer has all pins", has_all).await.unwrap();
+    let log = cluster.members[0].peer.log_text();
+    assert!(log.contains("missed some pins or unpins; resending them"), "{log}");
 }

@@ -10,7 +10,6 @@ mod go_swarm;
 mod kubo_connector;
 mod live_go;
 mod migrating;
-mod mixed;
 mod node_rpc;
 mod replayed;
 mod rest_over_libp2p;

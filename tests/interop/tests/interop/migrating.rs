@@ -4,15 +4,13 @@
 //! Otherwise our own peers stand in for them, with a `service.json` and a state folder that imitates Go's. Commands
 //! that need a Go program are then skipped.
 
-use cluster_client::{Cid, Client, Scope, TrackerStatus, api_types::PinOptions};
+use cluster_client::{Cid, Scope, TrackerStatus, api_types::PinOptions};
 use cluster_e2e::guide::{Block, Machine, Section, lay_out_programs};
 use cluster_testkit::{
-    cids::ipfs_path,
-    cluster::{pinset, random_secret},
+    cluster::{Cluster, pinset},
     kubo::{Kubo, KuboBinary},
-    peer::client_of,
+    peer::{Holder, Program, TestPeer, client_of},
     programs::{GoPrograms, Programs},
-    service::Service,
     waiting::holds_within,
 };
 use std::{
@@ -37,18 +35,22 @@ struct Lab {
     folder: tempfile::TempDir,
     /// Path of Go's `ipfs-cluster-service`, if available.
     go: Option<PathBuf>,
-    secret: String,
+    /// Only makes the folders: the commands of the guide start the peers.
+    cluster: Cluster<Kubo>,
 }
 
 impl Lab {
     fn new() -> Self {
         let go = GoPrograms::given().ok().map(|programs| programs.service);
-        let lab = Self { folder: tempfile::tempdir().unwrap(), go, secret: random_secret().unwrap() };
+        let cluster = Cluster::new(&[("CLUSTER_IPFSHTTP_CONNECTSWARMSDELAY", "2s")]).unwrap();
+        let mut lab = Self { folder: tempfile::tempdir().unwrap(), go, cluster };
         let programs = Programs::build().unwrap();
         fs::create_dir(lab.programs()).unwrap();
         lay_out_programs(&lab.programs(), &programs.service, &programs.ctl, lab.go.as_deref()).unwrap();
         fs::create_dir(lab.path("stand-in")).unwrap();
         std::os::unix::fs::symlink(&programs.service, lab.stand_in()).unwrap();
+        lab.cluster.template.program =
+            if lab.go.is_some() { Program::Go } else { Program::At(lab.stand_in().leak()) };
         lab
     }
 
@@ -66,32 +68,14 @@ impl Lab {
         self.path("stand-in/ipfs-cluster-service")
     }
 
-    /// Creates a peer to migrate: a Go peer or our stand-in. `more` holds extra environment variables for `init`.
-    fn peer(&self, name: &str, more: &[(&str, &str)]) -> Peer {
-        let program = self.go.clone().unwrap_or_else(|| self.stand_in());
-        let ipfs = Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap();
-        let mut variables = vec![
-            ("CLUSTER_SECRET", self.secret.as_str()),
-            ("CLUSTER_PEERNAME", name),
-            ("CLUSTER_IPFSHTTP_CONNECTSWARMSDELAY", "2s"),
-        ];
-        variables.extend(more);
-        let folder = Service::init(&program, &self.path(name), ipfs.api(), &variables).unwrap();
-        let mut machine =
-            Machine::new(&self.path(&format!("{name}-work")), &self.programs(), folder.rest()).unwrap();
-        machine.set("IPFS_CLUSTER_PATH", folder.base().to_str().unwrap());
-        let client = client_of(&folder).unwrap();
-        let held_before = ipfs.pins("recursive").unwrap();
-        Peer {
-            name: name.to_owned(),
-            go: self.go.is_some(),
-            ipfs,
-            folder,
-            machine,
-            client,
-            started: Instant::now(),
-            held_before,
-        }
+    /// Creates a peer to migrate: a Go peer or our stand-in.
+    fn peer(&self, name: &str) -> Peer {
+        let kubo = Holder::Kubo.start_kubo(None).unwrap();
+        let one = self.cluster.make(kubo, &[("CLUSTER_PEERNAME", name)]).unwrap();
+        let mut machine = Machine::new(&one.path("work"), &self.programs(), one.peer.rest()).unwrap();
+        machine.set("IPFS_CLUSTER_PATH", one.peer.base().to_str().unwrap());
+        let held_before = one.ipfs.pins("recursive").unwrap();
+        Peer { machine, one, started: Instant::now(), held_before }
     }
 
     /// Returns `false` if a code block of the guide needs the Go programs and they are unavailable.
@@ -102,12 +86,8 @@ impl Lab {
 
 /// A peer under migration: its folder, the shell environment for the guide's commands, and its IPFS daemon.
 struct Peer {
-    name: String,
-    go: bool,
-    ipfs: Kubo,
-    folder: Service,
     machine: Machine,
-    client: Client,
+    one: TestPeer<Kubo>,
     started: Instant,
     /// The pins that the fresh IPFS daemon already had before the test pinned anything.
     held_before: Vec<String>,
@@ -115,22 +95,23 @@ struct Peer {
 
 impl Peer {
     fn start(&mut self, block: &Block) {
-        println!("{}$ {}", self.name, block.text.trim());
+        println!("{}$ {}", self.one.name(), block.text.trim());
         self.machine.start(block).unwrap();
         self.started = Instant::now();
         // Replace the API client, whose pooled connections point to the previous process.
-        self.client = client_of(&self.folder).unwrap();
+        self.one.client = client_of(&self.one.peer).unwrap();
     }
 
     /// Starts the pre-migration daemon: Go's if available, otherwise ours as a stand-in.
     fn start_old(&mut self, arguments: &str) {
-        let program = if self.go { "ipfs-cluster-service" } else { "cluster-service" };
+        let program =
+            if self.one.program() == Program::Go { "ipfs-cluster-service" } else { "cluster-service" };
         self.start(&daemon(&format!("{program} daemon {arguments}")));
     }
 
     fn run(&self, block: &Block) -> String {
         let printed = self.machine.run(block).unwrap();
-        println!("{}$ {}{printed}", self.name, block.text);
+        println!("{}$ {}{printed}", self.one.name(), block.text);
         printed
     }
 
@@ -143,28 +124,28 @@ impl Peer {
     /// If our daemon stood in for Go's, replaces its store with a dummy Go state folder, which ipfs-cluster-rs cannot
     /// read.
     fn leave_state_as_go(&self) {
-        if !self.go {
-            fs::remove_dir_all(self.folder.base().join("store")).unwrap();
-            fs::create_dir(self.folder.base().join("pebble")).unwrap();
+        if self.one.program() != Program::Go {
+            fs::remove_dir_all(self.one.peer.base().join("store")).unwrap();
+            fs::create_dir(self.one.peer.base().join("pebble")).unwrap();
         }
     }
 
     /// Adds random content to the IPFS daemon, unpinned.
     fn add(&self) -> Cid {
-        self.ipfs.add_random(1 << 18).unwrap().parse().unwrap()
+        self.one.add_random(1 << 18).unwrap()
     }
 
     async fn pin(&self, cid: &Cid, name: &str) {
         let options = PinOptions { name: name.to_owned(), ..PinOptions::default() };
-        self.client.pin(&ipfs_path(cid).unwrap(), &options).await.unwrap();
+        self.one.pin(cid, &options).await.unwrap();
     }
 
     async fn unpin(&self, cid: &Cid) {
-        self.client.unpin(&ipfs_path(cid).unwrap()).await.unwrap();
+        self.one.unpin(cid).await.unwrap();
     }
 
     fn file(&self, name: &str) -> Vec<u8> {
-        fs::read(self.folder.base().join(name)).unwrap()
+        fs::read(self.one.peer.base().join(name)).unwrap()
     }
 }
 
@@ -179,14 +160,14 @@ fn kill() -> Block {
 /// Waits until `holds` returns true.
 async fn until(what: &str, peers: &[&Peer], holds: impl AsyncFnMut() -> bool) {
     let is_done = holds_within(LIMIT, holds).await;
-    let logs = peers.iter().map(|peer| format!("{}:\n{}", peer.name, peer.machine.log()));
+    let logs = peers.iter().map(|peer| format!("{}:\n{}", peer.one.name(), peer.machine.log()));
     assert!(is_done, "timed out waiting for: {what}\n{}", logs.collect::<Vec<_>>().join("\n"));
 }
 
 async fn until_all_see_each_other(peers: &[&Peer]) {
     for peer in peers {
-        until(&format!("{} sees all", peer.name), peers, async || {
-            let seen = peer.client.id().await.ok().and_then(|id| id.cluster_peers).unwrap_or_default();
+        until(&format!("{} sees all", peer.one.name()), peers, async || {
+            let seen = peer.one.client.id().await.ok().and_then(|id| id.cluster_peers).unwrap_or_default();
             seen.len() == peers.len()
         })
         .await;
@@ -198,13 +179,13 @@ async fn until_pinned(peers: &[&Peer], cids: &[&Cid]) {
     let mut expected: Vec<String> = cids.iter().map(ToString::to_string).collect();
     expected.sort();
     for peer in peers {
-        until(&format!("{} has {expected:?}", peer.name), peers, async || {
-            let Ok(pins) = pinset(&peer.client).await else { return false };
+        until(&format!("{} has {expected:?}", peer.one.name()), peers, async || {
+            let Ok(pins) = pinset(&peer.one.client).await else { return false };
             if !pins.into_keys().eq(expected.iter().cloned()) {
                 return false;
             }
             for cid in cids {
-                let status = peer.client.status(cid, Scope::Cluster).await.unwrap();
+                let status = peer.one.client.status(cid, Scope::Cluster).await.unwrap();
                 let statuses: Vec<_> = status.peer_map.into_iter().flatten().map(|(_, s)| s.status).collect();
                 if statuses != vec![TrackerStatus::Pinned; peers.len()] {
                     return false;
@@ -213,8 +194,8 @@ async fn until_pinned(peers: &[&Peer], cids: &[&Cid]) {
             true
         })
         .await;
-        until(&format!("the daemon of {} has {expected:?}", peer.name), peers, async || {
-            let mut held = peer.ipfs.pins("recursive").unwrap();
+        until(&format!("the daemon of {} has {expected:?}", peer.one.name()), peers, async || {
+            let mut held = peer.one.ipfs.pins("recursive").unwrap();
             held.retain(|cid| !peer.held_before.contains(cid));
             held.sort();
             held == expected
@@ -226,12 +207,12 @@ async fn until_pinned(peers: &[&Peer], cids: &[&Cid]) {
 #[tokio::test]
 async fn peers_migrate_one_by_one_and_back() {
     let lab = Lab::new();
-    let (mut other, mut moved) = (lab.peer("other", &[]), lab.peer("moved", &[]));
+    let (mut other, mut moved) = (lab.peer("other"), lab.peer("moved"));
     // Use an RSA identity, as peers created by old Go versions do.
     let rsa: serde_json::Value = serde_json::from_str(RSA).unwrap();
     let rsa = serde_json::json!({"id": rsa["id"], "private_key": rsa["private_key"]});
-    fs::write(moved.folder.base().join("identity.json"), rsa.to_string()).unwrap();
-    moved.machine.set("OTHER", other.folder.swarm_address());
+    fs::write(moved.one.peer.base().join("identity.json"), rsa.to_string()).unwrap();
+    moved.machine.set("OTHER", other.one.peer.swarm_address());
     other.start_old("");
     moved.start_old("--bootstrap \"$OTHER\"");
     until_all_see_each_other(&[&other, &moved]).await;
@@ -291,8 +272,8 @@ async fn peers_migrate_one_by_one_and_back() {
 #[tokio::test]
 async fn a_whole_cluster_migrates_and_back() {
     let lab = Lab::new();
-    let (mut first, mut second) = (lab.peer("first", &[]), lab.peer("second", &[]));
-    second.machine.set("OTHER", first.folder.swarm_address());
+    let (mut first, mut second) = (lab.peer("first"), lab.peer("second"));
+    second.machine.set("OTHER", first.one.peer.swarm_address());
     first.start_old("");
     second.start_old("--bootstrap \"$OTHER\"");
     until_all_see_each_other(&[&first, &second]).await;
@@ -353,8 +334,8 @@ async fn a_raft_cluster_migrates() {
     let ipfs = Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap();
     // `Lab::peer` only creates CRDT peers. Reuse such a peer's ports and addresses for a Go Raft peer in another
     // folder.
-    let mut peer = lab.peer("carrier", &[]);
-    for (name, value) in peer.folder.variables() {
+    let mut peer = lab.peer("carrier");
+    for (name, value) in peer.one.peer.variables() {
         peer.machine.set(name, value);
     }
     peer.machine.set("CLUSTER_IPFSHTTP_NODEMULTIADDRESS", ipfs.api());
@@ -363,15 +344,15 @@ async fn a_raft_cluster_migrates() {
     assert!(peer.machine.try_run(init).unwrap().0.success());
     peer.start(&daemon("ipfs-cluster-service daemon"));
     peer.held_before = ipfs.pins("recursive").unwrap();
-    peer.ipfs = ipfs;
+    peer.one.ipfs = ipfs;
     until("the Go peer has a leader", &[&peer], async || {
-        peer.client.id().await.is_ok_and(|id| id.error.is_empty())
+        peer.one.client.id().await.is_ok_and(|id| id.error.is_empty())
     })
     .await;
     let cid = peer.add();
     until("it is pinned", &[&peer], async || {
         let options = PinOptions { name: "kept".into(), ..PinOptions::default() };
-        peer.client.pin(&ipfs_path(&cid).unwrap(), &options).await.is_ok()
+        peer.one.pin(&cid, &options).await.is_ok()
     })
     .await;
     until_pinned(&[&peer], &[&cid]).await;
@@ -383,10 +364,12 @@ async fn a_raft_cluster_migrates() {
     assert!(!status.success() && said.contains("holds the state of a Go peer"), "{said}");
     peer.run(&guide.next("state import").unwrap());
     peer.start(&guide.next("cluster-service daemon").unwrap());
-    until("it is ready", &[&peer], async || peer.client.raft_health().await.is_ok_and(|health| health.ready))
-        .await;
+    until("it is ready", &[&peer], async || {
+        peer.one.client.raft_health().await.is_ok_and(|health| health.ready)
+    })
+    .await;
     until_pinned(&[&peer], &[&cid]).await;
-    assert_eq!(pinset(&peer.client).await.unwrap()[&cid.to_string()], "kept");
+    assert_eq!(pinset(&peer.one.client).await.unwrap()[&cid.to_string()], "kept");
 }
 
 #[test]

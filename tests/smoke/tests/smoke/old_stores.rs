@@ -5,9 +5,9 @@ use cluster_client::api_types::PinOptions;
 use cluster_testkit::{
     cids::{ipfs_path, made_up_cid},
     http::Connection,
-    mock_kubo::{Endpoint, MockKubo, PinnedAs},
+    mock_kubo::{Endpoint, PinnedAs},
     old_stores::{copy_store, owner},
-    peer::{PeerTemplate, TestPeer, port_in},
+    peer::{Mock, TestPeer, port_in},
     service::Service,
     waiting::eventually,
 };
@@ -26,9 +26,7 @@ fn names(peer: &Service, path: &str) -> Vec<String> {
 
 async fn upgrade(format: &str, consensus: &'static str) {
     let old = Path::new(env!("CARGO_MANIFEST_DIR")).join("../fixtures/stores").join(format).join(consensus);
-    let mock = MockKubo::start().await.unwrap();
-    let TestPeer { peer, ipfs, client, folder, .. } =
-        &mut PeerTemplate::new(consensus, &[]).unwrap().make(mock, &[]).unwrap();
+    let TestPeer { peer, ipfs, client, folder, .. } = &mut TestPeer::new(consensus, Mock, &[]).unwrap();
     peer.set_identity(&owner().unwrap()).unwrap();
     copy_store(&old.join("store"), &peer.base().join("store")).unwrap();
     let export = fs::read_to_string(old.join("export.json")).unwrap();

@@ -19,8 +19,7 @@ fn add(peer: &TestPeer, seed: u64) -> (String, Vec<u8>) {
 }
 
 fn replicate_and_catch_up(consensus: &'static str) {
-    let first = TestPeer::start_with_consensus(consensus, Node, &PATIENT).unwrap();
-    let mut peers = Cluster::around(first, &[Node; 2], &PATIENT).unwrap().members;
+    let mut peers = Cluster::start(consensus, &[Node; 3], &PATIENT).unwrap().members;
     let early = add(&peers[0], 1);
     peers.iter().for_each(|peer| peer.until_pinned(&early.0).unwrap());
 

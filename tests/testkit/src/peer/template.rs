@@ -1,96 +1,84 @@
-//! Makes peers. Every [`TestPeer`] comes from here, alone or as a member of a cluster.
+//! Makes the peers of a cluster.
 
-use super::{LIMIT, TestPeer, client_of};
-use crate::{kubo::Kubo, mock_kubo::MockKubo, programs::Programs, service::Service};
+use super::{Daemon, Ipfs as _, Network, Program, TestPeer, client_of};
+use crate::service::Service;
 use anyhow::Result;
 use std::{
-    path::{Path, PathBuf},
-    sync::Arc,
+    collections::BTreeMap,
+    path::Path,
+    sync::{
+        Arc,
+        atomic::{AtomicU8, Ordering},
+    },
+    time::Duration,
 };
-use tempfile::TempDir;
-
-/// What a peer uses as its IPFS node.
-pub trait Ipfs {
-    /// Returns the multiaddress of the daemon's RPC API, if there is a daemon.
-    fn rpc_address(&self) -> Option<String>;
-
-    /// Returns the arguments of `init` that select it.
-    fn init_arguments(&self) -> &[&str] {
-        &[]
-    }
-}
-
-impl Ipfs for Kubo {
-    fn rpc_address(&self) -> Option<String> {
-        Some(self.api().to_owned())
-    }
-}
-
-impl Ipfs for MockKubo {
-    fn rpc_address(&self) -> Option<String> {
-        Some(self.api())
-    }
-}
-
-/// No daemon answers.
-impl Ipfs for () {
-    fn rpc_address(&self) -> Option<String> {
-        None
-    }
-}
 
 /// What the peers of one cluster have in common.
 #[derive(Debug, Clone)]
 pub struct PeerTemplate {
     /// Their `cluster-service`.
-    pub program: PathBuf,
+    pub program: Program,
     /// `crdt` or `raft`.
     pub consensus: &'static str,
+    /// Where they run.
+    pub network: Network,
     /// Further arguments of `init`.
     pub init: Vec<&'static str>,
     /// The cluster secret. Without one, `init` generates a secret for each peer.
     pub secret: Option<String>,
-    environment: Vec<(String, String)>,
+    /// How long the methods that wait do so.
+    pub limit: Duration,
+    pub(crate) environment: Vec<(String, String)>,
+    /// Counts the peers, so that each gets another namespace.
+    pub(crate) made: Arc<AtomicU8>,
 }
 
 impl PeerTemplate {
-    /// Describes peers of this workspace. `environment` sets variables for each of them.
-    ///
-    /// # Errors
-    /// When the programs cannot be built.
-    pub fn new(consensus: &'static str, environment: &[(&str, &str)]) -> Result<Self> {
-        Ok(Self::of_program(Programs::build()?.service, consensus, environment))
-    }
-
-    /// Describes peers that run another `cluster-service`.
-    pub fn of_program(program: PathBuf, consensus: &'static str, environment: &[(&str, &str)]) -> Self {
-        let environment =
-            environment.iter().map(|&(name, value)| (name.to_owned(), value.to_owned())).collect();
-        Self { program, consensus, init: Vec::new(), secret: None, environment }
-    }
-
-    /// Makes a peer in a new temporary folder, without starting it. `more` sets variables for it alone.
-    ///
-    /// # Errors
-    /// When `init` fails.
-    pub fn make<D: Ipfs>(&self, ipfs: D, more: &[(&str, &str)]) -> Result<TestPeer<D>> {
-        let folder = Arc::new(tempfile::tempdir()?);
-        self.make_in(&folder.path().join("peer"), folder, ipfs, more)
-    }
-
-    pub(crate) fn make_in<D: Ipfs>(
+    /// Makes a peer without starting it. Its folder is `base`, or else `peer` in its temporary folder.
+    pub(crate) fn make<D: Daemon>(
         &self,
-        base: &Path,
-        folder: Arc<TempDir>,
-        ipfs: D,
+        base: Option<&Path>,
+        daemon: D,
         more: &[(&str, &str)],
-    ) -> Result<TestPeer<D>> {
-        let mut variables = Vec::from_iter(self.secret.as_deref().map(|secret| ("CLUSTER_SECRET", secret)));
+    ) -> Result<TestPeer<D::Running>> {
+        let namespace = self.network.namespace(self.made.fetch_add(1, Ordering::Relaxed));
+        let (ipfs, folder) = (daemon.start(namespace.as_ref())?, Arc::new(tempfile::tempdir()?));
+        let listeners = namespace.as_ref().map(|namespace| {
+            [
+                ("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS", format!("/ip4/{}/tcp/9094", namespace.control)),
+                ("CLUSTER_LISTENMULTIADDRESS", format!("/ip4/{}/tcp/9096", namespace.address)),
+            ]
+        });
+        // A later value replaces an earlier one.
+        let mut variables = BTreeMap::from_iter(ipfs.variables());
+        variables.extend(listeners.iter().flatten().map(|(name, value)| (*name, &**value)));
+        variables.extend(self.secret.as_deref().map(|secret| ("CLUSTER_SECRET", secret)));
         variables.extend(self.environment.iter().map(|(name, value)| (&**name, &**value)));
-        variables.extend(more);
+        variables.extend(more.iter().copied());
+
         let arguments = [ipfs.init_arguments(), &["--consensus", self.consensus], &self.init].concat();
         let api = ipfs.rpc_address().unwrap_or_else(|| "/ip4/127.0.0.1/tcp/1".to_owned());
-        let peer = Service::init_with(&self.program, &arguments, base, &api, &variables)?;
-        Ok(TestPeer { client: client_of(&peer)?, peer, ipfs, limit: LIMIT, template: self.clone(), folder })
+        let base = base.map_or_else(|| folder.path().join("peer"), Path::to_owned);
+        let mut peer = Service::init_with(
+            &self.program.service()?,
+            &arguments,
+            &base,
+            &api,
+            &Vec::from_iter(variables),
+        )?;
+        if let Some(namespace) = namespace {
+            peer.launch_by(&namespace.launcher);
+            if self.program != Program::Go {
+                peer.set_arguments(&["--allow-open-api"]);
+            }
+        }
+        Ok(TestPeer {
+            client: client_of(&peer)?,
+            peer,
+            ipfs,
+            limit: self.limit,
+            template: self.clone(),
+            folder,
+        })
     }
 }

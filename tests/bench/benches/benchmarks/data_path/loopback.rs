@@ -2,13 +2,14 @@
 
 use super::far::{download, run, seconds};
 use cluster_bench::{procfs::cpu_seconds, statistics::median_of, table::Record, timing::remove};
-use cluster_e2e::{fleet::upload, metrics::memory};
+use cluster_e2e::metrics::memory;
 use cluster_testkit::{
+    cluster::{Cluster, upload},
     content::random_bytes,
     files::fill,
     http::Connection,
     kubo::{Kubo, KuboBinary},
-    peer::{Holder::Node, TestPeer},
+    peer::{Holder::Node, Program, TestPeer},
 };
 use futures_util::future::join_all;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -26,9 +27,8 @@ const SETTINGS: [(&str, &str); 2] =
     [("CLUSTER_MONITORPINGINTERVAL", "15s"), ("CLUSTER_PEERWATCHINTERVAL", "5s")];
 
 fn cluster(programs: &Path, size: usize) -> Vec<TestPeer> {
-    let first = TestPeer::start_program(&programs.join("cluster-service"), "crdt", Node, &SETTINGS).unwrap();
-    let others = Vec::from_iter((1..size).map(|_| first.add_peer(Node, &SETTINGS).unwrap()));
-    [first].into_iter().chain(others).inspect(|peer| peer.until_offers(size).unwrap()).collect()
+    let program = Program::At(programs.join("cluster-service").leak());
+    Cluster::new(&[]).unwrap().program(program).with_peers(&vec![Node; size], &SETTINGS).unwrap().members
 }
 
 fn median(mut round: impl FnMut() -> f64) -> f64 {

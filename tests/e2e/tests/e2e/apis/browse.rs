@@ -62,7 +62,7 @@ async fn pages(client: &Client, search: &Search, scope: Scope, limit: usize) -> 
 
 #[tokio::test]
 async fn bulk_changes_pages_searches_and_totals() {
-    let cluster = Cluster::start(3, &[]).await.unwrap();
+    let cluster = Cluster::with_kubos(3, &[]).await.unwrap();
     let outcomes = all(cluster.members[0].client.change(&additions()).await.unwrap()).await;
     assert_eq!(outcomes.len() as u64, PINS);
     assert!(outcomes.iter().all(|outcome| outcome.code == 200 && outcome.etag.is_some()), "{outcomes:?}");
@@ -109,21 +109,21 @@ async fn bulk_changes_pages_searches_and_totals() {
         assert_eq!(totals.types, BTreeMap::from([("pin".to_owned(), PINS)]));
         assert_eq!(totals.statuses.values().sum::<u64>(), PINS, "{totals:?}");
     }
-    let listed = cluster.ctl(1, &["pin", "ls", "--name", "fifth"]).unwrap();
+    let listed = cluster.members[1].ctl(&["pin", "ls", "--name", "fifth"]).unwrap();
     assert_eq!(listed.lines().count() as u64, PINS / 5, "{listed}");
-    let totals = cluster.ctl(1, &["totals"]).unwrap();
+    let totals = cluster.members[1].ctl(&["totals"]).unwrap();
     assert!(totals.starts_with("pins: 250\ntypes:\n  > pin "), "{totals}");
     let refused =
-        cluster.ctl(1, &["status", "--name", "fifth", &cid(0).to_string()]).unwrap_err().to_string();
+        cluster.members[1].ctl(&["status", "--name", "fifth", &cid(0).to_string()]).unwrap_err().to_string();
     assert!(refused.contains("CIDs cannot be combined with --name"), "{refused}");
 }
 
 #[tokio::test]
 async fn a_search_of_statuses_says_of_each_pin_what_its_own_status_says() {
-    let mut cluster = Cluster::start(3, &[]).await.unwrap();
+    let mut cluster = Cluster::with_kubos(3, &[]).await.unwrap();
     cluster.until_all_can_allocate().await.unwrap();
     for copies in 1..=3 {
-        let cid = cluster.add(0, 1000 * copies as u64).unwrap();
+        let cid = cluster.members[0].add_random(1000 * copies as u64).unwrap();
         let options = PinOptions {
             name: format!("copies-{copies}"),
             replication_factor_min: copies,
@@ -176,7 +176,7 @@ async fn read(client: &Client, cursor: &str, limit: usize) -> Vec<Event> {
 
 #[tokio::test]
 async fn events_come_in_order_and_a_returning_reader_misses_none() {
-    let mut cluster = Cluster::start(2, &[]).await.unwrap();
+    let mut cluster = Cluster::with_kubos(2, &[]).await.unwrap();
     let removals: Vec<BulkChange> = (0..PINS / 2).map(removal).collect();
     all(cluster.members[0].client.change(&additions()).await.unwrap()).await;
     all(cluster.members[0].client.change(&removals).await.unwrap()).await;
@@ -233,7 +233,7 @@ async fn events_come_in_order_and_a_returning_reader_misses_none() {
     };
     assert_eq!((event.kind.as_str(), event.cid), ("pinned", Some(cid(PINS))));
 
-    let shown = cluster.ctl(1, &["watch", "--cursor", "oldest", "--no-follow"]).unwrap();
+    let shown = cluster.members[1].ctl(&["watch", "--cursor", "oldest", "--no-follow"]).unwrap();
     assert!(
         shown
             .lines()
@@ -252,8 +252,8 @@ async fn events_come_in_order_and_a_returning_reader_misses_none() {
 
 #[tokio::test]
 async fn status_watch_ends_when_the_pin_is_settled_on_all_peers() {
-    let cluster = Cluster::start(2, &[]).await.unwrap();
-    let cid = cluster.add(0, 2 << 20).unwrap();
+    let cluster = Cluster::with_kubos(2, &[]).await.unwrap();
+    let cid = cluster.members[0].add_random(2 << 20).unwrap();
     cluster.pin(0, &cid, &PinOptions::default()).await.unwrap();
     // Wait until both peers have the pin: `status --watch` exits immediately for an unknown CID.
     cluster
@@ -263,7 +263,7 @@ async fn status_watch_ends_when_the_pin_is_settled_on_all_peers() {
         })
         .await
         .unwrap();
-    let shown = cluster.ctl(1, &["status", "--watch", &cid.to_string()]).unwrap();
+    let shown = cluster.members[1].ctl(&["status", "--watch", &cid.to_string()]).unwrap();
     let last = shown.rsplit(&cid.to_string()).next().unwrap();
     assert_eq!(last.matches(": PINNED | ").count(), 2, "{shown}");
 }

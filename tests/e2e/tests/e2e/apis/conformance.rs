@@ -7,8 +7,6 @@ use case::{Player, Stage, cases};
 use cluster_testkit::{
     cids::made_up_cid,
     peer::{TestPeer, port_in},
-    programs::Programs,
-    service::Service,
 };
 use std::collections::BTreeMap;
 
@@ -193,11 +191,9 @@ fn requests_and_commands_of_ctl() {
 
 #[test]
 fn commands_on_the_state_of_a_stopped_peer() {
-    let folder = tempfile::tempdir().unwrap();
-    let program = Programs::build().unwrap().service;
-    let mut peer = Service::init(&program, &folder.path().join("peer"), "/ip4/127.0.0.1/tcp/1", &[]).unwrap();
+    let mut one = TestPeer::new("crdt", (), &[]).unwrap();
     let names = BTreeMap::from([("cid".to_owned(), made_up_cid(1).unwrap().to_string())]);
-    let peer = Some(Player { service: &mut peer, mock: None });
+    let peer = Some(Player { service: &mut one.peer, mock: None });
     let mut stage = Stage { names, peer, ..Stage::default() };
     cases("service.toml", &SERVICE).iter().for_each(|case| stage.run(case));
 }

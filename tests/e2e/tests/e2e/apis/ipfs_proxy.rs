@@ -283,7 +283,7 @@ async fn web_pages_are_refused_and_users_must_log_in() {
 #[tokio::test(flavor = "multi_thread")]
 async fn stored_blocks_are_allocated_to_this_peer_and_repo_stat_adds_up_all() {
     let once = [("CLUSTER_REPLICATIONFACTORMIN", "1"), ("CLUSTER_REPLICATIONFACTORMAX", "1")];
-    let cluster = Cluster::start(2, &once).await.unwrap();
+    let cluster = Cluster::with_kubos(2, &once).await.unwrap();
     cluster.until_all_can_allocate().await.unwrap();
     let form = [("Content-Type", "multipart/form-data; boundary=b".to_owned())];
     for member in &cluster.members {

@@ -3,8 +3,7 @@
 use cluster_client::{Scope, TrackerStatus, api_types::PinOptions};
 use cluster_e2e::metrics::scrape;
 use cluster_testkit::{
-    mock_kubo::MockKubo,
-    peer::{PeerTemplate, TestPeer},
+    peer::{Mock, TestPeer},
     ports::{free_ports, loopback},
     waiting::holds_within,
 };
@@ -91,8 +90,8 @@ async fn raft_has_metrics_of_its_own() {
     let [address] = free_ports::<1>().unwrap().map(loopback);
     let environment =
         [("CLUSTER_METRICS_ENABLESTATS", "true"), ("CLUSTER_METRICS_PROMETHEUSENDPOINT", address.as_str())];
-    let made = PeerTemplate::new("raft", &environment).unwrap().make(MockKubo::start().await.unwrap(), &[]);
-    let TestPeer { peer, client, .. } = &made.unwrap().started().unwrap();
+    let TestPeer { peer, client, .. } =
+        &TestPeer::new("raft", Mock, &environment).unwrap().started().unwrap();
     let is_ready = async || client.raft_health().await.is_ok_and(|health| health.ready);
     assert!(holds_within(Duration::from_secs(30), is_ready).await, "{}", peer.log_text());
     let (health, numbers) = (client.raft_health().await.unwrap(), scrape(port_of(&address)));

@@ -3,7 +3,11 @@
 use anyhow::Result;
 use cluster_client::{CertificateCheck, Client, Host, TlsProblem};
 use cluster_testkit::{
-    mock_kubo::MockKubo, peer::LIMIT, ports::free_ports, programs::Programs, service::Service,
+    mock_kubo::MockKubo,
+    peer::{LIMIT, Mock, TestPeer},
+    ports::free_ports,
+    programs::Programs,
+    service::Service,
 };
 use rcgen::{CertificateParams, KeyPair};
 use std::{
@@ -18,63 +22,41 @@ use std::{
 const FILES: [(&str, &str); 2] =
     [("CLUSTER_RESTAPI_SSLCERTFILE", "cert.pem"), ("CLUSTER_RESTAPI_SSLKEYFILE", "key.pem")];
 
-/// A peer with a mock IPFS daemon.
-struct Bench {
-    peer: Service,
-    _ipfs: MockKubo,
-    folder: tempfile::TempDir,
+type Peer = TestPeer<MockKubo>;
+
+fn make(environment: &[(&str, &str)]) -> Peer {
+    let one = TestPeer::new("crdt", Mock, environment).unwrap();
+    // Write an unrelated certificate, to serve as the trust root of a client that must reject the peer's certificate.
+    fs::write(one.path("others.pem"), certificate(4000).1).unwrap();
+    one
 }
 
-impl Bench {
-    async fn new(environment: &[(&str, &str)]) -> Self {
-        let ipfs = MockKubo::start().await.unwrap();
-        let folder = tempfile::tempdir().unwrap();
-        let program = Programs::build().unwrap().service;
-        let peer = Service::init(&program, &folder.path().join("peer"), &ipfs.api(), environment).unwrap();
-        // Write an unrelated certificate, to serve as the trust root of a client that must reject the peer's
-        // certificate.
-        fs::write(folder.path().join("others.pem"), certificate(4000).1).unwrap();
-        Self { peer, _ipfs: ipfs, folder }
-    }
+/// Writes a new key and a certificate for this machine that expires at the start of the year `until`.
+fn write_certificate(one: &Peer, until: i32) {
+    let (key, certificate) = certificate(until);
+    fs::write(one.peer.base().join("key.pem"), key).unwrap();
+    fs::write(one.peer.base().join("cert.pem"), certificate).unwrap();
+}
 
-    async fn started(environment: &[(&str, &str)]) -> Self {
-        let mut bench = Self::new(environment).await;
-        bench.peer.start().unwrap();
-        bench
-    }
+/// Runs `cluster-ctl` against the peer. `trusts` says whether it trusts the peer's certificate.
+fn ctl(one: &Peer, trusts: bool, arguments: &[&str]) -> Output {
+    let mut command = Command::new(Programs::build().unwrap().ctl);
+    let trusted = if trusts { one.peer.base().join("cert.pem") } else { one.path("others.pem") };
+    command.env("SSL_CERT_FILE", trusted).env_remove("SSL_CERT_DIR").env_remove("CLUSTER_CREDENTIALS");
+    command.args(["--host", one.peer.rest()]).args(arguments).output().unwrap()
+}
 
-    /// Returns a path in the peer's base folder.
-    fn path(&self, name: &str) -> PathBuf {
-        self.peer.base().join(name)
-    }
+/// Sends bytes, and returns everything that the peer sends until it closes the connection.
+fn exchange(one: &Peer, bytes: &[u8]) -> String {
+    let mut stream = connect(one);
+    stream.write_all(bytes).unwrap();
+    read_all(&mut stream)
+}
 
-    /// Writes a new key and a certificate for this machine that expires at the start of the year `until`.
-    fn write_certificate(&self, until: i32) {
-        let (key, certificate) = certificate(until);
-        fs::write(self.path("key.pem"), key).unwrap();
-        fs::write(self.path("cert.pem"), certificate).unwrap();
-    }
-
-    /// Runs `cluster-ctl` against the peer. `trusts` says whether it trusts the peer's certificate.
-    fn ctl(&self, trusts: bool, arguments: &[&str]) -> Output {
-        let mut command = Command::new(Programs::build().unwrap().ctl);
-        let trusted = if trusts { self.path("cert.pem") } else { self.folder.path().join("others.pem") };
-        command.env("SSL_CERT_FILE", trusted).env_remove("SSL_CERT_DIR").env_remove("CLUSTER_CREDENTIALS");
-        command.args(["--host", self.peer.rest()]).args(arguments).output().unwrap()
-    }
-
-    /// Sends bytes, and returns everything that the peer sends until it closes the connection.
-    fn exchange(&self, bytes: &[u8]) -> String {
-        let mut stream = self.connect();
-        stream.write_all(bytes).unwrap();
-        read_all(&mut stream)
-    }
-
-    fn connect(&self) -> TcpStream {
-        let stream = TcpStream::connect(self.peer.socket().unwrap()).unwrap();
-        stream.set_read_timeout(Some(LIMIT)).unwrap();
-        stream
-    }
+fn connect(one: &Peer) -> TcpStream {
+    let stream = TcpStream::connect(one.peer.socket().unwrap()).unwrap();
+    stream.set_read_timeout(Some(LIMIT)).unwrap();
+    stream
 }
 
 /// Generates a key and a certificate for this machine that expires at the start of the year `until`.
@@ -123,71 +105,71 @@ fn expect(output: &Output, code: i32, words: &[&str]) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_api_over_https_is_reached_by_client_and_ctl() {
-    let mut bench = Bench::new(&FILES).await;
-    bench.write_certificate(4000);
-    bench.peer.start().unwrap();
-    let id = bench.peer.id().to_owned();
-    let unchecked = client(&bench.peer, CertificateCheck::Off).await.unwrap();
+    let mut one = make(&FILES);
+    write_certificate(&one, 4000);
+    one.peer.start().unwrap();
+    let id = one.peer.id().to_owned();
+    let unchecked = client(&one.peer, CertificateCheck::Off).await.unwrap();
     assert_eq!(unchecked.id().await.unwrap().id.to_string(), id);
     let mut peers = unchecked.peers().await.unwrap();
     assert_eq!(peers.next().await.unwrap().unwrap().id.to_string(), id);
-    let checked = client(&bench.peer, CertificateCheck::Full).await.unwrap();
+    let checked = client(&one.peer, CertificateCheck::Full).await.unwrap();
     let error = checked.id().await.unwrap_err();
     assert_eq!((error.code(), error.tls_problem()), (0, Some(TlsProblem::Untrusted)), "{error}");
 
-    expect(&bench.ctl(true, &["--https", "id"]), 0, &[&id]);
-    expect(&bench.ctl(false, &["--https", "--no-check-certificate", "id"]), 0, &[&id]);
-    let refused = bench.ctl(false, &["--https", "id"]);
+    expect(&ctl(&one, true, &["--https", "id"]), 0, &[&id]);
+    expect(&ctl(&one, false, &["--https", "--no-check-certificate", "id"]), 0, &[&id]);
+    let refused = ctl(&one, false, &["--https", "id"]);
     expect(&refused, 1, &["Code: 0", "does not trust the issuer", "SSL_CERT_FILE", "--no-check-certificate"]);
-    expect(&bench.ctl(true, &["id"]), 2, &["Code: 400", "this port speaks HTTPS", "cluster-ctl --https"]);
-    let answer = bench.exchange(&get("/id", ""));
+    expect(&ctl(&one, true, &["id"]), 2, &["Code: 400", "this port speaks HTTPS", "cluster-ctl --https"]);
+    let answer = exchange(&one, &get("/id", ""));
     assert!(answer.starts_with("HTTP/1.1 400 ") && answer.contains("\"code\":400"), "{answer}");
 
     // The peer serves its certificate even when it has expired, because some clients skip verification. The peer logs a
     // warning, and `cluster-ctl` explains how to fix the problem.
-    bench.write_certificate(2020);
+    write_certificate(&one, 2020);
     let started = Instant::now();
     let expired = loop {
         let error = checked.id().await.err().and_then(|error| error.tls_problem());
         if error == Some(TlsProblem::Expired) {
-            break bench.ctl(true, &["--https", "id"]);
+            break ctl(&one, true, &["--https", "id"]);
         }
-        assert!(started.elapsed() < LIMIT, "{error:?}\n{}", bench.peer.log_text());
+        assert!(started.elapsed() < LIMIT, "{error:?}\n{}", one.peer.log_text());
         tokio::time::sleep(Duration::from_millis(50)).await;
     };
     expect(&expired, 1, &["Code: 0", "has expired: renew it on the host", "--no-check-certificate"]);
-    let log = bench.peer.log_with("REST API (HTTPS): ");
+    let log = one.peer.log_with("REST API (HTTPS): ");
     assert!(log.contains("REST API (HTTPS): ") && log.contains("clients refuse it: renew it"), "{log}");
-    bench.peer.stop().unwrap();
+    one.peer.stop().unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn ctl_says_if_a_port_does_not_speak_https() {
-    let bench = Bench::started(&[]).await;
-    expect(&bench.ctl(false, &["--https", "id"]), 1, &["does not speak HTTPS", "leave out --https"]);
-    let with_password = bench.ctl(false, &["--https", "--basic-auth", "ann:secret", "id"]);
+    let one = make(&[]).started().unwrap();
+    expect(&ctl(&one, false, &["--https", "id"]), 1, &["does not speak HTTPS", "leave out --https"]);
+    let with_password = ctl(&one, false, &["--https", "--basic-auth", "ann:secret", "id"]);
     expect(&with_password, 1, &["does not speak HTTPS", "--force-http"]);
     // The password does not leave this machine.
-    expect(&bench.ctl(false, &["--basic-auth", "ann:secret", "version"]), 0, &["1.1.6"]);
-    expect(&bench.ctl(false, &["--basic-auth", "ann:secret", "--force-http", "version"]), 0, &["1.1.6"]);
+    expect(&ctl(&one, false, &["--basic-auth", "ann:secret", "version"]), 0, &["1.1.6"]);
+    expect(&ctl(&one, false, &["--basic-auth", "ann:secret", "--force-http", "version"]), 0, &["1.1.6"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_peer_refuses_to_start_without_its_certificate_or_log_file() {
-    let mut bench = Bench::new(&FILES).await;
-    let error = bench.peer.start().unwrap_err().to_string();
+    let mut one = make(&FILES);
+    let error = one.peer.start().unwrap_err().to_string();
     assert!(
         error.contains("api.restapi: ssl_cert_file: cannot read ") && error.contains("cert.pem"),
         "{error}"
     );
-    bench.peer.set_variable("CLUSTER_RESTAPI_SSLKEYFILE", "");
-    let error = bench.peer.start().unwrap_err().to_string();
+    one.peer.set_variable("CLUSTER_RESTAPI_SSLKEYFILE", "");
+    let error = one.peer.start().unwrap_err().to_string();
     assert!(error.contains("a certificate without ssl_key_file"), "{error}");
     for (name, _) in FILES {
-        bench.peer.set_variable(name, "");
+        one.peer.set_variable(name, "");
     }
-    bench.peer.set_variable("CLUSTER_RESTAPI_HTTPLOGFILE", "nowhere/rest.log");
-    let error = bench.peer.start().unwrap_err().to_string();
+    one.peer.set_variable("CLUSTER_RESTAPI_HTTPLOGFILE", "nowhere/rest.log");
+    let error = one.peer.start().unwrap_err().to_string();
     assert!(error.contains("api.restapi.http_log_file: cannot open "), "{error}");
     assert!(error.contains("nowhere/rest.log") && error.contains("No such file"), "{error}");
 }
@@ -195,31 +177,31 @@ async fn a_peer_refuses_to_start_without_its_certificate_or_log_file() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_token_replaces_the_password_and_neither_is_logged() {
     let users = ("CLUSTER_RESTAPI_BASICAUTHCREDENTIALS", "ann:correct-horse");
-    let bench = Bench::started(&[users, ("CLUSTER_RESTAPI_HTTPLOGFILE", "rest.log")]).await;
+    let one = make(&[users, ("CLUSTER_RESTAPI_HTTPLOGFILE", "rest.log")]).started().unwrap();
     let basic = format!("Authorization: Basic {}\r\n", data_encoding::BASE64.encode(b"ann:correct-horse"));
     let post = |header: &str| {
         let head = "POST /token HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\nConnection: close\r\n";
-        bench.exchange(format!("{head}{header}\r\n").as_bytes())
+        exchange(&one, format!("{head}{header}\r\n").as_bytes())
     };
     let answer = post(&basic);
     assert!(answer.starts_with("HTTP/1.1 200 "), "{answer}");
     let body: serde_json::Value = serde_json::from_str(answer.split("\r\n\r\n").nth(1).unwrap()).unwrap();
     let token = body["token"].as_str().unwrap();
     let bearer = format!("Authorization: Bearer {token}\r\n");
-    assert!(bench.exchange(&get("/version", &bearer)).starts_with("HTTP/1.1 200 "));
+    assert!(exchange(&one, &get("/version", &bearer)).starts_with("HTTP/1.1 200 "));
     assert!(post(&bearer).contains(token));
     for wrong in [format!("Authorization: Bearer {token}x\r\n"), String::new()] {
         let answer = post(&wrong);
         assert!(answer.starts_with("HTTP/1.1 401 ") && answer.contains("unauthorized"), "{answer}");
     }
-    let log = fs::read_to_string(bench.path("rest.log")).unwrap_or_default() + &bench.peer.log_text();
+    let log = fs::read_to_string(one.peer.base().join("rest.log")).unwrap_or_default() + &one.peer.log_text();
     assert!(!log.contains("correct-horse") && !log.contains(token), "{log}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_access_log_is_written_to_its_file_also_after_a_rename() {
-    let mut bench = Bench::started(&[("CLUSTER_RESTAPI_HTTPLOGFILE", "rest.log")]).await;
-    let (file, moved) = (bench.path("rest.log"), bench.path("rest.log.1"));
+    let mut one = make(&[("CLUSTER_RESTAPI_HTTPLOGFILE", "rest.log")]).started().unwrap();
+    let (file, moved) = (one.peer.base().join("rest.log"), one.peer.base().join("rest.log.1"));
     let until = |file: &PathBuf, line: &str| {
         let started = Instant::now();
         while !fs::read_to_string(file).unwrap_or_default().contains(line) {
@@ -227,50 +209,51 @@ async fn the_access_log_is_written_to_its_file_also_after_a_rename() {
             std::thread::sleep(Duration::from_millis(5));
         }
     };
-    bench.exchange(&get("/version?n=1", ""));
+    exchange(&one, &get("/version?n=1", ""));
     until(&file, "\"GET /version?n=1 HTTP/1.1\" 200 ");
     fs::rename(&file, &moved).unwrap();
-    bench.exchange(&get("/version?n=2", ""));
+    exchange(&one, &get("/version?n=2", ""));
     until(&file, "\"GET /version?n=2 HTTP/1.1\" 200 ");
     assert!(!fs::read_to_string(&moved).unwrap().contains("n=2"));
-    bench.exchange(&get("/version?n=3", ""));
-    bench.peer.stop().unwrap();
+    exchange(&one, &get("/version?n=3", ""));
+    one.peer.stop().unwrap();
     let text = fs::read_to_string(&file).unwrap();
     assert!(text.contains("n=3") && text.starts_with("127.0.0.1 - - ["), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn limits_and_time_outs_are_those_of_the_configuration() {
-    let bench = Bench::started(&[
+    let one = make(&[
         ("CLUSTER_RESTAPI_READTIMEOUT", "1s"),
         ("CLUSTER_RESTAPI_READHEADERTIMEOUT", "0s"),
         ("CLUSTER_RESTAPI_IDLETIMEOUT", "700ms"),
         ("CLUSTER_RESTAPI_MAXHEADERBYTES", "20000"),
     ])
-    .await;
+    .started()
+    .unwrap();
     // Without `read_header_timeout`, the timeout for the whole request also applies to the headers.
     for start in ["", "GET /vers", "GET /version HTTP/1.1\r\nHost: x\r\n"] {
-        assert_eq!(bench.exchange(start.as_bytes()), "", "{start:?}");
+        assert_eq!(exchange(&one, start.as_bytes()), "", "{start:?}");
     }
-    let body = bench.exchange(b"POST /peers HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\n{");
+    let body = exchange(&one, b"POST /peers HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\n{");
     assert!(body.starts_with("HTTP/1.1 408 ") && body.contains("did not arrive in time"), "{body}");
-    let idle = bench.exchange(b"GET /version HTTP/1.1\r\nHost: x\r\n\r\n");
+    let idle = exchange(&one, b"GET /version HTTP/1.1\r\nHost: x\r\n\r\n");
     assert!(idle.starts_with("HTTP/1.1 200 "), "{idle}");
-    let large = |size: usize| bench.exchange(&get("/version", &format!("X: {}\r\n", "x".repeat(size))));
+    let large = |size: usize| exchange(&one, &get("/version", &format!("X: {}\r\n", "x".repeat(size))));
     assert!(large(19_000).starts_with("HTTP/1.1 200 "));
     assert!(large(40_000).starts_with("HTTP/1.1 431 "));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn streams_have_the_headers_and_trailers_that_clients_expect() {
-    let bench = Bench::started(&[]).await;
-    let empty = bench.exchange(&get("/allocations", ""));
+    let one = make(&[]).started().unwrap();
+    let empty = exchange(&one, &get("/allocations", ""));
     assert!(empty.starts_with("HTTP/1.1 204 ") && empty.ends_with("\r\n\r\n"), "{empty}");
     let cid = cluster_testkit::cids::made_up_cid(1).unwrap();
     let pin = format!("POST /pins/{cid} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
-    assert!(bench.exchange(pin.as_bytes()).starts_with("HTTP/1.1 200 "));
+    assert!(exchange(&one, pin.as_bytes()).starts_with("HTTP/1.1 200 "));
     for te in ["", "TE: trailers\r\n"] {
-        let text = bench.exchange(&get("/allocations?stream-channels=true", te));
+        let text = exchange(&one, &get("/allocations?stream-channels=true", te));
         let lower = text.to_ascii_lowercase();
         assert!(text.starts_with("HTTP/1.1 200 "), "{text}");
         for line in ["transfer-encoding: chunked\r\n", "trailer: x-stream-error\r\n"] {
@@ -279,7 +262,7 @@ async fn streams_have_the_headers_and_trailers_that_clients_expect() {
         assert!(lower.ends_with("\r\n0\r\nx-stream-error: \r\n\r\n"), "{te:?}: {text:?}");
         assert_eq!(lower.matches("content-type: application/json\r\n").count(), 1, "{text}");
     }
-    let old = bench.exchange(b"GET /allocations HTTP/1.0\r\n\r\n");
+    let old = exchange(&one, b"GET /allocations HTTP/1.0\r\n\r\n");
     let (head, body) = old.split_once("\r\n\r\n").unwrap();
     assert!(head.starts_with("HTTP/1.0 200 ") && !head.to_ascii_lowercase().contains("chunked"), "{head}");
     let one: serde_json::Value = serde_json::from_str(body).unwrap();
@@ -289,14 +272,14 @@ async fn streams_have_the_headers_and_trailers_that_clients_expect() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs ipv6"]
 async fn one_port_accepts_ipv4_and_ipv6() {
-    let mut bench = Bench::new(&[]).await;
-    let rest: u16 = bench.peer.socket().unwrap().rsplit(':').next().unwrap().parse().unwrap();
+    let mut one = make(&[]);
+    let rest: u16 = one.peer.socket().unwrap().rsplit(':').next().unwrap().parse().unwrap();
     let [swarm] = free_ports().unwrap();
     let both = |port: u16| format!("/ip6/::/tcp/{port},/ip4/127.0.0.1/tcp/{port}");
-    bench.peer.set_variable("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS", &both(rest));
-    bench.peer.set_variable("CLUSTER_LISTENMULTIADDRESS", &both(swarm));
-    bench.peer.set_arguments(&["--allow-open-api"]);
-    bench.peer.start().unwrap();
+    one.peer.set_variable("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS", &both(rest));
+    one.peer.set_variable("CLUSTER_LISTENMULTIADDRESS", &both(swarm));
+    one.peer.set_arguments(&["--allow-open-api"]);
+    one.peer.start().unwrap();
     for port in [rest, swarm] {
         for host in ["127.0.0.1", "::1"] {
             TcpStream::connect((host, port)).unwrap_or_else(|error| panic!("{host} {port}: {error}"));

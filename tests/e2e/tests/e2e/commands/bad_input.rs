@@ -5,9 +5,7 @@ use cluster_client::{Cid, TrackerStatus, api_types::PinOptions};
 use cluster_testkit::{
     cids::made_up_cid,
     mock_kubo::MockKubo,
-    peer::{LIMIT, TestPeer},
-    programs::Programs,
-    service::Service,
+    peer::{LIMIT, Mock, TestPeer},
     waiting::holds_within,
 };
 use std::{fs, process::Output};
@@ -139,9 +137,7 @@ async fn a_second_process_with_the_same_folder_or_port_is_refused() {
         assert!(second.contains("someone else has the lock") && second.contains(&lock), "{second}");
     }
 
-    let programs = Programs::build().unwrap();
-    let ipfs = MockKubo::start().await.unwrap();
-    let mut other = Service::init(&programs.service, &one.path("other"), &ipfs.api(), &[]).unwrap();
+    let TestPeer { peer: other, ipfs, .. } = &mut TestPeer::new("crdt", Mock, &[]).unwrap();
     other.set_variable("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS", one.peer.rest());
     let taken = last_line(&other.command(&["daemon"]).unwrap());
     assert!(taken.contains("taken by another process") && taken.contains(one.peer.rest()), "{taken}");

@@ -8,7 +8,7 @@ use cluster_testkit::{
     follower::{Follower, NAME, Running, published, published_by_go},
     kubo::{Kubo, KuboBinary},
     mock_kubo::MockKubo,
-    peer::{LIMIT, TestPeer},
+    peer::{Holder, LIMIT, Mock, TestPeer},
     waiting::holds_within,
 };
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -27,9 +27,10 @@ struct Publisher {
 impl Publisher {
     async fn start(count: usize) -> Self {
         let secret = random_secret().unwrap();
-        let mut one = TestPeer::with_kubo(&[("CLUSTER_SECRET", &secret)]).unwrap();
+        let mut one =
+            TestPeer::new("crdt", Holder::Kubo.start_kubo(None).unwrap(), &[("CLUSTER_SECRET", &secret)])
+                .unwrap();
         // The publisher must trust only itself, because followers accept every change that it merges.
-        one.peer.stop().unwrap();
         let id = one.peer.id().to_owned();
         one.peer.set_variable("CLUSTER_CRDT_TRUSTEDPEERS", &id);
         one.start_again().unwrap();
@@ -52,7 +53,7 @@ impl Publisher {
         let pins = stream::iter(&self.pins).map(|cid| async move {
             self.one.pin(cid, &PinOptions { name: format!("name of {cid}"), ..PinOptions::default() }).await
         });
-        pins.buffer_unordered(AT_ONCE).try_collect::<Vec<()>>().await.unwrap();
+        pins.buffer_unordered(AT_ONCE).try_collect::<Vec<_>>().await.unwrap();
     }
 
     /// Publishes a text under the IPNS name of the Kubo, and returns the name.
@@ -79,13 +80,8 @@ fn sorted(list: &str) -> String {
 
 /// Starts a peer that has the cluster's secret and trusts the publisher, but is trusted by nobody.
 async fn untrusted(publisher: &Publisher) -> TestPeer<MockKubo> {
-    let mut one = TestPeer::with_mock(&[
-        ("CLUSTER_SECRET", &publisher.secret),
-        ("CLUSTER_CRDT_TRUSTEDPEERS", publisher.one.peer.id()),
-    ])
-    .await
-    .unwrap();
-    one.peer.stop().unwrap();
+    let trust = ("CLUSTER_CRDT_TRUSTEDPEERS", publisher.one.peer.id());
+    let mut one = TestPeer::new("crdt", Mock, &[("CLUSTER_SECRET", &publisher.secret), trust]).unwrap();
     one.peer.join(&[publisher.one.peer.swarm_address()]);
     one.start_again().unwrap();
     let has_all = async || pinset(&one.client).await.unwrap().len() == publisher.pins.len();

@@ -12,21 +12,24 @@ use cluster_testkit::{
     cluster::{Cluster, pinset},
     file_server::FileServer,
     follower::{Follower, NAME, published_by},
+    kubo::Kubo,
     mock_kubo::{Endpoint, PinnedAs},
+    peer::TestPeer,
     waiting::eventually,
 };
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_peer_from_before_the_pruning_brings_back_nothing_and_loses_nothing() {
-    let mut cluster = Cluster::start(3, &[]).await.unwrap();
-    let [kept, removed, own] = [0, 0, 2].map(|member| cluster.add(member, 1 << 20).unwrap());
+    let mut cluster = Cluster::with_kubos(3, &[]).await.unwrap();
+    let [kept, removed, own] =
+        [0, 0, 2].map(|member: usize| cluster.members[member].add_random(1 << 20).unwrap());
     for cid in [&kept, &removed] {
         cluster.pin(0, cid, &PinOptions::default()).await.unwrap();
     }
-    let holds = async |cluster: &Cluster, cids: [_; 2]| {
+    let holds = async |cluster: &Cluster<Kubo>, cids: [_; 2]| {
         let mut wanted = cids.map(|cid: cluster_client::Cid| cid.to_string());
         wanted.sort();
-        let look = async |member: &cluster_testkit::peer::TestPeer<cluster_testkit::kubo::Kubo>| {
+        let look = async |member: &TestPeer<Kubo>| {
             let (pins, mut held) =
                 (Vec::from_iter(pinset(&member.client).await?.into_keys()), member.ipfs.pins("recursive")?);
             held.retain(|cid| [kept, removed, own].iter().any(|ours| ours.to_string() == *cid));
@@ -38,37 +41,40 @@ async fn a_peer_from_before_the_pruning_brings_back_nothing_and_loses_nothing() 
     holds(&cluster, [kept, removed]).await;
 
     // The third peer is backed up with a pin that nobody else has heard of.
-    let backup = cluster.path("backup").display().to_string();
+    let backup = cluster.members[0].path("backup").display().to_string();
     (0..2).for_each(|member| cluster.members[member].peer.stop().unwrap());
     cluster.pin(2, &own, &PinOptions::default()).await.unwrap();
     cluster.members[2].peer.stop().unwrap();
     cluster.members[2].peer.run(&["state", "backup", &backup]).unwrap();
     for member in 0..2 {
-        cluster.start_again(member).unwrap();
+        cluster.members[member].start_again().unwrap();
     }
-    cluster.unpin(1, &removed).await.unwrap();
+    cluster.members[1].unpin(&removed).await.unwrap();
     until_same(&[&cluster.members[0].client, &cluster.members[1].client]).await;
 
     let away = cluster.members[2].peer.id().to_owned();
-    let shown = cluster.ctl(0, &["history"]).unwrap();
+    let shown = cluster.members[0].ctl(&["history"]).unwrap();
     assert!(shown.contains("1 tombstone\nlast pruned: never\n") && shown.contains(&away), "{shown}");
-    let refusal = cluster.ctl(0, &["history", "prune"]).unwrap_err().to_string();
+    let refusal = cluster.members[0].ctl(&["history", "prune"]).unwrap_err().to_string();
     assert!(refusal.contains(&format!("{away} is trusted and does not answer")), "{refusal}");
     assert!(
-        cluster.ctl(0, &["history", "prune", "--force", "--dry-run"]).unwrap().starts_with("would prune")
+        cluster.members[0]
+            .ctl(&["history", "prune", "--force", "--dry-run"])
+            .unwrap()
+            .starts_with("would prune")
     );
-    assert_eq!(cluster.ctl(0, &["history"]).unwrap(), shown);
-    let pruned = cluster.ctl(0, &["history", "prune", "--force", "--wait"]).unwrap();
+    assert_eq!(cluster.members[0].ctl(&["history"]).unwrap(), shown);
+    let pruned = cluster.members[0].ctl(&["history", "prune", "--force", "--wait"]).unwrap();
     assert!(pruned.contains("1 block (") && pruned.contains(" 0 tombstones"), "{pruned}");
     assert_eq!(cluster.members[1].client.history().await.unwrap().tombstones, 0);
 
     for is_restored in [false, true] {
         if is_restored {
-            cluster.ctl(1, &["history", "prune", "--wait"]).unwrap();
+            cluster.members[1].ctl(&["history", "prune", "--wait"]).unwrap();
             cluster.members[2].peer.stop().unwrap();
             cluster.members[2].peer.run(&["state", "restore", "--force", &backup]).unwrap();
         }
-        cluster.start_again(2).unwrap();
+        cluster.members[2].start_again().unwrap();
         until_same(&Vec::from_iter(cluster.members.iter().map(|member| &member.client))).await;
         holds(&cluster, [kept, own]).await;
     }
@@ -83,9 +89,9 @@ async fn a_peer_from_before_the_pruning_brings_back_nothing_and_loses_nothing() 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_newcomer_takes_the_state_and_later_the_blocks_until_they_are_pruned() {
     let peers = with_mocks();
-    let mut first = imported(&peers, "first", 6000, 0).await;
+    let mut first = imported(&peers, "first", 6000, 0);
     change(&first.client, BulkAction::Unpin, 0..500).await;
-    let second = joined(&peers, "second", &first).await;
+    let second = joined(&peers, "second", &first);
     until_same(&[&first.client, &second.client]).await;
     eventually("it has reconciled", || {
         second.peer.log_text().contains("the pinset has all that the other peer had")
@@ -107,8 +113,8 @@ async fn a_newcomer_takes_the_state_and_later_the_blocks_until_they_are_pruned()
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_half_done_reconciliation_unpins_nothing() {
     let peers = with_mocks();
-    let (mut first, removed) = (imported(&peers, "first", 0, 0).await, made_up_cid(u64::MAX).unwrap());
-    let mut second = joined(&peers, "second", &first).await;
+    let (mut first, removed) = (imported(&peers, "first", 0, 0), made_up_cid(u64::MAX).unwrap());
+    let mut second = joined(&peers, "second", &first);
     first.client.pin(&ipfs_path(&removed).unwrap(), &PinOptions::default()).await.unwrap();
     eventually("it is pinned", || second.ipfs.pinned(&removed) == Some(PinnedAs::Recursive)).await;
     second.peer.stop().unwrap();

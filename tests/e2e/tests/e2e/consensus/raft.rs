@@ -1,32 +1,32 @@
 //! Tests Raft clusters of real processes. Acknowledged changes survive any kill, strong reads are up to date, members
 //! can be added and removed, and a single peer can continue after the others are lost.
 
-use super::raft_peers::{Raft, code};
 use cluster_client::{
-    PeerId,
+    ClientError, PeerId,
     api_types::{PeerText, PinOptions},
 };
 use cluster_testkit::{
     cids::{ipfs_path, made_up_cid},
-    cluster::pinset,
-    peer::TestPeer,
+    cluster::{Cluster, pinset},
+    mock_kubo::MockKubo,
+    peer::{Mock, TestPeer},
 };
 
 #[tokio::test]
 async fn acknowledged_pins_survive_the_kill_of_any_peer() {
-    everyone_is_killed(Raft::start(3).await).await;
+    everyone_is_killed(Cluster::with_raft(3).await).await;
 }
 
 #[tokio::test]
 async fn acknowledged_pins_survive_the_kill_of_any_peer_on_sled() {
-    everyone_is_killed(Raft::start_on(3, "sled").await).await;
+    everyone_is_killed(Cluster::with_raft_on(3, "sled").await).await;
 }
 
-async fn everyone_is_killed(mut cluster: Raft) {
+async fn everyone_is_killed(mut cluster: Cluster<MockKubo>) {
     let mut acked = 0u64;
     for round in 0..3 {
         for number in 0..3 {
-            cluster.pin(number, acked).await.unwrap();
+            cluster.pin_number(number, acked).await.unwrap();
             acked += 1;
         }
         let lost = if round == 1 { (cluster.leader(0).await + 1) % 3 } else { cluster.leader(0).await };
@@ -38,7 +38,7 @@ async fn everyone_is_killed(mut cluster: Raft) {
         cluster.members[lost].peer.start().unwrap();
         cluster.until_ready(3).await;
     }
-    cluster.until_equal(acked as usize).await;
+    cluster.until_pins(acked as usize).await;
     let all = cluster.pinset(0).await;
     for number in 1..3 {
         assert_eq!(cluster.pinset(number).await, all);
@@ -59,13 +59,13 @@ async fn everyone_is_killed(mut cluster: Raft) {
 
 #[tokio::test]
 async fn without_a_majority_there_are_no_changes_and_no_strong_reads() {
-    let mut cluster = Raft::start(3).await;
-    cluster.pin(0, 1).await.unwrap();
-    cluster.until_equal(1).await;
+    let mut cluster = Cluster::with_raft(3).await;
+    cluster.pin_number(0, 1).await.unwrap();
+    cluster.until_pins(1).await;
     for number in [1, 2] {
         cluster.members[number].peer.kill().unwrap();
     }
-    let refused = cluster.pin(0, 2).await;
+    let refused = cluster.pin_number(0, 2).await;
     assert!(matches!(code(refused), 429 | 500 | 503 | 504));
     let strong = pinset(&cluster.strong(0).await).await;
     assert!(strong.is_err(), "a strong read without a majority: {strong:?}");
@@ -80,7 +80,7 @@ async fn without_a_majority_there_are_no_changes_and_no_strong_reads() {
     cluster.members[1].peer.start().unwrap();
     cluster.until("two of three are ready", async |number| cluster.health(number).await.ready).await;
     // The request for pin 2 had an unknown outcome, so either both peers have the pin or neither does.
-    cluster.pin(1, 3).await.unwrap();
+    cluster.pin_number(1, 3).await.unwrap();
     let here = pinset(&cluster.strong(0).await).await.unwrap();
     assert_eq!(here, pinset(&cluster.strong(1).await).await.unwrap());
     assert!((2..=3).contains(&here.len()), "{here:?}");
@@ -88,9 +88,9 @@ async fn without_a_majority_there_are_no_changes_and_no_strong_reads() {
 
 #[tokio::test]
 async fn members_can_be_demoted_removed_and_added_again() {
-    let mut cluster = Raft::start(3).await;
+    let mut cluster = Cluster::with_raft(3).await;
     for number in 0..20 {
-        cluster.pin(number as usize % 3, number).await.unwrap();
+        cluster.pin_number(number as usize % 3, number).await.unwrap();
     }
     // Demote a member to non-voter, then promote it again.
     let client = cluster.client(0);
@@ -111,7 +111,7 @@ async fn members_can_be_demoted_removed_and_added_again() {
     // The removed peer can rejoin.
     cluster.members[2].peer.start().unwrap();
     cluster.until_ready(3).await;
-    cluster.until_equal(20).await;
+    cluster.until_pins(20).await;
     // With `--leave`, a member leaves the cluster when it stops.
     cluster.members[1].peer.stop().unwrap();
     cluster.members[1].peer.set_arguments(&["--leave"]);
@@ -125,13 +125,13 @@ async fn members_can_be_demoted_removed_and_added_again() {
     let last = cluster.members[0].peer.id().parse().unwrap();
     let refused = client.remove_peer(&last, false).await;
     assert!(code(refused) >= 400);
-    cluster.pin(0, 100).await.unwrap();
+    cluster.pin_number(0, 100).await.unwrap();
     assert_eq!(cluster.pinset(0).await.len(), 21);
 }
 
 #[tokio::test]
 async fn a_refused_removal_moves_no_pins() {
-    let cluster = Raft::start(2).await;
+    let cluster = Cluster::with_raft(2).await;
     let id = |number: usize| cluster.members[number].peer.id().parse::<PeerId>().unwrap();
     let client = cluster.client(0);
     client.set_voter(&id(1), false).await.unwrap();
@@ -156,11 +156,11 @@ async fn a_refused_removal_moves_no_pins() {
 
 #[tokio::test]
 async fn a_single_peer_can_continue_after_the_majority_is_lost() {
-    let mut cluster = Raft::start(3).await;
+    let mut cluster = Cluster::with_raft(3).await;
     for number in 0..10 {
-        cluster.pin(0, number).await.unwrap();
+        cluster.pin_number(0, number).await.unwrap();
     }
-    cluster.until_equal(10).await;
+    cluster.until_pins(10).await;
     for TestPeer { peer, .. } in &mut cluster.members {
         peer.kill().unwrap();
     }
@@ -180,11 +180,11 @@ async fn a_single_peer_can_continue_after_the_majority_is_lost() {
             health.ready && health.state == "leader" && health.members.len() == 1
         })
         .await;
-    cluster.pin(1, 10).await.unwrap();
+    cluster.pin_number(1, 10).await.unwrap();
     assert_eq!(cluster.pinset(1).await.len(), 11);
     // If one of the lost peers comes back with its old store, it can neither rejoin nor disrupt the recovered cluster.
     cluster.members[0].peer.start().unwrap();
-    cluster.pin(1, 11).await.unwrap();
+    cluster.pin_number(1, 11).await.unwrap();
     assert_eq!(cluster.pinset(1).await.len(), 12);
     assert!(!cluster.health(0).await.ready);
     cluster.members[0].peer.stop().unwrap();
@@ -194,16 +194,15 @@ async fn a_single_peer_can_continue_after_the_majority_is_lost() {
     cluster.members[0].peer.join(&[&address]);
     cluster.members[0].peer.start().unwrap();
     cluster.until_ready(2).await;
-    cluster.until_equal(12).await;
+    cluster.until_pins(12).await;
 }
 
 #[tokio::test]
 async fn state_convert_changes_the_consensus_and_back() {
-    let mut cluster = Raft::start(0).await;
-    cluster.add("crdt").await;
-    cluster.start_last();
+    let mut cluster =
+        Cluster::with_raft(0).await.consensus("crdt").with_members([Mock]).unwrap().consensus("raft");
     for number in 0..50 {
-        cluster.pin(0, number).await.unwrap();
+        cluster.pin_number(0, number).await.unwrap();
     }
     let pins = cluster.pinset(0).await;
     for consensus in ["raft", "crdt"] {
@@ -217,14 +216,13 @@ async fn state_convert_changes_the_consensus_and_back() {
         assert_eq!(client.raft_health().await.is_ok(), consensus == "raft");
         if consensus == "raft" {
             // A joining peer also receives the pins that were stored before the first entry of Raft's log.
-            cluster.add("raft").await;
-            cluster.start_last();
+            cluster.grow(Mock, &[]).unwrap().peer.start().unwrap();
             cluster.until_ready(2).await;
-            cluster.until_equal(pins.len()).await;
+            cluster.until_pins(pins.len()).await;
             client.remove_peer(&cluster.members[1].peer.id().parse().unwrap(), false).await.unwrap();
             cluster.members[1].peer.until_it_ends().unwrap();
         }
-        cluster.pin(0, 7).await.unwrap();
+        cluster.pin_number(0, 7).await.unwrap();
     }
     // A peer refuses a store that was created with a different consensus (CRDT or Raft).
     cluster.members[0].peer.stop().unwrap();
@@ -244,7 +242,7 @@ async fn state_convert_changes_the_consensus_and_back() {
 
 #[tokio::test]
 async fn pins_of_a_lost_member_are_repinned() {
-    let mut cluster = Raft::start(3).await;
+    let mut cluster = Cluster::with_raft(3).await;
     let lost = PeerText::from(&cluster.members[2].peer.id().parse::<PeerId>().unwrap());
     let cid = made_up_cid(1).unwrap();
     let options = PinOptions {
@@ -273,4 +271,13 @@ async fn pins_of_a_lost_member_are_repinned() {
         held.len() == 2 && !held.contains(&lost)
     };
     cluster.until("another member has the pin", goes_on).await;
+}
+
+/// Returns the status code of a call that must fail.
+pub(super) fn code<T>(result: Result<T, ClientError>) -> i32 {
+    match result {
+        Err(ClientError::Server(error)) => error.code,
+        Err(other) => panic!("{other}"),
+        Ok(_) => panic!("the call succeeded, but must fail"),
+    }
 }

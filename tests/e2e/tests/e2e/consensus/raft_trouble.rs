@@ -2,12 +2,14 @@
 //! must say what to do, no acknowledged change may be lost, and the other peers must keep working.
 #![cfg(target_os = "linux")]
 
-use super::raft_peers::{Raft, code};
+use super::raft::code;
 use cluster_client::{ClientError, api_types::PinOptions};
 use cluster_testkit::{
     cids::{ipfs_path, made_up_cid},
-    cluster::{pinset, random_secret},
-    peer::{LIMIT, TestPeer},
+    cluster::{Cluster, pinset, random_secret},
+    files::files_below,
+    mock_kubo::MockKubo,
+    peer::{LIMIT, Mock, TestPeer},
     service::Service,
     small_disk::SmallDisk,
     stored::{Damage, damage_raft_entry, leave_half_a_snapshot, raft_entries},
@@ -34,7 +36,7 @@ fn assert_remedy(said: &str) {
 }
 
 /// Follows the advice in the damaged-store error: removes the member, cleans its state, and lets it rejoin.
-async fn join_again(cluster: &mut Raft, number: usize, through: usize) {
+async fn join_again(cluster: &mut Cluster<MockKubo>, number: usize, through: usize) {
     let id = cluster.members[number].peer.id().parse().unwrap();
     cluster.client(through).remove_peer(&id, false).await.unwrap();
     cluster.members[number].peer.run(&["state", "cleanup", "--force"]).unwrap();
@@ -52,28 +54,17 @@ fn copy(from: &Path, to: &Path) {
 
 /// Returns the newest journal file of a peer's store.
 fn journal(base: &Path) -> PathBuf {
-    let mut found = Vec::new();
-    let mut open = vec![base.join("store")];
-    while let Some(folder) = open.pop() {
-        for entry in fs::read_dir(folder).unwrap().map(Result::unwrap) {
-            let path = entry.path();
-            if path.is_dir() {
-                open.push(path);
-            } else if path.extension().is_some_and(|extension| extension == "jnl") {
-                found.push(path);
-            }
-        }
-    }
-    found.into_iter().max().unwrap()
+    let files = files_below(&base.join("store")).unwrap().into_iter();
+    files.filter(|path| path.extension().is_some_and(|extension| extension == "jnl")).max().unwrap()
 }
 
 #[tokio::test]
 async fn a_peer_with_a_damaged_raft_log_refuses_to_start() {
-    let mut cluster = Raft::start(3).await;
+    let mut cluster = Cluster::with_raft(3).await;
     for number in 0..12 {
-        cluster.pin(0, number).await.unwrap();
+        cluster.pin_number(0, number).await.unwrap();
     }
-    cluster.until_equal(12).await;
+    cluster.until_pins(12).await;
     let lost = (cluster.leader(0).await + 1) % 3;
     let other = (lost + 1) % 3;
     cluster.members[lost].peer.stop().unwrap();
@@ -102,28 +93,28 @@ async fn a_peer_with_a_damaged_raft_log_refuses_to_start() {
         let said = String::from_utf8_lossy(&recovered.stderr).into_owned();
         assert!(said.contains(&format!("entry {index} {what}")), "{said}");
     }
-    cluster.pin(other, 12).await.unwrap();
+    cluster.pin_number(other, 12).await.unwrap();
     // With the undamaged store restored, the peer starts.
     copy(&whole, &store);
     cluster.members[lost].peer.start().unwrap();
     cluster.until_ready(3).await;
-    cluster.until_equal(13).await;
+    cluster.until_pins(13).await;
     // With a damaged store, the peer can rejoin by following the advice in the error.
     cluster.members[lost].peer.stop().unwrap();
     damage_raft_entry(cluster.members[lost].peer.base(), middle, Damage::Remove).unwrap();
     assert_remedy(&refused(&mut cluster.members[lost].peer));
     join_again(&mut cluster, lost, other).await;
     cluster.until_ready(3).await;
-    cluster.until_equal(13).await;
+    cluster.until_pins(13).await;
 }
 
 #[tokio::test]
 async fn a_damaged_journal_is_refused_and_an_incomplete_last_batch_is_not() {
-    let mut cluster = Raft::start(3).await;
+    let mut cluster = Cluster::with_raft(3).await;
     for number in 0..12 {
-        cluster.pin(0, number).await.unwrap();
+        cluster.pin_number(0, number).await.unwrap();
     }
-    cluster.until_equal(12).await;
+    cluster.until_pins(12).await;
     let lost = (cluster.leader(0).await + 1) % 3;
     cluster.members[lost].peer.kill().unwrap();
     let journal = journal(cluster.members[lost].peer.base());
@@ -143,21 +134,21 @@ async fn a_damaged_journal_is_refused_and_an_incomplete_last_batch_is_not() {
     fs::write(&journal, &torn).unwrap();
     cluster.members[lost].peer.start().unwrap();
     cluster.until_ready(3).await;
-    cluster.until_equal(12).await;
+    cluster.until_pins(12).await;
     // With a damaged journal, the peer can rejoin by following the advice in the error.
     cluster.members[lost].peer.kill().unwrap();
     fs::write(&journal, &damaged).unwrap();
     assert_remedy(&refused(&mut cluster.members[lost].peer));
     join_again(&mut cluster, lost, (lost + 1) % 3).await;
     cluster.until_ready(3).await;
-    cluster.until_equal(12).await;
+    cluster.until_pins(12).await;
 }
 
 #[tokio::test]
 async fn a_peer_recovers_from_a_partly_received_snapshot_but_not_from_a_damaged_one() {
-    let mut cluster = Raft::start(3).await;
-    cluster.pin(0, 0).await.unwrap();
-    cluster.until_equal(1).await;
+    let mut cluster = Cluster::with_raft(3).await;
+    cluster.pin_number(0, 0).await.unwrap();
+    cluster.until_pins(1).await;
     let lost = (cluster.leader(0).await + 1) % 3;
     let other = (lost + 1) % 3;
     cluster.members[lost].peer.stop().unwrap();
@@ -165,7 +156,7 @@ async fn a_peer_recovers_from_a_partly_received_snapshot_but_not_from_a_damaged_
     leave_half_a_snapshot(cluster.members[lost].peer.base(), false).unwrap();
     cluster.members[lost].peer.start().unwrap();
     cluster.until_ready(3).await;
-    cluster.until_equal(1).await;
+    cluster.until_pins(1).await;
     // Simulate a kill during the installation of a snapshot that has a damaged part. The pinset is half replaced, and
     // the installation cannot be finished.
     cluster.members[lost].peer.stop().unwrap();
@@ -173,10 +164,10 @@ async fn a_peer_recovers_from_a_partly_received_snapshot_but_not_from_a_damaged_
     let said = refused(&mut cluster.members[lost].peer);
     assert!(said.contains("part 0 of a snapshot cannot be read"), "{said}");
     assert_remedy(&said);
-    cluster.pin(other, 1).await.unwrap();
+    cluster.pin_number(other, 1).await.unwrap();
     join_again(&mut cluster, lost, other).await;
     cluster.until_ready(3).await;
-    cluster.until_equal(2).await;
+    cluster.until_pins(2).await;
 }
 
 /// The voter lost its disk, was not removed from the cluster, and is started with `--bootstrap`.
@@ -198,11 +189,11 @@ async fn the_first_peer_with_an_emptied_store_forms_no_cluster_of_its_own() {
 }
 
 async fn restart_with_empty_store(lost: usize, joins: bool) {
-    let mut cluster = Raft::start(3).await;
+    let mut cluster = Cluster::with_raft(3).await;
     for number in 0..5 {
-        cluster.pin(0, number).await.unwrap();
+        cluster.pin_number(0, number).await.unwrap();
     }
-    cluster.until_equal(5).await;
+    cluster.until_pins(5).await;
     let other = (lost + 1) % 3;
     cluster.members[lost].peer.kill().unwrap();
     cluster.pin_at_last(other, 5).await;
@@ -212,7 +203,7 @@ async fn restart_with_empty_store(lost: usize, joins: bool) {
     cluster.members[lost].peer.join(if joins { &addresses } else { &[] });
     cluster.members[lost].peer.start().unwrap();
     cluster.until_ready(3).await;
-    cluster.until_equal(6).await;
+    cluster.until_pins(6).await;
     cluster
         .until("all vote", async |number| {
             cluster.health(number).await.members.iter().filter(|member| member.role == "voter").count() == 3
@@ -226,24 +217,24 @@ async fn restart_with_empty_store(lost: usize, joins: bool) {
     );
     let log = cluster.members[other].peer.log_text() + &cluster.members[(other + 1) % 3].peer.log_text();
     assert!(log.contains("another member restarted with an empty store"), "{log}");
-    cluster.pin(lost, 6).await.unwrap();
+    cluster.pin_number(lost, 6).await.unwrap();
     // The recovered peer votes again: with another peer killed, the cluster still has a majority.
     cluster.members[other].peer.kill().unwrap();
     cluster.pin_at_last(lost, 7).await;
     cluster.members[other].peer.start().unwrap();
     cluster.until_ready(3).await;
-    cluster.until_equal(8).await;
+    cluster.until_pins(8).await;
 }
 
 /// Pins with a long name, to fill the disk sooner.
-async fn pin_long(cluster: &Raft, number: usize, cid: u64) -> Result<(), ClientError> {
+async fn pin_long(cluster: &Cluster<MockKubo>, number: usize, cid: u64) -> Result<(), ClientError> {
     let cid = made_up_cid(cid).unwrap();
     let options = PinOptions { name: format!("{cid} ").repeat(100), ..PinOptions::default() };
     cluster.client(number).pin(&ipfs_path(&cid).unwrap(), &options).await.map(drop)
 }
 
 /// Pins through peer `through` until peer `full` reports a failure. Returns the acknowledged pins.
-async fn until_failed(cluster: &Raft, through: usize, full: usize, from: u64) -> Vec<u64> {
+async fn until_failed(cluster: &Cluster<MockKubo>, through: usize, full: usize, from: u64) -> Vec<u64> {
     let deadline = Instant::now() + LIMIT;
     let mut acknowledged = Vec::new();
     for cid in from.. {
@@ -258,7 +249,7 @@ async fn until_failed(cluster: &Raft, through: usize, full: usize, from: u64) ->
     acknowledged
 }
 
-async fn all_there(cluster: &Raft, number: usize, acknowledged: &[u64]) {
+async fn all_there(cluster: &Cluster<MockKubo>, number: usize, acknowledged: &[u64]) {
     let there = cluster.pinset(number).await;
     for cid in acknowledged {
         let cid = made_up_cid(*cid).unwrap().to_string();
@@ -270,10 +261,9 @@ async fn all_there(cluster: &Raft, number: usize, acknowledged: &[u64]) {
 #[ignore = "needs root"]
 async fn a_voter_with_a_full_disk_pauses_and_the_others_continue() {
     let disk = SmallDisk::mount(160).unwrap();
-    let mut cluster = Raft::start(2).await;
-    let on_disk = cluster.make_in(&disk.folder().join("peer")).await.unwrap();
-    cluster.members.push(on_disk);
-    cluster.start_last();
+    let mut cluster = Cluster::with_raft(2).await;
+    let on_disk = cluster.make_in(Some(&disk.folder().join("peer")), Mock, &[]).unwrap();
+    cluster.members.push(on_disk.started().unwrap());
     cluster.until_ready(3).await;
     let full = 2;
     let mut acknowledged = Vec::new();
@@ -299,14 +289,14 @@ async fn a_voter_with_a_full_disk_pauses_and_the_others_continue() {
                 number != full || cluster.health(full).await.error.contains("free some space")
             })
             .await;
-        let refused = cluster.pin(full, 7_000_000 + round).await.unwrap_err();
+        let refused = cluster.pin_number(full, 7_000_000 + round).await.unwrap_err();
         let said = refused.to_string();
         assert!(refused.code() == 429 && said.contains("free some space"), "{said}");
         let unread = cluster.client(full).allocations("").await.map(drop);
         assert_eq!(code(unread), 503);
         // The other peers keep accepting pins.
         cluster.pin_at_last(0, 8_000_000 + round).await;
-        cluster.pin(1, 9_000_000 + round).await.unwrap();
+        cluster.pin_number(1, 9_000_000 + round).await.unwrap();
         assert_ne!(cluster.leader(0).await, full);
         acknowledged.extend([8_000_000 + round, 9_000_000 + round]);
         all_there(&cluster, 0, &acknowledged).await;
@@ -322,7 +312,7 @@ async fn a_voter_with_a_full_disk_pauses_and_the_others_continue() {
     cluster.members[full].peer.start().unwrap();
     cluster.until_ready(3).await;
     let all = pinset(&cluster.strong(0).await).await.unwrap();
-    cluster.until_equal(all.len()).await;
+    cluster.until_pins(all.len()).await;
     assert_eq!(cluster.pinset(full).await, all);
     for round in 0..2 {
         assert!(!all.contains_key(&made_up_cid(7_000_000 + round).unwrap().to_string()));
@@ -332,15 +322,15 @@ async fn a_voter_with_a_full_disk_pauses_and_the_others_continue() {
 }
 
 /// Starts two clusters of one peer each, with the same secret.
-async fn two_clusters() -> Raft {
-    let mut both = Raft::start(1).await;
-    let other = both.add("raft").await;
+async fn two_clusters() -> Cluster<MockKubo> {
+    let mut both = Cluster::with_raft(1).await;
+    let other = &mut both.grow(Mock, &[]).unwrap().peer;
     other.join(&[]);
-    both.start_last();
+    other.start().unwrap();
     both.until_ready(1).await;
     for number in 0..2u64 {
         for cid in 0..3 {
-            both.pin(number as usize, number * 100 + cid).await.unwrap();
+            both.pin_number(number as usize, number * 100 + cid).await.unwrap();
         }
     }
     both
@@ -384,7 +374,7 @@ async fn peers_of_different_clusters_refuse_each_other() {
     .await;
     for (number, pins) in pins.iter().enumerate() {
         assert_eq!(both.pinset(number).await, *pins);
-        both.pin(number, 1000 + number as u64).await.unwrap();
+        both.pin_number(number, 1000 + number as u64).await.unwrap();
         assert_eq!(both.pinset(number).await.len(), 4);
         let log = both.members[number].peer.log_text();
         assert!(log.contains(theirs) && log.contains(&ids), "{log}");
@@ -394,33 +384,32 @@ async fn peers_of_different_clusters_refuse_each_other() {
     both.members[1].peer.run(&["state", "cleanup", "--force"]).unwrap();
     both.members[1].peer.start().unwrap();
     both.until_ready(2).await;
-    both.until_equal(4).await;
+    both.until_pins(4).await;
     assert_eq!(both.pinset(1).await, both.pinset(0).await);
 }
 
 #[tokio::test]
 async fn a_peer_with_another_secret_cannot_join_and_the_log_says_why() {
-    let mut both = Raft::start(1).await;
+    let mut both = Cluster::with_raft(1).await;
     both.template.secret = Some(random_secret().unwrap());
-    both.add("raft").await;
-    both.start_last();
+    both.grow(Mock, &[]).unwrap().peer.start().unwrap();
     both.until("both log the different secret", async |number| {
         let log = both.members[number].peer.log_text();
         log.contains("cluster.secret") && (number == 0 || log.contains("cannot join the cluster yet"))
     })
     .await;
     assert!(both.health(0).await.members.len() == 1 && both.health(1).await.members.is_empty());
-    assert!(both.pin(0, 1).await.is_ok());
-    assert_eq!(code(both.pin(1, 1).await), 429);
+    assert!(both.pin_number(0, 1).await.is_ok());
+    assert_eq!(code(both.pin_number(1, 1).await), 429);
 }
 
 #[tokio::test]
 async fn a_second_process_on_the_same_folder_is_refused() {
-    let mut cluster = Raft::start(1).await;
+    let mut cluster = Cluster::with_raft(1).await;
     let second = cluster.members[0].peer.command(&["daemon"]).unwrap();
     let said = String::from_utf8_lossy(&second.stderr).into_owned();
     assert!(!second.status.success() && said.contains("someone else has the lock"), "{said}");
-    cluster.pin(0, 1).await.unwrap();
+    cluster.pin_number(0, 1).await.unwrap();
     cluster.members[0].peer.stop().unwrap();
 }
 
@@ -437,11 +426,11 @@ async fn the_leader_and_its_copy_are_excluded_until_one_stops() {
 }
 
 async fn run_a_copy(leads: bool) {
-    let mut cluster = Raft::start(3).await;
+    let mut cluster = Cluster::with_raft(3).await;
     for number in 0..5 {
-        cluster.pin(0, number).await.unwrap();
+        cluster.pin_number(0, number).await.unwrap();
     }
-    cluster.until_equal(5).await;
+    cluster.until_pins(5).await;
     // Copy every peer's store: which copy is needed depends on who becomes leader after the restart.
     for TestPeer { peer, .. } in &mut cluster.members {
         peer.stop().unwrap();
@@ -458,11 +447,11 @@ async fn run_a_copy(leads: bool) {
     let state = base.join("copied");
     let identity = serde_json::from_slice(&fs::read(base.join("identity.json")).unwrap()).unwrap();
     let address = cluster.members[others[0]].peer.swarm_address().to_owned();
-    let twin = cluster.add("raft").await;
+    let twin = &mut cluster.grow(Mock, &[]).unwrap().peer;
     twin.set_identity(&identity).unwrap();
     twin.join(&[&address]);
     copy(&state, &twin.base().join("store"));
-    cluster.start_last();
+    twin.start().unwrap();
     let beside = 3;
     cluster
         .until("both know that they are excluded", async |number| {
@@ -487,7 +476,7 @@ async fn run_a_copy(leads: bool) {
     for number in [twice, beside] {
         let client = cluster.client(number);
         assert_eq!(code(client.allocations("").await.map(drop)), 503);
-        let refused = cluster.pin(number, 500).await.unwrap_err();
+        let refused = cluster.pin_number(number, 500).await.unwrap_err();
         assert!(refused.to_string().contains("with the identity of this peer"), "{refused}");
     }
     // The other peers keep accepting pins.
@@ -499,7 +488,7 @@ async fn run_a_copy(leads: bool) {
     cluster.members[twice].peer.stop().unwrap();
     cluster.members[twice].peer.start().unwrap();
     cluster.until_ready(3).await;
-    cluster.until_equal(7).await;
+    cluster.until_pins(7).await;
     cluster
         .until("no peer reports an error", async |number| cluster.health(number).await.error.is_empty())
         .await;

@@ -1,10 +1,12 @@
 //! Tests of the tables with real peers (docs/reference/tables.md). Tokens stand for all rows.
 
-use cluster_e2e::{
-    fleet::Fleet,
-    tokens::{BRISK, DROPPED, SENT_SNAPSHOT, create, revoke, stored, until_logged, until_only, works},
+use cluster_e2e::tokens::{
+    BRISK, DROPPED, SENT_SNAPSHOT, create, revoke, stored, until_logged, until_only, works,
 };
-use cluster_testkit::peer::{Holder::Node, TestPeer};
+use cluster_testkit::{
+    cluster::Cluster,
+    peer::{Holder::Node, TestPeer},
+};
 use std::{fs, ops::Range, os::unix::fs::PermissionsExt};
 
 /// Writes a file with tokens, as `state export --tables` would.
@@ -36,7 +38,7 @@ fn count(peer: &TestPeer) -> usize {
 
 #[test]
 fn a_revoked_token_is_dropped_only_when_all_know_and_no_backup_brings_it_back() {
-    let mut fleet = Fleet::start("crdt", &[Node, Node], &BRISK);
+    let mut fleet = Cluster::start("crdt", &[Node, Node], &BRISK).unwrap();
     let [living, revoked] = ["living", "revoked"].map(|name| create(&fleet.members[1], name));
     let backup = fleet.members[1].path("backup").display().to_string();
     fleet.members[1]
@@ -71,7 +73,7 @@ fn a_revoked_token_is_dropped_only_when_all_know_and_no_backup_brings_it_back() 
 fn a_backlog_of_tombstones_does_not_wait_for_the_regular_interval() {
     // At the regular interval of 30 s, these would take longer than a test waits.
     const STEPS: usize = 12;
-    let mut fleet = Fleet::start("crdt", &[Node], &[("CLUSTER_CATCHUPTIMEOUT", "60s")]);
+    let mut fleet = Cluster::start("crdt", &[Node], &[("CLUSTER_CATCHUPTIMEOUT", "60s")]).unwrap();
     let peer = &mut fleet.members[0];
     let file = made_up_tokens(peer, 0..1024 * STEPS as u32, true);
     peer.peer.stop().unwrap();
@@ -98,7 +100,7 @@ fn a_peer_forgets_when_revoked_tokens_were_used() {
 
 #[test]
 fn a_member_of_raft_that_was_away_gets_the_tables_with_a_snapshot() {
-    let mut fleet = Fleet::start("raft", &[Node, Node, Node], &BRISK);
+    let mut fleet = Cluster::start("raft", &[Node, Node, Node], &BRISK).unwrap();
     let revoked = create(&fleet.members[0], "revoked");
     assert!(fleet.members.iter().all(|peer| works(peer, &revoked)));
     fleet.members[2].peer.stop().unwrap();
@@ -115,7 +117,7 @@ fn a_member_of_raft_that_was_away_gets_the_tables_with_a_snapshot() {
 
 #[test]
 fn thousands_of_tokens_reach_a_writer_and_none_reaches_a_follower_or_a_plain_export() {
-    let mut fleet = Fleet::start("crdt", &[Node], &BRISK);
+    let mut fleet = Cluster::start("crdt", &[Node], &BRISK).unwrap();
     let file = made_up_tokens(&fleet.members[0], 0..5000, false);
     fleet.members[0].peer.stop().unwrap();
     import_tables(&mut fleet.members[0], &file);

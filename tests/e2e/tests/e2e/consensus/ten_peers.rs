@@ -4,17 +4,16 @@
 use cluster_client::{Client, api_types::PinOptions};
 use cluster_testkit::{
     cids::{ipfs_path, made_up_cid},
-    cluster::{pinset, random_secret},
+    cluster::{Cluster, pinset},
     mock_kubo::MockKubo,
-    peer::client_of,
-    programs::Programs,
-    service::Service,
+    peer::{TestPeer, client_of},
+    process::KillOnDrop,
     waiting::delay_after,
 };
 use std::{
     collections::BTreeMap,
     io::{BufRead, BufReader, Write},
-    process::{Child, Command, Stdio},
+    process::{Command, Stdio},
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -27,43 +26,21 @@ const AT_ONCE: u64 = 32;
 /// Timeout for ten peers to converge, sized for a two-core machine.
 const LIMIT: Duration = Duration::from_secs(240);
 
-/// A process that hosts five of the ten peers, so that they can be killed at once.
-struct Half(Child);
-
-impl Half {
-    fn start(peers: &[Service], first: &str) -> Self {
-        let folders: Vec<serde_json::Value> = peers
-            .iter()
-            .map(|peer| {
-                let variables: serde_json::Map<String, serde_json::Value> = peer
-                    .variables()
-                    .iter()
-                    .map(|(name, value)| (name.clone(), value.clone().into()))
-                    .collect();
-                let join: Vec<&str> = (peer.swarm_address() != first).then_some(first).into_iter().collect();
-                serde_json::json!({ "base": peer.base(), "variables": variables, "join": join })
-            })
-            .collect();
-        let mut child = Command::new(env!("CARGO_BIN_EXE_many-peers"))
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .spawn()
-            .unwrap();
-        let line = serde_json::to_string(&folders).unwrap();
-        writeln!(child.stdin.as_mut().unwrap(), "{line}").unwrap();
-        let mut ready = String::new();
-        BufReader::new(child.stdout.as_mut().unwrap()).read_line(&mut ready).unwrap();
-        assert_eq!(ready, "ready\n", "the peers did not start");
-        Self(child)
-    }
-}
-
-impl Drop for Half {
-    fn drop(&mut self) {
-        // This is `kill -9`. Errors do not matter: the process may have ended already.
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
+/// Starts a process that hosts five of the ten peers, so that they can be killed at once.
+fn start_half(members: &[TestPeer<Arc<MockKubo>>], first: &str) -> KillOnDrop {
+    let describe = |TestPeer { peer, .. }: &TestPeer<_>| {
+        let variables = BTreeMap::from_iter(peer.variables().iter().cloned());
+        let join = Vec::from_iter((peer.swarm_address() != first).then_some(first));
+        serde_json::json!({ "base": peer.base(), "variables": variables, "join": join })
+    };
+    let mut command = Command::new(env!("CARGO_BIN_EXE_many-peers"));
+    let mut child = KillOnDrop(command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap());
+    let line = serde_json::Value::from_iter(members.iter().map(describe));
+    writeln!(child.0.stdin.as_mut().unwrap(), "{line}").unwrap();
+    let mut ready = String::new();
+    BufReader::new(child.0.stdout.as_mut().unwrap()).read_line(&mut ready).unwrap();
+    assert_eq!(ready, "ready\n", "the peers did not start");
+    child
 }
 
 async fn pin_range(clients: &[Arc<Client>], range: std::ops::Range<u64>) {
@@ -95,36 +72,22 @@ async fn ten_peers_agree_on_ten_thousand_pins_though_half_of_them_are_killed() {
 }
 
 async fn agree_on(pins: u64) {
-    let programs = Programs::build().unwrap();
-    let folder = tempfile::tempdir().unwrap();
-    let mock = MockKubo::start().await.unwrap();
-    let secret = random_secret().unwrap();
-    let variables = [("CLUSTER_SECRET", secret.as_str()), ("CLUSTER_IPFSHTTP_CONNECTSWARMSDELAY", "0s")];
-    let peers: Vec<Service> = (0..PEERS)
-        .map(|n| {
-            let base = folder.path().join(format!("peer-{n}"));
-            Service::init(&programs.service, &base, &mock.api(), &variables).unwrap()
-        })
-        .collect();
-    let first = peers[0].swarm_address().to_owned();
+    let mock = Arc::new(MockKubo::start().await.unwrap());
+    let cluster = <Cluster>::new(&[("CLUSTER_IPFSHTTP_CONNECTSWARMSDELAY", "0s")]).unwrap();
+    let peers = [(); PEERS].map(|()| cluster.make(mock.clone(), &[]).unwrap());
+    let first = peers[0].peer.swarm_address().to_owned();
     let (upper, lower) = peers.split_at(PEERS / 2);
-    let _upper = Half::start(upper, &first);
-    let mut half = Half::start(lower, &first);
-    let connect = async || {
-        let mut clients = Vec::new();
-        for peer in &peers {
-            clients.push(Arc::new(client_of(peer).unwrap()));
-        }
-        clients
-    };
-    let clients = connect().await;
+    let _upper = start_half(upper, &first);
+    let mut half = start_half(lower, &first);
+    let connect = || peers.each_ref().map(|one| Arc::new(client_of(&one.peer).unwrap()));
+    let clients = connect();
 
     pin_range(&clients, 0..pins / 2).await;
     drop(half);
     pin_range(&clients[..PEERS / 2], pins / 2..pins * 3 / 4).await;
-    half = Half::start(lower, &first);
+    half = start_half(lower, &first);
     // The start has blocked this runtime, so the old clients have not noticed which idle connections were closed meanwhile.
-    let clients = connect().await;
+    let clients = connect();
     pin_range(&clients, pins * 3 / 4..pins).await;
 
     let expected: BTreeMap<String, String> =
@@ -153,7 +116,7 @@ async fn agree_on(pins: u64) {
         tokio::time::sleep(delay_after(began.elapsed()).max(Duration::from_millis(200))).await;
     }
     drop(half);
-    for peer in lower {
-        peer.run(&["state", "check"]).unwrap();
+    for one in lower {
+        one.peer.run(&["state", "check"]).unwrap();
     }
 }

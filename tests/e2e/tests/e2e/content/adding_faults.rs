@@ -38,8 +38,8 @@ async fn two_hundred_acknowledged_adds_survive() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_peer_that_ends_before_it_has_stored_the_blocks_is_no_copy() {
-    let mut cluster = Cluster::start(COPIES, &ENVIRONMENT).await.unwrap();
-    let file = cluster.path("content");
+    let mut cluster = Cluster::with_kubos(COPIES, &ENVIRONMENT).await.unwrap();
+    let file = cluster.members[0].path("content");
     fs::write(&file, "content").unwrap();
     for end in [Service::kill, Service::stop] {
         cluster.until_all_can_allocate().await.unwrap();
@@ -58,12 +58,12 @@ async fn a_peer_that_ends_before_it_has_stored_the_blocks_is_no_copy() {
         assert!(error.contains("failed to put block on all destinations"), "{error}");
         assert_eq!(pinset(&cluster.members[0].client).await.unwrap(), BTreeMap::new());
         cluster.members[1].ipfs.resume().unwrap();
-        cluster.start_again(1).unwrap();
+        cluster.members[1].start_again().unwrap();
     }
 }
 
 async fn adds_survive(adds: u64) {
-    let mut cluster = Cluster::start(3, &ENVIRONMENT).await.unwrap();
+    let mut cluster = Cluster::with_kubos(3, &ENVIRONMENT).await.unwrap();
     let seed = u64::from(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().subsec_nanos());
     println!("seed {seed}");
     let (mut dice, mut acknowledged, mut failed) = (Dice::new(seed), BTreeMap::new(), Vec::new());
@@ -71,7 +71,7 @@ async fn adds_survive(adds: u64) {
         // Otherwise the add could be refused before it sends a block, and the kill would test nothing.
         cluster.until_all_can_allocate().await.unwrap();
         let content: Vec<u8> = (0..1500 + dice.below(3000)).flat_map(|_| dice.bytes::<1024>()).collect();
-        let file = cluster.path("content");
+        let file = cluster.members[0].path("content");
         fs::write(&file, &content).unwrap();
         let victim = 1 + dice.index(2);
         let hits_daemon = dice.chance(50);
@@ -103,7 +103,7 @@ async fn adds_survive(adds: u64) {
             member.ipfs.restart().unwrap();
         } else {
             member.peer.kill().unwrap();
-            cluster.start_again(victim).unwrap();
+            cluster.members[victim].start_again().unwrap();
         }
         match root(&output) {
             Ok(root) => {
@@ -134,7 +134,7 @@ async fn adds_survive(adds: u64) {
         .unwrap();
 }
 
-fn start_add(cluster: &Cluster, file: &str) -> Child {
+fn start_add(cluster: &Cluster<Kubo>, file: &str) -> Child {
     let program = Programs::build().unwrap().ctl;
     let mut command = Command::new(program);
     command.args(["--host", cluster.members[0].peer.rest(), "add", "-Q"]);
@@ -149,7 +149,7 @@ fn root(output: &Output) -> Result<String, String> {
 }
 
 /// Counts the peers whose IPFS daemon holds the complete file.
-fn holders(cluster: &Cluster, root: &str, content: &[u8]) -> usize {
+fn holders(cluster: &Cluster<Kubo>, root: &str, content: &[u8]) -> usize {
     let has_it = |daemon: &Kubo| daemon.read_offline(root).is_ok_and(|found| found == content);
     cluster.members.iter().filter(|member| has_it(&member.ipfs)).count()
 }

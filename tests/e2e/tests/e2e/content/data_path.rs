@@ -1,12 +1,9 @@
 //! Content on its way between real peers: the cache, crowds, frozen and lost peers, and a thin link.
 
-use cluster_e2e::{
-    far_apart::FarApart,
-    fleet::{Fleet, WATCHFUL, health},
-    metrics::scrape,
-};
+use cluster_e2e::{far_apart::FarApart, metrics::scrape};
 use cluster_testkit::{
     cids::made_up_cid,
+    cluster::{Cluster, WATCHFUL, health},
     files::fill,
     http::Connection,
     kubo::{Kubo, KuboBinary},
@@ -84,7 +81,7 @@ fn the_gateway_refuses_beyond_its_limit_and_the_api_still_answers() {
 
 #[test]
 fn a_frozen_peer_is_named_and_its_content_comes_from_the_other_holder() {
-    let mut fleet = Fleet::start("crdt", &[Node; 3], &[]);
+    let mut fleet = Cluster::start("crdt", &[Node; 3], &[]).unwrap();
     let cids = fleet.add(4, 2, &[1, 2]);
     fleet.until_whole("");
     let (first, frozen) = (&fleet.members[0], &fleet.members[2].peer);
@@ -159,7 +156,7 @@ fn an_upload_fails_over_from_a_peer_whose_kubo_has_frozen_or_died() {
 fn the_pin_of_a_lost_holder_is_fetched_from_outside_or_else_stays_allocated() {
     let outside = Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap();
     let settings = [WATCHFUL[0], ("CLUSTER_REPINGRACEPERIOD", "1s"), ("CLUSTER_IPFSHTTP_PINTIMEOUT", "2s")];
-    let mut fleet = Fleet::start("crdt", &[Node; 2], &settings);
+    let mut fleet = Cluster::start("crdt", &[Node; 2], &settings).unwrap();
     let gateway = [("CLUSTER_EMBEDDED_GATEWAYS", &*outside.gateway().unwrap())];
     let rescuer = fleet.members[0].add_peer(Node, &[&settings[..], &gateway].concat()).unwrap();
     let cids = fleet.add(2, 1, &[1]);
@@ -187,7 +184,7 @@ fn the_pin_of_a_lost_holder_is_fetched_from_outside_or_else_stays_allocated() {
 
 #[test]
 fn a_peer_that_has_joined_needs_the_bootstrap_peer_no_more() {
-    let mut fleet = Fleet::start("crdt", &[Node; 2], &[]);
+    let mut fleet = Cluster::start("crdt", &[Node; 2], &[]).unwrap();
     let mut last = fleet.members[0].add_peer(Node, &[]).unwrap();
     fleet.members[0].peer.kill().and_then(|()| last.peer.kill()).unwrap();
     assert!(fs::read_to_string(last.peer.base().join("peerstore")).unwrap().contains(fleet.id(1)));

@@ -146,9 +146,7 @@ fn a_damaged_block_is_fetched_again_and_cleaning_the_state_deletes_no_content() 
     second.until_status(&cid, "\"pinned\"").unwrap();
     let pack = fs::File::options().write(true).open(only_pack(second.peer.base())).unwrap();
     pack.write_all_at(&[0; 4096], 2 << 20).unwrap();
-    second
-        .until("the damage is noticed", || Ok(second.peer.log_text().contains("a pin has lost a block")))
-        .unwrap();
+    second.until_logged("a pin has lost a block").unwrap();
     second.until("the block is back", || Ok(second.own_blocks(&cid).is_ok())).unwrap();
     assert_same_blocks(&cid, &[&first, &second]);
 

@@ -1,6 +1,6 @@
 //! Tests `state backup` and `state restore`, including killing the commands at critical points.
 
-use cluster_testkit::{cids::made_up_cid, programs::Programs, service::Service};
+use cluster_testkit::{cids::made_up_cid, peer::TestPeer, programs::Programs};
 use std::{
     fmt::Write as _,
     fs,
@@ -12,35 +12,27 @@ use std::{
 /// The number of pins in each pinset that the tests import.
 const PINS: u64 = 500;
 
-struct Lab {
-    folder: tempfile::TempDir,
-    program: PathBuf,
-    peer: Service,
-}
+struct Lab(TestPeer<()>);
 
 impl Lab {
     fn new() -> Self {
         Self::with_consensus("crdt")
     }
 
-    fn with_consensus(consensus: &str) -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let program = Programs::build().unwrap().service;
-        let (base, arguments) = (folder.path().join("peer"), ["--consensus", consensus]);
-        let peer = Service::init_with(&program, &arguments, &base, "/ip4/127.0.0.1/tcp/1", &[]).unwrap();
-        Self { folder, program, peer }
+    fn with_consensus(consensus: &'static str) -> Self {
+        Self(TestPeer::new(consensus, (), &[]).unwrap())
     }
 
     fn path(&self, name: &str) -> String {
-        self.folder.path().join(name).to_str().unwrap().to_owned()
+        self.0.path(name).to_str().unwrap().to_owned()
     }
 
     fn state(&self, arguments: &[&str]) -> Output {
-        self.peer.command(&[&["state"], arguments].concat()).unwrap()
+        self.0.peer.command(&[&["state"], arguments].concat()).unwrap()
     }
 
     fn done(&self, arguments: &[&str]) -> String {
-        self.peer.run(&[&["state"], arguments].concat()).unwrap()
+        self.0.peer.run(&[&["state"], arguments].concat()).unwrap()
     }
 
     fn failed(&self, arguments: &[&str]) -> String {
@@ -60,7 +52,7 @@ impl Lab {
     }
 
     fn store(&self) -> PathBuf {
-        self.peer.base().join("store")
+        self.0.peer.base().join("store")
     }
 
     fn current(&self) -> String {
@@ -98,7 +90,7 @@ fn a_restored_backup_gives_exactly_the_same_state() {
     fs::create_dir(lab.store().join(lab.current())).unwrap();
     fs::write(lab.store().join(lab.current()).join("ENGINE"), "other").unwrap();
     lab.done(&["restore", "--force", &format!("{first}/manifest.json")]);
-    assert!(lab.peer.base().join("store.old.0").exists(), "an unreadable store may have private keys");
+    assert!(lab.0.peer.base().join("store.old.0").exists(), "an unreadable store may have private keys");
     assert_eq!(lab.done(&["export"]), before);
 }
 
@@ -115,7 +107,7 @@ fn a_restored_raft_peer_forms_a_new_cluster() {
     assert!(restored.status.success() && logged.contains("the only member of a new cluster"), "{logged}");
     assert_eq!(lab.done(&["export"]), before);
     lab.done(&["check"]);
-    assert!(lab.peer.base().join("store.old.0").exists(), "the old store is kept");
+    assert!(lab.0.peer.base().join("store.old.0").exists(), "the old store is kept");
     let refused = lab.failed(&["crdt", "info"]);
     assert!(refused.contains("crdt subcommands can only be run on peers initialized with crdt consensus"));
 }
@@ -236,9 +228,9 @@ fn kill(lab: &Lab, [command, source]: [&str; 2], moment: Moment) {
 
 /// Runs a command, waits for `is_here` to return true and then for `after`, and kills the command if it still runs.
 fn kill_once(lab: &Lab, arguments: &[&str], is_here: impl Fn() -> bool, after: Duration) {
-    let mut running = Command::new(&lab.program)
+    let mut running = Command::new(Programs::build().unwrap().service)
         .arg("--config")
-        .arg(lab.peer.base())
+        .arg(lab.0.peer.base())
         .arg("state")
         .args(arguments)
         .stdout(Stdio::null())

@@ -4,7 +4,12 @@
 
 use cluster_client::{Cid, Client, api_types::PinOptions};
 use cluster_testkit::{
-    cids::ipfs_path, peer::client_of, programs::Programs, service::Service, small_disk::SmallDisk,
+    cids::ipfs_path,
+    cluster::Cluster,
+    files::files_below,
+    peer::{TestPeer, client_of},
+    service::Service,
+    small_disk::SmallDisk,
 };
 use sha2::{Digest, Sha256};
 use std::{
@@ -17,13 +22,9 @@ use std::{
 
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// A closed port: these tests are about the store, not about the IPFS daemon.
-const NO_KUBO: &str = "/ip4/127.0.0.1/tcp/1";
-
-fn peer(base: &Path) -> Service {
-    let mut peer = Service::init(&Programs::build().unwrap().service, base, NO_KUBO, &[]).unwrap();
-    peer.start().unwrap();
-    peer
+/// These tests are about the store, so there is no IPFS daemon.
+fn start(base: Option<&Path>) -> TestPeer<()> {
+    <Cluster>::new(&[]).unwrap().make_in(base, (), &[]).unwrap().started().unwrap()
 }
 
 fn cid(number: u64) -> Cid {
@@ -59,8 +60,8 @@ fn raw(peer: &Service, request: &str) -> String {
 #[ignore = "needs root"]
 async fn on_a_full_disk_writes_fail_and_reads_work_until_there_is_space() {
     let disk = SmallDisk::mount(160).unwrap();
-    let mut peer = peer(&disk.folder().join("peer"));
-    let api = client_of(&peer).unwrap();
+    let TestPeer { peer, .. } = &mut start(Some(&disk.folder().join("peer")));
+    let api = client_of(peer).unwrap();
     let mut acknowledged = Vec::new();
     for number in 0..20 {
         pin(&api, number).await.unwrap();
@@ -79,7 +80,7 @@ async fn on_a_full_disk_writes_fail_and_reads_work_until_there_is_space() {
     // The first write to hit the full disk has an unknown outcome (500). Later writes are refused up front (429).
     assert!(refusal == 500 || refusal == 429, "{refusal}");
     assert_eq!(pin(&api, 1_000_000).await, Err(429));
-    let answer = raw(&peer, &format!("POST /pins/ipfs/{}", cid(1_000_001)));
+    let answer = raw(peer, &format!("POST /pins/ipfs/{}", cid(1_000_001)));
     let head = answer.to_ascii_lowercase();
     assert!(head.starts_with("http/1.1 429") && head.contains("retry-after: "), "{answer}");
     assert!(
@@ -98,16 +99,15 @@ async fn on_a_full_disk_writes_fail_and_reads_work_until_there_is_space() {
     all_there(&api, &acknowledged).await;
     peer.kill().unwrap();
     peer.start().unwrap();
-    all_there(&client_of(&peer).unwrap(), &acknowledged).await;
+    all_there(&client_of(peer).unwrap(), &acknowledged).await;
     peer.stop().unwrap();
     peer.run(&["state", "check"]).unwrap();
 }
 
 #[tokio::test]
 async fn the_error_names_a_damaged_file_and_the_remedy() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut peer = peer(&folder.path().join("peer"));
-    let api = client_of(&peer).unwrap();
+    let TestPeer { peer, .. } = &mut start(None);
+    let api = client_of(peer).unwrap();
     for number in 0..200 {
         pin(&api, number).await.unwrap();
     }
@@ -131,7 +131,7 @@ async fn the_error_names_a_damaged_file_and_the_remedy() {
     changed[whole.len() / 2] ^= 0x55;
     fs::write(&table, &changed).unwrap();
     peer.start().unwrap();
-    let api = client_of(&peer).unwrap();
+    let api = client_of(peer).unwrap();
     for number in 0..200 {
         let code = api.allocation(&cid(number)).await.map_or_else(|error| error.code(), |_| 200);
         assert!(code == 200 || code == 500, "pin {number}: {code}");
@@ -141,21 +141,11 @@ async fn the_error_names_a_damaged_file_and_the_remedy() {
     // After the undamaged file is restored, the peer works again.
     fs::write(&table, &whole).unwrap();
     peer.start().unwrap();
-    all_there(&client_of(&peer).unwrap(), &(0..200).collect::<Vec<_>>()).await;
+    all_there(&client_of(peer).unwrap(), &(0..200).collect::<Vec<_>>()).await;
 }
 
 fn largest_table(folder: &Path) -> PathBuf {
-    let mut found = Vec::new();
-    let mut open = vec![folder.to_owned()];
-    while let Some(folder) = open.pop() {
-        for entry in fs::read_dir(folder).unwrap().map(Result::unwrap) {
-            let path = entry.path();
-            if path.is_dir() {
-                open.push(path);
-            } else if path.parent().is_some_and(|parent| parent.ends_with("tables")) {
-                found.push((entry.metadata().unwrap().len(), path));
-            }
-        }
-    }
-    found.into_iter().max().unwrap().1
+    let is_table = |path: &PathBuf| path.parent().is_some_and(|parent| parent.ends_with("tables"));
+    let tables = files_below(folder).unwrap().into_iter().filter(is_table);
+    tables.max_by_key(|path| path.metadata().unwrap().len()).unwrap()
 }

@@ -2,11 +2,9 @@
 
 use super::several_disks::{DISKS, OFTEN, add, go_on, three_peers, until_collected, until_disk, until_says};
 use crate::replication::copies::MIB;
-use cluster_e2e::{
-    fleet::{Fleet, health, upload},
-    operator::{Ran, ctl},
-};
+use cluster_e2e::operator::{Ran, ctl};
 use cluster_testkit::{
+    cluster::{Cluster, health, upload},
     content::random_bytes,
     own_network::OwnNetwork,
     peer::{Holder::Node, LIMIT, TestPeer},
@@ -46,7 +44,7 @@ fn pins_wait_for_a_late_disk_until_it_is_back_replaced_or_drained() {
     let mut fleet = three_peers(&[(DISKS, &format!("{a},{b}"))]);
     let [on_a, on_b] = [100, 2 * MIB].map(|size| add(&mut fleet, size, 2));
     let allocations = fleet.allocations();
-    let until_awaited = |fleet: &Fleet, cid: &str| {
+    let until_awaited = |fleet: &Cluster, cid: &str| {
         until_says(&fleet.members[0], &["status", "--local", cid], "is awaited");
         assert!(matches!(ctl(&fleet.members[1].peer, &["health", "content"]).code, 3 | 4));
         assert!(fleet.members[0].get(&format!("/ipfs/{cid}"), &[]).unwrap().body == fleet.files[cid]);
@@ -140,7 +138,7 @@ fn a_pin_leaves_a_disk_that_is_full_although_it_reports_room() {
 fn a_pin_leaves_a_peer_whose_store_is_full() {
     let Some(_own) = OwnNetwork::enter().unwrap() else { return };
     let (mounts, [a]) = Mounts::new(["a"]);
-    let mut fleet = Fleet::start("crdt", &[Node; 2], &OFTEN);
+    let mut fleet = Cluster::start("crdt", &[Node; 2], &OFTEN).unwrap();
     fleet.add_peer(Node, &[&OFTEN[..], &[("CLUSTER_FJALL_FOLDER", &format!("{a}/store"))]].concat()).unwrap();
     let cid = fleet.add(1, 1, &[0]).remove(0);
     fleet.until_whole("");
@@ -160,7 +158,7 @@ fn a_pin_leaves_a_peer_whose_store_is_full() {
 fn content_of_a_dead_peer_is_kept_however_it_has_come() {
     let folder = tempfile::tempdir().unwrap();
     let disk = folder.path().to_str().unwrap();
-    let mut fleet = Fleet::start("crdt", &[Node, Node], &OFTEN);
+    let mut fleet = Cluster::start("crdt", &[Node, Node], &OFTEN).unwrap();
     fleet.members[0].limit = LIMIT;
     fleet.add_peer(Node, &[&OFTEN[..], &[(DISKS, disk)]].concat()).unwrap();
     let cids = fleet.add(3, 1, &[2]);
@@ -194,7 +192,7 @@ fn content_of_a_dead_peer_is_kept_however_it_has_come() {
 
 #[test]
 fn the_own_folder_of_a_dead_peer_is_taken_over_without_its_index() {
-    let mut fleet = Fleet::start("crdt", &[Node, Node], &OFTEN);
+    let mut fleet = Cluster::start("crdt", &[Node, Node], &OFTEN).unwrap();
     let cid = fleet.add(1, 1, &[1]).remove(0);
     fleet.until_whole("");
     fleet.members[1].peer.stop().unwrap();

@@ -27,8 +27,7 @@ fn add(peer: &TestPeer, seed: u64, length: usize) -> (String, Vec<u8>) {
 }
 
 fn has(peer: &TestPeer, (cid, bytes): &(String, Vec<u8>)) -> bool {
-    peer.get(&format!("/ipfs/{cid}"), &[("Cache-Control", "only-if-cached")])
-        .is_ok_and(|got| got.body == *bytes)
+    peer.stored(cid).is_ok_and(|read| read == *bytes)
 }
 
 fn is_collected(peer: &TestPeer) -> bool {
@@ -169,7 +168,7 @@ fn without_index_and_pinset_nothing_is_collected_until_the_operator_says_so() {
         fs::remove_dir_all(peer.peer.base().join(lost)).unwrap();
     }
     peer.peer.start().unwrap();
-    peer.until("the log says why", || Ok(peer.peer.log_text().contains("ipfs trust-pinset"))).unwrap();
+    peer.until_logged("ipfs trust-pinset").unwrap();
     let new = add(&peer, 2, 8000);
     peer.peer.stop().unwrap();
     peer.peer.start().unwrap();

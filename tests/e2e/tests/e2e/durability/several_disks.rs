@@ -3,14 +3,14 @@
 use crate::replication::copies::MIB;
 use cluster_client::api_types::Disk;
 use cluster_e2e::{
-    fleet::{Fleet, upload},
     metrics::scrape,
-    operator::{ctl, json},
+    operator::{ctl, json, until_ran},
 };
 use cluster_testkit::{
+    cluster::{Cluster, upload},
     content::random_bytes,
     failing_disk::FailingDisk,
-    peer::{ContentNode, Holder::Node, LIMIT, PeerTemplate, TestPeer},
+    peer::{Holder::Node, LIMIT, TestPeer},
     ports::{free_ports, loopback},
     programs::Programs,
     removable_disk::RemovableDisk,
@@ -38,15 +38,15 @@ fn mount() -> (RemovableDisk, String) {
 }
 
 /// Starts three peers. Only the first has `environment`.
-pub(super) fn three_peers(environment: &[(&str, &str)]) -> Fleet {
-    let mut fleet = Fleet::start("crdt", &[Node], &[&OFTEN, environment].concat());
+pub(super) fn three_peers(environment: &[(&str, &str)]) -> Cluster {
+    let mut fleet = Cluster::start("crdt", &[Node], &[&OFTEN, environment].concat()).unwrap();
     fleet.members[0].limit = LIMIT;
     (0..2).for_each(|_| fleet.add_peer(Node, &OFTEN).unwrap());
     fleet
 }
 
 /// Adds a file to the first `factor` peers. On each, it goes to the first of the disks that are least full.
-pub(super) fn add(fleet: &mut Fleet, size: usize, factor: usize) -> String {
+pub(super) fn add(fleet: &mut Cluster, size: usize, factor: usize) -> String {
     let content = random_bytes((fleet.files.len() as u64) << 32, size);
     let holders = Vec::from_iter((0..factor).map(|number| fleet.id(number))).join(",");
     let query = format!("replication={factor}&user-allocations={holders}");
@@ -57,7 +57,7 @@ pub(super) fn add(fleet: &mut Fleet, size: usize, factor: usize) -> String {
 }
 
 /// The day after a recovery: pins, unpins, collects garbage, backs up, restarts, and reads all back from `factor` holders.
-pub(super) fn go_on(fleet: &mut Fleet, factor: usize) {
+pub(super) fn go_on(fleet: &mut Cluster, factor: usize) {
     let removed = [(); 2].map(|()| add(fleet, MIB, factor))[1].clone();
     fleet.ctl(&["pin", "rm", &removed]);
     fleet.files.remove(&removed);
@@ -78,7 +78,7 @@ pub(super) fn until_collected(peer: &TestPeer, cid: &str) {
 }
 
 #[track_caller]
-fn assert_served(fleet: &Fleet, cid: &str) {
+fn assert_served(fleet: &Cluster, cid: &str) {
     let read = fleet.members[0].get(&format!("/ipfs/{cid}"), &[]).unwrap();
     assert!(read.body == fleet.files[cid], "status {}\n{}", read.status, fleet.logs());
 }
@@ -96,8 +96,7 @@ pub(super) fn until_disk(peer: &TestPeer, path: &str, holds: impl Fn(&Disk) -> b
 
 #[track_caller]
 pub(super) fn until_says(peer: &TestPeer, arguments: &[&str], text: &str) {
-    let waited = peer.until(text, || Ok(ctl(&peer.peer, arguments).out.contains(text)));
-    assert!(waited.is_ok(), "{:?}\n{waited:?}", ctl(&peer.peer, arguments));
+    until_ran(peer, text, || ctl(&peer.peer, arguments), |ran| ran.out.contains(text));
 }
 
 #[track_caller]
@@ -234,12 +233,12 @@ fn a_peer_whose_own_folder_hangs_answers_and_reads_from_others() {
 
 #[test]
 fn a_drain_and_its_command_outlast_a_kill() {
-    let (folders, [gateway]) = ([(); 2].map(|()| tempfile::tempdir().unwrap()), free_ports().unwrap());
+    let folders = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let [old, new] = folders.each_ref().map(|folder| folder.path().to_str().unwrap());
-    let mut template =
-        PeerTemplate::new("crdt", &[("CLUSTER_GATEWAY_LISTENMULTIADDRESS", &loopback(gateway))]).unwrap();
-    template.init = vec!["--disk", format!("{old}=64MB").leak(), "--disk", format!("{new}=16MB").leak()];
-    let mut peer = template.make(ContentNode { kubo: None, gateway }, &[]).unwrap().started().unwrap();
+    let mut cluster = <Cluster>::new(&[]).unwrap();
+    cluster.template.init =
+        vec!["--disk", format!("{old}=64MB").leak(), "--disk", format!("{new}=16MB").leak()];
+    let mut peer = cluster.make(Node, &[]).unwrap().started().unwrap();
     peer.until_offers(1).unwrap();
     let content = [random_bytes(1, 18 * MIB)];
     let cid = upload(&peer, &content, "").remove(0);

@@ -4,12 +4,9 @@ mod quarters;
 
 use cluster_client::api_types::Followers;
 use cluster_core::{PinKey, follower_share::Seed};
-use cluster_e2e::{
-    fleet::{Fleet, WATCHFUL, health, upload},
-    operator::{script, send},
-};
-use cluster_testkit::waiting::holds_within;
+use cluster_e2e::operator::{script, send};
 use cluster_testkit::{
+    cluster::{Cluster, WATCHFUL, health, upload},
     content::random_bytes,
     file_server::FileServer,
     files::files_below,
@@ -17,6 +14,7 @@ use cluster_testkit::{
     kubo::{Kubo, KuboBinary},
     peer::{Holder::Node, TestPeer},
     programs::Programs,
+    waiting::holds_within,
 };
 use std::{fs, ops::Range, time::Duration};
 
@@ -199,7 +197,7 @@ fn a_follower_takes_allocated_uploads_up_to_its_limit() {
 
 #[test]
 fn opening_takes_trust_and_allocations_from_followers_but_not_their_tokens() {
-    let mut fleet = Fleet::start("crdt", &[Node], &WATCHFUL);
+    let mut fleet = Cluster::start("crdt", &[Node], &WATCHFUL).unwrap();
     fleet.add_peer(Node, &[WATCHFUL[0], ("CLUSTER_FOLLOWERMODE", "true")]).unwrap();
     fleet.members[0].until_offers(2).unwrap();
     let cids = fleet.add(3, 1, &[1]);

@@ -1,33 +1,34 @@
 //! Peers whose settings contradict each other: their logs must say what is wrong.
 
-use cluster_e2e::disagreement::{LIMIT, Loner, NOT_TRUSTED, START, disagreements_with};
-use cluster_testkit::{cluster::random_secret, programs::Programs, waiting::holds_within};
+use cluster_e2e::disagreement::{
+    NOT_TRUSTED, START, assert_blames, disagreements_with, logged, start_with, until_logged,
+};
+use cluster_testkit::{
+    cluster::random_secret,
+    peer::{Mock, Program},
+};
 
 const NOT_TAKEN: &str = "ignoring changes of the pinset from an untrusted peer";
 const OTHER_SECRET: &str = "most likely the other side has a different cluster secret";
 
 #[tokio::test]
 async fn disagreement_on_trust_topic_and_secret_is_logged() {
-    let program = Programs::build().unwrap().service;
-    disagreements_with(&program).await;
+    disagreements_with(Program::Ours).await;
 }
 
 #[tokio::test]
 async fn both_sides_log_one_sided_trust_and_different_secrets() {
-    let program = Programs::build().unwrap().service;
-    let secret = random_secret().unwrap();
-    let nobody = [("CLUSTER_CRDT_TRUSTEDPEERS", "")];
-    let distrusts = Loner::start(&program, &secret, &nobody, None).await;
-    let trusts = Loner::start(&program, &secret, &[], Some(&distrusts)).await;
+    let cluster = start_with(Program::Ours, ("CLUSTER_CRDT_TRUSTEDPEERS", ""));
+    let (distrusts, trusts) = (&cluster.members[0], &cluster.members[1]);
     let cid = "bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy";
-    trusts.0.ctl(&["pin", "add", "--no-status", cid]).unwrap();
-    trusts.until_logged(NOT_TRUSTED, &distrusts).await;
-    distrusts.until_logged(NOT_TAKEN, &trusts).await;
-    assert!(distrusts.logged(START)[0].contains("trusted=[]"));
+    trusts.ctl(&["pin", "add", "--no-status", cid]).unwrap();
+    assert_blames(&cluster, 1, NOT_TRUSTED).await;
+    assert_blames(&cluster, 0, NOT_TAKEN).await;
+    assert!(logged(distrusts, START)[0].contains("trusted=[]"));
 
-    let stranger = Loner::start(&program, &random_secret().unwrap(), &[], Some(&trusts)).await;
-    let both_log =
-        async || !trusts.logged(OTHER_SECRET).is_empty() && !stranger.logged("cluster.secret").is_empty();
-    let is_logged = holds_within(LIMIT, both_log).await;
-    assert!(is_logged, "{}\n{}", trusts.0.peer.log_text(), stranger.0.peer.log_text());
+    let mut stranger = cluster.make(Mock, &[("CLUSTER_SECRET", &random_secret().unwrap())]).unwrap();
+    stranger.peer.join(&[trusts.peer.swarm_address()]);
+    stranger.peer.start().unwrap();
+    until_logged(trusts, OTHER_SECRET).await;
+    until_logged(&stranger, "cluster.secret").await;
 }

@@ -1,16 +1,14 @@
 //! Peers in follower mode: they follow the pinset and change nothing (reference/behaviour.md#followers).
 
 use cluster_client::{
-    Cid, ClientError, Scope, TrackerStatus,
+    ClientError, Scope, TrackerStatus,
     api_types::{GlobalPinInfo, PinOptions},
 };
 use cluster_testkit::{
     cids::{ipfs_path, made_up_cid},
     cluster::{Cluster, pinset, statuses},
-    http::Connection,
     mock_kubo::{End, Endpoint, MockKubo, Script},
-    peer::LIMIT,
-    service::Service,
+    peer::{LIMIT, Mock},
     waiting::holds_within,
 };
 use std::time::Duration;
@@ -24,7 +22,7 @@ const FOLLOWER: usize = 1;
 async fn start(count: usize, environment: &[(&str, &str)]) -> Cluster<MockKubo> {
     let mut all = Cluster::new(&[&[("CLUSTER_MONITORPINGINTERVAL", "1s")], environment].concat()).unwrap();
     for number in 0..count {
-        all.grow(None).await.unwrap();
+        all.grow(Mock, &[]).unwrap();
         // A trusted follower could be assigned expired pins to remove, and would never do so.
         let trusted = all.members[0].peer.id().to_owned();
         let peer = &mut all.members[number].peer;
@@ -40,11 +38,6 @@ async fn start(count: usize, environment: &[(&str, &str)]) -> Cluster<MockKubo> 
 
 async fn until(all: &Cluster<MockKubo>, what: &str, holds: impl AsyncFn() -> bool) {
     assert!(holds_within(LIMIT, holds).await, "timed out waiting for: {what}\n{}", all.logs());
-}
-
-async fn until_follower_has(all: &Cluster<MockKubo>, cid: &Cid, wanted: TrackerStatus) {
-    let has = async || all.members[FOLLOWER].status(cid).await.is_ok_and(|info| info.status == wanted);
-    until(all, "the follower's status", has).await;
 }
 
 /// Asserts that `info` contains a status for the follower only, and none for other peers.
@@ -67,8 +60,8 @@ async fn a_follower_follows_refuses_writes_and_reports_only_itself() {
     all.members[FOLLOWER].ipfs.script_for(Endpoint::PinAdd, failing, error);
     all.pin(0, &pinned, &PinOptions { name: "kept".to_owned(), ..PinOptions::default() }).await.unwrap();
     all.pin(0, &failing, &PinOptions::default()).await.unwrap();
-    until_follower_has(&all, &pinned, TrackerStatus::Pinned).await;
-    until_follower_has(&all, &failing, TrackerStatus::PinError).await;
+    all.members[FOLLOWER].until_tracked(&pinned, TrackerStatus::Pinned).await.unwrap();
+    all.members[FOLLOWER].until_tracked(&failing, TrackerStatus::PinError).await.unwrap();
     let before = pinset(&all.members[0].client).await.unwrap();
     assert_eq!(pinset(&all.members[FOLLOWER].client).await.unwrap(), before);
 
@@ -88,7 +81,7 @@ async fn a_follower_follows_refuses_writes_and_reports_only_itself() {
     listed.iter().for_each(|info| assert_own(&all, info));
     let calls = all.members[0].ipfs.calls(Endpoint::PinAdd);
     assert_own(&all, &all.members[FOLLOWER].client.recover(&failing, Scope::Cluster).await.unwrap());
-    until_follower_has(&all, &failing, TrackerStatus::PinError).await;
+    all.members[FOLLOWER].until_tracked(&failing, TrackerStatus::PinError).await.unwrap();
     let mut recovered = all.members[FOLLOWER].client.recover_all(Scope::Cluster).await.unwrap();
     while let Some(info) = recovered.next().await {
         assert_own(&all, &info.unwrap());
@@ -113,15 +106,14 @@ async fn a_follower_follows_refuses_writes_and_reports_only_itself() {
     assert_eq!(pinset(&all.members[FOLLOWER].client).await.unwrap(), before);
     // The follower still applies an unpin from the trusted peer.
     all.members[0].client.unpin(&ipfs_path(&pinned).unwrap()).await.unwrap();
-    until_follower_has(&all, &pinned, TrackerStatus::Unpinned).await;
+    all.members[FOLLOWER].until_tracked(&pinned, TrackerStatus::Unpinned).await.unwrap();
 }
 
 #[tokio::test]
 async fn a_follower_leaves_expired_pins_to_others() {
     let mut all = start(2, &[("CLUSTER_STATESYNCINTERVAL", "200ms")]).await;
     let cid = made_up_cid(1).unwrap();
-    let mut connection = Connection::open(port(&all.members[0].peer)).unwrap();
-    let answer = connection.request("POST", &format!("/pins/ipfs/{cid}?expire-in=3s")).unwrap();
+    let answer = all.members[0].rest("POST", &format!("/pins/ipfs/{cid}?expire-in=3s")).unwrap();
     assert_eq!(answer.status, 200, "{}", String::from_utf8_lossy(&answer.body));
     until(&all, "the follower has the pin", async || {
         all.members[FOLLOWER].client.allocation(&cid).await.is_ok()
@@ -139,10 +131,6 @@ async fn a_follower_leaves_expired_pins_to_others() {
     all.members[0].peer.start().unwrap();
     until(&all, "the pin is gone", async || all.members[FOLLOWER].client.allocation(&cid).await.is_err())
         .await;
-}
-
-fn port(peer: &Service) -> u16 {
-    peer.socket().unwrap().rsplit(':').next().unwrap().parse().unwrap()
 }
 
 #[tokio::test]

@@ -1,7 +1,7 @@
 //! Tests a two-peer cluster in which malicious swarm members attack one peer, the victim. Whatever they send, pins must
 //! still replicate, and the victim must stay responsive with bounded memory use.
 
-use cluster_client::{Client, Scope, api_types::PinOptions};
+use cluster_client::{Scope, api_types::PinOptions};
 use cluster_e2e::{
     calls::call_to,
     hostile::{Forger, RawPeer, RawStream},
@@ -9,12 +9,10 @@ use cluster_e2e::{
 };
 use cluster_testkit::{
     cids::{ipfs_path, made_up_cid},
-    cluster::{pinset, random_secret},
+    cluster::{Cluster, pinset},
     dice::Dice,
     mock_kubo::MockKubo,
-    peer::client_of,
-    programs::Programs,
-    service::Service,
+    peer::{Mock, TestPeer, client_of},
     waiting::holds_within,
 };
 use futures_util::future::join_all;
@@ -22,7 +20,6 @@ use std::{
     cell::Cell,
     fs,
     net::Ipv4Addr,
-    sync::Arc,
     time::{Duration, Instant},
 };
 use tokio::{net::TcpSocket, time::timeout};
@@ -45,72 +42,41 @@ pub(crate) enum Trust {
     Everybody,
 }
 
-/// Creates two peers with mock IPFS daemons and a shared secret, without starting them. The second will join the first.
-/// `more` holds extra environment variables for both, which may add trusted peers.
-pub(crate) async fn two_peers(
-    trust: Trust,
-    more: &[(&str, &str)],
-) -> ([Service; 2], [MockKubo; 2], String, tempfile::TempDir) {
-    let program = Programs::build().unwrap().service;
-    let secret = random_secret().unwrap();
-    let folder = tempfile::tempdir().unwrap();
-    let mocks = [MockKubo::start().await.unwrap(), MockKubo::start().await.unwrap()];
-    let mut variables = vec![("CLUSTER_SECRET", secret.as_str()), ("CLUSTER_MONITORPINGINTERVAL", "2s")];
-    variables.extend(more);
-    let mut peers = [0, 1].map(|number| {
-        let base = folder.path().join(format!("peer-{number}"));
-        Service::init(&program, &base, &mocks[number].api(), &variables).unwrap()
-    });
-    let ids = [0, 1].map(|number| peers[number].id().to_owned());
-    let address = peers[0].swarm_address().to_owned();
-    peers[1].join(&[&address]);
+/// Makes two members, without starting them. `more` sets variables for both.
+pub(crate) fn honest_cluster(trust: Trust, more: &[(&str, &str)]) -> Cluster<MockKubo> {
+    let mut cluster = Cluster::new(&[("CLUSTER_MONITORPINGINTERVAL", "2s")]).unwrap();
+    let ids = [(); 2].map(|()| cluster.grow(Mock, more).unwrap().peer.id().to_owned());
     if trust == Trust::EachOther {
-        for (peer, other) in peers.iter_mut().zip(ids.iter().rev()) {
-            peer.set_variable("CLUSTER_CRDT_TRUSTEDPEERS", other);
+        for (member, other) in cluster.members.iter_mut().zip(ids.iter().rev()) {
+            member.peer.set_variable("CLUSTER_CRDT_TRUSTEDPEERS", other);
         }
     }
-    (peers, mocks, secret, folder)
+    cluster
 }
 
 /// Two honest peers. The first is the victim: hostile peers know its address and the cluster secret.
 struct Honest {
-    peers: [Service; 2],
-    clients: [Arc<Client>; 2],
-    secret: String,
+    cluster: Cluster<MockKubo>,
     memory: u64,
     next_pin: Cell<u64>,
-    _mocks: [MockKubo; 2],
-    _folder: tempfile::TempDir,
 }
 
 impl Honest {
     async fn start(trust: Trust) -> Self {
-        let (mut peers, mocks, secret, folder) =
-            two_peers(trust, &[("CLUSTER_IPFSHTTP_CONNECTSWARMSDELAY", "0s")]).await;
-        for peer in &mut peers {
-            peer.start().unwrap();
-        }
-        let clients = [client_of(&peers[0]).unwrap(), client_of(&peers[1]).unwrap()].map(Arc::new);
-        let mut honest = Self {
-            peers,
-            clients,
-            secret,
-            memory: 0,
-            next_pin: Cell::new(1 << 40),
-            _mocks: mocks,
-            _folder: folder,
-        };
+        let mut cluster = honest_cluster(trust, &[("CLUSTER_IPFSHTTP_CONNECTSWARMSDELAY", "0s")]);
+        cluster.members.iter_mut().for_each(|member| member.peer.start().unwrap());
+        let mut honest = Self { cluster, memory: 0, next_pin: Cell::new(1 << 40) };
         honest.agree().await;
         honest.memory = honest.resident();
         honest
     }
 
     async fn raw_peer(&self) -> RawPeer {
-        RawPeer::meet(&self.secret, self.peers[0].swarm_address()).await.unwrap()
+        RawPeer::meet(self.cluster.secret(), self.cluster.members[0].peer.swarm_address()).await.unwrap()
     }
 
     async fn forger(&self) -> Forger {
-        Forger::meet(&self.secret, self.peers[0].swarm_address()).await.unwrap()
+        Forger::meet(self.cluster.secret(), self.cluster.members[0].peer.swarm_address()).await.unwrap()
     }
 
     /// Checks replication both ways: pins through each honest peer and waits until the other has the pin.
@@ -120,16 +86,15 @@ impl Honest {
             let cid = made_up_cid(number).unwrap();
             let options = PinOptions::default();
             let path = ipfs_path(&cid).unwrap();
-            timeout(AGREE_LIMIT, self.clients[from].pin(&path, &options))
+            timeout(AGREE_LIMIT, self.cluster.members[from].client.pin(&path, &options))
                 .await
                 .expect("the peer did not accept a pin in time")
                 .unwrap();
-            let arrives = async || self.clients[to].allocation(&cid).await.is_ok();
+            let arrives = async || self.cluster.members[to].client.allocation(&cid).await.is_ok();
             assert!(
                 holds_within(AGREE_LIMIT, arrives).await,
-                "peer {to} did not get a pin from peer {from} in time\n{}\n---\n{}",
-                self.peers[0].log_text(),
-                self.peers[1].log_text()
+                "peer {to} did not get a pin from peer {from} in time\n{}",
+                self.cluster.logs()
             );
         }
     }
@@ -138,7 +103,7 @@ impl Honest {
     /// memory.
     async fn assert_well(&self) {
         self.agree().await;
-        let client = &self.clients[0];
+        let client = &self.cluster.members[0].client;
         let (cid, deadline) = (made_up_cid(self.next_pin.get() - 1).unwrap(), Instant::now() + AGREE_LIMIT);
         loop {
             let seen = async {
@@ -155,21 +120,29 @@ impl Honest {
             let status = status.expect("the status did not come in time").unwrap().peer_map.unwrap();
             let is_listed =
                 |id: &str| well.iter().any(|one| one == id) && status.keys().any(|one| one.to_string() == id);
-            if self.peers.iter().all(|peer| is_listed(peer.id())) {
+            if (0..2).all(|number| is_listed(self.cluster.id(number))) {
                 break;
             }
             // A flood can delay a `ping` past its lifetime, and its peer is then no member until the next one.
-            assert!(Instant::now() < deadline, "{seen:?}\n{status:?}\n{}", self.peers[0].log_text());
+            assert!(
+                Instant::now() < deadline,
+                "{seen:?}\n{status:?}\n{}",
+                self.cluster.members[0].peer.log_text()
+            );
             tokio::time::sleep(POLL).await;
         }
         let grown = self.resident().saturating_sub(self.memory);
-        assert!(grown < GROWTH, "the peer's memory grew by {grown} KiB\n{}", self.peers[0].log_text());
+        assert!(
+            grown < GROWTH,
+            "the peer's memory grew by {grown} KiB\n{}",
+            self.cluster.members[0].peer.log_text()
+        );
     }
 
     /// Stops the victim, and asserts that its log reports each kind of dropped input in `drops`.
     fn assert_counted(mut self, drops: &[&str]) {
-        self.peers[0].stop().unwrap();
-        let log = self.peers[0].log_text();
+        self.cluster.members[0].peer.stop().unwrap();
+        let log = self.cluster.members[0].peer.log_text();
         let line =
             log.lines().find(|line| line.contains("dropped messages from other peers since the start: "));
         let line = line.unwrap_or_else(|| panic!("the log does not report what was dropped\n{log}"));
@@ -180,7 +153,9 @@ impl Honest {
 
     /// Returns the resident memory of the victim, in KiB.
     fn resident(&self) -> u64 {
-        let status = fs::read_to_string(format!("/proc/{}/status", self.peers[0].pid().unwrap())).unwrap();
+        let status =
+            fs::read_to_string(format!("/proc/{}/status", self.cluster.members[0].peer.pid().unwrap()))
+                .unwrap();
         let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).unwrap();
         line.trim().strip_suffix(" kB").unwrap().parse().unwrap()
     }
@@ -327,10 +302,17 @@ async fn open_many_connections(strangers: u32, peers: usize) {
     let honest = Honest::start(Trust::Everybody).await;
     let mut hostile = Vec::new();
     for _ in 0..peers {
-        hostile
-            .push(RawPeer::meet_unannounced(&honest.secret, honest.peers[0].swarm_address()).await.unwrap());
+        hostile.push(
+            RawPeer::meet_unannounced(
+                honest.cluster.secret(),
+                honest.cluster.members[0].peer.swarm_address(),
+            )
+            .await
+            .unwrap(),
+        );
     }
-    let port = honest.peers[0].swarm_address().split('/').nth(4).unwrap().parse::<u16>().unwrap();
+    let port =
+        honest.cluster.members[0].peer.swarm_address().split('/').nth(4).unwrap().parse::<u16>().unwrap();
     // Connect concurrently, so that all connections are open before the first handshake times out.
     let open = join_all((0..strangers).map(|number| {
         let [_, _, c, d] = (number / 4 + 2).to_be_bytes();
@@ -343,7 +325,9 @@ async fn open_many_connections(strangers: u32, peers: usize) {
     honest.assert_well().await;
     assert!(strangers == 0 || open.iter().any(Result::is_ok));
     // A legitimate peer can connect once the idle connections opened above have hit the handshake timeout.
-    let connects = async || RawPeer::meet(&honest.secret, honest.peers[0].swarm_address()).await.is_ok();
+    let connects = async || {
+        RawPeer::meet(honest.cluster.secret(), honest.cluster.members[0].peer.swarm_address()).await.is_ok()
+    };
     assert!(holds_within(ANSWER_LIMIT, connects).await, "a new member could not connect in time");
     drop((open, hostile));
     if strangers > 0 {
@@ -374,7 +358,7 @@ async fn answers_that_nobody_reads() {
     let mut honest = Honest::start(Trust::Everybody).await;
     let mut running = tokio::task::JoinSet::new();
     for part in 0..10 {
-        let client = honest.clients[0].clone();
+        let client = client_of(&honest.cluster.members[0].peer).unwrap();
         running.spawn(async move {
             for number in part * 100..(part + 1) * 100 {
                 let options = PinOptions { name: "n".repeat(1000), ..PinOptions::default() };
@@ -385,7 +369,7 @@ async fn answers_that_nobody_reads() {
     while let Some(done) = running.join_next().await {
         done.unwrap();
     }
-    let has_all = async || pinset(&honest.clients[1]).await.unwrap().len() >= 1000;
+    let has_all = async || pinset(&honest.cluster.members[1].client).await.unwrap().len() >= 1000;
     assert!(holds_within(ANSWER_LIMIT, has_all).await, "the other peer did not get all pins in time");
     honest.memory = honest.resident();
     let hostile = honest.raw_peer().await;
@@ -420,12 +404,13 @@ async fn a_member_that_answers_nothing() {
     let honest = Honest::start(Trust::Everybody).await;
     let silent = honest.raw_peer().await;
     silent.become_member().await;
-    let is_member =
-        async || honest.clients[0].id().await.unwrap().cluster_peers.unwrap_or_default().len() == 3;
+    let is_member = async || {
+        honest.cluster.members[0].client.id().await.unwrap().cluster_peers.unwrap_or_default().len() == 3
+    };
     assert!(
         holds_within(ANSWER_LIMIT, is_member).await,
         "the silent peer did not become a member\n{}",
-        honest.peers[0].log_text()
+        honest.cluster.members[0].peer.log_text()
     );
     // The silent member also announces heads, so that the victim requests blocks from it.
     silent.broadcast_heads(50, |number| field(1, &field(1, &missing_block(number)))).await;
@@ -471,14 +456,14 @@ async fn heads_of_untrusted_peers_are_ignored() {
 async fn too_many_metrics() {
     let honest = Honest::start(Trust::EachOther).await;
     let hostile = honest.forger().await;
-    let other = honest.peers[1].id();
+    let other = honest.cluster.id(1);
     hostile.flood_metrics(200, Some(other), |_| ("forged".into(), "1".into())).await.unwrap();
     hostile.flood_metrics(200, None, |number| (format!("large-{number}"), "x".repeat(60_000))).await.unwrap();
     hostile.flood_metrics(20, None, |_| ("ping".into(), "x".repeat(900_000))).await.unwrap();
     // Send this flood last. It is larger than any queue, so once it is sent, the earlier floods have left the queues.
     hostile.flood_metrics(10_000, None, |number| (format!("name-{number}"), "1".into())).await.unwrap();
     honest.assert_well().await;
-    for client in &honest.clients {
+    for TestPeer { client, .. } in &honest.cluster.members {
         assert!(client.metrics("forged").await.unwrap().is_empty());
         let names = client.metric_names().await.unwrap();
         assert!(names.len() < 100, "{} names", names.len());

@@ -4,10 +4,10 @@ use cluster_testkit::{
     mock_kubo::MockKubo,
     name_server::{NameServer, Record},
     own_network::OwnNetwork,
-    peer::{LIMIT, TestPeer},
+    peer::{LIMIT, Mock, TestPeer},
     programs::Programs,
+    waiting::holds_within,
 };
-use std::time::{Duration, Instant};
 
 const DOMAIN: &str = "/dnsaddr/cluster.example";
 const RECORDS: &str = "_dnsaddr.cluster.example";
@@ -19,18 +19,11 @@ fn naming(peer: &TestPeer<MockKubo>) -> Record {
     Record::Txt(format!("dnsaddr={}", peer.peer.swarm_address()))
 }
 
-/// Waits until `one` lists all of `members` as cluster members.
-async fn until_it_knows(one: &TestPeer<MockKubo>, members: &[&TestPeer<MockKubo>]) {
-    let deadline = Instant::now() + LIMIT;
-    loop {
-        let known = one.client.id().await.unwrap().cluster_peers.unwrap_or_default();
-        let known: Vec<String> = known.iter().map(ToString::to_string).collect();
-        if members.iter().all(|member| known.iter().any(|peer| peer == member.peer.id())) {
-            return;
-        }
-        assert!(Instant::now() < deadline, "only {known:?} are known:\n{}", one.peer.log_text());
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
+/// Waits until `one` lists `other` as a member.
+async fn until_it_knows(one: &TestPeer<MockKubo>, other: &TestPeer<MockKubo>) {
+    let known = async || one.client.id().await.unwrap().cluster_peers.unwrap_or_default();
+    let knows = async || known().await.iter().any(|peer| peer.as_str() == other.peer.id());
+    assert!(holds_within(LIMIT, knows).await, "{}", one.peer.log_text());
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -45,15 +38,14 @@ async fn a_domain_stands_for_the_peers_that_it_names() {
     names.set(RECORDS, [naming(&first)]);
 
     let configured = TestPeer::with_mock(&[SECRET, ("CLUSTER_PEERADDRESSES", DOMAIN)]).await.unwrap();
-    until_it_knows(&configured, &[&first]).await;
+    until_it_knows(&configured, &first).await;
 
-    let mut joining = TestPeer::with_mock(&[SECRET]).await.unwrap();
-    joining.peer.stop().unwrap();
+    let mut joining = TestPeer::new("crdt", Mock, &[SECRET]).unwrap();
     joining.peer.join(&[DOMAIN]);
     // The DNS records include the joining peer itself, as they would if the domain listed all peers of a cluster.
     names.set(RECORDS, [naming(&joining), naming(&first)]);
     joining.start_again().unwrap();
-    until_it_knows(&joining, &[&first]).await;
+    until_it_knows(&joining, &first).await;
 
     let added = TestPeer::with_mock(&[SECRET]).await.unwrap();
     names.set(RECORDS, [naming(&added)]);

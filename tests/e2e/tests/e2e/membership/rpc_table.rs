@@ -1,15 +1,13 @@
 //! Calls every RPC method of Go IPFS Cluster on real peers of ours. `TABLE` gives the expected outcome for each kind of
 //! caller.
 
-use super::hostile::{Trust, two_peers};
+use super::hostile::{Trust, honest_cluster};
 use Outcome::{Answered, Failed, Refused};
 use cluster_e2e::{
     calls::METHODS,
     hostile::{Identity, RawPeer},
 };
-use cluster_testkit::{
-    cids::made_up_cid, mock_kubo::MockKubo, peer::client_of, service::Service, waiting::holds_within,
-};
+use cluster_testkit::{cids::made_up_cid, cluster::Cluster, mock_kubo::MockKubo};
 use std::{collections::BTreeSet, time::Duration};
 use tokio::time::timeout;
 
@@ -111,34 +109,13 @@ const TABLE: [Row; 55] = [
     ("PeerMonitor.MetricNames", CLOSED),
 ];
 
-/// An ordinary peer and a follower in one cluster. Both trust the identity `friend`.
-struct Called {
-    peers: [Service; 2],
-    secret: String,
-    friend: Identity,
-    _mocks: [MockKubo; 2],
-    _folder: tempfile::TempDir,
-}
-
-impl Called {
-    async fn start() -> Self {
-        let friend = Identity::random();
-        let trusted = friend.id();
-        let (mut peers, mocks, secret, folder) =
-            two_peers(Trust::Everybody, &[("CLUSTER_CRDT_TRUSTEDPEERS", &trusted)]).await;
-        peers[1].set_variable("CLUSTER_FOLLOWERMODE", "true");
-        for peer in &mut peers {
-            peer.start().unwrap();
-        }
-        let called = Self { peers, secret, friend, _mocks: mocks, _folder: folder };
-        for peer in &called.peers {
-            let client = client_of(peer).unwrap();
-            let sees_both = async || client.id().await.unwrap().cluster_peers.unwrap_or_default().len() >= 2;
-            let meets = holds_within(Duration::from_secs(30), sees_both).await;
-            assert!(meets, "the peers do not see each other\n{}", peer.log_text());
-        }
-        called
-    }
+/// Starts an ordinary peer and a follower. Both trust the identity `friend`.
+async fn start(friend: &Identity) -> Cluster<MockKubo> {
+    let mut cluster = honest_cluster(Trust::Everybody, &[("CLUSTER_CRDT_TRUSTEDPEERS", &friend.id())]);
+    cluster.members[1].peer.set_variable("CLUSTER_FOLLOWERMODE", "true");
+    cluster.members.iter_mut().for_each(|member| member.peer.start().unwrap());
+    cluster.until_all_see(2).await.unwrap();
+    cluster
 }
 
 fn outcome(row: usize, answer: &[u8]) -> Result<Outcome, String> {
@@ -169,14 +146,16 @@ fn outcome(row: usize, answer: &[u8]) -> Result<Outcome, String> {
 async fn every_method_has_the_outcome_of_the_table() {
     let names: BTreeSet<&str> = METHODS.iter().map(|method| method.name).collect();
     assert_eq!((names.len(), TABLE.len()), (55, 55));
-    let called = Called::start().await;
+    let friend = Identity::random();
+    let called = start(&friend).await;
     let cid = made_up_cid(7).unwrap();
     let mut wrong = Vec::new();
-    for (number, victim) in called.peers.iter().enumerate() {
+    for (number, victim) in called.members.iter().enumerate() {
         // Where a method takes a peer ID, pass the ID of the other peer, which is running and responsive.
-        let other = id_bytes(called.peers[1 - number].id());
-        for (trusted, identity) in [(false, Identity::random()), (true, called.friend.clone())] {
-            let caller = RawPeer::meet_as(identity, &called.secret, victim.swarm_address()).await.unwrap();
+        let other = id_bytes(called.id(1 - number));
+        for (trusted, identity) in [(false, Identity::random()), (true, friend.clone())] {
+            let caller =
+                RawPeer::meet_as(identity, called.secret(), victim.peer.swarm_address()).await.unwrap();
             for (row, method) in METHODS.iter().enumerate() {
                 let wanted = TABLE[row].1[2 * usize::from(trusted) + number];
                 assert_eq!(TABLE[row].0, method.name);
@@ -196,7 +175,7 @@ async fn every_method_has_the_outcome_of_the_table() {
             caller.leave().await;
         }
     }
-    assert!(wrong.is_empty(), "{}\n{}", wrong.join("\n"), called.peers[0].log_text());
+    assert!(wrong.is_empty(), "{}\n{}", wrong.join("\n"), called.logs());
 }
 
 /// Returns a peer ID's bytes.

@@ -1,8 +1,8 @@
 //! An untrusted member sends every kind of message over every gossip topic, RPC method and protocol. None of them may
 //! change the receiving peer's pinset, tracker, trusted peers or information about other members.
 
-use super::hostile::{Trust, two_peers};
-use cluster_client::{Cid, Client, Scope, TrackerStatus, api_types::PinOptions};
+use super::hostile::{Trust, honest_cluster};
+use cluster_client::{Client, Scope, TrackerStatus, api_types::PinOptions};
 use cluster_e2e::{
     calls::{METHODS, call_to, raw, text},
     hostile::{Basic, Forger, Identity, RawPeer, heads_topic},
@@ -10,21 +10,16 @@ use cluster_e2e::{
 };
 use cluster_testkit::{
     cids::{ipfs_path, made_up_cid},
+    cluster::Cluster,
     mock_kubo::{End, Endpoint, MockKubo, Script},
     peer::client_of,
-    service::Service,
     stored::StoredState,
     waiting::holds_within,
 };
-use std::{
-    fs,
-    time::{Duration, Instant},
-};
+use std::{fs, time::Duration};
 use tokio::time::timeout;
 
 const LIMIT: Duration = Duration::from_secs(40);
-
-const POLL: Duration = Duration::from_millis(20);
 
 /// How long to wait after the last message, so that any effect has time to show.
 const AFTERMATH: Duration = Duration::from_secs(3);
@@ -37,10 +32,7 @@ const PINS: u64 = 6;
 
 /// The peer under attack and a second honest peer. The two trust each other.
 struct Scene {
-    peers: [Service; 2],
-    secret: String,
-    mocks: [MockKubo; 2],
-    _folder: tempfile::TempDir,
+    cluster: Cluster<MockKubo>,
 }
 
 /// A snapshot of the attacked peer's state, which messages from an untrusted peer must leave unchanged.
@@ -55,46 +47,30 @@ struct Reported {
 }
 
 impl Scene {
-    async fn start() -> Self {
-        let variables = [("CLUSTER_IPFSHTTP_PINTIMEOUT", "1h")];
-        let (peers, mocks, secret, folder) = two_peers(Trust::EachOther, &variables).await;
-        Self { peers, secret, mocks, _folder: folder }
-    }
-
     async fn run(&mut self) -> Client {
-        for peer in &mut self.peers {
-            peer.start().unwrap();
+        self.cluster.members.iter_mut().for_each(|member| member.start_again().unwrap());
+        let client = client_of(&self.cluster.members[0].peer).unwrap();
+        for name in ["ping", "freespace", "tag:group"] {
+            // A peer's `ping` metric includes `ipfs_id` only once its IPFS daemon has responded. The first ones also say
+            // that it is behind.
+            let whole =
+                |value: &str| name != "ping" || (value.contains("ipfs_id") && !value.contains("is_behind"));
+            let are_both = async || {
+                client.metrics(name).await.unwrap().iter().filter(|metric| whole(&metric.value)).count() >= 2
+            };
+            assert!(holds_within(LIMIT, are_both).await, "no {name}\n{}", self.cluster.logs());
         }
-        let client = client_of(&self.peers[0]).unwrap();
-        let deadline = Instant::now() + LIMIT;
-        loop {
-            let mut missing = Vec::new();
-            for name in ["ping", "freespace", "tag:group"] {
-                let metrics = client.metrics(name).await.unwrap();
-                // A peer's `ping` metric includes `ipfs_id` only once its IPFS daemon has responded. The first ones also say
-                // that it is behind.
-                let whole = |value: &str| {
-                    name != "ping" || (value.contains("ipfs_id") && !value.contains("is_behind"))
-                };
-                let reported = metrics.iter().filter(|metric| whole(&metric.value)).count();
-                missing.extend((reported < 2).then_some(name));
-            }
-            if missing.is_empty() {
-                return client;
-            }
-            assert!(Instant::now() < deadline, "no {missing:?}\n{}", self.peers[0].log_text());
-            tokio::time::sleep(POLL).await;
-        }
+        client
     }
 
     /// Adds the initial pins, the first of them through the honest peer. The victim's IPFS daemon never finishes
     /// pinning the last.
     async fn pin_some(&self, client: &Client) {
-        let honest = client_of(&self.peers[1]).unwrap();
+        let honest = &self.cluster.members[1].client;
         let endless = Script { end: End::Hang, ..Script::default() };
-        self.mocks[0].script_for(Endpoint::PinAdd, made_up_cid(PINS - 1).unwrap(), endless);
+        self.cluster.members[0].ipfs.script_for(Endpoint::PinAdd, made_up_cid(PINS - 1).unwrap(), endless);
         for number in 0..PINS {
-            let through = if number == 0 { &honest } else { client };
+            let through = if number == 0 { honest } else { client };
             let options = PinOptions { name: format!("pin {number}"), ..PinOptions::default() };
             let path = ipfs_path(&made_up_cid(number).unwrap()).unwrap();
             through.pin(&path, &options).await.unwrap();
@@ -102,22 +78,13 @@ impl Scene {
         for number in 0..PINS {
             let last = number == PINS - 1;
             let wanted = if last { TrackerStatus::Pinning } else { TrackerStatus::Pinned };
-            self.until(client, &made_up_cid(number).unwrap(), wanted).await;
+            self.cluster.members[0].until_tracked(&made_up_cid(number).unwrap(), wanted).await.unwrap();
         }
-    }
-
-    async fn until(&self, client: &Client, cid: &Cid, wanted: TrackerStatus) {
-        let has_it = async || {
-            let status = client.status(cid, Scope::Local).await.unwrap();
-            status.peers().next().is_some_and(|(_, short)| short.status == wanted)
-        };
-        let is_done = holds_within(LIMIT, has_it).await;
-        assert!(is_done, "{cid} is not {wanted}\n{}", self.peers[0].log_text());
     }
 
     /// Takes a snapshot of the attacked peer's state through its API, for comparison before and after the attack.
     async fn reported(&self, client: &Client) -> Reported {
-        let ids = [self.peers[0].id(), self.peers[1].id()];
+        let ids = [self.cluster.id(0), self.cluster.id(1)];
         let mut reported = Reported {
             allocations: Vec::new(),
             statuses: Vec::new(),
@@ -158,22 +125,22 @@ impl Scene {
 
     /// Returns whether the victim lets the honest peer call an RPC method reserved for trusted peers.
     async fn answers_honest(&self) -> bool {
-        let honest = client_of(&self.peers[1]).unwrap();
+        let honest = &self.cluster.members[1].client;
         let status = honest.status(&made_up_cid(0).unwrap(), Scope::Cluster).await.unwrap();
-        let of_victim = status.peers().find(|(peer, _)| peer.to_string() == self.peers[0].id());
+        let of_victim = status.peers().find(|(peer, _)| peer.to_string() == self.cluster.id(0));
         of_victim.is_some_and(|(_, short)| short.status == TrackerStatus::Pinned)
     }
 
     /// Returns whether the victim refuses an unknown peer's call of an RPC method reserved for trusted peers.
     async fn refuses_stranger(&self) -> bool {
-        let stranger = RawPeer::meet(&self.secret, self.address()).await.unwrap();
+        let stranger = RawPeer::meet(self.cluster.secret(), self.address()).await.unwrap();
         let method = METHODS.iter().find(|method| method.name == "PinTracker.Status").unwrap();
         let call = method.call(&made_up_cid(0).unwrap(), &[]);
         stranger.call(RawPeer::CALLS, &call, false).await.unwrap() == method.refusal()
     }
 
     fn address(&self) -> &str {
-        self.peers[0].swarm_address()
+        self.cluster.members[0].peer.swarm_address()
     }
 
     /// Calls every RPC method over both RPC protocols, with pinned and unpinned CIDs. The peer ID argument is the
@@ -181,9 +148,9 @@ impl Scene {
     async fn say_by_calls(&self) {
         let identity = Identity::random();
         let mine = identity.id_bytes();
-        let raw_peer = RawPeer::meet_as(identity, &self.secret, self.address()).await.unwrap();
+        let raw_peer = RawPeer::meet_as(identity, self.cluster.secret(), self.address()).await.unwrap();
         raw_peer.become_member().await;
-        let honest = cluster_client::parse_peer_id(self.peers[1].id()).unwrap().to_bytes();
+        let honest = cluster_client::parse_peer_id(self.cluster.id(1)).unwrap().to_bytes();
         for method in METHODS {
             for number in [0, PINS - 1, PINS + 100] {
                 let cid = made_up_cid(number).unwrap();
@@ -216,7 +183,7 @@ impl Scene {
 
     /// Announces blocks that pin a new CID and unpin everything, and broadcasts metrics that impersonate other peers.
     async fn say_as_heads(&self, before: &StoredState) {
-        let forger = Forger::meet(&self.secret, self.address()).await.unwrap();
+        let forger = Forger::meet(self.cluster.secret(), self.address()).await.unwrap();
         let elements = before.elements();
         assert!(elements.len() >= PINS as usize, "{elements:?}");
         for _ in 0..5 {
@@ -224,12 +191,12 @@ impl Scene {
             forger.announce_changes(&[], &elements);
         }
         forger.flood_missing(20, 10).await;
-        let honest = self.peers[1].id();
+        let honest = self.cluster.id(1);
         for (name, value) in [("ping", "{}"), ("freespace", "1"), ("tag:group", "elsewhere"), ("forged", "1")]
         {
             let said = (name.to_owned(), value.to_owned());
             forger.flood_metrics(20, Some(honest), |_| said.clone()).await.unwrap();
-            forger.flood_metrics(20, Some(self.peers[0].id()), |_| said.clone()).await.unwrap();
+            forger.flood_metrics(20, Some(self.cluster.id(0)), |_| said.clone()).await.unwrap();
         }
         tokio::time::sleep(AFTERMATH).await;
         assert_eq!(
@@ -241,16 +208,16 @@ impl Scene {
 
     /// Sends one message from a new peer, because each message may make the victim close the connection.
     async fn say_once(&self, protocol: Basic, message: &[u8]) {
-        let raw_peer = RawPeer::meet(&self.secret, self.address()).await.unwrap();
+        let raw_peer = RawPeer::meet(self.cluster.secret(), self.address()).await.unwrap();
         raw_peer.become_member().await;
         raw_peer.say_on(protocol, &framed(message)).await.unwrap();
     }
 
     /// Sends unsolicited blocks, DHT records and addresses, and gossip that impersonates the honest peer.
     async fn say_by_protocols(&self) {
-        let raw_peer = RawPeer::meet(&self.secret, self.address()).await.unwrap();
+        let raw_peer = RawPeer::meet(self.cluster.secret(), self.address()).await.unwrap();
         raw_peer.become_member().await;
-        let honest = cluster_client::parse_peer_id(self.peers[1].id()).unwrap().to_bytes();
+        let honest = cluster_client::parse_peer_id(self.cluster.id(1)).unwrap().to_bytes();
         let node = field(1, b"\x18\x01");
         let block = field(3, &[field(1, b"\x01\x70\x12\x20"), field(2, &node)].concat());
         let old_block = field(2, &node);
@@ -318,35 +285,36 @@ fn metric_of(peer: &[u8]) -> Vec<u8> {
 
 #[tokio::test]
 async fn messages_of_an_untrusted_member_change_nothing() {
-    let mut scene = Scene::start().await;
+    let mut scene =
+        Scene { cluster: honest_cluster(Trust::EachOther, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "1h")]) };
     let client = scene.run().await;
     scene.pin_some(&client).await;
     // Read the store now, for comparison at the end. Restarting the peer does not modify the store.
-    scene.peers[0].stop().unwrap();
-    let stored = StoredState::read(scene.peers[0].base()).unwrap();
-    scene.peers[1].stop().unwrap();
+    scene.cluster.members[0].peer.stop().unwrap();
+    let stored = StoredState::read(scene.cluster.members[0].peer.base()).unwrap();
+    scene.cluster.members[1].peer.stop().unwrap();
     let client = scene.run().await;
     let reported = scene.reported(&client).await;
     assert!(reported.trusts_honest && !reported.trusts_stranger);
-    let unpinned = scene.mocks[0].calls(Endpoint::PinRm);
+    let unpinned = scene.cluster.members[0].ipfs.calls(Endpoint::PinRm);
 
     scene.say_by_calls().await;
     scene.say_as_heads(&stored).await;
     scene.say_by_protocols().await;
 
-    assert_eq!(scene.reported(&client).await, reported, "{}", scene.peers[0].log_text());
-    assert_eq!(scene.mocks[0].calls(Endpoint::PinRm), unpinned);
-    assert!(!scene.peers[0].base().join("forgotten_peers").exists());
+    assert_eq!(scene.reported(&client).await, reported, "{}", scene.cluster.members[0].peer.log_text());
+    assert_eq!(scene.cluster.members[0].ipfs.calls(Endpoint::PinRm), unpinned);
+    assert!(!scene.cluster.members[0].peer.base().join("forgotten_peers").exists());
     // The rejection counts in the victim's log prove that the messages did arrive.
-    scene.peers[0].stop().unwrap();
-    let log = scene.peers[0].log_text();
+    scene.cluster.members[0].peer.stop().unwrap();
+    let log = scene.cluster.members[0].peer.log_text();
     for counted in ["broadcasts of heads rejected", "broadcasts of metrics rejected"] {
         assert!(log.contains(counted), "{counted} is not in the log\n{log}");
     }
-    let after = StoredState::read(scene.peers[0].base()).unwrap();
+    let after = StoredState::read(scene.cluster.members[0].peer.base()).unwrap();
     let differences = after.differences(&stored);
     assert!(differences.is_empty(), "{differences:?}");
-    let file = fs::read_to_string(scene.peers[0].base().join("peerstore")).unwrap_or_default();
-    let honest: Vec<&str> = file.lines().filter(|line| line.ends_with(scene.peers[1].id())).collect();
+    let file = fs::read_to_string(scene.cluster.members[0].peer.base().join("peerstore")).unwrap_or_default();
+    let honest: Vec<&str> = file.lines().filter(|line| line.ends_with(scene.cluster.id(1))).collect();
     assert!(honest.iter().all(|line| !line.contains("/tcp/9/")), "{honest:?}");
 }

@@ -1,16 +1,12 @@
 //! `ipfs adopt` takes over a real Kubo (moving-from-kubo.md).
 
-use cluster_e2e::{
-    kubo_rpc::ipfs_function,
-    operator::{Ran, script},
-};
+use cluster_e2e::operator::{Ran, json, script_with_ipfs};
 use cluster_testkit::{
     kubo::KuboBinary,
     peer::{Holder::Node, TestPeer},
     process::KillOnDrop,
     programs::Programs,
 };
-use serde_json::Value;
 use std::{
     fs,
     process::{Command, Stdio},
@@ -32,7 +28,7 @@ pub(super) const ALONE: [(&str, &str); 4] = [
 pub(super) fn run(peer: &TestPeer, text: &str) -> String {
     let binary = KuboBinary::find_or_build(None).unwrap();
     let kubo = format!(r#"kubo() {{ IPFS_PATH=kubo IPFS_TELEMETRY=off {:?} "$@"; }}"#, binary.path());
-    script(peer, &format!("{kubo}\n{}\n{text}", ipfs_function(peer))).ok()
+    script_with_ipfs(peer, &format!("{kubo}\n{text}")).ok()
 }
 
 pub(super) fn start_kubo(peer: &TestPeer) -> KillOnDrop {
@@ -54,10 +50,6 @@ pub(super) fn adopt(peer: &TestPeer, options: &[&str]) -> Command {
         .arg(peer.path("kubo"));
     command.envs(peer.peer.variables().iter().cloned());
     command
-}
-
-pub(super) fn object(peer: &TestPeer, path: &str) -> Value {
-    serde_json::from_slice(&peer.rest("GET", path).unwrap().body).unwrap()
 }
 
 pub(super) fn text(peer: &TestPeer, file: &str) -> String {
@@ -138,14 +130,14 @@ fn moves_in(pins: usize) {
     for (name, file, last) in
         [("self".to_owned(), "large", 7), (format!("my-blog-{}", &blog[blog.len() - 8..]), "site/page", 41)]
     {
-        let name = object(&other, &format!("/names/{name}"));
+        let name = json(&other, &format!("/names/{name}"));
         assert_eq!(name["versions"][0]["version"], last + 1, "{name}");
         is_read(name["address"].as_str().unwrap().to_owned(), file);
     }
     assert_eq!(run(&other, &format!("ipfs name resolve {own}")), format!("/ipfs/{large}"));
     assert_eq!(other.get(&format!("/ipfs/{direct}?format=raw"), &[]).unwrap().status, 200);
     for (cid, name, mode) in [(large, "a large & one", "recursive"), (direct, "top", "direct")] {
-        let pin = object(&other, &format!("/allocations/{cid}"));
+        let pin = json(&other, &format!("/allocations/{cid}"));
         assert!(pin["name"] == name && pin["mode"] == mode, "{pin}");
     }
 }
@@ -235,7 +227,7 @@ fn losses_are_reported_later_changes_stay_and_the_peer_id_moves() {
     let report = Ran::of(&mut adopt(&peer, &["--peer-id"])).ok();
     assert!(report.contains("is the name twin-"), "{report}");
     assert!(report.contains("everything but 1 ") && !is_pinned(gone), "{report}");
-    assert_eq!(object(&peer, &format!("/allocations/{good}"))["name"], "newer");
+    assert_eq!(json(&peer, &format!("/allocations/{good}"))["name"], "newer");
     assert_eq!(
         run(&peer, &format!("ipfs name resolve; ipfs cat {lost}/lost")),
         format!("/ipfs/{good}\nlost content")

@@ -1,7 +1,7 @@
 //! What a Kubo has besides pins and files: `ipfs adopt` and `ipfs move` carry it along, refuse, or name it.
 
-use super::adopting::{ALONE, VERDICT, adopt, object, run, start_kubo, text};
-use cluster_e2e::operator::Ran;
+use super::adopting::{ALONE, VERDICT, adopt, run, start_kubo, text};
+use cluster_e2e::operator::{Ran, json};
 use cluster_testkit::peer::{Holder, TestPeer};
 use std::{
     fs,
@@ -54,7 +54,7 @@ fn all_is_as_before(profile: &str, gateway: &str) {
     );
     assert_eq!(peer.get(&format!("/ipfs/{}", text(&peer, "bad.cid")), &[]).unwrap().status, 410);
     assert_eq!(run(&peer, &NEW_CIDS.replace("PROGRAM", "ipfs")), text(&peer, "expected"));
-    let version = object(&peer, "/names/blog")["versions"][0]["version"].as_u64().unwrap();
+    let version = json(&peer, "/names/blog")["versions"][0]["version"].as_u64().unwrap();
     assert!(if gateway.is_empty() { version > 1 << 30 } else { version == 42 }, "{version}");
 }
 

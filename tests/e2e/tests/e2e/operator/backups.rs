@@ -1,15 +1,9 @@
 //! `cluster-ctl backup` and `state restore` (`docs/backup.md`).
 
-use cluster_e2e::{
-    kubo_rpc::ipfs_function,
-    operator::{REST, Ran, answer, script_of, tenant},
-};
-use cluster_testkit::{
-    peer::{
-        Holder::{Kubo, Node},
-        TestPeer,
-    },
-    programs::Programs,
+use cluster_e2e::operator::{REST, Ran, answer, run, tenant, until_ran};
+use cluster_testkit::peer::{
+    Holder::{Kubo, Node},
+    TestPeer,
 };
 use serde_json::Value;
 use std::fs;
@@ -20,22 +14,9 @@ const RECIPIENT: &str = "age1t7rxyev2z3rw82stdlrrepyc39nvn86l5078zqkf5uasdy86jp6
 
 const TO_SLED: &str = "sed -i s/datastore.fjall/datastore.sled/ peer/service.toml";
 
-/// Runs a script that also has `ipfs` and `service`, and no terminal.
-fn run(peer: &TestPeer, token: &str, text: &str) -> Ran {
-    let (ipfs, service) = (ipfs_function(peer), Programs::build().unwrap().service);
-    script_of(
-        peer,
-        token,
-        &format!("set -o pipefail\n{ipfs}\nservice() {{ {service:?} -c peer \"$@\"; }}\n{text}"),
-    )
-}
-
 #[track_caller]
 fn until_prints(peer: &TestPeer, token: &str, text: &str, wanted: &str) {
-    let prints = || Ok(matches!(run(peer, token, text), Ran { code: 0, out, .. } if out == wanted));
-    if let Err(error) = peer.until(text, prints) {
-        panic!("wanted {wanted:?}, got {:?}\n{error}", run(peer, token, text));
-    }
+    until_ran(peer, wanted, || run(peer, token, text), |ran| ran.code == 0 && ran.out == wanted);
 }
 
 #[track_caller]
@@ -172,7 +153,7 @@ fn an_old_backup_costs_no_later_content_sequence_or_revocation() {
     assert!(publish(&peer) > sequence);
 
     restore(&mut peer, "peer/store peer/blocks/index");
-    peer.until("the log says why", || Ok(peer.peer.log_text().contains("older than the content"))).unwrap();
+    peer.until_logged("older than the content").unwrap();
     run(&peer, "", "ctl ipfs gc --local").fails_with("no garbage was collected");
     run(&peer, "", has_later_pin).ok();
 }

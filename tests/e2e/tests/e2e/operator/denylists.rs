@@ -22,7 +22,7 @@ fn no_rule_is_lost_to_an_editor_a_header_or_a_folder_of_kubo() {
     peer.peer.stop().and_then(|()| peer.peer.start()).unwrap();
     let statuses = cids.each_ref().map(|cid| peer.get(&format!("/ipfs/{cid}"), &[]).unwrap().status);
     assert_eq!(statuses, [410, 410, 410, 410, 200]);
-    peer.until("the line that is no rule is logged", || Ok(peer.peer.log_text().contains("line 6"))).unwrap();
+    peer.until_logged("line 6").unwrap();
     assert!(
         String::from_utf8_lossy(&peer.peer.command(&["doctor"]).unwrap().stdout)
             .contains("line 3 names content")

@@ -58,7 +58,7 @@ fn a_change_while_the_other_peer_is_off_does_not_cost_the_older_files() {
     second.until_pinned(&root).unwrap();
     second.peer.stop().unwrap();
     run(&first, "", "echo new | ipfs files write -e /new").ok();
-    first.until("it warns", || Ok(first.peer.log_text().contains("only one of the peers"))).unwrap();
+    first.until_logged("only one of the peers").unwrap();
     first.peer.kill().unwrap();
     script(&first, "rm -r peer/blocks").ok();
     second.peer.start().and_then(|()| first.peer.start()).unwrap();

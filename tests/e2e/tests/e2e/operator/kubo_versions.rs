@@ -1,39 +1,27 @@
 //! The same life beside each supported daemon, and old `ipfs` commands at the proxy (reference/kubo-versions.md).
 
 use cluster_e2e::{
+    closed_network,
     kubo_rpc::proxy_port,
     operator::{ctl, script, script_of, tenant, until_prints},
 };
 use cluster_testkit::{
-    cluster::random_secret,
+    cluster::Cluster,
     file_server::FileServer,
     follower::{Follower, NAME, published},
-    kubo::{Kubo, KuboBinary},
+    kubo::Kubo,
     mock_kubo::{End, Endpoint, MockKubo, Script},
-    peer::{ContentNode, Holder, PeerTemplate, TestPeer},
+    peer::{Holder, TestPeer},
 };
 use serde_json::Value;
-use std::{fs, path::Path};
+use std::fs;
 
-fn named_in(variable: &str) -> KuboBinary {
-    KuboBinary::find_or_build(Some(Path::new(&std::env::var(variable).expect(variable)))).unwrap()
-}
-
-/// Without a binary, they have embedded nodes.
-fn two_peers(binary: Option<&KuboBinary>, environment: &[(&str, &str)]) -> [TestPeer; 2] {
-    let mut template = PeerTemplate::new("crdt", environment).unwrap();
-    template.secret = Some(random_secret().unwrap());
-    let [first, mut second] = [(); 2].map(|()| {
-        let node = ContentNode { kubo: binary.map(|binary| Kubo::start(binary).unwrap()), gateway: 0 };
-        template.make(node, &[("CLUSTER_GATEWAY_LISTENMULTIADDRESS", "/ip4/127.0.0.1/tcp/0")]).unwrap()
-    });
-    if binary.is_some() {
-        kubo(&first).connect(kubo(&second)).unwrap();
+fn start(holder: Holder, environment: &[(&str, &str)]) -> [TestPeer; 2] {
+    let peers = Cluster::start("crdt", &[holder; 2], environment).unwrap().members;
+    if holder != Holder::Node {
+        kubo(&peers[0]).connect(kubo(&peers[1])).unwrap();
     }
-    second.peer.join(&[first.peer.swarm_address()]);
-    let peers = [first, second].map(|peer| peer.started().unwrap());
-    peers.iter().for_each(|peer| peer.until_offers(2).unwrap());
-    peers
+    peers.try_into().unwrap()
 }
 
 fn kubo(peer: &TestPeer) -> &Kubo {
@@ -53,8 +41,7 @@ fn assert_no_alarm(peer: &TestPeer) {
             .ok(),
         ""
     );
-    let report: Value =
-        serde_json::from_slice(&peer.peer.command(&["doctor", "--json"]).unwrap().stdout).unwrap();
+    let report = closed_network::doctor(peer);
     // The disk of the machine that runs the test may really be full.
     assert!(
         report["problems"].as_array().unwrap().iter().all(|problem| problem["check"] == "disk-full"),
@@ -72,8 +59,8 @@ async fn follow<D>(follower: &Follower<D>, options: &[&str], trusted: &TestPeer,
     follower.until_listed(&mut running, "the follower has the pin", has_it).await.unwrap();
 }
 
-async fn whole_life(binary: Option<&KuboBinary>) {
-    let [first, second] = two_peers(binary, &[]);
+async fn whole_life(holder: Holder) {
+    let [first, second] = start(holder, &[]);
     let film = add(&first, "film");
     let note = match &second.ipfs.kubo {
         Some(kubo) => kubo.add_random(1000).unwrap(),
@@ -96,15 +83,15 @@ async fn whole_life(binary: Option<&KuboBinary>) {
     drop(second);
     script(&first, &format!("ctl pin rm {note}; ctl ipfs gc --local; ctl get -o copy {film}; cmp copy film; ctl get -o single {single}; grep single single")).ok();
 
-    let Some(binary) = binary else {
+    if holder == Holder::Node {
         return follow(&Follower::alone().unwrap(), &["--ipfs", "embedded"], &first, &film).await;
-    };
+    }
     first.until("the note is unpinned", || Ok(!kubo(&first).pins("recursive")?.contains(&note))).unwrap();
     // A name that somebody has published is something to lose.
     kubo(&first).ipfs(&["name", "publish", "--offline", "--allow-offline", &film]).unwrap();
     script(&first, "ctl backup --require-complete later.age").fails_with("\"self\"");
 
-    let follower = Follower::beside_kubo(Kubo::start(binary).unwrap()).unwrap();
+    let follower = Follower::beside_kubo(holder.start_kubo(None).unwrap()).unwrap();
     follower.ipfs.connect(kubo(&first)).unwrap();
     follow(&follower, &[], &first, &film).await;
     assert!(follower.ipfs.read_offline(&film).unwrap() == fs::read(first.path("film")).unwrap());
@@ -112,31 +99,30 @@ async fn whole_life(binary: Option<&KuboBinary>) {
 
 #[tokio::test]
 async fn a_whole_life_with_embedded_nodes() {
-    whole_life(None).await;
+    whole_life(Holder::Node).await;
 }
 
 #[tokio::test]
 async fn a_whole_life_with_the_current_kubo() {
-    whole_life(Some(&KuboBinary::find_or_build(None).unwrap())).await;
+    whole_life(Holder::Kubo).await;
 }
 
 #[tokio::test]
 #[ignore = "needs kubo-0.40"]
 async fn a_whole_life_with_kubo_0_40() {
-    whole_life(Some(&named_in("IPFS_0_40_BIN"))).await;
+    whole_life(Holder::Kubo0_40).await;
 }
 
 #[tokio::test]
 #[ignore = "needs go-ipfs-0.12"]
 async fn a_whole_life_with_go_ipfs_0_12() {
-    whole_life(Some(&named_in("IPFS_0_12_BIN"))).await;
+    whole_life(Holder::GoIpfs0_12).await;
 }
 
 #[test]
 #[ignore = "needs go-ipfs-0.12"]
 fn go_ipfs_0_12_announces_names_gets_its_rot_mended_and_is_stopped_at_a_quota() {
-    let [first, second] =
-        two_peers(Some(&named_in("IPFS_0_12_BIN")), &[("CLUSTER_IPFSHTTP_VERIFYINTERVAL", "2s")]);
+    let [first, second] = start(Holder::GoIpfs0_12, &[("CLUSTER_IPFSHTTP_VERIFYINTERVAL", "2s")]);
     let (film, daemon) = (add(&first, "film"), kubo(&second));
     let name: Value = serde_json::from_str(
         &first.ctl(&["--enc=json", "publish", "site", &format!("/ipfs/{film}")]).unwrap(),
@@ -167,7 +153,7 @@ fn go_ipfs_0_12_announces_names_gets_its_rot_mended_and_is_stopped_at_a_quota() 
     script(&second, &format!("printf rottenness | dd of={file} bs=1 seek=1000 conv=notrunc")).ok();
     until_mended();
     fs::write(&file, "undecodable").unwrap();
-    second.until("the remedy is named", || Ok(second.peer.log_text().contains(command))).unwrap();
+    second.until_logged(command).unwrap();
     fs::remove_file(&file).unwrap();
     until_mended();
 
@@ -183,39 +169,36 @@ fn go_ipfs_0_12_announces_names_gets_its_rot_mended_and_is_stopped_at_a_quota() 
 fn old_commands_print_the_same_through_the_proxy() {
     let node = TestPeer::start(Holder::Node, &[]).unwrap();
     let proxy = |peer: &TestPeer| format!("/ip4/127.0.0.1/tcp/{}", proxy_port(peer));
-    let run = |binary: &KuboBinary, api: &str, text: &str| {
+    let run = |holder: Holder, api: &str, text: &str| {
+        let binary = holder.binary().unwrap();
         script(
             &node,
             &format!("ipfs() {{ IPFS_PATH=nowhere {:?} --api {api} \"$@\"; }}\n{text}", binary.path()),
         )
     };
-    let binaries = ["IPFS_0_12_BIN", "IPFS_0_40_BIN"].map(named_in);
-    for binary in &binaries {
-        let [plain, daemon] = [(); 2].map(|()| Kubo::start(binary).unwrap());
+    for holder in [Holder::GoIpfs0_12, Holder::Kubo0_40] {
+        let (plain, beside) = (holder.start_kubo(None).unwrap(), TestPeer::start(holder, &[]).unwrap());
         // Otherwise go-ipfs 0.12 fails to publish.
-        plain.connect(&daemon).unwrap();
-        let beside =
-            PeerTemplate::new("crdt", &[]).unwrap().make(ContentNode { kubo: Some(daemon), gateway: 0 }, &[]);
-        let beside = beside.unwrap().started().unwrap();
-        let printed = |api: &str| run(binary, api, include_str!("kubo_versions.sh")).ok();
+        plain.connect(kubo(&beside)).unwrap();
+        let printed = |api: &str| run(holder, api, include_str!("kubo_versions.sh")).ok();
         let expected = printed(plain.api());
         for peer in [&node, &beside] {
-            assert_eq!(printed(&proxy(peer)), expected, "{binary:?}");
+            assert_eq!(printed(&proxy(peer)), expected, "{holder:?}");
         }
     }
     // This token may not change the name's settings, and the command's defaults are no attempt at that.
     let token = script(&node, "ctl token create ci --scope publish:site").ok();
     let publish = format!("ipfs --api-auth=bearer:{token} name publish -k site {}", add(&node, "film"));
-    run(&binaries[1], &proxy(&node), &publish).ok();
-    run(&binaries[1], &proxy(&node), &format!("{publish} --ttl 5m")).fails_with("settings");
+    run(Holder::Kubo0_40, &proxy(&node), &publish).ok();
+    run(Holder::Kubo0_40, &proxy(&node), &format!("{publish} --ttl 5m")).fails_with("settings");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_daemon_that_is_too_old_is_named_once_and_gets_uploads_after_its_upgrade() {
     let (mock, message) = (MockKubo::start().await.unwrap(), "go-ipfs 0.11.0-rc1 is too old");
     mock.script(Endpoint::Version, Script::ending(End::Garbage(br#"{"Version":"0.11.0-rc1"}"#.to_vec())));
-    let one = PeerTemplate::new("crdt", &[]).unwrap().make(mock, &[]).unwrap().started().unwrap();
-    one.until("the log says it", || Ok(one.peer.log_text().contains(message))).unwrap();
+    let one = TestPeer::new("crdt", mock, &[]).unwrap().started().unwrap();
+    one.until_logged(message).unwrap();
     let doctor = || String::from_utf8(one.peer.command(&["doctor"]).unwrap().stdout).unwrap();
     assert_eq!([doctor(), one.peer.log_text()].map(|text| text.matches(message).count()), [1, 1]);
     let file = one.path("file");

@@ -11,7 +11,6 @@ use cluster_testkit::{
         TestPeer,
     },
     ports::{free_ports, loopback},
-    programs::Programs,
 };
 use std::time::Instant;
 
@@ -167,8 +166,7 @@ fn an_update_that_passes_the_quota_is_stopped_and_the_old_version_comes_back() {
 
 /// Nobody has the slow content, so each of its pins takes an hour.
 fn slow_pins_do_not_hold_up_the_pin_of_another(thousands: u64) {
-    let (program, patience) = (Programs::service_to_test().unwrap(), ("CLUSTER_IPFSHTTP_PINTIMEOUT", "1h"));
-    let mut peer = TestPeer::start_program(&program, "crdt", Kubo, &[patience]).unwrap();
+    let mut peer = TestPeer::start(Kubo, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "1h")]).unwrap();
     let (slow, quick) = (tenant(&peer, "slow", ""), tenant(&peer, "quick", ""));
     for first in (0..thousands).map(|thousand| 1000 * thousand) {
         let line = |number| format!("{{\"cid\":\"{}\"}}\n", made_up_cid(number).unwrap());

@@ -76,7 +76,7 @@ fn the_api_is_reached_as_people_write_its_address() {
     let peer = TestPeer::start(Node, &[("CLUSTER_RESTAPI_BASICAUTHCREDENTIALS", "ann:word")]).unwrap();
     let port = port_in(&peer.peer, REST).unwrap();
     let page = format!("http://127.0.0.1:{port}/ui/");
-    peer.until("the page's address is logged", || Ok(peer.peer.log_text().contains(&page))).unwrap();
+    peer.until_logged(&page).unwrap();
     let id = |host: &str| {
         Ran::of(Command::new(Programs::build().unwrap().ctl).args([
             "-l",

@@ -1,10 +1,10 @@
 //! Tests the files of `docs/install`: the start script of the container image, and the systemd units.
 
 use cluster_testkit::{
+    peer::TestPeer,
     ports::{free_ports, loopback},
     process::KillOnDrop,
     programs::Programs,
-    service::Service,
 };
 use std::{
     fs,
@@ -185,10 +185,8 @@ fn the_peer_reports_ready_to_systemd_without_its_kubo() {
     let path = folder.path().join("notify");
     let manager = UnixDatagram::bind(&path).unwrap();
     manager.set_read_timeout(Some(LIMIT)).unwrap();
-    let [nobody] = free_ports::<1>().unwrap().map(loopback);
     let environment = [("NOTIFY_SOCKET", path.to_str().unwrap())];
-    let program = Programs::build().unwrap().service;
-    let mut peer = Service::init(&program, &folder.path().join("peer"), &nobody, &environment).unwrap();
+    let TestPeer { peer, .. } = &mut TestPeer::new("crdt", (), &environment).unwrap();
     peer.launch().unwrap();
     let heard = || {
         let mut buffer = [0; 4096];

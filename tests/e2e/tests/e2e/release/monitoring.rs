@@ -2,9 +2,8 @@
 
 use crate::release::{output, source};
 use cluster_testkit::{
-    cluster::random_secret,
+    cluster::Cluster,
     own_network::OwnNetwork,
-    peer::{PeerTemplate, TestPeer},
     ports::{free_ports, loopback},
     process::KillOnDrop,
     programs::Programs,
@@ -49,10 +48,9 @@ fn prometheus_scrapes_real_peers() {
     let Some(_network) = OwnNetwork::enter().unwrap() else { return };
     let folder = tempfile::tempdir().unwrap();
     // One cluster of three embedded nodes. Another has Raft, and one peer whose Kubo is down and that gets no certificate.
-    let embedded = template("crdt", ["--ipfs", "embedded"]);
-    let first = start(&embedded, 1, &[]);
-    let [_second, third] = [2, 3].map(|number| start(&embedded, number, &[first.peer.swarm_address()]));
-    let _alone = start(&template("raft", ["--domain", "ipfs.example.org"]), 4, &[]);
+    let mut embedded = start("crdt", ["--ipfs", "embedded"], &[1, 2, 3]);
+    let (third, first) = (embedded.members.pop(), &embedded.members[0]);
+    let _alone = start("raft", ["--domain", "ipfs.example.org"], &[4]);
 
     let job = |name: &str, numbers: &[u16]| {
         let targets = Vec::from_iter(numbers.iter().map(|number| format!("127.0.0.1:{}", METRICS + number)));
@@ -111,28 +109,25 @@ fn prometheus_scrapes_real_peers() {
     until(|| alerts_are("cluster", &alerts));
 }
 
-fn template(consensus: &'static str, init: [&'static str; 2]) -> PeerTemplate {
+fn start(consensus: &'static str, init: [&'static str; 2], numbers: &[u16]) -> Cluster<()> {
     let variables = [
         ("CLUSTER_EMBEDDED_STORAGEMAX", "100MB"),
         ("CLUSTER_MONITORPINGINTERVAL", "2s"),
         ("CLUSTER_PUBSUBMON_CHECKINTERVAL", "1s"),
     ];
-    let mut template = PeerTemplate::new(consensus, &variables).unwrap();
-    template.init.extend(init);
-    template.secret = Some(random_secret().unwrap());
-    template
-}
-
-fn start(template: &PeerTemplate, number: u16, bootstrap: &[&str]) -> TestPeer<()> {
-    let ([gateway], metrics) = (free_ports().unwrap().map(loopback), loopback(METRICS + number));
-    let listen = [
-        ("CLUSTER_GATEWAY_LISTENMULTIADDRESS", &*gateway),
-        ("CLUSTER_METRICS_PROMETHEUSENDPOINT", &*metrics),
-    ];
-    let mut one = template.make((), &listen).unwrap();
-    one.peer.set_arguments(&["--stats"]);
-    one.peer.join(bootstrap);
-    one.started().unwrap()
+    let mut cluster = Cluster::new(&variables).unwrap().consensus(consensus);
+    cluster.template.init.extend(init);
+    for number in numbers {
+        let ([gateway], metrics) = (free_ports().unwrap().map(loopback), loopback(METRICS + number));
+        let listen = [
+            ("CLUSTER_GATEWAY_LISTENMULTIADDRESS", &*gateway),
+            ("CLUSTER_METRICS_PROMETHEUSENDPOINT", &*metrics),
+        ];
+        let new = &mut cluster.grow((), &listen).unwrap().peer;
+        new.set_arguments(&["--stats"]);
+        new.start().unwrap();
+    }
+    cluster
 }
 
 fn list(value: &Value) -> impl Iterator<Item = &Value> {

@@ -293,9 +293,7 @@ fn two_holders(holder: Holder) -> (TestPeer, TestPeer, Vec<String>) {
 fn assert_loss_is_shown_and_mended(source: &mut TestPeer, emptied: &TestPeer, cids: &[String]) {
     let pinned = || Ok::<_, anyhow::Error>(emptied.ctl(&["status", "--local"])?.matches(": PINNED").count());
     emptied.until("no pin is said to be pinned", || Ok(pinned()? == 0)).unwrap();
-    emptied
-        .until("the loss is logged", || Ok(emptied.peer.log_text().contains("the IPFS daemon has lost pins")))
-        .unwrap();
+    emptied.until_logged("the IPFS daemon has lost pins").unwrap();
     source.peer.start().unwrap();
     emptied.until("all pins are back", || Ok(pinned()? == cids.len())).unwrap();
     cids.iter().for_each(|cid| assert_survives(emptied, cid, &source.own_blocks(cid).unwrap()));

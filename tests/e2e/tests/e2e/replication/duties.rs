@@ -9,6 +9,7 @@ use cluster_client::{
 use cluster_testkit::{
     cids::{identity_cid, made_up_cid},
     cluster::{Cluster, pinset},
+    kubo::Kubo,
     waiting::holds_within,
 };
 use std::{
@@ -17,18 +18,18 @@ use std::{
 };
 
 /// Switches a member to follower mode. It stays trusted, but no longer removes expired pins or reallocates pins.
-async fn make_follower(cluster: &mut Cluster, number: usize) {
+async fn make_follower(cluster: &mut Cluster<Kubo>, number: usize) {
     let peer = &mut cluster.members[number].peer;
     peer.stop().unwrap();
     peer.set_variable("CLUSTER_FOLLOWERMODE", "true");
-    cluster.start_again(number).unwrap();
+    cluster.members[number].start_again().unwrap();
     let all = cluster.members.len();
     cluster.until_all_see(all).await.unwrap();
 }
 
 #[tokio::test]
 async fn expired_pins_are_removed_soon_whoever_is_responsible() {
-    let mut cluster = Cluster::start(3, &[]).await.unwrap();
+    let mut cluster = Cluster::with_kubos(3, &[]).await.unwrap();
     make_follower(&mut cluster, 2).await;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
     // Two pins must survive: one that never expires, and one whose expiry is postponed.
@@ -65,7 +66,7 @@ fn timestamp(at: Duration) -> Timestamp {
     Timestamp::from_unix(i64::try_from(at.as_secs()).unwrap(), 0)
 }
 
-async fn allocations(cluster: &Cluster, cid: &Cid) -> BTreeSet<String> {
+async fn allocations(cluster: &Cluster<Kubo>, cid: &Cid) -> BTreeSet<String> {
     let pin: Pin = cluster.members[0].client.allocation(cid).await.unwrap();
     pin.allocations.unwrap_or_default().iter().map(ToString::to_string).collect()
 }
@@ -79,7 +80,7 @@ async fn pins_of_a_lost_peer_get_all_their_copies_back() {
         ("CLUSTER_TAGS_METRICTTL", "3s"),
         ("CLUSTER_DISK_METRICTTL", "3s"),
     ];
-    let mut cluster = Cluster::start(4, &environment).await.unwrap();
+    let mut cluster = Cluster::with_kubos(4, &environment).await.unwrap();
     make_follower(&mut cluster, 2).await;
     cluster.until_all_can_allocate().await.unwrap();
     let twice = PinOptions { replication_factor_min: 2, replication_factor_max: 2, ..PinOptions::default() };

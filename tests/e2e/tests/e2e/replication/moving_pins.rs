@@ -5,7 +5,7 @@ use cluster_testkit::{
     cluster::Cluster,
     http::Connection,
     mock_kubo::{Endpoint, MockKubo, PinnedAs},
-    peer::port_in,
+    peer::Mock,
     service::Service,
     waiting::holds_within,
 };
@@ -24,21 +24,19 @@ fn allocate(count: usize, holders: &[&Service]) {
         });
         format!("{change}\n")
     };
-    let port = port_in(holders[0], "CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS").unwrap();
     for numbers in Vec::from_iter(0..count).chunks(500) {
         let body: String = numbers.iter().map(line).collect();
-        let answer =
-            Connection::open(port).unwrap().request_with_body("POST", "/pins", body.as_bytes()).unwrap();
+        let answer = Connection::open_to(holders[0].socket().unwrap())
+            .unwrap()
+            .request_with_body("POST", "/pins", body.as_bytes())
+            .unwrap();
         let outcomes = String::from_utf8(answer.body).unwrap();
         assert_eq!(outcomes.matches("\"code\":200").count(), numbers.len(), "{outcomes}");
     }
 }
 
 async fn move_pins(count: usize) {
-    let mut cluster = Cluster::new(&[]).unwrap();
-    for _ in 0..2 {
-        cluster.grow(None).await.unwrap().start().unwrap();
-    }
+    let cluster = Cluster::new(&[]).unwrap().with_members([Mock; 2]).unwrap();
     cluster.until_all_can_allocate().await.unwrap();
     let [(from, from_ipfs), (to, to_ipfs)] =
         [0, 1].map(|number| (&cluster.members[number].peer, &cluster.members[number].ipfs));

@@ -6,15 +6,13 @@ mod disks;
 mod trust;
 
 use cluster_client::api_types::{Drain, History};
-use cluster_e2e::fleet::{Fleet, health};
 use cluster_testkit::{
+    cluster::{Cluster, health},
     peer::{
         Holder::{Kubo, Node},
         TestPeer,
     },
-    programs::Programs,
 };
-use std::process::Command;
 
 const BRISK: [(&str, &str); 3] = [
     ("CLUSTER_MONITORPINGINTERVAL", "1s"),
@@ -24,11 +22,7 @@ const BRISK: [(&str, &str); 3] = [
 
 /// Runs `cluster-ctl`, and returns its exit status and all that it prints.
 fn verdict(peer: &TestPeer, arguments: &[&str]) -> (i32, String) {
-    let output = Command::new(Programs::build().unwrap().ctl)
-        .args(["--host", peer.peer.rest()])
-        .args(arguments)
-        .output()
-        .unwrap();
+    let output = peer.ctl_output(arguments).unwrap();
     (output.status.code().unwrap(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
 }
 
@@ -56,7 +50,7 @@ fn until_listed(peer: &TestPeer, text: &str) {
 fn a_silent_peer_is_not_known_to_be_safe_and_unsent_pins_are_collected() {
     let batching =
         [("CLUSTER_CRDT_BATCHING_MAXBATCHSIZE", "500"), ("CLUSTER_CRDT_BATCHING_MAXBATCHAGE", "1h")];
-    let mut fleet = Fleet::start("crdt", &[Node, Node], &[&BRISK[..], &batching].concat());
+    let mut fleet = Cluster::start("crdt", &[Node, Node], &[&BRISK[..], &batching].concat()).unwrap();
     let (leaving, file) = (fleet.id(1).to_owned(), fleet.members[1].path("file"));
     std::fs::write(&file, "before the drain").unwrap();
     let before = fleet.members[1].add(&file, &[]).unwrap();
@@ -75,7 +69,7 @@ fn a_silent_peer_is_not_known_to_be_safe_and_unsent_pins_are_collected() {
 
 #[test]
 fn a_pin_that_only_the_daemon_has_holds_up_a_drain_until_it_is_pinned_again() {
-    let mut fleet = Fleet::start("crdt", &[Node, Kubo], &BRISK);
+    let mut fleet = Cluster::start("crdt", &[Node, Kubo], &BRISK).unwrap();
     let (leaving, stray) =
         (fleet.id(1).to_owned(), fleet.members[1].ipfs.kubo.as_ref().unwrap().add_random(1000).unwrap());
     fleet.members[1].ipfs.kubo.as_ref().unwrap().ipfs(&["pin", "add", &stray]).unwrap();
@@ -93,7 +87,7 @@ fn a_pin_that_only_the_daemon_has_holds_up_a_drain_until_it_is_pinned_again() {
 
 #[test]
 fn two_members_of_raft_keep_their_majority_when_one_is_drained() {
-    let mut fleet = Fleet::start("raft", &[Node, Node], &BRISK);
+    let mut fleet = Cluster::start("raft", &[Node, Node], &BRISK).unwrap();
     fleet.add(2, 1, &[0]);
     fleet.members[1].ctl(&["peers", "drain", "--wait", fleet.id(0)]).unwrap();
     let mut gone = fleet.members.remove(0);
@@ -104,7 +98,7 @@ fn two_members_of_raft_keep_their_majority_when_one_is_drained() {
 
 #[test]
 fn a_peer_that_starts_alone_expires_and_collects_nothing() {
-    let mut fleet = Fleet::start("crdt", &[Node, Node], &BRISK);
+    let mut fleet = Cluster::start("crdt", &[Node, Node], &BRISK).unwrap();
     let cid = fleet.add(1, 1, &[1]).remove(0);
     fleet.ctl(&[
         "pin",
@@ -137,7 +131,7 @@ fn a_peer_that_starts_alone_expires_and_collects_nothing() {
 
 #[test]
 fn a_peer_that_never_met_a_silent_writer_neither_says_safe_nor_vouches() {
-    let mut fleet = Fleet::start("crdt", &[Node, Node], &BRISK);
+    let mut fleet = Cluster::start("crdt", &[Node, Node], &BRISK).unwrap();
     let mut old_member = fleet.members.remove(1);
     old_member.peer.stop().unwrap();
     let mut silent = fleet.members[0].add_peer(Node, &BRISK).unwrap();
@@ -168,7 +162,7 @@ fn a_peer_that_never_met_a_silent_writer_neither_says_safe_nor_vouches() {
 
 #[test]
 fn a_surplus_copy_heals_a_pin_that_a_rename_has_given_back_to_a_removed_peer() {
-    let mut fleet = Fleet::start("crdt", &[Node, Node, Node], &BRISK);
+    let mut fleet = Cluster::start("crdt", &[Node, Node, Node], &BRISK).unwrap();
     let cid = fleet.add(1, 1, &[2]).remove(0);
     until_listed(&fleet.members[1], &cid);
     fleet.members[1].peer.stop().unwrap();
@@ -187,7 +181,7 @@ fn a_surplus_copy_heals_a_pin_that_a_rename_has_given_back_to_a_removed_peer() {
 
 #[test]
 fn importing_the_first_file_again_brings_a_removed_pin_back() {
-    let mut fleet = Fleet::start("crdt", &[Node], &BRISK);
+    let mut fleet = Cluster::start("crdt", &[Node], &BRISK).unwrap();
     let (cid, file) =
         (fleet.add(1, -1, &[]).remove(0), fleet.members[0].path("pins.json").display().to_string());
     let import = |peer: &mut TestPeer| {
@@ -210,7 +204,7 @@ fn importing_the_first_file_again_brings_a_removed_pin_back() {
 #[test]
 #[ignore = "needs faketime"]
 fn a_pruning_with_the_clock_a_year_ahead_does_not_stop_the_regular_ones() {
-    let mut fleet = Fleet::start("crdt", &[Node], &[("CLUSTER_CRDT_PRUNEINTERVAL", "1s")]);
+    let mut fleet = Cluster::start("crdt", &[Node], &[("CLUSTER_CRDT_PRUNEINTERVAL", "1s")]).unwrap();
     let mut prunings = Vec::new();
     for offset in ["+365d", "+0"] {
         let peer = &mut fleet.members[0].peer;

@@ -1,9 +1,13 @@
-//! Clusters of up to three real peers with real Kubos: replication, allocations, and what operators see.
+//! Clusters of up to three real peers with real IPFS nodes: replication, allocations, and what operators see.
 
 use cluster_client::{Scope, TrackerStatus, api_types::PinOptions};
 use cluster_testkit::{
     cids::made_up_cid,
     cluster::{Cluster, pinset, statuses},
+    content::random_bytes,
+    peer::{Holder, Network, TestPeer},
+    programs::Programs,
+    two_sides::TwoSides,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,24 +15,47 @@ const PINNED: [TrackerStatus; 3] = [TrackerStatus::Pinned; 3];
 const UNPINNED: [TrackerStatus; 3] = [TrackerStatus::Unpinned; 3];
 
 #[tokio::test]
-async fn pins_and_unpins_reach_all_peers() {
-    let cluster = Cluster::start(3, &[]).await.unwrap();
-    let cid = cluster.add(0, 2 << 20).unwrap();
+async fn pins_and_unpins_reach_all_peers_beside_kubos() {
+    pins_and_unpins_reach_all_peers("crdt", [Holder::Kubo; 3], Network::Loopback).await;
+}
+
+#[tokio::test]
+async fn pins_and_unpins_reach_all_peers_with_raft_and_embedded_nodes() {
+    pins_and_unpins_reach_all_peers("raft", [Holder::Node; 3], Network::Loopback).await;
+}
+
+#[tokio::test]
+#[ignore = "needs root, kubo-0.40"]
+async fn pins_and_unpins_reach_all_peers_on_three_machines() {
+    let holders = [Holder::Node, Holder::Kubo0_40, Holder::Node];
+    pins_and_unpins_reach_all_peers("crdt", holders, TwoSides::build(3, 0).unwrap().into()).await;
+}
+
+async fn pins_and_unpins_reach_all_peers(consensus: &'static str, holders: [Holder; 3], network: Network) {
+    let cluster = Cluster::new(&[]).unwrap().consensus(consensus).network(network);
+    let cluster = cluster.with_members(holders).unwrap();
+    cluster.until_all_see(3).await.unwrap();
+    let (file, content) = (cluster.members[0].path("file"), random_bytes(1, 2 << 20));
+    std::fs::write(&file, &content).unwrap();
+    let text = cluster.members[0].add(&file, &["--no-pin"]).unwrap();
+    let cid = text.parse().unwrap();
+    let in_kubo =
+        |member: &TestPeer| Some(member.ipfs.kubo.as_ref()?.pins("recursive").unwrap().contains(&text));
     let named = PinOptions { name: "everywhere".into(), ..PinOptions::default() };
     cluster.pin(1, &cid, &named).await.unwrap();
     cluster.until_statuses(&cid, &PINNED).await.unwrap();
     for member in &cluster.members {
-        assert!(member.ipfs.pins("recursive").unwrap().contains(&cid.to_string()));
+        assert!(in_kubo(member) != Some(false) && member.stored(&text).unwrap() == content);
         assert_eq!(member.client.allocation(&cid).await.unwrap().options.name, "everywhere");
     }
-    let text = cluster.ctl(2, &["status", &cid.to_string()]).unwrap();
-    assert_eq!(text.matches(": PINNED | ").count(), 3, "{text}");
-    assert!(["peer-0", "peer-1", "peer-2"].iter().all(|name| text.contains(name)), "{text}");
+    let shown = cluster.members[2].ctl(&["status", &text]).unwrap();
+    assert_eq!(shown.matches(": PINNED | ").count(), 3, "{shown}");
+    assert!(["peer-0", "peer-1", "peer-2"].iter().all(|name| shown.contains(name)), "{shown}");
 
-    cluster.unpin(2, &cid).await.unwrap();
+    cluster.members[2].unpin(&cid).await.unwrap();
     cluster.until_statuses(&cid, &UNPINNED).await.unwrap();
     for member in &cluster.members {
-        assert!(!member.ipfs.pins("recursive").unwrap().contains(&cid.to_string()));
+        assert_ne!(in_kubo(member), Some(true));
         assert_eq!(member.client.allocation(&cid).await.unwrap_err().code(), 404);
     }
 }
@@ -36,11 +63,11 @@ async fn pins_and_unpins_reach_all_peers() {
 #[tokio::test]
 async fn a_pin_with_two_allocations_moves_when_a_peer_is_forgotten() {
     let mut cluster =
-        Cluster::start(3, &[("CLUSTER_TAGS_METRICTTL", "4s"), ("CLUSTER_DISK_METRICTTL", "4s")])
+        Cluster::with_kubos(3, &[("CLUSTER_TAGS_METRICTTL", "4s"), ("CLUSTER_DISK_METRICTTL", "4s")])
             .await
             .unwrap();
     cluster.until_all_can_allocate().await.unwrap();
-    let cid = cluster.add(0, 1 << 20).unwrap();
+    let cid = cluster.members[0].add_random(1 << 20).unwrap();
     let twice = PinOptions { replication_factor_min: 2, replication_factor_max: 2, ..PinOptions::default() };
     let pin = cluster.pin(0, &cid, &twice).await.unwrap();
     let allocated: BTreeSet<String> = pin.allocations.unwrap().iter().map(ToString::to_string).collect();
@@ -60,11 +87,11 @@ async fn a_pin_with_two_allocations_moves_when_a_peer_is_forgotten() {
     let lost = expected.iter().rposition(|status| *status == TrackerStatus::Pinned).unwrap();
     let id = cluster.members[lost].peer.id().to_owned();
     let other = (lost + 1) % 3;
-    let refused = cluster.ctl(other, &["peers", "rm", &id]).unwrap_err().to_string();
+    let refused = cluster.members[other].ctl(&["peers", "rm", &id]).unwrap_err().to_string();
     assert!(refused.contains("crdt consensus component cannot remove peers"), "{refused}");
-    cluster.ctl(other, &["peers", "rm", "--forget", &id]).unwrap();
+    cluster.members[other].ctl(&["peers", "rm", "--forget", &id]).unwrap();
     // `--forget` only affects the peer that receives the request, so run it on the other remaining peer too.
-    cluster.ctl((lost + 2) % 3, &["peers", "rm", "--forget", &id]).unwrap();
+    cluster.members[(lost + 2) % 3].ctl(&["peers", "rm", "--forget", &id]).unwrap();
     cluster.members[lost].peer.stop().unwrap();
     cluster
         .converge("the other two peers have the pin", async |member| {
@@ -77,8 +104,8 @@ async fn a_pin_with_two_allocations_moves_when_a_peer_is_forgotten() {
 
     // The other peers refuse a peer removed with `--forget`, even after they restart, until it is added again.
     cluster.members[other].peer.stop().unwrap();
-    cluster.start_again(other).unwrap();
-    cluster.start_again(lost).unwrap();
+    cluster.members[other].start_again().unwrap();
+    cluster.members[lost].start_again().unwrap();
     cluster
         .converge("the other two peers see only each other", async |member| {
             let seen = member.client.id().await?.cluster_peers.unwrap_or_default().len();
@@ -89,14 +116,14 @@ async fn a_pin_with_two_allocations_moves_when_a_peer_is_forgotten() {
         .unwrap();
     let address = cluster.members[lost].peer.swarm_address().to_owned();
     for number in (0..3).filter(|number| *number != lost) {
-        cluster.ctl(number, &["peers", "add", &address]).unwrap();
+        cluster.members[number].ctl(&["peers", "add", &address]).unwrap();
     }
     cluster.until_all_see(3).await.unwrap();
 }
 
 #[tokio::test]
 async fn a_restarted_peer_catches_up() {
-    let mut cluster = Cluster::start(3, &[]).await.unwrap();
+    let mut cluster = Cluster::with_kubos(3, &[]).await.unwrap();
     let direct = PinOptions { name: "kept".into(), ..PinOptions::default() };
     for number in 0..10 {
         cluster.pin(0, &made_up_cid(number).unwrap(), &direct).await.unwrap();
@@ -106,11 +133,11 @@ async fn a_restarted_peer_catches_up() {
         cluster.pin((number % 2) as usize, &made_up_cid(number).unwrap(), &direct).await.unwrap();
     }
     for number in 0..10 {
-        cluster.unpin(1, &made_up_cid(number).unwrap()).await.unwrap();
+        cluster.members[1].unpin(&made_up_cid(number).unwrap()).await.unwrap();
     }
     let expected: BTreeMap<String, String> =
         (10..500).map(|n| (made_up_cid(n).unwrap().to_string(), "kept".to_owned())).collect();
-    cluster.start_again(2).unwrap();
+    cluster.members[2].start_again().unwrap();
     cluster
         .converge("equal pinsets", async |member| {
             let seen = pinset(&member.client).await?;
@@ -122,12 +149,12 @@ async fn a_restarted_peer_catches_up() {
 
 #[tokio::test]
 async fn ctl_shows_the_state_of_the_whole_cluster() {
-    let cluster = Cluster::start(3, &[("CLUSTER_MONITORPINGINTERVAL", "1s")]).await.unwrap();
-    let cid = cluster.add(1, 1 << 20).unwrap();
+    let cluster = Cluster::with_kubos(3, &[("CLUSTER_MONITORPINGINTERVAL", "1s")]).await.unwrap();
+    let cid = cluster.members[1].add_random(1 << 20).unwrap();
     cluster.pin(0, &cid, &PinOptions::default()).await.unwrap();
     cluster.until_statuses(&cid, &PINNED).await.unwrap();
 
-    let peers = cluster.ctl(0, &["peers", "ls"]).unwrap();
+    let peers = cluster.members[0].ctl(&["peers", "ls"]).unwrap();
     assert_eq!(peers.matches("Sees 2 other peers").count(), 3, "{peers}");
     assert!(!peers.contains("ERROR"), "{peers}");
     let graph = cluster.members[0].client.graph().await.unwrap();
@@ -141,7 +168,7 @@ async fn ctl_shows_the_state_of_the_whole_cluster() {
     // Kubo lists a peer twice if both have dialled at the same moment.
     let is_linked_to_two = |links: &Option<Vec<_>>| BTreeSet::from_iter(links.iter().flatten()).len() == 2;
     assert!(ipfs_links.values().all(is_linked_to_two), "{ipfs_links:?}");
-    assert!(cluster.ctl(0, &["health", "graph"]).unwrap().starts_with("digraph cluster {"));
+    assert!(cluster.members[0].ctl(&["health", "graph"]).unwrap().starts_with("digraph cluster {"));
     let names = cluster.members[1].client.metric_names().await.unwrap();
     for name in ["freespace", "ping", "pinqueue", "tag:group"] {
         assert!(names.iter().any(|n| n == name), "{names:?}");
@@ -153,18 +180,20 @@ async fn ctl_shows_the_state_of_the_whole_cluster() {
 
     // `recover` restores a pin that was removed directly from the IPFS daemon.
     cluster.members[2].ipfs.ipfs(&["pin", "rm", &cid.to_string()]).unwrap();
-    cluster.ctl(0, &["recover", &cid.to_string()]).unwrap();
+    cluster.members[0].ctl(&["recover", &cid.to_string()]).unwrap();
     cluster.until_statuses(&cid, &PINNED).await.unwrap();
 
-    let health = |number| cluster.ctl(number, &["health", "crdt"]).unwrap();
+    let health = |number: usize| {
+        cluster.members[number].ctl_with(&Programs::build().unwrap().ctl, &["health", "crdt"]).unwrap()
+    };
     assert_eq!(health(0), health(1));
     assert_eq!(health(1), health(2));
     let shown = health(0);
     assert!(shown.starts_with("Heads: 1 | Height: 1 | Dirty: false\n  - bafy"), "{shown}");
     assert!(shown.contains("Blocks: 1 known, 1 merged, 0 missing | Open walks: 0\n"), "{shown}");
 
-    let garbage = cluster.add(1, 300_000).unwrap();
-    let text = cluster.ctl(0, &["ipfs", "gc"]).unwrap();
+    let garbage = cluster.members[1].add_random(300_000).unwrap();
+    let text = cluster.members[0].ctl(&["ipfs", "gc"]).unwrap();
     assert!(text.contains("peer-0") && text.contains("peer-2"), "{text}");
     let removed = cluster.members[0].client.collect_garbage(Scope::Cluster).await.unwrap();
     let removed = removed.peer_map.unwrap();
@@ -178,7 +207,7 @@ async fn ctl_shows_the_state_of_the_whole_cluster() {
 
 #[tokio::test]
 async fn a_silent_peer_raises_an_alert_and_stops_being_a_member() {
-    let mut cluster = Cluster::start(
+    let mut cluster = Cluster::with_kubos(
         2,
         &[("CLUSTER_MONITORPINGINTERVAL", "500ms"), ("CLUSTER_PUBSUBMON_CHECKINTERVAL", "500ms")],
     )
@@ -197,15 +226,15 @@ async fn a_silent_peer_raises_an_alert_and_stops_being_a_member() {
         })
         .await
         .unwrap();
-    cluster.start_again(1).unwrap();
+    cluster.members[1].start_again().unwrap();
     cluster.until_all_see(2).await.unwrap();
 }
 
 #[tokio::test]
 async fn peers_add_reports_a_different_secret() {
-    let cluster = Cluster::start(1, &[]).await.unwrap();
-    let stranger = Cluster::start(1, &[]).await.unwrap();
+    let cluster = Cluster::with_kubos(1, &[]).await.unwrap();
+    let stranger = Cluster::with_kubos(1, &[]).await.unwrap();
     let address = cluster.members[0].peer.swarm_address();
-    let refused = stranger.ctl(0, &["peers", "add", address]).unwrap_err().to_string();
+    let refused = stranger.members[0].ctl(&["peers", "add", address]).unwrap_err().to_string();
     assert!(refused.contains("most likely its cluster secret differs from the local one"), "{refused}");
 }

@@ -1,15 +1,16 @@
 //! Exercises every pin option through each peer of a mixed Go/Rust cluster. All peers must store and export identical
 //! pins, and both command-line clients must print the same output.
 
-use crate::{
-    go_cluster::settled::until_settled,
-    mixed::{Family, LIMIT, MixedCluster, MixedPeer, Plan, same_json, same_text},
+use crate::go_cluster::{
+    plan::{LIMIT, Mixed, Plan, ctls},
+    settled::until_settled,
+    text::{same_json, same_text},
 };
 use cluster_client::{
     Cid, Order, PinMode, Scope, Search, TrackerStatus,
     api_types::{AddrText, CidText, GlobalPinInfo, PeerText, Pin, PinOptions, Timestamp},
 };
-use cluster_testkit::cids::identity_cid;
+use cluster_testkit::{cids::identity_cid, peer::Program};
 use std::{
     collections::BTreeMap,
     time::{SystemTime, UNIX_EPOCH},
@@ -38,11 +39,11 @@ async fn four_go_peers_and_one_agree() {
 
 async fn agree(go: usize, ours: usize) {
     // Go peers pin all direct pins again at this interval, which would change their statuses during a comparison.
-    let plan = Plan::new(go, ours).variable("CLUSTER_PINRECOVERINTERVAL", "1h");
-    let mut cluster = MixedCluster::start(&plan).await.unwrap();
-    until_metrics(&cluster).await;
+    let plan = Plan { variables: &[("CLUSTER_PINRECOVERINTERVAL", "1h")], ..Plan::new(go, ours) };
+    let mut cluster = plan.start().await.unwrap();
+    cluster.until_all_can_allocate().await.unwrap();
     let mut entries = 0;
-    for number in 0..cluster.peers.len() {
+    for number in 0..cluster.members.len() {
         entries += options_round_trip(&cluster, number).await;
     }
     entries += pinned_by_command(&cluster);
@@ -55,22 +56,12 @@ async fn agree(go: usize, ours: usize) {
     assert!(cluster.stop_and_compare().unwrap() > 0);
 }
 
-/// Waits until every peer has received every peer's metrics, which it needs to allocate pins.
-async fn until_metrics(cluster: &MixedCluster) {
-    let count = cluster.peers.len();
-    for metric in ["ping", "freespace", "tag:group"] {
-        let look = async |peer: &MixedPeer| Ok(peer.client.metrics(metric).await?.len());
-        let what = format!("all see every {metric}");
-        cluster.converge(&what, LIMIT, look, |seen| seen.iter().all(|n| *n == count)).await.unwrap();
-    }
-}
-
 /// Returns the pin options to test: each option alone, then all combined. Expiring pins use `expire_at`.
-pub(crate) fn matrix(cluster: &MixedCluster, expire_at: Timestamp) -> Vec<PinOptions> {
-    let peers = &cluster.peers;
-    let chosen = |of: &[usize]| Some(of.iter().map(|n| PeerText::from(peers[*n].service.id())).collect());
-    let origins = cluster.kubos[..2].iter().map(|kubo| {
-        let addresses = kubo.ipfs(&["id", "--format=<addrs>"]).unwrap();
+pub(crate) fn matrix(cluster: &Mixed, expire_at: Timestamp) -> Vec<PinOptions> {
+    let peers = &cluster.members;
+    let chosen = |of: &[usize]| Some(of.iter().map(|n| PeerText::from(peers[*n].peer.id())).collect());
+    let origins = peers[..2].iter().map(|peer| {
+        let addresses = peer.ipfs.ipfs(&["id", "--format=<addrs>"]).unwrap();
         AddrText::from(addresses.lines().next().unwrap())
     });
     let origins = Some(origins.collect());
@@ -106,8 +97,8 @@ pub(crate) fn matrix(cluster: &MixedCluster, expire_at: Timestamp) -> Vec<PinOpt
 
 /// Pins with each set of options through peer `number`, and checks that all peers list byte-identical pins with those
 /// options. Returns the number of pins.
-async fn options_round_trip(cluster: &MixedCluster, number: usize) -> usize {
-    let peer = &cluster.peers[number];
+async fn options_round_trip(cluster: &Mixed, number: usize) -> usize {
+    let peer = &cluster.members[number];
     let mut requested: BTreeMap<String, (PinOptions, Pin)> = BTreeMap::new();
     let tomorrow = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs() + 24 * 3600;
     let tomorrow = Timestamp::from_unix(i64::try_from(tomorrow).unwrap(), 0);
@@ -125,15 +116,15 @@ async fn options_round_trip(cluster: &MixedCluster, number: usize) -> usize {
     };
     let cid = identity_cid(&format!("update by {number}")).unwrap();
     let stored = peer.pin(&cid, &options).await.unwrap();
-    assert_eq!(stored.options.pin_update, options.pin_update, "{}", peer.name);
-    assert_eq!(stored.options.metadata, requested[&replaced.to_string()].0.metadata, "{}", peer.name);
+    assert_eq!(stored.options.pin_update, options.pin_update, "{}", peer.name());
+    assert_eq!(stored.options.metadata, requested[&replaced.to_string()].0.metadata, "{}", peer.name());
     requested.insert(cid.to_string(), (stored.options.clone(), stored));
 
     let pins =
         cluster.until_equal(LIMIT, |pins| requested.keys().all(|cid| pins.contains_key(cid))).await.unwrap();
     for (cid, (options, stored)) in &requested {
         let listed: Pin = serde_json::from_str(&pins[cid]).unwrap();
-        assert_eq!(listed.allocations, stored.allocations, "{} about {cid}", peer.name);
+        assert_eq!(listed.allocations, stored.allocations, "{} about {cid}", peer.name());
         let mut wanted = Clone::clone(options);
         // Unset replication factors fall back to the cluster default, all peers. `user_allocations` is not stored.
         if wanted.replication_factor_min == 0 {
@@ -142,7 +133,7 @@ async fn options_round_trip(cluster: &MixedCluster, number: usize) -> usize {
         let chosen = wanted.user_allocations.take();
         // A pin submitted without `origins` is stored with an empty list.
         wanted.origins.get_or_insert_default();
-        assert_eq!(listed.options, wanted, "{} about {cid}", peer.name);
+        assert_eq!(listed.options, wanted, "{} about {cid}", peer.name());
         let holders = listed.allocations.unwrap_or_default();
         match usize::try_from(listed.options.replication_factor_max) {
             Ok(most) => assert_eq!(holders.len(), most, "{cid}"),
@@ -155,33 +146,33 @@ async fn options_round_trip(cluster: &MixedCluster, number: usize) -> usize {
             );
         }
     }
-    println!("{}: {} pins with all options are the same everywhere", peer.name, requested.len());
+    println!("{}: {} pins with all options are the same everywhere", peer.name(), requested.len());
     requested.len()
 }
 
 /// Pins through a Go peer with our CLI, and through our peer with Go's CLI. Returns the number of pins.
-fn pinned_by_command(cluster: &MixedCluster) -> usize {
-    let [go_ctl, our_ctl] = &cluster.ctls;
-    let pairs = [(Family::Go, our_ctl), (Family::Ours, go_ctl)];
-    for (number, (family, ctl)) in pairs.into_iter().enumerate() {
-        let peer = &cluster.peers[cluster.of(family)[0]];
+fn pinned_by_command(cluster: &Mixed) -> usize {
+    let [go_ctl, our_ctl] = &ctls();
+    let pairs = [(Program::Go, our_ctl), (Program::Ours, go_ctl)];
+    for (number, (program, ctl)) in pairs.into_iter().enumerate() {
+        let peer = &cluster.members[cluster.of(program)[0]];
         let cid = identity_cid(&format!("by command {number}")).unwrap().to_string();
         let flags = ["--name", "by command", "--rmin", "1", "--rmax", "2", "--mode", "direct"];
         let more = ["--expire-in", "10h", "--metadata", "a=b", "--metadata", "c=d", "--allocations"];
-        let arguments = [&["pin", "add"][..], &flags, &more, &[peer.service.id(), &cid]].concat();
-        println!("{}", peer.ctl(ctl, &arguments).unwrap());
+        let arguments = [&["pin", "add"][..], &flags, &more, &[peer.peer.id(), &cid]].concat();
+        println!("{}", peer.ctl_with(ctl, &arguments).unwrap());
         let listed: Pin =
-            serde_json::from_slice(&peer.get(&format!("/allocations/{cid}")).unwrap().body).unwrap();
+            serde_json::from_str(&peer.rest_text(&format!("/allocations/{cid}")).unwrap()).unwrap();
         assert_eq!(listed.options.name, "by command");
         assert_eq!((listed.options.replication_factor_min, listed.options.replication_factor_max), (1, 2));
         assert_eq!(listed.options.metadata.as_ref().unwrap().len(), 2);
         assert_eq!(listed.options.mode, PinMode::Direct);
         assert!(!listed.options.expire_at.is_zero());
-        assert!(listed.allocations.as_ref().unwrap().contains(&PeerText::from(peer.service.id())));
+        assert!(listed.allocations.as_ref().unwrap().contains(&PeerText::from(peer.peer.id())));
         let next = identity_cid(&format!("updated by command {number}")).unwrap().to_string();
-        println!("{}", peer.ctl(ctl, &["pin", "update", "--name", "the next", &cid, &next]).unwrap());
+        println!("{}", peer.ctl_with(ctl, &["pin", "update", "--name", "the next", &cid, &next]).unwrap());
         let updated: Pin =
-            serde_json::from_slice(&peer.get(&format!("/allocations/{next}")).unwrap().body).unwrap();
+            serde_json::from_str(&peer.rest_text(&format!("/allocations/{next}")).unwrap()).unwrap();
         assert_eq!(updated.options.name, "the next");
         assert_eq!(updated.options.pin_update, Some(CidText::from(cid)));
         assert_eq!(updated.allocations, listed.allocations);
@@ -190,14 +181,14 @@ fn pinned_by_command(cluster: &MixedCluster) -> usize {
 }
 
 /// Adds content to a Go peer's Kubo and pins it through our peer, and vice versa. Returns the number of pins.
-async fn real_content(cluster: &MixedCluster) -> usize {
-    let sides = [Family::Go, Family::Ours].map(|family| cluster.of(family)[0]);
+async fn real_content(cluster: &Mixed) -> usize {
+    let sides = [Program::Go, Program::Ours].map(|program| cluster.of(program)[0]);
     for (from, to) in [(sides[0], sides[1]), (sides[1], sides[0])] {
-        let cid = cluster.add(to, 1 << 20).unwrap();
-        cluster.peers[from].pin(&cid, &PinOptions::default()).await.unwrap();
-        cluster.until_statuses(&cid, &vec![TrackerStatus::Pinned; cluster.peers.len()]).await.unwrap();
-        for kubo in &cluster.kubos {
-            assert_eq!(kubo.read_offline(&cid.to_string()).unwrap().len(), 1 << 20);
+        let cid = cluster.members[to].add_random(1 << 20).unwrap();
+        cluster.members[from].pin(&cid, &PinOptions::default()).await.unwrap();
+        cluster.until_statuses(&cid, &vec![TrackerStatus::Pinned; cluster.members.len()]).await.unwrap();
+        for peer in &cluster.members {
+            assert_eq!(peer.ipfs.read_offline(&cid.to_string()).unwrap().len(), 1 << 20);
         }
     }
     2
@@ -205,10 +196,10 @@ async fn real_content(cluster: &MixedCluster) -> usize {
 
 /// Searches the statuses on each of our peers, which must ask the Go peers pin by pin. The status of each single CID
 /// must say the same.
-async fn searches_agree(cluster: &MixedCluster, entries: usize) {
+async fn searches_agree(cluster: &Mixed, entries: usize) {
     let on_peers = |pin: &GlobalPinInfo| Vec::from_iter(pin.peers().map(|(id, on)| (id.clone(), on.status)));
     let search = Search { order: Some(Order::Oldest), ..Search::default() };
-    for peer in cluster.peers.iter().filter(|peer| peer.family == Family::Ours) {
+    for peer in cluster.members.iter().filter(|peer| peer.program() == Program::Ours) {
         let found = peer.client.page_of_statuses(&search, Scope::Cluster, 1000, None).await.unwrap();
         assert_eq!(found.entries.len(), entries);
         for pin in found.entries {
@@ -219,7 +210,7 @@ async fn searches_agree(cluster: &MixedCluster, entries: usize) {
 }
 
 /// Runs both command-line clients against all peers: the output must always be the same.
-fn commands_agree(cluster: &MixedCluster) {
+fn commands_agree(cluster: &Mixed) {
     let cid = identity_cid("option 7 by 0").unwrap().to_string();
     let texts: [&[&str]; 6] = [
         &["status"],
@@ -241,28 +232,28 @@ fn commands_agree(cluster: &MixedCluster) {
     // The output of `health graph` marks the queried peer, so it differs between peers. Compare the two clients' output
     // per peer, and only the underlying data across peers.
     let mut graphs = Vec::new();
-    for peer in &cluster.peers {
+    for peer in &cluster.members {
         let [go, ours] =
-            cluster.ctls.each_ref().map(|ctl| same_text(&peer.ctl(ctl, &["health", "graph"]).unwrap()));
+            ctls().each_ref().map(|ctl| same_text(&peer.ctl_with(ctl, &["health", "graph"]).unwrap()));
         assert_eq!(go, ours);
-        assert!(go.iter().filter(|line| line.contains("->")).count() > cluster.peers.len(), "{go:#?}");
-        let graph = String::from_utf8(peer.get("/health/graph").unwrap().body).unwrap();
+        assert!(go.iter().filter(|line| line.contains("->")).count() > cluster.members.len(), "{go:#?}");
+        let graph = peer.rest_text("/health/graph").unwrap();
         graphs.push(same_json(&graph).unwrap());
     }
     assert!(graphs.iter().all(|graph| *graph == graphs[0]), "{graphs:#?}");
     println!("both clients draw the same graph for each peer");
 }
 
-fn compare(cluster: &MixedCluster, arguments: &[&str], form: impl Fn(&str) -> Vec<String>) {
+fn compare(cluster: &Mixed, arguments: &[&str], form: impl Fn(&str) -> Vec<String>) {
     let mut first: Option<Vec<String>> = None;
-    for peer in &cluster.peers {
-        for (ctl, whose) in cluster.ctls.iter().zip(["Go's", "our"]) {
-            let text = peer.ctl(ctl, arguments).unwrap();
+    for peer in &cluster.members {
+        for (ctl, whose) in ctls().iter().zip(["Go's", "our"]) {
+            let text = peer.ctl_with(ctl, arguments).unwrap();
             let lines = form(&text);
             assert!(!lines.is_empty() && !text.contains("ERROR"), "{text}");
             let Some(first) = &first else {
                 let start: String = text.chars().take(SHOWN).collect();
-                println!("$ {whose} ctl {} ({})\n{start}", arguments.join(" "), peer.name);
+                println!("$ {whose} ctl {} ({})\n{start}", arguments.join(" "), peer.name());
                 first = Some(lines);
                 continue;
             };
@@ -274,7 +265,7 @@ fn compare(cluster: &MixedCluster, arguments: &[&str], form: impl Fn(&str) -> Ve
             assert!(
                 lines == *first,
                 "{whose} ctl {arguments:?} against {} prints something else: {:#?}",
-                peer.name,
+                peer.name(),
                 &differ[..differ.len().min(8)]
             );
         }
@@ -283,11 +274,11 @@ fn compare(cluster: &MixedCluster, arguments: &[&str], form: impl Fn(&str) -> Ve
 }
 
 /// Removes some of the pins made through Go peers by calling our peers, and vice versa.
-async fn unpinned_by_the_others(cluster: &MixedCluster) {
+async fn unpinned_by_the_others(cluster: &Mixed) {
     let mut gone = Vec::new();
-    for (number, peer) in cluster.peers.iter().enumerate() {
-        let family = if peer.family == Family::Go { Family::Ours } else { Family::Go };
-        let other = &cluster.peers[cluster.of(family)[0]];
+    for (number, peer) in cluster.members.iter().enumerate() {
+        let program = if peer.program() == Program::Go { Program::Ours } else { Program::Go };
+        let other = &cluster.members[cluster.of(program)[0]];
         for index in 0..6 {
             let cid: Cid = identity_cid(&format!("option {index} by {number}")).unwrap();
             other.unpin(&cid).await.unwrap();
@@ -299,7 +290,7 @@ async fn unpinned_by_the_others(cluster: &MixedCluster) {
         .await
         .unwrap();
     for cid in [&gone[0], &gone[gone.len() - 1]] {
-        cluster.until_statuses(cid, &vec![TrackerStatus::Unpinned; cluster.peers.len()]).await.unwrap();
+        cluster.until_statuses(cid, &vec![TrackerStatus::Unpinned; cluster.members.len()]).await.unwrap();
     }
     until_settled(cluster).await.unwrap();
 }

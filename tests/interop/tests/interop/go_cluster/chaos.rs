@@ -1,13 +1,15 @@
 //! Sends random pins and unpins to Go peers and ours, while peers are killed and restarted at random. All choices
 //! derive from a seed. In the end all peers must agree, and no change acknowledged by our peers may be lost.
 
-use crate::{
-    go_cluster::{book::Book, number, settled::until_settled_within},
-    mixed::{Family, LIMIT, MixedCluster, MixedPeer, Plan},
+use crate::go_cluster::{
+    book::Book,
+    number,
+    plan::{LIMIT, Member, Mixed, Plan},
+    settled::until_settled_within,
 };
 use anyhow::{Context, Result, ensure};
 use cluster_client::api_types::PinOptions;
-use cluster_testkit::dice::Dice;
+use cluster_testkit::{cluster::statuses, dice::Dice, peer::Program};
 use rustix::process::{Pid, Signal, kill_process};
 use std::time::{Duration, Instant};
 
@@ -45,7 +47,7 @@ async fn all_agree_after_random_operations_and_kills() {
 #[tokio::test]
 #[ignore = "needs go-cluster, root"]
 async fn all_agree_with_usual_intervals() {
-    play_all("CLUSTER_LIVE_USUAL_SEEDS", &Plan::new(2, 2).usual_intervals(), USUAL).await;
+    play_all("CLUSTER_LIVE_USUAL_SEEDS", &Plan { intervals: &[], ..Plan::new(2, 2) }, USUAL).await;
 }
 
 /// Runs the test with several seeds. `count` names the environment variable that sets how many.
@@ -68,13 +70,15 @@ async fn play_all(count: &str, plan: &Plan, limits: Limits) {
 
 /// Runs the test with one seed.
 async fn play(seed: u64, plan: &Plan, limits: Limits) -> Result<()> {
-    let cluster = MixedCluster::start(plan).await?;
-    let book = Book::new(cluster.peers.len());
+    let cluster = plan.start().await?;
+    let book = Book::new(cluster.members.len());
     let mut game = Game { book, cluster, dice: Dice::new(seed), done: 0, fetching: false, limits };
     match game.play().await {
         Ok(()) => Ok(()),
         Err(error) => {
-            game.cluster.keep_if_configured();
+            if std::env::var_os("CLUSTER_LIVE_KEEP").is_some() {
+                println!("kept: {:?}", game.cluster.keep());
+            }
             let history = game.book.history_of(&format!("{error:#}"));
             Err(error.context(format!("\n{history}")))
         }
@@ -93,7 +97,7 @@ struct Victim {
 }
 
 struct Game {
-    cluster: MixedCluster,
+    cluster: Mixed,
     book: Book,
     dice: Dice,
     done: usize,
@@ -114,11 +118,11 @@ impl Game {
 
     /// Starts each stopped peer again, with a chance of `percent`.
     fn restart_some(&mut self, percent: u64) -> Result<()> {
-        for peer in self.cluster.peers.iter_mut().filter(|peer| peer.service.pid().is_none()) {
+        for peer in self.cluster.members.iter_mut().filter(|peer| peer.peer.pid().is_none()) {
             if self.dice.chance(percent) {
                 peer.start_again()?;
-                self.fetching |= peer.family == Family::Go;
-                println!("operation {}: {} is back", self.done, peer.name);
+                self.fetching |= peer.program() == Program::Go;
+                println!("operation {}: {} is back", self.done, peer.name());
             }
         }
         Ok(())
@@ -126,14 +130,14 @@ impl Game {
 
     /// Picks the peer to terminate in this round, if any. At most one Go peer and one of ours are down at a time.
     async fn choose_victim(&mut self) -> Result<Option<Victim>> {
-        for (family, percent) in [(Family::Ours, 3), (Family::Go, 2)] {
-            let members = self.cluster.of(family);
-            let all_run = members.iter().all(|number| self.cluster.peers[*number].service.pid().is_some());
+        for (program, percent) in [(Program::Ours, 3), (Program::Go, 2)] {
+            let members = self.cluster.of(program);
+            let all_run = members.iter().all(|number| self.cluster.members[*number].peer.pid().is_some());
             if !self.dice.chance(percent) || !all_run {
                 continue;
             }
             let number = members[self.dice.index(members.len())];
-            if family == Family::Go || self.fetching {
+            if program == Program::Go || self.fetching {
                 // Let the pinsets converge first, to avoid two problems of Go peers. If killed while fetching blocks,
                 // they never fetch the rest (reference/wire-protocol.md#receiving). And if the source of a block goes
                 // down, they fetch nothing else for two minutes.
@@ -141,7 +145,7 @@ impl Game {
                 self.cluster.until_equal(self.limits.quiet, |_| true).await?;
                 self.fetching = false;
             }
-            let percent = if family == Family::Go { 60 } else { 30 };
+            let percent = if program == Program::Go { 60 } else { 30 };
             return Ok(Some(Victim { number, orderly: self.dice.chance(percent) }));
         }
         Ok(None)
@@ -149,12 +153,14 @@ impl Game {
 
     /// Sends one operation to each running peer concurrently, and terminates `victim` meanwhile.
     async fn round(&mut self, victim: Option<Victim>) -> Result<()> {
-        if let Some(victim) = victim.filter(|victim| self.cluster.peers[victim.number].family == Family::Go) {
+        if let Some(victim) =
+            victim.filter(|victim| self.cluster.members[victim.number].program() == Program::Go)
+        {
             // Terminate a Go peer before the round starts, while it is receiving nothing.
             self.end_peer(victim)?;
         }
-        let running: Vec<usize> = (0..self.cluster.peers.len())
-            .filter(|n| self.cluster.peers[*n].service.pid().is_some())
+        let running: Vec<usize> = (0..self.cluster.members.len())
+            .filter(|n| self.cluster.members[*n].peer.pid().is_some())
             .collect();
         let mut operations = Vec::new();
         for number in running {
@@ -162,15 +168,15 @@ impl Game {
             self.done += 1;
         }
         let moment = Duration::from_millis(self.dice.below(LATEST_KILL));
-        let victim = victim.filter(|victim| self.cluster.peers[victim.number].service.pid().is_some());
+        let victim = victim.filter(|victim| self.cluster.members[victim.number].peer.pid().is_some());
         let kill = async {
             let Some(Victim { number, orderly: false }) = victim else { return Ok(()) };
             tokio::time::sleep(moment).await;
-            let pid = self.cluster.peers[number].service.pid().context("the victim does not run")?;
+            let pid = self.cluster.members[number].peer.pid().context("the victim does not run")?;
             let pid = i32::try_from(pid).ok().and_then(Pid::from_raw).context("invalid process ID")?;
             anyhow::Ok(kill_process(pid, Signal::KILL)?)
         };
-        let peers = &self.cluster.peers;
+        let peers = &self.cluster.members;
         let requests = operations.iter().map(|(number, operation)| async move {
             let (peer, cid) = (&peers[*number], &operation.cid);
             match &operation.name {
@@ -195,7 +201,7 @@ impl Game {
                 && victim.is_none()
                 && !is_known
             {
-                println!("operation: {} {operation:?}: {error:#}", peers[*number].name);
+                println!("operation: {} {operation:?}: {error:#}", peers[*number].name());
             }
         }
         if let Some(victim) = victim {
@@ -205,16 +211,15 @@ impl Game {
     }
 
     fn end_peer(&mut self, victim: Victim) -> Result<()> {
-        let peer = &mut self.cluster.peers[victim.number];
+        let peer = &mut self.cluster.members[victim.number];
         let how = if victim.orderly { "stopped" } else { "killed" };
-        println!("operation {}: {} is {how}", self.done, peer.name);
+        println!("operation {}: {} is {how}", self.done, peer.name());
         if victim.orderly {
-            return peer.service.stop();
+            return peer.peer.stop();
         }
-        peer.service.kill()?;
-        if peer.family == Family::Go {
-            let cleaned = peer.service.command(&["state", "cleanup", "--force"])?;
-            ensure!(cleaned.status.success(), "cleanup: {}", String::from_utf8_lossy(&cleaned.stderr));
+        peer.peer.kill()?;
+        if peer.program() == Program::Go {
+            peer.peer.run(&["state", "cleanup", "--force"])?;
         }
         Ok(())
     }
@@ -225,37 +230,36 @@ impl Game {
         println!("{} operations, {}", self.done, self.book.summary());
         let pins = self.cluster.until_equal(self.limits.quiet, |_| true).await?;
         ensure!(self.book.acknowledged() * 10 > self.done * 9, "less than 90 % of the operations succeeded");
-        for number in self.cluster.of(Family::Ours) {
+        for number in self.cluster.of(Program::Ours) {
             let lost = self.book.lost(number, &pins);
             ensure!(
                 lost.is_empty(),
                 "{} lost what it acknowledged: {lost:#?}",
-                self.cluster.peers[number].name
+                self.cluster.members[number].name()
             );
         }
-        for number in self.cluster.of(Family::Go) {
+        for number in self.cluster.of(Program::Go) {
             // Print the losses without failing: a killed Go peer is expected to lose changes.
-            println!("{} lost {:?}", self.cluster.peers[number].name, self.book.lost(number, &pins));
+            println!("{} lost {:?}", self.cluster.members[number].name(), self.book.lost(number, &pins));
         }
-        self.cluster.until_all_see(self.cluster.peers.len()).await?;
+        self.cluster.until_all_see(self.cluster.members.len()).await?;
         until_settled_within(&self.cluster, self.limits.settle).await?;
-        let kubos = &self.cluster.kubos;
-        let look = async |peer: &MixedPeer| {
-            let held = kubos[peer.kubo].pins("recursive")?;
-            let statuses = peer.statuses().await?;
-            let id = peer.service.id();
-            let wanted = statuses.into_iter().filter(|(_, info)| {
+        let look = async |peer: &Member| {
+            let held = peer.ipfs.pins("recursive")?;
+            let all = statuses(&peer.client, "").await?;
+            let id = peer.peer.id();
+            let wanted = all.into_iter().filter(|info| {
                 let status = info.peer_map.as_ref().and_then(|map| map.get(id));
                 status.is_some_and(|info| info.status == cluster_client::TrackerStatus::Pinned)
             });
-            let mut wanted: Vec<String> = wanted.map(|(cid, _)| cid).collect();
+            let mut wanted: Vec<String> = wanted.map(|info| info.cid.to_string()).collect();
             let mut held: Vec<String> = held.into_iter().filter(|cid| cid.starts_with("bafkqa")).collect();
             wanted.sort();
             held.sort();
             Ok((wanted, held))
         };
         self.cluster
-            .converge("Kubos hold what is pinned", LIMIT, look, |seen| seen.iter().all(|(w, h)| w == h))
+            .until_views("Kubos hold what is pinned", LIMIT, look, |seen| seen.iter().all(|(w, h)| w == h))
             .await?;
         self.cluster.stop_and_compare()?;
         Ok(())

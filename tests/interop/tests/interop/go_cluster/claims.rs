@@ -1,29 +1,30 @@
 //! Tenants and names beside a Go peer, which knows nothing of claims.
 
-use crate::mixed::{Family, LIMIT, MixedCluster, MixedPeer, Plan};
-use cluster_testkit::programs::Programs;
+use crate::go_cluster::plan::{LIMIT, Member, Plan};
+use cluster_testkit::{cluster::raw_pinset, peer::Program};
 
 #[tokio::test]
 #[ignore = "needs go-cluster, root"]
 async fn a_go_peer_blocks_no_tenant_and_its_unpin_costs_no_content() {
-    let cluster = MixedCluster::start(&Plan::new(1, 1)).await.unwrap();
-    let [go, ours] = [Family::Go, Family::Ours].map(|family| &cluster.peers[cluster.of(family)[0]]);
-    let offers = async |peer: &MixedPeer| Ok(peer.client.metrics("freespace").await?.len());
-    cluster.converge("both offer space", LIMIT, offers, |seen| seen.iter().all(|n| *n == 2)).await.unwrap();
-    let (program, folder) = (Programs::build().unwrap().ctl, tempfile::tempdir().unwrap());
-    let [file, copy] = ["file", "copy"].map(|name| folder.path().join(name).display().to_string());
+    let cluster = Plan::new(1, 1).start().await.unwrap();
+    let [go, ours] = [Program::Go, Program::Ours].map(|program| &cluster.members[cluster.of(program)[0]]);
+    cluster.until_all_can_allocate().await.unwrap();
+    let [file, copy] = ["file", "copy"].map(|name| ours.path(name).display().to_string());
     std::fs::write(&file, "a tenant's site").unwrap();
-    ours.ctl(&program, &["tenant", "create", "acme", "--replication", "1"]).unwrap();
-    ours.ctl(&program, &["publish", "--tenant", "acme", "site", &file]).unwrap();
+    ours.ctl(&["tenant", "create", "acme", "--replication", "1"]).unwrap();
+    ours.ctl(&["publish", "--tenant", "acme", "site", &file]).unwrap();
     cluster.until_equal(LIMIT, |pins| pins.len() == 1).await.unwrap();
 
-    let cid = ours.pinset().unwrap().into_keys().next().unwrap();
+    let cid = raw_pinset(ours).unwrap().into_keys().next().unwrap();
     go.unpin(&cid.parse().unwrap()).await.unwrap();
-    let collect = async |peer: &MixedPeer| {
-        ours.ctl(&program, &["ipfs", "gc"])?;
-        Ok(peer.pinset()?.len())
+    let collect = async |peer: &Member| {
+        ours.ctl(&["ipfs", "gc"])?;
+        Ok(raw_pinset(peer)?.len())
     };
-    cluster.converge("the pin is back", LIMIT, collect, |seen| seen.iter().all(|n| *n == 1)).await.unwrap();
-    ours.ctl(&program, &["get", "-o", &copy, &cid]).unwrap();
+    cluster
+        .until_views("the pin is back", LIMIT, collect, |seen| seen.iter().all(|n| *n == 1))
+        .await
+        .unwrap();
+    ours.ctl(&["get", "-o", &copy, &cid]).unwrap();
     assert_eq!(std::fs::read_to_string(copy).unwrap(), "a tenant's site");
 }

@@ -2,9 +2,10 @@
 //! replays it to a peer of ours. If `CLUSTER_RECORD` names a folder, the session is also written there; the tests
 //! replay the copy in `tests/fixtures/vectors`.
 
-use crate::{
-    go_cluster::{agreement::matrix, settled::until_settled},
-    mixed::{LIMIT, MixedCluster, Plan},
+use crate::go_cluster::{
+    agreement::matrix,
+    plan::{LIMIT, Plan},
+    settled::until_settled,
 };
 use cluster_client::api_types::{PinOptions, Timestamp};
 use cluster_e2e::{
@@ -12,15 +13,15 @@ use cluster_e2e::{
     hostile::{Call, Heard, RawPeer, Session},
     replay::{recorded, replay, status_path},
 };
-use cluster_testkit::{cids::identity_cid, stored::StoredState};
-use data_encoding::HEXLOWER;
-use std::{
-    collections::BTreeMap,
-    path::PathBuf,
-    time::{Duration, Instant},
+use cluster_testkit::{
+    cids::identity_cid,
+    cluster::{export, raw_pinset},
+    peer::Program,
+    stored::StoredState,
+    waiting::holds_within,
 };
-
-const POLL: Duration = Duration::from_millis(300);
+use data_encoding::HEXLOWER;
+use std::{collections::BTreeMap, path::PathBuf};
 
 /// Number of metrics that a peer broadcasts: ping, free space, queue, group.
 const METRICS: usize = 4;
@@ -46,33 +47,35 @@ const CALLED: [&str; 6] = [
 #[ignore = "needs go-cluster, root"]
 async fn a_session_is_recorded_and_replayed() {
     // Give Go peer 0 an extra listen address, so that the recording peer in this test process can dial it.
-    let mut cluster = MixedCluster::start(&Plan::new(2, 1).reachable_by_test(0)).await.unwrap();
+    let mut cluster = Plan { reachable_by_test: &[0], ..Plan::new(2, 1) }.start().await.unwrap();
     let secret = cluster.secret().to_owned();
-    let played = &cluster.peers[0];
-    let recorder = RawPeer::meet(&secret, &cluster.address_for_test(0)).await.unwrap();
+    let played = &cluster.members[0];
+    let address =
+        format!("/ip4/{}/tcp/9096/p2p/{}", cluster.machines().unwrap().control_address(0), cluster.id(0));
+    let recorder = RawPeer::meet(&secret, &address).await.unwrap();
 
     let expires = Timestamp::from_unix(FAR, 0);
     let mut pinned = 0;
-    for peer in &cluster.peers {
+    for peer in &cluster.members {
         for (index, options) in matrix(&cluster, expires).into_iter().enumerate() {
-            let cid = identity_cid(&format!("{} pins option {index}", peer.name)).unwrap();
+            let cid = identity_cid(&format!("{} pins option {index}", peer.name())).unwrap();
             peer.pin(&cid, &options).await.unwrap();
             pinned += 1;
         }
     }
     for number in 0..CONTESTED {
         let cid = identity_cid(&format!("contested {number}")).unwrap();
-        let pins = cluster.peers.iter().map(|peer| async move {
-            let options = PinOptions { name: format!("as {} wants", peer.name), ..PinOptions::default() };
+        let pins = cluster.members.iter().enumerate().map(|(index, peer)| async move {
+            let options = PinOptions { name: format!("as {} wants", peer.name()), ..PinOptions::default() };
             peer.pin(&cid, &options).await.unwrap();
             // One peer unpins every other CID again, while the other peers may still be pinning it.
-            if number % 2 == 1 && peer.kubo == number % 3 {
+            if number % 2 == 1 && index == number % 3 {
                 peer.unpin(&cid).await.unwrap();
             }
         });
         futures_util::future::join_all(pins).await;
     }
-    let content = cluster.add(1, 1 << 16).unwrap();
+    let content = cluster.members[1].add_random(1 << 16).unwrap();
     played.pin(&content, &PinOptions::default()).await.unwrap();
     pinned += 1;
     cluster.until_equal(LIMIT, |pins| pins.len() >= pinned + CONTESTED / 2).await.unwrap();
@@ -80,10 +83,10 @@ async fn a_session_is_recorded_and_replayed() {
 
     let mut bodies = BTreeMap::new();
     let mut record = |path: String| {
-        let body = String::from_utf8(played.get(&path).unwrap().body).unwrap();
+        let body = played.rest_text(&path).unwrap();
         bodies.insert(path, body);
     };
-    let pinset = played.pinset().unwrap();
+    let pinset = raw_pinset(played).unwrap();
     ["/allocations", "/pins?local=true", "/id"].into_iter().for_each(|path| record(path.to_owned()));
     pinset.keys().for_each(|cid| record(status_path(cid)));
 
@@ -94,15 +97,13 @@ async fn a_session_is_recorded_and_replayed() {
     for cid in pinset.keys() {
         calls.push(call(&recorder, "PinTracker.Status", &cid.parse().unwrap()).await);
     }
-    let deadline = Instant::now() + LIMIT;
-    let metrics = loop {
-        let metrics = metrics_of(&recorder, played.service.id());
-        if metrics.len() >= METRICS {
-            break metrics;
-        }
-        assert!(Instant::now() < deadline, "{} metrics were heard", metrics.len());
-        tokio::time::sleep(POLL).await;
-    };
+    let heard = || metrics_of(&recorder, played.peer.id());
+    assert!(
+        holds_within(LIMIT, async || heard().len() >= METRICS).await,
+        "{} metrics were heard",
+        heard().len()
+    );
+    let metrics = heard();
     let heads = recorder.heard().into_iter().filter_map(|(_, what)| match what {
         Heard::Heads(bytes) => Some(HEXLOWER.encode(&bytes)),
         Heard::Metric(_) => None,
@@ -111,16 +112,18 @@ async fn a_session_is_recorded_and_replayed() {
     drop(recorder);
     cluster.stop_and_compare().unwrap();
 
-    let key = std::fs::read(cluster.peers[0].service.base().join("identity.json")).unwrap();
+    let key = std::fs::read(cluster.members[0].peer.base().join("identity.json")).unwrap();
     let identity: serde_json::Value = serde_json::from_slice(&key).unwrap();
-    let ours = cluster.peers.iter().find(|peer| peer.name.starts_with("ours")).unwrap();
+    let ours = &cluster.members[cluster.of(Program::Ours)[0]];
+    let mut export = export(&cluster.members[0]).unwrap();
+    export.sort();
     let session = Session {
         about: "The messages of a Go peer in a cluster of two Go peers and one of this suite.".to_owned(),
         secret,
         key: identity["private_key"].as_str().unwrap().to_owned(),
         heads,
         metrics: metrics.into_values().collect(),
-        blocks: StoredState::read(ours.service.base())
+        blocks: StoredState::read(ours.peer.base())
             .unwrap()
             .blocks()
             .iter()
@@ -128,7 +131,7 @@ async fn a_session_is_recorded_and_replayed() {
             .collect(),
         calls,
         responses: bodies,
-        export: cluster.peers[0].export().unwrap(),
+        export,
     };
     println!(
         "recorded: {} broadcasts of heads, {} metrics, {} blocks, {} calls, {} entries",

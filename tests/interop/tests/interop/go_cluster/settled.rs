@@ -1,25 +1,26 @@
 //! Waits until no peer has pin or unpin work pending.
 
-use crate::mixed::{LIMIT, MixedCluster, MixedPeer};
+use crate::go_cluster::plan::{LIMIT, Member, Mixed};
 use anyhow::Result;
 use cluster_client::{
     Scope, TrackerStatus,
     api_types::{GlobalPinInfo, PinInfoShort},
 };
+use cluster_testkit::cluster::statuses;
 use std::time::Duration;
 
 /// Waits until every running peer reports each pin as `pinned` or `remote` on all running peers.
-pub(crate) async fn until_settled(cluster: &MixedCluster) -> Result<()> {
+pub(crate) async fn until_settled(cluster: &Mixed) -> Result<()> {
     until_settled_within(cluster, LIMIT).await
 }
 
-pub(crate) async fn until_settled_within(cluster: &MixedCluster, limit: Duration) -> Result<()> {
+pub(crate) async fn until_settled_within(cluster: &Mixed, limit: Duration) -> Result<()> {
     let count = cluster.running().count();
-    let look = async |peer: &MixedPeer| {
+    let look = async |peer: &Member| {
         let mut open = Vec::new();
-        for mut info in peer.statuses().await?.into_values() {
-            let statuses = info.peer_map.iter().flat_map(|map| map.values());
-            if statuses.clone().any(is_misled) && statuses.clone().all(|s| is_settled(s) || is_misled(s)) {
+        for mut info in statuses(&peer.client, "").await? {
+            let all = info.peer_map.iter().flat_map(|map| map.values());
+            if all.clone().any(is_misled) && all.clone().all(|s| is_settled(s) || is_misled(s)) {
                 info = peer.client.status(&info.cid.parse("cid")?, Scope::Cluster).await?;
             }
             let map = info.peer_map.as_ref();
@@ -29,7 +30,7 @@ pub(crate) async fn until_settled_within(cluster: &MixedCluster, limit: Duration
         }
         Ok(open)
     };
-    cluster.converge("statuses settle", limit, look, |open| open.iter().all(Vec::is_empty)).await.map(drop)
+    cluster.until_views("statuses settle", limit, look, |open| open.iter().all(Vec::is_empty)).await.map(drop)
 }
 
 fn is_settled(info: &PinInfoShort) -> bool {

@@ -1,12 +1,13 @@
 //! A soak test for leaks: runs a mixed Go/Rust cluster for minutes, with periodic tasks sped up. No peer's use of
 //! memory, file descriptors, connections or threads may grow.
 
-use crate::{
-    go_cluster::number,
-    mixed::{Family, LIMIT, MixedCluster, Plan, Usage},
+use crate::go_cluster::{
+    number,
+    plan::{LIMIT, Plan},
+    usage::Usage,
 };
 use cluster_client::api_types::PinOptions;
-use cluster_testkit::{cids::identity_cid, dice::Dice, http::Connection};
+use cluster_testkit::{cids::identity_cid, cluster::statuses, dice::Dice, http::Connection, peer::Program};
 use std::time::{Duration, Instant};
 
 /// Time between two measurements.
@@ -22,29 +23,33 @@ const CIDS: usize = 50;
 #[ignore = "needs go-cluster, root"]
 async fn nothing_grows() {
     let minutes = number("CLUSTER_LIVE_MINUTES", 2);
-    let plan = Plan::new(2, 2)
-        .variable("CLUSTER_MONITORPINGINTERVAL", "1s")
-        .variable("CLUSTER_PUBSUBMON_CHECKINTERVAL", "1s")
-        .variable("CLUSTER_CRDT_REBROADCASTINTERVAL", "2s")
-        .variable("CLUSTER_STATESYNCINTERVAL", "5s")
-        .variable("CLUSTER_PINRECOVERINTERVAL", "5s")
-        .variable("CLUSTER_DISK_METRICTTL", "2s")
-        .variable("CLUSTER_TAGS_METRICTTL", "2s")
-        .variable("CLUSTER_PINQUEUE_METRICTTL", "2s")
-        // Use a small budget, so that the store's buffers fill early. A growing buffer would look like a leak.
-        .variable("CLUSTER_FJALL_MEMORYBUDGET", "16MiB")
-        .variable("CLUSTER_METRICS_ENABLESTATS", "true")
-        .variable("CLUSTER_METRICS_PROMETHEUSENDPOINT", "/ip4/0.0.0.0/tcp/8888");
-    let mut cluster = MixedCluster::start(&plan).await.unwrap();
+    let plan = Plan {
+        variables: &[
+            ("CLUSTER_MONITORPINGINTERVAL", "1s"),
+            ("CLUSTER_PUBSUBMON_CHECKINTERVAL", "1s"),
+            ("CLUSTER_CRDT_REBROADCASTINTERVAL", "2s"),
+            ("CLUSTER_STATESYNCINTERVAL", "5s"),
+            ("CLUSTER_PINRECOVERINTERVAL", "5s"),
+            ("CLUSTER_DISK_METRICTTL", "2s"),
+            ("CLUSTER_TAGS_METRICTTL", "2s"),
+            ("CLUSTER_PINQUEUE_METRICTTL", "2s"),
+            // Use a small budget, so that the store's buffers fill early. A growing buffer would look like a leak.
+            ("CLUSTER_FJALL_MEMORYBUDGET", "16MiB"),
+            ("CLUSTER_METRICS_ENABLESTATS", "true"),
+            ("CLUSTER_METRICS_PROMETHEUSENDPOINT", "/ip4/0.0.0.0/tcp/8888"),
+        ],
+        ..Plan::new(2, 2)
+    };
+    let mut cluster = plan.start().await.unwrap();
     let seed = number("CLUSTER_LIVE_SEED", 1);
     let mut dice = Dice::new(seed);
     let started = Instant::now();
     let end = started + Duration::from_secs(60 * minutes);
-    let mut looks: Vec<Vec<[u64; MEASURES.len()]>> = vec![Vec::new(); cluster.peers.len()];
+    let mut looks: Vec<Vec<[u64; MEASURES.len()]>> = vec![Vec::new(); cluster.members.len()];
     let (mut next_look, mut operations) = (started, 0);
     let mut pinned = [false; CIDS];
     while Instant::now() < end {
-        let peer = &cluster.peers[dice.index(cluster.peers.len())];
+        let peer = &cluster.members[dice.index(cluster.members.len())];
         let index = dice.index(CIDS);
         let cid = identity_cid(&format!("soak {index}")).unwrap();
         // The unpin fails if the pin has not reached this peer yet; a later iteration then retries it.
@@ -57,18 +62,18 @@ async fn nothing_grows() {
         }
         operations += 1;
         // Cluster-wide queries open a stream to every peer, which exposes any stream leaks.
-        let peer = &cluster.peers[dice.index(cluster.peers.len())];
-        peer.statuses().await.unwrap();
-        peer.get("/peers").unwrap();
+        let peer = &cluster.members[dice.index(cluster.members.len())];
+        statuses(&peer.client, "").await.unwrap();
+        peer.rest_text("/peers").unwrap();
         peer.client.graph().await.unwrap();
         if Instant::now() >= next_look {
             next_look += LOOK;
             let minute = started.elapsed().as_secs_f64() / 60.0;
-            for (peer, looks) in cluster.peers.iter().zip(&mut looks) {
-                let usage = Usage::of(peer.service.pid().unwrap()).unwrap();
+            for (peer, looks) in cluster.members.iter().zip(&mut looks) {
+                let usage = Usage::of(peer.peer.pid().unwrap()).unwrap();
                 let routines =
-                    (peer.family == Family::Go).then(|| goroutines(&peer.service.socket().unwrap()));
-                println!("{minute:.1} min, {}: {usage}, goroutines {routines:?}", peer.name);
+                    (peer.program() == Program::Go).then(|| goroutines(&peer.peer.socket().unwrap()));
+                println!("{minute:.1} min, {}: {usage}, goroutines {routines:?}", peer.name());
                 looks.push(measured(&usage, routines.unwrap_or(0)));
             }
         }
@@ -76,10 +81,10 @@ async fn nothing_grows() {
     }
     println!("{operations} operations in {minutes} minutes");
     cluster.until_equal(LIMIT, |_| true).await.unwrap();
-    cluster.until_all_see(cluster.peers.len()).await.unwrap();
+    cluster.until_all_see(cluster.members.len()).await.unwrap();
     let mut grown = Vec::new();
-    for (peer, looks) in cluster.peers.iter().zip(&looks) {
-        grown.extend(growth(looks).into_iter().map(|text| format!("{}: {text}", peer.name)));
+    for (peer, looks) in cluster.members.iter().zip(&looks) {
+        grown.extend(growth(looks).into_iter().map(|text| format!("{}: {text}", peer.name())));
     }
     assert!(grown.is_empty(), "{grown:#?}");
     cluster.stop_and_compare().unwrap();

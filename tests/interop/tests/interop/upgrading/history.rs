@@ -2,22 +2,20 @@
 
 use cluster_client::{PruneOptions, api_types::BulkAction};
 use cluster_e2e::large_pinsets::{change, imported, joined, until, until_same, with_mocks};
-use cluster_testkit::{cluster::pinset, programs::Programs, waiting::eventually};
-use std::path::PathBuf;
+use cluster_testkit::{cluster::pinset, peer::Program, programs::Programs, waiting::eventually};
 
 /// `CLUSTER_BEFORE_BIN` names a folder with the `cluster-service` of a release that cannot reconcile.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs release-0.2"]
 async fn a_cluster_is_upgraded_from_0_2_and_pruned_only_then() {
-    let before = PathBuf::from(std::env::var_os("CLUSTER_BEFORE_BIN").unwrap()).join("cluster-service");
     let mut peers = with_mocks();
-    let mut first = imported(&peers, "first", 6000, 0).await;
-    let second = joined(&peers, "second", &first).await;
+    let mut first = imported(&peers, "first", 6000, 0);
+    let second = joined(&peers, "second", &first);
     until(&second, |history| history.blocks > 0 && history.block_ids == 0 && history.reconciling.is_none())
         .await;
     first.peer.stop().unwrap();
-    peers.template.program = before;
-    let mut old = joined(&peers, "old", &second).await;
+    peers.template.program = Program::Release("CLUSTER_BEFORE_BIN");
+    let mut old = joined(&peers, "old", &second);
     change(&second.client, BulkAction::Pin, 6000..6100).await;
     until_same(&[&second.client, &old.client]).await;
     change(&old.client, BulkAction::Unpin, 5950..6050).await;

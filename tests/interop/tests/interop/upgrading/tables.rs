@@ -6,16 +6,14 @@ use cluster_e2e::tokens::{
 use cluster_testkit::{
     cids::identity_cid,
     cluster::Cluster,
-    peer::{Holder::Node, TestPeer},
+    peer::{Holder::Node, Program, TestPeer},
     programs::Programs,
 };
-use std::path::PathBuf;
 
 /// Changes tokens in both directions while one peer after the other leaves 0.3.0 behind.
 fn upgrade_peer_by_peer(consensus: &'static str) {
-    let last = PathBuf::from(std::env::var_os("CLUSTER_LAST_BIN").unwrap()).join("cluster-service");
-    let first = TestPeer::start_program(&last, consensus, Node, &BRISK).unwrap();
-    let mut fleet = Cluster::around(first, &[Node; 2], &BRISK).unwrap();
+    let fleet = Cluster::new(&BRISK).unwrap().program(Program::Release("CLUSTER_LAST_BIN"));
+    let mut fleet = fleet.consensus(consensus).with_peers(&[Node; 3], &[]).unwrap();
     let mut living = create(&fleet.members[0], "0");
     // Each peer misses some changes. With Raft, the first gets a snapshot from 0.3.0, and the third one for 0.3.0.
     for (round, (away, is_upgraded)) in [(2, true), (0, true), (1, false), (1, true)].into_iter().enumerate()

@@ -6,11 +6,11 @@ use cluster_e2e::{
 };
 use cluster_testkit::{
     cluster::Cluster,
-    peer::{Holder::Node, TestPeer},
+    peer::{Holder::Node, Program, TestPeer},
     programs::Programs,
 };
 use serde_json::Value;
-use std::{collections::BTreeMap, path::PathBuf};
+use std::collections::BTreeMap;
 
 /// A tenant, and what it was promised.
 #[derive(Default)]
@@ -81,12 +81,10 @@ impl Customer {
 }
 
 /// `variable` names the folder with the old program.
-fn upgrade_peer_by_peer(variable: &str, consensus: &'static str) {
-    let old = PathBuf::from(std::env::var_os(variable).unwrap()).join("cluster-service");
+fn upgrade_peer_by_peer(variable: &'static str, consensus: &'static str) {
     let brisk = [("CLUSTER_MONITORPINGINTERVAL", "3s"), ("CLUSTER_RAFT_SNAPSHOTTHRESHOLD", "32")];
-    let first = TestPeer::start_program(&old, consensus, Node, &brisk).unwrap();
-    let fleet = Cluster::around(first, &[Node; 2], &brisk).unwrap();
-    let (mut peers, mut customers) = (fleet.members, Vec::new());
+    let old = Cluster::new(&brisk).unwrap().program(Program::Release(variable)).consensus(consensus);
+    let (mut peers, mut customers) = (old.with_peers(&[Node; 3], &[]).unwrap().members, Vec::new());
     for step in 0..=peers.len() {
         if let Some(upgraded) = step.checked_sub(1).map(|number| &mut peers[number].peer) {
             upgraded.set_program(&Programs::build().unwrap().service);

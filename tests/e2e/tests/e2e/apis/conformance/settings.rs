@@ -6,9 +6,8 @@ use cluster_testkit::{
     cids::made_up_cid,
     cluster::random_secret,
     mock_kubo::{End, Endpoint, MockKubo, Script},
+    peer::TestPeer,
     ports::free_ports,
-    programs::Programs,
-    service::Service,
 };
 use std::{collections::BTreeMap, fs, path::Path, sync::Arc};
 use tokio::{runtime::Handle, sync::Semaphore, task::JoinSet};
@@ -59,16 +58,9 @@ pub(crate) async fn run_all(cases: Vec<Case>) {
     assert!(failed.is_empty(), "{} failed:\n{}", failed.len(), failed.join("\n----\n"));
 }
 
-/// A peer and its IPFS daemon.
-struct Made {
-    service: Service,
-    mock: MockKubo,
-}
-
 fn run(case: &Case, runtime: &Handle) -> Result<()> {
     let settings = [Some(&case.peer), case.other.as_ref()];
     ensure!(!case.steps.is_empty() || !case.peer.refused.is_empty(), "the case has no steps");
-    let folder = tempfile::tempdir()?;
     let secret = random_secret()?;
     let free: Vec<u16> = free_ports::<2>()?.into_iter().collect();
     let mut names = BTreeMap::from([
@@ -83,17 +75,17 @@ fn run(case: &Case, runtime: &Handle) -> Result<()> {
     let mut made = Vec::new();
     for (name, settings) in ["peer", "other"].into_iter().zip(settings) {
         let Some(settings) = settings else { continue };
-        let one = make(settings, &folder.path().join(name), &secret, &stage, runtime)?;
-        stage.names.insert(name.to_owned(), one.service.id().to_owned());
-        stage.names.insert(format!("{name}_address"), one.service.swarm_address().to_owned());
+        let one = make(settings, &secret, &stage, runtime)?;
+        stage.names.insert(name.to_owned(), one.peer.id().to_owned());
+        stage.names.insert(format!("{name}_address"), one.peer.swarm_address().to_owned());
         made.push(one);
     }
     let mut made = made.into_iter().zip([&case.peer, case.other.as_ref().unwrap_or(&case.peer)]);
     let (mut first, settings) = made.next().context("no peer")?;
     let mut second = made.next();
-    apply(settings, first.service.base(), &stage)?;
+    apply(settings, first.peer.base(), &stage)?;
     if !settings.refused.is_empty() {
-        let error = first.service.start().err().context("the peer starts, but must refuse")?.to_string();
+        let error = first.peer.start().err().context("the peer starts, but must refuse")?.to_string();
         for part in &settings.refused {
             let part = stage.fill(part);
             ensure!(error.contains(&part), "{part:?} is missing: {error}");
@@ -101,26 +93,31 @@ fn run(case: &Case, runtime: &Handle) -> Result<()> {
         return Ok(());
     }
     if !settings.stopped {
-        first.service.start()?;
+        first.peer.start()?;
     }
     if let Some((other, settings)) = &mut second {
-        apply(settings, other.service.base(), &stage)?;
+        apply(settings, other.peer.base(), &stage)?;
         if !settings.alone {
-            other.service.join(&[first.service.swarm_address()]);
+            other.peer.join(&[first.peer.swarm_address()]);
         }
         if !settings.stopped {
-            other.service.start()?;
+            other.peer.start()?;
         }
     }
-    stage.peer = Some(Player { service: &mut first.service, mock: Some(&first.mock) });
+    stage.peer = Some(Player { service: &mut first.peer, mock: Some(&first.ipfs) });
     stage.other =
-        second.as_mut().map(|(other, _)| Player { service: &mut other.service, mock: Some(&other.mock) });
+        second.as_mut().map(|(other, _)| Player { service: &mut other.peer, mock: Some(&other.ipfs) });
     stage.run(case);
     Ok(())
 }
 
 /// Initializes a peer's folder and starts a mock IPFS daemon for it.
-fn make(settings: &Settings, base: &Path, secret: &str, stage: &Stage<'_>, runtime: &Handle) -> Result<Made> {
+fn make(
+    settings: &Settings,
+    secret: &str,
+    stage: &Stage<'_>,
+    runtime: &Handle,
+) -> Result<TestPeer<MockKubo>> {
     let mock = runtime.block_on(MockKubo::start())?;
     if let Some(id) = &settings.ipfs_id {
         let answer = format!(r#"{{"ID":"{id}","Addresses":["/ip4/127.0.0.1/tcp/4001/p2p/{id}"]}}"#);
@@ -132,23 +129,14 @@ fn make(settings: &Settings, base: &Path, secret: &str, stage: &Stage<'_>, runti
     for path in &settings.broken {
         mock.script(endpoint(path), Script { end: End::Error("on purpose".to_owned()), ..Script::default() });
     }
-    let mut variables: BTreeMap<&str, String> = BTreeMap::from([("CLUSTER_SECRET", secret.to_owned())]);
-    for (name, value) in &settings.variables {
-        variables.insert(name, stage.fill(value));
-    }
-    let variables: Vec<(&str, &str)> =
-        variables.iter().map(|(name, value)| (*name, value.as_str())).collect();
-    let consensus = settings.consensus.as_deref().unwrap_or("crdt");
-    let mut service = Service::init_with(
-        &Programs::build()?.service,
-        &["--consensus", consensus],
-        base,
-        &mock.api(),
-        &variables,
-    )?;
+    let filled = Vec::from_iter(settings.variables.iter().map(|(name, value)| (name, stage.fill(value))));
+    let mut variables = vec![("CLUSTER_SECRET", secret)];
+    variables.extend(filled.iter().map(|(name, value)| (name.as_str(), value.as_str())));
+    let mut one =
+        TestPeer::new(settings.consensus.clone().map_or("crdt", |name| name.leak()), mock, &variables)?;
     let arguments: Vec<String> = settings.arguments.iter().map(|word| stage.fill(word)).collect();
-    service.set_arguments(&arguments.iter().map(String::as_str).collect::<Vec<_>>());
-    Ok(Made { service, mock })
+    one.peer.set_arguments(&arguments.iter().map(String::as_str).collect::<Vec<_>>());
+    Ok(one)
 }
 
 /// Writes values into a peer's `service.toml`.

@@ -5,7 +5,7 @@ use cluster_e2e::{
     disk_replay::{Disk, Event, EventKind, NameModel, Recorder, Recording, choose_cuts},
     large_pinsets::{change, imported, until, until_same, with_mocks},
 };
-use cluster_testkit::programs::Programs;
+use cluster_testkit::{peer::Mock, programs::Programs};
 use std::{fs, process::Command};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -13,15 +13,14 @@ use std::{fs, process::Command};
 async fn power_cuts_during_ingestion_and_pruning_lose_nothing() {
     let (peers, program) = (with_mocks(), Programs::build().unwrap().service);
     // With the index of so much metadata, even the first answer makes a large batch.
-    let source = imported(&peers, "source", 2300, 45).await;
+    let source = imported(&peers, "source", 2300, 45);
     source.client.prune_history(PruneOptions::default()).await.unwrap();
 
     // The newcomer has pins of its own, which only its disk can give back.
-    let mut new = peers.make_in(&peers.path("new")).await.unwrap();
-    new.start_again().unwrap();
+    let mut new = peers.make(Mock, &[]).unwrap().started().unwrap();
     change(&new.client, BulkAction::Pin, 10_000..10_020).await;
     new.peer.stop().unwrap();
-    let (root, recorded) = (new.peer.base().canonicalize().unwrap(), peers.path("recording"));
+    let (root, recorded) = (new.peer.base().canonicalize().unwrap(), new.path("recording"));
     let mut command = Command::new(&program);
     command.arg("--config").arg(&root).args(["daemon", "--bootstrap", source.peer.swarm_address()]);
     // Without an IPFS daemon, so that the recording has little else.

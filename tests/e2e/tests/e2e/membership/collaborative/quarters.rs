@@ -2,8 +2,8 @@
 
 use super::{add, listing, open, shares};
 use cluster_core::{Keypair, PinKey, follower_share::Seed};
-use cluster_e2e::fleet::health;
 use cluster_testkit::{
+    cluster::health,
     content::random_bytes,
     follower::{Follower, NAME},
     peer::{Holder::Node, TestPeer},

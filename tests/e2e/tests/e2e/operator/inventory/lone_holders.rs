@@ -2,9 +2,9 @@
 
 use super::{
     procedures::{give_kubo, service},
-    scene::{BRISK, run, set_running, until_ok},
+    scene::{BRISK, set_running},
 };
-use cluster_e2e::operator::tenant;
+use cluster_e2e::operator::{script_with_ipfs, tenant, until_ok};
 use cluster_testkit::peer::{Holder::Node, TestPeer};
 
 #[test]
@@ -12,18 +12,18 @@ fn followers_are_no_copy_of_the_keys() {
     let writer = TestPeer::start(Node, &BRISK).unwrap();
     let _follower =
         writer.add_peer(Node, &[&BRISK[..], &[("CLUSTER_FOLLOWERMODE", "true")]].concat()).unwrap();
-    run(&writer, "echo page >page; ctl add page").ok();
+    script_with_ipfs(&writer, "echo page >page; ctl add page").ok();
     until_ok(&writer, "ctl health content | grep 'the loss of 1 peer'");
-    let health = run(&writer, "ipfs key gen blog; ctl health content").ok();
+    let health = script_with_ipfs(&writer, "ipfs key gen blog; ctl health content").ok();
     assert!(health.contains("the loss of 0 peers") && health.contains("keys of names"), "{health}");
     let drain = format!("ctl peers drain {}", writer.peer.id());
-    let said = run(&writer, &drain).ok();
+    let said = script_with_ipfs(&writer, &drain).ok();
     assert!(!said.contains("safe to switch off") && said.contains("keys of names"), "{said}");
 
     let heir = writer.add_peer(Node, &BRISK).unwrap();
     until_ok(&writer, &format!("{drain} | grep 'safe to switch off'"));
     drop(writer);
-    run(&heir, "ctl name export blog -o key").ok();
+    script_with_ipfs(&heir, "ctl name export blog -o key").ok();
 }
 
 #[test]
@@ -31,42 +31,46 @@ fn the_files_of_a_silent_peer_are_not_known() {
     let judge = TestPeer::start(Node, &BRISK).unwrap();
     let mut silent = judge.add_peer(Node, &BRISK).unwrap();
     let (token, id) = (tenant(&judge, "ann", "--replication 1"), silent.peer.id().to_owned());
-    let root = run(&silent, "ipfs files mkdir /copied; ipfs files stat --hash /").ok();
+    let root = script_with_ipfs(&silent, "ipfs files mkdir /copied; ipfs files stat --hash /").ok();
     judge.until_pinned(&root).unwrap();
     until_ok(&judge, &format!("ctl files ls | grep {root}; ctl health content"));
     set_running(&mut silent, false);
-    let health = run(&judge, "ctl health content");
+    let health = script_with_ipfs(&judge, "ctl health content");
     assert!(health.code == 4 && health.out.contains("may have newer files"), "{health:?}");
 
     set_running(&mut silent, true);
     silent.until_offers(2).unwrap();
     let write =
         format!("CLUSTER_TOKEN={token}; echo thesis | ipfs files write -e /thesis; ipfs files stat --hash /");
-    let root = run(&silent, &write).ok();
+    let root = script_with_ipfs(&silent, &write).ok();
     until_ok(&judge, &format!("ctl files ls | grep {root}"));
     set_running(&mut silent, false);
     let remove = format!("ctl peers rm --forget {id}");
-    run(&judge, &remove).fails_with(&root);
+    script_with_ipfs(&judge, &remove).fails_with(&root);
     set_running(&mut silent, true);
     until_ok(&judge, &format!("{remove} 2>&1 | grep 'files take'"));
     drop(silent);
-    assert_eq!(run(&judge, &format!("ctl ipfs gc --local >&2; ipfs cat {root}/thesis")).ok(), "thesis");
+    assert_eq!(
+        script_with_ipfs(&judge, &format!("ctl ipfs gc --local >&2; ipfs cat {root}/thesis")).ok(),
+        "thesis"
+    );
 }
 
 #[test]
 fn a_move_carries_or_names_files_of_tenants_and_pins_that_the_pinset_lacks() {
     let mut peer = TestPeer::start(Node, &BRISK).unwrap();
-    let stray = run(&peer, "echo stray >stray; ctl add -Q --wait stray").ok();
+    let stray = script_with_ipfs(&peer, "echo stray >stray; ctl add -Q --wait stray").ok();
     set_running(&mut peer, false);
-    run(&peer, "rm -r peer/store").ok();
+    script_with_ipfs(&peer, "rm -r peer/store").ok();
     set_running(&mut peer, true);
     let replace = "echo old >old; echo new >new; old=$(ctl add -Q --wait old)
         { ctl pin update --no-status $old $(ipfs add -Qn new); ctl pin rm --no-status $old; } >&2; echo $old";
-    let replaced = run(&peer, replace).ok();
+    let replaced = script_with_ipfs(&peer, replace).ok();
     let write = "echo node | ipfs files write -e '/a b'; ipfs files stat --hash /";
     let token = tenant(&peer, "ann", "");
-    run(&peer, write).ok();
-    let root = run(&peer, &format!("CLUSTER_TOKEN={token}; ipfs files mkdir /hers; {write}")).ok();
+    script_with_ipfs(&peer, write).ok();
+    let root =
+        script_with_ipfs(&peer, &format!("CLUSTER_TOKEN={token}; ipfs files mkdir /hers; {write}")).ok();
     set_running(&mut peer, false);
     give_kubo(&mut peer);
     let kubo = peer.ipfs.kubo.as_ref().unwrap();

@@ -2,10 +2,7 @@
 
 use super::procedures::Procedure;
 use cluster_core::inventory::StateKind;
-use cluster_e2e::{
-    kubo_rpc::ipfs_function,
-    operator::{Ran, script, tenant},
-};
+use cluster_e2e::operator::{script_with_ipfs, tenant, until_ok};
 use cluster_testkit::peer::{Holder, TestPeer};
 use std::{io::Write, net::TcpStream};
 
@@ -29,18 +26,6 @@ pub(super) struct Scene {
     running_upload: Option<TcpStream>,
 }
 
-/// Runs a script in which `ctl` and `ipfs` talk to `peer`.
-pub(super) fn run(peer: &TestPeer, text: &str) -> Ran {
-    script(peer, &format!("{}\n{text}", ipfs_function(peer)))
-}
-
-/// Repeats a script until it succeeds.
-#[track_caller]
-pub(super) fn until_ok(peer: &TestPeer, text: &str) {
-    let waited = peer.until(text, || Ok(run(peer, text).code == 0));
-    assert!(waited.is_ok(), "{:?}\n{waited:?}", run(peer, text));
-}
-
 pub(super) fn set_running(peer: &mut TestPeer, runs: bool) {
     if peer.peer.pid().is_some() != runs {
         if runs { peer.peer.start() } else { peer.peer.stop() }.unwrap();
@@ -54,7 +39,7 @@ impl Scene {
         let subject = TestPeer::start(holder, &[&BRISK[..], &batching].concat()).unwrap();
         let other = subject.add_peer(Holder::Node, &BRISK).unwrap();
         // Without any pin, `health content` does not say how many peers can be lost.
-        run(&other, "ctl pin add --no-status bafkqaaa").ok();
+        script_with_ipfs(&other, "ctl pin add --no-status bafkqaaa").ok();
         Self { procedure, subject, other, tenant: "idle", running_upload: None }
     }
 

@@ -1,10 +1,12 @@
 //! Five peers, with Kubo and with nodes, go through an outage, a drain, a rebalance and a loss (`cargo xtask test soak five_peers`).
 
 use cluster_client::api_types::{GlobalPinInfo, RebalancePlan};
-use cluster_e2e::fleet::{Fleet, WATCHFUL, health};
-use cluster_testkit::peer::{
-    Holder::{Kubo, Node},
-    TestPeer,
+use cluster_testkit::{
+    cluster::{Cluster, WATCHFUL, health},
+    peer::{
+        Holder::{Kubo, Node},
+        TestPeer,
+    },
 };
 use std::{
     collections::BTreeMap,
@@ -23,7 +25,7 @@ fn copies_on(peer: &TestPeer) -> Vec<String> {
     statuses.filter(is_held).map(|info| info.cid.to_string()).collect()
 }
 
-fn a_short_stop_moves_nothing(fleet: &mut Fleet) {
+fn a_short_stop_moves_nothing(fleet: &mut Cluster) {
     let before = fleet.allocations();
     fleet.members[3].peer.stop().unwrap();
     let says_silent =
@@ -36,7 +38,7 @@ fn a_short_stop_moves_nothing(fleet: &mut Fleet) {
     assert_eq!(fleet.allocations(), before);
 }
 
-fn a_drain_keeps_every_minimum(fleet: &mut Fleet) {
+fn a_drain_keeps_every_minimum(fleet: &mut Cluster) {
     let (drained, began) = (fleet.id(1).to_owned(), Instant::now());
     thread::scope(|threads| {
         let drain = threads.spawn(|| fleet.ctl(&["peers", "drain", "--wait", &drained]));
@@ -62,7 +64,7 @@ fn a_drain_keeps_every_minimum(fleet: &mut Fleet) {
     fleet.ctl(&["peers", "undrain", &drained]);
 }
 
-fn a_rebalance_evens_the_fills(fleet: &mut Fleet) {
+fn a_rebalance_evens_the_fills(fleet: &mut Cluster) {
     let named = fleet.id(2).to_owned();
     let pinned_there = fleet.add(5, 2, &[2]);
     fleet.add_peer(Node, &[WATCHFUL[0], ("CLUSTER_EMBEDDED_STORAGEMAX", "5GB")]).unwrap();
@@ -94,7 +96,7 @@ fn a_rebalance_evens_the_fills(fleet: &mut Fleet) {
     fleet.assert_readable(2);
 }
 
-fn a_lost_peer_is_replaced(fleet: &mut Fleet) {
+fn a_lost_peer_is_replaced(fleet: &mut Cluster) {
     for peer in &mut fleet.members {
         peer.peer.stop().unwrap();
         peer.peer.set_variable("CLUSTER_REPINGRACEPERIOD", "5s");
@@ -110,7 +112,7 @@ fn a_lost_peer_is_replaced(fleet: &mut Fleet) {
 }
 
 fn go_through_it_all(consensus: &'static str, files: usize) {
-    let mut fleet = Fleet::start(consensus, &[Node, Kubo, Node, Kubo, Node], &WATCHFUL);
+    let mut fleet = Cluster::start(consensus, &[Node, Kubo, Node, Kubo, Node], &WATCHFUL).unwrap();
     // The two Kubo daemons have the most free space, so they get all files.
     fleet.add(files, 2, &[]);
     fleet.until_whole("");

@@ -5,12 +5,12 @@ use crate::{
     replication::copies::{MIB, allocations, put},
 };
 use cluster_e2e::{
-    fleet::{Fleet, WATCHFUL, health},
     guide::{Machine, Section},
     metrics::scrape,
 };
 use cluster_testkit::{
     cids::made_up_cid,
+    cluster::{Cluster, WATCHFUL, health},
     peer::Holder::{Kubo, Node},
     ports::{free_ports, loopback},
     programs::Programs,
@@ -22,7 +22,7 @@ const GUIDE: &str = include_str!("../../../../../../docs/reference/copies.md");
 
 #[test]
 fn the_commands_of_the_manual_work() {
-    let mut fleet = Fleet::start("crdt", &[Node; 4], &WATCHFUL);
+    let mut fleet = Cluster::start("crdt", &[Node; 4], &WATCHFUL).unwrap();
     (0..4).for_each(|_| drop(fleet.add(10, 2, &[])));
     fleet.until_whole("");
     let mut machine = shell(&fleet.members[0]);
@@ -46,10 +46,9 @@ fn the_commands_of_the_manual_work() {
 
     // The template only finds free ports. The guide makes the folder.
     let first = &fleet.members[0];
-    let secret = &first.peer.variables().iter().find(|(name, _)| name == "CLUSTER_SECRET").unwrap().1;
     let gateway = loopback(free_ports::<1>().unwrap()[0]);
     let variables =
-        [("CLUSTER_SECRET", secret.as_str()), ("CLUSTER_GATEWAY_LISTENMULTIADDRESS", &gateway), WATCHFUL[1]];
+        [("CLUSTER_SECRET", fleet.secret()), ("CLUSTER_GATEWAY_LISTENMULTIADDRESS", &gateway), WATCHFUL[1]];
     let template =
         Service::init(&Programs::build().unwrap().service, &first.path("template"), &gateway, &variables)
             .unwrap();
@@ -76,7 +75,7 @@ fn the_commands_of_the_manual_work() {
 }
 
 fn a_drain_outlasts_a_pause_and_restarts(consensus: &'static str) {
-    let mut fleet = Fleet::start(consensus, &[Node; 3], &WATCHFUL);
+    let mut fleet = Cluster::start(consensus, &[Node; 3], &WATCHFUL).unwrap();
     let drained = fleet.id(1).to_owned();
     fleet.add(20, 1, &[1]);
     fleet.until_whole("");
@@ -119,8 +118,8 @@ fn a_drain_outlasts_a_pause_and_restarts_with_raft() {
 
 #[test]
 fn bad_requests_get_their_cause_and_change_nothing() {
-    let mut fleet = Fleet::start("crdt", &[Node], &[]);
-    let refusal = |fleet: &Fleet, arguments: &[&str], cause: &str| {
+    let mut fleet = Cluster::start("crdt", &[Node], &[]).unwrap();
+    let refusal = |fleet: &Cluster, arguments: &[&str], cause: &str| {
         let error = fleet.members[0].ctl(arguments).unwrap_err().to_string();
         assert!(error.contains(cause), "{error}");
     };
@@ -144,11 +143,12 @@ fn bad_requests_get_their_cause_and_change_nothing() {
 
 #[test]
 fn orders_of_an_untrusted_peer_reach_nobody() {
-    let mut fleet = Fleet::start(
+    let mut fleet = Cluster::start(
         "crdt",
         &[Node],
         &[("CLUSTER_CRDT_TRUSTEDPEERS", "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN")],
-    );
+    )
+    .unwrap();
     fleet.add_peer(Node, &[]).unwrap();
     fleet.members[1].ctl(&["repair", "pause"]).unwrap();
     assert!(!health(&fleet.members[0]).unwrap().paused);
@@ -158,7 +158,7 @@ fn orders_of_an_untrusted_peer_reach_nobody() {
 
 #[test]
 fn a_pin_that_does_not_fit_goes_elsewhere() {
-    let mut fleet = Fleet::start("crdt", &[Node; 2], &[]);
+    let mut fleet = Cluster::start("crdt", &[Node; 2], &[]).unwrap();
     fleet.add_peer(Node, &[("CLUSTER_EMBEDDED_STORAGEMAX", "64MiB")]).unwrap();
     let (cid, blocks) = put(&fleet.members[0], 2, 58 * MIB);
     let named = [fleet.id(0), fleet.id(2)].join(",");
@@ -190,7 +190,7 @@ fn content_that_nobody_has_is_reported_and_holds_up_no_drain() {
         ("CLUSTER_PUBSUBMON_CHECKINTERVAL", "1s"),
         impatient,
     ];
-    let mut fleet = Fleet::start("crdt", &[Node], &scraped);
+    let mut fleet = Cluster::start("crdt", &[Node], &scraped).unwrap();
     fleet.add_peer(Kubo, &[impatient]).unwrap();
     fleet.add(3, -1, &[]);
     let cid = made_up_cid(1).unwrap().to_string();
@@ -222,7 +222,8 @@ fn content_that_nobody_has_is_reported_and_holds_up_no_drain() {
 
 #[test]
 fn the_copies_of_a_peer_whose_kubo_is_gone_are_replaced() {
-    let mut fleet = Fleet::start("crdt", &[Node, Node, Kubo], &[("CLUSTER_REPINGRACEPERIOD", "2s")]);
+    let mut fleet =
+        Cluster::start("crdt", &[Node, Node, Kubo], &[("CLUSTER_REPINGRACEPERIOD", "2s")]).unwrap();
     fleet.add(5, 2, &[0, 2]);
     fleet.until_whole("");
     fleet.members[2].ipfs.kubo.as_mut().unwrap().kill().unwrap();

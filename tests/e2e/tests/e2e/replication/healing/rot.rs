@@ -1,8 +1,8 @@
 //! Tests that the scrub finds damaged blocks, and that they are mended from another peer.
 
 use crate::replication::copies::{MIB, put};
-use cluster_e2e::fleet::{Fleet, health};
 use cluster_testkit::{
+    cluster::{Cluster, health},
     files::files_below,
     peer::Holder::{Kubo, Node},
 };
@@ -16,11 +16,11 @@ const OFTEN: [(&str, &str); 3] = [
 
 #[test]
 fn rot_in_kubo_is_marked_and_mended() {
-    let mut fleet = Fleet::start("crdt", &[Kubo, Node], &OFTEN);
+    let mut fleet = Cluster::start("crdt", &[Kubo, Node], &OFTEN).unwrap();
     let (cid, blocks) = put(&fleet.members[1], 1, MIB);
     fleet.members[1].ctl(&["pin", "add", "--wait", "--replication", "2", &cid]).unwrap();
     let is_verified =
-        |fleet: &Fleet| Ok(fleet.ctl(&["status", "--verbose", &cid]).matches("Verified: 20").count() == 2);
+        |fleet: &Cluster| Ok(fleet.ctl(&["status", "--verbose", &cid]).matches("Verified: 20").count() == 2);
     fleet.members[0].until("both copies are verified", || is_verified(&fleet)).unwrap();
 
     fleet.members[1].peer.stop().unwrap();

@@ -5,7 +5,7 @@
 
 use super::peers::Peers;
 use anyhow::{Context as _, Result};
-use cluster_testkit::dice::Dice;
+use cluster_testkit::{dice::Dice, peer::TestPeer};
 
 struct File {
     cid: String,
@@ -74,8 +74,8 @@ impl Ledger {
             let pin =
                 pinset.iter().find(|pin| pin.cid == *cid).unwrap_or_else(|| panic!("{cid} has lost its pin"));
             let owed = pin.replication_factor_min.min(*owed);
-            let count =
-                || peers.members.iter().filter(|peer| Peers::holds(peer, cid, bytes)).take(owed).count();
+            let holds = |peer: &&TestPeer| peer.stored(cid).is_ok_and(|read| read == *bytes);
+            let count = || peers.members.iter().filter(holds).take(owed).count();
             // A copy that moves while the peers are read one by one can be missed once.
             let found = if count() == owed { owed } else { count() };
             assert!(

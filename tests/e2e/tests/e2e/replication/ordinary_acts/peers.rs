@@ -4,7 +4,7 @@ use anyhow::Result;
 use cluster_testkit::{
     cluster::Cluster,
     dice::Dice,
-    peer::{ContentNode, Holder, TestPeer},
+    peer::{Holder, TestPeer},
 };
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::Value;
@@ -40,10 +40,11 @@ pub(super) struct Pin {
     pub(super) replication_factor_max: usize,
 }
 
-pub(super) struct Peers(Cluster<ContentNode>);
+/// Adds the acts of this test to the cluster.
+pub(super) struct Peers(Cluster);
 
 impl Deref for Peers {
-    type Target = Cluster<ContentNode>;
+    type Target = Cluster;
 
     fn deref(&self) -> &Self::Target {
         &self.0
@@ -59,8 +60,8 @@ impl DerefMut for Peers {
 impl Peers {
     pub(super) fn start(consensus: &'static str, second: Holder) -> Self {
         let small = [&ENVIRONMENT[..], &[SMALL]].concat();
-        let first = TestPeer::start_with_consensus(consensus, Holder::Node, &ENVIRONMENT).unwrap();
-        let mut peers = Self(Cluster::around(first, &[second], &ENVIRONMENT).unwrap());
+        let cluster = Cluster::new(&[]).unwrap().consensus(consensus);
+        let mut peers = Self(cluster.with_peers(&[Holder::Node, second], &ENVIRONMENT).unwrap());
         (LARGE..PEERS).for_each(|_| peers.add_peer(Holder::Node, &small).unwrap());
         // A killed peer may not have saved the addresses of the others.
         let address = peers.members[1].peer.swarm_address().to_owned();
@@ -150,17 +151,6 @@ impl Peers {
             self.until("the unpins end", || unpins().is_some_and(|unpins| unpins.iter().all(is_kept)));
             peer.ctl(&["ipfs", "gc", "--local"]).map(drop)
         })
-    }
-
-    /// Returns whether `peer` has all of a file, without asking others for it.
-    pub(super) fn holds(peer: &TestPeer, cid: &str, bytes: &[u8]) -> bool {
-        let read = match &peer.ipfs.kubo {
-            Some(kubo) => kubo.read_offline(cid),
-            None => {
-                peer.get(&format!("/ipfs/{cid}"), &[("Cache-Control", "only-if-cached")]).map(|got| got.body)
-            }
-        };
-        read.is_ok_and(|read| read == bytes)
     }
 }
 

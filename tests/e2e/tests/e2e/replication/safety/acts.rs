@@ -3,8 +3,8 @@
 //! holder must give their bytes back.
 
 use super::{BRISK, until_drain, until_listed, until_safe, verdict};
-use cluster_e2e::fleet::{Fleet, health, upload};
 use cluster_testkit::{
+    cluster::{Cluster, health, upload},
     content::random_bytes,
     dice::Dice,
     peer::{Holder, TestPeer},
@@ -38,7 +38,7 @@ const CRDT_ACTS: [Act; 3] = [
 ];
 
 struct Operator {
-    fleet: Fleet,
+    fleet: Cluster,
     dice: Dice,
     is_raft: bool,
     holders: &'static [Holder],
@@ -235,7 +235,7 @@ impl Operator {
 fn run(consensus: &'static str, holders: &'static [Holder], rounds: usize) {
     let seed = std::env::var("ACTS_SEED").map_or(1, |seed| seed.parse().unwrap());
     let first = Vec::from_iter(holders.iter().copied().cycle().take(PEERS));
-    let mut fleet = Fleet::start(consensus, &first, &[&BRISK[..], &BATCHING].concat());
+    let mut fleet = Cluster::start(consensus, &first, &[&BRISK[..], &BATCHING].concat()).unwrap();
     fleet.members.iter_mut().for_each(|peer| peer.peer.join(&[]));
     let is_raft = consensus == "raft";
     let mut operator = Operator { fleet, dice: Dice::new(seed), is_raft, holders, revoked: BTreeSet::new() };

@@ -1,8 +1,8 @@
 //! Verdicts about peers whose disks fail.
 
 use super::{BRISK, until_drain, until_safe};
-use cluster_e2e::fleet::{Fleet, health};
 use cluster_testkit::{
+    cluster::{Cluster, health},
     content::random_bytes,
     files::files_below,
     own_network::OwnNetwork,
@@ -21,7 +21,7 @@ fn blocks_of(peer: &TestPeer) -> PathBuf {
 }
 
 fn a_drain_moves_what_is_left_of_a_rotten_folder(consensus: &'static str, holder: Holder) {
-    let mut fleet = Fleet::start(consensus, &[holder, holder], &BRISK);
+    let mut fleet = Cluster::start(consensus, &[holder, holder], &BRISK).unwrap();
     let (leaving, folder) = (fleet.id(1).to_owned(), fleet.members[1].path("folder"));
     let contents = Vec::from_iter((0..FILES).map(|number| random_bytes(number, 20_000)));
     fs::create_dir(&folder).unwrap();
@@ -69,7 +69,7 @@ fn a_rotten_folder_leaves_a_kubo() {
 
 #[test]
 fn a_node_whose_files_are_deleted_confirms_nothing() {
-    let mut fleet = Fleet::start("crdt", &[Holder::Node, Holder::Node], &BRISK);
+    let mut fleet = Cluster::start("crdt", &[Holder::Node, Holder::Node], &BRISK).unwrap();
     let cids = fleet.add(3, -1, &[]);
     cids.iter().for_each(|cid| fleet.members.iter().for_each(|peer| peer.until_pinned(cid).unwrap()));
     until_safe(&fleet.members[0]);
@@ -100,7 +100,7 @@ fn on_disk_of(peer: &TestPeer, line: &str) {
 fn a_drain_waits_while_the_other_disk_is_full_read_only_or_unmounted() {
     // There the test may mount file systems.
     let Some(_mounts) = OwnNetwork::enter().unwrap() else { return };
-    let mut fleet = Fleet::start("crdt", &[Holder::Node, Holder::Node], &BRISK);
+    let mut fleet = Cluster::start("crdt", &[Holder::Node, Holder::Node], &BRISK).unwrap();
     let leaving = fleet.id(0).to_owned();
     fleet.members[1].peer.stop().unwrap();
     on_disk_of(

@@ -1,13 +1,15 @@
 //! Who is trusted, after removals, restores and clones.
 
 use super::{BRISK, until_listed, until_safe, verdict};
-use cluster_e2e::fleet::{Fleet, health};
-use cluster_testkit::peer::Holder::Node;
+use cluster_testkit::{
+    cluster::{Cluster, health},
+    peer::Holder::Node,
+};
 use std::fs;
 
 #[test]
 fn one_removal_takes_the_trust_away_on_all_peers() {
-    let mut fleet = Fleet::start("crdt", &[Node, Node, Node], &BRISK);
+    let mut fleet = Cluster::start("crdt", &[Node, Node, Node], &BRISK).unwrap();
     let cid = fleet.add(1, -1, &[]).remove(0);
     fleet.members.iter().for_each(|peer| peer.until_pinned(&cid).unwrap());
     // Neither of the two hears of the removal.
@@ -29,7 +31,7 @@ fn one_removal_takes_the_trust_away_on_all_peers() {
 
 #[test]
 fn a_peer_that_is_told_of_its_removal_acknowledges_nothing() {
-    let fleet = Fleet::start("crdt", &[Node, Node], &BRISK);
+    let fleet = Cluster::start("crdt", &[Node, Node], &BRISK).unwrap();
     fleet.ctl(&["peers", "rm", "--forget", fleet.id(1)]);
     let (status, said) = verdict(&fleet.members[1], &["pin", "add", "--no-status", "bafkqaaa"]);
     assert!(status != 0 && said.contains("this peer was removed"), "{said}");
@@ -40,7 +42,7 @@ fn a_peer_that_is_told_of_its_removal_acknowledges_nothing() {
 
 #[test]
 fn tokens_outlast_an_import_a_restore_and_a_conversion() {
-    let mut fleet = Fleet::start("crdt", &[Node], &BRISK);
+    let mut fleet = Cluster::start("crdt", &[Node], &BRISK).unwrap();
     fleet.add(1, -1, &[]);
     let host = &mut fleet.members[0];
     let [backup, export] = ["backup", "pins.json"].map(|name| host.path(name).display().to_string());
@@ -72,7 +74,7 @@ fn tokens_outlast_an_import_a_restore_and_a_conversion() {
 
 #[test]
 fn a_trusted_follower_that_is_away_does_not_hold_up_a_pruning() {
-    let mut fleet = Fleet::start("crdt", &[Node], &BRISK);
+    let mut fleet = Cluster::start("crdt", &[Node], &BRISK).unwrap();
     fleet.add_peer(Node, &[BRISK[0], ("CLUSTER_FOLLOWERMODE", "true")]).unwrap();
     fleet.add(3, -1, &[]);
     fleet.members[1].peer.stop().unwrap();
@@ -81,7 +83,7 @@ fn a_trusted_follower_that_is_away_does_not_hold_up_a_pruning() {
 
 #[test]
 fn two_running_peers_with_one_identity_are_noticed() {
-    let mut fleet = Fleet::start("crdt", &[Node, Node], &BRISK);
+    let mut fleet = Cluster::start("crdt", &[Node, Node], &BRISK).unwrap();
     let mut twin = fleet.members[0].add_peer(Node, &BRISK).unwrap();
     twin.peer.stop().unwrap();
     fleet.ctl(&["peers", "rm", "--forget", twin.peer.id()]);

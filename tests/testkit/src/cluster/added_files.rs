@@ -1,30 +1,14 @@
-//! Some real peers, and the files that were added to them.
+//! Adds files to a cluster, and checks that it keeps them.
 #![allow(clippy::unwrap_used, reason = "a failure here fails the calling test")]
 
+use super::Cluster;
+use crate::{content::random_bytes, http::Connection, peer::TestPeer};
 use cluster_client::api_types::{AddedOutput, ContentHealth, Pin};
-use cluster_testkit::{
-    cluster::Cluster,
-    content::random_bytes,
-    http::Connection,
-    peer::{ContentNode, Holder, TestPeer, port_in},
-};
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    ops::{Deref, DerefMut},
-    time::Duration,
-};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A silent peer is noticed within seconds.
 pub const WATCHFUL: [(&str, &str); 2] =
     [("CLUSTER_MONITORPINGINTERVAL", "2s"), ("CLUSTER_EMBEDDED_STORAGEMAX", "10GB")];
-
-/// A cluster, and the files that it must keep.
-pub struct Fleet {
-    /// The peers.
-    pub cluster: Cluster<ContentNode>,
-    /// The content of each CID.
-    pub files: BTreeMap<String, Vec<u8>>,
-}
 
 /// Returns what `peer` knows about the copies of all pins.
 pub fn health(peer: &TestPeer) -> anyhow::Result<ContentHealth> {
@@ -42,8 +26,7 @@ pub fn upload(peer: &TestPeer, contents: &[Vec<u8>], query: &str) -> Vec<String>
         body.extend([head.as_bytes(), content, b"\r\n"].concat());
     }
     body.extend(format!("--{BOUNDARY}--\r\n").bytes());
-    let mut connection =
-        Connection::open(port_in(&peer.peer, "CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS").unwrap()).unwrap();
+    let mut connection = Connection::open_to(peer.peer.socket().unwrap()).unwrap();
     let headers = [("Content-Type", format!("multipart/form-data; boundary={BOUNDARY}"))];
     let answer = connection
         .request_with_headers("POST", &format!("/add?stream-channels=false&{query}"), &headers, &body)
@@ -55,33 +38,7 @@ pub fn upload(peer: &TestPeer, contents: &[Vec<u8>], query: &str) -> Vec<String>
     added.iter().map(|added| added.cid.to_string()).collect()
 }
 
-impl Deref for Fleet {
-    type Target = Cluster<ContentNode>;
-
-    fn deref(&self) -> &Self::Target {
-        &self.cluster
-    }
-}
-
-impl DerefMut for Fleet {
-    fn deref_mut(&mut self) -> &mut Self::Target {
-        &mut self.cluster
-    }
-}
-
-impl Fleet {
-    /// Starts a peer for each of `holders`.
-    pub fn start(consensus: &'static str, holders: &[Holder], environment: &[(&str, &str)]) -> Self {
-        let mut first = TestPeer::start_with_consensus(consensus, holders[0], environment).unwrap();
-        first.limit = Duration::from_mins(5);
-        Self { cluster: Cluster::around(first, &holders[1..], environment).unwrap(), files: BTreeMap::new() }
-    }
-
-    /// Returns the peer ID of a member.
-    pub fn id(&self, number: usize) -> &str {
-        self.members[number].peer.id()
-    }
-
+impl Cluster {
     /// Runs `cluster-ctl` against the first member.
     pub fn ctl(&self, arguments: &[&str]) -> String {
         self.members[0].ctl(arguments).unwrap()
