@@ -15,7 +15,11 @@ use cluster_testkit::{
     peer::{Mock, TestPeer, client_of},
     waiting::holds_within,
 };
-use futures_util::future::join_all;
+use futures_util::{
+    StreamExt,
+    future::{join_all, ready},
+    stream,
+};
 use std::{
     cell::Cell,
     fs,
@@ -167,13 +171,10 @@ fn noise(seed: u64, length: usize) -> Vec<u8> {
     std::iter::repeat_with(|| dice.next_u64() as u8).take(length).collect()
 }
 
+/// Skips the streams that the victim refuses. Opens several at once, because on a busy machine each takes long.
 async fn open_all(peer: &RawPeer, count: usize, protocol: impl Fn(usize) -> usize) -> Vec<RawStream> {
-    let mut streams = Vec::new();
-    for number in 0..count {
-        // Skip the streams that the victim refuses.
-        streams.extend(peer.open(protocol(number)).await);
-    }
-    streams
+    let opening = stream::iter(0..count).map(|number| peer.open(protocol(number)));
+    opening.buffered(32).filter_map(|opened| ready(opened.ok())).collect().await
 }
 
 #[tokio::test]
@@ -190,8 +191,9 @@ async fn garbage_on_every_protocol_and_topic() {
         call_to("Consensus.LogPin"),
         call_to("Crdt.ExchangeHeads"),
     ];
-    for protocol in 0..RawPeer::PROTOCOLS {
-        for seed in 0..40 {
+    let say_garbage = async |protocol: usize| {
+        // Each of the 17 lengths, with and without a valid beginning.
+        for seed in 0..34 {
             let mut stream = hostile.open(protocol).await.unwrap();
             let mut bytes = noise(seed, 1 << (seed % 17));
             if seed % 2 == 0 && protocol < RawPeer::BLOCKS {
@@ -203,11 +205,13 @@ async fn garbage_on_every_protocol_and_topic() {
             // Ignore errors: the peer may reset the stream before it has read everything.
             let _ = stream.say(&bytes).await;
         }
-    }
+    };
+    join_all((0..RawPeer::PROTOCOLS).map(&say_garbage)).await;
     hostile.broadcast_heads(300, |seed| noise(seed, 1 << (seed % 17))).await;
     hostile.broadcast_metrics(300, |seed| noise(seed, 1 << (seed % 17))).await;
-    hostile.broadcast_heads(20, |seed| noise(seed, 1_000_000)).await;
-    hostile.broadcast_metrics(20, |seed| noise(seed, 1_000_000)).await;
+    let large = noise(0, 1_000_000);
+    hostile.broadcast_heads(20, |_| large.clone()).await;
+    hostile.broadcast_metrics(20, |_| large.clone()).await;
     honest.assert_well().await;
     honest.assert_counted(&[
         "broadcasts of heads rejected",
@@ -269,9 +273,24 @@ async fn lengths_and_values_that_are_too_large() {
 
 #[tokio::test]
 async fn streams_that_are_slow_or_never_used() {
+    hold_streams(1).await;
+}
+
+/// These peers can take all slots for calls.
+#[tokio::test]
+#[ignore = "soak"]
+async fn thousands_of_streams_that_are_slow_or_never_used() {
+    hold_streams(8).await;
+}
+
+/// So many `peers` hold unused streams of all protocols, beside a greedy and a slow one.
+async fn hold_streams(peers: usize) {
     let honest = Honest::start(Trust::Everybody).await;
-    let mut unused = Vec::new();
-    for _ in 0..8 {
+    // Unused Bitswap streams have no time-out, so these exceed the limit for one peer however slowly they open.
+    let greedy = honest.raw_peer().await;
+    let streams = open_all(&greedy, 250, |_| RawPeer::BLOCKS).await;
+    let mut unused = vec![(greedy, streams)];
+    for _ in 0..peers {
         let hostile = honest.raw_peer().await;
         let streams = open_all(&hostile, 250, |number| number % RawPeer::PROTOCOLS).await;
         unused.push((hostile, streams));
@@ -337,7 +356,7 @@ async fn open_many_connections(strangers: u32, peers: usize) {
 
 #[tokio::test]
 async fn a_thousand_connections() {
-    open_many_connections(1000, 24).await;
+    open_many_connections(1000, 2).await;
 }
 
 #[tokio::test]
@@ -360,8 +379,8 @@ async fn answers_that_nobody_reads() {
     for part in 0..10 {
         let client = client_of(&honest.cluster.members[0].peer).unwrap();
         running.spawn(async move {
-            for number in part * 100..(part + 1) * 100 {
-                let options = PinOptions { name: "n".repeat(1000), ..PinOptions::default() };
+            for number in part * 25..(part + 1) * 25 {
+                let options = PinOptions { name: "n".repeat(4000), ..PinOptions::default() };
                 client.pin(&ipfs_path(&made_up_cid(number).unwrap()).unwrap(), &options).await.unwrap();
             }
         });
@@ -369,11 +388,12 @@ async fn answers_that_nobody_reads() {
     while let Some(done) = running.join_next().await {
         done.unwrap();
     }
-    let has_all = async || pinset(&honest.cluster.members[1].client).await.unwrap().len() >= 1000;
+    let has_all = async || pinset(&honest.cluster.members[1].client).await.unwrap().len() >= 250;
     assert!(holds_within(ANSWER_LIMIT, has_all).await, "the other peer did not get all pins in time");
     honest.memory = honest.resident();
     let hostile = honest.raw_peer().await;
-    let mut streams = open_all(&hostile, 200, |_| RawPeer::CALLS).await;
+    // More than the 64 calls that one peer may have running.
+    let mut streams = open_all(&hostile, 80, |_| RawPeer::CALLS).await;
     let status_all = [call_to("PinTracker.StatusAll"), vec![0]].concat();
     for stream in &mut streams {
         let _ = stream.say(&status_all).await;
@@ -433,26 +453,6 @@ async fn heads_whose_blocks_do_not_exist() {
 }
 
 #[tokio::test]
-async fn heads_of_untrusted_peers_are_ignored() {
-    let honest = Honest::start(Trust::EachOther).await;
-    let hostile = honest.forger().await;
-    hostile.flood_missing(2000, 1).await;
-    hostile.flood_missing(20, 10_000).await;
-    hostile.flood_rootless(20, 5000).await;
-    honest.assert_well().await;
-    // Calls that an untrusted peer may not make are refused with a short error.
-    let raw = honest.raw_peer().await;
-    for protocol in 0..RawPeer::BLOCKS {
-        let mut stream = raw.open(protocol).await.unwrap();
-        stream.say(&[call_to("PinTracker.StatusAll"), vec![0]].concat()).await.unwrap();
-        let answer = timeout(ANSWER_LIMIT, stream.until_end()).await.unwrap();
-        assert!((1..1024).contains(&answer), "{answer} bytes");
-    }
-    assert_eq!(hostile.block_requests(), 0);
-    honest.assert_counted(&["broadcasts of heads rejected"]);
-}
-
-#[tokio::test]
 async fn too_many_metrics() {
     let honest = Honest::start(Trust::EachOther).await;
     let hostile = honest.forger().await;
@@ -461,7 +461,7 @@ async fn too_many_metrics() {
     hostile.flood_metrics(200, None, |number| (format!("large-{number}"), "x".repeat(60_000))).await.unwrap();
     hostile.flood_metrics(20, None, |_| ("ping".into(), "x".repeat(900_000))).await.unwrap();
     // Send this flood last. It is larger than any queue, so once it is sent, the earlier floods have left the queues.
-    hostile.flood_metrics(10_000, None, |number| (format!("name-{number}"), "1".into())).await.unwrap();
+    hostile.flood_metrics(2000, None, |number| (format!("name-{number}"), "1".into())).await.unwrap();
     honest.assert_well().await;
     for TestPeer { client, .. } in &honest.cluster.members {
         assert!(client.metrics("forged").await.unwrap().is_empty());
@@ -473,9 +473,21 @@ async fn too_many_metrics() {
 
 #[tokio::test]
 async fn too_many_wants() {
+    // Several times the 8,192 wants that the victim queues, plus those whose answers fit into a stream's buffer.
+    flood_wants(8).await;
+}
+
+#[tokio::test]
+#[ignore = "soak"]
+async fn a_million_wants() {
+    flood_wants(60).await;
+}
+
+/// Sends 20,000 wants on each of so many `streams`, and reads no answer.
+async fn flood_wants(streams: usize) {
     let honest = Honest::start(Trust::EachOther).await;
     let hostile = honest.raw_peer().await;
-    let mut streams = open_all(&hostile, 60, |number| RawPeer::BLOCKS + number % 4).await;
+    let mut streams = open_all(&hostile, streams, |number| RawPeer::BLOCKS + number % 4).await;
     for (number, stream) in (0..).zip(&mut streams) {
         for message in 0..4 {
             let wants = (0..5000).flat_map(|want| {

@@ -16,6 +16,7 @@ use cluster_testkit::{
     stored::StoredState,
     waiting::holds_within,
 };
+use futures_util::future::join_all;
 use std::{fs, time::Duration};
 use tokio::time::timeout;
 
@@ -152,20 +153,20 @@ impl Scene {
         raw_peer.become_member().await;
         let honest = cluster_client::parse_peer_id(self.cluster.id(1)).unwrap().to_bytes();
         for method in METHODS {
-            for number in [0, PINS - 1, PINS + 100] {
-                let cid = made_up_cid(number).unwrap();
-                for (peer, protocol) in [(&honest, RawPeer::CALLS), (&mine, RawPeer::CALLS + 1)] {
-                    let call = method.call(&cid, peer);
-                    let call = raw_peer.call(protocol, &call, method.streams);
-                    if OPEN.contains(&method.name) {
-                        // Time out early: some methods make the victim call back this peer, which never replies.
-                        let _ = timeout(Duration::from_secs(1), call).await;
-                    } else {
-                        let answer = timeout(LIMIT, call).await.unwrap().unwrap();
-                        assert_eq!(answer, method.refusal(), "{}", method.name);
-                    }
+            let say = async |number: u64, peer: &[u8], protocol: usize| {
+                let call = method.call(&made_up_cid(number).unwrap(), peer);
+                let call = raw_peer.call(protocol, &call, method.streams);
+                if OPEN.contains(&method.name) {
+                    // Time out early: some methods make the victim call back this peer, which never replies.
+                    let _ = timeout(Duration::from_secs(1), call).await;
+                } else {
+                    let answer = timeout(LIMIT, call).await.unwrap().unwrap();
+                    assert_eq!(answer, method.refusal(), "{}", method.name);
                 }
-            }
+            };
+            let calls = [0, PINS - 1, PINS + 100]
+                .map(|number| [say(number, &honest, RawPeer::CALLS), say(number, &mine, RawPeer::CALLS + 1)]);
+            join_all(calls.into_iter().flatten()).await;
         }
         // `Crdt.ExchangeHeads` returns the victim's heads, which are gossiped to everybody anyway. The victim ignores
         // the caller's heads.
