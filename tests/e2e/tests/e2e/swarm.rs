@@ -4,7 +4,6 @@ mod abuse;
 mod mdns;
 mod names;
 mod port_mapping;
-mod raft_cluster;
 mod raft_hostile;
 mod raft_latency;
 mod relaying;

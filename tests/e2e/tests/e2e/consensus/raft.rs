@@ -8,21 +8,13 @@ use cluster_client::{
 use cluster_testkit::{
     cids::{ipfs_path, made_up_cid},
     cluster::{Cluster, pinset},
-    mock_kubo::MockKubo,
     peer::{Mock, TestPeer},
 };
 
-#[tokio::test]
-async fn acknowledged_pins_survive_the_kill_of_any_peer() {
-    everyone_is_killed(Cluster::with_raft(3).await).await;
-}
-
+/// `raft_storm` covers the default engine.
 #[tokio::test]
 async fn acknowledged_pins_survive_the_kill_of_any_peer_on_sled() {
-    everyone_is_killed(Cluster::with_raft_on(3, "sled").await).await;
-}
-
-async fn everyone_is_killed(mut cluster: Cluster<MockKubo>) {
+    let mut cluster = Cluster::with_raft_on(3, "sled").await;
     let mut acked = 0u64;
     for round in 0..3 {
         for number in 0..3 {

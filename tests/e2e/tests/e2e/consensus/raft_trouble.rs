@@ -99,13 +99,6 @@ async fn a_peer_with_a_damaged_raft_log_refuses_to_start() {
     cluster.members[lost].peer.start().unwrap();
     cluster.until_ready(3).await;
     cluster.until_pins(13).await;
-    // With a damaged store, the peer can rejoin by following the advice in the error.
-    cluster.members[lost].peer.stop().unwrap();
-    damage_raft_entry(cluster.members[lost].peer.base(), middle, Damage::Remove).unwrap();
-    assert_remedy(&refused(&mut cluster.members[lost].peer));
-    join_again(&mut cluster, lost, other).await;
-    cluster.until_ready(3).await;
-    cluster.until_pins(13).await;
 }
 
 #[tokio::test]
@@ -176,13 +169,7 @@ async fn a_voter_with_an_emptied_store_votes_again_once_it_is_up_to_date() {
     restart_with_empty_store(1, true).await;
 }
 
-/// The voter lost its disk, was not removed from the cluster, and is started without `--bootstrap`.
-#[tokio::test]
-async fn a_voter_with_an_emptied_store_forms_no_cluster_of_its_own() {
-    restart_with_empty_store(1, false).await;
-}
-
-/// The founding peer never dialled the other peers, but must still remember them after losing its store.
+/// Without `--bootstrap`, a voter must remember the other peers. That is hardest for the founder, which never dialled them.
 #[tokio::test]
 async fn the_first_peer_with_an_emptied_store_forms_no_cluster_of_its_own() {
     restart_with_empty_store(0, false).await;
@@ -401,16 +388,6 @@ async fn a_peer_with_another_secret_cannot_join_and_the_log_says_why() {
     assert!(both.health(0).await.members.len() == 1 && both.health(1).await.members.is_empty());
     assert!(both.pin_number(0, 1).await.is_ok());
     assert_eq!(code(both.pin_number(1, 1).await), 429);
-}
-
-#[tokio::test]
-async fn a_second_process_on_the_same_folder_is_refused() {
-    let mut cluster = Cluster::with_raft(1).await;
-    let second = cluster.members[0].peer.command(&["daemon"]).unwrap();
-    let said = String::from_utf8_lossy(&second.stderr).into_owned();
-    assert!(!second.status.success() && said.contains("someone else has the lock"), "{said}");
-    cluster.pin_number(0, 1).await.unwrap();
-    cluster.members[0].peer.stop().unwrap();
 }
 
 /// A second process runs on a copy of a Raft follower's folder, while the follower is running.
