@@ -70,6 +70,14 @@ async fn invalid_arguments_are_reported_on_standard_error_before_anything_is_sen
         assert!(run.err.starts_with(text), "{line}: {}", run.err);
         assert_eq!(run.out, "", "{line}");
     }
+    for line in ["pin add bafkreiacmobjtcnw7wk", "status bafkreiacmobjtcnw7wk"] {
+        let error = run_offline(line).await.err;
+        assert!(
+            error.contains("bafkreiacmobjtcnw7wk") && error.contains("bafy"),
+            "no example of a CID: {error}"
+        );
+        assert_eq!(error.lines().count(), 1, "{error}");
+    }
     for (flags, text) in [
         ("--metadata x", "error parsing metadata: metadata were not in the format key=value\n"),
         ("--allocations x", "error decoding allocations: some peer IDs could not be decoded\n"),

@@ -237,6 +237,16 @@ fn a_configuration_with_three_mistakes_reports_three() {
     ] {
         assert_eq!(error.matches(expected).count(), 1, "{expected} in {error}");
     }
+    let short = "5ec".repeat(10);
+    let text = fs::read_to_string(&path).unwrap();
+    let (index, secret) = text.lines().enumerate().find(|(_, line)| line.starts_with("secret = ")).unwrap();
+    fs::write(&path, text.replace(secret, &format!("secret = \"{short}\""))).unwrap();
+    let error = failed(&run(&base, &["daemon"], &[], ""));
+    assert!(
+        error.contains("found 30 characters") && error.contains(&format!("(32 bytes) (line {})", index + 1)),
+        "{error}"
+    );
+    assert!(!error.contains(&short), "a part of the secret is shown: {error}");
     fs::write(&path, "[cluster\n").unwrap();
     let error = failed(&run(&base, &["daemon"], &[], ""));
     assert!(error.contains("line 1, column"), "{error}");

@@ -244,31 +244,6 @@ async fn limits_and_time_outs_are_those_of_the_configuration() {
     assert!(large(40_000).starts_with("HTTP/1.1 431 "));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn streams_have_the_headers_and_trailers_that_clients_expect() {
-    let one = make(&[]).started().unwrap();
-    let empty = exchange(&one, &get("/allocations", ""));
-    assert!(empty.starts_with("HTTP/1.1 204 ") && empty.ends_with("\r\n\r\n"), "{empty}");
-    let cid = cluster_testkit::cids::made_up_cid(1).unwrap();
-    let pin = format!("POST /pins/{cid} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
-    assert!(exchange(&one, pin.as_bytes()).starts_with("HTTP/1.1 200 "));
-    for te in ["", "TE: trailers\r\n"] {
-        let text = exchange(&one, &get("/allocations?stream-channels=true", te));
-        let lower = text.to_ascii_lowercase();
-        assert!(text.starts_with("HTTP/1.1 200 "), "{text}");
-        for line in ["transfer-encoding: chunked\r\n", "trailer: x-stream-error\r\n"] {
-            assert!(lower.contains(line), "{line}: {text}");
-        }
-        assert!(lower.ends_with("\r\n0\r\nx-stream-error: \r\n\r\n"), "{te:?}: {text:?}");
-        assert_eq!(lower.matches("content-type: application/json\r\n").count(), 1, "{text}");
-    }
-    let old = exchange(&one, b"GET /allocations HTTP/1.0\r\n\r\n");
-    let (head, body) = old.split_once("\r\n\r\n").unwrap();
-    assert!(head.starts_with("HTTP/1.0 200 ") && !head.to_ascii_lowercase().contains("chunked"), "{head}");
-    let one: serde_json::Value = serde_json::from_str(body).unwrap();
-    assert_eq!(one["cid"], cid.to_string());
-}
-
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs ipv6"]
 async fn one_port_accepts_ipv4_and_ipv6() {

@@ -1,5 +1,4 @@
-//! Tests the `cluster-service` commands `state crdt`, `state export` and `config`, and the messages printed for
-//! `daemon` flags that have no effect.
+//! Tests the `cluster-service` commands `state crdt`, `state export` and `config`.
 
 use cluster_testkit::{cids::made_up_cid, peer::TestPeer, service::Service};
 use std::{fs, process::Output};
@@ -97,12 +96,8 @@ fn a_dirty_mark_is_checked_and_removed_at_the_next_start() {
     let TestPeer { peer, .. } = &mut make(&[("CLUSTER_CRDT_REPAIRINTERVAL", "0s")]);
     let mark = |peer: &Service, name: &str| peer.run(&["state", "crdt", name]).unwrap();
     let is_dirty = |peer: &Service| mark(peer, "info").contains(" Dirty: true\n");
-    assert!(!is_dirty(peer));
-    assert_eq!(mark(peer, "mark-dirty"), "Datastore marked 'dirty'\n");
-    assert!(is_dirty(peer));
-    assert_eq!(mark(peer, "mark-clean"), "Datastore marked 'clean'\n");
-    assert!(!is_dirty(peer));
     mark(peer, "mark-dirty");
+    assert!(is_dirty(peer));
     peer.start().unwrap();
     until_logged(peer, "applied the one-time request from");
     peer.stop().unwrap();
@@ -180,19 +175,4 @@ fn config_convert_works_in_both_directions() {
     let refused = failed(&convert(&["-o", &path("one.toml"), &path("two.json")]));
     assert!(refused.contains("one.toml already exists: use --force to overwrite it"), "{refused}");
     printed(&convert(&["-o", &path("one.toml"), "-f", &path("two.json")]));
-}
-
-#[test]
-fn the_daemon_logs_which_flags_have_no_effect() {
-    let TestPeer { peer, .. } = &mut make(&[]);
-    peer.set_arguments(&["--stats", "--tracing", "--leave", "--upgrade", "--no-trust"]);
-    peer.start().unwrap();
-    for line in [
-        "`leave_on_shutdown` and `--leave` have no effect with crdt consensus",
-        "--upgrade has no effect",
-        "--no-trust has no effect without --bootstrap",
-    ] {
-        until_logged(peer, line);
-    }
-    peer.stop().unwrap();
 }

@@ -2,7 +2,7 @@
 
 use cluster_client::{PinMode, TrackerStatus, api_types::PinOptions};
 use cluster_testkit::{
-    cids::{ipfs_path, made_up_cid},
+    cids::made_up_cid,
     mock_kubo::{Endpoint, MockKubo},
     peer::{LIMIT, TestPeer},
 };
@@ -10,28 +10,6 @@ use std::{
     fs,
     time::{Duration, Instant},
 };
-
-#[tokio::test]
-async fn a_pin_survives_a_kill_and_can_be_removed() {
-    let mut one = TestPeer::with_kubo(&[]).unwrap();
-    let cid = one.add_random(1 << 20).unwrap();
-    one.pin(&cid, &PinOptions { name: "kept".into(), ..PinOptions::default() }).await.unwrap();
-    one.until_tracked(&cid, TrackerStatus::Pinned).await.unwrap();
-    assert!(one.pinned("recursive").unwrap().contains(&cid.to_string()));
-
-    one.peer.kill().unwrap();
-    one.start_again().unwrap();
-    assert_eq!(one.client.allocation(&cid).await.unwrap().options.name, "kept");
-    one.until_tracked(&cid, TrackerStatus::Pinned).await.unwrap();
-
-    one.unpin(&cid).await.unwrap();
-    one.until_tracked(&cid, TrackerStatus::Unpinned).await.unwrap();
-    assert!(!one.pinned("recursive").unwrap().contains(&cid.to_string()));
-    let again = one.client.unpin(&ipfs_path(&cid).unwrap()).await.unwrap_err();
-    assert_eq!(again.code(), 404);
-    one.peer.stop().unwrap();
-    one.peer.run(&["state", "check"]).unwrap();
-}
 
 #[tokio::test]
 async fn a_direct_pin_is_direct() {

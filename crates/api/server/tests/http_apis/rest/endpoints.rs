@@ -163,6 +163,13 @@ async fn malformed_cids_and_paths_are_bad_requests() {
         let message = answer.json()["message"].as_str().unwrap().to_owned();
         assert!(message.starts_with("error parsing path: "), "{line} {message}");
     }
+    for line in ["GET /pins/bafkreiacmobjtcnw7wk", "POST /pins/ipfs/bafkreiacmobjtcnw7wk"] {
+        let body = server.send(line, &[]).await.body;
+        assert!(
+            body.contains("bafkreiacmobjtcnw7wk") && body.contains("bafy"),
+            "no example of a CID: {body}"
+        );
+    }
     assert!(server.api.calls().is_empty());
 }
 
