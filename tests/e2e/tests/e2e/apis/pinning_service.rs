@@ -34,7 +34,8 @@ async fn ipfs_pin_remote_works_with_the_cluster() {
         .ipfs(&["pin", "remote", "service", "add", "cluster", &url, token["token"].as_str().unwrap()])
         .unwrap();
     let mut cids = Vec::new();
-    for number in 0..25 {
+    // Kubo asks for pages of ten.
+    for number in 0..12 {
         let file = one.path("content");
         fs::write(&file, format!("content {number}")).unwrap();
         cids.push(person.add(&file).unwrap());
@@ -63,7 +64,7 @@ async fn ipfs_pin_remote_works_with_the_cluster() {
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
     let stat = person.ipfs(&["pin", "remote", "service", "ls", "--stat"]).unwrap();
-    assert!(stat.contains("0/0/25/0"), "{stat}");
+    assert!(stat.contains("0/0/12/0"), "{stat}");
 
     // A pin that was made through the REST API is listed too. Nobody has its content, so its status stays `pinning`.
     let lost = made_up_cid(1).unwrap();

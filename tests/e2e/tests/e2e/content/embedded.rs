@@ -295,25 +295,21 @@ fn plain_init_writes_kubo_and_names_the_flag_if_no_daemon_answers() {
 }
 
 #[test]
-fn the_quickstart_works_with_nodes_and_with_kubo() {
-    let programs = Programs::build().unwrap().service.parent().unwrap().to_owned();
-    let (folder, kubo) = (tempfile::tempdir().unwrap(), KuboBinary::find_or_build(None).unwrap());
-    for (name, options) in
-        [("nodes", vec!["--consensus", "raft"]), ("kubo", vec!["--ipfs", kubo.path().to_str().unwrap()])]
-    {
-        let mut quickstart = Command::new(Programs::xtask().unwrap());
-        quickstart
-            .arg("quickstart")
-            .arg("--once")
-            .arg("--programs")
-            .arg(&programs)
-            .arg("--folder")
-            .arg(folder.path().join(name));
-        let output = quickstart.args(options).output().unwrap();
-        assert!(
-            output.status.success(),
-            "{}",
-            String::from_utf8_lossy(&[output.stdout, output.stderr].concat())
-        );
-    }
+fn the_quickstart_works() {
+    quickstart(&[]);
+}
+
+#[test]
+#[ignore = "soak"]
+fn the_quickstart_works_with_raft_and_with_kubo() {
+    quickstart(&["--consensus", "raft"]);
+    quickstart(&["--ipfs", KuboBinary::find_or_build(None).unwrap().path().to_str().unwrap()]);
+}
+
+fn quickstart(options: &[&str]) {
+    let (service, folder) = (Programs::build().unwrap().service, tempfile::tempdir().unwrap());
+    let mut command = Command::new(Programs::xtask().unwrap());
+    command.args(["quickstart", "--once", "--programs"]).arg(service.parent().unwrap());
+    let output = command.arg("--folder").arg(folder.path().join("peers")).args(options).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));
 }

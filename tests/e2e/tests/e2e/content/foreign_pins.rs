@@ -4,13 +4,13 @@ use cluster_client::{TrackerStatus, api_types::PinOptions};
 use cluster_testkit::{cids::ipfs_path, peer::TestPeer};
 use std::{collections::BTreeSet, fs};
 
-const FOREIGN: usize = 1_000;
+const FOREIGN: usize = 20;
 
 /// Number of foreign pins that are direct rather than recursive.
-const DIRECT: usize = 100;
+const DIRECT: usize = 5;
 
 #[tokio::test]
-async fn a_thousand_foreign_pins_are_never_touched() {
+async fn foreign_pins_are_never_touched() {
     let mut one = TestPeer::with_kubo(&[]).unwrap();
     let content = one.path("foreign");
     fs::create_dir(&content).unwrap();

@@ -9,6 +9,7 @@ use cluster_testkit::{
     peer::{Holder, TestPeer},
 };
 use std::{
+    collections::BTreeMap,
     io::{Read, Write},
     net::TcpStream,
     thread,
@@ -55,19 +56,33 @@ fn used(peer: &TestPeer) -> u64 {
     memory(peer.peer.pid().unwrap(), "RssAnon:")
 }
 
+const REFUSAL: Option<&str> = Some("links wait to be followed");
+
+/// The files in each folder, the call, the bytes to read, the text that ends the answer before, and the MiB allowed.
+type Case = (usize, &'static str, usize, Option<&'static str>, u64);
+
 #[test]
 fn an_endless_dag_costs_bounded_memory() {
-    const REFUSAL: Option<&str> = Some("links wait to be followed");
+    measure(&[
+        (0, "get?", 4 << 20, None, 32),
+        (0, "refs?r", 1 << 20, None, 32),
+        (0, "dag/stat?", 1 << 20, Some("\"UniqueBlocks\":61"), 32),
+        (40_000, "get?", 1 << 20, Some("too many links"), 128),
+        (40_000, "refs?r", 1 << 20, REFUSAL, 384),
+    ]);
+}
+
+#[test]
+#[ignore = "soak"]
+fn a_long_download_and_the_statistics_of_a_wide_dag_cost_bounded_memory() {
+    measure(&[(0, "get?", 48 << 20, None, 32), (40_000, "dag/stat?", 1 << 20, REFUSAL, 384)]);
+}
+
+fn measure(cases: &[Case]) {
     let mut peer = TestPeer::start(Holder::Node, &[]).unwrap();
-    let dags = [0, 40_000].map(|files| (files, folders(&peer, files)));
-    for ((files, root), call, bytes, end, bound) in [
-        (&dags[0], "get?", 48 << 20, None, 32),
-        (&dags[0], "refs?r", 1 << 20, None, 32),
-        (&dags[0], "dag/stat?", 1 << 20, Some("\"UniqueBlocks\":61"), 32),
-        (&dags[1], "get?", 1 << 20, Some("too many links"), 128),
-        (&dags[1], "refs?r", 1 << 20, REFUSAL, 384),
-        (&dags[1], "dag/stat?", 1 << 20, REFUSAL, 384),
-    ] {
+    let roots = BTreeMap::from([0, 40_000].map(|files| (files, folders(&peer, files))));
+    for &(files, call, bytes, end, bound) in cases {
+        let root = &roots[&files];
         // Otherwise a call could hide in the memory that the one before has freed.
         peer.peer.stop().and_then(|()| peer.peer.start()).unwrap();
         let before = used(&peer);
