@@ -12,8 +12,11 @@ use std::{fs, process::Command};
 
 pub(crate) const MIB: usize = 1 << 20;
 
-/// A node with this setting has room for less than 56 MiB.
-const SMALL: (&str, &str) = ("CLUSTER_EMBEDDED_STORAGEMAX", "64MiB");
+/// A node with this setting has room for about 7 MiB, beside its reserve. `storage_max` cannot be that low.
+pub(crate) const SMALL: (&str, &str) = ("CLUSTER_EMBEDDED_DISKS", "blocks=16MB");
+
+/// The size of a file that does not fit on a [`SMALL`] node.
+pub(crate) const TOO_LARGE: usize = 10 * MIB;
 
 pub(crate) fn allocations(peer: &TestPeer, cid: &str) -> Value {
     json(peer, &format!("/allocations/{cid}"))["allocations"].clone()
@@ -52,7 +55,7 @@ fn edits_keep_the_holder(consensus: &'static str) {
     let briefly = ("CLUSTER_DISK_METRICTTL", "4s");
     let small = TestPeer::start_with_consensus(consensus, Holder::Node, &[SMALL, briefly]).unwrap();
     let mut holder = small.add_peer(Holder::Node, &[briefly]).unwrap();
-    let (cid, blocks) = put(&holder, 1, 58 * MIB);
+    let (cid, blocks) = put(&holder, 1, TOO_LARGE);
     let holders = json!([holder.peer.id()]);
     holder.peer.stop().unwrap();
     holder.peer.set_variable(SMALL.0, SMALL.1);
@@ -93,7 +96,7 @@ fn a_holder_that_returns_late_keeps_its_copy_until_the_new_holder_has_one() {
     ];
     let mut small = TestPeer::start(Holder::Node, &[&hasty[..], &[SMALL]].concat()).unwrap();
     let mut holder = small.add_peer(Holder::Node, &hasty).unwrap();
-    let (cid, blocks) = put(&holder, 2, 58 * MIB);
+    let (cid, blocks) = put(&holder, 2, TOO_LARGE);
     small.until_status(&cid, "\"remote\"").unwrap();
     holder.peer.stop().unwrap();
     small
@@ -123,7 +126,7 @@ fn a_holder_that_returns_late_keeps_its_copy_until_the_new_holder_has_one() {
     assert_survives(&holder, &cid, &blocks);
 
     small.peer.stop().unwrap();
-    small.peer.set_variable(SMALL.0, "500MB");
+    small.peer.set_variable(SMALL.0, "blocks=500MB");
     holder.peer.stop().unwrap();
     for peer in [&mut holder, &mut small] {
         peer.peer.start().unwrap();
@@ -368,7 +371,7 @@ fn a_kubo_from_a_backup_has_its_content_and_the_peer_knows_what_it_lacks() {
 fn content_from_a_backup_is_a_surplus_copy_if_its_pin_has_moved() {
     let mut other = TestPeer::start(Holder::Node, &[SMALL]).unwrap();
     let mut restored = other.add_peer(Holder::Node, &[]).unwrap();
-    let (cid, blocks) = put(&restored, 40, 58 * MIB);
+    let (cid, blocks) = put(&restored, 40, TOO_LARGE);
     other.until_status(&cid, "\"remote\"").unwrap();
     other.until_offers(2).unwrap();
     // Otherwise the pin would move back, as it does not fit.

@@ -154,11 +154,6 @@ struct User {
 impl User {
     /// Gives each small peer the only copy of files, until the larger files no longer fit.
     fn fill_small_peers(&mut self) {
-        // One large file takes most of the space. It is not in the ledger, because reading it back takes too long.
-        let ballast = self.write(&random_bytes(0, 50 << 20));
-        let small: Vec<&str> = self.peers.members[LARGE..].iter().map(|peer| peer.peer.id()).collect();
-        let options = ["--rmin", "1", "--rmax", "2", "--allocations", &small.join(",")];
-        self.ctl(&[&["add", "-Q"], &options[..], &[&ballast]].concat()).unwrap();
         for small in LARGE..PEERS {
             let id = self.peers.members[small].peer.id().to_owned();
             // An add can also fail, or go to another peer, because a metric is late. Then the next one is tried.

@@ -2,7 +2,7 @@
 
 use crate::{
     durability::restored_content::shell,
-    replication::copies::{MIB, allocations, put},
+    replication::copies::{SMALL, TOO_LARGE, allocations, put},
 };
 use cluster_e2e::{
     guide::{Machine, Section},
@@ -132,8 +132,8 @@ fn bad_requests_get_their_cause_and_change_nothing() {
             "is not in this cluster",
         );
     }
-    fleet.add_peer(Node, &[("CLUSTER_EMBEDDED_STORAGEMAX", "64MiB")]).unwrap();
-    put(&fleet.members[0], 1, 58 * MIB);
+    fleet.add_peer(Node, &[SMALL]).unwrap();
+    put(&fleet.members[0], 1, TOO_LARGE);
     refusal(&fleet, &["peers", "drain", fleet.id(0)], "the other peers have room for");
     fleet.add(2, 2, &[]);
     refusal(&fleet, &["peers", "drain", fleet.id(1)], "2 pins with a replication factor of up to 2");
@@ -159,8 +159,8 @@ fn orders_of_an_untrusted_peer_reach_nobody() {
 #[test]
 fn a_pin_that_does_not_fit_goes_elsewhere() {
     let mut fleet = Cluster::start("crdt", &[Node; 2], &[]).unwrap();
-    fleet.add_peer(Node, &[("CLUSTER_EMBEDDED_STORAGEMAX", "64MiB")]).unwrap();
-    let (cid, blocks) = put(&fleet.members[0], 2, 58 * MIB);
+    fleet.add_peer(Node, &[SMALL]).unwrap();
+    let (cid, blocks) = put(&fleet.members[0], 2, TOO_LARGE);
     let named = [fleet.id(0), fleet.id(2)].join(",");
     assert!(
         fleet
@@ -173,7 +173,7 @@ fn a_pin_that_does_not_fit_goes_elsewhere() {
         })
         .unwrap();
     assert!(fleet.members[1].own_blocks(&cid).unwrap() == blocks);
-    assert!(fleet.ctl(&["status", "--verbose", &cid]).contains("Size: 58.0"));
+    assert!(fleet.ctl(&["status", "--verbose", &cid]).contains("Size: 10.0"));
     // With quotes, because an error or a peer ID can have these letters.
     let plain = fleet.ctl(&["--enc", "json", "status", &cid]);
     assert!(!plain.contains("\"size\""), "{plain}");

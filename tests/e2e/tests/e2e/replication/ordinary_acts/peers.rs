@@ -1,5 +1,6 @@
 //! The cluster on which the acts are carried out. At most one of its peers is down at a time.
 
+use crate::replication::copies::SMALL;
 use anyhow::Result;
 use cluster_testkit::{
     cluster::Cluster,
@@ -27,9 +28,6 @@ const ENVIRONMENT: [(&str, &str); 9] = [
     ("CLUSTER_CRDT_REBROADCASTINTERVAL", "1s"),
     ("CLUSTER_IPFSHTTP_PINTIMEOUT", "3s"),
 ];
-
-/// The least space that a node accepts. It keeps 8 MiB of it in reserve.
-const SMALL: (&str, &str) = ("CLUSTER_EMBEDDED_STORAGEMAX", "64MiB");
 
 #[derive(Debug, PartialEq, Eq, Deserialize)]
 pub(super) struct Pin {
