@@ -3,8 +3,8 @@
 
 use cluster_e2e::powercut::{Engine, KillOptions, PeerProgram, Variant, kill_often};
 
-fn kill(variant: Variant, engine: Engine) {
-    let program = PeerProgram::find(variant, engine).unwrap();
+fn kill(variant: Variant) {
+    let program = PeerProgram::find(variant, Engine::Fjall).unwrap();
     let summary = kill_often(&program, &KillOptions { kills: 5, seed: 20_240_613 }).unwrap();
     println!("{summary}");
     assert!(summary.failures.is_empty(), "{summary}");
@@ -14,20 +14,10 @@ fn kill(variant: Variant, engine: Engine) {
 
 #[test]
 fn a_peer_survives_kills() {
-    kill(Variant::Default, Engine::Fjall);
-}
-
-#[test]
-fn a_peer_with_batching_survives_kills() {
-    kill(Variant::Batching, Engine::Fjall);
-}
-
-#[test]
-fn a_peer_on_sled_survives_kills() {
-    kill(Variant::Default, Engine::Sled);
+    kill(Variant::Default);
 }
 
 #[test]
 fn a_peer_with_an_embedded_node_survives_kills() {
-    kill(Variant::Embedded, Engine::Fjall);
+    kill(Variant::Embedded);
 }

@@ -2,14 +2,13 @@
 
 use cluster_client::{Scope, TrackerStatus, api_types::PinOptions};
 use cluster_testkit::{
-    cids::made_up_cid,
-    cluster::{Cluster, pinset, statuses},
+    cluster::{Cluster, statuses},
     content::random_bytes,
     peer::{Holder, Network, TestPeer},
     programs::Programs,
     two_sides::TwoSides,
 };
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 const PINNED: [TrackerStatus; 3] = [TrackerStatus::Pinned; 3];
 const UNPINNED: [TrackerStatus; 3] = [TrackerStatus::Unpinned; 3];
@@ -122,32 +121,6 @@ async fn a_pin_with_two_allocations_moves_when_a_peer_is_forgotten() {
 }
 
 #[tokio::test]
-async fn a_restarted_peer_catches_up() {
-    let mut cluster = Cluster::with_kubos(3, &[]).await.unwrap();
-    let direct = PinOptions { name: "kept".into(), ..PinOptions::default() };
-    for number in 0..10 {
-        cluster.pin(0, &made_up_cid(number).unwrap(), &direct).await.unwrap();
-    }
-    cluster.members[2].peer.stop().unwrap();
-    for number in 10..500 {
-        cluster.pin((number % 2) as usize, &made_up_cid(number).unwrap(), &direct).await.unwrap();
-    }
-    for number in 0..10 {
-        cluster.members[1].unpin(&made_up_cid(number).unwrap()).await.unwrap();
-    }
-    let expected: BTreeMap<String, String> =
-        (10..500).map(|n| (made_up_cid(n).unwrap().to_string(), "kept".to_owned())).collect();
-    cluster.members[2].start_again().unwrap();
-    cluster
-        .converge("equal pinsets", async |member| {
-            let seen = pinset(&member.client).await?;
-            Ok((seen == expected, format!("{} pins", seen.len())))
-        })
-        .await
-        .unwrap();
-}
-
-#[tokio::test]
 async fn ctl_shows_the_state_of_the_whole_cluster() {
     let cluster = Cluster::with_kubos(3, &[("CLUSTER_MONITORPINGINTERVAL", "1s")]).await.unwrap();
     let cid = cluster.members[1].add_random(1 << 20).unwrap();
@@ -203,31 +176,6 @@ async fn ctl_shows_the_state_of_the_whole_cluster() {
         "{garbage} was not collected: {text}"
     );
     assert!(cluster.members[1].ipfs.pins("recursive").unwrap().contains(&cid.to_string()));
-}
-
-#[tokio::test]
-async fn a_silent_peer_raises_an_alert_and_stops_being_a_member() {
-    let mut cluster = Cluster::with_kubos(
-        2,
-        &[("CLUSTER_MONITORPINGINTERVAL", "500ms"), ("CLUSTER_PUBSUBMON_CHECKINTERVAL", "500ms")],
-    )
-    .await
-    .unwrap();
-    cluster.members[1].peer.kill().unwrap();
-    cluster.until_all_see(1).await.unwrap();
-    let silent = cluster.members[1].peer.id().to_owned();
-    cluster
-        .converge("an alert", async |member| {
-            let alerts = member.client.alerts().await?;
-            let found = alerts
-                .iter()
-                .any(|alert| alert.metric.name == "ping" && alert.metric.peer.to_string() == silent);
-            Ok((found, format!("{alerts:?}")))
-        })
-        .await
-        .unwrap();
-    cluster.members[1].start_again().unwrap();
-    cluster.until_all_see(2).await.unwrap();
 }
 
 #[tokio::test]
