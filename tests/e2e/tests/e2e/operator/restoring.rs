@@ -20,14 +20,15 @@ fn a_wild_script_is_undone(consensus: &'static str) {
     let (cid, blocks) = put(&holder, 1, MIB);
     let options = ["--name", "thesis", "--metadata", "a=b", "--expire-in", "99h", "--replication", "1"];
     holder.ctl(&[&["pin", "add", "--allocations", holder.peer.id(), &cid], &options[..]].concat()).unwrap();
-    let small = Vec::from_iter((0..100).map(|number| identity_cid(&number.to_string()).unwrap().to_string()));
+    // More than `pin restore` sends at once.
+    let small = Vec::from_iter((0..40).map(|number| identity_cid(&number.to_string()).unwrap().to_string()));
     small
         .iter()
         .for_each(|cid| assert_eq!(holder.rest("POST", &format!("/pins/{cid}")).unwrap().status, 200));
     let count = |peer: &TestPeer, flags: &[&str]| {
         peer.ctl(&[&["pin", "ls"], flags].concat()).unwrap().lines().count()
     };
-    first.until("all are pinned", || Ok(count(&first, &[]) == 101)).unwrap();
+    first.until("all are pinned", || Ok(count(&first, &[]) == 41)).unwrap();
     let pin = |peer: &TestPeer| {
         let pin: Pin =
             serde_json::from_str(&peer.ctl(&["--enc", "json", "pin", "ls", &cid]).unwrap()).unwrap();
@@ -45,7 +46,7 @@ fn a_wild_script_is_undone(consensus: &'static str) {
     let since = Timestamp::from(UnixMillis(seconds as u64 * 1000 + u64::from(millis) + 1)).to_string();
     small[1..].iter().chain([&cid]).for_each(unpin);
     holder.ctl(&["pin", "add", "--no-status", "--expire-in", "2s", "bafkqaaa"]).unwrap();
-    first.until("all are removed", || Ok(count(&first, &["--removed"]) == 102)).unwrap();
+    first.until("all are removed", || Ok(count(&first, &["--removed"]) == 42)).unwrap();
     first.peer.kill().and_then(|()| first.peer.start()).unwrap();
     first
         .until("it is ready", || {
@@ -57,7 +58,7 @@ fn a_wild_script_is_undone(consensus: &'static str) {
     assert_eq!(pin(&first), before);
     first.ctl(&["pin", "restore", "--since", &since]).unwrap();
     // The one that was unpinned earlier stays away, and so does the one that has expired.
-    assert_eq!((count(&first, &[]), count(&first, &["--removed"])), (100, 2));
+    assert_eq!((count(&first, &[]), count(&first, &["--removed"])), (40, 2));
     holder.until_pinned(&cid).unwrap();
     holder.ctl(&["ipfs", "gc", "--local"]).unwrap();
     assert!(holder.own_blocks(&cid).unwrap() == blocks);

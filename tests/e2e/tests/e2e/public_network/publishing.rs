@@ -32,7 +32,7 @@ fn until_read(kubo: &Kubo, name: &Value, text: &str) {
 
 #[test]
 #[ignore = "needs namespaces, node, browser"]
-fn kubo_and_helia_resolve_each_version_also_when_its_peer_is_gone() {
+fn kubo_and_helia_resolve_a_name_also_when_its_peer_is_gone() {
     let Some(network) = ClosedNetwork::enter(TCP, 2) else {
         return;
     };
@@ -58,7 +58,7 @@ fn kubo_and_helia_resolve_each_version_also_when_its_peer_is_gone() {
     let name = publish(&first, "two");
     drop(first);
     let destroyed = Instant::now();
-    check(&name, "two");
+    until_read(&stranger, &name, "two");
     until("all records of the first peer have expired", || destroyed.elapsed() > LIFETIME);
     check(&name, "two");
 }

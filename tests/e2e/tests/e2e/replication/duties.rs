@@ -10,6 +10,7 @@ use cluster_testkit::{
     cids::{identity_cid, made_up_cid},
     cluster::{Cluster, pinset},
     kubo::Kubo,
+    peer::LIMIT,
     waiting::holds_within,
 };
 use std::{
@@ -121,13 +122,19 @@ async fn pins_of_a_lost_peer_get_all_their_copies_back() {
         .await
         .unwrap();
     println!("repinned {:?} after the kill", died.elapsed());
-    for cid in &cids {
-        let held = allocations(&cluster, cid).await;
-        for member in cluster.members.iter().filter(|member| held.contains(member.peer.id())) {
-            let holds = async || member.ipfs.pins("recursive").unwrap().contains(&cid.to_string());
-            let is_held = holds_within(Duration::from_secs(20), holds).await;
-            assert!(is_held, "{} does not hold {cid}", member.name());
+    for member in cluster.members.iter().filter(|member| member.peer.id() != lost) {
+        let mut lacking = Vec::new();
+        for cid in &cids {
+            if allocations(&cluster, cid).await.contains(member.peer.id()) {
+                lacking.push(cid.to_string());
+            }
         }
+        let holds_all = async || {
+            let held = member.ipfs.pins("recursive").unwrap();
+            lacking.retain(|cid| !held.contains(cid));
+            lacking.is_empty()
+        };
+        assert!(holds_within(LIMIT, holds_all).await, "{} does not hold {lacking:?}", member.name());
     }
     assert!(!cluster.members[2].peer.log_text().contains("moving copies"), "a follower plans nothing");
 }

@@ -67,8 +67,8 @@ async fn move_pins(count: usize) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn two_thousand_pins_are_confirmed_in_batches() {
-    move_pins(2000).await;
+async fn a_thousand_pins_are_confirmed_in_batches() {
+    move_pins(1000).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

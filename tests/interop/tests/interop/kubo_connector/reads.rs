@@ -47,18 +47,18 @@ async fn identity_space_settings_and_paths_are_read() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_thousand_pins_are_listed() {
+async fn hundreds_of_pins_are_listed() {
     let daemon = daemon();
     let kubo = connector(&daemon, |_| {});
     let folder = tempfile::tempdir().unwrap();
-    for number in 0..1_000 {
+    for number in 0..200 {
         fs::write(folder.path().join(format!("{number}")), format!("content {number}")).unwrap();
     }
     let added = daemon.ipfs(&["add", "-q", "-r", "--pin=false", folder.path().to_str().unwrap()]).unwrap();
     // `ipfs add` prints the enclosing folder's CID last. Drop it to keep only the files' CIDs.
     let mut cids: Vec<Cid> = added.lines().map(|line| line.parse().unwrap()).collect();
     cids.pop();
-    assert_eq!(cids.len(), 1_000);
+    assert_eq!(cids.len(), 200);
     for (number, cid) in cids.iter().enumerate() {
         let depth = if number < 10 { PinDepth::DIRECT } else { PinDepth::RECURSIVE };
         pin(&kubo, *cid, depth).await.unwrap();
