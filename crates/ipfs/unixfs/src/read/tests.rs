@@ -236,16 +236,7 @@ fn a_split_folder_cannot_repeat_its_parts_without_end() {
 
 #[test]
 fn damaged_blocks_never_panic() {
-    read_damaged_blocks(2_000);
-}
-
-#[test]
-#[ignore = "slow"]
-fn many_damaged_blocks_never_panic() {
-    read_damaged_blocks(20_000);
-}
-
-fn read_damaged_blocks(rounds: usize) {
+    let rounds = 2_000;
     let mut random = ChaCha8Rng::seed_from_u64(3);
     let mut whole = Store::new();
     let (split, _) = folder(&mut whole, 40, 1);

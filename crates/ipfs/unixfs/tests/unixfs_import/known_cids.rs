@@ -1,7 +1,8 @@
 //! Compares our CIDs with the expected values from Kubo's tests and IPIP-499.
 
 use cluster_unixfs::{
-    AddFlags, Attributes, FileImport, FolderOutput, Link, Mtime, Options, Profile, Tree, symlink,
+    AddFlags, Attributes, Chunk, FileImport, FileTree, FolderOutput, LeafFormat, Link, Mtime, Options,
+    Profile, Tree, symlink,
 };
 use rand::{RngCore as _, SeedableRng as _};
 use rand_chacha::ChaCha20Rng;
@@ -9,7 +10,10 @@ use ring::{
     aead::{Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey},
     digest::{SHA256, digest},
 };
-use std::io::{self, Read};
+use std::{
+    collections::VecDeque,
+    io::{self, Read},
+};
 
 fn import(mut content: impl Read, options: &Options, attributes: Attributes) -> Link {
     let mut file = FileImport::new(options, attributes);
@@ -121,8 +125,18 @@ fn large_files_of_the_newer_profile() {
         "bafybeihmf37wcuvtx4hpu7he5zl5qaf2ineo2lqlfrapokkm5zzw7zyhvm",
         "bafybeibdsi225ugbkmpbdohnxioyab6jsqrmkts3twhpvfnzp77xtzpyhe",
     );
-    check_seeded(Profile::UnixfsV1_2025, "v1-2025-seed", 1 << 30, full);
-    check_seeded(Profile::UnixfsV1_2025, "v1-2025-seed", (1 << 30) + 1, more);
+    let (options, size) = (Profile::UnixfsV1_2025.flags().options().unwrap(), 1 << 30);
+    let (bytes, format) = (seeded("v1-2025-seed", size + 1), LeafFormat::new(&options));
+    let leaf = |chunk: &[u8]| format.leaf(Chunk::copy_from(chunk)).unwrap();
+    // The second file is the first and one more byte, so each leaf is hashed once for both.
+    let mut trees = [(); 2].map(|()| FileTree::new(&options, Attributes::default()));
+    let mut blocks = VecDeque::new();
+    for leaf in bytes[..size].chunks(options.chunker.longest()).map(leaf) {
+        trees.iter_mut().for_each(|tree| tree.push(leaf.clone(), &mut blocks).unwrap());
+        blocks.clear();
+    }
+    trees[1].push(leaf(&bytes[size..]), &mut blocks).unwrap();
+    assert_eq!(trees.map(|tree| tree.finish(&mut blocks).unwrap().cid.to_string()), [full, more]);
 }
 
 /// Builds a folder of one-byte files with pseudorandom names derived from `seed`, and returns its CID.

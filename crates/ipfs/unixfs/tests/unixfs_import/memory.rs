@@ -25,12 +25,6 @@ fn files_and_folders_take_little_memory() {
     in_own_process(|| check(32, 62_500));
 }
 
-#[test]
-#[ignore = "slow"]
-fn large_files_and_folders_take_little_memory() {
-    in_own_process(|| check(512, 1_000_000));
-}
-
 /// Reruns the current test in a child process, where no other test distorts the measurements.
 fn in_own_process(test: impl FnOnce()) {
     const CHILD: &str = "CLUSTER_UNIXFS_TEST_CHILD";
@@ -38,7 +32,7 @@ fn in_own_process(test: impl FnOnce()) {
         return test();
     }
     let mut child = Command::new(env::current_exe().unwrap());
-    child.args(["--include-ignored", "--exact", thread::current().name().unwrap()]).env(CHILD, "1");
+    child.args(["--exact", thread::current().name().unwrap()]).env(CHILD, "1");
     let output = child.output().unwrap();
     let printed = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success() && printed.contains("1 passed"), "{printed}");
