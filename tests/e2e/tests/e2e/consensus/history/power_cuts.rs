@@ -42,9 +42,10 @@ async fn power_cuts_during_ingestion_and_pruning_lose_nothing() {
     assert!(marks.len() >= 2, "no batch was written as tables");
     let within =
         recording.events().iter().map(|event| event.start).filter(|at| (marks[0]..=marks[1]).contains(at));
-    let count = std::env::var("HISTORY_CUTS").map_or(4, |text| text.parse().unwrap());
+    let count = std::env::var("HISTORY_CUTS").map_or(3, |text| text.parse().unwrap());
     let (mut completed, own) = (0, cluster_testkit::cids::made_up_cid(10_019).unwrap().to_string());
-    for cut in choose_cuts(&recording, &Vec::from_iter(within), NameModel::Strict, count, 1) {
+    // Three cuts have each kind of loss once. With this seed, the first two come while the large batch is written.
+    for cut in choose_cuts(&recording, &Vec::from_iter(within), NameModel::Strict, count, 6) {
         println!("{cut}");
         fs::remove_dir_all(&root).unwrap();
         Disk::after(&recording, &cut).write(&root).unwrap();
