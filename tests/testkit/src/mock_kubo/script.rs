@@ -2,11 +2,14 @@
 
 use bytes::Bytes;
 use std::time::Duration;
+use tokio::sync::watch;
 
 /// Describes a mock response: its initial delay, its progress lines (`pin/add` only), and how it ends.
 #[derive(Debug, Clone, Default)]
 pub struct Script {
-    /// How long the mock waits before it starts responding.
+    /// The mock does nothing until the sender of this is dropped.
+    pub held: Option<watch::Receiver<()>>,
+    /// How long the mock then waits before it starts responding.
     pub delay: Duration,
     /// The progress updates to stream before the final result.
     pub progress: Vec<Step>,

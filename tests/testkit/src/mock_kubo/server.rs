@@ -60,6 +60,9 @@ async fn handle(request: Request<Incoming>, shared: Arc<Shared>) -> Result<Respo
     };
     let (script, open) = shared.begin(call.endpoint, &call.arg);
     begin(&call, &mut shared.state.lock());
+    if let Some(mut held) = script.held.clone() {
+        _ = held.changed().await;
+    }
     if !script.delay.is_zero() {
         tokio::time::sleep(script.delay).await;
     }

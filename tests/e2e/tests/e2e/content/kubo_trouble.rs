@@ -146,15 +146,16 @@ async fn failing_unpins_do_not_delay_others_and_recover() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_slow_daemon_delays_only_the_pinning() {
     let one = TestPeer::with_mock(&[]).await.unwrap();
-    for endpoint in [Endpoint::Id, Endpoint::PinAdd, Endpoint::PinRm, Endpoint::PinLs] {
-        one.ipfs.script(endpoint, Script::after(Duration::from_secs(2)));
+    let (slow, (hold, held)) = (Script::after(Duration::from_secs(2)), tokio::sync::watch::channel(()));
+    for endpoint in [Endpoint::PinAdd, Endpoint::PinRm, Endpoint::PinLs] {
+        one.ipfs.script(endpoint, Script { held: Some(held.clone()), ..slow.clone() });
     }
+    one.ipfs.script(Endpoint::Id, slow);
     let cids = healthy();
     pin_all(&one, &cids).await;
-    // The peer must accept and list all pins before the slow IPFS daemon has finished pinning any of them.
-    assert_eq!(one.ipfs.pin_count(PinnedAs::Recursive), 0, "a pin request waited for the daemon");
+    // The peer accepts and lists all pins before the IPFS daemon has answered any call about them.
     assert_eq!(listed(&one, "/pins"), cids.len());
-    assert_eq!(one.ipfs.pin_count(PinnedAs::Recursive), 0, "a listing waited for the daemon");
+    drop(hold);
     one.until_all(&cids, TrackerStatus::Pinned).await.unwrap();
     assert_eq!(listed(&one, "/pins?filter=pinned"), cids.len());
     // The peer runs ten `pin/add` calls at a time, and only one per CID: a slow call is not retried.
