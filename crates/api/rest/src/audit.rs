@@ -23,7 +23,9 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![
         get("/audit", Permission::READ, Own, get_audit)
             .operation("getAudit", "See who has changed what")
-            .details("It returns the newest entries of the peers' audit logs.")
+            .details(
+                "It returns the newest entries of the peers' audit logs. Without `cid`, it needs `admin`.",
+            )
             .takes(&[
                 in_query("cid", Text, "Only changes of this pin. Without it, the scope admin is needed."),
                 in_query("name", Text, "Only changes by this user or token, or of pins with this name."),

@@ -132,7 +132,7 @@ pub(crate) const OWNERS: Parameter =
     in_query("owners", Text, "With \"true\", each pin names the tenants that keep it.");
 
 pub(crate) const SEARCH: Group = (
-    "[pages and searches](#pages-and-searches)",
+    "[pages and searches](#pages-and-searches), `consistency`",
     &[
         in_query("name", Text, "Only pins with exactly this name."),
         in_query("name-prefix", Text, "Only pins whose name begins with this text."),

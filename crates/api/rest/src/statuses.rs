@@ -77,8 +77,9 @@ pub(crate) fn routes() -> Vec<Route> {
             .fails(&[404]),
         get("/progress/{hash}", Permission::LOGIN, Own, get_progress)
             .operation("getProgress", "Get the status of one CID, without the options of its pin")
-            .takes(&[CID, LOCAL])
-            .json::<GlobalPinInfo>("The status."),
+            .takes(&[CID, LOCAL, CONSISTENCY])
+            .json::<GlobalPinInfo>("The status.")
+            .fails(&[501]),
         post("/pins/recover", Permission::PIN, Own, recover_all)
             .operation("recoverAll", "Retry all failed pins")
             .details("It lists those that were queued again, and those of peers that do not reply.")

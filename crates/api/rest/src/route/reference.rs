@@ -9,17 +9,21 @@ use std::collections::BTreeMap;
 const HEADER: &str =
     "| request | scope | query parameters | what it does | specific errors |\n|---|---|---|---|---|\n";
 
+fn scope(route: &Route) -> String {
+    let Permission::AnyOf(scopes) = route.endpoint.permission else { return "none".to_owned() };
+    let needed = match scopes.names() {
+        _ if route.needs_pin_and_unpin => "`pin` and `unpin`".to_owned(),
+        names if names == Scopes::ALL.names() => "any".to_owned(),
+        names => format!("`{}`", names.join("` or `")),
+    };
+    if scopes | Scopes::PUBLISH == scopes { format!("{needed}, or `publish:<name>`") } else { needed }
+}
+
 fn row(route: &Route) -> String {
     let Route { endpoint, summary, details, .. } = route;
     let (method, path) = (&endpoint.method, endpoint.path.replace("{*", "{").replace("{hash}", "{cid}"));
-    let scope = match endpoint.permission {
-        Permission::Open => "none".to_owned(),
-        _ if route.needs_pin_and_unpin => "`pin` and `unpin`".to_owned(),
-        Permission::LOGIN => "any".to_owned(),
-        Permission::AnyOf(scopes) if scopes == Scopes::ALL | Scopes::PUBLISH => "any".to_owned(),
-        Permission::AnyOf(scopes) => format!("`{}`", scopes.names().join("` or `")),
-    };
-    let in_query = route.parameters.iter().filter(|(parameter, _)| parameter.place == "query");
+    let (scope, in_query) =
+        (scope(route), route.parameters.iter().filter(|(parameter, _)| parameter.place == "query"));
     let mut parameters = Vec::from_iter(
         in_query
             .map(|(parameter, group)| group.map_or_else(|| format!("`{}`", parameter.name), str::to_owned)),
