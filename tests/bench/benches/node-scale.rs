@@ -71,7 +71,8 @@ async fn collect(node: &Node) -> Result<u64> {
 async fn many(folder: &Path, blocks: u64) -> Result<()> {
     let file = |seed| FileBlocks::random(seed, 10_000, 64);
     let (mut node, began, mut roots) = (open(folder)?, Instant::now(), Vec::new());
-    while node.figures().blocks < blocks {
+    // The second file must stay pinned, and the last is unpinned.
+    while node.figures().blocks < blocks || roots.len() < 3 {
         let file = file(roots.len() as u64 * 0x1234_5678_9abc)?;
         file.add(&node).await?;
         roots.push(file.root);
