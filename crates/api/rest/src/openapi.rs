@@ -1,13 +1,9 @@
 //! The OpenAPI 3.1 description of the REST API. Operations come from the routes, and
 //! their schemas from the types of `cluster-api-types`.
 
-use crate::{
-    route::{Operation, Permission, Route, Shared, get},
-    routes::{Module, modules},
-};
-use cluster_api_server::reply::Reply;
+use crate::route::Module;
 use schemars::{Schema, generate::SchemaSettings, transform::RecursiveTransform};
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 const DESCRIPTION: &str = "The REST API of a cluster peer. It is compatible with that of Go IPFS Cluster, and adds to it. x-scopes \
     lists the scopes of which a token needs one, unless it has all of x-scopes-together. x-tenants says whether a tenant's token \
@@ -37,23 +33,14 @@ const ERRORS: [(u16, &str); 14] = [
     (504, "The answer was not available in time."),
 ];
 
-pub(crate) fn routes() -> Vec<Route> {
-    let get_openapi = async || Reply::new(document().to_string().into());
-    vec![
-        get("/openapi.json", Permission::READ, Shared, get_openapi)
-            .operation("getOpenApi", "Get this document")
-            .json::<Map<String, Value>>("This document."),
-    ]
-}
-
-fn document() -> Value {
+pub(crate) fn document(modules: Vec<Module>) -> Value {
     // Defaults only say how leniently the client crate reads.
     let without_defaults = RecursiveTransform(|schema: &mut Schema| _ = schema.remove("default"));
     let settings = SchemaSettings::draft2020_12().for_serialize().with_transform(without_defaults);
     let mut types =
         settings.with(|settings| settings.definitions_path = "/components/schemas".into()).into_generator();
     let mut paths = json!({});
-    for Module { tag, routes, .. } in modules() {
+    for Module { tag, routes, .. } in modules {
         for route in routes {
             let (path, method) =
                 (route.endpoint.path.replace("{*", "{"), route.endpoint.method.as_str().to_lowercase());
@@ -84,31 +71,4 @@ fn document() -> Value {
             },
         },
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn references_are_valid_ids_are_unique_and_placeholders_are_described() {
-        let document = document();
-        let text = document.to_string();
-        assert!(text.contains("#/components/schemas/PinInfoShort"));
-        for rest in text.split("\"$ref\":\"#").skip(1) {
-            let reference = rest.split('"').next().unwrap();
-            assert!(document.pointer(reference).is_some(), "{reference}");
-        }
-        let mut ids = std::collections::BTreeSet::new();
-        for (path, methods) in document["paths"].as_object().unwrap() {
-            for (method, operation) in methods.as_object().unwrap() {
-                assert!(ids.insert(operation["operationId"].as_str().unwrap()), "{method} {path}");
-                let in_path =
-                    operation["parameters"].as_array().unwrap().iter().filter(|it| it["in"] == "path");
-                let names = Vec::from_iter(in_path.map(|parameter| parameter["name"].as_str().unwrap()));
-                let placeholders = path.split(['{', '}']).skip(1).step_by(2);
-                assert_eq!(names, Vec::from_iter(placeholders), "{method} {path}");
-            }
-        }
-    }
 }

@@ -52,6 +52,16 @@ pub(crate) struct Route {
     errors: &'static [u16],
 }
 
+/// The routes that one module declares.
+pub(crate) struct Module {
+    /// The heading in the reference under which its routes are listed.
+    #[cfg_attr(not(test), expect(dead_code, reason = "a test generates the reference"))]
+    pub(crate) section: &'static str,
+    /// Their tag in the OpenAPI document.
+    pub(crate) tag: &'static str,
+    pub(crate) routes: Vec<Route>,
+}
+
 pub(crate) trait Operation {
     /// Begins the description. Generated clients name their methods after `id`, so it must never change.
     fn operation(self, id: &'static str, summary: &'static str) -> Route;

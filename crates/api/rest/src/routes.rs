@@ -5,19 +5,11 @@ use crate::{
     names, openapi, peers, pins,
     ports::State,
     removed, repairs,
-    route::{Own, Permission, Route, Shared, delete, get, post},
+    route::{Module, Operation, Own, Permission, Route, Shared, delete, get, post},
     statuses, tenants, tokens, web_page,
 };
-use cluster_api_server::{routes::Endpoint, upload::Uploads};
-
-pub(crate) struct Module {
-    /// The heading in the reference under which its routes are listed.
-    #[cfg_attr(not(test), expect(dead_code, reason = "a test generates the reference"))]
-    pub(crate) section: &'static str,
-    /// Their tag in the OpenAPI document.
-    pub(crate) tag: &'static str,
-    pub(crate) routes: Vec<Route>,
-}
+use cluster_api_server::{reply::Reply, routes::Endpoint, upload::Uploads};
+use serde_json::{Map, Value};
 
 pub(crate) fn modules() -> Vec<Module> {
     let (uploads, module) = (Uploads::default(), |section, tag, routes| Module { section, tag, routes });
@@ -43,8 +35,15 @@ pub(crate) fn modules() -> Vec<Module> {
         module("Backups", "health", backup::routes()),
         module("Disks", "copies", disks::routes()),
         module("Hosting", "access", hosting::routes()),
-        module("Others", "peers", openapi::routes()),
+        module("Others", "peers", vec![openapi_route()]),
     ]
+}
+
+fn openapi_route() -> Route {
+    let get_openapi = async || Reply::new(openapi::document(modules()).to_string().into());
+    get("/openapi.json", Permission::READ, Shared, get_openapi)
+        .operation("getOpenApi", "Get this document")
+        .json::<Map<String, Value>>("This document.")
 }
 
 /// Returns all endpoints. A change of a pin is checked once more where it is made.
@@ -67,4 +66,31 @@ pub(crate) fn table() -> Vec<Endpoint<State>> {
         ]);
     }
     table
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn references_are_valid_ids_are_unique_and_placeholders_are_described() {
+        let document = openapi::document(modules());
+        let text = document.to_string();
+        assert!(text.contains("#/components/schemas/PinInfoShort"));
+        for rest in text.split("\"$ref\":\"#").skip(1) {
+            let reference = rest.split('"').next().unwrap();
+            assert!(document.pointer(reference).is_some(), "{reference}");
+        }
+        let mut ids = std::collections::BTreeSet::new();
+        for (path, methods) in document["paths"].as_object().unwrap() {
+            for (method, operation) in methods.as_object().unwrap() {
+                assert!(ids.insert(operation["operationId"].as_str().unwrap()), "{method} {path}");
+                let in_path =
+                    operation["parameters"].as_array().unwrap().iter().filter(|it| it["in"] == "path");
+                let names = Vec::from_iter(in_path.map(|parameter| parameter["name"].as_str().unwrap()));
+                let placeholders = path.split(['{', '}']).skip(1).step_by(2);
+                assert_eq!(names, Vec::from_iter(placeholders), "{method} {path}");
+            }
+        }
+    }
 }

@@ -1,6 +1,6 @@
 //! The history of a pinset with the Merkle-CRDT, and its pruning (reference/history.md).
 
-use super::{BoxFuture, cluster_api::Answer, datastore::StoreError, rpc::CallError};
+use super::{BoxFuture, datastore::StoreError, rpc::CallError};
 use crate::{PeerId, UnixMillis};
 
 /// Key of the row that the tree `Frontier` has from the beginning of a reconciliation until one is complete.
@@ -144,13 +144,4 @@ pub struct PruneOptions {
     pub is_dry_run: bool,
     /// Do not wait for trusted peers that are away or behind.
     pub is_forced: bool,
-}
-
-/// Reports on the history of all peers, and prunes it, for the operator.
-pub trait HistoryApi: Send + Sync + 'static {
-    /// Reports what the history of the pinset costs, and what holds up its pruning.
-    fn report(&self) -> Answer<'_, HistoryReport>;
-
-    /// Begins to prune the history on all peers. Returns the report from before.
-    fn prune(&self, options: PruneOptions) -> Answer<'_, HistoryReport>;
 }

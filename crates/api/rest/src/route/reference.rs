@@ -1,7 +1,7 @@
 //! Generates the tables of endpoints in `docs/reference/rest-api.md`.
 
-use super::{Permission, Route};
-use crate::routes::{Module, modules};
+use super::{Module, Permission, Route};
+use crate::routes::modules;
 use cluster_core::access::Scopes;
 use cluster_testkit::generated_docs::check_generated;
 use std::collections::BTreeMap;
