@@ -260,13 +260,14 @@ fn the_commands_of_the_guide_work() {
         Vec::from_iter(guide.split("```sh\n").skip(1).map(|block| block.split_once("```").unwrap().0));
     let [opening, following, looking, checking, leaving] = blocks[..] else { panic!("{blocks:?}") };
     let follow = Programs::build().unwrap().follow;
+    // A check can pass before the host has heard of the follower's share, so the script waits for both.
     let text = format!(
         "cluster-ctl() {{ ctl \"$@\"; }}; cluster-follow() {{ timeout 120 {follow:?} -c followers \"$@\"; }}
          export CLUSTER_MDNSINTERVAL=0 CLUSTER_ENABLEPORTMAPPING=false CLUSTER_PEERNAME=volunteer
          mkdir archive; echo text >archive/file
          {opening}
          ( {following} ) >log 2>&1 &
-         until ctl followers ls | grep -q PASSED; do kill -0 $! || {{ cat log; exit 1; }}; sleep 0.2; done
+         until ctl followers ls | grep -q '| 1 pin .*PASSED'; do kill -0 $! || {{ cat log; exit 1; }}; sleep 0.2; done
          {looking}{checking}{leaving}"
     );
     let said = script(&host, &text).ok();
