@@ -180,11 +180,19 @@ async fn events_come_in_order_and_a_returning_reader_misses_none() {
     let removals: Vec<BulkChange> = (0..PINS / 2).map(removal).collect();
     all(cluster.members[0].client.change(&additions()).await.unwrap()).await;
     all(cluster.members[0].client.change(&removals).await.unwrap()).await;
-    let left = PINS - PINS / 2;
+    // Another peer's changes show in the pinset at once, but in the feed only when they are synced to disk.
+    let left = BTreeSet::from_iter((PINS / 2..PINS).map(|number| cid(number).to_string()));
     cluster
-        .converge("the rest on both", async |member| {
-            let pins = member.client.totals().await?.pins;
-            Ok((pins == left, format!("{pins}")))
+        .converge("both feeds have all changes", async |member| {
+            let mut pins = BTreeSet::new();
+            for event in read(&member.client, "oldest", usize::MAX).await {
+                match (event.kind.as_str(), event.cid) {
+                    ("pinned", Some(cid)) => _ = pins.insert(cid.to_string()),
+                    ("unpinned", Some(cid)) => _ = pins.remove(cid.as_str()),
+                    _ => {}
+                }
+            }
+            Ok((pins == left, pins.len().to_string()))
         })
         .await
         .unwrap();
