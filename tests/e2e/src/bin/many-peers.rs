@@ -1,6 +1,6 @@
 //! Runs many peers in one process, for tests that kill all of them at once with `kill -9`. It reads a line of JSON from
 //! standard input: `[{"base": …, "variables": {…}, "join": […]}]`. It prints `ready` when all run, and stops them when
-//! standard input ends.
+//! standard input ends. They all log to standard error.
 #![allow(clippy::print_stdout)]
 
 use anyhow::{Context, Result};
@@ -10,6 +10,7 @@ use std::io::Write;
 use tokio::io::AsyncReadExt;
 
 fn main() -> Result<()> {
+    cluster_logging::start(Some("warn,crdt:debug,bitswap:debug"), false, &Default::default())?;
     let mut line = String::new();
     std::io::stdin().read_line(&mut line)?;
     let folders: Vec<Value> = serde_json::from_str(&line)?;

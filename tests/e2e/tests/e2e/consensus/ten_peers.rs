@@ -103,7 +103,7 @@ async fn agree_on(pins: u64) {
         }
         let counts: Vec<usize> = seen.iter().map(BTreeMap::len).collect();
         if began.elapsed() > LIMIT {
-            // These peers have no logs.
+            // Their shared log does not say which peer is behind.
             for client in &clients {
                 println!(
                     "{:?}\n{:?}",
