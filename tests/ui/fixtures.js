@@ -44,8 +44,9 @@ export const button = (page, name) => page.getByRole("button", { name, exact: tr
 /** @param {Page} page @param {string} name */
 export const link = (page, name) => page.getByRole("link", { name, exact: true });
 
-/** @param {Page} page @param {string} hasText */
-export const row = (page, hasText) => page.getByRole("row").filter({ hasText });
+/** The table of the network names each peer again, and is left out. @param {Page} page @param {string} hasText */
+export const row = (page, hasText) =>
+  page.getByRole("row").filter({ hasText, hasNot: page.locator('[data-title="Between"]') });
 
 /** @param {Page} page */
 export const title = (page) => page.getByRole("heading", { level: 1 });

@@ -14,6 +14,7 @@ test("invites a peer, rebalances onto it, and drains it", async ({ page, peer, c
   await button(page, "Done").click();
   await cluster.grow("beta", word);
   await expect(row(page, "beta")).toContainText("0 B of");
+  await expect(page.getByRole("region", { name: "Network" })).toContainText(/alpha and beta.*Direct.*\d ms/);
 
   await button(page, "Rebalance").click();
   await expect(page.getByRole("dialog")).toContainText("This moves 3 copies");

@@ -2,6 +2,7 @@
 
 pub(super) mod content;
 mod dot;
+mod network;
 
 use crate::{
     failure::Failure,
@@ -31,6 +32,8 @@ pub(crate) enum HealthCommand {
     ///
     /// The exit status is 0 only if every pin has its minimum of living copies.
     Content,
+    /// Show whether each pair of peers is direct, relayed or cut
+    Network,
     /// Print the graph of connections in the DOT language
     Graph {
         /// Write to this file instead of standard output
@@ -65,6 +68,10 @@ pub(super) async fn health(session: &mut Session, command: HealthCommand) -> Res
             session.print_all(session.client.retry_certificates().await?).await
         }
         HealthCommand::Content => content::content(session).await,
+        HealthCommand::Network => {
+            let health = session.client.network_health().await?;
+            Ok(session.output.object(&health)?)
+        }
         HealthCommand::Graph { file, all_ipfs_peers } => {
             let graph = session.client.graph().await?;
             let mut drawing = Vec::new();

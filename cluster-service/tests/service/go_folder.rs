@@ -95,6 +95,7 @@ fn called_by_the_name_of_gos_program_init_writes_gos_file() {
     expected["cluster"]["secret"] = read()["cluster"]["secret"].clone();
     expected["cluster"]["peername"] = json!("named");
     expected["cluster"]["disable_repinning"] = json!(false);
+    expected["cluster"]["listen_multiaddress"].as_array_mut().unwrap().push(json!("/ip6/::/tcp/9096"));
     expected["ipfs_connector"]["ipfshttp"]["node_multiaddress"] = json!(*NO_IPFS);
     expected["datastore"]["pebble"] = json!({});
     assert_eq!(read(), expected);

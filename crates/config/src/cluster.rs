@@ -14,7 +14,11 @@ use multiaddr::Protocol;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use smart_default::SmartDefault;
-use std::{net::Ipv4Addr, path::PathBuf, time::Duration};
+use std::{
+    net::{Ipv4Addr, Ipv6Addr},
+    path::PathBuf,
+    time::Duration,
+};
 
 /// Settings of the peer itself.
 #[derive(Debug, Clone, PartialEq, SmartDefault, Serialize, Deserialize, JsonSchema)]
@@ -238,7 +242,11 @@ impl ClusterConfig {
 /// Returns the multiaddresses for listening on `port` on all interfaces.
 fn all_interfaces(port: u16) -> Vec<Multiaddr> {
     let any = Ipv4Addr::UNSPECIFIED;
-    vec![tcp(any, port), Multiaddr::from(any).with(Protocol::Udp(port)).with(Protocol::Quic)]
+    vec![
+        tcp(any, port),
+        Multiaddr::from(any).with(Protocol::Udp(port)).with(Protocol::Quic),
+        Multiaddr::from(Ipv6Addr::UNSPECIFIED).with(Protocol::Tcp(port)),
+    ]
 }
 
 fn host_name() -> String {

@@ -20,11 +20,9 @@ impl Config {
 
         let proxy = self.ipfsproxy.as_mut().map(|proxy| &mut proxy.listen_multiaddress);
         let public = self.embedded.as_mut().filter(|node| node.public);
-        let mut public = public.map(|node| &mut node.public_listen_multiaddress);
+        let public = public.map(|node| &mut node.public_listen_multiaddress);
         // The defaults name IPv6, which not every machine has.
-        if let Some(list) = public.as_mut().filter(|_| TcpListener::bind("[::]:0").is_err()) {
-            list.retain(|address| !matches!(address.iter().next(), Some(Protocol::Ip6(_))));
-        }
+        let has_ipv6 = TcpListener::bind("[::]:0").is_ok();
         let lists = [
             ("CLUSTER_EMBEDDED_PUBLICLISTENMULTIADDRESS", public),
             ("CLUSTER_LISTENMULTIADDRESS", Some(&mut self.cluster.listen_multiaddress)),
@@ -37,8 +35,9 @@ impl Config {
             ),
         ];
         for (variable, list) in lists {
-            if environment.get(variable).is_none() {
-                for address in list.into_iter().flatten() {
+            if let Some(list) = list.filter(|_| environment.get(variable).is_none()) {
+                list.retain(|address| has_ipv6 || !matches!(address.iter().next(), Some(Protocol::Ip6(_))));
+                for address in list {
                     *address = taken.with_free_ports(address)?;
                 }
             }

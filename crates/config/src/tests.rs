@@ -470,8 +470,9 @@ fn random_ports_differ_and_given_ones_stay() {
             assert!(!["9094", "9095", "9096", "9097", "0"].contains(&parts[4]), "{address}");
         }
     }
-    assert_eq!(ports.len(), 4);
+    let count = 4 + usize::from(std::net::TcpListener::bind("[::]:0").is_ok());
+    assert_eq!(ports.len(), count);
     ports.sort();
     ports.dedup();
-    assert_eq!(ports.len(), 4);
+    assert_eq!(ports.len(), count);
 }

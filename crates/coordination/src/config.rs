@@ -182,6 +182,8 @@ pub struct PeerSettings {
     pub has_lost_state: bool,
     /// Whether its store refuses writes.
     pub store_failing: bool,
+    /// Why Raft makes no changes through it.
+    pub raft_outage: Option<String>,
     /// The random number of its process.
     pub process: u64,
     /// The IDs that it knows two processes to use.

@@ -47,6 +47,7 @@ pub use roster::metrics_board::MetricsBoard;
 pub use roster::metrics_board::raise_alerts;
 pub use roster::peer_query::PeerQuery;
 pub use roster::ping_value::{PeerReport, PingValue};
+pub use roster::routes::ask_routes;
 pub use roster::topic_rpc::{Topic, TopicRpc};
 pub use status::count;
 pub use sync::go_repair::GoRepair;

@@ -8,6 +8,7 @@ pub(crate) mod ipfs_watch;
 pub(crate) mod metrics_board;
 pub(crate) mod peer_query;
 pub(crate) mod ping_value;
+pub(crate) mod routes;
 pub(crate) mod storage_budget;
 pub(crate) mod topic_rpc;
 
@@ -17,6 +18,7 @@ use cluster_core::{
     access::Grant,
     capability::Capability,
     claims::Owner,
+    peer_state::{Evidence, PeerState},
     ports::{
         Consensus, Network, PeerCalls, PeerSet, Rpc, cluster_api::ApiError, consensus::RaftRole,
         rpc::CallError,
@@ -117,6 +119,19 @@ impl Roster {
         self.network.known_peers().into_iter().filter(|peer| peer.connected).map(|peer| peer.id).collect()
     }
 
+    /// Judges whether `peer` can be called.
+    pub(crate) fn state(&self, peer: &PeerId) -> PeerState {
+        if *peer == self.local {
+            return PeerState::Direct;
+        }
+        PeerState::of(Evidence {
+            path: self.network.link(peer).map(|link| link.path),
+            is_heard: self.metrics.is_heard(peer),
+            is_unresponsive: self.is_unresponsive(peer),
+            is_starting: Instant::now() < self.has_heard_all,
+        })
+    }
+
     /// Returns whether `peer` has accepted no call for some seconds.
     pub(crate) fn is_unresponsive(&self, peer: &PeerId) -> bool {
         self.rpc.is_unresponsive(peer)
@@ -133,9 +148,13 @@ impl Roster {
         *peer != self.local && self.last_ping(peer).report.is_some_and(|report| report.store_failing)
     }
 
-    /// Lists this peer, and the connected ones that are not unresponsive.
+    /// Lists this peer, and the reachable ones.
     pub(crate) fn responding(&self) -> Vec<PeerId> {
-        self.connected().into_iter().filter(|peer| !self.is_unresponsive(peer)).chain([self.local]).collect()
+        self.connected()
+            .into_iter()
+            .filter(|peer| self.state(peer).is_reachable())
+            .chain([self.local])
+            .collect()
     }
 
     /// Lists the stalled members, and the writers whose last ping has expired.

@@ -29,6 +29,7 @@ pub mod monitor;
 pub mod named;
 pub mod naming;
 pub mod pasted;
+pub mod peer_state;
 pub mod pin;
 pub mod pinset;
 pub mod planner;

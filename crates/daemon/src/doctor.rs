@@ -5,6 +5,7 @@ mod certificates;
 mod content;
 mod machine;
 mod peers;
+mod routes;
 mod start;
 mod strangers;
 
@@ -32,6 +33,8 @@ pub struct Report {
     #[serde(skip_serializing_if = "Option::is_none")]
     strangers: Option<strangers::Strangers>,
     problems: Vec<Finding>,
+    /// What works, but could be better.
+    notes: Vec<String>,
 }
 
 impl Report {
@@ -144,6 +147,7 @@ impl Display for Report {
         for Finding { check, cause, remedy } in &self.problems {
             writeln!(f, "PROBLEM ({check}): {cause}\n  remedy: {remedy}\n")?;
         }
+        self.notes.iter().try_for_each(|note| writeln!(f, "NOTE: {note}\n"))?;
         let state = if self.running { "runs" } else { "does not run" };
         write!(
             f,

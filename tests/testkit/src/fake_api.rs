@@ -21,7 +21,7 @@ use cluster_core::{
             PinStatusOnPeer, RepoGc, Scope,
         },
         consensus::{CrdtHealth, Etag, Precondition, RaftHealth, RequestId},
-        health_api::{Alert, ConnectGraph},
+        health_api::{Alert, ConnectGraph, NetworkHealth},
         ipfs_connector::{IpfsId, RepoStat},
         membership_api::Removal,
         pinset_api::{Event, EventPage, EventPosition, EventStart},
@@ -286,6 +286,10 @@ impl AddApi for FakeApi {
 }
 
 impl PeerApi for FakeApi {
+    fn why_not_ready(&self) -> Option<String> {
+        self.raft_health().ok()?.outage
+    }
+
     fn id(&self) -> BoxFuture<'_, PeerInfo> {
         self.called("id".to_owned()).ok();
         Box::pin(async { peer_info(1) })
@@ -325,6 +329,10 @@ impl MembershipApi for FakeApi {
 }
 
 impl HealthApi for FakeApi {
+    fn network_health(&self) -> BoxFuture<'_, NetworkHealth> {
+        Box::pin(async { NetworkHealth::default() })
+    }
+
     fn connect_graph(&self) -> Answer<'_, ConnectGraph> {
         let answer = self.called("connect_graph".to_owned()).map(|()| ConnectGraph {
             cluster_id: peer(1),

@@ -159,6 +159,8 @@ pub struct Host {
     pub heard: Arc<Recorder>,
     /// Its background tasks.
     pub tasks: Tasks,
+    /// It trusts all peers but these.
+    pub distrusted: Arc<Mutex<Vec<PeerId>>>,
 }
 
 /// Returns a cluster secret that repeats one byte.
@@ -186,14 +188,17 @@ impl Host {
     pub async fn with(config: SwarmConfig, on_stream: OnStream) -> Self {
         let (heard, tasks) = (Arc::new(Recorder::default()), Tasks::new());
         let streams = Streams { on_stream, held: Mutex::default(), runtime: Handle::current() };
+        let distrusted = Arc::new(Mutex::new(Vec::new()));
+        let list = distrusted.clone();
         let parts = HostParts {
+            trusted: Arc::new(move |peer| !list.lock().contains(peer)),
             listener: heard.clone(),
             inbound: Arc::new(streams),
             tasks: tasks.clone(),
             decode_metric: decode,
             encode_metric: encode,
         };
-        Self { swarm: cluster_net::Host::start(config, parts).await.unwrap(), heard, tasks }
+        Self { swarm: cluster_net::Host::start(config, parts).await.unwrap(), heard, tasks, distrusted }
     }
 
     /// Starts a host that echoes inbound streams.

@@ -111,15 +111,49 @@ impl TwoSides {
     /// # Errors
     /// If there is no `nft`, or it is not permitted.
     pub fn wall(&self, machine: u8) -> Result<()> {
-        let name = self.name(machine);
         for rule in [
             "add table ip wall",
             "add chain ip wall entry { type filter hook input priority 0 ; }",
             "add rule ip wall entry iifname side ct state new drop",
         ] {
-            ip(&format!("netns exec {name} nft {rule}"))?;
+            self.nft(machine, rule)?;
         }
         Ok(())
+    }
+
+    /// Like [`Self::wall`], and gives each outbound connection a random port, so that no hole can be punched.
+    ///
+    /// # Errors
+    /// As [`Self::wall`].
+    pub fn strict_nat(&self, machine: u8) -> Result<()> {
+        self.wall(machine)?;
+        self.nft(machine, "add chain ip wall exit { type nat hook postrouting priority 100 ; oifname side masquerade random ; }")
+    }
+
+    /// Has `machine` silently drop all packets from `others`. This replaces its previous list.
+    ///
+    /// # Errors
+    /// As [`Self::wall`].
+    pub fn drop_from(&self, machine: u8, others: &[u8]) -> Result<()> {
+        self.nft(machine, "add table ip loss ; add chain ip loss entry { type filter hook input priority 0 ; } ; flush table ip loss")?;
+        others.iter().try_for_each(|other| {
+            self.nft(machine, &format!("add rule ip loss entry ip saddr {} drop", self.address(*other)))
+        })
+    }
+
+    /// Limits what `machine` sends to the others, with a queue of half a second.
+    ///
+    /// # Errors
+    /// If the `tc` command fails.
+    pub fn limit_uplink(&self, machine: u8, kbit_per_second: u32) -> Result<()> {
+        let name = self.name(machine);
+        ip(&format!(
+            "netns exec {name} tc qdisc add dev side root tbf rate {kbit_per_second}kbit burst 4kb latency 500ms"
+        ))
+    }
+
+    fn nft(&self, machine: u8, commands: &str) -> Result<()> {
+        ip(&format!("netns exec {} nft {commands}", self.name(machine)))
     }
 
     /// Partitions the network by taking down the link between its two sides.

@@ -5,7 +5,11 @@ use bytes::Bytes;
 use cluster_core::ports::content::{DagScope, Selector};
 use cluster_fetch::{Outgoing, ReadAhead, ReadFailure, ReadSession};
 use cluster_unixfs::LongCid;
-use std::{ops::Range, sync::Arc};
+use std::{ops::Range, sync::Arc, time::Duration};
+use tokio::time::{Instant, sleep_until};
+
+/// Long enough for a cut link to be replaced by a relay.
+const HOLDERS_TIMEOUT: Duration = Duration::from_secs(9);
 
 /// Reads blocks from this peer, or else from others. Each is checked against the denylists when it is taken, so it does not
 /// matter what was cached or read ahead. A clone does not read ahead.
@@ -16,6 +20,8 @@ pub struct Blocks {
     ahead: Option<Box<ReadAhead>>,
     /// The block that is being sent.
     outgoing: Option<Box<Outgoing>>,
+    /// A read that is waiting at this time fails if no holder can be reached.
+    holders_deadline: Instant,
 }
 
 impl Clone for Blocks {
@@ -38,7 +44,14 @@ impl Blocks {
     }
 
     fn of(parts: Arc<GatewayParts>, session: ReadSession) -> Self {
-        Self { parts, session, selector: None, ahead: None, outgoing: None }
+        Self {
+            parts,
+            session,
+            selector: None,
+            ahead: None,
+            outgoing: None,
+            holders_deadline: Instant::now() + HOLDERS_TIMEOUT,
+        }
     }
 
     /// Says that `path` below `root` is followed next, and what is likely to be read at its end.
@@ -60,12 +73,33 @@ impl Blocks {
         if let Some(block) = cluster_unixfs::cid_format::built_in(&cid) {
             return Ok(block.into());
         }
-        let block = match (&mut self.ahead, &self.selector) {
-            (Some(ahead), _) => ahead.get(cid).await,
-            (None, Some(selector)) => self.session.get_along(cid, selector).await,
-            (None, None) => self.session.get(cid).await,
+        let (session, deadline) = (&self.session, self.holders_deadline);
+        let read = async {
+            match (&mut self.ahead, &self.selector) {
+                (Some(ahead), _) => ahead.get(cid).await,
+                (None, Some(selector)) => session.get_along(cid, selector).await,
+                (None, None) => session.get(cid).await,
+            }
         };
-        block.map_err(|failure| not_read(cid, failure))
+        let is_cut_off = async {
+            (Instant::now() < deadline).then_some(())?;
+            sleep_until(deadline).await;
+            session.count_holders().await.filter(|holders| holders.reachable == 0)
+        };
+        let failure = tokio::select! {
+            biased;
+            read = read => match read {
+                Ok(block) => return Ok(block),
+                Err(failure) => failure,
+            },
+            Some(_) = is_cut_off => return Err(GatewayError::HolderUnreachable(cid.into())),
+        };
+        Err(match (failure, session.count_holders().await) {
+            (ReadFailure::Missing | ReadFailure::Source(_), Some(holders)) if holders.unreachable > 0 => {
+                GatewayError::HolderUnreachable(cid.into())
+            }
+            (failure, _) => not_read(cid, failure),
+        })
     }
 
     /// Has [`Blocks::next_piece`] return the `bytes` of a block that was just read.

@@ -56,6 +56,8 @@ pub enum GatewayError {
     NotHeld(Box<LongCid>),
     #[error("a peer that may have the block {0} has failed to answer: try again later")]
     PeerFailed(Box<LongCid>),
+    #[error("the block {0} is pinned on a peer that cannot be reached: try again later")]
+    HolderUnreachable(Box<LongCid>),
     #[error("the content repeats its blocks too often: ask for dag-scope=all")]
     Repeats,
     #[error("this peer does not have the block {0}")]
@@ -94,6 +96,7 @@ impl GatewayError {
             Self::Keep(_) => StatusCode::INSUFFICIENT_STORAGE,
             Self::Body(error) => error.status(),
             Self::Unsupported(_) | Self::NoEndpoint => StatusCode::NOT_IMPLEMENTED,
+            Self::HolderUnreachable(_) => StatusCode::BAD_GATEWAY,
             Self::Store(_)
             | Self::PeerFailed(_)
             | Self::NotPublished(_)

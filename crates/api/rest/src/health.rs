@@ -13,7 +13,8 @@ use cluster_api_server::{
     reply::{Reply, empty, object},
 };
 use cluster_api_types::{
-    Alert, Bandwidth, BandwidthByProtocol, ConnectGraph, CrdtHealth, GlobalRepoGc, Metric, RaftHealth, Totals,
+    Alert, Bandwidth, BandwidthByProtocol, ConnectGraph, CrdtHealth, GlobalRepoGc, Metric, NetworkHealth,
+    RaftHealth, Totals,
 };
 use cluster_core::ports::{HealthApi, PeerApi, StatusApi, cluster_api::Scope};
 use http::StatusCode;
@@ -34,6 +35,14 @@ pub(crate) fn routes() -> Vec<Route> {
         get("/health", Permission::Open, Shared, get_health)
             .operation("getHealth", "Check that the peer answers")
             .nothing("The peer answers."),
+        get("/health/ready", Permission::Open, Shared, get_ready)
+            .operation("getReady", "Check that the peer can serve requests")
+            .details(
+                "It is for load balancers. It gets 503 while the peer joins, after its removal, and with Raft \
+                 without a leader or a majority.",
+            )
+            .nothing("The peer is ready.")
+            .fails(&[503]),
         post("/ipfs/gc", Permission::ADMIN, Refused, collect_garbage)
             .operation("collectGarbage", "Collect garbage on the IPFS daemons")
             .details("They run one after another, and the response comes when all have finished.")
@@ -44,6 +53,10 @@ pub(crate) fn routes() -> Vec<Route> {
             .operation("getGraph", "Get the graph of connections")
             .details("It says which peers and IPFS daemons are connected to each other.")
             .json::<ConnectGraph>("The graph."),
+        get("/health/network", Permission::READ, Refused, get_network)
+            .operation("getNetworkHealth", "Get the paths between the peers")
+            .details("It says for each pair of writers whether it is direct, relayed or cut.")
+            .json::<NetworkHealth>("The peers and their paths."),
         get("/health/crdt", Permission::READ, Refused, get_crdt)
             .operation("getCrdtHealth", "Get the state of the Merkle-CRDT")
             .details("With Raft, it gets 501.")
@@ -80,6 +93,17 @@ pub(crate) fn routes() -> Vec<Route> {
 
 async fn get_health() -> Reply {
     empty(StatusCode::NO_CONTENT)
+}
+
+async fn get_ready(Port(peer): Port<dyn PeerApi>) -> Reply {
+    match peer.why_not_ready() {
+        Some(cause) => answer(StatusCode::SERVICE_UNAVAILABLE, &cause),
+        None => empty(StatusCode::NO_CONTENT),
+    }
+}
+
+async fn get_network(Port(health): Port<dyn HealthApi>) -> Reply {
+    object(StatusCode::OK, &NetworkHealth::from(&health.network_health().await))
 }
 
 async fn get_graph(Port(health): Port<dyn HealthApi>) -> Answer {

@@ -32,6 +32,7 @@ mod left_out;
 mod metric;
 mod name;
 mod names;
+mod network_health;
 mod operator;
 mod peer_address;
 mod peer_id;
@@ -73,6 +74,7 @@ pub use hosting::{Certificate, Endpoints, OwnedPin, Owners, PinOwner, Takedown};
 pub use id::{Id, IpfsId};
 pub use metric::{Alert, Metric};
 pub use name::{DomainStatus, Name, NameVersion};
+pub use network_health::{NetworkHealth, NetworkLink, NetworkPeer};
 pub use operator::{
     AuditEntry, AuditTrail, ContentPresence, Invitation, Presence, RemovedPin, Resolved, Session, TokenInfo,
 };

@@ -17,7 +17,7 @@ pub struct RaftHealth {
     pub leader: Option<PeerText>,
     /// The current Raft election term.
     pub term: u64,
-    /// Whether the peer serves reads. After a restart, this is false until the pinset again includes every change that
+    /// Whether the peer serves reads, and has a leader with a majority. After a restart, this is false until the pinset again includes every change that
     /// the peer had acknowledged or shown to clients.
     pub ready: bool,
     /// The index of the last entry in Raft's log.
@@ -62,7 +62,7 @@ impl From<&CoreRaftHealth> for RaftHealth {
             state: health.state.name().to_owned(),
             leader: health.leader.as_ref().map(PeerText::from),
             term: health.term,
-            ready: health.is_ready,
+            ready: health.is_ready && health.outage.is_none(),
             last_index: health.last,
             committed_index: health.committed,
             applied_index: health.applied,
@@ -80,7 +80,7 @@ impl From<&CoreRaftHealth> for RaftHealth {
                     heard_ms_ago: member.heard.map(|ago| u64::try_from(ago.as_millis()).unwrap_or(u64::MAX)),
                 })
                 .collect(),
-            error: health.failure.clone().unwrap_or_default(),
+            error: health.failure.clone().or_else(|| health.outage.clone()).unwrap_or_default(),
         }
     }
 }

@@ -3,7 +3,7 @@
 use super::{Call, Client, pins::local};
 use crate::{ClientError, Scope};
 use cluster_api_types::{
-    Alert, BandwidthByProtocol, ConnectGraph, CrdtHealth, GlobalRepoGc, Metric, RaftHealth,
+    Alert, BandwidthByProtocol, ConnectGraph, CrdtHealth, GlobalRepoGc, Metric, NetworkHealth, RaftHealth,
 };
 use http::Method;
 
@@ -30,6 +30,14 @@ impl Client {
     /// [`ClientError`]; code 404 from a Go peer, 501 from a peer that runs another consensus.
     pub async fn raft_health(&self) -> Result<RaftHealth, ClientError> {
         self.object(Call::new(Method::GET, "/health/raft")).await
+    }
+
+    /// Returns how the writers reach each other (`GET /health/network`; not in Go IPFS Cluster).
+    ///
+    /// # Errors
+    /// [`ClientError`]; code 404 from a Go peer, and from releases before 0.6.0.
+    pub async fn network_health(&self) -> Result<NetworkHealth, ClientError> {
+        self.object(Call::new(Method::GET, "/health/network")).await
     }
 
     /// Lists alerts, newest first (`GET /health/alerts`).

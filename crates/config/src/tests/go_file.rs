@@ -39,8 +39,9 @@ fn crdt(config: &Config) -> &CrdtConfig {
 }
 
 #[test]
-fn a_new_file_of_go_equals_our_new_configuration_but_for_healing() {
+fn a_new_file_of_go_equals_our_new_configuration_but_for_healing_and_ipv6() {
     let mut healing = changed(|tree| tree["cluster"]["disable_repinning"] = json!(false));
+    healing["cluster"]["listen_multiaddress"].as_array_mut().unwrap().push(json!("/ip6/::/tcp/9096"));
     let (config, warnings) = parse(&healing);
     assert_eq!(warnings, [""; 0]);
     let environment = Environment::of([("CLUSTER_SECRET", SECRET), ("CLUSTER_PEERNAME", "go-peer")]);

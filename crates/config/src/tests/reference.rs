@@ -16,7 +16,7 @@ const ROWS: &[(&str, &str, bool, &str)] = &[
         "cluster.listen_multiaddress",
         "CLUSTER_LISTENMULTIADDRESS",
         false,
-        r#"["/ip4/0.0.0.0/tcp/9096", "/ip4/0.0.0.0/udp/9096/quic"]"#,
+        r#"["/ip4/0.0.0.0/tcp/9096", "/ip4/0.0.0.0/udp/9096/quic", "/ip6/::/tcp/9096"]"#,
     ),
     ("cluster.announce_multiaddress", "CLUSTER_ANNOUNCEMULTIADDRESS", false, "[]"),
     ("cluster.no_announce_multiaddress", "CLUSTER_NOANNOUNCEMULTIADDRESS", false, "[]"),

@@ -3,7 +3,7 @@
 use crate::{
     Informers, IpfsWatch, MetricsBoard, SyncStatus,
     pinset_reader::PinsetReader,
-    roster::{Roster, call_failed},
+    roster::{REMOVED, Roster, call_failed},
 };
 use cluster_core::{
     Metric, PeerId,
@@ -11,8 +11,8 @@ use cluster_core::{
     ports::{
         BoxFuture, BoxStream, Consensus, HealthApi, IpfsConnector, Network, PeerApi,
         cluster_api::{Answer, ApiError, PeerInfo, RepoGc, Scope},
-        consensus::{CrdtHealth, RaftHealth},
-        health_api::{Alert, ConnectGraph},
+        consensus::{CrdtHealth, RaftHealth, RaftState},
+        health_api::{Alert, ConnectGraph, NetworkHealth},
         rpc::CallError,
         swarm::Traffic,
     },
@@ -153,6 +153,22 @@ impl PeerApi for Health {
         health.ok_or(ApiError::Unsupported { what: "Raft health on a peer that uses a Merkle-CRDT" })
     }
 
+    fn why_not_ready(&self) -> Option<String> {
+        use RaftState::{Failed, Removed, Stopped, Waiting};
+        match self.consensus.raft_health() {
+            _ if self.roster.is_retired() => Some(REMOVED.to_owned()),
+            Some(RaftHealth { state: state @ (Failed | Removed | Stopped | Waiting), .. }) => {
+                Some(format!("the state of Raft on this peer is \"{}\"", state.name()))
+            }
+            Some(RaftHealth { outage: outage @ Some(_), .. }) => outage,
+            // A start script may name a bootstrap peer that is gone.
+            None if self.sync_status.is_joining() && self.roster.connected().is_empty() => {
+                Some("this peer has not joined its cluster yet".to_owned())
+            }
+            _ => (!self.pinset.is_readable()).then(|| ApiError::NotReady.to_string()),
+        }
+    }
+
     fn pings(&self) -> Vec<Metric> {
         self.metrics(PING)
     }
@@ -200,6 +216,14 @@ impl HealthApi for Health {
                 links.sort_unstable();
             }
             Ok(graph)
+        })
+    }
+
+    fn network_health(&self) -> BoxFuture<'_, NetworkHealth> {
+        Box::pin(async move {
+            let peers =
+                Vec::from_iter(self.sync_status.writers().await.into_keys().chain([self.roster.local]));
+            self.roster.network_health(&peers).await
         })
     }
 

@@ -1,19 +1,34 @@
 //! Judges the removal of a peer that cannot be asked (reference/copies.md#removing-a-peer). Removing it is how the operator
-//! declares it lost, so only evidence of a loss that the pinset hides stands in the way.
+//! declares it lost, so only evidence stands in the way: that it runs, or of a loss that the pinset hides.
 
 use super::Membership;
-use crate::roster::inventory_query::{InventoryQuery, Root};
+use crate::roster::{
+    inventory_query::{InventoryQuery, Root},
+    peer_query::PeerQuery,
+};
 use cluster_core::{
     Cid, PeerId, Pin,
     inventory::StateKind,
     ports::{cluster_api::ApiError, files_api::FilesApi},
 };
 use futures_util::future::join_all;
-use std::collections::BTreeMap;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+use tokio::time::{Instant, sleep};
+
+const CHECK_PING_EVERY: Duration = Duration::from_millis(200);
 
 impl Membership {
     /// Returns why `peer` should not be removed, and otherwise logs what is not known.
     pub(super) async fn obstacle_if_silent(&self, peer: PeerId) -> Result<Option<String>, ApiError> {
+        if let Some(evidence) = Box::pin(self.evidence_that_it_runs(peer)).await {
+            return Ok(Some(format!(
+                "this peer cannot call it, so its content cannot be copied first, but {evidence}. \
+                 `cluster-ctl health network` shows the paths"
+            )));
+        }
         let mut not_known = Vec::new();
         for kind in StateKind::ALL {
             not_known.push(match kind {
@@ -33,6 +48,38 @@ impl Membership {
         let not_known = not_known.join("; ");
         tracing::warn!(target: "cluster", %peer, not_known, "removing a peer that does not answer; what only it has is left behind");
         Ok(None)
+    }
+
+    async fn evidence_that_it_runs(&self, peer: PeerId) -> Option<String> {
+        let (roster, last_ping) = (&*self.roster, self.metrics.last_heard(&peer));
+        // No verdict counts its copies.
+        if roster.is_volunteer(&peer) {
+            return None;
+        }
+        let mut others = [roster.heard(), roster.responding()].concat();
+        others.retain(|other| ![peer, roster.local].contains(other));
+        let probes = join_all(BTreeSet::from_iter(others).into_iter().map(|other| async move {
+            (roster.is_writer(&other) && !roster.is_go_peer(&other)).then_some(())?;
+            let probe = PeerQuery::Probe(peer.to_string());
+            Some((other, probe.ask::<bool>(roster.local, &*roster.calls(other)).await.ok()?))
+        }))
+        .await;
+        if let Some((other, _)) = probes.iter().flatten().find(|(_, has_reached)| *has_reached) {
+            return Some(format!(
+                "it is running, and {} reaches it: run the command there",
+                roster.name_of(other)
+            ));
+        }
+        // Its pings may come through a peer that could not be asked. They stay valid for a day if its clock is ahead.
+        let (is_renewed, began) = (|| self.metrics.last_heard(&peer) > last_ping, Instant::now());
+        while probes.contains(&None)
+            && self.metrics.is_heard(&peer)
+            && !is_renewed()
+            && began.elapsed() < 2 * self.ping_interval
+        {
+            sleep(CHECK_PING_EVERY).await;
+        }
+        is_renewed().then(|| "it is running, and its pings still arrive".to_owned())
     }
 
     async fn root_without_copy(&self, peer: PeerId) -> Result<Option<String>, ApiError> {

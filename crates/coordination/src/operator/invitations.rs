@@ -21,7 +21,9 @@ use zeroize::Zeroizing;
 const PASS_LIFETIME: Duration = Duration::from_hours(24);
 
 /// More addresses make the word too long to handle.
-const MAX_ADDRESSES: usize = 6;
+const MAX_ADDRESSES: usize = 8;
+const MAX_PRIVATE_ADDRESSES: usize = 6;
+const MAX_RELAYS: usize = 2;
 
 pub(crate) struct InvitationService {
     pub(crate) secret: Option<ClusterSecret>,
@@ -47,6 +49,13 @@ impl InvitationApi for InvitationService {
             }
             if addresses.iter().all(is_loopback) {
                 notes.push("This peer listens only on loopback, so only this machine can join.".to_owned());
+            } else if !addresses.iter().any(may_be_public) {
+                notes.push(
+                    "This peer has only private addresses and no public relay, so only machines in its network can reach it. \
+                     For others, invite on a peer with a public address, or forward this peer's port in the router and set \
+                     cluster.announce_multiaddress."
+                        .to_owned(),
+                );
             }
             let pass = (!follower).then(|| Zeroizing::new(rand::random::<[u8; 16]>()));
             match &pass {
@@ -124,7 +133,17 @@ impl InvitationService {
         let mut addresses: Vec<Multiaddr> =
             self.network.local_addresses().into_iter().filter(is_direct).map(without_id).collect();
         addresses.sort_by_key(is_loopback);
+        // A machine with Docker can have more private addresses than fit.
+        let mut private = 0;
+        addresses.retain(|address| {
+            private += usize::from(!may_be_public(address));
+            may_be_public(address) || private <= MAX_PRIVATE_ADDRESSES
+        });
         addresses.truncate(MAX_ADDRESSES);
+        let is_trusted = |circuit: &Multiaddr| {
+            circuit.iter().any(|part| matches!(part, Protocol::P2p(relay) if self.roster.is_writer(&relay)))
+        };
+        addresses.extend(self.network.circuit_addresses().into_iter().filter(is_trusted).take(MAX_RELAYS));
         addresses
     }
 }
@@ -138,5 +157,13 @@ pub(super) fn is_loopback(address: &Multiaddr) -> bool {
         Some(Protocol::Ip4(ip)) => ip.is_loopback(),
         Some(Protocol::Ip6(ip)) => ip.is_loopback(),
         _ => false,
+    }
+}
+
+fn may_be_public(address: &Multiaddr) -> bool {
+    match address.iter().next() {
+        Some(Protocol::Ip4(ip)) => !(ip.is_loopback() || ip.is_private() || ip.is_link_local()),
+        Some(Protocol::Ip6(ip)) => !(ip.is_loopback() || ip.is_unique_local()),
+        _ => true,
     }
 }

@@ -15,7 +15,7 @@ use cluster_core::{
     trust::Trust,
 };
 use cluster_runtime::{blocking, now};
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 pub(crate) struct QueryHandler {
     pub(crate) config: OperatorConfig,
@@ -58,6 +58,11 @@ impl QueryHandler {
                 serde_json::to_vec(&self.topic_rpc.answer(&from, &topic, question).await?)
             }
             PeerQuery::Awaited => serde_json::to_vec(&Box::pin(self.sync_status.awaited()).await),
+            PeerQuery::Routes => {
+                let writers = Box::pin(self.sync_status.writers()).await.into_keys();
+                let peers = BTreeSet::from_iter(writers.chain(self.roster.own_members()));
+                serde_json::to_vec(&Vec::from_iter(peers.iter().map(|peer| self.roster.route_to(peer))))
+            }
             PeerQuery::Hello { process } => serde_json::to_vec(&self.duplicate_ids.on_hello(from, process)),
             // Followers see every removal anyway.
             PeerQuery::Removed { since, mut cids } => {
@@ -68,6 +73,7 @@ impl QueryHandler {
             }
             PeerQuery::Audit(_)
             | PeerQuery::Inventory(_)
+            | PeerQuery::Probe(_)
             | PeerQuery::Share
             | PeerQuery::TokenUses
             | PeerQuery::FindRecord(_)
@@ -75,6 +81,9 @@ impl QueryHandler {
                 if !self.roster.is_trusted(&from) =>
             {
                 return Err(CallError::Refused { method: "Cluster.Ask" });
+            }
+            PeerQuery::Probe(peer) => {
+                serde_json::to_vec(&self.roster.calls(peer.parse().map_err(call_failed)?).id().await.is_ok())
             }
             PeerQuery::FindRecord(key) => {
                 serde_json::to_vec(&self.records.find_here(key.parse().map_err(call_failed)?).await)
@@ -129,6 +138,7 @@ impl QueryHandler {
             collaborative: self.roster.is_collaborative(),
             has_lost_state: self.recovery.has_lost_state(),
             store_failing: self.inventory.tracker.is_failing(),
+            raft_outage: self.sync_status.consensus.raft_health().and_then(|health| health.outage),
             process: self.duplicate_ids.process,
             duplicate_ids,
             ..self.config.settings.clone()

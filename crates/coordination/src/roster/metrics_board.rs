@@ -143,6 +143,11 @@ impl MetricsBoard {
         Some(value.clone())
     }
 
+    /// Returns whether the latest ping of `peer` is still valid.
+    pub(crate) fn is_heard(&self, peer: &PeerId) -> bool {
+        self.state.lock().monitor.last(PING, peer).is_some_and(|ping| ping.counts_at(now()))
+    }
+
     /// Returns when the latest ping of `peer` came.
     pub(crate) fn last_heard(&self, peer: &PeerId) -> Option<UnixMillis> {
         Some(self.state.lock().monitor.last(PING, peer)?.received_at.millis())

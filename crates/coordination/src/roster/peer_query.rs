@@ -44,6 +44,10 @@ pub enum PeerQuery {
     Inventory(InventoryQuery),
     /// Answered with the IDs of the writers that the peer waits for, or with `null` if it is in touch.
     Awaited,
+    /// Asks how the peer reaches the others: see [`ask_routes`](crate::ask_routes).
+    Routes,
+    /// Has the peer call the one with this ID. Answered with whether that has worked, and only to trusted peers.
+    Probe(String),
     /// About the tables. It and its answer are in Base64.
     Tables(String),
     /// Has a key looked up on the IPFS network. Answered with its record in Base64 or `null`, and only to trusted peers.

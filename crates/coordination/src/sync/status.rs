@@ -272,7 +272,7 @@ impl SyncStatus {
         timeout(limit, self.in_touch().wait_for(|is_so| *is_so)).await.is_ok()
     }
 
-    fn is_joining(&self) -> bool {
+    pub(crate) fn is_joining(&self) -> bool {
         self.config.joins && !self.state.has_joined.load(Relaxed)
     }
 

@@ -6,8 +6,8 @@ use super::{
     consensus::{CrdtHealth, RaftHealth},
     swarm::Traffic,
 };
-use crate::{Metric, PeerId, UnixMillis};
-use std::collections::BTreeMap;
+use crate::{Metric, PeerId, UnixMillis, peer_state::PeerState};
+use std::{collections::BTreeMap, time::Duration};
 
 /// The connections among cluster peers and among their IPFS daemons (reference/behaviour.md#the-connection-graph).
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,6 +24,26 @@ pub struct ConnectGraph {
     pub trust_links: BTreeMap<PeerId, bool>,
     /// The peer ID of each member's IPFS daemon.
     pub cluster_to_ipfs: BTreeMap<PeerId, PeerId>,
+}
+
+/// How one peer reaches another.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Route {
+    /// The state of the other peer.
+    pub state: PeerState,
+    /// The relay between them.
+    pub relay: Option<PeerId>,
+    /// The round-trip time.
+    pub round_trip: Option<Duration>,
+}
+
+/// How the writers reach each other (reference/network.md#seeing-the-network).
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct NetworkHealth {
+    /// This peer and all known writers, with their names and their states as seen from here.
+    pub peers: BTreeMap<PeerId, (String, PeerState)>,
+    /// Each pair of them once.
+    pub links: BTreeMap<(PeerId, PeerId), Route>,
 }
 
 /// An alert raised when a peer's metric expires without being renewed.
@@ -50,6 +70,9 @@ pub trait PeerApi: Send + Sync + 'static {
     /// [`ApiError::Unsupported`] if the cluster does not use Raft.
     fn raft_health(&self) -> Result<RaftHealth, ApiError>;
 
+    /// Returns why a load balancer should send requests to another peer. The text names no peer, since anybody may ask.
+    fn why_not_ready(&self) -> Option<String>;
+
     /// Returns each peer's last `ping` metric, which has the addresses of its IPFS daemon.
     fn pings(&self) -> Vec<Metric>;
 }
@@ -58,6 +81,9 @@ pub trait PeerApi: Send + Sync + 'static {
 pub trait HealthApi: Send + Sync + 'static {
     /// Returns the graph of connections among cluster peers and among their IPFS daemons.
     fn connect_graph(&self) -> Answer<'_, ConnectGraph>;
+
+    /// Asks the writers how they reach each other.
+    fn network_health(&self) -> BoxFuture<'_, NetworkHealth>;
 
     /// Returns the state of the Merkle-CRDT on this peer.
     fn crdt_health(&self) -> Answer<'_, CrdtHealth>;

@@ -1,7 +1,7 @@
 //! Interfaces to the cluster's private libp2p swarm: connections, broadcasts and block exchange.
 
 use super::BoxFuture;
-use crate::metric::Metric;
+use crate::{metric::Metric, peer_state::Link};
 use cid::Cid;
 use libp2p_identity::PeerId;
 use multiaddr::Multiaddr;
@@ -196,6 +196,18 @@ pub trait Network: Send + Sync + 'static {
 
     /// Returns the addresses this peer announces to others, each ending in `/p2p/<id>`.
     fn local_addresses(&self) -> Vec<Multiaddr>;
+
+    /// Returns addresses at which this peer can be reached through public relays, the nearest first. They end in
+    /// `/p2p-circuit`.
+    fn circuit_addresses(&self) -> Vec<Multiaddr> {
+        Vec::new()
+    }
+
+    /// Describes the best connection to `peer`; `None` if there is none, or it has fallen silent.
+    fn link(&self, peer: &PeerId) -> Option<Link>;
+
+    /// Keeps a working connection to each of `writers`, through a relay if need be. This replaces the previous list.
+    fn keep_connected(&self, _writers: Vec<PeerId>) {}
 
     /// Lists every peer that is connected or has a known address, sorted by binary peer ID.
     fn known_peers(&self) -> Vec<KnownPeer>;

@@ -1,6 +1,9 @@
 //! Checks of the other peers: visits each one that this peer knows of, and compares clocks and settings.
 
-use super::Report;
+use super::{
+    Report,
+    routes::{follow_routes, port_to_open},
+};
 use crate::{
     daemon::settings::shared,
     init::join,
@@ -42,7 +45,7 @@ impl Report {
                     (settings.time.abs_diff(settings.time.clamp(asked, now().0.max(asked))), settings)
                 }))
             };
-            (peer, answer.await)
+            (peer, port_to_open(config, &addresses), answer.await)
         };
         let mut known = known_peers(base, config, command_line);
         let own_answers = self.ask_self(config, own, known.remove(&own).unwrap_or_default()).await;
@@ -60,6 +63,13 @@ impl Report {
                 "free space on the store's disk, or raise its quota",
             );
         }
+        if let Some(outage) = own_answers.iter().find_map(|answer| answer.raft_outage.as_ref()) {
+            self.found(
+                "raft",
+                outage,
+                "start the members that are off; `cluster-ctl health network` shows those that are cut off",
+            );
+        }
         let is_doubled = BTreeSet::from_iter(own_answers.iter().map(|answer| answer.process)).len()
             > usize::from(self.running);
         let mut duplicate_ids = BTreeSet::from_iter(
@@ -72,10 +82,18 @@ impl Report {
             // Volunteers come and go, and their settings are their own.
             known.retain(|peer, _| trusted.contains(&peer.to_string()));
         }
+        let routes =
+            if self.running { follow_routes(config, own, &mut known).await } else { BTreeMap::new() };
         let (ours, mut silent) = (shared(config), 0);
         let mut others = Vec::new();
         let mut answers = stream::iter(known).map(ask).buffered(VISITS_AT_ONCE);
-        while let Some((peer, answer)) = answers.next().await {
+        while let Some((peer, open_port, mut answer)) = answers.next().await {
+            if let Some(route) = routes.get(&peer).filter(|route| route.state.is_reachable()) {
+                answer = answer.or(Ok(None));
+                self.notes.extend(route.relay.map(|relay| {
+                    format!("the peer {peer} is reached through the relay {relay}. For a direct connection, {open_port}")
+                }));
+            }
             *(if answer.is_ok() { &mut self.peers_reached } else { &mut silent }) += 1;
             match answer {
                 Ok(None) => {}
@@ -92,7 +110,9 @@ impl Report {
                 Err(error @ VisitError::Unreachable(_)) => self.found(
                     "unreachable",
                     format!("the peer {peer}: {error}"),
-                    "start it, or open its port in the firewall. If it is gone for good: `cluster-ctl peers rm --forget`",
+                    format!(
+                        "start it, or {open_port}. If it is gone for good: `cluster-ctl peers rm --forget`"
+                    ),
                 ),
             }
         }

@@ -1,7 +1,7 @@
 //! The other peers, as sources of content.
 
 use cluster_core::{
-    PeerId, PinKey,
+    Cid, PeerId, Pin, PinKey,
     pinset::read,
     ports::{
         BoxFuture, ContentExchange, ContentSource, Datastore, Network, content::Priority,
@@ -35,6 +35,15 @@ pub trait ContentHosts: Send + Sync {
     fn keeps_share(&self, peer: &PeerId) -> bool;
 }
 
+/// How many holders of a pin have a working connection. This peer counts as reachable.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct HolderCounts {
+    /// Those that have one.
+    pub reachable: usize,
+    /// The others.
+    pub unreachable: usize,
+}
+
 /// What a read session needs to know about the other peers.
 pub trait PeerDirectory: ContentExchange {
     /// Lists the connected peers that can send content. With `only_nodes`, those with Kubo are left out.
@@ -42,6 +51,11 @@ pub trait PeerDirectory: ContentExchange {
 
     /// Returns the allocations of `root`; none if it is no pin, or is pinned everywhere.
     fn allocations(&self, root: LongCid) -> BoxFuture<'_, Vec<PeerId>>;
+
+    /// Counts the holders of `root`; `None` if it is no pin.
+    fn count_holders(&self, _root: LongCid) -> BoxFuture<'_, Option<HolderCounts>> {
+        Box::pin(std::future::ready(None))
+    }
 
     /// Returns whether this peer is a follower that fetches from other followers first, to spare the host's uplink.
     fn prefers_followers(&self) -> bool {
@@ -68,6 +82,17 @@ pub struct ContentPeers {
 }
 
 impl ContentPeers {
+    /// Also finds a pin with CIDv0 by its CIDv1, which is what subdomains have.
+    async fn pin_of(&self, root: LongCid) -> Option<Pin> {
+        let (store, cid) = (self.store.clone(), cid_format::shorten(&root)?);
+        let v0 = Cid::new_v0(*cid.hash()).ok().filter(|v0| *v0 != cid && v0.codec() == cid.codec());
+        let read = move || {
+            let view = store.snapshot().ok()?;
+            [cid].into_iter().chain(v0).find_map(|cid| read::pin(&*view, &PinKey::from_cid(&cid)).ok()?)
+        };
+        Some(blocking(read).await.ok()??.0)
+    }
+
     /// Judges how urgent this peer's copy of a pin is, by how many other holders run.
     pub(crate) fn priority_of(&self, PinHolders { allocations, replication }: &PinHolders) -> Priority {
         let running = match allocations.as_slice() {
@@ -108,12 +133,18 @@ impl PeerDirectory for ContentPeers {
     }
 
     fn allocations(&self, root: LongCid) -> BoxFuture<'_, Vec<PeerId>> {
-        let store = self.store.clone();
-        let read = move || {
-            read::pin(&*store.snapshot().ok()?, &PinKey::from_cid(&cid_format::shorten(&root)?)).ok()?
-        };
-        Box::pin(async {
-            blocking(read).await.ok().flatten().map(|(pin, _)| pin.allocations).unwrap_or_default()
+        Box::pin(async move { self.pin_of(root).await.map(|pin| pin.allocations).unwrap_or_default() })
+    }
+
+    fn count_holders(&self, root: LongCid) -> BoxFuture<'_, Option<HolderCounts>> {
+        Box::pin(async move {
+            let (mut holders, local) = (self.pin_of(root).await?.allocations, self.hosts.local());
+            if holders.is_empty() {
+                holders.extend(self.network.known_peers().into_iter().map(|known| known.id).chain([local]));
+            }
+            let reachable =
+                holders.iter().filter(|peer| **peer == local || self.network.link(peer).is_some()).count();
+            Some(HolderCounts { reachable, unreachable: holders.len() - reachable })
         })
     }
 }

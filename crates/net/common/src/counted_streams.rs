@@ -89,7 +89,8 @@ pub struct Counted<S, H = ()> {
 }
 
 impl<S, H> Counted<S, H> {
-    pub(crate) fn new(stream: S, counter: Arc<ByteCounter>, held: H) -> Self {
+    /// Wraps a stream.
+    pub fn new(stream: S, counter: Arc<ByteCounter>, held: H) -> Self {
         Self { stream, counter, _held: held }
     }
 }

@@ -27,6 +27,9 @@ pub enum OpenError {
     /// There is no connection to the peer, and none could be made.
     #[error("cannot connect: {0}")]
     NotConnected(String),
+    /// The first bytes of the peer could not be decrypted.
+    #[error("cannot connect: most likely the peer has a different cluster secret")]
+    OtherSecret,
     /// The peer supports none of the offered protocols.
     #[error("the remote peer does not support the protocol {0}")]
     Unsupported(&'static str),

@@ -1,7 +1,7 @@
 //! A TCP transport that dials from its listening port, falling back to an ephemeral port.
 
-use futures_util::TryFutureExt;
-use futures_util::{FutureExt, future::BoxFuture};
+use crate::addresses::without_peer;
+use futures_util::{FutureExt, TryFutureExt, future::BoxFuture};
 use libp2p::{
     Multiaddr, Transport,
     core::transport::{DialOpts, ListenerId, PortUse, TransportError, TransportEvent},
@@ -13,7 +13,7 @@ use std::{
     io,
     net::{IpAddr, SocketAddr},
     pin::Pin,
-    task::{Context, Poll},
+    task::{Context, Poll, ready},
 };
 
 /// A TCP transport that retries a dial from an ephemeral port if it cannot reuse its listening port.
@@ -23,6 +23,7 @@ use std::{
 #[derive(Default)]
 pub struct OwnPortTcp {
     tcp: tcp::tokio::Transport,
+    listening: Vec<Multiaddr>,
 }
 
 type Stream = <tcp::tokio::Transport as Transport>::Output;
@@ -46,6 +47,10 @@ impl Transport for OwnPortTcp {
         address: Multiaddr,
         options: DialOpts,
     ) -> Result<Self::Dial, TransportError<io::Error>> {
+        // Machines with Docker all announce 172.17.0.1. libp2p's own filter misses addresses that end in `/p2p/`.
+        if self.listening.contains(&without_peer(&address)) {
+            return Err(TransportError::Other(io::Error::other("this peer itself listens there")));
+        }
         let own = self.tcp.dial(address.clone(), options)?;
         let dial = async move {
             match own.await {
@@ -68,9 +73,15 @@ impl Transport for OwnPortTcp {
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
     ) -> Poll<TransportEvent<Self::ListenerUpgrade, io::Error>> {
-        Pin::new(&mut self.tcp)
-            .poll(context)
-            .map(|event| event.map_upgrade(|accepted| accepted.inspect_ok(limit_unsent).boxed()))
+        let event = ready!(Pin::new(&mut self.tcp).poll(context));
+        match &event {
+            TransportEvent::NewAddress { listen_addr, .. } => self.listening.push(listen_addr.clone()),
+            TransportEvent::AddressExpired { listen_addr, .. } => {
+                self.listening.retain(|own| own != listen_addr)
+            }
+            _ => {}
+        }
+        Poll::Ready(event.map_upgrade(|accepted| accepted.inspect_ok(limit_unsent).boxed()))
     }
 }
 

@@ -3,12 +3,14 @@
 //! Inbound streams go straight from the connection's task to the code that serves them, so nothing queues here. Open
 //! streams are counted, and bounded per peer and in total.
 
+mod activity;
 mod budget;
 mod handler;
 mod inbound_streams;
 mod stream_counters;
 
 use crate::open_streams::OpenError;
+pub use activity::Activity;
 use budget::{Budget, PeerBudget};
 use cluster_core::{Multiaddr, PeerId};
 use handler::{Handler, Request};
@@ -41,9 +43,8 @@ pub struct Streams {
 }
 
 struct Peer {
-    /// The open connections, oldest first. New streams use the newest, because older connections may be dead after the
-    /// peer reconnects.
-    connections: Vec<ConnectionId>,
+    /// The open connections, oldest first.
+    connections: Vec<(ConnectionId, Arc<Activity>)>,
     budget: Arc<PeerBudget>,
 }
 
@@ -53,16 +54,27 @@ impl Streams {
         Self { inbound, budget: Budget::new(counters), peers: HashMap::new(), events: VecDeque::new() }
     }
 
-    /// Starts to open a stream; the answer comes through `reply`.
+    /// Starts to open a stream; the answer comes through `reply`. It uses the newest connection, because older ones may be
+    /// dead after the peer reconnects.
     pub fn open(
         &mut self,
         peer: PeerId,
         protocols: &'static [StreamProtocol],
         reply: oneshot::Sender<Opened>,
     ) {
-        let Some((known, connection)) =
-            self.peers.get(&peer).and_then(|known| Some((known, *known.connections.last()?)))
-        else {
+        let newest = self.peers.get(&peer).and_then(|known| Some(known.connections.last()?.0));
+        self.open_on(peer, newest, protocols, reply);
+    }
+
+    /// Like [`Self::open`], on a connection that the caller has chosen. It fails if the caller has found none.
+    pub fn open_on(
+        &mut self,
+        peer: PeerId,
+        connection: Option<ConnectionId>,
+        protocols: &'static [StreamProtocol],
+        reply: oneshot::Sender<Opened>,
+    ) {
+        let Some((known, connection)) = self.peers.get(&peer).zip(connection) else {
             _ = reply.send(Err(OpenError::NotConnected("the connection is gone".into())));
             return;
         };
@@ -81,15 +93,25 @@ impl Streams {
         self.peers.get(peer).map_or(0, |known| known.budget.in_use())
     }
 
-    fn handler(&mut self, peer: PeerId) -> Handler {
+    /// Returns the open streams of a connection.
+    pub fn activity(&self, peer: &PeerId, connection: ConnectionId) -> Option<&Activity> {
+        let connections = &self.peers.get(peer)?.connections;
+        connections.iter().find(|(id, _)| *id == connection).map(|(_, activity)| &**activity)
+    }
+
+    fn handler(&mut self, peer: PeerId, connection: ConnectionId) -> Handler {
         let all = &self.budget;
         let known =
             self.peers.entry(peer).or_insert_with(|| Peer { connections: Vec::new(), budget: all.peer() });
-        Handler::new(peer, self.inbound.clone(), known.budget.clone())
+        let handler = Handler::new(peer, self.inbound.clone(), known.budget.clone());
+        known.connections.push((connection, handler.activity.clone()));
+        handler
     }
 
-    fn drop_if_unconnected(&mut self, peer: &PeerId) {
-        if self.peers.get(peer).is_some_and(|known| known.connections.is_empty()) {
+    fn remove(&mut self, peer: &PeerId, connection: ConnectionId) {
+        let Some(known) = self.peers.get_mut(peer) else { return };
+        known.connections.retain(|(id, _)| *id != connection);
+        if known.connections.is_empty() {
             self.peers.remove(peer);
         }
     }
@@ -101,43 +123,32 @@ impl NetworkBehaviour for Streams {
 
     fn handle_established_inbound_connection(
         &mut self,
-        _: ConnectionId,
+        connection: ConnectionId,
         peer: PeerId,
         _: &Multiaddr,
         _: &Multiaddr,
     ) -> Result<THandler<Self>, ConnectionDenied> {
-        Ok(self.handler(peer))
+        Ok(self.handler(peer, connection))
     }
 
     fn handle_established_outbound_connection(
         &mut self,
-        _: ConnectionId,
+        connection: ConnectionId,
         peer: PeerId,
         _: &Multiaddr,
         _: Endpoint,
         _: PortUse,
     ) -> Result<THandler<Self>, ConnectionDenied> {
-        Ok(self.handler(peer))
+        Ok(self.handler(peer, connection))
     }
 
     fn on_swarm_event(&mut self, event: FromSwarm<'_>) {
         match event {
-            FromSwarm::ConnectionEstablished(event) => {
-                if let Some(known) = self.peers.get_mut(&event.peer_id) {
-                    known.connections.push(event.connection_id);
-                }
-            }
-            FromSwarm::ConnectionClosed(event) => {
-                if let Some(known) = self.peers.get_mut(&event.peer_id) {
-                    known.connections.retain(|id| *id != event.connection_id);
-                }
-                self.drop_if_unconnected(&event.peer_id);
-            }
-            // Another behaviour refused the connection after `handler` had added the peer. If the peer has no other
-            // connection, remove it.
-            FromSwarm::ListenFailure(ListenFailure { peer_id: Some(peer), .. })
-            | FromSwarm::DialFailure(DialFailure { peer_id: Some(peer), .. }) => {
-                self.drop_if_unconnected(&peer)
+            FromSwarm::ConnectionClosed(event) => self.remove(&event.peer_id, event.connection_id),
+            // Another behaviour may have refused the connection after `handler` had added it.
+            FromSwarm::ListenFailure(ListenFailure { peer_id: Some(peer), connection_id, .. })
+            | FromSwarm::DialFailure(DialFailure { peer_id: Some(peer), connection_id, .. }) => {
+                self.remove(&peer, connection_id)
             }
             _ => {}
         }

@@ -8,7 +8,7 @@ use cluster_net_common::fuzzing::{bitswap, stream};
 pub type Target = (&'static str, fn(&[u8]));
 
 /// All targets.
-pub const TARGETS: [Target; 10] = [
+pub const TARGETS: [Target; 11] = [
     ("metric", rpc::fuzzing::metric),
     ("rpc_call", rpc::fuzzing::call),
     ("rpc_reply", rpc::fuzzing::reply),
@@ -19,6 +19,7 @@ pub const TARGETS: [Target; 10] = [
     ("mdns", host::fuzzing::mdns),
     ("peerstore", host::fuzzing::peerstore),
     ("raft_frames", raft::fuzzing::frames),
+    ("relay", host::fuzzing::relay),
 ];
 
 /// Reads the bytes as a request for content, and as a reply to one.

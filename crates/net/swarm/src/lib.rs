@@ -18,6 +18,7 @@ mod visitor;
 mod recording;
 
 pub use bitswap::{BITSWAP_PROTOCOLS, Bitswap, BitswapCounters};
+pub use cluster_net_common::addresses::is_public;
 use cluster_net_common::{bitswap, counter, open_streams, stream_io};
 pub use counter::Counter;
 pub use host::{

@@ -77,7 +77,7 @@ impl Swarm {
         let bitswap = Bitswap::new(opener.clone(), parts.blocks, tasks.stopping());
         let bitswap = Arc::new(bitswap.with_listener(parts.listener.clone()));
         let calls = Arc::new(Calls {
-            trusted: parts.trusted,
+            trusted: parts.trusted.clone(),
             follower: config.follower,
             server: OnceLock::new(),
             early: Mutex::default(),
@@ -102,6 +102,7 @@ impl Swarm {
                     content: content.clone(),
                     raft: raft.server.clone(),
                 }),
+                trusted: parts.trusted,
                 tasks: tasks.clone(),
                 decode_metric: rpc::decode_metric,
                 encode_metric: rpc::encode_metric,

@@ -117,6 +117,12 @@ impl Corpus {
         ] {
             self.write("reconcile", name, &data_encoding::HEXLOWER.decode(hex.as_bytes())?)?;
         }
+        self.write("relay", "connect", b"\x0a\x08\x01\x12\x06\x0a\x04\x00\x02id")?;
+        self.write(
+            "relay",
+            "reserved",
+            b"\x12\x08\x02\x1a\x0c\x08\x01\x12\x08\x04\xc0\x00\x02\x01\x06\x23\x88\x28\x64",
+        )?;
         let peer = "12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5";
         let addresses = [
             "/ip4/10.0.0.1/tcp/9096",

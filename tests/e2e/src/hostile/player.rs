@@ -80,6 +80,7 @@ impl Player {
         let bitswap = Arc::new(Bitswap::new(opener.clone(), script.clone(), tasks.stopping()));
         let recorder = GossipRecorder::of(victim);
         let parts = HostParts {
+            trusted: Arc::new(|_| true),
             listener: Arc::new(EventDispatcher { bitswap: bitswap.clone(), recorder: recorder.clone() }),
             inbound: Arc::new(Streams { bitswap, script: script.clone() }),
             tasks: tasks.clone(),

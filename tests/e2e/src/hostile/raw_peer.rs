@@ -125,6 +125,7 @@ impl RawPeer {
         let tasks = Tasks::new();
         let recorder = GossipRecorder::of(victim);
         let parts = HostParts {
+            trusted: Arc::new(|_| true),
             listener: recorder.clone(),
             inbound: Arc::new(Keeper::default()),
             tasks: tasks.clone(),

@@ -6,5 +6,6 @@ mod names;
 mod port_mapping;
 mod raft_hostile;
 mod raft_latency;
+mod reachability;
 mod relaying;
 mod timers;

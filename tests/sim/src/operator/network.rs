@@ -6,7 +6,7 @@ use super::{
 };
 use cluster_consensus::{StoredBlocks, raft::RaftNode};
 use cluster_core::{
-    Cid, Metric, Multiaddr, PeerId,
+    Cid, Metric, Multiaddr, PeerId, peer_state,
     ports::{
         BlockSource, BoxFuture, Broadcast, ContentExchange, ContentSource, Network, PeerCalls, Rpc,
         raft::{RaftCallError, RaftCalls, RaftLane},
@@ -208,6 +208,10 @@ impl Network for Link {
 
     fn local_addresses(&self) -> Vec<Multiaddr> {
         Vec::from_iter("/ip4/127.0.0.1/tcp/1".parse().ok())
+    }
+
+    fn link(&self, peer: &PeerId) -> Option<peer_state::Link> {
+        self.reach(peer).map(|_| peer_state::Link { path: peer_state::Path::Direct, round_trip: None })
     }
 
     fn known_peers(&self) -> Vec<KnownPeer> {

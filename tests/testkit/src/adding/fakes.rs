@@ -2,6 +2,7 @@
 
 use cluster_core::{
     Cid, Multiaddr, PeerId, Pin, PinDepth, PinKey, StatusFilter,
+    peer_state::Link,
     pinset::{TrackerInput, TrackerOutcome},
     ports::{
         BoxFuture, BoxStream, Consensus, HeadsExchange, IpfsConnector, KeptBlocks, Network, PeerCalls, Rpc,
@@ -319,6 +320,10 @@ impl Consensus for Pins {
 pub(crate) struct Unused;
 
 impl Network for Unused {
+    fn link(&self, _: &PeerId) -> Option<Link> {
+        None
+    }
+
     fn traffic(&self) -> Vec<(String, Traffic)> {
         unexpected()
     }

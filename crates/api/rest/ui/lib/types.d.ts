@@ -245,6 +245,18 @@ export interface Audit {
   missing: string[] | null;
 }
 
+export interface NetworkLink {
+  from: string;
+  to: string;
+  path: "direct" | "relayed" | "cut" | "unknown";
+  relay: string | null;
+  round_trip_ms: number | null;
+}
+export interface Network {
+  peers: { peer: string; peername: string }[];
+  links: NetworkLink[];
+}
+
 /** The state of a read. After a failed refresh, `data` still has the last answer. */
 export interface Loaded<T> {
   data?: T;

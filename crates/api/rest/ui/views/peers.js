@@ -11,10 +11,11 @@ import { Action } from "../parts/forms.js";
 import { useState } from "../vendor/hooks.js";
 import { Fragment, h } from "../vendor/preact.js";
 import { followersCard } from "./followers.js";
+import { networkCard } from "./network.js";
 import { DrainProgress, Invite, Rebalance, StartDrain } from "./peer-dialogs.js";
 import { Retire } from "./retire.js";
 
-/** @import { Followers, Member, PeerContent } from "../lib/types.js" */
+/** @import { Followers, Member, Network, PeerContent } from "../lib/types.js" */
 
 /** @param {{peer: PeerContent, retire: () => void}} props */
 function PeerActions({ peer, retire }) {
@@ -64,6 +65,11 @@ export function Peers() {
     "",
     tick,
     async (signal) => /** @type {Followers} */ ((await list("followers", { signal })).items[0]),
+  );
+  const network = useLoad(
+    "",
+    tick,
+    async (signal) => /** @type {Network} */ ((await list("health/network", { signal })).items[0]),
   );
   const volunteers = followers.data?.open ? followers.data.followers : [];
   /** @param {PeerContent} peer */
@@ -117,6 +123,7 @@ export function Peers() {
     failure(health.error ?? members.error),
     h("div", { class: "card" }, loaded({ data: known }, show)),
     followers.data && followersCard(followers.data, health.data?.on_untrusted_peers ?? 0),
+    network.data && networkCard(network.data),
     retiring &&
       h(Dialog, {
         title: `Retire ${peerName(retiring)}`,

@@ -1,14 +1,11 @@
 //! The status of this member, for operators.
 
 use super::{Current, NodeId, RaftNode};
-use cluster_core::{
-    PeerId,
-    ports::consensus::{RaftHealth, RaftMember, RaftState},
-};
+use cluster_core::ports::consensus::{RaftHealth, RaftMember, RaftRole, RaftState};
 use openraft::{Instant as _, async_runtime::WatchReceiver as _};
 use std::time::Duration;
 
-/// After so many election timeouts, a silent leader is reported.
+/// After so many election timeouts, a silent leader or majority is reported.
 const SILENT_ELECTIONS: u32 = 5;
 
 impl RaftNode {
@@ -17,6 +14,7 @@ impl RaftNode {
         let mut health = RaftHealth {
             state: RaftState::Stopped,
             failure: self.caller.runs.complaint().or_else(|| self.caller.foreign_peer.complaint()),
+            outage: None,
             leader: None,
             term: 0,
             is_ready: self.is_ready(),
@@ -41,7 +39,6 @@ impl RaftNode {
         let metrics = instance.raft.metrics();
         let metrics = metrics.borrow_watched();
         health.leader = metrics.current_leader.map(|node| node.peer());
-        health.failure = health.failure.or_else(|| self.silent_leader(health.leader?));
         health.term = metrics.current_term;
         health.last = metrics.last_log_index;
         health.committed = metrics.cluster_committed.map(|id| id.index);
@@ -62,16 +59,29 @@ impl RaftNode {
             }
         };
         health.members = instance.roles().into_iter().map(member).collect();
+        health.outage = self.outage(&health, metrics.last_quorum_acked.map(|at| at.elapsed()));
         health
     }
 
-    /// While the other members hear the leader, they elect no new one, and this member sees no lag.
-    fn silent_leader(&self, leader: PeerId) -> Option<String> {
+    /// `since_majority` is the time since a majority last answered this leader.
+    fn outage(&self, health: &RaftHealth, since_majority: Option<Duration>) -> Option<String> {
         let limit = Duration::from_millis(self.settings.election_timeout_max) * SILENT_ELECTIONS;
-        let silence = self.caller.runs.silence_of(&leader).filter(|silence| *silence > limit)?;
-        Some(format!(
-            "this peer has not heard the leader for {} s, and may be behind: check the network between them",
-            silence.as_secs()
-        ))
+        let voters = health.members.iter().filter(|member| member.role == RaftRole::Voter).count();
+        let majority = format!("{} of the {voters} voters", voters / 2 + 1);
+        match (health.state, health.leader) {
+            (RaftState::Waiting | RaftState::Removed, _) => None,
+            (RaftState::Leader, _) => (voters > 1 && since_majority.is_none_or(|silence| silence > limit)).then(|| {
+                format!("the leader has lost its majority: no change can be made until {majority} run and reach each other")
+            }),
+            (_, None) => Some(format!("there is no leader: an election needs a majority, {majority}")),
+            // While the other members hear the leader, they elect no new one, and this member sees no lag.
+            (_, Some(leader)) => {
+                let seconds = self.caller.runs.silence_of(&leader).filter(|silence| *silence > limit)?.as_secs();
+                Some(format!(
+                    "this peer has not heard the leader for {seconds} s, and may be behind: it is cut off, or the cluster has \
+                     lost its majority of {majority}"
+                ))
+            }
+        }
     }
 }

@@ -80,10 +80,10 @@ fn a_member_reports_a_leader_that_it_does_not_hear() {
         let member = &cluster.members[(cluster.leader().await + 1) % 3];
         member.consensus().submit(add(1)).await.unwrap();
         cluster.wires.cut_off(member.peer);
-        let warning = until("a warning", || async { member.node().status().failure }).await;
+        let warning = until("a warning", || async { member.node().status().outage }).await;
         assert!(warning.contains("has not heard the leader"), "{warning}");
         cluster.wires.reconnect(member.peer);
-        until("no warning", || async { member.node().status().failure.is_none().then_some(()) }).await;
+        until("no warning", || async { member.node().status().outage.is_none().then_some(()) }).await;
         cluster.stop().await;
     });
 }

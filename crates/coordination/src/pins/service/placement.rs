@@ -5,6 +5,7 @@ use super::PinService;
 use cluster_core::{
     Cid, PeerId, Pin, PinOptions,
     allocation::Placement,
+    peer_state::PeerState,
     pinset::{
         TrackedState,
         counters::{Counter, Counters},
@@ -24,7 +25,13 @@ impl PinService {
         failing.retain(|peer| self.roster.has_failing_store(peer));
         let placement = Placement { priority: wanted, blacklist: &blacklist };
         let may_hold = self.roster.may_hold();
-        self.metrics.rank(&self.allocate_by, placement, |peer| may_hold(peer) && !failing.contains(peer))
+        let mut ranked =
+            self.metrics.rank(&self.allocate_by, placement, |peer| may_hold(peer) && !failing.contains(peer));
+        // They stay candidates, so that a short outage fails no pin that needs every peer.
+        ranked.sort_by_cached_key(|peer| {
+            !wanted.contains(peer) && self.roster.state(peer) == PeerState::Unreachable
+        });
+        ranked
     }
 
     pub(crate) fn typical_size(&self) -> u64 {

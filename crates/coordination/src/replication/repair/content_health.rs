@@ -29,7 +29,7 @@ use cluster_core::{
 use futures_util::{TryStreamExt, future::join_all};
 use parking_lot::Mutex;
 use std::{
-    collections::{BTreeMap, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap},
     sync::Arc,
     time::Duration,
 };
@@ -106,6 +106,9 @@ impl RepairService {
         let untrusted = Vec::from_iter(answers.keys().copied().filter(|peer| !self.roster.is_writer(peer)));
         let needs_them =
             |set: &HolderSet| living.copies(set, &untrusted) < living.copies(set, &[]).min(set.min);
+        // A writer may have no allocations, as when every pin is for every peer.
+        let absent = self.sync_status.writers().await.into_iter().filter(|(_, is_present)| !is_present);
+        let listed = BTreeSet::from_iter(situation.peers.keys().copied().chain(absent.map(|(peer, _)| peer)));
         let mut health = ContentHealth {
             census,
             on_untrusted: sets.iter().filter(|(set, _)| needs_them(set)).map(|(_, pins)| pins).sum(),
@@ -122,7 +125,7 @@ impl RepairService {
             planner: situation.planner(),
             is_paused: situation.is_paused,
             is_rebalancing: situation.is_rebalancing,
-            peers: situation.peers.keys().map(|peer| self.describe(*peer, &counters, &answers)).collect(),
+            peers: listed.into_iter().map(|peer| self.describe(peer, &counters, &answers)).collect(),
         };
         other_state.add_to(&mut health);
         Ok(health)
@@ -182,7 +185,7 @@ impl RepairService {
         surplus: &mut Surplus,
         census: &mut Census,
     ) -> Result<Vec<Problem>, ApiError> {
-        let (mut awaited, mut owners) = (None, std::collections::BTreeSet::new());
+        let (mut awaited, mut owners) = (None, BTreeSet::new());
         use TrackerStatus::{PinError, PinQueued, Pinning, UnexpectedlyUnpinned};
         let failure = Arc::new(Mutex::new(None::<CallError>));
         let incomplete = answers

@@ -3,7 +3,7 @@
 use super::{ASKED_AT_ONCE, Changes, SyncStatus};
 use cluster_core::PeerId;
 use cluster_runtime::{random, round, steady_now};
-use futures_util::future::{join_all, join3};
+use futures_util::future::{join_all, join4};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -31,7 +31,22 @@ impl SyncStatus {
                 sleep(if is_settled { DELAY } else { PAUSE_WHILE_BEHIND }).await;
             }
         };
-        join3(watching, self.note_deliveries(), self.give_up_lost_blocks()).await;
+        join4(watching, self.keep_writers_connected(), self.note_deliveries(), self.give_up_lost_blocks())
+            .await;
+    }
+
+    /// A follower connects only on demand: a thousand of them would keep the writers busy with heartbeats.
+    async fn keep_writers_connected(&self) {
+        let roster = &self.roster;
+        while !roster.is_follower {
+            // A writer stays in the list when its ping expires on a silent connection.
+            let connected = roster.connected().into_iter().filter(|peer| roster.is_rust_peer(peer));
+            let (mut peers, is_listed) =
+                (BTreeSet::from_iter(connected.chain(roster.heard())), roster.listed());
+            peers.retain(|peer| *peer != roster.local && is_listed(peer) && roster.is_writer(peer));
+            self.network.keep_connected(Vec::from_iter(peers));
+            sleep(DELAY).await;
+        }
     }
 
     /// Notes which writers are present now, and returns them as [`Self::writers`] does.

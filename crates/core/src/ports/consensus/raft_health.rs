@@ -68,8 +68,10 @@ pub struct RaftHealth {
     /// The state of this peer.
     pub state: RaftState,
     /// The cause of the failure in state [`RaftState::Failed`]. In other states, an optional warning that two processes
-    /// share a peer ID, that a peer belongs to another cluster, or that the leader is silent.
+    /// share a peer ID, or that a peer belongs to another cluster.
     pub failure: Option<String>,
+    /// Why no change can be made through this member: it hears no leader, or as the leader no majority.
+    pub outage: Option<String>,
     /// The leader, as far as this peer knows.
     pub leader: Option<PeerId>,
     /// The current Raft term.

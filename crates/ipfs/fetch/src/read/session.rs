@@ -141,6 +141,16 @@ impl ReadSession {
         self
     }
 
+    /// Counts the holders of the root; `None` if it is no pin, or this session asks no peers.
+    pub async fn count_holders(&self) -> Option<crate::HolderCounts> {
+        self.reader
+            .peers
+            .as_ref()
+            .filter(|_| self.peers != PeerUse::None)?
+            .count_holders(self.dag.root?)
+            .await
+    }
+
     /// Returns whether there is anybody to ask.
     pub(crate) fn has_sources(&self) -> bool {
         self.outside.iter().any(|outside| !outside.sources.is_empty()) || !self.connected().is_empty()

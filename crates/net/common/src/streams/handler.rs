@@ -1,6 +1,7 @@
 //! Opens and accepts the streams of one connection.
 
 use super::{
+    Activity,
     budget::{PeerBudget, Place},
     inbound_streams::InboundStreams,
 };
@@ -11,7 +12,10 @@ use crate::{
 use cluster_core::PeerId;
 use libp2p::{
     StreamProtocol,
-    core::upgrade::{InboundUpgrade, OutboundUpgrade, UpgradeInfo},
+    core::{
+        Endpoint,
+        upgrade::{InboundUpgrade, OutboundUpgrade, UpgradeInfo},
+    },
     swarm::{
         ConnectionHandler, ConnectionHandlerEvent, Stream, StreamUpgradeError, SubstreamProtocol,
         handler::{ConnectionEvent, DialUpgradeError, FullyNegotiatedInbound, FullyNegotiatedOutbound},
@@ -48,13 +52,19 @@ pub struct Handler {
     peer: PeerId,
     inbound: Arc<dyn InboundStreams>,
     budget: Arc<PeerBudget>,
+    pub(super) activity: Arc<Activity>,
     /// Queued requests to open a stream. Each holds a permit (`Place`), so the outbound stream limit bounds this queue.
     requests: VecDeque<Request>,
 }
 
 impl Handler {
     pub(super) fn new(peer: PeerId, inbound: Arc<dyn InboundStreams>, budget: Arc<PeerBudget>) -> Self {
-        Self { peer, inbound, budget, requests: VecDeque::new() }
+        Self { peer, inbound, budget, activity: Arc::default(), requests: VecDeque::new() }
+    }
+
+    fn track(&self, stream: Stream, protocol: &StreamProtocol, role: Endpoint, place: Place) -> BoxedStream {
+        let open = self.activity.track((protocol.clone(), role));
+        Box::pin(Counted::new(stream, self.budget.byte_counter(protocol), (place, open)))
     }
 }
 
@@ -102,16 +112,16 @@ impl ConnectionHandler for Handler {
                 ..
             }) => {
                 if let Some(place) = self.budget.take_inbound() {
-                    let stream = Counted::new(stream, self.budget.byte_counter(&protocol), place);
-                    self.inbound.on_stream(self.peer, protocol, Box::pin(stream));
+                    let stream = self.track(stream, &protocol, Endpoint::Listener, place);
+                    self.inbound.on_stream(self.peer, protocol, stream);
                 }
             }
             ConnectionEvent::FullyNegotiatedOutbound(FullyNegotiatedOutbound {
                 protocol: (stream, protocol),
                 info,
             }) => {
-                let stream = Counted::new(stream, self.budget.byte_counter(&protocol), info.place);
-                _ = info.reply.send(Ok((protocol, Box::pin(stream))));
+                let stream = self.track(stream, &protocol, Endpoint::Dialer, info.place);
+                _ = info.reply.send(Ok((protocol, stream)));
             }
             ConnectionEvent::DialUpgradeError(DialUpgradeError { info, error }) => {
                 _ = info.reply.send(Err(match error {

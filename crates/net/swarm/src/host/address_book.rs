@@ -160,6 +160,11 @@ impl AddressBook {
         self.peers.get(peer).is_some_and(|entry| entry.connected)
     }
 
+    /// Returns the address at which this peer has dialled `peer` with success.
+    pub(super) fn reached_at(&self, peer: &PeerId) -> Option<&Multiaddr> {
+        self.peers.get(peer)?.reached.as_ref()
+    }
+
     /// Returns whether a connected peer runs ipfs-cluster-rs; `None` until it has identified itself.
     pub(super) fn is_rust_peer(&self, peer: &PeerId) -> Option<bool> {
         self.peers.get(peer)?.is_rust_peer

@@ -10,12 +10,11 @@ use super::{
     routing,
     streams::{InboundStreams, Streams},
 };
-use cluster_core::PeerId;
 use libp2p::{
     allow_block_list::{self, BlockedPeers},
     autonat, connection_limits, dcutr, gossipsub, identify,
     kad::{self, Mode, store::MemoryStore},
-    ping, relay,
+    ping,
     swarm::{NetworkBehaviour, behaviour::toggle::Toggle},
 };
 use std::{sync::Arc, time::Duration};
@@ -50,8 +49,6 @@ pub(super) struct Behaviour {
     pub(super) gossip: Gossip,
     pub(super) lan: kad::Behaviour<MemoryStore>,
     pub(super) wan: kad::Behaviour<MemoryStore>,
-    relay_client: relay::client::Behaviour,
-    relay_server: Toggle<relay::Behaviour>,
     autonat: autonat::Behaviour,
     pub(super) dcutr: dcutr::Behaviour,
 }
@@ -60,7 +57,6 @@ impl Behaviour {
     pub(super) fn new(
         config: &SwarmConfig,
         topics: &[gossipsub::IdentTopic],
-        relay_client: relay::client::Behaviour,
         inbound: Arc<dyn InboundStreams>,
         counters: Arc<SwarmCounters>,
         max_open_files: u64,
@@ -99,26 +95,10 @@ impl Behaviour {
             gossip: gossip::build(&config.keypair, &config.pubsub, config.follower, topics)?,
             lan: routing::table(own, routing::LAN_PROTOCOL, Mode::Server),
             wan: routing::table(own, routing::WAN_PROTOCOL, Mode::Client),
-            relay_client,
-            relay_server: config.enable_relay_hop.then(|| idle_relay(own)).into(),
             autonat: autonat::Behaviour::new(own, autonat::Config::default()),
             dcutr: dcutr::Behaviour::new(own),
         })
     }
-
-    /// Starts or stops relaying for other peers, if the configuration allows relaying.
-    pub(super) fn serve_as_relay(&mut self, serve: bool) {
-        if let Some(relay) = self.relay_server.as_mut() {
-            relay.set_status(Some(if serve { relay::Status::Enable } else { relay::Status::Disable }));
-        }
-    }
-}
-
-/// Creates a relay server that stays disabled until this peer is known to be publicly reachable.
-fn idle_relay(own: PeerId) -> relay::Behaviour {
-    let mut relay = relay::Behaviour::new(own, relay::Config::default());
-    relay.set_status(Some(relay::Status::Disable));
-    relay
 }
 
 /// Returns how many incoming connections to allow: as many as Go does, but no more than the file descriptors permit.

@@ -1,6 +1,6 @@
 //! Event counters of the libp2p host.
 
-use super::bandwidth::Bandwidth;
+use super::{bandwidth::Bandwidth, socket_counters::SocketCounters};
 use cluster_net_common::{counted_streams::ByteCounter, counter::Counter, streams::StreamCounters};
 use libp2p::StreamProtocol;
 use std::sync::Arc;
@@ -39,6 +39,7 @@ pub struct SwarmCounters {
     /// Relayed connections upgraded to direct connections by hole punching.
     pub punched_holes: Counter,
     pub(super) bandwidth: Bandwidth,
+    pub(super) sockets: SocketCounters,
 }
 
 impl StreamCounters for SwarmCounters {

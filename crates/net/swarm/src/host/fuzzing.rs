@@ -83,3 +83,14 @@ fn listed_addresses(mut bytes: &[u8]) -> Option<Vec<Multiaddr>> {
     }
     Some(addresses)
 }
+
+/// Reads the bytes as each message of circuit relay v2.
+pub(crate) fn relay(bytes: &[u8]) {
+    use super::relay::message::{Hop, Stop, read};
+    cluster_net_common::fuzzing::stream::run(async {
+        if let Ok(hop) = read::<Hop>(&mut { bytes }).await {
+            _ = (hop.peer.map(|peer| peer.id()), hop.reservation.map(|granted| granted.addresses()));
+        }
+        _ = read::<Stop>(&mut { bytes }).await.map(|stop| stop.peer.map(|peer| peer.id()));
+    });
+}

@@ -4,18 +4,21 @@ use super::{
     counters::SwarmCounters,
     dnsaddr,
     gossip::MAX_FRAME,
+    relay::circuit_address,
+    routing,
     shared::Shared,
     streams::{NEGOTIATION_TIMEOUT, Opened},
 };
 use crate::open_streams::{BoxedStream, OpenError, OpenStreams};
 use cluster_core::{
     Metric, Multiaddr, PeerId,
+    peer_state::Link,
     ports::{
         BoxFuture, Broadcast, Network,
         swarm::{ConnectError, KnownPeer, Traffic},
     },
 };
-use libp2p::{StreamProtocol, multiaddr::Protocol};
+use libp2p::{StreamProtocol, multiaddr::Protocol, swarm::ConnectionId};
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use tokio::sync::{
     mpsc::{self, error::TrySendError},
@@ -37,8 +40,15 @@ pub(super) enum Command {
         addresses: Vec<Multiaddr>,
         reply: oneshot::Sender<Result<(), ConnectError>>,
     },
+    /// Connect to a relay, directly and without storing its address.
+    ConnectRelay {
+        peer: PeerId,
+        address: Multiaddr,
+        reply: oneshot::Sender<Result<(), ConnectError>>,
+    },
     Open {
         peer: PeerId,
+        connection: Option<ConnectionId>,
         protocols: &'static [StreamProtocol],
         reply: oneshot::Sender<Opened>,
     },
@@ -98,6 +108,58 @@ impl Host {
         }
     }
 
+    /// Opens a stream on one connection. It fails without one.
+    pub(super) async fn open_on(
+        &self,
+        peer: PeerId,
+        connection: Option<ConnectionId>,
+        protocols: &'static [StreamProtocol],
+    ) -> Opened {
+        let (reply, answer) = oneshot::channel();
+        self.commands.try_send(Command::Open { peer, connection, protocols, reply }).map_err(|error| {
+            match error {
+                TrySendError::Closed(_) => OpenError::Stopping,
+                TrySendError::Full(_) => {
+                    OpenError::Refused("the swarm is overloaded; try again later".into())
+                }
+            }
+        })?;
+        // In a task, so that the peer's response is noted also if the caller has left.
+        let shared = self.shared.clone();
+        let answer = tokio::spawn(async move {
+            let answer = tokio::time::timeout(OPEN_LIMIT, answer).await;
+            if matches!(answer, Ok(Ok(Ok(_) | Err(OpenError::Unsupported(_))))) {
+                shared.state.lock().links.on_response(&peer);
+            }
+            answer
+        });
+        match answer.await.map_err(|_| OpenError::Stopping)? {
+            Ok(Ok(opened)) => opened,
+            Ok(Err(_)) if self.stop.is_cancelled() => Err(OpenError::Stopping),
+            Ok(Err(_)) => Err(OpenError::NotConnected("the connection closed".into())),
+            Err(_) => Err(OpenError::Refused(format!("no answer within {}s", OPEN_LIMIT.as_secs()))),
+        }
+    }
+
+    pub(super) async fn connect_relay(&self, peer: PeerId, address: Multiaddr) -> Result<(), ConnectError> {
+        self.dial(peer, |reply| Command::ConnectRelay { peer, address, reply }).await
+    }
+
+    async fn dial(
+        &self,
+        peer: PeerId,
+        command: impl FnOnce(oneshot::Sender<Result<(), ConnectError>>) -> Command,
+    ) -> Result<(), ConnectError> {
+        let (reply, answer) = oneshot::channel();
+        match self.commands.try_send(command(reply)) {
+            Ok(()) => answer.await.unwrap_or(Err(ConnectError::Stopping)),
+            Err(TrySendError::Closed(_)) => Err(ConnectError::Stopping),
+            Err(TrySendError::Full(_)) => {
+                Err(ConnectError::Failed { peer, cause: "the swarm is overloaded; try again later".into() })
+            }
+        }
+    }
+
     fn publish(&self, command: Command, bytes: usize) {
         if bytes > MAX_FRAME || self.commands.try_send(command).is_err() {
             self.shared.counters.dropped_publishes.increase();
@@ -118,6 +180,26 @@ impl Network for Host {
         self.with_own_id(&self.shared.state.lock().advertised)
     }
 
+    fn circuit_addresses(&self) -> Vec<Multiaddr> {
+        let state = self.shared.state.lock();
+        // A relay's port is known to be open only if this peer has dialled it. One that needs relays itself was reached by
+        // hole punching.
+        let through = |relay| {
+            let address = state.book.reached_at(&relay).filter(|address| routing::is_public(address))?;
+            let is_hidden = state.dial_addresses(&relay).iter().any(routing::is_relayed);
+            (!is_hidden).then(|| circuit_address(relay, address.clone()))
+        };
+        state.nearest_relays().into_iter().filter_map(through).collect()
+    }
+
+    fn link(&self, peer: &PeerId) -> Option<Link> {
+        self.shared.state.lock().links.link(peer)
+    }
+
+    fn keep_connected(&self, writers: Vec<PeerId>) {
+        self.shared.state.lock().writers = writers.into_iter().collect();
+    }
+
     fn known_peers(&self) -> Vec<KnownPeer> {
         self.shared.state.lock().book.known()
     }
@@ -131,17 +213,7 @@ impl Network for Host {
     }
 
     fn connect(&self, peer: PeerId, addresses: Vec<Multiaddr>) -> BoxFuture<'_, Result<(), ConnectError>> {
-        Box::pin(async move {
-            let (reply, answer) = oneshot::channel();
-            match self.commands.try_send(Command::Connect { peer, addresses, reply }) {
-                Ok(()) => answer.await.unwrap_or(Err(ConnectError::Stopping)),
-                Err(TrySendError::Closed(_)) => Err(ConnectError::Stopping),
-                Err(TrySendError::Full(_)) => Err(ConnectError::Failed {
-                    peer,
-                    cause: "the swarm is overloaded; try again later".into(),
-                }),
-            }
-        })
+        Box::pin(self.dial(peer, move |reply| Command::Connect { peer, addresses, reply }))
     }
 
     fn peers_at(&self, domain: Multiaddr) -> BoxFuture<'_, Result<Vec<PeerId>, ConnectError>> {
@@ -234,29 +306,14 @@ impl OpenStreams for Host {
                     other => OpenError::NotConnected(other.to_string()),
                 })?;
             }
-            let (reply, answer) = oneshot::channel();
-            self.commands.try_send(Command::Open { peer, protocols, reply }).map_err(
-                |error| match error {
-                    TrySendError::Closed(_) => OpenError::Stopping,
-                    TrySendError::Full(_) => {
-                        OpenError::Refused("the swarm is overloaded; try again later".into())
-                    }
-                },
-            )?;
-            // In a task, so that the peer's response is noted also if the caller has left.
-            let shared = self.shared.clone();
-            let answer = tokio::spawn(async move {
-                let answer = tokio::time::timeout(OPEN_LIMIT, answer).await;
-                if matches!(answer, Ok(Ok(Ok(_) | Err(OpenError::Unsupported(_))))) {
-                    shared.state.lock().links.on_response(&peer);
+            let best = || self.shared.state.lock().links.best(&peer);
+            let tried = best();
+            match (self.open_on(peer, tried, protocols).await, best()) {
+                // The connection was replaced meanwhile.
+                (Err(OpenError::NotConnected(_)), next @ Some(_)) if next != tried => {
+                    self.open_on(peer, next, protocols).await
                 }
-                answer
-            });
-            match answer.await.map_err(|_| OpenError::Stopping)? {
-                Ok(Ok(opened)) => opened,
-                Ok(Err(_)) if self.stop.is_cancelled() => Err(OpenError::Stopping),
-                Ok(Err(_)) => Err(OpenError::NotConnected("the connection closed".into())),
-                Err(_) => Err(OpenError::Refused(format!("no answer within {}s", OPEN_LIMIT.as_secs()))),
+                (opened, _) => opened,
             }
         })
     }

@@ -6,6 +6,7 @@ use super::{
     behaviour::MAX_PER_PEER,
     counters::SwarmCounters,
     error::SwarmError,
+    link_error::LinkError,
     streams::{InboundStreams, Opened, Streams},
     transport,
 };
@@ -16,9 +17,9 @@ use futures_util::StreamExt;
 use libp2p::{
     StreamProtocol, connection_limits, identify,
     identity::Keypair,
-    ping,
+    ping, relay,
     swarm::{
-        Config, NetworkBehaviour, SwarmEvent,
+        Config, DialError, NetworkBehaviour, SwarmEvent,
         dial_opts::{DialOpts, PeerCondition},
     },
 };
@@ -79,6 +80,8 @@ struct HttpBehaviour {
     streams: Streams,
     identify: identify::Behaviour,
     ping: ping::Behaviour,
+    /// For an invitation from a peer behind a router. One dial needs none of what the swarm's own client adds.
+    relay_client: relay::client::Behaviour,
 }
 
 /// The inbound stream handler for client-only hosts. It accepts no streams.
@@ -142,8 +145,10 @@ impl HttpHost {
         Box::pin(async move {
             let HttpHostConfig { keypair, secret, listen } = config;
             let counters: Arc<SwarmCounters> = Arc::default();
-            let transport = transport::build_direct(&keypair, secret.as_ref(), DIAL_LIMIT, counters.clone())?;
             let id = keypair.public().to_peer_id();
+            let (circuits, relay_client) = relay::client::new(id);
+            let transport =
+                transport::build(circuits, &keypair, secret.as_ref(), DIAL_LIMIT, counters.clone())?;
             let limits = connection_limits::ConnectionLimits::default()
                 .with_max_established_per_peer(Some(MAX_PER_PEER))
                 .with_max_established_incoming(Some(MAX_CONNECTIONS))
@@ -155,6 +160,7 @@ impl HttpHost {
                 streams: Streams::new(inbound, counters),
                 identify: identify::Behaviour::new(identify),
                 ping: ping::Behaviour::new(ping::Config::new().with_interval(PING_EVERY)),
+                relay_client,
             };
             let settings = Config::with_tokio_executor();
             let mut swarm = libp2p::Swarm::new(transport, behaviour, id, settings);
@@ -266,8 +272,8 @@ impl Worker {
             .addresses(vec![address])
             .build();
         match self.swarm.dial(dial) {
-            Ok(()) | Err(libp2p::swarm::DialError::DialPeerConditionFalse(_)) => {}
-            Err(error) => self.give_up(&peer, &error.to_string()),
+            Ok(()) | Err(DialError::DialPeerConditionFalse(_)) => {}
+            Err(error) => self.give_up(&peer, &error),
         }
     }
 
@@ -279,16 +285,24 @@ impl Worker {
                 }
             }
             SwarmEvent::OutgoingConnectionError { peer_id: Some(peer), error, .. } => {
-                self.give_up(&peer, &error.to_string());
+                self.give_up(&peer, &error);
             }
             _ => {}
         }
     }
 
-    fn give_up(&mut self, peer: &PeerId, cause: &str) {
+    fn give_up(&mut self, peer: &PeerId, error: &DialError) {
+        let link = match error {
+            DialError::Transport(failures) => failures.iter().find_map(|(_, error)| LinkError::of(error)),
+            _ => None,
+        };
+        let error = match link {
+            Some(LinkError::OtherSecret) => OpenError::OtherSecret,
+            _ => OpenError::NotConnected(link.map_or_else(|| error.to_string(), LinkError::to_string)),
+        };
         for Open { reply, .. } in self.waiting.remove(peer).unwrap_or_default() {
             // This fails if the caller has stopped waiting.
-            let _ = reply.send(Err(OpenError::NotConnected(cause.to_owned())));
+            let _ = reply.send(Err(error.clone()));
         }
     }
 }

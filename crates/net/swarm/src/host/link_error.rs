@@ -18,11 +18,20 @@ pub(super) enum LinkError {
     /// The remote closed the connection without sending anything, as load balancer health checks do.
     #[error("the other side closed the connection before the handshake")]
     Probe,
-    /// The connection was established, but the handshake failed.
-    #[error("{0}")]
+    /// The first bytes did not decrypt. Nothing else is evidence of a different secret.
+    #[error("its first bytes cannot be decrypted")]
+    OtherSecret,
+    /// The address belongs to a peer with another ID.
+    #[error("another peer is there")]
+    OtherPeer,
+    /// The connection was established, but the handshake failed. A peer of 0.5.0 with a different secret just hangs up.
+    #[error("the handshake failed ({0}); one possible cause is a different cluster.secret")]
     HandshakeFailed(String),
     /// The connection was established, but the handshake timed out.
-    #[error("the other side did not finish the handshake within {}s", HANDSHAKE_TIMEOUT.as_secs())]
+    #[error(
+        "the other side did not finish the handshake within {}s; it may be frozen, or have a different cluster.secret",
+        HANDSHAKE_TIMEOUT.as_secs()
+    )]
     Silent,
 }
 
@@ -35,16 +44,9 @@ impl LinkError {
         }
     }
 
-    /// Returns whether this failure of an incoming connection could be due to a mismatched cluster secret.
-    pub(super) fn suggests_other_secret(&self) -> bool {
-        matches!(self, Self::HandshakeFailed(_) | Self::Silent)
-    }
-
-    /// Like [`Self::suggests_other_secret`], but for an outgoing connection. A dial that reuses the listening port can
-    /// fail its handshake even with matching secrets, through a TCP self-connect or simultaneous open. A failed
-    /// handshake therefore counts only if the dial used an ephemeral port (`fresh_port`).
-    pub(super) fn dial_suggests_other_secret(&self, fresh_port: bool) -> bool {
-        matches!(self, Self::Silent) || (fresh_port && self.suggests_other_secret())
+    /// Returns whether something has answered, but did not complete the handshake.
+    pub(super) fn is_of_handshake(&self) -> bool {
+        matches!(self, Self::OtherSecret | Self::HandshakeFailed(_) | Self::Silent)
     }
 
     pub(super) fn unreachable(error: impl Display) -> Self {

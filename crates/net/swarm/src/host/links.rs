@@ -1,29 +1,146 @@
-//! How far away each peer is, and whether it responds. A frozen peer keeps its connections for up to 50 s.
+//! The connections to each peer: which one new streams use, which have fallen silent, and which are no longer needed
+//! (reference/network.md#paths).
+//!
+//! Silence is counted in the worker's ticks of one second, so a pause of this process makes no connection look dead.
 
-use cluster_core::PeerId;
-use std::{collections::HashMap, time::Duration};
+use cluster_core::{
+    PeerId,
+    peer_state::{Link, Path},
+};
+use libp2p::swarm::ConnectionId;
+use std::{
+    collections::{HashMap, VecDeque},
+    time::Duration,
+};
 use tokio::time::Instant;
 
 /// A running peer accepts a stream within a round trip, whatever its disks do. After this much longer, it is unresponsive.
 const SILENCE_LIMIT: Duration = Duration::from_secs(3);
 
+/// A connection with heartbeats is silent after this many ticks without a byte.
+const SILENT_TICKS: u32 = 5;
+
+/// A connection must last this many ticks before another one is closed in its favour.
+const STABLE_TICKS: u32 = 10;
+
+/// Each freeze of a peer can leave another connection. Beyond this many, the worst ones are closed.
+const MAX_KEPT: usize = 4;
+
+/// How many circuits are remembered during their handshake. One that was displaced counts as limited.
+const MAX_NEW_CIRCUITS: usize = 512;
+
+/// What a connection shows at a tick.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Sample {
+    /// Bytes read so far.
+    pub(super) received: u64,
+    /// Whether the peer sends heartbeats.
+    pub(super) has_heartbeats: bool,
+    /// Whether an RPC is open. The other protocols reopen their streams by themselves.
+    pub(super) has_calls: bool,
+}
+
+#[derive(Debug)]
+struct Connection {
+    id: ConnectionId,
+    path: Path,
+    round_trip: Option<Duration>,
+    sample: Sample,
+    quiet_ticks: u32,
+    age_ticks: u32,
+}
+
+impl Connection {
+    fn is_silent(&self) -> bool {
+        self.sample.has_heartbeats && self.quiet_ticks >= SILENT_TICKS
+    }
+
+    /// The lowest is the best.
+    fn rank(&self) -> (bool, bool, bool) {
+        (self.is_silent(), self.path.is_limited(), self.path != Path::Direct)
+    }
+
+    fn on_tick(&mut self, sample: Sample) {
+        let is_heard = sample.received > self.sample.received;
+        self.quiet_ticks = if is_heard { 0 } else { self.quiet_ticks + 1 };
+        (self.sample, self.age_ticks) = (sample, self.age_ticks + 1);
+    }
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Links {
-    round_trips: HashMap<PeerId, Duration>,
+    /// The best first. Among equals that is the newest, because older ones may be dead after the peer reconnects.
+    connections: HashMap<PeerId, Vec<Connection>>,
+    /// The latest circuits, newest first. libp2p does not pass a relay's limit from the transport to the swarm.
+    new_circuits: VecDeque<(PeerId, Path)>,
     /// Since when a peer has been waited for, without any sign of life.
     awaited: HashMap<PeerId, Instant>,
 }
 
 impl Links {
-    pub(super) fn round_trip(&self, peer: &PeerId) -> Option<Duration> {
-        self.round_trips.get(peer).copied()
+    pub(super) fn on_circuit(&mut self, peer: PeerId, relay: PeerId, is_limited: bool) {
+        self.new_circuits
+            .push_front((peer, if is_limited { Path::Limited(relay) } else { Path::Relayed(relay) }));
+        self.new_circuits.truncate(MAX_NEW_CIRCUITS);
+    }
+
+    pub(super) fn on_connected(&mut self, peer: PeerId, id: ConnectionId, relay: Option<PeerId>) {
+        let path = relay.map_or(Path::Direct, |relay| {
+            let circuit =
+                self.new_circuits.iter().find(|(to, path)| *to == peer && path.relay() == Some(relay));
+            circuit.map_or(Path::Limited(relay), |(_, path)| *path)
+        });
+        let (connections, sample) = (self.connections.entry(peer).or_default(), Sample::default());
+        connections
+            .insert(0, Connection { id, path, round_trip: None, sample, quiet_ticks: 0, age_ticks: 0 });
+        connections.sort_by_key(Connection::rank);
+        self.on_response(&peer);
+    }
+
+    pub(super) fn on_closed(&mut self, peer: &PeerId, id: ConnectionId) {
+        let Some(connections) = self.connections.get_mut(peer) else { return };
+        connections.retain(|connection| connection.id != id);
+        if connections.is_empty() {
+            self.connections.remove(peer);
+        }
     }
 
     /// The estimate rises slowly, since queues on a busy link are no distance.
-    pub(super) fn on_ping(&mut self, peer: PeerId, took: Duration) {
-        let estimate = self.round_trips.entry(peer).or_insert(took);
-        *estimate = took.min(*estimate + took / 16);
+    pub(super) fn on_ping(&mut self, peer: PeerId, id: ConnectionId, took: Duration) {
+        let mut connections = self.connections.get_mut(&peer).into_iter().flatten();
+        if let Some(connection) = connections.find(|connection| connection.id == id) {
+            connection.round_trip = Some(took.min(connection.round_trip.unwrap_or(took) + took / 16));
+        }
         self.on_response(&peer);
+    }
+
+    /// Samples all connections, and returns those to close. A connection is closed only just after a better one has
+    /// answered, so a frozen peer keeps its transfers.
+    pub(super) fn on_tick(&mut self, sample: impl Fn(&PeerId, ConnectionId) -> Sample) -> Vec<ConnectionId> {
+        let mut obsolete = Vec::new();
+        for (peer, connections) in &mut self.connections {
+            let was_silent = connections.iter().all(Connection::is_silent);
+            connections.iter_mut().for_each(|connection| connection.on_tick(sample(peer, connection.id)));
+            connections.sort_by_key(Connection::rank);
+            let has_answered = |best: &&Connection| best.quiet_ticks == 0 && !best.path.is_limited();
+            let Some(best) = connections.first().filter(has_answered) else { continue };
+            if was_silent {
+                self.awaited.remove(peer);
+            }
+            let (best_rank, best_age, mut count) = (best.rank(), best.age_ticks, 0);
+            let is_obsolete = |other: &mut Connection| {
+                count += 1;
+                let is_surplus = other.rank() > best_rank || count > MAX_KEPT;
+                // A relay forwards whole frames, so a silent circuit may only be slow. If it is dead, it ends with its leg.
+                let is_dead = other.is_silent() && (other.path == Path::Direct || !other.sample.has_calls);
+                is_dead
+                    || (is_surplus
+                        && best_age.min(other.age_ticks) >= STABLE_TICKS
+                        && !other.sample.has_calls)
+            };
+            obsolete.extend(connections.extract_if(.., is_obsolete).map(|connection| connection.id));
+        }
+        obsolete
     }
 
     pub(super) fn on_request(&mut self, peer: PeerId) {
@@ -34,8 +151,46 @@ impl Links {
         self.awaited.remove(peer);
     }
 
-    pub(super) fn on_disconnected(&mut self, peer: &PeerId) {
-        self.round_trips.remove(peer);
+    fn all(&self, peer: &PeerId) -> &[Connection] {
+        self.connections.get(peer).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns the connection for new streams.
+    pub(super) fn best(&self, peer: &PeerId) -> Option<ConnectionId> {
+        Some(self.all(peer).first()?.id)
+    }
+
+    /// Describes the best connection, unless it is silent.
+    pub(super) fn link(&self, peer: &PeerId) -> Option<Link> {
+        self.working_paths(peer).next().map(|path| Link { path, round_trip: self.round_trip(peer) })
+    }
+
+    pub(super) fn working_paths(&self, peer: &PeerId) -> impl Iterator<Item = Path> {
+        self.all(peer).iter().filter(|connection| !connection.is_silent()).map(|connection| connection.path)
+    }
+
+    /// Returns whether bytes have come lately. On a slow link, a ping times out behind the content.
+    pub(super) fn is_receiving(&self, peer: &PeerId, id: ConnectionId) -> bool {
+        self.all(peer)
+            .iter()
+            .any(|connection| connection.id == id && connection.quiet_ticks < 2 * SILENT_TICKS)
+    }
+
+    pub(super) fn has_circuit(&self, peer: &PeerId, relay: &PeerId) -> bool {
+        self.all(peer).iter().any(|connection| connection.path.relay() == Some(*relay))
+    }
+
+    /// Lists the direct connections that are not silent, the best first.
+    pub(super) fn working_direct(&self, peer: &PeerId) -> Vec<ConnectionId> {
+        let working = self
+            .all(peer)
+            .iter()
+            .filter(|connection| connection.path == Path::Direct && !connection.is_silent());
+        working.map(|connection| connection.id).collect()
+    }
+
+    pub(super) fn round_trip(&self, peer: &PeerId) -> Option<Duration> {
+        self.all(peer).iter().find_map(|connection| connection.round_trip)
     }
 
     pub(super) fn is_unresponsive(&self, peer: &PeerId) -> bool {
@@ -43,3 +198,6 @@ impl Links {
         self.awaited.get(peer).is_some_and(|since| since.elapsed() >= limit)
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -17,6 +17,8 @@ pub(super) struct OwnAddresses {
     /// External addresses that the router forwards to this peer.
     mapped: Vec<Multiaddr>,
     observed: VecDeque<Multiaddr>,
+    /// The addresses of reservations at relays.
+    relayed: Vec<Multiaddr>,
 }
 
 /// An address or network that is never advertised.
@@ -34,6 +36,7 @@ impl OwnAddresses {
             listening: Vec::new(),
             mapped: Vec::new(),
             observed: VecDeque::new(),
+            relayed: Vec::new(),
         }
     }
 
@@ -54,6 +57,10 @@ impl OwnAddresses {
 
     pub(super) fn set_mapped(&mut self, addresses: Vec<Multiaddr>) {
         self.mapped = addresses;
+    }
+
+    pub(super) fn set_relayed(&mut self, addresses: Vec<Multiaddr>) {
+        self.relayed = addresses;
     }
 
     /// Records our address as observed by another peer. One observation is enough for the address to be advertised.
@@ -78,7 +85,7 @@ impl OwnAddresses {
                 .listening
                 .iter()
                 .filter(|address| !routing::ip(address).is_some_and(|ip| ip.is_unspecified()));
-            expanded.chain(&self.mapped).chain(&self.observed).collect()
+            expanded.chain(&self.mapped).chain(&self.relayed).chain(&self.observed).collect()
         } else {
             self.announce.iter().collect()
         };

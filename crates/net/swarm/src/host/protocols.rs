@@ -1,7 +1,7 @@
 //! The protocols of streams (reference/wire-protocol.md#protocols).
 
 use crate::bitswap;
-use libp2p::StreamProtocol;
+use libp2p::{StreamProtocol, relay};
 
 /// Protocol of calls between peers.
 pub const RPC_PROTOCOL: StreamProtocol = StreamProtocol::new("/ipfscluster/1.0/rpc");
@@ -25,7 +25,16 @@ const OLD_CONTENT_PROTOCOL: StreamProtocol = StreamProtocol::new("/cluster/conte
 /// Its versions, the newest first.
 pub(crate) const CONTENT_PROTOCOLS: &[StreamProtocol] = &[CONTENT_PROTOCOL, OLD_CONTENT_PROTOCOL];
 
-/// All our stream protocols: first Raft's, then the three others of our own, then those that Go peers speak too
+/// The protocol that shows that a connection still works.
+pub(super) const HEARTBEAT_PROTOCOL: StreamProtocol = StreamProtocol::new("/cluster/heartbeat/1.0.0");
+
+/// The protocol of requests to a relay.
+pub(super) const HOP_PROTOCOL: StreamProtocol = relay::HOP_PROTOCOL_NAME;
+
+/// The protocol by which a relay offers a circuit to its destination.
+pub(super) const STOP_PROTOCOL: StreamProtocol = relay::STOP_PROTOCOL_NAME;
+
+/// All our stream protocols: first Raft's, then the others of our own, then those that Go peers speak too
 /// (reference/wire-protocol.md#protocols).
 pub(crate) const STREAM_PROTOCOLS_WITH_RAFT: &[StreamProtocol] = &[
     RAFT_CONTROL_PROTOCOL,
@@ -34,7 +43,10 @@ pub(crate) const STREAM_PROTOCOLS_WITH_RAFT: &[StreamProtocol] = &[
     CONTENT_PROTOCOL,
     OLD_CONTENT_PROTOCOL,
     OWN_RPC_PROTOCOL,
+    HEARTBEAT_PROTOCOL,
     RPC_PROTOCOL,
+    HOP_PROTOCOL,
+    STOP_PROTOCOL,
     StreamProtocol::new(bitswap::IDS[0]),
     StreamProtocol::new(bitswap::IDS[1]),
     StreamProtocol::new(bitswap::IDS[2]),

@@ -59,3 +59,8 @@ pub(super) fn usable(listed: &[Multiaddr], on_this_machine: bool) -> Vec<Multiad
         .cloned()
         .collect()
 }
+
+/// Returns whether `address` is in `fe80::/10`. Nobody can dial such an address without naming an interface.
+pub(super) fn is_link_local(address: &Multiaddr) -> bool {
+    matches!(address.iter().next(), Some(Protocol::Ip6(ip)) if ip.is_unicast_link_local())
+}

@@ -2,7 +2,7 @@
 
 use super::links::Links;
 use super::{address_book::AddressBook, counters::SwarmCounters, domains::Domains};
-use cluster_core::{Multiaddr, PeerId};
+use cluster_core::{Multiaddr, PeerId, peer_state::Path};
 use parking_lot::Mutex;
 use std::{
     collections::HashSet,
@@ -10,6 +10,7 @@ use std::{
         Arc,
         atomic::{AtomicBool, Ordering},
     },
+    time::Duration,
 };
 use tokio::sync::{Notify, watch};
 
@@ -36,6 +37,12 @@ pub(super) struct State {
     pub(super) forgotten: HashSet<PeerId>,
     pub(super) domains: Domains,
     pub(super) links: Links,
+    /// Whether AutoNAT has found this peer reachable from the internet.
+    pub(super) is_public: bool,
+    /// The peers of [`Network::keep_connected`](cluster_core::ports::Network::keep_connected).
+    pub(super) writers: HashSet<PeerId>,
+    /// The connected peers that relay without reservations.
+    pub(super) relays: HashSet<PeerId>,
 }
 
 impl State {
@@ -44,6 +51,16 @@ impl State {
         let mut ways = self.book.dial_addresses(peer);
         ways.extend(self.domains.dial_addresses(peer).cloned());
         ways
+    }
+
+    /// Lists the relays that have a working direct connection: the writers first, and then by distance.
+    pub(super) fn nearest_relays(&self) -> Vec<PeerId> {
+        let mut relays = Vec::from_iter(self.relays.iter().copied());
+        relays.retain(|relay| self.links.working_paths(relay).next() == Some(Path::Direct));
+        relays.sort_by_key(|relay| {
+            (!self.writers.contains(relay), self.links.round_trip(relay).unwrap_or(Duration::MAX))
+        });
+        relays
     }
 
     /// Returns whether `peer` is exempt from connection trimming.

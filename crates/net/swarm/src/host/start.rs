@@ -8,20 +8,26 @@ use super::{
     error::SwarmError,
     gossip::{METRICS_TOPIC, heads_topic},
     handle::Host,
+    inbound::Inbound,
     mdns, peerstore,
+    relay::{CircuitTransport, RelayServer},
+    routing,
     shared::Shared,
     streams::InboundStreams,
     transport,
     worker::Worker,
 };
+use crate::Trusted;
 use cluster_core::{
     Metric, Multiaddr, Named,
     ports::{BoxFuture, SwarmListener},
 };
 use cluster_net_common::own_port::check_free;
 use cluster_runtime::{OnEnd, Tasks};
-use libp2p::{gossipsub::IdentTopic, multiaddr::Protocol, swarm::Config as Libp2pConfig};
-use std::{io, sync::Arc, time::Duration};
+use libp2p::{
+    core::transport::ListenerId, gossipsub::IdentTopic, multiaddr::Protocol, swarm::Config as Libp2pConfig,
+};
+use std::{collections::HashSet, io, net::Ipv6Addr, sync::Arc, time::Duration};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
@@ -41,6 +47,8 @@ pub struct HostParts {
     pub listener: Arc<dyn SwarmListener>,
     /// Handles inbound streams.
     pub inbound: Arc<dyn InboundStreams>,
+    /// Decides for whom this peer relays without limits, and whom it asks to relay.
+    pub trusted: Trusted,
     /// The task group in which the swarm's tasks are spawned.
     pub tasks: Tasks,
     /// Decodes a metric; `None` when the bytes are not one.
@@ -69,30 +77,6 @@ impl Host {
             let listen = usable_listen_addresses(&config.listen)?;
             let max_open_files = descriptors::raise_limit();
             let shared = Arc::new(Shared::new(config.keypair.public().to_peer_id()));
-            let counters = shared.counters.clone();
-            let (transport, relay) =
-                transport::build(&config.keypair, config.secret.as_ref(), config.dial_timeout, counters)?;
-            let topics = [IdentTopic::new(METRICS_TOPIC), IdentTopic::new(heads_topic(&config.cluster_name))];
-            let behaviour = Behaviour::new(
-                &config,
-                &topics,
-                relay,
-                parts.inbound,
-                shared.counters.clone(),
-                max_open_files,
-            )?;
-            let settings = Libp2pConfig::with_tokio_executor()
-                .with_idle_connection_timeout(NEVER)
-                .with_max_negotiating_inbound_streams(MAX_NEGOTIATING);
-            let mut swarm = libp2p::Swarm::new(transport, behaviour, shared.own, settings);
-            for address in &listen {
-                swarm.listen_on(address.clone()).map_err(|error| SwarmError::Listen {
-                    address: address.clone(),
-                    cause: error.to_string(),
-                })?;
-            }
-            import_peers(&config, &shared).await;
-
             let (commands, requests) = mpsc::channel(COMMAND_QUEUE);
             let stop = parts.tasks.stopping().child_token();
             let finished = CancellationToken::new();
@@ -103,17 +87,27 @@ impl Host {
                 stop: stop.clone(),
                 finished: finished.clone(),
             };
-            let mut worker = Box::new(Worker::new(
-                swarm,
-                requests,
-                shared.clone(),
-                parts.listener,
-                parts.decode_metric,
-                topics,
-                &config,
-                stop.clone(),
-            ));
-            worker.listen(listen.len()).await?;
+            let (circuits, listener) = CircuitTransport::new(host.clone());
+            let (secret, counters) = (config.secret.as_ref(), shared.counters.clone());
+            let transport =
+                transport::build(circuits, &config.keypair, secret, config.dial_timeout, counters)?;
+            let inbound = Arc::new(Inbound {
+                relay: Arc::new(RelayServer::new(host.clone(), &config, parts.trusted.clone())),
+                circuits: Arc::new(listener),
+                others: parts.inbound.clone(),
+            });
+            let topics = [IdentTopic::new(METRICS_TOPIC), IdentTopic::new(heads_topic(&config.cluster_name))];
+            let behaviour =
+                Behaviour::new(&config, &topics, inbound, shared.counters.clone(), max_open_files)?;
+            let settings = Libp2pConfig::with_tokio_executor()
+                .with_idle_connection_timeout(NEVER)
+                .with_max_negotiating_inbound_streams(MAX_NEGOTIATING);
+            let mut swarm = libp2p::Swarm::new(transport, behaviour, shared.own, settings);
+            let required = start_listeners(&mut swarm, &listen)?;
+            import_peers(&config, &shared).await;
+
+            let mut worker = Box::new(Worker::new(swarm, requests, host.clone(), &parts, topics, &config));
+            worker.listen(required).await?;
             if config.port_mapping {
                 let mapping = super::port_mapping::run(shared.clone(), commands.clone(), stop.clone());
                 parts.tasks.spawn("port mapping", OnEnd::Nothing, mapping);
@@ -144,12 +138,11 @@ async fn count_bandwidth(shared: Arc<Shared>, stop: CancellationToken) {
     }
 }
 
-/// Picks the addresses that this host can listen on, and checks that they are free.
+/// Picks the addresses that this host can listen on.
 fn usable_listen_addresses(addresses: &[Multiaddr]) -> Result<Vec<Multiaddr>, SwarmError> {
-    let (usable, ignored): (Vec<_>, Vec<_>) = addresses
-        .iter()
-        .cloned()
-        .partition(|address| address.iter().any(|part| matches!(part, Protocol::Tcp(_))));
+    let (usable, ignored): (Vec<_>, Vec<_>) = addresses.iter().cloned().partition(|address| {
+        !routing::is_relayed(address) && address.iter().any(|part| matches!(part, Protocol::Tcp(_)))
+    });
     if !ignored.is_empty() {
         tracing::info!(
             target: "swarm", ?ignored,
@@ -159,17 +152,32 @@ fn usable_listen_addresses(addresses: &[Multiaddr]) -> Result<Vec<Multiaddr>, Sw
     if usable.is_empty() {
         return Err(SwarmError::NoListenAddress);
     }
-    for address in &usable {
-        // The transport listens with `SO_REUSEPORT`, so it would not notice another peer on the same port. Detect that
-        // conflict by first binding the port without that option.
-        if let Err(error) = check_free(address) {
-            return Err(match error.kind() {
-                io::ErrorKind::AddrInUse => SwarmError::AddressInUse { address: address.clone() },
-                _ => SwarmError::Listen { address: address.clone(), cause: error.to_string() },
-            });
+    Ok(usable)
+}
+
+/// Starts the listeners, and returns those that must work. The default has the IPv6 wildcard beside an IPv4 address, and
+/// must also work on machines without IPv6.
+fn start_listeners(
+    swarm: &mut libp2p::Swarm<Behaviour>,
+    addresses: &[Multiaddr],
+) -> Result<HashSet<ListenerId>, SwarmError> {
+    let has_ipv4 = addresses.iter().filter_map(routing::ip).any(|ip| ip.is_ipv4());
+    // The transport listens with `SO_REUSEPORT`, so it would not notice another peer on the same port. Detect that
+    // conflict by first binding the ports without that option.
+    let checks = Vec::from_iter(addresses.iter().map(check_free));
+    let mut required = HashSet::new();
+    for (address, check) in addresses.iter().cloned().zip(checks) {
+        let is_optional = has_ipv4 && routing::ip(&address) == Some(Ipv6Addr::UNSPECIFIED.into());
+        match check.and_then(|()| swarm.listen_on(address.clone()).map_err(io::Error::other)) {
+            Ok(listener) => required.extend((!is_optional).then_some(listener)),
+            Err(error) if is_optional => tracing::info!(target: "swarm", %address, %error, "cannot use IPv6"),
+            Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
+                return Err(SwarmError::AddressInUse { address });
+            }
+            Err(error) => return Err(SwarmError::Listen { address, cause: error.to_string() }),
         }
     }
-    Ok(usable)
+    Ok(required)
 }
 
 /// Reads the known peers: first those of the configuration, then those of the peerstore file.

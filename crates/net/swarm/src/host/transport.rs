@@ -3,12 +3,14 @@
 use super::{
     counters::SwarmCounters,
     error::SwarmError,
+    header_check::{self, HeaderCheck},
     link_error::{HANDSHAKE_TIMEOUT, LinkError},
     multiplexer::Multiplexer,
     named_tcp::NamedTcp,
     private_stream::PrivateStream,
 };
 use cluster_core::{ClusterSecret, PeerId};
+use cluster_net_common::addresses::split;
 use futures_util::{
     future::Either,
     io::{AsyncRead, AsyncWrite},
@@ -24,33 +26,11 @@ use libp2p::{
         upgrade::Version,
     },
     identity::Keypair,
-    noise, relay,
+    noise,
     swarm::derive_prelude::Either as Layered,
     websocket,
 };
 use std::{fmt::Display, sync::Arc, time::Duration};
-
-/// Builds the transport, which can also connect through relays, and the behaviour that libp2p needs for relays.
-pub(super) fn build(
-    keypair: &Keypair,
-    secret: Option<&ClusterSecret>,
-    dial_timeout: Duration,
-    counters: Arc<SwarmCounters>,
-) -> Result<(Boxed<(PeerId, StreamMuxerBox)>, relay::client::Behaviour), SwarmError> {
-    let (relay, relay_behaviour) = relay::client::new(keypair.public().to_peer_id());
-    let transport = secured(relay.or_transport(direct()), keypair, secret, dial_timeout, counters)?;
-    Ok((transport, relay_behaviour))
-}
-
-/// Builds the transport without relays.
-pub(super) fn build_direct(
-    keypair: &Keypair,
-    secret: Option<&ClusterSecret>,
-    dial_timeout: Duration,
-    counters: Arc<SwarmCounters>,
-) -> Result<Boxed<(PeerId, StreamMuxerBox)>, SwarmError> {
-    secured(direct(), keypair, secret, dial_timeout, counters)
-}
 
 /// Builds the base for direct connections: WebSocket and TCP. Host names are resolved by the TCP layer below WebSocket,
 /// because WebSocket itself needs the name to check certificates.
@@ -65,9 +45,9 @@ fn direct() -> impl Transport<
     websocket::Config::new(NamedTcp::default()).or_transport(NamedTcp::default())
 }
 
-/// Adds the cluster secret, encryption and multiplexing to a base transport.
-fn secured<T>(
-    base: T,
+/// Builds the transport: direct connections and `circuits`, with the cluster secret, encryption and multiplexing.
+pub(super) fn build<T>(
+    circuits: T,
     keypair: &Keypair,
     secret: Option<&ClusterSecret>,
     dial_timeout: Duration,
@@ -82,8 +62,8 @@ where
 {
     let security = noise::Config::new(keypair)
         .map_err(|error| SwarmError::Setup { part: "encryption", cause: error.to_string() })?;
-    let secret = secret.cloned();
-    let base = base.map_err(LinkError::unreachable);
+    let (secret, below_noise) = (secret.cloned(), counters.clone());
+    let base = circuits.or_transport(direct()).map_err(LinkError::unreachable);
 
     let secured = TransportTimeout::new(base, dial_timeout)
         .map_err(|error| timeout_or(error, LinkError::unreachable("no answer in time")))
@@ -97,14 +77,22 @@ where
             }
         })
         .map_err(Layered::into_inner)
+        .map(move |stream, end| HeaderCheck::new(below_noise.sockets.count(stream, end.get_remote_address())))
         .upgrade(Version::V1)
         .authenticate(security)
         .multiplex(Multiplexer::ROOMY)
         .map(move |(peer, muxer), _| counters.bandwidth.count_connection(peer, StreamMuxerBox::new(muxer)))
         .map_err(|error| match error {
             Layered::Left(Layered::Left(link)) => link,
+            other if header_check::has_failed(&other) => LinkError::OtherSecret,
             other => LinkError::handshake_failed(other),
-        });
+        })
+        // The swarm checks the ID too, but only after it has dropped the dials of the peer's other addresses.
+        .and_then(|(peer, muxer), end| {
+            let is_other = split(end.get_remote_address()).is_some_and(|(expected, _)| expected != peer);
+            std::future::ready(if is_other { Err(LinkError::OtherPeer) } else { Ok((peer, muxer)) })
+        })
+        .map_err(Layered::into_inner);
     // This timeout covers both connecting and the handshake. It must exceed `dial_timeout`, so that a dead address is
     // reported as `LinkError::Unreachable` rather than `LinkError::Silent`.
     let dial_limit = HANDSHAKE_TIMEOUT.max(dial_timeout + Duration::from_secs(1));

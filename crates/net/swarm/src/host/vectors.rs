@@ -276,7 +276,7 @@ fn a_recorded_go_peer_serves_the_local_table_and_answers_queries() {
     let lists =
         |protocol: &libp2p::StreamProtocol| said.protocols.iter().any(|listed| listed == protocol.as_ref());
     assert!(lists(&LAN_PROTOCOL) && lists(&RPC_PROTOCOL) && !lists(&WAN_PROTOCOL));
-    assert_eq!(STREAM_PROTOCOLS.iter().filter(|protocol| lists(protocol)).count(), 5);
+    assert_eq!(STREAM_PROTOCOLS.iter().filter(|protocol| lists(protocol)).count(), 6);
     let listed: Vec<Multiaddr> =
         said.listen_addrs.iter().map(|address| address.clone().try_into().unwrap()).collect();
     assert_eq!(routing::usable(&listed, true), listed);

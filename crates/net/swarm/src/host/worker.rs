@@ -1,6 +1,8 @@
 //! The one task that owns the libp2p swarm.
 
 mod attempt;
+mod circuits;
+mod connections;
 mod dial_plan;
 mod dialling;
 mod domain_queries;
@@ -8,45 +10,43 @@ mod domains;
 mod full_mesh;
 mod gossip_events;
 mod identify_events;
+mod paths;
 mod peerstore_writer;
-mod relaying;
-mod relays;
+mod reservations;
+mod reserving;
 mod trimming;
 
 use super::{
     behaviour::{Behaviour, BehaviourEvent, MAX_PER_PEER},
     config::{ConnectionManagerConfig, SwarmConfig},
     error::SwarmError,
-    handle::Command,
-    link_error::LinkError,
+    handle::{Command, Host},
     own_addresses::OwnAddresses,
     peerstore,
     refusal_alarm::RefusalAlarm,
+    routing,
     shared::Shared,
+    start::HostParts,
     topic_alarm::TopicAlarm,
     wrong_secret_alarm::WrongSecretAlarm,
 };
+use crate::Trusted;
 use attempt::Table;
-use cluster_core::{
-    Metric, Multiaddr, PeerId,
-    ports::swarm::{PeerEvent, SwarmListener},
-};
+use cluster_core::{Metric, Multiaddr, PeerId, ports::swarm::SwarmListener};
+use connections::Connection;
 use dial_plan::DialPlan;
 use domain_queries::DomainQueries;
 use futures_util::StreamExt;
 use libp2p::{
     autonat::{self, NatStatus},
-    core::ConnectedPoint,
+    core::transport::ListenerId,
     dcutr,
     gossipsub::{IdentTopic, TopicHash},
     kad, ping,
-    swarm::{
-        ConnectionId, DialError, FromSwarm, ListenError, NetworkBehaviour, NewExternalAddrCandidate,
-        SwarmEvent,
-    },
+    swarm::{ConnectionId, FromSwarm, NetworkBehaviour, NewExternalAddrCandidate, SwarmEvent},
 };
 use peerstore_writer::PeerstoreWriter;
-use relays::Relays;
+use reservations::Reservations;
 use std::{
     collections::{HashMap, HashSet},
     sync::Arc,
@@ -56,7 +56,6 @@ use tokio::{
     sync::mpsc,
     time::{MissedTickBehavior, interval, timeout},
 };
-use tokio_util::sync::CancellationToken;
 
 /// How often the worker does its regular work: closing surplus connections, dialling again, looking for relays.
 const TICK: Duration = Duration::from_secs(1);
@@ -84,33 +83,28 @@ pub(super) struct Worker {
     limits: ConnectionManagerConfig,
     dialling: DialPlan,
     domain_queries: DomainQueries,
-    relaying: Relays,
+    paths: paths::Paths,
+    reservations: Reservations,
+    reserving: reserving::Requests,
     wrong_secret_alarm: WrongSecretAlarm,
     refusal_alarm: RefusalAlarm,
     topic_alarm: TopicAlarm,
     peerstore: PeerstoreWriter,
-    stop: CancellationToken,
-}
-
-struct Connection {
-    peer: PeerId,
-    remote: Multiaddr,
-    inbound: bool,
-    since: Instant,
+    trusted: Trusted,
+    /// For the tasks that the worker starts.
+    host: Host,
 }
 
 impl Worker {
-    #[expect(clippy::too_many_arguments, reason = "called once, each argument once")]
     pub(super) fn new(
         swarm: libp2p::Swarm<Behaviour>,
         requests: mpsc::Receiver<Command>,
-        shared: Arc<Shared>,
-        listener: Arc<dyn SwarmListener>,
-        decode_metric: fn(&[u8]) -> Option<Metric>,
+        host: Host,
+        parts: &HostParts,
         [metrics, heads]: [IdentTopic; 2],
         config: &SwarmConfig,
-        stop: CancellationToken,
     ) -> Self {
+        let shared = host.shared.clone();
         let wrong_secret_alarm = WrongSecretAlarm::new(shared.counters.clone());
         let refusal_alarm = RefusalAlarm::new(MAX_PER_PEER, shared.counters.clone());
         let topic_alarm = TopicAlarm::new(shared.counters.clone());
@@ -118,8 +112,8 @@ impl Worker {
             swarm,
             requests,
             shared,
-            listener,
-            decode_metric,
+            listener: parts.listener.clone(),
+            decode_metric: parts.decode_metric,
             metrics_topic: metrics.hash(),
             heads_topic: heads.hash(),
             own_addresses: OwnAddresses::new(&config.announce, &config.no_announce),
@@ -129,24 +123,26 @@ impl Worker {
             limits: config.connection_manager,
             dialling: DialPlan::new(Instant::now()),
             domain_queries: DomainQueries::new(Instant::now()),
-            relaying: Relays::default(),
+            paths: paths::Paths::new(),
+            reservations: Reservations::default(),
+            reserving: Default::default(),
             wrong_secret_alarm,
             refusal_alarm,
             topic_alarm,
             peerstore: PeerstoreWriter::new(config.peerstore_file.clone()),
-            stop,
+            trusted: parts.trusted.clone(),
+            host,
         }
     }
 
-    /// Waits until every listener has reported an address.
-    pub(super) async fn listen(&mut self, listeners: usize) -> Result<(), SwarmError> {
-        let mut named = HashSet::new();
+    /// Waits until each of `listeners` has reported an address.
+    pub(super) async fn listen(&mut self, mut listeners: HashSet<ListenerId>) -> Result<(), SwarmError> {
         let waiting = async {
-            while named.len() < listeners {
+            while !listeners.is_empty() {
                 let event = self.swarm.select_next_some().await;
                 match &event {
                     SwarmEvent::NewListenAddr { listener_id, .. } => {
-                        named.insert(*listener_id);
+                        listeners.remove(listener_id);
                     }
                     SwarmEvent::ListenerClosed { reason: Err(error), .. } => {
                         return Err(SwarmError::Setup { part: "a listener", cause: error.to_string() });
@@ -167,13 +163,14 @@ impl Worker {
         self.dial_all_known();
         let mut tick = interval(TICK);
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let (stop, shared) = (self.stop.clone(), self.shared.clone());
+        let (stop, shared) = (self.host.stop.clone(), self.shared.clone());
         loop {
             tokio::select! {
                 () = stop.cancelled() => break,
                 Some(command) = self.requests.recv() => self.on_command(command),
                 event = self.swarm.select_next_some() => self.on_event(event),
                 Some(answer) = self.domain_queries.running.next() => self.on_domain(answer),
+                Some((relay, granted)) = self.reserving.next() => self.on_reservation(relay, granted),
                 () = shared.forgotten_changed.notified() => self.apply_forgotten(),
                 Some(()) = self.peerstore.finished() => {}
                 _ = tick.tick() => self.on_tick(Instant::now()),
@@ -214,8 +211,9 @@ impl Worker {
     fn on_command(&mut self, command: Command) {
         match command {
             Command::Connect { peer, addresses, reply } => self.on_connect(peer, addresses, reply),
-            Command::Open { peer, protocols, reply } => {
-                self.swarm.behaviour_mut().streams.open(peer, protocols, reply);
+            Command::ConnectRelay { peer, address, reply } => self.on_connect_relay(peer, address, reply),
+            Command::Open { peer, connection, protocols, reply } => {
+                self.swarm.behaviour_mut().streams.open_on(peer, connection, protocols, reply);
             }
             Command::PublishMetric(payload) => self.publish_metric(payload),
             Command::PublishHeads(payload) => self.publish(self.heads_topic.clone(), payload),
@@ -234,22 +232,10 @@ impl Worker {
             SwarmEvent::ConnectionEstablished {
                 peer_id, connection_id, endpoint, num_established, ..
             } => {
-                self.shared.state.lock().links.on_response(&peer_id);
                 self.on_established(peer_id, connection_id, &endpoint, num_established.get() == 1);
             }
             SwarmEvent::ConnectionClosed { peer_id, connection_id, endpoint, num_established, .. } => {
-                self.connections.remove(&connection_id);
-                if num_established > 0 {
-                    self.resend_topics(peer_id, connection_id, &endpoint);
-                }
-                if num_established == 0 {
-                    self.shared.state.lock().book.disconnected(&peer_id);
-                    self.shared.state.lock().links.on_disconnected(&peer_id);
-                    self.forget_relay(&peer_id);
-                    self.topic_alarm.on_disconnected(&peer_id);
-                    self.schedule_redial(peer_id, Instant::now());
-                    self.listener.on_peer(PeerEvent::Disconnected(peer_id));
-                }
+                self.on_closed(peer_id, connection_id, &endpoint, num_established == 0);
             }
             SwarmEvent::IncomingConnectionError { send_back_addr, error, .. } => {
                 self.on_inbound_failure(&send_back_addr, &error);
@@ -257,7 +243,7 @@ impl Worker {
             SwarmEvent::OutgoingConnectionError { connection_id, peer_id, error } => {
                 self.on_outbound_failure(connection_id, peer_id, error);
             }
-            SwarmEvent::NewListenAddr { address, .. } => {
+            SwarmEvent::NewListenAddr { address, .. } if !routing::is_link_local(&address) => {
                 tracing::info!(target: "swarm", %address, "listening");
                 self.own_addresses.add_listening(address);
                 self.advertise_addresses();
@@ -266,17 +252,11 @@ impl Worker {
                 self.own_addresses.remove_listening(&address);
                 self.advertise_addresses();
             }
-            SwarmEvent::ListenerClosed { listener_id, addresses, reason } => {
-                if self.relay_ended(listener_id) {
-                    tracing::debug!(target: "swarm", ?addresses, ?reason, "no longer using a relay");
-                } else {
-                    tracing::error!(
-                        target: "swarm",
-                        ?addresses,
-                        ?reason,
-                        "a listener closed: peers can no longer connect at these addresses"
-                    );
-                }
+            SwarmEvent::ListenerClosed { addresses, reason, .. } => {
+                tracing::error!(
+                    target: "swarm", ?addresses, ?reason,
+                    "a listener closed: peers can no longer connect at these addresses"
+                );
                 for address in &addresses {
                     self.own_addresses.remove_listening(address);
                 }
@@ -314,17 +294,16 @@ impl Worker {
             BehaviourEvent::Wan(kad::Event::OutboundQueryProgressed { id, result, step, .. }) => {
                 self.on_lookup(Table::Wan, id, result, step.last);
             }
-            BehaviourEvent::Ping(ping::Event { connection, result: Err(failure), .. })
-                if is_silence(&failure) =>
+            BehaviourEvent::Ping(ping::Event { peer, connection, result: Err(failure) })
+                if is_silence(&failure)
+                    && !self.shared.state.lock().links.is_receiving(&peer, connection) =>
             {
                 // libp2p reports a ping failure only after two consecutive misses, so treat the connection as dead.
                 self.swarm.close_connection(connection);
             }
-            BehaviourEvent::Ping(ping::Event { peer, result: Ok(took), .. }) => {
-                self.shared.state.lock().links.on_ping(peer, took)
+            BehaviourEvent::Ping(ping::Event { peer, connection, result: Ok(took) }) => {
+                self.shared.state.lock().links.on_ping(peer, connection, took)
             }
-
-            BehaviourEvent::RelayClient(event) => self.on_relay(&event),
             BehaviourEvent::Dcutr(dcutr::Event { remote_peer_id: peer, result }) => match result {
                 Ok(_) => {
                     tracing::info!(
@@ -342,8 +321,8 @@ impl Worker {
         }
     }
 
-    /// Handles a change of NAT status. A publicly reachable peer acts as a WAN DHT server and as a relay, as in Go. An
-    /// unreachable peer looks for relays to listen through.
+    /// Handles a change of NAT status. A publicly reachable peer acts as a WAN DHT server and grants reservations, as
+    /// in Go. An unreachable peer makes reservations.
     fn on_reachability(&mut self, status: &NatStatus) {
         let reachable = status.is_public();
         tracing::info!(
@@ -352,66 +331,16 @@ impl Worker {
         );
         let behaviour = self.swarm.behaviour_mut();
         behaviour.wan.set_mode(Some(if reachable { kad::Mode::Server } else { kad::Mode::Client }));
-        behaviour.serve_as_relay(reachable);
-        self.set_relays_needed(*status == NatStatus::Private);
-    }
-
-    fn on_established(
-        &mut self,
-        peer: PeerId,
-        connection: ConnectionId,
-        endpoint: &ConnectedPoint,
-        first: bool,
-    ) {
-        let remote = endpoint.get_remote_address().clone();
-        let inbound = endpoint.is_listener();
-        if first {
-            self.shared.state.lock().book.connected(peer, (!inbound).then_some(&remote));
-        }
-        self.connections.insert(connection, Connection { peer, remote, inbound, since: Instant::now() });
-        if first {
-            self.listener.on_peer(PeerEvent::Connected(peer));
-        } else {
-            self.resend_topics(peer, connection, endpoint);
-        }
-        self.finish_dialling(peer, Ok(()));
-    }
-
-    fn on_inbound_failure(&mut self, remote: &Multiaddr, error: &ListenError) {
-        match error {
-            ListenError::Transport(error) => match LinkError::of(error) {
-                Some(link) if link.suggests_other_secret() => {
-                    self.wrong_secret_alarm.note(remote, link, Instant::now())
-                }
-                _ => tracing::debug!(target: "swarm", %remote, %error, "an incoming connection failed"),
-            },
-            ListenError::Denied { cause } => self.refusal_alarm.note(remote, cause, Instant::now()),
-            other => {
-                tracing::debug!(target: "swarm", %remote, error = %other, "an incoming connection failed")
-            }
-        }
-    }
-
-    fn note_outbound_failure(&mut self, error: &DialError, fresh_port: bool) {
-        match error {
-            DialError::Transport(failures) => {
-                for (address, error) in failures {
-                    if let Some(link) = LinkError::of(error)
-                        && link.dial_suggests_other_secret(fresh_port)
-                    {
-                        self.wrong_secret_alarm.note(address, link, Instant::now());
-                    }
-                }
-            }
-            DialError::Denied { .. } => self.shared.counters.refused_connections.increase(),
-            _ => {}
-        }
+        self.shared.state.lock().is_public = reachable;
+        self.reservations.are_needed = *status == NatStatus::Private;
+        self.advertise_addresses();
     }
 
     fn on_tick(&mut self, now: Instant) {
         self.trim(now);
+        self.maintain_paths(now);
         self.on_dialling_tick(now);
-        self.use_relays(now);
+        self.reserve(now);
         self.check_topics(now);
         self.resend_metrics_if_due();
     }
@@ -447,6 +376,7 @@ impl Worker {
 
     /// Advertises this peer's addresses after a change.
     fn advertise_addresses(&mut self) {
+        self.own_addresses.set_relayed(self.reservations.addresses());
         let advertised = self.own_addresses.advertised();
         {
             let mut state = self.shared.state.lock();

@@ -1,6 +1,6 @@
-//! Warns the operator about failed handshakes, which most likely mean a different secret, without flooding the log.
+//! Warns the operator about peers with a different secret, without flooding the log.
 
-use super::counters::SwarmCounters;
+use super::{counters::SwarmCounters, link_error::LinkError};
 use cluster_core::rate_limit::OncePer;
 use std::{
     fmt::Display,
@@ -21,9 +21,14 @@ impl WrongSecretAlarm {
         Self { pace: OncePer::new(Duration::from_mins(1)), counters }
     }
 
-    /// Notes a failed handshake with `remote`.
-    pub(super) fn note(&mut self, remote: &dyn Display, cause: &dyn Display, now: Instant) {
-        self.counters.handshake_failures.increase();
+    /// Notes a failed connection to or from `remote`.
+    pub(super) fn note(&mut self, remote: &dyn Display, cause: &LinkError, now: Instant) {
+        if cause.is_of_handshake() {
+            self.counters.handshake_failures.increase();
+        }
+        if !matches!(cause, LinkError::OtherSecret) {
+            return;
+        }
         let Some(suppressed) = self.pace.due(now) else { return };
         self.counters.handshake_warnings.increase();
         tracing::warn!(

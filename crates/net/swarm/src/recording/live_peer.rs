@@ -82,6 +82,7 @@ impl LivePeer {
             ..SwarmConfig::on_loopback(keypair, Some(secret))
         };
         let parts = HostParts {
+            trusted: Arc::new(|_| true),
             listener: Arc::new(listener),
             inbound: Arc::new(inbound),
             tasks: tasks.clone(),

@@ -13,6 +13,7 @@ use cluster_testkit::{
 };
 use libp2p::{PeerId, StreamProtocol, multiaddr::Protocol};
 use std::{net::Ipv4Addr, sync::Arc};
+use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 
 const OLD_BITSWAP: &[StreamProtocol] =
@@ -205,6 +206,7 @@ async fn a_taken_port_is_named() {
     let mut same = config();
     same.listen = vec!["/ip4/127.0.0.1/udp/0/quic-v1".parse().unwrap(), a.address()];
     let parts = |listener| HostParts {
+        trusted: Arc::new(|_| true),
         listener,
         inbound: Arc::new(Nobody),
         tasks: a.tasks.clone(),
@@ -294,4 +296,33 @@ async fn probes_that_hang_up_cause_no_warning() {
     let honest = Host::start(config()).await;
     honest.meet(&victim).await;
     assert_eq!(victim.swarm.counters().handshake_warnings.get(), 0);
+}
+
+#[tokio::test]
+async fn a_bad_address_fails_only_its_own_dial() {
+    let (a, b, other) =
+        (Host::start(config()).await, Host::start(config()).await, Host::start(config()).await);
+    // The right address answers only after the wrong peer has finished its handshake.
+    let slow = tokio::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
+    let address = Multiaddr::from(Ipv4Addr::LOCALHOST).with(Protocol::Tcp(slow.local_addr().unwrap().port()));
+    let forward = async {
+        other.disconnected(a.id()).await;
+        let mut onward = TcpStream::connect((Ipv4Addr::LOCALHOST, b.port())).await.unwrap();
+        tokio::io::copy_bidirectional(&mut slow.accept().await.unwrap().0, &mut onward).await
+    };
+    tokio::select! {
+        connected = a.swarm.connect(b.id(), vec![a.address(), other.address(), address]) => connected.unwrap(),
+        ended = forward => panic!("the dial was dropped: {ended:?}"),
+    }
+    assert_eq!([&a, &b, &other].map(|host| host.swarm.counters().handshake_warnings.get()), [0; 3]);
+}
+
+#[tokio::test]
+async fn a_handshake_that_is_abandoned_does_not_blame_the_secret() {
+    let host = Host::start(config()).await;
+    let mut dialler = TcpStream::connect((Ipv4Addr::LOCALHOST, host.port())).await.unwrap();
+    dialler.write_all(&[1; 24]).await.unwrap();
+    dialler.shutdown().await.unwrap();
+    eventually("the handshake fails", || host.swarm.counters().handshake_failures.get() == 1).await;
+    assert_eq!(host.swarm.counters().handshake_warnings.get(), 0);
 }

@@ -6,3 +6,4 @@ mod connecting;
 mod gossip;
 mod peers_file;
 mod raft;
+mod relaying;

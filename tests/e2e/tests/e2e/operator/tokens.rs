@@ -31,8 +31,11 @@ fn every_route_takes_exactly_the_scopes_that_it_declares() {
         assert_eq!(send(&peer, api, "ipfsc_unknown", request).status, 401, "{request}");
     };
     let document: Value = serde_json::from_slice(&peer.rest("GET", "/openapi.json").unwrap().body).unwrap();
-    for (path, methods) in
-        document["paths"].as_object().unwrap().iter().filter(|(path, _)| *path != "/health")
+    for (path, methods) in document["paths"]
+        .as_object()
+        .unwrap()
+        .iter()
+        .filter(|(path, _)| !["/health", "/health/ready"].contains(&path.as_str()))
     {
         for (method, operation) in methods.as_object().unwrap() {
             let needed = operation["x-scopes"]
@@ -129,7 +132,7 @@ fn every_command_works_with_the_least_scope_that_the_manual_gives() {
     let commands = "add | --wait file; pin add | --wait CID; pin add | --from <(echo CID); pin edit | --wait --name a CID
         pin update | --wait CID bafkqaaa; recover |; recover | CID; id |; version |; peers ls | --all; pin ls |; status | CID
         get | CID; watch | --no-follow; totals |; audit |; history |; health | content; health | graph; health | metrics
-        health | alerts; health | crdt; health | bandwidth; rebalance --dry-run |; pin rm | --wait CID; pin ls | --removed
+        health | alerts; health | crdt; health | network; health | bandwidth; rebalance --dry-run |; pin rm | --wait CID; pin ls | --removed
         pin restore | CID; pin rm | bafkqaaa; pin restore --since | 1h; token | create --scope read new; token | ls
         token | revoke new; tenant | create acme; tenant | edit --max-pins 1 acme; tenant | suspend acme; tenant | resume acme
         publish | blog file; name edit | --keep 2 blog; name rollback | blog 1; name ls |; name history | blog; files ls |

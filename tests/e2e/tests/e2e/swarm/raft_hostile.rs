@@ -25,6 +25,7 @@ static SNAPSHOT: [StreamProtocol; 1] = [RAFT_SNAPSHOT_PROTOCOL];
 async fn raw_host(victim: &Peer) -> (Host, Tasks) {
     let tasks = Tasks::new();
     let parts = HostParts {
+        trusted: Arc::new(|_| true),
         listener: Arc::new(Nothing),
         inbound: Arc::new(Nothing),
         tasks: tasks.clone(),

@@ -71,7 +71,7 @@ async fn meet_relays(host: &Host) {
 }
 
 fn has_circuit(host: &Host) -> bool {
-    let found = host.swarm.listen_addresses();
+    let found = host.swarm.local_addresses();
     found.iter().any(|address| address.iter().any(|part| part == Protocol::P2pCircuit))
 }
 

@@ -58,11 +58,13 @@ async fn another_secret_is_named_as_the_cause() {
         timeout(limit, a.swarm.connect(none.id(), vec![none.address()])),
         timeout(limit, a.swarm.connect(nobody, vec![there])),
     );
-    for (peer, result) in [(other.id(), first), (none.id(), second), (nobody, third)] {
-        match result.expect("within 15 s") {
-            Err(ConnectError::Secret { peer: of, .. }) => assert_eq!(of, peer),
-            result => panic!("{peer}: {result:?}"),
-        }
+    assert!(matches!(first, Ok(Err(ConnectError::Secret { peer, .. })) if peer == other.id()), "{first:?}");
+    // These give no evidence, so the secret is only one possible cause.
+    for result in [second, third] {
+        assert!(
+            matches!(&result, Ok(Err(ConnectError::Failed { cause, .. })) if cause.contains("cluster.secret")),
+            "{result:?}"
+        );
     }
     assert_eq!(a.swarm.counters().handshake_warnings.get(), 1);
     assert!(a.swarm.counters().handshake_failures.get() >= 3);

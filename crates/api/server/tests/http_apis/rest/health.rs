@@ -54,6 +54,7 @@ async fn the_state_of_raft_is_one_object_and_part_of_the_id() {
     server.send("GET /health/raft", &[]).await.is_error(501, what);
     assert!(server.send("GET /id", &[]).await.json().get("raft").is_none());
     server.api.set_raft(RaftHealth {
+        outage: None,
         state: RaftState::Leader,
         failure: None,
         leader: Some(peer(1)),

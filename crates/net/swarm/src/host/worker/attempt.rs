@@ -36,16 +36,23 @@ pub(super) struct Attempt {
     /// The `/dnsaddr/` domains whose DNS lookups this attempt is still waiting for.
     pub(super) domains: HashSet<Multiaddr>,
     pub(super) queried_domains: bool,
-    /// The dial that is running.
+    /// The direct dial that is running.
     pub(super) dial: Option<ConnectionId>,
-    /// Whether the last dial used an ephemeral port instead of reusing the listening port.
+    /// The running dials through relays.
+    pub(super) circuits: HashSet<ConnectionId>,
+    pub(super) tried_relays: HashSet<PeerId>,
+    /// Set if the peer is wanted only as a relay. Two peers that name each other as relays would else be dialled for ever.
+    pub(super) is_direct_only: bool,
+    /// Whether dials use an ephemeral port instead of reusing the listening port.
     pub(super) fresh_port: bool,
+    /// Whether the peer is worth a lookup in the DHTs.
+    pub(super) may_query_tables: bool,
     pub(super) queried_tables: bool,
     /// The running DHT lookups for the peer.
     pub(super) lookups: HashSet<(Table, QueryId)>,
     /// Why the dials and queries so far failed.
     pub(super) causes: Vec<String>,
-    /// The most recent error that suggests a mismatched cluster secret.
+    /// The most recent error that shows a mismatched cluster secret.
     pub(super) secret_suspicion: Option<String>,
 }
 
@@ -59,7 +66,11 @@ impl Attempt {
             domains: HashSet::new(),
             queried_domains: false,
             dial: None,
+            circuits: HashSet::new(),
+            tried_relays: HashSet::new(),
+            is_direct_only: false,
             fresh_port: false,
+            may_query_tables: false,
             queried_tables: false,
             lookups: HashSet::new(),
             causes: Vec::new(),

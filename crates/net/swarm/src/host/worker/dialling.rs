@@ -8,6 +8,7 @@ use crate::host::{
     address_book::{LAST_RANK, MAX_ADDRESSES},
     dnsaddr::{DomainError, PeerAddresses},
     link_error::LinkError,
+    relay::relay_of,
     routing::{self, without_peer},
 };
 use cluster_core::{Multiaddr, PeerId, ports::swarm::ConnectError};
@@ -60,6 +61,7 @@ impl Worker {
             let attempt = self.dialling.attempts.entry(peer).or_insert_with(|| Attempt::new(Vec::new()));
             attempt.found.extend(addresses.iter().map(without_peer));
             attempt.waiters.push(reply);
+            (attempt.is_direct_only, attempt.may_query_tables) = (false, true);
             self.advance(peer);
         }
     }
@@ -91,8 +93,8 @@ impl Worker {
     }
 
     /// Runs the next step of the attempt to connect to `peer`. In order: dial untried addresses; resolve the
-    /// `/dnsaddr/` domains that list the peer; search the DHTs (only if a caller is waiting); give up.
-    fn advance(&mut self, peer: PeerId) {
+    /// `/dnsaddr/` domains that list the peer; search the DHTs; ask relays; give up.
+    pub(super) fn advance(&mut self, peer: PeerId) {
         loop {
             let (known, mut domains) = {
                 let state = self.shared.state.lock();
@@ -104,9 +106,9 @@ impl Worker {
             }
             let found = known.into_iter().chain(attempt.found.iter().cloned());
             let (named, mut ways): (Vec<_>, Vec<_>) = found.partition(routing::is_dnsaddr);
-            ways.retain(|address| attempt.tried.insert(address.clone()));
+            ways.retain(|address| !routing::is_relayed(address) && attempt.tried.insert(address.clone()));
             if !ways.is_empty() {
-                if self.dial(peer, ways, false) {
+                if self.dial(peer, ways) {
                     return;
                 }
                 continue;
@@ -123,11 +125,11 @@ impl Worker {
             if !attempt.domains.is_empty() {
                 return;
             }
-            if !attempt.queried_tables && !attempt.waiters.is_empty() {
+            if !attempt.queried_tables && attempt.may_query_tables {
                 attempt.queried_tables = true;
                 attempt.lookups = Self::query_tables(&mut self.swarm, peer);
             }
-            if attempt.lookups.is_empty() {
+            if attempt.lookups.is_empty() && attempt.circuits.is_empty() && !self.dial_circuit(peer) {
                 self.give_up(peer);
             }
             return;
@@ -149,20 +151,20 @@ impl Worker {
     }
 
     /// Starts a dial; false when it failed at once.
-    fn dial(&mut self, peer: PeerId, ways: Vec<Multiaddr>, fresh_port: bool) -> bool {
+    fn dial(&mut self, peer: PeerId, ways: Vec<Multiaddr>) -> bool {
+        let fresh_port = self.dialling.attempts.get(&peer).is_some_and(|attempt| attempt.fresh_port);
         // Dial even if another part of the swarm is dialling the same peer, because that dial may fail.
         let options = DialOpts::peer_id(peer).condition(PeerCondition::Always).addresses(ways);
         let options = if fresh_port { options.allocate_new_port().build() } else { options.build() };
         let connection = options.connection_id();
         let result = self.swarm.dial(options);
         if let Err(error) = &result {
-            self.note_outbound_failure(error, fresh_port);
+            self.note_outbound_failure(error);
         }
         let Some(attempt) = self.dialling.attempts.get_mut(&peer) else { return false };
         match result {
             Ok(()) => {
                 attempt.dial = Some(connection);
-                attempt.fresh_port = fresh_port;
                 true
             }
             Err(error) => {
@@ -178,12 +180,24 @@ impl Worker {
         peer: Option<PeerId>,
         error: DialError,
     ) {
-        let attempt = peer.and_then(|peer| self.dialling.attempts.get(&peer));
-        let fresh_port =
-            attempt.is_some_and(|attempt| attempt.dial == Some(connection) && attempt.fresh_port);
-        self.note_outbound_failure(&error, fresh_port);
+        self.note_outbound_failure(&error);
         let Some(peer) = peer else { return };
         let Some(attempt) = self.dialling.attempts.get_mut(&peer) else { return };
+        if attempt.circuits.remove(&connection) {
+            // Of the many relays that may be asked, only those in the peer's own addresses are worth naming.
+            if let DialError::Transport(failures) = &error {
+                let named = failures
+                    .iter()
+                    .filter(|(address, _)| relay_of(address).is_some_and(|(_, at)| !at.is_empty()));
+                attempt
+                    .causes
+                    .extend(named.filter_map(|(address, error)| {
+                        Some(format!("{address}: {}", LinkError::of(error)?))
+                    }));
+            }
+            self.dial_circuit(peer);
+            return self.advance(peer);
+        }
         if attempt.dial != Some(connection) {
             return;
         }
@@ -193,9 +207,7 @@ impl Worker {
             DialError::Transport(failures) => {
                 for (address, error) in failures {
                     let link = LinkError::of(&error);
-                    if let Some(link) =
-                        link.filter(|link| link.dial_suggests_other_secret(attempt.fresh_port))
-                    {
+                    if let Some(link @ LinkError::OtherSecret) = link {
                         attempt.secret_suspicion = Some(format!("{address}: {link}"));
                     }
                     if matches!(link, Some(LinkError::HandshakeFailed(_))) {
@@ -207,9 +219,8 @@ impl Worker {
             }
             other => attempt.causes.push(describe(&other)),
         }
-        // A failed handshake suggests a mismatched cluster secret. But a dial that reuses the listening port can also
-        // fail through a TCP self-connect or simultaneous open. Retry from an ephemeral port to rule those out.
-        if !attempt.fresh_port && !again.is_empty() && self.dial(peer, again, true) {
+        // A dial that reuses the listening port can fail its handshake through a TCP self-connect or simultaneous open.
+        if !again.is_empty() && !std::mem::replace(&mut attempt.fresh_port, true) && self.dial(peer, again) {
             return;
         }
         self.advance(peer);
@@ -279,6 +290,7 @@ impl Worker {
         for peer in late {
             self.give_up(peer);
         }
+        self.dial_due_circuits(now);
         self.dialling.enqueue_lost(now, &self.shared.state.lock().book);
         let missing = self.limits.low_water.saturating_sub(self.swarm.connected_peers().count());
         self.query_domains(now, missing == 0);

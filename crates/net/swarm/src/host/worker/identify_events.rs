@@ -3,7 +3,7 @@
 use super::Worker;
 use crate::host::{
     address_book::MAX_ADDRESSES,
-    protocols::OWN_RPC_PROTOCOL,
+    protocols::{HEARTBEAT_PROTOCOL, OWN_RPC_PROTOCOL},
     routing::{self, LAN_PROTOCOL, WAN_PROTOCOL},
 };
 use cluster_core::{Multiaddr, PeerId, ports::swarm::PeerEvent};
@@ -21,8 +21,14 @@ impl Worker {
     }
 
     fn on_identified(&mut self, peer: PeerId, connection: ConnectionId, info: &Info) {
-        let Some(connection) = self.connections.get(&connection) else { return };
-        let on_this_machine = routing::is_loopback(&connection.remote);
+        let Some(connection) = self.connections.get_mut(&connection) else { return };
+        connection.accepts_heartbeats = info.protocols.contains(&HEARTBEAT_PROTOCOL);
+        // A peer behind a relay on this machine may be on it too.
+        let next_hop = connection.relay.unwrap_or(peer);
+        let on_this_machine = self
+            .connections
+            .values()
+            .any(|other| other.peer == next_hop && routing::is_loopback(&other.remote));
         let mut addresses = routing::usable(&info.listen_addrs, on_this_machine);
         addresses.truncate(MAX_ADDRESSES);
         let is_rust_peer = info.protocols.contains(&OWN_RPC_PROTOCOL);
@@ -33,10 +39,8 @@ impl Worker {
             }
             (state.book.set_advertised(peer, &addresses), state.book.identified(&peer, is_rust_peer))
         };
-        let peer_address = if connection.inbound { addresses.first() } else { Some(&connection.remote) };
-        let peer_address =
-            peer_address.map(routing::without_peer).filter(|address| !routing::is_relayed(address));
-        self.note_relay(peer, &info.protocols, peer_address.as_ref());
+        self.set_relay(peer, &info.protocols);
+        self.start_heartbeats();
         let behaviour = self.swarm.behaviour_mut();
         let public: Vec<Multiaddr> =
             addresses.iter().filter(|address| routing::is_public(address)).cloned().collect();

@@ -1,0 +1,49 @@
+//! How the running peer reaches the others. A peer behind a router may be connected although nobody can dial it.
+
+use crate::visiting::{host_and_port, visit};
+use cluster_config::Config;
+use cluster_coordination::ask_routes;
+use cluster_core::{Multiaddr, PeerId, ports::health_api::Route};
+use multiaddr::Protocol;
+use std::collections::BTreeMap;
+
+/// Asks the running peer for its routes, and adds a circuit along each to the addresses in `known`.
+pub(super) async fn follow_routes(
+    config: &Config,
+    own: PeerId,
+    known: &mut BTreeMap<PeerId, Vec<Multiaddr>>,
+) -> BTreeMap<PeerId, Route> {
+    let Ok((calls, local)) =
+        visit(config.cluster.secret.as_ref(), own, &config.cluster.listen_multiaddress).await
+    else {
+        return BTreeMap::new();
+    };
+    let (routes, mut direct) = (ask_routes(own, &*calls).await, known.clone());
+    direct.insert(own, vec![local]);
+    for (peer, addresses) in known {
+        let Some(route) = routes.get(peer).filter(|route| route.state.is_reachable()) else { continue };
+        let relay = route.relay.unwrap_or(own);
+        let through =
+            |address: &Multiaddr| address.clone().with(Protocol::P2p(relay)).with(Protocol::P2pCircuit);
+        addresses.extend(direct.get(&relay).into_iter().flatten().map(through));
+    }
+    routes
+}
+
+/// Says how to get a direct connection to the peer with these `addresses`.
+pub(super) fn port_to_open(config: &Config, addresses: &[Multiaddr]) -> String {
+    // A public address may have a port that a router has picked for one dial.
+    let port = |addresses: &[Multiaddr]| {
+        let direct =
+            addresses.iter().filter(|address| !address.iter().any(|part| part == Protocol::P2pCircuit));
+        direct
+            .min_by_key(|address| cluster_net::is_public(address))
+            .and_then(host_and_port)
+            .map_or_else(|| "the cluster's port".to_owned(), |(_, port)| format!("TCP port {port}"))
+    };
+    format!(
+        "open {} in its firewall and router, or {} in those of this machine",
+        port(addresses),
+        port(&config.cluster.listen_multiaddress)
+    )
+}

@@ -1,0 +1,111 @@
+//! Handles connections that open, close or fail.
+
+use super::Worker;
+use crate::host::{link_error::LinkError, relay::relay_of, socket_counters::Received};
+use cluster_core::{Multiaddr, PeerId, ports::swarm::PeerEvent};
+use libp2p::{
+    core::ConnectedPoint,
+    swarm::{ConnectionId, DialError, ListenError},
+};
+use std::{io, time::Instant};
+use tokio_util::task::AbortOnDropHandle;
+
+pub(super) struct Connection {
+    pub(super) peer: PeerId,
+    pub(super) remote: Multiaddr,
+    pub(super) relay: Option<PeerId>,
+    pub(super) inbound: bool,
+    pub(super) since: Instant,
+    pub(super) received: Received,
+    pub(super) accepts_heartbeats: bool,
+    /// The task that sends them.
+    pub(super) heartbeats: Option<AbortOnDropHandle<io::Result<()>>>,
+}
+
+impl Worker {
+    pub(super) fn on_established(
+        &mut self,
+        peer: PeerId,
+        id: ConnectionId,
+        endpoint: &ConnectedPoint,
+        is_first: bool,
+    ) {
+        let (ConnectedPoint::Dialer { address, .. } | ConnectedPoint::Listener { local_addr: address, .. }) =
+            endpoint;
+        let (relay, inbound) = (relay_of(address).map(|(relay, _)| relay), endpoint.is_listener());
+        {
+            let mut state = self.shared.state.lock();
+            state.links.on_connected(peer, id, relay);
+            if is_first || state.book.reached_at(&peer).is_none() {
+                state.book.connected(peer, (!inbound && relay.is_none()).then_some(address));
+            }
+        }
+        let (remote, since) = (endpoint.get_remote_address().clone(), Instant::now());
+        let received = self.shared.counters.sockets.of(&remote);
+        self.connections.insert(
+            id,
+            Connection {
+                peer,
+                remote,
+                relay,
+                inbound,
+                since,
+                received,
+                accepts_heartbeats: false,
+                heartbeats: None,
+            },
+        );
+        if is_first {
+            self.listener.on_peer(PeerEvent::Connected(peer));
+        } else {
+            self.resend_topics(peer, id, endpoint);
+        }
+        self.finish_dialling(peer, Ok(()));
+    }
+
+    pub(super) fn on_closed(
+        &mut self,
+        peer: PeerId,
+        id: ConnectionId,
+        endpoint: &ConnectedPoint,
+        was_last: bool,
+    ) {
+        self.connections.remove(&id);
+        self.shared.state.lock().links.on_closed(&peer, id);
+        if !was_last {
+            return self.resend_topics(peer, id, endpoint);
+        }
+        self.shared.state.lock().book.disconnected(&peer);
+        self.set_relay(peer, &[]);
+        self.topic_alarm.on_disconnected(&peer);
+        self.schedule_redial(peer, Instant::now());
+        self.listener.on_peer(PeerEvent::Disconnected(peer));
+    }
+
+    pub(super) fn on_inbound_failure(&mut self, remote: &Multiaddr, error: &ListenError) {
+        tracing::debug!(target: "swarm", %remote, %error, "an incoming connection failed");
+        match error {
+            ListenError::Transport(error) => {
+                if let Some(link) = LinkError::of(error) {
+                    self.wrong_secret_alarm.note(remote, link, Instant::now());
+                }
+            }
+            ListenError::Denied { cause } => self.refusal_alarm.note(remote, cause, Instant::now()),
+            _ => {}
+        }
+    }
+
+    pub(super) fn note_outbound_failure(&mut self, error: &DialError) {
+        match error {
+            DialError::Transport(failures) => {
+                for (address, error) in failures {
+                    if let Some(link) = LinkError::of(error) {
+                        self.wrong_secret_alarm.note(address, link, Instant::now());
+                    }
+                }
+            }
+            DialError::Denied { .. } => self.shared.counters.refused_connections.increase(),
+            _ => {}
+        }
+    }
+}
