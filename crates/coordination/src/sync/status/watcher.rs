@@ -38,7 +38,10 @@ impl SyncStatus {
     /// A follower connects only on demand: a thousand of them would keep the writers busy with heartbeats.
     async fn keep_writers_connected(&self) {
         let roster = &self.roster;
-        while !roster.is_follower {
+        if roster.is_follower {
+            return;
+        }
+        loop {
             // A writer stays in the list when its ping expires on a silent connection.
             let connected = roster.connected().into_iter().filter(|peer| roster.is_rust_peer(peer));
             let (mut peers, is_listed) =
