@@ -18,3 +18,4 @@ pub mod own_port;
 pub mod port_mapping;
 pub mod stream_io;
 pub mod streams;
+mod tuned_socket;

@@ -1,6 +1,6 @@
 //! A TCP transport that dials from its listening port, falling back to an ephemeral port.
 
-use crate::addresses::without_peer;
+use crate::{addresses::without_peer, tuned_socket::TunedSocket};
 use futures_util::{FutureExt, TryFutureExt, future::BoxFuture};
 use libp2p::{
     Multiaddr, Transport,
@@ -26,13 +26,11 @@ pub struct OwnPortTcp {
     listening: Vec<Multiaddr>,
 }
 
-type Stream = <tcp::tokio::Transport as Transport>::Output;
-
 impl Transport for OwnPortTcp {
-    type Output = Stream;
+    type Output = TunedSocket;
     type Error = io::Error;
-    type ListenerUpgrade = BoxFuture<'static, io::Result<Stream>>;
-    type Dial = BoxFuture<'static, io::Result<Stream>>;
+    type ListenerUpgrade = BoxFuture<'static, io::Result<TunedSocket>>;
+    type Dial = BoxFuture<'static, io::Result<TunedSocket>>;
 
     fn listen_on(&mut self, id: ListenerId, address: Multiaddr) -> Result<(), TransportError<io::Error>> {
         self.tcp.listen_on(id, address)
@@ -66,7 +64,7 @@ impl Transport for OwnPortTcp {
                 done => done,
             }
         };
-        Ok(dial.inspect_ok(limit_unsent).boxed())
+        Ok(dial.map_ok(TunedSocket::new).boxed())
     }
 
     fn poll(
@@ -81,15 +79,8 @@ impl Transport for OwnPortTcp {
             }
             _ => {}
         }
-        Poll::Ready(event.map_upgrade(|accepted| accepted.inspect_ok(limit_unsent).boxed()))
+        Poll::Ready(event.map_upgrade(|accepted| accepted.map_ok(TunedSocket::new).boxed()))
     }
-}
-
-/// Keeps the queue of unsent bytes in the multiplexer, where streams take turns. In the kernel, a ping would wait behind
-/// megabytes of content.
-fn limit_unsent(_stream: &Stream) {
-    #[cfg(target_os = "linux")]
-    let _ = socket2::SockRef::from(&_stream.0).set_tcp_notsent_lowat(128 << 10);
 }
 
 /// Checks that the address is available by briefly binding to it.
