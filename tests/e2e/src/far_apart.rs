@@ -1,4 +1,4 @@
-//! Two machines on a link with a delay and a rate. This needs root, but not the kernel's `netem`, which many lack.
+//! Machines on a link with a delay and a rate. This needs root, but not the kernel's `netem`, which many lack.
 #![allow(clippy::unwrap_used, reason = "a failure here fails the calling test")]
 
 use cluster_testkit::{
@@ -19,13 +19,17 @@ use tun_tap::{Iface, Mode};
 /// A packet that would wait longer than this for the link is dropped.
 const QUEUE: Duration = Duration::from_millis(100);
 
-/// The machines 0 and 1.
+/// Machine 0, and the others at the far end.
 pub struct FarApart(pub Arc<TwoSides>);
 
 impl FarApart {
-    /// Each direction carries `mbit` Mbit/s.
+    /// Builds two machines. Each direction carries `mbit` Mbit/s.
     pub fn build(round_trip: Duration, mbit: u64) -> Self {
-        let sides = TwoSides::build(1, 1).unwrap();
+        Self::between(TwoSides::build(1, 1).unwrap(), round_trip, mbit)
+    }
+
+    /// Like [`Self::build`], with any number of machines.
+    pub fn between(sides: TwoSides, round_trip: Duration, mbit: u64) -> Self {
         let [left, right] =
             [(); 2].map(|()| Arc::new(Iface::without_packet_info("far%d", Mode::Tap).unwrap()));
         sides.replace_cable([left.name(), right.name()]).unwrap();

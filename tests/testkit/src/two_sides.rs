@@ -130,6 +130,21 @@ impl TwoSides {
         self.nft(machine, "add chain ip wall exit { type nat hook postrouting priority 100 ; oifname side masquerade random ; }")
     }
 
+    /// Silently drops the packets of all connections that `machine` has now, as a router does that has forgotten them.
+    /// `generation` must differ from call to call, and not be 0.
+    ///
+    /// # Errors
+    /// As [`Self::wall`].
+    pub fn forget_connections(&self, machine: u8, generation: u32) -> Result<()> {
+        let chains = [("input", "iifname"), ("output", "oifname")].map(|(hook, device)| {
+            format!(
+                "add chain ip stale {hook} {{ type filter hook {hook} priority 0 ; ct state new ct mark set {generation} ; \
+                 {device} side ct mark != {generation} drop ; }}"
+            )
+        });
+        self.nft(machine, &format!("add table ip stale ; flush table ip stale ; {}", chains.join(" ; ")))
+    }
+
     /// Has `machine` silently drop all packets from `others`. This replaces its previous list.
     ///
     /// # Errors

@@ -8,6 +8,7 @@ mod disks;
 mod names;
 mod node;
 mod public;
+mod reachability;
 mod repair;
 mod rpc;
 mod store_ingest;
@@ -27,6 +28,7 @@ fn main() -> Result<ExitCode> {
         "names" => run_selected(names::MEASUREMENTS)?,
         "node" => run_selected(node::MEASUREMENTS)?,
         "public" => run_selected(public::MEASUREMENTS)?,
+        "reachability" => run_selected(reachability::MEASUREMENTS)?,
         "repair" => run_selected(repair::MEASUREMENTS)?,
         "rpc" => run_selected(rpc::MEASUREMENTS)?,
         "store-ingest" => store_ingest::run(options())?,
