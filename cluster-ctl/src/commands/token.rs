@@ -6,7 +6,10 @@ use crate::{
     text::Text,
 };
 use clap::Subcommand;
-use cluster_client::api_types::{Token, TokenInfo};
+use cluster_client::{
+    Client,
+    api_types::{Token, TokenInfo, core::text::plain},
+};
 use std::io::{self, Write};
 
 /// Commands about tokens.
@@ -77,10 +80,24 @@ pub(super) async fn token(session: &mut Session, command: TokenCommand) -> Resul
             };
             session.print_all(tokens).await
         }
-        TokenCommand::Revoke { name, tenant: Some(tenant) } => {
-            Ok(session.client.revoke_tenant_token(&tenant, &name).await?)
+        TokenCommand::Revoke { name, tenant } => {
+            let unconfirmed = session.client.revoke_token_of(tenant.as_deref(), &name).await?;
+            if !unconfirmed.is_empty() {
+                warn_about(&session.client, &unconfirmed).await;
+            }
+            Ok(())
         }
-        TokenCommand::Revoke { name, tenant: None } => Ok(session.client.revoke_token(&name).await?),
+    }
+}
+
+async fn warn_about(client: &Client, unconfirmed: &[String]) {
+    let known = client.network_health().await.map(|health| health.peers).unwrap_or_default();
+    for id in unconfirmed {
+        let named = known.iter().find(|known| known.peer.as_str() == id && !known.peername.is_empty());
+        let peer = named.map_or_else(|| id.clone(), |known| format!("{} ({id})", plain(&known.peername)));
+        eprint_line(&format!(
+            "warning: {peer} has not confirmed this, and may accept the token until it has synced"
+        ));
     }
 }
 

@@ -104,7 +104,7 @@ struct Answer {
     host: Host,
     request: String,
     status: StatusCode,
-    next_cursor: Option<String>,
+    headers: http::HeaderMap,
     /// Whether the server has promised to end the body with a [`StreamEnd`].
     has_end_line: bool,
     body: BodyFrames,
@@ -205,6 +205,10 @@ impl Client {
 }
 
 impl Answer {
+    fn header(&self, name: &str) -> Option<&str> {
+        self.headers.get(name)?.to_str().ok()
+    }
+
     /// Reads a response's status and headers. A status of 400 or above is returned as an error.
     async fn read(
         host: &Host,
@@ -213,12 +217,11 @@ impl Answer {
     ) -> Result<Self, ClientError> {
         let status = response.status();
         let path = call.target.split('?').next().unwrap_or_default();
-        let next_cursor = response.headers().get(NEXT_CURSOR).and_then(|text| text.to_str().ok());
         let answer = Self {
             host: host.clone(),
             request: format!("{} {path}", call.method),
             status,
-            next_cursor: next_cursor.map(str::to_owned),
+            headers: response.headers().clone(),
             has_end_line: response.headers().contains_key(StreamEnd::HEADER),
             body: response.into_body(),
         };

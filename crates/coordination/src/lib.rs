@@ -46,6 +46,7 @@ pub use roster::ipfs_watch::IpfsWatch;
 pub use roster::metrics_board::MetricsBoard;
 pub use roster::metrics_board::raise_alerts;
 pub use roster::peer_query::PeerQuery;
+pub use roster::peer_states::PeerStates;
 pub use roster::ping_value::{PeerReport, PingValue};
 pub use roster::routes::ask_routes;
 pub use roster::topic_rpc::{Topic, TopicRpc};

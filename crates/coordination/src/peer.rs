@@ -273,7 +273,8 @@ impl Peer {
             followers: Default::default(),
         });
         let disks = DiskService(topic_rpc.clone());
-        let tokens = Arc::new(TokenService::new(tables.clone(), &config.operator.audit_folder));
+        let tokens =
+            Arc::new(TokenService::new(tables.clone(), sync_status.clone(), &config.operator.audit_folder));
         let invitations = Arc::new(InvitationService {
             secret: config.operator.secret.clone(),
             roster: roster.clone(),

@@ -7,26 +7,25 @@ pub(crate) mod inventory_query;
 pub(crate) mod ipfs_watch;
 pub(crate) mod metrics_board;
 pub(crate) mod peer_query;
+pub(crate) mod peer_states;
 pub(crate) mod ping_value;
 pub(crate) mod routes;
 pub(crate) mod storage_budget;
 pub(crate) mod topic_rpc;
 
-use crate::{MetricsBoard, PeerConfig, PeerDeps, PingValue, PlaceOn};
+use crate::{MetricsBoard, PeerConfig, PeerDeps, PeerStates, PingValue, PlaceOn};
 use cluster_core::{
     PeerId, Pin,
     access::Grant,
     capability::Capability,
     claims::Owner,
-    peer_state::{Evidence, PeerState},
-    ports::{
-        Consensus, Network, PeerCalls, PeerSet, Rpc, cluster_api::ApiError, consensus::RaftRole,
-        rpc::CallError,
-    },
+    peer_state::{PeerState, Ping},
+    ports::{Consensus, Network, PeerCalls, Rpc, cluster_api::ApiError, consensus::RaftRole, rpc::CallError},
     tables::{Collaborative, Drains, Follows, Retired, Rows, Tenants, Tokens},
     tenant::Tenant,
     trust::TrustSet,
 };
+use cluster_fetch::ContentHosts;
 use parking_lot::Mutex;
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
@@ -55,8 +54,7 @@ pub(crate) struct Roster {
     pub(crate) removals: Removals,
     /// Wakes the planner.
     pub(crate) rows_changed: Notify,
-    /// By this time, every running peer has been heard.
-    has_heard_all: Instant,
+    states: PeerStates,
     /// Answers this peer's calls to itself. It is weak, because whatever answers them holds the roster.
     own_calls: Weak<dyn PeerCalls>,
 }
@@ -87,7 +85,7 @@ impl Roster {
             known: Mutex::default(),
             removals: Removals::default(),
             rows_changed: Notify::new(),
-            has_heard_all: Instant::now() + 2 * config.ping_interval,
+            states: PeerStates::new(deps.network.clone(), deps.metrics.clone(), config.ping_interval),
             own_calls,
         }
     }
@@ -109,64 +107,49 @@ impl Roster {
         members.filter(|member| member.role == RaftRole::Voter).map(|member| member.peer).collect()
     }
 
-    /// Returns this peer, and the peers whose last ping has not expired.
-    pub(crate) fn heard(&self) -> Vec<PeerId> {
-        self.metrics.members()
+    pub(crate) fn state(&self, peer: &PeerId) -> PeerState {
+        self.states.state(peer)
     }
 
-    /// Returns the connected peers, sorted.
-    pub(crate) fn connected(&self) -> Vec<PeerId> {
+    /// Lists this peer and the others that [run](PeerState::is_running), sorted.
+    pub(crate) fn running(&self) -> Vec<PeerId> {
+        self.states.running()
+    }
+
+    /// Lists this peer and the others that are [present](PeerState::is_present).
+    pub(crate) fn present(&self) -> BTreeSet<PeerId> {
+        let mut peers = BTreeSet::from_iter(self.running());
+        for peer in self.connections() {
+            if !peers.contains(&peer) && self.state(&peer).is_present() {
+                peers.insert(peer);
+            }
+        }
+        peers
+    }
+
+    /// Lists the [reachable](PeerState::is_reachable) peers, and then this one.
+    pub(crate) fn reachable(&self) -> Vec<PeerId> {
+        let others = self.connections().into_iter().filter(|peer| self.state(peer).is_reachable());
+        others.chain([self.local]).collect()
+    }
+
+    /// Lists the peers at the other end of open connections, sorted. They may be dead.
+    pub(crate) fn connections(&self) -> Vec<PeerId> {
         self.network.known_peers().into_iter().filter(|peer| peer.connected).map(|peer| peer.id).collect()
     }
 
-    /// Judges whether `peer` can be called.
-    pub(crate) fn state(&self, peer: &PeerId) -> PeerState {
-        if *peer == self.local {
-            return PeerState::Direct;
-        }
-        PeerState::of(Evidence {
-            path: self.network.link(peer).map(|link| link.path),
-            is_heard: self.metrics.is_heard(peer),
-            is_unresponsive: self.is_unresponsive(peer),
-            is_starting: Instant::now() < self.has_heard_all,
-        })
-    }
-
-    /// Returns whether `peer` has accepted no call for some seconds.
-    pub(crate) fn is_unresponsive(&self, peer: &PeerId) -> bool {
-        self.rpc.is_unresponsive(peer)
-    }
-
-    /// Returns whether `peer` or its IPFS daemon does not respond.
-    pub(crate) fn is_stalled(&self, peer: &PeerId) -> bool {
-        self.is_unresponsive(peer)
-            || self.last_ping(peer).report.is_some_and(|report| report.ipfs_down || report.ipfs_stalled)
+    /// Lists the stalled members, and the writers that have fallen silent.
+    pub(crate) fn not_responding(&self) -> Vec<PeerId> {
+        let is_listed = |peer: &PeerId| match self.state(peer) {
+            state if state.is_running() => state.is_stalled() && !self.is_volunteer(peer),
+            state => state.ping == Ping::Expired && self.is_writer(peer) && self.is_admitted(peer),
+        };
+        self.network.known_peers().into_iter().map(|peer| peer.id).filter(is_listed).collect()
     }
 
     /// Returns whether the store of another peer refuses writes.
     pub(crate) fn has_failing_store(&self, peer: &PeerId) -> bool {
-        *peer != self.local && self.last_ping(peer).report.is_some_and(|report| report.store_failing)
-    }
-
-    /// Lists this peer, and the reachable ones.
-    pub(crate) fn responding(&self) -> Vec<PeerId> {
-        self.connected()
-            .into_iter()
-            .filter(|peer| self.state(peer).is_reachable())
-            .chain([self.local])
-            .collect()
-    }
-
-    /// Lists the stalled members, and the writers whose last ping has expired.
-    pub(crate) fn not_responding(&self) -> Vec<PeerId> {
-        let heard = self.heard();
-        let is_listed = |peer: &PeerId| match heard.contains(peer) {
-            true => self.is_stalled(peer) && !self.is_volunteer(peer),
-            false => {
-                self.metrics.ping_value(peer).is_some() && self.is_writer(peer) && self.is_admitted(peer)
-            }
-        };
-        self.network.known_peers().into_iter().map(|peer| peer.id).filter(is_listed).collect()
+        *peer != self.local && self.metrics.report(peer).is_some_and(|report| report.store_failing)
     }
 
     /// Returns what `peer` said of itself in its last ping.
@@ -210,7 +193,7 @@ impl Roster {
     pub(crate) fn outdated_member(&self) -> Option<PeerId> {
         let may_be_old = |peer: &PeerId| match self.metrics.ping_value(peer) {
             Some(ping) => ping.report.is_none(),
-            None => Instant::now() < self.has_heard_all,
+            None => self.states.is_starting(),
         };
         self.is_raft.then(|| self.members())?.into_iter().find(|peer| *peer != self.local && may_be_old(peer))
     }
@@ -218,14 +201,14 @@ impl Roster {
     /// Waits until every member of Raft has been heard since this peer's start, or would have been if it ran.
     pub(crate) async fn until_members_are_heard(&self) {
         let is_unheard = |peer: &PeerId| *peer != self.local && self.metrics.ping_value(peer).is_none();
-        while self.is_raft && Instant::now() < self.has_heard_all && self.members().iter().any(is_unheard) {
+        while self.is_raft && self.states.is_starting() && self.members().iter().any(is_unheard) {
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
     }
 
     /// Returns whether every member of Raft is known to keep [`Pin::created`](cluster_core::Pin).
     pub(crate) fn all_keep_created(&self) -> bool {
-        let keeps = |peer: &PeerId| *peer == self.local || self.last_ping(peer).report.is_some();
+        let keeps = |peer: &PeerId| *peer == self.local || self.metrics.report(peer).is_some();
         !self.is_raft || self.members().iter().all(keeps)
     }
 
@@ -234,7 +217,7 @@ impl Roster {
         if *peer == self.local {
             Some(true)
         } else {
-            self.last_ping(peer).report.map(|report| report.has(capability))
+            self.metrics.report(peer).map(|report| report.has(capability))
         }
     }
 
@@ -293,7 +276,7 @@ impl Roster {
 
     /// Returns the running peers whose copies count once the departing ones are gone.
     pub(crate) fn staying(&self) -> Vec<PeerId> {
-        let (mut peers, departing) = (self.heard(), self.departing());
+        let (mut peers, departing) = (self.running(), self.departing());
         peers.retain(|peer| !departing.contains(peer) && self.may_confirm(peer));
         peers
     }
@@ -321,7 +304,7 @@ impl Roster {
 
     /// Returns whether `peer` may make changes that this peer takes over.
     pub(crate) fn is_writer(&self, peer: &PeerId) -> bool {
-        let follows = || match self.last_ping(peer).report {
+        let follows = || match self.metrics.report(peer) {
             Some(report) => report.follower,
             None => self.rows().has::<Follows>(peer),
         };
@@ -345,12 +328,12 @@ impl Roster {
 
     /// Returns the sixteenths of the pinset that `peer` keeps, if it keeps a share.
     pub(crate) fn share_of(&self, peer: &PeerId) -> Option<u8> {
-        self.last_ping(peer).report?.share
+        self.metrics.report(peer)?.share
     }
 
     /// Picks a few running writers that a follower can ask.
     pub(crate) fn some_writers(&self) -> Vec<PeerId> {
-        let mut peers = self.responding();
+        let mut peers = self.reachable();
         peers.retain(|peer| *peer != self.local && self.is_rust_peer(peer) && self.is_writer(peer));
         peers.sort_by_cached_key(|_| cluster_runtime::random());
         peers.truncate(3);
@@ -360,7 +343,7 @@ impl Roster {
     /// Lists the writers that this peer has any trace of, running or not. `holders` are those of the pinset.
     pub(crate) fn known_writers(&self, holders: impl IntoIterator<Item = PeerId>) -> BTreeSet<PeerId> {
         let (rows, met) = (self.rows(), self.network.known_peers().into_iter().map(|peer| peer.id));
-        let all = met.chain(holders).chain(self.trust.named()).chain(rows.trusted()).chain(self.heard());
+        let all = met.chain(holders).chain(self.trust.named()).chain(rows.trusted()).chain(self.running());
         all.filter(|peer| self.is_writer(peer)).collect()
     }
 
@@ -411,7 +394,7 @@ impl Roster {
 
     /// Lists the running peers whose word on a copy of `pin` counts.
     pub(crate) fn running_holders(&self, pin: &Pin) -> Vec<PeerId> {
-        let mut peers = self.heard();
+        let mut peers = self.running();
         peers
             .retain(|peer| pin.allocations.contains(peer) || (pin.is_everywhere() && self.may_confirm(peer)));
         peers

@@ -146,6 +146,11 @@ impl Monitor {
         self.counting(PING, now).map(|ping| ping.metric.peer).collect()
     }
 
+    /// Lists the latest ping of each peer, valid or not, sorted by binary peer ID.
+    pub fn last_pings(&self) -> impl Iterator<Item = &Metric> {
+        self.peers.values().filter_map(|names| Some(&names.get(PING)?.metric))
+    }
+
     /// Returns `peer`'s latest metric called `name`, even if it is expired or invalid.
     pub fn last(&self, name: &str, peer: &PeerId) -> Option<&Metric> {
         Some(&self.peers.get(peer)?.get(name)?.metric)

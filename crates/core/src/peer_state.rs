@@ -1,4 +1,4 @@
-//! Whether another peer can be called, judged from its pings, its connections and the calls to it
+//! The one state of each peer, judged from its pings, its connections and the calls to it
 //! (reference/network.md#states-of-a-peer).
 
 use crate::PeerId;
@@ -39,89 +39,192 @@ pub struct Link {
     pub round_trip: Option<Duration>,
 }
 
-/// What this peer has observed of another.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct Evidence {
-    /// The path of the best connection that works.
-    pub path: Option<Path>,
-    /// Whether its last ping is still valid.
-    pub is_heard: bool,
-    /// Whether calls or dials to it have had no answer for some seconds.
-    pub is_unresponsive: bool,
-    /// Whether this peer has started so recently that a ping may be yet to come.
-    pub is_starting: bool,
+/// What connections and calls show of a peer.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Connectivity {
+    /// The best connection, unless it has fallen silent.
+    pub link: Option<Link>,
+    /// For how long an answer to a call or a dial has been overdue.
+    pub unresponsive_for: Option<Duration>,
 }
 
-/// The state of another peer.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum PeerState {
+impl Connectivity {
+    /// A connection along `path` that answers.
+    pub fn working(path: Path) -> Self {
+        Self { link: Some(Link { path, round_trip: None }), unresponsive_for: None }
+    }
+}
+
+/// The last ping of a peer.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Ping {
+    /// None has come, but this peer has only just started.
+    Awaited,
+    /// None has come.
+    #[default]
+    Missing,
+    /// It is valid.
+    Valid {
+        /// The time since it arrived.
+        age: Duration,
+    },
+    /// It has expired.
+    Expired,
+}
+
+/// What the last ping says of a peer's IPFS daemon.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum IpfsHealth {
+    /// It answers, or the peer does not say.
+    #[default]
+    Up,
+    /// It has not answered for some seconds.
+    Stalled,
+    /// It is down.
+    Down,
+}
+
+/// Whether a peer can be called, the best first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Reachability {
     /// It answers on a direct connection.
     Direct,
     /// It answers through a relay.
     Relayed,
+    /// No call has failed, or its first ping may be yet to come.
+    Unknown,
     /// It seems to run, but calls fail, or only a limited relay leads to it.
     Unreachable,
-    /// It may run, and no call has failed.
-    Unknown,
     /// It sends no ping, and does not answer.
     Silent,
 }
 
-impl PeerState {
-    /// Judges a peer.
-    pub fn of(Evidence { path, is_heard, is_unresponsive, is_starting }: Evidence) -> Self {
-        match path {
-            _ if is_unresponsive && is_heard => Self::Unreachable,
-            _ if is_unresponsive => Self::Silent,
-            Some(Path::Direct) => Self::Direct,
-            Some(Path::Relayed(_)) => Self::Relayed,
-            Some(Path::Limited(_)) => Self::Unreachable,
-            None if is_heard || is_starting => Self::Unknown,
-            None => Self::Silent,
-        }
-    }
+impl Reachability {
+    /// All values.
+    pub const ALL: [Self; 5] = [Self::Direct, Self::Relayed, Self::Unknown, Self::Unreachable, Self::Silent];
 
     /// Returns whether calls and content are known to get through.
     pub fn is_reachable(self) -> bool {
-        matches!(self, Self::Direct | Self::Relayed)
+        self <= Self::Relayed
     }
 
-    /// Returns the name in JSON.
+    /// Returns the name in JSON and in metrics.
     pub fn name(self) -> &'static str {
         match self {
             Self::Direct => "direct",
             Self::Relayed => "relayed",
-            Self::Unreachable => "unreachable",
             Self::Unknown => "unknown",
+            Self::Unreachable => "unreachable",
             Self::Silent => "silent",
         }
     }
 
     /// Reads a name. One of a later release counts as unknown.
     pub fn from_name(name: &str) -> Self {
-        let known = [Self::Direct, Self::Relayed, Self::Unreachable, Self::Silent];
-        known.into_iter().find(|state| state.name() == name).unwrap_or(Self::Unknown)
+        Self::ALL.into_iter().find(|state| state.name() == name).unwrap_or(Self::Unknown)
+    }
+}
+
+/// What this peer has observed of another. Every decision on whether a peer is alive is a method of this type.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct PeerState {
+    /// Its connections, and the calls to it.
+    pub connectivity: Connectivity,
+    /// Its last ping.
+    pub ping: Ping,
+    /// Its IPFS daemon.
+    pub ipfs: IpfsHealth,
+}
+
+impl PeerState {
+    /// Judges whether the peer can be called.
+    pub fn reachability(&self) -> Reachability {
+        match (self.link().map(|link| link.path), self.ping) {
+            (Some(Path::Direct), _) => Reachability::Direct,
+            (Some(Path::Relayed(_)), _) => Reachability::Relayed,
+            (Some(Path::Limited(_)), _) => Reachability::Unreachable,
+            (None, Ping::Valid { .. }) if self.is_unresponsive() => Reachability::Unreachable,
+            (None, Ping::Valid { .. } | Ping::Awaited) => Reachability::Unknown,
+            (None, Ping::Missing | Ping::Expired) => Reachability::Silent,
+        }
+    }
+
+    /// Returns the connection on which it answers.
+    pub fn link(&self) -> Option<Link> {
+        self.connectivity.link.filter(|_| !self.is_unresponsive())
+    }
+
+    /// Returns whether calls and content are known to get through.
+    pub fn is_reachable(&self) -> bool {
+        self.reachability().is_reachable()
+    }
+
+    /// Returns whether an answer is overdue, as when the peer is frozen.
+    pub fn is_unresponsive(&self) -> bool {
+        self.connectivity.unresponsive_for.is_some()
+    }
+
+    /// Returns whether its last ping is valid.
+    pub fn is_heard(&self) -> bool {
+        matches!(self.ping, Ping::Valid { .. })
+    }
+
+    /// Returns whether there is any sign of life. That is also so of a peer that is still joining, and of a visitor.
+    pub fn is_present(&self) -> bool {
+        self.is_heard() || self.link().is_some()
+    }
+
+    /// Returns whether it is present, and has said in a ping what kind of peer it is. Late pings do not make it silent.
+    pub fn is_running(&self) -> bool {
+        self.is_present() && matches!(self.ping, Ping::Valid { .. } | Ping::Expired)
+    }
+
+    /// Returns whether it and its IPFS daemon run. Otherwise its copies are replaced after the grace period.
+    pub fn is_up(&self) -> bool {
+        self.is_running() && self.ipfs != IpfsHealth::Down
+    }
+
+    /// Returns whether it or its IPFS daemon does not respond. That steers uploads away, but moves no copy.
+    pub fn is_stalled(&self) -> bool {
+        self.is_unresponsive() || self.ipfs != IpfsHealth::Up
+    }
+
+    /// Returns whether a ping has arrived since calls began to fail. A peer that has just died is unreachable too, until its
+    /// last ping expires.
+    pub fn is_partitioned(&self) -> bool {
+        matches!((self.ping, self.connectivity.unresponsive_for), (Ping::Valid { age }, Some(overdue)) if age < overdue)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use Reachability::{Direct, Relayed, Silent, Unknown, Unreachable};
 
     #[test]
-    fn a_heard_peer_is_never_silent_and_an_unresponsive_one_never_reachable() {
-        let relay = PeerId::random();
-        for path in [None, Some(Path::Direct), Some(Path::Relayed(relay)), Some(Path::Limited(relay))] {
-            for bits in 0..8 {
-                let [is_heard, is_unresponsive, is_starting] = [1, 2, 4].map(|bit| bits & bit != 0);
-                let state = PeerState::of(Evidence { path, is_heard, is_unresponsive, is_starting });
-                assert!(!is_heard || state != PeerState::Silent);
-                assert_eq!(
-                    state.is_reachable(),
-                    !is_unresponsive && path.is_some_and(|path| !path.is_limited())
-                );
-                assert_eq!(PeerState::from_name(state.name()), state);
-            }
+    fn only_a_peer_without_pings_and_answers_is_silent() {
+        let (relay, seconds) = (PeerId::random(), Duration::from_secs);
+        let [direct, relayed, limited] =
+            [Path::Direct, Path::Relayed(relay), Path::Limited(relay)].map(Connectivity::working);
+        let (none, failing) =
+            (Connectivity::default(), Connectivity { unresponsive_for: Some(seconds(5)), ..direct });
+        let [fresh, old] = [1, 9].map(|age| Ping::Valid { age: seconds(age) });
+        for (connectivity, ping, reachability, is_running, is_partitioned) in [
+            (direct, Ping::Missing, Direct, false, false),
+            (direct, Ping::Expired, Direct, true, false),
+            (relayed, fresh, Relayed, true, false),
+            (limited, fresh, Unreachable, true, false),
+            (none, fresh, Unknown, true, false),
+            (none, Ping::Missing, Silent, false, false),
+            (failing, Ping::Awaited, Unknown, false, false),
+            (failing, fresh, Unreachable, true, true),
+            (failing, old, Unreachable, true, false),
+            (failing, Ping::Expired, Silent, false, false),
+        ] {
+            let state = PeerState { connectivity, ping, ipfs: IpfsHealth::Up };
+            let judged = (state.reachability(), state.is_running(), state.is_partitioned());
+            assert_eq!(judged, (reachability, is_running, is_partitioned), "{state:?}");
+            assert_eq!(Reachability::from_name(reachability.name()), reachability);
         }
     }
 }

@@ -25,6 +25,7 @@ mod meetings;
 mod model;
 mod name_verdict;
 mod network;
+mod paths;
 mod promises;
 mod publishing;
 mod recovery;

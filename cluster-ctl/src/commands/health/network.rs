@@ -38,6 +38,7 @@ impl Text for NetworkHealth {
                 "{} is unreachable from here, but its last ping is still valid.",
                 name(&peer.peer)
             ),
+            "unknown" => writeln!(out, "{} is not connected to this peer yet.", name(&peer.peer)),
             _ => Ok(()),
         })
     }

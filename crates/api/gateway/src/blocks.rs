@@ -3,13 +3,16 @@
 use crate::{GatewayParts, error::GatewayError};
 use bytes::Bytes;
 use cluster_core::ports::content::{DagScope, Selector};
-use cluster_fetch::{Outgoing, ReadAhead, ReadFailure, ReadSession};
+use cluster_fetch::{Outage, Outgoing, ReadAhead, ReadFailure, ReadSession};
 use cluster_unixfs::LongCid;
 use std::{ops::Range, sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep_until};
 
 /// Long enough for a cut link to be replaced by a relay.
 const HOLDERS_TIMEOUT: Duration = Duration::from_secs(9);
+
+/// A read that has taken less is not given up: it may come from this peer's disk, or from a surplus copy.
+const MIN_WAIT: Duration = Duration::from_secs(4);
 
 /// Reads blocks from this peer, or else from others. Each is checked against the denylists when it is taken, so it does not
 /// matter what was cached or read ahead. A clone does not read ahead.
@@ -74,6 +77,8 @@ impl Blocks {
             return Ok(block.into());
         }
         let (session, deadline) = (&self.session, self.holders_deadline);
+        let is_first = self.selector.as_ref().is_some_and(|selector| selector.root == cid);
+        let searches_outside = self.parts.strangers.is_some();
         let read = async {
             match (&mut self.ahead, &self.selector) {
                 (Some(ahead), _) => ahead.get(cid).await,
@@ -82,9 +87,13 @@ impl Blocks {
             }
         };
         let is_cut_off = async {
-            (Instant::now() < deadline).then_some(())?;
+            (Instant::now() + MIN_WAIT < deadline).then_some(())?;
             sleep_until(deadline).await;
-            session.count_holders().await.filter(|holders| holders.reachable == 0)
+            match session.outage().await? {
+                Outage::AllHolders => Some(()),
+                Outage::OtherPins if is_first && !searches_outside => Some(()),
+                _ => None,
+            }
         };
         let failure = tokio::select! {
             biased;
@@ -92,10 +101,10 @@ impl Blocks {
                 Ok(block) => return Ok(block),
                 Err(failure) => failure,
             },
-            Some(_) = is_cut_off => return Err(GatewayError::HolderUnreachable(cid.into())),
+            Some(()) = is_cut_off => return Err(GatewayError::HolderUnreachable(cid.into())),
         };
-        Err(match (failure, session.count_holders().await) {
-            (ReadFailure::Missing | ReadFailure::Source(_), Some(holders)) if holders.unreachable > 0 => {
+        Err(match (failure, session.outage().await) {
+            (ReadFailure::Missing | ReadFailure::Source(_), Some(_)) => {
                 GatewayError::HolderUnreachable(cid.into())
             }
             (failure, _) => not_read(cid, failure),

@@ -56,7 +56,9 @@ pub enum GatewayError {
     NotHeld(Box<LongCid>),
     #[error("a peer that may have the block {0} has failed to answer: try again later")]
     PeerFailed(Box<LongCid>),
-    #[error("the block {0} is pinned on a peer that cannot be reached: try again later")]
+    #[error(
+        "no connected peer of this cluster has the block {0}, but one that cannot be reached may: try again later"
+    )]
     HolderUnreachable(Box<LongCid>),
     #[error("the content repeats its blocks too often: ask for dag-scope=all")]
     Repeats,

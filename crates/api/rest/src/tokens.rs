@@ -32,6 +32,11 @@ use cluster_runtime::now;
 use futures_util::stream;
 use http::{HeaderValue, StatusCode, header, request::Parts};
 
+const UNCONFIRMED: (&str, &str) = (
+    Token::UNCONFIRMED_HEADER,
+    "The IDs of the peers that may still accept the token. A tenant is not told.",
+);
+
 /// The longest name of a token.
 const MAX_NAME: usize = 64;
 
@@ -61,6 +66,7 @@ pub(crate) fn routes() -> Vec<Route> {
             .operation("revokeToken", "Revoke a token")
             .takes(&[TOKEN_NAME])
             .nothing("Done.")
+            .header(UNCONFIRMED)
             .fails(&[404, 412]),
         get("/tenants/{name}/tokens", Permission::ADMIN, Own, list_tokens)
             .operation("listTenantTokens", "List the tokens of a tenant")
@@ -78,6 +84,7 @@ pub(crate) fn routes() -> Vec<Route> {
             .tag("tenants")
             .takes(&[TENANT_NAME, TENANT_TOKEN])
             .nothing("Done.")
+            .header(UNCONFIRMED)
             .fails(&[404, 412]),
         post("/token", Permission::LOGIN, Shared, post_bearer)
             .operation("makeToken", "Get a bearer token")
@@ -154,8 +161,15 @@ async fn delete_token(
     Port(tokens): Port<dyn TokenApi>,
     head: Parts,
 ) -> Answer {
-    tokens.revoke(token_in(&*tenants, &head)?).await?;
-    Ok(empty(StatusCode::NO_CONTENT))
+    let unconfirmed = tokens.revoke(token_in(&*tenants, &head)?).await?;
+    let mut reply = empty(StatusCode::NO_CONTENT);
+    if !unconfirmed.is_empty()
+        && caller(&head).tenant.is_none()
+        && let Ok(peers) = Vec::from_iter(unconfirmed.iter().map(ToString::to_string)).join(",").parse()
+    {
+        reply.headers_mut().insert(Token::UNCONFIRMED_HEADER, peers);
+    }
+    Ok(reply)
 }
 
 fn text_of(tenant: Option<Owner>) -> String {

@@ -165,6 +165,7 @@ impl From<core::PeerContent> for PeerContent {
             peer,
             peername,
             is_up: up,
+            reachability: _,
             is_draining: draining,
             is_retired: retired,
             pins,

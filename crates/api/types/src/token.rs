@@ -12,6 +12,11 @@ pub struct Token {
     pub token: String,
 }
 
+impl Token {
+    /// The header of a revocation's response that lists the IDs of the peers that have not confirmed it, with commas.
+    pub const UNCONFIRMED_HEADER: &str = "X-Unconfirmed-Peers";
+}
+
 impl std::fmt::Debug for Token {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("Token([hidden])")

@@ -59,7 +59,25 @@ impl Client {
     /// # Errors
     /// [`ClientError`]; code 404 for an unknown name.
     pub async fn revoke_token(&self, name: &str) -> Result<(), ClientError> {
-        self.nothing(Call::new(Method::DELETE, "/tokens").segment(name)).await
+        self.revoke_token_of(None, name).await.map(drop)
+    }
+
+    /// Revokes a token of `tenant`, or of the caller. Returns the IDs of the peers that have not confirmed it.
+    ///
+    /// # Errors
+    /// [`ClientError`]; code 404 for an unknown name.
+    pub async fn revoke_token_of(
+        &self,
+        tenant: Option<&str>,
+        name: &str,
+    ) -> Result<Vec<String>, ClientError> {
+        let tokens = match tenant {
+            Some(tenant) => Call::new(Method::DELETE, "/tenants").segment(tenant).segment("tokens"),
+            None => Call::new(Method::DELETE, "/tokens"),
+        };
+        let answer = self.send(tokens.segment(name)).await?;
+        let peers = answer.header(Token::UNCONFIRMED_HEADER).unwrap_or_default();
+        Ok(peers.split_terminator(',').map(str::to_owned).collect())
     }
 
     /// Makes an invitation for a trusted member, or for a follower (`POST /peers/invite`).

@@ -22,8 +22,9 @@ impl Client {
     ) -> Result<Page<T>, ClientError> {
         let limit = limit.to_string();
         let query = [("limit", limit.as_str())].into_iter().chain(cursor.map(|cursor| ("cursor", cursor)));
-        let mut answer = self.send(call.query(query)).await?;
-        let mut page = Page { entries: Vec::new(), next: answer.next_cursor.take() };
+        let answer = self.send(call.query(query)).await?;
+        let mut page =
+            Page { entries: Vec::new(), next: answer.header(super::NEXT_CURSOR).map(str::to_owned) };
         let mut lines = answer.into_lines();
         while let Some(entry) = lines.next().await {
             page.entries.push(entry?);

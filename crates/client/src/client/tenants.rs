@@ -137,8 +137,7 @@ impl Client {
     /// # Errors
     /// [`ClientError`]; code 404 for an unknown name.
     pub async fn revoke_tenant_token(&self, tenant: &str, name: &str) -> Result<(), ClientError> {
-        self.nothing(Call::new(Method::DELETE, "/tenants").segment(tenant).segment("tokens").segment(name))
-            .await
+        self.revoke_token_of(Some(tenant), name).await.map(drop)
     }
 
     /// Like [`Client::unpin`], and also ends the pins that tenants have of the CID.

@@ -45,7 +45,7 @@ impl ShareKeeper {
     }
 
     pub(crate) async fn health(&self) -> Result<FollowerHealth, ApiError> {
-        let (connected, traffic) = (self.roster.connected(), self.network.traffic());
+        let (connected, traffic) = (self.roster.connections(), self.network.traffic());
         Ok(FollowerHealth {
             connections: connected.len(),
             trusted_connections: connected.iter().filter(|peer| self.roster.is_writer(peer)).count(),

@@ -36,7 +36,7 @@ impl ShareKeeper {
         let (roster, mut failures) = (&self.roster, 0);
         loop {
             sleep(DIALS.after(failures)).await;
-            let connected = roster.connected();
+            let connected = roster.connections();
             let shares =
                 Vec::from_iter(connected.iter().filter_map(|peer| roster.share_of(peer)).map(usize::from));
             if roster.share_of(&roster.local).is_none()
@@ -45,7 +45,7 @@ impl ShareKeeper {
             {
                 continue;
             }
-            let mut others = roster.heard();
+            let mut others = roster.running();
             others.retain(|peer| {
                 *peer != roster.local && !connected.contains(peer) && roster.share_of(peer).is_some()
             });
@@ -61,12 +61,12 @@ impl ShareKeeper {
     /// Returns those of `pins` that are too new to be fetched from the host, and that no follower is known to have.
     pub(super) async fn unseeded(&self, pins: &[Ranked]) -> Result<BTreeSet<PinKey>, ApiError> {
         let roster = &self.roster;
-        let others = roster.heard().into_iter().filter(|peer| *peer != roster.local && !pins.is_empty());
+        let others = roster.running().into_iter().filter(|peer| *peer != roster.local && !pins.is_empty());
         let mut others = Vec::from_iter(
             others.filter_map(|peer| Some((peer, roster.share_of(&peer)?, Seed::of_peer(&peer)))),
         );
         let is_in_share = |rank: u64, sixteenths: u8| rank >> 60 < u64::from(sixteenths);
-        let responding = BTreeSet::from_iter(roster.responding());
+        let responding = BTreeSet::from_iter(roster.reachable());
         if others.iter().all(|(peer, ..)| !responding.contains(peer)) {
             return Ok(BTreeSet::new());
         }

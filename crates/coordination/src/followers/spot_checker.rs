@@ -131,10 +131,11 @@ impl SpotChecker {
 
     fn read_pings(&self) {
         let (roster, mut followers) = (&self.roster, self.followers.lock());
-        let heard = BTreeSet::from_iter(roster.heard().into_iter().filter(|peer| !roster.is_writer(peer)));
+        let running =
+            BTreeSet::from_iter(roster.running().into_iter().filter(|peer| !roster.is_writer(peer)));
         let is_crowded = followers.len() >= MAX_FOLLOWERS;
         followers.retain(|peer, Follower { info, held, .. }| {
-            info.is_online = heard.contains(peer);
+            info.is_online = running.contains(peer);
             if !info.is_online {
                 *held = Box::default();
             }
@@ -144,7 +145,7 @@ impl SpotChecker {
                     || roster.is_forgotten(peer)
                     || roster.is_writer(peer))
         });
-        for peer in heard {
+        for peer in running {
             let Some(ping) = self
                 .metrics
                 .ping_value(&peer)

@@ -63,7 +63,7 @@ impl Health {
                     match roster.calls(peer).id().await {
                         Ok(info) => Some(info),
                         Err(CallError::Refused { .. }) => None,
-                        Err(error) if roster.is_unresponsive(&peer) => Some(PeerInfo {
+                        Err(error) if roster.state(&peer).is_unresponsive() => Some(PeerInfo {
                             peername: roster.last_ping(&peer).peername,
                             ..without_answer(peer, error.to_string())
                         }),
@@ -124,7 +124,7 @@ impl PeerApi for Health {
             let network = &self.network;
             let members = self.roster.members();
             // A writer that has just joined has not pinged yet, but the next one to join needs its addresses.
-            let mut joining = if self.roster.is_raft { Vec::new() } else { self.roster.connected() };
+            let mut joining = if self.roster.is_raft { Vec::new() } else { self.roster.connections() };
             joining.retain(|peer| !members.contains(peer) && self.roster.is_trusted(peer));
             let others = members.iter().chain(&joining).filter(|peer| **peer != self.roster.local);
             PeerInfo {
@@ -162,7 +162,7 @@ impl PeerApi for Health {
             }
             Some(RaftHealth { outage: outage @ Some(_), .. }) => outage,
             // A start script may name a bootstrap peer that is gone.
-            None if self.sync_status.is_joining() && self.roster.connected().is_empty() => {
+            None if self.sync_status.is_joining() && self.roster.connections().is_empty() => {
                 Some("this peer has not joined its cluster yet".to_owned())
             }
             _ => (!self.pinset.is_readable()).then(|| ApiError::NotReady.to_string()),

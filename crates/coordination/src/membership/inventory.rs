@@ -104,7 +104,7 @@ impl Inventory {
             }
             InventoryQuery::Presence(roots) => json!(self.presence(roots).await),
             InventoryQuery::HadOtherPeer(daemon) => {
-                let (mut gone, running) = (self.pinset.holders().await?, self.roster.responding());
+                let (mut gone, running) = (self.pinset.holders().await?, self.roster.reachable());
                 gone.retain(|peer| !running.contains(peer));
                 json!(
                     gone.iter()

@@ -78,7 +78,7 @@ impl Membership {
         let voters = self.roster.voters();
         // A follower only stops listening to the peer, and Raft refuses to remove its last voter.
         let is_checked = !force && !self.roster.is_follower && voters != [peer];
-        let leaving = if is_checked { self.if_running(peer).await } else { None };
+        let leaving = if is_checked { self.ask_leaving(peer).await } else { None };
         if is_checked
             && leaving.is_none()
             && self.roster.is_admitted(&peer)
@@ -89,7 +89,7 @@ impl Membership {
         match leaving {
             Some(leaving) => drop(self.copy_from(leaving, &notice).await?),
             // What it can still hand over is not lost.
-            None if self.roster.connected().contains(&peer) && self.roster.is_writer(&peer) => {
+            None if self.roster.state(&peer).link().is_some() && self.roster.is_writer(&peer) => {
                 _ = self.sync_status.get_changes(peer, Changes::All).await;
             }
             None => {}
@@ -124,7 +124,8 @@ impl Membership {
         }
         // Once all refuse its connections, it could no longer learn from Raft that it is to stop.
         let began = Instant::now();
-        while members.is_some() && self.roster.connected().contains(&peer) && began.elapsed() < NOTICE_LIMIT {
+        while members.is_some() && self.roster.state(&peer).link().is_some() && began.elapsed() < NOTICE_LIMIT
+        {
             sleep(COUNT_EVERY / 5).await;
         }
         self.forget(peer).await
@@ -143,10 +144,12 @@ impl Membership {
         ApiError::Impossible { what: "remove the peer", cause }
     }
 
-    async fn if_running(&self, peer: PeerId) -> Option<Leaving> {
+    /// Asks `peer` for its IPFS daemon; `None` if it does not answer.
+    async fn ask_leaving(&self, peer: PeerId) -> Option<Leaving> {
         if !self.roster.is_admitted(&peer) {
             return None;
         }
+        self.until_judgeable(peer).await;
         let daemon = self.roster.calls(peer).id().await.ok()?.ipfs.ok().map(|ipfs| ipfs.id);
         Some(Leaving {
             peer,

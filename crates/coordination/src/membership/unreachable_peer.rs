@@ -2,25 +2,31 @@
 //! declares it lost, so only evidence stands in the way: that it runs, or of a loss that the pinset hides.
 
 use super::Membership;
-use crate::roster::{
-    inventory_query::{InventoryQuery, Root},
-    peer_query::PeerQuery,
-};
+use crate::roster::inventory_query::{InventoryQuery, Root};
 use cluster_core::{
     Cid, PeerId, Pin,
     inventory::StateKind,
+    peer_state::{Ping, Reachability},
     ports::{cluster_api::ApiError, files_api::FilesApi},
 };
 use futures_util::future::join_all;
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use std::{collections::BTreeMap, time::Duration};
 use tokio::time::{Instant, sleep};
 
 const CHECK_PING_EVERY: Duration = Duration::from_millis(200);
 
 impl Membership {
+    /// Just after its start, this peer cannot tell a dead writer from one that it has yet to find. Waits until that one is
+    /// heard or overdue, or another writer can probe it.
+    pub(super) async fn until_judgeable(&self, peer: PeerId) {
+        let is_alone = |writers: BTreeMap<PeerId, bool>| {
+            writers.contains_key(&peer) && !writers.values().any(|is_present| *is_present)
+        };
+        while self.roster.state(&peer).ping == Ping::Awaited && is_alone(self.sync_status.writers().await) {
+            sleep(CHECK_PING_EVERY).await;
+        }
+    }
+
     /// Returns why `peer` should not be removed, and otherwise logs what is not known.
     pub(super) async fn obstacle_if_silent(&self, peer: PeerId) -> Result<Option<String>, ApiError> {
         if let Some(evidence) = Box::pin(self.evidence_that_it_runs(peer)).await {
@@ -56,15 +62,8 @@ impl Membership {
         if roster.is_volunteer(&peer) {
             return None;
         }
-        let mut others = [roster.heard(), roster.responding()].concat();
-        others.retain(|other| ![peer, roster.local].contains(other));
-        let probes = join_all(BTreeSet::from_iter(others).into_iter().map(|other| async move {
-            (roster.is_writer(&other) && !roster.is_go_peer(&other)).then_some(())?;
-            let probe = PeerQuery::Probe(peer.to_string());
-            Some((other, probe.ask::<bool>(roster.local, &*roster.calls(other)).await.ok()?))
-        }))
-        .await;
-        if let Some((other, _)) = probes.iter().flatten().find(|(_, has_reached)| *has_reached) {
+        let probes = roster.probe_indirectly(peer).await;
+        if let Some((other, _)) = probes.iter().find(|(_, has_reached)| *has_reached == Some(true)) {
             return Some(format!(
                 "it is running, and {} reaches it: run the command there",
                 roster.name_of(other)
@@ -72,8 +71,8 @@ impl Membership {
         }
         // Its pings may come through a peer that could not be asked. They stay valid for a day if its clock is ahead.
         let (is_renewed, began) = (|| self.metrics.last_heard(&peer) > last_ping, Instant::now());
-        while probes.contains(&None)
-            && self.metrics.is_heard(&peer)
+        while probes.iter().any(|(_, has_reached)| has_reached.is_none())
+            && roster.state(&peer).reachability() != Reachability::Silent
             && !is_renewed()
             && began.elapsed() < 2 * self.ping_interval
         {

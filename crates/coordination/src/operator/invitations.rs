@@ -49,11 +49,11 @@ impl InvitationApi for InvitationService {
             }
             if addresses.iter().all(is_loopback) {
                 notes.push("This peer listens only on loopback, so only this machine can join.".to_owned());
-            } else if !addresses.iter().any(may_be_public) {
+            } else if !addresses.iter().any(|address| may_be_public(address) && self.is_confirmed(address)) {
                 notes.push(
-                    "This peer has only private addresses and no public relay, so only machines in its network can reach it. \
-                     For others, invite on a peer with a public address, or forward this peer's port in the router and set \
-                     cluster.announce_multiaddress."
+                    "This peer has no public relay, and its addresses are private or may be a router's. So perhaps only machines in its \
+                     network can reach it. For others, invite on a peer with a public address, or \
+                     forward this peer's port in the router and set cluster.announce_multiaddress."
                         .to_owned(),
                 );
             }
@@ -83,7 +83,7 @@ impl InvitationService {
         let mut notes = Vec::new();
         if self.tables.trust.effective() == Trust::Everyone {
             let known = self.network.known_peers().into_iter().map(|known| known.id);
-            let trusted = known.chain(self.roster.heard()).filter(|peer| self.roster.is_writer(peer));
+            let trusted = known.chain(self.roster.running()).filter(|peer| self.roster.is_writer(peer));
             let writes = trusted
                 .map(|peer| self.tables.vouch(peer))
                 .chain([Write::set::<OnlyListedTrusted>(&(), true)])
@@ -100,7 +100,7 @@ impl InvitationService {
                 && self.roster.is_trusted(peer)
                 && self.roster.last_ping(peer).report.is_none()
         };
-        for peer in self.roster.heard().iter().filter(is_old) {
+        for peer in self.roster.running().iter().filter(is_old) {
             notes.push(format!(
                 "{peer} is a Go peer or runs an older release. If its trusted_peers is \"*\", a follower can change the \
                  pinset through it."
@@ -124,6 +124,13 @@ impl InvitationService {
         // Strangers may ask, so they get no further than this cheap check.
         check(&self.roster.rows())?;
         self.tables.write(|known| check(known).map(|()| vec![self.tables.vouch(peer)])).await
+    }
+
+    fn is_confirmed(&self, address: &Multiaddr) -> bool {
+        !self
+            .network
+            .unconfirmed_addresses()
+            .contains(&address.clone().with(Protocol::P2p(self.roster.local)))
     }
 
     fn own_addresses(&self) -> Vec<Multiaddr> {

@@ -134,7 +134,7 @@ impl QueryHandler {
         PeerSettings {
             trusted,
             time: now().0,
-            followers: self.roster.heard().iter().filter(|peer| !self.roster.is_writer(peer)).count(),
+            followers: self.roster.running().iter().filter(|peer| !self.roster.is_writer(peer)).count(),
             collaborative: self.roster.is_collaborative(),
             has_lost_state: self.recovery.has_lost_state(),
             store_failing: self.inventory.tracker.is_failing(),

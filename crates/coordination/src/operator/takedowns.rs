@@ -32,7 +32,7 @@ pub(crate) fn not_obeyed(roster: &Roster) -> impl Iterator<Item = Problem> {
             roster.name_of(&peer)
         ))
     };
-    roster.heard().into_iter().filter(is_old).map(problem)
+    roster.running().into_iter().filter(is_old).map(problem)
 }
 
 pub(crate) struct TakedownService {
@@ -82,12 +82,12 @@ impl TakedownApi for TakedownService {
 
 impl TakedownService {
     async fn who_may_still_serve(&self) -> Vec<String> {
-        let (roster, heard) = (&self.roster, self.roster.heard());
+        let (roster, running) = (&self.roster, self.roster.running());
         // A peer that has just been cut off still counts as heard, so each must confirm.
         let asked = roster
             .known_writers([])
             .into_iter()
-            .filter(|peer| *peer != roster.local && heard.contains(peer) && !roster.is_go_peer(peer));
+            .filter(|peer| *peer != roster.local && running.contains(peer) && !roster.is_go_peer(peer));
         let unconfirmed = |peer| async move {
             let synced = tokio::time::timeout(CONFIRM_LIMIT, self.tables.exchange_with(vec![peer])).await;
             synced.unwrap_or_default().is_empty().then_some(peer)
@@ -98,7 +98,7 @@ impl TakedownService {
         let warning = |peer| {
             let (ping, name) = (roster.last_ping(&peer), roster.name_of(&peer));
             Some(match ping.report {
-                _ if !heard.contains(&peer) || silent.contains(&peer) => {
+                _ if !running.contains(&peer) || silent.contains(&peer) => {
                     format!(
                         "{name} does not respond, and stops serving it only once it is back in touch, with release 0.5.0 or later"
                     )

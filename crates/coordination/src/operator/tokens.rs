@@ -4,9 +4,9 @@ use super::{
     remote_tokens::RemoteTokens,
     token_uses::{self, Times, TokenUses},
 };
-use crate::{PeerQuery, Tables};
+use crate::{PeerQuery, SyncStatus, Tables};
 use cluster_core::{
-    UnixMillis,
+    PeerId, UnixMillis,
     access::{self, Caller, Grant, Rights, TOKEN_PREFIX},
     capability::Capability,
     claims::Owner,
@@ -38,14 +38,20 @@ const USES_LIMIT: Duration = Duration::from_secs(2);
 
 pub(crate) struct TokenService {
     tables: Arc<Tables>,
+    sync_status: Arc<SyncStatus>,
     pub(super) uses: Arc<TokenUses>,
     remote: Arc<RemoteTokens>,
 }
 
 impl TokenService {
     /// `folder` keeps when each token was last used.
-    pub(crate) fn new(tables: Arc<Tables>, folder: &Path) -> Self {
-        Self { uses: TokenUses::open(folder), remote: RemoteTokens::new(tables.roster.clone()), tables }
+    pub(crate) fn new(tables: Arc<Tables>, sync_status: Arc<SyncStatus>, folder: &Path) -> Self {
+        Self {
+            uses: TokenUses::open(folder),
+            remote: RemoteTokens::new(tables.roster.clone()),
+            tables,
+            sync_status,
+        }
     }
 
     pub(super) fn find(&self, hash: &[u8; 32]) -> Option<(String, Grant)> {
@@ -114,7 +120,7 @@ impl TokenApi for TokenService {
                 publishes,
             };
             let roster = &self.tables.roster;
-            let runs_0_3 = |peer: &cluster_core::PeerId| {
+            let runs_0_3 = |peer: &PeerId| {
                 roster.is_writer(peer) && roster.has(peer, Capability::TableSync) == Some(false)
             };
             let write = |known: &Rows| {
@@ -153,8 +159,10 @@ impl TokenApi for TokenService {
                 timeout(USES_LIMIT, PeerQuery::TokenUses.ask::<Times>(roster.local, &*roster.calls(peer)))
                     .await
             };
-            let takers =
-                roster.heard().into_iter().filter(|peer| roster.is_rust_peer(peer) && roster.is_writer(peer));
+            let takers = roster
+                .running()
+                .into_iter()
+                .filter(|peer| roster.is_rust_peer(peer) && roster.is_writer(peer));
             let answers = Vec::from_iter(
                 join_all(Vec::from_iter(takers.map(ask))).await.into_iter().flatten().flatten(),
             );
@@ -174,13 +182,17 @@ impl TokenApi for TokenService {
         })
     }
 
-    fn revoke(&self, name: TokenName) -> Answer<'_, ()> {
+    fn revoke(&self, name: TokenName) -> Answer<'_, Vec<PeerId>> {
         Box::pin(async move {
             let write = |known: &Rows| match known.has::<Tokens>(&row_key(&name)) {
                 true => Ok(vec![Write::delete::<Tokens>(&row_key(&name))]),
                 false => Err(ApiError::NotFound(format!("there is no token named {:?}", name.name))),
             };
-            self.tables.write(write).await
+            let confirmed = self.tables.write_confirmed(write).await?;
+            let writers = self.sync_status.writers().await.into_keys();
+            Ok(writers
+                .filter(|peer| !confirmed.contains(peer) && !self.tables.roster.is_foreign(peer))
+                .collect())
         })
     }
 }

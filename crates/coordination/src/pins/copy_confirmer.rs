@@ -28,9 +28,9 @@ pub struct CopyConfirmer {
 impl CopyConfirmer {
     /// Puts `questions` to the peers that can be heard and whose word counts, and adds their answers to `confirmations`.
     pub(crate) async fn ask_to_confirm(&self, questions: Questions, confirmations: &mut Confirmations) {
-        let heard = self.roster.heard();
+        let running = self.roster.running();
         let asked =
-            questions.into_iter().filter(|(peer, _)| heard.contains(peer) && self.roster.may_confirm(peer));
+            questions.into_iter().filter(|(peer, _)| running.contains(peer) && self.roster.may_confirm(peer));
         let answers = asked.map(|(peer, keys)| async move {
             let mut answers = Vec::new();
             for keys in Vec::from_iter(keys).chunks(PINS_PER_CALL) {
@@ -74,7 +74,7 @@ impl CopyConfirmer {
 
 impl Witnesses for CopyConfirmer {
     fn trusted_members(&self) -> Vec<PeerId> {
-        let mut members = self.roster.heard();
+        let mut members = self.roster.running();
         members.retain(|peer| self.roster.is_trusted(peer));
         members
     }

@@ -104,7 +104,7 @@ impl RecordService {
     /// Lists the running peers that are on the IPFS network, the trusted ones first.
     fn on_the_network(&self) -> Vec<PeerId> {
         let roster = &self.roster;
-        let mut peers = roster.heard();
+        let mut peers = roster.running();
         peers.retain(|peer| {
             let ping = roster.last_ping(peer);
             match ping.report {
@@ -128,7 +128,11 @@ impl RecordService {
             IpnsRecord::verify(key, &BASE64.decode(answer?.as_bytes()).ok()?, now()).ok()
         };
         let found = join_all(
-            self.on_the_network().into_iter().filter(|peer| !roster.is_stalled(peer)).take(FINDERS).map(ask),
+            self.on_the_network()
+                .into_iter()
+                .filter(|peer| !roster.state(peer).is_stalled())
+                .take(FINDERS)
+                .map(ask),
         )
         .await;
         IpnsRecord::newest(self.record(key).await.into_iter().chain(found.into_iter().flatten()))

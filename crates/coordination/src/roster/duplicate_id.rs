@@ -43,7 +43,7 @@ impl DuplicateIdDetector {
                     .ok()?
                     .ok()
             };
-            let mut witnesses = roster.connected();
+            let mut witnesses = roster.connections();
             witnesses.retain(|peer| roster.is_rust_peer(peer) && roster.is_writer(peer));
             let told = round(join_all(witnesses.into_iter().take(WITNESSES).map(hello))).await;
             told.iter()

@@ -1,15 +1,15 @@
 //! A shared table of all peers' metrics. It wraps the `Monitor` in a lock, so that several tasks can update and read
 //! it.
 
-use crate::PingValue;
+use crate::{PeerReport, PingValue};
 use cluster_core::{
     Metric, PeerId, UnixMillis,
     allocation::{self, Placement},
     metric::{PING, UnixNanos},
     monitor::{MetricRefusal, Monitor, MonitorCounts, Taken},
+    peer_state::Ping,
     ports::{PeerSet, health_api::Alert, swarm::Verdict},
 };
-use cluster_fetch::{ContentHost, ContentHosts};
 use cluster_runtime::{now, round};
 use parking_lot::Mutex;
 use std::{collections::HashMap, sync::Arc, time::Duration};
@@ -133,6 +133,19 @@ impl MetricsBoard {
 
     /// Returns the payload of `peer`'s latest ping, even if expired; `None` if no ping was received.
     pub fn ping_value(&self, peer: &PeerId) -> Option<PingValue> {
+        self.read_ping(peer, PingValue::clone)
+    }
+
+    /// Like [`Self::ping_value`], for the report alone.
+    pub(crate) fn report(&self, peer: &PeerId) -> Option<PeerReport> {
+        self.read_ping(peer, |ping| ping.report)?
+    }
+
+    pub(super) fn keeps_share(&self, peer: &PeerId) -> bool {
+        self.report(peer).is_some_and(|report| report.share.is_some())
+    }
+
+    fn read_ping<T>(&self, peer: &PeerId, read: impl FnOnce(&PingValue) -> T) -> Option<T> {
         let State { monitor, pings, .. } = &mut *self.state.lock();
         // An empty one only stands in for the first real ping; see `count_as_member`.
         let text = &monitor.last(PING, peer).filter(|ping| !ping.value.is_empty())?.value;
@@ -140,12 +153,17 @@ impl MetricsBoard {
         if decoded != text {
             (*decoded, *value) = (text.clone(), PingValue::decode(text));
         }
-        Some(value.clone())
+        Some(read(value))
     }
 
-    /// Returns whether the latest ping of `peer` is still valid.
-    pub(crate) fn is_heard(&self, peer: &PeerId) -> bool {
-        self.state.lock().monitor.last(PING, peer).is_some_and(|ping| ping.counts_at(now()))
+    pub(super) fn ping(&self, peer: &PeerId) -> Ping {
+        self.state.lock().monitor.last(PING, peer).map_or(Ping::Missing, |ping| judge(ping, now()))
+    }
+
+    /// Lists the peers that have ever pinged, sorted by binary peer ID.
+    pub(super) fn pings(&self) -> Vec<(PeerId, Ping)> {
+        let now = now();
+        self.state.lock().monitor.last_pings().map(|ping| (ping.peer, judge(ping, now))).collect()
     }
 
     /// Returns when the latest ping of `peer` came.
@@ -193,6 +211,15 @@ impl PeerSet for MetricsBoard {
     }
 }
 
+fn judge(ping: &Metric, now: UnixMillis) -> Ping {
+    match ping.counts_at(now) {
+        true => Ping::Valid { age: now.since(ping.received_at.millis()) },
+        // It only stood in for the first real ping.
+        false if ping.value.is_empty() => Ping::Missing,
+        false => Ping::Expired,
+    }
+}
+
 fn warn_about(peer: &PeerId, taken: Result<Taken, MetricRefusal>, counts: MonitorCounts) {
     let MonitorCounts { refused, shortened, late } = counts;
     match taken {
@@ -209,24 +236,6 @@ fn warn_about(peer: &PeerId, taken: Result<Taken, MetricRefusal>, counts: Monito
         Err(error) => {
             tracing::warn!(target: "monitor", %peer, %error, refused, "ignoring metrics of a peer");
         }
-    }
-}
-
-impl ContentHosts for MetricsBoard {
-    fn local(&self) -> PeerId {
-        self.me()
-    }
-
-    fn keeps_share(&self, peer: &PeerId) -> bool {
-        self.ping_value(peer).and_then(|ping| ping.report?.share).is_some()
-    }
-
-    fn host_of(&self, peer: &PeerId) -> Option<ContentHost> {
-        let ping = self.ping_value(peer)?;
-        if ping.report.is_some_and(|report| report.public_node) {
-            return Some(ContentHost::PublicNode);
-        }
-        ping.ipfs_id.map(|id| if id == *peer { ContentHost::Node } else { ContentHost::Kubo })
     }
 }
 

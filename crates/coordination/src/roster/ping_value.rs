@@ -4,6 +4,7 @@
 use cluster_core::{
     Multiaddr, PeerId, UnixMillis,
     capability::{Capabilities, Capability},
+    peer_state::IpfsHealth,
     planner::Candidacy,
     ports::ipfs_connector::IpfsId,
 };
@@ -89,6 +90,14 @@ impl PeerReport {
 
     pub(crate) fn has(&self, capability: Capability) -> bool {
         self.capabilities.has(capability) || (self.tables > 0 && Capabilities::OF_0_4.has(capability))
+    }
+
+    pub(crate) fn ipfs_health(&self) -> IpfsHealth {
+        match (self.ipfs_down, self.ipfs_stalled) {
+            (true, _) => IpfsHealth::Down,
+            (false, true) => IpfsHealth::Stalled,
+            (false, false) => IpfsHealth::Up,
+        }
     }
 
     pub(crate) fn offer(&mut self, candidacy: Option<Candidacy>) {

@@ -14,11 +14,7 @@ use cluster_core::{
 use futures_util::future::join_all;
 use parking_lot::Mutex;
 use serde_json::Value;
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use tokio::time::timeout;
 
 const ANSWER_LIMIT: Duration = Duration::from_secs(5);
@@ -80,7 +76,7 @@ impl TopicRpc {
     ) -> Vec<Value> {
         let (roster, question) =
             (&self.roster, &PeerQuery::Counterpart { topic: topic.name.to_owned(), question });
-        let mut peers = BTreeSet::from_iter(roster.heard().into_iter().chain(roster.connected()));
+        let mut peers = roster.present();
         peers.retain(|peer| *peer != roster.local && roster.is_rust_peer(peer) && is_asked(peer));
         let ask = async |peer| timeout(limit, question.ask(roster.local, &*roster.calls(peer))).await;
         join_all(peers.into_iter().map(ask)).await.into_iter().flatten().flatten().collect()

@@ -52,7 +52,7 @@ impl HistoryPruner {
         report.pruning_on.extend(report.past.is_pruning.then(|| self.named(self.roster.local)));
         let ask = async |peer| (peer, timeout(ANSWER_LIMIT, history.history_of(peer)).await.ok());
         let mut answers = stream::iter(Vec::from_iter(peers.into_iter().map(ask))).buffered(ASKED_AT_ONCE);
-        let (members, mut writers) = (self.roster.heard(), Vec::new());
+        let (members, mut writers) = (self.roster.running(), Vec::new());
         while let Some((peer, answer)) = answers.next().await {
             let is_writer = self.roster.is_writer(&peer);
             let hold_up = match answer {
@@ -77,7 +77,7 @@ impl HistoryPruner {
             return Ok(BTreeSet::new());
         }
         let mut peers = self.roster.known_writers(self.pinset.holders().await?);
-        peers.extend(self.roster.heard());
+        peers.extend(self.roster.running());
         peers.retain(|peer| *peer != self.roster.local && !self.roster.is_forgotten(peer));
         Ok(peers)
     }
@@ -124,7 +124,7 @@ impl HistoryPruner {
     fn warn_of_late_members(&self, warned: &mut BTreeSet<PeerId>) {
         let late = self
             .roster
-            .heard()
+            .running()
             .into_iter()
             .filter(|peer| *peer != self.roster.local && self.roster.is_foreign(peer));
         let late = BTreeSet::from_iter(late);

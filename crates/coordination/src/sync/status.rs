@@ -110,29 +110,23 @@ impl SyncStatus {
         self.state.has_joined.store(true, Relaxed);
     }
 
-    /// Returns the other writers, each with whether it is connected or heard.
+    /// Returns the other writers, each with whether it is [present](cluster_core::peer_state::PeerState::is_present).
     pub(crate) async fn writers(&self) -> BTreeMap<PeerId, bool> {
-        let (roster, known, heard) = (&self.roster, self.network.known_peers(), self.roster.heard());
-        let candidates = match roster.is_raft {
-            true => roster.members(),
+        let roster = &self.roster;
+        let candidates: BTreeSet<PeerId> = match roster.is_raft {
+            true => roster.members().into_iter().collect(),
             false => {
                 let holders = self.pinset.holders().await.unwrap_or_default();
-                let heard_of = self.state.heard_of.lock().clone();
+                let known = self.network.known_peers().into_iter().map(|peer| peer.id);
                 known
-                    .iter()
-                    .map(|peer| peer.id)
                     .chain(holders)
-                    .chain(heard.iter().copied())
-                    .chain(heard_of)
+                    .chain(roster.running())
+                    .chain(self.state.heard_of.lock().clone())
                     .collect()
             }
         };
-        let mut writers = BTreeMap::from_iter(candidates.into_iter().map(|peer| (peer, false)));
-        writers.retain(|peer, _| *peer != roster.local && roster.is_writer(peer));
-        for peer in known.iter().filter(|peer| peer.connected).map(|peer| peer.id).chain(heard) {
-            writers.entry(peer).and_modify(|is_present| *is_present = true);
-        }
-        writers
+        let writers = candidates.into_iter().filter(|peer| *peer != roster.local && roster.is_writer(peer));
+        writers.map(|peer| (peer, roster.state(&peer).is_present())).collect()
     }
 
     /// Gets the changes of `writer`. Returns whether they have all arrived.
@@ -140,7 +134,7 @@ impl SyncStatus {
         let mut vouches = false;
         let get = async {
             let Some(history) = self.consensus.history().filter(|_| !self.roster.is_foreign(&writer)) else {
-                vouches = self.roster.heard().contains(&writer);
+                vouches = self.roster.state(&writer).is_running();
                 return Ok(true);
             };
             // The question comes first: a writer that is in touch only after it has handed over its changes has more by then.

@@ -18,11 +18,7 @@ use cluster_core::{
 use cluster_runtime::{now, round};
 use futures_util::future::{join, join_all, join3};
 use parking_lot::Mutex;
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use tokio::time::timeout;
 
 /// How often the stored tables are looked at, and compared with what the pings of other peers say about theirs.
@@ -92,6 +88,14 @@ impl Tables {
         &self,
         decide: impl FnOnce(&Rows) -> Result<Vec<Write>, ApiError>,
     ) -> Result<(), ApiError> {
+        self.write_confirmed(decide).await.map(drop)
+    }
+
+    /// Like [`Self::write`]. Returns the other peers that have confirmed it.
+    pub(crate) async fn write_confirmed(
+        &self,
+        decide: impl FnOnce(&Rows) -> Result<Vec<Write>, ApiError>,
+    ) -> Result<Vec<PeerId>, ApiError> {
         self.check_may_write().await?;
         // A write wins only over those that its author has seen.
         match self.roster.is_raft {
@@ -104,12 +108,10 @@ impl Tables {
         self.consensus.change_tables(rows.into()).await?;
         drop(writing);
         self.reload().await?;
-        // Just after a start, a peer is connected but not yet heard.
-        let connected = self.roster.connected().into_iter().filter(|peer| self.roster.is_rust_peer(peer));
+        let (roster, mut told) = (&self.roster, self.roster.present());
         // Volunteers learn of it from the next ping.
-        let told = self.others().chain(connected).filter(|peer| !self.roster.is_volunteer(peer));
-        self.exchange_with(Vec::from_iter(BTreeSet::from_iter(told))).await;
-        Ok(())
+        told.retain(|peer| *peer != roster.local && roster.is_rust_peer(peer) && !roster.is_volunteer(peer));
+        Ok(self.exchange_with(Vec::from_iter(told)).await)
     }
 
     async fn check_may_write(&self) -> Result<(), ApiError> {
@@ -145,7 +147,7 @@ impl Tables {
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
         let lacks = |peer: &PeerId| roster.is_writer(peer) && roster.has(peer, capability) == Some(false);
-        roster.heard().into_iter().chain(roster.members()).find(lacks).map_or(Ok(()), |peer| {
+        roster.running().into_iter().chain(roster.members()).find(lacks).map_or(Ok(()), |peer| {
             let cause = format!(
                 "{} runs an older release: the operator must upgrade or remove it",
                 roster.name_of(&peer)
@@ -232,7 +234,7 @@ impl Tables {
 
     fn others(&self) -> impl Iterator<Item = PeerId> {
         let has_tables = |peer: &PeerId| *peer != self.roster.local && self.roster.is_rust_peer(peer);
-        self.roster.heard().into_iter().filter(has_tables)
+        self.roster.running().into_iter().filter(has_tables)
     }
 }
 

@@ -135,7 +135,7 @@ impl Delivery {
     /// Drops a receiver that is too slow. One that the minimum needs is awaited without a limit, unless it can be replaced.
     fn on_stall(&mut self, peer: PeerId, waited: Duration) {
         let patience = if self.destinations.everywhere { PATIENCE } else { PATIENCE / 5 };
-        let is_stalled = self.roster.is_stalled(&peer);
+        let is_stalled = self.roster.state(&peer).is_stalled();
         if self.receivers.len() <= self.destinations.wanted {
             if is_stalled {
                 self.fail_over(peer);
@@ -156,7 +156,7 @@ impl Delivery {
         let (mut storing, mut complete, mut failed, mut deadline) =
             (Vec::new(), Vec::new(), Vec::new(), None);
         while deadline.is_none_or(|deadline| {
-            Instant::now() < deadline && self.calls.keys().any(|peer| !self.roster.is_stalled(peer))
+            Instant::now() < deadline && self.calls.keys().any(|peer| !self.roster.state(peer).is_stalled())
         }) {
             // Dropping a `Receiver` closes its block queue, which ends the stream to that peer.
             storing.extend(self.receivers.drain(..).map(|receiver| receiver.peer));
@@ -169,7 +169,8 @@ impl Delivery {
                 }
                 storing.retain(|other| *other != peer);
             }
-            let frozen = Vec::from_iter(storing.iter().copied().filter(|peer| self.roster.is_stalled(peer)));
+            let frozen =
+                Vec::from_iter(storing.iter().copied().filter(|peer| self.roster.state(peer).is_stalled()));
             let is_short = complete.len() + storing.len() - frozen.len() < wanted;
             if complete.len() >= wanted {
                 // As with Go, scripts may expect each peer to have the blocks of a pin for all.

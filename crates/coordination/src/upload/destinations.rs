@@ -42,7 +42,7 @@ impl Destinations {
         let (mut allocations, wanted) = match policy {
             ReplicationPolicy::Everywhere => {
                 let admitted = roster
-                    .heard()
+                    .running()
                     .into_iter()
                     .filter(|peer| roster.is_admitted(peer) && roster.holds_all(peer));
                 (admitted.filter(|peer| !departing.contains(peer)).collect(), 1)
@@ -60,22 +60,21 @@ impl Destinations {
                 if is_free {
                     spares.clone_from(&candidates);
                 }
-                let avoids_frozen = is_free && candidates.iter().any(|peer| roster.is_stalled(peer));
+                let avoids_frozen = is_free && candidates.iter().any(|peer| roster.state(peer).is_stalled());
                 // A peer that has just died is still a candidate, and each new version would go to the same holders.
-                let among_connected = (request.is_version || avoids_frozen).then(|| {
-                    let running = roster.responding();
-                    let of = |peers: &[PeerId]| {
-                        Vec::from_iter(
-                            peers
-                                .iter()
-                                .copied()
-                                .filter(|peer| running.contains(peer) && !roster.is_stalled(peer)),
-                        )
-                    };
-                    // Otherwise a short freeze would leave the pin with fewer copies for good.
-                    let is_enough = |chosen: &Vec<_>| request.is_version || chosen.len() == max;
-                    allocate(policy, &of(&holders), &of(&candidates)).ok().filter(is_enough)
-                });
+                let among_connected =
+                    (request.is_version || avoids_frozen).then(|| {
+                        let running = roster.reachable();
+                        let of =
+                            |peers: &[PeerId]| {
+                                Vec::from_iter(peers.iter().copied().filter(|peer| {
+                                    running.contains(peer) && !roster.state(peer).is_stalled()
+                                }))
+                            };
+                        // Otherwise a short freeze would leave the pin with fewer copies for good.
+                        let is_enough = |chosen: &Vec<_>| request.is_version || chosen.len() == max;
+                        allocate(policy, &of(&holders), &of(&candidates)).ok().filter(is_enough)
+                    });
                 let among_all = || allocate(policy, &holders, &candidates).map_err(rejected);
                 (among_connected.flatten().map_or_else(among_all, Ok)?, min)
             }
@@ -99,10 +98,12 @@ impl Destinations {
     /// Gives the place of `lost` to a spare that responds, and returns that.
     pub(super) fn replace(&mut self, lost: PeerId, roster: &Roster) -> Option<PeerId> {
         // The spares were ranked when the upload began. One may have been drained or removed since.
-        let (responding, departing, may_hold) = (roster.responding(), roster.departing(), roster.may_hold());
+        let (responding, departing, may_hold) = (roster.reachable(), roster.departing(), roster.may_hold());
         self.spares.retain(|peer| !departing.contains(peer) && may_hold(peer));
-        let place =
-            self.spares.iter().position(|peer| responding.contains(peer) && !roster.is_stalled(peer))?;
+        let place = self
+            .spares
+            .iter()
+            .position(|peer| responding.contains(peer) && !roster.state(peer).is_stalled())?;
         let allocation = self.allocations.iter_mut().find(|peer| **peer == lost)?;
         *allocation = self.spares.remove(place);
         Some(*allocation)

@@ -347,7 +347,7 @@ impl Work {
                 // Its pins may have fewer copies than those that the sweep has reached.
                 self.sweep.take_if(|_| self.liveness.of(peer).keeps_pins());
             }
-            if seen.misfits > 0 && seen.is_up {
+            if seen.misfits > 0 && seen.state.is_up() {
                 let (count, some_left) = self.misfits.entry(*peer).or_default();
                 if std::mem::replace(count, seen.misfits) != seen.misfits {
                     (*some_left, is_news) = (true, true);

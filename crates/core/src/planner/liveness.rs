@@ -1,28 +1,30 @@
-//! Judges from pings which peers are lost, whether this peer is cut off, and which peer plans.
+//! Judges from their states which peers are lost, whether this peer is cut off, and which peer plans.
 
 use super::PlannerConfig;
-use crate::{PeerId, UnixMillis};
+use crate::{PeerId, UnixMillis, peer_state::PeerState};
 use std::{collections::BTreeMap, time::Duration};
 
 /// A peer that has just started does not plan before this time, as it has not heard the others yet.
 const LISTEN_FIRST: Duration = Duration::from_secs(2);
+
+/// An offer counts as this much later for each running holder that its peer cannot call. A field of its own would make earlier
+/// releases pick another planner.
+const PARTITION_PENALTY: Duration = Duration::from_hours(100 * 365 * 24);
 
 /// A peer's offer to plan. The least one wins, so the task stays with a peer while others come and go.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Candidacy {
     /// Whether the peer leaves the pins of silent peers alone (`disable_repinning`).
     pub never_heals: bool,
-    /// Since when the peer has been in touch with the cluster, by its own clock.
+    /// Since when the peer has been in touch with the cluster, by its own clock; later if it cannot call all holders.
     pub since: UnixMillis,
 }
 
 /// What is known of a peer without asking it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Seen {
-    /// Whether its ping is valid.
-    pub is_heard: bool,
-    /// Whether it is heard, and its IPFS daemon answers.
-    pub is_up: bool,
+    /// Whether it is alive.
+    pub state: PeerState,
     /// Whether it may change the pinset.
     pub is_trusted: bool,
     /// Whether it drains or is retired.
@@ -40,7 +42,7 @@ pub struct Seen {
 /// What a peer knows of the cluster without asking anybody.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Situation {
-    /// The peers that are heard, or to which pins are allocated. This peer is among them.
+    /// The peers that run, or to which pins are allocated. This peer is among them.
     pub peers: BTreeMap<PeerId, Seen>,
     /// Number of pins with more or fewer allocations than their factors allow.
     pub irregular: u64,
@@ -55,15 +57,15 @@ pub struct Situation {
 impl Situation {
     /// Returns the peer whose offer to plan wins.
     pub fn planner(&self) -> Option<PeerId> {
-        let offering = self.peers.iter().filter(|(_, seen)| seen.is_heard && seen.is_trusted);
+        let offering = self.peers.iter().filter(|(_, seen)| seen.state.is_heard() && seen.is_trusted);
         offering.filter_map(|(peer, seen)| Some((seen.candidacy?, *peer))).min().map(|(_, peer)| peer)
     }
 
-    /// Returns whether fewer than half of the trusted peers are heard. Those that an operator has given up do not count.
+    /// Returns whether fewer than half of the trusted peers run. Those that an operator has given up do not count.
     pub fn is_cut_off(&self) -> bool {
         let trusted = self.peers.values().filter(|seen| seen.is_trusted);
-        let (heard, silent): (Vec<_>, Vec<_>) = trusted.partition(|seen| seen.is_heard);
-        heard.len() < silent.iter().filter(|seen| !seen.is_leaving).count()
+        let (running, silent): (Vec<_>, Vec<_>) = trusted.partition(|seen| seen.state.is_running());
+        running.len() < silent.iter().filter(|seen| !seen.is_leaving).count()
     }
 }
 
@@ -125,6 +127,7 @@ impl LivenessOfPeers {
 pub(super) struct FailureDetector {
     /// Since when this peer has not been cut off, by the steady clock and by the wall clock.
     in_touch: Option<(UnixMillis, UnixMillis)>,
+    partitioned_holders: u32,
     silent_since: BTreeMap<PeerId, UnixMillis>,
     /// When each peer was last up during this rebalance. The situation lacks a silent peer that has no pins yet.
     balanced_with: BTreeMap<PeerId, UnixMillis>,
@@ -132,14 +135,15 @@ pub(super) struct FailureDetector {
 
 impl FailureDetector {
     pub(super) fn candidacy(&self, config: &PlannerConfig) -> Option<Candidacy> {
-        self.in_touch.map(|(_, since)| Candidacy { never_heals: !config.heals, since })
+        let since = self.in_touch?.1.plus(PARTITION_PENALTY * self.partitioned_holders);
+        Some(Candidacy { never_heals: !config.heals, since })
     }
 
     /// Returns whether a rebalance has to wait for a silent peer. Without it, the fills would be evened out twice.
     pub(super) fn awaits_peer(&mut self, now: UnixMillis, situation: &Situation, grace: Duration) -> bool {
         let takes_part =
             |peer: &PeerId| situation.peers.get(peer).is_none_or(|seen| seen.is_trusted && !seen.is_leaving);
-        let up = situation.peers.iter().filter(|(_, seen)| seen.is_up);
+        let up = situation.peers.iter().filter(|(_, seen)| seen.state.is_up());
         self.balanced_with.extend(up.map(|(peer, _)| (*peer, now)).filter(|_| situation.is_rebalancing));
         self.balanced_with.retain(|peer, _| situation.is_rebalancing && takes_part(peer));
         let mut missed = self.balanced_with.iter().filter(|(_, at)| **at < now).chain(&self.silent_since);
@@ -158,21 +162,25 @@ impl FailureDetector {
             return (Role::CutOff, LivenessOfPeers::default());
         }
         let in_touch_for = now.since(self.in_touch.get_or_insert((now, situation.wall)).0);
-        let silent = situation.peers.iter().filter(|(_, seen)| !seen.is_up).map(|(peer, _)| *peer);
+        let holders = situation.peers.values().filter(|seen| seen.pins > 0 || seen.is_trusted);
+        self.partitioned_holders = holders.filter(|seen| seen.state.is_partitioned()).count() as u32;
+        let silent = situation.peers.iter().filter(|(_, seen)| !seen.state.is_up()).map(|(peer, _)| *peer);
         self.silent_since =
             silent.map(|peer| (peer, *self.silent_since.get(&peer).unwrap_or(&now))).collect();
 
-        let foreign =
-            situation.peers.values().any(|seen| seen.is_heard && seen.is_trusted && seen.is_foreign);
+        let foreign = situation
+            .peers
+            .values()
+            .any(|seen| seen.state.is_running() && seen.is_trusted && seen.is_foreign);
         let grace = config.grace_period.max(if foreign { config.turn_of_others } else { Duration::ZERO });
         let liveness = |peer, seen: &Seen| match self.silent_since.get(peer) {
-            _ if seen.is_leaving => Liveness::Leaving { is_up: seen.is_up },
+            _ if seen.is_leaving => Liveness::Leaving { is_up: seen.state.is_up() },
             None => Liveness::Staying,
             Some(since) if config.heals && now.since(*since) >= grace => Liveness::Lost,
             Some(_) => Liveness::Away,
         };
         let liveness = situation.peers.iter().map(|(peer, seen)| (*peer, liveness(peer, seen))).collect();
-        let hears_all = situation.peers.values().all(|seen| seen.is_heard);
+        let hears_all = situation.peers.values().all(|seen| seen.state.is_running());
         let has_listened = in_touch_for >= if hears_all { LISTEN_FIRST } else { config.ping_lifetime };
         let plans = has_listened && situation.planner() == Some(config.local);
         (if plans { Role::Plans } else { Role::StandsBy }, LivenessOfPeers(liveness))

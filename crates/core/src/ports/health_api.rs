@@ -6,7 +6,7 @@ use super::{
     consensus::{CrdtHealth, RaftHealth},
     swarm::Traffic,
 };
-use crate::{Metric, PeerId, UnixMillis, peer_state::PeerState};
+use crate::{Metric, PeerId, UnixMillis, peer_state::Reachability};
 use std::{collections::BTreeMap, time::Duration};
 
 /// The connections among cluster peers and among their IPFS daemons (reference/behaviour.md#the-connection-graph).
@@ -30,7 +30,7 @@ pub struct ConnectGraph {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Route {
     /// The state of the other peer.
-    pub state: PeerState,
+    pub state: Reachability,
     /// The relay between them.
     pub relay: Option<PeerId>,
     /// The round-trip time.
@@ -41,7 +41,7 @@ pub struct Route {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NetworkHealth {
     /// This peer and all known writers, with their names and their states as seen from here.
-    pub peers: BTreeMap<PeerId, (String, PeerState)>,
+    pub peers: BTreeMap<PeerId, (String, Reachability)>,
     /// Each pair of them once.
     pub links: BTreeMap<(PeerId, PeerId), Route>,
 }

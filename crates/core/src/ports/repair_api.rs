@@ -31,6 +31,8 @@ pub struct PeerContent {
     pub peername: String,
     /// Whether it and its IPFS daemon answer.
     pub is_up: bool,
+    /// Whether this peer can call it.
+    pub reachability: crate::peer_state::Reachability,
     /// Whether it drains.
     pub is_draining: bool,
     /// Whether it is retired.

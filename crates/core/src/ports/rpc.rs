@@ -197,9 +197,4 @@ pub trait PeerCalls: Send + Sync + 'static {
 pub trait Rpc: Send + Sync + 'static {
     /// Returns a handle for calling `peer`. Creating the handle sends nothing.
     fn peer(&self, peer: PeerId) -> Arc<dyn PeerCalls>;
-
-    /// Returns whether `peer` has accepted no call for some seconds, as when it is frozen.
-    fn is_unresponsive(&self, _peer: &PeerId) -> bool {
-        false
-    }
 }

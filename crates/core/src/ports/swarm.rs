@@ -1,7 +1,7 @@
 //! Interfaces to the cluster's private libp2p swarm: connections, broadcasts and block exchange.
 
 use super::BoxFuture;
-use crate::{metric::Metric, peer_state::Link};
+use crate::{metric::Metric, peer_state::Connectivity};
 use cid::Cid;
 use libp2p_identity::PeerId;
 use multiaddr::Multiaddr;
@@ -203,8 +203,13 @@ pub trait Network: Send + Sync + 'static {
         Vec::new()
     }
 
-    /// Describes the best connection to `peer`; `None` if there is none, or it has fallen silent.
-    fn link(&self, peer: &PeerId) -> Option<Link>;
+    /// Returns those local addresses that other peers have only seen this peer dial from. They may be a router's.
+    fn unconfirmed_addresses(&self) -> Vec<Multiaddr> {
+        Vec::new()
+    }
+
+    /// Returns the network's input to the [state](crate::peer_state::PeerState) of `peer`.
+    fn connectivity(&self, peer: &PeerId) -> Connectivity;
 
     /// Keeps a working connection to each of `writers`, through a relay if need be. This replaces the previous list.
     fn keep_connected(&self, _writers: Vec<PeerId>) {}

@@ -48,6 +48,6 @@ pub trait TokenApi: Send + Sync + 'static {
     /// Lists all tokens or those of a tenant, by name, expired ones too.
     fn list(&self, tenant: Option<Owner>) -> BoxFuture<'_, Vec<KnownToken>>;
 
-    /// Revokes a token. All running peers know it when this returns.
-    fn revoke(&self, name: TokenName) -> Answer<'_, ()>;
+    /// Revokes a token. Returns the writers that have not confirmed that, and so may still accept it.
+    fn revoke(&self, name: TokenName) -> Answer<'_, Vec<crate::PeerId>>;
 }

@@ -20,7 +20,7 @@ use cluster_api_server::{HttpMetrics, HttpServer};
 use cluster_blockstore::Node;
 use cluster_config::{GatewayConfig, Prepared};
 use cluster_consensus::StoredBlocks;
-use cluster_coordination::{Informers, IpfsWatch, MetricsBoard, NameDeps, Peer, PeerDeps};
+use cluster_coordination::{Informers, IpfsWatch, MetricsBoard, NameDeps, Peer, PeerDeps, PeerStates};
 use cluster_core::{
     PeerId,
     pinset::TrackerSignal,
@@ -174,7 +174,11 @@ impl Assembly {
         let content_peers = ContentPeers {
             network: swarm.network(),
             exchange: swarm.content(),
-            hosts: Arc::new(board.clone()),
+            hosts: Arc::new(PeerStates::new(
+                swarm.network(),
+                board.clone(),
+                prepared.config.cluster.monitor_ping_interval,
+            )),
             store: opened.store.clone(),
         };
         let (ipfs, reader) = content.connect(prepared, &swarm, content_peers, trusted);

@@ -1,9 +1,12 @@
 //! Prometheus metrics of `health content` (reference/observability.md#metrics). A job refreshes them, because they take
 //! calls to the other peers, for which a scrape must not wait.
 
-use cluster_core::ports::{RepairApi, repair_api::ContentHealth};
+use cluster_core::{
+    peer_state::Reachability,
+    ports::{RepairApi, repair_api::ContentHealth},
+};
 use cluster_runtime::{delay_after, round};
-use prometheus::{Gauge, Registry};
+use prometheus::{Gauge, Opts, Registry};
 use std::{
     sync::Arc,
     time::{Duration, Instant},
@@ -43,23 +46,31 @@ const GAUGES: [(&str, &str, Read); 13] = [
 
 /// Runs the job. While the figures are not known, the gauges are NaN.
 pub(super) async fn run(registry: Registry, peer: Arc<dyn RepairApi>, interval: Duration) {
-    let register = |(name, help, read): (&str, &str, Read)| {
-        let gauge = Gauge::new(format!("ipfscluster_content_{name}"), help).ok()?;
+    let register = |options: Opts| {
+        let gauge = Gauge::with_opts(options.namespace("ipfscluster_content")).ok()?;
         gauge.set(f64::NAN);
-        registry.register(Box::new(gauge.clone())).ok().map(|()| (gauge, read))
+        registry.register(Box::new(gauge.clone())).ok().map(|()| gauge)
     };
-    let gauges = Vec::from_iter(GAUGES.into_iter().filter_map(register));
+    let gauges = GAUGES.map(|(name, help, read)| Some((register(Opts::new(name, help))?, read)));
+    let peers = Reachability::ALL.map(|state| {
+        let options = Opts::new("peers", "Peers by whether this peer can call them");
+        Some((register(options.const_label("state", state.name()))?, state))
+    });
     let mut pause = interval;
     loop {
         // The pause comes first: right after the start, the other peers have not been heard.
         tokio::time::sleep(pause).await;
         let began = Instant::now();
+        let health = round(peer.content_health()).await.ok();
+        for (gauge, state) in peers.iter().flatten() {
+            let count = |health: &ContentHealth| {
+                health.peers.iter().filter(|peer| peer.reachability == *state).count()
+            };
+            gauge.set(health.as_ref().map_or(f64::NAN, |health| count(health) as f64));
+        }
         // Pins that are known to lack copies must raise their alert even so.
-        let health = round(peer.content_health())
-            .await
-            .ok()
-            .filter(|health| health.doubt.is_none() || health.census.below_minimum > 0);
-        gauges.iter().for_each(|(gauge, read)| {
+        let health = health.filter(|health| health.doubt.is_none() || health.census.below_minimum > 0);
+        gauges.iter().flatten().for_each(|(gauge, read)| {
             gauge.set(health.as_ref().map_or(f64::NAN, |health| read(health) as f64))
         });
         pause = delay_after(began, interval).min(4 * interval);

@@ -85,12 +85,19 @@ impl Report {
         let routes =
             if self.running { follow_routes(config, own, &mut known).await } else { BTreeMap::new() };
         let (ours, mut silent) = (shared(config), 0);
+        let name = |peer: PeerId| match routes.get(&peer) {
+            Some((name, _)) if !name.is_empty() => format!("{name:?} ({peer})"),
+            _ => peer.to_string(),
+        };
+        let trusted = own_answers.first().and_then(|answer| answer.trusted.as_ref());
+        let is_follower = |peer: PeerId| trusted.is_some_and(|trusted| !trusted.contains(&peer.to_string()));
         let mut others = Vec::new();
         let mut answers = stream::iter(known).map(ask).buffered(VISITS_AT_ONCE);
         while let Some((peer, open_port, mut answer)) = answers.next().await {
-            if let Some(route) = routes.get(&peer).filter(|route| route.state.is_reachable()) {
+            if let Some((_, route)) = routes.get(&peer).filter(|(_, route)| route.state.is_reachable()) {
                 answer = answer.or(Ok(None));
                 self.notes.extend(route.relay.map(|relay| {
+                    let [peer, relay] = [peer, relay].map(name);
                     format!("the peer {peer} is reached through the relay {relay}. For a direct connection, {open_port}")
                 }));
             }
@@ -107,6 +114,10 @@ impl Report {
                     format!("the peer {peer}: {error}"),
                     "give all peers the same cluster.secret, and see whether CLUSTER_SECRET overrides it",
                 ),
+                // `health content` tells whether pins need it.
+                Err(VisitError::Unreachable(_)) if is_follower(peer) => {
+                    self.notes.push(format!("the follower {} is off, or cannot be reached", name(peer)));
+                }
                 Err(error @ VisitError::Unreachable(_)) => self.found(
                     "unreachable",
                     format!("the peer {peer}: {error}"),

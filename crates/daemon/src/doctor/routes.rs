@@ -12,7 +12,7 @@ pub(super) async fn follow_routes(
     config: &Config,
     own: PeerId,
     known: &mut BTreeMap<PeerId, Vec<Multiaddr>>,
-) -> BTreeMap<PeerId, Route> {
+) -> BTreeMap<PeerId, (String, Route)> {
     let Ok((calls, local)) =
         visit(config.cluster.secret.as_ref(), own, &config.cluster.listen_multiaddress).await
     else {
@@ -21,7 +21,9 @@ pub(super) async fn follow_routes(
     let (routes, mut direct) = (ask_routes(own, &*calls).await, known.clone());
     direct.insert(own, vec![local]);
     for (peer, addresses) in known {
-        let Some(route) = routes.get(peer).filter(|route| route.state.is_reachable()) else { continue };
+        let Some((_, route)) = routes.get(peer).filter(|(_, route)| route.state.is_reachable()) else {
+            continue;
+        };
         let relay = route.relay.unwrap_or(own);
         let through =
             |address: &Multiaddr| address.clone().with(Protocol::P2p(relay)).with(Protocol::P2pCircuit);
@@ -42,7 +44,7 @@ pub(super) fn port_to_open(config: &Config, addresses: &[Multiaddr]) -> String {
             .map_or_else(|| "the cluster's port".to_owned(), |(_, port)| format!("TCP port {port}"))
     };
     format!(
-        "open {} in its firewall and router, or {} in those of this machine",
+        "open {} in its firewall and router, or {} in those of this machine (both need IPv4, or both IPv6)",
         port(addresses),
         port(&config.cluster.listen_multiaddress)
     )

@@ -26,7 +26,7 @@ pub use copying::copy_content;
 pub use fetching_connector::{FetchingConnector, Strangers};
 pub use local_source::LocalSource;
 pub use missing::Unavailable;
-pub use peers::{ContentHost, ContentHosts, ContentPeers, HolderCounts, PeerDirectory};
+pub use peers::{ContentHost, ContentHosts, ContentPeers, Outage, PeerDirectory};
 pub use read::{
     ContentReader, Outgoing, OutsideSources, ReadAhead, ReadFailure, ReadSession, ReaderConfig, SourceFigures,
 };

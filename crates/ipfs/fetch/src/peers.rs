@@ -2,7 +2,12 @@
 
 use cluster_core::{
     Cid, PeerId, Pin, PinKey,
-    pinset::read,
+    peer_state::{PeerState, Reachability},
+    pinset::{
+        counters::{Counter, Counters},
+        holder_sets::HolderSet,
+        read,
+    },
     ports::{
         BoxFuture, ContentExchange, ContentSource, Datastore, Network, content::Priority,
         ipfs_connector::PinHolders,
@@ -23,10 +28,13 @@ pub enum ContentHost {
     PublicNode,
 }
 
-/// Knows what holds the content of each peer.
+/// Knows the state of each peer, and what holds its content.
 pub trait ContentHosts: Send + Sync {
     /// Returns the ID of this peer.
     fn local(&self) -> PeerId;
+
+    /// Returns the state of `peer`.
+    fn state(&self, peer: &PeerId) -> PeerState;
 
     /// Returns what `peer` last said of itself; `None` if it has said nothing, or has no IPFS daemon.
     fn host_of(&self, peer: &PeerId) -> Option<ContentHost>;
@@ -35,25 +43,32 @@ pub trait ContentHosts: Send + Sync {
     fn keeps_share(&self, peer: &PeerId) -> bool;
 }
 
-/// How many holders of a pin have a working connection. This peer counts as reachable.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct HolderCounts {
-    /// Those that have one.
-    pub reachable: usize,
-    /// The others.
-    pub unreachable: usize,
+/// Why a block that no peer has sent may be pinned all the same.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Outage {
+    /// Some holders of its pin cannot be reached.
+    SomeHolders,
+    /// No other holder of its pin can be reached.
+    AllHolders,
+    /// Its root is no pin, but may be part of one that has no reachable holder.
+    OtherPins,
 }
 
 /// What a read session needs to know about the other peers.
 pub trait PeerDirectory: ContentExchange {
-    /// Lists the connected peers that can send content. With `only_nodes`, those with Kubo are left out.
-    fn connected(&self, only_nodes: bool) -> Vec<PeerId>;
+    /// Lists the peers that can be asked for content without a dial. With `only_nodes`, those with Kubo are left out.
+    fn sources(&self, only_nodes: bool) -> Vec<PeerId>;
 
     /// Returns the allocations of `root`; none if it is no pin, or is pinned everywhere.
     fn allocations(&self, root: LongCid) -> BoxFuture<'_, Vec<PeerId>>;
 
-    /// Counts the holders of `root`; `None` if it is no pin.
-    fn count_holders(&self, _root: LongCid) -> BoxFuture<'_, Option<HolderCounts>> {
+    /// Returns whether `peer` can be called.
+    fn reachability(&self, _peer: &PeerId) -> Reachability {
+        Reachability::Direct
+    }
+
+    /// Finds out whether blocks below `root` may be on peers that cannot be reached.
+    fn outage(&self, _root: LongCid) -> BoxFuture<'_, Option<Outage>> {
         Box::pin(std::future::ready(None))
     }
 
@@ -93,12 +108,30 @@ impl ContentPeers {
         Some(blocking(read).await.ok()??.0)
     }
 
+    /// Returns whether all holders of some pin are unreachable.
+    async fn has_unreachable_pins(&self) -> bool {
+        let Self { store, hosts, .. } = self.clone();
+        let search = move || {
+            let view = store.snapshot().ok()?;
+            let unreachable = Vec::from_iter(Counters::load(&*view).ok()?.iter().filter_map(
+                |(counter, _)| match counter {
+                    Counter::Peer(peer) if !hosts.state(&peer).is_reachable() => Some(peer),
+                    _ => None,
+                },
+            ));
+            let is_unreachable = |(set, pins): &(HolderSet, u64)| {
+                *pins > 0 && !set.peers.is_empty() && set.peers.iter().all(|peer| unreachable.contains(peer))
+            };
+            Some(!unreachable.is_empty() && HolderSet::load_all(&*view).ok()?.iter().any(is_unreachable))
+        };
+        matches!(blocking(search).await, Ok(Some(true)))
+    }
+
     /// Judges how urgent this peer's copy of a pin is, by how many other holders run.
     pub(crate) fn priority_of(&self, PinHolders { allocations, replication }: &PinHolders) -> Priority {
-        let running = match allocations.as_slice() {
-            [] => self.connected(false).len(),
-            peers => peers.iter().filter(|peer| self.network.is_rust_peer(peer).is_some()).count(),
-        };
+        let holders = if allocations.is_empty() { &self.sources(false) } else { allocations };
+        let others = holders.iter().filter(|peer| **peer != self.hosts.local());
+        let running = others.filter(|peer| self.reachability(peer).is_reachable()).count();
         if !allocations.is_empty() && usize::try_from(replication.max).is_ok_and(|max| running >= max) {
             Priority::Maintenance
         } else if running < replication.needed().max(2) {
@@ -124,7 +157,7 @@ impl PeerDirectory for ContentPeers {
         self.hosts.keeps_share(peer)
     }
 
-    fn connected(&self, only_nodes: bool) -> Vec<PeerId> {
+    fn sources(&self, only_nodes: bool) -> Vec<PeerId> {
         let has_node = |peer: &PeerId| self.hosts.host_of(peer).is_some_and(|host| host != ContentHost::Kubo);
         // The Kubo of a volunteer may be out of reach of the others.
         let is_wanted = |peer: &PeerId| !only_nodes || has_node(peer) || self.is_follower(peer);
@@ -136,15 +169,24 @@ impl PeerDirectory for ContentPeers {
         Box::pin(async move { self.pin_of(root).await.map(|pin| pin.allocations).unwrap_or_default() })
     }
 
-    fn count_holders(&self, root: LongCid) -> BoxFuture<'_, Option<HolderCounts>> {
+    fn reachability(&self, peer: &PeerId) -> Reachability {
+        self.hosts.state(peer).reachability()
+    }
+
+    fn outage(&self, root: LongCid) -> BoxFuture<'_, Option<Outage>> {
         Box::pin(async move {
-            let (mut holders, local) = (self.pin_of(root).await?.allocations, self.hosts.local());
+            let Some(Pin { allocations: mut holders, .. }) = self.pin_of(root).await else {
+                return self.has_unreachable_pins().await.then_some(Outage::OtherPins);
+            };
             if holders.is_empty() {
-                holders.extend(self.network.known_peers().into_iter().map(|known| known.id).chain([local]));
+                holders.extend(self.network.known_peers().into_iter().map(|known| known.id));
             }
-            let reachable =
-                holders.iter().filter(|peer| **peer == local || self.network.link(peer).is_some()).count();
-            Some(HolderCounts { reachable, unreachable: holders.len() - reachable })
+            holders.retain(|peer| *peer != self.hosts.local());
+            match holders.iter().filter(|peer| !self.reachability(peer).is_reachable()).count() {
+                0 => None,
+                count if count == holders.len() => Some(Outage::AllHolders),
+                _ => Some(Outage::SomeHolders),
+            }
         })
     }
 }

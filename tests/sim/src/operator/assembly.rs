@@ -13,8 +13,8 @@ use cluster_consensus::{
 };
 use cluster_coordination::{
     BlockRelease, DiskInformer, Expiry, Informers, InformersConfig, InformersDeps, InformersWorker,
-    IpfsWatch, LostPinDetector, MetricsBoard, NameDeps, OperatorConfig, Peer, PeerConfig, PeerDeps, PlaceOn,
-    Scrubber, SyncConfig, TrackerDeps, TrackerWorker,
+    IpfsWatch, LostPinDetector, MetricsBoard, NameDeps, OperatorConfig, Peer, PeerConfig, PeerDeps,
+    PeerStates, PlaceOn, Scrubber, SyncConfig, TrackerDeps, TrackerWorker,
 };
 use cluster_core::pinset::Sharing;
 use cluster_core::{
@@ -215,7 +215,7 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
     let peers = ContentPeers {
         network: ports.clone(),
         exchange: ports.clone(),
-        hosts: Arc::new(board.clone()),
+        hosts: Arc::new(PeerStates::new(ports.clone(), board.clone(), PING)),
         store: store.clone(),
     };
     let daemon = Arc::new(Daemon::new(world, machine));

@@ -1,6 +1,6 @@
 //! Calls from one peer to another.
 
-use super::model::Link;
+use super::model::{Link, World};
 use bytes::Bytes;
 use cluster_core::{
     PeerId, Pin, PinKey, StatusFilter,
@@ -56,7 +56,7 @@ impl Calls {
         let broken = || CallError::Unreachable { cause: "no connection".to_owned() };
         Box::pin(async move {
             link.travel().await;
-            let other = link.reach(&peer).ok_or_else(broken)?;
+            let other = link.find(&peer, World::delivers).ok_or_else(broken)?;
             if needs_trust && !other.trust.is_trusted(&link.machine.id) {
                 return Err(CallError::Refused { method: "simulated" });
             }

@@ -137,6 +137,9 @@ async fn run(world: &Arc<World>) -> Result<()> {
         if world.setup.has_disks && world.chance(15) {
             faults::lose_disk(world);
         }
+        if world.setup.has_broken_links && world.chance(25) {
+            faults::break_link(world);
+        }
         if world.setup.has_names && world.chance(50) {
             publishing::act(world);
         }

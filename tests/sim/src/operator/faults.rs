@@ -39,6 +39,26 @@ pub(super) fn cut_off(world: &Arc<World>, machine: &Machine, millis: Range<u64>)
     split(world, |other| other.id == machine.id, millis);
 }
 
+/// Has the link between two machines lose its packets for a while, in one direction or both.
+pub(super) fn break_link(world: &Arc<World>) -> Option<()> {
+    let from = world.pick(world.members())?;
+    let to = world.pick(world.members().into_iter().filter(|other| other.id != from.id))?;
+    let (kind, directions) = match world.chance(50) {
+        true => ("one-way partitions", vec![(from.number, to.number)]),
+        false => ("partial partitions", vec![(from.number, to.number), (to.number, from.number)]),
+    };
+    world.note(kind, format_args!("{from} to {to}"));
+    [&from, &to].iter().for_each(|end| end.state.lock().upsets += 1);
+    world.broken.lock().extend(directions.iter().map(|direction| (*direction, Instant::now())));
+    let world = world.clone();
+    world.clone().meanwhile(async move {
+        world.pause(1_000..40_000).await;
+        world.broken.lock().retain(|direction, _| !directions.contains(direction));
+        world.say(format_args!("the link from {from} to {to} is back"));
+    });
+    Some(())
+}
+
 /// Puts some machines on a side of their own for a while. Those that they invite meanwhile come back with them.
 fn split(world: &Arc<World>, is_moved: impl Fn(&Machine) -> bool, millis: Range<u64>) {
     let change_sides = |world: &World, (from, to): (u64, u64), is_moved: &dyn Fn(&Machine) -> bool| {

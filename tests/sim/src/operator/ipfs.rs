@@ -109,7 +109,7 @@ impl Daemon {
 
     fn block_of_another_kubo(&self, cid: &LongCid) -> Option<Bytes> {
         let mut others =
-            self.world.all().into_iter().filter(|other| self.world.is_connected(&self.machine, other));
+            self.world.all().into_iter().filter(|other| self.world.can_call(&self.machine, other));
         others.find_map(|other| {
             Some(other.content.lock()).filter(|content| !content.is_node && content.serves(cid))?.intact(cid)
         })

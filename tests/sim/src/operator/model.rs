@@ -62,6 +62,10 @@ pub(super) struct Setup {
     pub(super) has_names: bool,
     /// Whether embedded nodes have two disks, of which one may fail.
     pub(super) has_disks: bool,
+    /// Whether single links lose their packets, in one direction or both.
+    pub(super) has_broken_links: bool,
+    /// Whether writers relay around such a link.
+    pub(super) has_relays: bool,
     /// Whether the machines reach a DHT, also across partitions.
     pub(super) has_dht: bool,
     /// The share of machines with an embedded node, in percent.
@@ -78,6 +82,8 @@ pub(super) struct World {
     pub(super) numbers: Mutex<BTreeMap<PeerId, usize>>,
     /// The open connections, by the numbers of the machines, the lower one first.
     pub(super) links: Mutex<BTreeSet<(usize, usize)>>,
+    /// Since when the packets from one machine to another have been lost.
+    pub(super) broken: Mutex<BTreeMap<(usize, usize), Instant>>,
     pub(super) promises: Mutex<Promises>,
     pub(super) tally: Mutex<Tally>,
     /// The best record of each key that was ever put into the DHT.
@@ -109,7 +115,7 @@ pub(super) struct State {
     pub(super) joins: Option<PeerId>,
     /// The run of the Merkle-CRDT, which is in the memory of the process.
     pub(super) run: u64,
-    /// How often it has stopped or changed sides.
+    /// How often it has stopped, changed sides or lost a link.
     pub(super) upsets: u64,
     pub(super) host: Option<Host>,
     pub(super) running: Option<Arc<Running>>,

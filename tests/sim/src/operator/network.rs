@@ -6,7 +6,8 @@ use super::{
 };
 use cluster_consensus::{StoredBlocks, raft::RaftNode};
 use cluster_core::{
-    Cid, Metric, Multiaddr, PeerId, peer_state,
+    Cid, Metric, Multiaddr, PeerId,
+    peer_state::Connectivity,
     ports::{
         BlockSource, BoxFuture, Broadcast, ContentExchange, ContentSource, Network, PeerCalls, Rpc,
         raft::{RaftCallError, RaftCalls, RaftLane},
@@ -20,6 +21,8 @@ use tokio::{
     sync::{mpsc, oneshot},
     time::Instant,
 };
+
+type HasPath = fn(&World, &Machine, &Machine) -> bool;
 
 fn can_connect(one: &Machine, other: &Machine) -> bool {
     let admits = |a: &Machine, b: &Machine| {
@@ -75,11 +78,16 @@ impl Link {
         Self { world: world.clone(), machine: machine.clone(), refused: Arc::default(), raft: Arc::default() }
     }
 
+    /// Finds `peer` if calls to it work.
     pub(super) fn reach(&self, peer: &PeerId) -> Option<Arc<Running>> {
-        self.world.machine(peer).filter(|other| self.world.is_connected(&self.machine, other))?.running()
+        self.find(peer, World::can_call)
     }
 
-    fn connected(&self) -> impl Iterator<Item = Arc<Running>> {
+    pub(super) fn find(&self, peer: &PeerId, has_path: HasPath) -> Option<Arc<Running>> {
+        self.world.machine(peer).filter(|other| has_path(&self.world, &self.machine, other))?.running()
+    }
+
+    fn find_all(&self, has_path: HasPath) -> impl Iterator<Item = Arc<Running>> {
         let known = || {
             self.machine
                 .state
@@ -93,7 +101,7 @@ impl Link {
         let others = if self.world.setup.is_crowd { known() } else { self.world.all() };
         others
             .into_iter()
-            .filter(|other| self.world.is_connected(&self.machine, other))
+            .filter(move |other| has_path(&self.world, &self.machine, other))
             .filter_map(|other| other.running())
     }
 
@@ -102,8 +110,8 @@ impl Link {
     }
 
     /// Has each connected peer carry out `deliver` a little later, unless the message is lost.
-    fn send_to_all(&self, deliver: impl Fn(&Running) + Clone + Send + 'static) {
-        for other in self.connected().filter(|_| self.world.chance(95)) {
+    fn send_to_all(&self, has_path: HasPath, deliver: impl Fn(&Running) + Clone + Send + 'static) {
+        for other in self.find_all(has_path).filter(|_| self.world.chance(95)) {
             let deliver = deliver.clone();
             drop(spawn_on(other.host, async move {
                 other.link.travel().await;
@@ -138,7 +146,7 @@ impl RaftCalls for Link {
         Box::pin(async move {
             let (reply, answer) = oneshot::channel();
             let sent = self
-                .reach(&peer)
+                .find(&peer, World::delivers)
                 .and_then(|other| other.link.raft.get()?.send((self.machine.id, request, reply)).ok());
             let answer = answer.await.ok();
             self.travel().await;
@@ -153,7 +161,7 @@ impl RaftCalls for Link {
 impl Broadcast for Link {
     fn publish_metric(&self, metric: &Metric) {
         let metric = metric.clone();
-        self.send_to_all(move |other| {
+        self.send_to_all(World::gossips, move |other| {
             other.link.world.meter(&other.link.machine, "metrics", metric.name.len() + metric.value.len());
             if !other.trust.is_forgotten(&metric.peer) {
                 other.board.on_metric(metric.clone());
@@ -163,7 +171,7 @@ impl Broadcast for Link {
 
     fn publish_heads(&self, payload: Vec<u8>) {
         let author = self.machine.id;
-        self.send_to_all(move |other| {
+        self.send_to_all(World::gossips, move |other| {
             other.inbox.iter().for_each(|inbox| _ = inbox.on_heads(author, &payload))
         });
     }
@@ -182,7 +190,7 @@ impl Blocks for Link {
                 self.travel().await;
                 let stored =
                     |other: Arc<Running>| StoredBlocks::new(Arc::new(other.link.machine.store())).block(&cid);
-                if let Some(block) = self.connected().find_map(stored) {
+                if let Some(block) = self.find_all(World::can_call).find_map(stored) {
                     return Ok(block);
                 }
                 self.world.pause(100..500).await;
@@ -195,7 +203,7 @@ impl Blocks for Link {
 
     fn offer(&self, _: &[Cid], announcement: &[u8]) {
         let (from, announcement) = (self.machine.id, announcement.to_vec());
-        self.send_to_all(move |other| {
+        self.send_to_all(World::delivers, move |other| {
             other.inbox.iter().for_each(|inbox| inbox.on_direct_heads(from, &announcement))
         });
     }
@@ -210,17 +218,23 @@ impl Network for Link {
         Vec::from_iter("/ip4/127.0.0.1/tcp/1".parse().ok())
     }
 
-    fn link(&self, peer: &PeerId) -> Option<peer_state::Link> {
-        self.reach(peer).map(|_| peer_state::Link { path: peer_state::Path::Direct, round_trip: None })
+    fn connectivity(&self, peer: &PeerId) -> Connectivity {
+        self.world
+            .machine(peer)
+            .map(|other| self.world.connectivity(&self.machine, &other))
+            .unwrap_or_default()
     }
 
     fn known_peers(&self) -> Vec<KnownPeer> {
         let known = self.machine.state.lock().folder.peerstore.clone();
-        known.into_iter().map(|id| KnownPeer { id, connected: self.reach(&id).is_some() }).collect()
+        known
+            .into_iter()
+            .map(|id| KnownPeer { id, connected: self.find(&id, World::is_connected).is_some() })
+            .collect()
     }
 
     fn is_rust_peer(&self, peer: &PeerId) -> Option<bool> {
-        self.reach(peer).map(|_| true)
+        self.find(peer, World::is_connected).map(|_| true)
     }
 
     fn addresses_of(&self, _: &PeerId) -> Vec<Multiaddr> {

@@ -134,12 +134,18 @@ pub(super) async fn drain_of(world: Arc<World>, machine: Arc<Machine>) -> Option
 pub(super) async fn remove(world: Arc<World>) -> Option<()> {
     let judge = world.writer()?;
     let machine = pick_leaving(&world)?;
-    if !world.is_connected(&judge, &machine) {
+    // Behind a broken link, another writer can tell that it runs.
+    let witness = if world.can_call(&judge, &machine) {
+        Some(judge.clone())
+    } else {
+        world.writer_between(&judge, &machine)
+    };
+    let Some(witness) = witness.filter(|_| world.is_connected(&judge, &machine)) else {
         machine.state.lock().stage = Stage::Member;
         return None;
-    }
+    };
     world.clone().meanwhile(async move {
-        let upsets = || [&judge, &machine].map(|machine| machine.state.lock().upsets);
+        let upsets = || [&judge, &witness, &machine].map(|machine| machine.state.lock().upsets);
         let (peer, asked, before) = (machine.id, Instant::now(), upsets());
         world.say(format_args!("{judge} is to remove {machine}"));
         let answer = judge

@@ -325,6 +325,6 @@ pub(super) async fn revoke_token(world: Arc<World>) -> Option<()> {
     world.note("revocations", format_args!("{place} on {machine}"));
     let token = &mut world.promises.lock().tokens[place];
     (token.due, token.changed) =
-        (if matches!(answer, Some(Ok(()))) { Due::Absent } else { Due::Either }, Instant::now());
+        (if matches!(answer, Some(Ok(_))) { Due::Absent } else { Due::Either }, Instant::now());
     Some(())
 }

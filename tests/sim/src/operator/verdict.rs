@@ -71,7 +71,11 @@ pub(super) async fn until_agreed(world: &World, seconds: u64) -> bool {
         let is_in_reach =
             |machine: &Arc<Machine>| machine.id == members[0].id || world.is_connected(machine, &members[0]);
         let promises = world.promises.lock();
-        if members.iter().all(is_in_reach) && promises.agreed_since.is_some() && promises.is_settled(began) {
+        if members.iter().all(is_in_reach)
+            && world.broken.lock().is_empty()
+            && promises.agreed_since.is_some()
+            && promises.is_settled(began)
+        {
             return true;
         }
     }

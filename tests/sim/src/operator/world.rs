@@ -11,6 +11,7 @@ use tokio::time::{Instant, sleep};
 
 /// The seeds below are known to catch the planted defects, and one more act would change all their runs.
 const FIRST_SEED_WITH_DISKS: u64 = 500;
+const FIRST_SEED_WITH_BROKEN_LINKS: u64 = 600;
 
 impl World {
     pub(super) fn new(seed: u64, trace: Trace) -> Arc<Self> {
@@ -31,6 +32,8 @@ impl World {
             has_tenants: is_hosting || !seed.is_multiple_of(4),
             has_names: seed.is_multiple_of(3),
             has_disks: seed >= FIRST_SEED_WITH_DISKS && seed % 5 < 3,
+            has_broken_links: seed >= FIRST_SEED_WITH_BROKEN_LINKS && seed % 7 < 5,
+            has_relays: seed % 7 < 2,
             has_dht: !seed.is_multiple_of(9),
             nodes: if is_hosting { 100 } else { nodes },
         };
@@ -38,6 +41,7 @@ impl World {
             setup,
             trace,
             began: Instant::now(),
+            broken: Mutex::default(),
             dht: Mutex::default(),
             numbers: Mutex::default(),
             dice: Mutex::new(dice),

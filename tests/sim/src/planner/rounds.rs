@@ -7,6 +7,7 @@ use super::{
 use anyhow::{Context as _, Result, ensure};
 use cluster_core::{
     Pin, PinKey,
+    peer_state::{PeerState, Ping},
     pinset::holder_sets::HolderSet,
     planner::{
         CopyState, PageRequest, PeerSpace, PeerSpaces, PinCopies, Repair, Role, Seen, Situation, Source,
@@ -70,19 +71,22 @@ impl World {
             .enumerate()
             .filter(|(other, _)| own.counts[*other] > 0 || self.hears(me, *other));
         let seen = known.map(|(other, peer)| {
-            let (is_heard, pins) = (self.hears(me, other), own.counts[other]);
+            let ping = if self.hears(me, other) {
+                Ping::Valid { age: std::time::Duration::ZERO }
+            } else {
+                Ping::Expired
+            };
             let (is_leaving, candidacy, misfits) = (peer.is_draining, peer.planner.candidacy(), peer.misfits);
             (
                 self.ids[other],
                 Seen {
-                    is_heard,
-                    is_up: is_heard,
+                    state: PeerState { ping, ..PeerState::default() },
                     is_trusted: true,
                     is_leaving,
                     is_foreign: false,
                     candidacy,
                     misfits,
-                    pins,
+                    pins: own.counts[other],
                 },
             )
         });

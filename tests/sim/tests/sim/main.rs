@@ -35,6 +35,12 @@ fn single_disks_fail_and_return_under_the_operator() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn single_links_break_under_the_operator() {
+    operator::SIMULATION.check_replay(&[602, 605, 606]);
+}
+
+#[test]
 fn work_goes_on_after_a_recovery() {
     operator::RECOVERY.check(1);
     operator::RECOVERY.check_replay(&[3]);

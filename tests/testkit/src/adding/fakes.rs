@@ -2,7 +2,7 @@
 
 use cluster_core::{
     Cid, Multiaddr, PeerId, Pin, PinDepth, PinKey, StatusFilter,
-    peer_state::Link,
+    peer_state::Connectivity,
     pinset::{TrackerInput, TrackerOutcome},
     ports::{
         BoxFuture, BoxStream, Consensus, HeadsExchange, IpfsConnector, KeptBlocks, Network, PeerCalls, Rpc,
@@ -320,8 +320,8 @@ impl Consensus for Pins {
 pub(crate) struct Unused;
 
 impl Network for Unused {
-    fn link(&self, _: &PeerId) -> Option<Link> {
-        None
+    fn connectivity(&self, _: &PeerId) -> Connectivity {
+        Connectivity::default()
     }
 
     fn traffic(&self) -> Vec<(String, Traffic)> {

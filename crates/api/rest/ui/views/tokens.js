@@ -74,7 +74,13 @@ function NewToken({ tenant, close }) {
 }
 
 /** @param {Token} token */
-function revokeButton({ name, tenant }) {
+function RevokeButton({ name, tenant }) {
+  const { notify } = useApp();
+  async function revoke() {
+    const { headers } = await request("DELETE", `${tokensOf(tenant)}/${encodeURIComponent(name)}`);
+    const peers = headers.get("X-Unconfirmed-Peers")?.replaceAll(",", ", ");
+    if (peers) notify({ text: `Revoked, but these peers may accept it until they sync: ${peers}`, failed: true });
+  }
   /** @param {() => void} close */
   const content = (close) =>
     h(
@@ -82,7 +88,7 @@ function revokeButton({ name, tenant }) {
       {
         submit: "Revoke token",
         onCancel: close,
-        onSubmit: () => request("DELETE", `${tokensOf(tenant)}/${encodeURIComponent(name)}`).then(close),
+        onSubmit: () => revoke().then(close),
       },
       h("p", null, "Whatever uses this token loses access to every peer. This cannot be undone."),
     );
@@ -118,7 +124,7 @@ export function TokenTable({ tenant }) {
       Created: ({ created }) => when(created),
       "Last used": ({ last_used }) => when(last_used),
       Expires: ({ expires, expired }) => (expired ? badge({ label: "Expired", tone: "warn" }) : when(expires)),
-      Actions: revokeButton,
+      Actions: (token) => h(RevokeButton, token),
     });
   }
   return loaded(tokens, show);

@@ -20,7 +20,7 @@ impl Inventory {
         if self.roster.is_follower {
             return Ok(());
         }
-        let responding = self.roster.responding();
+        let responding = self.roster.reachable();
         let are_absent = |holders: &[PeerId]| !holders.iter().any(|peer| responding.contains(peer));
         let sets = self.pinset.view(HolderSet::load_all).await?;
         let absent = sets.iter().filter(|(set, _)| are_absent(&set.peers));

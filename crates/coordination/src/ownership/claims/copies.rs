@@ -88,17 +88,17 @@ impl ClaimService {
         receivers: &[PeerId],
     ) -> Result<(), ApiError> {
         while let Some((pin, etag)) = self.pinset.pin_of(PinKey::from_cid(&cid)).await? {
-            let heard = self.roster.heard();
+            let running = self.roster.running();
             let living = match receivers {
                 _ if pin.is_everywhere() => break,
-                [] => heard.clone(),
+                [] => running.clone(),
                 _ if receivers.iter().all(|peer| pin.allocations.contains(peer)) => break,
                 _ => [receivers, &self.complete_holders(&cid).await?].concat(),
             };
             let (kept, absent): (Vec<_>, Vec<_>) =
                 pin.allocations.iter().partition(|peer| living.contains(peer));
             let mut added = if receivers.is_empty() { self.candidates() } else { receivers.to_vec() };
-            added.retain(|peer| heard.contains(peer) && !pin.allocations.contains(peer));
+            added.retain(|peer| running.contains(peer) && !pin.allocations.contains(peer));
             added.truncate(needed.saturating_sub(kept.len()));
             if added.is_empty() {
                 break;

@@ -112,7 +112,7 @@ impl ClaimService {
         self.pin_service.audit.record_pin(by, action, &pin);
         if is_plain_pin && !pin.allocations.is_empty() && (pin.is_claimed || by.tenant.is_some()) {
             let (receivers, needed) = (&details.receivers, pin.options.replication.needed());
-            let living = if receivers.is_empty() { &self.roster.heard() } else { receivers };
+            let living = if receivers.is_empty() { &self.roster.running() } else { receivers };
             if pin.allocations.iter().filter(|peer| living.contains(peer)).count() < needed {
                 Box::pin(self.ensure_holders(pin.cid, needed, receivers)).await?;
             }

@@ -133,7 +133,7 @@ impl MfsService {
             }
             let in_use = system.root().map(|root| root.claims).unwrap_or_default();
             roots.retain(|root| !in_use.contains(&(root.cid, root.changed.0)));
-        } else if self.claims.roster.connected().contains(&peer) {
+        } else if self.claims.roster.state(&peer).link().is_some() {
             roots.clear();
         }
         if roots.is_empty() {

@@ -35,8 +35,8 @@ impl CompleteCopies {
 
     /// Returns those of `peers` that confirm a copy of `key`.
     pub(crate) async fn complete_among(self: &Arc<Self>, peers: &[PeerId], key: &PinKey) -> Vec<PeerId> {
-        let heard = self.roster.heard();
-        let answers = peers.iter().filter(|peer| heard.contains(peer)).map(|&peer| {
+        let running = self.roster.running();
+        let answers = peers.iter().filter(|peer| running.contains(peer)).map(|&peer| {
             let (sender, answer) = oneshot::channel();
             let mut open = self.open.lock();
             let questions = open.entry(peer).or_insert_with(|| {

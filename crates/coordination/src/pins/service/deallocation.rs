@@ -53,7 +53,7 @@ impl PinService {
             pin.allocations.retain(|holder| *holder != peer);
             let mut candidates = self.candidates(&[], &[peer]);
             // The other holders stay, even if they have no room for more.
-            let mut full = self.roster.heard();
+            let mut full = self.roster.running();
             full.retain(|holder| pin.allocations.contains(holder) && !candidates.contains(holder));
             candidates.extend(full.into_iter().filter(self.roster.may_hold()));
             let policy = pin.options.replication.policy().ok();

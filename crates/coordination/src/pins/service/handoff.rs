@@ -61,11 +61,9 @@ impl PinService {
         let mut last = last.lock().await;
         if last.0 <= turn {
             let (covered, departing) = (asked.load(SeqCst), roster.departing());
-            let mut writers = [roster.heard(), roster.connected()].concat();
+            let mut writers = roster.present();
             writers
                 .retain(|peer| *peer != roster.local && !departing.contains(peer) && roster.is_writer(peer));
-            writers.sort_unstable();
-            writers.dedup();
             let (foreign, ours): (Vec<_>, Vec<_>) =
                 writers.into_iter().partition(|peer| roster.is_foreign(peer));
             // A Go peer cannot say what it has stored.

@@ -5,7 +5,7 @@ use super::PinService;
 use cluster_core::{
     Cid, PeerId, Pin, PinOptions,
     allocation::Placement,
-    peer_state::PeerState,
+    peer_state::Reachability,
     pinset::{
         TrackedState,
         counters::{Counter, Counters},
@@ -21,7 +21,7 @@ impl PinService {
     /// Ranks the peers that could take a new copy, best first (reference/behaviour.md#allocation).
     pub(crate) fn candidates(&self, wanted: &[PeerId], excluded: &[PeerId]) -> Vec<PeerId> {
         let blacklist = [excluded, &self.roster.departing()].concat();
-        let mut failing = self.roster.heard();
+        let mut failing = self.roster.running();
         failing.retain(|peer| self.roster.has_failing_store(peer));
         let placement = Placement { priority: wanted, blacklist: &blacklist };
         let may_hold = self.roster.may_hold();
@@ -29,7 +29,7 @@ impl PinService {
             self.metrics.rank(&self.allocate_by, placement, |peer| may_hold(peer) && !failing.contains(peer));
         // They stay candidates, so that a short outage fails no pin that needs every peer.
         ranked.sort_by_cached_key(|peer| {
-            !wanted.contains(peer) && self.roster.state(peer) == PeerState::Unreachable
+            !wanted.contains(peer) && self.roster.state(peer).reachability() == Reachability::Unreachable
         });
         ranked
     }
@@ -79,7 +79,7 @@ impl PinService {
     async fn rank_holders(&self, current: &Pin, request: &PinOptions, ranked: &mut Vec<PeerId>) {
         let (named, factors) = (&request.user_allocations, self.factors(request));
         let mut holders =
-            if current.is_everywhere() { self.roster.heard() } else { current.allocations.clone() };
+            if current.is_everywhere() { self.roster.running() } else { current.allocations.clone() };
         holders.retain(self.roster.may_hold());
         let unranked = Vec::from_iter(holders.iter().filter(|peer| !ranked.contains(peer)).copied());
         let is_wanted = |peer: &PeerId| named.is_empty() || named.contains(peer);

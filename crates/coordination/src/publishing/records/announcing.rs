@@ -44,7 +44,7 @@ impl RecordService {
     pub(crate) async fn announce(&self, key: PeerId) -> Option<String> {
         let (roster, question) = (&self.roster, &PeerQuery::AnnounceRecord(key.to_string()));
         let ask = |peer| async move {
-            let patience = if roster.is_stalled(&peer) { PATIENCE / 10 } else { PATIENCE };
+            let patience = if roster.state(&peer).is_stalled() { PATIENCE / 10 } else { PATIENCE };
             match timeout(patience, question.ask::<Option<String>>(roster.local, &*roster.calls(peer))).await
             {
                 Ok(Ok(None)) => None,

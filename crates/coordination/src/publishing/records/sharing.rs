@@ -68,8 +68,10 @@ impl RecordService {
         if roster.is_follower {
             let question =
                 PeerQuery::KeepRecord { key: key.to_string(), record: BASE64.encode(record.bytes()) };
-            for writer in
-                roster.heard().into_iter().filter(|peer| roster.is_writer(peer) && roster.is_rust_peer(peer))
+            for writer in roster
+                .running()
+                .into_iter()
+                .filter(|peer| roster.is_writer(peer) && roster.is_rust_peer(peer))
             {
                 if let Ok(Ok(())) =
                     timeout(PATIENCE, question.ask(roster.local, &*roster.calls(writer))).await

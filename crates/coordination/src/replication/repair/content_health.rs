@@ -58,10 +58,10 @@ impl RepairService {
         let situation = self.situation(&counters);
         let mut answers = self.ask(&situation, |_| true).await;
         let behind = self.peers_behind(&situation, &counters, &mut answers).await?;
-        let living = self.living(&answers);
+        let living = self.living(&situation, &answers, &sets).await;
         sets.push((living.everywhere(), counters.get(Counter::Everywhere)));
 
-        let mut problems = self.problems_of_peers(&situation, &answers);
+        let mut problems = self.problems_of_peers(&situation, &answers, &living);
         let mut groups = Vec::from_iter(sets.iter().map(|(set, pins)| (set, *pins, Vec::new())));
         for (peer, mut unknown) in behind {
             let remedy = match self.roster.has_failing_store(&peer) {
@@ -100,6 +100,10 @@ impl RepairService {
                 self.roster.name_of(peer)
             )
         });
+        let unconfirmed = living.presumed.first().map(|peer| {
+            let name = self.roster.name_of(peer);
+            format!("pins need the copies on {name}, which this peer cannot call. They are counted, but not confirmed")
+        });
 
         let progress = self.progress_in(&situation, &answers);
         problems.extend(self.problems_of_planner(&situation, &progress));
@@ -115,6 +119,7 @@ impl RepairService {
             doubt: states
                 .lost_state(&self.roster)
                 .or(may_be_behind)
+                .or(unconfirmed)
                 .or(losses)
                 .or(self.duplicate_id_problem().map(|duplicate_ids| duplicate_ids.cause)),
             silent_state: None,
@@ -270,7 +275,7 @@ impl RepairService {
         }))
     }
 
-    fn problems_of_peers(&self, situation: &Situation, answers: &Answers) -> Vec<Problem> {
+    fn problems_of_peers(&self, situation: &Situation, answers: &Answers, living: &Living) -> Vec<Problem> {
         let offer = situation.planner().and_then(|planner| situation.peers.get(&planner)?.candidacy);
         let prospect = match offer.map_or(self.config.heals, |offer| !offer.never_heals) {
             true => format!(
@@ -286,7 +291,10 @@ impl RepairService {
                 self.roster.name_of(peer),
                 if seen.is_leaving { "its copies are being replaced" } else { &prospect },
             );
-            let cause = match (seen.is_heard, seen.is_up) {
+            let cause = match (seen.state.is_running(), seen.state.is_up()) {
+                (_, true) if seen.state.is_partitioned() || living.presumed.contains(peer) => {
+                    format!("{name} is running, but unreachable from this peer: see `cluster-ctl health network`")
+                }
                 (_, true) => format!(
                     "{name} has not said what it holds: it or its IPFS daemon has just stopped, or it does not trust this peer"
                 ),
@@ -325,6 +333,7 @@ impl RepairService {
             peer,
             peername: self.roster.last_ping(&peer).peername,
             is_up: answer.is_some(),
+            reachability: self.roster.state(&peer).reachability(),
             is_draining: rows.has::<Drains>(&peer),
             is_retired: rows.has::<Retired>(&peer) || !self.roster.is_admitted(&peer),
             pins: assigned(counters, &peer),

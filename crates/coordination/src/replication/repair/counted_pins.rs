@@ -36,7 +36,7 @@ impl RepairService {
         let (counters, mut sets) = self.counters_and_sets().await?;
         let situation = self.situation(&counters);
         let running = self.ask(&situation, |_| true).await;
-        let living = self.living(&running);
+        let living = self.living(&situation, &running, &sets).await;
         sets.push((living.everywhere(), counters.get(Counter::Everywhere)));
 
         // The indexes find the pins with which something is wrong. Only a scan finds the others.
@@ -73,7 +73,9 @@ impl RepairService {
             };
             let is_pinned =
                 |peer: &PeerId| peers.iter().any(|on| on.peer == *peer && on.status == TrackerStatus::Pinned);
-            let lacking = Vec::from_iter(set.peers.iter().copied().filter(|peer| !is_pinned(peer)));
+            let lacking = Vec::from_iter(
+                set.peers.iter().copied().filter(|peer| !is_pinned(peer) && !living.presumed.contains(peer)),
+            );
             let surplus = peers.iter().filter(|on| !on.surplus.is_empty() && !set.peers.contains(&on.peer));
             let has_running_holder = set.peers.iter().any(|peer| running.contains_key(peer));
             if waiting.contains_key(&pin.key())

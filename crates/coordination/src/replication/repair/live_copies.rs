@@ -8,6 +8,8 @@ pub(super) struct Living {
     pub(super) daemons: BTreeMap<PeerId, PeerId>,
     /// Those that hold the pins for every peer. A follower with a share does not.
     pub(super) hold_all: Vec<PeerId>,
+    /// Those that are known to run but cannot be called, if a pin needs them. Their copies are neither lost nor confirmed.
+    pub(super) presumed: Vec<PeerId>,
 }
 
 impl Living {

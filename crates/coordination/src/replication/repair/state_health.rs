@@ -5,6 +5,7 @@ use crate::membership::inventory::{Exposure, KuboCopies, LocalState, LocalStates
 use cluster_core::{
     PeerId,
     inventory::StateKind,
+    peer_state::IpfsHealth,
     ports::{
         cluster_api::ApiError,
         files_api::FilesApi,
@@ -44,7 +45,7 @@ impl RepairService {
             others: states,
         }));
         // A daemon that is down is reported as such, and its loss is counted already.
-        kubos.retain(|kubo| !roster.last_ping(&kubo.peer).report.is_some_and(|report| report.ipfs_down));
+        kubos.retain(|kubo| roster.state(&kubo.peer).ipfs != IpfsHealth::Down);
         // A peer that drains acknowledges nothing that only it has.
         let (mut silent, leaving) = (states.silent.clone(), roster.leaving());
         silent.retain(|peer| !leaving.contains(peer));

@@ -26,7 +26,7 @@ use cluster_core::{
 };
 use futures_util::{StreamExt, TryStreamExt, future::join_all, stream};
 use std::{
-    collections::{BTreeMap, HashSet},
+    collections::{BTreeMap, BTreeSet, HashSet},
     time::Duration,
 };
 
@@ -55,7 +55,7 @@ impl RepairService {
     }
 
     pub(super) fn situation(&self, counters: &Counters) -> Situation {
-        let (roster, heard, rows) = (&self.roster, self.roster.heard(), self.roster.rows());
+        let (roster, running, rows) = (&self.roster, self.roster.running(), self.roster.rows());
         let (leaving, is_listed) = (roster.leaving(), roster.listed());
         let holders = counters.iter().filter_map(|(counter, _)| match counter {
             Counter::Peer(peer) => Some(peer),
@@ -67,11 +67,9 @@ impl RepairService {
             } else {
                 roster.last_ping(&peer).report
             };
-            let (is_foreign, report, is_heard) =
-                (report.is_none(), report.unwrap_or_default(), heard.contains(&peer));
+            let (is_foreign, report) = (report.is_none(), report.unwrap_or_default());
             let seen = Seen {
-                is_heard,
-                is_up: is_heard && !report.ipfs_down,
+                state: roster.state(&peer),
                 is_trusted: roster.is_trusted(&peer) && is_listed(&peer),
                 is_leaving: leaving.contains(&peer)
                     || roster.is_forgotten(&peer)
@@ -85,8 +83,8 @@ impl RepairService {
         };
         Situation {
             peers: holders
-                .filter(|peer| !heard.contains(peer))
-                .chain(heard.iter().copied())
+                .filter(|peer| !running.contains(peer))
+                .chain(running.iter().copied())
                 .filter(|peer| {
                     *peer == roster.local
                         || counters.get(Counter::Peer(*peer)) > 0
@@ -103,7 +101,7 @@ impl RepairService {
 
     /// Asks those peers that are up and that `admit` accepts what they hold. Those that do not answer are left out.
     pub(super) async fn ask(&self, situation: &Situation, admit: impl Fn(&PeerId) -> bool) -> Answers {
-        let ask = async |peer: PeerId| {
+        let call = async |peer: PeerId| {
             if !self.roster.is_go_peer(&peer) {
                 match self.roster.calls(peer).holdings().await {
                     Err(CallError::Failed { message }) if message.starts_with(NO_SUCH_METHOD) => {}
@@ -115,19 +113,52 @@ impl RepairService {
             }
             Ok(Answer { repo: self.roster.calls(peer).repo_stat().await?, holdings: None })
         };
+        let ask = async |peer: PeerId| match call(peer).await {
+            // Its connection may have been replaced during the call.
+            Err(_) if self.roster.state(&peer).is_reachable() => call(peer).await,
+            answer => answer,
+        };
         let up = Vec::from_iter(
-            situation.peers.iter().filter(|(peer, seen)| seen.is_up && admit(peer)).map(|(peer, _)| *peer),
+            situation
+                .peers
+                .iter()
+                .filter(|(peer, seen)| seen.state.is_up() && admit(peer))
+                .map(|(peer, _)| *peer),
         );
         let answers = join_all(up.iter().map(|peer| tokio::time::timeout(ANSWER_LIMIT, ask(*peer)))).await;
         up.into_iter().zip(answers).filter_map(|(peer, answer)| Some((peer, answer.ok()?.ok()?))).collect()
     }
 
-    pub(super) fn living(&self, answers: &Answers) -> Living {
-        let counted = answers.keys().filter(|peer| !self.roster.is_volunteer(peer));
-        Living {
+    /// Finds the peers whose copies of `sets` count as living.
+    pub(super) async fn living(
+        &self,
+        situation: &Situation,
+        answers: &Answers,
+        sets: &[(HolderSet, u64)],
+    ) -> Living {
+        let roster = &*self.roster;
+        let counted = answers.keys().filter(|peer| !roster.is_volunteer(peer));
+        let mut living = Living {
             daemons: counted.map(|peer| (*peer, self.daemon_of(peer))).collect(),
-            hold_all: answers.keys().copied().filter(|peer| self.roster.holds_all(peer)).collect(),
-        }
+            hold_all: answers.keys().copied().filter(|peer| roster.holds_all(peer)).collect(),
+            presumed: Vec::new(),
+        };
+        let short = sets.iter().filter(|(set, pins)| *pins > 0 && living.copies(set, &[]) < set.min);
+        let mut needed = BTreeSet::from_iter(short.flat_map(|(set, _)| set.peers.iter().copied()));
+        needed.retain(|peer| {
+            let is_up = situation.peers.get(peer).is_some_and(|seen| seen.state.is_up());
+            is_up && !answers.contains_key(peer) && !roster.is_volunteer(peer)
+        });
+        let cut_off = needed.into_iter().map(|peer| async move {
+            let state = roster.state(&peer);
+            let is_reached = |(_, has_reached): &(PeerId, Option<bool>)| *has_reached == Some(true);
+            let is_cut_off = state.is_partitioned()
+                || (!state.is_reachable() && roster.probe_indirectly(peer).await.iter().any(is_reached));
+            is_cut_off.then_some(peer)
+        });
+        living.presumed.extend(join_all(cut_off).await.into_iter().flatten());
+        living.daemons.extend(living.presumed.iter().map(|peer| (*peer, self.daemon_of(peer))));
+        living
     }
 
     pub(super) fn daemon_of(&self, peer: &PeerId) -> PeerId {
@@ -189,7 +220,7 @@ impl RepairService {
     pub(super) async fn ask_holders(&self, pins: Vec<Pin>, situation: &Situation) -> Vec<PinCopies> {
         let mut surveyed =
             Vec::from_iter(pins.into_iter().map(|pin| PinCopies { pin, copies: BTreeMap::new(), size: 0 }));
-        let up = situation.peers.iter().filter(|(_, seen)| seen.is_up).map(|(peer, _)| *peer);
+        let up = situation.peers.iter().filter(|(_, seen)| seen.state.is_up()).map(|(peer, _)| *peer);
         let asked = up.map(|peer| {
             let held = surveyed.iter().enumerate().filter(|(_, found)| found.pin.allocations.contains(&peer));
             let (places, keys): (Vec<_>, Vec<_>) =
@@ -243,7 +274,7 @@ impl RepairService {
                 },
             )
         };
-        let up = situation.peers.iter().filter(|(_, seen)| seen.is_up && !seen.is_foreign);
+        let up = situation.peers.iter().filter(|(_, seen)| seen.state.is_up() && !seen.is_foreign);
         for (peer, surplus) in join_all(Vec::from_iter(up.map(|(peer, _)| ask(*peer)))).await {
             let surplus = HashSet::<PinKey>::from_iter(surplus.iter().map(Root::key));
             for found in

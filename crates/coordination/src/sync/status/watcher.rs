@@ -43,9 +43,9 @@ impl SyncStatus {
         }
         loop {
             // A writer stays in the list when its ping expires on a silent connection.
-            let connected = roster.connected().into_iter().filter(|peer| roster.is_rust_peer(peer));
+            let connected = roster.connections().into_iter().filter(|peer| roster.is_rust_peer(peer));
             let (mut peers, is_listed) =
-                (BTreeSet::from_iter(connected.chain(roster.heard())), roster.listed());
+                (BTreeSet::from_iter(connected.chain(roster.running())), roster.listed());
             peers.retain(|peer| *peer != roster.local && is_listed(peer) && roster.is_writer(peer));
             self.network.keep_connected(Vec::from_iter(peers));
             sleep(DELAY).await;
@@ -120,7 +120,7 @@ impl SyncStatus {
         writers: &BTreeMap<PeerId, bool>,
         compared: &[PeerId],
     ) -> bool {
-        let is_connected = !self.roster.connected().is_empty();
+        let is_connected = !self.roster.connections().is_empty();
         let has_learned = is_connected && {
             let (since, asked) = arrival.get_or_insert_with(|| (Instant::now(), BTreeSet::new()));
             asked.extend(compared);
@@ -153,7 +153,7 @@ impl SyncStatus {
             // A silent writer may be the only one that knows this peer's life before a return to a snapshot.
             let misses_nobody = self.state.touch.lock().awaited(steady_now()).is_empty();
             if misses_nobody && history.has_undelivered().await.unwrap_or(false) {
-                let mut peers = self.roster.heard();
+                let mut peers = self.roster.running();
                 peers.retain(|peer| {
                     self.network.is_rust_peer(peer) == Some(true) && self.roster.is_writer(peer)
                 });

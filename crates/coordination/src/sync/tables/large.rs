@@ -1,7 +1,7 @@
 //! Spreads the rows of the tables that are not kept in memory (reference/tables.md#how-rows-spread).
 
 use futures_util::future::{OptionFuture, join};
-use std::{collections::BTreeSet, time::Duration};
+use std::time::Duration;
 
 use cluster_core::{
     PeerId,
@@ -43,7 +43,7 @@ impl Tables {
             let all = OptionFuture::from(gets_all.then(|| self.tell(peer, rows.clone())));
             join(self.tell(peer, public.clone()), all).await;
         };
-        let mut peers = BTreeSet::from_iter(roster.heard().into_iter().chain(roster.connected()));
+        let mut peers = roster.present();
         peers.retain(|peer| {
             *peer != roster.local
                 && !roster.is_volunteer(peer)

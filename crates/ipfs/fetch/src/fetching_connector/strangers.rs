@@ -38,11 +38,8 @@ impl FetchingConnector {
             Some(ContentHost::PublicNode) => place(peer) < place(&hosts.local()),
             Some(ContentHost::Node) | None => false,
         };
-        let others = self
-            .peers
-            .connected(false)
-            .into_iter()
-            .filter(|peer| holders.is_empty() || holders.contains(peer));
+        let others =
+            self.peers.sources(false).into_iter().filter(|peer| holders.is_empty() || holders.contains(peer));
         others.filter(is_before).count() as u32
     }
 

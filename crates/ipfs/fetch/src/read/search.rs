@@ -9,6 +9,7 @@ use super::{
 use bytes::Bytes;
 use cluster_core::{
     PeerId,
+    peer_state::Reachability,
     ports::{
         BoxFuture, ContentSource,
         content::{BlockReply, BlockRequest, MAX_BLOCK, Priority, SourceError},
@@ -67,6 +68,7 @@ struct Candidate {
     stats: Arc<SourceStats>,
     /// `None` for a source outside.
     peer: Option<PeerId>,
+    reachability: Option<Reachability>,
     is_holder: Option<bool>,
     /// Whether it is asked only for what the followers lack.
     is_fallback: bool,
@@ -100,7 +102,13 @@ impl Candidate {
     fn rank(&self, priority: Priority) -> impl Ord + use<> {
         let latency = self.stats.latency(priority).unwrap_or_else(|| self.round_trip());
         let cost = latency.max(Duration::from_millis(1)) * (1 + self.stats.in_flight());
-        (self.stats.is_suspect(), self.is_holder == Some(false), cost, cluster_runtime::random())
+        (
+            self.stats.is_suspect(),
+            self.is_holder == Some(false),
+            self.reachability,
+            cost,
+            cluster_runtime::random(),
+        )
     }
 }
 
@@ -146,6 +154,7 @@ impl<'a> Search<'a> {
                 .of(peer.map_or_else(|| SourceId::Outside(source.to_string()), SourceId::Peer)),
             source,
             peer,
+            reachability: reader.peers.as_ref().zip(peer).map(|(all, peer)| all.reachability(&peer)),
             is_holder: peer.and_then(|peer| holders.get(&peer)),
             is_fallback: followers.zip(peer).is_some_and(|(all, peer)| !all.is_follower(&peer)),
             lacks: vec![false; count],

@@ -141,19 +141,14 @@ impl ReadSession {
         self
     }
 
-    /// Counts the holders of the root; `None` if it is no pin, or this session asks no peers.
-    pub async fn count_holders(&self) -> Option<crate::HolderCounts> {
-        self.reader
-            .peers
-            .as_ref()
-            .filter(|_| self.peers != PeerUse::None)?
-            .count_holders(self.dag.root?)
-            .await
+    /// Finds out whether blocks of this DAG may be on peers that cannot be reached.
+    pub async fn outage(&self) -> Option<crate::Outage> {
+        self.reader.peers.as_ref().filter(|_| self.peers != PeerUse::None)?.outage(self.dag.root?).await
     }
 
     /// Returns whether there is anybody to ask.
     pub(crate) fn has_sources(&self) -> bool {
-        self.outside.iter().any(|outside| !outside.sources.is_empty()) || !self.connected().is_empty()
+        self.outside.iter().any(|outside| !outside.sources.is_empty()) || !self.source_peers().is_empty()
     }
 
     pub(crate) fn note_failure(&self, outside: &str, error: &SourceError) {
@@ -272,7 +267,7 @@ impl ReadSession {
         let (request, mut read) = (stats.begin(self.priority), pin!(read_intact(store, cids)));
         let outcomes = match timeout(if stats.is_suspect() { delay / 10 } else { delay }, &mut read).await {
             Ok(outcomes) => outcomes,
-            Err(_) if self.priority != Priority::Interactive || self.connected().is_empty() => read.await,
+            Err(_) if self.priority != Priority::Interactive || self.source_peers().is_empty() => read.await,
             Err(_) => {
                 stats.on_hedge();
                 let hedge = async {
@@ -364,7 +359,7 @@ impl ReadSession {
         let (holders, request) =
             (dag.holders.get_or_init(look_up).await, BlockRequest { cids, priority: *priority, walk });
         let (outcomes, walked) =
-            Search::new(reader, holders, (self.connected(), outside), request, self.caches).run().await;
+            Search::new(reader, holders, (self.source_peers(), outside), request, self.caches).run().await;
         let all = outcomes.iter().flatten().flatten().chain(walked.iter().map(|(_, found)| found));
         let bytes =
             all.filter(|found| matches!(found.origin, Origin::Peer(_))).map(|found| found.data.len()).sum();
@@ -374,9 +369,9 @@ impl ReadSession {
         outcomes
     }
 
-    fn connected(&self) -> Vec<PeerId> {
+    fn source_peers(&self) -> Vec<PeerId> {
         let peers = self.reader.peers.as_ref().filter(|_| self.peers != PeerUse::None);
-        peers.map(|peers| peers.connected(self.peers == PeerUse::Nodes)).unwrap_or_default()
+        peers.map(|peers| peers.sources(self.peers == PeerUse::Nodes)).unwrap_or_default()
     }
 }
 

@@ -132,7 +132,7 @@ impl ContentExchange for World {
 }
 
 impl PeerDirectory for World {
-    fn connected(&self, _: bool) -> Vec<PeerId> {
+    fn sources(&self, _: bool) -> Vec<PeerId> {
         self.0.iter().map(|machine| machine.0).collect()
     }
 

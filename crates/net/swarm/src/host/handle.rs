@@ -12,7 +12,7 @@ use super::{
 use crate::open_streams::{BoxedStream, OpenError, OpenStreams};
 use cluster_core::{
     Metric, Multiaddr, PeerId,
-    peer_state::Link,
+    peer_state::Connectivity,
     ports::{
         BoxFuture, Broadcast, Network,
         swarm::{ConnectError, KnownPeer, Traffic},
@@ -192,8 +192,14 @@ impl Network for Host {
         state.nearest_relays().into_iter().filter_map(through).collect()
     }
 
-    fn link(&self, peer: &PeerId) -> Option<Link> {
-        self.shared.state.lock().links.link(peer)
+    fn unconfirmed_addresses(&self) -> Vec<Multiaddr> {
+        let state = self.shared.state.lock();
+        if state.is_public { Vec::new() } else { self.with_own_id(&state.observed) }
+    }
+
+    fn connectivity(&self, peer: &PeerId) -> Connectivity {
+        let links = &self.shared.state.lock().links;
+        Connectivity { link: links.link(peer), unresponsive_for: links.unresponsive_for(peer) }
     }
 
     fn keep_connected(&self, writers: Vec<PeerId>) {
@@ -285,7 +291,7 @@ impl OpenStreams for Host {
     }
 
     fn is_unresponsive(&self, peer: &PeerId) -> bool {
-        self.shared.state.lock().links.is_unresponsive(peer)
+        self.shared.state.lock().links.unresponsive_for(peer).is_some()
     }
 
     fn runs_this_suite(&self, peer: &PeerId) -> bool {

@@ -193,9 +193,9 @@ impl Links {
         self.all(peer).iter().find_map(|connection| connection.round_trip)
     }
 
-    pub(super) fn is_unresponsive(&self, peer: &PeerId) -> bool {
+    pub(super) fn unresponsive_for(&self, peer: &PeerId) -> Option<Duration> {
         let limit = SILENCE_LIMIT + 2 * self.round_trip(peer).unwrap_or_default();
-        self.awaited.get(peer).is_some_and(|since| since.elapsed() >= limit)
+        self.awaited.get(peer)?.elapsed().checked_sub(limit)
     }
 }
 

@@ -78,6 +78,15 @@ impl OwnAddresses {
         self.observed.push_back(address);
     }
 
+    pub(super) fn only_observed(&self) -> Vec<Multiaddr> {
+        let known = [&self.announce, &self.listening, &self.mapped];
+        self.observed
+            .iter()
+            .filter(|address| !known.iter().any(|known| known.contains(address)))
+            .cloned()
+            .collect()
+    }
+
     /// Returns the addresses to advertise, without `/p2p/`.
     pub(super) fn advertised(&self) -> Vec<Multiaddr> {
         let found: Vec<&Multiaddr> = if self.announce.is_empty() {

@@ -33,6 +33,8 @@ pub(super) struct State {
     pub(super) book: AddressBook,
     /// The addresses that this peer advertises, without `/p2p/`.
     pub(super) advertised: Vec<Multiaddr>,
+    /// Those that are known only from what other peers have observed.
+    pub(super) observed: Vec<Multiaddr>,
     pub(super) listening: Vec<Multiaddr>,
     pub(super) forgotten: HashSet<PeerId>,
     pub(super) domains: Domains,

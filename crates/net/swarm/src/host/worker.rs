@@ -381,6 +381,7 @@ impl Worker {
         {
             let mut state = self.shared.state.lock();
             state.listening = self.own_addresses.listening().to_vec();
+            state.observed = self.own_addresses.only_observed();
             state.advertised.clone_from(&advertised);
         }
         self.shared.addresses_changed.send_replace(());

@@ -36,10 +36,6 @@ impl Rpc for RpcClient {
         let (opener, batches, spares) = (self.opener.clone(), self.batches.clone(), self.spares.clone());
         Arc::new(RemotePeer { opener, peer, is_local: peer == self.local, batches, spares })
     }
-
-    fn is_unresponsive(&self, peer: &PeerId) -> bool {
-        self.opener.is_unresponsive(peer)
-    }
 }
 
 #[cfg(test)]

@@ -29,7 +29,7 @@ async fn star(relay: SwarmConfig) -> [Host; 3] {
 }
 
 fn path(from: &Host, to: &Host) -> Option<Path> {
-    Some(from.swarm.link(&to.id())?.path)
+    Some(from.swarm.connectivity(&to.id()).link?.path)
 }
 
 /// Sends more than the limit of a circuit and the windows on the way together.

@@ -9,6 +9,9 @@ use cluster_testkit::{
 };
 use std::process::Command;
 
+/// No pin, but only the holders know what is inside theirs.
+const MAYBE_INSIDE: &str = "QmT78zSuBmuS4z925WZfrqQ1qHaJ56DQaTfyMUF7F8ff5o";
+
 /// Starts three embedded nodes, of which `homes` are behind strict NATs.
 fn start(consensus: &'static str, homes: &[u8], variables: &[(&str, &str)]) -> Cluster {
     let machines = TwoSides::build(3, 0).unwrap();
@@ -104,12 +107,35 @@ fn a_link_that_loses_packets_one_way_is_routed_around_and_regained() {
 
 #[test]
 #[ignore = "needs root, nft"]
-fn a_running_peer_that_cannot_be_called_is_not_removed() {
+fn a_running_peer_that_cannot_be_called_is_neither_lost_nor_removed() {
     let cluster = start("crdt", &[1, 2], &[("CLUSTER_ENABLERELAYHOP", "false")]);
     until_paths(&cluster.members[1], ["direct", "direct", "cut"]);
     let refusal =
         cluster.members[1].ctl(&["peers", "rm", "--forget", cluster.id(2)]).unwrap_err().to_string();
     assert!(refusal.contains("it is running, and peer-0"), "{refusal}");
+
+    add(&cluster, 2, 2);
+    let judged = health(&cluster.members[1]).unwrap();
+    assert!(!judged.safe && judged.no_copy == 0 && judged.not_known.is_some(), "{judged:?}");
+
+    cluster.members[1].ctl(&["token", "create", "leaked", "--scope", "read"]).unwrap();
+    let revoked = cluster.members[1].ctl_output(&["token", "revoke", "leaked"]).unwrap();
+    let warning = String::from_utf8(revoked.stderr).unwrap();
+    assert!(
+        revoked.status.success() && warning.contains("peer-2") && !warning.contains("peer-0"),
+        "{warning}"
+    );
+}
+
+#[test]
+#[ignore = "needs root, nft"]
+fn a_planner_that_cannot_call_a_holder_yields() {
+    let cluster = start("crdt", &[], &[("CLUSTER_ENABLERELAYHOP", "false")]);
+    let file = add(&cluster, 2, 2);
+    cluster.machines().unwrap().drop_from(0, &[2]).unwrap();
+    until_paths(&cluster.members[1], ["direct", "cut", "direct"]);
+    cluster.members[1].ctl(&["peers", "drain", "--wait", cluster.id(2)]).unwrap();
+    assert_reads(&cluster.members[0], &file);
 }
 
 #[test]
@@ -138,6 +164,7 @@ fn a_survivor_names_the_lost_majority_the_dead_peers_and_the_unreachable_content
     assert!(raft.contains("Ready: false") && raft.contains("majority"), "{raft}");
     assert_eq!(survivor.rest("GET", "/health").unwrap().status, 204);
     assert_eq!(survivor.get(&format!("/ipfs/{cid}"), &[]).unwrap().status, 502);
+    assert_eq!(survivor.get(&format!("/ipfs/{MAYBE_INSIDE}"), &[]).unwrap().status, 502);
     let are_silent = || Ok(cluster.ctl(&["health", "network"]).matches("is silent").count() == 2);
     survivor.until("the pings expire", are_silent).unwrap();
     assert_eq!(health(survivor).unwrap().peers.iter().filter(|peer| !peer.up).count(), 2);
