@@ -25,6 +25,8 @@ test("signs in and out by keyboard, and says when the password is wrong", async 
   await expect(button(page, "Pin a CID")).toBeFocused();
 
   await page.reload();
+  // The page moves the focus after its first render, and would take it from the button.
+  await expect(page.getByRole("main")).toBeFocused();
   await button(page, "Sign out").press("Enter");
   await page.reload();
   await expect(button(page, "Sign in")).toBeVisible();
