@@ -108,6 +108,11 @@ impl Reachability {
         self <= Self::Relayed
     }
 
+    /// Returns whether they are known not to get through.
+    pub fn is_cut(self) -> bool {
+        self >= Self::Unreachable
+    }
+
     /// Returns the name in JSON and in metrics.
     pub fn name(self) -> &'static str {
         match self {

@@ -23,7 +23,7 @@ const RELAY_DELAY: Duration = Duration::from_secs(1);
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum VisitError {
     /// Each address with its cause.
-    #[error("it cannot be reached at {}", .0.join(", nor at "))]
+    #[error("it cannot be reached at {}", if .0.is_empty() { "any known address".to_owned() } else { .0.join(", nor at ") })]
     Unreachable(Vec<String>),
     /// Something answers, but this secret does not decrypt it.
     #[error("the handshake at {0} fails, most likely because it has another cluster secret")]

@@ -1,7 +1,7 @@
 //! The response to `GET /health/network`, an endpoint that Go IPFS Cluster does not have.
 
 use crate::PeerText;
-use cluster_core::{peer_state::Reachability, ports::health_api};
+use cluster_core::ports::health_api;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -55,7 +55,7 @@ impl From<&health_api::NetworkHealth> for NetworkHealth {
             ids().enumerate().flat_map(|(index, from)| ids().skip(index + 1).map(move |to| (from, to)));
         let links = pairs.filter_map(|(from, to)| {
             let route = health.links.get(&(from, to)).or(health.links.get(&(to, from)))?;
-            let is_cut = matches!(route.state, Reachability::Unreachable | Reachability::Silent);
+            let is_cut = route.state.is_cut();
             Some(NetworkLink {
                 from: (&from).into(),
                 to: (&to).into(),

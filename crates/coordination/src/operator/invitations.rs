@@ -23,7 +23,7 @@ const PASS_LIFETIME: Duration = Duration::from_hours(24);
 /// More addresses make the word too long to handle.
 const MAX_ADDRESSES: usize = 8;
 const MAX_PRIVATE_ADDRESSES: usize = 6;
-const MAX_RELAYS: usize = 2;
+const MAX_CIRCUITS: usize = 4;
 
 pub(crate) struct InvitationService {
     pub(crate) secret: Option<ClusterSecret>,
@@ -150,7 +150,7 @@ impl InvitationService {
         let is_trusted = |circuit: &Multiaddr| {
             circuit.iter().any(|part| matches!(part, Protocol::P2p(relay) if self.roster.is_writer(&relay)))
         };
-        addresses.extend(self.network.circuit_addresses().into_iter().filter(is_trusted).take(MAX_RELAYS));
+        addresses.extend(self.network.circuit_addresses().into_iter().filter(is_trusted).take(MAX_CIRCUITS));
         addresses
     }
 }

@@ -27,7 +27,8 @@ pub(crate) struct RouteJson {
     round_trip_us: Option<u64>,
 }
 
-/// Asks a peer for the names of the others, except volunteers, and its routes to them. The map is empty if it does not answer, or is too old to know.
+/// Asks a peer for the names of the others, except volunteers, and its routes to them. The map is empty
+/// if it does not answer, or is too old to know.
 pub async fn ask_routes(from: PeerId, peer: &dyn PeerCalls) -> BTreeMap<PeerId, (String, Route)> {
     let reply = timeout(QUERY_TIMEOUT, PeerQuery::Routes.ask::<Vec<RouteJson>>(from, peer)).await;
     let decode = |json: RouteJson| {
@@ -66,15 +67,17 @@ impl Roster {
         .await
     }
 
+    /// Like [`ask_routes`], but leaves out a peer that is known not to answer.
+    pub(crate) async fn routes_of(&self, peer: &PeerId) -> BTreeMap<PeerId, (String, Route)> {
+        match !self.state(peer).is_present() || self.is_go_peer(peer) {
+            true => BTreeMap::new(),
+            false => ask_routes(self.local, &*self.calls(*peer)).await,
+        }
+    }
+
     /// Asks `peers` for their routes. If the two ends of a link disagree, the worse report counts.
     pub(crate) async fn network_health(&self, peers: &[PeerId]) -> NetworkHealth {
-        let reports = join_all(peers.iter().map(|peer| async move {
-            match !self.state(peer).is_present() || self.is_go_peer(peer) {
-                true => BTreeMap::new(),
-                false => ask_routes(self.local, &*self.calls(*peer)).await,
-            }
-        }))
-        .await;
+        let reports = join_all(peers.iter().map(|peer| self.routes_of(peer))).await;
         let severity = |route: &Route| match route.state {
             Reachability::Unknown => 0,
             Reachability::Direct => 1,

@@ -24,6 +24,8 @@ pub struct PeerSpace {
     pub takes_pins: bool,
     /// Whether its confirmations let other peers release their copies.
     pub may_confirm: bool,
+    /// The peers that it cannot call.
+    pub cut_off_from: Vec<PeerId>,
 }
 
 /// The peers that have answered.

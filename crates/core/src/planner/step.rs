@@ -78,7 +78,8 @@ impl Rule<'_> {
         let has_source = found.copies.keys().any(|peer| found.is_complete_on(peer));
         let is_unfit = |peer| match copy(peer) {
             Some(CopyState::NoRoom) => true,
-            Some(CopyState::NotFetched { attempts }) => has_source && attempts >= ATTEMPTS,
+            Some(CopyState::NotFetched { attempts }) if has_source && attempts >= ATTEMPTS => true,
+            Some(CopyState::Fetching | CopyState::NotFetched { .. }) => self.reaches_no_source(found, peer),
             _ => false,
         };
         let (mut keepers, mut others) = (Vec::new(), Vec::new());
@@ -131,6 +132,13 @@ impl Rule<'_> {
         self.wait_or_narrow(found, keepers, &others, (min, max))
     }
 
+    /// Returns whether there are complete copies, but all on peers that `peer` cannot call.
+    fn reaches_no_source(&self, found: &PinCopies, peer: &PeerId) -> bool {
+        let mut sources = found.copies.keys().filter(|source| found.is_complete_on(source)).peekable();
+        let space = self.spaces.0.get(peer).filter(|_| sources.peek().is_some());
+        space.is_some_and(|space| sources.all(|source| space.cut_off_from.contains(source)))
+    }
+
     /// One peer tries. Once it has the content, that is a source like any other.
     fn rescue(&self, found: &PinCopies, keepers: &[PeerId], max: usize) -> Option<Step> {
         let can_try = |peer: &PeerId, space: &PeerSpace| {
@@ -170,7 +178,11 @@ impl Rule<'_> {
                     && (space.may_confirm || !must_confirm)
                     && self.spaces.can_take(peer, &holders, found.size)
             };
-            let Some(peer) = self.spaces.choose(&staying, found.size, admit) else { break };
+            let has_path =
+                |peer: &PeerId, space: &PeerSpace| admit(peer, space) && !self.reaches_no_source(found, peer);
+            // Two Kubos may have a path that their peers lack.
+            let any = || self.spaces.choose(&staying, found.size, admit);
+            let Some(peer) = self.spaces.choose(&staying, found.size, has_path).or_else(any) else { break };
             staying.push(peer);
         }
         staying.split_off(keepers.len())

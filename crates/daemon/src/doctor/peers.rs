@@ -2,7 +2,7 @@
 
 use super::{
     Report,
-    routes::{follow_routes, port_to_open},
+    routes::{circuit, follow_routes, port_to_open},
 };
 use crate::{
     daemon::settings::shared,
@@ -11,10 +11,11 @@ use crate::{
 };
 use cluster_config::Config;
 use cluster_coordination::{LOST_STATE_REMEDY, PeerQuery, PeerSettings};
-use cluster_core::{Multiaddr, PeerId, go_duration, text::plain};
+use cluster_core::{Multiaddr, PeerId, go_duration, peer_state::Reachability, text::plain};
 use cluster_runtime::now;
 use futures_util::{StreamExt, future::join_all, stream};
 use multiaddr::Protocol;
+use parking_lot::Mutex;
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
@@ -23,6 +24,9 @@ use std::{
 };
 
 const VISITS_AT_ONCE: usize = 16;
+
+/// How many of the peers that have answered are tried as relays to the others.
+const MAX_RELAYS: usize = 4;
 
 /// Beyond this, metrics expire early or late, and so do pins and tokens.
 const CLOCKS_APART: Duration = Duration::from_secs(5);
@@ -35,9 +39,13 @@ impl Report {
         own: PeerId,
         command_line: &str,
     ) {
+        let relays = Mutex::new(Vec::new());
         let ask = async |(peer, addresses): (PeerId, Vec<Multiaddr>)| {
             let answer = async {
-                let (calls, _) = visit(config.cluster.secret.as_ref(), peer, &addresses).await?;
+                let (calls, address) = visit(config.cluster.secret.as_ref(), peer, &addresses).await?;
+                if !address.iter().any(|part| part == Protocol::P2pCircuit) {
+                    relays.lock().push(circuit(peer, &address));
+                }
                 let asked = now().0;
                 // Go peers and older releases have no answer.
                 let settings = PeerQuery::Settings.ask::<PeerSettings>(own, &*calls).await.ok();
@@ -92,7 +100,20 @@ impl Report {
         let trusted = own_answers.first().and_then(|answer| answer.trusted.as_ref());
         let is_follower = |peer: PeerId| trusted.is_some_and(|trusted| !trusted.contains(&peer.to_string()));
         let mut others = Vec::new();
-        let mut answers = stream::iter(known).map(ask).buffered(VISITS_AT_ONCE);
+        let answers: Vec<_> = stream::iter(known).map(ask).buffered(VISITS_AT_ONCE).collect().await;
+        // A peer that is stopped, or has just started, has no routes to follow.
+        let circuits = Vec::from_iter(relays.lock().iter().take(MAX_RELAYS).cloned());
+        let or_relayed = async |(peer, open_port, answer): (_, _, Result<_, _>)| {
+            let has_no_route =
+                routes.get(&peer).is_none_or(|(_, route)| route.state == Reachability::Unknown);
+            match answer {
+                Err(VisitError::Unreachable(_)) if has_no_route => {
+                    (peer, open_port, ask((peer, circuits.clone())).await.2.or(answer))
+                }
+                _ => (peer, open_port, answer),
+            }
+        };
+        let mut answers = stream::iter(answers).map(or_relayed).buffered(VISITS_AT_ONCE);
         while let Some((peer, open_port, mut answer)) = answers.next().await {
             if let Some((_, route)) = routes.get(&peer).filter(|(_, route)| route.state.is_reachable()) {
                 answer = answer.or(Ok(None));
@@ -118,9 +139,20 @@ impl Report {
                 Err(VisitError::Unreachable(_)) if is_follower(peer) => {
                     self.notes.push(format!("the follower {} is off, or cannot be reached", name(peer)));
                 }
+                Err(error)
+                    if routes
+                        .get(&peer)
+                        .is_some_and(|(_, route)| route.state == Reachability::Unreachable) =>
+                {
+                    self.found(
+                        "unreachable",
+                        format!("the last ping of the peer {} is still valid, but {error}", name(peer)),
+                        format!("if it is running, {open_port}"),
+                    )
+                }
                 Err(error @ VisitError::Unreachable(_)) => self.found(
                     "unreachable",
-                    format!("the peer {peer}: {error}"),
+                    format!("the peer {}: {error}", name(peer)),
                     format!(
                         "start it, or {open_port}. If it is gone for good: `cluster-ctl peers rm --forget`"
                     ),

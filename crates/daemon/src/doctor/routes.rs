@@ -20,16 +20,23 @@ pub(super) async fn follow_routes(
     };
     let (routes, mut direct) = (ask_routes(own, &*calls).await, known.clone());
     direct.insert(own, vec![local]);
+    // The peerstore file may lack a writer. A visitor, such as this process, sends no ping, and so has no name.
+    for (peer, _) in routes.iter().filter(|(peer, (name, _))| **peer != own && !name.is_empty()) {
+        known.entry(*peer).or_default();
+    }
     for (peer, addresses) in known {
         let Some((_, route)) = routes.get(peer).filter(|(_, route)| route.state.is_reachable()) else {
             continue;
         };
         let relay = route.relay.unwrap_or(own);
-        let through =
-            |address: &Multiaddr| address.clone().with(Protocol::P2p(relay)).with(Protocol::P2pCircuit);
-        addresses.extend(direct.get(&relay).into_iter().flatten().map(through));
+        addresses.extend(direct.get(&relay).into_iter().flatten().map(|address| circuit(relay, address)));
     }
     routes
+}
+
+/// Returns the address of circuits through `relay`, which is at `address`.
+pub(super) fn circuit(relay: PeerId, address: &Multiaddr) -> Multiaddr {
+    address.clone().with(Protocol::P2p(relay)).with(Protocol::P2pCircuit)
 }
 
 /// Says how to get a direct connection to the peer with these `addresses`.

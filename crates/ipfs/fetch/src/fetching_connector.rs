@@ -216,7 +216,7 @@ impl FetchingConnector {
         }
     }
 
-    /// Waits until Kubo lacks the root or stalls, and a node has a block that Kubo lacks.
+    /// Waits until Kubo lacks the root or stalls, and a peer that it cannot fetch from has a block that it lacks.
     async fn when_kubo_is_stuck(
         &self,
         request: &IpfsPinRequest,
@@ -231,9 +231,11 @@ impl FetchingConnector {
             let has_nodes = self.session(None).has_sources();
             let lacks_root = has_nodes
                 && matches!(self.inner.has_block(cid_format::lengthen(&request.cid)).await, Ok(false));
-            if (lacks_root || (has_nodes && has_stalled))
-                && let Some(blocks) =
-                    Box::pin(self.missing(request, &self.session_for(request)).fetch()).await
+            let session = (lacks_root || has_stalled).then(|| self.session_for(request));
+            let session =
+                session.map(|session| if has_stalled { session.with_relayed_kubos() } else { session });
+            if let Some(session) = session.filter(ReadSession::has_sources)
+                && let Some(blocks) = Box::pin(self.missing(request, &session).fetch()).await
             {
                 return blocks;
             }

@@ -2,8 +2,9 @@
 
 use cluster_core::{
     Cid, PeerId, Pin, PinKey,
-    peer_state::{PeerState, Reachability},
+    peer_state::{PeerState, Ping, Reachability},
     pinset::{
+        TrackedState,
         counters::{Counter, Counters},
         holder_sets::HolderSet,
         read,
@@ -15,7 +16,13 @@ use cluster_core::{
 };
 use cluster_runtime::blocking;
 use cluster_unixfs::{LongCid, cid_format};
-use std::sync::Arc;
+use futures_util::future::join_all;
+use std::{sync::Arc, time::Duration};
+use tokio::time::sleep;
+
+/// Long enough to connect through a relay.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(4);
+const CONNECT_POLL: Duration = Duration::from_millis(50);
 
 /// What holds a peer's content.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -67,6 +74,16 @@ pub trait PeerDirectory: ContentExchange {
         Reachability::Direct
     }
 
+    /// Returns whether `peer` can be called, and its IPFS daemon answers.
+    fn is_serving(&self, _peer: &PeerId) -> bool {
+        true
+    }
+
+    /// If none of `holders` is connected, waits a few seconds for one that has not been tried yet, as just after a start.
+    fn connect_to_any<'a>(&'a self, _holders: &'a [PeerId]) -> BoxFuture<'a, ()> {
+        Box::pin(std::future::ready(()))
+    }
+
     /// Finds out whether blocks below `root` may be on peers that cannot be reached.
     fn outage(&self, _root: LongCid) -> BoxFuture<'_, Option<Outage>> {
         Box::pin(std::future::ready(None))
@@ -108,21 +125,33 @@ impl ContentPeers {
         Some(blocking(read).await.ok()??.0)
     }
 
-    /// Returns whether all holders of some pin are unreachable.
+    /// Returns whether some pin may be complete only on peers that cannot be reached.
     async fn has_unreachable_pins(&self) -> bool {
-        let Self { store, hosts, .. } = self.clone();
+        let Self { store, hosts, network, .. } = self.clone();
         let search = move || {
-            let view = store.snapshot().ok()?;
-            let unreachable = Vec::from_iter(Counters::load(&*view).ok()?.iter().filter_map(
-                |(counter, _)| match counter {
-                    Counter::Peer(peer) if !hosts.state(&peer).is_reachable() => Some(peer),
-                    _ => None,
-                },
-            ));
-            let is_unreachable = |(set, pins): &(HolderSet, u64)| {
-                *pins > 0 && !set.peers.is_empty() && set.peers.iter().all(|peer| unreachable.contains(peer))
+            let (view, local) = (store.snapshot().ok()?, hosts.local());
+            let counters = Counters::load(&*view).ok()?;
+            let everywhere = counters.get(Counter::Everywhere);
+            let lacks_pins = counters.get(Counter::State(TrackedState::Pinned))
+                < counters.get(Counter::Peer(local)) + everywhere;
+            let is_absent = |peer: &PeerId| {
+                let state = hosts.state(peer);
+                state.ping != Ping::Missing && !state.is_reachable() && !hosts.keeps_share(peer)
             };
-            Some(!unreachable.is_empty() && HolderSet::load_all(&*view).ok()?.iter().any(is_unreachable))
+            if lacks_pins && everywhere > 0 && network.known_peers().iter().any(|known| is_absent(&known.id))
+            {
+                return Some(true);
+            }
+            let unreachable = Vec::from_iter(counters.iter().filter_map(|(counter, _)| match counter {
+                Counter::Peer(peer) if !hosts.state(&peer).is_reachable() => Some(peer),
+                _ => None,
+            }));
+            let is_unreachable = |peer: &PeerId| unreachable.contains(peer);
+            let is_affected = |(set, pins): &(HolderSet, u64)| {
+                let is_no_source = |peer: &PeerId| is_unreachable(peer) || (lacks_pins && *peer == local);
+                *pins > 0 && set.peers.iter().any(is_unreachable) && set.peers.iter().all(is_no_source)
+            };
+            Some(!unreachable.is_empty() && HolderSet::load_all(&*view).ok()?.iter().any(is_affected))
         };
         matches!(blocking(search).await, Ok(Some(true)))
     }
@@ -173,6 +202,38 @@ impl PeerDirectory for ContentPeers {
         self.hosts.state(peer).reachability()
     }
 
+    fn is_serving(&self, peer: &PeerId) -> bool {
+        let state = self.hosts.state(peer);
+        state.is_reachable() && !state.is_stalled()
+    }
+
+    fn connect_to_any<'a>(&'a self, holders: &'a [PeerId]) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            let others = || holders.iter().filter(|peer| **peer != self.hosts.local());
+            let is_untried = |peer: &&PeerId| self.reachability(peer) == Reachability::Unknown;
+            // A new connection is of use only once the peer has identified itself.
+            let identified = async {
+                while others().all(|peer| self.network.is_rust_peer(peer).is_none())
+                    && others().any(|peer| !self.reachability(peer).is_cut())
+                {
+                    sleep(CONNECT_POLL).await;
+                }
+            };
+            let dials = async {
+                join_all(others().filter(is_untried).map(|peer| self.network.connect(*peer, Vec::new())))
+                    .await;
+                // A writer goes on dialling by itself, and a relay may be yet to connect.
+                std::future::pending().await
+            };
+            tokio::select! {
+                biased;
+                () = identified => {}
+                () = dials => {}
+                () = sleep(CONNECT_TIMEOUT) => {}
+            }
+        })
+    }
+
     fn outage(&self, root: LongCid) -> BoxFuture<'_, Option<Outage>> {
         Box::pin(async move {
             let Some(Pin { allocations: mut holders, .. }) = self.pin_of(root).await else {
@@ -182,7 +243,7 @@ impl PeerDirectory for ContentPeers {
                 holders.extend(self.network.known_peers().into_iter().map(|known| known.id));
             }
             holders.retain(|peer| *peer != self.hosts.local());
-            match holders.iter().filter(|peer| !self.reachability(peer).is_reachable()).count() {
+            match holders.iter().filter(|peer| !self.is_serving(peer)).count() {
                 0 => None,
                 count if count == holders.len() => Some(Outage::AllHolders),
                 _ => Some(Outage::SomeHolders),

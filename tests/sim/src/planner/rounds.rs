@@ -108,6 +108,7 @@ impl World {
         let spaces = self.peers.iter().enumerate().filter(|(other, _)| self.answers(me, *other)).map(
             |(other, peer)| {
                 let space = PeerSpace {
+                    cut_off_from: Vec::new(),
                     fetches_outside: false,
                     daemon: self.ids[other],
                     tags: peer.region.iter().map(u64::to_string).collect(),

@@ -143,7 +143,11 @@ impl RepairService {
             hold_all: answers.keys().copied().filter(|peer| roster.holds_all(peer)).collect(),
             presumed: Vec::new(),
         };
-        let short = sets.iter().filter(|(set, pins)| *pins > 0 && living.copies(set, &[]) < set.min);
+        // Which pins these lack is not known yet.
+        let is_incomplete =
+            |answer: &Answer| answer.holdings.as_ref().is_some_and(|has| has.pinned < has.assigned);
+        let incomplete = Vec::from_iter(answers.keys().copied().filter(|peer| is_incomplete(&answers[peer])));
+        let short = sets.iter().filter(|(set, pins)| *pins > 0 && living.copies(set, &incomplete) < set.min);
         let mut needed = BTreeSet::from_iter(short.flat_map(|(set, _)| set.peers.iter().copied()));
         needed.retain(|peer| {
             let is_up = situation.peers.get(peer).is_some_and(|seen| seen.state.is_up());
@@ -183,12 +187,26 @@ impl RepairService {
                 // Kubo and a public node have IDs of their own.
                 fetches_outside: self.daemon_of(peer) != *peer
                     || self.roster.last_ping(peer).report.is_some_and(|report| report.has_gateways),
+                cut_off_from: Vec::new(),
                 takes_pins: candidates.contains(peer),
                 may_confirm: self.roster.may_confirm(peer) && self.roster.may_hold()(peer),
             };
             (*peer, space)
         };
         PeerSpaces(answers.iter().map(space).collect())
+    }
+
+    /// Like [`Self::spaces`], and asks each peer whom it cannot call.
+    pub(super) async fn spaces_and_paths(&self, answers: &Answers) -> PeerSpaces {
+        let mut spaces = self.spaces(answers);
+        let ask = spaces.0.iter_mut().map(|(peer, space)| async move {
+            let routes = self.roster.routes_of(peer).await.into_iter();
+            space
+                .cut_off_from
+                .extend(routes.filter(|(_, (_, route))| route.state.is_cut()).map(|(to, _)| to));
+        });
+        join_all(ask).await;
+        spaces
     }
 
     /// Reads the keys of a page. Also returns the key after which the list goes on, unless it ends here.

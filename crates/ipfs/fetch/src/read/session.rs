@@ -8,10 +8,14 @@ use super::{
     search::{HEDGE_FACTOR, OutsideSources, Search, mismatched},
     source_stats::SourceId,
 };
-use crate::local_source::{are_stored, read_stored};
+use crate::{
+    PeerDirectory,
+    local_source::{are_stored, read_stored},
+};
 use bytes::Bytes;
 use cluster_core::{
     PeerId,
+    peer_state::Reachability,
     ports::{
         BoxFuture, ContentBlocks,
         content::{
@@ -128,6 +132,18 @@ impl ReadSession {
     /// Leaves out the peers with Kubo.
     pub(crate) fn only_nodes(self) -> Self {
         Self { peers: PeerUse::Nodes, ..self }
+    }
+
+    /// Undoes [`Self::only_nodes`] if a peer is reached through a relay. Its Kubo may then have no path to this peer's.
+    pub(crate) fn with_relayed_kubos(self) -> Self {
+        let is_relayed = |peers: &dyn PeerDirectory| {
+            peers.sources(false).iter().any(|peer| peers.reachability(peer) == Reachability::Relayed)
+        };
+        if self.reader.peers.as_deref().is_some_and(is_relayed) {
+            Self { peers: PeerUse::All, ..self }
+        } else {
+            self
+        }
     }
 
     /// Saves looking the allocations up.
@@ -352,14 +368,26 @@ impl ReadSession {
         let Self { reader, dag, priority, .. } = self;
         let look_up = || async {
             match reader.peers.as_ref().zip(dag.root) {
-                Some((peers, root)) => reader.holders.of(dag.root, &peers.allocations(root).await),
+                Some((peers, root)) => {
+                    let allocations = peers.allocations(root).await;
+                    if self.waits_for_peers() {
+                        peers.connect_to_any(&allocations).await;
+                    }
+                    reader.holders.of(dag.root, &allocations)
+                }
                 None => reader.holders.of(None, &[]),
             }
         };
         let (holders, request) =
             (dag.holders.get_or_init(look_up).await, BlockRequest { cids, priority: *priority, walk });
-        let (outcomes, walked) =
-            Search::new(reader, holders, (self.source_peers(), outside), request, self.caches).run().await;
+        let search = |outside| {
+            Search::new(reader, holders, (self.source_peers(), outside), request.clone(), self.caches).run()
+        };
+        let (mut outcomes, mut walked) = search(outside).await;
+        let has_failed = |outcome: &Outcome| matches!(outcome, Err(ReadFailure::Source(_)));
+        if outcomes.iter().flatten().all(has_failed) && self.may_retry().await {
+            (outcomes, walked) = search(outside).await;
+        }
         let all = outcomes.iter().flatten().flatten().chain(walked.iter().map(|(_, found)| found));
         let bytes =
             all.filter(|found| matches!(found.origin, Origin::Peer(_))).map(|found| found.data.len()).sum();
@@ -367,6 +395,25 @@ impl ReadSession {
         reader.cap.admit(*priority, bytes).await;
         walked.into_iter().for_each(|(cid, found)| self.keep(cid, found));
         outcomes
+    }
+
+    /// A request fails when its connection is replaced. Pins retry by themselves, but a client's read would end.
+    async fn may_retry(&self) -> bool {
+        let Some((peers, root)) =
+            self.reader.peers.as_ref().zip(self.dag.root).filter(|_| self.waits_for_peers())
+        else {
+            return false;
+        };
+        let allocations = peers.allocations(root).await;
+        peers.connect_to_any(&allocations).await;
+        let others = peers.sources(false);
+        others
+            .iter()
+            .any(|peer| (allocations.is_empty() || allocations.contains(peer)) && peers.is_serving(peer))
+    }
+
+    fn waits_for_peers(&self) -> bool {
+        self.priority == Priority::Interactive && self.peers != PeerUse::None
     }
 
     fn source_peers(&self) -> Vec<PeerId> {

@@ -78,13 +78,13 @@ impl AddressBook {
         changed
     }
 
-    /// Replaces the addresses that a peer advertises. Returns whether they are the first known addresses of the peer.
+    /// Replaces the addresses that a peer advertises. Returns whether they are its first, except for one that was only dialled.
     pub(super) fn set_advertised(&mut self, peer: PeerId, listed: &[Multiaddr]) -> bool {
         let Some(entry) = self.entry(peer, false) else { return false };
-        let had_addresses = entry.has_addresses();
+        let was_empty = entry.advertised.is_empty() && entry.given.is_empty();
         let plain = listed.iter().filter(|address| routing::is_plain(address));
         entry.advertised = plain.take(MAX_ADDRESSES).map(without_peer).collect();
-        !had_addresses && entry.has_addresses()
+        was_empty && !entry.advertised.is_empty()
     }
 
     /// Notes that a peer is connected now and, if we dialled it, at which address.
@@ -348,5 +348,13 @@ mod tests {
         assert_eq!(book.ranked(), [a, c, b]);
         book.forget(&a);
         assert_eq!(book.ranked(), [c, b]);
+    }
+
+    #[test]
+    fn the_addresses_of_a_peer_that_was_found_and_dialled_are_new() {
+        let (mut book, peer, found) =
+            (AddressBook::default(), PeerId::random(), address("/ip4/1.2.3.4/tcp/1"));
+        book.connected(peer, Some(&found));
+        assert_eq!([(); 2].map(|()| book.set_advertised(peer, std::slice::from_ref(&found))), [true, false]);
     }
 }

@@ -185,11 +185,18 @@ impl Network for Host {
         // A relay's port is known to be open only if this peer has dialled it. One that needs relays itself was reached by
         // hole punching.
         let through = |relay| {
-            let address = state.book.reached_at(&relay).filter(|address| routing::is_public(address))?;
-            let is_hidden = state.dial_addresses(&relay).iter().any(routing::is_relayed);
-            (!is_hidden).then(|| circuit_address(relay, address.clone()))
+            let reached = state.book.reached_at(&relay).filter(|address| routing::is_public(address))?;
+            let announced = state.dial_addresses(&relay);
+            // The newcomer may have only the other version of IP.
+            let is_ipv6 = |address: &Multiaddr| matches!(address.iter().next(), Some(Protocol::Ip6(_)));
+            let other = announced
+                .iter()
+                .find(|address| routing::is_public(address) && is_ipv6(address) != is_ipv6(reached));
+            let circuits =
+                [reached].into_iter().chain(other).map(|address| circuit_address(relay, address.clone()));
+            (!announced.iter().any(routing::is_relayed)).then(|| Vec::from_iter(circuits))
         };
-        state.nearest_relays().into_iter().filter_map(through).collect()
+        state.nearest_relays().into_iter().filter_map(through).flatten().collect()
     }
 
     fn unconfirmed_addresses(&self) -> Vec<Multiaddr> {

@@ -4,7 +4,7 @@
 //! Silence is counted in the worker's ticks of one second, so a pause of this process makes no connection look dead.
 
 use cluster_core::{
-    PeerId,
+    Backoff, PeerId,
     peer_state::{Link, Path},
 };
 use libp2p::swarm::ConnectionId;
@@ -28,6 +28,30 @@ const MAX_KEPT: usize = 4;
 
 /// How many circuits are remembered during their handshake. One that was displaced counts as limited.
 const MAX_NEW_CIRCUITS: usize = 512;
+
+/// For how long a relay is preferred to a direct path that keeps stalling, as one does that loses only large packets.
+const AVOID_DIRECT: Backoff = Backoff { first: Duration::from_secs(30), max: Duration::from_mins(10) };
+
+/// Stalls are forgotten after this long without another.
+const STALL_MEMORY: Duration = Duration::from_mins(15);
+
+/// How often a direct connection has fallen silent although a new one worked at once.
+#[derive(Debug)]
+struct Stalls {
+    count: u32,
+    last: Instant,
+}
+
+impl Stalls {
+    /// A single stall is normal when a router forgets its mappings.
+    fn prefer_relay(&self, connections: &[Connection]) -> bool {
+        let is_working_circuit =
+            |other: &Connection| matches!(other.path, Path::Relayed(_)) && !other.is_silent();
+        self.count > 1
+            && self.last.elapsed() < AVOID_DIRECT.after(self.count - 1)
+            && connections.iter().any(is_working_circuit)
+    }
+}
 
 /// What a connection shows at a tick.
 #[derive(Debug, Clone, Copy, Default)]
@@ -75,6 +99,7 @@ pub(super) struct Links {
     new_circuits: VecDeque<(PeerId, Path)>,
     /// Since when a peer has been waited for, without any sign of life.
     awaited: HashMap<PeerId, Instant>,
+    stalls: HashMap<PeerId, Stalls>,
 }
 
 impl Links {
@@ -118,14 +143,31 @@ impl Links {
     /// answered, so a frozen peer keeps its transfers.
     pub(super) fn on_tick(&mut self, sample: impl Fn(&PeerId, ConnectionId) -> Sample) -> Vec<ConnectionId> {
         let mut obsolete = Vec::new();
+        self.stalls.retain(|_, stalls| stalls.last.elapsed() < STALL_MEMORY);
         for (peer, connections) in &mut self.connections {
             let was_silent = connections.iter().all(Connection::is_silent);
             connections.iter_mut().for_each(|connection| connection.on_tick(sample(peer, connection.id)));
             connections.sort_by_key(Connection::rank);
+            if self.stalls.get(peer).is_some_and(|stalls| stalls.prefer_relay(connections)) {
+                obsolete.extend(
+                    connections.extract_if(.., |other| other.path == Path::Direct).map(|direct| direct.id),
+                );
+            }
             let has_answered = |best: &&Connection| best.quiet_ticks == 0 && !best.path.is_limited();
             let Some(best) = connections.first().filter(has_answered) else { continue };
             if was_silent {
                 self.awaited.remove(peer);
+            } else if let Some(since) = self.awaited.get_mut(peer) {
+                // On a congested link, the answer queues behind the bytes that keep coming.
+                *since = Instant::now();
+            }
+            let has_stalled = |other: &Connection| other.path == Path::Direct && other.is_silent();
+            if best.path == Path::Direct
+                && best.age_ticks < SILENT_TICKS
+                && connections.iter().any(has_stalled)
+            {
+                let count = self.stalls.get(peer).map_or(1, |stalls| stalls.count + 1);
+                self.stalls.insert(*peer, Stalls { count, last: Instant::now() });
             }
             let (best_rank, best_age, mut count) = (best.rank(), best.age_ticks, 0);
             let is_obsolete = |other: &mut Connection| {
@@ -141,6 +183,11 @@ impl Links {
             obsolete.extend(connections.extract_if(.., is_obsolete).map(|connection| connection.id));
         }
         obsolete
+    }
+
+    /// Returns whether new direct connections to `peer` are to be closed at once, so that both ends stay on the relay.
+    pub(super) fn avoids_direct(&self, peer: &PeerId) -> bool {
+        self.stalls.get(peer).is_some_and(|stalls| stalls.prefer_relay(self.all(peer)))
     }
 
     pub(super) fn on_request(&mut self, peer: PeerId) {

@@ -91,6 +91,7 @@ fn autonat_checks_each_address() {
     until("a server names the peer as provider", || network.providers(&file).contains(&public_id(&peer)));
     let verdicts = || {
         let report = doctor(&peer);
+        eprintln!("{}", report["strangers"]);
         let direct = report["strangers"]["addresses"]
             .as_array()
             .unwrap()

@@ -14,11 +14,20 @@ const MAYBE_INSIDE: &str = "QmT78zSuBmuS4z925WZfrqQ1qHaJ56DQaTfyMUF7F8ff5o";
 
 /// Starts three embedded nodes, of which `homes` are behind strict NATs.
 fn start(consensus: &'static str, homes: &[u8], variables: &[(&str, &str)]) -> Cluster {
+    start_with([Holder::Node; 3], consensus, homes, variables)
+}
+
+fn start_with(
+    holders: [Holder; 3],
+    consensus: &'static str,
+    homes: &[u8],
+    variables: &[(&str, &str)],
+) -> Cluster {
     let machines = TwoSides::build(3, 0).unwrap();
     homes.iter().for_each(|home| machines.strict_nat(*home).unwrap());
     let cluster =
         Cluster::new(&[&WATCHFUL, variables].concat()).unwrap().consensus(consensus).network(machines);
-    let cluster = cluster.with_members([Holder::Node; 3]).unwrap();
+    let cluster = cluster.with_members(holders).unwrap();
     cluster.members.iter().for_each(|member| member.until_offers(3).unwrap());
     cluster
 }
@@ -49,20 +58,26 @@ fn assert_reads(peer: &TestPeer, (cid, content): &(String, Vec<u8>)) {
     assert!(std::fs::read(peer.path(cid)).unwrap() == *content);
 }
 
+fn doctor(cluster: &Cluster, member: u8) -> String {
+    let [ip, namespace @ ..] = cluster.machines().unwrap().launcher(member);
+    let mut command = Command::new(ip);
+    command.args(namespace).arg(Program::Ours.service().unwrap());
+    command.arg("-c").arg(cluster.members[usize::from(member)].peer.base()).arg("doctor");
+    String::from_utf8(command.output().unwrap().stdout).unwrap()
+}
+
 fn life_of_a_server_and_two_homes(consensus: &'static str) {
     let mut cluster = start(consensus, &[1, 2], &[]);
     until_paths(&cluster.members[1], ["direct", "direct", "relayed"]);
     assert!(cluster.ctl(&["health", "network"]).contains("peer-1 <-> peer-2 | relayed through peer-0"));
-    let [ip, namespace @ ..] = cluster.machines().unwrap().launcher(1);
-    let mut doctor = Command::new(ip);
-    doctor
-        .args(namespace)
-        .arg(Program::Ours.service().unwrap())
-        .arg("-c")
-        .arg(cluster.members[1].peer.base());
-    let doctor = String::from_utf8(doctor.arg("doctor").output().unwrap().stdout).unwrap();
-    assert!(doctor.contains("open TCP port 9096") && !doctor.contains("(unreachable)"), "{doctor}");
+    let report = doctor(&cluster, 1);
+    assert!(report.contains("open TCP port 9096") && report.contains("other peers reached: 2"), "{report}");
     let file = add(&cluster, 1, 2);
+
+    cluster.members[1].peer.stop().unwrap();
+    let report = doctor(&cluster, 1);
+    assert!(report.contains("other peers reached: 2"), "{report}");
+    cluster.members[1].start_again().unwrap();
 
     cluster.members[0].peer.stop().unwrap();
     cluster.members[0].start_again().unwrap();
@@ -90,6 +105,22 @@ fn two_homes_work_through_the_server_with_the_crdt() {
 #[ignore = "needs root, nft"]
 fn two_homes_work_through_the_server_with_raft() {
     life_of_a_server_and_two_homes("raft");
+}
+
+#[test]
+#[ignore = "needs root, nft"]
+fn two_kubos_without_a_path_get_their_copies_through_the_relay() {
+    let mut cluster = start_with([Holder::Node, Holder::Kubo, Holder::Kubo], "crdt", &[1, 2], &[]);
+    until_paths(&cluster.members[1], ["direct", "direct", "relayed"]);
+    let file = add(&cluster, 2, 2);
+    let (home, both) = (&cluster.members[1], format!("{},{}", cluster.id(1), cluster.id(2)));
+    let pin =
+        ["pin", "add", "--rmin", "2", "--rmax", "2", "--allocs", &both, "--wait", "--wait-timeout", "90s"];
+    home.ctl(&[&pin[..], &[&file.0]].concat()).unwrap();
+    let drained = cluster.members[1].ctl_output(&["peers", "drain", cluster.id(0)]).unwrap();
+    assert!(String::from_utf8(drained.stderr).unwrap().contains("relays between others"));
+    cluster.members[2].peer.kill().unwrap();
+    assert_reads(&cluster.members[1], &file);
 }
 
 #[test]
@@ -129,9 +160,11 @@ fn a_running_peer_that_cannot_be_called_is_neither_lost_nor_removed() {
 
 #[test]
 #[ignore = "needs root, nft"]
-fn a_planner_that_cannot_call_a_holder_yields() {
+fn a_drain_goes_around_a_peer_that_cannot_call_the_holder() {
     let cluster = start("crdt", &[], &[("CLUSTER_ENABLERELAYHOP", "false")]);
     let file = add(&cluster, 2, 2);
+    // The peer that is cut off from the holder is now the emptier one, and yet must not get the copy.
+    add(&cluster, 1, 1);
     cluster.machines().unwrap().drop_from(0, &[2]).unwrap();
     until_paths(&cluster.members[1], ["direct", "cut", "direct"]);
     cluster.members[1].ctl(&["peers", "drain", "--wait", cluster.id(2)]).unwrap();

@@ -85,3 +85,31 @@ fn a_connection_without_heartbeats_is_never_silent_and_must_answer_to_replace_a_
 fn the_oldest_of_too_many_connections_is_closed() {
     assert_eq!(Fixture::with(&[Path::Direct; 5]).run(30, &[0, 1, 2, 3, 4]), [id(0)]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_direct_path_that_keeps_stalling_gives_way_to_a_relay_for_a_while() {
+    let (mut links, relayed) = (Fixture::with(&[Path::Direct]), Path::Relayed(PeerId::random()));
+    for stalled in [0, 1] {
+        links.run(SILENT_TICKS + 1, &[]);
+        links.connect(Path::Direct);
+        assert_eq!(links.run(1, &[stalled + 1]), [id(stalled)]);
+    }
+    assert_eq!((links.run(1, &[2]), links.path()), (vec![], Some(Path::Direct)));
+    links.connect(relayed);
+    assert_eq!((links.run(1, &[2, 3]), links.path()), (vec![id(2)], Some(relayed)));
+    assert!(links.links.avoids_direct(&links.peer));
+    tokio::time::advance(AVOID_DIRECT.first).await;
+    assert!(!links.links.avoids_direct(&links.peer));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_peer_is_not_unresponsive_while_its_bytes_arrive() {
+    let mut links = Fixture::with(&[Path::Direct]);
+    links.run(1, &[0]);
+    links.links.on_request(links.peer);
+    for (working, is_unresponsive) in [(&[0][..], false), (&[], true)] {
+        tokio::time::advance(SILENCE_LIMIT).await;
+        links.run(1, working);
+        assert_eq!(links.links.unresponsive_for(&links.peer).is_some(), is_unresponsive);
+    }
+}

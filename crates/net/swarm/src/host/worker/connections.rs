@@ -35,7 +35,11 @@ impl Worker {
         let (relay, inbound) = (relay_of(address).map(|(relay, _)| relay), endpoint.is_listener());
         {
             let mut state = self.shared.state.lock();
-            state.links.on_connected(peer, id, relay);
+            if relay.is_none() && state.links.avoids_direct(&peer) {
+                self.swarm.close_connection(id);
+            } else {
+                state.links.on_connected(peer, id, relay);
+            }
             if is_first || state.book.reached_at(&peer).is_none() {
                 state.book.connected(peer, (!inbound && relay.is_none()).then_some(address));
             }

@@ -32,7 +32,7 @@ impl Worker {
         let mut addresses = routing::usable(&info.listen_addrs, on_this_machine);
         addresses.truncate(MAX_ADDRESSES);
         let is_rust_peer = info.protocols.contains(&OWN_RPC_PROTOCOL);
-        let (was_unknown, is_new) = {
+        let (has_new_addresses, is_new) = {
             let mut state = self.shared.state.lock();
             if state.forgotten.contains(&peer) {
                 return;
@@ -57,9 +57,9 @@ impl Worker {
             peer,
             if info.protocols.contains(&WAN_PROTOCOL) { public } else { Vec::new() },
         );
-        if was_unknown {
-            // Persist the new peer now. A cluster's first peer only receives connections, so it would otherwise have no
-            // addresses to dial after a crash.
+        if has_new_addresses {
+            // Persist the new peer now. If it has dialled in, or was found through the DHT, its addresses would otherwise be
+            // lost in a crash.
             self.save_peers();
         }
         if is_new {
