@@ -83,8 +83,7 @@ fn failover() {
 fn transfer(cluster: &Cluster, holder: usize) -> [Duration; 2] {
     let (home, content) = (&cluster.members[1], random_bytes(holder as u64, FILE_SIZE));
     fs::write(home.path("file"), &content).unwrap();
-    let options = ["--rmin", "1", "--rmax", "1", "--allocs", cluster.id(holder)];
-    let (cid, upload) = timed(|| home.add(&home.path("file"), &options).unwrap());
+    let (cid, upload) = timed(|| home.upload_to(cluster.id(holder), &home.path("file")).unwrap());
     let (_, read) = timed(|| home.ctl(&["get", "-o", home.path(&cid).to_str().unwrap(), &cid]).unwrap());
     assert!(fs::read(home.path(&cid)).unwrap() == content);
     [upload, read]
@@ -117,8 +116,7 @@ fn relay() {
 fn add_at_home(cluster: &Cluster, seed: u64, size: usize) -> String {
     let home = &cluster.members[1];
     fs::write(home.path("file"), random_bytes(seed, size)).unwrap();
-    home.add(&home.path("file"), &["--rmin", "1", "--rmax", "1", "--allocs", cluster.id(1), "--wait"])
-        .unwrap()
+    home.upload_to(cluster.id(1), &home.path("file")).unwrap()
 }
 
 /// Returns how long `receiver` takes to get a second copy from the first home.

@@ -123,6 +123,25 @@ impl TestPeer {
         self.ctl(&[&["add", "--local", "-r", "-Q"], options, &[&path.to_string_lossy()]].concat())
     }
 
+    /// Uploads a file to the peer `holder` alone, waits until it is pinned, and returns its CID.
+    ///
+    /// # Errors
+    /// When adding fails.
+    pub fn upload_to(&self, holder: &str, path: &Path) -> Result<String> {
+        self.ctl(&[
+            "add",
+            "-Q",
+            "--rmin",
+            "1",
+            "--rmax",
+            "1",
+            "--allocs",
+            holder,
+            "--wait",
+            &path.to_string_lossy(),
+        ])
+    }
+
     /// Sends a GET request to the gateway.
     ///
     /// # Errors

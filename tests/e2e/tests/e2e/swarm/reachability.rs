@@ -45,8 +45,7 @@ fn until_paths(peer: &TestPeer, expected: [&str; 3]) {
 fn add(cluster: &Cluster, through: usize, holder: usize) -> (String, Vec<u8>) {
     let (peer, content) = (&cluster.members[through], random_bytes(holder as u64, 1 << 20));
     std::fs::write(peer.path("file"), &content).unwrap();
-    let options = ["--rmin", "1", "--rmax", "1", "--allocs", cluster.id(holder), "--wait"];
-    let cid = peer.add(&peer.path("file"), &options).unwrap();
+    let cid = peer.upload_to(cluster.id(holder), &peer.path("file")).unwrap();
     cluster.running().for_each(|peer| {
         peer.until("the pin arrives", || Ok(peer.ctl(&["pin", "ls", &cid]).is_ok())).unwrap()
     });
@@ -179,7 +178,7 @@ fn an_upload_survives_a_link_on_which_one_frame_takes_longer_than_a_heartbeat() 
     until_paths(peer, ["direct"; 3]);
     cluster.machines().unwrap().limit_uplink(0, 80).unwrap();
     std::fs::write(peer.path("file"), random_bytes(0, 100_000)).unwrap();
-    peer.add(&peer.path("file"), &["--rmin", "1", "--rmax", "1", "--allocs", cluster.id(1)]).unwrap();
+    peer.upload_to(cluster.id(1), &peer.path("file")).unwrap();
     assert!(!cluster.members[1].peer.log_text().contains("is silent"));
 }
 
