@@ -133,9 +133,11 @@ impl Recovery {
             return Ok(None);
         }
         let mut sources = LocalStates::of_writers(sync_status).await.covering(created);
-        // A Go peer cannot be asked, so only its pins show that it has a state.
+        // A Go peer cannot be asked, so only its pins show that it has a state. A visitor such as `doctor` sends no ping.
         if pinset.view(Counters::load).await?.pins() > 0 {
-            sources.extend(writers.into_keys().filter(|peer| roster.is_foreign(peer)));
+            sources.extend(
+                writers.into_keys().filter(|peer| roster.is_foreign(peer) && roster.state(peer).is_running()),
+            );
         }
         let Some(source) = sources.first() else { return Ok(None) };
         Ok(Some(

@@ -102,7 +102,8 @@ impl Scene {
         while let Some(status) = statuses.next().await {
             reported.statuses.push(format!("{:?}", status.unwrap()));
         }
-        for name in client.metric_names().await.unwrap() {
+        // The length of the queue may still be that of the start.
+        for name in client.metric_names().await.unwrap().into_iter().filter(|name| name != "pinqueue") {
             for metric in client.metrics(&name).await.unwrap() {
                 let peer = metric.peer.to_string();
                 // Omit the timestamps, which change with every broadcast of a metric.
