@@ -1,6 +1,8 @@
 //! Follows the recovery procedures of the manual, and the remedies that errors print. The cluster is used after each.
 
+use cluster_core::ClusterSecret;
 use cluster_e2e::operator::{script, script_of, tenant, until_ok};
+use cluster_net::Visitor;
 use cluster_testkit::{
     cluster::{Cluster, WATCHFUL},
     peer::{
@@ -9,8 +11,9 @@ use cluster_testkit::{
         TestPeer,
     },
     programs::Programs,
+    waiting::holds_within,
 };
-use std::{fs, os::unix::fs::symlink};
+use std::{fs, os::unix::fs::symlink, time::Duration};
 
 /// Runs a script while the peer is stopped, and returns its standard error.
 #[track_caller]
@@ -85,6 +88,18 @@ fn assert_lost(peer: &TestPeer) {
     until_ok(peer, "ctl health content | grep 'NOT KNOWN.*lost its state'");
     script(peer, "echo good >nightly.age; ctl backup nightly.age").fails_with("lost its state");
     assert_eq!(script(peer, "cat nightly.age").ok(), "good");
+}
+
+/// A visitor such as `doctor` lacks this suite's protocols, as a Go peer does, but has no state to give.
+fn assert_lost_beside_visitor(peer: &TestPeer, secret: &str) {
+    let visit = async {
+        let visitor = Visitor::new(ClusterSecret::parse_hex(secret).ok(), peer.peer.swarm_address().parse().unwrap());
+        let _connected = visitor.await.unwrap().visit(peer.peer.id().parse().unwrap()).await.unwrap();
+        // A peer that has just started looks for its state several times within this limit.
+        holds_within(Duration::from_secs(4), async || script(peer, "ctl backup nightly.age").code == 0).await
+    };
+    assert!(!tokio::runtime::Runtime::new().unwrap().block_on(visit));
+    assert_lost(peer);
 }
 
 fn lose_all_stores_and_restore(consensus: &'static str, holder: Holder) -> Cluster {
@@ -201,10 +216,10 @@ fn a_used_kubo_is_no_lost_state_but_a_lost_folder_is_until_the_operator_accepts_
     offline(&mut fleet.members[0], "mv peer lost; mkdir peer; cp -p lost/identity.json lost/service.* peer");
     fleet.members[0].until_offers(1).unwrap();
     fleet.add(1, 1, &[0]);
-    let peer = &mut fleet.members[0];
+    let (secret, peer) = (fleet.secret().to_owned(), &mut fleet.members[0]);
     until_ok(peer, "service doctor | grep trust-pinset");
     assert!(offline(peer, "service state export").contains("has lost"));
-    assert_lost(peer);
+    assert_lost_beside_visitor(peer, &secret);
     offline(peer, "service ipfs trust-pinset");
     carry_on(&mut fleet);
     assert!(fleet.members[0].stored(&own).is_ok());

@@ -48,25 +48,34 @@ fn autonat_finds_a_forwarded_port() {
     fetch(&reader, &file);
 }
 
+/// Only after 100 dials by QUIC and IPv6 does Kubo check such addresses with AutoNAT v2.
+fn enable_autonat_v2(network: &ClosedNetwork) {
+    let other = network.kubo_with("client", |config| {
+        (config["Bootstrap"], config["Routing"]) = (json!([]), json!({"Type": "none"}));
+        config["Addresses"]["Swarm"] = json!([format!("/ip6/{}/{QUIC}", network.new_ip())]);
+    });
+    let by_quic = address_of(&other);
+    let id = by_quic.rsplit('/').next().unwrap();
+    let mut server =
+        Connection::open(network.servers[0].api().rsplit('/').next().unwrap().parse().unwrap()).unwrap();
+    // Counting the calls is not enough: `connect` makes no dial if the other Kubo has connected meanwhile.
+    until("Kubo's black hole filters allow UDP and IPv6", || {
+        for command in [format!("connect?arg={by_quic}"), format!("disconnect?arg=/p2p/{id}")].iter().cycle().take(100) {
+            server.request("POST", &format!("/api/v0/swarm/{command}")).unwrap();
+        }
+        let metrics = String::from_utf8(server.request("GET", "/debug/metrics/prometheus").unwrap().body).unwrap();
+        let allows = |name| metrics.contains(&format!("libp2p_swarm_black_hole_filter_state{{name=\"{name}\"}} 1"));
+        allows("UDP") && allows("IPv6")
+    });
+}
+
 #[test]
 #[ignore = "needs namespaces, nft"]
 fn autonat_checks_each_address() {
     let Some(network) = ClosedNetwork::enter("tcp/4001,udp/4001/quic-v1", 1) else {
         return;
     };
-    // Only after 100 dials by QUIC and IPv6 does Kubo check such addresses with AutoNAT v2.
-    let other = network.kubo_with("client", |config| {
-        (config["Bootstrap"], config["Routing"]) = (json!([]), json!({"Type": "none"}));
-        config["Addresses"]["Swarm"] = json!([format!("/ip6/{}/{QUIC}", network.new_ip())]);
-    });
-    let by_quic = address_of(&other);
-    let mut server =
-        Connection::open(network.servers[0].api().rsplit('/').next().unwrap().parse().unwrap()).unwrap();
-    for command in ["connect", "disconnect"].repeat(110) {
-        let answer = server.request("POST", &format!("/api/v0/swarm/{command}?arg={by_quic}")).unwrap();
-        assert_eq!(answer.status, 200, "{}", String::from_utf8_lossy(&answer.body));
-    }
-
+    enable_autonat_v2(&network);
     let router = network.new_ip();
     run("ip -6 addr add fd00::2/128 dev lo nodad");
     let forward = format!(

@@ -1,6 +1,7 @@
 //! Whole peers behind routers, and beside broken links.
 
 use cluster_client::api_types::NetworkHealth;
+use cluster_e2e::operator::script;
 use cluster_testkit::{
     cluster::{Cluster, WATCHFUL, health},
     content::random_bytes,
@@ -200,4 +201,7 @@ fn a_survivor_names_the_lost_majority_the_dead_peers_and_the_unreachable_content
     let are_silent = || Ok(cluster.ctl(&["health", "network"]).matches("is silent").count() == 2);
     survivor.until("the pings expire", are_silent).unwrap();
     assert_eq!(health(survivor).unwrap().peers.iter().filter(|peer| !peer.up).count(), 2);
+    // The peerstore may lack a peer behind a router.
+    let report = script(survivor, "CLUSTER_PEERSTOREFILE=absent service doctor");
+    [1, 2].into_iter().for_each(|dead| report.fails_with(&format!("\"peer-{dead}\" ({})", cluster.id(dead))));
 }
