@@ -10,15 +10,43 @@ use std::{collections::HashMap, time::Duration};
 /// The least and the most time for which one metric without the trailer has all others forwarded. Between them, its lifetime counts.
 const FORWARD_FOR: (Duration, Duration) = (Duration::from_secs(30), Duration::from_mins(10));
 
-/// Stands for a peer and the subscribers that it is connected to.
-pub(super) type Trailer = [u8; 8];
+/// Tells a trailer from the end of a metric that has none.
+const MAGIC: [u8; 4] = *b"mesh";
 
-/// Returns `None` in a small cluster, or beyond the direct `reach` of a peer, where nothing is to gain.
+/// With fewer subscribers than this, forwarding costs next to nothing.
+pub(super) const MIN_SUBSCRIBERS: usize = 3;
+
+/// Stands for a peer and the subscribers that it is connected to.
+pub(super) type Trailer = [u8; 12];
+
+/// Returns `None` beyond the direct `reach` of a peer, where a metric depends on being forwarded.
 pub(super) fn trailer(mut peers: Vec<PeerId>, reach: usize) -> Option<Trailer> {
     peers.sort_unstable();
     let hash =
         || peers.iter().fold(Sha256::new(), |hash, peer| hash.chain_update(peer.to_bytes())).finalize();
-    (3..=reach).contains(&peers.len().saturating_sub(1)).then(hash)?.first_chunk().copied()
+    let hash = (peers.len().saturating_sub(1) <= reach).then(hash)?;
+    [&MAGIC[..], &hash[..]].concat().first_chunk().copied()
+}
+
+/// To whom the author of a metric has sent it, by its trailer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum SentTo {
+    /// The subscribers of this peer.
+    Same,
+    /// Other subscribers, as while a peer joins. That concerns this metric alone.
+    Others,
+    /// It has no trailer: its author misses a metric, or never sends one.
+    Unknown,
+}
+
+impl SentTo {
+    pub(super) fn of(payload: &[u8], own: Option<Trailer>) -> Self {
+        match payload.last_chunk().filter(|trailer: &&Trailer| trailer.starts_with(&MAGIC)) {
+            Some(trailer) if Some(*trailer) == own => Self::Same,
+            Some(_) => Self::Others,
+            None => Self::Unknown,
+        }
+    }
 }
 
 #[derive(Default)]
@@ -49,10 +77,10 @@ impl FullMesh {
         payload
     }
 
-    /// Takes an accepted metric, and returns whether to forward it. `has_trailer` says whether it ends in this peer's trailer.
-    pub(super) fn on_metric(&mut self, metric: Metric, has_trailer: bool, now: UnixMillis) -> bool {
+    /// Takes an accepted metric, and returns whether to forward it.
+    pub(super) fn on_metric(&mut self, metric: Metric, sent_to: SentTo, now: UnixMillis) -> bool {
         let (lifetime, key) = (metric.expires.millis().since(now), (metric.peer, metric.name));
-        if has_trailer {
+        if sent_to != SentTo::Unknown {
             // Its author renews it after half of its lifetime.
             self.due.insert(key, now.plus(lifetime * 2 / 3));
         } else {
@@ -61,7 +89,7 @@ impl FullMesh {
             self.forward_until =
                 self.forward_until.max(now.plus(lifetime.clamp(FORWARD_FOR.0, FORWARD_FOR.1)));
         }
-        now < self.forward_until
+        sent_to != SentTo::Same || now < self.forward_until
     }
 
     /// Returns the own metrics to send again.
@@ -87,35 +115,41 @@ mod tests {
 
     const PEERS: usize = 5;
 
-    /// Runs a cluster whose link between the peers 0 and 1 is `dead` in some seconds. Fails if a metric expires anywhere, and returns
-    /// the last second in which one was forwarded.
-    fn last_forwarded(phase: u64, dead: std::ops::Range<u64>, is_first_a_go_peer: bool) -> u64 {
-        let ids = [(); PEERS].map(|()| PeerId::random());
-        let (mut peers, trailer) = (ids.map(|_| FullMesh::default()), trailer(ids.to_vec(), PEERS));
-        let (mut expiry, mut last) = ([[30; PEERS]; PEERS], 0);
-        let metric = |author: usize, expires: u8| Metric {
+    fn metric(peer: PeerId, expires: u8) -> Metric {
+        Metric {
             name: "ping".to_owned(),
-            peer: ids[author],
+            peer,
             value: String::new(),
             expires: UnixNanos::from_millis(UnixMillis(1000 * u64::from(expires))),
             valid: true,
             weight: 0,
             partitionable: false,
             received_at: UnixNanos(0),
-        };
+        }
+    }
+
+    /// Runs a cluster whose link between the peers 0 and 1 is `dead` in some seconds. Fails if a metric expires anywhere, and returns
+    /// the last second in which one was forwarded.
+    fn last_forwarded(phase: u64, dead: std::ops::Range<u64>, is_first_a_go_peer: bool) -> u64 {
+        let ids = [(); PEERS].map(|()| PeerId::random());
+        let (mut peers, trailer) = (ids.map(|_| FullMesh::default()), trailer(ids.to_vec(), PEERS));
+        let (mut expiry, mut last) = ([[30; PEERS]; PEERS], 0);
         for (second, author) in (0..220).flat_map(|second| (0..PEERS).map(move |author| (second, author))) {
             let (now, expires) = (UnixMillis(1000 * second), second as u8 + 30);
             let mut sent = peers[author].on_tick(now);
             if (second + phase * author as u64).is_multiple_of(15) {
                 let trailer = trailer.filter(|_| author > 0 || !is_first_a_go_peer);
-                sent.push(peers[author].on_publish(metric(author, expires), vec![expires], trailer));
+                sent.push(peers[author].on_publish(metric(ids[author], expires), vec![expires], trailer));
             }
             for payload in sent {
                 let mut is_forwarded = false;
                 for to in (0..PEERS).rev().filter(|to| *to != author) {
                     if is_forwarded || to + author != 1 || !dead.contains(&second) {
-                        is_forwarded |=
-                            peers[to].on_metric(metric(author, payload[0]), payload.len() > 1, now);
+                        is_forwarded |= peers[to].on_metric(
+                            metric(ids[author], payload[0]),
+                            SentTo::of(&payload, trailer),
+                            now,
+                        );
                         expiry[author][to] = payload[0].into();
                     }
                 }
@@ -136,6 +170,17 @@ mod tests {
             assert!(last_forwarded(phase, cut..cut + 90, true) > 200);
         }
         assert_eq!(last_forwarded(1, 0..0, false), 0);
+    }
+
+    #[test]
+    fn a_peer_that_joins_has_only_the_metrics_forwarded_that_miss_somebody() {
+        let ids = [(); PEERS].map(|()| PeerId::random());
+        let (all, earlier) = (trailer(ids.to_vec(), PEERS), trailer(ids[1..].to_vec(), PEERS));
+        let (mut peer, now) = (FullMesh::default(), UnixMillis(1000));
+        peer.on_publish(metric(ids[1], 30), vec![30], all);
+        assert!(peer.on_metric(metric(ids[2], 30), SentTo::of(&earlier.unwrap(), all), now));
+        assert!(!peer.on_metric(metric(ids[3], 30), SentTo::of(&all.unwrap(), all), now));
+        assert!(peer.on_tick(now).is_empty());
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use super::{
     Worker,
-    full_mesh::{self, Trailer},
+    full_mesh::{self, SentTo},
 };
 use cluster_core::{
     PeerId,
@@ -29,7 +29,11 @@ impl Worker {
 
     pub(super) fn publish_metric(&mut self, mut payload: Vec<u8>) {
         if let Some(metric) = (self.decode_metric)(&payload) {
-            payload = self.full_mesh.on_publish(metric, payload, self.trailer());
+            payload = self.full_mesh.on_publish(
+                metric,
+                payload,
+                full_mesh::trailer(self.mesh(), self.direct_reach),
+            );
         }
         self.publish(self.metrics_topic.clone(), payload);
     }
@@ -40,19 +44,22 @@ impl Worker {
         }
     }
 
-    fn trailer(&self) -> Option<Trailer> {
+    /// The subscribers of metrics, and this peer.
+    fn mesh(&self) -> Vec<PeerId> {
         let all = self.swarm.behaviour().gossip.all_peers();
         let subscribers =
             all.filter(|(_, topics)| topics.contains(&&self.metrics_topic)).map(|(peer, _)| *peer);
-        full_mesh::trailer(subscribers.chain([self.shared.own]).collect(), self.direct_reach)
+        subscribers.chain([self.shared.own]).collect()
     }
 
     fn must_forward(&mut self, message: &Message, from: PeerId) -> bool {
         let metric = (message.topic == self.metrics_topic).then(|| (self.decode_metric)(&message.data));
         metric.flatten().is_none_or(|metric| {
-            let has_trailer = self.swarm.is_connected(&metric.peer)
-                && self.trailer().is_some_and(|trailer| message.data.ends_with(&trailer));
-            self.full_mesh.on_metric(metric, has_trailer, cluster_runtime::now())
+            let mesh = self.mesh();
+            let is_small = mesh.len() <= full_mesh::MIN_SUBSCRIBERS;
+            let sent_to = SentTo::of(&message.data, full_mesh::trailer(mesh, self.direct_reach));
+            self.full_mesh.on_metric(metric, sent_to, cluster_runtime::now())
+                || is_small
                 || message.source != Some(from)
         })
     }
