@@ -16,6 +16,7 @@ mod name;
 mod peers;
 pub(crate) mod pin;
 mod repair;
+mod secret;
 mod status;
 mod tenant;
 mod token;
@@ -88,7 +89,7 @@ pub(crate) enum Command {
     ///
     /// It has the pins, tenants, tokens, claims, and the names with their keys. "cluster-service state restore" takes it.
     ///
-    /// Without a passphrase or a recipient, its key is derived from the cluster secret.
+    /// By default, any writer's identity.json decrypts it. So does the cluster secret, unless followers have that.
     Backup(backup::BackupArgs),
     /// Pause or resume healing, drains and rebalancing
     #[command(subcommand)]
@@ -110,7 +111,10 @@ pub(crate) enum Command {
     /// Manage tenants: teams or customers with pins and quotas of their own
     #[command(subcommand)]
     Tenant(tenant::TenantCommand),
-    /// Open the cluster to volunteers, and see what they hold
+    /// Replace the cluster secret while the peers run
+    #[command(subcommand)]
+    Secret(secret::SecretCommand),
+    /// Open the cluster to volunteers, see what they hold, and close it
     #[command(subcommand)]
     Followers(followers::FollowersCommand),
     /// List, drain or replace the disks of embedded nodes
@@ -177,6 +181,7 @@ async fn dispatch(session: &mut Session, command: Command) -> Result<(), Failure
         Command::Token(command) => token::token(session, command).await,
         Command::Tenant(command) => tenant::tenant(session, command).await,
         Command::Followers(command) => followers::followers(session, command).await,
+        Command::Secret(command) => secret::secret(session, command).await,
         Command::Disks(command) => disks::disks(session, command).await,
         Command::Deny(command) => deny::deny(session, command).await,
         Command::Audit(args) => audit::audit(session, args).await,

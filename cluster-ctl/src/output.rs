@@ -97,6 +97,20 @@ impl Output {
         self.out.write_all(bytes)
     }
 
+    /// Returns whether a person can answer a question.
+    pub(crate) fn can_ask() -> bool {
+        io::stdin().is_terminal() && io::stderr().is_terminal()
+    }
+
+    /// Writes the lines of a question, and reads the answer.
+    pub(crate) async fn ask(&mut self, lines: &[&str]) -> String {
+        self.progress.end();
+        lines.iter().for_each(|line| self.note(line));
+        // On another thread, so that this one notices if the peer closes the idle connection.
+        let typed = tokio::task::spawn_blocking(|| io::stdin().lines().next()?.ok()).await;
+        typed.ok().flatten().unwrap_or_default().trim().to_owned()
+    }
+
     /// Writes a line to standard error, after all that was printed before.
     pub(crate) fn note(&mut self, text: &dyn Display) {
         // A failure shows again at the last flush.

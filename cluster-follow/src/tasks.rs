@@ -58,12 +58,7 @@ fn work(follower: &Follower, verb: Verb, environment: &Environment) -> Result<()
         }
         Verb::Run(RunArguments { init: url, choices }) => {
             let options = options(follower, url, choices, environment);
-            if options.url.is_some() && follower.check_initialized().is_err() {
-                follow::init(follower, &options, environment)?;
-            } else {
-                follow::update(follower, &options, environment)?;
-            }
-            follow::run(follower, environment)?;
+            follow::run(&follow::init_or_renew(follower, &options, environment)?, environment)?;
         }
         Verb::List => list(follower, environment)?,
         Verb::Stop => match follow::stop(follower)? {
@@ -183,7 +178,9 @@ fn show_health(health: &FollowerHealth, figures: &follow::SyncFigures) {
             100 * figures.pinned / (figures.pinned + open)
         );
     } else if share.pins == 0 && share.limit.is_some() && figures.pins > 0 {
-        say!("Progress: nothing is queued. If that lasts, no pin fits into --storage-max.");
+        say!(
+            "Progress: nothing is queued. If that lasts, no pin fits into --storage-max, or garbage takes the room: see the log."
+        );
     } else {
         say!("Progress: nothing is queued");
     }

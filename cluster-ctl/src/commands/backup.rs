@@ -10,7 +10,9 @@ use crate::{
     text::Text,
 };
 use clap::Args;
-use cluster_backup::{Encrypted, Identity, Manifest, Passphrase, ReadError, Writer, parse_recipient};
+use cluster_backup::{
+    ClusterKeys, Encrypted, Identity, Manifest, Passphrase, ReadError, Writer, parse_recipient,
+};
 use cluster_client::BackupKeys;
 use std::{
     fmt::Display,
@@ -97,18 +99,37 @@ async fn save(
     new.persist(&path).map_err(|error| unwritable(error.error))?;
     File::open(folder).and_then(|folder| folder.sync_all()).map_err(unwritable)?;
     if keys.cluster_secret {
-        session.output.note(
-            &"encrypted under the cluster secret: a restore needs it, and whoever has it, such as a follower, can read the \
-             file. --recipient or --passphrase-file chooses another key",
-        );
+        session.output.note(&describe_keys(manifest.cluster_keys.as_ref()));
     }
     Ok(session.output.object(&manifest)?)
 }
 
+/// Says which key the operator must keep.
+fn describe_keys(keys: Option<&ClusterKeys>) -> String {
+    const OTHER_KEY: &str = "--recipient or --passphrase-file chooses another key";
+    let Some(ClusterKeys { secret, is_rotated, identities }) = keys else {
+        return format!(
+            "encrypted under the cluster secret: a restore needs it, and whoever has it can read the file. {OTHER_KEY}"
+        );
+    };
+    let identities = format!("the identity.json of {}", identities.join(", or of "));
+    match secret {
+        Some(secret) if *is_rotated => format!(
+            "encrypted under the cluster secret {secret}, which `secret export` saves: a restore needs that, or {identities}. {OTHER_KEY}"
+        ),
+        Some(_) => {
+            format!("encrypted under the cluster secret: a restore needs it, or {identities}. {OTHER_KEY}")
+        }
+        None => format!(
+            "no cluster secret decrypts this file: a restore needs {identities}. Keep a copy of that off these machines. {OTHER_KEY}"
+        ),
+    }
+}
+
 /// Resolves links, so that the rename replaces their target.
-fn destination(file: &Path) -> io::Result<PathBuf> {
+pub(super) fn destination(file: &Path) -> io::Result<PathBuf> {
     if file == Path::new("-") || file.metadata().is_ok_and(|found| !found.is_file()) {
-        return Err(io::Error::other("a backup needs a regular file"));
+        return Err(io::Error::other("it must be a regular file"));
     }
     file.canonicalize().or_else(|_| std::path::absolute(file))
 }

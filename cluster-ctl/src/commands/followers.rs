@@ -2,6 +2,7 @@
 
 use crate::{
     failure::Failure,
+    output::Output,
     relative_time::{now, relative},
     session::Session,
     text::{Text, pins},
@@ -9,7 +10,7 @@ use crate::{
 use clap::Subcommand;
 use cluster_client::api_types::{
     FollowerInvitation, Followers, Timestamp,
-    core::{access, byte_size::ByteSize, invitation::Invitation},
+    core::{byte_size::ByteSize, invitation::Invitation},
 };
 use std::{
     fs,
@@ -24,7 +25,15 @@ pub(crate) enum FollowersCommand {
         /// Also write a configuration to publish, which Go's ipfs-cluster-follow takes too
         #[arg(long, short, value_name = "file")]
         output: Option<PathBuf>,
+        /// Do not ask first at a terminal
+        #[arg(long, short)]
+        yes: bool,
+        /// Open although a writer is off, and so still trusts whoever has the secret
+        #[arg(long)]
+        force: bool,
     },
+    /// Replace the secret, and so shut all volunteers out
+    Close,
     /// List the followers, their shares and spot checks, and what they cover
     Ls,
 }
@@ -32,20 +41,47 @@ pub(crate) enum FollowersCommand {
 const DISCLOSED: &str = "Whoever has it can read all content and every pin's name and metadata, also those of tenants, and \
                          sees the addresses of the peers. They get no tokens or keys, and can change nothing.";
 
-pub(super) async fn followers(
+const QUESTION: [&str; 4] = [
+    "This publishes the cluster secret and the addresses of the peers. Whoever has them can read all content, and every pin's \
+     name and metadata, also those of tenants.",
+    "The secret also decrypts the backups that were made so far without another key. To keep those private, first run `secret \
+     rotate` and `secret retire`.",
+    "From then on, only the present peers and invited ones are trusted. That cannot be undone.",
+    "Open the cluster? [y/N]",
+];
+
+pub(super) async fn followers(session: &mut Session, command: FollowersCommand) -> Result<(), Failure> {
+    match command {
+        FollowersCommand::Open { output, yes, force } => open(session, output, yes, force).await,
+        FollowersCommand::Close => {
+            let status = session.client.close_to_followers().await?;
+            super::secret::print_status(session, &status)
+        }
+        FollowersCommand::Ls => Ok(session.output.object(&session.client.followers().await?)?),
+    }
+}
+
+async fn open(
     Session { client, output }: &mut Session,
-    command: FollowersCommand,
+    file: Option<PathBuf>,
+    yes: bool,
+    force: bool,
 ) -> Result<(), Failure> {
-    let FollowersCommand::Open { output: file } = command else {
-        return Ok(output.object(&client.followers().await?)?);
-    };
     let cannot_write = |path: &Path, cause: &dyn std::fmt::Display| {
         Failure::client("writing the configuration", format!("{}: {cause}", path.display()))
     };
     if let Some(path) = file.as_ref().filter(|path| path.with_file_name("identity.json").exists()) {
         return Err(cannot_write(path, &"that is the folder of a peer; name another"));
     }
-    let invitation = client.open_to_followers().await?;
+    if !yes
+        && Output::can_ask()
+        && !client.followers().await?.open
+        && !matches!(&*output.ask(&QUESTION).await.to_lowercase(), "y" | "yes")
+    {
+        return Err(Failure::client("opening the cluster", "nothing was changed"));
+    }
+    let invitation =
+        if force { client.force_open_to_followers().await? } else { client.open_to_followers().await? };
     output.note(&"The cluster is open. A volunteer follows it with this line, and a size of their choice:");
     output.object(&invitation)?;
     output.note(&DISCLOSED);
@@ -62,12 +98,12 @@ pub(super) async fn followers(
 
 impl Text for FollowerInvitation {
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
-        // `echo` is built into shells, so the token is no argument of a process. A second cluster needs another name.
-        let secret = Invitation::read(&self.token).ok().and_then(|invitation| invitation.secret);
-        let [first, second, ..] = secret.map(|secret| access::hash(secret.expose())).unwrap_or_default();
+        // `echo` is built into shells, so the token is no argument of a process.
+        let name =
+            Invitation::read(&self.token).map(|invitation| invitation.suggested_name()).unwrap_or_default();
         writeln!(
             out,
-            "echo {} | cluster-follow cluster-{first:02x}{second:02x} run --init - --ipfs embedded --storage-max 10GB",
+            "echo {} | cluster-follow {name} run --init - --ipfs embedded --storage-max 10GB",
             self.token
         )
     }

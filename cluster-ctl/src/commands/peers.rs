@@ -11,7 +11,7 @@ use crate::{
 use clap::Subcommand;
 use cluster_client::{
     Multiaddr, PeerAddress, PeerId,
-    api_types::{AddrText, Drain, Id, Invitation, Version},
+    api_types::{AddrText, Drain, Id, Invitation, PeerTrust, Version},
 };
 use indicatif::{BinaryBytes, HumanDuration};
 use std::{
@@ -24,7 +24,7 @@ use std::{
 pub(crate) enum PeersCommand {
     /// List the peers and their IPFS daemons
     Ls {
-        /// Also list the peers that have fallen silent
+        /// Also list the peers that have fallen silent, and say why each is trusted
         #[arg(short = 'a', long)]
         all: bool,
     },
@@ -35,6 +35,9 @@ pub(crate) enum PeersCommand {
         /// Invite somebody who may only follow the pinset
         #[arg(long)]
         follower: bool,
+        /// Invite a follower although a writer is off, and so still trusts whoever has the secret
+        #[arg(long, requires = "follower")]
+        force: bool,
     },
     /// Add a peer to the cluster
     ///
@@ -105,9 +108,9 @@ pub(super) async fn peers(session: &mut Session, command: PeersCommand) -> Resul
     let find =
         async |text: &str| find_peer(&client, text).await.map_err(|e| Failure::client("parsing peer ID", e));
     match command {
-        PeersCommand::Ls { all: true } => session.print_all(client.all_peers().await?).await,
+        PeersCommand::Ls { all: true } => list_all(session).await,
         PeersCommand::Ls { all: false } => list_members(session).await,
-        PeersCommand::Invite { follower } => invite(session, follower).await,
+        PeersCommand::Invite { follower, force } => invite(session, follower, force).await,
         PeersCommand::Add { peer, addresses } => {
             let new_peers = match peers_at(&peer).await? {
                 Some(peers) => peers.into_iter().collect(),
@@ -129,6 +132,33 @@ pub(super) async fn peers(session: &mut Session, command: PeersCommand) -> Resul
         PeersCommand::Promote { peer } => Ok(session.client.set_voter(&find(&peer).await?, true).await?),
         PeersCommand::Demote { peer } => Ok(session.client.set_voter(&find(&peer).await?, false).await?),
     }
+}
+
+/// A peer in `peers ls --all`.
+#[derive(serde::Serialize)]
+struct ListedPeer<'a> {
+    #[serde(flatten)]
+    id: Id,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    trust: Option<&'a PeerTrust>,
+}
+
+impl Text for ListedPeer<'_> {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        self.id.write_text(out)?;
+        self.trust.iter().try_for_each(|trust| {
+            writeln!(out, "  > {}: {}", if trust.trusted { "Trusted" } else { "Not trusted" }, trust.detail)
+        })
+    }
+}
+
+async fn list_all(Session { client, output }: &mut Session) -> Result<(), Failure> {
+    // Go peers, earlier releases and tenants get no report.
+    let (report, mut all) = (client.trust().await.unwrap_or_default(), client.all_peers().await?);
+    while let Some(id) = all.next().await.transpose()? {
+        output.object(&ListedPeer { trust: report.peers.iter().find(|trust| trust.peer == id.id), id })?;
+    }
+    Ok(())
 }
 
 /// As in Go, a peer whose ping has expired is not listed, and scripts wait for that. So only a person is told of it.
@@ -185,8 +215,12 @@ fn addresses_of(peer: PeerId, texts: &[String]) -> Result<Vec<Multiaddr>, Failur
     texts.iter().map(|text| whole(text).map_err(|e| Failure::client(PARSING, e))).collect()
 }
 
-async fn invite(session: &mut Session, follower: bool) -> Result<(), Failure> {
-    let invitation = session.client.invite(follower).await?;
+async fn invite(session: &mut Session, follower: bool, force: bool) -> Result<(), Failure> {
+    let invitation = if force {
+        session.client.force_invite_follower().await?
+    } else {
+        session.client.invite(follower).await?
+    };
     session.output.object(&invitation)?;
     session.output.flush()?;
     let power =

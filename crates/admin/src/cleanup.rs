@@ -1,7 +1,7 @@
 //! `state cleanup`: removes the state. The IPFS daemon keeps its pins: this peer forgets them without unpinning them.
 
 use crate::{
-    StateError,
+    StateError, kept_trust,
     left_behind::{self, Stored},
     old_states,
     opened::{OldState, set_up},
@@ -26,6 +26,7 @@ pub fn run(prepared: &Prepared) -> Result<(), StateError> {
     }
     drop(store);
     let stored = old.store.as_deref().and_then(|store| Stored::read(store).ok());
+    kept_trust::keep(prepared, old.store.as_deref())?;
     old.close()?;
     // A stopped peer cannot know whether another has them, and a private key cannot be made again.
     finish(

@@ -80,7 +80,7 @@ pub(crate) fn trust_all_members(prepared: &Prepared, store: &dyn Datastore) -> R
             .store(store)?;
         eprintln!(
             "this cluster has had followers. With Raft, whoever has the cluster secret can change the pinset: give the \
-             members a new cluster.secret"
+             members a new cluster.secret, unless `cluster-ctl followers close` has replaced the published one"
         );
     }
     Ok(())

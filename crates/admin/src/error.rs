@@ -14,6 +14,9 @@ pub enum StateError {
     /// The store cannot be opened.
     #[error(transparent)]
     Open(#[from] OpenError),
+    /// A file beside the identity cannot be read.
+    #[error(transparent)]
+    SideFile(#[from] cluster_config::SideFileError),
     /// The disk of the store is missing.
     #[error(transparent)]
     NotMounted(#[from] crate::NotMounted),

@@ -19,6 +19,7 @@ mod export;
 mod fill;
 mod go_store;
 mod import;
+mod kept_trust;
 mod kubo_link;
 mod kubo_setup;
 mod late_mount;

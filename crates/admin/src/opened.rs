@@ -174,7 +174,7 @@ impl OpenedState {
     }
 
     /// Returns the consensus under which the store was written, or `None` if the store is empty.
-    pub(crate) fn kept_by(&self) -> Result<Option<ConsensusKind>, StoreError> {
+    pub fn kept_by(&self) -> Result<Option<ConsensusKind>, StoreError> {
         let view = self.store.snapshot()?;
         for (kept_by, trees) in TREES_OF_CONSENSUS {
             for tree in *trees {
@@ -253,7 +253,11 @@ pub fn writer<B: Backend>(
         None => Sharing::Never,
     };
     let opened = Writer::open(store, backend, writer)
-        .map(|writer| writer.with_sharing(sharing))
+        .map(|writer| {
+            writer
+                .with_sharing(sharing)
+                .sharing_kubo(config.cluster.follower_mode && config.embedded.is_none())
+        })
         .map_err(StateError::from);
     match config.consensus.kind() {
         ConsensusKind::Crdt => opened,

@@ -11,6 +11,7 @@ use crate::{
     backup_files::Backup,
     cleanup,
     expiring::Expiring,
+    kept_trust,
     later_tables::{self, LaterUnpins},
     opened::{begin, make_ready, options},
     restore_file, sequences,
@@ -90,6 +91,7 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
              `state cleanup`, then start with --bootstrap <member's address>"
         );
     }
+    kept_trust::warn_if_unknown(prepared, &*store)?;
     let expiring = Expiring::count(&*store)?;
     drop(store);
     cleanup::finish(prepared, building, is_unreadable)?;

@@ -9,6 +9,7 @@ use crate::{
     expiring::Expiring,
     fill::fill_from_rows,
     import::keep_pins,
+    kept_trust,
     later_tables::{self, LaterUnpins},
     opened::{options, set_up},
     progress::Progress,
@@ -16,7 +17,7 @@ use crate::{
 };
 use cluster_backup::{Encrypted, Identity, Manifest, Passphrase, ReadError, Reader};
 use cluster_blockstore::pin_adoption;
-use cluster_config::{ConsensusKind, Prepared};
+use cluster_config::{ConsensusKind, KeyringFile, Prepared};
 use cluster_core::{
     UnixMillis,
     backup::expiry,
@@ -72,6 +73,7 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
         ConsensusKind::Crdt => trust_itself(prepared, &*store)?,
         ConsensusKind::Raft => trust_all_members(prepared, &*store)?,
     }
+    kept_trust::warn_if_unknown(prepared, &*store)?;
     let has_later_content = config.embedded.as_ref().is_some_and(|node| {
         let disks = Vec::from_iter(node.disks.iter().map(|disk| prepared.base.join(&disk.folder)));
         cluster_blockstore::last_written(&prepared.base.join(&node.folder), &disks) > Some(created)
@@ -102,8 +104,16 @@ fn decrypt(prepared: &Prepared, restore: &StateRestore) -> Result<Reader<BufRead
             Passphrase::given(restore.passphrase_file.as_deref())?.map_or_else(Passphrase::ask, Ok)?;
         return file.with_passphrase(passphrase).map_err(unreadable);
     }
-    let mut identities = restore.identity.as_deref().map(Identity::read_all).transpose()?.unwrap_or_default();
-    identities.extend(prepared.config.cluster.secret.as_ref().map(Identity::of_cluster).transpose()?);
+    let read = |file| {
+        Identity::read_all(file, |text| Some(cluster_config::Identity::from_json(text)?.keypair().clone()))
+    };
+    let mut identities = restore.identity.as_deref().map(read).transpose()?.unwrap_or_default();
+    identities.push(Identity::of_peer(prepared.identity.keypair())?);
+    for secret in
+        KeyringFile::of(&prepared.base).read()?.secrets.iter().chain(&prepared.config.cluster.secret)
+    {
+        identities.push(Identity::of_cluster(secret)?);
+    }
     file.with_identities(&identities).map_err(unreadable)
 }
 
@@ -162,7 +172,7 @@ fn report(prepared: &Prepared, manifest: &Manifest, has_later_tables: bool) {
     }
     if prepared.config.consensus.crdt().is_some() {
         eprintln!(
-            "on any followers, run `state cleanup`: until then, they miss the removal of each pin from before this restore"
+            "on followers that run Go or a release before 0.6.0, run `state cleanup`: until then, they miss the removal of each pin from before this restore"
         );
     }
     if !manifest.other_peers.is_empty() {

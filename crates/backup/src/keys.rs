@@ -1,8 +1,10 @@
 //! The X25519 keys of age.
 
 use bech32::{FromBase32, ToBase32, Variant};
-use cluster_core::{ClusterSecret, text};
-use sha2::{Digest, Sha256};
+use cluster_core::{ClusterSecret, PeerId, text};
+use curve25519_dalek::edwards::CompressedEdwardsY;
+use libp2p_identity::{Keypair, PublicKey};
+use sha2::{Digest, Sha256, Sha512};
 use std::{
     fs, io,
     path::{Path, PathBuf},
@@ -51,18 +53,39 @@ impl Identity {
     /// # Errors
     /// Only if age changes how it writes keys.
     pub fn of_cluster(secret: &ClusterSecret) -> Result<Self, KeyError> {
+        Self::of_scalar(&Sha256::new_with_prefix(CONTEXT).chain_update(secret.expose()).finalize())
+    }
+
+    /// Derives the key of a peer from its identity. For Ed25519, that is the conversion of RFC 7748, so that [`recipient_of`]
+    /// needs only the peer's ID.
+    ///
+    /// # Errors
+    /// If the key cannot sign.
+    pub fn of_peer(key: &Keypair) -> Result<Self, KeyError> {
+        match key.clone().try_into_ed25519() {
+            Ok(key) => Self::of_scalar(&Sha512::digest(key.secret().as_ref())[..32]),
+            // The signatures of the other kinds of keys are deterministic too.
+            Err(_) => {
+                Self::of_scalar(&Sha256::digest(key.sign(CONTEXT.as_bytes()).or(Err(KeyError::NoIdentity))?))
+            }
+        }
+    }
+
+    fn of_scalar(key: &[u8]) -> Result<Self, KeyError> {
         // age takes a key only as text.
-        let key = Sha256::new_with_prefix(CONTEXT).chain_update(secret.expose()).finalize();
-        let text = bech32::encode("age-secret-key-", key.as_slice().to_base32(), Variant::Bech32);
+        let text = bech32::encode("age-secret-key-", key.to_base32(), Variant::Bech32);
         Self::parse(&Zeroizing::new(text.or(Err(KeyError::NoIdentity))?))
     }
 
-    /// Reads the keys in a file of `age-keygen`.
+    /// Reads the keys in a file of `age-keygen`, or that of a peer if `peer_key_in` finds one. The file may be a pipe.
     ///
     /// # Errors
     /// The file cannot be read, or has something other than keys and comments.
-    pub fn read_all(file: &Path) -> Result<Vec<Self>, KeyError> {
+    pub fn read_all(file: &Path, peer_key_in: fn(&str) -> Option<Keypair>) -> Result<Vec<Self>, KeyError> {
         let text = read_secret(file)?;
+        if let Some(key) = peer_key_in(&text) {
+            return Ok(vec![Self::of_peer(&key)?]);
+        }
         let lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
         lines.map(Self::parse).collect()
     }
@@ -75,6 +98,13 @@ impl Identity {
     fn parse(text: &str) -> Result<Self, KeyError> {
         text.parse().map(Self).or(Err(KeyError::NoIdentity))
     }
+}
+
+/// Returns the public half of [`Identity::of_peer`]; `None` unless the ID contains an Ed25519 key, as all do that `init` makes.
+pub fn recipient_of(peer: &PeerId) -> Option<Recipient> {
+    let key = PublicKey::try_decode_protobuf(peer.as_ref().digest()).ok()?.try_into_ed25519().ok()?;
+    let point = CompressedEdwardsY(key.to_bytes()).decompress()?.to_montgomery();
+    parse_recipient(&bech32::encode("age", point.as_bytes().to_base32(), Variant::Bech32).ok()?).ok()
 }
 
 /// Parses a public key.

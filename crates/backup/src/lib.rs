@@ -9,8 +9,8 @@ mod tests;
 mod work_factor;
 mod writer;
 
-pub use keys::{Identity, KeyError, Recipient, parse_recipient};
-pub use manifest::Manifest;
+pub use keys::{Identity, KeyError, Recipient, parse_recipient, recipient_of};
+pub use manifest::{ClusterKeys, Manifest};
 pub use passphrase::Passphrase;
 pub use reader::{Encrypted, ReadError, Reader};
 pub use writer::Writer;

@@ -22,6 +22,20 @@ pub struct Manifest {
     pub contents: Contents,
     /// What it lacks besides content. It is complete if this is empty.
     pub lacks: Vec<String>,
+    /// The cluster's own keys that decrypt it. Release 0.5.0 does not say.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cluster_keys: Option<ClusterKeys>,
+}
+
+/// The keys of a cluster to which a backup is encrypted.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ClusterKeys {
+    /// The fingerprint of the cluster secret, if that is one of them.
+    pub secret: Option<String>,
+    /// Whether that secret comes from a rotation, and so may be in no configuration.
+    pub is_rotated: bool,
+    /// The peers whose `identity.json` is one.
+    pub identities: Vec<String>,
 }
 
 impl Manifest {
@@ -41,6 +55,7 @@ impl Manifest {
             other_peers: others.iter().map(PeerId::to_string).collect(),
             contents,
             lacks,
+            cluster_keys: None,
         }
     }
 

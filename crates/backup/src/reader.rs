@@ -16,7 +16,7 @@ pub enum ReadError {
     NoBackup,
     /// None of the keys fits.
     #[error(
-        "it is encrypted to another key: give --identity, or set CLUSTER_SECRET to the secret that the cluster had then"
+        "it is encrypted to another key: give --identity with a key of age or the identity.json of a writer, or set CLUSTER_SECRET to the secret that the cluster had then"
     )]
     WrongKey,
     /// The passphrase does not fit.

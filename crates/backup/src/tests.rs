@@ -52,3 +52,14 @@ fn the_key_of_a_cluster_secret_never_changes() {
         "age1gfvdxyqrkq2ywvca8gllefg0uphnta2lsvrwemlaczyrl3rr2p8s793m4r"
     );
 }
+
+#[test]
+fn the_id_of_a_peer_gives_the_public_half_of_its_backup_key() {
+    let key = libp2p_identity::Keypair::ed25519_from_bytes([7; 32]).unwrap();
+    let recipient = Identity::of_peer(&key).unwrap().recipient().to_string();
+    assert_eq!(crate::recipient_of(&key.public().to_peer_id()).unwrap().to_string(), recipient);
+    assert_eq!(
+        recipient, "age1wcwc3myrqsfer807n4x364h30ejneryegzpd7kcn0wg2ptnwma6qfgnx5h",
+        "old backups depend on it"
+    );
+}

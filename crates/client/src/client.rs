@@ -17,6 +17,7 @@ mod peers;
 mod pins;
 mod repairs;
 mod tenants;
+mod trust;
 
 pub use add::AddOptions;
 pub use backup::BackupDownload;

@@ -152,6 +152,10 @@ pub struct ClusterConfig {
     #[serde(with = "AnySize")]
     #[schemars(extend("ours" = true, "hidden" = true))]
     pub follower_storage_max: ByteSize,
+    /// For a follower on a volunteer's machine: the cluster's tokens open none of its APIs, and the host cannot list what else its
+    /// Kubo has.
+    #[schemars(extend("ours" = true, "hidden" = true))]
+    pub follower_volunteer: bool,
     /// File with the addresses of known peers.
     #[default("peerstore")]
     #[schemars(extend("hidden" = true))]

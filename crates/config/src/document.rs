@@ -147,7 +147,13 @@ impl Document {
     /// configure the publisher's own APIs, metrics, traces and embedded node are dropped. The follower
     /// has only a REST API with default settings, on a Unix socket.
     pub(crate) fn become_follower(&mut self, socket: &str) {
-        let dropped = ["api", "observations", "ipfs_connector.embedded", "cluster.follower_storage_max"];
+        let dropped = [
+            "api",
+            "observations",
+            "ipfs_connector.embedded",
+            "cluster.follower_storage_max",
+            "cluster.follower_volunteer",
+        ];
         let is_below = |path: &str, table: &str| {
             path.strip_prefix(table).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
         };

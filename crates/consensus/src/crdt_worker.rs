@@ -435,6 +435,10 @@ fn log_input(input: &CrdtInput) {
             HistoryInput::Finish { .. } => {
                 tracing::info!(target: "crdt", "the pinset has all that the other peer had")
             }
+            HistoryInput::Reset { .. } => tracing::warn!(
+                target: "crdt",
+                "the host no longer has this follower's history, as after a restore. Syncing anew; pins that the host has lost stay"
+            ),
             HistoryInput::Abort => {
                 tracing::info!(target: "crdt", "the comparison was interrupted; it goes on with the next peer that answers");
             }

@@ -2,7 +2,8 @@
 
 use crate::{Informers, IpfsWatch, MetricsBoard};
 use cluster_core::{
-    ClusterSecret, Keypair, Multiaddr, PeerId, ReplicationFactors,
+    Keypair, Multiaddr, PeerId, ReplicationFactors,
+    keyring::Keyring,
     planner::PlannerConfig,
     ports::{Consensus, Datastore, HeadsExchange, IpfsConnector, Members, Network, RecordRouting, Rpc},
     tracker::InFlight,
@@ -132,8 +133,10 @@ pub struct SyncConfig {
 /// The settings of the services for the operator.
 #[derive(Debug, Clone, Default)]
 pub struct OperatorConfig {
-    /// The cluster secret, for invitations.
-    pub secret: Option<ClusterSecret>,
+    /// The secrets of the cluster, if it has one.
+    pub keyring: Option<Arc<Keyring>>,
+    /// Whether this is a follower on a volunteer's machine, of which the host controls only the share.
+    pub is_volunteer: bool,
     /// What this peer tells of its settings.
     pub settings: PeerSettings,
     /// The folder of the audit log.
@@ -172,6 +175,8 @@ pub struct PeerSettings {
     pub gateway_url: Option<String>,
     /// The IDs of the peers that it trusts, with its own; `None` for all.
     pub trusted: Option<Vec<String>>,
+    /// Whether its restriction of trust is not on disk yet.
+    pub has_unsaved_trust: bool,
     /// Its clock, in milliseconds since 1970.
     pub time: u64,
     /// How many of the peers that it hears are followers.

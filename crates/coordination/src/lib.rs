@@ -24,6 +24,7 @@ pub use membership::inventory::LOST_STATE_REMEDY;
 pub use membership::recovery::Recovery;
 pub use membership::trust_watch::TrustWatch;
 pub use operator::disks::DISKS;
+pub use operator::secrets::SecretService;
 pub use ownership::claims::ClaimReconciler;
 pub use ownership::mfs::MfsService;
 pub use peer::Peer;
@@ -38,6 +39,7 @@ pub use replication::ipfs_peering::IpfsPeering;
 pub use replication::lost_pins::LostPinDetector;
 pub use replication::repair::RepairService;
 pub use replication::scrubber::Scrubber;
+pub use roster::NOT_ACCEPTED;
 pub use roster::duplicate_id::DuplicateIdDetector;
 pub use roster::informers::{
     DiskInformer, Informers, InformersConfig, InformersDeps, InformersWorker, PinqueueInformer, TagsInformer,

@@ -23,7 +23,7 @@ use cluster_core::{
         cluster_api::{Answer, ApiError, PeerInfo},
         consensus::MembershipError,
         members::MemberChange,
-        membership_api::Removal,
+        membership_api::{Removal, TrustReport},
         rpc::CallError,
     },
     tables::Retired,
@@ -100,6 +100,27 @@ impl Membership {
 }
 
 impl MembershipApi for Membership {
+    fn trust(&self) -> Answer<'_, TrustReport> {
+        Box::pin(async move {
+            let (roster, mut peers) = (&self.roster, self.trust.mentioned());
+            peers.extend(
+                self.sync_status
+                    .writers()
+                    .await
+                    .into_keys()
+                    .chain(roster.members())
+                    .chain(self.trust.forgotten()),
+            );
+            peers.extend(self.sync_status.pinset.holders().await?);
+            peers.retain(|peer| !roster.is_visitor(peer));
+            let describe = |peer| (peer, roster.last_ping(&peer).peername, self.trust.standing(&peer));
+            Ok(TrustReport {
+                is_restricted: self.trust.is_restricted(),
+                peers: peers.into_iter().map(describe).collect(),
+            })
+        })
+    }
+
     /// This readmits a forgotten peer.
     fn add_peer(&self, peer: PeerId, addresses: Vec<Multiaddr>) -> Answer<'_, PeerInfo> {
         Box::pin(async move {

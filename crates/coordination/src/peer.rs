@@ -4,7 +4,8 @@ mod calls;
 
 use crate::{
     ClaimReconciler, CopyConfirmer, DuplicateIdDetector, GoRepair, HistoryPruner, Informers, Membership,
-    PeerConfig, PeerDeps, PinService, Recovery, RepairService, SizeCollector, SyncStatus, Tables, TopicRpc,
+    PeerConfig, PeerDeps, PinService, Recovery, RepairService, SecretService, SizeCollector, SyncStatus,
+    Tables, TopicRpc, TrustWatch,
     followers::{Sampler, ShareKeeper, SpotChecker},
     membership::{Decommission, health::Health, inventory::Inventory},
     operator::{
@@ -70,6 +71,10 @@ pub struct Peer {
     pub share_keeper: Arc<ShareKeeper>,
     /// Checks the followers.
     pub spot_checker: Arc<SpotChecker>,
+    /// Follows the rotations of the secret.
+    pub secrets: Arc<SecretService>,
+    /// Finds out whether the others trust this peer.
+    pub trust_watch: Arc<TrustWatch>,
     queries: Arc<QueryHandler>,
     local_status: Arc<LocalStatus>,
     health: Arc<Health>,
@@ -187,7 +192,7 @@ impl Peer {
         let topic_rpc = Arc::new(TopicRpc {
             roster: roster.clone(),
             trust: deps.trust.clone(),
-            has_secret: config.operator.secret.is_some(),
+            has_secret: config.operator.keyring.is_some(),
             answerers: Default::default(),
         });
         let tenancy = TenantService {
@@ -273,14 +278,20 @@ impl Peer {
             followers: Default::default(),
         });
         let disks = DiskService(topic_rpc.clone());
-        let tokens =
-            Arc::new(TokenService::new(tables.clone(), sync_status.clone(), &config.operator.audit_folder));
+        let tokens = Arc::new(TokenService::new(tables.clone(), sync_status.clone(), &config.operator));
         let invitations = Arc::new(InvitationService {
-            secret: config.operator.secret.clone(),
+            keyring: config.operator.keyring.clone(),
             roster: roster.clone(),
             tables: tables.clone(),
             network: deps.network.clone(),
+            is_unconfirmed: Default::default(),
         });
+        let secrets = Arc::new(SecretService {
+            roster: roster.clone(),
+            tables: tables.clone(),
+            invitations: invitations.clone(),
+        });
+        let trust_watch = Arc::new(TrustWatch { roster: roster.clone(), tables: tables.clone() });
         let queries = Arc::new(QueryHandler {
             config: config.operator.clone(),
             roster: roster.clone(),
@@ -295,6 +306,7 @@ impl Peer {
             share_keeper: share_keeper.clone(),
             invitations: invitations.clone(),
             tokens: tokens.clone(),
+            secrets: secrets.clone(),
         });
         let repairs = Arc::new(RepairService {
             config: config.planner.clone(),
@@ -350,7 +362,7 @@ impl Peer {
                 pin_service: pin_service.clone(),
             })),
             backups: Some(Arc::new(BackupService {
-                secret: config.operator.secret.clone(),
+                keyring: config.operator.keyring.clone(),
                 roster: roster.clone(),
                 pinset: pinset.clone(),
                 tables: tables.clone(),
@@ -386,6 +398,7 @@ impl Peer {
                 sync_status: sync_status.clone(),
                 disks,
             })),
+            secrets: Some(secrets.clone()),
             takedowns: Some(Arc::new(TakedownService {
                 roster: roster.clone(),
                 tables: tables.clone(),
@@ -425,6 +438,8 @@ impl Peer {
             files,
             share_keeper,
             spot_checker,
+            secrets,
+            trust_watch,
             queries,
             local_status,
             health,

@@ -32,10 +32,20 @@ use std::{
     sync::{Arc, Weak},
     time::Duration,
 };
-use tokio::{sync::Notify, time::Instant};
+use tokio::{
+    sync::{Notify, watch},
+    time::Instant,
+};
 
 pub(crate) const REMOVED: &str =
     "this peer was removed from its cluster with `peers rm --forget`; ask another peer";
+
+/// Why a peer of a restricted cluster refuses changes.
+pub const NOT_ACCEPTED: &str = "no other writer is known to trust this peer, so the cluster would ignore its changes. Join with the \
+                                token of `cluster-ctl peers invite`, or list it in trusted_peers on the others, in place of any \"*\"";
+
+/// For this long after the start, a change waits until this peer knows whether it is trusted.
+const FIRST_CONTACT: Duration = Duration::from_secs(5);
 
 /// This peer's view of the cluster's peers, itself included.
 pub(crate) struct Roster {
@@ -54,6 +64,9 @@ pub(crate) struct Roster {
     pub(crate) removals: Removals,
     /// Wakes the planner.
     pub(crate) rows_changed: Notify,
+    /// Wakes the jobs about trust and secrets.
+    pub(crate) new_rows: watch::Sender<()>,
+    started: Instant,
     states: PeerStates,
     /// Answers this peer's calls to itself. It is weak, because whatever answers them holds the roster.
     own_calls: Weak<dyn PeerCalls>,
@@ -85,6 +98,8 @@ impl Roster {
             known: Mutex::default(),
             removals: Removals::default(),
             rows_changed: Notify::new(),
+            new_rows: watch::Sender::new(()),
+            started: Instant::now(),
             states: PeerStates::new(deps.network.clone(), deps.metrics.clone(), config.ping_interval),
             own_calls,
         }
@@ -225,8 +240,10 @@ impl Roster {
         self.known.lock().rows.clone()
     }
 
-    pub(crate) fn set_rows(&self, rows: Rows) {
+    pub(crate) fn set_rows(&self, mut rows: Rows) {
         self.trust.follow(&rows);
+        // The store may be older than the record of trust.
+        rows.merge(&self.trust.rows());
         self.takedowns.follow(&rows);
         let leaving = rows.keys::<Drains>().chain(rows.keys::<Retired>()).collect();
         let tokens = rows
@@ -240,6 +257,7 @@ impl Roster {
         };
         *self.known.lock() = known;
         self.rows_changed.notify_one();
+        self.new_rows.send_replace(());
     }
 
     /// Finds a token by its hash.
@@ -286,10 +304,22 @@ impl Roster {
         if self.is_follower {
             return Err(ApiError::FollowerMode);
         }
-        if self.is_retired() {
-            return Err(ApiError::Impossible { what: "make the change", cause: REMOVED.to_owned() });
+        let cause = match self.is_retired() {
+            true => REMOVED,
+            false if self.is_raft || self.trust.is_accepted() == Some(true) => return Ok(()),
+            false => NOT_ACCEPTED,
+        };
+        Err(ApiError::Impossible { what: "make the change", cause: cause.to_owned() })
+    }
+
+    /// Like [`Roster::check_may_write`], but a peer that has just started first waits to learn whether it is trusted.
+    pub(crate) async fn may_write(&self) -> Result<(), ApiError> {
+        let is_unknown =
+            || !self.is_follower && (self.trust.awaits_bootstrap() || self.trust.is_accepted().is_none());
+        while is_unknown() && self.started.elapsed() < FIRST_CONTACT {
+            tokio::time::sleep(Duration::from_millis(20)).await;
         }
-        Ok(())
+        self.check_may_write()
     }
 
     pub(crate) fn is_retired(&self) -> bool {
@@ -345,6 +375,26 @@ impl Roster {
         let (rows, met) = (self.rows(), self.network.known_peers().into_iter().map(|peer| peer.id));
         let all = met.chain(holders).chain(self.trust.named()).chain(rows.trusted()).chain(self.running());
         all.filter(|peer| self.is_writer(peer)).collect()
+    }
+
+    /// Returns whether `peer` is only connected for a moment, as `doctor` and `init --join` are. Such a visitor sends no ping.
+    pub(crate) fn is_visitor(&self, peer: &PeerId) -> bool {
+        self.is_go_peer(peer)
+            && self.metrics.ping_value(peer).is_none()
+            && !self.trust.mentioned().contains(peer)
+    }
+
+    /// Lists the peers that this peer remembers as members, but not as writers.
+    pub(crate) fn known_followers(&self) -> BTreeSet<PeerId> {
+        let met = self.network.known_peers().into_iter().map(|peer| peer.id).chain(self.running());
+        let heard = met.filter(|peer| self.metrics.ping_value(peer).is_some());
+        let all = BTreeSet::from_iter(heard.chain(self.rows().keys::<Follows>()));
+        all.into_iter().filter(|peer| !self.is_writer(peer) && !self.is_forgotten(peer)).collect()
+    }
+
+    /// Returns the names and the IDs of `peers`, for a message.
+    pub(crate) fn names_of<'a>(&self, peers: impl IntoIterator<Item = &'a PeerId>) -> String {
+        Vec::from_iter(peers.into_iter().map(|peer| self.name_of(peer))).join(", ")
     }
 
     /// Returns the name and the ID of `peer`, for a message.

@@ -43,8 +43,8 @@ impl AddApi for UploadService {
         mut request: AddRequest,
         pieces: BoxStream<'static, Result<AddPiece, AddInputError>>,
     ) -> Result<BoxStream<'static, Result<AddReport, ApiError>>, ApiError> {
-        if self.roster.is_follower && !request.only_hash {
-            return Err(ApiError::FollowerMode);
+        if !request.only_hash {
+            self.roster.check_may_write()?;
         }
         if request.wrap && request.format == AddFormat::Car {
             return Err(ApiError::BadImport("cannot wrap a CAR file upload".to_owned()));

@@ -28,7 +28,7 @@ pub fn parts() -> [(Tree, Cursor); 3] {
 pub struct BackupKeys {
     /// Public keys of age. Only the crate that encrypts can parse them.
     pub recipients: Vec<String>,
-    /// Whether the cluster secret decrypts it too.
+    /// Whether the cluster's own keys decrypt it too: the identities of the writers, and the secret unless followers have it.
     pub cluster_secret: bool,
 }
 

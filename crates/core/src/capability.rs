@@ -17,10 +17,12 @@ pub enum Capability {
     Volunteers,
     /// Obeys `deny add`.
     Takedowns,
+    /// Takes part in `secret rotate`.
+    Rotation,
 }
 
 /// The names in a ping. They never change.
-const NAMES: [(Capability, &str); 7] = [
+const NAMES: [(Capability, &str); 8] = [
     (Capability::Facts, "facts"),
     (Capability::TableSync, "table-sync"),
     (Capability::Claims, "claims"),
@@ -28,6 +30,7 @@ const NAMES: [(Capability, &str); 7] = [
     (Capability::ClaimsV2, "claims-v2"),
     (Capability::Volunteers, "volunteers"),
     (Capability::Takedowns, "takedowns"),
+    (Capability::Rotation, "secret-rotation"),
 ];
 
 /// A set of capabilities.

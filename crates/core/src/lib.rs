@@ -24,6 +24,7 @@ pub mod gathering;
 pub mod go_duration;
 pub mod inventory;
 pub mod invitation;
+pub mod keyring;
 pub mod metric;
 pub mod monitor;
 pub mod named;

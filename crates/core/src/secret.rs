@@ -1,11 +1,22 @@
 //! The cluster secret: the 32-byte key of the private network.
 
-use crate::pasted;
+use crate::{access, pasted};
 use zeroize::Zeroizing;
 
 /// The 32 bytes shared by all peers of a cluster. Never printed: `Debug` is redacted and there is no `Display`.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ClusterSecret(Zeroizing<[u8; 32]>);
+
+/// A hash of a secret, which does not reveal it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
+pub struct Fingerprint(pub(crate) [u8; 16]);
+
+/// Writes enough digits for a person to compare.
+impl std::fmt::Display for Fingerprint {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&data_encoding::HEXLOWER.encode(&self.0[..4]))
+    }
+}
 
 /// An error from parsing a cluster secret. The message never includes the input.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -47,6 +58,12 @@ impl ClusterSecret {
             .map_err(|_| SecretError::Length { found: text.len() })?;
         let bytes: [u8; 32] = decoded.try_into().map_err(|_| SecretError::Length { found: text.len() })?;
         Ok(Self::from_bytes(bytes))
+    }
+
+    /// Returns the name under which peers speak of this secret.
+    pub fn fingerprint(&self) -> Fingerprint {
+        let text = Zeroizing::new([b"ipfs-cluster-rs secret fingerprint", &self.0[..]].concat());
+        Fingerprint(access::hash(&text).first_chunk().copied().unwrap_or_default())
     }
 
     /// Exposes the raw key. Use this only to encrypt network traffic.

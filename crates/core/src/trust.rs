@@ -1,10 +1,18 @@
-//! Tracks which peers are trusted (reference/wire-protocol.md#trust) and which are *forgotten*: removed with `peers rm
-//! --forget`, and refused until they are added again.
+//! Decides who is trusted (reference/trust.md#who-is-trusted).
 
-use crate::tables::{OnlyListedTrusted, Retired, Rows};
+mod standing;
+#[cfg(test)]
+mod tests;
+
+pub use standing::Standing;
+
+use crate::tables::{OnlyListedTrusted, Retired, Rows, Trusted};
 use libp2p_identity::PeerId;
-use parking_lot::RwLock;
-use std::{collections::BTreeSet, io};
+use parking_lot::{Mutex, RwLock};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    io,
+};
 
 /// The configured set of trusted peers, whose changes to the pinset this peer accepts.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -15,89 +23,243 @@ pub enum Trust {
     Only(BTreeSet<PeerId>),
 }
 
-/// Persists the list of peers removed with `peers rm --forget`.
-pub trait ForgottenPeers: Send + Sync + 'static {
-    /// Replaces the stored list, blocking until it is durable.
-    ///
-    /// # Errors
-    /// When the list could not be written; the old one stays valid.
-    fn save(&self, peers: &BTreeSet<PeerId>) -> io::Result<()>;
+/// What a peer keeps about trust outside its store, so that losing or restoring the store never widens trust.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct TrustRecord {
+    /// The newest version of each row [about trust](Rows::about_trust).
+    pub rows: Rows,
+    /// Whether another writer trusted this peer when they were last asked.
+    pub is_accepted: Option<bool>,
 }
 
-/// The currently trusted peers: those in the configuration and in the tables, minus
-/// those removed with `peers rm --forget`.
+impl TrustRecord {
+    /// Returns whether the secret no longer makes a peer trusted.
+    pub fn is_restricted(&self) -> bool {
+        self.rows.has::<OnlyListedTrusted>(&())
+    }
+}
+
+/// Persists trust. Each method blocks until its write is durable, and leaves the old state if it fails.
+pub trait TrustStorage: Send + Sync + 'static {
+    /// Replaces the list of the peers that were removed with `peers rm --forget`.
+    fn save_forgotten(&self, peers: &BTreeSet<PeerId>) -> io::Result<()>;
+
+    /// Replaces the record.
+    fn save_record(&self, record: &TrustRecord) -> io::Result<()>;
+}
+
+/// The currently trusted peers.
 pub struct TrustSet {
     local: PeerId,
-    trust: Trust,
-    /// `trust`, as the tables change it.
-    with_tables: RwLock<Trust>,
-    /// The other peers that the tables call retired.
-    retired: RwLock<BTreeSet<PeerId>>,
-    /// The peers in `list`, which outlasts the loss of the tables, and is all that a follower can write.
+    configured: Trust,
+    /// The peers of `--bootstrap`, which stay trusted when `*` is restricted.
+    also_named: BTreeSet<PeerId>,
+    state: RwLock<State>,
+    /// The record as it is on disk.
+    saved: Mutex<Option<TrustRecord>>,
+    /// This list is all that a follower can write.
     forgotten: RwLock<BTreeSet<PeerId>>,
-    list: Option<Box<dyn ForgottenPeers>>,
+    storage: Option<Box<dyn TrustStorage>>,
+}
+
+/// The record, decoded once, because every message needs a decision.
+#[derive(Default)]
+struct State {
+    record: TrustRecord,
+    is_restricted: bool,
+    vouched: BTreeMap<PeerId, Standing>,
+    retired: BTreeSet<PeerId>,
+    /// See [`TrustSet::await_bootstrap`].
+    bootstrap: Option<BTreeSet<PeerId>>,
 }
 
 impl std::fmt::Debug for TrustSet {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("TrustSet").field("trust", &self.trust).finish_non_exhaustive()
+        f.debug_struct("TrustSet").field("configured", &self.configured).finish_non_exhaustive()
     }
 }
 
 impl TrustSet {
-    /// Creates the set from the configured trust and the peers removed with `peers rm --forget` in earlier runs.
+    /// Creates the set from the configuration, and from what `storage` has kept of earlier runs.
     pub fn new(
         local: PeerId,
-        trust: Trust,
-        forgotten: BTreeSet<PeerId>,
-        list: Box<dyn ForgottenPeers>,
+        configured: Trust,
+        (forgotten, record): (BTreeSet<PeerId>, Option<TrustRecord>),
+        storage: Box<dyn TrustStorage>,
     ) -> Self {
-        Self { forgotten: RwLock::new(forgotten), list: Some(list), ..Self::fixed(local, trust) }
+        let set = Self {
+            forgotten: RwLock::new(forgotten),
+            storage: Some(storage),
+            ..Self::fixed(local, configured)
+        };
+        if let Some(record) = &record {
+            set.follow(&record.rows);
+            set.state.write().record.is_accepted = record.is_accepted;
+        }
+        *set.saved.lock() = record;
+        set
     }
 
     /// Creates a set without persistent storage, which therefore does not support [`TrustSet::set_forgotten`].
-    pub fn fixed(local: PeerId, trust: Trust) -> Self {
-        Self {
-            local,
-            with_tables: RwLock::new(trust.clone()),
-            trust,
-            retired: RwLock::default(),
-            forgotten: RwLock::default(),
-            list: None,
+    pub fn fixed(local: PeerId, configured: Trust) -> Self {
+        let (also_named, state, saved, forgotten) = Default::default();
+        Self { local, configured, also_named, state, saved, forgotten, storage: None }
+    }
+
+    /// Has `peers` count as configured beside `*`.
+    #[must_use]
+    pub fn naming(self, peers: &[PeerId]) -> Self {
+        Self { also_named: peers.iter().copied().collect(), ..self }
+    }
+
+    /// Decides whether `peer` is trusted, and why. Every other answer about trust is derived from this one.
+    pub fn standing(&self, peer: &PeerId) -> Standing {
+        match self.standing_by_tables(peer) {
+            Standing::Itself => Standing::Itself,
+            _ if self.forgotten.read().contains(peer) => Standing::Removed,
+            standing => standing,
         }
     }
 
-    /// Returns whether a peer is trusted: it may change the pinset, and make the calls that are reserved for trusted
-    /// peers.
+    fn standing_by_tables(&self, peer: &PeerId) -> Standing {
+        let state = self.state.read();
+        match (&self.configured, state.vouched.get(peer)) {
+            _ if *peer == self.local => Standing::Itself,
+            _ if state.retired.contains(peer) => Standing::Removed,
+            (Trust::Only(peers), _) if peers.contains(peer) => Standing::Configured,
+            (_, Some(Standing::Invited)) => Standing::Invited,
+            (Trust::Only(_), _) => Standing::Unlisted,
+            (Trust::Everyone, _) if !state.is_restricted => Standing::HasSecret,
+            (Trust::Everyone, None) if self.also_named.contains(peer) => Standing::Configured,
+            (Trust::Everyone, voucher) => voucher.copied().unwrap_or(Standing::Unlisted),
+        }
+    }
+
+    /// Returns whether a peer may change the pinset, and make the calls that are reserved for trusted peers.
     pub fn is_trusted(&self, peer: &PeerId) -> bool {
-        *peer == self.local || (self.is_listed(peer) && !self.forgotten.read().contains(peer))
+        self.standing(peer).is_trusted()
     }
 
     /// Returns whether the configuration and the tables make `peer` trusted, whatever the list of forgotten peers says.
     pub fn is_listed(&self, peer: &PeerId) -> bool {
-        let is_listed = match &*self.with_tables.read() {
-            Trust::Everyone => true,
-            Trust::Only(peers) => peers.contains(peer),
-        };
-        is_listed && !self.is_retired(peer)
+        self.standing_by_tables(peer).is_trusted()
     }
 
-    /// Takes into account whom the tables say to trust.
+    /// Merges the rows about trust into the record. Older versions and missing rows change nothing.
     pub fn follow(&self, rows: &Rows) {
-        *self.retired.write() = rows.keys::<Retired>().filter(|peer| *peer != self.local).collect();
-        *self.with_tables.write() = match self.trust {
-            Trust::Everyone if !rows.has::<OnlyListedTrusted>(&()) => Trust::Everyone,
-            _ => Trust::Only(rows.trusted().chain(self.named()).chain([self.local]).collect()),
-        };
+        let state = &mut *self.state.write();
+        if state.record.rows.merge(&rows.about_trust()) {
+            let rows = &state.record.rows;
+            let vouched = rows.list::<Trusted>().map(|(peer, voucher)| {
+                (peer, if voucher.is_of_opening() { Standing::KnownAtOpening } else { Standing::Invited })
+            });
+            state.vouched = vouched.collect();
+            state.retired = rows.keys::<Retired>().filter(|peer| *peer != self.local).collect();
+            state.is_restricted = state.record.is_restricted();
+        }
+    }
+
+    /// Returns the rows of the record.
+    pub fn rows(&self) -> Rows {
+        self.state.read().record.rows.clone()
+    }
+
+    /// Returns whether the record on disk is up to date.
+    pub fn is_saved(&self) -> bool {
+        let saved = self.saved.lock();
+        let state = self.state.read();
+        // Without a record, the next start waits for the bootstrap peer too.
+        self.storage.is_none() || state.bootstrap.is_some() || saved.as_ref() == Some(&state.record)
+    }
+
+    /// Writes the record, and blocks until it is durable.
+    ///
+    /// # Errors
+    /// When it cannot be written. It is in force all the same.
+    pub fn save(&self) -> io::Result<()> {
+        let mut saved = self.saved.lock();
+        let record = self.state.read().record.clone();
+        self.storage.iter().try_for_each(|storage| storage.save_record(&record))?;
+        *saved = Some(record);
+        Ok(())
+    }
+
+    /// Returns whether the secret no longer makes a peer trusted.
+    pub fn is_restricted(&self) -> bool {
+        self.state.read().is_restricted
     }
 
     /// Returns whom this peer trusts now.
     pub fn effective(&self) -> Trust {
-        let mut trust = self.with_tables.read().clone();
-        if let Trust::Only(peers) = &mut trust {
-            peers.retain(|peer| !self.is_forgotten(peer));
+        if self.configured == Trust::Everyone && !self.is_restricted() {
+            return Trust::Everyone;
         }
-        trust
+        Trust::Only(self.mentioned().into_iter().filter(|peer| self.is_trusted(peer)).collect())
+    }
+
+    /// Lists this peer, and those that the configuration or a voucher names.
+    pub fn mentioned(&self) -> BTreeSet<PeerId> {
+        let state = self.state.read();
+        let also_named = self.also_named.iter().filter(|_| state.is_restricted);
+        state.vouched.keys().chain(also_named).copied().chain(self.named()).chain([self.local]).collect()
+    }
+
+    /// Lists the peers that are trusted although `trusted_peers` is a list without them.
+    pub fn beyond_configuration(&self) -> Vec<PeerId> {
+        let is_beyond =
+            |peer: &PeerId| self.configured != Trust::Everyone && self.standing(peer) == Standing::Invited;
+        self.mentioned().into_iter().filter(is_beyond).collect()
+    }
+
+    /// Returns whether the other writers take this peer's changes; `None` until one of them has been asked. Before the
+    /// restriction, the answer is always yes, as in Go.
+    pub fn is_accepted(&self) -> Option<bool> {
+        let state = self.state.read();
+        match state.is_restricted {
+            true => state.record.is_accepted.or(state.vouched.get(&self.local).map(|_| true)),
+            false => Some(true),
+        }
+    }
+
+    /// Returns whether this peer has a signed voucher, from an invitation or from its restore.
+    pub fn is_invited(&self) -> bool {
+        self.state.read().vouched.get(&self.local) == Some(&Standing::Invited)
+    }
+
+    /// Notes whether a writer trusts this peer, or all that have answered do not.
+    pub fn set_accepted(&self, is_accepted: bool) {
+        self.state.write().record.is_accepted = Some(is_accepted);
+    }
+
+    /// Has a new peer that trusts everyone merge nothing until it has the tables of one of its bootstrap `peers`. Only those
+    /// tell whether the cluster is restricted.
+    pub fn await_bootstrap(&self, peers: impl IntoIterator<Item = PeerId>) {
+        if self.configured == Trust::Everyone && self.saved.lock().is_none() {
+            self.state.write().bootstrap =
+                Some(peers.into_iter().filter(|peer| *peer != self.local).collect());
+        }
+    }
+
+    /// Adds a bootstrap peer that a domain has named.
+    pub fn add_bootstrap(&self, peer: PeerId) {
+        self.state.write().bootstrap.iter_mut().for_each(|peers| _ = peers.insert(peer));
+    }
+
+    /// Returns whether this peer still waits for the tables of a bootstrap peer.
+    pub fn awaits_bootstrap(&self) -> bool {
+        self.state.read().bootstrap.is_some()
+    }
+
+    /// Returns whether what `peer` sends may be merged yet, if it is trusted.
+    pub fn may_merge_from(&self, peer: &PeerId) -> bool {
+        self.state.read().bootstrap.as_ref().is_none_or(|peers| peers.contains(peer))
+    }
+
+    /// Notes that this peer has all tables of `peer`, or that it is a Go peer, which has none.
+    pub fn on_tables_of(&self, peer: &PeerId) {
+        if self.awaits_bootstrap() {
+            self.state.write().bootstrap.take_if(|peers| peers.contains(peer));
+        }
     }
 
     /// Returns whether `peer` was removed with `peers rm --forget`.
@@ -107,17 +269,18 @@ impl TrustSet {
 
     /// Returns whether the tables say so, and not only this peer's own list.
     pub fn is_retired(&self, peer: &PeerId) -> bool {
-        self.retired.read().contains(peer)
+        self.state.read().retired.contains(peer)
     }
 
     /// Lists the peers removed with `peers rm --forget`.
     pub fn forgotten(&self) -> Vec<PeerId> {
-        self.forgotten.read().union(&self.retired.read()).copied().collect()
+        let retired = self.state.read().retired.clone();
+        self.forgotten.read().union(&retired).copied().collect()
     }
 
     /// Lists the peers that the configuration names as trusted; empty when it trusts everyone.
     pub fn named(&self) -> Vec<PeerId> {
-        match &self.trust {
+        match &self.configured {
             Trust::Everyone => Vec::new(),
             Trust::Only(peers) => peers.iter().copied().collect(),
         }
@@ -133,55 +296,9 @@ impl TrustSet {
         let mut next = current.clone();
         let changed = if forgotten { next.insert(peer) } else { next.remove(&peer) };
         if changed {
-            self.list.as_ref().ok_or(io::ErrorKind::Unsupported)?.save(&next)?;
+            self.storage.as_ref().ok_or(io::ErrorKind::Unsupported)?.save_forgotten(&next)?;
             *current = next;
         }
         Ok(changed)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    struct List(bool);
-
-    impl ForgottenPeers for List {
-        fn save(&self, _: &BTreeSet<PeerId>) -> io::Result<()> {
-            if self.0 { Ok(()) } else { Err(io::ErrorKind::StorageFull.into()) }
-        }
-    }
-
-    #[test]
-    fn a_forgotten_peer_is_not_trusted_until_it_is_taken_back() {
-        let [local, listed, other] = [PeerId::random(), PeerId::random(), PeerId::random()];
-        let only = Trust::Only([listed].into());
-        let set = TrustSet::new(local, only, BTreeSet::new(), Box::new(List(true)));
-        assert_eq!([local, listed, other].map(|p| set.is_trusted(&p)), [true, true, false]);
-        set.set_forgotten(listed, true).unwrap();
-        assert!(!set.is_trusted(&listed) && set.is_forgotten(&listed));
-        set.set_forgotten(listed, false).unwrap();
-        assert!(set.is_trusted(&listed));
-        let all = TrustSet::new(local, Trust::Everyone, [other].into(), Box::new(List(true)));
-        assert_eq!([local, listed, other].map(|p| all.is_trusted(&p)), [true, true, false]);
-    }
-
-    #[test]
-    fn a_retired_peer_is_not_trusted_though_the_configuration_names_it() {
-        let [local, named] = [PeerId::random(), PeerId::random()];
-        for trust in [Trust::Only([named].into()), Trust::Everyone] {
-            let set = TrustSet::fixed(local, trust);
-            let retirement = crate::tables::Version { val: vec![1], marker: (1, local) };
-            set.follow(&Rows::from_iter([(format!("retired/{named}"), retirement)]));
-            assert!(!set.is_trusted(&named) && set.forgotten() == [named]);
-        }
-    }
-
-    #[test]
-    fn a_peer_stays_trusted_if_the_list_cannot_be_written() {
-        let [local, other] = [PeerId::random(), PeerId::random()];
-        let set = TrustSet::new(local, Trust::Everyone, BTreeSet::new(), Box::new(List(false)));
-        assert!(set.set_forgotten(other, true).is_err());
-        assert!(set.is_trusted(&other));
     }
 }

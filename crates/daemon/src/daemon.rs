@@ -1,5 +1,6 @@
 //! The lifecycle of a peer: starts its components, serves until told to stop, and shuts them down in reverse order.
 
+mod access_log;
 mod assembly;
 mod background_jobs;
 mod consensus;
@@ -9,7 +10,6 @@ mod disks;
 mod drops;
 mod error;
 mod events;
-mod forgotten_file;
 mod https;
 mod inputs;
 mod job_metrics;

@@ -8,6 +8,7 @@ mod peers;
 mod routes;
 mod start;
 mod strangers;
+mod trust;
 
 use crate::daemon::HttpsSettings;
 use cluster_config::{Config, Environment, ExecutionLock, Identity, OpenApiError};
@@ -32,6 +33,8 @@ pub struct Report {
     /// Only for a running peer with a public node.
     #[serde(skip_serializing_if = "Option::is_none")]
     strangers: Option<strangers::Strangers>,
+    /// Whom the peer trusts, and why.
+    trust: Vec<trust::TrustEntry>,
     problems: Vec<Finding>,
     /// What works, but could be better.
     notes: Vec<String>,
@@ -57,7 +60,7 @@ impl Report {
         let config = Config::load(base, environment).map_err(|error| {
             report.found("configuration", error, "correct it, or run `cluster-service init`")
         });
-        let Ok(config) = config else { return Ok(report) };
+        let Ok(mut config) = config else { return Ok(report) };
         let identity = Identity::load(base, environment)
             .map_err(|error| report.found("identity", error, "restore identity.json from a backup"));
         report.check_settings(&config);
@@ -77,7 +80,10 @@ impl Report {
             }
             report.check_content(&config).await;
             if let Ok(identity) = identity {
-                report.check_peers(base, &config, identity.id(), &read_of(process, "cmdline")).await;
+                let command_line = read_of(process, "cmdline");
+                report.check_trust(base, &config, identity.id(), &command_line);
+                report.check_keyring(base, &mut config);
+                report.check_peers(base, &config, identity.id(), &command_line).await;
                 if let Some(node) = config.embedded.as_ref().filter(|node| node.public && report.running) {
                     Box::pin(report.check_strangers(base, &config, node, identity.id())).await;
                 }
@@ -144,6 +150,9 @@ fn read_of(process: Option<Pid>, file: &str) -> String {
 impl Display for Report {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         self.strangers.iter().try_for_each(|strangers| writeln!(f, "{strangers}"))?;
+        for trust::TrustEntry { peer, trusted, reason } in &self.trust {
+            writeln!(f, "{}: {peer}, because {reason}", if *trusted { "trusted" } else { "not trusted" })?;
+        }
         for Finding { check, cause, remedy } in &self.problems {
             writeln!(f, "PROBLEM ({check}): {cause}\n  remedy: {remedy}\n")?;
         }

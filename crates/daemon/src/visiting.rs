@@ -73,6 +73,9 @@ async fn visit_at(
     visitor.visit(peer).await.map_err(|error| match error {
         OpenError::OtherSecret => None,
         OpenError::NotConnected(cause) => Some(cause),
+        OpenError::Stopping => {
+            Some("it closes the connection, as it does if this secret was rotated".to_owned())
+        }
         other => Some(other.to_string()),
     })
 }

@@ -21,8 +21,14 @@ use std::{
 use tier::{Tier, classify};
 
 /// The simulators, each with its number of seeds in the gate.
-const SIMULATORS: [(&str, &str); 5] =
-    [("crdt", "100"), ("raft", "60"), ("planner", "50"), ("operator", "18"), ("recovery", "14")];
+const SIMULATORS: [(&str, &str); 6] = [
+    ("crdt", "100"),
+    ("raft", "60"),
+    ("planner", "50"),
+    ("operator", "18"),
+    ("recovery", "14"),
+    ("trust", "12"),
+];
 
 /// The benchmarks that also check correctness at a size that no test reaches, each with its needs.
 const CHECKING_BENCHMARKS: [(&str, &[&str]); 4] =

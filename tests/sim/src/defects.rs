@@ -49,6 +49,8 @@ pub enum Simulator {
     Raft,
     /// Simulates whole peers under an operator who follows recovery procedures.
     Recovery,
+    /// Simulates whole peers among outsiders.
+    Trust,
 }
 
 #[derive(Debug, Deserialize)]
@@ -71,6 +73,7 @@ impl Simulator {
             Self::Crdt => "crdt",
             Self::Raft => "raft",
             Self::Recovery => "recovery",
+            Self::Trust => "trust",
         }
     }
 }

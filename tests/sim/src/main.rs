@@ -18,6 +18,8 @@ enum Simulator {
     Operator(Seeds),
     #[command(about = operator::RECOVERY.about)]
     Recovery(Seeds),
+    #[command(about = operator::TRUST.about)]
+    Trust(Seeds),
     Defects(defects::command::Arguments),
 }
 
@@ -28,6 +30,7 @@ fn main() -> anyhow::Result<ExitCode> {
         Simulator::Planner(seeds) => planner::SIMULATION.main(&seeds),
         Simulator::Operator(seeds) => operator::SIMULATION.main(&seeds),
         Simulator::Recovery(seeds) => operator::RECOVERY.main(&seeds),
+        Simulator::Trust(seeds) => operator::TRUST.main(&seeds),
         Simulator::Defects(arguments) => defects::command::run(&arguments).map(|()| ExitCode::SUCCESS),
     }
 }

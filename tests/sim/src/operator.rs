@@ -5,8 +5,8 @@
 //! and the Merkle-CRDT or Raft. The network, the disks and the IPFS daemon are simulated; the daemon behaves like the
 //! embedded node or like Kubo. `promises` says what must hold, and `verdict` checks it.
 //!
-//! Every third seed takes the course of `hosting`, which is about what tenants own. The course of `drills` has seeds of its
-//! own, as [`RECOVERY`].
+//! Every third seed takes the course of `hosting`, which is about what tenants own. The courses of `drills` and `trusting` have
+//! seeds of their own, as [`RECOVERY`] and [`TRUST`].
 //!
 //! A new feature joins as an entry of `course::ACTS`, `hosting::ACTS` or `drills::DRILLS`.
 
@@ -31,6 +31,7 @@ mod publishing;
 mod recovery;
 mod retiring;
 mod stores;
+mod trusting;
 mod using;
 mod verdict;
 mod world;
@@ -67,7 +68,22 @@ pub const RECOVERY: Simulation<Tally> = Simulation {
             backs up and restarts. Checks that every upload can be read back, and that what is deleted goes",
     seeds: 500,
     play: |seed, trace| {
-        cluster_runtime::simulation::run(seed, course::play_drills(seed, trace))
+        cluster_runtime::simulation::run(seed, course::play_with(seed, trace, drills::setup))
             .context("cannot start the async runtime")?
+    },
+};
+
+/// The command `cargo xtask simulate trust`.
+pub const TRUST: Simulation<Tally> = Simulation {
+    command: "trust",
+    about: "Simulates an operator who opens and closes a cluster, rotates its secret, restores and resyncs while peers are off. \
+            Checks that no outsider changes the pinset or gets a key, that no writer is locked out, and that volunteers follow",
+    seeds: 500,
+    play: |seed, trace| {
+        cluster_runtime::simulation::run(
+            seed,
+            course::play_with(seed, trace, |world, _| trusting::setup(world)),
+        )
+        .context("cannot start the async runtime")?
     },
 };

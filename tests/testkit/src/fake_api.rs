@@ -23,7 +23,7 @@ use cluster_core::{
         consensus::{CrdtHealth, Etag, Precondition, RaftHealth, RequestId},
         health_api::{Alert, ConnectGraph, NetworkHealth},
         ipfs_connector::{IpfsId, RepoStat},
-        membership_api::Removal,
+        membership_api::{Removal, TrustReport},
         pinset_api::{Event, EventPage, EventPosition, EventStart},
         status_api::{FoundStatuses, Totals},
         swarm::Traffic,
@@ -312,6 +312,11 @@ impl PeerApi for FakeApi {
 }
 
 impl MembershipApi for FakeApi {
+    fn trust(&self) -> Answer<'_, TrustReport> {
+        let answer = self.called("trust".to_owned());
+        Box::pin(async { answer.map(|()| TrustReport { is_restricted: false, peers: Vec::new() }) })
+    }
+
     fn add_peer(&self, peer: PeerId, addresses: Vec<Multiaddr>) -> Answer<'_, PeerInfo> {
         let answer = self.called(format!("add_peer {peer} {addresses:?}"));
         Box::pin(async { answer.map(|()| peer_info(2)) })

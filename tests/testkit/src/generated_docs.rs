@@ -1,6 +1,6 @@
-//! Keeps the generated parts of the reference equal to the code.
+//! Keeps the tables of the manual equal to the code.
 
-use std::{env, fs, path::Path};
+use std::{collections::BTreeSet, env, fs, path::Path};
 
 const END: &str = "<!-- end of generated -->";
 
@@ -22,4 +22,24 @@ pub fn check_generated(page: &str, parts: impl IntoIterator<Item = (&'static str
     } else {
         assert!(old == new, "{page} is out of date: run `cargo xtask codegen`");
     }
+}
+
+/// Asserts that the table of `docs/security.md` with this `header` has exactly these names, each in the row of its class. The
+/// page is written by hand, so that somebody has to decide about each new method or route.
+#[allow(clippy::unwrap_used, reason = "a panic fails the test")]
+pub fn check_classified(section: &str, header: &str, classified: impl IntoIterator<Item = (String, String)>) {
+    let page = include_str!("../../../docs/security.md");
+    let table = page.split_once(&format!("\n## {section}\n")).unwrap().1.split_once(header).unwrap().1;
+    let rows =
+        table.lines().skip(2).map_while(|row| row.strip_prefix("| ")?.strip_suffix(" |")?.rsplit_once(" | "));
+    let listed = BTreeSet::from_iter(rows.flat_map(|(class, names)| {
+        names.split(", ").map(|name| (class.to_owned(), name.trim_matches('`').to_owned()))
+    }));
+    let actual = BTreeSet::from_iter(classified);
+    let (missing, wrong) =
+        (Vec::from_iter(actual.difference(&listed)), Vec::from_iter(listed.difference(&actual)));
+    assert!(
+        missing.is_empty() && wrong.is_empty(),
+        "docs/security.md lacks {missing:?}, and is wrong about {wrong:?}"
+    );
 }

@@ -129,11 +129,13 @@ impl InboundStreams for Streams {
 
 /// Encodes a metric in a test-only format: `<peer> <value>`.
 fn encode(metric: &Metric) -> Vec<u8> {
-    format!("{} {}", metric.peer, metric.value).into_bytes()
+    format!("{} {}\n", metric.peer, metric.value).into_bytes()
 }
 
 fn decode(bytes: &[u8]) -> Option<Metric> {
-    let (peer, value) = std::str::from_utf8(bytes).ok()?.split_once(' ')?;
+    // Like a real decoder, it ignores what follows the metric.
+    let (peer, value) =
+        std::str::from_utf8(bytes.split(|byte| *byte == b'\n').next()?).ok()?.split_once(' ')?;
     Some(metric(peer.parse().ok()?, value))
 }
 

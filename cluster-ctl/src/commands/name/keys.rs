@@ -4,7 +4,7 @@ use super::{
     Address,
     options::{WhichName, names_of, print_notes},
 };
-use crate::{failure::Failure, session::Session};
+use crate::{failure::Failure, output::Output, session::Session};
 use clap::ValueEnum;
 use cluster_client::KeyFormat;
 use std::{
@@ -103,15 +103,11 @@ async fn confirm(session: &mut Session, which: &WhichName) -> Result<(), Failure
     let warning = format!(
         "this deletes the key of {address} for good, and unpins its versions. `name export` saves the key"
     );
-    if !(io::stdin().is_terminal() && io::stderr().is_terminal()) {
+    if !Output::can_ask() {
         return Err(Failure::client(DOING, format!("{warning}. Confirm with --force")));
     }
-    session.output.progress().end();
-    session.output.note(&warning);
-    session.output.note(&format!("type {} to remove it:", which.name));
-    // On another thread, so that this one notices if the peer closes the idle connection.
-    match tokio::task::spawn_blocking(|| io::stdin().lines().next()).await {
-        Ok(Some(Ok(typed))) if typed.trim() == which.name => Ok(()),
-        _ => Err(Failure::client(DOING, "that is not its name, so nothing was removed")),
+    match session.output.ask(&[&warning, &format!("type {} to remove it:", which.name)]).await == which.name {
+        true => Ok(()),
+        false => Err(Failure::client(DOING, "that is not its name, so nothing was removed")),
     }
 }

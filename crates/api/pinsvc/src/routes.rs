@@ -36,6 +36,16 @@ mod tests {
     const PAGE: &str = include_str!("../../../../docs/reference/pinning-service-api.md");
 
     #[test]
+    fn the_security_page_classifies_every_route() {
+        let routes = table().into_iter().map(|endpoint| endpoint.classify());
+        cluster_testkit::generated_docs::check_classified(
+            "Routes of the Pinning Service API",
+            "| scope",
+            routes,
+        );
+    }
+
+    #[test]
     fn the_page_lists_exactly_the_served_endpoints() {
         let rows = PAGE.split("\n## ").find(|part| part.starts_with("Endpoints\n")).unwrap();
         let listed: BTreeSet<String> = rows

@@ -30,8 +30,8 @@ pub(crate) fn routes() -> Vec<Route> {
             .details(
                 "It streams the [encrypted file](state.md#cluster-backups), and says in \
                  `X-Backup-Complete` whether that is complete. `recipients` are public keys of age, \
-                 separated by commas. `cluster-secret` says whether that decrypts it too; by default \
-                 only without recipients. It gets 412 for an unusable key, from a follower, and from a \
+                 separated by commas. `cluster-secret` says whether [the cluster's own \
+                 keys](trust.md#the-keys-of-backups) decrypt it too; by default only without recipients. It gets 412 for an unusable key, from a follower, and from a \
                  peer that is behind and has no pins.",
             )
             .takes(&[
@@ -39,7 +39,8 @@ pub(crate) fn routes() -> Vec<Route> {
                 in_query(
                     "cluster-secret",
                     Flag,
-                    "Let the cluster secret decrypt it too. The default without recipients.",
+                    "Let the identities of the writers decrypt it too, and the secret unless followers have it. The default without \
+                 recipients.",
                 ),
             ])
             .download("The file, encrypted with age.")

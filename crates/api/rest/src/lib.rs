@@ -37,6 +37,7 @@ mod routes;
 mod statuses;
 mod tenants;
 mod tokens;
+mod trust;
 mod web_page;
 
 use cluster_api_server::{

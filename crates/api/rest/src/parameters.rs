@@ -1,5 +1,6 @@
 //! Describes parameters, and declares those that the routes of several modules take.
 
+use crate::errors::{RestError, bad_request};
 use Kind::{Flag, Number, OneOf, Pairs, Text, Time};
 use serde_json::{Value, json};
 
@@ -159,4 +160,27 @@ pub(crate) const SEARCH: Group = (
         ),
         TENANT,
     ],
+);
+
+/// Reads a query that may have only these flags. A typo is an error, because it could give somebody more trust than was meant.
+pub(crate) fn flags<const N: usize>(uri: &http::Uri, names: [&str; N]) -> Result<[bool; N], RestError> {
+    let mut values = [false; N];
+    for (name, value) in form_urlencoded::parse(uri.query().unwrap_or_default().as_bytes()) {
+        match (names.iter().position(|known| *known == name), &*value) {
+            (Some(place), "" | "true" | "false") => values[place] = value != "false",
+            _ => {
+                return Err(bad_request(format!(
+                    "the only parameters are {}=true",
+                    names.join("=true and ")
+                )));
+            }
+        }
+    }
+    Ok(values)
+}
+
+pub(crate) const FORCE_RESTRICTION: Parameter = in_query(
+    "force",
+    Kind::Flag,
+    "Give followers the secret although a writer has not confirmed the restriction of trust.",
 );

@@ -4,8 +4,9 @@ use crate::{
     errors::{Answer, RestError, bad_request},
     ndjson,
     parameters::{
+        FORCE_RESTRICTION,
         Kind::{Flag, Text},
-        PEER, in_query,
+        PEER, flags, in_query,
     },
     ports::Port,
     request::path,
@@ -101,7 +102,7 @@ pub(crate) fn routes() -> Vec<Route> {
             .operation("invite", "Invite a peer")
             .details("It returns an [invitation](access.md#invitations).")
             .tag("access")
-            .takes(&[in_query("follower", Flag, "Invite somebody who may only follow.")])
+            .takes(&[in_query("follower", Flag, "Invite somebody who may only follow."), FORCE_RESTRICTION])
             .json::<Invitation>("The invitation.")
             .fails(&[404, 412]),
     ]
@@ -152,13 +153,8 @@ async fn demote_peer(Port(membership): Port<dyn MembershipApi>, request: Request
 }
 
 async fn post_invitation(Port(invitations): Port<dyn InvitationApi>, head: Parts) -> Answer {
-    // A typo must not make a trusted member of somebody who was to follow.
-    let follower = match head.uri.query().unwrap_or_default() {
-        "" | "follower=false" => false,
-        "follower" | "follower=true" => true,
-        _ => return Err(bad_request("the only parameter is follower=true")),
-    };
-    let invited = invitations.invite(follower).await?;
+    let [follower, force] = flags(&head.uri, ["follower", "force"])?;
+    let invited = invitations.invite(follower, force).await?;
     Ok(secret(&Invitation { word: invited.word.to_string(), notes: invited.notes }))
 }
 

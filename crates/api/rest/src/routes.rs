@@ -6,7 +6,7 @@ use crate::{
     ports::State,
     removed, repairs,
     route::{Module, Operation, Own, Permission, Route, Shared, delete, get, post},
-    statuses, tenants, tokens, web_page,
+    statuses, tenants, tokens, trust, web_page,
 };
 use cluster_api_server::{reply::Reply, routes::Endpoint, upload::Uploads};
 use serde_json::{Map, Value};
@@ -27,6 +27,7 @@ pub(crate) fn modules() -> Vec<Module> {
         module("Access", "access", audit::routes()),
         module("Access", "copies", removed::routes()),
         module("Access", "access", followers::routes()),
+        module("Access", "access", trust::routes()),
         module("Tenants", "tenants", tenants::routes()),
         module("File systems", "files", files::routes()),
         module("Names", "names", names::routes(uploads)),

@@ -73,6 +73,19 @@ pub fn delete<S: Shared, T: 'static>(
 }
 
 impl<S> Endpoint<S> {
+    /// Returns who may call it, and its name, as `docs/security.md` writes them.
+    pub fn classify(&self) -> (String, String) {
+        let scopes = match self.permission {
+            Permission::Open => "none".to_owned(),
+            Permission::LOGIN => "any".to_owned(),
+            Permission::AnyOf(scopes) => scopes.names().join(" or "),
+        };
+        (
+            format!("{scopes} | {:?}", self.tenants).to_lowercase(),
+            format!("{} {}", self.method, self.path.replace("{*", "{")),
+        )
+    }
+
     /// Creates an endpoint that ignores the body.
     fn new(
         method: Method,

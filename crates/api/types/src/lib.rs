@@ -53,6 +53,7 @@ mod text_cache;
 mod timestamp;
 mod token;
 mod totals;
+mod trust;
 mod version;
 
 pub use added::AddedOutput;
@@ -95,4 +96,5 @@ pub use text_cache::TextCache;
 pub use timestamp::{Timestamp, TimestampError};
 pub use token::{PeerAddBody, Token};
 pub use totals::Totals;
+pub use trust::{ExportedSecret, PeerTrust, SecretRecipient, SecretStatus, TrustReport};
 pub use version::Version;

@@ -53,6 +53,11 @@ impl Identity {
         }
     }
 
+    /// Parses a copy of `identity.json`.
+    pub fn from_json(text: &str) -> Option<Self> {
+        Self::from_private_key(serde_json::from_str::<RawIdentity>(text).ok()?.private_key.expose()).ok()
+    }
+
     /// Returns the identity given by `CLUSTER_PRIVATEKEY`, if that variable is set.
     ///
     /// # Errors

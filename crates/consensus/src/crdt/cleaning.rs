@@ -40,7 +40,14 @@ impl CrdtBackend {
                 Phase::MissingBlocks if key != UNFINISHED_KEY => {
                     mutation.staged.delete(Tree::Frontier, key.clone())
                 }
-                Phase::Tombstones => self.prune_tombstone(mutation, key, row)?,
+                Phase::Elements => {
+                    mutation.staged.delete(Tree::Elements, key.clone());
+                    if let Some((pin, block)) = ElementRow::pin_of(key).zip(ElementRow::block_of(key)) {
+                        mutation.counters.sub(Counter::Elements, 1);
+                        mutation.fingerprint.remove_element(&pin, &block.0);
+                    }
+                }
+                Phase::Tombstones => self.prune_tombstone(mutation, &cleanup, key, row)?,
                 Phase::FetchedBlocks | Phase::Blocks => {
                     if let Some((id, row)) = BlockId::from_slice(key).zip(MergedRow::decode(row)) {
                         self.delete_block(mutation, &cleanup, id, row)?;
@@ -62,11 +69,17 @@ impl CrdtBackend {
     }
 
     /// Deletes a tombstone if the block of its element is below the floor. That block is never merged again.
-    fn prune_tombstone(&self, mutation: &mut Mutation<'_>, key: &[u8], row: &[u8]) -> Result<(), StoreError> {
+    fn prune_tombstone(
+        &self,
+        mutation: &mut Mutation<'_>,
+        cleanup: &Cleanup,
+        key: &[u8],
+        row: &[u8],
+    ) -> Result<(), StoreError> {
         let Some((pin, block)) = ElementRow::pin_of(key).zip(ElementRow::block_of(key)) else {
             return Ok(());
         };
-        let is_needless = self.floor.covers(Stamp::of_tombstone(row)) || {
+        let is_needless = cleanup.is_reset || self.floor.covers(Stamp::of_tombstone(row)) || {
             let merged = mutation.staged.get(Tree::Merged, &block.0)?;
             merged.as_deref().and_then(MergedRow::decode).is_some_and(|row| self.is_pruned(&row))
         };
@@ -86,7 +99,7 @@ impl CrdtBackend {
         row: MergedRow,
     ) -> Result<(), StoreError> {
         if cleanup.drops_walks() {
-            return if cleanup.walks.binary_search(&row.walk).is_ok() {
+            return if cleanup.is_reset || cleanup.walks.binary_search(&row.walk).is_ok() {
                 row.remove(mutation, id)
             } else {
                 Ok(())

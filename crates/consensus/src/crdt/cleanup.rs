@@ -1,5 +1,5 @@
-//! Deletes more rows than fit into one batch: those below the floor, or those of walks that a reconciliation has
-//! replaced. Each step is a batch that also stores how far the work is, so it goes on after a crash.
+//! Deletes more rows than fit into one batch: those below the floor, those of walks that a reconciliation has
+//! replaced, or a follower's whole history. Each step is a batch that also stores how far the work is, so it goes on after a crash.
 
 use super::floor::read_message;
 use cluster_core::ports::datastore::{Snapshot, StoreError, Tree};
@@ -23,6 +23,8 @@ pub(super) enum Phase {
     Shrink = 4,
     /// Wait until the store has deleted its old files.
     Tidy = 5,
+    /// Delete all elements. Their pins stay.
+    Elements = 6,
 }
 
 /// The deleting that is under way.
@@ -36,6 +38,9 @@ pub(super) struct Cleanup {
     /// The dropped walks, in ascending order.
     #[prost(uint64, repeated, tag = "3")]
     pub(super) walks: Vec<u64>,
+    /// Whether all of the history goes.
+    #[prost(bool, tag = "4")]
+    pub(super) is_reset: bool,
 }
 
 impl Cleanup {
@@ -47,12 +52,16 @@ impl Cleanup {
         Self { phase: Phase::MissingBlocks.into(), walks, ..Self::default() }
     }
 
+    pub(super) fn resetting() -> Self {
+        Self { is_reset: true, ..Self::dropping(Vec::new()) }
+    }
+
     pub(super) fn read(view: &dyn Snapshot) -> Result<Option<Self>, StoreError> {
         read_message(view, Tree::Meta, KEY)
     }
 
     pub(super) fn drops_walks(&self) -> bool {
-        !self.walks.is_empty()
+        self.is_reset || !self.walks.is_empty()
     }
 
     /// Returns whether rows are still being deleted.
@@ -65,12 +74,22 @@ impl Cleanup {
             Phase::MissingBlocks => Some(Tree::Frontier),
             Phase::FetchedBlocks | Phase::Blocks => Some(Tree::Merged),
             Phase::Tombstones => Some(Tree::Tombstones),
+            Phase::Elements => Some(Tree::Elements),
             Phase::Shrink | Phase::Tidy => None,
         }
     }
 
     pub(super) fn next_phase(self) -> Option<Self> {
-        let is_last = matches!(self.phase(), Phase::FetchedBlocks | Phase::Tidy);
-        (!is_last).then(|| Self { phase: self.phase + 1, from: Vec::new(), walks: self.walks })
+        let next = match self.phase() {
+            Phase::MissingBlocks if self.is_reset => Phase::Elements,
+            Phase::Elements => Phase::Tombstones,
+            Phase::Tombstones if self.is_reset => Phase::FetchedBlocks,
+            Phase::MissingBlocks => Phase::FetchedBlocks,
+            Phase::Tombstones => Phase::Blocks,
+            Phase::Blocks => Phase::Shrink,
+            Phase::Shrink => Phase::Tidy,
+            Phase::FetchedBlocks | Phase::Tidy => return None,
+        };
+        Some(Self { phase: next.into(), from: Vec::new(), ..self })
     }
 }

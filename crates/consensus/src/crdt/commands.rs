@@ -116,6 +116,11 @@ pub enum HistoryInput {
         /// The heads of this peer that it had.
         known_heads: Vec<Entry>,
     },
+    /// Drop the whole history of a follower, and keep its pins. Each stays until the next history mentions it.
+    Reset {
+        /// The heads of the source with which it reconciles next.
+        heads: Vec<Entry>,
+    },
     /// End the reconciliation, which stays unfinished.
     Abort,
     /// Drop the open walks, whose blocks nobody has. Ignored while there is a cleanup.

@@ -307,6 +307,7 @@ impl CrdtEngine {
     ) -> Result<(), StoreError> {
         heads.truncate(MAX_HEADS);
         self.rebroadcast.on_heard(&heads);
+        self.reconciler.on_announced(&heads);
         if self.reconciler.holds_blocks() {
             if self.held_heads.len() < MAX_HELD || self.held_heads.contains_key(&author) {
                 self.held_heads.insert(author, heads);

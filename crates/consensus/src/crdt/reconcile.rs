@@ -8,6 +8,7 @@
 mod answering;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzzing;
+mod lost_history;
 mod messages;
 mod partners;
 mod ranges;
@@ -23,4 +24,5 @@ pub use messages::{
     Ranges, Said, Status, StatusQuestion,
 };
 pub(super) use partners::Reconciler;
+pub use unfinished::was_reset;
 pub(super) use unfinished::{Unfinished, has_reconciled};

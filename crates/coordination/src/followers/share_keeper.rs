@@ -13,6 +13,7 @@ use cluster_core::{
     follower_share::{Ranked, ShareChange, Space},
     pinset::{TrackerInput, sharing::ShareStep},
     ports::{BoxFuture, IpfsConnector, cluster_api::ApiError, datastore::Tree, swarm::Network},
+    tables::Rows,
     time::UnixMillis,
 };
 use cluster_runtime::{TrackerPort, delay_after, round};
@@ -28,6 +29,8 @@ const IDLE_DELAY: Duration = Duration::from_mins(10);
 const SYNC_WAIT: Duration = Duration::from_secs(20);
 /// An upload looks like garbage until its pin has come. A collection waits this long for that.
 const PIN_WAIT: Duration = Duration::from_secs(5);
+/// How soon a garbage collection that had to wait is tried again.
+const COLLECTION_RETRY: Duration = Duration::from_secs(2);
 /// For this long after the disk was full, the share does not grow.
 const FULL_FOR: Duration = Duration::from_hours(6);
 
@@ -51,8 +54,11 @@ pub struct ShareKeeper {
 struct Rounds {
     last: Instant,
     delay: Duration,
-    /// The store's batch at which nothing was left to do.
-    settled_at: Option<u64>,
+    /// The store's batch and the tables with which nothing was left to do.
+    settled_at: Option<(u64, Arc<Rows>)>,
+    collection_failed_at: Option<Instant>,
+    /// Whether the last collection had to wait for a pin.
+    awaits_kubo: bool,
     /// The bytes with which the disk was full, and when.
     full_at: Option<(u64, Instant)>,
     /// When bytes have last come that the share had not planned.
@@ -77,6 +83,8 @@ impl ShareKeeper {
                 last: Instant::now(),
                 delay: SHORTEST_DELAY,
                 settled_at: None,
+                collection_failed_at: None,
+                awaits_kubo: false,
                 full_at: None,
                 spent_at: None,
             },
@@ -86,6 +94,7 @@ impl ShareKeeper {
         while self.roster.is_follower || !has_no_share {
             if self.roster.is_follower && (self.limit.is_some() || self.roster.is_collaborative()) {
                 failures.report("choose this follower's share", round(self.update(&mut rounds)).await);
+                has_no_share = false;
             } else if !has_no_share {
                 has_no_share = matches!(round(self.dissolve()).await, Ok(true));
             }
@@ -97,8 +106,8 @@ impl ShareKeeper {
     }
 
     async fn update(&self, rounds: &mut Rounds) -> Result<(), ApiError> {
-        let batch = self.pinset.newest_batch();
-        if rounds.settled_at == Some(batch)
+        let (batch, rows) = (self.pinset.newest_batch(), self.roster.rows());
+        if rounds.settled_at.as_ref().is_some_and(|(at, with)| *at == batch && Arc::ptr_eq(with, &rows))
             && !self.informers.budget.has_spent()
             && rounds.last.elapsed() < IDLE_DELAY
         {
@@ -164,12 +173,33 @@ impl ShareKeeper {
         }
         self.apply(ShareStep::Release, released).await;
         self.apply(ShareStep::Drop, dropped).await;
-        let on_disk = self.take(take, space, &scan, spent, may_collect).await?;
+        rounds.settled_at = is_settled.then_some((batch, rows));
+        let taken = self.take(take, space, &scan, (spent, may_collect), rounds).await;
+        let on_disk = taken.inspect_err(|_| rounds.settled_at = None)?;
         if self.limit.is_some() {
             self.informers.budget.set(limit.saturating_sub(on_disk), is_full);
         }
-        rounds.settled_at = is_settled.then_some(batch);
         Ok(())
+    }
+
+    /// Returns whether the garbage is gone. Otherwise it goes on counting against the limit.
+    async fn try_collection(&self, rounds: &mut Rounds) -> bool {
+        if rounds.collection_failed_at.is_some_and(|at| at.elapsed() < IDLE_DELAY) {
+            return false;
+        }
+        let collected = self.collect_garbage().await;
+        let was_waiting = std::mem::replace(&mut rounds.awaits_kubo, matches!(collected, Ok(false)));
+        if rounds.awaits_kubo && !was_waiting {
+            tracing::info!(target: "cluster", "new pins wait for a garbage collection, which waits until Kubo has ended its pins");
+        }
+        collected.unwrap_or_else(|error| {
+            rounds.collection_failed_at = Some(Instant::now());
+            tracing::warn!(
+                target: "cluster", %error,
+                "this follower takes no more pins until its garbage can be collected. With Kubo, `ipfs pin verify` finds a damaged pin"
+            );
+            false
+        })
     }
 
     /// Queues those of `pins` that are due and have room now. Returns the bytes that are then taken, garbage included.
@@ -178,8 +208,8 @@ impl ShareKeeper {
         mut pins: Vec<Ranked>,
         space: Space,
         scan: &ShareScan,
-        spent: u64,
-        may_collect: bool,
+        (spent, may_collect): (u64, bool),
+        rounds: &mut Rounds,
     ) -> Result<u64, ApiError> {
         let waiting = self.unseeded(&pins).await?;
         // The estimate is only as good as the number of sizes behind it.
@@ -199,17 +229,18 @@ impl ShareKeeper {
             && on_disk.saturating_add(needed.max((on_disk - live) / 2)) > space.limit
             && may_collect
         {
-            self.collect_garbage().await?;
-            on_disk = live;
+            if self.try_collection(rounds).await {
+                on_disk = live;
+            } else {
+                rounds.delay = rounds.delay.max(COLLECTION_RETRY);
+                rounds.settled_at = None;
+            }
         }
         let mut room = Some(space.limit.saturating_sub(on_disk.saturating_add(estimated)));
         pins.retain(|pin| {
             room = room.and_then(|room| room.checked_sub(space.cost(pin)));
             room.is_some()
         });
-        if !pins.is_empty() && !self.has_node() {
-            self.note_own_pins(&pins).await?;
-        }
         on_disk += pins.iter().map(|pin| pin.size).sum::<u64>();
         if stored != Some(on_disk) {
             self.set_stored_bytes(Some(on_disk)).await?;
@@ -237,8 +268,8 @@ impl ShareKeeper {
     }
 
     async fn scan(&self, takes_any: bool, limit: u64) -> Result<ShareScan, ApiError> {
-        let local = self.roster.local;
-        self.pinset.read(move |store| ShareScan::read(store, local, takes_any, limit)).await
+        let (local, denied) = (self.roster.local, self.roster.takedowns.clone());
+        self.pinset.read(move |store| ShareScan::read(store, local, takes_any, limit, &denied)).await
     }
 
     async fn apply(&self, step: ShareStep, keys: Vec<PinKey>) {

@@ -14,6 +14,7 @@ use cluster_core::{
         cluster_api::ApiError,
         ipfs_connector::{IpfsError, says_no_room},
     },
+    takedown::Takedowns,
 };
 use std::{cmp::Reverse, collections::BinaryHeap};
 
@@ -41,7 +42,7 @@ pub(super) struct ShareScan {
     pub(super) misfits: Vec<PinKey>,
     /// Whether the disk or the node was the cause of one.
     pub(super) is_disk_full: bool,
-    /// Pins that this peer holds, although they are only for other peers.
+    /// Pins that this peer holds, although they are only for other peers, or are taken down.
     pub(super) strays: Vec<PinKey>,
 }
 
@@ -52,6 +53,7 @@ impl ShareScan {
         local: PeerId,
         takes_any: bool,
         limit: u64,
+        denied: &Takedowns,
     ) -> Result<Self, ApiError> {
         let (mut scan, mut cursor, seed) = (Self::default(), TrackedCursor::all(), Seed::of_peer(&local));
         let note =
@@ -68,7 +70,8 @@ impl ShareScan {
                 }
                 let Some(pin) = pin else { continue };
                 let is_allocated = !pin.is_everywhere() && pin.allocations.contains(&local);
-                let is_eligible = takes_any || !pin.is_remote_for(&local);
+                let is_eligible =
+                    is_allocated || ((takes_any || !pin.is_remote_for(&local)) && !denied.has(&pin.cid));
                 let ranked = Ranked { rank: seed.rank(Seed::of_pin(&key)), key, size: row.size };
                 match row.state {
                     TrackedState::Remote | TrackedState::Surplus if is_eligible => {

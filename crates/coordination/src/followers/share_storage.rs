@@ -3,14 +3,11 @@
 use super::ShareKeeper;
 use cluster_core::{
     PinKey,
-    follower_share::Ranked,
-    pinset::{
-        TrackedState, TrackerRow, read,
-        sharing::{SHARE_KEY, own_pin_key},
-    },
+    pinset::{TrackerRow, read, sharing::SHARE_KEY},
     ports::{
         cluster_api::ApiError,
         datastore::{Batch, Durability, Tree},
+        ipfs_connector::GcItem,
     },
 };
 use cluster_unixfs::cid_format::shorten;
@@ -21,22 +18,8 @@ impl ShareKeeper {
         self.ipfs.kept_blocks().is_some_and(|kept| kept.roots().is_some())
     }
 
-    /// Records which of `pins` Kubo has already, before the share takes them.
-    pub(super) async fn note_own_pins(&self, pins: &[Ranked]) -> Result<(), ApiError> {
-        let (mut keys, mut batch) = (Vec::from_iter(pins.iter().map(|pin| pin.key.clone())), Batch::new());
-        keys.sort_unstable();
-        for read::Tracked { key, pin, row } in self.pinset.view(|view| read::tracked_pins(view, keys)).await?
-        {
-            let Some(pin) = pin.filter(|_| row.state == TrackedState::Remote) else { continue };
-            match self.ipfs.pin_status(pin.cid, pin.depth).await?.satisfies(pin.depth) {
-                true => batch.put(Tree::Meta, own_pin_key(&key), [1]),
-                false => batch.delete(Tree::Meta, own_pin_key(&key)),
-            }
-        }
-        self.pinset.read(|store| Ok(store.commit(batch, Durability::Flushed)?)).await
-    }
-
-    pub(super) async fn collect_garbage(&self) -> Result<(), ApiError> {
+    /// Returns whether the garbage is gone.
+    pub(super) async fn collect_garbage(&self) -> Result<bool, ApiError> {
         // Fetched blocks are protected like those of an upload, for an hour if their pin is evicted early.
         if let Some(kept) = self.ipfs.kept_blocks() {
             for stream in kept.ended().await? {
@@ -61,7 +44,23 @@ impl ShareKeeper {
                 }
             }
         }
-        Ok(self.ipfs.collect_garbage().try_for_each(|_| std::future::ready(Ok(()))).await?)
+        if let Some(kept) = self.ipfs.kept_blocks()
+            && kept.would_block_collection().await
+        {
+            return Ok(false);
+        }
+        let (mut items, mut has_removed, mut failure) = (self.ipfs.collect_garbage(), false, None);
+        while let Some(item) = items.try_next().await? {
+            match item {
+                GcItem::Removed(_) => has_removed = true,
+                GcItem::Error(cause) => _ = failure.get_or_insert(cause),
+            }
+        }
+        // Kubo removes nothing if it cannot read a block of any pin.
+        match failure.filter(|_| !has_removed) {
+            Some(cause) => Err(ApiError::Impossible { what: "collect garbage", cause }),
+            None => Ok(true),
+        }
     }
 
     /// Kubo's own `StorageMax` is no limit: it only starts its garbage collection.

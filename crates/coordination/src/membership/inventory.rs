@@ -141,6 +141,18 @@ impl Inventory {
         })
     }
 
+    /// Like [`Inventory::answer`], but tells nothing of what else a volunteer's Kubo has.
+    pub(crate) async fn answer_about_share(
+        self: &Arc<Self>,
+        query: InventoryQuery,
+    ) -> Result<Value, ApiError> {
+        match query {
+            InventoryQuery::Strays => Ok(json!(Strays::default())),
+            InventoryQuery::LocalState => Ok(json!(self.local_state().await?.without_kubo())),
+            query => self.answer(query).await,
+        }
+    }
+
     async fn may_be_intact(&self, cid: LongCid) -> Result<bool, ApiError> {
         Ok(read_intact(&*self.ipfs, cid).await?.is_some() || self.ipfs.denies(cid).await)
     }

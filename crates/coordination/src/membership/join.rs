@@ -77,6 +77,14 @@ impl Membership {
     async fn join_through(&self, peer: PeerId, addresses: Vec<Multiaddr>) -> Result<PeerId, ApiError> {
         self.connect_and_remember(peer, addresses).await?;
         self.roster.calls(peer).add_peer(self.roster.local).await?;
+        self.trust.add_bootstrap(peer);
+        if self.trust.awaits_bootstrap() && self.tables.exchange_with(vec![peer]).await.is_empty() {
+            return Err(
+                CallError::Failed { message: "it has not said whom the cluster trusts".to_owned() }.into()
+            );
+        }
+        // A restart must not wait for this peer again.
+        self.tables.save_trust().await;
         self.meet_members_of(peer).await?;
         self.metrics.count_as_member(peer, 2 * self.ping_interval);
         self.sync_status.on_joined();

@@ -1,34 +1,26 @@
-//! Detects members that do not trust this peer, and would therefore ignore pins submitted through it.
+//! Finds out whether the other members trust this peer. Those that do not would ignore the pins submitted through it.
 
-use crate::MetricsBoard;
-use cluster_core::{
-    Cid, PeerId, PinKey,
-    ports::{PeerSet, Rpc, rpc::CallError},
-    trust::TrustSet,
-};
+use crate::{NOT_ACCEPTED, Tables, roster::Roster};
+use cluster_core::{Cid, PeerId, PinKey, ports::rpc::CallError};
 use cluster_runtime::round;
+use futures_util::future::join_all;
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
     time::Duration,
 };
+use tokio::time::timeout;
 
 /// Maximum number of trust probes sent to an unresponsive member. The count resets if the member leaves and rejoins.
 const ATTEMPTS: u32 = 5;
 
-/// Checks that trust is mutual. When a peer that we trust joins the cluster, we probe it once with an RPC that it
-/// accepts only from peers it trusts.
+/// The longest interval while this peer refuses changes.
+const INTERVAL_WHILE_REFUSING: Duration = Duration::from_millis(500);
+
+/// Checks that trust is mutual, with an RPC that a peer accepts only from those that it trusts.
 pub struct TrustWatch {
-    /// This peer.
-    pub local: PeerId,
-    /// Whom this peer trusts.
-    pub trust: Arc<TrustSet>,
-    /// Provides the list of cluster members.
-    pub metrics: MetricsBoard,
-    /// Makes the calls to the members.
-    pub rpc: Arc<dyn Rpc>,
-    /// Interval between checks for new members.
-    pub interval: Duration,
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) tables: Arc<Tables>,
 }
 
 /// What a probe has shown: whether the member trusts this peer.
@@ -41,19 +33,63 @@ enum Answer {
 }
 
 impl TrustWatch {
-    /// Runs the job.
-    pub async fn run(self) {
-        let mut probes = Probes::default();
+    /// Runs the job, with a round in each `interval` and after each change of the tables.
+    pub async fn run(self: Arc<Self>, interval: Duration) {
+        let (trust, mut new_rows) = (&self.tables.trust, self.roster.new_rows.subscribe());
+        let (mut probes, mut acceptor, mut logged) = (Probes::default(), None, BTreeSet::new());
         loop {
-            round(self.probe_members(&mut probes)).await;
-            tokio::time::sleep(self.interval).await;
+            for peer in trust.beyond_configuration().into_iter().filter(|peer| logged.insert(*peer)) {
+                tracing::info!(
+                    target: "cluster", %peer,
+                    "this peer is trusted although trusted_peers does not name it: {}. `cluster-ctl peers rm --forget` ends that",
+                    trust.standing(&peer)
+                );
+            }
+            round(async {
+                self.check_acceptance(&mut acceptor).await;
+                self.probe_members(&mut probes).await;
+            })
+            .await;
+            let is_accepted = trust.is_accepted() == Some(true);
+            _ = timeout(
+                if is_accepted { interval } else { interval.min(INTERVAL_WHILE_REFUSING) },
+                new_rows.changed(),
+            )
+            .await;
+        }
+    }
+
+    /// In a restricted cluster, one writer that trusts this peer is enough: the others take its changes through that one.
+    async fn check_acceptance(&self, acceptor: &mut Option<PeerId>) {
+        let (roster, trust) = (&self.roster, &self.tables.trust);
+        if roster.is_raft || !trust.is_restricted() {
+            return;
+        }
+        let mut writers = roster.reachable();
+        writers.retain(|peer| *peer != roster.local && roster.is_writer(peer));
+        if let Some(last) = acceptor.filter(|last| writers.contains(last))
+            && self.probe(last).await == Answer::Trusts
+        {
+            return;
+        }
+        let answers = join_all(writers.iter().map(|writer| self.probe(*writer))).await;
+        *acceptor = answers.iter().position(|answer| *answer == Answer::Trusts).map(|place| writers[place]);
+        // The writers that refused a restored peer may be gone for good, and it must be able to remove them.
+        let is_accepted = acceptor.is_some() || (writers.is_empty() && trust.is_invited());
+        if is_accepted || answers.contains(&Answer::Refuses) {
+            let before = trust.is_accepted();
+            trust.set_accepted(is_accepted);
+            self.tables.save_trust().await;
+            if trust.is_accepted() == Some(false) && before != Some(false) {
+                tracing::warn!(target: "cluster", "refusing changes: {NOT_ACCEPTED}");
+            }
         }
     }
 
     async fn probe_members(&self, probes: &mut Probes) {
-        let members = self.metrics.members();
+        let (roster, members) = (&self.roster, self.roster.running());
         probes.retain(&members);
-        for peer in members.into_iter().filter(|peer| *peer != self.local && self.trust.is_trusted(peer)) {
+        for peer in members.into_iter().filter(|peer| *peer != roster.local && roster.is_trusted(peer)) {
             if probes.is_due(&peer) && probes.note(peer, self.probe(peer).await) {
                 tracing::warn!(
                     target: "cluster", %peer,
@@ -65,7 +101,7 @@ impl TrustWatch {
     }
 
     async fn probe(&self, peer: PeerId) -> Answer {
-        match self.rpc.peer(peer).status(PinKey::from_cid(&empty_cid())).await {
+        match self.roster.calls(peer).status(PinKey::from_cid(&empty_cid())).await {
             Err(CallError::Refused { .. }) => Answer::Refuses,
             // `Failed` means that the method ran, so the call passed the member's trust check.
             Ok(_) | Err(CallError::Failed { .. }) => Answer::Trusts,

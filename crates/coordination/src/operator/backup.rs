@@ -5,15 +5,17 @@ use crate::{
     pinset_reader::{PinsetReader, pages},
     roster::Roster,
 };
-use cluster_backup::{Identity, Manifest, Recipient, Writer, parse_recipient};
+use cluster_backup::{ClusterKeys, Identity, Manifest, Recipient, Writer, parse_recipient, recipient_of};
 use cluster_core::{
-    ClusterSecret,
+    PeerId,
     backup::{self, Backup, BackupKeys, Contents},
+    keyring::Keyring,
     ports::{
         BackupApi, BoxStream,
         cluster_api::{Answer, ApiError},
         datastore::Snapshot,
     },
+    tables::OnlyListedTrusted,
 };
 use cluster_runtime::now;
 use futures_util::TryStreamExt;
@@ -28,7 +30,7 @@ pub(super) fn impossible(cause: impl ToString) -> ApiError {
 }
 
 pub(crate) struct BackupService {
-    pub(crate) secret: Option<ClusterSecret>,
+    pub(crate) keyring: Option<Arc<Keyring>>,
     pub(crate) roster: Arc<Roster>,
     pub(crate) pinset: Arc<PinsetReader>,
     pub(crate) tables: Arc<Tables>,
@@ -43,15 +45,20 @@ impl BackupApi for BackupService {
             if self.roster.is_follower {
                 return Err(impossible("a follower has no tenants, tokens or keys: ask a trusted peer"));
             }
-            let recipients = self.recipients(&keys)?;
+            let given = keys.recipients.iter().map(|text| parse_recipient(text));
+            let mut recipients: Vec<_> = given.collect::<Result<_, _>>().map_err(impossible)?;
             let lacks = Box::pin(self.catch_up_for_backup()).await?;
             let (local, others) =
                 (self.roster.local, Vec::from_iter(self.sync_status.writers().await.into_keys()));
+            let (own, cluster_keys) =
+                keys.cluster_secret.then(|| self.cluster_keys(&others)).transpose()?.unzip();
+            recipients.extend(own.into_iter().flatten());
             let snapshot = self.pinset.read(move |store| {
                 let (taken, view) = (now(), store.long_snapshot()?);
                 Ok((Manifest::new(local, &others, taken, Contents::count(&*view)?, lacks), view))
             });
-            let (manifest, view) = snapshot.await?;
+            let (mut manifest, view) = snapshot.await?;
+            manifest.cluster_keys = cluster_keys;
             Ok(Backup {
                 is_complete: manifest.lacks.is_empty(),
                 file: encrypt(view, &manifest, &recipients)?,
@@ -68,15 +75,39 @@ impl BackupApi for BackupService {
 }
 
 impl BackupService {
-    fn recipients(&self, keys: &BackupKeys) -> Result<Vec<Recipient>, ApiError> {
-        let mut recipients = Vec::from_iter(keys.recipients.iter().map(|text| parse_recipient(text)));
-        if keys.cluster_secret {
-            let missing =
-                "the cluster has no secret to encrypt it with: give --recipient or --passphrase-file";
-            let secret = self.secret.as_ref().ok_or_else(|| impossible(missing))?;
-            recipients.push(Identity::of_cluster(secret).map(|identity| identity.recipient()));
+    /// Returns the cluster's own keys: the identities of the writers, and the secret unless followers may have it.
+    fn cluster_keys(&self, others: &[PeerId]) -> Result<(Vec<Recipient>, ClusterKeys), ApiError> {
+        let roster = &self.roster;
+        let own = Identity::of_peer(&self.tables.key).map_err(impossible)?.recipient();
+        let others = others.iter().filter(|peer| !roster.is_visitor(peer));
+        let others = others.filter_map(|peer| Some((recipient_of(peer)?, roster.name_of(peer))));
+        let (mut recipients, identities): (Vec<_>, _) =
+            [(own, roster.name_of(&roster.local))].into_iter().chain(others).unzip();
+
+        // A conversion to Raft leaves the restriction's tombstone.
+        let is_published = roster.rows().versions::<OnlyListedTrusted>().next().is_some()
+            || !roster.known_followers().is_empty();
+        // A secret that is about to be replaced may have leaked.
+        let keyring = self.keyring.as_ref().filter(|keyring| !is_published && keyring.missing().is_none());
+        let secret = keyring.map(|keyring| keyring.current());
+        if let Some(secret) = &secret {
+            recipients.push(Identity::of_cluster(secret).map_err(impossible)?.recipient());
+        } else {
+            tracing::warn!(
+                target: "cluster",
+                "a backup is encrypted to the identities of the writers, not to the cluster secret: keep a copy of identity.json \
+                 off this machine"
+            );
         }
-        recipients.into_iter().collect::<Result<_, _>>().map_err(impossible)
+        let is_rotated = keyring.is_some_and(|keyring| keyring.rotation().is_some());
+        Ok((
+            recipients,
+            ClusterKeys {
+                secret: secret.map(|secret| secret.fingerprint().to_string()),
+                is_rotated,
+                identities,
+            },
+        ))
     }
 }
 

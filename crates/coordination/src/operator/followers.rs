@@ -1,4 +1,4 @@
-//! Opens the cluster to followers, and reports on them (reference/followers.md#opening-a-cluster).
+//! Opens the cluster to followers, closes it, and reports on them (reference/followers.md#opening-a-cluster).
 
 use super::{invitations::is_loopback, peer_queries::QueryHandler};
 use crate::{PlaceOn, SpotChecker, follower_config, pinset_reader::PinsetReader};
@@ -6,11 +6,12 @@ use cluster_core::{
     capability::Capability,
     pinset::counters::{Counter, Counters},
     ports::{
-        FollowerApi, InvitationApi, Network,
+        FollowerApi, InvitationApi, Network, SecretApi,
         cluster_api::{Answer, ApiError},
         follower_api::{FollowerHealth, FollowersReport, Opened},
+        secret_api::SecretStatus,
     },
-    tables::{Collaborative, OnlyListedTrusted, Write},
+    tables::Collaborative,
 };
 use std::sync::Arc;
 
@@ -23,34 +24,25 @@ pub(crate) struct FollowerService {
 }
 
 impl FollowerApi for FollowerService {
-    fn open(&self) -> Answer<'_, Opened> {
+    fn open(&self, force: bool) -> Answer<'_, Opened> {
         Box::pin(async move {
             let QueryHandler { roster, config, tables, invitations, .. } = &*self.queries;
-            if config.secret.is_none() {
+            if config.keyring.is_none() {
                 let cause =
                     "without cluster.secret, only trusted peers get content. Give all peers a secret first"
                         .to_owned();
                 return Err(ApiError::Impossible { what: "open the cluster", cause });
             }
             tables.require(Capability::Volunteers).await?;
-            let mut invited = invitations.invite(true).await?;
-            let writers = roster.known_writers(self.pinset.holders().await?);
-            let mut writes = Vec::new();
-            // Another writer may trust everybody, although this one does not.
-            if !roster.rows().has::<OnlyListedTrusted>(&()) {
-                writes.extend(writers.iter().map(|peer| tables.vouch(*peer)));
-                writes.push(Write::set::<OnlyListedTrusted>(&(), true));
-            }
+            let mut invited = invitations.invite(true, force).await?;
+            let writers = invitations.writers().await?;
             if roster.place_on == PlaceOn::Untrusted {
                 invited.notes.push("pin_only_on_untrusted_peers is set, so pins are allocated to followers, and their copies count.".to_owned());
             } else if !roster.is_collaborative() {
-                writes.push(Write::set::<Collaborative>(&(), true));
-            }
-            if !writes.is_empty() {
-                tables.write(|_| Ok(writes)).await?;
+                tables.set::<Collaborative>((), true).await?;
             }
 
-            let names = Vec::from_iter(writers.iter().map(|peer| roster.name_of(peer))).join(", ");
+            let names = roster.names_of(&writers);
             invited.notes.push(format!("Only these peers can change the pinset: {names}. If one is not yours, remove it with `peers rm --forget`."));
             let counters = self.pinset.view(Counters::load).await?;
             let is_misplaced =
@@ -82,8 +74,27 @@ impl FollowerApi for FollowerService {
             Ok(Opened {
                 token: invited.word,
                 notes: invited.notes,
-                config: follower_config(config.secret.as_ref(), &addresses, &self.queries.settings()),
+                config: follower_config(
+                    config.keyring.as_ref().map(|keyring| keyring.current()).as_ref(),
+                    &addresses,
+                    &self.queries.settings(),
+                ),
             })
+        })
+    }
+
+    fn close(&self) -> Answer<'_, SecretStatus> {
+        Box::pin(async move {
+            let QueryHandler { tables, secrets, .. } = &*self.queries;
+            if !tables.trust.is_restricted() {
+                let cause = "it is not open to followers. `secret rotate` replaces its secret".to_owned();
+                return Err(ApiError::Impossible { what: "close the cluster", cause });
+            }
+            // In this order, no volunteer is connected once its copies could count.
+            let mut status = secrets.rotate(false).await?;
+            tables.clear::<Collaborative>(()).await?;
+            status.notes.push("The volunteers keep what they have fetched. Trust stays restricted, so new peers need `peers invite`.".to_owned());
+            Ok(status)
         })
     }
 

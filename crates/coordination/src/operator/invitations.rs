@@ -1,20 +1,24 @@
 //! Makes invitations, and trusts the peers that come with one (reference/access.md#invitations).
 
+use super::secrets::newest_secret;
 use crate::{Tables, roster::Roster};
 use cluster_core::{
-    ClusterSecret, Multiaddr, PeerId, access,
+    Multiaddr, PeerId, access,
     invitation::Invitation,
+    keyring::Keyring,
     ports::{
         InvitationApi, Network,
         cluster_api::{Answer, ApiError},
         membership_api::Invited,
     },
-    tables::{Invitations, OnlyListedTrusted, Rows, Write},
-    trust::Trust,
+    tables::{Invitations, Rows, Write},
 };
 use cluster_runtime::now;
 use multiaddr::Protocol;
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, atomic::AtomicBool},
+    time::Duration,
+};
 use zeroize::Zeroizing;
 
 /// How long the pass in an invitation makes newcomers trusted.
@@ -26,21 +30,24 @@ const MAX_PRIVATE_ADDRESSES: usize = 6;
 const MAX_CIRCUITS: usize = 4;
 
 pub(crate) struct InvitationService {
-    pub(crate) secret: Option<ClusterSecret>,
+    pub(crate) keyring: Option<Arc<Keyring>>,
     pub(crate) roster: Arc<Roster>,
     pub(crate) tables: Arc<Tables>,
     pub(crate) network: Arc<dyn Network>,
+    /// Whether this peer has written the restriction, and has yet to see all writers store it.
+    pub(crate) is_unconfirmed: AtomicBool,
 }
 
 impl InvitationApi for InvitationService {
-    fn invite(&self, follower: bool) -> Answer<'_, Invited> {
+    fn invite(&self, follower: bool, force: bool) -> Answer<'_, Invited> {
         Box::pin(async move {
             let impossible =
                 |cause: &str| Err(ApiError::Impossible { what: "invite", cause: cause.to_owned() });
             let (addresses, mut notes) = (self.own_addresses(), Vec::new());
-            if self.roster.is_follower {
-                return Err(ApiError::FollowerMode);
-            } else if addresses.is_empty() {
+            self.roster.may_write().await?;
+            let secret =
+                self.keyring.as_deref().map(|keyring| newest_secret(keyring, "invite")).transpose()?;
+            if addresses.is_empty() {
                 return impossible("this peer has no address: see its setting cluster.listen_multiaddress");
             } else if follower && self.roster.is_raft {
                 return impossible(
@@ -68,47 +75,15 @@ impl InvitationApi for InvitationService {
                     };
                     self.tables.write(with_ended).await?;
                 }
-                None => notes.extend(self.stop_trusting_strangers().await?),
+                None => notes.extend(self.restrict(force).await?),
             }
-            let invitation =
-                Invitation { secret: self.secret.clone(), peer: self.roster.local, addresses, pass };
+            let invitation = Invitation { secret, peer: self.roster.local, addresses, pass };
             Ok(Invited { word: invitation.word(), notes })
         })
     }
 }
 
 impl InvitationService {
-    /// A follower gets the secret. Where that is enough to be trusted, it could change the pinset.
-    async fn stop_trusting_strangers(&self) -> Result<Vec<String>, ApiError> {
-        let mut notes = Vec::new();
-        if self.tables.trust.effective() == Trust::Everyone {
-            let known = self.network.known_peers().into_iter().map(|known| known.id);
-            let trusted = known.chain(self.roster.running()).filter(|peer| self.roster.is_writer(peer));
-            let writes = trusted
-                .map(|peer| self.tables.vouch(peer))
-                .chain([Write::set::<OnlyListedTrusted>(&(), true)])
-                .collect();
-            self.tables.write(|_| Ok(writes)).await?;
-            notes.push(
-                "Until now, the cluster trusted every peer that has the secret. From now on it trusts the peers that it \
-                 knows, and those that join with the token of `peers invite`."
-                    .to_owned(),
-            );
-        }
-        let is_old = |peer: &&PeerId| {
-            **peer != self.roster.local
-                && self.roster.is_trusted(peer)
-                && self.roster.last_ping(peer).report.is_none()
-        };
-        for peer in self.roster.running().iter().filter(is_old) {
-            notes.push(format!(
-                "{peer} is a Go peer or runs an older release. If its trusted_peers is \"*\", a follower can change the \
-                 pinset through it."
-            ));
-        }
-        Ok(notes)
-    }
-
     /// Has the whole cluster trust `peer`, if `pass` is from a recent invitation.
     pub(super) async fn redeem(&self, pass: &[u8], peer: PeerId) -> Result<(), ApiError> {
         if self.roster.is_raft {

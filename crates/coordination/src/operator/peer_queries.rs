@@ -1,6 +1,6 @@
 //! Answers the questions of other peers (reference/wire-protocol.md#questions).
 
-use super::{invitations::InvitationService, tokens::TokenService};
+use super::{invitations::InvitationService, secrets::SecretService, tokens::TokenService};
 use crate::{
     DuplicateIdDetector, OperatorConfig, PeerQuery, PeerSettings, PinService, Recovery, ShareKeeper,
     SyncStatus, Tables, TopicRpc,
@@ -31,11 +31,16 @@ pub(crate) struct QueryHandler {
     pub(crate) share_keeper: Arc<ShareKeeper>,
     pub(crate) invitations: Arc<InvitationService>,
     pub(crate) tokens: Arc<TokenService>,
+    pub(crate) secrets: Arc<SecretService>,
 }
 
 impl QueryHandler {
     pub(crate) async fn answer(&self, from: PeerId, question: &[u8]) -> Result<Vec<u8>, CallError> {
-        let answer = match serde_json::from_slice(question).map_err(|_| call_failed(UNKNOWN_QUERY))? {
+        let question: PeerQuery = serde_json::from_slice(question).map_err(|_| call_failed(UNKNOWN_QUERY))?;
+        if question.needs_trust() && !self.roster.is_trusted(&from) {
+            return Err(CallError::Refused { method: "Cluster.Ask" });
+        }
+        let answer = match question {
             PeerQuery::Settings => serde_json::to_vec(&self.settings()),
             PeerQuery::Redeem { pass, peer } => {
                 self.invitations
@@ -45,7 +50,7 @@ impl QueryHandler {
                 let mut welcome = serde_json::json!(self.settings());
                 // Without a secret, anybody could ask a peer with Raft.
                 if let Some(users) =
-                    self.config.console_users.as_ref().filter(|_| self.config.secret.is_some())
+                    self.config.console_users.as_ref().filter(|_| self.config.keyring.is_some())
                 {
                     welcome["console_users"] = String::from_utf8_lossy(&users.0).into();
                 }
@@ -71,17 +76,10 @@ impl QueryHandler {
                     &self.inventory.removed(UnixMillis(since), cids).await.map_err(call_failed)?,
                 )
             }
-            PeerQuery::Audit(_)
-            | PeerQuery::Inventory(_)
-            | PeerQuery::Probe(_)
-            | PeerQuery::Share
-            | PeerQuery::TokenUses
-            | PeerQuery::FindRecord(_)
-            | PeerQuery::AnnounceRecord(_)
-                if !self.roster.is_trusted(&from) =>
-            {
-                return Err(CallError::Refused { method: "Cluster.Ask" });
-            }
+            PeerQuery::Secret(wanted) => serde_json::to_vec(&self.secrets.give(&from, wanted)?.as_deref()),
+            PeerQuery::SecretInUse => serde_json::to_vec(
+                &self.config.keyring.as_ref().map(|keyring| keyring.current().fingerprint()),
+            ),
             PeerQuery::Probe(peer) => {
                 serde_json::to_vec(&self.roster.calls(peer.parse().map_err(call_failed)?).id().await.is_ok())
             }
@@ -112,6 +110,11 @@ impl QueryHandler {
                 )
             }
             PeerQuery::TokenUses => serde_json::to_vec(&self.tokens.uses.all()),
+            PeerQuery::Inventory(query) if self.config.is_volunteer && from != self.roster.local => {
+                serde_json::to_vec(
+                    &Box::pin(self.inventory.answer_about_share(query)).await.map_err(call_failed)?,
+                )
+            }
             PeerQuery::Inventory(query) => {
                 serde_json::to_vec(&Box::pin(self.inventory.answer(query)).await.map_err(call_failed)?)
             }
@@ -133,6 +136,7 @@ impl QueryHandler {
         let duplicate_ids = self.duplicate_ids.list().iter().map(ToString::to_string).collect();
         PeerSettings {
             trusted,
+            has_unsaved_trust: !self.tables.trust.is_saved(),
             time: now().0,
             followers: self.roster.running().iter().filter(|peer| !self.roster.is_writer(peer)).count(),
             collaborative: self.roster.is_collaborative(),

@@ -20,13 +20,16 @@ type Hash = [u8; 32];
 
 pub(crate) struct RemoteTokens {
     roster: Arc<Roster>,
+    /// Only the operator's own followers take the cluster's tokens.
+    is_enabled: bool,
     known: Mutex<HashMap<Hash, (String, Grant, Instant)>>,
     turns: Semaphore,
 }
 
 impl RemoteTokens {
-    pub(crate) fn new(roster: Arc<Roster>) -> Arc<Self> {
-        Arc::new(Self { roster, known: Mutex::default(), turns: Semaphore::new(AT_ONCE) })
+    pub(crate) fn new(roster: Arc<Roster>, is_volunteer: bool) -> Arc<Self> {
+        let is_enabled = roster.is_follower && !is_volunteer;
+        Arc::new(Self { roster, is_enabled, known: Mutex::default(), turns: Semaphore::new(AT_ONCE) })
     }
 
     /// Returns the name and the grant of a token.
@@ -40,7 +43,7 @@ impl RemoteTokens {
 
     /// Returns `None` if there is nothing to ask.
     pub(super) fn refresh(self: &Arc<Self>, hash: Hash) -> Option<BoxFuture<'static, ()>> {
-        (self.roster.is_follower && !self.is_fresh(&hash)).then(|| Box::pin(self.clone().ask(hash)) as _)
+        (self.is_enabled && !self.is_fresh(&hash)).then(|| Box::pin(self.clone().ask(hash)) as _)
     }
 
     fn is_fresh(&self, hash: &Hash) -> bool {

@@ -17,6 +17,9 @@ use cluster_ipns::Denylist;
 use cluster_runtime::now;
 use std::{sync::Arc, time::Duration};
 
+const FOLLOWERS_MAY_KEEP: &str =
+    "followers get it no more, but nothing can force those that have a copy to drop it";
+
 const CONFIRM_LIMIT: Duration = Duration::from_secs(3);
 
 /// Names the writers whose release knows no takedowns. They were off when one was made.
@@ -115,6 +118,10 @@ impl TakedownService {
         std::collections::BTreeSet::from_iter(roster.known_writers([]).into_iter().chain([roster.local]))
             .into_iter()
             .filter_map(warning)
+            .chain(
+                (!roster.known_followers().is_empty() || roster.is_collaborative())
+                    .then(|| FOLLOWERS_MAY_KEEP.to_owned()),
+            )
             .collect()
     }
 }

@@ -20,7 +20,7 @@ use cluster_core::{
 use cluster_runtime::now;
 use futures_util::future::join_all;
 use rand::distr::{Alphanumeric, SampleString};
-use std::{path::Path, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 use tokio::time::timeout;
 use zeroize::Zeroizing;
 
@@ -45,10 +45,14 @@ pub(crate) struct TokenService {
 
 impl TokenService {
     /// `folder` keeps when each token was last used.
-    pub(crate) fn new(tables: Arc<Tables>, sync_status: Arc<SyncStatus>, folder: &Path) -> Self {
+    pub(crate) fn new(
+        tables: Arc<Tables>,
+        sync_status: Arc<SyncStatus>,
+        config: &crate::OperatorConfig,
+    ) -> Self {
         Self {
-            uses: TokenUses::open(folder),
-            remote: RemoteTokens::new(tables.roster.clone()),
+            uses: TokenUses::open(&config.audit_folder),
+            remote: RemoteTokens::new(tables.roster.clone(), config.is_volunteer),
             tables,
             sync_status,
         }

@@ -107,9 +107,13 @@ impl PeerCalls for Peer {
 
     fn log(&self, key: PinKey, pin: Option<Box<Pin>>) -> BoxFuture<'_, Result<(), CallError>> {
         let kind = pin.map_or(OperationKind::Unpin(key), OperationKind::Pin);
-        Box::pin(
-            async move { self.pin_service.submit(Operation::new(kind)).await.map(drop).map_err(call_failed) },
-        )
+        Box::pin(async move {
+            // Until then, this peer trusts whoever has the secret, which may be published.
+            if self.tables.trust.awaits_bootstrap() {
+                return Err(call_failed("this peer has not joined its cluster yet"));
+            }
+            self.pin_service.submit(Operation::new(kind)).await.map(drop).map_err(call_failed)
+        })
     }
 
     fn ipfs_swarm_peers(&self) -> BoxFuture<'_, Result<Vec<PeerId>, CallError>> {

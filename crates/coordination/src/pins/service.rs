@@ -58,7 +58,7 @@ impl PinService {
 
     /// Submits `operation` to the consensus, along with the candidate peers for allocating the pin.
     pub(crate) async fn submit(&self, mut operation: Operation) -> Result<(Pin, Etag), ApiError> {
-        self.roster.check_may_write()?;
+        self.roster.may_write().await?;
         let is_repair = operation.is_repair;
         if let OperationKind::Pin(pin) | OperationKind::PinUpdate { pin, .. } = &mut operation.kind
             && !operation.is_repair

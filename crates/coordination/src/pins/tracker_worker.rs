@@ -236,9 +236,9 @@ struct Jobs {
 
 impl Jobs {
     fn new(deps: TrackerDeps) -> Self {
-        let TrackerDeps { ipfs, port, in_flight, informers, store, .. } = deps;
+        let TrackerDeps { ipfs, port, in_flight, informers, store, shares_kubo, .. } = deps;
         Self {
-            tools: Arc::new(Tools { ipfs, port, informers, store }),
+            tools: Arc::new(Tools { ipfs, port, informers, store, shares_kubo }),
             in_flight,
             running: JoinMap::new(),
             outbox: VecDeque::new(),
@@ -396,4 +396,6 @@ pub struct TrackerDeps {
     pub informers: Informers,
     /// The folder in which a long list of the pins of the IPFS daemon is sorted.
     pub scratch: PathBuf,
+    /// Whether this peer is a follower beside Kubo, which may have pins of the volunteer too.
+    pub shares_kubo: bool,
 }

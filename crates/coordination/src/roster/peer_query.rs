@@ -4,6 +4,7 @@ use crate::roster::{Roster, call_failed, inventory_query::InventoryQuery};
 use cluster_core::{
     PeerId,
     ports::{PeerCalls, audit_api::AuditQuery, rpc::CallError},
+    secret::Fingerprint,
 };
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
@@ -68,6 +69,10 @@ pub enum PeerQuery {
         /// What only that part understands.
         question: serde_json::Value,
     },
+    /// Answered with the new cluster secret in hexadecimal or `null`, and only to its recipients.
+    Secret(Fingerprint),
+    /// Answered with the fingerprint of the peer's current secret.
+    SecretInUse,
     /// Answered with the IDs that the peer has seen two processes use.
     Hello {
         /// The random number of the caller's process.
@@ -82,6 +87,30 @@ impl std::fmt::Debug for PeerQuery {
 }
 
 impl PeerQuery {
+    /// Returns whether only trusted peers get an answer (`docs/security.md`).
+    pub fn needs_trust(&self) -> bool {
+        match self {
+            Self::AnnounceRecord(_)
+            | Self::Audit(_)
+            | Self::FindRecord(_)
+            | Self::Inventory(_)
+            | Self::Probe(_)
+            | Self::Share
+            | Self::TokenUses => true,
+            // The answer depends on who asks.
+            Self::Counterpart { .. } | Self::Redeem { .. } | Self::Secret(_) | Self::Tables(_) => false,
+            Self::Awaited
+            | Self::Hello { .. }
+            | Self::KeepRecord { .. }
+            | Self::Removed { .. }
+            | Self::Routes
+            | Self::SecretInUse
+            | Self::Settings
+            | Self::Sizes(_)
+            | Self::Token(_) => false,
+        }
+    }
+
     /// Puts the question to a peer. `from` counts only if that is this peer itself.
     ///
     /// # Errors
@@ -116,4 +145,37 @@ pub(crate) const NO_SUCH_METHOD: &str = "rpc: can't find method";
 /// Returns whether the other peer's release is too old for the call.
 pub(crate) fn is_unknown(error: &CallError) -> bool {
     matches!(error, CallError::Failed { message } if message == UNKNOWN_QUERY || message.starts_with(NO_SUCH_METHOD))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn the_security_page_classifies_every_query() {
+        // The error lists all variants.
+        let error = serde_json::from_str::<PeerQuery>("\"?\"").unwrap_err().to_string();
+        let fields = json!({
+            "pass": vec![0; 16], "peer": "", "since": 0, "cids": [], "key": "", "record": "", "topic": "", "question": null,
+            "process": 0, "limit": 1,
+        });
+        let arguments = [
+            json!(null),
+            json!(""),
+            json!([]),
+            json!(vec![0; 32]),
+            json!("settle"),
+            json!(cluster_core::ClusterSecret::from_bytes([1; 32]).fingerprint()),
+            fields,
+        ];
+        let classify = |name: &str| {
+            let query =
+                arguments.iter().find_map(|it| serde_json::from_value::<PeerQuery>(json!({ name: it })).ok());
+            let who = if query.expect(name).needs_trust() { "trusted peers" } else { "any peer" };
+            (who.to_owned(), name.to_owned())
+        };
+        let classified = error.split('`').skip(3).step_by(2).map(classify);
+        cluster_testkit::generated_docs::check_classified("Calls between peers", "| who may ask", classified);
+    }
 }

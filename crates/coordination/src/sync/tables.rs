@@ -18,7 +18,11 @@ use cluster_core::{
 use cluster_runtime::{now, round};
 use futures_util::future::{join, join_all, join3};
 use parking_lot::Mutex;
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, atomic::AtomicBool},
+    time::Duration,
+};
 use tokio::time::timeout;
 
 /// How often the stored tables are looked at, and compared with what the pings of other peers say about theirs.
@@ -56,6 +60,8 @@ pub(crate) struct State {
     sealed_for: tokio::sync::Mutex<Option<u64>>,
     /// When all writers were last found to know of claims.
     claims_checked: Mutex<Option<tokio::time::Instant>>,
+    /// Whether the last attempt to save the record of trust has failed.
+    is_trust_failing: AtomicBool,
 }
 
 /// Digests of the tables, as a ping has them.
@@ -115,7 +121,7 @@ impl Tables {
     }
 
     async fn check_may_write(&self) -> Result<(), ApiError> {
-        self.roster.check_may_write()?;
+        self.roster.may_write().await?;
         self.roster.until_members_are_heard().await;
         self.roster.outdated_member().map_or(Ok(()), |peer| {
             let cause = format!("the member {peer} runs an older release");
@@ -189,7 +195,7 @@ impl Tables {
     }
 
     /// Hands the stored rows to the roster, if they have changed.
-    async fn reload(&self) -> Result<(), ApiError> {
+    pub(crate) async fn reload(&self) -> Result<(), ApiError> {
         let _reading = self.state.reading.lock().await;
         let before = *self.state.summary.lock();
         let read = self.pinset.read(move |store| {
@@ -203,14 +209,20 @@ impl Tables {
             let [a, b, c, d, ..] = access::hash(&rows.clone().known_to_0_3().encode());
             Ok(Some((Summary { open, guarded, facts: u32::from_be_bytes([a, b, c, d]) }, rows)))
         });
-        let Some((summary, rows)) = read.await? else { return Ok(()) };
+        let Some((summary, rows)) = read.await? else {
+            self.save_trust().await;
+            return Ok(());
+        };
         self.informers.report(|report| {
             (report.open, report.guarded, report.facts) = (summary.open, summary.guarded, summary.facts);
         });
-        let old = self.roster.rows();
+        let (old, stored_trust) = (self.roster.rows(), rows.about_trust());
         self.roster.set_rows(rows);
         *self.state.summary.lock() = Some(summary);
+        self.save_trust().await;
         self.follow_retirements(&self.roster.rows(), before.map(|_| &*old)).await;
+        self.forget_volunteers_if_closed(&old);
+        self.restore_trust_rows(&stored_trust).await;
         Ok(())
     }
 

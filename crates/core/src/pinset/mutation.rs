@@ -47,7 +47,7 @@ impl LaneRule {
 pub enum Sharing {
     /// It is no follower.
     Never,
-    /// It does once its cluster is open to volunteers, which is never undone.
+    /// It does while its cluster is open to volunteers.
     IfCollaborative,
     /// It is a follower with a limit.
     Always,
@@ -67,6 +67,7 @@ pub struct Mutation<'a> {
     /// Decides which pins go into the tracker's priority queue.
     pub lanes: LaneRule,
     pub(super) sharing: Sharing,
+    pub(super) shares_kubo: bool,
     /// The most recent revision number assigned to a tracker row.
     pub revision: &'a mut u64,
     /// The change feed entries collected for the current batch.
@@ -272,6 +273,7 @@ impl Mutation<'_> {
     /// Replaces the tracker row `old` with `row`. Also updates the indexes and counters, records an event, and queues a
     /// notification for the tracker.
     pub fn put_tracker(&mut self, key: &PinKey, row: TrackerRow, old: Option<&TrackerRow>) {
+        self.guard_own_pin(key, old.map(|old| old.state), Some(row.state));
         if let Some(old) = old {
             self.unindex_tracker(key, old, Some(&row));
         }
@@ -296,6 +298,7 @@ impl Mutation<'_> {
     ) -> Result<(), StoreError> {
         if let Some(old) = old {
             self.forget_successors(key)?;
+            self.guard_own_pin(key, Some(old.state), None);
             self.unindex_tracker(key, old, None);
             self.staged.delete(Tree::Tracker, key.as_bytes().to_vec());
             self.changes.push(Change { key: key.clone(), kind: ChangeKind::UnpinnedHere });

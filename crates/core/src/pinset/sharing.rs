@@ -13,8 +13,8 @@ use crate::{
 /// Key of the row in [`Tree::Meta`] that a follower has while its tracker rows are those of a share.
 pub const SHARE_KEY: &[u8] = b"follower-share";
 
-/// Returns the key of the row in [`Tree::Meta`] that says that Kubo had this pin before the share took it. It is the
-/// volunteer's own, and is never unpinned.
+/// Returns the key of the row in [`Tree::Meta`] that keeps a follower from unpinning what may be the volunteer's own pin. It is
+/// written when the pin is queued, and deleted once Kubo is known to lack the pin.
 pub fn own_pin_key(key: &PinKey) -> Vec<u8> {
     [b"follower-own-pin/", key.as_bytes()].concat()
 }
@@ -44,6 +44,20 @@ impl Mutation<'_> {
                 matches!(self.staged.get(Tree::Tables, Collaborative::SPEC.prefix.as_bytes()), Ok(Some(_)))
             }
             other => other == Sharing::Always,
+        }
+    }
+
+    /// Maintains the row of [`own_pin_key`] when a tracker row changes its state.
+    pub(super) fn guard_own_pin(
+        &mut self,
+        key: &PinKey,
+        old: Option<TrackedState>,
+        new: Option<TrackedState>,
+    ) {
+        match [old, new].map(|state| self.shares_kubo && state.is_some_and(TrackedState::may_hold)) {
+            [false, true] => self.staged.put(Tree::Meta, own_pin_key(key), vec![1]),
+            [true, false] => self.staged.delete(Tree::Meta, own_pin_key(key)),
+            _ => {}
         }
     }
 

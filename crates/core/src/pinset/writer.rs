@@ -74,6 +74,7 @@ pub struct Writer<B: Backend> {
     store: Arc<dyn Datastore>,
     config: WriterConfig,
     sharing: Sharing,
+    shares_kubo: bool,
     backend: B,
     staged: Staged,
     counters: Counters,
@@ -120,6 +121,7 @@ impl<B: Backend> Writer<B> {
             store,
             config,
             sharing: Sharing::Never,
+            shares_kubo: false,
             backend,
             staged,
             counters: Counters::default(),
@@ -145,6 +147,12 @@ impl<B: Backend> Writer<B> {
     #[must_use]
     pub fn with_sharing(self, sharing: Sharing) -> Self {
         Self { sharing, ..self }
+    }
+
+    /// Says whether this peer is a follower beside Kubo, which may have pins of the volunteer too.
+    #[must_use]
+    pub fn sharing_kubo(self, shares_kubo: bool) -> Self {
+        Self { shares_kubo, ..self }
     }
 
     /// Discards all staged writes and reloads the in-memory state from the store. Call this after a failed commit, once
@@ -249,6 +257,7 @@ impl<B: Backend> Writer<B> {
                 local: self.config.local,
                 lanes: self.config.lanes,
                 sharing: self.sharing,
+                shares_kubo: self.shares_kubo,
                 revision: &mut self.position.revision,
                 changes: &mut self.changes,
                 signals: &mut self.signals,

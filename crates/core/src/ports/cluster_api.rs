@@ -101,6 +101,7 @@ ports! {
         own_claims: ClaimApi,
         repairs: RepairApi,
         restores: RestoreApi,
+        secrets: SecretApi,
         takedowns: TakedownApi,
         tenants: TenantApi,
         tokens: TokenApi,

@@ -1,6 +1,6 @@
 //! What hosts and volunteers learn about followers (reference/followers.md).
 
-use super::cluster_api::Answer;
+use super::{cluster_api::Answer, secret_api::SecretStatus};
 use crate::{PeerId, time::UnixMillis};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
@@ -90,8 +90,11 @@ pub struct FollowerHealth {
 
 /// Opens the cluster to followers, and reports on them.
 pub trait FollowerApi: Send + Sync + 'static {
-    /// Restricts trust, and makes the copies of followers extra.
-    fn open(&self) -> Answer<'_, Opened>;
+    /// Restricts trust, and makes the copies of followers extra. Without `force`, all writers must store the restriction.
+    fn open(&self, force: bool) -> Answer<'_, Opened>;
+
+    /// Rotates the secret without the volunteers. Trust stays restricted.
+    fn close(&self) -> Answer<'_, SecretStatus>;
 
     /// Lists the followers, and what they cover.
     fn report(&self) -> Answer<'_, FollowersReport>;

@@ -44,6 +44,11 @@ pub trait KeptBlocks: Send + Sync + 'static {
         Box::pin(std::future::ready(Ok(KuboState::default())))
     }
 
+    /// Returns whether a garbage collection would have to wait for a running pin. In Kubo, every new `ipfs add` then waits too.
+    fn would_block_collection(&self) -> BoxFuture<'_, bool> {
+        Box::pin(std::future::ready(false))
+    }
+
     /// Returns whether a pin of the daemon is there only to protect an upload.
     fn is_guard(&self, _pin: LongCid) -> BoxFuture<'_, Result<bool, IpfsError>> {
         Box::pin(std::future::ready(Ok(false)))

@@ -1,7 +1,7 @@
 //! API operations that change who belongs to the cluster (reference/rest-api.md#peers).
 
 use super::cluster_api::{Answer, PeerInfo};
-use crate::{Multiaddr, PeerId};
+use crate::{Multiaddr, PeerId, trust::Standing};
 use zeroize::Zeroizing;
 
 /// How to remove a peer.
@@ -28,8 +28,20 @@ impl std::fmt::Debug for Invited {
     }
 }
 
+/// Whom a peer trusts.
+#[derive(Debug, Clone)]
+pub struct TrustReport {
+    /// Whether the secret no longer makes a peer trusted.
+    pub is_restricted: bool,
+    /// The members, and all peers that it has a record of, with their names.
+    pub peers: Vec<(PeerId, String, Standing)>,
+}
+
 /// Adds and removes peers.
 pub trait MembershipApi: Send + Sync + 'static {
+    /// Says whom this peer trusts, and why.
+    fn trust(&self) -> Answer<'_, TrustReport>;
+
     /// Adds a peer: stores its addresses, connects to it, and undoes any earlier `peers rm --forget`. Returns the added
     /// peer's [`PeerInfo`].
     fn add_peer(&self, peer: PeerId, addresses: Vec<Multiaddr>) -> Answer<'_, PeerInfo>;
@@ -44,6 +56,7 @@ pub trait MembershipApi: Send + Sync + 'static {
 
 /// Invites peers (reference/access.md#invitations).
 pub trait InvitationApi: Send + Sync + 'static {
-    /// Makes an invitation for a trusted member, or for a follower.
-    fn invite(&self, follower: bool) -> Answer<'_, Invited>;
+    /// Makes an invitation for a trusted member, or for a follower. The first one for a follower restricts trust, which all
+    /// writers must store unless it is forced.
+    fn invite(&self, follower: bool, force: bool) -> Answer<'_, Invited>;
 }

@@ -214,6 +214,14 @@ pub trait Network: Send + Sync + 'static {
     /// Keeps a working connection to each of `writers`, through a relay if need be. This replaces the previous list.
     fn keep_connected(&self, _writers: Vec<PeerId>) {}
 
+    /// Closes the connections that the keyring no longer admits.
+    fn enforce_keyring(&self) {}
+
+    /// Returns whether `peer` has connected with the current secret.
+    fn uses_current_secret(&self, _peer: &PeerId) -> bool {
+        false
+    }
+
     /// Lists every peer that is connected or has a known address, sorted by binary peer ID.
     fn known_peers(&self) -> Vec<KnownPeer>;
 

@@ -6,6 +6,7 @@ use crate::{
     access::Grant,
     capability::Capability,
     claims::{self, Claim, Owner},
+    keyring::{self, Rotation},
     naming::{self, Assignment, KeptRecord, Name},
     tenant::{self, DailyUsage, Tenant},
 };
@@ -78,6 +79,8 @@ tables! {
     Denied "denied/": String => (), Open, Kept, later_wins, Takedowns;
     /// Their CIDs and the reasons, by the same key.
     DenyReasons "deny-reason/": String => crate::takedown::Takedown, Guarded, Kept, later_wins, Takedowns;
+    /// The newest rotation of the cluster secret. The secret itself is in no table.
+    SecretRotation "secret-rotation": () => Rotation, Open, Kept, keyring::merge, Rotation;
 }
 
 /// The version with the greater time and author wins.

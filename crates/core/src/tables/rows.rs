@@ -162,6 +162,18 @@ impl Rows {
         other.0.iter().all(|(name, theirs)| merged(name, self.0.get(name), theirs).is_none())
     }
 
+    /// Merges `other` into these rows. Returns whether that has changed them.
+    pub fn merge(&mut self, other: &Self) -> bool {
+        let newer = other
+            .0
+            .iter()
+            .filter_map(|(name, theirs)| Some((name.clone(), merged(name, self.0.get(name), theirs)?)));
+        let newer = Vec::from_iter(newer);
+        let has_changed = !newer.is_empty();
+        self.0.extend(newer);
+        has_changed
+    }
+
     /// Encodes the rows (reference/wire-protocol.md#tables).
     pub fn encode(&self) -> Vec<u8> {
         let write =

@@ -1,6 +1,6 @@
-//! What the tables say about who is trusted (reference/access.md#who-is-trusted).
+//! What the tables say about who is trusted (reference/trust.md#who-is-trusted).
 
-use super::{Retired, Row, Rows, Trusted, rows::name_of};
+use super::{Collaborative, OnlyListedTrusted, Retired, Row, Rows, Spec, Table, Trusted, rows::name_of};
 use crate::{
     PeerId,
     pinset::{RowReader, RowWriter},
@@ -8,6 +8,9 @@ use crate::{
 use libp2p_identity::{Keypair, PublicKey};
 
 const VERSION: u8 = 1;
+
+/// Releases up to 0.5.0 read this as a voucher without a signature.
+const OF_OPENING: [u8; 2] = [VERSION, 0];
 
 /// The signature of the peer that made another one trusted. It proves this to a peer that has missed the write.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,9 +26,20 @@ impl Voucher {
         })
     }
 
-    /// Returns whether it has no signature.
+    /// Marks a peer that is a writer when the cluster is restricted. It has no signature, so its peer cannot pass it off as an
+    /// invitation.
+    pub fn of_opening() -> Self {
+        Self(OF_OPENING.to_vec())
+    }
+
+    /// Returns whether it counts only where `trusted_peers` is `*`.
+    pub fn is_of_opening(&self) -> bool {
+        self.0 == OF_OPENING
+    }
+
+    /// Returns whether it is an invitation that lacks its signature.
     pub fn is_bare(&self) -> bool {
-        self.read().is_none()
+        self.read().is_none() && !self.is_of_opening()
     }
 
     fn read(&self) -> Option<(PublicKey, &[u8])> {
@@ -49,6 +63,16 @@ impl Row for Voucher {
 }
 
 impl Rows {
+    /// Returns the rows that say who is trusted, and who is a volunteer.
+    #[must_use]
+    pub fn about_trust(&self) -> Self {
+        let tables = [Trusted::SPEC, Retired::SPEC, OnlyListedTrusted::SPEC, Collaborative::SPEC];
+        let of = |Spec { prefix, .. }| {
+            self.0.range(prefix.to_owned()..).take_while(move |(name, _)| name.starts_with(prefix))
+        };
+        tables.into_iter().flat_map(of).map(|(name, version)| (name.clone(), version.clone())).collect()
+    }
+
     /// Lists the peers that are [`Trusted`] and not [`Retired`].
     pub fn trusted(&self) -> impl Iterator<Item = PeerId> {
         self.keys::<Trusted>().filter(|peer| !self.has::<Retired>(peer))

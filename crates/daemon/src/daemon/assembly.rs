@@ -1,7 +1,7 @@
 //! Creates the components of a peer and wires them together. This is the only module that knows about all of them.
 
 use super::{
-    DaemonError,
+    DaemonError, access_log,
     consensus::{OpenedConsensus, RunningConsensus},
     drops::Drops,
     events::{ForeignPeers, SwarmEvents, UntrustedPeers},
@@ -27,7 +27,6 @@ use cluster_core::{
     ports::{ContentSource, IpfsConnector},
     tables::stored,
     tracker::InFlight,
-    trust::TrustSet,
 };
 use cluster_fetch::{ContentPeers, ContentReader};
 use cluster_gateway::GatewayParts;
@@ -67,7 +66,6 @@ pub(super) struct Assembly {
     /// Notified when this peer has joined a cluster through `--bootstrap`.
     pub(super) joined: Arc<Notify>,
     pub(super) drops: Drops,
-    pub(super) trust: Arc<TrustSet>,
     pub(super) consensus: RunningConsensus,
     pub(super) peer: Arc<Peer>,
     /// The metrics that Prometheus can read.
@@ -101,13 +99,10 @@ impl Assembly {
     ) -> Result<(Self, WorkerParts), DaemonError> {
         let config = &prepared.config;
         let id = prepared.identity.id();
-        let Inputs { forgotten: (forgotten_file, forgotten), denylists, links, gateways } =
-            Inputs::read(&prepared.base, config, id).map_err(|mut errors| errors.remove(0))?;
-        let trust = settings::trust(&config.consensus, &bootstrap.trusted_peers());
-        if config.consensus.crdt().is_some() {
-            bootstrap.warn_of_untrusted(&trust);
-        }
-        let trust = Arc::new(TrustSet::new(id, trust, forgotten, Box::new(forgotten_file)));
+        let Inputs { trust, keyring, denylists, links, gateways } =
+            Inputs::read(&prepared.base, config, id, &bootstrap.trusted_peers())
+                .map_err(|mut errors| errors.remove(0))?;
+        let (trust, keyring) = (Arc::new(trust), keyring.map(Arc::new));
 
         let opened = OpenedState::open(prepared, bootstrap.beside_go)?;
         // Before the first connection, so that a follower is not trusted even for a moment.
@@ -116,6 +111,10 @@ impl Assembly {
             (rows.map_err(cluster_admin::StateError::from)?, denylists.denylist().takedowns().clone());
         trust.follow(&rows);
         takedowns.follow(&rows);
+        if config.consensus.crdt().is_some() {
+            bootstrap.prepare_trust(&trust, id, &opened)?;
+        }
+        access_log::report(prepared, keyring.as_deref());
         let trusted: Trusted = Arc::new({
             let trust = trust.clone();
             move |peer| trust.is_trusted(peer)
@@ -170,7 +169,7 @@ impl Assembly {
         PinsetMetrics::register(&registry, store, requests, board.clone(), id)?;
         #[cfg(target_os = "linux")]
         registry.register(Box::new(ProcessCollector::for_self()))?;
-        let swarm = Swarm::start(settings::swarm(prepared), parts).await?;
+        let swarm = Swarm::start(settings::swarm(prepared, keyring.clone()), parts).await?;
         let content_peers = ContentPeers {
             network: swarm.network(),
             exchange: swarm.content(),
@@ -181,7 +180,7 @@ impl Assembly {
             )),
             store: opened.store.clone(),
         };
-        let (ipfs, reader) = content.connect(prepared, &swarm, content_peers, trusted);
+        let (ipfs, reader) = content.connect(prepared, &swarm, content_peers, trusted, denylists.denylist());
         source_metrics::register(&registry, &reader)?;
 
         let connected = opened_consensus.connect(&opened.store, &swarm, (&trust, &board)).await;
@@ -220,8 +219,10 @@ impl Assembly {
             batches: consensus.batches.clone(),
             ready: consensus.ready.clone(),
         };
-        let peer =
-            Peer::new(settings::peer(prepared, opened.path.clone(), bootstrap.names_another(id)), parts);
+        let peer = Peer::new(
+            settings::peer(prepared, keyring, opened.path.clone(), bootstrap.names_another(id)),
+            parts,
+        );
         if let Some(node) = &content.node {
             let in_touch = peer.sync_status.in_touch();
             node.keep_garbage_while(move || !*in_touch.borrow());
@@ -255,7 +256,6 @@ impl Assembly {
             informers,
             joined: Arc::default(),
             drops,
-            trust,
             consensus,
             peer,
             registry,

@@ -11,7 +11,7 @@ use cluster_blockstore::{node_pins::NodePins, upkeep_job};
 use cluster_config::Prepared;
 use cluster_coordination::{
     BlockRelease, Expiry, InformersDeps, InformersWorker, IpfsPeering, LostPinDetector, Scrubber,
-    TrackerDeps, TrackerWorker, TrustWatch, raise_alerts,
+    TrackerDeps, TrackerWorker, raise_alerts,
 };
 use cluster_core::ports::{Datastore, ipfs_connector::IpfsId};
 use cluster_runtime::{OnEnd, Tasks, WorkerThread, round};
@@ -47,6 +47,7 @@ impl Assembly {
             in_flight: self.in_flight.clone(),
             informers: self.informers.clone(),
             scratch: self.opened.path.clone(),
+            shares_kubo: prepared.config.cluster.follower_mode && self.node.is_none(),
         };
         let tracker = settings::tracker(&prepared.config);
         let tracker = TrackerWorker::start(tracker, parts, tracker_feed, jobs.stopping())
@@ -89,6 +90,7 @@ impl Assembly {
         );
         jobs.run_until_stop("tables", OnEnd::Stop, self.peer.tables.clone().keep_up());
         jobs.run_until_stop("contact", OnEnd::Stop, self.peer.sync_status.clone().watch());
+        jobs.run_until_stop("secret", OnEnd::Stop, self.peer.secrets.clone().run());
         jobs.run_until_stop("twins", OnEnd::Stop, self.peer.duplicate_ids.clone().run());
         jobs.run_until_stop("measuring", OnEnd::Stop, self.peer.measuring.clone().run());
         if let Some(interval) = config.ipfshttp.verify_interval.filter(|_| self.node.is_none()) {
@@ -149,14 +151,11 @@ impl Assembly {
             // The jobs below change the pinset or check that others trust this peer. A follower needs neither.
             return;
         }
-        let trust_watch = TrustWatch {
-            local: prepared.identity.id(),
-            trust: self.trust.clone(),
-            metrics: self.board.clone(),
-            rpc: self.swarm.rpc(),
-            interval: config.cluster.peer_watch_interval,
-        };
-        jobs.run_until_stop("trust watch", OnEnd::Stop, trust_watch.run());
+        jobs.run_until_stop(
+            "trust watch",
+            OnEnd::Stop,
+            self.peer.trust_watch.clone().run(config.cluster.peer_watch_interval),
+        );
         jobs.run_until_stop("spot checks", OnEnd::Stop, self.peer.spot_checker.clone().run());
         let expiry = Expiry {
             store: self.opened.store.clone(),

@@ -63,14 +63,9 @@ pub enum DaemonError {
     /// The swarm cannot start.
     #[error("starting the swarm: {0}")]
     Swarm(#[from] SwarmError),
-    /// The list of peers banned with `peers rm --forget` cannot be read.
-    #[error("reading {}: {cause}", path.display())]
-    Forgotten {
-        /// Path of the file that lists the banned peers.
-        path: PathBuf,
-        /// Why the list cannot be read.
-        cause: std::io::Error,
-    },
+    /// A file about trust, or the keyring, cannot be read.
+    #[error(transparent)]
+    SideFile(#[from] cluster_config::SideFileError),
     /// The REST API cannot bind its port.
     #[error("starting the REST API: {0}")]
     Bind(#[from] BindError),

@@ -1,18 +1,19 @@
 //! Reads and checks what a start needs besides its stores and ports. A start and the doctor both use it.
 
-use super::{DaemonError, HttpsSettings, forgotten_file::ForgottenFile, listen};
+use super::{DaemonError, HttpsSettings, listen};
 use cluster_api_server::ApiName;
-use cluster_config::Config;
-use cluster_core::{PeerId, ports::ContentSource};
+use cluster_config::{Config, KeyringFile, TrustFiles};
+use cluster_core::{PeerId, keyring::Keyring, ports::ContentSource, trust::TrustSet};
 use cluster_ipns::{DenylistFolders, FixedLinks};
 use cluster_kubo::TrustlessGateway;
 use cluster_net::SwarmError;
 use multiaddr::Protocol;
-use std::{collections::BTreeSet, path::Path, sync::Arc};
+use std::{path::Path, sync::Arc};
 
 /// All that was read.
 pub(crate) struct Inputs {
-    pub(super) forgotten: (ForgottenFile, BTreeSet<PeerId>),
+    pub(crate) trust: TrustSet,
+    pub(crate) keyring: Option<Keyring>,
     pub(crate) denylists: DenylistFolders,
     pub(super) links: FixedLinks,
     /// The gateways outside the cluster.
@@ -20,10 +21,16 @@ pub(crate) struct Inputs {
 }
 
 impl Inputs {
-    /// Changes nothing. Fails with all that is wrong.
-    pub(crate) fn read(base: &Path, config: &Config, id: PeerId) -> Result<Self, Vec<DaemonError>> {
-        let forgotten = ForgottenFile::open(base)
-            .map_err(|cause| DaemonError::Forgotten { path: ForgottenFile::path(base), cause });
+    /// Changes nothing. Fails with all that is wrong. `bootstrap` are the peers of `--bootstrap` that are to be trusted.
+    pub(crate) fn read(
+        base: &Path,
+        config: &Config,
+        id: PeerId,
+        bootstrap: &[PeerId],
+    ) -> Result<Self, Vec<DaemonError>> {
+        let trust = TrustFiles::of(base).open(id, config, bootstrap);
+        let keyring = KeyringFile::of(base).open(config.cluster.secret.as_ref());
+        let access = trust.and_then(|trust| Ok((trust, keyring?))).map_err(DaemonError::from);
         let own = base.join(&config.cluster.denylist_folder);
         let denylists = DenylistFolders::open(&own, DenylistFolders::of_kubo()).map_err(DaemonError::from);
         let urls = config.embedded.iter().flat_map(|embedded| &embedded.gateways);
@@ -31,17 +38,17 @@ impl Inputs {
         let gateways = gateways.collect::<Result<_, _>>().map_err(DaemonError::Gateways);
         let mut errors = check_listeners(base, config, id);
         match (
-            forgotten,
+            access,
             denylists,
             config.fixed_links.parse::<FixedLinks>().map_err(DaemonError::from),
             gateways,
         ) {
-            (Ok(forgotten), Ok(denylists), Ok(links), Ok(gateways)) if errors.is_empty() => {
-                Ok(Self { forgotten, denylists, links, gateways })
+            (Ok((trust, keyring)), Ok(denylists), Ok(links), Ok(gateways)) if errors.is_empty() => {
+                Ok(Self { trust, keyring, denylists, links, gateways })
             }
-            (forgotten, denylists, links, gateways) => {
+            (access, denylists, links, gateways) => {
                 errors.extend(
-                    [forgotten.err(), denylists.err(), links.err(), gateways.err()].into_iter().flatten(),
+                    [access.err(), denylists.err(), links.err(), gateways.err()].into_iter().flatten(),
                 );
                 Err(errors)
             }

@@ -1,8 +1,12 @@
 //! Joins the cluster through the peers that `--bootstrap` names.
 
-use cluster_admin::BesideGo;
+use cluster_admin::{BesideGo, OpenedState, StateError};
 use cluster_coordination::{Informers, Peer};
-use cluster_core::{Multiaddr, Named, PeerId, ports::cluster_api::Scope, trust::Trust};
+use cluster_core::{
+    Multiaddr, Named, PeerId,
+    ports::cluster_api::Scope,
+    trust::{Trust, TrustSet},
+};
 use futures_util::StreamExt;
 use std::{path::PathBuf, sync::Arc, time::Duration};
 use tokio::sync::Notify;
@@ -27,11 +31,7 @@ impl Bootstrap {
     /// Returns the bootstrap peers to trust. Excludes peers found through `/dnsaddr`, so that control of a domain does
     /// not grant the right to change the pinset.
     pub(super) fn trusted_peers(&self) -> Vec<PeerId> {
-        let peer = |address: &Multiaddr| match Named::by(address) {
-            Some(Named::Peer(peer)) => Some(peer),
-            _ => None,
-        };
-        self.addresses.iter().filter(|_| self.trusted).filter_map(peer).collect()
+        self.addresses.iter().filter(|_| self.trusted).filter_map(peer_of).collect()
     }
 
     /// Returns whether there is a peer to join other than `local`. Often all peers share one command line.
@@ -39,8 +39,22 @@ impl Bootstrap {
         self.addresses.iter().any(|address| Named::by(address) != Some(Named::Peer(local)))
     }
 
+    /// Has a new peer with the Merkle-CRDT wait for the tables of a bootstrap peer.
+    pub(super) fn prepare_trust(
+        &self,
+        trust: &TrustSet,
+        local: PeerId,
+        state: &OpenedState,
+    ) -> Result<(), StateError> {
+        if self.names_another(local) && !trust.is_restricted() && state.kept_by()?.is_none() {
+            trust.await_bootstrap(self.addresses.iter().filter_map(peer_of));
+        }
+        self.warn_of_untrusted(&trust.effective());
+        Ok(())
+    }
+
     /// Warns that bootstrap peers found through `/dnsaddr` will not be trusted. Does nothing if all peers are trusted.
-    pub(super) fn warn_of_untrusted(&self, trust: &Trust) {
+    fn warn_of_untrusted(&self, trust: &Trust) {
         let domains = self.addresses.iter().filter(|address| Named::by(address) == Some(Named::Domain));
         if self.trusted && matches!(trust, Trust::Only(_)) {
             for domain in domains {
@@ -51,6 +65,13 @@ impl Bootstrap {
                 );
             }
         }
+    }
+}
+
+fn peer_of(address: &Multiaddr) -> Option<PeerId> {
+    match Named::by(address) {
+        Some(Named::Peer(peer)) => Some(peer),
+        _ => None,
     }
 }
 

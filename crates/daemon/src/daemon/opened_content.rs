@@ -8,7 +8,7 @@ use cluster_core::ports::{ContentSource, IpfsConnector, RecordRouting};
 use cluster_fetch::{ContentPeers, ContentReader, FetchingConnector, LocalSource, ReaderConfig, Strangers};
 use cluster_ipns::Denylist;
 use cluster_kubo::KuboMetrics;
-use cluster_net::{Swarm, Trusted};
+use cluster_net::{Readers, Swarm, Trusted};
 use prometheus::Registry;
 use std::{io::ErrorKind, path::Path, sync::Arc};
 
@@ -62,14 +62,18 @@ impl OpenedContent {
         prepared: &Prepared,
         swarm: &Swarm,
         peers: ContentPeers,
-
         trusted: Trusted,
+        denylist: Denylist,
     ) -> (Arc<dyn IpfsConnector>, Arc<ContentReader>) {
         let cluster = &prepared.config.cluster;
         // Followers are not trusted, but need the content. Without a secret, though, anybody can connect.
-        let has_secret = cluster.secret.is_some();
-        let may_read: Trusted = Arc::new(move |peer| has_secret || trusted(peer));
-        swarm.serve_content(Arc::new(LocalSource(self.own.clone())), may_read, cluster.max_send_rate.bytes());
+        let (has_secret, is_trusted) = (cluster.secret.is_some(), trusted.clone());
+        let readers = Readers {
+            may_read: Arc::new(move |peer| has_secret || trusted(peer)),
+            // The trusted peers keep their copies of denied content, so that `deny rm` can bring it back.
+            withholds: Box::new(move |peer, cid| !is_trusted(peer) && denylist.denies_block(cid)),
+        };
+        swarm.serve_content(Arc::new(LocalSource(self.own.clone())), readers, cluster.max_send_rate.bytes());
         let cache_bytes = usize::try_from(cluster.content_cache_size.bytes()).unwrap_or(usize::MAX);
         let config = ReaderConfig { cache_bytes, receive_rate: cluster.max_receive_rate.bytes() };
         let reader = ContentReader::new(Some(self.own.clone()), Some(Arc::new(peers.clone())), config);

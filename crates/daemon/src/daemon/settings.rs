@@ -1,15 +1,15 @@
 //! Converts the configuration into each component's settings. The HTTP servers' settings are in the `listen` module.
 
 use cluster_admin::content::INDEX_MEMORY;
-use cluster_config::{Config, ConsensusConfig, CrdtConfig, Prepared, RaftConfig, TrustedPeers};
+use cluster_config::{Config, ConsensusConfig, CrdtConfig, Prepared, RaftConfig};
 use cluster_consensus::crdt::{Batching, EngineConfig};
 use cluster_coordination::{
     DiskInformer, InformersConfig, OperatorConfig, PeerConfig, PeerSettings, PinqueueInformer, PlaceOn,
     SyncConfig, TagsInformer,
 };
-use cluster_core::{Backoff, PeerId, planner::PlannerConfig, tracker::TrackerConfig, trust::Trust};
+use cluster_core::{Backoff, keyring::Keyring, planner::PlannerConfig, tracker::TrackerConfig};
 use cluster_net::{ConnectionManagerConfig, PubsubConfig, ResourceLimits, SwarmConfig};
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 /// Number of heartbeats that a Raft leader sends per `heartbeat_timeout`. Kept low, so that even a member on another
 /// continent can reply before the next heartbeat.
@@ -26,11 +26,10 @@ pub(super) fn cache_bytes(config: &Config) -> u64 {
 
 pub(super) fn engine(crdt: &CrdtConfig, is_follower: bool) -> EngineConfig {
     EngineConfig {
-        keeps_history: !is_follower,
         rebroadcast_interval: crdt.rebroadcast_interval,
         repair_interval: crdt.repair_interval,
         batching: Batching::new(crdt.batching.max_batch_size, crdt.batching.max_batch_age),
-        ..EngineConfig::default()
+        ..EngineConfig::of_role(is_follower)
     }
 }
 
@@ -73,16 +72,12 @@ pub(super) fn tracker(config: &Config) -> TrackerConfig {
     }
 }
 
-/// Returns the peers to trust: `trusted_peers` plus the bootstrap peers in `joined` (empty with `--no-trust`). With
-/// Raft, every peer that has the cluster secret is trusted.
-pub(super) fn trust(consensus: &ConsensusConfig, joined: &[PeerId]) -> Trust {
-    match consensus.crdt().map(|crdt| &crdt.trusted_peers) {
-        None | Some(TrustedPeers::Everyone) => Trust::Everyone,
-        Some(TrustedPeers::Only(peers)) => Trust::Only(peers.iter().chain(joined).copied().collect()),
-    }
-}
-
-pub(super) fn peer(prepared: &Prepared, scratch: std::path::PathBuf, joins: bool) -> PeerConfig {
+pub(super) fn peer(
+    prepared: &Prepared,
+    keyring: Option<Arc<Keyring>>,
+    scratch: std::path::PathBuf,
+    joins: bool,
+) -> PeerConfig {
     let cluster = &prepared.config.cluster;
     PeerConfig {
         id: prepared.identity.id(),
@@ -121,7 +116,8 @@ pub(super) fn peer(prepared: &Prepared, scratch: std::path::PathBuf, joins: bool
         },
         scratch,
         operator: OperatorConfig {
-            secret: cluster.secret.clone(),
+            keyring,
+            is_volunteer: cluster.follower_mode && cluster.follower_volunteer,
             settings: shared(&prepared.config),
             audit_folder: prepared.base.join("audit"),
             gateway: prepared
@@ -191,12 +187,12 @@ pub(super) fn informers(config: &Config) -> InformersConfig {
 /// What the libp2p hosts call themselves.
 pub(super) const AGENT: &str = cluster_runtime::USER_AGENT;
 
-pub(super) fn swarm(prepared: &Prepared) -> SwarmConfig {
+pub(super) fn swarm(prepared: &Prepared, keyring: Option<Arc<Keyring>>) -> SwarmConfig {
     let cluster = &prepared.config.cluster;
     let limits = &cluster.resource_manager;
     SwarmConfig {
         keypair: prepared.identity.keypair().clone(),
-        secret: cluster.secret.clone(),
+        keyring,
         listen: cluster.listen_multiaddress.clone(),
         announce: cluster.announce_multiaddress.clone(),
         no_announce: cluster.no_announce_multiaddress.clone(),
@@ -312,7 +308,8 @@ mod tests {
 
     #[test]
     fn the_memory_limit_allows_for_the_index_of_an_embedded_node() {
-        let mebibytes = |text: &str| swarm(&prepared(text).0).resource_limits.unwrap().store_bytes >> 20;
+        let mebibytes =
+            |text: &str| swarm(&prepared(text).0, None).resource_limits.unwrap().store_bytes >> 20;
         assert_eq!(mebibytes(CONFIGURED), 96 + 160);
         assert_eq!(mebibytes(&format!("{CONFIGURED}[ipfs_connector.embedded]")), 96 + 160 + 96);
     }
@@ -320,7 +317,7 @@ mod tests {
     #[test]
     fn parts_get_what_is_configured() {
         let (prepared, _folder) = prepared(CONFIGURED);
-        let config = swarm(&prepared);
+        let config = swarm(&prepared, None);
         assert!(!config.enable_relay_hop && !config.mdns && !config.port_mapping);
         assert_eq!(config.dial_timeout, Duration::from_secs(7));
         let (high_water, low_water, grace_period) = (70, 40, Duration::from_secs(8));

@@ -130,6 +130,12 @@ impl Report {
                     duplicate_ids.extend(theirs.duplicate_ids.iter().cloned());
                     others.push(theirs);
                 }
+                Err(VisitError::OtherSecret(_)) if is_follower(peer) => {
+                    self.notes.push(format!(
+                        "the follower {} has another secret, and needs a new invitation",
+                        name(peer)
+                    ));
+                }
                 Err(error @ VisitError::OtherSecret(_)) => self.found(
                     "secret",
                     format!("the peer {peer}: {error}"),
@@ -267,7 +273,7 @@ impl Report {
             self.found(
                 "trust",
                 format!("{peer} does not trust this peer, and ignores its pins"),
-                format!("add {own} to its consensus.crdt.trusted_peers"),
+                format!("add {own} to its consensus.crdt.trusted_peers. If that is \"*\", list all writers in its place"),
             );
         }
     }

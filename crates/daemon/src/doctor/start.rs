@@ -16,7 +16,7 @@ use walkdir::WalkDir;
 impl Report {
     pub(super) fn check_start(&mut self, base: &Path, config: &Config, id: PeerId) {
         let remedy = "correct it: the peer cannot start like this";
-        match Inputs::read(base, config, id) {
+        match Inputs::read(base, config, id, &[]) {
             Ok(inputs) => {
                 for warning in inputs.denylists.warnings() {
                     self.found("denylist", warning, "correct the list, or move it out of the folder");

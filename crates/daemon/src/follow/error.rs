@@ -39,6 +39,22 @@ pub enum FollowError {
         /// Name of the cluster.
         name: String,
     },
+    /// The token has another secret, and comes from a peer that the follower does not trust.
+    #[error(
+        "this token has another cluster secret, and is from the peer {peer}, which \"{name}\" does not trust. Nothing was changed. \
+         For another cluster, choose another name. If the host was rebuilt, run `{program} \"{name}\" remove` first"
+    )]
+    OtherHost {
+        /// Name of the program.
+        program: &'static str,
+        /// Name of the cluster.
+        name: String,
+        /// The peer that invites.
+        peer: Box<cluster_core::PeerId>,
+    },
+    /// A file beside the identity cannot be read.
+    #[error(transparent)]
+    SideFile(#[from] cluster_config::SideFileError),
     /// The follower exists already.
     #[error(
         "Configuration for this cluster already exists.\nPlease delete {} if you wish to re-initialize.",

@@ -3,12 +3,11 @@
 use super::{FollowError, Follower, Limits, gateway};
 use crate::init::{JoinArgument, JoinError, join, kubo_hint};
 use cluster_config::{
-    ALL_IS_PUBLIC, ConfigFormat, Environment, FOLLOWER_NODE, FOLLOWER_SETTINGS, Identity, IpfsKind, Lookup,
+    ALL_IS_PUBLIC, ConfigFormat, Environment, FOLLOWER_NODE, FOLLOWER_SETTINGS, Identity, IpfsKind,
     source_text,
 };
 use cluster_core::invitation::{Invitation, WordError};
 use cluster_runtime::{PRIVATE, make_private_folder, replace_keeping_copy, say, sync_parent};
-use multiaddr::Multiaddr;
 use std::{
     fs::{self, Permissions},
     io,
@@ -33,6 +32,12 @@ pub struct InitFollower {
     pub limits: Limits,
 }
 
+impl InitFollower {
+    pub(super) fn locate(&self, source: &str) -> Result<gateway::ConfigLocation, FollowError> {
+        gateway::resolve(source, self.gateway.as_deref().or((!self.public).then_some("")))
+    }
+}
+
 /// Atomically creates a follower's folder, and prints the result to standard output. Does not fetch the configuration
 /// yet.
 ///
@@ -43,15 +48,24 @@ pub fn init(
     options: &InitFollower,
     environment: &Environment,
 ) -> Result<(), FollowError> {
+    create(follower, options, invitation_in(options.url.as_deref().unwrap_or_default())?, environment)
+}
+
+/// Like [`init`], with the token in `options` already read: standard input gives it only once.
+pub(super) fn create(
+    follower: &Follower,
+    options: &InitFollower,
+    invitation: Option<Invitation>,
+    environment: &Environment,
+) -> Result<(), FollowError> {
     if options.public && options.ipfs != IpfsKind::Embedded {
         return Err(FollowError::PublicKubo);
     }
-    let gateway = options.gateway.as_deref().or((!options.public).then_some(""));
     let source = options.url.as_deref().unwrap_or_default();
-    let invitation = invitation_in(source)?;
-    let place = invitation.is_none().then(|| gateway::resolve(source, gateway)).transpose()?;
+    let place = invitation.is_none().then(|| options.locate(source)).transpose()?;
     let base = follower.base();
-    if fs::symlink_metadata(base).is_ok() {
+    // An empty folder may be left of a failed attempt.
+    if fs::symlink_metadata(base).is_ok() && fs::remove_dir(base).is_err() {
         return Err(FollowError::Exists { path: base.to_owned() });
     }
     let identity = Identity::for_new_peer(environment)?;
@@ -65,9 +79,7 @@ pub fn init(
     }
     let file = files[0].0;
     files.extend(node_file(options).map(|text| (FOLLOWER_NODE, text)));
-    files.extend(
-        (options.limits != Limits::default()).then(|| (FOLLOWER_SETTINGS, options.limits.write_into(""))),
-    );
+    files.push((FOLLOWER_SETTINGS, options.limits.write_into("[cluster]\nfollower_volunteer = true\n")));
     make(base, &identity, &files)?;
     if let Some(place) = place.filter(|place| place.by_gateway) {
         say!("This is not an HTTP URL, so it is taken for a name in IPFS:");
@@ -100,20 +112,8 @@ pub fn init(
 }
 
 /// Applies the flags of `run` to a follower that exists.
-///
-/// # Errors
-/// If it does not exist or runs, or its folder cannot be written.
-pub fn update(
-    follower: &Follower,
-    options: &InitFollower,
-    environment: &Environment,
-) -> Result<(), FollowError> {
+pub(super) fn update(follower: &Follower, options: &InitFollower) -> Result<(), FollowError> {
     follower.check_initialized()?;
-    if let Some(source) = &options.url
-        && renew(follower, source, environment).is_none()
-    {
-        say!("The follower peer for \"{}\" is already initialized: ignoring --init.", follower.name());
-    }
     let (base, has_limits) = (follower.base(), options.limits != Limits::default());
     let node = node_file(options).filter(|_| !follower.has_node());
     let _lock = (has_limits || node.is_some()).then(|| super::run::wait_for_lock(follower)).transpose()?;
@@ -137,31 +137,6 @@ pub fn update(
         }
     }
     Ok(())
-}
-
-/// Takes the host's present addresses from a newer token of the same cluster.
-fn renew(follower: &Follower, source: &str, environment: &Environment) -> Option<()> {
-    let (invitation, path) =
-        (invitation_in(source).ok()??, follower.base().join(ConfigFormat::Json.file_name()));
-    let config = follower.load(environment, Lookup::CopyFirst).ok()?;
-    let is_known = |address: &Multiaddr| {
-        address.clone().with_p2p(invitation.peer).is_ok_and(|it| config.cluster.peer_addresses.contains(&it))
-    };
-    if config.sourced.is_some()
-        || !path.exists()
-        || config.cluster.secret != invitation.secret
-        || invitation.addresses.iter().all(is_known)
-    {
-        return None;
-    }
-    let text = join::follow(invitation, Identity::load(follower.base(), environment).ok()?.id())
-        .inspect_err(|error| eprintln!("{error}"))
-        .ok()?;
-    replace_keeping_copy(&path, PRIVATE, text.as_bytes())
-        .inspect_err(|error| eprintln!("cannot write {}: {error}", path.display()))
-        .ok()?;
-    say!("The token has new addresses of the host: wrote them to {}.", path.display());
-    Some(())
 }
 
 fn node_file(options: &InitFollower) -> Option<String> {
@@ -189,7 +164,7 @@ fn note_on_kubo(limits: Limits) {
 }
 
 /// Nothing that looks like a token may be taken for a name, because a gateway would then get the cluster secret.
-fn invitation_in(source: &str) -> Result<Option<Invitation>, FollowError> {
+pub(super) fn invitation_in(source: &str) -> Result<Option<Invitation>, FollowError> {
     /// No label of a domain and no key is so long.
     const LONGEST_NAME: usize = 100;
     let is_read = source == "-" || Path::new(source).is_file();

@@ -150,7 +150,7 @@ impl Welcome {
         let (cluster, settings) = (&mut config.cluster, &self.settings);
         (cluster.secret, cluster.secret_file) = (self.secret.clone(), None::<PathBuf>);
         (cluster.replication_factor_min, cluster.replication_factor_max) = settings.replication;
-        cluster.follower_mode = self.is_follower;
+        (cluster.follower_mode, cluster.follower_volunteer) = (self.is_follower, self.is_follower);
         if cluster.gateway_url.is_none() && config.https.is_none() {
             cluster.gateway_url.clone_from(&settings.gateway_url);
         }

@@ -9,6 +9,7 @@ mod tests;
 
 pub(crate) use client::ContentClient;
 pub(crate) use server::ContentServer;
+pub use server::Readers;
 
 use std::time::Duration;
 

@@ -27,6 +27,7 @@ mod protocols;
 mod refusal_alarm;
 mod relay;
 mod routing;
+mod secrets;
 mod shared;
 mod socket_counters;
 mod start;

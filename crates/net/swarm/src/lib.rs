@@ -20,6 +20,7 @@ mod recording;
 pub use bitswap::{BITSWAP_PROTOCOLS, Bitswap, BitswapCounters};
 pub use cluster_net_common::addresses::is_public;
 use cluster_net_common::{bitswap, counter, open_streams, stream_io};
+pub use content::Readers;
 pub use counter::Counter;
 pub use host::{
     ConnectionManagerConfig, DomainError, HTTP_PROTOCOL, Host, HostParts, HttpHost, HttpHostConfig,

@@ -3,7 +3,7 @@
 use crate::{
     Trusted,
     bitswap::Bitswap,
-    content::{ContentClient, ContentServer},
+    content::{ContentClient, ContentServer, Readers},
     host::{
         self, CONTENT_PROTOCOLS, Host, HostParts, InboundStreams, STREAM_PROTOCOLS,
         STREAM_PROTOCOLS_WITH_RAFT, SwarmConfig, SwarmError,
@@ -126,10 +126,10 @@ impl Swarm {
         self.calls.serve(local);
     }
 
-    /// Starts sending `blocks` to the peers that ask for them, if `may_read` allows it. Background traffic is capped at
+    /// Starts sending `blocks` to the peers that ask for them, as far as `readers` allows it. Background traffic is capped at
     /// `send_rate` bytes a second, unless that is 0.
-    pub fn serve_content(&self, blocks: Arc<dyn ContentSource>, may_read: Trusted, send_rate: u64) {
-        self.content.serve(blocks, may_read, send_rate);
+    pub fn serve_content(&self, blocks: Arc<dyn ContentSource>, readers: Readers, send_rate: u64) {
+        self.content.serve(blocks, readers, send_rate);
     }
 
     /// Returns the trait object through which the rest of the peer gets content from other peers.

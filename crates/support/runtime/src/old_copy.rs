@@ -9,16 +9,18 @@ use std::{
 };
 
 /// The names of the files that hold the settings and the keys of a peer or a follower.
-pub const PEER_FILES: [&str; 9] = [
+pub const PEER_FILES: [&str; 11] = [
     "credentials",
     "follower.toml",
     "identity.json",
+    "keyring.json",
     "node.toml",
     "peerstore",
     "public-identity.key",
     "service.json",
     "service.toml",
     "source-copy.json",
+    "trust.json",
 ];
 
 /// Copies `file` durably to `<place>.old`, and returns that path, or `None` if there is nothing to lose. An earlier copy

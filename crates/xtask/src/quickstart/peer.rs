@@ -143,10 +143,10 @@ impl<'a> Peer<'a> {
         command
     }
 
-    /// Returns the address at which other peers join this one.
+    /// Opens the cluster, although a writer has been killed, and starts a volunteer.
     pub(crate) fn start_follower(&self, storage_max: &str) -> Result<Daemon> {
         let (folder, token) = (&self.setup.folder, self.base.join("invitation"));
-        fs::write(&token, self.ctl(&["followers", "open"])?)?;
+        fs::write(&token, self.ctl(&["followers", "open", "--yes", "--force"])?)?;
         let mut run = self.program("cluster-follow");
         run.arg("--config")
             .arg(folder)

@@ -10,6 +10,7 @@ mod node;
 mod public;
 mod reachability;
 mod repair;
+mod rotation;
 mod rpc;
 mod store_ingest;
 mod suite;
@@ -30,6 +31,7 @@ fn main() -> Result<ExitCode> {
         "public" => run_selected(public::MEASUREMENTS)?,
         "reachability" => run_selected(reachability::MEASUREMENTS)?,
         "repair" => run_selected(repair::MEASUREMENTS)?,
+        "rotation" => rotation::run(),
         "rpc" => run_selected(rpc::MEASUREMENTS)?,
         "store-ingest" => store_ingest::run(options())?,
         "suite" => return Ok(suite::run()),

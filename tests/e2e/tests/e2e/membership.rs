@@ -5,5 +5,8 @@ mod disagreement;
 mod follower;
 mod hostile;
 mod names;
+mod restriction;
+mod rotation;
 mod rpc_table;
 mod untrusted;
+mod volunteers;

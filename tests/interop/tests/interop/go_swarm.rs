@@ -60,7 +60,7 @@ async fn a_go_peer_connects_subscribes_and_broadcasts() {
     assert_eq!(host.swarm.counters().handshake_failures.get(), 0);
 
     let mut other = config();
-    other.secret = secret(8);
+    other.keyring = secret(8).map(|secret| cluster_core::keyring::Keyring::fixed(secret).into());
     let stranger = Host::start(other).await;
     let refused = stranger.swarm.connect(peer, vec![address]).await;
     assert!(matches!(refused, Err(ConnectError::Secret { .. })), "{refused:?}");

@@ -133,5 +133,6 @@ pub(super) fn engine_config(chance: &mut Chance) -> EngineConfig {
         far_behind: chance.within(1..20),
         stuck_after: millis(3000),
         keeps_history: true,
+        lost_history_after: None,
     }
 }

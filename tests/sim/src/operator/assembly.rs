@@ -2,7 +2,7 @@
 
 use super::{
     ipfs::{Daemon, PIN_TIMEOUT},
-    model::{Link, Machine, Running, World},
+    model::{Link, Machine, Running, State, World},
 };
 use anyhow::Result;
 use cluster_consensus::{
@@ -19,6 +19,7 @@ use cluster_coordination::{
 use cluster_core::pinset::Sharing;
 use cluster_core::{
     Backoff, ClusterSecret, Multiaddr, PeerId, ReplicationFactors,
+    keyring::Keyring,
     metric::DiskMetric,
     pinset::{TrackerSignal, Writer, WriterConfig, mutation::LaneRule},
     planner::PlannerConfig,
@@ -74,12 +75,8 @@ fn crdt(
     let (store, local, is_follower): (Arc<dyn Datastore>, _, _) =
         (Arc::new(machine.store()), machine.id, machine.is_follower);
     let batching = Batching::new(100, 15 * SECOND).filter(|_| link.world.setup.batches);
-    let config = EngineConfig {
-        keeps_history: !is_follower,
-        rebroadcast_interval: ANNOUNCE,
-        batching,
-        ..EngineConfig::default()
-    };
+    let config =
+        EngineConfig { rebroadcast_interval: ANNOUNCE, batching, ..EngineConfig::of_role(is_follower) };
     let engine = CrdtEngine::new(config);
     let backend = CrdtBackend::new(engine.packing()).follower(is_follower).in_run(machine.state.lock().run);
     let writer = Writer::open(store.clone(), backend, writer_config(local, AppliedOn::Local))?;
@@ -160,7 +157,7 @@ pub(super) fn cluster_secret() -> ClusterSecret {
     ClusterSecret::from_bytes([1; 32])
 }
 
-fn settings(machine: &Machine, joins: bool) -> PeerConfig {
+fn settings(machine: &Machine, keyring: Arc<Keyring>, joins: bool) -> PeerConfig {
     PeerConfig {
         id: machine.id,
         peername: machine.to_string(),
@@ -191,7 +188,7 @@ fn settings(machine: &Machine, joins: bool) -> PeerConfig {
         // No folder can be made there, so there is no audit log.
         operator: OperatorConfig {
             audit_folder: "/dev/null".into(),
-            secret: Some(cluster_secret()),
+            keyring: Some(keyring),
             ..OperatorConfig::default()
         },
     }
@@ -200,12 +197,20 @@ fn settings(machine: &Machine, joins: bool) -> PeerConfig {
 /// Starts the peer of `machine`, and has it join its cluster.
 pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) -> Result<()> {
     let (link, store): (_, Arc<dyn Datastore>) = (Link::new(world, machine), Arc::new(machine.store()));
-    let (forgotten, joins) = {
-        let state = machine.state.lock();
-        (state.folder.forgotten.clone(), state.joins)
+    let (kept, keyring, joins) = {
+        let State { folder, joins, .. } = &*machine.state.lock();
+        let keyring = Keyring::new(folder.secret.clone(), folder.keyring.clone(), Box::new(link.clone()));
+        (
+            (folder.forgotten.clone(), folder.trust.clone().filter(|_| !world.setup.is_raft)),
+            Arc::new(keyring),
+            *joins,
+        )
     };
-    let trust = Arc::new(TrustSet::new(machine.id, machine.trust.clone(), forgotten, Box::new(link.clone())));
+    let trust = Arc::new(TrustSet::new(machine.id, machine.trust.clone(), kept, Box::new(link.clone())));
     trust.follow(&stored::small_tables(&*store.snapshot()?)?);
+    if let Some(through) = joins.filter(|_| !world.setup.is_raft && !trust.is_restricted()) {
+        trust.await_bootstrap([through]);
+    }
     link.refused.lock().extend(trust.forgotten());
     let (board, informers, (signals, tracked)) = (MetricsBoard::new(machine.id), Informers::new(0), feed());
     let Agreement { consensus, members, tracker, inbox, batches, ready, start } =
@@ -245,7 +250,7 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
         heads: inbox.clone().map_or(Arc::new(NoHeads), |inbox| Arc::new(inbox)),
         batches,
     };
-    let mut config = settings(machine, joins.is_some());
+    let mut config = settings(machine, keyring.clone(), joins.is_some());
     if world.setup.is_crowd {
         (config.ping_interval, config.storage_limit) =
             (15 * SECOND, machine.is_follower.then_some(FOLLOWER_LIMIT));
@@ -263,6 +268,7 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
         in_flight: in_flight.clone(),
         informers: informers.clone(),
         scratch: std::env::temp_dir(),
+        shares_kubo: false,
     };
     let config = TrackerConfig {
         backoff: Backoff { first: 2 * SECOND, max: 15 * SECOND },
@@ -300,6 +306,9 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
         });
         spawn(peer.duplicate_ids.clone().run());
     }
+    if world.setup.has_secrets {
+        spawn(peer.secrets.clone().run());
+    }
     spawn(peer.tables.clone().keep_up());
     spawn(peer.sync_status.clone().watch());
     if world.setup.has_names || world.setup.is_hosting {
@@ -323,9 +332,12 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
         spawn(peer.repairs.clone().plan());
         spawn(peer.claim_upkeep.clone().run());
         spawn(peer.recovery.clone().run());
+        if world.setup.has_secrets && machine.is_member() {
+            spawn(peer.trust_watch.clone().run(5 * SECOND));
+        }
     }
     machine.state.lock().running =
-        Some(Arc::new(Running { host, peer: peer.clone(), link, trust, board, informers, inbox }));
+        Some(Arc::new(Running { host, peer: peer.clone(), link, trust, keyring, board, informers, inbox }));
     if let Some(through) = joins {
         while peer.membership.join(format!("/p2p/{through}").parse::<Multiaddr>()?).await.is_err() {
             sleep(2 * SECOND).await;

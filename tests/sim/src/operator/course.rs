@@ -1,14 +1,11 @@
 //! The course of one run: a cluster is set up, the acts follow each other at random, and then all comes to rest.
 
 use super::{
-    claiming, drills, faults, hosting,
-    machine::new_store,
-    meetings,
-    model::{Machine, Tally, World},
-    network::rewire,
+    claiming, drills, faults, hosting, meetings,
+    model::{Machine, Setup, Tally, World},
     publishing,
     recovery::{self, Later},
-    retiring, using, verdict,
+    retiring, trusting, using, verdict,
 };
 use crate::simulation::Trace;
 use anyhow::{Context, Result, bail};
@@ -70,9 +67,9 @@ pub(super) async fn play(seed: u64, trace: Trace) -> Result<Tally> {
     play_in(World::new(seed, trace), seed).await
 }
 
-pub(super) async fn play_drills(seed: u64, trace: Trace) -> Result<Tally> {
+pub(super) async fn play_with(seed: u64, trace: Trace, setup: fn(&World, u64) -> Setup) -> Result<Tally> {
     let mut world = World::new(seed, trace);
-    let setup = drills::setup(&world, seed);
+    let setup = setup(&world, seed);
     Arc::get_mut(&mut world).context("the world is shared")?.setup = setup;
     play_in(world, seed).await
 }
@@ -95,7 +92,10 @@ async fn run(world: &Arc<World>) -> Result<()> {
         Machine::add(world, Keypair::ed25519_from_bytes(world.bytes::<32>())?, Trust::Everyone, false, None)?;
     sleep(Duration::from_secs(if world.setup.is_raft { 8 } else { 1 })).await;
     if world.setup.lists_trust {
-        founder.command(async |peer| peer.invitations()?.invite(true).await).await.context("no answer")??;
+        founder
+            .command(async |peer| peer.invitations()?.invite(true, false).await)
+            .await
+            .context("no answer")??;
     }
     while world.members().iter().filter(|machine| !machine.is_follower).count() < 3
         && retiring::invite(world.clone()).await.is_some()
@@ -103,6 +103,9 @@ async fn run(world: &Arc<World>) -> Result<()> {
     sleep(Duration::from_secs(3)).await;
     if let Some(seed) = world.setup.drill {
         return Box::pin(drills::run(world, seed)).await;
+    }
+    if world.setup.has_secrets {
+        return Box::pin(trusting::run(world)).await;
     }
     if world.setup.is_hosting {
         return Box::pin(hosting::run(world)).await;
@@ -154,13 +157,5 @@ async fn come_to_rest(world: &Arc<World>) -> Result<()> {
         sleep(Duration::from_secs(1)).await;
     }
     world.say("all faults have ended");
-    let has_lost_changes = world.promises.lock().has_lost_changes;
-    for follower in world.members().iter().filter(|machine| machine.is_follower && has_lost_changes) {
-        follower.stop();
-        rewire(world);
-        follower.state.lock().folder.store = new_store(&follower.id)?;
-        world.promises.lock().served.clear();
-        follower.start(world, None);
-    }
     retiring::eventually(world, || verdict::judge(world)).await
 }

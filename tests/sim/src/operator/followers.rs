@@ -69,7 +69,7 @@ impl Crowd {
         let key = || Keypair::ed25519_from_bytes(world.bytes::<32>());
         let host = Machine::add(world, key()?, Trust::Everyone, false, None)?;
         sleep(Duration::from_secs(1)).await;
-        host.command(async |peer| peer.followers()?.open().await).await.context("no answer")??;
+        host.command(async |peer| peer.followers()?.open(false).await).await.context("no answer")??;
         let add = || {
             using::send(
                 world,

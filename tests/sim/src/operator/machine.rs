@@ -6,7 +6,7 @@ use super::{
 };
 use anyhow::Result;
 use cluster_core::{
-    Keypair, PeerId,
+    ClusterSecret, Keypair, PeerId,
     pinset::{
         events, format,
         store_origin::{self, StoreOrigin},
@@ -18,7 +18,7 @@ use cluster_core::{
 use cluster_datastore::MemoryStore;
 use cluster_runtime::simulation::{self, HostClock, spawn_on};
 use parking_lot::Mutex;
-use std::{collections::BTreeSet, fmt, path::Path, sync::Arc, time::Duration};
+use std::{fmt, path::Path, sync::Arc, time::Duration};
 use tokio::time::timeout;
 
 /// How long the operator waits for a command.
@@ -30,6 +30,9 @@ impl Folder {
         Self {
             store: self.store.power_cut(),
             forgotten: self.forgotten.clone(),
+            trust: self.trust.clone(),
+            secret: self.secret.clone(),
+            keyring: self.keyring.clone(),
             peerstore: self.peerstore.clone(),
         }
     }
@@ -64,9 +67,20 @@ impl Machine {
         is_follower: bool,
         joins: Option<PeerId>,
     ) -> Result<Arc<Self>> {
+        Self::add_with(world, (key, assembly::cluster_secret()), trust, is_follower, joins)
+    }
+
+    /// Like [`Machine::add`], with another secret than the first one of the cluster.
+    pub(super) fn add_with(
+        world: &Arc<World>,
+        (key, secret): (Keypair, ClusterSecret),
+        trust: Trust,
+        is_follower: bool,
+        joins: Option<PeerId>,
+    ) -> Result<Arc<Self>> {
         let (id, number) = (key.public().to_peer_id(), world.machines.lock().len());
-        let folder =
-            Folder { store: new_store(&id)?, forgotten: BTreeSet::new(), peerstore: BTreeSet::new() };
+        let (forgotten, peerstore, keyring) = Default::default();
+        let folder = Folder { store: new_store(&id)?, forgotten, trust: None, secret, keyring, peerstore };
         // In the other courses, the stores are like those of a release that did not record this.
         if world.setup.drill.is_some() {
             store_origin::begin(&folder.store, StoreOrigin::First, cluster_runtime::now())?;

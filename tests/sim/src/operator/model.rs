@@ -6,9 +6,10 @@ use bytes::Bytes;
 use cluster_consensus::CrdtInbox;
 use cluster_coordination::{Informers, MetricsBoard, Peer};
 use cluster_core::{
-    Cid, Keypair, PeerId,
+    Cid, ClusterSecret, Keypair, PeerId,
+    keyring::{Keyring, KeyringRecord},
     ports::{kept_blocks::KeptStream, kept_roots::KeptRoot},
-    trust::{Trust, TrustSet},
+    trust::{Trust, TrustRecord, TrustSet},
 };
 use cluster_datastore::MemoryStore;
 use cluster_ipns::IpnsRecord;
@@ -52,6 +53,8 @@ pub(super) struct Setup {
     pub(super) is_hosting: bool,
     /// Whether the run is that of `followers`, with the intervals of a real cluster.
     pub(super) is_crowd: bool,
+    /// Whether the run takes the course of `trusting`, in which the secrets decide who connects.
+    pub(super) has_secrets: bool,
     pub(super) is_raft: bool,
     pub(super) batches: bool,
     /// Whether a follower was invited, so that only listed peers are trusted.
@@ -137,6 +140,10 @@ pub(super) enum Stage {
 pub(super) struct Folder {
     pub(super) store: MemoryStore,
     pub(super) forgotten: BTreeSet<PeerId>,
+    pub(super) trust: Option<TrustRecord>,
+    /// The secret in its configuration.
+    pub(super) secret: ClusterSecret,
+    pub(super) keyring: KeyringRecord,
     pub(super) peerstore: BTreeSet<PeerId>,
 }
 
@@ -164,6 +171,7 @@ pub(super) struct Running {
     pub(super) peer: Arc<Peer>,
     pub(super) link: Link,
     pub(super) trust: Arc<TrustSet>,
+    pub(super) keyring: Arc<Keyring>,
     pub(super) board: MetricsBoard,
     pub(super) informers: Informers,
     pub(super) inbox: Option<CrdtInbox>,

@@ -7,13 +7,14 @@ use super::{
 use cluster_consensus::{StoredBlocks, raft::RaftNode};
 use cluster_core::{
     Cid, Metric, Multiaddr, PeerId,
+    keyring::{KeyringRecord, KeyringStorage},
     peer_state::Connectivity,
     ports::{
         BlockSource, BoxFuture, Broadcast, ContentExchange, ContentSource, Network, PeerCalls, Rpc,
         raft::{RaftCallError, RaftCalls, RaftLane},
         swarm::{Blocks, ConnectError, FetchError, KnownPeer, PeerEvent, Traffic},
     },
-    trust::ForgottenPeers,
+    trust::{TrustRecord, TrustStorage},
 };
 use cluster_runtime::{simulation::spawn_on, spawn};
 use std::{collections::BTreeSet, io, sync::Arc, task::Poll, time::Duration};
@@ -24,9 +25,22 @@ use tokio::{
 
 type HasPath = fn(&World, &Machine, &Machine) -> bool;
 
+/// Returns whether both accept one secret from each other.
+fn shares_secret(one: &Running, other: &Machine) -> bool {
+    let (Some(other), ours) = (other.running(), one.keyring.accepted()) else { return false };
+    let mut common = other.keyring.accepted().into_iter().filter(|secret| ours.contains(secret));
+    common.any(|secret| {
+        one.keyring.admits(secret.fingerprint(), &other.link.machine.id)
+            && other.keyring.admits(secret.fingerprint(), &one.link.machine.id)
+    })
+}
+
 fn can_connect(one: &Machine, other: &Machine) -> bool {
     let admits = |a: &Machine, b: &Machine| {
-        a.running().is_some_and(|running| !running.link.refused.lock().contains(&b.id))
+        a.running().is_some_and(|running| {
+            !running.link.refused.lock().contains(&b.id)
+                && (!running.link.world.setup.has_secrets || shares_secret(&running, b))
+        })
     };
     let sides = [one, other].map(|machine| machine.state.lock().side);
     // Members find each other. A removed peer finds only those that it knew.
@@ -268,8 +282,20 @@ impl Network for Link {
     fn protect(&self, _: Vec<PeerId>) {}
 }
 
-impl ForgottenPeers for Link {
-    fn save(&self, peers: &BTreeSet<PeerId>) -> io::Result<()> {
+impl KeyringStorage for Link {
+    fn save(&self, record: &KeyringRecord) -> io::Result<()> {
+        self.machine.state.lock().folder.keyring.clone_from(record);
+        Ok(())
+    }
+}
+
+impl TrustStorage for Link {
+    fn save_record(&self, record: &TrustRecord) -> io::Result<()> {
+        self.machine.state.lock().folder.trust = Some(record.clone());
+        Ok(())
+    }
+
+    fn save_forgotten(&self, peers: &BTreeSet<PeerId>) -> io::Result<()> {
         self.machine.state.lock().folder.forgotten.clone_from(peers);
         Ok(())
     }

@@ -82,8 +82,6 @@ pub(super) struct Promises {
     settled: Option<Instant>,
     /// When a peer last got an older state or a new history.
     pub(super) set_back: Option<Instant>,
-    /// Whether a store was lost with changes that followers may have got, but no other writer.
-    pub(super) has_lost_changes: bool,
     /// How often the whole cluster has begun anew. A copy from before would bring the old history back.
     pub(super) new_histories: u64,
     /// Whether the operator is to finish what it has begun.
@@ -114,7 +112,6 @@ impl Promises {
 
     /// Gives up the changes that may have been only in a store that is lost.
     pub(super) fn on_lost_store(&mut self) {
-        self.has_lost_changes |= self.agreed_since.is_none() || !self.unsettled().is_empty();
         for cid in self.unsettled() {
             self.change(&cid, PinPromise::give_up);
         }

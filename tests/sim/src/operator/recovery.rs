@@ -51,12 +51,6 @@ fn set_back(world: &World, machine: &Machine, on_their_way: &[Cid]) {
     world.all().iter().filter(|other| other.stage() == Stage::Removed).for_each(|ghost| ghost.stop());
 }
 
-/// A writer takes no history from followers. So if the only one is set back, they keep pins that it cannot remove.
-fn is_sole_host(world: &World, machine: &Machine) -> bool {
-    let others = Vec::from_iter(world.members().into_iter().filter(|other| other.id != machine.id));
-    !others.is_empty() && others.iter().all(|other| other.is_follower)
-}
-
 pub(super) fn back_up(world: &Arc<World>) -> Option<Later> {
     let machine = world.writer()?;
     world.say(format_args!("{machine} is stopped for a backup"));
@@ -195,7 +189,6 @@ pub(super) fn export(world: &Arc<World>) -> Option<Later> {
             let is_whole_cluster =
                 world.chance(50) && until_agreed(&world, 40).await && Arc::strong_count(&world.busy) == 1;
             let machine = world.writer().filter(|machine| machine.stage() == Stage::Member)?;
-            (is_whole_cluster || !is_sole_host(&world, &machine)).then_some(())?;
             world.note(if is_whole_cluster { "imports into new clusters" } else { "imports" }, &machine);
             set_back(&world, &machine, &[]);
             import_into(&world, &machine, &pins).ok()?;

@@ -33,7 +33,8 @@ pub(super) async fn invite(world: Arc<World>) -> Option<()> {
     let id = key.public().to_peer_id();
     let peer = inviter.running()?.peer.clone();
     let init = inviter.command(async move |api| {
-        let pass = Invitation::read(&api.invitations().ok()?.invite(is_follower).await.ok()?.word).ok()?.pass;
+        let pass =
+            Invitation::read(&api.invitations().ok()?.invite(is_follower, false).await.ok()?.word).ok()?.pass;
         let question =
             pass.map_or(PeerQuery::Settings, |pass| PeerQuery::Redeem { pass: *pass, peer: id.to_string() });
         question.ask::<PeerSettings>(id, &*peer).await.ok()

@@ -61,7 +61,10 @@ fn fill(machine: &Machine, backend: impl Backend, pins: Vec<Pin>) -> Result<()> 
 }
 
 pub(super) fn decrypt(file: &[u8]) -> Result<Vec<(Tree, Row)>> {
-    let identity = Identity::of_cluster(&cluster_secret())?;
+    decrypt_with(file, Identity::of_cluster(&cluster_secret())?)
+}
+
+pub(super) fn decrypt_with(file: &[u8], identity: Identity) -> Result<Vec<(Tree, Row)>> {
     Ok(Encrypted::open(file)?.with_identities(&[identity])?.collect::<Result<_, _>>()?)
 }
 

@@ -10,6 +10,7 @@ use super::{
     using::stored_pin,
 };
 use anyhow::{Context, Result, bail, ensure};
+use cluster_consensus::crdt::reconcile::was_reset;
 use cluster_core::{
     Cid, Pin, PinKey,
     pinset::{TrackedState, check, read},
@@ -35,14 +36,20 @@ pub(super) fn pins_of(machine: &Machine) -> Result<Vec<Pin>> {
 /// Returns in what a member differs from the first, or what it has on its way; `None` if all agree.
 fn difference(world: &World) -> Result<Option<String>> {
     let (mut first, mut of_writers) = (None, None);
-    for machine in world.members() {
+    let mut members = world.members();
+    members.sort_by_key(|machine| machine.is_follower);
+    for machine in members {
         let view = machine.store().snapshot()?;
         let [pins, heads, pending, missing] = [Tree::Pins, Tree::Heads, Tree::Pending, Tree::Frontier]
             .map(|tree| view.prefix(tree, &[], MAX_PAGE));
         let tables = Change::of_store(&*view)?;
         let open = tables.rows.clone().open();
-        let own = (pins?, Vec::from_iter(heads?.into_iter().map(|(head, _)| head)), open);
+        let mut own = (pins?, Vec::from_iter(heads?.into_iter().map(|(head, _)| head)), open);
         let first = first.get_or_insert_with(|| own.clone());
+        // It keeps the pins that the writers have lost.
+        if was_reset(&*view)? {
+            own.0.retain(|(key, _)| first.0.iter().any(|(theirs, _)| theirs == key));
+        }
         ensure!(!machine.is_follower || tables.rows == own.2, "the follower {machine} has guarded rows");
         let differences = [
             (own.2 != first.2, "other open rows"),

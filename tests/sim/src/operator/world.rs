@@ -25,6 +25,7 @@ impl World {
             drill: None,
             is_hosting,
             is_crowd: false,
+            has_secrets: false,
             is_raft,
             batches,
             lists_trust: lists_trust && !is_hosting,

@@ -31,7 +31,7 @@ async fn a_follower_follows_a_published_cluster() {
     assert_eq!(server.request_count(), 0);
     let mut files: Vec<_> = fs::read_dir(program.base()).unwrap().map(|e| e.unwrap().file_name()).collect();
     files.sort();
-    assert_eq!(files, ["identity.json", "service.toml"]);
+    assert_eq!(files, ["follower.toml", "identity.json", "service.toml"]);
     let again = program.refused(&[NAME, "init", &url]).await.unwrap();
     assert!(again.starts_with("Configuration for this cluster already exists.\nPlease delete "), "{again}");
     assert!(program.said(&[]).await.unwrap().contains("Configurations found for 1 follower peers."));

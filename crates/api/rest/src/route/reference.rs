@@ -47,3 +47,10 @@ fn the_reference_is_up_to_date() {
     }
     check_generated("rest-api.md", tables);
 }
+
+#[test]
+fn the_security_page_classifies_every_route() {
+    let routes =
+        modules().into_iter().flat_map(|module| module.routes).map(|route| route.endpoint.classify());
+    cluster_testkit::generated_docs::check_classified("Routes of the REST API", "| scope", routes);
+}

@@ -1,6 +1,7 @@
 //! Checks that blocks, element rows and pins agree.
 
 use super::{Checker, PAGE};
+use crate::crdt::reconcile::was_reset;
 use crate::crdt::{
     Block, BlockId,
     rows::{ElementRow, PendingRow, Stamp},
@@ -133,7 +134,10 @@ impl Checker<'_> {
         }
         // Also check keys that have a pin or a pending operation but no CRDT element. A pin may lack an element only
         // while its add operation is waiting to be packed; `check_key` reports any other case.
-        for tree in [Tree::Pins, Tree::Pending] {
+        let may_lack_elements = was_reset(self.snapshot)?;
+        for tree in
+            [Tree::Pins, Tree::Pending].into_iter().filter(|tree| *tree != Tree::Pins || !may_lack_elements)
+        {
             self.each(tree, |c, key, row| {
                 if tree == Tree::Pending && PendingRow::decode(row).is_none() {
                     c.report.add(tree, key, "the row cannot be read");

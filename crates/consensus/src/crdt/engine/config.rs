@@ -49,6 +49,16 @@ pub struct EngineConfig {
     pub stuck_after: Duration,
     /// Whether the peer fetches the blocks too after a reconciliation, as long as the history was never pruned.
     pub keeps_history: bool,
+    /// A follower drops its history once the writers have lacked one of its heads for this long.
+    pub lost_history_after: Option<Duration>,
+}
+
+impl EngineConfig {
+    /// Returns the defaults for a follower or a writer.
+    pub fn of_role(is_follower: bool) -> Self {
+        let lost_history_after = is_follower.then_some(Duration::from_secs(10));
+        Self { keeps_history: !is_follower, lost_history_after, ..Self::default() }
+    }
 }
 
 impl Default for EngineConfig {
@@ -66,6 +76,7 @@ impl Default for EngineConfig {
             far_behind: 5000,
             stuck_after: Duration::from_secs(5),
             keeps_history: true,
+            lost_history_after: None,
         }
     }
 }

@@ -3,6 +3,7 @@
 use super::{
     HistoryInput, Unfinished,
     answering::State,
+    lost_history::LostHistory,
     messages::{Answer, Entry, Said, Status, StatusQuestion},
     session::{Session, Step},
 };
@@ -63,6 +64,7 @@ pub(in crate::crdt) struct Reconciler {
     /// The announced heads and the roots of walks that make no progress.
     stuck: Vec<BlockId>,
     session: Option<Session>,
+    lost_history: LostHistory,
     /// The number of the last question, and of the last one of a session.
     asked: (u64, u64),
     /// The numbers of the last input for the writer, of the last `Begin`, and of the last input that it has reported.
@@ -79,6 +81,7 @@ pub(in crate::crdt) struct Reconciler {
 impl Reconciler {
     pub(in crate::crdt) fn new(config: EngineConfig) -> Self {
         Self {
+            lost_history: LostHistory::new(config.lost_history_after),
             config,
             partners: BTreeMap::new(),
             polls: BTreeMap::new(),
@@ -159,6 +162,10 @@ impl Reconciler {
         self.partners.remove(peer);
     }
 
+    pub(in crate::crdt) fn on_announced(&mut self, heads: &[BlockId]) {
+        self.lost_history.on_announced(heads);
+    }
+
     /// Asks some partner from time to time, and several more often while something is wrong. `stuck` lists what makes
     /// no progress.
     pub(in crate::crdt) fn on_tick(
@@ -173,7 +180,10 @@ impl Reconciler {
         }
         self.next_look = now.plus(LOOK_EVERY);
         self.stuck = stuck()?;
-        let (pause, asked) = match self.stuck.is_empty() && Unfinished::read(view)?.is_none() {
+        let (pause, asked) = match self.stuck.is_empty()
+            && !self.lost_history.has_suspect()
+            && Unfinished::read(view)?.is_none()
+        {
             true => (self.config.rebroadcast_interval, 1),
             false => (self.config.stuck_after, MAX_POLLS),
         };
@@ -246,9 +256,13 @@ impl Reconciler {
             }
             return Ok(());
         };
-        if !self.needs(&status, poll, view)? {
+        let is_idle = token.is_some() && !self.is_running() && self.cleanup.is_none();
+        if is_idle && self.lost_history.on_status(&poll.blocks[..poll.heads], &status, now) {
+            self.end(HistoryInput::Reset { heads: status.heads });
+            self.ask_again(poll.peer, now);
+        } else if !self.needs(&status, poll, view)? {
             self.partners.entry(poll.peer).and_modify(|partner| partner.failures = 0);
-        } else if token.is_none() || self.is_running() || self.cleanup.is_some() {
+        } else if !is_idle {
             self.ask_again(poll.peer, now);
         } else {
             let Status { heads, cut, rows, blocks, .. } = *status;

@@ -3,7 +3,7 @@
 use super::{
     HistoryInput,
     messages::{Entry, Part},
-    unfinished::{RECONCILED_KEY, Unfinished},
+    unfinished::{RECONCILED_KEY, RESET_KEY, Unfinished},
 };
 use crate::crdt::{
     BlockId, CrdtBackend, Floor, MAX_PRIORITY,
@@ -53,6 +53,16 @@ impl CrdtBackend {
                 self.take_heads(mutation, &heads, &known_heads)?;
                 self.raise_floor(mutation.staged, &floor);
                 self.set_unfinished(mutation.staged, None);
+            }
+            HistoryInput::Reset { heads } if self.cleanup.is_none() && self.is_follower => {
+                self.drop_walks(mutation.staged);
+                self.heads().into_iter().for_each(|head| self.drop_head(mutation.staged, head));
+                self.floor = Floor::default();
+                self.floor.stage(mutation.staged);
+                mutation.staged.put(Tree::Meta, RESET_KEY.to_vec(), Vec::new());
+                self.set_cleanup(mutation.staged, Some(Cleanup::resetting()));
+                let heads = heads.into_iter().map(|head| head.key).collect();
+                self.set_unfinished(mutation.staged, Some(Unfinished { heads, done: 0, total: 0 }));
             }
             HistoryInput::Abort => self.is_reconciling = false,
             HistoryInput::GiveUp if self.cleanup.is_none() => self.drop_walks(mutation.staged),

@@ -71,6 +71,10 @@ pub(crate) struct LocalStates {
 }
 
 impl LocalState {
+    pub(super) fn without_kubo(self) -> Self {
+        Self { kubo: KuboState::default(), kubo_error: None, ..self }
+    }
+
     /// Returns `None` if `peer` cannot answer: it is a Go peer, runs a release before 0.4.0, or does not trust this peer.
     pub(crate) async fn ask(roster: &Roster, peer: PeerId) -> Result<Option<Self>, CallError> {
         let ask = async {

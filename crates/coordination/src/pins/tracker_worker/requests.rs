@@ -27,6 +27,7 @@ pub(super) struct Tools {
     pub(super) port: Arc<dyn TrackerPort>,
     pub(super) informers: Informers,
     pub(super) store: Arc<dyn Datastore>,
+    pub(super) shares_kubo: bool,
 }
 
 /// What is to be pinned.
@@ -107,6 +108,7 @@ impl Tools {
         in_flight: &InFlight,
     ) -> Result<JobResult, IpfsError> {
         let (key, depth, is_claimed) = (&job.key, request.pin.depth, request.is_claimed);
+        self.claim_unless_pinned(key).await?;
         if failed.as_ref().is_some_and(|row| row.is_damaged) {
             self.ipfs.repair(key.cid(), depth).await?;
             self.port.transition(TrackerInput::Verified { key: key.clone() }).await;
@@ -115,6 +117,7 @@ impl Tools {
         // The daemon would refuse the direct pin, and go on keeping blocks that nobody is charged for.
         if is_claimed
             && depth == PinDepth::DIRECT
+            && !self.is_volunteers_own(key)
             && self.ipfs.pin_status(key.cid(), PinDepth::RECURSIVE).await?.satisfies(PinDepth::RECURSIVE)
         {
             self.ipfs.unpin(key.cid()).await?;

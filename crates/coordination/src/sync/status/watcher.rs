@@ -129,7 +129,8 @@ impl SyncStatus {
                 || writers.keys().all(|writer| asked.contains(writer))
         };
         arrival.take_if(|_| !is_connected);
-        let may_listen = has_learned || (writers.len() < 2 && !self.is_joining());
+        let may_listen = (has_learned || (writers.len() < 2 && !self.is_joining()))
+            && !self.tables.trust.awaits_bootstrap();
         self.state.may_listen.send_if_modified(|before| std::mem::replace(before, may_listen) != may_listen);
         may_listen
     }

@@ -69,6 +69,14 @@ impl Tables {
     }
 
     pub(super) async fn exchange(&self, peer: PeerId, scope: Scope) -> Option<Exchanged> {
+        let exchanged = self.exchange_rows(peer, scope).await?;
+        if scope == Scope::Small {
+            self.trust.on_tables_of(&peer);
+        }
+        Some(exchanged)
+    }
+
+    async fn exchange_rows(&self, peer: PeerId, scope: Scope) -> Option<Exchanged> {
         if self.roster.is_foreign(&peer) {
             return Some(Exchanged::All);
         }
@@ -182,7 +190,7 @@ impl Tables {
 
     /// Stores what has come from `peer`, as far as it counts. Returns whether all of it does.
     async fn take_in(&self, peer: &PeerId, mut change: Change) -> Result<bool, ApiError> {
-        if self.roster.is_raft {
+        if self.roster.is_raft || !self.trust.may_merge_from(peer) {
             return Ok(false);
         }
         if !self.roster.is_trusted(peer) {

@@ -1,17 +1,52 @@
-//! The tables about who is trusted, and what follows from them on this peer (reference/access.md#who-is-trusted).
+//! The tables about who is trusted, and what follows from them on this peer (reference/trust.md#who-is-trusted).
 
 use super::Tables;
 use cluster_core::{
     PeerId,
     ports::cluster_api::ApiError,
-    tables::{Drains, Follows, Retired, Rows, Trusted, Voucher, Write},
+    tables::{Collaborative, Drains, Follows, Retired, Rows, Trusted, Voucher, Write},
 };
 use cluster_runtime::blocking;
+use std::sync::atomic::Ordering::Relaxed;
 
 impl Tables {
     /// Returns the write that makes `peer` trusted, in a way that it can prove.
     pub(crate) fn vouch(&self, peer: PeerId) -> Write {
         Write::put::<Trusted>(&peer, &Voucher::new(&peer, &self.key))
+    }
+
+    /// Puts the record of trust on disk, if it has changed. A failure does not hold up the tables; the next round tries again.
+    pub(crate) async fn save_trust(&self) {
+        if self.trust.is_saved() {
+            return;
+        }
+        let trust = self.trust.clone();
+        let Ok(saved) = blocking(move || trust.save()).await else { return };
+        if !self.state.is_trust_failing.swap(saved.is_err(), Relaxed)
+            && let Err(error) = saved
+        {
+            tracing::warn!(target: "cluster", %error, "cannot write trust.json, which keeps trust from widening if the store is lost");
+        }
+    }
+
+    /// Gives a new or restored store the rows that only the record has, so that they reach other peers and backups again.
+    pub(super) async fn restore_trust_rows(&self, stored: &Rows) {
+        let kept = self.trust.rows();
+        if !self.roster.is_raft
+            && !stored.includes(&kept)
+            && self.consensus.change_tables(kept.into()).await.is_err()
+        {
+            // The next round reads the tables again.
+            *self.state.summary.lock() = None;
+        }
+    }
+
+    /// After `followers close`, the last metrics of the volunteers would earn them allocations.
+    pub(super) fn forget_volunteers_if_closed(&self, before: &Rows) {
+        if before.has::<Collaborative>(&()) && !self.roster.rows().has::<Collaborative>(&()) {
+            let untrusted = self.roster.running().into_iter().filter(|peer| !self.trust.is_trusted(peer));
+            untrusted.for_each(|peer| self.metrics.forget(&peer));
+        }
     }
 
     /// Takes over the vouchers among the rows of a peer that is not trusted. One voucher may prove the signer of the next.

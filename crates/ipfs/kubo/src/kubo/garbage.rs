@@ -20,6 +20,12 @@ const PATH: &str = "repo/gc?stream-errors=true";
 /// individual errors, so this summary is ignored, as in Go IPFS Cluster.
 const SUMMARY: &str = "encountered errors during gc run";
 
+/// The commands that may hold the pin lock for long.
+const PINNING_COMMANDS: [&str; 4] = ["pin/add", "pin/update", "add", "dag/import"];
+
+/// Kubo keeps finished requests in the list for a minute.
+const MAX_REQUEST_LOG: usize = 64 << 20;
+
 impl Kubo {
     /// Collects garbage and streams the removed blocks and the errors. `repogc_timeout` limits the whole collection.
     /// Dropping the stream ends the call.
@@ -31,6 +37,20 @@ impl Kubo {
             };
             Ok(run.next().await?.map(|item| (item, Some(run))))
         }))
+    }
+
+    /// Returns whether a command of any client holds Kubo's pin lock. A daemon that does not say counts as idle.
+    pub(super) async fn is_pinning(&self) -> bool {
+        #[derive(serde::Deserialize)]
+        #[serde(rename_all = "PascalCase")]
+        struct Request {
+            active: bool,
+            command: String,
+        }
+        let all = self
+            .read_object::<Vec<Request>>("diag/cmds", Deadline::within(self.request_timeout), MAX_REQUEST_LOG)
+            .await;
+        all.iter().flatten().any(|request| request.active && PINNING_COMMANDS.contains(&&*request.command))
     }
 
     async fn open_collection(&self) -> Result<RunningCollection<'_>, IpfsError> {

@@ -13,7 +13,10 @@ use bytes::Bytes;
 use cluster_core::ports::content::Priority;
 use cluster_core::{
     PeerId,
-    ports::{ContentSource, content::BlockReply},
+    ports::{
+        ContentSource,
+        content::{BlockReply, LongCid},
+    },
 };
 use cluster_runtime::{BandwidthCap, RecentBytes};
 use futures_util::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
@@ -54,9 +57,19 @@ pub(crate) struct ContentServer {
     stop: CancellationToken,
 }
 
+/// Who gets which blocks.
+pub struct Readers {
+    /// Decides whether a peer gets any.
+    pub may_read: Trusted,
+    /// Decides whether a block is kept from such a peer, as if it were missing.
+    pub withholds: Box<Withholds>,
+}
+
+type Withholds = dyn Fn(&PeerId, &LongCid) -> bool + Send + Sync;
+
 struct Served {
     blocks: Arc<dyn ContentSource>,
-    may_read: Trusted,
+    readers: Readers,
     cap: BandwidthCap,
 }
 
@@ -74,8 +87,8 @@ impl ContentServer {
     }
 
     /// Starts answering. Earlier requests are dropped, and their senders try again.
-    pub(crate) fn serve(&self, blocks: Arc<dyn ContentSource>, may_read: Trusted, send_rate: u64) {
-        _ = self.served.set(Served { blocks, may_read, cap: BandwidthCap::new(send_rate) });
+    pub(crate) fn serve(&self, blocks: Arc<dyn ContentSource>, readers: Readers, send_rate: u64) {
+        _ = self.served.set(Served { blocks, readers, cap: BandwidthCap::new(send_rate) });
     }
 
     /// Answers in a task of its own. The host limits each peer's streams, and so the number of tasks.
@@ -91,7 +104,7 @@ impl ContentServer {
 
     async fn answer_all(&self, mut requester: Requester) -> io::Result<()> {
         let Some(served) = self.served.get() else { return Ok(()) };
-        while (served.may_read)(&requester.peer) {
+        while (served.readers.may_read)(&requester.peer) {
             self.answer(served, &mut requester).await?;
             let idle = self.idle.try_acquire().ok().filter(|_| requester.version == Version::Two);
             if idle.is_none() || within(2 * IDLE_LIMIT, requester.stream.fill_buf()).await?.is_empty() {
@@ -102,7 +115,11 @@ impl ContentServer {
         Ok(())
     }
 
-    async fn answer(&self, Served { blocks, cap, .. }: &Served, requester: &mut Requester) -> io::Result<()> {
+    async fn answer(
+        &self,
+        Served { blocks, readers, cap }: &Served,
+        requester: &mut Requester,
+    ) -> io::Result<()> {
         let (request, is_probe) = frame::read_request(requester.version, &mut requester.stream).await?;
         let _slot = requester
             .wait_for(self.scheduler.admit(requester.peer, (!is_probe).then_some(request.priority)))
@@ -117,6 +134,14 @@ impl ContentServer {
         };
         // A reply without answers tells of the failure.
         let mut reply = timeout(STALL_LIMIT, read).await.ok().and_then(Result::ok).unwrap_or_default();
+        let is_withheld = |cid: &LongCid| (readers.withholds)(&requester.peer, cid);
+        reply
+            .answers
+            .iter_mut()
+            .zip(&request.cids)
+            .filter(|(_, cid)| is_withheld(cid))
+            .for_each(|(answer, _)| *answer = None);
+        reply.walked.retain(|block| !is_withheld(&block.cid));
         let priority = if self.caps_all && !is_probe {
             request.priority.max(Priority::AtRisk)
         } else {

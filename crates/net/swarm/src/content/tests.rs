@@ -60,8 +60,17 @@ impl OpenStreams for Pipes {
 }
 
 fn connect(protocol: usize, send_rate: usize) -> (Box<dyn ContentSource>, Arc<Pipes>) {
+    connect_withholding(protocol, send_rate, false)
+}
+
+fn connect_withholding(
+    protocol: usize,
+    send_rate: usize,
+    withholds: bool,
+) -> (Box<dyn ContentSource>, Arc<Pipes>) {
     let server = Arc::new(ContentServer::new(CancellationToken::new(), false));
-    server.serve(Arc::new(Holder), Arc::new(|_| true), send_rate as u64);
+    let readers = Readers { may_read: Arc::new(|_| true), withholds: Box::new(move |_, _| withholds) };
+    server.serve(Arc::new(Holder), readers, send_rate as u64);
     let pipes = Arc::new(Pipes(server, CONTENT_PROTOCOLS[protocol].clone(), 0.into()));
     (ContentClient::new(pipes.clone()).source(PeerId::random()), pipes)
 }
@@ -76,6 +85,13 @@ async fn both_versions_send_blocks_and_the_second_reuses_a_stream_until_it_is_cl
             assert!(reply.answers == Holder.fetch(&[]).await.unwrap());
         }
         assert_eq!(pipes.2.load(Relaxed), streams);
+    }
+}
+
+#[tokio::test]
+async fn a_withheld_block_looks_like_a_missing_one() {
+    for (source, _) in [0, 1].map(|protocol| connect_withholding(protocol, 0, true)) {
+        assert_eq!(source.request(&request(Priority::Repair)).await.unwrap().answers, [None, None]);
     }
 }
 

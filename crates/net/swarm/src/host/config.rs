@@ -1,16 +1,16 @@
 //! The settings of the host.
 
-use cluster_core::{ClusterSecret, Multiaddr};
+use cluster_core::{ClusterSecret, Multiaddr, keyring::Keyring};
 use libp2p::{identity::Keypair, multiaddr::Protocol};
-use std::{net::Ipv4Addr, path::PathBuf, time::Duration};
+use std::{net::Ipv4Addr, path::PathBuf, sync::Arc, time::Duration};
 
 /// Settings of the host, already validated (reference/configuration.md#cluster).
 #[derive(Clone)]
 pub struct SwarmConfig {
     /// The peer's keypair, from which its peer ID is derived.
     pub keypair: Keypair,
-    /// The secret of the private network. Without one, anybody can join.
-    pub secret: Option<ClusterSecret>,
+    /// The secrets of the private network. Without any, anybody can join.
+    pub keyring: Option<Arc<Keyring>>,
     /// Where to listen. QUIC addresses are ignored with a log line, as in Go.
     pub listen: Vec<Multiaddr>,
     /// When not empty, exactly these addresses are advertised.
@@ -51,7 +51,7 @@ impl SwarmConfig {
     pub fn on_loopback(keypair: Keypair, secret: Option<ClusterSecret>) -> Self {
         Self {
             keypair,
-            secret,
+            keyring: secret.map(|secret| Arc::new(Keyring::fixed(secret))),
             listen: vec![Multiaddr::from(Ipv4Addr::LOCALHOST).with(Protocol::Tcp(0))],
             announce: Vec::new(),
             no_announce: Vec::new(),

@@ -213,6 +213,15 @@ impl Network for Host {
         self.shared.state.lock().writers = writers.into_iter().collect();
     }
 
+    fn enforce_keyring(&self) {
+        self.shared.keyring_changed.notify_one();
+    }
+
+    fn uses_current_secret(&self, peer: &PeerId) -> bool {
+        let used = self.shared.state.lock().secrets_used.get(peer).copied();
+        self.shared.secrets.as_ref().is_some_and(|secrets| used == Some(secrets.current()))
+    }
+
     fn known_peers(&self) -> Vec<KnownPeer> {
         self.shared.state.lock().book.known()
     }

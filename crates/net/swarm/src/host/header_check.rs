@@ -9,7 +9,7 @@ use std::{
     task::{Context, Poll, ready},
 };
 
-const HEADER: &[u8] = b"\x13/multistream/1.0.0\n";
+pub(super) const HEADER: &[u8] = b"\x13/multistream/1.0.0\n";
 
 #[derive(Debug, thiserror::Error)]
 #[error("the first bytes are not the header of multistream-select")]

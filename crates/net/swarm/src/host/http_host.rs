@@ -7,11 +7,12 @@ use super::{
     counters::SwarmCounters,
     error::SwarmError,
     link_error::LinkError,
+    secrets::Secrets,
     streams::{InboundStreams, Opened, Streams},
     transport,
 };
 use crate::open_streams::{BoxedStream, OpenError};
-use cluster_core::{ClusterSecret, Multiaddr, PeerId, ports::BoxFuture};
+use cluster_core::{ClusterSecret, Multiaddr, PeerId, keyring::Keyring, ports::BoxFuture};
 use cluster_runtime::{OnEnd, Tasks};
 use futures_util::StreamExt;
 use libp2p::{
@@ -147,8 +148,8 @@ impl HttpHost {
             let counters: Arc<SwarmCounters> = Arc::default();
             let id = keypair.public().to_peer_id();
             let (circuits, relay_client) = relay::client::new(id);
-            let transport =
-                transport::build(circuits, &keypair, secret.as_ref(), DIAL_LIMIT, counters.clone())?;
+            let secrets = secret.map(|secret| Secrets::new(Arc::new(Keyring::fixed(secret))));
+            let transport = transport::build(circuits, &keypair, secrets, DIAL_LIMIT, counters.clone())?;
             let limits = connection_limits::ConnectionLimits::default()
                 .with_max_established_per_peer(Some(MAX_PER_PEER))
                 .with_max_established_incoming(Some(MAX_CONNECTIONS))

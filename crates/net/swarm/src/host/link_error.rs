@@ -1,6 +1,6 @@
 //! Classifies connection failures, in particular to detect a mismatched cluster secret.
 
-use libp2p::core::transport::TransportError;
+use libp2p::{PeerId, core::transport::TransportError};
 use std::{fmt::Display, io, time::Duration};
 
 /// How long an incoming or outgoing connection may take until its handshake is done. For a dial this includes
@@ -21,6 +21,9 @@ pub(super) enum LinkError {
     /// The first bytes did not decrypt. Nothing else is evidence of a different secret.
     #[error("its first bytes cannot be decrypted")]
     OtherSecret,
+    /// The peer has a secret that a rotation has replaced, and is not among the recipients of the new one.
+    #[error("the peer {0} has the secret from before `secret rotate`, and needs a new invitation")]
+    ReplacedSecret(Box<PeerId>),
     /// The address belongs to a peer with another ID.
     #[error("another peer is there")]
     OtherPeer,
@@ -46,7 +49,12 @@ impl LinkError {
 
     /// Returns whether something has answered, but did not complete the handshake.
     pub(super) fn is_of_handshake(&self) -> bool {
-        matches!(self, Self::OtherSecret | Self::HandshakeFailed(_) | Self::Silent)
+        matches!(self, Self::OtherSecret | Self::ReplacedSecret(_) | Self::HandshakeFailed(_) | Self::Silent)
+    }
+
+    /// Returns whether another secret might do. A Go peer just hangs up on a wrong one.
+    pub(super) fn may_be_secret(&self) -> bool {
+        matches!(self, Self::OtherSecret | Self::HandshakeFailed(_))
     }
 
     pub(super) fn unreachable(error: impl Display) -> Self {

@@ -3,13 +3,15 @@
 //!
 //! libp2p's `pnet` does the same, but cannot use another cipher than its own, which is slower: see [`cluster_xsalsa20`].
 
-use cluster_core::ClusterSecret;
+use super::header_check::HEADER;
+use cluster_core::{ClusterSecret, secret::Fingerprint};
 use cluster_xsalsa20::{NONCE_SIZE, XSalsa20};
 use futures_util::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use std::{
     io,
     ops::Range,
     pin::Pin,
+    sync::Arc,
     task::{Context, Poll, ready},
 };
 
@@ -30,26 +32,51 @@ pub(super) struct PrivateStream<S> {
     /// The write buffer, already encrypted. Its first `sent` bytes have been written to the socket.
     waiting: Vec<u8>,
     sent: usize,
-    /// Room for reading ahead. It is empty until the first large read, so quiet connections need none.
+    /// Room for reading ahead. It has its full size only after the first large read, so quiet connections need none.
     ahead: Vec<u8>,
     /// The part of `ahead` with decrypted bytes that the caller has not read yet.
     unread: Range<usize>,
+    /// Keeps the secret of this connection [known](super::secrets::Secrets::register).
+    pub(super) registration: Option<Arc<Fingerprint>>,
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> PrivateStream<S> {
-    /// Exchanges nonces with the other side. This succeeds even if the other side has a different secret.
+    /// Exchanges nonces with the other side, and returns the stream with its secret. Of several `secrets`, that is the one which
+    /// decrypts the other side's first bytes, so only the side that speaks second may give several. If none does, this succeeds
+    /// with the first.
     ///
     /// # Errors
     /// When the connection breaks.
-    pub(super) async fn open(mut socket: S, secret: &ClusterSecret) -> io::Result<Self> {
+    pub(super) async fn open(mut socket: S, secrets: &[ClusterSecret]) -> io::Result<(Self, &ClusterSecret)> {
         let own: [u8; NONCE_SIZE] = rand::random();
-        let mut other = [0; NONCE_SIZE];
+        let (mut other, mut first) =
+            ([0; NONCE_SIZE], vec![0; if secrets.len() > 1 { HEADER.len() } else { 0 }]);
         socket.write_all(&own).await?;
         socket.flush().await?;
         socket.read_exact(&mut other).await?;
-        let key = secret.expose();
-        let (reading, writing) = (XSalsa20::new(key, &other), XSalsa20::new(key, &own));
-        Ok(Self { socket, reading, writing, waiting: Vec::new(), sent: 0, ahead: Vec::new(), unread: 0..0 })
+        socket.read_exact(&mut first).await?;
+        let decrypt = |secret: &ClusterSecret| {
+            let (mut reading, mut plain) = (XSalsa20::new(secret.expose(), &other), first.clone());
+            reading.apply(&mut plain);
+            (reading, plain)
+        };
+        let fitting = secrets.iter().find(|secret| decrypt(secret).1 == HEADER);
+        let secret = fitting.or(secrets.first()).ok_or(io::ErrorKind::InvalidInput)?;
+        let ((reading, ahead), writing) = (decrypt(secret), XSalsa20::new(secret.expose(), &own));
+        let unread = 0..ahead.len();
+        Ok((
+            Self {
+                socket,
+                reading,
+                writing,
+                waiting: Vec::new(),
+                sent: 0,
+                ahead,
+                unread,
+                registration: None,
+            },
+            secret,
+        ))
     }
 
     /// Writes all waiting bytes to the socket.
@@ -78,7 +105,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for PrivateStream<S> {
             reading.apply(&mut buffer[..read]);
             Poll::Ready(Ok(read))
         };
-        if ahead.is_empty() {
+        if unread.start == unread.end && ahead.len() < READ_AHEAD {
             let read = ready!(read_into(buffer))?;
             if read >= LARGE_READ {
                 ahead.resize(READ_AHEAD, 0);

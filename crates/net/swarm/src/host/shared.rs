@@ -1,11 +1,11 @@
 //! The state that the worker and all handles share.
 
 use super::links::Links;
-use super::{address_book::AddressBook, counters::SwarmCounters, domains::Domains};
-use cluster_core::{Multiaddr, PeerId, peer_state::Path};
+use super::{address_book::AddressBook, counters::SwarmCounters, domains::Domains, secrets::Secrets};
+use cluster_core::{Multiaddr, PeerId, peer_state::Path, secret::Fingerprint};
 use parking_lot::Mutex;
 use std::{
-    collections::HashSet,
+    collections::{HashMap, HashSet},
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
@@ -19,8 +19,11 @@ use tokio::sync::{Notify, watch};
 pub(super) struct Shared {
     pub(super) own: PeerId,
     pub(super) counters: Arc<SwarmCounters>,
+    pub(super) secrets: Option<Arc<Secrets>>,
     /// Wakes the worker when a peer is added to or removed from the blocklist, `State::forgotten`.
     pub(super) forgotten_changed: Notify,
+    /// Wakes it when the keyring admits other peers.
+    pub(super) keyring_changed: Notify,
     /// Signals to mDNS and port mapping that this peer's addresses changed.
     pub(super) addresses_changed: watch::Sender<()>,
     ready: AtomicBool,
@@ -45,6 +48,8 @@ pub(super) struct State {
     pub(super) writers: HashSet<PeerId>,
     /// The connected peers that relay without reservations.
     pub(super) relays: HashSet<PeerId>,
+    /// The secret of the newest connection to each connected peer.
+    pub(super) secrets_used: HashMap<PeerId, Fingerprint>,
 }
 
 impl State {
@@ -72,11 +77,13 @@ impl State {
 }
 
 impl Shared {
-    pub(super) fn new(own: PeerId) -> Self {
+    pub(super) fn new(own: PeerId, secrets: Option<Arc<Secrets>>) -> Self {
         Self {
             own,
             counters: Arc::default(),
+            secrets,
             forgotten_changed: Notify::new(),
+            keyring_changed: Notify::new(),
             addresses_changed: watch::Sender::new(()),
             ready: AtomicBool::new(false),
             state: Mutex::default(),

@@ -12,6 +12,7 @@ use super::{
     mdns, peerstore,
     relay::{CircuitTransport, RelayServer},
     routing,
+    secrets::Secrets,
     shared::Shared,
     streams::InboundStreams,
     transport,
@@ -66,7 +67,7 @@ impl Host {
     pub fn start(config: SwarmConfig, parts: HostParts) -> BoxFuture<'static, Result<Self, SwarmError>> {
         // Not an `async fn`: that would be compiled, with much of libp2p, again in each crate that calls it.
         Box::pin(async move {
-            if config.secret.is_none() {
+            if config.keyring.is_none() {
                 tracing::warn!(
                     target: "swarm",
                     "no cluster secret is set (setting cluster.secret): anyone who can reach this peer can join the \
@@ -76,7 +77,10 @@ impl Host {
             tracing::debug!(target: "swarm", pubsub = ?config.pubsub, "starting peer-to-peer messaging (pubsub)");
             let listen = usable_listen_addresses(&config.listen)?;
             let max_open_files = descriptors::raise_limit();
-            let shared = Arc::new(Shared::new(config.keypair.public().to_peer_id()));
+            let shared = Arc::new(Shared::new(
+                config.keypair.public().to_peer_id(),
+                config.keyring.clone().map(Secrets::new),
+            ));
             let (commands, requests) = mpsc::channel(COMMAND_QUEUE);
             let stop = parts.tasks.stopping().child_token();
             let finished = CancellationToken::new();
@@ -88,9 +92,9 @@ impl Host {
                 finished: finished.clone(),
             };
             let (circuits, listener) = CircuitTransport::new(host.clone());
-            let (secret, counters) = (config.secret.as_ref(), shared.counters.clone());
+            let (secrets, counters) = (shared.secrets.clone(), shared.counters.clone());
             let transport =
-                transport::build(circuits, &config.keypair, secret, config.dial_timeout, counters)?;
+                transport::build(circuits, &config.keypair, secrets, config.dial_timeout, counters)?;
             let inbound = Arc::new(Inbound {
                 relay: Arc::new(RelayServer::new(host.clone(), &config, parts.trusted.clone())),
                 circuits: Arc::new(listener),

@@ -8,8 +8,9 @@ use super::{
     multiplexer::Multiplexer,
     named_tcp::NamedTcp,
     private_stream::PrivateStream,
+    secrets::Secrets,
 };
-use cluster_core::{ClusterSecret, PeerId};
+use cluster_core::PeerId;
 use cluster_net_common::addresses::split;
 use futures_util::{
     future::Either,
@@ -18,6 +19,7 @@ use futures_util::{
 use libp2p::{
     Transport,
     core::{
+        ConnectedPoint,
         muxing::StreamMuxerBox,
         transport::{
             Boxed,
@@ -49,7 +51,7 @@ fn direct() -> impl Transport<
 pub(super) fn build<T>(
     circuits: T,
     keypair: &Keypair,
-    secret: Option<&ClusterSecret>,
+    secrets: Option<Arc<Secrets>>,
     dial_timeout: Duration,
     counters: Arc<SwarmCounters>,
 ) -> Result<Boxed<(PeerId, StreamMuxerBox)>, SwarmError>
@@ -62,19 +64,25 @@ where
 {
     let security = noise::Config::new(keypair)
         .map_err(|error| SwarmError::Setup { part: "encryption", cause: error.to_string() })?;
-    let (secret, below_noise) = (secret.cloned(), counters.clone());
+    let (admission, below_noise) = (secrets.clone(), counters.clone());
     let base = circuits.or_transport(direct()).map_err(LinkError::unreachable);
 
     let secured = TransportTimeout::new(base, dial_timeout)
         .map_err(|error| timeout_or(error, LinkError::unreachable("no answer in time")))
         .and_then(move |stream, end| async move {
-            match secret {
-                Some(secret) => PrivateStream::open(stream, &secret)
-                    .await
-                    .map(Either::Left)
-                    .map_err(|error| LinkError::from_nonce_exchange(error, end.is_listener())),
-                None => Ok(Either::Right(stream)),
-            }
+            let Some(secrets) = secrets else { return Ok::<_, LinkError>(Either::Right(stream)) };
+            let candidates = match &end {
+                // In hole punching, both sides dial, and one of them then acts as the listener.
+                ConnectedPoint::Dialer { address, role_override, .. } if role_override.is_dialer() => {
+                    vec![secrets.for_dial(split(address).map(|(peer, _)| peer))]
+                }
+                _ => secrets.accepted(),
+            };
+            let opened = PrivateStream::open(stream, &candidates).await;
+            let (mut stream, secret) =
+                opened.map_err(|error| LinkError::from_nonce_exchange(error, end.is_listener()))?;
+            stream.registration = Some(secrets.register(end.get_remote_address(), secret));
+            Ok(Either::Left(stream))
         })
         .map_err(Layered::into_inner)
         .map(move |stream, end| HeaderCheck::new(below_noise.sockets.count(stream, end.get_remote_address())))
@@ -88,9 +96,15 @@ where
             other => LinkError::handshake_failed(other),
         })
         // The swarm checks the ID too, but only after it has dropped the dials of the peer's other addresses.
-        .and_then(|(peer, muxer), end| {
-            let is_other = split(end.get_remote_address()).is_some_and(|(expected, _)| expected != peer);
-            std::future::ready(if is_other { Err(LinkError::OtherPeer) } else { Ok((peer, muxer)) })
+        .and_then(move |(peer, muxer), end| {
+            let remote = end.get_remote_address();
+            std::future::ready(if split(remote).is_some_and(|(expected, _)| expected != peer) {
+                Err(LinkError::OtherPeer)
+            } else if admission.is_some_and(|secrets| !secrets.admits(remote, &peer)) {
+                Err(LinkError::ReplacedSecret(peer.into()))
+            } else {
+                Ok((peer, muxer))
+            })
         })
         .map_err(Layered::into_inner);
     // This timeout covers both connecting and the handshake. It must exceed `dial_timeout`, so that a dead address is

@@ -66,7 +66,8 @@ async fn the_secret_decrypts_both_directions_of_a_go_connection() {
     let secret = ClusterSecret::parse_hex(handshake["psk"].as_str().unwrap()).unwrap();
     for side in ["client", "server"] {
         let sent = Recorded(Cursor::new(bytes(&handshake[format!("{side}_sent")])));
-        let mut opened = PrivateStream::open(sent, &secret).await.unwrap();
+        let secrets = [ClusterSecret::from_bytes([0; 32]), secret.clone()];
+        let (mut opened, _) = PrivateStream::open(sent, &secrets).await.unwrap();
         let mut plain = Vec::new();
         opened.read_to_end(&mut plain).await.unwrap();
         assert_eq!(plain, bytes(&handshake[format!("{side}_plain")]), "{side}");

@@ -172,6 +172,7 @@ impl Worker {
                 Some(answer) = self.domain_queries.running.next() => self.on_domain(answer),
                 Some((relay, granted)) = self.reserving.next() => self.on_reservation(relay, granted),
                 () = shared.forgotten_changed.notified() => self.apply_forgotten(),
+                () = shared.keyring_changed.notified() => self.enforce_keyring(),
                 Some(()) = self.peerstore.finished() => {}
                 _ = tick.tick() => self.on_tick(Instant::now()),
             }

@@ -26,7 +26,7 @@ impl WrongSecretAlarm {
         if cause.is_of_handshake() {
             self.counters.handshake_failures.increase();
         }
-        if !matches!(cause, LinkError::OtherSecret) {
+        if !matches!(cause, LinkError::OtherSecret | LinkError::ReplacedSecret(_)) {
             return;
         }
         let Some(suppressed) = self.pace.due(now) else { return };

@@ -80,7 +80,7 @@ async fn web_sockets_carry_streams() {
 #[tokio::test]
 async fn without_a_secret_the_network_is_open() {
     let mut open = config();
-    open.secret = None;
+    open.keyring = None;
     let (a, b) = (Host::start(open.clone()).await, {
         open.keypair = libp2p::identity::Keypair::generate_ed25519();
         Host::start(open).await

@@ -19,7 +19,7 @@ async fn star(relay: SwarmConfig) -> [Host; 3] {
     let hidden = || SwarmConfig {
         listen: vec![format!("/ip4/127.0.0.2/tcp/{}/ws", free_ports::<1>().unwrap()[0]).parse().unwrap()],
         announce: vec![reserved_address()],
-        secret: relay.secret.clone(),
+        keyring: relay.keyring.clone(),
         ..config()
     };
     let (a, b, relay) = (Host::start(hidden()).await, Host::start(hidden()).await, Host::start(relay).await);
@@ -54,7 +54,7 @@ async fn a_relay_limits_a_circuit_only_if_it_trusts_neither_end() {
 
 #[tokio::test]
 async fn followers_and_peers_without_a_secret_limit_every_circuit() {
-    for relay in [SwarmConfig { follower: true, ..config() }, SwarmConfig { secret: None, ..config() }] {
+    for relay in [SwarmConfig { follower: true, ..config() }, SwarmConfig { keyring: None, ..config() }] {
         let [relay, a, b] = star(relay).await;
         a.swarm.connect(b.id(), Vec::new()).await.unwrap();
         assert_eq!(path(&a, &b), Some(Path::Limited(relay.id())));
@@ -81,7 +81,8 @@ async fn writers_connect_by_themselves_and_lose_the_circuit_with_their_trust() {
 async fn a_visitor_and_a_newcomer_need_only_the_address_of_a_circuit() {
     let [relay, a, _] = star(config()).await;
     let circuit = relay.address().with(Protocol::P2p(relay.id())).with(Protocol::P2pCircuit);
-    let visitor = Visitor::new(config().secret, circuit.clone()).await.unwrap();
+    let visitor =
+        Visitor::new(config().keyring.map(|keyring| keyring.current()), circuit.clone()).await.unwrap();
     assert_eq!(echo(visitor.open(a.id(), RPC).await.unwrap().1).await, "/cluster/rpc/1.0.0ping");
     Host::start(config()).await.swarm.connect(a.id(), vec![circuit]).await.unwrap();
 }

@@ -93,7 +93,8 @@ fn assert_lost(peer: &TestPeer) {
 /// A visitor such as `doctor` lacks this suite's protocols, as a Go peer does, but has no state to give.
 fn assert_lost_beside_visitor(peer: &TestPeer, secret: &str) {
     let visit = async {
-        let visitor = Visitor::new(ClusterSecret::parse_hex(secret).ok(), peer.peer.swarm_address().parse().unwrap());
+        let visitor =
+            Visitor::new(ClusterSecret::parse_hex(secret).ok(), peer.peer.swarm_address().parse().unwrap());
         let _connected = visitor.await.unwrap().visit(peer.peer.id().parse().unwrap()).await.unwrap();
         // A peer that has just started looks for its state several times within this limit.
         holds_within(Duration::from_secs(4), async || script(peer, "ctl backup nightly.age").code == 0).await

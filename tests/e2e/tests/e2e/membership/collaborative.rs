@@ -19,7 +19,7 @@ use cluster_testkit::{
 use std::{fs, ops::Range, time::Duration};
 
 /// Returns the token.
-fn open(host: &TestPeer) -> String {
+pub(super) fn open(host: &TestPeer) -> String {
     host.ctl(&["followers", "open"]).unwrap().split(' ').nth(1).unwrap().to_owned()
 }
 
@@ -27,7 +27,7 @@ fn listing(host: &TestPeer) -> Followers {
     serde_json::from_slice(&host.rest("GET", "/followers").unwrap().body).unwrap()
 }
 
-fn shares(host: &TestPeer) -> Vec<u64> {
+pub(super) fn shares(host: &TestPeer) -> Vec<u64> {
     listing(host).followers.iter().filter_map(|it| Some(it.share.as_ref()?.pins)).collect()
 }
 
@@ -39,7 +39,7 @@ fn add(host: &TestPeer, seeds: Range<u64>, size: usize, query: &str) -> Vec<Stri
     )
 }
 
-fn volunteer(source: &str, limit: usize) -> (Running, Follower<()>) {
+pub(super) fn volunteer(source: &str, limit: usize) -> (Running, Follower<()>) {
     let follower = Follower::alone().unwrap();
     (
         follower

@@ -201,7 +201,7 @@ fn a_backup_is_guarded_and_a_bad_one_changes_nothing() {
     run(&peer, "", r#"sed -i 's/^secret = .*/secret = ""/' peer/service.toml"#).ok();
     peer.peer.set_variable("CLUSTER_SECRET", "");
     peer.peer.start().unwrap();
-    run(&peer, "", "ctl backup x").fails_with("no secret");
+    warns(&peer, "ctl backup x", "a restore needs the identity.json");
     peer.peer.set_variable("CLUSTER_FOLLOWERMODE", "true");
     peer.peer.stop().and_then(|()| peer.peer.start()).unwrap();
     run(&peer, "", &format!("ctl backup -r {RECIPIENT} x")).fails_with("follower");

@@ -86,7 +86,7 @@ fn a_follower_cannot_write_and_a_later_member_is_trusted_by_all() {
     follower.stop().unwrap();
     follower.set_variable("CLUSTER_FOLLOWERMODE", "false");
     follower.start().unwrap();
-    ctl(&follower, &["pin", "add", "--no-status", &own]).ok();
+    ctl(&follower, &["pin", "add", "--no-status", &own]).fails_with("known to trust this peer");
     host.peer.stop().and_then(|()| host.peer.start()).unwrap();
     let late = join(&host, "late", &host.ctl(&["peers", "invite"]).unwrap());
     pin_reaches(&host, &late, &[&host.peer, &early, &follower]);

@@ -60,11 +60,15 @@ fn enable_autonat_v2(network: &ClosedNetwork) {
         Connection::open(network.servers[0].api().rsplit('/').next().unwrap().parse().unwrap()).unwrap();
     // Counting the calls is not enough: `connect` makes no dial if the other Kubo has connected meanwhile.
     until("Kubo's black hole filters allow UDP and IPv6", || {
-        for command in [format!("connect?arg={by_quic}"), format!("disconnect?arg=/p2p/{id}")].iter().cycle().take(100) {
+        for command in
+            [format!("connect?arg={by_quic}"), format!("disconnect?arg=/p2p/{id}")].iter().cycle().take(100)
+        {
             server.request("POST", &format!("/api/v0/swarm/{command}")).unwrap();
         }
-        let metrics = String::from_utf8(server.request("GET", "/debug/metrics/prometheus").unwrap().body).unwrap();
-        let allows = |name| metrics.contains(&format!("libp2p_swarm_black_hole_filter_state{{name=\"{name}\"}} 1"));
+        let metrics =
+            String::from_utf8(server.request("GET", "/debug/metrics/prometheus").unwrap().body).unwrap();
+        let allows =
+            |name| metrics.contains(&format!("libp2p_swarm_black_hole_filter_state{{name=\"{name}\"}} 1"));
         allows("UDP") && allows("IPv6")
     });
 }

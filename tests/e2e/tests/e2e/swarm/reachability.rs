@@ -203,5 +203,7 @@ fn a_survivor_names_the_lost_majority_the_dead_peers_and_the_unreachable_content
     assert_eq!(health(survivor).unwrap().peers.iter().filter(|peer| !peer.up).count(), 2);
     // The peerstore may lack a peer behind a router.
     let report = script(survivor, "CLUSTER_PEERSTOREFILE=absent service doctor");
-    [1, 2].into_iter().for_each(|dead| report.fails_with(&format!("\"peer-{dead}\" ({})", cluster.id(dead))));
+    [1, 2]
+        .into_iter()
+        .for_each(|dead| report.fails_with(&format!("({}): it cannot be reached", cluster.id(dead))));
 }

@@ -43,9 +43,9 @@ async fn an_address_that_does_not_answer_costs_the_dial_timeout() {
 #[tokio::test]
 async fn another_secret_is_named_as_the_cause() {
     let mut other = config();
-    other.secret = secret(8);
+    other.keyring = secret(8).map(|secret| cluster_core::keyring::Keyring::fixed(secret).into());
     let mut none = config();
-    none.secret = None;
+    none.keyring = None;
     let (a, other, none) = (Host::start(config()).await, Host::start(other).await, Host::start(none).await);
     // A listener that accepts connections and sends nothing.
     let silent = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();

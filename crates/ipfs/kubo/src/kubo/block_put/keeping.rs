@@ -26,6 +26,10 @@ impl KeptBlocks for Kubo {
         Box::pin(self.own_state())
     }
 
+    fn would_block_collection(&self) -> BoxFuture<'_, bool> {
+        Box::pin(self.is_pinning())
+    }
+
     fn is_guard(&self, pin: LongCid) -> BoxFuture<'_, Result<bool, IpfsError>> {
         Box::pin(async move {
             let block = if pin.codec() == DAG_CBOR { self.read_block(pin).await? } else { None };

@@ -59,7 +59,7 @@ impl RelayServer {
     pub(in crate::host) fn new(host: Host, config: &SwarmConfig, trusted: Trusted) -> Self {
         // A volunteer's bandwidth is not the cluster's. Without a secret, any stranger may count as trusted.
         let trusted: Trusted =
-            if config.follower || config.secret.is_none() { Arc::new(|_| false) } else { trusted };
+            if config.follower || config.keyring.is_none() { Arc::new(|_| false) } else { trusted };
         Self {
             host,
             is_enabled: config.enable_relay_hop,

@@ -43,8 +43,8 @@ pub(super) struct Attempt {
     pub(super) tried_relays: HashSet<PeerId>,
     /// Set if the peer is wanted only as a relay. Two peers that name each other as relays would else be dialled for ever.
     pub(super) is_direct_only: bool,
-    /// Whether dials use an ephemeral port instead of reusing the listening port.
-    pub(super) fresh_port: bool,
+    /// The dials after a failed handshake. They use an ephemeral port instead of reusing the listening port.
+    pub(super) redials: usize,
     /// Whether the peer is worth a lookup in the DHTs.
     pub(super) may_query_tables: bool,
     pub(super) queried_tables: bool,
@@ -69,7 +69,7 @@ impl Attempt {
             circuits: HashSet::new(),
             tried_relays: HashSet::new(),
             is_direct_only: false,
-            fresh_port: false,
+            redials: 0,
             may_query_tables: false,
             queried_tables: false,
             lookups: HashSet::new(),

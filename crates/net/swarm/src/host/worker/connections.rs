@@ -35,7 +35,13 @@ impl Worker {
         let (relay, inbound) = (relay_of(address).map(|(relay, _)| relay), endpoint.is_listener());
         {
             let mut state = self.shared.state.lock();
-            if relay.is_none() && state.links.avoids_direct(&peer) {
+            let (remote, secrets) = (endpoint.get_remote_address(), self.shared.secrets.as_ref());
+            state
+                .secrets_used
+                .extend(secrets.and_then(|secrets| Some((peer, secrets.used_at(remote).pop()?))));
+            // A rotation may have begun since the handshake.
+            let is_refused = secrets.is_some_and(|secrets| !secrets.admits(remote, &peer));
+            if is_refused || (relay.is_none() && state.links.avoids_direct(&peer)) {
                 self.swarm.close_connection(id);
             } else {
                 state.links.on_connected(peer, id, relay);
@@ -80,10 +86,20 @@ impl Worker {
             return self.resend_topics(peer, id, endpoint);
         }
         self.shared.state.lock().book.disconnected(&peer);
+        self.shared.state.lock().secrets_used.remove(&peer);
         self.set_relay(peer, &[]);
         self.topic_alarm.on_disconnected(&peer);
         self.schedule_redial(peer, Instant::now());
         self.listener.on_peer(PeerEvent::Disconnected(peer));
+    }
+
+    pub(super) fn enforce_keyring(&mut self) {
+        let Some(secrets) = &self.shared.secrets else { return };
+        for (id, Connection { peer, remote, .. }) in &self.connections {
+            if !secrets.admits(remote, peer) {
+                self.swarm.close_connection(*id);
+            }
+        }
     }
 
     pub(super) fn on_inbound_failure(&mut self, remote: &Multiaddr, error: &ListenError) {
@@ -99,12 +115,22 @@ impl Worker {
         }
     }
 
-    pub(super) fn note_outbound_failure(&mut self, error: &DialError) {
+    /// Returns how many secrets `peer` may have.
+    pub(super) fn count_secrets_of(&self, peer: &PeerId) -> usize {
+        self.shared.secrets.as_ref().map_or(0, |secrets| secrets.candidates(peer).len())
+    }
+
+    pub(super) fn note_outbound_failure(&mut self, peer: Option<PeerId>, error: &DialError) {
         match error {
             DialError::Transport(failures) => {
-                for (address, error) in failures {
-                    if let Some(link) = LinkError::of(error) {
-                        self.wrong_secret_alarm.note(address, link, Instant::now());
+                let rotating =
+                    peer.filter(|peer| self.count_secrets_of(peer) > 1).zip(self.shared.secrets.clone());
+                for (address, link) in
+                    failures.iter().filter_map(|(address, error)| Some((address, LinkError::of(error)?)))
+                {
+                    match &rotating {
+                        Some((peer, secrets)) if link.may_be_secret() => secrets.on_handshake_failed(*peer),
+                        _ => self.wrong_secret_alarm.note(address, link, Instant::now()),
                     }
                 }
             }

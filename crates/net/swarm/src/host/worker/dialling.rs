@@ -152,14 +152,14 @@ impl Worker {
 
     /// Starts a dial; false when it failed at once.
     fn dial(&mut self, peer: PeerId, ways: Vec<Multiaddr>) -> bool {
-        let fresh_port = self.dialling.attempts.get(&peer).is_some_and(|attempt| attempt.fresh_port);
+        let fresh_port = self.dialling.attempts.get(&peer).is_some_and(|attempt| attempt.redials > 0);
         // Dial even if another part of the swarm is dialling the same peer, because that dial may fail.
         let options = DialOpts::peer_id(peer).condition(PeerCondition::Always).addresses(ways);
         let options = if fresh_port { options.allocate_new_port().build() } else { options.build() };
         let connection = options.connection_id();
         let result = self.swarm.dial(options);
         if let Err(error) = &result {
-            self.note_outbound_failure(error);
+            self.note_outbound_failure(Some(peer), error);
         }
         let Some(attempt) = self.dialling.attempts.get_mut(&peer) else { return false };
         match result {
@@ -180,8 +180,9 @@ impl Worker {
         peer: Option<PeerId>,
         error: DialError,
     ) {
-        self.note_outbound_failure(&error);
+        self.note_outbound_failure(peer, &error);
         let Some(peer) = peer else { return };
+        let secrets = self.count_secrets_of(&peer);
         let Some(attempt) = self.dialling.attempts.get_mut(&peer) else { return };
         if attempt.circuits.remove(&connection) {
             // Of the many relays that may be asked, only those in the peer's own addresses are worth naming.
@@ -210,7 +211,9 @@ impl Worker {
                     if let Some(link @ LinkError::OtherSecret) = link {
                         attempt.secret_suspicion = Some(format!("{address}: {link}"));
                     }
-                    if matches!(link, Some(LinkError::HandshakeFailed(_))) {
+                    if link.is_some_and(|link| {
+                        link.may_be_secret() && (secrets > 1 || !matches!(link, LinkError::OtherSecret))
+                    }) {
                         again.push(address.clone());
                     }
                     let cause = link.map_or_else(|| error.to_string(), LinkError::to_string);
@@ -220,8 +223,12 @@ impl Worker {
             other => attempt.causes.push(describe(&other)),
         }
         // A dial that reuses the listening port can fail its handshake through a TCP self-connect or simultaneous open.
-        if !again.is_empty() && !std::mem::replace(&mut attempt.fresh_port, true) && self.dial(peer, again) {
-            return;
+        // During a rotation, each of the secrets gets one more dial.
+        if !again.is_empty() && attempt.redials < secrets.max(1) {
+            attempt.redials += 1;
+            if self.dial(peer, again) {
+                return;
+            }
         }
         self.advance(peer);
     }

@@ -93,8 +93,11 @@ impl Worker {
         }
         // A silent connection still occupies its pair of ports, here or in a router.
         let is_silent = is_connected && path.is_none();
-        let attempt =
-            Attempt { fresh_port: is_silent, may_query_tables: !is_connected, ..Attempt::new(Vec::new()) };
+        let attempt = Attempt {
+            redials: is_silent.into(),
+            may_query_tables: !is_connected,
+            ..Attempt::new(Vec::new())
+        };
         self.dialling.attempts.insert(peer, attempt);
         if is_silent {
             self.dial_circuit(peer);

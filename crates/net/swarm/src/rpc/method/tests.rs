@@ -125,3 +125,20 @@ fn our_own_methods_exist_on_our_own_protocol_only() {
     assert_eq!(Method::find(&heads, false).unwrap_err(), "rpc: can't find service Crdt");
     assert_eq!(Method::CrdtExchangeHeads.policy(false), Policy::Open);
 }
+
+#[test]
+fn the_security_page_classifies_every_method() {
+    let classify = |method: &Method| {
+        let who = match method.policy(false) {
+            Policy::Open => "any peer",
+            Policy::Trusted => "trusted peers",
+            Policy::Closed => "only the peer itself",
+        };
+        (who.to_owned(), method.full_name().to_owned())
+    };
+    cluster_testkit::generated_docs::check_classified(
+        "Calls between peers",
+        "| who may call",
+        Method::ALL.iter().map(classify),
+    );
+}

@@ -1,0 +1,78 @@
+//! The `secret` commands (reference/trust.md#rotating-the-secret).
+
+use crate::{failure::Failure, session::Session, text::Text};
+use clap::Subcommand;
+use cluster_client::api_types::SecretStatus;
+use cluster_runtime::{PRIVATE, keep_copy_before_output, replace_file};
+use std::{
+    io::{self, Write},
+    path::PathBuf,
+};
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum SecretCommand {
+    /// Give the peers a new secret, without a restart
+    ///
+    /// From now on, the old one admits only the peers that are listed. One that is off fetches the new secret when it is back.
+    Rotate {
+        /// Also give it to all followers, and so to anybody who has the old secret
+        #[arg(long)]
+        followers: bool,
+    },
+    /// Stop accepting the old secret
+    Retire {
+        /// Do so although a peer has not confirmed the new one
+        #[arg(long)]
+        force: bool,
+    },
+    /// Show which peers have the newest secret
+    Status,
+    /// Write the newest secret to a private file
+    Export {
+        /// The file, which also serves as cluster.secret_file
+        #[arg(value_name = "file")]
+        file: PathBuf,
+    },
+}
+
+pub(super) async fn secret(session: &mut Session, command: SecretCommand) -> Result<(), Failure> {
+    let status = match command {
+        SecretCommand::Rotate { followers } => session.client.rotate_secret(followers).await?,
+        SecretCommand::Retire { force } => session.client.retire_secret(force).await?,
+        SecretCommand::Status => session.client.secret_status().await?,
+        SecretCommand::Export { file } => {
+            let text = session.client.export_secret().await?.secret + "\n";
+            let written = super::backup::destination(&file).and_then(|path| {
+                keep_copy_before_output(&path).and_then(|_| replace_file(&path, PRIVATE, text.as_bytes()))
+            });
+            return written.map_err(|error| {
+                Failure::client("writing the secret", format!("{}: {error}", file.display()))
+            });
+        }
+    };
+    print_status(session, &status)
+}
+
+pub(super) fn print_status(
+    Session { output, .. }: &mut Session,
+    status: &SecretStatus,
+) -> Result<(), Failure> {
+    output.object(status)?;
+    status.notes.iter().for_each(|note| output.note(note));
+    Ok(())
+}
+
+impl Text for SecretStatus {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        let old = match (self.generation, self.accepts_old, self.with_followers) {
+            (0, ..) => return writeln!(out, "Secret {} | never rotated", self.fingerprint),
+            (_, false, _) => "is retired",
+            (_, true, true) => "still admits everybody",
+            (_, true, false) => "still admits these peers",
+        };
+        writeln!(out, "Secret {} | rotation {} | the old one {old}", self.fingerprint, self.generation)?;
+        self.recipients.iter().try_for_each(|one| {
+            writeln!(out, "  > {} | {} | {}", one.peer, one.peername, one.state.to_uppercase())
+        })
+    }
+}

@@ -1,0 +1,48 @@
+//! What the commands that replace a store do about trust, which outlasts it (reference/trust.md#files).
+
+use crate::StateError;
+use cluster_config::{Prepared, TrustFiles};
+use cluster_core::{
+    ports::Datastore,
+    tables::stored,
+    trust::{Trust, TrustSet},
+};
+
+fn trust_of(
+    Prepared { base, config, identity, .. }: &Prepared,
+    store: Option<&dyn Datastore>,
+) -> Result<TrustSet, StateError> {
+    let trust = TrustFiles::of(base).open(identity.id(), config, &[])?;
+    // It may well be damaged, which is why it is replaced.
+    store
+        .and_then(|store| stored::small_tables(&*store.snapshot().ok()?).ok())
+        .inspect(|rows| trust.follow(rows));
+    Ok(trust)
+}
+
+/// Saves the restriction of a store that is about to go. After an upgrade, it may be nowhere else yet.
+pub(crate) fn keep(prepared: &Prepared, old: Option<&dyn Datastore>) -> Result<(), StateError> {
+    let trust = trust_of(prepared, old)?;
+    if trust.is_restricted() && prepared.config.consensus.crdt().is_some() {
+        let path = prepared.base.clone();
+        trust.save().map_err(|source| StateError::File { action: "write trust.json in", path, source })?;
+        eprintln!(
+            "this peer goes on trusting only the writers of its cluster. To use the folder for another cluster, delete trust.json"
+        );
+    }
+    Ok(())
+}
+
+/// Warns if neither the folder nor the `restored` store can tell whether the cluster was opened after the backup.
+pub(crate) fn warn_if_unknown(prepared: &Prepared, restored: &dyn Datastore) -> Result<(), StateError> {
+    if prepared.config.consensus.crdt().is_some()
+        && TrustFiles::of(&prepared.base).record()?.is_none()
+        && trust_of(prepared, Some(restored))?.effective() == Trust::Everyone
+    {
+        eprintln!(
+            "warning: this peer trusts whoever has the cluster secret. If followers were given that since the backup, list your \
+             peers in trusted_peers before you start it, and run `cluster-ctl followers open` again"
+        );
+    }
+    Ok(())
+}

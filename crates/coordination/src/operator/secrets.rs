@@ -1,0 +1,290 @@
+//! Rotates the cluster secret (reference/trust.md#rotating-the-secret). A command changes only this peer's keyring. The job then
+//! brings the keyring and the table in line, so a rotation goes on after a crash at any step.
+
+mod notes;
+
+use super::invitations::InvitationService;
+use crate::{PeerQuery, Tables, job_failures::JobFailures, roster::Roster};
+use cluster_core::{
+    ClusterSecret, PeerId,
+    capability::Capability,
+    keyring::{Keyring, Rotation},
+    ports::{
+        ConsistencyApi, SecretApi,
+        cluster_api::{Answer, ApiError},
+        rpc::CallError,
+        secret_api::{RecipientState, SecretStatus},
+    },
+    secret::Fingerprint,
+    tables::{Invitations, Rows, SecretRotation, Write},
+};
+use cluster_runtime::{blocking, round};
+use futures_util::future::join_all;
+use std::{collections::BTreeSet, io, sync::Arc, time::Duration};
+use tokio::time::{Instant, sleep, timeout};
+use zeroize::Zeroizing;
+
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+const ANSWER_LIMIT: Duration = Duration::from_secs(3);
+
+/// How long `rotate` waits for the running recipients.
+const INSTALL_LIMIT: Duration = Duration::from_secs(5);
+
+/// Each accepted secret may cost a dial.
+const MAX_ACCEPTED: usize = 8;
+
+/// Keeps this peer's keyring up to date, and hands the new secret to its recipients.
+pub struct SecretService {
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) tables: Arc<Tables>,
+    pub(crate) invitations: Arc<InvitationService>,
+}
+
+/// Returns the secret that a newcomer needs.
+pub(super) fn newest_secret(keyring: &Keyring, what: &'static str) -> Result<ClusterSecret, ApiError> {
+    let cause = "this peer has not got the secret of the last rotation yet. If no peer has it, run `secret rotate` again";
+    keyring.missing().map_or_else(
+        || Ok(keyring.current()),
+        |_| Err(ApiError::Impossible { what, cause: cause.to_owned() }),
+    )
+}
+
+impl SecretService {
+    /// Runs the job.
+    pub async fn run(self: Arc<Self>) {
+        let (mut new_rows, failures) = (self.roster.new_rows.subscribe(), JobFailures::default());
+        loop {
+            let reconciled = round(Box::pin(self.reconcile())).await;
+            let is_done = reconciled.is_ok()
+                && self.invitations.keyring.iter().all(|keyring| keyring.missing().is_none());
+            failures.report("follow the rotation of the cluster secret", reconciled);
+            if is_done { _ = new_rows.changed().await } else { sleep(RETRY_DELAY).await }
+        }
+    }
+
+    fn keyring(&self, what: &'static str) -> Result<&Arc<Keyring>, ApiError> {
+        let cause = || "the cluster has none. Set cluster.secret on all peers, and restart them".to_owned();
+        self.invitations.keyring.as_ref().ok_or_else(|| ApiError::Impossible { what, cause: cause() })
+    }
+
+    /// Makes a change of the keyring, and closes the connections that it no longer admits.
+    async fn change(
+        &self,
+        change: impl FnOnce(&Keyring) -> io::Result<bool> + Send + 'static,
+    ) -> Result<bool, ApiError> {
+        const WHAT: &str = "write keyring.json";
+        let keyring = self.keyring(WHAT)?.clone();
+        let changed = blocking(move || change(&keyring)).await.map_err(|_| ApiError::Stopping)?;
+        self.tables.network.enforce_keyring();
+        changed.map_err(|error| ApiError::Impossible { what: WHAT, cause: error.to_string() })
+    }
+
+    async fn reconcile(&self) -> Result<(), ApiError> {
+        let Some(keyring) = &self.invitations.keyring else { return Ok(()) };
+        let published = self.roster.rows().get::<SecretRotation>(&());
+        if let Some(newer) = published.clone().filter(|_| published > keyring.rotation()) {
+            self.change(move |keyring| keyring.follow(newer)).await?;
+        }
+        if let Some(missing) = keyring.missing() {
+            self.fetch(missing).await?;
+        }
+        match keyring.rotation() {
+            Some(own) if Some(&own) > published.as_ref() && self.roster.check_may_write().is_ok() => {
+                self.publish(own).await
+            }
+            _ => Ok(()),
+        }
+    }
+
+    async fn fetch(&self, secret: Fingerprint) -> Result<(), ApiError> {
+        let (roster, query) = (&self.roster, PeerQuery::Secret(secret));
+        let mut writers = roster.reachable();
+        writers.retain(|peer| *peer != roster.local && roster.is_writer(peer) && !roster.is_go_peer(peer));
+        writers.sort_by_cached_key(|_| cluster_runtime::random());
+        for writer in writers {
+            let answer =
+                timeout(ANSWER_LIMIT, query.ask::<Option<String>>(roster.local, &*roster.calls(writer)))
+                    .await;
+            if let Ok(Ok(Some(text))) = answer
+                && let Ok(new) = ClusterSecret::parse_hex(&Zeroizing::new(text))
+                && self.change(move |keyring| keyring.install(new)).await?
+            {
+                tracing::info!(target: "cluster", fingerprint = %secret, "installed the new cluster secret");
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    async fn publish(&self, rotation: Rotation) -> Result<(), ApiError> {
+        let write = |known: &Rows| {
+            // The invitations that are pending have the old secret, and their passes may have leaked with it.
+            let is_new = known.get::<SecretRotation>(&()).is_none_or(|last| last.secret != rotation.secret);
+            let cancelled =
+                known.keys::<Invitations>().filter(|_| is_new).map(|key| Write::delete::<Invitations>(&key));
+            Ok(cancelled.chain([Write::put::<SecretRotation>(&(), &rotation)]).collect())
+        };
+        self.tables.write(write).await
+    }
+
+    /// Answers [`PeerQuery::Secret`].
+    pub(super) fn give(
+        &self,
+        to: &PeerId,
+        wanted: Fingerprint,
+    ) -> Result<Option<Zeroizing<String>>, CallError> {
+        let Some(keyring) = &self.invitations.keyring else { return Ok(None) };
+        match keyring.rotation().filter(|rotation| rotation.secret == wanted) {
+            Some(rotation) if rotation.includes(to) && self.roster.is_admitted(to) => {
+                Ok(Some(keyring.current())
+                    .filter(|secret| secret.fingerprint() == wanted)
+                    .map(|secret| secret.expose_hex()))
+            }
+            Some(_) => Err(CallError::Refused { method: "Cluster.Ask" }),
+            None => Ok(None),
+        }
+    }
+
+    /// The writers, and the operator's own followers, which are trusted.
+    async fn recipients(&self) -> Result<BTreeSet<PeerId>, ApiError> {
+        let roster = &self.roster;
+        if roster.is_raft {
+            return Ok(roster.members().into_iter().collect());
+        }
+        let followers = roster.known_followers().into_iter().filter(|peer| roster.is_trusted(peer));
+        Ok(self.invitations.writers().await?.into_iter().chain(followers).collect())
+    }
+
+    async fn state_of(&self, peer: PeerId, secret: Fingerprint) -> RecipientState {
+        let roster = &self.roster;
+        if roster.is_foreign(&peer) || roster.has(&peer, Capability::Rotation) == Some(false) {
+            let is_configured = self.tables.network.uses_current_secret(&peer);
+            return if is_configured { RecipientState::Installed } else { RecipientState::Manual };
+        }
+        let calls = roster.calls(peer);
+        match timeout(ANSWER_LIMIT, PeerQuery::SecretInUse.ask::<Option<Fingerprint>>(roster.local, &*calls))
+            .await
+        {
+            Ok(Ok(theirs)) if theirs == Some(secret) => RecipientState::Installed,
+            Ok(Ok(_)) => RecipientState::Pending,
+            _ => RecipientState::Silent,
+        }
+    }
+
+    /// Checks what would keep a change of the keyring from being published, and catches up with the other writers.
+    async fn prepare(&self, what: &'static str) -> Result<&Arc<Keyring>, ApiError> {
+        let keyring = self.keyring(what)?;
+        self.roster.may_write().await?;
+        self.tables.require(Capability::Rotation).await?;
+        match self.roster.is_raft {
+            true => self.tables.pinset.read_barrier().await?,
+            false => self.tables.compare().await,
+        }
+        self.tables.reload().await?;
+        self.reconcile().await.map(|()| keyring)
+    }
+
+    /// Publishes a change of the keyring. If that fails, the job keeps trying.
+    async fn finish(&self, what: &'static str) -> Result<(), ApiError> {
+        let published = self.reconcile().await;
+        self.roster.new_rows.send_replace(());
+        published.map_err(|error| ApiError::Impossible {
+            what,
+            cause: format!("{error}. It has begun on this peer, and goes on by itself: see `secret status`"),
+        })
+    }
+}
+
+impl SecretApi for SecretService {
+    fn status(&self) -> Answer<'_, SecretStatus> {
+        Box::pin(async move {
+            let (roster, keyring) = (&self.roster, self.keyring("describe the secret")?);
+            let rotation = keyring.rotation();
+            let fingerprint =
+                rotation.as_ref().map_or_else(|| keyring.current().fingerprint(), |rotation| rotation.secret);
+            let peers = rotation
+                .iter()
+                .flat_map(|rotation| &rotation.recipients)
+                .filter(|peer| roster.is_admitted(peer));
+            let describe = |&peer| async move {
+                (peer, roster.last_ping(&peer).peername, self.state_of(peer, fingerprint).await)
+            };
+            let asked = Vec::from_iter(peers.map(describe));
+            let mut status = SecretStatus {
+                fingerprint,
+                generation: rotation.as_ref().map_or(0, |rotation| rotation.generation),
+                accepts_old: rotation.as_ref().is_some_and(|rotation| !rotation.is_retired),
+                with_followers: rotation.as_ref().is_some_and(|rotation| rotation.with_followers),
+                recipients: join_all(asked).await,
+                notes: Vec::new(),
+            };
+            status.notes = notes::of_progress(&status);
+            Ok(status)
+        })
+    }
+
+    fn rotate(&self, with_followers: bool) -> Answer<'_, SecretStatus> {
+        const WHAT: &str = "rotate the secret";
+        Box::pin(async move {
+            let refuse = |cause: &str| Err(ApiError::Impossible { what: WHAT, cause: cause.to_owned() });
+            let keyring = self.prepare(WHAT).await?;
+            if with_followers && !self.tables.trust.is_restricted() {
+                return refuse(
+                    "--followers gives the new secret to anybody, so it needs a cluster that is open to followers",
+                );
+            } else if keyring.accepted().len() >= MAX_ACCEPTED {
+                return refuse("too many old secrets are still accepted: run `secret retire` first");
+            }
+            let (recipients, new) = (self.recipients().await?, ClusterSecret::from_bytes(rand::random()));
+            let left_out = self.roster.known_followers().difference(&recipients).count();
+            let after = self.roster.rows().get::<SecretRotation>(&()).map_or(0, |last| last.generation);
+            self.change(move |keyring| keyring.rotate(new, after, recipients, with_followers)).await?;
+            self.finish(WHAT).await?;
+
+            let (began, mut status) = (Instant::now(), self.status().await?);
+            while status.recipients.iter().any(|(.., state)| *state == RecipientState::Pending)
+                && began.elapsed() < INSTALL_LIMIT
+            {
+                sleep(Duration::from_millis(100)).await;
+                status = self.status().await?;
+            }
+            status.notes.extend(notes::of_rotation(
+                &self.roster,
+                &self.tables.trust,
+                with_followers,
+                left_out,
+            ));
+            Ok(status)
+        })
+    }
+
+    fn retire(&self, force: bool) -> Answer<'_, SecretStatus> {
+        const WHAT: &str = "retire the old secret";
+        Box::pin(async move {
+            let refuse = |cause: String| Err(ApiError::Impossible { what: WHAT, cause });
+            let keyring = self.prepare(WHAT).await?;
+            let Some(rotation) = keyring.rotation() else {
+                return refuse("there is none: run `secret rotate` first".to_owned());
+            };
+            newest_secret(keyring, WHAT)?;
+            let mut status = self.status().await?;
+            let lacking = status.recipients.iter().filter(|(.., state)| *state != RecipientState::Installed);
+            let lacking = self.roster.names_of(lacking.map(|(peer, ..)| peer));
+            if status.accepts_old && !lacking.is_empty() && !force {
+                return refuse(format!(
+                    "these peers have not confirmed the new one, and would be locked out: {lacking}. See `secret status`, or add --force"
+                ));
+            }
+            self.change(move |keyring| keyring.follow(Rotation { is_retired: true, ..rotation })).await?;
+            self.finish(WHAT).await?;
+            status.accepts_old = false;
+            status.notes = notes::of_progress(&status);
+            Ok(status)
+        })
+    }
+
+    fn export(&self) -> Answer<'_, ClusterSecret> {
+        const WHAT: &str = "export the secret";
+        Box::pin(async move { newest_secret(self.keyring(WHAT)?, WHAT) })
+    }
+}

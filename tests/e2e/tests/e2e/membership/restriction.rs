@@ -1,0 +1,128 @@
+//! Whom a cluster trusts once it has published its secret (reference/trust.md).
+
+use super::{collaborative::open, rotation::add_reaches};
+use cluster_e2e::operator::{json, script, until_ran};
+use cluster_testkit::{
+    cluster::{Cluster, WATCHFUL},
+    peer::{Holder::Node, TestPeer},
+};
+
+fn reason(peer: &TestPeer, about: &TestPeer) -> String {
+    let report = json(peer, "/trust");
+    let found = report["peers"].as_array().unwrap().iter().find(|entry| entry["peer"] == about.peer.id());
+    found.map(|entry| entry["reason"].as_str().unwrap().to_owned()).unwrap_or_default()
+}
+
+#[test]
+fn neither_a_restore_nor_a_cleanup_makes_the_secret_a_credential_again() {
+    let mut cluster = Cluster::start("crdt", &[Node], &WATCHFUL).unwrap();
+    let mut intruder = cluster.make(Node, &WATCHFUL).unwrap();
+    let host = &mut cluster.members[0];
+    let cid = script(host, "echo text >file; ctl add -Q file; ctl backup before.age >&2").ok();
+    open(host);
+    intruder.peer.join(&[host.peer.swarm_address()]);
+    intruder.peer.start().unwrap();
+    intruder.until("it has the pinset", || Ok(intruder.ctl(&["pin", "ls", &cid]).is_ok())).unwrap();
+    for change in ["echo other >file; ctl add file".to_owned(), format!("ctl pin rm {cid}")] {
+        script(&intruder, &change).fails_with("trust");
+    }
+
+    for command in ["service state cleanup --force", "service state restore --force before.age"] {
+        host.peer.stop().unwrap();
+        script(host, command).ok();
+        host.peer.start().unwrap();
+        host.until("it hears the intruder", || Ok(reason(host, &intruder) == "unlisted")).unwrap();
+    }
+    let listed = host.ctl(&["peers", "ls", "--all"]).unwrap();
+    assert!(
+        listed.contains("Not trusted: it was not invited") && listed.contains("Trusted: it is this peer"),
+        "{listed}"
+    );
+
+    host.peer.stop().unwrap();
+    script(host, "echo '{' >peer/trust.json; timeout 60 $SERVICE -c peer daemon").fails_with("trust.json");
+}
+
+#[test]
+fn opening_waits_for_all_writers_and_a_list_without_one_wins() {
+    let mut cluster = Cluster::start("crdt", &[Node; 2], &WATCHFUL).unwrap();
+    let [host, other] = &mut cluster.members[..] else { unreachable!() };
+    other.peer.stop().unwrap();
+    for command in ["ctl followers open", "ctl peers invite --follower"] {
+        script(host, command).fails_with(other.peer.id());
+    }
+    other.peer.start().unwrap();
+    until_ran(host, "it opens", || script(host, "ctl followers open"), |ran| ran.code == 0);
+    assert_eq!(reason(host, other), "known-at-opening");
+    add_reaches(other, host);
+
+    host.peer.stop().unwrap();
+    let own = host.peer.id().to_owned();
+    host.peer.set_variable("CLUSTER_CRDT_TRUSTEDPEERS", &own);
+    host.peer.start().unwrap();
+    assert_eq!(reason(host, other), "unlisted");
+    let add = || script(other, "head -c 99 /dev/urandom >file; ctl add file");
+    until_ran(other, "it refuses uploads", add, |ran| {
+        ran.code != 0 && (ran.out + &ran.err).contains("known to trust")
+    });
+}
+
+#[test]
+fn the_published_secret_opens_only_earlier_backups() {
+    let cluster = Cluster::start("crdt", &[Node], &[]).unwrap();
+    let host = &cluster.members[0];
+    script(host, "ctl pin add --no-status bafkqaaa; ctl backup before.age").ok();
+    assert!(script(host, "ctl followers open 2>&1").ok().contains("identity.json"));
+    assert!(script(host, "ctl backup after.age 2>&1").ok().contains("a restore needs the identity.json"));
+    let restore = |arguments: &str| {
+        let init = format!(
+            "export CLUSTER_SECRET={}; rm -rf new; $SERVICE -c new init --ipfs embedded",
+            cluster.secret()
+        );
+        script(
+            host,
+            &format!(
+                "{init}; $SERVICE -c new state restore --force {arguments}; $SERVICE -c new state export"
+            ),
+        )
+    };
+    let earlier = restore("before.age");
+    assert!(
+        earlier.err.contains("trusts whoever has the cluster secret") && earlier.ok().contains("bafkqaaa")
+    );
+    restore("after.age").fails_with("identity.json");
+    assert!(restore("--identity peer/identity.json after.age").ok().contains("bafkqaaa"));
+}
+
+#[test]
+fn the_others_resync_from_a_restored_peer_with_a_new_identity() {
+    let mut cluster = Cluster::start("crdt", &[Node; 2], &WATCHFUL).unwrap();
+    let mut new = cluster.make(Node, &WATCHFUL).unwrap();
+    let [lost, other] = &mut cluster.members[..] else { unreachable!() };
+    let (cid, file) = (add_reaches(lost, other), new.path("backup.age"));
+    open(lost);
+    script(lost, &format!("ctl backup {file:?}")).ok();
+    lost.peer.kill().and_then(|()| other.peer.stop()).unwrap();
+    let identity = other.peer.base().join("identity.json");
+    script(&new, &format!("service state restore --force --identity {identity:?} backup.age")).ok();
+    new.peer.start().unwrap();
+    script(other, "service state cleanup --force").ok();
+    other.peer.join(&[new.peer.swarm_address()]);
+    other.peer.start().unwrap();
+    other
+        .until("it has the pinset", || {
+            Ok(other.ctl(&["pin", "ls", &cid]).is_ok() && reason(other, &new) == "invited")
+        })
+        .unwrap();
+}
+
+#[test]
+fn opening_asks_first_at_a_terminal() {
+    let host = TestPeer::start(Node, &[]).unwrap();
+    let answer = |text| {
+        script(&host, &format!("echo {text} | script -qec \"$CTL --host $REST followers open\" /dev/null"))
+    };
+    answer("n").fails_with("This publishes the cluster secret");
+    assert_eq!(json(&host, "/trust")["restricted"], false);
+    assert!(answer("y").ok().contains("cluster-follow"));
+}
