@@ -13,7 +13,7 @@ use std::{
 pub(crate) enum SecretCommand {
     /// Give the peers a new secret, without a restart
     ///
-    /// From now on, the old one admits only the peers that are listed. One that is off fetches the new secret when it is back.
+    /// From now on, the old one admits only the listed peers. One that is off fetches the new one when it is back.
     Rotate {
         /// Also give it to all followers, and so to anybody who has the old secret
         #[arg(long)]
