@@ -10,9 +10,6 @@ use zeroize::Zeroizing;
 const PREFIX: &str = "ipfscjoin";
 const VERSION: u8 = 1;
 
-/// How each [`Invitation::suggested_name`] begins.
-pub const SUGGESTED_NAME: &str = "cluster-";
-
 /// The token ends with this many bytes of the hash of the rest.
 const CHECKSUM: usize = 4;
 
@@ -72,7 +69,7 @@ impl Invitation {
     pub fn suggested_name(&self) -> String {
         let [first, second, ..] =
             self.secret.as_ref().map(|secret| access::hash(secret.expose())).unwrap_or_default();
-        format!("{SUGGESTED_NAME}{first:02x}{second:02x}")
+        format!("cluster-{first:02x}{second:02x}")
     }
 
     /// Finds a token in a message, however mail or chat has broken, quoted or framed it.

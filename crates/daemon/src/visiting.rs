@@ -28,6 +28,9 @@ pub enum VisitError {
     /// Something answers, but this secret does not decrypt it.
     #[error("the handshake at {0} fails, most likely because it has another cluster secret")]
     OtherSecret(Multiaddr),
+    /// The handshake succeeds, but the visitor is not admitted.
+    #[error("it closes the connection at {0}, as it does if this secret was rotated")]
+    NotAdmitted(Multiaddr),
 }
 
 /// Returns a handle for calls to `peer`, and the address at which it answered first.
@@ -43,41 +46,38 @@ pub(crate) async fn visit(
         (visit_at(secret, peer, address).await, address.clone())
     };
     let mut attempts = FuturesUnordered::from_iter(addresses.iter().map(attempt));
-    let (mut causes, mut other_secret) = (Vec::new(), None);
+    let (mut causes, mut refusal) = (Vec::new(), None);
     while let Some((outcome, address)) = attempts.next().await {
         match outcome {
             Ok(calls) => return Ok((calls, address)),
-            Err(Some(cause)) => causes.push(format!("{address} ({cause})")),
-            Err(None) => other_secret = Some(address),
+            Err(OpenError::OtherSecret) => refusal = Some(VisitError::OtherSecret(address)),
+            // Which of these it is depends on how far the first stream has got.
+            Err(OpenError::Stopping | OpenError::Refused(_)) => {
+                refusal = Some(VisitError::NotAdmitted(address))
+            }
+            Err(OpenError::NotConnected(cause)) => causes.push(format!("{address} ({cause})")),
+            Err(other) => causes.push(format!("{address} ({other})")),
         }
     }
-    Err(other_secret.map_or(VisitError::Unreachable(causes), VisitError::OtherSecret))
+    Err(refusal.unwrap_or(VisitError::Unreachable(causes)))
 }
 
-/// The error is `None` if the secrets differ.
 async fn visit_at(
     secret: Option<&ClusterSecret>,
     peer: PeerId,
     address: &Multiaddr,
-) -> Result<Arc<dyn PeerCalls>, Option<String>> {
+) -> Result<Arc<dyn PeerCalls>, OpenError> {
     // libp2p does not dial the wildcards on which a peer listens.
     let address = &Multiaddr::from_iter(address.iter().map(|part| match part {
         Protocol::Ip4(Ipv4Addr::UNSPECIFIED) => Ipv4Addr::LOCALHOST.into(),
         Protocol::Ip6(Ipv6Addr::UNSPECIFIED) => Ipv6Addr::LOCALHOST.into(),
         other => other,
     }));
-    let target = host_and_port(address).ok_or_else(|| "not a TCP address".to_owned())?;
+    let failed = |cause: &dyn ToString| OpenError::NotConnected(cause.to_string());
+    let target = host_and_port(address).ok_or_else(|| failed(&"not a TCP address"))?;
     let connected = timeout(CONNECT_LIMIT, TcpStream::connect(target)).await;
-    connected.map_err(|_| "no answer".to_owned())?.map_err(|error| error.kind().to_string())?;
-    let visitor = Visitor::new(secret.cloned(), address.clone()).await.map_err(|error| error.to_string())?;
-    visitor.visit(peer).await.map_err(|error| match error {
-        OpenError::OtherSecret => None,
-        OpenError::NotConnected(cause) => Some(cause),
-        OpenError::Stopping => {
-            Some("it closes the connection, as it does if this secret was rotated".to_owned())
-        }
-        other => Some(other.to_string()),
-    })
+    connected.map_err(|_| failed(&"no answer"))?.map_err(|error| failed(&error.kind()))?;
+    Visitor::new(secret.cloned(), address.clone()).await.map_err(|error| failed(&error))?.visit(peer).await
 }
 
 pub(crate) fn host_and_port(address: &Multiaddr) -> Option<(String, u16)> {

@@ -64,6 +64,17 @@ impl InvitationApi for InvitationService {
                         .to_owned(),
                 );
             }
+            let rotation = self.keyring.as_ref().and_then(|keyring| keyring.rotation());
+            let recipients =
+                rotation.iter().filter(|last| !last.is_retired).flat_map(|last| &last.recipients);
+            let lacks_secret =
+                |peer: &&PeerId| self.roster.is_foreign(peer) && !self.network.uses_current_secret(peer);
+            notes.extend(recipients.filter(lacks_secret).map(|peer| {
+                let peer = self.roster.name_of(peer);
+                format!(
+                    "The new peer cannot reach {peer} until that has the new secret: see `secret status`."
+                )
+            }));
             let pass = (!follower).then(|| Zeroizing::new(rand::random::<[u8; 16]>()));
             match &pass {
                 Some(_) if self.roster.is_raft => {}

@@ -10,9 +10,10 @@ use cluster_core::{
 };
 use futures_util::future::join_all;
 use std::{collections::BTreeSet, sync::atomic::Ordering::Relaxed, time::Duration};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 const CONFIRM_LIMIT: Duration = Duration::from_secs(5);
+const RETRY_DELAY: Duration = Duration::from_millis(200);
 
 const EARLIER_BACKUPS: &str = "The secret decrypts the backups that were made so far without --recipient or a passphrase. If others \
                                may get one, run `secret rotate` and `secret retire`, and only publish a token from after that.";
@@ -66,15 +67,22 @@ impl InvitationService {
         self.tables.write(restrict).await?;
 
         let confirmed =
-            join_all(ours.iter().map(|peer| timeout(CONFIRM_LIMIT, self.has_stored_restriction(*peer))))
-                .await;
+            join_all(ours.iter().map(|peer| timeout(CONFIRM_LIMIT, self.until_restricted(*peer)))).await;
         let missing = Vec::from_iter(
-            ours.iter().zip(confirmed).filter(|(_, has)| *has != Ok(true)).map(|(peer, _)| *peer),
+            ours.iter().zip(confirmed).filter(|(_, waited)| waited.is_err()).map(|(peer, _)| *peer),
         );
         notes.extend(self.check_confirmed(&missing, force)?);
         self.is_unconfirmed.store(false, Relaxed);
         notes.extend(self.keyring.iter().flat_map(|_| [EARLIER_BACKUPS, LATER_BACKUPS].map(str::to_owned)));
         Ok(notes)
+    }
+
+    /// The write has not told a peer that was just connecting.
+    async fn until_restricted(&self, peer: PeerId) {
+        while !self.has_stored_restriction(peer).await {
+            sleep(RETRY_DELAY).await;
+            self.tables.exchange_with(vec![peer]).await;
+        }
     }
 
     async fn has_stored_restriction(&self, peer: PeerId) -> bool {

@@ -232,6 +232,12 @@ impl SecretApi for SecretService {
                 return refuse(
                     "--followers gives the new secret to anybody, so it needs a cluster that is open to followers",
                 );
+            } else if with_followers
+                && keyring.rotation().is_some_and(|last| !last.is_retired && !last.with_followers)
+            {
+                return refuse(
+                    "--followers would admit the peers that the last rotation has excluded: run `secret retire` first",
+                );
             } else if keyring.accepted().len() >= MAX_ACCEPTED {
                 return refuse("too many old secrets are still accepted: run `secret retire` first");
             }

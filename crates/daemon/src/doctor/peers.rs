@@ -139,12 +139,18 @@ impl Report {
                 Err(error @ VisitError::OtherSecret(_)) => self.found(
                     "secret",
                     format!("the peer {peer}: {error}"),
-                    "give all peers the same cluster.secret, and see whether CLUSTER_SECRET overrides it",
+                    "give all peers the same cluster.secret, and see whether CLUSTER_SECRET overrides it. After a rotation, \
+                     `cluster-ctl secret export` has the right one",
                 ),
                 // `health content` tells whether pins need it.
-                Err(VisitError::Unreachable(_)) if is_follower(peer) => {
+                Err(_) if is_follower(peer) => {
                     self.notes.push(format!("the follower {} is off, or cannot be reached", name(peer)));
                 }
+                // A visitor has an identity of its own, and so is no recipient of the new secret.
+                Err(error @ VisitError::NotAdmitted(_)) if !self.running && !ours.follower => self.notes.push(format!(
+                    "the peer {}: {error}. Unless this peer was removed, it fetches the new one when it starts",
+                    name(peer)
+                )),
                 Err(error)
                     if routes
                         .get(&peer)
@@ -156,6 +162,11 @@ impl Report {
                         format!("if it is running, {open_port}"),
                     )
                 }
+                Err(error @ VisitError::NotAdmitted(_)) => self.found(
+                    "secret",
+                    format!("the peer {}: {error}", name(peer)),
+                    "ask for a new invitation, unless `cluster-ctl secret status` there lists this peer",
+                ),
                 Err(error @ VisitError::Unreachable(_)) => self.found(
                     "unreachable",
                     format!("the peer {}: {error}", name(peer)),

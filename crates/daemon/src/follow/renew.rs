@@ -9,7 +9,7 @@ use cluster_config::{
     Config, ConfigFormat, Environment, Identity, KeyringFile, Lookup, TrustFiles, source_text,
 };
 use cluster_core::{
-    invitation::{Invitation, SUGGESTED_NAME},
+    invitation::Invitation,
     keyring::{KeyringRecord, KeyringStorage},
 };
 use cluster_runtime::{PRIVATE, replace_keeping_copy, say};
@@ -76,7 +76,7 @@ fn earlier_follower(
 ) -> Option<Follower> {
     let folder = follower.base().parent()?;
     (follower.name() == invitation.suggested_name() && follower.check_initialized().is_err()).then_some(())?;
-    let names = find_all(folder).ok()?.into_iter().filter(|name| name.starts_with(SUGGESTED_NAME));
+    let names = find_all(folder).ok()?.into_iter();
     let earlier =
         names.filter_map(|name| Follower::new(follower.program(), folder, &name).ok()).find(|earlier| {
             let config = invited_config(earlier, environment);

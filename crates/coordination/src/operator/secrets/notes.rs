@@ -18,7 +18,7 @@ pub(super) fn of_progress(status: &SecretStatus) -> Vec<String> {
         }),
         is_unfinished.then(|| match status.accepts_old {
             true => "A peer that is off fetches the secret when it is back.".to_owned(),
-            false => format!("A peer that was off during the whole rotation can no longer connect: {BY_HAND}."),
+            false => format!("If a peer was off during the whole rotation, it can no longer connect: {BY_HAND}."),
         }),
         status.accepts_old.then(|| "Once all have it, `secret retire` ends the use of the old secret.".to_owned()),
     ];

@@ -54,6 +54,11 @@ async fn peers_rotate_while_clients_work(consensus: &'static str) {
     });
     assert!(rotated.ok().contains("SILENT") && refuses(first, &old).await);
     script(second, "ctl secret retire").fails_with(cluster.id(2));
+    let advice = script(&cluster.members[2], "service doctor || true").ok();
+    assert!(
+        advice.contains("fetches the new one when it starts") && !advice.contains("(unreachable)"),
+        "{advice}"
+    );
 
     cluster.members[2].peer.start().unwrap();
     until_ok(&cluster.members[1], "ctl secret retire");

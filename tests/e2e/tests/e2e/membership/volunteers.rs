@@ -1,6 +1,7 @@
 //! A volunteer's machine stays its own, and needs no care (reference/followers.md#a-volunteers-machine).
 
 use super::collaborative::{open, shares, volunteer};
+use cluster_core::invitation::Invitation;
 use cluster_e2e::operator::{script, until_ok};
 use cluster_testkit::{
     cids::made_up_cid,
@@ -124,7 +125,8 @@ async fn a_volunteer_follows_through_a_restore_a_closing_and_a_new_invitation() 
         .await
         .unwrap();
 
-    script(&host, "ctl followers close; ctl secret retire").ok();
+    script(&host, "ctl followers close; ctl secret rotate --followers").fails_with("has excluded");
+    script(&host, "ctl secret retire").ok();
     until_ok(
         &host,
         &format!(
@@ -136,7 +138,9 @@ async fn a_volunteer_follows_through_a_restore_a_closing_and_a_new_invitation() 
     drop(running);
     let stranger = TestPeer::start(Node, &[]).unwrap();
     assert!(follower.refused(&[NAME, "run", "--init", &open(&stranger)]).await.unwrap().contains("trust"));
-    let mut running = follower.start(&[NAME, "run", "--init", &open(&host)]).unwrap();
+    let token = open(&host);
+    let pasted_name = Invitation::read(&token).unwrap().suggested_name();
+    let mut running = follower.start(&[&pasted_name, "run", "--init", &token]).unwrap();
     let new = add(&host, "900");
     follower
         .until_listed(&mut running, "old and new", |list| {
