@@ -51,10 +51,7 @@ pub(crate) async fn visit(
         match outcome {
             Ok(calls) => return Ok((calls, address)),
             Err(OpenError::OtherSecret) => refusal = Some(VisitError::OtherSecret(address)),
-            // Which of these it is depends on how far the first stream has got.
-            Err(OpenError::Stopping | OpenError::Refused(_)) => {
-                refusal = Some(VisitError::NotAdmitted(address))
-            }
+            Err(OpenError::Closed) => refusal = Some(VisitError::NotAdmitted(address)),
             Err(OpenError::NotConnected(cause)) => causes.push(format!("{address} ({cause})")),
             Err(other) => causes.push(format!("{address} ({other})")),
         }

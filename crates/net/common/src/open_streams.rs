@@ -30,6 +30,9 @@ pub enum OpenError {
     /// The first bytes of the peer could not be decrypted.
     #[error("cannot connect: most likely the peer has a different cluster secret")]
     OtherSecret,
+    /// The peer has closed the connection right after the handshake.
+    #[error("the peer has closed the connection")]
+    Closed,
     /// The peer supports none of the offered protocols.
     #[error("the remote peer does not support the protocol {0}")]
     Unsupported(&'static str),

@@ -30,9 +30,15 @@ impl Visitor {
     /// Connects to `peer`, and returns a handle for the calls that need no trust.
     ///
     /// # Errors
-    /// When nobody answers, or not `peer`, or the secrets differ.
+    /// When nobody answers, or not `peer`, or the secrets differ, or the visitor is not admitted.
     pub async fn visit(self, peer: PeerId) -> Result<Arc<dyn PeerCalls>, OpenError> {
-        self.open(peer, &PROTOCOLS).await?;
+        self.open(peer, &PROTOCOLS).await.map_err(|error| match error {
+            // Which of these it is depends on how far the stream has got.
+            OpenError::NotConnected(_) | OpenError::Stopping if self.host.has_connected() => {
+                OpenError::Closed
+            }
+            other => other,
+        })?;
         let own = self.host.id();
         Ok(RpcClient::new(Arc::new(self), own).peer(peer))
     }

@@ -24,7 +24,14 @@ use libp2p::{
         dial_opts::{DialOpts, PeerCondition},
     },
 };
-use std::{collections::HashMap, sync::Arc, time::Duration};
+use std::{
+    collections::HashMap,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+    time::Duration,
+};
 use tokio::sync::{mpsc, oneshot};
 
 /// The protocol; each stream carries one HTTP/1.1 connection.
@@ -64,6 +71,7 @@ pub struct HttpHost {
     commands: mpsc::Sender<Open>,
     id: PeerId,
     addresses: Vec<Multiaddr>,
+    has_connected: Arc<AtomicBool>,
 }
 
 /// A request for a stream.
@@ -189,13 +197,15 @@ impl HttpHost {
             }
             let (commands, requests) = mpsc::channel(COMMAND_QUEUE);
             let stop = tasks.stopping();
-            let mut worker = Worker { swarm, requests, waiting: HashMap::new() };
+            let has_connected = Arc::<AtomicBool>::default();
+            let mut worker =
+                Worker { swarm, requests, waiting: HashMap::new(), has_connected: has_connected.clone() };
             tasks.spawn("libp2p http", OnEnd::Nothing, async move {
                 stop.run_until_cancelled(worker.run()).await;
                 // Without a limit, a peer that reads nothing could keep the host from stopping.
                 let _ = tokio::time::timeout(CLOSE_LIMIT, worker.close()).await;
             });
-            Ok(Self { commands, id, addresses })
+            Ok(Self { commands, id, addresses, has_connected })
         })
     }
 
@@ -230,6 +240,11 @@ impl HttpHost {
     pub(crate) fn id(&self) -> PeerId {
         self.id
     }
+
+    /// Returns whether a handshake has ever succeeded.
+    pub(crate) fn has_connected(&self) -> bool {
+        self.has_connected.load(Relaxed)
+    }
 }
 
 struct Worker {
@@ -237,6 +252,7 @@ struct Worker {
     requests: mpsc::Receiver<Open>,
     /// The callers waiting to open a stream once the dial to their peer completes.
     waiting: HashMap<PeerId, Vec<Open>>,
+    has_connected: Arc<AtomicBool>,
 }
 
 impl Worker {
@@ -281,6 +297,7 @@ impl Worker {
     fn on_event(&mut self, event: SwarmEvent<HttpBehaviourEvent>) {
         match event {
             SwarmEvent::ConnectionEstablished { peer_id, .. } => {
+                self.has_connected.store(true, Relaxed);
                 for Open { protocols, reply, .. } in self.waiting.remove(&peer_id).unwrap_or_default() {
                     self.swarm.behaviour_mut().streams.open(peer_id, protocols, reply);
                 }

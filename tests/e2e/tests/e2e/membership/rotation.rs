@@ -37,7 +37,8 @@ async fn refuses(peer: &TestPeer, secret: &str) -> bool {
 }
 
 async fn peers_rotate_while_clients_work(consensus: &'static str) {
-    let mut cluster = Cluster::start(consensus, &[Node; 3], &WATCHFUL).unwrap();
+    let variables = [WATCHFUL[0], WATCHFUL[1], ("CLUSTER_DISK_METRICTTL", "10s")];
+    let mut cluster = Cluster::start(consensus, &[Node; 3], &variables).unwrap();
     let old = cluster.secret().to_owned();
     cluster.members[2].peer.stop().unwrap();
     let (first, second, is_done) = (&cluster.members[0], &cluster.members[1], AtomicBool::new(false));
