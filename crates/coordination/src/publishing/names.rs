@@ -17,7 +17,11 @@ mod version_claims;
 
 use cluster_core::ports::{cluster_api::Answer, name_api::CertificateState};
 use cluster_fetch::ContentReader;
-use std::{collections::HashSet, sync::Arc, time::Duration};
+use std::{
+    collections::{HashMap, HashSet},
+    sync::Arc,
+    time::Duration,
+};
 
 use cluster_core::{
     PeerId, UnixMillis,
@@ -33,6 +37,7 @@ use cluster_core::{
     tables::Watch,
 };
 use parking_lot::Mutex;
+use tokio::time::Instant;
 
 use crate::{
     job_failures::JobFailures,
@@ -49,6 +54,8 @@ use crate::{
 const PAGE: usize = 256;
 /// How long a lookup on the IPFS network may take.
 const LOOKUP_LIMIT: Duration = Duration::from_secs(60);
+/// How long a version waits for holders that have failed, and a publication for those beyond the minimum.
+const PATIENCE: Duration = Duration::from_secs(10);
 
 /// Implements [`NameApi`].
 #[derive(Clone)]
@@ -76,6 +83,8 @@ pub(crate) struct State {
     published: Mutex<HashSet<PeerId>>,
     /// Up to when followed names were looked up, and the records as they were then.
     followed: Mutex<(UnixMillis, Watch)>,
+    /// When a version that is being fetched first had too few working holders, by the number of its claim.
+    first_stuck: Mutex<HashMap<u64, Instant>>,
     failures: JobFailures,
     /// How many names are about to lapse, and what is wrong with the first.
     lapsing: Mutex<(u64, String)>,

@@ -34,7 +34,7 @@ impl ClaimService {
         }
         let (key, needed) = (claim.pin.key(), claim.pin.options.replication.needed());
         let status = self.status.status(key.clone(), Scope::Cluster).await?;
-        let (mut pinned, mut working, mut cause) = (Vec::new(), 0, "too few of its holders run".to_owned());
+        let (mut pinned, mut working, mut cause) = (Vec::new(), 0, None);
         // Anybody may follow a pin that is on every peer. Only the word of a peer that was chosen, or is trusted, counts.
         let counts = |peer: &PeerId| {
             status.pin.allocations.contains(peer)
@@ -46,7 +46,7 @@ impl ClaimService {
             match holder.status {
                 TrackerStatus::Pinned => pinned.push(holder.peer),
                 _ if !holder.error.is_empty() => {
-                    cause = format!("{}: {}", self.roster.name_of(&holder.peer), holder.error)
+                    cause = Some(format!("{}: {}", self.roster.name_of(&holder.peer), holder.error))
                 }
                 _ => working += 1,
             }
@@ -59,7 +59,13 @@ impl ClaimService {
                 Copies::Enough { more_are_coming: working > 0, copies: complete }
             }
             _ if complete + working >= needed => Copies::Coming,
-            _ => Copies::Stuck(format!("it has {complete} of {needed} copies ({cause})")),
+            _ => {
+                let cause = cause.as_deref().unwrap_or(match complete < pinned.len() {
+                    true => "a holder does not confirm its copy",
+                    false => "too few of its holders run",
+                });
+                Copies::Stuck(format!("it has {complete} of {needed} copies ({cause})"))
+            }
         })
     }
 

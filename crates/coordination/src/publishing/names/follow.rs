@@ -14,8 +14,9 @@ use cluster_ipns::{ClusterNames, IpnsName, IpnsRecord, NameError, Resolved};
 use cluster_runtime::{now, random};
 use cluster_unixfs::cid_format;
 use parking_lot::Mutex;
+use tokio::time::Instant;
 
-use super::{LOOKUP_LIMIT, NameService, impossible, reports::stored_record};
+use super::{LOOKUP_LIMIT, NameService, PATIENCE, impossible, reports::stored_record};
 use crate::ownership::claims::Copies;
 
 fn records_of(name: &Name) -> Vec<IpnsRecord> {
@@ -191,8 +192,14 @@ impl NameService {
     /// Makes the found version current if it has its copies.
     pub(super) async fn take_if_complete(&self, name: Name) -> Result<Name, ApiError> {
         let Some(version) = name.fetching().cloned() else { return Ok(name) };
+        let is_stuck_for_long = || {
+            self.state.first_stuck.lock().entry(version.claim).or_insert_with(Instant::now).elapsed()
+                >= PATIENCE
+        };
         match self.claims.copies(&name.owner, (version.cid, version.claim)).await? {
             Copies::Enough { .. } => {}
+            // A holder may be restarting, or slow to confirm its copy, and a noted problem fails `pin add --follow --wait`.
+            Copies::Stuck(_) if !is_stuck_for_long() => return Ok(name),
             // The first cause stays, or each attempt would write the row.
             Copies::Stuck(cause) | Copies::Refused(cause) if name.problem.1.is_empty() => {
                 return self.note_problem(name, format!("cannot pin {}: {cause}", version.cid)).await;

@@ -113,6 +113,8 @@ impl NameService {
     }
 
     async fn follow_due(&self) -> Result<usize, ApiError> {
+        // By then, their problems are noted.
+        self.state.first_stuck.lock().retain(|_, since| since.elapsed() < Duration::from_hours(1));
         // After a failure, or a time in which another peer did this, all are looked up.
         let (since, mut watch) = std::mem::take(&mut *self.state.followed.lock());
         if !self.tables.is_first_writer() {

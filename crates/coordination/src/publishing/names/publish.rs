@@ -28,7 +28,7 @@ use futures_util::{
 };
 use tokio::time::{Instant, sleep};
 
-use super::{LOOKUP_LIMIT, NameService, impossible};
+use super::{LOOKUP_LIMIT, NameService, PATIENCE, impossible};
 use crate::{
     ownership::claims::Copies,
     publishing::names::update::{address, no_such_name},
@@ -36,8 +36,6 @@ use crate::{
 
 /// How long the network is asked about a key that this process has published before.
 const SHORT_LOOKUP: Duration = Duration::from_secs(2);
-/// How long a publication waits for holders that have failed, and for those beyond the minimum.
-const PATIENCE: Duration = Duration::from_secs(10);
 
 /// Publications that get their copies sooner count as simultaneous.
 const OVERTAKEN_AFTER: Duration = Duration::from_secs(5);

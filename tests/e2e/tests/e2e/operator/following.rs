@@ -7,6 +7,7 @@ use cluster_e2e::{
     websites::{page, put_record},
 };
 use cluster_testkit::peer::{Holder::Node, TestPeer};
+use std::{thread, time::Duration};
 
 #[test]
 fn a_record_sent_to_a_follower_reaches_the_writer_and_is_followed_at_once() {
@@ -40,6 +41,24 @@ fn a_record_sent_to_a_follower_reaches_the_writer_and_is_followed_at_once() {
     assert_eq!(send(TWO, 4), 200);
     script(&writer, &format!("ctl pin rm --follow {address}")).ok();
     writer.until("nothing is held back", || Ok(writer.get(&address, &[])?.status != 200)).unwrap();
+}
+
+#[test]
+fn waiting_for_a_followed_version_outlasts_the_restart_of_a_holder() {
+    let first = TestPeer::start(Node, &[]).unwrap();
+    let mut second = first.add_peer(Node, &[]).unwrap();
+    let author = NameAuthor::default();
+    let cid = script(&first, "printf one >file; ctl add -Q --no-pin file").ok();
+    assert_eq!(put_record(&first, &author.name(), &author.record(&cid, 1, 3600).unwrap()), 200);
+    second.peer.kill().unwrap();
+    let follow = format!("ctl pin add --follow -r 2 --wait /ipns/{}", author.name());
+    thread::scope(|threads| {
+        let waiting = threads.spawn(|| script(&first, &follow));
+        // The holders are checked once a second.
+        thread::sleep(Duration::from_secs(2));
+        second.peer.start().unwrap();
+        waiting.join().unwrap().ok();
+    });
 }
 
 #[test]
