@@ -78,7 +78,11 @@ impl Membership {
         self.connect_and_remember(peer, addresses).await?;
         self.roster.calls(peer).add_peer(self.roster.local).await?;
         self.trust.add_bootstrap(peer);
-        if self.trust.awaits_bootstrap() && self.tables.exchange_with(vec![peer]).await.is_empty() {
+        // Without the tables, a peer takes the cluster for unrestricted, and acknowledges changes that nobody may accept.
+        if !self.roster.is_raft || self.trust.awaits_bootstrap() {
+            self.tables.exchange_with(vec![peer]).await;
+        }
+        if self.trust.awaits_bootstrap() {
             return Err(
                 CallError::Failed { message: "it has not said whom the cluster trusts".to_owned() }.into()
             );
