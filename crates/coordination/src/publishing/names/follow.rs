@@ -199,7 +199,10 @@ impl NameService {
         match self.claims.copies(&name.owner, (version.cid, version.claim)).await? {
             Copies::Enough { .. } => {}
             // A holder may be restarting, or slow to confirm its copy, and a noted problem fails `pin add --follow --wait`.
-            Copies::Stuck(_) if !is_stuck_for_long() => return Ok(name),
+            Copies::Stuck(cause) if !is_stuck_for_long() => {
+                tracing::debug!(target: "cluster", cause, "waiting for the holders of a followed version");
+                return Ok(name);
+            }
             // The first cause stays, or each attempt would write the row.
             Copies::Stuck(cause) | Copies::Refused(cause) if name.problem.1.is_empty() => {
                 return self.note_problem(name, format!("cannot pin {}: {cause}", version.cid)).await;

@@ -7,7 +7,7 @@ use cluster_e2e::{
     websites::{page, put_record},
 };
 use cluster_testkit::peer::{Holder::Node, TestPeer};
-use std::{thread, time::Duration};
+use std::thread;
 
 #[test]
 fn a_record_sent_to_a_follower_reaches_the_writer_and_is_followed_at_once() {
@@ -45,7 +45,7 @@ fn a_record_sent_to_a_follower_reaches_the_writer_and_is_followed_at_once() {
 
 #[test]
 fn waiting_for_a_followed_version_outlasts_the_restart_of_a_holder() {
-    let first = TestPeer::start(Node, &[]).unwrap();
+    let first = TestPeer::start(Node, &[("IPFS_CLUSTER_LOG_LEVEL", "info,cluster:debug")]).unwrap();
     let mut second = first.add_peer(Node, &[]).unwrap();
     let author = NameAuthor::default();
     let cid = script(&first, "printf one >file; ctl add -Q --no-pin file").ok();
@@ -54,8 +54,7 @@ fn waiting_for_a_followed_version_outlasts_the_restart_of_a_holder() {
     let follow = format!("ctl pin add --follow -r 2 --wait /ipns/{}", author.name());
     thread::scope(|threads| {
         let waiting = threads.spawn(|| script(&first, &follow));
-        // The holders are checked once a second.
-        thread::sleep(Duration::from_secs(2));
+        first.until_logged("waiting for the holders of a followed version").unwrap();
         second.peer.start().unwrap();
         waiting.join().unwrap().ok();
     });
