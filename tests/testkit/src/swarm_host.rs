@@ -102,13 +102,14 @@ pub enum OnStream {
 
 struct Streams {
     on_stream: OnStream,
+    protocols: Arc<Mutex<&'static [StreamProtocol]>>,
     held: Mutex<Vec<BoxedStream>>,
     runtime: Handle,
 }
 
 impl InboundStreams for Streams {
     fn protocols(&self) -> &'static [StreamProtocol] {
-        cluster_net::STREAM_PROTOCOLS
+        *self.protocols.lock()
     }
 
     fn on_stream(&self, _: PeerId, protocol: StreamProtocol, mut stream: BoxedStream) {
@@ -163,6 +164,8 @@ pub struct Host {
     pub tasks: Tasks,
     /// It trusts all peers but these.
     pub distrusted: Arc<Mutex<Vec<PeerId>>>,
+    /// The protocols that it offers.
+    pub protocols: Arc<Mutex<&'static [StreamProtocol]>>,
 }
 
 /// Returns a cluster secret that repeats one byte.
@@ -189,7 +192,13 @@ impl Host {
     /// Starts a host that treats inbound streams as `on_stream` says.
     pub async fn with(config: SwarmConfig, on_stream: OnStream) -> Self {
         let (heard, tasks) = (Arc::new(Recorder::default()), Tasks::new());
-        let streams = Streams { on_stream, held: Mutex::default(), runtime: Handle::current() };
+        let protocols = Arc::new(Mutex::new(cluster_net::STREAM_PROTOCOLS));
+        let streams = Streams {
+            on_stream,
+            protocols: protocols.clone(),
+            held: Mutex::default(),
+            runtime: Handle::current(),
+        };
         let distrusted = Arc::new(Mutex::new(Vec::new()));
         let list = distrusted.clone();
         let parts = HostParts {
@@ -200,7 +209,13 @@ impl Host {
             decode_metric: decode,
             encode_metric: encode,
         };
-        Self { swarm: cluster_net::Host::start(config, parts).await.unwrap(), heard, tasks, distrusted }
+        Self {
+            swarm: cluster_net::Host::start(config, parts).await.unwrap(),
+            heard,
+            tasks,
+            distrusted,
+            protocols,
+        }
     }
 
     /// Starts a host that echoes inbound streams.

@@ -2,13 +2,17 @@
 
 use cluster_core::{
     Multiaddr,
-    ports::{Network, swarm::ConnectError},
+    ports::{
+        Network,
+        swarm::{ConnectError, PeerEvent},
+    },
 };
 use cluster_net::{
-    HostParts, OWN_RPC_PROTOCOL, OpenError, OpenStreams, ResourceLimits, SwarmConfig, SwarmError,
+    HostParts, OWN_RPC_PROTOCOL, OpenError, OpenStreams, RPC_PROTOCOL, ResourceLimits, SwarmConfig,
+    SwarmError,
 };
 use cluster_testkit::{
-    swarm_host::{Host, LIMIT, RPC, config, echo, reserved_address},
+    swarm_host::{Heard, Host, LIMIT, RPC, config, echo, reserved_address},
     waiting::eventually,
 };
 use libp2p::{PeerId, StreamProtocol, multiaddr::Protocol};
@@ -148,6 +152,22 @@ async fn a_lost_peer_is_dialled_again() {
     // The restarted peer has no known addresses, so the surviving host must redial it.
     let b = Host::start(settings).await;
     b.identified(a.id()).await;
+}
+
+#[tokio::test]
+async fn a_connection_that_opened_while_a_go_peer_was_starting_is_replaced() {
+    const GO_PROTOCOLS: &[StreamProtocol] = &[RPC_PROTOCOL];
+    let (ours, go) = (Host::start(config()).await, Host::start(config()).await);
+    *go.protocols.lock() = &[];
+    ours.swarm.connect(go.id(), vec![go.address()]).await.unwrap();
+    eventually("identified", || ours.swarm.is_rust_peer(&go.id()) == Some(false)).await;
+
+    *go.protocols.lock() = GO_PROTOCOLS;
+    let (_, call) = ours.swarm.open(go.id(), RPC).await.unwrap();
+    assert_eq!(echo(call).await, "/ipfscluster/1.0/rpcping");
+    let connected = Heard::Peer(PeerEvent::Connected(ours.id()));
+    let connections = || go.heard.heard().iter().filter(|heard| **heard == connected).count();
+    eventually("connected again", || connections() == 2).await;
 }
 
 #[tokio::test]

@@ -17,9 +17,19 @@ pub(super) struct Connection {
     pub(super) inbound: bool,
     pub(super) since: Instant,
     pub(super) received: Received,
+    pub(super) startup: Startup,
     pub(super) accepts_heartbeats: bool,
     /// The task that sends them.
     pub(super) heartbeats: Option<AbortOnDropHandle<io::Result<()>>>,
+}
+
+/// Whether a connection has seen the other peer start. A Go peer listens before its Bitswap runs, which then ignores the
+/// connections that are already open (reference/wire-protocol.md#receiving). It offers RPC only afterwards.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Startup {
+    NotSeen,
+    InProgress,
+    FinishedAt(Instant),
 }
 
 impl Worker {
@@ -61,6 +71,7 @@ impl Worker {
                 inbound,
                 since,
                 received,
+                startup: Startup::NotSeen,
                 accepts_heartbeats: false,
                 heartbeats: None,
             },

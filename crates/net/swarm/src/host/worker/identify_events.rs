@@ -1,9 +1,9 @@
 //! Handles events from libp2p's Identify protocol.
 
-use super::Worker;
+use super::{Worker, connections::Startup};
 use crate::host::{
     address_book::MAX_ADDRESSES,
-    protocols::{HEARTBEAT_PROTOCOL, OWN_RPC_PROTOCOL},
+    protocols::{HEARTBEAT_PROTOCOL, OWN_RPC_PROTOCOL, RPC_PROTOCOL},
     routing::{self, LAN_PROTOCOL, WAN_PROTOCOL},
 };
 use cluster_core::{Multiaddr, PeerId, ports::swarm::PeerEvent};
@@ -12,6 +12,7 @@ use libp2p::{
     kad::{Behaviour as Table, store::MemoryStore},
     swarm::ConnectionId,
 };
+use std::time::Instant;
 
 impl Worker {
     pub(super) fn on_identify(&mut self, event: Event) {
@@ -22,7 +23,13 @@ impl Worker {
 
     fn on_identified(&mut self, peer: PeerId, connection: ConnectionId, info: &Info) {
         let Some(connection) = self.connections.get_mut(&connection) else { return };
+        let is_rust_peer = info.protocols.contains(&OWN_RPC_PROTOCOL);
         connection.accepts_heartbeats = info.protocols.contains(&HEARTBEAT_PROTOCOL);
+        if !info.protocols.contains(&RPC_PROTOCOL) {
+            connection.startup = Startup::InProgress;
+        } else if connection.startup == Startup::InProgress && !is_rust_peer {
+            connection.startup = Startup::FinishedAt(Instant::now());
+        }
         // A peer behind a relay on this machine may be on it too.
         let next_hop = connection.relay.unwrap_or(peer);
         let on_this_machine = self
@@ -31,7 +38,6 @@ impl Worker {
             .any(|other| other.peer == next_hop && routing::is_loopback(&other.remote));
         let mut addresses = routing::usable(&info.listen_addrs, on_this_machine);
         addresses.truncate(MAX_ADDRESSES);
-        let is_rust_peer = info.protocols.contains(&OWN_RPC_PROTOCOL);
         let (has_new_addresses, is_new) = {
             let mut state = self.shared.state.lock();
             if state.forgotten.contains(&peer) {

@@ -1,11 +1,12 @@
 //! Keeps a working path to each writer, and a direct one where possible (reference/network.md#paths).
 
-use super::{Worker, attempt::Attempt};
+use super::{Worker, attempt::Attempt, connections::Startup};
 use crate::{
     host::{heartbeat, links::Sample, protocols::HEARTBEAT_PROTOCOL},
     rpc,
 };
 use cluster_core::{Backoff, PeerId, peer_state::Path};
+use libp2p::swarm::ConnectionId;
 use std::{
     collections::HashMap,
     time::{Duration, Instant},
@@ -21,6 +22,9 @@ const UPGRADE: Backoff = Backoff { first: Duration::from_secs(2), max: Duration:
 
 /// A trusted peer gets heartbeats for this long before it is known as a writer, because its link may break at once.
 const PRESUMED_WRITER: Duration = Duration::from_secs(5);
+
+/// A Go peer that has just started may be about to send its request to join, and does not repeat it.
+const JOIN_GRACE: Duration = Duration::from_secs(2);
 
 pub(super) struct Paths {
     /// The peers that need a better path.
@@ -44,6 +48,7 @@ impl Paths {
 impl Worker {
     pub(super) fn maintain_paths(&mut self, now: Instant) {
         self.close_obsolete();
+        self.close_premature(now);
         self.start_heartbeats();
         let mut previous = std::mem::take(&mut self.paths.retries);
         for (peer, path) in self.poor_paths() {
@@ -112,12 +117,29 @@ impl Worker {
                 received: self.connections.get(&connection).map_or(0, |open| open.received.bytes()),
                 has_heartbeats: activity
                     .has_stream(|protocol, role| *protocol == HEARTBEAT_PROTOCOL && role.is_listener()),
-                has_calls: activity.has_stream(|protocol, _| rpc::PROTOCOLS.contains(protocol)),
+                has_calls: self.has_calls(peer, connection),
             })
         });
         for connection in obsolete {
             self.swarm.close_connection(connection);
         }
+    }
+
+    /// Closes the connections that opened while a Go peer was starting. They are redialled like any lost connection.
+    fn close_premature(&mut self, now: Instant) {
+        for (id, connection) in &self.connections {
+            if let Startup::FinishedAt(started) = connection.startup
+                && now >= started + JOIN_GRACE
+                && !self.has_calls(&connection.peer, *id)
+            {
+                self.swarm.close_connection(*id);
+            }
+        }
+    }
+
+    fn has_calls(&self, peer: &PeerId, connection: ConnectionId) -> bool {
+        let activity = self.swarm.behaviour().streams.activity(peer, connection);
+        activity.is_some_and(|activity| activity.has_stream(|protocol, _| rpc::PROTOCOLS.contains(protocol)))
     }
 
     pub(super) fn start_heartbeats(&mut self) {
