@@ -4,6 +4,7 @@
 mod add;
 mod audit;
 mod backup;
+mod context;
 mod deny;
 mod disks;
 mod files;
@@ -37,6 +38,9 @@ use std::{io, process::ExitCode};
 /// Manage IPFS Cluster peers.
 #[derive(Debug, Parser)]
 #[command(disable_version_flag = true, subcommand_required = true, disable_help_subcommand = true)]
+#[command(after_help = "add -r --name site --wait public\n\
+    --host https://cluster.example pin ls\n\
+    help pin add")]
 pub(crate) struct Cli {
     #[command(flatten)]
     pub(crate) global: GlobalArgs,
@@ -48,6 +52,8 @@ pub(crate) struct Cli {
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Show the peer and its IPFS daemon
+    #[command(after_help = "id\n\
+        --enc json id | jq -r .id")]
     Id,
     /// List, invite, add, drain, remove, promote or demote the peers of the cluster
     #[command(subcommand)]
@@ -55,16 +61,24 @@ pub(crate) enum Command {
     /// Add files and folders to the cluster
     ///
     /// Their blocks are sent to the peers that are to hold them, and the root is pinned.
+    #[command(after_help = "add --name report --replication 2 --wait report.pdf\n\
+        add -r --cid-version 1 -Q public\n\
+        add --format car archive.car")]
     Add(Box<add::AddArgs>),
     /// Fetch a file or folder from the cluster
     ///
     /// Each block is checked against its CID. The result appears only when it is whole.
+    #[command(after_help = "get $CID -o report.pdf\n\
+        get $CID/images -o images\n\
+        get --car $CID -o archive.car")]
     Get(get::GetArgs),
     /// Publish a folder, a file or a CID under an address that stays the same
     ///
     /// It sends what is new, waits for the minimum of copies, and prints the address. The first use makes the key.
     ///
     /// Hidden files are left out, except .well-known. The name remembers its settings.
+    #[command(after_help = "publish site public\n\
+        publish site public --keep 5 --replication 2")]
     Publish(name::publish::PublishArgs),
     /// List, roll back or remove names, and manage their keys and domains
     #[command(subcommand)]
@@ -78,18 +92,25 @@ pub(crate) enum Command {
     /// Show the status of pins on each peer
     ///
     /// Without a CID it shows all pins.
+    #[command(after_help = "status $CID\n\
+        status --filter error,queued\n\
+        status --name-prefix backup- --watch")]
     Status(status::StatusArgs),
     /// Move copies until all peers are equally full
     ///
     /// The fill of a peer is its share of its capacity.
     ///
     /// Pins keep their spread over tags, and the allocations that a user named.
+    #[command(after_help = "rebalance --dry-run\n\
+        rebalance --wait")]
     Rebalance(repair::RebalanceArgs),
     /// Back up everything except content into one encrypted file
     ///
     /// It has the pins, tenants, tokens, claims, and the names with their keys. "cluster-service state restore" takes it.
     ///
     /// By default, any writer's identity.json decrypts it. So does the cluster secret, unless followers have that.
+    #[command(after_help = "backup cluster.backup\n\
+        backup --passphrase cluster.backup")]
     Backup(backup::BackupArgs),
     /// Pause or resume healing, drains and rebalancing
     #[command(subcommand)]
@@ -97,13 +118,18 @@ pub(crate) enum Command {
     /// Retry failed pins
     ///
     /// Without a CID it retries all failed pins, and shows those that were queued again.
+    #[command(after_help = "recover $CID\n\
+        recover --local")]
     Recover(status::RecoverArgs),
     /// Show changes of the pinset, and of statuses on the contacted peer, as they happen
     ///
     /// Each change has a cursor; give it to --cursor to resume after that change. With --enc json, each change is one
     /// line.
+    #[command(after_help = "watch\n\
+        --enc json watch --cursor oldest --no-follow")]
     Watch(watch::WatchArgs),
     /// Show how many pins there are
+    #[command(after_help = "totals")]
     Totals,
     /// Create, list or revoke tokens with limited rights
     #[command(subcommand)]
@@ -124,13 +150,18 @@ pub(crate) enum Command {
     #[command(subcommand)]
     Deny(deny::DenyCommand),
     /// Show who has changed what, when, and through which peer
+    #[command(after_help = "audit --since 2d\n\
+        audit --cid $CID")]
     Audit(audit::AuditArgs),
     /// Show what the history of the pinset costs, and what holds up its pruning
+    #[command(after_help = "history\n\
+        history prune --dry-run")]
     History {
         #[command(subcommand)]
         command: Option<history::HistoryCommand>,
     },
     /// Show the version of the peer
+    #[command(after_help = "version")]
     Version,
     /// Show the health of the cluster
     #[command(subcommand)]
@@ -138,23 +169,34 @@ pub(crate) enum Command {
     /// Manage the IPFS daemons
     #[command(subcommand)]
     Ipfs(ipfs::IpfsCommand),
+    /// Store the hosts and credentials of clusters, and switch between them
+    #[command(subcommand)]
+    Context(context::ContextCommand),
     #[command(flatten)]
     Manuals(Manuals),
     /// List all commands
     #[command(hide = true)]
+    #[command(after_help = "commands")]
     Commands,
 }
 
 /// Runs the command and returns the exit code.
 pub(crate) async fn run(program: &Program, cli: Cli, mut output: Output) -> ExitCode {
     let Cli { global, command } = cli;
-    let client = match &command {
+    let command = match command {
+        Command::Context(command) => {
+            return match context::context(&global, command, &mut output).await {
+                Ok(()) => Exit::Success.into(),
+                Err(failure) => failure.report(&mut output),
+            };
+        }
         Command::Commands => return print(Ok(program.commands().join("\n") + "\n"), output),
-        Command::Manuals(manuals) => return print(program.manuals(manuals), output),
-        _ => match connect(&global).await {
-            Ok(client) => client,
-            Err(failure) => return failure.report(&mut output),
-        },
+        Command::Manuals(manuals) => return print(program.manuals(&manuals), output),
+        command => command,
+    };
+    let client = match connect(&global).await {
+        Ok(client) => client,
+        Err(failure) => return failure.report(&mut output),
     };
     output.progress().begin();
     let mut session = Session { client, output };
@@ -197,7 +239,7 @@ async fn dispatch(session: &mut Session, command: Command) -> Result<(), Failure
         Command::Version => Ok(session.output.object(&session.client.version().await?)?),
         Command::Health(command) => health::health(session, command).await,
         Command::Ipfs(command) => ipfs::ipfs(session, command).await,
-        Command::Manuals(_) | Command::Commands => Ok(()),
+        Command::Context(_) | Command::Manuals(_) | Command::Commands => Ok(()),
     }
 }
 

@@ -1,15 +1,24 @@
 //! The flags of all commands (reference/cluster-ctl.md#global-flags).
 
+use crate::{
+    contexts::{Context, Contexts},
+    failure::Failure,
+};
 use clap::Args;
 use cluster_client::go_duration::{self, DurationError};
+use serde::{Deserialize, Serialize};
 use std::{convert::Infallible, fmt, ops::Deref, str::FromStr, time::Duration};
 
 /// Flags of all commands.
 #[derive(Debug, Args)]
 pub(crate) struct GlobalArgs {
-    /// Comma-separated list of REST API addresses or URLs; the first peer that answers is used
-    #[arg(short = 'l', long, value_name = "multiaddr|URL", default_value = "/ip4/127.0.0.1/tcp/9094")]
-    pub(crate) host: String,
+    /// Comma-separated list of REST API addresses or URLs; the first peer that answers is used [default: the current context,
+    /// at first /ip4/127.0.0.1/tcp/9094] [env: CLUSTER_HOST]
+    #[arg(short = 'l', long, value_name = "multiaddr|URL")]
+    pub(crate) host: Option<String>,
+    /// Use the host and the credentials that "context add" has stored under this name
+    #[arg(long, value_name = "name", conflicts_with = "host")]
+    context: Option<String>,
     /// Cluster secret (32 bytes in hexadecimal); only needed for hosts that end in /p2p/<peer ID>
     #[arg(long, value_name = "hex", default_value = "", hide_default_value = true)]
     pub(crate) secret: HiddenText,
@@ -56,6 +65,40 @@ pub(crate) struct GlobalArgs {
     version: Option<bool>,
 }
 
+impl GlobalArgs {
+    /// Returns how to reach the cluster: the selected context, overridden by the flags. A host that is given directly has no
+    /// context, so stored credentials never go to it.
+    pub(crate) fn connection(&self) -> Result<Context, Failure> {
+        let selected = match (&self.context, self.host.clone().or_else(host_variable)) {
+            (Some(name), _) => Contexts::load()?.get(name)?,
+            (None, Some(host)) => Context::at(&host),
+            (None, None) => Contexts::load().and_then(|contexts| contexts.get(contexts.current()))?,
+        };
+        let (token, basic_auth) = match self.has_credentials() {
+            true => (self.token.clone(), Some(self.basic_auth.clone())),
+            false => (selected.token, selected.basic_auth),
+        };
+        Ok(Context {
+            host: selected.host,
+            https: self.https || selected.https,
+            no_check_certificate: self.no_check_certificate || selected.no_check_certificate,
+            force_http: self.force_http || selected.force_http,
+            secret_file: self.secret_file.clone().or(selected.secret_file.filter(|_| self.secret.is_empty())),
+            basic_auth: basic_auth.filter(|credentials| !credentials.is_empty()),
+            token: token.filter(|token| !token.trim().is_empty()),
+        })
+    }
+
+    pub(crate) fn has_credentials(&self) -> bool {
+        !self.basic_auth.is_empty() || self.token.as_ref().is_some_and(|token| !token.trim().is_empty())
+    }
+}
+
+/// clap does not read this variable, because it would then conflict with `--context`.
+pub(crate) fn host_variable() -> Option<String> {
+    std::env::var("CLUSTER_HOST").ok().filter(|host| !host.trim().is_empty())
+}
+
 /// How recent the pinset in the answers must be.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Consistency {
@@ -70,7 +113,7 @@ fn seconds_or_duration(text: &str) -> Result<Duration, DurationError> {
 }
 
 /// A secret or a password on the command line.
-#[derive(Clone, Default)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 pub(crate) struct HiddenText(String);
 
 impl FromStr for HiddenText {

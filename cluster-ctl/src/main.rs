@@ -1,6 +1,8 @@
 //! The command-line client of the REST API. Each run executes one command.
 
+mod batch;
 mod commands;
+mod contexts;
 mod descriptors;
 mod domains;
 mod exit;

@@ -2,7 +2,7 @@
 
 use crate::commands::Cli;
 use clap::{CommandFactory, FromArgMatches};
-use cluster_cli::{Program, Stop};
+use cluster_cli::{Program, Sections, Stop};
 use std::ffi::OsString;
 
 const NAMES: [&str; 2] = ["cluster-ctl", "ipfs-cluster-ctl"];
@@ -10,9 +10,19 @@ const NAMES: [&str; 2] = ["cluster-ctl", "ipfs-cluster-ctl"];
 const DESCRIPTION: &str = "Talks to the REST API of a cluster peer, and shows the cluster as that peer sees it.\n\
 \"pin ls\" lists what is to be pinned, \"status\" shows what the IPFS daemons have pinned.";
 
+const SECTIONS: Sections = &[
+    ("CONTENT", &["add", "get", "publish", "name", "files"]),
+    ("PIN", &["pin", "status", "recover", "watch", "totals"]),
+    ("CLUSTER", &["id", "peers", "followers", "health", "version"]),
+    ("MAINTENANCE", &["backup", "rebalance", "repair", "disks", "ipfs", "history"]),
+    ("ACCESS", &["token", "tenant", "secret", "deny", "audit"]),
+    ("SETUP", &["context", "completions", "man"]),
+];
+
 /// Builds the command-line parser. `called_as` is `argv[0]`.
 pub(crate) fn program(called_as: &str) -> Program {
     Program::new(Cli::command().version(env!("CARGO_PKG_VERSION")), called_as, NAMES, DESCRIPTION)
+        .with_sections(SECTIONS)
 }
 
 /// Parses the arguments after the program's name.

@@ -74,14 +74,17 @@ pub(crate) fn of_refusal(error: &ClientError) -> Option<&'static str> {
         ClientError::Server(error) if error.code == 413 && error.message.contains("65536") => Some(
             "the name and the metadata are too large for one edit: set the keys in several, or pin with `pin add --from`",
         ),
-        ClientError::Server(error)
-            if error.code == 405 || (error.code == 404 && error.message == "not found") =>
-        {
+        _ if is_unknown_request(error) => {
             Some("this peer does not know the request: it may run Go IPFS Cluster, or an earlier release")
         }
         ClientError::Request(error) if error.to_string() == "uri too long" => Some(TOO_LONG),
         _ => None,
     }
+}
+
+/// Returns whether the peer lacks the route, and not the thing that was asked for.
+pub(crate) fn is_unknown_request(error: &ClientError) -> bool {
+    matches!(error, ClientError::Server(error) if error.code == 405 || (error.code == 404 && error.message == "not found"))
 }
 
 const PINNING_SERVICE: &str =

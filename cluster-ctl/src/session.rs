@@ -20,7 +20,7 @@ use cluster_client::{
     api_types::core::{ClusterSecret, text},
 };
 use serde::{Serialize, de::DeserializeOwned};
-use std::time::Duration;
+use std::{path::Path, time::Duration};
 
 const PROBE_LIMIT: Duration = Duration::from_secs(5);
 
@@ -45,22 +45,26 @@ impl Session {
 
 /// Creates the client from the global flags (reference/cluster-ctl.md#global-flags).
 pub(crate) async fn connect(global: &GlobalArgs) -> Result<Client, Failure> {
-    let Hosts { list: hosts, url } = Hosts::parse(&global.host).await?;
+    let connection = global.connection()?;
+    let Hosts { list: hosts, url } = Hosts::parse(&connection.host).await?;
     if global.debug {
         let list: Vec<String> = hosts.iter().map(Host::to_string).collect();
         eprintln!("debug: hosts will be tried in this order: {}", list.join(", "));
     }
-    let token = global.token.as_ref().map(|token| token.trim()).filter(|token| !token.is_empty());
+    let token = connection.token.as_deref().map(str::trim);
     let needs_tls = match &url {
         Some((is_https, _)) => *is_https,
-        None if global.force_http || (token.is_none() && global.basic_auth.is_empty()) => false,
+        None if connection.force_http || (token.is_none() && connection.basic_auth.is_none()) => false,
         None if !hosts.iter().all(is_safe_without_tls) => true,
         // Scripts rely on a password meaning HTTPS, where the peer offers that.
         None => {
-            token.is_none() && !global.https && offers_tls(&hosts).await && !takes_plain_http(&hosts).await
+            token.is_none()
+                && !connection.https
+                && offers_tls(&hosts).await
+                && !takes_plain_http(&hosts).await
         }
     };
-    let https = (global.https || needs_tls).then_some(if global.no_check_certificate {
+    let https = (connection.https || needs_tls).then_some(if connection.no_check_certificate {
         CertificateCheck::Off
     } else {
         CertificateCheck::Full
@@ -68,7 +72,8 @@ pub(crate) async fn connect(global: &GlobalArgs) -> Result<Client, Failure> {
     let timeout = Some(global.timeout).filter(|timeout| !timeout.is_zero());
     let mut builder = Client::builder(hosts.clone());
     if hosts.iter().any(|host| matches!(host, Host::Libp2p { .. })) {
-        builder = builder.connector(libp2p_connector(global, &hosts, timeout, https).await?);
+        let secret_file = connection.secret_file.as_deref();
+        builder = builder.connector(libp2p_connector(global, secret_file, &hosts, timeout, https).await?);
     }
     if let Some(check) = https {
         builder = builder.https(check);
@@ -81,9 +86,9 @@ pub(crate) async fn connect(global: &GlobalArgs) -> Result<Client, Failure> {
     }
     if let Some(token) = token {
         builder = builder.credentials(Credentials::bearer(token));
-    } else if !global.basic_auth.is_empty() {
+    } else if let Some(credentials) = &connection.basic_auth {
         // If `CLUSTER_CREDENTIALS` was set from a file, the value may end with a line break.
-        let credentials = global.basic_auth.trim_end_matches(['\r', '\n']);
+        let credentials = credentials.trim_end_matches(['\r', '\n']);
         let (user, password) = credentials.split_once(':').unwrap_or((credentials, ""));
         builder = builder.credentials(Credentials::basic(user, password));
     }
@@ -130,12 +135,13 @@ async fn offers_tls(hosts: &[Host]) -> bool {
 #[cfg(feature = "libp2p")]
 async fn libp2p_connector(
     global: &GlobalArgs,
+    secret_file: Option<&Path>,
     hosts: &[Host],
     timeout: Option<Duration>,
     https: Option<CertificateCheck>,
 ) -> Result<Box<dyn Connector>, Failure> {
     let failed = |problem: String| Failure::client("creating API client", problem);
-    let text = match &global.secret_file {
+    let text = match secret_file {
         Some(path) => {
             let reading =
                 |error: &dyn std::fmt::Display| failed(format!("reading {}: {error}", path.display()));
@@ -158,6 +164,7 @@ async fn libp2p_connector(
 #[cfg(not(feature = "libp2p"))]
 async fn libp2p_connector(
     _: &GlobalArgs,
+    _: Option<&Path>,
     _: &[Host],
     _: Option<Duration>,
     _: Option<CertificateCheck>,

@@ -20,12 +20,14 @@ use std::{
 #[derive(Debug, Subcommand)]
 pub(crate) enum DisksCommand {
     /// Show the fill, errors and latency of each disk
+    #[command(after_help = "disks ls")]
     Ls {
         /// Only those of the contacted peer
         #[arg(long)]
         local: bool,
     },
     /// Move the blocks of a disk of the contacted peer to its other disks
+    #[command(after_help = "disks drain --wait /mnt/disk2")]
     Drain {
         /// As "disks ls" shows it
         path: String,
@@ -34,11 +36,13 @@ pub(crate) enum DisksCommand {
         wait: bool,
     },
     /// Let a disk take blocks again
+    #[command(after_help = "disks undrain /mnt/disk2")]
     Undrain {
         /// As "disks ls" shows it
         path: String,
     },
     /// Use the empty disk that is now mounted where another one was
+    #[command(after_help = "disks replace /mnt/disk2")]
     Replace {
         /// As "disks ls" shows it
         path: String,

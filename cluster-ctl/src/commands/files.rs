@@ -14,6 +14,7 @@ use std::io::{self, Write};
 #[derive(Debug, Subcommand)]
 pub(crate) enum FilesCommand {
     /// List the roots of the file systems of all peers
+    #[command(after_help = "files ls")]
     Ls {
         /// List only those of this tenant
         #[arg(long)]
@@ -22,6 +23,8 @@ pub(crate) enum FilesCommand {
     /// Copy another peer's files into the file system of this peer, and print its new root
     ///
     /// If a name in the top folder is taken by other content, nothing changes.
+    #[command(after_help = "files take beta\n\
+        files take --root $CID")]
     Take {
         /// The ID or name of the other peer
         #[arg(required_unless_present = "root")]
@@ -34,6 +37,7 @@ pub(crate) enum FilesCommand {
         tenant: Option<String>,
     },
     /// Unpin the file system of a peer that is gone
+    #[command(after_help = "files rm beta")]
     Rm {
         /// The ID or name of that peer
         peer: String,

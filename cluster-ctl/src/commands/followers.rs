@@ -21,6 +21,8 @@ use std::{
 #[derive(Debug, Subcommand)]
 pub(crate) enum FollowersCommand {
     /// Trust only the present peers, and print the line for volunteers
+    #[command(after_help = "followers open\n\
+        followers open --output follow.json")]
     Open {
         /// Also write a configuration to publish, which Go's ipfs-cluster-follow takes too
         #[arg(long, short, value_name = "file")]
@@ -33,8 +35,10 @@ pub(crate) enum FollowersCommand {
         force: bool,
     },
     /// Replace the secret, and so shut all volunteers out
+    #[command(after_help = "followers close")]
     Close,
     /// List the followers, their shares and spot checks, and what they cover
+    #[command(after_help = "followers ls")]
     Ls,
 }
 

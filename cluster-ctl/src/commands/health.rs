@@ -23,6 +23,8 @@ use std::{
 #[derive(Debug, Subcommand)]
 pub(crate) enum HealthCommand {
     /// Show the certificates for HTTPS, and why an order fails
+    #[command(after_help = "health certificates\n\
+        health certificates --retry")]
     Certificates {
         /// Order the failing ones at once
         #[arg(long)]
@@ -31,10 +33,13 @@ pub(crate) enum HealthCommand {
     /// Say whether the content is safe
     ///
     /// The exit status is 0 only if every pin has its minimum of living copies.
+    #[command(after_help = "health content")]
     Content,
     /// Show whether each pair of peers is direct, relayed or cut
+    #[command(after_help = "health network")]
     Network,
     /// Print the graph of connections in the DOT language
+    #[command(after_help = "health graph | dot -Tsvg > cluster.svg")]
     Graph {
         /// Write to this file instead of standard output
         #[arg(short = 'f', long, value_name = "path", default_value = "", hide_default_value = true)]
@@ -44,18 +49,23 @@ pub(crate) enum HealthCommand {
         all_ipfs_peers: bool,
     },
     /// List each peer's last value of a metric, or the names of all metrics
+    #[command(after_help = "health metrics freespace")]
     Metrics {
         /// Name of the metric
         #[arg(value_name = "name")]
         name: Option<String>,
     },
     /// List the latest alerts: metrics that have expired
+    #[command(after_help = "health alerts")]
     Alerts,
     /// Show the heads, missing blocks and fingerprint of the Merkle-CRDT
+    #[command(after_help = "health crdt")]
     Crdt,
     /// Show the leader, the members and the log of Raft
+    #[command(after_help = "health raft")]
     Raft,
     /// Show the traffic by protocol
+    #[command(after_help = "health bandwidth")]
     Bandwidth,
 }
 

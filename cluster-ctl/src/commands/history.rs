@@ -21,6 +21,8 @@ pub(crate) enum HistoryCommand {
     /// Drop the old blocks and tombstones on all peers, while they run
     ///
     /// No pin changes. This cannot be undone: Go peers and earlier releases cannot join afterwards.
+    #[command(after_help = "history prune --dry-run\n\
+        history prune --wait")]
     Prune {
         /// Only show what would go, and whether a peer holds it up
         #[arg(long, conflicts_with = "wait")]

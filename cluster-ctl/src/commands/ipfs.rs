@@ -14,6 +14,8 @@ use std::io::{self, Write};
 #[derive(Debug, Subcommand)]
 pub(crate) enum IpfsCommand {
     /// Collect garbage on the daemons of all peers
+    #[command(after_help = "ipfs gc\n\
+        ipfs gc --local")]
     Gc {
         /// Only on the daemon of the contacted peer
         #[arg(long)]

@@ -30,6 +30,7 @@ use std::{
 #[derive(Debug, Subcommand)]
 pub(crate) enum NameCommand {
     /// List the published and the followed names
+    #[command(after_help = "name ls")]
     Ls {
         /// Only those of this tenant
         #[arg(long, value_name = "name", value_parser = NonEmptyStringValueParser::new())]
@@ -38,8 +39,11 @@ pub(crate) enum NameCommand {
     /// List the versions that are kept, the current one first
     ///
     /// A name that begins with /ipns/ is a followed one.
+    #[command(after_help = "name history site")]
     History(WhichName),
     /// Publish an earlier version again
+    #[command(after_help = "name rollback site\n\
+        name rollback site 3")]
     Rollback {
         #[command(flatten)]
         which: WhichName,
@@ -50,6 +54,7 @@ pub(crate) enum NameCommand {
     /// Change some settings of a name, and keep the others
     ///
     /// A name that begins with /ipns/ is a followed one.
+    #[command(after_help = "name edit site --keep 10 --ttl 1m")]
     Edit {
         #[command(flatten)]
         which: WhichName,
@@ -62,6 +67,7 @@ pub(crate) enum NameCommand {
     /// Remove a name, unpin its versions, and delete its key for good
     ///
     /// A name that begins with /ipns/ is a followed one. It has no key, and needs no confirmation.
+    #[command(after_help = "name rm site")]
     Rm {
         #[command(flatten)]
         which: WhichName,
@@ -72,6 +78,7 @@ pub(crate) enum NameCommand {
     /// Write the private key of a name to a file
     ///
     /// Whoever has the file can publish under the name's address, for ever.
+    #[command(after_help = "name export site --output site.key")]
     Export {
         #[command(flatten)]
         which: WhichName,
@@ -83,6 +90,7 @@ pub(crate) enum NameCommand {
         format: KeyFormatArg,
     },
     /// Make a name with a key from "name export" or "ipfs key export"
+    #[command(after_help = "name import site site.key")]
     Import {
         #[command(flatten)]
         which: WhichName,
@@ -104,8 +112,10 @@ pub(crate) enum DomainCommand {
     /// Serve a name under a domain, and show which DNS records are missing
     ///
     /// Run it again to check the records.
+    #[command(after_help = "name domain add site www.example.org")]
     Add(DomainArgs),
     /// Stop serving a name under a domain
+    #[command(after_help = "name domain rm site www.example.org")]
     Rm(DomainArgs),
 }
 

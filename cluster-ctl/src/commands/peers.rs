@@ -23,6 +23,8 @@ use std::{
 #[derive(Debug, Subcommand)]
 pub(crate) enum PeersCommand {
     /// List the peers and their IPFS daemons
+    #[command(after_help = "peers ls\n\
+        peers ls --all")]
     Ls {
         /// Also list the peers that have fallen silent, and say why each is trusted
         #[arg(short = 'a', long)]
@@ -31,6 +33,8 @@ pub(crate) enum PeersCommand {
     /// Print a secret token with which a new machine joins
     ///
     /// There, run "cluster-service init --join" with the token, and then "cluster-service daemon".
+    #[command(after_help = "peers invite\n\
+        peers invite --follower")]
     Invite {
         /// Invite somebody who may only follow the pinset
         #[arg(long)]
@@ -42,6 +46,7 @@ pub(crate) enum PeersCommand {
     /// Add a peer to the cluster
     ///
     /// The contacted peer connects to the new peer. A peer that was removed with --forget is trusted again.
+    #[command(after_help = "peers add /ip4/192.0.2.7/tcp/9096/p2p/$PEER_ID")]
     Add {
         /// The peer's ID, or an address that ends in /p2p/<peer ID>; /dnsaddr/<domain> adds all peers that the domain
         /// lists
@@ -54,6 +59,7 @@ pub(crate) enum PeersCommand {
     /// Move all pins away from a peer, and give it no new ones
     ///
     /// The drain goes on across restarts. Run the command again to see how far it is.
+    #[command(after_help = "peers drain --wait beta")]
     Drain {
         /// The peer to empty
         #[arg(value_name = "peer ID|name")]
@@ -63,6 +69,7 @@ pub(crate) enum PeersCommand {
         wait: bool,
     },
     /// End a drain, so that the peer gets pins again
+    #[command(after_help = "peers undrain beta")]
     Undrain {
         /// The peer
         #[arg(value_name = "peer ID|name")]
@@ -77,6 +84,7 @@ pub(crate) enum PeersCommand {
     /// With Raft the peer stops, and its pins are reallocated unless disable_repinning is set.
     ///
     /// With CRDT, it needs --forget. Run it on one peer: all stop trusting the removed one.
+    #[command(after_help = "peers rm --forget beta")]
     Rm {
         /// The peer to remove
         #[arg(value_name = "peer ID|name")]
@@ -89,12 +97,14 @@ pub(crate) enum PeersCommand {
         force: bool,
     },
     /// Make a member a voter (Raft)
+    #[command(after_help = "peers promote beta")]
     Promote {
         /// The member
         #[arg(value_name = "peer ID|name")]
         peer: String,
     },
     /// Make a member a learner, which does not vote (Raft)
+    #[command(after_help = "peers demote beta")]
     Demote {
         /// The member
         #[arg(value_name = "peer ID|name")]

@@ -2,9 +2,12 @@
 
 mod add;
 mod edit;
+mod listing;
 mod many;
-mod pin_list;
+pub(super) mod pin_list;
 mod restore;
+mod rm;
+mod selection;
 
 use crate::{
     failure::Failure,
@@ -16,13 +19,16 @@ use crate::{
     text::{Text, cid},
 };
 use add::{PinAddArgs, add_options, follow};
-use clap::{Args, Subcommand, builder::NonEmptyStringValueParser};
+use clap::{Args, Subcommand};
 use cluster_client::{
-    IpfsPath, PinKindFilter, PinMode, Search, TrackerStatus,
+    IpfsPath, PinMode, Search, TrackerStatus,
     api_types::{OwnedPin, PeerText, Pin, PinOptions, StoredPin},
 };
-use edit::{PinEditArgs, edit_options};
+use edit::PinEditArgs;
+use futures_util::TryStreamExt;
+use listing::{FIGURES, Listing};
 use many::pin_many;
+use rm::PinRmArgs;
 use std::io::{self, Write};
 
 /// Commands about pins.
@@ -33,18 +39,35 @@ pub(crate) enum PinCommand {
     /// If it is pinned already, all its options are replaced; "pin edit" changes single ones.
     ///
     /// The command returns when the pin is stored. With --wait it returns when the peers have pinned the content.
+    #[command(after_help = "pin add --name backup-1 --replication 2 --wait $CID\n\
+        pin add --from cids.txt\n\
+        pin add --follow /ipns/docs.example.org")]
     Add(PinAddArgs),
     /// Change some options of a pin, and keep the others
+    ///
+    /// With filters instead of a CID, it changes all pins that match, and asks first. --name and --metadata set values; the
+    /// filters for these are --where-name and --where-metadata.
+    #[command(after_help = "pin edit --replication 3 $CID\n\
+        pin edit --name-prefix logs- --expire-in 30d --dry-run\n\
+        pin edit --where-metadata tier=gold --replication 3")]
     Edit(PinEditArgs),
     /// Unpin content
+    ///
+    /// With filters instead of a CID, it unpins all pins that match, and asks first.
+    #[command(after_help = "pin rm $CID\n\
+        pin rm --name-prefix tmp- --dry-run\n\
+        pin rm --metadata build=nightly --yes")]
     Rm(PinRmArgs),
     /// Pin content with the options and allocations of an existing pin
     ///
     /// The existing pin stays. The IPFS daemons fetch only the blocks that differ.
+    #[command(after_help = "pin update --name site-2 $OLD_CID $NEW_CID")]
     Update(PinUpdateArgs),
     /// Bring back an unpinned pin with its name, options and holders
     ///
     /// This works for 7 days. The content comes back as long as a peer has not collected it as garbage.
+    #[command(after_help = "pin restore $CID\n\
+        pin restore --since 10m")]
     Restore {
         /// The pin
         #[arg(value_name = "CID", required_unless_present = "since", conflicts_with = "since")]
@@ -54,6 +77,9 @@ pub(crate) enum PinCommand {
         since: Option<String>,
     },
     /// List the pinset
+    #[command(after_help = "pin ls --name-prefix backup- --order newest\n\
+        pin ls --health single-copy\n\
+        --enc json pin ls | jq -r .cid")]
     Ls {
         /// Show only this CID
         #[arg(value_name = "CID")]
@@ -70,7 +96,7 @@ pub(crate) enum PinCommand {
         #[arg(long = "search", value_name = "text", conflicts_with_all = ["cid", "removed"])]
         text: Option<String>,
         /// Only the pins that this figure of "health content" counts
-        #[arg(long, value_name = "figure", conflicts_with_all = ["cid", "removed", "tenant", "text", "SearchArgs"], value_parser = ["below-factor", "below-minimum", "single-copy", "no-copy", "never-arrived", "stuck"])]
+        #[arg(long, value_name = "figure", conflicts_with_all = ["cid", "removed", "tenant", "text", "SearchArgs"], value_parser = FIGURES)]
         health: Option<String>,
         /// List the unpinned pins that "pin restore" can bring back
         #[arg(long, conflicts_with = "order")]
@@ -79,29 +105,6 @@ pub(crate) enum PinCommand {
         #[arg(long, value_name = "age|time", requires = "removed")]
         since: Option<String>,
     },
-}
-
-// As with `pin add`, the flags that need --follow repeat its conflicts.
-const NOT_TO_UNFOLLOW: [&str; 5] = ["force", "no_status", "wait", "wait_timeout", "wait_limit"];
-
-/// Flags of `pin rm`.
-#[derive(Debug, Args)]
-pub(crate) struct PinRmArgs {
-    /// What to unpin
-    #[arg(value_name = "CID|Path")]
-    path: String,
-    /// Also end the pins that tenants have of it; they see them as failed
-    #[arg(long)]
-    force: bool,
-    /// Stop following the path /ipns/<key or domain>, and unpin its versions
-    #[arg(long, conflicts_with_all = NOT_TO_UNFOLLOW)]
-    follow: bool,
-    /// With --follow: the tenant for whom it is followed
-    #[arg(long, value_name = "name", value_parser = NonEmptyStringValueParser::new())]
-    #[arg(requires = "follow", conflicts_with_all = NOT_TO_UNFOLLOW)]
-    tenant: Option<String>,
-    #[command(flatten)]
-    wait: WaitArgs,
 }
 
 /// Flags of `pin update`.
@@ -138,27 +141,8 @@ pub(super) async fn pin(session: &mut Session, command: PinCommand) -> Result<()
             let pin = replace(session, &path, &options).await?;
             waiting.finish(session, &pin).await
         }
-        PinCommand::Edit(args) => {
-            let (cid, waiting) =
-                (parse_cid(&args.cid)?, WaitOptions::parse(&args.wait, TrackerStatus::Pinned)?);
-            let pin = session.client.edit_pin(&cid, &edit_options(&session.client, &args).await?).await?;
-            waiting.finish(session, &pin).await
-        }
-        PinCommand::Rm(args) => {
-            let path = parse_path(&args.path)?;
-            if args.follow {
-                return Ok(session.client.names(args.tenant.as_deref()).unfollow(&path).await?);
-            }
-            let waiting = WaitOptions::parse(&args.wait, TrackerStatus::Unpinned)?;
-            let pin = if args.force {
-                let pin = session.client.unpin_by_force(&path).await?;
-                session.output.note(&format!("Unless it is denied, peers serve it until they collect garbage, and it can be uploaded again. To put it on the denylist at once: cluster-ctl deny add --reason … {}", pin.cid));
-                pin
-            } else {
-                session.client.unpin(&path).await?
-            };
-            waiting.finish(session, &pin).await
-        }
+        PinCommand::Edit(args) => edit::edit(session, args).await,
+        PinCommand::Rm(args) => rm::rm(session, args).await,
         PinCommand::Update(args) => {
             let path = parse_path(&args.to)?;
             let waiting = WaitOptions::parse(&args.wait, TrackerStatus::Pinned)?;
@@ -177,28 +161,12 @@ pub(super) async fn pin(session: &mut Session, command: PinCommand) -> Result<()
             let owners = session.client.owners(&cid).await.unwrap_or_default();
             Ok(session.output.object(&OwnedPin { pin, owners })?)
         }
-        PinCommand::Ls { health: Some(figure), .. } => {
-            session.print_all(session.client.counted_pins(&figure.replace('-', "_")).await?).await
-        }
-        PinCommand::Ls { cid: None, filter, search, tenant, text, .. } => {
-            if PinKindFilter::parse(&filter).0.is_only_bad() && filter != "bad-type" {
-                return Err(Failure::client("parsing filter flag", "invalid filter name"));
-            }
-            let search = search::parse(&search, &filter)?
-                .unwrap_or(Search { filter: Some(filter), ..Search::default() });
-            if tenant.is_some() || text.is_some() {
-                // A peer that knows no owners would ignore these flags, and list everybody's pins.
-                session.client.endpoints().await?;
-            }
-            if let Some(tenant) = &tenant {
-                session.client.tenant(tenant).await?;
-            }
-            let mut pins = session.client.owned_pins(&search, tenant.as_deref(), text.as_deref()).await?;
-            while let Some(found) = pins.next().await.transpose()? {
-                let Pin { options, timestamp, .. } = &found.pin;
-                if tenant.is_some() || search.finds(&options.name, options.metadata.as_ref(), *timestamp) {
-                    session.output.object(&found)?;
-                }
+        PinCommand::Ls { cid: None, filter, search, tenant, text, health, .. } => {
+            let search = Search { filter: Some(filter), ..search::parse(&search, "")?.unwrap_or_default() };
+            let listing = Listing { search, tenant, text, health };
+            let mut pins = listing.pins(&session.client).await?;
+            while let Some(found) = pins.try_next().await? {
+                session.output.object(&found)?;
             }
             Ok(())
         }

@@ -16,8 +16,10 @@ use std::io::{self, Write};
 #[derive(Debug, Subcommand)]
 pub(crate) enum RepairCommand {
     /// Let no further copy move, in the whole cluster
+    #[command(after_help = "repair pause")]
     Pause,
     /// Let copies move again
+    #[command(after_help = "repair resume")]
     Resume,
 }
 

@@ -14,20 +14,24 @@ pub(crate) enum SecretCommand {
     /// Give the peers a new secret, without a restart
     ///
     /// From now on, the old one admits only the listed peers. One that is off fetches the new one when it is back.
+    #[command(after_help = "secret rotate")]
     Rotate {
         /// Also give it to all followers, and so to anybody who has the old secret
         #[arg(long)]
         followers: bool,
     },
     /// Stop accepting the old secret
+    #[command(after_help = "secret retire")]
     Retire {
         /// Do so although a peer has not confirmed the new one
         #[arg(long)]
         force: bool,
     },
     /// Show which peers have the newest secret
+    #[command(after_help = "secret status")]
     Status,
     /// Write the newest secret to a private file
+    #[command(after_help = "secret export cluster.secret")]
     Export {
         /// The file, which also serves as cluster.secret_file
         #[arg(value_name = "file")]

@@ -18,6 +18,7 @@ pub(crate) enum TenantCommand {
     /// Make a tenant
     ///
     /// Then give it a token: "token create --tenant <name>".
+    #[command(after_help = "tenant create acme --max-bytes 500GB --replication 2")]
     Create {
         /// Up to 64 letters, digits and the signs - _ . @; or the ID of an orphan, whose data it gets
         #[arg(value_name = "name")]
@@ -28,6 +29,8 @@ pub(crate) enum TenantCommand {
     /// Change some limits of a tenant, and keep the others
     ///
     /// A new --replication applies to its existing pins too. A lower quota removes nothing.
+    #[command(after_help = "tenant edit acme --max-bytes 2TB\n\
+        tenant edit acme --max-pins none")]
     Edit {
         /// The tenant
         #[arg(value_name = "name")]
@@ -36,6 +39,7 @@ pub(crate) enum TenantCommand {
         limits: LimitArgs,
     },
     /// List the tenants with what they use now
+    #[command(after_help = "tenant ls")]
     Ls {
         /// Show only this tenant
         #[arg(value_name = "name")]
@@ -48,6 +52,7 @@ pub(crate) enum TenantCommand {
         orphans: bool,
     },
     /// Show the highest usage of each day
+    #[command(after_help = "tenant usage acme --from 2027-01-01 --csv")]
     Usage {
         /// Show only this tenant
         #[arg(value_name = "name")]
@@ -63,18 +68,21 @@ pub(crate) enum TenantCommand {
         csv: bool,
     },
     /// Refuse all tokens of a tenant; its pins stay
+    #[command(after_help = "tenant suspend acme")]
     Suspend {
         /// The tenant
         #[arg(value_name = "name")]
         name: String,
     },
     /// Let the tokens of a suspended tenant work again
+    #[command(after_help = "tenant resume acme")]
     Resume {
         /// The tenant
         #[arg(value_name = "name")]
         name: String,
     },
     /// Remove a tenant and its tokens
+    #[command(after_help = "tenant rm acme")]
     Rm {
         /// The tenant
         #[arg(value_name = "name")]

@@ -19,6 +19,8 @@ pub(crate) enum TokenCommand {
     ///
     /// It is shown only this once. Give it to this program in the variable CLUSTER_TOKEN, and to others as a
     /// bearer token.
+    #[command(after_help = "token create ci --scope read,pin --expires 90d\n\
+        token create uploads --tenant acme --scope read,pin,unpin")]
     Create {
         /// The name by which it is listed, revoked, and shown in the audit log [default with --tenant: the tenant's]
         #[arg(value_name = "name", required_unless_present = "tenant")]
@@ -35,12 +37,14 @@ pub(crate) enum TokenCommand {
         expires: Option<String>,
     },
     /// List the tokens, and when each was last used
+    #[command(after_help = "token ls")]
     Ls {
         /// Only those of this tenant
         #[arg(long, value_name = "name")]
         tenant: Option<String>,
     },
     /// Make a token stop working on all peers
+    #[command(after_help = "token revoke ci")]
     Revoke {
         /// Its name
         #[arg(value_name = "name")]

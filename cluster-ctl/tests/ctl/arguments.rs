@@ -92,3 +92,13 @@ async fn invalid_arguments_are_reported_on_standard_error_before_anything_is_sen
         assert!(run.err.starts_with(text), "{flags}: {}", run.err);
     }
 }
+
+#[tokio::test]
+async fn help_fits_the_terminal() {
+    for page in ["help", "help pin", "help pin edit", "help backup", "help context add"] {
+        let output = super::command().env("COLUMNS", "60").args(page.split(' ')).output().await.unwrap();
+        let help = String::from_utf8(output.stdout).unwrap();
+        let (text, _) = help.split_once("EXAMPLES:").unwrap();
+        assert!(text.lines().all(|line| line.chars().count() <= 60), "{help}");
+    }
+}

@@ -3,12 +3,14 @@
 
 mod add;
 mod arguments;
+mod contexts;
 mod health;
 mod membership;
 mod names;
 mod pin_lists;
 mod pins;
 mod reads;
+mod selections;
 
 use cluster_testkit::ports::{free_ports, loopback};
 use std::{process::Stdio, sync::LazyLock};

@@ -1,14 +1,17 @@
-//! The flags of `pin edit`.
+//! `pin edit`.
 
+use super::selection::{FILTERS, SelectionArgs};
 use crate::{
+    batch,
     failure::Failure,
-    parse::parse_duration,
+    parse::{parse_cid, parse_duration},
     pin_options::{expire_at, parse_metadata, parse_peers},
-    settle::WaitArgs,
+    session::Session,
+    settle::{WaitArgs, WaitOptions},
 };
 use clap::Args;
 use cluster_client::{
-    Client,
+    Client, TrackerStatus,
     api_types::{PinEdit, Timestamp},
 };
 
@@ -16,8 +19,8 @@ use cluster_client::{
 #[derive(Debug, Args)]
 pub(crate) struct PinEditArgs {
     /// The pin
-    #[arg(value_name = "CID")]
-    pub(super) cid: String,
+    #[arg(value_name = "CID", required_unless_present = FILTERS)]
+    target: Option<String>,
     /// Set both replication factors; -1 means every peer, and 0 the peer's default
     #[arg(short = 'r', long, value_name = "count", conflicts_with_all = ["replication_min", "replication_max"])]
     replication: Option<i32>,
@@ -31,7 +34,7 @@ pub(crate) struct PinEditArgs {
     #[arg(long, visible_alias = "allocs", value_name = "peers")]
     allocations: Option<String>,
     /// Name of the pin; "" removes it
-    #[arg(short = 'n', long, value_name = "text")]
+    #[arg(short = 'n', long, value_name = "text", conflicts_with = FILTERS)]
     name: Option<String>,
     /// Unpin after this duration, such as 1h30m; "never" removes the expiry
     #[arg(long, value_name = "duration|never")]
@@ -43,10 +46,29 @@ pub(crate) struct PinEditArgs {
     #[arg(long, value_name = "key")]
     remove_metadata: Vec<String>,
     #[command(flatten)]
-    pub(super) wait: WaitArgs,
+    wait: WaitArgs,
+    #[command(flatten)]
+    selection: SelectionArgs,
 }
 
-pub(super) async fn edit_options(client: &Client, args: &PinEditArgs) -> Result<PinEdit, Failure> {
+pub(super) async fn edit(session: &mut Session, args: PinEditArgs) -> Result<(), Failure> {
+    let Some(target) = &args.target else { return edit_selected(session, &args).await };
+    args.selection.check_unused()?;
+    let (cid, waiting) = (parse_cid(target)?, WaitOptions::parse(&args.wait, TrackerStatus::Pinned)?);
+    let pin = session.client.edit_pin(&cid, &edit_options(&session.client, &args).await?).await?;
+    waiting.finish(session, &pin).await
+}
+
+async fn edit_selected(session: &mut Session, args: &PinEditArgs) -> Result<(), Failure> {
+    let edit = edit_options(&session.client, args).await?;
+    let Some(cids) = args.selection.confirm(session, "edit").await? else { return Ok(()) };
+    batch::for_each(session, "edited", &cids, async |client, cid| {
+        Ok(client.edit_pin(cid, &edit).await.map(drop)?)
+    })
+    .await
+}
+
+async fn edit_options(client: &Client, args: &PinEditArgs) -> Result<PinEdit, Failure> {
     let mut edit = PinEdit::default();
     edit.name.clone_from(&args.name);
     edit.replication_factor_min = args.replication.or(args.replication_min);

@@ -2,7 +2,7 @@
 
 use super::{
     add::{PinAddArgs, add_options},
-    pin_list::{Entries, Entry, Listed, entries},
+    pin_list::{Entry, Listed, open},
 };
 use crate::{descriptors::is_descriptor, failure::Failure, pin_options::report_dropped, session::Session};
 use cluster_client::{
@@ -130,10 +130,6 @@ fn path_of(change: &BulkChange) -> Option<IpfsPath> {
     let plain =
         BulkChange { cid: change.cid.clone(), options: change.options.clone(), ..BulkChange::default() };
     (plain == *change).then_some(path)
-}
-
-fn open(from: &Path) -> io::Result<Entries> {
-    if from == Path::new("-") { entries(io::stdin()) } else { entries(File::open(from)?) }
 }
 
 /// Overrides the options read from the list file with any options given as flags.

@@ -17,16 +17,25 @@ use cluster_client::api_types::core::text::TextReader;
 use entry::{ListError, is_comment, is_filler};
 use header::Header;
 use line_ends::LineEnds;
-use std::io::{self, BufRead, BufReader, Cursor, Read};
+use std::{
+    fs::File,
+    io::{self, BufRead, BufReader, Cursor, Read},
+    path::Path,
+};
 
 /// How many lines are searched for the first CID. They are held in memory.
 const MAX_TOP: usize = 10_000;
+
+/// Opens the list in a file, or for `-` in standard input.
+pub(crate) fn open(from: &Path) -> io::Result<Entries> {
+    if from == Path::new("-") { entries(io::stdin()) } else { entries(File::open(from)?) }
+}
 
 /// Detects the format and the encoding of a list, and returns its entries.
 ///
 /// # Errors
 /// When the file cannot be read, or its format is unknown.
-pub(crate) fn entries(input: impl Read + Send + 'static) -> io::Result<Entries> {
+fn entries(input: impl Read + Send + 'static) -> io::Result<Entries> {
     let mut input = BufReader::new(LineEnds::new(TextReader::new(input)));
     // The lines above the first CID, and the line that has it.
     let (mut top, mut first) = (Vec::new(), String::new());

@@ -4,6 +4,7 @@
 //! A program declares its commands with `clap`. [`Program`] parses the arguments in all forms that Go's programs
 //! accept, and [`Stop`] says what to print if there is no command to run.
 
+mod examples;
 mod help;
 mod manuals;
 mod program;
@@ -12,6 +13,7 @@ mod rewrite;
 mod stop;
 mod suggestion;
 
+pub use help::Sections;
 pub use manuals::Manuals;
 pub use program::Program;
 pub use stop::{SUITE_VERSION, Stop};

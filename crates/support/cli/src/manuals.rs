@@ -1,8 +1,12 @@
 //! Shell completions and manual pages of a program.
 
+use crate::examples;
 use clap::{Args, Command, Subcommand};
 use clap_complete::Shell;
-use clap_mangen::Man;
+use clap_mangen::{
+    Man,
+    roff::{Roff, roman},
+};
 use std::{
     fs, io,
     path::{Path, PathBuf},
@@ -17,9 +21,10 @@ pub enum Manuals {
     /// bash: /usr/share/bash-completion/completions
     /// zsh:  a folder of $fpath
     /// fish: ~/.config/fish/completions
-    #[command(verbatim_doc_comment)]
+    #[command(verbatim_doc_comment, after_help = "completions fish")]
     Completions(CompletionsArgs),
     /// Write a manual page for every command
+    #[command(after_help = "man ~/.local/share/man/man1")]
     Man(ManArgs),
 }
 
@@ -52,7 +57,7 @@ impl Manuals {
             Self::Man(ManArgs { folder }) => {
                 fs::create_dir_all(folder).map_err(|error| with_path(folder, &error))?;
                 let mut written = String::new();
-                write_pages(command, command.get_name(), folder, &mut written)?;
+                write_pages(command, command.get_name(), command.get_name(), folder, &mut written)?;
                 Ok(written)
             }
         }
@@ -60,15 +65,30 @@ impl Manuals {
 }
 
 /// Writes the manual pages of a command and of all commands below it. The files are called `<program>-<command>.1`.
-fn write_pages(command: &Command, name: &str, folder: &Path, written: &mut String) -> io::Result<()> {
+fn write_pages(
+    command: &Command,
+    program: &str,
+    name: &str,
+    folder: &Path,
+    written: &mut String,
+) -> io::Result<()> {
     let mut page = Vec::new();
-    // `Man` ignores the command's help template: a manual page has sections of its own.
-    Man::new(command.clone().display_name(name)).title(name.to_owned()).render(&mut page)?;
+    Man::new(command.clone().display_name(name).after_help(None)).title(name.to_owned()).render(&mut page)?;
+    let examples = examples::of(command, program);
+    if !examples.is_empty() {
+        let mut section = Roff::new();
+        section
+            .control("SH", ["EXAMPLES"])
+            .control("nf", [])
+            .text([roman(examples.join("\n"))])
+            .control("fi", []);
+        section.to_writer(&mut page)?;
+    }
     let path = folder.join(format!("{name}.1"));
     fs::write(&path, page).map_err(|error| with_path(&path, &error))?;
     *written += &format!("{}\n", path.display());
     for sub in command.get_subcommands() {
-        write_pages(sub, &format!("{name}-{}", sub.get_name()), folder, written)?;
+        write_pages(sub, program, &format!("{name}-{}", sub.get_name()), folder, written)?;
     }
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! Parses the command line of a program, and makes its help and manuals.
 
 use crate::{
-    Manuals, Stop, help, reference,
+    Manuals, Sections, Stop, help, reference,
     rewrite::{Rewritten, rewrite},
     stop, suggestion,
 };
@@ -13,6 +13,7 @@ use std::{ffi::OsString, io, process::ExitCode};
 pub struct Program {
     name: &'static str,
     command: Command,
+    sections: Sections,
 }
 
 impl Program {
@@ -21,9 +22,16 @@ impl Program {
     /// top-level help.
     pub fn new(command: Command, called_as: &str, names: [&'static str; 2], description: &str) -> Self {
         let name = Self::name_of(called_as, names);
-        let mut command = help::set_template(command.name(name).bin_name(name), name, description);
+        let mut command =
+            help::configure(command.name(name).bin_name(name).long_about(description.to_owned()));
         command.build();
-        Self { name, command }
+        Self { name, command, sections: &[] }
+    }
+
+    /// Groups the commands in the top-level help.
+    #[must_use]
+    pub fn with_sections(self, sections: Sections) -> Self {
+        Self { sections, ..self }
     }
 
     /// Returns the name that [`Program::new`] would choose, for help strings that are built before the `Program`.
@@ -75,7 +83,7 @@ impl Program {
 
     /// Renders the help of the command at `path`; an empty path means the program itself.
     pub fn help(&self, path: &[String]) -> String {
-        help::render(self.command.clone(), path)
+        help::render(&self.command, path, self.sections)
     }
 
     /// Lists every command with its path, including groups and hidden commands.

@@ -58,7 +58,7 @@ impl Once {
     }
 
     pub(super) fn about_comments() -> Self {
-        Self::new("a CID in a comment is not pinned")
+        Self::new("a CID in a comment is left out")
     }
 
     pub(super) fn note(&mut self, line: u64) -> Option<Entry> {

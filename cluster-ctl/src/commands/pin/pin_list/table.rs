@@ -29,7 +29,7 @@ pub(super) fn entries(input: impl Read + Send + 'static, header: Header) -> Entr
             Err(error) => Some(Err(io::Error::from(error))),
         }
     });
-    let other_columns = Once::new("a CID outside the column of CIDs is not pinned");
+    let other_columns = Once::new("a CID outside the column of CIDs is left out");
     let mut table = Table { header, labels: None, comments: Once::about_comments(), other_columns };
     Box::new(rows.flat_map(move |row| match row.and_then(|(line, row)| table.read(line, &row)) {
         Ok(entries) => entries.into_iter().map(Ok).collect(),

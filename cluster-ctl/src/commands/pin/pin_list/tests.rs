@@ -93,7 +93,7 @@ fn without_a_header_every_cid_counts() {
         ("$A,$A.png\n$A indirect through $B\n", &["A"]),
         ("My pins,\n$A,a\n", &[TITLE, "A a"]),
         ("My pins\n\n$A\n", &[TITLE, "A"]),
-        ("#1,$A\n#2,$A\n$B", &["(line 1, and perhaps later ones: a CID in a comment is not pinned)", "B"]),
+        ("#1,$A\n#2,$A\n$B", &["(line 1, and perhaps later ones: a CID in a comment is left out)", "B"]),
         // What is damaged goes to the peer, which says why it is no CID.
         ("a,bafkrei…52zy\nb,$B\n", &["a,bafkrei…52zy", "B b"]),
         ("$A $Bx\n", &["A", "Bx"]),
@@ -117,7 +117,7 @@ fn tables_are_read_as_people_keep_them() {
         ("name,cid,size\na,$A,1\nb,,$B\n", &["A a", "b |  | B"]),
         (
             "cid,shard\n$A,$B\n$A,$B\n",
-            &["A", "(line 2, and perhaps later ones: a CID outside the column of CIDs is not pinned)", "A"],
+            &["A", "(line 2, and perhaps later ones: a CID outside the column of CIDs is left out)", "A"],
         ),
         ("name,cid\n", &[]),
     ]);

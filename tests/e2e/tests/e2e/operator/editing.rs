@@ -1,7 +1,7 @@
-//! `pin edit`, and what `pin add` says when it replaces a pin.
+//! `pin edit`, changes of many pins at once, and what `pin add` says when it replaces a pin.
 
 use cluster_client::api_types::Pin;
-use cluster_e2e::operator::{ctl, script};
+use cluster_e2e::operator::{ctl, script, script_of, tenant};
 use cluster_testkit::peer::{Holder::Node, TestPeer};
 
 fn an_edit_changes_only_what_is_given(consensus: &'static str) {
@@ -64,4 +64,52 @@ fn an_edit_changes_only_what_is_given_with_the_merkle_crdt() {
 #[test]
 fn an_edit_changes_only_what_is_given_with_raft() {
     an_edit_changes_only_what_is_given("raft");
+}
+
+#[test]
+fn filters_change_and_unpin_only_what_pin_ls_lists() {
+    let peer = TestPeer::start(Node, &[]).unwrap();
+    let add = |name, flags| script(&peer, &format!("echo {name} | ctl add -Q --name {name} {flags} -")).ok();
+    let [first, _, other] = [add("logs-a", ""), add("logs-b", ""), add("other", "--metadata tier=gold")];
+    let run = |line: &str| script(&peer, &format!("ctl {line}"));
+    let names = |filter: &str| run(&format!("pin ls {filter} | cut -d' ' -f3 | sort | xargs")).ok();
+
+    assert_eq!(run("pin rm --name-prefix logs- --dry-run").ok(), run("pin ls --name-prefix logs-").ok());
+    run("pin rm --name-prefix logs-").fails_with("would unpin 2 pins; add --yes");
+    assert_eq!(names(""), "logs-a logs-b other");
+
+    assert_eq!(run("pin edit --name-prefix logs- --metadata tier=cold --yes").ok(), "edited 2, failed 0");
+    assert_eq!(names("--metadata tier=cold"), "logs-a logs-b");
+    let refused = run("pin edit --where-metadata tier=gold --replication 5 --yes");
+    assert_eq!((refused.code, &*refused.out), (1, "edited 0, failed 1"));
+    assert!(refused.err.starts_with(&other), "{refused:?}");
+
+    assert_eq!(run("pin rm --metadata tier=cold --yes").ok(), "unpinned 2, failed 0");
+    assert_eq!(names(""), "other");
+    run(&format!("pin restore {first}")).ok();
+}
+
+#[test]
+fn unpinning_by_tenant_spares_what_another_tenant_keeps() {
+    let peer = TestPeer::start(Node, &[]).unwrap();
+    let [ann, bob] = ["ann", "bob"].map(|name| tenant(&peer, name, ""));
+    script_of(&peer, &ann, "echo own | ctl add --wait -; echo shared | ctl add --wait -").ok();
+    let shared = script_of(&peer, &bob, "echo shared | ctl add -Q --wait -").ok();
+    let unforced = script(&peer, "ctl pin rm --tenant ann --yes");
+    assert_eq!(unforced.out, "unpinned 0, failed 1");
+    let forced = script(&peer, "ctl pin rm --tenant ann --force --yes");
+    assert!(forced.err.contains(&format!("skipping {shared}: the tenant bob")), "{forced:?}");
+    assert_eq!(forced.ok(), "unpinned 1, failed 0");
+    assert!(script_of(&peer, &bob, "ctl pin ls").ok().starts_with(&shared));
+}
+
+#[test]
+fn a_list_is_denied_except_its_invalid_lines() {
+    let peer = TestPeer::start(Node, &[]).unwrap();
+    let [one, two] = ["one", "two"].map(|text| script(&peer, &format!("echo {text} | ctl add -Q -")).ok());
+    let list = format!("cid,name\r\n{one},a\r\nhttps://gateway.test/ipfs/{two},b\r\n{},c\r\n", &one[..30]);
+    std::fs::write(peer.path("list.csv"), list).unwrap();
+    let denied = script(&peer, "ctl deny add --reason notice --from list.csv");
+    assert_eq!((denied.code, &*denied.out), (1, "denied 2, failed 1"), "{denied:?}");
+    assert_eq!(script(&peer, "ctl deny ls | grep -c notice").ok(), "2");
 }

@@ -1,0 +1,69 @@
+//! Sends one request for each of many items, and counts the outcomes.
+
+use crate::{failure::Failure, remedy::is_unknown_request, session::Session};
+use cluster_client::{Client, ClientError};
+use futures_util::{StreamExt, stream};
+use std::{cell::Cell, fmt::Display, future::ready, time::Duration};
+use tokio::time::{Instant, sleep};
+
+/// Concurrent requests share the peer's writes to its disk.
+const CONCURRENCY: usize = 64;
+
+/// The `Retry-After` of a busy peer.
+const RETRY_AFTER: Duration = Duration::from_secs(1);
+
+/// For how long one request is repeated while the peer is busy, or limits a tenant's rate.
+const RETRY_LIMIT: Duration = Duration::from_mins(5);
+
+/// Calls `request` for each item, and prints a line such as `unpinned 3, failed 1`, where `verb` is `unpinned`. The items
+/// that fail are named on standard error. An error that all further requests would get too ends the batch.
+pub(crate) async fn for_each<T: Display>(
+    Session { client, output }: &mut Session,
+    verb: &str,
+    items: &[T],
+    request: impl AsyncFn(&Client, &T) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let (mut done, mut failed, mut fatal, is_stopped) = (0, 0, None, Cell::new(false));
+    // The requests in flight are awaited also after a fatal error, so that the counts are right.
+    let mut outcomes = stream::iter(items)
+        .take_while(|_| ready(!is_stopped.get()))
+        .map(async |item| {
+            let deadline = Instant::now() + RETRY_LIMIT;
+            loop {
+                match request(client, item).await {
+                    Err(Failure::Call(error)) if error.code() == 429 && Instant::now() < deadline => {
+                        sleep(RETRY_AFTER).await;
+                    }
+                    outcome => return (item, outcome),
+                }
+            }
+        })
+        .buffer_unordered(CONCURRENCY);
+    while let Some((item, outcome)) = outcomes.next().await {
+        match outcome {
+            Ok(()) => done += 1,
+            Err(Failure::Call(error)) if is_fatal(&error) => {
+                is_stopped.set(true);
+                fatal.get_or_insert(error);
+            }
+            Err(error) => {
+                failed += 1;
+                output.note(&format!("{item}: {error}"));
+            }
+        }
+        output.progress().set_message(format!("{verb} {done} of {}", items.len()));
+    }
+    if let Some(error) = fatal {
+        output.note(&format!("stopped early: {verb} {done} of {}", items.len()));
+        return Err(error.into());
+    }
+    output.object(&format!("{verb} {done}, failed {failed}"))?;
+    match failed {
+        0 => Ok(()),
+        _ => Err(Failure::client("in a batch", format!("{failed} of {} failed", items.len()))),
+    }
+}
+
+fn is_fatal(error: &ClientError) -> bool {
+    matches!(error.code(), 0 | 401 | 403 | 429) || is_unknown_request(error)
+}

@@ -1,0 +1,131 @@
+//! The filters with which `pin edit` and `pin rm` change many pins (reference/cluster-ctl.md#many-pins-at-once).
+
+use super::listing::{FIGURES, Listing};
+use crate::{
+    failure::Failure, output::Output, parse::parse_cid, pin_options::parse_metadata, session::Session,
+    text::pins,
+};
+use clap::{ArgGroup, Args, builder::NonEmptyStringValueParser};
+use cluster_client::{Cid, Search, api_types::OwnedPin};
+use futures_util::TryStreamExt;
+
+/// How many pins are named above the question.
+const PREVIEW: usize = 5;
+
+/// The ID of the group of all filters.
+pub(super) const FILTERS: &str = "filters";
+
+/// The flags that make sense only for one pin. The command gives its argument the ID `target`.
+const FOR_ONE_PIN: [&str; 2] = ["target", "WaitArgs"];
+
+// No filter takes an empty text, because an unset variable in a script must not select every pin.
+#[derive(Debug, Args)]
+#[command(group = ArgGroup::new(FILTERS).multiple(true).conflicts_with("WaitArgs"))]
+pub(super) struct SelectionArgs {
+    /// Select the pins with exactly this name
+    #[arg(long, value_name = "name", group = FILTERS, conflicts_with = "target", value_parser = NonEmptyStringValueParser::new())]
+    where_name: Option<String>,
+    /// Select the pins whose name begins with this text
+    #[arg(long, value_name = "text", group = FILTERS, conflicts_with = "target", value_parser = NonEmptyStringValueParser::new())]
+    name_prefix: Option<String>,
+    /// Select the pins with this metadata; may be repeated
+    #[arg(long, value_name = "key=value", group = FILTERS, conflicts_with = "target", value_parser = NonEmptyStringValueParser::new())]
+    where_metadata: Vec<String>,
+    /// Select the pins of these types, as in "pin ls"; "all" selects the whole pinset
+    #[arg(long, value_name = "types", group = FILTERS, conflicts_with = "target", value_parser = NonEmptyStringValueParser::new())]
+    filter: Option<String>,
+    /// Select the pins with this text in their name, in a tenant that keeps them, or in its name for them
+    #[arg(long = "search", value_name = "text", group = FILTERS, conflicts_with = "target", value_parser = NonEmptyStringValueParser::new())]
+    text: Option<String>,
+    /// Select this tenant's pins
+    #[arg(long, value_name = "name", group = FILTERS, value_parser = NonEmptyStringValueParser::new())]
+    pub(super) tenant: Option<String>,
+    /// Select the pins that this figure of "health content" counts
+    #[arg(long, value_name = "figure", group = FILTERS, value_parser = FIGURES)]
+    #[arg(conflicts_with_all = ["target", "where_name", "name_prefix", "where_metadata", "filter", "text", "tenant"])]
+    health: Option<String>,
+    /// Only list the selected pins
+    #[arg(long, conflicts_with_all = FOR_ONE_PIN)]
+    dry_run: bool,
+    /// Do not ask before changing the selected pins; needed if there is no terminal
+    #[arg(short = 'y', long, conflicts_with_all = FOR_ONE_PIN)]
+    yes: bool,
+}
+
+impl SelectionArgs {
+    /// Refuses `--tenant` beside a CID. clap cannot, because `pin rm --follow` takes both.
+    pub(super) fn check_unused(&self) -> Result<(), Failure> {
+        match self.tenant {
+            Some(_) => {
+                Err(Failure::client("selecting pins", "--tenant is a filter: give either it or a CID"))
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Returns the pins to which `verb` is to be applied, once the user has confirmed their number. Returns `None` if there is
+    /// nothing to do.
+    pub(super) async fn confirm(
+        &self,
+        session: &mut Session,
+        verb: &str,
+    ) -> Result<Option<Vec<Cid>>, Failure> {
+        let Session { client, output } = session;
+        let listing = self.listing()?;
+        let mut matches = listing.pins(client).await?;
+        let (mut cids, mut preview) = (Vec::new(), Vec::new());
+        while let Some(found) = matches.try_next().await? {
+            if let Some(other) = self.other_tenant(&found) {
+                output.note(&format!("skipping {}: the tenant {other} keeps it too", found.pin.cid));
+                continue;
+            }
+            if self.dry_run {
+                output.object(&found)?;
+            } else if preview.len() < PREVIEW {
+                preview.push(format!("  {}  {}", found.pin.cid, found.pin.options.name));
+            }
+            cids.push(parse_cid(&found.pin.cid)?);
+        }
+        let count = pins(cids.len() as u64);
+        if cids.is_empty() {
+            output.note(&"no pin is selected");
+            return Ok(None);
+        } else if self.dry_run {
+            output.note(&format!("would {verb} {count}"));
+            return Ok(None);
+        } else if self.yes {
+            return Ok(Some(cids));
+        } else if !Output::can_ask() {
+            let problem = format!("this would {verb} {count}; add --yes to do so, or --dry-run to list them");
+            return Err(Failure::client("selecting pins", problem));
+        }
+        preview.extend((cids.len() > PREVIEW).then(|| format!("  and {} more", cids.len() - PREVIEW)));
+        preview.push(format!("Really {verb} {count}? [y/N]"));
+        match &*output.ask(&Vec::from_iter(preview.iter().map(String::as_str))).await.to_lowercase() {
+            "y" | "yes" => Ok(Some(cids)),
+            _ => Err(Failure::client("selecting pins", "nothing was changed")),
+        }
+    }
+
+    /// A change of the pin would reach beyond the tenant that was named.
+    fn other_tenant<'a>(&self, found: &'a OwnedPin) -> Option<&'a str> {
+        let named = self.tenant.as_deref()?;
+        found.owners.iter().map(|owner| owner.tenant.as_str()).find(|tenant| *tenant != named)
+    }
+
+    fn listing(&self) -> Result<Listing, Failure> {
+        let search = Search {
+            filter: Some(self.filter.clone().unwrap_or_else(|| "all".to_owned())),
+            name: self.where_name.clone(),
+            name_prefix: self.name_prefix.clone(),
+            metadata: parse_metadata(&self.where_metadata)?.unwrap_or_default().into_iter().collect(),
+            ..Search::default()
+        };
+        Ok(Listing {
+            search,
+            tenant: self.tenant.clone(),
+            text: self.text.clone(),
+            health: self.health.clone(),
+        })
+    }
+}
