@@ -28,6 +28,7 @@ use crate::{
     failure::Failure,
     global_flags::GlobalArgs,
     output::Output,
+    peer_names,
     session::{Session, connect},
 };
 use clap::{Parser, Subcommand};
@@ -200,9 +201,14 @@ pub(crate) async fn run(program: &Program, cli: Cli, mut output: Output) -> Exit
     };
     output.progress().begin();
     let mut session = Session { client, output };
+    if let Some(table) = session.output.table()
+        && matches!(command, Command::Pin(_) | Command::Health(_) | Command::Files(_))
+    {
+        table.peer_names = peer_names::all(&session.client).await;
+    }
     let done = dispatch(&mut session, command).await;
-    // If the command failed, its buffered output is still flushed, either by `report` or when `session` is dropped.
-    match done.and_then(|()| Ok(session.output.flush()?)) {
+    // What a failed command has printed comes before its error.
+    match done.and(session.output.finish().map_err(Failure::from)) {
         Ok(()) => Exit::Success.into(),
         Err(failure) => {
             session.output.progress().end();

@@ -1,13 +1,20 @@
 //! The flags of all commands (reference/cluster-ctl.md#global-flags).
 
 use crate::{
-    contexts::{Context, Contexts},
+    contexts::{Context, Contexts, DEFAULT},
     failure::Failure,
 };
 use clap::Args;
 use cluster_client::go_duration::{self, DurationError};
 use serde::{Deserialize, Serialize};
-use std::{convert::Infallible, fmt, ops::Deref, str::FromStr, time::Duration};
+use std::{
+    convert::Infallible,
+    fmt,
+    io::{self, IsTerminal},
+    ops::Deref,
+    str::FromStr,
+    time::Duration,
+};
 
 /// Flags of all commands.
 #[derive(Debug, Args)]
@@ -31,9 +38,15 @@ pub(crate) struct GlobalArgs {
     /// Do not verify the server's TLS certificate
     #[arg(long)]
     pub(crate) no_check_certificate: bool,
-    /// Output format: text or json
-    #[arg(long, visible_alias = "enc", value_name = "format", default_value = "text")]
-    pub(crate) encoding: String,
+    /// Output format: text, table or json [default: text; table at a terminal with a context]
+    #[arg(
+        long,
+        visible_alias = "enc",
+        value_name = "format",
+        env = "CLUSTER_ENCODING",
+        hide_env_values = true
+    )]
+    encoding: Option<String>,
     /// Time limit of each request, in seconds or as a duration such as 5m; 0 means none
     #[arg(short = 't', long, value_name = "seconds", default_value = "0", value_parser = seconds_or_duration)]
     pub(crate) timeout: Duration,
@@ -87,6 +100,20 @@ impl GlobalArgs {
             basic_auth: basic_auth.filter(|credentials| !credentials.is_empty()),
             token: token.filter(|token| !token.trim().is_empty()),
         })
+    }
+
+    /// A terminal alone does not select tables, because scripts run under `docker exec -t`.
+    pub(crate) fn encoding(&self) -> &str {
+        let has_context = || match &self.context {
+            Some(_) => true,
+            None if self.host.is_some() || host_variable().is_some() => false,
+            None => Contexts::load().is_ok_and(|contexts| contexts.current() != DEFAULT),
+        };
+        match self.encoding.as_deref() {
+            None | Some("") if io::stdout().is_terminal() && has_context() => "table",
+            None | Some("") => "text",
+            Some(given) => given,
+        }
     }
 
     pub(crate) fn has_credentials(&self) -> bool {

@@ -24,6 +24,7 @@ mod remedy;
 mod search;
 mod session;
 mod settle;
+mod table;
 mod text;
 mod waiting;
 
@@ -41,7 +42,7 @@ fn main() -> ExitCode {
         Ok(cli) => cli,
         Err(stop) => return stop.report(),
     };
-    let Some(output) = output::Output::new(&cli.global.encoding) else {
+    let Some(output) = output::Output::new(cli.global.encoding()) else {
         return Failure::client("", "unsupported encoding").report_as_text();
     };
     // Use a single-threaded runtime: spawning worker threads would take longer than most commands do.

@@ -1,7 +1,8 @@
-//! Standard output, as JSON or text (reference/cluster-ctl.md#json-output, reference/cluster-ctl.md#text-output).
+//! Standard output, as JSON, text or tables (reference/cluster-ctl.md#json-output, reference/cluster-ctl.md#text-output).
 
 use crate::{
     progress::Progress,
+    table::Table,
     text::{Text, plain, write_plain},
 };
 use cluster_client::api_types::{core::text::is_command, json};
@@ -20,6 +21,8 @@ enum Encoding {
 pub(crate) struct Output {
     encoding: Encoding,
     out: BufWriter<StdoutLock<'static>>,
+    /// With `--enc table`. Objects that have no rows are printed as text.
+    table: Option<Table>,
     /// Whether standard output is a terminal, in which case each object is flushed immediately.
     live: bool,
     progress: Progress,
@@ -29,13 +32,20 @@ impl Output {
     /// Locks standard output. `encoding` is the value of `--encoding`. Returns `None` if that encoding is not
     /// supported.
     pub(crate) fn new(encoding: &str) -> Option<Self> {
+        let table = (encoding == "table").then(Table::for_stdout);
         let encoding = match encoding {
-            "text" => Encoding::Text,
+            "text" | "table" => Encoding::Text,
             "json" => Encoding::Json,
             _ => return None,
         };
         let live = io::stdout().is_terminal();
-        Some(Self { encoding, out: BufWriter::new(io::stdout().lock()), live, progress: Progress::new() })
+        Some(Self {
+            encoding,
+            out: BufWriter::new(io::stdout().lock()),
+            table,
+            live,
+            progress: Progress::new(),
+        })
     }
 
     pub(crate) fn progress(&mut self) -> &mut Progress {
@@ -51,7 +61,7 @@ impl Output {
     pub(crate) fn object<T: Serialize + Text>(&mut self, object: &T) -> io::Result<()> {
         self.on_object();
         match self.encoding {
-            Encoding::Text => write_plain(object, &mut self.out)?,
+            Encoding::Text => self.text(object)?,
             Encoding::Json => self.json(object)?,
         }
         if self.live { self.out.flush() } else { Ok(()) }
@@ -59,7 +69,7 @@ impl Output {
 
     /// Prints one object, keeping the progress line visible below it.
     pub(crate) fn object_above_progress<T: Serialize + Text>(&mut self, object: &T) -> io::Result<()> {
-        let Self { encoding, out, live, progress } = self;
+        let Self { encoding, out, live, progress, .. } = self;
         progress.suspend(|| {
             match encoding {
                 Encoding::Text => write_plain(object, out)?,
@@ -87,7 +97,7 @@ impl Output {
     pub(crate) fn array<T: Serialize + Text>(&mut self, objects: &[T]) -> io::Result<()> {
         self.progress.end();
         match self.encoding {
-            Encoding::Text => objects.iter().try_for_each(|o| write_plain(o, &mut self.out)),
+            Encoding::Text => objects.iter().try_for_each(|object| self.text(object)),
             Encoding::Json => self.json(objects),
         }
     }
@@ -114,7 +124,7 @@ impl Output {
     /// Writes a line to standard error, after all that was printed before.
     pub(crate) fn note(&mut self, text: &dyn Display) {
         // A failure shows again at the last flush.
-        _ = self.out.flush();
+        _ = self.flush();
         self.progress.suspend(|| _ = writeln!(io::stderr(), "{}", plain(&text.to_string())));
     }
 
@@ -122,8 +132,36 @@ impl Output {
         self.encoding == Encoding::Json
     }
 
+    pub(crate) fn table(&mut self) -> Option<&mut Table> {
+        self.table.as_mut()
+    }
+
     pub(crate) fn flush(&mut self) -> io::Result<()> {
+        if let Some(table) = &mut self.table {
+            table.flush(&mut self.out)?;
+        }
         self.out.flush()
+    }
+
+    /// Flushes at the end of a command, and names the columns that had no room.
+    pub(crate) fn finish(&mut self) -> io::Result<()> {
+        self.flush()?;
+        let hidden = Vec::from_iter(self.table.iter().flat_map(|table| table.hidden.iter().copied()));
+        if self.live && !hidden.is_empty() {
+            self.note(&format!("hidden: {} (| less -S shows all)", hidden.join(", ")));
+        }
+        Ok(())
+    }
+
+    fn text(&mut self, object: &dyn Text) -> io::Result<()> {
+        if let Some(table) = &mut self.table {
+            let rows = object.rows();
+            if !rows.is_empty() {
+                return rows.into_iter().try_for_each(|row| table.push(row, &mut self.out));
+            }
+            table.flush(&mut self.out)?;
+        }
+        write_plain(object, &mut self.out)
     }
 
     fn json<T: Serialize + ?Sized>(&mut self, value: &T) -> io::Result<()> {

@@ -1,7 +1,33 @@
-//! Finds the peer that somebody means by an ID or a name.
+//! Translates between the IDs and the names of peers.
 
 use cluster_client::{Client, PeerAddress, PeerId, api_types::Id, parse_peer_id};
-use futures_util::TryStreamExt;
+use futures_util::{TryStreamExt, future::join};
+use std::{collections::HashMap, time::Duration};
+use tokio::time::timeout;
+
+/// Names are a convenience, so a listing waits no longer for them.
+const NAMES_LIMIT: Duration = Duration::from_secs(1);
+
+/// Returns the names that can be had quickly, by ID. A name that several peers have gets the end of the ID.
+pub(crate) async fn all(client: &Client) -> HashMap<String, String> {
+    // The pings name Go peers and followers, and the network's health also the writers that are off.
+    let (pings, network) =
+        join(timeout(NAMES_LIMIT, client.metrics("ping")), timeout(NAMES_LIMIT, client.network_health()))
+            .await;
+    let pinging = pings.into_iter().flatten().flatten().filter_map(|ping| {
+        let value: serde_json::Value = serde_json::from_str(&ping.value).ok()?;
+        Some((ping.peer.to_string(), value["peer_name"].as_str()?.to_owned()))
+    });
+    let writers = network.into_iter().flatten().flat_map(|health| health.peers);
+    let all = writers.map(|peer| (peer.peer.to_string(), peer.peername)).chain(pinging);
+    let names: HashMap<_, _> = all.filter(|(_, name)| !name.is_empty()).collect();
+    let unique = |(id, name): (&String, &String)| match names.values().filter(|other| *other == name).count()
+    {
+        1 => (id.clone(), name.clone()),
+        _ => (id.clone(), format!("{name}#{}", id.get(id.len().saturating_sub(4)..).unwrap_or_default())),
+    };
+    names.iter().map(unique).collect()
+}
 
 /// Only a text that is no ID makes a request. The error is a sentence.
 pub(crate) async fn find_peer(client: &Client, text: &str) -> Result<PeerId, String> {

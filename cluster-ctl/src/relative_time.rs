@@ -41,9 +41,21 @@ pub(crate) fn relative(then: i64, now: i64) -> String {
     }
 }
 
+/// Formats `then` relative to `now` for a table, such as "2h ago" or "in 30d".
+pub(crate) fn short(then: i64, now: i64) -> String {
+    let distance = then.saturating_sub(now).saturating_abs();
+    let units = [(YEAR, 'y'), (DAY, 'd'), (HOUR, 'h'), (MINUTE, 'm')];
+    let (unit, letter) = units.into_iter().find(|(unit, _)| distance >= 2 * unit).unwrap_or((1, 's'));
+    if then <= now {
+        format!("{}{letter} ago", distance / unit)
+    } else {
+        format!("in {}{letter}", distance / unit)
+    }
+}
+
 #[cfg(test)]
 mod tests {
-    use super::{DAY, HOUR, YEAR, relative};
+    use super::{DAY, HOUR, YEAR, relative, short};
 
     #[test]
     fn each_step() {
@@ -69,5 +81,6 @@ mod tests {
             assert_eq!(relative(1_000 + distance, 1_000), text);
         }
         assert_eq!(relative(0, 90), "1 minute ago");
+        assert_eq!([short(0, 90), short(0, 47 * HOUR), short(30 * DAY, 0)], ["90s ago", "47h ago", "in 30d"]);
     }
 }

@@ -3,6 +3,7 @@
 
 pub(crate) use cluster_client::api_types::core::text::plain;
 
+use crate::table::Row;
 use cluster_client::api_types::{CidText, Problem};
 use std::{
     fmt,
@@ -14,6 +15,11 @@ pub(crate) trait Text {
     /// Each line ends with a `writeln!` of its own. A `write!` must not end with a text that others chose, unless that is
     /// made [`plain`].
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()>;
+
+    /// Returns the rows for `--enc table`. An object without any is printed as text.
+    fn rows(&self) -> Vec<Row> {
+        Vec::new()
+    }
 }
 
 /// Writes `object`. Names and errors come from others, so all that a terminal would obey is escaped, except each line's end.

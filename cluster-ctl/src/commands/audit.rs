@@ -3,6 +3,7 @@
 use crate::{
     failure::{Failure, eprint_line},
     session::Session,
+    table::Row,
     text::Text,
 };
 use clap::Args;
@@ -52,16 +53,7 @@ pub(super) async fn audit(session: &mut Session, args: AuditArgs) -> Result<(), 
 
 impl Text for AuditEntry {
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
-        let by = match (self.by.as_str(), self.token) {
-            ("", _) => "(no login)".to_owned(),
-            (name, true) => format!("token {name}"),
-            (name, false) => format!("user {name}"),
-        };
-        let by = match (self.tenant.as_str(), self.token) {
-            ("", _) => by,
-            (tenant, true) => format!("{by} of {tenant}"),
-            (tenant, false) => format!("the operator, for {tenant}"),
-        };
+        let by = author(self);
         let pin = if self.cid.is_empty() {
             String::new()
         } else {
@@ -69,5 +61,36 @@ impl Text for AuditEntry {
         };
         let (time, Self { action, peername, peer, .. }) = (self.time.date_and_time(), self);
         writeln!(out, "{time} | {by} | {action}{pin} | via {peername} ({peer})")
+    }
+
+    fn rows(&self) -> Vec<Row> {
+        // An action other than on a pin is a method and a path, which may have a CID.
+        let (action, path) = self
+            .action
+            .split_once(" /")
+            .map_or((&*self.action, None), |(method, path)| (method, Some(format!("/{path}"))));
+        vec![
+            Row::default()
+                .time("TIME", self.time)
+                .whole("ACTION", action)
+                .text("BY", author(self))
+                .text("NAME", &self.name)
+                .text("VIA", &self.peername)
+                .identifier("SUBJECT", path.as_deref().unwrap_or(&self.cid))
+                .text("DETAIL", &self.detail),
+        ]
+    }
+}
+
+fn author(entry: &AuditEntry) -> String {
+    let by = match (entry.by.as_str(), entry.token) {
+        ("", _) => "(no login)".to_owned(),
+        (name, true) => format!("token {name}"),
+        (name, false) => format!("user {name}"),
+    };
+    match (entry.tenant.as_str(), entry.token) {
+        ("", _) => by,
+        (tenant, true) => format!("{by} of {tenant}"),
+        (tenant, false) => format!("the operator, for {tenant}"),
     }
 }

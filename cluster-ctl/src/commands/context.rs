@@ -6,6 +6,7 @@ use crate::{
     global_flags::{GlobalArgs, HiddenText, host_variable},
     hosts::Hosts,
     output::Output,
+    table::{Row, Tone},
     text::Text,
 };
 use clap::Subcommand;
@@ -113,7 +114,7 @@ pub(super) async fn context(
             Ok(())
         })?,
     }
-    Ok(output.flush()?)
+    Ok(output.finish()?)
 }
 
 async fn new_context(global: &GlobalArgs, user: Option<&str>, with_token: bool) -> Result<Context, Failure> {
@@ -190,5 +191,15 @@ impl Text for Listed<'_> {
             "{name} | {host} | Credentials: {credentials}{}",
             if *current { " | current" } else { "" }
         )
+    }
+
+    fn rows(&self) -> Vec<Row> {
+        vec![
+            Row::default()
+                .whole("NAME", self.name)
+                .state("CURRENT", (if self.current { "*" } else { "" }, Tone::Good))
+                .text("HOST", &self.host)
+                .whole("CREDENTIALS", self.credentials),
+        ]
     }
 }

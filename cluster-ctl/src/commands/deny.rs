@@ -6,6 +6,7 @@ use crate::{
     failure::Failure,
     parse::{parse_cid, parse_path},
     session::Session,
+    table::Row,
     text::Text,
 };
 use clap::Subcommand;
@@ -99,5 +100,15 @@ impl Text for Takedown {
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
         let by = if self.by.is_empty() { String::new() } else { format!(" | By: {}", self.by) };
         writeln!(out, "{} | {}{by} | Reason: {:?}", self.cid, self.time.date_and_time(), self.reason)
+    }
+
+    fn rows(&self) -> Vec<Row> {
+        vec![
+            Row::default()
+                .identifier("CID", &self.cid)
+                .text("REASON", &self.reason)
+                .time("DENIED", self.time)
+                .text("BY", &self.by),
+        ]
     }
 }

@@ -1,7 +1,13 @@
 //! The `disks` commands (reference/disks.md).
 
 use super::scope;
-use crate::{failure::Failure, session::Session, text::Text, waiting::Waiting};
+use crate::{
+    failure::Failure,
+    session::Session,
+    table::{Row, Tone},
+    text::Text,
+    waiting::Waiting,
+};
 use clap::Subcommand;
 use cluster_client::{
     Scope,
@@ -100,15 +106,41 @@ impl Text for Disk {
             write!(out, " of {capacity}, takes {free} more")?;
         }
         writeln!(out, " | Errors: {} | Latency: {:.1} ms", self.errors, self.latency_seconds * 1000.0)?;
-        match &*self.status {
-            "drained" if !self.drain_problems.is_empty() => writeln!(out, "  > it has no packs left")?,
-            "drained" if self.has_index => {
-                writeln!(out, "  > it has no packs, but keep it: the index stays there")?
-            }
-            "drained" => writeln!(out, "  > safe to remove: nothing needs this disk")?,
-            "failed" => writeln!(out, "  > {}", self.error)?,
-            _ => {}
-        }
-        self.drain_problems.iter().try_for_each(|problem| writeln!(out, "  > keep it: {problem}"))
+        notes(self).try_for_each(|note| writeln!(out, "  > {note}"))
     }
+
+    fn rows(&self) -> Vec<Row> {
+        let tone = match &*self.status {
+            "ok" => Tone::Good,
+            "failed" => Tone::Bad,
+            _ => Tone::Warning,
+        };
+        let capacity = Some(self.capacity).filter(|capacity| *capacity > 0);
+        vec![
+            Row::default()
+                .text("PEER", &self.peername)
+                .state("STATE", (&self.status, tone))
+                .identifier("PATH", &self.path)
+                .size("USED", self.bytes)
+                .size("FREE", capacity.map(|_| self.free))
+                .size("CAPACITY", capacity)
+                .whole("ERRORS", self.errors)
+                .whole("LATENCY", format!("{:.1} ms", self.latency_seconds * 1000.0))
+                .optional("INDEX", self.has_index.then_some("yes"))
+                .notes(notes(self)),
+        ]
+    }
+}
+
+/// Says why a disk has failed, or whether it may be removed.
+fn notes(disk: &Disk) -> impl Iterator<Item = String> {
+    let verdict = match &*disk.status {
+        "drained" if !disk.drain_problems.is_empty() => Some("it has no packs left"),
+        "drained" if disk.has_index => Some("it has no packs, but keep it: the index stays there"),
+        "drained" => Some("safe to remove: nothing needs this disk"),
+        "failed" => Some(&*disk.error),
+        _ => None,
+    };
+    let problems = disk.drain_problems.iter().map(|problem| format!("keep it: {problem}"));
+    verdict.map(str::to_owned).into_iter().chain(problems)
 }

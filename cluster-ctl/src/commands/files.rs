@@ -5,6 +5,7 @@ use crate::{
     parse::parse_cid,
     peer_names::find_peer,
     session::Session,
+    table::Row,
     text::{Text, si_size},
 };
 use clap::Subcommand;
@@ -72,5 +73,16 @@ impl Text for FilesRoot {
         let Self { peer, tenant, cid, size, changed } = self;
         let label = if tenant.is_empty() { "" } else { " | Tenant: " };
         writeln!(out, "{peer} | {cid} | {} | Changed: {changed}{label}{tenant}", si_size(*size))
+    }
+
+    fn rows(&self) -> Vec<Row> {
+        vec![
+            Row::default()
+                .peers("PEER", [self.peer.as_str()])
+                .identifier("ROOT", &self.cid)
+                .text("TENANT", &self.tenant)
+                .size("SIZE", self.size)
+                .time("CHANGED", self.changed),
+        ]
     }
 }

@@ -5,11 +5,12 @@ use crate::{
     output::Output,
     relative_time::{now, relative},
     session::Session,
+    table::{Row, Tone},
     text::{Text, pins},
 };
 use clap::Subcommand;
 use cluster_client::api_types::{
-    FollowerInvitation, Followers, Timestamp,
+    FollowerInfo, FollowerInvitation, Followers, Timestamp,
     core::{byte_size::ByteSize, invitation::Invitation},
 };
 use std::{
@@ -121,19 +122,15 @@ impl Text for Followers {
                 "no followers. With the Merkle-CRDT, `cluster-ctl followers open` prints the line for volunteers"
             );
         }
-        let total = self.coverage.iter().sum::<u64>().max(1) as f64;
-        let part = |count: u64| format!("{} ({:.1} %)", pins(count), 100.0 * count as f64 / total);
         let ago = |time: Timestamp| relative(time.unix_seconds(), now());
-        let mut followers = Vec::from_iter(&self.followers);
-        followers.sort_by_key(|follower| &follower.peername);
-        for follower in followers {
+        for follower in by_name(self) {
             write!(out, "{} | {} | ", follower.peer.as_str(), follower.peername)?;
             match &follower.share {
                 Some(share) => {
                     write!(
                         out,
                         "{}, {}",
-                        part(share.pins),
+                        part(self, share.pins),
                         ByteSize::readable(share.bytes, share.limit.unwrap_or(0))
                     )?;
                     share
@@ -154,13 +151,53 @@ impl Text for Followers {
             }
             writeln!(out, "{}{}", if follower.detail.is_empty() { "" } else { ": " }, follower.detail)?;
         }
-        writeln!(out, "volunteer copies{}:", if self.estimated { ", estimated from a sample" } else { "" })?;
-        for (copies, pins) in ["0", "1", "2", "3 or more"].into_iter().zip(self.coverage) {
-            writeln!(out, "  > {copies:<9} : {}", part(pins))?;
-        }
-        writeln!(
-            out,
-            "A check proves that a follower can send a block, not that it stores it: it may fetch it from elsewhere."
-        )
+        coverage(self).try_for_each(|line| writeln!(out, "{line}"))
     }
+
+    fn rows(&self) -> Vec<Row> {
+        if self.followers.is_empty() {
+            return Vec::new();
+        }
+        let rows = by_name(self).into_iter().map(|follower| {
+            let state = if follower.online { ("online", Tone::Good) } else { ("offline", Tone::Neutral) };
+            let tone = match &*follower.check {
+                "passed" => Tone::Good,
+                "failed" => Tone::Bad,
+                _ => Tone::Neutral,
+            };
+            let share = follower.share.as_ref();
+            Row::default()
+                .text("NAME", &follower.peername)
+                .state("STATE", state)
+                .state("CHECK", (&follower.check, tone))
+                .optional("PINS", share.map(|share| share.pins))
+                .size("SIZE", share.map(|share| share.bytes))
+                .size("LIMIT", share.and_then(|share| share.limit))
+                .time("HEARD", follower.last_contact)
+                .time("CHECKED", follower.checked_at)
+                .whole("ID", &follower.peer)
+                .notes([&follower.detail])
+        });
+        rows.chain([Row::default().notes(coverage(self))]).collect()
+    }
+}
+
+fn by_name(all: &Followers) -> Vec<&FollowerInfo> {
+    let mut followers = Vec::from_iter(&all.followers);
+    followers.sort_by_key(|follower| &follower.peername);
+    followers
+}
+
+fn part(all: &Followers, count: u64) -> String {
+    let total = all.coverage.iter().sum::<u64>().max(1) as f64;
+    format!("{} ({:.1} %)", pins(count), 100.0 * count as f64 / total)
+}
+
+/// Says how many pins have how many copies on followers.
+fn coverage(all: &Followers) -> impl Iterator<Item = String> {
+    const CAVEAT: &str = "A check proves that a follower can send a block, not that it stores it: it may fetch it from elsewhere.";
+    let title = format!("volunteer copies{}:", if all.estimated { ", estimated from a sample" } else { "" });
+    let counts = ["0", "1", "2", "3 or more"].into_iter().zip(all.coverage);
+    let lines = counts.map(|(copies, pins)| format!("  > {copies:<9} : {}", part(all, pins)));
+    [title].into_iter().chain(lines).chain([CAVEAT.to_owned()])
 }

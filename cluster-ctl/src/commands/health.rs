@@ -8,11 +8,12 @@ use crate::{
     failure::Failure,
     relative_time::{now, relative},
     session::Session,
+    table::{Row, Tone},
     text::{Text, si_size},
 };
 use clap::Subcommand;
 use cluster_client::api_types::{
-    Alert, BandwidthByProtocol, Certificate, CrdtHealth, Metric, RaftHealth, json,
+    Alert, BandwidthByProtocol, Certificate, CrdtHealth, Metric, RaftHealth, Timestamp, json,
 };
 use std::{
     fs,
@@ -126,15 +127,31 @@ pub(super) async fn health(session: &mut Session, command: HealthCommand) -> Res
 
 const NANOS: i64 = 1_000_000_000;
 
+fn value_of(metric: &Metric) -> String {
+    if metric.name == "freespace" && metric.weight > 0 {
+        si_size(metric.weight.unsigned_abs())
+    } else {
+        metric.value.clone()
+    }
+}
+
+fn expiry_of(metric: &Metric) -> Timestamp {
+    Timestamp::from_unix(metric.expire / NANOS, 0)
+}
+
 impl Text for Metric {
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
-        let value = if self.name == "freespace" && self.weight > 0 {
-            si_size(self.weight.unsigned_abs())
-        } else {
-            self.value.clone()
-        };
-        let expires = relative(self.expire / NANOS, now());
+        let (value, expires) = (value_of(self), relative(self.expire / NANOS, now()));
         writeln!(out, "{} | {}: {value} | Expires in: {expires}", self.peer, self.name)
+    }
+
+    fn rows(&self) -> Vec<Row> {
+        vec![
+            Row::default()
+                .peers("PEER", [self.peer.as_str()])
+                .text("VALUE", value_of(self))
+                .time("EXPIRES", expiry_of(self)),
+        ]
     }
 }
 
@@ -144,6 +161,16 @@ impl Text for Alert {
         let triggered = relative(self.triggered_at.unix_seconds(), now());
         let Metric { peer, name, .. } = &self.metric;
         writeln!(out, "{peer}: {name}. Expired at: {expired}. Triggered at: {triggered}")
+    }
+
+    fn rows(&self) -> Vec<Row> {
+        vec![
+            Row::default()
+                .peers("PEER", [self.metric.peer.as_str()])
+                .text("METRIC", &self.metric.name)
+                .time("EXPIRED", expiry_of(&self.metric))
+                .time("TRIGGERED", self.triggered_at),
+        ]
     }
 }
 
@@ -213,6 +240,18 @@ impl Text for BandwidthByProtocol {
             )
         })
     }
+
+    fn rows(&self) -> Vec<Row> {
+        let rate = |bytes: f64| format!("{}/s", si_size(bytes as u64));
+        Vec::from_iter(self.iter().flatten().map(|(protocol, traffic)| {
+            Row::default()
+                .text("PROTOCOL", protocol)
+                .size("IN", traffic.total_in.unsigned_abs())
+                .size("OUT", traffic.total_out.unsigned_abs())
+                .whole("RATE IN", rate(traffic.rate_in))
+                .whole("RATE OUT", rate(traffic.rate_out))
+        }))
+    }
 }
 
 pub(super) fn certificate_line(
@@ -239,5 +278,21 @@ pub(super) fn certificate_line(
 impl Text for Certificate {
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
         writeln!(out, "{}", certificate_line(self))
+    }
+
+    fn rows(&self) -> Vec<Row> {
+        let state = match self.expires {
+            None => ("missing", Tone::Bad),
+            Some(end) if end.unix_seconds() > now() => ("valid", Tone::Good),
+            Some(_) => ("expired", Tone::Bad),
+        };
+        vec![
+            Row::default()
+                .whole("NAME", &self.name)
+                .state("STATE", state)
+                .time("EXPIRES", self.expires)
+                .time("NEXT ORDER", self.next_order)
+                .notes([&self.error, &self.remedy]),
+        ]
     }
 }

@@ -9,6 +9,7 @@ use crate::{
     failure::Failure,
     parse::parse_path,
     session::Session,
+    table::{Row, Tone},
     text::{Text, si_size},
 };
 use clap::{Args, Subcommand, builder::NonEmptyStringValueParser};
@@ -245,6 +246,27 @@ impl Text for Name {
         )?;
         self.notes.iter().try_for_each(|note| writeln!(out, "  > {note}"))
     }
+
+    fn rows(&self) -> Vec<Row> {
+        let current = self.versions.first();
+        let fetching = self.fetching.as_ref().map(|found| format!("fetching {}", found.cid));
+        vec![
+            Row::default()
+                .whole("NAME", &self.name)
+                .optional(
+                    "VERSION",
+                    current
+                        .map(|it| format!("{}{}", it.version, if it.withdrawn { ", withdrawn" } else { "" })),
+                )
+                .text("TENANT", &self.tenant)
+                .time("CHANGED", current.map(|it| it.time))
+                .text("DOMAINS", self.domains.join(", "))
+                .identifier("ADDRESS", if self.followed { "" } else { &self.address })
+                .identifier("CID", current.map_or("", |it| &it.cid))
+                .notes(fetching)
+                .notes(&self.notes),
+        ]
+    }
 }
 
 impl Text for Versions<'_> {
@@ -265,6 +287,25 @@ impl Text for Versions<'_> {
             let time = it.time.date_and_time();
             writeln!(out, "{} | {} | {time}{}{state}{}", it.version, it.cid, more.concat(), withdrawn(it))
         })
+    }
+
+    fn rows(&self) -> Vec<Row> {
+        let fetching = self.0.fetching.iter().map(|found| (found, ("fetching", Tone::Warning)));
+        let kept = self.0.versions.iter().enumerate().map(|(at, kept)| match at {
+            _ if kept.withdrawn => (kept, ("withdrawn", Tone::Bad)),
+            0 => (kept, ("current", Tone::Good)),
+            _ => (kept, ("kept", Tone::Neutral)),
+        });
+        Vec::from_iter(fetching.chain(kept).map(|(it, state)| {
+            Row::default()
+                .whole("VERSION", it.version)
+                .state("STATE", state)
+                .time("TIME", it.time)
+                .size("SIZE", it.size)
+                .identifier("CID", &it.cid)
+                .text("BY", &it.by)
+                .optional("RESTORES", it.restores)
+        }))
     }
 }
 

@@ -5,6 +5,7 @@ use crate::{
     failure::{Failure, eprint_line},
     peer_names::find_peer,
     session::Session,
+    table::{Row, Tone},
     text::{Text, pins, problem_line},
     waiting::Waiting,
 };
@@ -144,7 +145,7 @@ pub(super) async fn peers(session: &mut Session, command: PeersCommand) -> Resul
     }
 }
 
-/// A peer in `peers ls --all`.
+/// A peer in `peers ls`.
 #[derive(serde::Serialize)]
 struct ListedPeer<'a> {
     #[serde(flatten)]
@@ -159,6 +160,32 @@ impl Text for ListedPeer<'_> {
         self.trust.iter().try_for_each(|trust| {
             writeln!(out, "  > {}: {}", if trust.trusted { "Trusted" } else { "Not trusted" }, trust.detail)
         })
+    }
+
+    fn rows(&self) -> Vec<Row> {
+        let Id { id, peername, error, ipfs, cluster_peers, .. } = &self.id;
+        let (state, problem) = match (&**error, &*ipfs.error) {
+            ("", "") => (("up", Tone::Good), ""),
+            ("", problem) => (("no IPFS", Tone::Bad), problem),
+            (problem, _) => (("down", Tone::Bad), problem),
+        };
+        let trust =
+            self.trust.map(|trust| format!("{}: {}", if trust.trusted { "yes" } else { "no" }, trust.detail));
+        vec![
+            Row::default()
+                .text("NAME", peername)
+                .state("STATE", state)
+                .identifier("ID", id)
+                .optional(
+                    "SEES",
+                    cluster_peers
+                        .as_ref()
+                        .filter(|_| error.is_empty())
+                        .map(|peers| peers.len().saturating_sub(1)),
+                )
+                .text("TRUSTED", trust.unwrap_or_default())
+                .notes([problem]),
+        ]
     }
 }
 
@@ -175,8 +202,8 @@ async fn list_all(Session { client, output }: &mut Session) -> Result<(), Failur
 async fn list_members(Session { client, output }: &mut Session) -> Result<(), Failure> {
     let (mut members, mut listed) = (client.peers().await?, Vec::new());
     while let Some(member) = members.next().await.transpose()? {
-        output.object(&member)?;
-        listed.push(member.id);
+        listed.push(member.id.clone());
+        output.object(&ListedPeer { id: member, trust: None })?;
     }
     if stdout().is_terminal()
         && !output.is_json()

@@ -16,6 +16,7 @@ use crate::{
     search::{self, SearchArgs},
     session::Session,
     settle::{WaitArgs, WaitOptions},
+    table::Row,
     text::{Text, cid},
 };
 use add::{PinAddArgs, add_options, follow};
@@ -233,5 +234,30 @@ impl Text for OwnedPin {
         let owners =
             Vec::from_iter(self.owners.iter().map(|owner| format!("{} {:?}", owner.tenant, owner.name)));
         writeln!(out, "{} | Owners: {}", String::from_utf8_lossy(line.trim_ascii_end()), owners.join(", "))
+    }
+
+    fn rows(&self) -> Vec<Row> {
+        let Pin { options, allocations, .. } = &self.pin;
+        let copies = match (options.replication_factor_min, options.replication_factor_max) {
+            (-1, -1) => "all".to_owned(),
+            (min, max) if min == max => min.to_string(),
+            (min, max) => format!("{min}-{max}"),
+        };
+        let owners = Vec::from_iter(self.owners.iter().map(|owner| owner.tenant.as_str()));
+        let kind = match self.pin.kind.name() {
+            "pin" => (options.mode == PinMode::Direct).then_some("direct"),
+            other => Some(other),
+        };
+        vec![
+            Row::default()
+                .identifier("CID", cid(&self.pin.cid))
+                .text("NAME", &options.name)
+                .whole("COPIES", copies)
+                .peers("HOLDERS", allocations.iter().flatten().map(PeerText::as_str))
+                .text("TENANTS", owners.join(", "))
+                .time("EXPIRES", options.expire_at)
+                .optional("TYPE", kind)
+                .time("ADDED", self.pin.timestamp),
+        ]
     }
 }

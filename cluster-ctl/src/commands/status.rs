@@ -6,12 +6,13 @@ use crate::{
     parse::parse_cid,
     search::{self, SearchArgs},
     session::Session,
+    table::{Row, Tone},
     text::{Text, cid, plain},
 };
 use clap::Args;
 use cluster_client::{
     Cid, Lines, Scope, Search, StatusFilter, TrackerStatus,
-    api_types::{GlobalPinInfo, Totals},
+    api_types::{GlobalPinInfo, PeerText, Totals},
 };
 use indicatif::BinaryBytes;
 use std::{
@@ -215,6 +216,63 @@ impl Text for GlobalPinInfo {
             writeln!(out)?;
         }
         Ok(())
+    }
+
+    fn rows(&self) -> Vec<Row> {
+        let is_allocated =
+            |id: &PeerText| self.allocations.as_ref().is_none_or(|all| all.is_empty() || all.contains(id));
+        // A peer that is down reports an error also for the pins that it does not hold.
+        let holders = self.peers().filter(|(id, on)| match on.status {
+            TrackerStatus::Remote => false,
+            TrackerStatus::ClusterError => is_allocated(id),
+            _ => true,
+        });
+        let holders = Vec::from_iter(
+            holders.map(|(id, on)| (if on.peername.is_empty() { id.as_str() } else { &on.peername }, on)),
+        );
+        let worst = holders.iter().map(|(_, on)| state(on.status)).max_by_key(|(_, tone)| *tone);
+        let mut pinned = Vec::from_iter(
+            holders.iter().filter(|(_, on)| on.status == TrackerStatus::Pinned).map(|(name, _)| *name),
+        );
+        pinned.sort_unstable();
+        let notes = holders.iter().map(|(name, on)| match (&*on.error, &*on.surplus) {
+            ("", "") => String::new(),
+            ("", surplus) => format!("{name}: surplus copy: {surplus}"),
+            (error, _) => format!("{name}: {error}"),
+        });
+        vec![
+            Row::default()
+                .identifier("CID", cid(&self.cid))
+                .state("STATUS", worst.unwrap_or(state(TrackerStatus::Remote)))
+                .text("NAME", &self.name)
+                .whole("COPIES", format!("{}/{}", pinned.len(), holders.len()))
+                .text("PINNED ON", pinned.join(", "))
+                .size("SIZE", holders.iter().filter_map(|(_, on)| on.size).max())
+                .time(
+                    "VERIFIED",
+                    holders.iter().filter_map(|(_, on)| on.verified).min_by_key(|at| at.unix_seconds()),
+                )
+                .time(
+                    "UPDATED",
+                    holders.iter().map(|(_, on)| on.timestamp).max_by_key(|at| at.unix_seconds()),
+                )
+                .notes(notes),
+        ]
+    }
+}
+
+/// The names are short enough to leave room for the pin's name beside a CID in 80 columns.
+fn state(status: TrackerStatus) -> (&'static str, Tone) {
+    use TrackerStatus as S;
+    match status {
+        S::Pinned => ("pinned", Tone::Good),
+        S::PinError | S::UnpinError => ("error", Tone::Bad),
+        S::UnexpectedlyUnpinned => ("missing", Tone::Bad),
+        S::ClusterError | S::Undefined => ("unknown", Tone::Warning),
+        S::PinQueued => ("queued", Tone::Warning),
+        S::Pinning => ("pinning", Tone::Warning),
+        S::UnpinQueued | S::Unpinning => ("unpinning", Tone::Warning),
+        _ => (status.name(), Tone::Neutral),
     }
 }
 

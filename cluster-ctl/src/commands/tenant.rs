@@ -3,6 +3,7 @@
 use crate::{
     failure::Failure,
     session::Session,
+    table::{Row, Tone},
     text::{Text, si_size},
 };
 use clap::{Args, Subcommand};
@@ -203,6 +204,22 @@ impl Text for Tenant {
             if self.suspended { " | SUSPENDED" } else { "" },
         )
     }
+
+    fn rows(&self) -> Vec<Row> {
+        let state = if self.suspended { ("suspended", Tone::Bad) } else { ("active", Tone::Good) };
+        vec![
+            Row::default()
+                .whole("NAME", &self.name)
+                .state("STATE", state)
+                .whole("PINS", self.pins)
+                .optional("MAX PINS", self.max_pins)
+                .size("SIZE", self.bytes)
+                .size("MAX SIZE", self.max_bytes)
+                .size("WITH COPIES", self.bytes_with_copies)
+                .optional("COPIES", self.replication)
+                .optional("REQUESTS/S", self.max_requests),
+        ]
+    }
 }
 
 impl Text for DayUsage {
@@ -210,5 +227,16 @@ impl Text for DayUsage {
         let (Self { tenant, day, pins, .. }, size, all) =
             (self, si_size(self.bytes), si_size(self.bytes_with_copies));
         writeln!(out, "{tenant} | {day} | Pins: {pins} | Size: {size} | With copies: {all}")
+    }
+
+    fn rows(&self) -> Vec<Row> {
+        vec![
+            Row::default()
+                .whole("TENANT", &self.tenant)
+                .whole("DAY", &self.day)
+                .whole("PINS", self.pins)
+                .size("SIZE", self.bytes)
+                .size("WITH COPIES", self.bytes_with_copies),
+        ]
     }
 }

@@ -3,6 +3,7 @@
 use crate::{
     failure::{Failure, eprint_line},
     session::Session,
+    table::{Row, Tone},
     text::Text,
 };
 use clap::Subcommand;
@@ -128,5 +129,19 @@ impl Text for TokenInfo {
             self.scopes.join(","),
             self.created.date_and_time()
         )
+    }
+
+    fn rows(&self) -> Vec<Row> {
+        let state = if self.expired { ("expired", Tone::Bad) } else { ("valid", Tone::Good) };
+        vec![
+            Row::default()
+                .whole("NAME", &self.name)
+                .state("STATE", state)
+                .text("TENANT", &self.tenant)
+                .text("SCOPES", self.scopes.join(","))
+                .time("EXPIRES", self.expires)
+                .time("LAST USED", self.last_used)
+                .time("CREATED", self.created),
+        ]
     }
 }

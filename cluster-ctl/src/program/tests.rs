@@ -22,7 +22,7 @@ fn flags_may_have_one_dash_and_may_follow_arguments() {
         let cli = words(line).unwrap();
         let Command::Pin(PinCommand::Add(args)) = cli.command else { panic!("{line}") };
         assert_eq!(
-            (cli.global.encoding.as_str(), args.path.as_deref(), args.name.as_str()),
+            (cli.global.encoding(), args.path.as_deref(), args.name.as_str()),
             ("json", Some("bafkqaaa"), "x")
         );
         assert_eq!((args.replication_min, args.replication_max, args.wait.wait), (-1, -1, true));
@@ -35,7 +35,7 @@ fn the_last_of_a_repeated_flag_counts() {
     let line = "--enc json --enc text pin add --name a --wait --rmin 1 --name b --wait --rmin 2 --metadata a=b bafkqaaa -metadata c=d";
     let cli = words(line).unwrap();
     let Command::Pin(PinCommand::Add(args)) = cli.command else { panic!() };
-    assert_eq!((cli.global.encoding.as_str(), args.name.as_str(), args.replication_min), ("text", "b", 2));
+    assert_eq!((cli.global.encoding(), args.name.as_str(), args.replication_min), ("text", "b", 2));
     assert_eq!(args.metadata, ["a=b", "c=d"]);
 }
 

@@ -5,6 +5,7 @@ use crate::{
     parse::parse_cid,
     search::{self, SearchArgs},
     session::Session,
+    table::{Row, Tone},
     text::{Text, pins},
 };
 use cluster_client::{
@@ -154,5 +155,23 @@ impl Text for Restorable {
             out,
             "{cid} | {name} | Removed: {removed} | Can be restored until: {until} | Content: {content}"
         )
+    }
+
+    fn rows(&self) -> Vec<Row> {
+        let RemovedPin { pin, removed_at, restorable_until } = &self.removed;
+        let content = match self.content {
+            Presence::Whole => ("whole", Tone::Good),
+            Presence::Partial => ("partial", Tone::Bad),
+            Presence::Gone => ("gone", Tone::Bad),
+            Presence::Unknown => ("unknown", Tone::Warning),
+        };
+        vec![
+            Row::default()
+                .identifier("CID", &pin.cid)
+                .text("NAME", &pin.options.name)
+                .state("CONTENT", content)
+                .time("REMOVED", *removed_at)
+                .time("EXPIRES", *restorable_until),
+        ]
     }
 }

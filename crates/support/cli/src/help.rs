@@ -1,7 +1,7 @@
 //! Formats `--help` output with the same sections as Go IPFS Cluster, which existing users and scripts expect.
 
 use crate::examples;
-use clap::Command;
+use clap::{Arg, Command};
 
 /// Help is as wide as the terminal, up to this many columns.
 const MAX_WIDTH: usize = 120;
@@ -52,9 +52,18 @@ pub(crate) fn render(root: &Command, path: &[String], sections: Sections) -> Str
     help.join("\n\n") + "\n"
 }
 
-/// Has clap fill in a help template. clap drops a blank first line, and keeps the indentation.
+/// Renders one of the placeholders of clap's help templates.
 fn fill(command: &Command, template: &'static str) -> String {
-    command.clone().help_template(template).render_help().to_string().trim_end().to_owned()
+    // `-h` and `--help` show the same page, which clap's own text denies.
+    let help_flag = |flag: Arg| if flag.get_id() == "help" { flag.help("Print help") } else { flag };
+    command
+        .clone()
+        .mut_args(help_flag)
+        .help_template(template)
+        .render_help()
+        .to_string()
+        .trim_end()
+        .to_owned()
 }
 
 /// Renders a section whose text is indented, and wrapped at the terminal's width.

@@ -123,3 +123,26 @@ fn a_raft_peer_lists_its_pins_as_soon_as_it_tells_its_id() {
         peer.peer.kill().and_then(|()| peer.peer.start()).unwrap();
     }
 }
+
+#[test]
+fn tables_name_peers_and_blame_a_dead_peer_only_for_its_own_pins() {
+    let first = TestPeer::start(Node, &[("CLUSTER_PEERNAME", "alpha")]).unwrap();
+    let mut second = first.add_peer(Node, &[("CLUSTER_PEERNAME", "beta")]).unwrap();
+    let add = |name, flags| {
+        script(&first, &format!("echo {name} | ctl add -Q --wait --name {name} {flags} -")).ok()
+    };
+    let (own, both) = (add("own", "--replication 1 --allocations alpha"), add("both", "--replication 2"));
+    second.peer.kill().unwrap();
+    let row = |command: &str, cid: &str| {
+        let table = script(&first, &format!("COLUMNS=100 CLUSTER_ENCODING=table ctl {command}")).ok();
+        assert!(
+            table.starts_with("CID ") && table.lines().all(|line| line.chars().count() <= 100),
+            "{table}"
+        );
+        let row = table.lines().find_map(|line| line.strip_prefix(cid)).unwrap();
+        Vec::from_iter(row.split_whitespace().take(4)).join(" ")
+    };
+    assert_eq!(row("pin ls", &both), "both 2 alpha, beta");
+    assert_eq!(row("status", &own), "pinned own 1/1 alpha");
+    assert_eq!(row("status", &both), "unknown both 1/2 alpha");
+}
