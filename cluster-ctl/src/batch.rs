@@ -1,9 +1,16 @@
 //! Sends one request for each of many items, and counts the outcomes.
 
-use crate::{failure::Failure, remedy::is_unknown_request, session::Session};
+use crate::{failure::Failure, remedy::is_unknown_request, session::Session, text::Text};
 use cluster_client::{Client, ClientError};
 use futures_util::{StreamExt, stream};
-use std::{cell::Cell, fmt::Display, future::ready, time::Duration};
+use serde::Serialize;
+use std::{
+    cell::Cell,
+    fmt::Display,
+    future::ready,
+    io::{self, Write},
+    time::Duration,
+};
 use tokio::time::{Instant, sleep};
 
 /// Concurrent requests share the peer's writes to its disk.
@@ -24,6 +31,7 @@ pub(crate) async fn for_each<T: Display>(
     request: impl AsyncFn(&Client, &T) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
     let (mut done, mut failed, mut fatal, is_stopped) = (0, 0, None, Cell::new(false));
+    let mut server_errors_in_a_row = 0;
     // The requests in flight are awaited also after a fatal error, so that the counts are right.
     let mut outcomes = stream::iter(items)
         .take_while(|_| ready(!is_stopped.get()))
@@ -40,9 +48,12 @@ pub(crate) async fn for_each<T: Display>(
         })
         .buffer_unordered(CONCURRENCY);
     while let Some((item, outcome)) = outcomes.next().await {
+        // A cluster without a majority fails each request, and only after a time limit.
+        let is_server_error = matches!(&outcome, Err(Failure::Call(error)) if error.code() >= 500);
+        server_errors_in_a_row = if is_server_error { server_errors_in_a_row + 1 } else { 0 };
         match outcome {
             Ok(()) => done += 1,
-            Err(Failure::Call(error)) if is_fatal(&error) => {
+            Err(Failure::Call(error)) if is_fatal(&error) || server_errors_in_a_row >= CONCURRENCY => {
                 is_stopped.set(true);
                 fatal.get_or_insert(error);
             }
@@ -57,7 +68,7 @@ pub(crate) async fn for_each<T: Display>(
         output.note(&format!("stopped early: {verb} {done} of {}", items.len()));
         return Err(error.into());
     }
-    output.object(&format!("{verb} {done}, failed {failed}"))?;
+    output.object(&Summary { verb, done, failed })?;
     match failed {
         0 => Ok(()),
         _ => Err(Failure::client("in a batch", format!("{failed} of {} failed", items.len()))),
@@ -66,4 +77,18 @@ pub(crate) async fn for_each<T: Display>(
 
 fn is_fatal(error: &ClientError) -> bool {
     matches!(error.code(), 0 | 401 | 403 | 429) || is_unknown_request(error)
+}
+
+#[derive(Serialize)]
+struct Summary<'a> {
+    #[serde(skip)]
+    verb: &'a str,
+    done: u64,
+    failed: u64,
+}
+
+impl Text for Summary<'_> {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        writeln!(out, "{} {}, failed {}", self.verb, self.done, self.failed)
+    }
 }

@@ -50,7 +50,9 @@ impl Contexts {
     /// Without a file there are no contexts. That includes a home that cannot be entered, as after `sudo -u`. A file that
     /// cannot be read is an error, or a command would go to another cluster than the user thinks.
     pub(crate) fn load() -> Result<Self, Failure> {
-        let Some(path) = path().filter(|path| path.exists()) else { return Ok(Self::default()) };
+        let Some(path) = path().filter(|path| path.symlink_metadata().is_ok()) else {
+            return Ok(Self::default());
+        };
         let failed = |problem: &dyn Display| {
             Failure::client("reading contexts", format!("{}: {problem}", path.display()))
         };

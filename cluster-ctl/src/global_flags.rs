@@ -9,7 +9,7 @@ use cluster_client::go_duration::{self, DurationError};
 use serde::{Deserialize, Serialize};
 use std::{
     convert::Infallible,
-    fmt,
+    env, fmt,
     io::{self, IsTerminal},
     ops::Deref,
     str::FromStr,
@@ -38,14 +38,8 @@ pub(crate) struct GlobalArgs {
     /// Do not verify the server's TLS certificate
     #[arg(long)]
     pub(crate) no_check_certificate: bool,
-    /// Output format: text, table or json [default: text; table at a terminal with a context]
-    #[arg(
-        long,
-        visible_alias = "enc",
-        value_name = "format",
-        env = "CLUSTER_ENCODING",
-        hide_env_values = true
-    )]
+    /// Output format: text, table or json [default: text; table at a terminal with a context] [env: CLUSTER_ENCODING]
+    #[arg(long, visible_alias = "enc", value_name = "format")]
     encoding: Option<String>,
     /// Time limit of each request, in seconds or as a duration such as 5m; 0 means none
     #[arg(short = 't', long, value_name = "seconds", default_value = "0", value_parser = seconds_or_duration)]
@@ -109,10 +103,13 @@ impl GlobalArgs {
             None if self.host.is_some() || host_variable().is_some() => false,
             None => Contexts::load().is_ok_and(|contexts| contexts.current() != DEFAULT),
         };
-        match self.encoding.as_deref() {
-            None | Some("") if io::stdout().is_terminal() && has_context() => "table",
-            None | Some("") => "text",
-            Some(given) => given,
+        // A variable of this name with another value is some other program's.
+        let variable = env::var("CLUSTER_ENCODING").unwrap_or_default();
+        let chosen = ["text", "table", "json"].into_iter().find(|format| *format == variable);
+        match self.encoding.as_deref().or(chosen) {
+            Some(format) => format,
+            None if io::stdout().is_terminal() && has_context() => "table",
+            None => "text",
         }
     }
 
@@ -123,7 +120,7 @@ impl GlobalArgs {
 
 /// clap does not read this variable, because it would then conflict with `--context`.
 pub(crate) fn host_variable() -> Option<String> {
-    std::env::var("CLUSTER_HOST").ok().filter(|host| !host.trim().is_empty())
+    env::var("CLUSTER_HOST").ok().filter(|host| !host.trim().is_empty())
 }
 
 /// How recent the pinset in the answers must be.

@@ -24,7 +24,7 @@ pub(crate) enum ContextCommand {
     /// token is read from a prompt, or from standard input. A context of the same name is replaced.
     #[command(after_help = "context add home --host nas.local\n\
         context add work --host https://cluster.example --user ann\n\
-        context add ci --host https://cluster.example --with-token < token.txt")]
+        context add ci --host nas.local --with-token < token.txt")]
     Add {
         /// The name of the context
         #[arg(value_name = "name", value_parser = new_name)]

@@ -223,6 +223,11 @@ impl Text for Pin {
     }
 }
 
+/// A pin that only tenants keep has no name but theirs.
+fn shown_name(OwnedPin { pin, owners }: &OwnedPin) -> &str {
+    owners.first().filter(|_| pin.options.name.is_empty()).map_or(&pin.options.name, |owner| &owner.name)
+}
+
 impl Text for OwnedPin {
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
         if self.owners.is_empty() {
@@ -251,7 +256,7 @@ impl Text for OwnedPin {
         vec![
             Row::default()
                 .identifier("CID", cid(&self.pin.cid))
-                .text("NAME", &options.name)
+                .text("NAME", shown_name(self))
                 .whole("COPIES", copies)
                 .peers("HOLDERS", allocations.iter().flatten().map(PeerText::as_str))
                 .text("TENANTS", owners.join(", "))

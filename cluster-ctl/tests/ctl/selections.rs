@@ -30,6 +30,11 @@ async fn an_unclear_selection_sends_no_request() {
         "rm --yes",
         "rm --name-prefix= --yes",
         "rm --filter= --yes",
+        "rm --filter , --yes",
+        "rm --filter pin,typo --yes",
+        "rm --metadata =nightly --yes",
+        "rm --metadata a=b --metadata a=c --yes",
+        "rm --filter all --force --yes",
         "rm --follow --tenant t --yes",
         "rm --filter all --wait --yes",
         "rm --health stuck --name n --yes",
@@ -53,4 +58,11 @@ async fn a_busy_peer_is_asked_again_and_a_refusal_ends_the_batch() {
     assert_eq!(run(&line).await.out, "unpinned 1, failed 0\n");
     let refused = run(&line).await;
     assert!(refused.code == 2 && refused.err.contains("stopped early: unpinned 0 of 1"), "{refused:?}");
+}
+
+#[tokio::test]
+async fn a_peer_that_fails_every_request_ends_the_batch() {
+    let server = FakeServer::start([("GET /allocations", vec![ok(pin().repeat(1000))])]).await;
+    let run = run(&format!("--host {} pin rm --name n --yes", server.host)).await;
+    assert!(run.code == 2 && server.requests().len() < 200, "{run:?}");
 }

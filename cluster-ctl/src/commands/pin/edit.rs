@@ -15,6 +15,9 @@ use cluster_client::{
     api_types::{PinEdit, Timestamp},
 };
 
+const NOT_OWN: &str =
+    "it is no pin of yours. For those of tenants and names, use `tenant edit` and `name edit`";
+
 /// Flags of `pin edit`.
 #[derive(Debug, Args)]
 pub(crate) struct PinEditArgs {
@@ -61,11 +64,35 @@ pub(super) async fn edit(session: &mut Session, args: PinEditArgs) -> Result<(),
 
 async fn edit_selected(session: &mut Session, args: &PinEditArgs) -> Result<(), Failure> {
     let edit = edit_options(&session.client, args).await?;
-    let Some(cids) = args.selection.confirm(session, "edit").await? else { return Ok(()) };
+    let action = |pins| format!("edit {pins}, and {}", describe(args));
+    let Some(cids) = args.selection.confirm(session, action).await? else { return Ok(()) };
     batch::for_each(session, "edited", &cids, async |client, cid| {
-        Ok(client.edit_pin(cid, &edit).await.map(drop)?)
+        // Editing the pin of a tenant, a name or MFS would add the operator's claim, which keeps the content after they let go.
+        match client.own_pin(cid).await {
+            Err(error) if error.code() == 404 => Err(Failure::client("editing", NOT_OWN)),
+            own => {
+                own?;
+                Ok(client.edit_pin(cid, &edit).await.map(drop)?)
+            }
+        }
     })
     .await
+}
+
+/// Describes the changes, because `--metadata` is easily taken for the filter that it is in `pin ls`.
+fn describe(args: &PinEditArgs) -> String {
+    let factors = [
+        ("replication", args.replication),
+        ("replication-min", args.replication_min),
+        ("replication-max", args.replication_max),
+    ];
+    let factors = factors.into_iter().filter_map(|(name, factor)| Some(format!("set {name} {}", factor?)));
+    let changes = factors
+        .chain(args.allocations.iter().map(|peers| format!("prefer {peers}")))
+        .chain(args.expire_in.iter().map(|duration| format!("set expire-in {duration}")))
+        .chain(args.metadata.iter().map(|pair| format!("set metadata {pair}")))
+        .chain(args.remove_metadata.iter().map(|key| format!("remove metadata {key}")));
+    Vec::from_iter(changes).join(", ")
 }
 
 async fn edit_options(client: &Client, args: &PinEditArgs) -> Result<PinEdit, Failure> {

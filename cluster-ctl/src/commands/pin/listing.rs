@@ -25,7 +25,7 @@ impl Listing {
         client: &Client,
     ) -> Result<impl Stream<Item = Result<OwnedPin, Failure>>, Failure> {
         let Self { search, tenant, text, health } = self;
-        if let Some(filter) = &search.filter
+        if let Some(filter) = search.filter.as_ref().filter(|_| health.is_none())
             && PinKindFilter::parse(filter).0.is_only_bad()
             && filter != "bad-type"
         {

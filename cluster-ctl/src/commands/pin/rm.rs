@@ -9,7 +9,7 @@ use crate::{
     settle::{WaitArgs, WaitOptions},
 };
 use clap::Args;
-use cluster_client::{Client, ClientError, IpfsPath, TrackerStatus, api_types::Pin};
+use cluster_client::TrackerStatus;
 
 /// Flags of `pin rm`.
 #[derive(Debug, Args)]
@@ -20,8 +20,8 @@ pub(crate) struct PinRmArgs {
     /// What to unpin
     #[arg(value_name = "CID|Path", required_unless_present = FILTERS)]
     target: Option<String>,
-    /// Also end the pins that tenants have of it; they see them as failed
-    #[arg(long)]
+    /// Also end the pins that tenants have of it; they see them as failed. Not with filters, because it cannot be undone
+    #[arg(long, conflicts_with = FILTERS)]
     force: bool,
     /// Stop following the path /ipns/<key or domain>, and unpin its versions
     #[arg(long, conflicts_with_all = ["force", "WaitArgs", "where_name", "name_prefix", "where_metadata", "filter", "text", "health"], requires = "target")]
@@ -40,10 +40,13 @@ pub(super) async fn rm(session: &mut Session, args: PinRmArgs) -> Result<(), Fai
     }
     args.selection.check_unused()?;
     let waiting = WaitOptions::parse(&args.wait, TrackerStatus::Unpinned)?;
-    let pin = unpin(&session.client, &path, args.force).await?;
-    if args.force {
+    let pin = if args.force {
+        let pin = session.client.unpin_by_force(&path).await?;
         session.output.note(&format!("Unless it is denied, peers serve it until they collect garbage, and it can be uploaded again. To put it on the denylist at once: cluster-ctl deny add --reason … {}", pin.cid));
-    }
+        pin
+    } else {
+        session.client.unpin(&path).await?
+    };
     waiting.finish(session, &pin).await
 }
 
@@ -52,17 +55,16 @@ async fn rm_selected(session: &mut Session, args: &PinRmArgs) -> Result<(), Fail
     if args.follow {
         return Err(Failure::client("parsing path", "--follow needs the path that is followed"));
     }
-    let Some(cids) = args.selection.confirm(session, "unpin").await? else { return Ok(()) };
+    args.selection.check_health_is_known(&session.client).await?;
+    let Some(cids) = args.selection.confirm(session, |pins| format!("unpin {pins}")).await? else {
+        return Ok(());
+    };
     batch::for_each(session, "unpinned", &cids, async |client, cid| {
-        match unpin(client, &parse_path(&cid.to_string())?, args.force).await {
+        match client.unpin(&parse_path(&cid.to_string())?).await {
             // Somebody else has unpinned it, or it has expired.
             Err(error) if error.code() == 404 => Ok(()),
             outcome => Ok(outcome.map(drop)?),
         }
     })
     .await
-}
-
-async fn unpin(client: &Client, path: &IpfsPath, force: bool) -> Result<Pin, ClientError> {
-    if force { client.unpin_by_force(path).await } else { client.unpin(path).await }
 }

@@ -1,12 +1,15 @@
 //! The filters with which `pin edit` and `pin rm` change many pins (reference/cluster-ctl.md#many-pins-at-once).
 
-use super::listing::{FIGURES, Listing};
+use super::{
+    listing::{FIGURES, Listing},
+    shown_name,
+};
 use crate::{
     failure::Failure, output::Output, parse::parse_cid, pin_options::parse_metadata, session::Session,
     text::pins,
 };
 use clap::{ArgGroup, Args, builder::NonEmptyStringValueParser};
-use cluster_client::{Cid, Search, api_types::OwnedPin};
+use cluster_client::{Cid, Client, Search};
 use futures_util::TryStreamExt;
 
 /// How many pins are named above the question.
@@ -31,9 +34,10 @@ pub(super) struct SelectionArgs {
     /// Select the pins with this metadata; may be repeated
     #[arg(long, value_name = "key=value", group = FILTERS, conflicts_with = "target", value_parser = NonEmptyStringValueParser::new())]
     where_metadata: Vec<String>,
-    /// Select the pins of these types, as in "pin ls"; "all" selects the whole pinset
-    #[arg(long, value_name = "types", group = FILTERS, conflicts_with = "target", value_parser = NonEmptyStringValueParser::new())]
-    filter: Option<String>,
+    /// Select the pins of these types, with commas between them; "all" selects the whole pinset
+    #[arg(long, value_name = "types", group = FILTERS, conflicts_with = "target", value_delimiter = ',')]
+    #[arg(value_parser = ["pin", "meta-pin", "clusterdag-pin", "shard-pin", "all"])]
+    filter: Vec<String>,
     /// Select the pins with this text in their name, in a tenant that keeps them, or in its name for them
     #[arg(long = "search", value_name = "text", group = FILTERS, conflicts_with = "target", value_parser = NonEmptyStringValueParser::new())]
     text: Option<String>,
@@ -63,62 +67,70 @@ impl SelectionArgs {
         }
     }
 
-    /// Returns the pins to which `verb` is to be applied, once the user has confirmed their number. Returns `None` if there is
-    /// nothing to do.
+    /// Returns the selected pins once the user has confirmed their number, or `None` after a dry run. `action` describes what
+    /// is done to a number of pins, as in "unpin 3 pins".
     pub(super) async fn confirm(
         &self,
         session: &mut Session,
-        verb: &str,
+        action: impl Fn(String) -> String,
     ) -> Result<Option<Vec<Cid>>, Failure> {
         let Session { client, output } = session;
         let listing = self.listing()?;
         let mut matches = listing.pins(client).await?;
         let (mut cids, mut preview) = (Vec::new(), Vec::new());
         while let Some(found) = matches.try_next().await? {
-            if let Some(other) = self.other_tenant(&found) {
-                output.note(&format!("skipping {}: the tenant {other} keeps it too", found.pin.cid));
-                continue;
-            }
             if self.dry_run {
                 output.object(&found)?;
             } else if preview.len() < PREVIEW {
-                preview.push(format!("  {}  {}", found.pin.cid, found.pin.options.name));
+                preview.push(format!("  {}  {}", found.pin.cid, shown_name(&found)));
             }
             cids.push(parse_cid(&found.pin.cid)?);
         }
-        let count = pins(cids.len() as u64);
-        if cids.is_empty() {
-            output.note(&"no pin is selected");
+        let action = action(pins(cids.len() as u64));
+        if self.dry_run {
+            output.note(&format!("would {action}"));
             return Ok(None);
-        } else if self.dry_run {
-            output.note(&format!("would {verb} {count}"));
-            return Ok(None);
-        } else if self.yes {
+        } else if self.yes || cids.is_empty() {
             return Ok(Some(cids));
         } else if !Output::can_ask() {
-            let problem = format!("this would {verb} {count}; add --yes to do so, or --dry-run to list them");
+            let problem = format!("this would {action}; add --yes to do so, or --dry-run to list them");
             return Err(Failure::client("selecting pins", problem));
         }
         preview.extend((cids.len() > PREVIEW).then(|| format!("  and {} more", cids.len() - PREVIEW)));
-        preview.push(format!("Really {verb} {count}? [y/N]"));
+        preview.push(format!("Really {action}? [y/N]"));
         match &*output.ask(&Vec::from_iter(preview.iter().map(String::as_str))).await.to_lowercase() {
             "y" | "yes" => Ok(Some(cids)),
             _ => Err(Failure::client("selecting pins", "nothing was changed")),
         }
     }
 
-    /// A change of the pin would reach beyond the tenant that was named.
-    fn other_tenant<'a>(&self, found: &'a OwnedPin) -> Option<&'a str> {
-        let named = self.tenant.as_deref()?;
-        found.owners.iter().map(|owner| owner.tenant.as_str()).find(|tenant| *tenant != named)
+    /// Refuses to select by health while a peer is down, because its copies then look lost.
+    pub(super) async fn check_health_is_known(&self, client: &Client) -> Result<(), Failure> {
+        if self.health.is_some()
+            && let Some(down) = client.content_health().await?.peers.iter().find(|peer| !peer.up)
+        {
+            let problem = format!(
+                "the peer {} {} is down, and may have copies of these pins: start it, or remove it with `peers rm`",
+                down.peer, down.peername
+            );
+            return Err(Failure::client("selecting pins", problem));
+        }
+        Ok(())
     }
 
     fn listing(&self) -> Result<Listing, Failure> {
+        let metadata = parse_metadata(&self.where_metadata)?.unwrap_or_default();
+        if metadata.contains_key("") || metadata.len() < self.where_metadata.len() {
+            return Err(Failure::client(
+                "parsing metadata",
+                "each filter needs a key, and no key may be given twice",
+            ));
+        }
         let search = Search {
-            filter: Some(self.filter.clone().unwrap_or_else(|| "all".to_owned())),
+            filter: Some(if self.filter.is_empty() { "all".to_owned() } else { self.filter.join(",") }),
             name: self.where_name.clone(),
             name_prefix: self.name_prefix.clone(),
-            metadata: parse_metadata(&self.where_metadata)?.unwrap_or_default().into_iter().collect(),
+            metadata: metadata.into_iter().collect(),
             ..Search::default()
         };
         Ok(Listing {

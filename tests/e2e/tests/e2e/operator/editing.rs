@@ -1,7 +1,7 @@
 //! `pin edit`, changes of many pins at once, and what `pin add` says when it replaces a pin.
 
 use cluster_client::api_types::Pin;
-use cluster_e2e::operator::{ctl, script, script_of, tenant};
+use cluster_e2e::operator::{ctl, script, script_of, tenant, until_ok};
 use cluster_testkit::peer::{Holder::Node, TestPeer};
 
 fn an_edit_changes_only_what_is_given(consensus: &'static str) {
@@ -90,17 +90,31 @@ fn filters_change_and_unpin_only_what_pin_ls_lists() {
 }
 
 #[test]
-fn unpinning_by_tenant_spares_what_another_tenant_keeps() {
+fn filters_leave_the_pins_of_tenants_and_names_to_their_owners() {
     let peer = TestPeer::start(Node, &[]).unwrap();
-    let [ann, bob] = ["ann", "bob"].map(|name| tenant(&peer, name, ""));
-    script_of(&peer, &ann, "echo own | ctl add --wait -; echo shared | ctl add --wait -").ok();
-    let shared = script_of(&peer, &bob, "echo shared | ctl add -Q --wait -").ok();
-    let unforced = script(&peer, "ctl pin rm --tenant ann --yes");
-    assert_eq!(unforced.out, "unpinned 0, failed 1");
-    let forced = script(&peer, "ctl pin rm --tenant ann --force --yes");
-    assert!(forced.err.contains(&format!("skipping {shared}: the tenant bob")), "{forced:?}");
-    assert_eq!(forced.ok(), "unpinned 1, failed 0");
-    assert!(script_of(&peer, &bob, "ctl pin ls").ok().starts_with(&shared));
+    let ann = tenant(&peer, "ann", "");
+    script_of(&peer, &ann, "echo hers | ctl add --wait -").ok();
+    script(&peer, "echo page >file; ctl publish site file; echo own | ctl add -").ok();
+    let edited = script(&peer, "ctl pin edit --filter all --metadata a=b --yes");
+    assert_eq!(edited.out, "edited 1, failed 2", "{edited:?}");
+    let unpinned = script(&peer, "ctl pin rm --filter all --yes");
+    assert_eq!(unpinned.out, "unpinned 1, failed 2", "{unpinned:?}");
+    assert_eq!(script(&peer, "ctl pin ls | wc -l").ok(), "2");
+}
+
+#[test]
+fn pins_are_not_unpinned_by_their_health_while_a_peer_is_down() {
+    let first = TestPeer::start(Node, &[]).unwrap();
+    let mut second = first.add_peer(Node, &[]).unwrap();
+    let cid = script(
+        &second,
+        &format!("echo only | ctl add -Q --wait --replication 1 --allocations {} -", second.peer.id()),
+    )
+    .ok();
+    until_ok(&first, &format!("ctl pin ls {cid}"));
+    second.peer.kill().unwrap();
+    until_ok(&first, &format!("ctl pin ls --health no-copy | grep {cid}"));
+    script(&first, "ctl pin rm --health no-copy --yes").fails_with("is down");
 }
 
 #[test]
