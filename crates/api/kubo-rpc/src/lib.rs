@@ -221,7 +221,7 @@ impl Service {
             Call::PinAdd => pins::add(&self, api, &head, body).await,
             Call::PinRemove => pins::remove(&self, api, &head, body).await,
             Call::PinUpdate => pins::update(&self, api, &head).await,
-            Call::PinList => pin_list::list(&self, api, &head).await,
+            Call::PinList => pin_list::list(&self, &*api.pinset, &head).await,
             Call::Add => add::add(&self, &head, body).await,
             Call::Node(command) => command.answer(self, head, body).await,
             Call::Put(put) => put::put(self, put, head, body).await,

@@ -17,7 +17,7 @@ use cluster_api_types::{
     CidText,
     kubo::{KeyedPin, ListedPin},
 };
-use cluster_core::{ErrorChain, Pin, PinKey, PinKind, ports::ClusterApi};
+use cluster_core::{ErrorChain, Pin, PinKey, PinKind, ports::PinsetApi};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use http::{Response, request::Parts};
 use std::sync::Arc;
@@ -36,7 +36,7 @@ pub(crate) struct Selection {
 
 pub(crate) async fn list(
     service: &Arc<Service>,
-    api: &ClusterApi,
+    pinset: &dyn PinsetApi,
     head: &Parts,
 ) -> Result<Reply, ProxyError> {
     let arguments = Arguments::of(&head.uri);
@@ -46,7 +46,7 @@ pub(crate) async fn list(
     if !paths.is_empty() {
         let mut body = Vec::from(start.unwrap_or_default());
         for path in paths {
-            Box::pin(selection.push_path(service, api, head, path, &mut body)).await?;
+            Box::pin(selection.push_path(service, pinset, head, path, &mut body)).await?;
         }
         body.extend(end.unwrap_or_default().bytes());
         return Ok(Response::new(Body::from(body)));
@@ -68,7 +68,7 @@ pub(crate) async fn list(
                 page.iter().for_each(|pin| _ = selection.push_pin(pin, &mut out));
                 out.into()
             };
-            api.pinset.requested_pins().map_ok(write).map_err(|error| ErrorChain(&error).to_string()).boxed()
+            pinset.requested_pins().map_ok(write).map_err(|error| ErrorChain(&error).to_string()).boxed()
         }
     };
     let [start, end] = [start, end].map(|text| stream::iter(text.map(|text| Ok(Bytes::from(text)))));
@@ -97,15 +97,14 @@ impl Selection {
     async fn push_path(
         &mut self,
         service: &Arc<Service>,
-        api: &ClusterApi,
+        pinset: &dyn PinsetApi,
         head: &Parts,
         path: String,
         out: &mut Vec<u8>,
     ) -> Result<(), ProxyError> {
         let cid = resolve(service, head, &path).await?;
         // Echo the CID as the client gave it: the stored pin may use a different CID for the same content.
-        if api
-            .pinset
+        if pinset
             .requested_pin(PinKey::from_cid(&cid))
             .await?
             .is_some_and(|pin| self.push_pin(&Pin { cid, ..pin }, out))

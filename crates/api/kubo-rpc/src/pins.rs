@@ -15,7 +15,7 @@ use cluster_api_types::{CidText, kubo::Pins};
 use cluster_core::{
     Cid, Pin, PinDepth, PinKey, PinKind,
     ports::{
-        ClusterApi,
+        ClusterApi, PinApi, PinsetApi,
         cluster_api::{ApiError, IpfsPath, PinRequest},
         consensus::{Precondition, Rejection, SubmitError},
     },
@@ -69,8 +69,9 @@ pub(crate) async fn remove(
     let paths = paths(head, body).await?.into_iter();
     let cids = all(paths.map(|path| async move {
         let cid = resolve(service, head, &path).await?;
-        let precondition = if only_direct { while_direct(api, cid).await? } else { Precondition::None };
-        unpin(api, cid, precondition, head).await?;
+        let precondition =
+            if only_direct { while_direct(&*api.pinset, cid).await? } else { Precondition::None };
+        unpin(&*api.pins, cid, precondition, head).await?;
         Ok(cid)
     }))
     .await?;
@@ -101,7 +102,7 @@ pub(crate) async fn update(
     } else {
         pin_wait::pin(service, api, head, of(&template, to)).await?;
         if unpins {
-            unpin(api, from, Precondition::None, head).await?;
+            unpin(&*api.pins, from, Precondition::None, head).await?;
         }
     }
     if let Some(wait) = ProvideWait::of(service, &arguments) {
@@ -164,8 +165,8 @@ async fn all(
 }
 
 /// Fails unless `cid` has a direct pin. Returns the condition that this pin has not changed since.
-async fn while_direct(api: &ClusterApi, cid: Cid) -> Result<Precondition, ProxyError> {
-    match api.pinset.own_pin(PinKey::from_cid(&cid)).await {
+async fn while_direct(pinset: &dyn PinsetApi, cid: Cid) -> Result<Precondition, ProxyError> {
+    match pinset.own_pin(PinKey::from_cid(&cid)).await {
         Ok((pin, etag)) if pin.depth == PinDepth::DIRECT && pin.kind == PinKind::Data => {
             Ok(Precondition::IfMatch(etag))
         }
@@ -176,12 +177,12 @@ async fn while_direct(api: &ClusterApi, cid: Cid) -> Result<Precondition, ProxyE
 }
 
 async fn unpin(
-    api: &ClusterApi,
+    pins: &dyn PinApi,
     cid: Cid,
     precondition: Precondition,
     head: &Parts,
 ) -> Result<(), ProxyError> {
-    match api.pins.unpin_own(PinKey::from_cid(&cid), precondition, caller(head)).await {
+    match pins.unpin_own(PinKey::from_cid(&cid), precondition, caller(head)).await {
         Err(ApiError::NotPinned | ApiError::Submit(SubmitError::Rejected(Rejection::NotPinned))) => {
             Err(ProxyError::NotPinned)
         }

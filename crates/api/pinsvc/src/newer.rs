@@ -7,7 +7,7 @@
 use crate::{created::Created, list_query::all_data};
 use cluster_core::{
     pinset::search::{FoundPins, PinSearch, SearchOrder},
-    ports::{ClusterApi, cluster_api::ApiError},
+    ports::{PinsetApi, cluster_api::ApiError},
 };
 use parking_lot::Mutex;
 use std::collections::VecDeque;
@@ -38,9 +38,9 @@ struct Pinset {
 
 impl NewerPins {
     /// Counts the pins that were created at `from` or later. `all` is the number of all pins.
-    pub(crate) async fn count(&self, api: &ClusterApi, from: Created, all: u64) -> Result<u64, ApiError> {
+    pub(crate) async fn count(&self, api: &dyn PinsetApi, from: Created, all: u64) -> Result<u64, ApiError> {
         let newest = PinSearch { order: SearchOrder::Newest, ..all_data() };
-        let newest = api.pinset.search_pins(newest, None, 1).await?.pins.first().map(Created::of);
+        let newest = api.search_pins(newest, None, 1).await?.pins.first().map(Created::of);
         let pinset = Pinset { pins: all, newest };
         let known = self.nearest(pinset, from);
         let search = PinSearch {
@@ -51,7 +51,7 @@ impl NewerPins {
         let is_between = |created: Created| created >= from && known.is_none_or(|known| created < known.from);
         let (mut pins, mut after) = (known.map_or(0, |known| known.pins), None);
         loop {
-            let FoundPins { pins: found, next } = api.pinset.search_pins(search.clone(), after, PAGE).await?;
+            let FoundPins { pins: found, next } = api.search_pins(search.clone(), after, PAGE).await?;
             pins += found.iter().filter(|pin| is_between(Created::of(pin))).count() as u64;
             if next.is_none() {
                 break;

@@ -21,7 +21,7 @@ use cluster_api_types::pinsvc::Status;
 use cluster_core::{
     Cid, Pin, PinKey, PinKind,
     ports::{
-        ClusterApi,
+        ClusterApi, PinsetApi,
         cluster_api::{ApiError, PinRequest, Scope},
         consensus::{Precondition, Rejection, SubmitError},
     },
@@ -55,7 +55,7 @@ pub(crate) async fn get_pin(State(service): Shared, head: Parts) -> Answer {
     if let Some(requests) = Requests::of(api) {
         return requests.get(&head).await;
     }
-    let pin = find(api, request_id(&head.uri)?).await?;
+    let pin = find(&*api.pinset, request_id(&head.uri)?).await?;
     let found = api.statuses.status(pin.key(), Scope::Cluster).await?;
     let delegates = Delegates::read(&*api.peers);
     Ok(object(StatusCode::OK, &describe(&pin, status::of(&found.peers), &found.peers, &delegates)))
@@ -68,7 +68,7 @@ pub(crate) async fn replace_pin(State(service): Shared, head: Parts, body: Bytes
     }
     let key = request_id(&head.uri)?;
     let requested = Requested::read(&body)?;
-    let mut old = find(api, key.clone()).await?;
+    let mut old = find(&*api.pinset, key.clone()).await?;
     if old.is_claimed {
         old = api.pinset.own_pin(key.clone()).await?.0;
     }
@@ -89,7 +89,7 @@ pub(crate) async fn delete_pin(State(service): Shared, head: Parts) -> Answer {
     if let Some(requests) = Requests::of(api) {
         return requests.delete(&head).await;
     }
-    let pin = find(api, request_id(&head.uri)?).await?;
+    let pin = find(&*api.pinset, request_id(&head.uri)?).await?;
     api.pins.unpin(pin.key(), Precondition::None, None, caller(&head)).await?;
     Ok(empty(StatusCode::ACCEPTED))
 }
@@ -118,7 +118,7 @@ fn request_id(uri: &Uri) -> Result<PinKey, PinningError> {
 }
 
 /// Looks up a pin. Pins of sharded content are reported as not found, since this API cannot create them.
-async fn find(api: &ClusterApi, key: PinKey) -> Result<Pin, ApiError> {
-    let (pin, _) = api.pinset.allocation(key).await?;
+async fn find(pinset: &dyn PinsetApi, key: PinKey) -> Result<Pin, ApiError> {
+    let (pin, _) = pinset.allocation(key).await?;
     if pin.kind == PinKind::Data { Ok(pin) } else { Err(ApiError::NotPinned) }
 }

@@ -134,7 +134,7 @@ impl<'a> Selection<'a> {
         let kinds = self.service.cluster.statuses.totals().await?.kinds;
         let all: u64 = kinds.iter().filter(|(kind, _)| *kind == PinKind::Data).map(|(_, total)| total).sum();
         let newer = match self.query.before {
-            Some(before) => self.service.newer.count(&self.service.cluster, before, all).await?,
+            Some(before) => self.service.newer.count(&*self.service.cluster.pinset, before, all).await?,
             None => 0,
         };
         let left = all.saturating_sub(self.hidden_in_time + newer);

@@ -9,6 +9,7 @@ use crate::{arguments::Arguments, error::ProxyError, service::Service};
 use cluster_core::{
     pin::{Pin, PinDepth},
     ports::{
+        StatusApi,
         cluster_api::{ClusterApi, PinRequest, Scope},
         content::DagScope,
     },
@@ -71,7 +72,7 @@ pub(crate) async fn around(
         }
     }
     change.await?;
-    let pinned = Box::pin(until_pinned(api, pin, has_limit));
+    let pinned = Box::pin(until_pinned(&*api.statuses, pin, has_limit));
     if has_limit || !pin.options.origins.is_empty() {
         pinned.await
     } else {
@@ -114,10 +115,10 @@ pub(super) async fn read(request: &mut Request, pin: &Pin, limit: usize) -> Resu
     Ok(())
 }
 
-async fn until_pinned(api: &ClusterApi, pin: &Pin, has_limit: bool) -> Result<(), ProxyError> {
+async fn until_pinned(statuses: &dyn StatusApi, pin: &Pin, has_limit: bool) -> Result<(), ProxyError> {
     let (began, mut worked, mut scope) = (Instant::now(), Instant::now(), Scope::Local);
     loop {
-        let peers = api.statuses.status(pin.key(), scope).await?.peers;
+        let peers = statuses.status(pin.key(), scope).await?.peers;
         let any = |status| peers.iter().any(|peer| peer.status == status);
         if any(TrackerStatus::Pinned) {
             return Ok(());
