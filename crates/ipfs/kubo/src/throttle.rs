@@ -1,4 +1,7 @@
 //! Rate-limits requests while the IPFS daemon is unreachable (reference/behaviour.md#calls-to-ipfs).
+//!
+//! The limiters of `cluster_core::rate_limit` give each request its time in advance. Here the queue must empty as soon as the
+//! daemon answers again.
 
 use parking_lot::Mutex;
 use std::time::Duration;

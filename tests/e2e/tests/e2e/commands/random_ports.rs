@@ -1,5 +1,5 @@
 //! Starts a peer on the ports that `init --randomports` chose. They are not reserved in between, so this test is not in
-//! the default tier.
+//! the default tier. It does not use `Cluster`, which chooses the ports itself.
 
 use cluster_testkit::{
     ports::{free_ports, loopback},
