@@ -224,6 +224,7 @@ impl Peer {
         });
         records.resolver.join(Arc::downgrade(&records) as _);
         let adding = UploadService {
+            content: deps.content.clone(),
             claims: claims.clone(),
             roster: roster.clone(),
             pinset: pinset.clone(),

@@ -18,6 +18,7 @@ use cluster_core::ports::{
     add_api::{AddFormat, AddInputError, AddPiece, AddReport, AddRequest},
     cluster_api::ApiError,
 };
+use cluster_fetch::ContentReader;
 use futures_util::{StreamExt, stream};
 use import_options::ImportOptions;
 use session::Upload;
@@ -35,6 +36,7 @@ pub(crate) struct UploadService {
     pub(crate) pinset: Arc<PinsetReader>,
     pub(crate) pin_service: Arc<PinService>,
     pub(crate) claims: Arc<ClaimService>,
+    pub(crate) content: Arc<ContentReader>,
 }
 
 impl AddApi for UploadService {

@@ -26,6 +26,7 @@ use cluster_core::{
     ports::consensus::{Rejection, SubmitError},
     tenant::OverQuota,
 };
+use cluster_fetch::UploadInTransit;
 use cluster_unixfs::{Attributes, Block, Link, LongCid, Mtime, cid_format, symlink};
 use futures_util::StreamExt;
 use std::collections::VecDeque;
@@ -47,6 +48,7 @@ pub(super) struct Upload {
     /// The peers that get the blocks and the pin, chosen lazily on first use.
     destinations: Option<Destinations>,
     delivery: Option<Delivery>,
+    in_transit: UploadInTransit,
     /// The CIDs of the last two blocks sent, used to skip duplicates. A file of zeros, for instance, yields the same
     /// block many times.
     sent: [Option<LongCid>; 2],
@@ -67,6 +69,7 @@ impl Upload {
     ) -> Self {
         let (sent, roots) = ([None; 2], Vec::new());
         Self {
+            in_transit: adding.content.begin_upload(),
             adding,
             request,
             reservation,
@@ -242,6 +245,7 @@ impl Upload {
                 let grown = reservation.grow(data.len() as u64).await;
                 grown.map_err(|error| with_whole_size(error, self.request.size))?;
             }
+            self.in_transit.note(&cid);
             self.deliver(UploadMessage::Block(ContentBlock { cid, data })).await?;
         }
         Ok(())

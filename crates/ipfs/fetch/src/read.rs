@@ -6,6 +6,7 @@
 mod buffers;
 mod cache;
 mod holders;
+mod in_transit;
 mod outcome;
 mod outgoing;
 mod read_ahead;
@@ -15,6 +16,7 @@ mod session;
 mod source_stats;
 mod window;
 
+pub use in_transit::UploadInTransit;
 pub use outcome::ReadFailure;
 pub(crate) use outcome::{Found, Origin};
 pub use outgoing::Outgoing;

@@ -4,6 +4,7 @@ use super::{
     buffers::Buffers,
     cache::Cache,
     holders::RecentHolders,
+    in_transit::{InTransit, UploadInTransit},
     source_stats::{AllStats, SourceFigures},
 };
 use crate::PeerDirectory;
@@ -28,6 +29,7 @@ pub struct ContentReader {
     pub(super) cache: Cache,
     pub(super) buffers: Arc<Buffers>,
     pub(super) holders: RecentHolders,
+    pub(super) in_transit: Arc<InTransit>,
     pub(super) stats: AllStats,
     pub(super) cap: BandwidthCap,
 }
@@ -40,13 +42,18 @@ impl ContentReader {
         config: ReaderConfig,
     ) -> Arc<Self> {
         let (cache, cap) = (Cache::new(config.cache_bytes), BandwidthCap::new(config.receive_rate));
-        let (buffers, holders, stats) = Default::default();
-        Arc::new(Self { local, peers, cache, buffers, holders, stats, cap })
+        let (buffers, holders, in_transit, stats) = Default::default();
+        Arc::new(Self { local, peers, cache, buffers, holders, in_transit, stats, cap })
     }
 
     /// Returns one peer as a source. Nothing that it sends is verified.
     pub fn source(&self, peer: PeerId) -> Option<Box<dyn ContentSource>> {
         Some(self.peers.as_ref()?.source(peer))
+    }
+
+    /// Lets reads wait for the blocks of an upload that are sent, but not stored yet.
+    pub fn begin_upload(&self) -> UploadInTransit {
+        UploadInTransit::new(self.in_transit.clone())
     }
 
     /// Empties the cache.

@@ -27,7 +27,10 @@ use cluster_unixfs::{LongCid, cid_format, links::may_link};
 use hashlink::LinkedHashMap;
 use parking_lot::Mutex;
 use std::{collections::HashMap, pin::pin, sync::Arc, time::Duration};
-use tokio::{sync::OnceCell, time::timeout};
+use tokio::{
+    sync::OnceCell,
+    time::{Instant, sleep, timeout},
+};
 
 /// How many bytes a holder adds to a block that a person waits for. More would not fit into the first window of a new stream.
 pub(super) const FIRST_WALK: usize = 192 << 10;
@@ -37,6 +40,10 @@ const FEW_EARLY: usize = 8;
 
 /// A read of the local store is hedged no sooner than this, because a disk seeks and a peer's link costs money.
 const MIN_LOCAL_HEDGE: Duration = Duration::from_millis(500);
+
+/// How long a read waits for a block that is in transit. Its holders may be Go peers, which cannot be asked for it.
+const TRANSIT_TIMEOUT: Duration = Duration::from_secs(30);
+const TRANSIT_POLL: Duration = Duration::from_millis(50);
 
 /// Reads verified blocks of one DAG. Clones share what they learn about its holders.
 #[derive(Clone)]
@@ -213,6 +220,24 @@ impl ReadSession {
         cids: &'a [LongCid],
         walk: HolderWalk,
     ) -> BoxFuture<'a, Vec<Option<Outcome>>> {
+        if !self.waits_for_peers() || !self.reader.in_transit.has_any(cids) {
+            return self.load_once(cids, walk);
+        }
+        Box::pin(async move {
+            // A search outside would not notice the block's arrival.
+            let (inside, deadline) = (self.clone().with_outside(None), Instant::now() + TRANSIT_TIMEOUT);
+            while self.reader.in_transit.has_any(cids) && Instant::now() < deadline {
+                let outcomes = inside.load_once(cids, walk.clone()).await;
+                if outcomes.iter().flatten().all(Result::is_ok) {
+                    return outcomes;
+                }
+                sleep(TRANSIT_POLL).await;
+            }
+            self.load_once(cids, walk).await
+        })
+    }
+
+    fn load_once<'a>(&'a self, cids: &'a [LongCid], walk: HolderWalk) -> BoxFuture<'a, Vec<Option<Outcome>>> {
         Box::pin(async move {
             let (mut outcomes, mut open) = (HashMap::new(), Vec::new());
             for cid in cids {

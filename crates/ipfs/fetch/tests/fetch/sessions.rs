@@ -245,3 +245,25 @@ async fn a_crowd_of_slow_clients_holds_a_budget_and_gets_its_bytes() {
     }
     assert!(all == block.data[5..]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_read_waits_for_a_block_of_a_running_upload_and_for_no_other() {
+    let [sent, lost, unknown] = chain(3).try_into().unwrap();
+    let holder = Machine::new(&[], 10, 100 * MIB);
+    let reader = reader(None, std::slice::from_ref(&holder), CACHING);
+    let (upload, session, began) = (reader.begin_upload(), reader.session(None), Instant::now());
+    upload.note(&sent.cid);
+    upload.note(&lost.cid);
+    assert!(matches!(session.get(unknown.cid).await, Err(ReadFailure::Missing)));
+    assert_eq!(began.elapsed().as_secs(), 0);
+
+    let store_and_fail = async {
+        tokio::time::sleep(std::time::Duration::from_secs(2)).await;
+        holder.1.lock().blocks.insert(sent.cid, sent.data.clone());
+        tokio::time::sleep(std::time::Duration::from_secs(2)).await;
+        drop(upload);
+    };
+    let timed = async |cid| (session.get(cid).await.ok(), began.elapsed().as_secs());
+    let (first, second, ()) = tokio::join!(timed(sent.cid), timed(lost.cid), store_and_fail);
+    assert_eq!([first, second], [(Some(sent.data), 2), (None, 4)]);
+}
