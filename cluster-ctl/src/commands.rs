@@ -4,6 +4,7 @@
 mod add;
 mod audit;
 mod backup;
+mod config;
 mod context;
 mod deny;
 mod disks;
@@ -170,6 +171,9 @@ pub(crate) enum Command {
     /// Manage the IPFS daemons
     #[command(subcommand)]
     Ipfs(ipfs::IpfsCommand),
+    /// Change the default replication or the grace period for all peers
+    #[command(subcommand)]
+    Config(config::ConfigCommand),
     /// Store the hosts and credentials of clusters, and switch between them
     #[command(subcommand)]
     Context(context::ContextCommand),
@@ -230,6 +234,7 @@ async fn dispatch(session: &mut Session, command: Command) -> Result<(), Failure
         Command::Tenant(command) => tenant::tenant(session, command).await,
         Command::Followers(command) => followers::followers(session, command).await,
         Command::Secret(command) => secret::secret(session, command).await,
+        Command::Config(command) => config::config(session, command).await,
         Command::Disks(command) => disks::disks(session, command).await,
         Command::Deny(command) => deny::deny(session, command).await,
         Command::Audit(args) => audit::audit(session, args).await,

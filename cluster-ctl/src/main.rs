@@ -1,5 +1,6 @@
 //! The command-line client of the REST API. Each run executes one command.
 
+mod activity;
 mod batch;
 mod commands;
 mod contexts;

@@ -11,6 +11,8 @@ const SHOW_AFTER: Duration = Duration::from_secs(1);
 const DRAW_EVERY: Duration = Duration::from_millis(200);
 
 const WAITING: &str = "{spinner} {msg} ({elapsed})";
+const FETCHING: &str = "{spinner} {wide_msg} ({elapsed})";
+const FETCHING_OF: &str = "{spinner} {bar:12} {wide_msg} ({elapsed})";
 const RECEIVING: &str = "{spinner} {human_pos} received ({elapsed})";
 const SENDING: &str = "{spinner} {decimal_bytes} sent, {decimal_bytes_per_sec} ({elapsed})";
 const SENDING_OF: &str =
@@ -54,6 +56,15 @@ impl Progress {
     pub(crate) fn set_message(&self, text: impl Into<String>) {
         self.bar.set_style(style(WAITING));
         self.bar.set_message(plain(&text.into()).into_owned());
+    }
+
+    /// Shows how far a peer is with a pin, with a bar if its bytes and their total are known.
+    pub(crate) fn set_fetch(&self, text: &str, bytes_of_total: Option<(u64, u64)>) {
+        self.bar.set_style(style(if bytes_of_total.is_some() { FETCHING_OF } else { FETCHING }));
+        let (bytes, total) = bytes_of_total.unwrap_or_default();
+        self.bar.set_length(total);
+        self.bar.set_position(bytes);
+        self.bar.set_message(plain(text).into_owned());
     }
 
     /// Increments the count of received objects, which is shown when stdout is redirected.
@@ -128,7 +139,18 @@ mod tests {
 
     #[test]
     fn all_templates_are_valid() {
-        for template in [WAITING, RECEIVING, SENDING, SENDING_OF, SENT, DOWNLOADING, READING_OF, READ] {
+        for template in [
+            WAITING,
+            FETCHING,
+            FETCHING_OF,
+            RECEIVING,
+            SENDING,
+            SENDING_OF,
+            SENT,
+            DOWNLOADING,
+            READING_OF,
+            READ,
+        ] {
             ProgressStyle::with_template(template).unwrap();
         }
     }

@@ -43,14 +43,15 @@ pub(crate) fn relative(then: i64, now: i64) -> String {
 
 /// Formats `then` relative to `now` for a table, such as "2h ago" or "in 30d".
 pub(crate) fn short(then: i64, now: i64) -> String {
-    let distance = then.saturating_sub(now).saturating_abs();
+    let span = short_span(then.saturating_sub(now).saturating_abs());
+    if then <= now { format!("{span} ago") } else { format!("in {span}") }
+}
+
+/// Formats a number of seconds, such as "90s" or "2h".
+pub(crate) fn short_span(seconds: i64) -> String {
     let units = [(YEAR, 'y'), (DAY, 'd'), (HOUR, 'h'), (MINUTE, 'm')];
-    let (unit, letter) = units.into_iter().find(|(unit, _)| distance >= 2 * unit).unwrap_or((1, 's'));
-    if then <= now {
-        format!("{}{letter} ago", distance / unit)
-    } else {
-        format!("in {}{letter}", distance / unit)
-    }
+    let (unit, letter) = units.into_iter().find(|(unit, _)| seconds >= 2 * unit).unwrap_or((1, 's'));
+    format!("{}{letter}", seconds / unit)
 }
 
 #[cfg(test)]

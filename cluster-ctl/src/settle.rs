@@ -1,13 +1,26 @@
 //! The last step of `pin add`, `pin rm` and `pin update`: wait for the peers if requested, then print the pin or its
 //! status (reference/cluster-ctl.md#pins).
 
-use crate::{failure::Failure, parse::parse_duration, session::Session, text::plain};
+use crate::{
+    activity::{fetch_line, name_in},
+    failure::Failure,
+    parse::parse_duration,
+    progress::Progress,
+    relative_time::now,
+    session::Session,
+    text::plain,
+};
 use clap::Args;
 use cluster_client::{
     Cid, Client, ClientError, Scope, TrackerStatus, WaitFor, WaitProgress,
-    api_types::{GlobalPinInfo, Pin},
+    api_types::{GlobalPinInfo, PeerText, Pin, PinActivity},
 };
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+    io::{IsTerminal, stderr},
+    time::Duration,
+};
 use tokio::time::{Instant, sleep, timeout};
 
 /// Flags that say what happens after a change is stored: whether to wait for the peers, and what to print.
@@ -97,14 +110,46 @@ pub(crate) async fn wait_for(
 ) -> Result<GlobalPinInfo, Failure> {
     let wanted = WaitFor { limit: usize::try_from(limit).unwrap_or(0), ..wanted };
     let Session { client, output } = session;
-    let waiting =
-        client.wait_with_progress(&wanted, |progress| output.progress().set_message(summary(progress)));
+    // Only a person gets to see the activity.
+    let (client, mut shown_errors) =
+        (if stderr().is_terminal() { client.verbose() } else { client.clone() }, BTreeSet::new());
+    let waiting = client.wait_with_activity(&wanted, |progress, activity| {
+        for (peer, one) in activity.iter().filter(|(_, one)| !one.last_error.is_empty()) {
+            let line = format!("{}: {}", name_in(progress.info, peer), one.last_error);
+            if shown_errors.insert(line.clone()) {
+                output.note(&line);
+            }
+        }
+        show_progress(output.progress(), progress, activity);
+    });
     let outcome = if time_limit.is_zero() {
         waiting.await
     } else {
         timeout(time_limit, waiting).await.map_err(|_| Failure::Deadline { doing: WAITING })?
     };
-    outcome.map_err(|e| Failure::client(WAITING, plain(&e.to_string())))
+    let mut status = outcome.map_err(|e| Failure::client(WAITING, plain(&e.to_string())))?;
+    // What is printed is the same at a terminal.
+    status.peer_map.iter_mut().flatten().for_each(|(_, on)| (on.size, on.verified) = (None, None));
+    Ok(status)
+}
+
+/// Shows the fetch that will end the wait: the slowest of as many as are still needed.
+fn show_progress(line: &Progress, progress: &WaitProgress<'_>, activity: &BTreeMap<PeerText, PinActivity>) {
+    let WaitProgress { info, reached, needed } = *progress;
+    let mut fetches =
+        Vec::from_iter(activity.iter().filter_map(|(peer, one)| Some((peer, one.progress.as_ref()?))));
+    fetches.sort_by_key(|(_, fetch)| Reverse((fetch.bytes, fetch.blocks)));
+    match fetches.into_iter().take(needed.saturating_sub(reached)).next_back() {
+        Some((peer, fetch)) => line.set_fetch(
+            &format!(
+                "{reached}/{needed} pinned, {}: {}",
+                name_in(info, peer),
+                fetch_line(fetch, info, now())
+            ),
+            fetch.bytes.zip(fetch.total_bytes),
+        ),
+        None => line.set_message(summary(progress)),
+    }
 }
 
 /// Formats the progress line: `waiting for pin status: 1 of 2 peers, 1 pinned, 1 pinning`.

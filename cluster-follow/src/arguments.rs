@@ -3,12 +3,14 @@
 
 use clap::{ArgAction, Args, Parser, Subcommand};
 use cluster_cli::Manuals;
-use cluster_config::{ByteSize, IpfsKind};
+use cluster_config::{BadSize, ByteSize, IpfsKind};
 use std::path::PathBuf;
 
 /// Run follower peers of IPFS Clusters.
 #[derive(Parser)]
 #[command(disable_version_flag = true, version = env!("CARGO_PKG_VERSION"))]
+#[command(after_help = "archive run --ipfs embedded --storage-max 50GB --init -\n\
+    archive list")]
 pub(crate) struct Arguments {
     /// Folder for all follower peers [env: IPFS_CLUSTER_PATH] [default: ~/.ipfs-cluster-follow]
     #[arg(long, short, value_name = "folder")]
@@ -23,16 +25,24 @@ pub(crate) struct Arguments {
 #[derive(Subcommand)]
 pub(crate) enum Verb {
     /// Show configuration and state of the follower peer
+    #[command(after_help = "archive info")]
     Info,
     /// Create identity and configuration of a follower peer
+    #[command(after_help = "archive init --ipfs embedded --storage-max 50GB -\n\
+        archive init https://archive.example/service.json")]
     Init(InitArguments),
     /// Run the follower peer
+    #[command(after_help = "archive run\n\
+        archive run --bandwidth-max 20Mbit")]
     Run(RunArguments),
     /// List the pins of the follower peer
+    #[command(after_help = "archive list")]
     List,
     /// Stop the running follower peer
+    #[command(after_help = "archive stop")]
     Stop,
     /// Remove a stopped follower peer
+    #[command(after_help = "archive remove")]
     Remove(RemoveArguments),
     #[command(flatten)]
     Manuals(Manuals),
@@ -65,10 +75,10 @@ pub(crate) struct Choices {
     #[arg(long)]
     pub(crate) public: bool,
     /// Keep only a share of the pinset, of at most this size, such as 50GB. 0 lifts the limit
-    #[arg(long, value_name = "SIZE", value_parser = size)]
+    #[arg(long, value_name = "SIZE", value_parser = |text: &str| with_unit(text.parse()))]
     pub(crate) storage_max: Option<ByteSize>,
-    /// Send and receive at most so many bytes a second, such as 2MB. 0 lifts the cap
-    #[arg(long, value_name = "SIZE", value_parser = |text: &str| size(text.trim_end_matches("/s")))]
+    /// Send and receive at most so much a second, such as 2MB or 20Mbit. 0 lifts the cap
+    #[arg(long, value_name = "RATE", value_parser = |text: &str| with_unit(ByteSize::parse_rate(text)))]
     pub(crate) bandwidth_max: Option<ByteSize>,
     /// IPFS gateway that resolves names
     #[arg(long, value_name = "URL", hide = true)]
@@ -82,9 +92,9 @@ pub(crate) struct RemoveArguments {
     pub(crate) force: bool,
 }
 
-fn size(text: &str) -> Result<ByteSize, &'static str> {
+fn with_unit(parsed: Result<ByteSize, BadSize>) -> Result<ByteSize, String> {
     // Whoever writes "50" does not mean bytes.
-    ByteSize::parse(text)
-        .filter(|size| !(1..1000).contains(&size.bytes()))
-        .ok_or("expected a whole number with a unit, such as 500MB, 50GB or 2TiB")
+    let size = parsed
+        .and_then(|size| if (1..1000).contains(&size.bytes()) { Err(BadSize::Malformed) } else { Ok(size) });
+    size.map_err(|expected| format!("expected {expected}"))
 }

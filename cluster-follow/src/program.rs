@@ -158,6 +158,22 @@ mod tests {
     }
 
     #[test]
+    fn every_help_page_has_examples_that_parse_and_show_its_command() {
+        let program = Program::new(command(""), "", NAMES, DESCRIPTION);
+        let parses = |words: Vec<OsString>| match words[1].to_str() {
+            // `parse` would carry these out.
+            Some("man" | "completions") => program.parse(words.into_iter().skip(1)).is_ok(),
+            _ => parse(words.into_iter(), &Environment::of([("HOME", "/home/me")])).is_ok(),
+        };
+        cluster_testkit::help_examples::check(
+            program.name(),
+            &program.commands(),
+            |path| program.help(path),
+            parses,
+        );
+    }
+
+    #[test]
     fn the_reference_is_up_to_date() {
         let program = Program::new(command(""), "", NAMES, DESCRIPTION);
         check_generated("cluster-follow.md", program.reference());

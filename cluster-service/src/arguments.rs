@@ -6,9 +6,10 @@ use cluster_config::{ConsensusKind, IpfsKind};
 use cluster_daemon::{
     PeerId,
     command::{
-        Command, ConfigCommand, ConfigConvert, ConfigOptions, CrdtCommand, DaemonOptions, IpfsCommand,
-        RaftCommand, RaftRecovery, StateBackup, StateCleanup, StateCommand, StateConvert, StateCrdtDot,
-        StateExport, StateImport, StateOptions, StateRestore, parse_allocation, parse_consensus,
+        Assignments, Command, ConfigCommand, ConfigConvert, ConfigOptions, CrdtCommand, DaemonOptions,
+        IpfsCommand, RaftCommand, RaftRecovery, StateBackup, StateCleanup, StateCommand, StateConvert,
+        StateCrdtDot, StateExport, StateImport, StateOptions, StateRestore, parse_allocation,
+        parse_consensus,
     },
     init::{InitOptions, JoinArgument},
 };
@@ -17,6 +18,9 @@ use std::path::PathBuf;
 /// Run an IPFS Cluster peer.
 #[derive(Debug, Parser)]
 #[command(disable_version_flag = true, version = env!("CARGO_PKG_VERSION"))]
+#[command(after_help = "init --ipfs embedded\n\
+    daemon\n\
+    --config /srv/cluster doctor")]
 pub(crate) struct Arguments {
     /// Folder for configuration, identity and data [env: IPFS_CLUSTER_PATH] [default: ~/.ipfs-cluster]
     #[arg(long, short, value_name = "folder")]
@@ -41,18 +45,24 @@ pub(crate) struct Arguments {
 #[derive(Debug, Subcommand)]
 pub(crate) enum Verb {
     /// Create configuration and identity
+    #[command(after_help = "init --ipfs embedded\n\
+        init --consensus raft\n\
+        init --ipfs embedded --disk /mnt/a --disk /mnt/b --join -")]
     Init(InitArguments),
     /// Run the peer
+    #[command(after_help = "daemon\n\
+        daemon --stats --bootstrap /dnsaddr/cluster.example")]
     Daemon(DaemonArguments),
     /// Look for common mistakes, and say how to fix them. The peer may run
     ///
     /// The exit status is 0 if there are none, and otherwise 3.
+    #[command(after_help = "doctor")]
     Doctor {
         /// Print the report as JSON
         #[arg(long)]
         json: bool,
     },
-    /// Check the configuration, or convert it to the other format
+    /// Check or change the configuration, or convert it to the other format
     #[command(subcommand)]
     Config(ConfigVerb),
     /// Export, import, back up or repair the pinset of a stopped peer
@@ -62,6 +72,7 @@ pub(crate) enum Verb {
     #[command(subcommand)]
     Ipfs(IpfsVerb),
     /// Print the version
+    #[command(after_help = "version")]
     Version,
     #[command(flatten)]
     Manuals(Manuals),
@@ -85,9 +96,9 @@ pub(crate) struct InitArguments {
     /// Serve the gateway over HTTPS under this domain or IP address, with a certificate from Let's Encrypt. May be repeated
     #[arg(long = "domain", value_name = "name", value_delimiter = ',', value_parser = cluster_config::certificate_name)]
     domains: Vec<String>,
-    /// Keep the embedded node's content in this folder, such as /mnt/a or /mnt/a=4TB. May be repeated
+    /// Keep the embedded node's content in this folder, such as /mnt/a or /mnt/a=4TB. May be repeated, or a list such as /mnt/disk{1..4}
     #[arg(long = "disk", value_name = "path[=size]", conflicts_with = "source_url")]
-    disks: Vec<cluster_config::NodeDisk>,
+    disks: Vec<cluster_config::DiskList>,
     /// Also serve the web page and the APIs under that domain, on their own ports and with a password
     #[arg(long, conflicts_with = "source_url")]
     console: bool,
@@ -156,9 +167,35 @@ pub(crate) struct DaemonArguments {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ConfigVerb {
-    /// Print all settings with their sources (default, file, environment), or all mistakes
+    /// Print all settings with their sources (default, file, environment, cluster), or all mistakes
+    #[command(after_help = "config check")]
     Check,
+    /// Print the value of a key
+    #[command(after_help = "config get cluster.peername")]
+    Get {
+        /// Its path, such as cluster.peername, or an end of that
+        #[arg(value_name = "KEY")]
+        key: String,
+    },
+    /// Set keys in the file, if the result is valid. Comments stay
+    ///
+    /// A value is written as in its environment variable. Give - to read it from standard input, as a secret must be.
+    #[command(after_help = "config set peername=alpha embedded.storage_max=1.5TB\n\
+        config set cluster.secret=- <cluster.secret")]
+    Set {
+        /// A key's path or an end of that, and its value
+        #[arg(value_name = "KEY=VALUE", required = true, allow_negative_numbers = true)]
+        changes: Vec<String>,
+    },
+    /// Remove keys from the file, so that they have their defaults
+    #[command(after_help = "config unset max_send_rate")]
+    Unset {
+        /// The keys
+        #[arg(value_name = "KEY", required = true)]
+        keys: Vec<String>,
+    },
     /// Convert service.json to service.toml, or the other way round
+    #[command(after_help = "config convert --output service.toml service.json")]
     Convert {
         /// File to write instead of standard output
         #[arg(long, short, value_name = "path")]
@@ -178,6 +215,7 @@ pub(crate) enum ConfigVerb {
 #[derive(Debug, Subcommand)]
 pub(crate) enum StateVerb {
     /// Export the pins, one JSON object per line
+    #[command(after_help = "state export --file pins.json")]
     Export {
         /// File to write instead of standard output
         #[arg(long, short, value_name = "path")]
@@ -190,6 +228,7 @@ pub(crate) enum StateVerb {
         guarded: bool,
     },
     /// Replace the pinset by the pins in a file or on standard input
+    #[command(after_help = "state import pins.json")]
     Import {
         /// Do not ask for confirmation
         #[arg(long, short)]
@@ -223,18 +262,22 @@ pub(crate) enum StateVerb {
         file: Option<PathBuf>,
     },
     /// Remove the state
+    #[command(after_help = "state cleanup")]
     Cleanup {
         /// Do not ask for confirmation
         #[arg(long, short)]
         force: bool,
     },
     /// Back up the whole state with its history
+    #[command(after_help = "state backup /backups/state")]
     Backup {
         /// New or empty folder for the backup
         #[arg(value_name = "folder")]
         folder: PathBuf,
     },
     /// Replace the state by a file of "cluster-ctl backup", or by this peer's "state backup"
+    #[command(after_help = "state restore cluster.backup\n\
+        state restore --identity key.txt cluster.backup")]
     Restore {
         /// Do not ask for confirmation
         #[arg(long, short)]
@@ -250,8 +293,10 @@ pub(crate) enum StateVerb {
         source: PathBuf,
     },
     /// Check indexes and counters against the pins
+    #[command(after_help = "state check")]
     Check,
     /// Convert state and configuration to the other consensus
+    #[command(after_help = "state convert raft")]
     Convert {
         /// Do not ask for confirmation
         #[arg(long, short)]
@@ -271,6 +316,8 @@ pub(crate) enum StateVerb {
 #[derive(Debug, Subcommand)]
 pub(crate) enum IpfsVerb {
     /// Take over the pins, files and names of a Kubo that is in no cluster. That Kubo and this peer must run
+    #[command(after_help = "ipfs adopt --dry-run ~/.ipfs\n\
+        ipfs adopt --peer-id ~/.ipfs")]
     Adopt {
         /// Kubo's folder, such as ~/.ipfs. It is only read
         #[arg(value_name = "kubo-folder")]
@@ -295,12 +342,14 @@ pub(crate) enum IpfsVerb {
         allow_public: bool,
     },
     /// Write the files by which programs find a Kubo, so that they find this peer
+    #[command(after_help = "ipfs link")]
     Link {
         /// A folder that is no Kubo's. The default is ~/.ipfs
         #[arg(value_name = "folder", env = "IPFS_PATH", hide_env_values = true)]
         folder: Option<PathBuf>,
     },
     /// Copy the content of this peer's pins, and change the configuration to use the copy. Kubo must run
+    #[command(after_help = "ipfs move --to embedded")]
     Move {
         /// kubo or embedded
         #[arg(long, value_name = "name")]
@@ -310,12 +359,14 @@ pub(crate) enum IpfsVerb {
         allow_public: bool,
     },
     /// Copy the content of the embedded node to a folder. The peer may run
+    #[command(after_help = "ipfs backup /backups/content")]
     Backup {
         /// A new or empty folder
         #[arg(value_name = "folder")]
         folder: PathBuf,
     },
     /// Accept this peer's pinset as complete, after its store or the index of its embedded node was lost
+    #[command(after_help = "ipfs trust-pinset")]
     TrustPinset,
 }
 
@@ -345,6 +396,7 @@ impl IpfsVerb {
 #[derive(Debug, Subcommand)]
 pub(crate) enum RaftVerb {
     /// Make this peer the only member, when most members are LOST FOR GOOD; exports the pins first
+    #[command(after_help = "state raft recover-from-lost-majority")]
     RecoverFromLostMajority {
         /// File for the exported pins, instead of pins-before-recovery.json in the peer's folder
         #[arg(long, value_name = "path")]
@@ -358,16 +410,20 @@ pub(crate) enum RaftVerb {
 #[derive(Debug, Subcommand)]
 pub(crate) enum CrdtVerb {
     /// Print heads and height, and whether blocks are missing
+    #[command(after_help = "state crdt info")]
     Info,
     /// Print the history as a graph in DOT format
+    #[command(after_help = "state crdt dot --file history.dot")]
     Dot {
         /// File to write instead of standard output
         #[arg(long, short, value_name = "path")]
         file: Option<PathBuf>,
     },
     /// Look for missing blocks at the next start
+    #[command(after_help = "state crdt mark-dirty")]
     MarkDirty,
     /// Undo mark-dirty
+    #[command(after_help = "state crdt mark-clean")]
     MarkClean,
 }
 
@@ -393,7 +449,7 @@ impl InitArguments {
             source_url,
         } = self;
         let format = format.unwrap_or_else(|| default_format.to_owned());
-        let random_ports = randomports;
+        let (random_ports, disks) = (randomports, disks.into_iter().flat_map(|list| list.0).collect());
         Command::Init(Box::new(InitOptions {
             base,
             consensus,
@@ -436,6 +492,9 @@ impl ConfigVerb {
     pub(crate) fn command(self, base: PathBuf) -> Command {
         let command = match self {
             Self::Check => ConfigCommand::Check,
+            Self::Get { key } => ConfigCommand::Get(key),
+            Self::Set { changes } => ConfigCommand::Set(Assignments(changes)),
+            Self::Unset { keys } => ConfigCommand::Unset(keys),
             Self::Convert { output, force, datastore, file } => {
                 ConfigCommand::Convert(ConfigConvert { file, output, force, datastore })
             }

@@ -31,7 +31,7 @@ const GO_NAME: &str = "ipfs-cluster-service";
 
 const DESCRIPTION: &str = "\
 Runs a peer of a cluster. The peers share a pinset, and make their IPFS daemons hold what is in it.\n\
-\"init\" creates configuration and identity, \"config\" checks the configuration, \"daemon\" runs the peer, and\n\
+\"init\" creates configuration and identity, \"config\" checks or changes it, \"daemon\" runs the peer, and\n\
 \"state\" exports, imports or repairs the pinset of a stopped one.";
 
 /// Parses the command line. For help, version or a usage error, prints the message and returns the exit code as `Err`.
@@ -94,6 +94,22 @@ mod tests {
     #[test]
     fn the_arguments_are_consistent() {
         Arguments::command().debug_assert();
+    }
+
+    #[test]
+    fn every_help_page_has_examples_that_parse_and_show_its_command() {
+        let program = Program::new(Arguments::command(), "", NAMES, DESCRIPTION);
+        let parses = |words: Vec<OsString>| match words[1].to_str() {
+            // `parse` would carry these out.
+            Some("man" | "completions") => program.parse(words.into_iter().skip(1)).is_ok(),
+            _ => parse(words.into_iter(), &Environment::of([("HOME", "/home/me")])).is_ok(),
+        };
+        cluster_testkit::help_examples::check(
+            program.name(),
+            &program.commands(),
+            |path| program.help(path),
+            parses,
+        );
     }
 
     #[test]

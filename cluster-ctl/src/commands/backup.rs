@@ -11,7 +11,8 @@ use crate::{
 };
 use clap::Args;
 use cluster_backup::{
-    ClusterKeys, Encrypted, Identity, Manifest, Passphrase, ReadError, Writer, parse_recipient,
+    ClusterKeys, Encrypted, Identity, Manifest, Passphrase, ReadError, Recipient, Writer, parse_recipients,
+    read_recipients,
 };
 use cluster_client::BackupKeys;
 use std::{
@@ -31,6 +32,9 @@ pub(crate) struct BackupArgs {
     /// Encrypt to this public key of age; may be repeated
     #[arg(short = 'r', long, value_name = "age1…", group = "key")]
     recipient: Vec<String>,
+    /// Encrypt to the public keys in this file, as age -R does; may be repeated
+    #[arg(short = 'R', long, value_name = "path", conflicts_with_all = ["passphrase", "passphrase_file"])]
+    recipients_file: Vec<PathBuf>,
     /// Ask for a passphrase, and encrypt with it
     #[arg(short = 'p', long, group = "key")]
     passphrase: bool,
@@ -48,21 +52,24 @@ fn failed(problem: impl Display) -> Failure {
 
 pub(super) async fn backup(session: &mut Session, args: &BackupArgs) -> Result<(), Failure> {
     // Checked here too, so that a private key that is given by mistake is not sent.
-    args.recipient.iter().try_for_each(|text| parse_recipient(text).map(drop)).map_err(failed)?;
+    let given = args.recipient.iter().map(|text| parse_recipients(text));
+    let lists = given.chain(args.recipients_file.iter().map(|file| read_recipients(file)));
+    let recipients = lists.collect::<Result<Vec<_>, _>>().map_err(failed)?.concat();
     let passphrase = if args.passphrase {
         session.output.progress().end();
         Some(Passphrase::ask_new().map_err(failed)?)
-    } else if args.recipient.is_empty() {
+    } else if recipients.is_empty() {
         Passphrase::given(args.passphrase_file.as_deref()).map_err(failed)?
     } else {
         None
     };
-    interruption::guard(save(session, args, passphrase)).await
+    interruption::guard(save(session, args, &recipients, passphrase)).await
 }
 
 async fn save(
     session: &mut Session,
     args: &BackupArgs,
+    recipients: &[Recipient],
     passphrase: Option<Passphrase>,
 ) -> Result<(), Failure> {
     let unwritable = |error: io::Error| failed(format!("cannot write {}: {error}", args.file.display()));
@@ -77,8 +84,8 @@ async fn save(
     };
     let identity = Identity::generate();
     let keys = BackupKeys {
-        recipients: args.recipient.iter().cloned().chain([identity.recipient().to_string()]).collect(),
-        cluster_secret: args.recipient.is_empty() && rewrite.is_none(),
+        recipients: recipients.iter().chain([&identity.recipient()]).map(Recipient::to_string).collect(),
+        cluster_secret: recipients.is_empty() && rewrite.is_none(),
     };
     session.output.progress().set_message("backing up");
     let mut download = session.client.backup(&keys).await?;

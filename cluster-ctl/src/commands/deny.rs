@@ -4,6 +4,7 @@ use super::pin::pin_list::{self, Entry};
 use crate::{
     batch,
     failure::Failure,
+    link::mentions_cid,
     parse::{parse_cid, parse_path},
     session::Session,
     table::Row,
@@ -33,6 +34,9 @@ pub(crate) enum DenyCommand {
         /// Why, for "deny ls" and the audit log
         #[arg(long, value_name = "text", default_value = "", hide_default_value = true)]
         reason: String,
+        /// With --from: print the CIDs that would be denied, and change nothing
+        #[arg(long, requires = "from", conflicts_with = "path")]
+        dry_run: bool,
     },
     /// List what is denied
     #[command(after_help = "deny ls")]
@@ -48,8 +52,10 @@ pub(crate) enum DenyCommand {
 
 pub(super) async fn deny(session: &mut Session, command: DenyCommand) -> Result<(), Failure> {
     match command {
-        DenyCommand::Add { from: Some(from), reason, .. } => deny_listed(session, &from, &reason).await,
-        DenyCommand::Add { path, reason, from: None } => {
+        DenyCommand::Add { from: Some(from), reason, dry_run, .. } => {
+            deny_listed(session, &from, &reason, dry_run).await
+        }
+        DenyCommand::Add { path, reason, from: None, .. } => {
             let cid = resolve(&session.client, &path.unwrap_or_default()).await?;
             let made = session.client.deny(&cid, &reason).await?;
             session.output.object(&made)?;
@@ -64,15 +70,26 @@ pub(super) async fn deny(session: &mut Session, command: DenyCommand) -> Result<
     }
 }
 
-async fn deny_listed(session: &mut Session, from: &Path, reason: &str) -> Result<(), Failure> {
+async fn deny_listed(session: &mut Session, from: &Path, reason: &str, dry_run: bool) -> Result<(), Failure> {
     let reading =
         |error: io::Error| Failure::client("reading the list", format!("{}: {error}", from.display()));
     let mut targets = BTreeSet::new();
-    for entry in pin_list::open(from).map_err(reading)? {
+    // A notice names sites by their links, which need not have a CID.
+    let is_entry = |line: &str| mentions_cid(line) || (line.contains("://") && !line.trim().contains(' '));
+    for entry in pin_list::open_with(from, is_entry).map_err(reading)? {
         match entry.map_err(reading)? {
             Entry::Note(note) => session.output.note(&format!("{}: {note}", from.display())),
             Entry::Pin(listed) => _ = targets.insert(listed.change.cid.to_string()),
         }
+    }
+    if dry_run {
+        for target in &targets {
+            match resolve(&session.client, target).await {
+                Ok(cid) => session.output.object(&cid.to_string())?,
+                Err(error) => session.output.note(&format!("{target}: {error}")),
+            }
+        }
+        return Ok(());
     }
     let warnings = RefCell::new(BTreeSet::new());
     let outcome = batch::for_each(session, "denied", &Vec::from_iter(targets), async |client, target| {

@@ -11,7 +11,7 @@ use crate::{
 };
 use clap::Subcommand;
 use cluster_client::{
-    Multiaddr, PeerAddress, PeerId,
+    Multiaddr, PeerAddress, PeerId, Scope,
     api_types::{AddrText, Drain, Id, Invitation, PeerTrust, Version},
 };
 use indicatif::{BinaryBytes, HumanDuration};
@@ -262,9 +262,12 @@ async fn invite(session: &mut Session, follower: bool, force: bool) -> Result<()
     session.output.flush()?;
     let power =
         if follower { "read the pinset and all content" } else { "join, read all content, and unpin it" };
+    // Only a peer with an embedded node has disks.
+    let has_node = session.client.disks(Scope::Local).await.is_ok_and(|disks| !disks.is_empty());
+    let ipfs = if has_node { " --ipfs embedded" } else { "" };
     eprint_line(&format!(
         "\nThis token is a secret: whoever has it can {power}.\nOn the new machine, run this and paste the token:\n\n    \
-         cluster-service init --ipfs embedded --join -\n    cluster-service daemon"
+         cluster-service init{ipfs} --join -\n    cluster-service daemon"
     ));
     invitation.notes.iter().for_each(|note| eprint_line(&format!("\n{note}")));
     Ok(())

@@ -1,20 +1,20 @@
 //! The commands `status`, `recover` and `totals`.
 
+mod text;
+
 use super::scope;
 use crate::{
     failure::Failure,
     parse::parse_cid,
     search::{self, SearchArgs},
     session::Session,
-    table::{Row, Tone},
-    text::{Text, cid, plain},
+    text::Text,
 };
 use clap::Args;
 use cluster_client::{
     Cid, Lines, Scope, Search, StatusFilter, TrackerStatus,
-    api_types::{GlobalPinInfo, PeerText, Totals},
+    api_types::{Totals, VerbosePinInfo},
 };
-use indicatif::BinaryBytes;
 use std::{
     collections::BTreeMap,
     io::{self, Write},
@@ -38,7 +38,7 @@ pub(crate) struct StatusArgs {
     /// Show each pin again whenever its status changes, and end when no peer is busy with these pins
     #[arg(long)]
     watch: bool,
-    /// Also show the size of each copy, and when it was last verified
+    /// Also show how fetches are doing, the last error, the size of each copy, and when it was last verified
     #[arg(long)]
     verbose: bool,
 }
@@ -64,6 +64,7 @@ const CIDS_AT_ONCE: usize = 100;
 /// status.
 pub(super) async fn status(session: &mut Session, args: StatusArgs) -> Result<(), Failure> {
     let StatusArgs { cids, local, filter, search, watch, verbose } = args;
+    let verbose = verbose || session.output.table().is_some();
     if verbose {
         session.client = session.client.verbose();
     }
@@ -77,7 +78,7 @@ pub(super) async fn status(session: &mut Session, args: StatusArgs) -> Result<()
     let cids = cids.iter().map(|text| parse_cid(text)).collect::<Result<Vec<Cid>, Failure>>()?;
     let statuses = match cids.as_slice() {
         [cid] => {
-            let status = session.client.status(cid, scope).await?;
+            let status = session.client.status_with_activity(cid, scope).await?;
             session.output.object(&status)?;
             return if watch { follow(session, scope, Busy::of([status])).await } else { Ok(()) };
         }
@@ -92,29 +93,29 @@ pub(super) async fn status(session: &mut Session, args: StatusArgs) -> Result<()
         }
         cids => session.client.status_of(cids, scope).await?,
     };
-    if !watch && search.is_none() {
+    if !watch && !verbose && search.is_none() {
         return session.print_all(statuses).await;
     }
-    let busy = print_and_gather(session, statuses, search.as_ref(), watch).await?;
+    let busy = print_and_gather(session, statuses.with_activity(), search.as_ref(), watch).await?;
     follow(session, scope, busy).await
 }
 
 /// The last printed status of each pin that a peer has yet to finish pinning or unpinning.
-struct Busy(BTreeMap<String, GlobalPinInfo>);
+struct Busy(BTreeMap<String, VerbosePinInfo>);
 
 impl Busy {
-    fn of(statuses: impl IntoIterator<Item = GlobalPinInfo>) -> Self {
+    fn of(statuses: impl IntoIterator<Item = VerbosePinInfo>) -> Self {
         let mut busy = Self(BTreeMap::new());
         statuses.into_iter().for_each(|status| busy.note(status));
         busy
     }
 
     /// Records a pin's latest status, or drops the pin once all peers have finished pinning or unpinning it.
-    fn note(&mut self, status: GlobalPinInfo) {
-        if status.peers().any(|(_, peer)| is_busy(peer.status)) {
-            self.0.insert(status.cid.as_str().to_owned(), status);
+    fn note(&mut self, status: VerbosePinInfo) {
+        if status.info.peers().any(|(_, peer)| is_busy(peer.status)) {
+            self.0.insert(status.info.cid.as_str().to_owned(), status);
         } else {
-            self.0.remove(status.cid.as_str());
+            self.0.remove(status.info.cid.as_str());
         }
     }
 }
@@ -128,14 +129,16 @@ fn is_busy(status: TrackerStatus) -> bool {
 /// finish pinning or unpinning.
 async fn print_and_gather(
     session: &mut Session,
-    mut statuses: Lines<GlobalPinInfo>,
+    mut statuses: Lines<VerbosePinInfo>,
     search: Option<&Search>,
     watch: bool,
 ) -> Result<Busy, Failure> {
     let mut busy = Busy::of([]);
     while let Some(status) = statuses.next().await {
         let status = status?;
-        let finds = |search: &Search| search.finds(&status.name, status.metadata.as_ref(), status.created);
+        let finds = |search: &Search| {
+            search.finds(&status.info.name, status.info.metadata.as_ref(), status.info.created)
+        };
         if !search.is_none_or(finds) {
             continue;
         }
@@ -153,12 +156,12 @@ async fn follow(session: &mut Session, scope: Scope, mut busy: Busy) -> Result<(
     while !busy.0.is_empty() {
         tokio::time::sleep(POLL_PAUSE).await;
         let cids =
-            busy.0.values().filter_map(|status| parse_cid(status.cid.as_str()).ok()).collect::<Vec<_>>();
+            busy.0.values().filter_map(|status| parse_cid(status.info.cid.as_str()).ok()).collect::<Vec<_>>();
         for some in cids.chunks(CIDS_AT_ONCE) {
-            let mut statuses = session.client.status_of(some, scope).await?;
+            let mut statuses = session.client.status_of(some, scope).await?.with_activity();
             while let Some(status) = statuses.next().await {
                 let status = status?;
-                if busy.0.get(status.cid.as_str()) != Some(&status) {
+                if busy.0.get(status.info.cid.as_str()) != Some(&status) {
                     session.output.object(&status)?;
                 }
                 busy.note(status);
@@ -181,98 +184,6 @@ pub(super) async fn recover(session: &mut Session, args: RecoverArgs) -> Result<
             let statuses = session.client.recover_all(scope).await?;
             session.print_all(statuses).await
         }
-    }
-}
-
-impl Text for GlobalPinInfo {
-    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
-        write!(out, "{}", cid(&self.cid))?;
-        if !self.name.is_empty() {
-            write!(out, " | {}", plain(&self.name))?;
-        }
-        writeln!(out, ":")?;
-        for (peer, status) in self.peers() {
-            let name = if status.peername.is_empty() { peer } else { status.peername.as_str() };
-            write!(out, "    > {name:<20} : {}", status.status.name().to_uppercase())?;
-            if !status.error.is_empty() {
-                write!(out, ": {}", plain(&status.error))?;
-            }
-            write!(
-                out,
-                " | {} | Attempts: {} | Priority: {}",
-                status.timestamp, status.attempt_count, status.priority_pin
-            )?;
-            if !status.surplus.is_empty() {
-                write!(out, " | Surplus copy: {}", plain(&status.surplus))?;
-            }
-            if let Some(size) = status.size {
-                write!(out, " | Size: {}", BinaryBytes(size))?;
-            }
-            match &status.verified {
-                Some(at) => write!(out, " | Verified: {at}")?,
-                None if status.size.is_some() => write!(out, " | Verified: not yet")?,
-                None => {}
-            }
-            writeln!(out)?;
-        }
-        Ok(())
-    }
-
-    fn rows(&self) -> Vec<Row> {
-        let is_allocated =
-            |id: &PeerText| self.allocations.as_ref().is_none_or(|all| all.is_empty() || all.contains(id));
-        // A peer that is down reports an error also for the pins that it does not hold.
-        let holders = self.peers().filter(|(id, on)| match on.status {
-            TrackerStatus::Remote => false,
-            TrackerStatus::ClusterError => is_allocated(id),
-            _ => true,
-        });
-        let holders = Vec::from_iter(
-            holders.map(|(id, on)| (if on.peername.is_empty() { id.as_str() } else { &on.peername }, on)),
-        );
-        let worst = holders.iter().map(|(_, on)| state(on.status)).max_by_key(|(_, tone)| *tone);
-        let mut pinned = Vec::from_iter(
-            holders.iter().filter(|(_, on)| on.status == TrackerStatus::Pinned).map(|(name, _)| *name),
-        );
-        pinned.sort_unstable();
-        let notes = holders.iter().map(|(name, on)| match (&*on.error, &*on.surplus) {
-            ("", "") => String::new(),
-            ("", surplus) => format!("{name}: surplus copy: {surplus}"),
-            (error, _) => format!("{name}: {error}"),
-        });
-        vec![
-            Row::default()
-                .identifier("CID", cid(&self.cid))
-                .state("STATUS", worst.unwrap_or(state(TrackerStatus::Remote)))
-                .text("NAME", &self.name)
-                .whole("COPIES", format!("{}/{}", pinned.len(), holders.len()))
-                .text("PINNED ON", pinned.join(", "))
-                .size("SIZE", holders.iter().filter_map(|(_, on)| on.size).max())
-                .time(
-                    "VERIFIED",
-                    holders.iter().filter_map(|(_, on)| on.verified).min_by_key(|at| at.unix_seconds()),
-                )
-                .time(
-                    "UPDATED",
-                    holders.iter().map(|(_, on)| on.timestamp).max_by_key(|at| at.unix_seconds()),
-                )
-                .notes(notes),
-        ]
-    }
-}
-
-/// The names are short enough to leave room for the pin's name beside a CID in 80 columns.
-fn state(status: TrackerStatus) -> (&'static str, Tone) {
-    use TrackerStatus as S;
-    match status {
-        S::Pinned => ("pinned", Tone::Good),
-        S::PinError | S::UnpinError => ("error", Tone::Bad),
-        S::UnexpectedlyUnpinned => ("missing", Tone::Bad),
-        S::ClusterError | S::Undefined => ("unknown", Tone::Warning),
-        S::PinQueued => ("queued", Tone::Warning),
-        S::Pinning => ("pinning", Tone::Warning),
-        S::UnpinQueued | S::Unpinning => ("unpinning", Tone::Warning),
-        _ => (status.name(), Tone::Neutral),
     }
 }
 

@@ -115,24 +115,20 @@ pub(crate) struct LimitArgs {
 #[derive(Debug, Clone, Copy)]
 struct Limit(Option<u64>);
 
-fn limit(text: &str, number: Option<u64>, expected: &str) -> Result<Limit, String> {
-    if number.is_some() || text == "none" {
-        Ok(Limit(number))
-    } else {
-        Err(format!("give {expected}, or none"))
+fn limit(text: &str, number: Result<u64, impl std::fmt::Display>) -> Result<Limit, String> {
+    match number {
+        _ if text == "none" => Ok(Limit(None)),
+        Ok(number) => Ok(Limit(Some(number))),
+        Err(expected) => Err(format!("give {expected}, or none")),
     }
 }
 
 fn size(text: &str) -> Result<Limit, String> {
-    limit(
-        text,
-        ByteSize::parse(text).map(ByteSize::bytes),
-        "a whole number with a unit, such as 1500MB or 2TiB",
-    )
+    limit(text, text.parse().map(ByteSize::bytes))
 }
 
 fn count(text: &str) -> Result<Limit, String> {
-    limit(text, text.parse().ok(), "a number")
+    limit(text, text.parse().or(Err("a number")))
 }
 
 pub(super) async fn tenant(session: &mut Session, command: TenantCommand) -> Result<(), Failure> {

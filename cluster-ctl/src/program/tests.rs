@@ -64,19 +64,13 @@ fn no_help_line_is_wider_than_120_and_all_sections_are_there() {
 #[test]
 fn every_help_page_has_examples_that_parse_and_show_its_command() {
     let program = program("ipfs-cluster-ctl");
-    for command in program.commands().iter().map(String::as_str).chain([program.name()]) {
-        let path = Vec::from_iter(command.split(' ').skip(1).map(str::to_owned));
-        let help = program.help(&path);
-        let (_, examples) = help.split_once("\nEXAMPLES:\n").unwrap_or_else(|| panic!("{help}"));
-        for example in examples.lines() {
-            let mut words = shlex::split(example).unwrap();
-            words.truncate(words.iter().position(|word| "|<>".contains(word)).unwrap_or(words.len()));
-            assert_eq!(words.remove(0), program.name());
-            assert!(words.join(" ").contains(&path.join(" ")), "{example} is not about {command}");
-            let parsed = parse(&program, words.iter().map(OsString::from));
-            assert!(parsed.is_ok() || words[0] == "help", "{example}: {parsed:?}");
-        }
-    }
+    let parses = |words: Vec<OsString>| parse(&program, words.into_iter().skip(1)).is_ok();
+    cluster_testkit::help_examples::check(
+        program.name(),
+        &program.commands(),
+        |path| program.help(path),
+        parses,
+    );
 }
 
 #[test]

@@ -46,7 +46,7 @@ pub fn node(prepared: &Prepared, embedded: &EmbeddedConfig) -> Result<Node, Ipfs
             .iter()
             .map(|disk| NodeDisk { folder: prepared.base.join(&disk.folder), ..*disk })
             .collect(),
-        disk_grace_period: prepared.config.cluster.repin_grace_period,
+        disk_grace_period: prepared.config.grace_period(),
         disk_timeout: embedded.disk_timeout,
         // A small node keeps 8 MiB free for compaction, and none works with less than 64 MiB.
         storage_max: embedded

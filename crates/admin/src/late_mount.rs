@@ -90,7 +90,7 @@ fn mount_point(path: &Path) -> Option<PathBuf> {
 pub async fn await_mounts(Prepared { base, config, .. }: &Prepared) {
     Folder::of_store(base, config).wait(Duration::MAX).await;
     if let Some(folder) = Folder::of_node(base, config) {
-        folder.wait(config.cluster.repin_grace_period).await;
+        folder.wait(config.grace_period()).await;
     }
 }
 

@@ -123,7 +123,7 @@ impl<F: FnMut(KeyedRow) -> Result<(), StateError>> Reading<'_, F> {
     fn place(&mut self, pin: &mut Pin) {
         let factors = &mut pin.options.replication;
         if (factors.min, factors.max) == (0, 0) {
-            *factors = self.prepared.config.cluster.replication();
+            *factors = self.prepared.config.default_replication();
         }
         if !pin.is_everywhere() {
             pin.allocations.push(self.prepared.identity.id());

@@ -1,6 +1,7 @@
 //! The X25519 keys of age.
 
 use bech32::{FromBase32, ToBase32, Variant};
+use cluster_core::pasted::bare;
 use cluster_core::{ClusterSecret, PeerId, text};
 use curve25519_dalek::edwards::CompressedEdwardsY;
 use libp2p_identity::{Keypair, PublicKey};
@@ -109,13 +110,31 @@ pub fn recipient_of(peer: &PeerId) -> Option<Recipient> {
 
 /// Parses a public key.
 ///
-/// # Errors
-/// It is malformed, or a point of low order, at which age would panic.
-pub fn parse_recipient(text: &str) -> Result<Recipient, KeyError> {
+/// It refuses a point of low order, at which age would panic.
+fn parse_recipient(text: &str) -> Result<Recipient, KeyError> {
     let point =
         bech32::decode(text).ok().and_then(|(_, data, _)| Vec::from_base32(&data).ok()?.try_into().ok());
     let is_sound = point.is_some_and(|point| x25519_dalek::x25519([1; 32], point) != [0; 32]);
     text.parse().ok().filter(|_| is_sound).ok_or(KeyError::NoRecipient)
+}
+
+/// Reads a list of public keys, between which are line ends, spaces or commas. `#` begins a comment.
+///
+/// # Errors
+/// One is malformed, or there is none: a backup would then be encrypted under another key.
+pub fn parse_recipients(text: &str) -> Result<Vec<Recipient>, KeyError> {
+    let lines = text.split(['\r', '\n']).filter_map(|line| line.split('#').next());
+    let words = lines.flat_map(|line| line.split([' ', '\t', ','])).map(bare).filter(|word| !word.is_empty());
+    let recipients: Vec<_> = words.map(parse_recipient).collect::<Result<_, _>>()?;
+    if recipients.is_empty() { Err(KeyError::NoRecipient) } else { Ok(recipients) }
+}
+
+/// Like [`parse_recipients`], for a file.
+///
+/// # Errors
+/// Also if it cannot be read.
+pub fn read_recipients(file: &Path) -> Result<Vec<Recipient>, KeyError> {
+    parse_recipients(&read_secret(file)?)
 }
 
 pub(crate) fn read_secret(file: &Path) -> Result<Zeroizing<String>, KeyError> {

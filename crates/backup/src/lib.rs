@@ -9,7 +9,7 @@ mod tests;
 mod work_factor;
 mod writer;
 
-pub use keys::{Identity, KeyError, Recipient, parse_recipient, recipient_of};
+pub use keys::{Identity, KeyError, Recipient, parse_recipients, read_recipients, recipient_of};
 pub use manifest::{ClusterKeys, Manifest};
 pub use passphrase::Passphrase;
 pub use reader::{Encrypted, ReadError, Reader};

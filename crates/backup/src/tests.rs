@@ -1,4 +1,4 @@
-use crate::{Encrypted, Identity, Manifest, ReadError, Writer, parse_recipient};
+use crate::{Encrypted, Identity, Manifest, ReadError, Writer, parse_recipients};
 use cluster_core::{
     ClusterSecret, PeerId, UnixMillis,
     backup::Contents,
@@ -42,7 +42,18 @@ fn only_a_whole_file_with_the_right_key_is_read() {
 #[test]
 fn a_recipient_of_low_order_is_refused() {
     let zero = bech32::encode("age", bech32::ToBase32::to_base32(&[0; 32]), bech32::Variant::Bech32).unwrap();
-    assert!(parse_recipient(&zero).is_err() && parse_recipient(&key(1).recipient().to_string()).is_ok());
+    assert!(parse_recipients(&zero).is_err());
+}
+
+#[test]
+fn recipients_are_read_from_lists_as_editors_save_them() {
+    let [one, two] = [1, 2].map(|number| key(number).recipient().to_string());
+    for text in [format!("\u{feff}# ours\r\n{one}\r\n\r\n{two} # theirs\r\n"), format!("{one}, \"{two}\"\r")]
+    {
+        let read = parse_recipients(&text).unwrap();
+        assert_eq!(Vec::from_iter(read.iter().map(ToString::to_string)), [&*one, &*two]);
+    }
+    assert!(parse_recipients("# none\r\n").is_err() && parse_recipients(&format!("{one}\nage1x")).is_err());
 }
 
 #[test]

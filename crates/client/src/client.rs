@@ -16,6 +16,7 @@ mod page;
 mod peers;
 mod pins;
 mod repairs;
+mod settings;
 mod tenants;
 mod trust;
 
@@ -119,7 +120,8 @@ impl Client {
         Self { hosts: vec![host], ..self.clone() }
     }
 
-    /// Returns a client whose statuses include the size of each copy, and when it was last verified. Go peers ignore this.
+    /// Returns a client whose statuses include the size of each copy, when it was last verified, and the
+    /// [activity](Client::status_with_activity) of the peers. Go peers ignore this.
     #[must_use]
     pub fn verbose(&self) -> Self {
         Self { is_verbose: true, ..self.clone() }

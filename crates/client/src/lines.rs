@@ -2,7 +2,7 @@
 
 use crate::{AnswerProblem, BodyFrames, ClientError, Host, TransportError};
 use bytes::{Buf, Bytes, BytesMut};
-use cluster_api_types::{Error, StreamEnd, json};
+use cluster_api_types::{Error, GlobalPinInfo, StreamEnd, VerbosePinInfo, json};
 use futures_core::Stream;
 use http::HeaderMap;
 use serde::de::DeserializeOwned;
@@ -32,6 +32,14 @@ pub struct Lines<T> {
     host: Host,
     request: String,
     item: PhantomData<fn() -> T>,
+}
+
+impl Lines<GlobalPinInfo> {
+    /// Also reads the activity of the peers, which a [verbose](crate::Client::verbose) client gets.
+    pub fn with_activity(self) -> Lines<VerbosePinInfo> {
+        let Self { body, buffer, searched, awaits_end, host, request, item: _ } = self;
+        Lines { body, buffer, searched, awaits_end, host, request, item: PhantomData }
+    }
 }
 
 impl<T: DeserializeOwned> Lines<T> {

@@ -3,7 +3,7 @@
 pub(crate) mod earlier_names;
 
 use crate::{Cid, Client, ClientError, Scope, TrackerStatus};
-use cluster_api_types::{GlobalPinInfo, PeerText};
+use cluster_api_types::{GlobalPinInfo, PeerText, PinActivity, VerbosePinInfo};
 use std::{collections::BTreeMap, time::Duration};
 use tokio::time::{Instant, sleep};
 
@@ -176,17 +176,29 @@ impl Client {
         wait: &WaitFor,
         mut on_progress: impl FnMut(&WaitProgress<'_>),
     ) -> Result<GlobalPinInfo, WaitError> {
+        self.wait_with_activity(wait, |progress, _| on_progress(progress)).await
+    }
+
+    /// Like [`Client::wait_with_progress`], with the activity of the peers that a [verbose](Client::verbose) client gets.
+    ///
+    /// # Errors
+    /// Those of [`Client::wait`].
+    pub async fn wait_with_activity(
+        &self,
+        wait: &WaitFor,
+        mut on_progress: impl FnMut(&WaitProgress<'_>, &BTreeMap<PeerText, PinActivity>),
+    ) -> Result<GlobalPinInfo, WaitError> {
         let mut errors = Errors::default();
         let mut pauses = PAUSES_MS.into_iter().map(Duration::from_millis);
         loop {
             sleep(pauses.next().unwrap_or(POLL_EVERY)).await;
-            let info = match self.progress(&wait.cid, wait.scope).await {
+            let VerbosePinInfo { info, activity, .. } = match self.progress(&wait.cid, wait.scope).await {
                 // A tenant's limit on requests, or a busy peer.
                 Err(error) if error.code() == 429 => continue,
                 answer => answer?,
             };
             let progress = wait.progress(&info);
-            on_progress(&progress);
+            on_progress(&progress, &activity);
             if progress.is_enough() {
                 return Ok(info);
             }

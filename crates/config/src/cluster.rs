@@ -5,7 +5,7 @@ use crate::{
     kind::Kind,
     notation::{
         Addresses, AnyDuration, AnySize, AtLeast, BrowserUrl, HexSecret, MINUTE, OptionalDuration,
-        OptionalNumber, PeerAddresses, PositiveDuration, ReplicationFactor, SECOND,
+        OptionalNumber, PeerAddresses, PositiveDuration, Rate, ReplicationFactor, SECOND,
     },
 };
 use cluster_core::byte_size::ByteSize;
@@ -122,12 +122,12 @@ pub struct ClusterConfig {
     /// How many bytes a second this peer sends to other peers for their pins, such as "5MB". "0B" means no cap. Reads and
     /// uploads that a person waits for are not capped.
     #[default(ByteSize::mebibytes(0))]
-    #[serde(with = "AnySize")]
+    #[serde(with = "Rate")]
     #[schemars(extend("ours" = true))]
     pub max_send_rate: ByteSize,
     /// How many bytes a second this peer fetches from other peers for its pins. "0B" means no cap.
     #[default(ByteSize::mebibytes(0))]
-    #[serde(with = "AnySize")]
+    #[serde(with = "Rate")]
     #[schemars(extend("ours" = true))]
     pub max_receive_rate: ByteSize,
     /// Memory for blocks that were read through this peer from other peers. "0B" switches the cache off.

@@ -40,6 +40,8 @@ pub(crate) struct Document {
     pub(crate) go_folders: BTreeMap<&'static str, PathBuf>,
     /// Names of the Go IPFS Cluster datastores (such as `pebble`) that have a non-empty section in the file.
     pub(crate) go_stores: Vec<&'static str>,
+    /// What `~` stands for.
+    pub(crate) home: Option<PathBuf>,
 }
 
 impl Document {
@@ -120,6 +122,7 @@ impl Document {
     /// Overrides values with environment variables (reference/configuration.md#variables). A variable is ignored if its
     /// key belongs to a section that the configuration lacks.
     pub(crate) fn overlay(&mut self, environment: &Environment) {
+        self.home = crate::environment::user_home(environment);
         for key in self.present_sections().into_iter().flat_map(|section| &section.keys) {
             let Some(value) = environment.get(&key.variable) else { continue };
             let origin = Origin::Variable(key.variable.clone());

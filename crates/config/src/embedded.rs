@@ -2,7 +2,7 @@
 
 use crate::notation::ImportSettings;
 use crate::notation::{
-    Addresses, AnySize, AtLeast, GatewayUrls, HOUR, MemorySize, OptionalDuration, PeerAddresses, SpaceLimit,
+    Addresses, AtLeast, GatewayUrls, HOUR, MemorySize, OptionalDuration, PeerAddresses, Rate, SpaceLimit,
 };
 use crate::notation::{Disks, PositiveDuration};
 use cluster_core::Multiaddr;
@@ -102,7 +102,7 @@ pub struct EmbeddedConfig {
     pub public_max_connections: usize,
     /// Content that all external nodes together get per second, such as "5MB". "0B" is no limit.
     #[default(ByteSize::mebibytes(0))]
-    #[serde(with = "AnySize")]
+    #[serde(with = "Rate")]
     pub public_upload_max: ByteSize,
 }
 

@@ -34,6 +34,12 @@ impl Environment {
         Self(self.0.into_iter().chain(Self::of(pairs).0).collect())
     }
 
+    /// Removes the variables with these `names`.
+    pub(crate) fn without<'a>(mut self, names: impl IntoIterator<Item = &'a str>) -> Self {
+        names.into_iter().for_each(|name| drop(self.0.remove(OsStr::new(name))));
+        self
+    }
+
     /// Returns the value of the variable `name`, even if it is empty.
     pub fn get(&self, name: &str) -> Option<&OsStr> {
         self.0.get(OsStr::new(name)).map(OsString::as_os_str)
@@ -72,7 +78,7 @@ pub fn program_folder(
 }
 
 /// Returns the user's home folder from `HOME`, falling back to the passwd database.
-fn user_home(environment: &Environment) -> Option<PathBuf> {
+pub(crate) fn user_home(environment: &Environment) -> Option<PathBuf> {
     if let Some(home) = environment.non_empty("HOME") {
         return Some(PathBuf::from(home));
     }

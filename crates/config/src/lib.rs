@@ -48,9 +48,11 @@
 mod address;
 mod certificate_name;
 mod cluster;
+mod cluster_settings;
 mod consensus;
 mod convert;
 mod datastore;
+mod disk_list;
 mod document;
 mod edit;
 mod embedded;
@@ -70,6 +72,7 @@ mod informers;
 mod initial;
 mod ipfs_http;
 mod json_writer;
+mod key_change;
 mod keyring_file;
 mod kind;
 mod loading;
@@ -107,10 +110,15 @@ mod without_effect;
 pub use address::is_local;
 pub use certificate_name::certificate_name;
 pub use cluster::{ClusterConfig, ConnectionManagerConfig, PubsubConfig, ResourceManagerConfig};
-pub use cluster_core::{byte_size::ByteSize, disk::NodeDisk};
+pub use cluster_core::{
+    byte_size::{BadSize, ByteSize},
+    disk::NodeDisk,
+};
+pub use cluster_settings::save_cluster_settings;
 pub use consensus::{BatchingConfig, ConsensusConfig, ConsensusKind, CrdtConfig, RaftConfig};
 pub use convert::{Conversion, ConvertError, Converted};
 pub use datastore::DatastoreConfig;
+pub use disk_list::DiskList;
 pub use embedded::ALL_IS_PUBLIC;
 pub use embedded::{EmbeddedConfig, IpfsKind};
 pub use environment::{Environment, NoHome, program_folder};
@@ -122,6 +130,7 @@ pub use http_api::{HttpApiConfig, HttpLimits};
 pub use https::{DOMAINS_VARIABLE, HttpsConfig};
 pub use informers::{DiskConfig, InformersConfig, PinqueueConfig, TagsConfig};
 pub use ipfs_http::IpfsHttpConfig;
+pub use key_change::{KeyChange, KeyError, is_secret_key};
 pub use keyring_file::KeyringFile;
 pub use loading::{FOLLOWER_NODE, FOLLOWER_SETTINGS};
 pub use mistake::{Mistake, Origin, SyntaxMistake};

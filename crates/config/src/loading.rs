@@ -244,6 +244,7 @@ impl Config {
         let raft = raft.filter(|folder| !folder.as_os_str().is_empty());
         config.go_stores = go_folders.into_values().chain(raft).collect();
         config.format = format;
+        config.cluster_settings = crate::cluster_settings::read(base);
         config.fixed_links = environment.text("IPFS_NS_MAP").unwrap_or_default().to_owned();
         Ok(Loaded { config, warnings, origins, go_stores })
     }

@@ -98,6 +98,11 @@ notations! {
         read(text: String) => size(&text, ByteSize::mebibytes(0)),
         write(value) => value.to_string(),
     }
+    /// Bytes a second.
+    Rate: Size as ByteSize {
+        read(text: String) => ByteSize::parse_rate(&text).map_err(|expected| wrong(quote(&text), expected)),
+        write(value) => value.to_string(),
+    }
     MemorySize: Size as ByteSize {
         read(text: String) => size(&text, ByteSize::mebibytes(16)),
         write(value) => value.to_string(),
@@ -262,8 +267,10 @@ fn positive_duration(text: &str) -> Result<Duration, String> {
 }
 
 fn size(text: &str, least: ByteSize) -> Result<ByteSize, String> {
-    let size = ByteSize::parse(text).filter(|size| *size >= least);
-    size.ok_or_else(|| wrong(quote(text), format!("a size of at least {least}, such as \"96MiB\"")))
+    let size: ByteSize = text.parse().map_err(|expected| wrong(quote(text), expected))?;
+    Some(size)
+        .filter(|size| *size >= least)
+        .ok_or_else(|| wrong(quote(text), format!("a size of at least {least}, such as \"96MiB\"")))
 }
 
 fn host_name(text: String) -> Result<String, String> {

@@ -46,6 +46,16 @@ impl Report {
     }
 }
 
+impl Loaded {
+    /// Returns the value of `key` if it is set for all peers.
+    pub(crate) fn shared_value(&self, key: &table::Key) -> Option<Value> {
+        let name = key.path.strip_prefix("cluster.")?;
+        let (_, text) =
+            self.config.cluster_settings.values().into_iter().find(|(shared, _)| *shared == name)?;
+        crate::variable::read(key.kind, &text)
+    }
+}
+
 fn write(loaded: &Loaded) -> String {
     let there = loaded.config.sections();
     let mut text = String::new();
@@ -70,7 +80,13 @@ fn write(loaded: &Loaded) -> String {
                 Some(Origin::Variable(variable)) => format!("environment, {variable}"),
                 Some(Origin::Default) | None => "default".to_owned(),
             };
-            let _ = if key.value.is_null() {
+            let _ = if let Some(shared) = loaded.shared_value(key) {
+                let (shared, own) = (show(&shared, key.kind), show(&key.value, key.kind));
+                writeln!(
+                    text,
+                    "{name} = {shared}  # cluster, set with `cluster-ctl config set`; without that {own} ({source})"
+                )
+            } else if key.value.is_null() {
                 writeln!(text, "# {name} is not set")
             } else {
                 writeln!(text, "{name} = {}  # {source}", show(&hide(&key.value, key.kind), key.kind))

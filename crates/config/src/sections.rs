@@ -92,6 +92,9 @@ pub struct Config {
     /// The links of the variable `IPFS_NS_MAP`, which count instead of those in DNS.
     #[serde(skip)]
     pub fixed_links: String,
+    /// What `cluster-ctl config set` had changed for all peers when this one last ran. It overrides `cluster`.
+    #[serde(skip)]
+    pub cluster_settings: cluster_core::cluster_settings::ClusterSettings,
     /// Set if the settings came from the file's `source` URL rather than from the file itself.
     #[serde(skip)]
     pub sourced: Option<Sourced>,

@@ -36,6 +36,7 @@ impl Document {
             self.reject("", "values that are valid only one by one", "a valid configuration");
             Config::default()
         });
+        self.expand_disks(&mut config, base);
         self.check_rules(&config);
         // Do not report the `consensus` section as missing if it was already reported as misspelt or invalid.
         if !self.has("consensus.crdt") && !self.has("consensus.raft") && !self.has_mistake_in("consensus") {

@@ -163,6 +163,8 @@ pub struct PeerSettings {
     pub cluster_name: Option<String>,
     /// Its default replication factors: minimum and maximum.
     pub replication: (i32, i32),
+    /// Whether these are set for all peers.
+    pub is_replication_shared: bool,
     /// Its `allocate_by`.
     pub allocate_by: Vec<String>,
     /// The sections of its APIs that have a password.

@@ -25,6 +25,7 @@ pub use membership::recovery::Recovery;
 pub use membership::trust_watch::TrustWatch;
 pub use operator::disks::DISKS;
 pub use operator::secrets::SecretService;
+pub use operator::settings::SettingsService;
 pub use ownership::claims::ClaimReconciler;
 pub use ownership::mfs::MfsService;
 pub use peer::Peer;

@@ -13,6 +13,7 @@ pub(crate) mod peer_queries;
 mod remote_tokens;
 pub(crate) mod restore;
 pub(crate) mod secrets;
+pub(crate) mod settings;
 pub(crate) mod takedowns;
 mod token_uses;
 pub(crate) mod tokens;

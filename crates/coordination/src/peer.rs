@@ -11,8 +11,8 @@ use crate::{
     operator::{
         audit::AuditService, backup::BackupService, content::ContentService, disks::DiskService,
         endpoints::Endpoints, followers::FollowerService, invitations::InvitationService,
-        peer_queries::QueryHandler, restore::RestoreService, takedowns::TakedownService,
-        tokens::TokenService,
+        peer_queries::QueryHandler, restore::RestoreService, settings::SettingsService,
+        takedowns::TakedownService, tokens::TokenService,
     },
     ownership::{
         claims::ClaimService,
@@ -73,6 +73,8 @@ pub struct Peer {
     pub spot_checker: Arc<SpotChecker>,
     /// Follows the rotations of the secret.
     pub secrets: Arc<SecretService>,
+    /// Knows the settings for all peers.
+    pub settings: Arc<SettingsService>,
     /// Finds out whether the others trust this peer.
     pub trust_watch: Arc<TrustWatch>,
     queries: Arc<QueryHandler>,
@@ -136,7 +138,6 @@ impl Peer {
             pinset: pinset.clone(),
             consensus: deps.consensus.clone(),
             metrics: deps.metrics.clone(),
-            replication: config.replication,
             allocate_by: config.allocate_by,
             copies: CompleteCopies::new(roster.clone(), confirmer.clone()),
             hand_overs: Default::default(),
@@ -356,6 +357,7 @@ impl Peer {
             peername: config.peername,
             version: config.version,
         });
+        let settings = Arc::new(SettingsService { roster: roster.clone(), tables: tables.clone() });
         let optional = OptionalPorts {
             audit: Some(Arc::new(AuditService {
                 roster: roster.clone(),
@@ -400,6 +402,7 @@ impl Peer {
                 disks,
             })),
             secrets: Some(secrets.clone()),
+            settings: Some(settings.clone()),
             takedowns: Some(Arc::new(TakedownService {
                 roster: roster.clone(),
                 tables: tables.clone(),
@@ -440,6 +443,7 @@ impl Peer {
             share_keeper,
             spot_checker,
             secrets,
+            settings,
             trust_watch,
             queries,
             local_status,

@@ -125,6 +125,11 @@ impl PinsetReader {
         Ok(Claim::shown(&self.claims_on(key, Some(owner.clone())).await?).cloned())
     }
 
+    /// Like [`Self::shown_claim`], for display: see [`claims::read::shown_with_name`].
+    pub(crate) async fn named_claim(&self, owner: Owner, key: PinKey) -> Result<Option<Claim>, ApiError> {
+        self.view(move |view| claims::read::shown_with_name(view, &key, &owner)).await
+    }
+
     /// Reads what `owner` uses in a cluster of so many `peers`.
     pub(crate) async fn usage(&self, owner: Owner, peers: usize) -> Result<Usage, ApiError> {
         self.view(move |view| claims::usage::now(view, &owner, peers)).await

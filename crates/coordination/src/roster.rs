@@ -15,10 +15,11 @@ pub(crate) mod topic_rpc;
 
 use crate::{MetricsBoard, PeerConfig, PeerDeps, PeerStates, PingValue, PlaceOn};
 use cluster_core::{
-    PeerId, Pin,
+    PeerId, Pin, ReplicationFactors,
     access::Grant,
     capability::Capability,
     claims::Owner,
+    cluster_settings::ClusterSettings,
     peer_state::{PeerState, Ping},
     ports::{Consensus, Network, PeerCalls, Rpc, cluster_api::ApiError, consensus::RaftRole, rpc::CallError},
     tables::{Collaborative, Drains, Follows, Retired, Rows, Tenants, Tokens},
@@ -61,6 +62,10 @@ pub(crate) struct Roster {
     metrics: MetricsBoard,
     rpc: Arc<dyn Rpc>,
     known: Mutex<Known>,
+    /// What is set for all peers.
+    pub(crate) settings: watch::Sender<ClusterSettings>,
+    /// The default replication and the grace period of this peer's configuration.
+    pub(crate) own_settings: (ReplicationFactors, Duration),
     pub(crate) removals: Removals,
     /// Wakes the planner.
     pub(crate) rows_changed: Notify,
@@ -96,6 +101,8 @@ impl Roster {
             metrics: deps.metrics.clone(),
             rpc: deps.rpc.clone(),
             known: Mutex::default(),
+            settings: watch::Sender::default(),
+            own_settings: (config.replication, config.planner.grace_period),
             removals: Removals::default(),
             rows_changed: Notify::new(),
             new_rows: watch::Sender::new(()),
@@ -236,6 +243,15 @@ impl Roster {
         }
     }
 
+    /// Returns the replication factors of pins that set none.
+    pub(crate) fn default_replication(&self) -> ReplicationFactors {
+        self.settings.borrow().replication.unwrap_or(self.own_settings.0)
+    }
+
+    pub(crate) fn grace_period(&self) -> Duration {
+        self.settings.borrow().grace_period.unwrap_or(self.own_settings.1)
+    }
+
     pub(crate) fn rows(&self) -> Arc<Rows> {
         self.known.lock().rows.clone()
     }
@@ -245,6 +261,8 @@ impl Roster {
         // The store may be older than the record of trust.
         rows.merge(&self.trust.rows());
         self.takedowns.follow(&rows);
+        let settings = ClusterSettings::of(&rows);
+        self.settings.send_if_modified(|known| std::mem::replace(known, settings) != settings);
         let leaving = rows.keys::<Drains>().chain(rows.keys::<Retired>()).collect();
         let tokens = rows
             .versions::<Tokens>()

@@ -1,6 +1,6 @@
-//! Sizes with a unit: `96MiB`, `1GB`, `4096`.
+//! Sizes and rates with a unit: `96MiB`, `1.5TB`, `50G`, `100Mbit/s` (reference/configuration.md#sizes-and-rates).
 
-use std::fmt;
+use std::{fmt, str::FromStr};
 
 /// A number of bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -49,17 +49,72 @@ impl ByteSize {
         self.0
     }
 
-    /// Parses an integer with an optional, case-insensitive unit. Returns `None` for anything else.
+    /// Like [`str::parse`], without the cause of a failure.
     pub fn parse(text: &str) -> Option<Self> {
+        text.parse().ok()
+    }
+
+    /// Parses a rate, and returns the bytes of one second. `Mb`, `Mbit` and `Mbps` are bits.
+    ///
+    /// # Errors
+    /// [`BadSize`].
+    pub fn parse_rate(text: &str) -> Result<Self, BadSize> {
         let text = text.trim();
-        let split = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
-        let (number, unit) = text.split_at(split);
-        let unit = unit.trim();
-        let scale = match unit {
-            "" => 1,
-            _ => UNITS.iter().find(|(name, _)| name.eq_ignore_ascii_case(unit))?.1,
+        let (amount, has_ps) = match ["/s", "/sec", "ps"].into_iter().find_map(|end| text.strip_suffix(end)) {
+            Some(amount) => (amount, !text.contains('/')),
+            None => (text, false),
         };
-        number.parse::<u64>().ok()?.checked_mul(scale).map(Self)
+        // Whoever writes all in lower case, as in `10mb`, does not tell `b` from `B`.
+        let tells_case = amount.contains(char::is_uppercase);
+        let lower = amount.to_lowercase();
+        let bits = lower.strip_suffix("bit").or(lower.strip_suffix("bits"));
+        match bits.or(amount.strip_suffix('b').filter(|_| tells_case || has_ps)) {
+            Some(bits) => Ok(Self(bits.parse::<Self>()?.0.div_ceil(8))),
+            None => amount.parse(),
+        }
+    }
+}
+
+/// Why a text is no size or rate. It says what is expected.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum BadSize {
+    /// It has a comma.
+    #[error("a number without a comma, which may separate decimals or thousands: write 1.5GB or 1500MB")]
+    Comma,
+    /// It is malformed, or too large.
+    #[error("a number with a unit, such as 500MB, 1.5TB or 96MiB")]
+    Malformed,
+}
+
+impl FromStr for ByteSize {
+    type Err = BadSize;
+
+    /// `G` is `GB` and `Gi` is `GiB`, as in Kubernetes. Case does not matter, and parts of a byte are dropped.
+    fn from_str(text: &str) -> Result<Self, BadSize> {
+        let text = text.trim().to_ascii_lowercase();
+        let (number, unit) =
+            text.split_at(text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len()));
+        let read = || {
+            let unit = unit.trim_start();
+            let unit =
+                ["bytes", "byte", "b"].into_iter().find_map(|end| unit.strip_suffix(end)).unwrap_or(unit);
+            let (prefix, base) = unit
+                .strip_suffix('i')
+                .filter(|rest| !rest.is_empty())
+                .map_or((unit, 1000_u128), |rest| (rest, 1024));
+            let (_, power) = ["", "k", "m", "g", "t", "p", "e"]
+                .into_iter()
+                .zip(0..)
+                .find(|(known, _)| *known == prefix)?;
+            let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+            let digits: u128 =
+                [whole, fraction].concat().parse().ok().filter(|_| power > 0 || fraction.is_empty())?;
+            let bytes = digits.checked_mul(base.pow(power))?
+                / 10_u128.checked_pow(fraction.len().try_into().ok()?)?;
+            // 0 often means "no limit".
+            bytes.try_into().ok().filter(|bytes| *bytes > 0 || digits == 0).map(Self)
+        };
+        read().ok_or(if unit.starts_with(',') { BadSize::Comma } else { BadSize::Malformed })
     }
 }
 
@@ -97,14 +152,31 @@ mod tests {
             ("1gb", 1_000_000_000, "1GB"),
             ("4097", 4097, "4097B"),
             ("0", 0, "0B"),
+            ("1.5TB", 1_500_000_000_000, "1500GB"),
+            ("50G", 50_000_000_000, "50GB"),
+            ("500Gi", 500 << 30, "500GiB"),
+            (".5 MiB", 512 << 10, "512KiB"),
+            ("10Mb", 10_000_000, "10MB"),
         ] {
             let size = ByteSize::parse(text).unwrap();
             assert_eq!(size.bytes(), bytes, "{text}");
             assert_eq!(size.to_string(), printed);
             assert_eq!(ByteSize::parse(printed), Some(size));
         }
-        for bad in ["", "MiB", "-1MiB", "1.5GiB", "1XB", "99999999999TiB"] {
-            assert_eq!(ByteSize::parse(bad), None, "{bad}");
+        for bad in ["", "MiB", "-1MiB", "1.5", "1.2.3GB", "1iB", "1XB", "0.0001kB", "99999999999TiB"] {
+            assert_eq!(bad.parse::<ByteSize>(), Err(BadSize::Malformed), "{bad}");
         }
+        assert_eq!("1,5TB".parse::<ByteSize>(), Err(BadSize::Comma));
+    }
+
+    #[test]
+    fn a_rate_is_in_bits_if_its_unit_says_so() {
+        for text in [
+            "80Mb", "80Mb/s", "80 Mbps", "80mbps", "80Mbit/s", "80mbit", "0.08Gbit", "10MB", "10MB/s",
+            "10MBps", "10mb", "10mb/s", "10M",
+        ] {
+            assert_eq!(ByteSize::parse_rate(text), Ok(ByteSize(10_000_000)), "{text}");
+        }
+        assert_eq!(ByteSize::parse_rate("10MB/h"), Err(BadSize::Malformed));
     }
 }

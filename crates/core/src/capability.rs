@@ -19,10 +19,12 @@ pub enum Capability {
     Takedowns,
     /// Takes part in `secret rotate`.
     Rotation,
+    /// Obeys `cluster-ctl config set`.
+    Settings,
 }
 
 /// The names in a ping. They never change.
-const NAMES: [(Capability, &str); 8] = [
+const NAMES: [(Capability, &str); 9] = [
     (Capability::Facts, "facts"),
     (Capability::TableSync, "table-sync"),
     (Capability::Claims, "claims"),
@@ -31,6 +33,7 @@ const NAMES: [(Capability, &str); 8] = [
     (Capability::Volunteers, "volunteers"),
     (Capability::Takedowns, "takedowns"),
     (Capability::Rotation, "secret-rotation"),
+    (Capability::Settings, "settings"),
 ];
 
 /// A set of capabilities.

@@ -12,6 +12,7 @@ pub mod byte_size;
 pub mod capability;
 pub mod claims;
 pub mod closest;
+pub mod cluster_settings;
 pub mod direct_host;
 pub mod disk;
 pub mod error_chain;

@@ -10,7 +10,7 @@ mod ipfs;
 mod prepare;
 mod state;
 
-pub use config::{ConfigCommand, ConfigConvert, ConfigOptions};
+pub use config::{Assignments, ConfigCommand, ConfigConvert, ConfigOptions};
 pub use error::CommandError;
 pub use error::NodeCommandError;
 pub use ipfs::IpfsCommand;

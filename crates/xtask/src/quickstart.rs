@@ -60,7 +60,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         peers.push(Peer::start(&setup, number, peers.first())?);
     }
     until("all peers see each other", || Ok(peers.iter().all(|peer| peer.members() == 3)))?;
-    print!("{}", peers[0].ctl(&["peers", "ls"])?);
+    peers[0].show(&["peers", "ls"])?;
 
     println!("» adding the folder docs through peer-0");
     let docs = Path::new(ROOT).join("docs");
@@ -96,7 +96,8 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     let _follower = (options.consensus == "crdt").then(|| show_following(&peers[0])).transpose()?;
 
     println!("» what it looks like with cluster-ctl");
-    print!("{}", peers[0].ctl(&["health", "content"])?);
+    peers[0].show(&["status", &folder, &file])?;
+    peers[0].show(&["health", "content"])?;
     println!("\n  in a browser    http://{}/ipfs/{folder}/", peers[1].gateway);
     println!("  the site        http://{}{site}/", peers[1].gateway);
     println!("  in a terminal   {} status", peers[0].ctl_line());
@@ -136,7 +137,7 @@ fn show_publishing(peers: &[Peer<'_>], folder: &Path) -> Result<String> {
     println!("» rolling it back through peer-2, and opening it at peer-0");
     peers[2].ctl(&["name", "rollback", "site"])?;
     check(&peers[0], first)?;
-    print!("{}", peers[0].ctl(&["name", "history", "site"])?);
+    peers[0].show(&["name", "history", "site"])?;
     Ok(address)
 }
 
@@ -174,13 +175,13 @@ fn show_following(host: &Peer<'_>) -> Result<process::Daemon> {
     );
     let follower = host.start_follower("300KB")?;
     until("the follower has passed a check", || Ok(host.ctl(&["followers", "ls"])?.contains("PASSED")))?;
-    print!("{}", host.ctl(&["followers", "ls"])?);
+    host.show(&["followers", "ls"])?;
     Ok(follower)
 }
 
 /// Kills Raft's leader, pins through another peer, and reads the pin from the third.
 fn show_election(peers: &mut [Peer<'_>]) -> Result<()> {
-    print!("{}", peers[0].ctl(&["health", "raft"])?);
+    peers[0].show(&["health", "raft"])?;
     let lost = peers.iter().position(Peer::leads).ok_or("the cluster has no leader")?;
     let (one, other, cid) = ((lost + 1) % 3, (lost + 2) % 3, "bafkqaaa");
     println!("» killing the leader, peer-{lost} (kill -9), and pinning through peer-{one}");
@@ -188,7 +189,7 @@ fn show_election(peers: &mut [Peer<'_>]) -> Result<()> {
     let began = Instant::now();
     peers[one].pin(cid)?;
     println!("    acknowledged after {} ms", began.elapsed().as_millis());
-    print!("{}", peers[other].ctl(&["--consistency", "strong", "pin", "ls", cid])?);
+    peers[other].show(&["--consistency", "strong", "pin", "ls", cid])?;
     println!("» starting it again");
     peers[lost].restart()?;
     until("it has caught up", || Ok(peers[lost].pinned() == MISSED + 3))

@@ -184,6 +184,7 @@ pub fn status_of(cid: Cid) -> GlobalPinStatus {
             surplus: String::new(),
             size: 0,
             verified: None,
+            activity: None,
         }],
     }
 }

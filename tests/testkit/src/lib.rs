@@ -17,6 +17,7 @@ pub mod file_server;
 pub mod files;
 pub mod follower;
 pub mod generated_docs;
+pub mod help_examples;
 pub mod home_router;
 pub mod http;
 pub mod kept_logs;

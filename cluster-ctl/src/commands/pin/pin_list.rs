@@ -28,19 +28,24 @@ const MAX_TOP: usize = 10_000;
 
 /// Opens the list in a file, or for `-` in standard input.
 pub(crate) fn open(from: &Path) -> io::Result<Entries> {
-    if from == Path::new("-") { entries(io::stdin()) } else { entries(File::open(from)?) }
+    open_with(from, link::mentions_cid)
+}
+
+/// Like [`open`]. What stands above the first line for which `is_entry` is true is a title or a header.
+pub(crate) fn open_with(from: &Path, is_entry: fn(&str) -> bool) -> io::Result<Entries> {
+    if from == Path::new("-") { entries(io::stdin(), is_entry) } else { entries(File::open(from)?, is_entry) }
 }
 
 /// Detects the format and the encoding of a list, and returns its entries.
 ///
 /// # Errors
 /// When the file cannot be read, or its format is unknown.
-fn entries(input: impl Read + Send + 'static) -> io::Result<Entries> {
+fn entries(input: impl Read + Send + 'static, is_entry: fn(&str) -> bool) -> io::Result<Entries> {
     let mut input = BufReader::new(LineEnds::new(TextReader::new(input)));
     // The lines above the first CID, and the line that has it.
     let (mut top, mut first) = (Vec::new(), String::new());
     while top.len() < MAX_TOP && input.read_line(&mut first)? > 0 {
-        if json::begins(&first) || (!is_comment(&first) && link::mentions_cid(&first)) {
+        if json::begins(&first) || (!is_comment(&first) && is_entry(&first)) {
             break;
         }
         top.push(std::mem::take(&mut first));

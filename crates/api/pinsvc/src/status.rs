@@ -86,6 +86,7 @@ mod tests {
             surplus: String::new(),
             size: 0,
             verified: None,
+            activity: None,
         };
         for (statuses, expected) in [
             (&[Pinned, Remote][..], Status::Pinned),

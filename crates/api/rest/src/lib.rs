@@ -34,6 +34,7 @@ mod repairs;
 mod request;
 mod route;
 mod routes;
+mod settings;
 mod statuses;
 mod tenants;
 mod tokens;

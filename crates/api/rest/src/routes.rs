@@ -6,7 +6,7 @@ use crate::{
     ports::State,
     removed, repairs,
     route::{Module, Operation, Own, Permission, Route, Shared, delete, get, post},
-    statuses, tenants, tokens, trust, web_page,
+    settings, statuses, tenants, tokens, trust, web_page,
 };
 use cluster_api_server::{reply::Reply, routes::Endpoint, upload::Uploads};
 use serde_json::{Map, Value};
@@ -23,6 +23,7 @@ pub(crate) fn modules() -> Vec<Module> {
         module("Health", "health", health::routes()),
         module("Health", "pins", events::routes()),
         module("Copies", "copies", repairs::routes()),
+        module("Copies", "copies", settings::routes()),
         module("Access", "access", tokens::routes()),
         module("Access", "access", audit::routes()),
         module("Access", "copies", removed::routes()),

@@ -22,7 +22,7 @@ use cluster_api_server::{
     query::Query,
     reply::{Reply, object, push_line},
 };
-use cluster_api_types::{GlobalPinInfo, StatusLines, TextCache};
+use cluster_api_types::{GlobalPinInfo, StatusLines, TextCache, VerbosePinInfo};
 use cluster_core::{
     PinKey, PinKindFilter, StatusFilter,
     ports::{StatusApi, cluster_api::GlobalPinStatus},
@@ -33,8 +33,11 @@ use http::{StatusCode, request::Parts};
 /// How many CIDs of one request are looked up concurrently.
 const LOOKUPS: usize = 16;
 
-const VERBOSE: Parameter =
-    in_query("verbose", Flag, "Also return the size of each copy, and when it was last verified.");
+const VERBOSE: Parameter = in_query(
+    "verbose",
+    Flag,
+    "Also return the size of each copy, when it was last verified, and how fetches are doing.",
+);
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
@@ -60,14 +63,14 @@ pub(crate) fn routes() -> Vec<Route> {
                 VERBOSE,
             ])
             .takes_group(SEARCH)
-            .lines::<GlobalPinInfo>("The statuses.")
+            .lines::<VerbosePinInfo>("The statuses.")
             .header(NEXT_CURSOR)
             .fails(&[501]),
         get("/pins/{hash}", Permission::READ, Own, get_status)
             .operation("getStatus", "Get the status of one CID")
             .details("If the CID is not in the pinset, the status is `unpinned`, not a 404.")
             .takes(&[CID, LOCAL, CONSISTENCY, VERBOSE])
-            .json::<GlobalPinInfo>("The status.")
+            .json::<VerbosePinInfo>("The status.")
             .fails(&[501]),
         post("/pins/{hash}/recover", Permission::PIN, Own, recover_pin)
             .operation("recover", "Retry one CID")
@@ -77,8 +80,8 @@ pub(crate) fn routes() -> Vec<Route> {
             .fails(&[404]),
         get("/progress/{hash}", Permission::LOGIN, Own, get_progress)
             .operation("getProgress", "Get the status of one CID, without the options of its pin")
-            .takes(&[CID, LOCAL, CONSISTENCY])
-            .json::<GlobalPinInfo>("The status.")
+            .takes(&[CID, LOCAL, CONSISTENCY, VERBOSE])
+            .json::<VerbosePinInfo>("The status.")
             .fails(&[501]),
         post("/pins/recover", Permission::PIN, Own, recover_all)
             .operation("recoverAll", "Retry all failed pins")
@@ -88,19 +91,25 @@ pub(crate) fn routes() -> Vec<Route> {
     ]
 }
 
-pub(crate) async fn get_status(Readable(statuses): Readable<dyn StatusApi>, request: Request) -> Answer {
-    let query = Query::parse(request.uri().query());
-    let status = statuses.status(pin_key(request.uri())?, query.scope()).await?;
-    let convert = if is_verbose(&query) { GlobalPinInfo::verbose } else { GlobalPinInfo::from_core };
-    Ok(object(StatusCode::OK, &convert(&status, &mut TextCache::default())))
+pub(crate) async fn get_status(Readable(statuses): Readable<dyn StatusApi>, head: Parts) -> Answer {
+    Ok(object(StatusCode::OK, &read_status(&*statuses, &head).await?))
 }
 
 /// Whoever may make a change may wait for it, but learns nothing else of the pin.
-async fn get_progress(Readable(statuses): Readable<dyn StatusApi>, request: Request) -> Answer {
-    let status =
-        statuses.status(pin_key(request.uri())?, Query::parse(request.uri().query()).scope()).await?;
-    let GlobalPinInfo { cid, peer_map, .. } = GlobalPinInfo::from(&status);
-    Ok(object(StatusCode::OK, &GlobalPinInfo { cid, peer_map, ..GlobalPinInfo::default() }))
+async fn get_progress(Readable(statuses): Readable<dyn StatusApi>, head: Parts) -> Answer {
+    let mut status = read_status(&*statuses, &head).await?;
+    let GlobalPinInfo { cid, peer_map, .. } = status.info;
+    status.info = GlobalPinInfo { cid, peer_map, ..GlobalPinInfo::default() };
+    Ok(object(StatusCode::OK, &status))
+}
+
+async fn read_status(statuses: &dyn StatusApi, head: &Parts) -> Result<VerbosePinInfo, RestError> {
+    let query = Query::parse(head.uri.query());
+    let status = statuses.status(pin_key(&head.uri)?, query.scope()).await?;
+    Ok(match is_verbose(&query) {
+        true => VerbosePinInfo::from_core(&status, &mut TextCache::default()),
+        false => GlobalPinInfo::from(&status).into(),
+    })
 }
 
 async fn list_statuses(
@@ -154,7 +163,7 @@ async fn recover_all(Port(statuses): Port<dyn StatusApi>, request: Request) -> R
 fn writer(verbose: bool) -> impl FnMut(&GlobalPinStatus, &mut Vec<u8>) + Send + 'static {
     let (mut writer, mut cache) = (StatusLines::default(), TextCache::default());
     move |status, lines| match verbose {
-        true => push_line(&GlobalPinInfo::verbose(status, &mut cache), lines),
+        true => push_line(&VerbosePinInfo::from_core(status, &mut cache), lines),
         false => writer.push(status, lines),
     }
 }

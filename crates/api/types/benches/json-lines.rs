@@ -38,6 +38,7 @@ fn main() -> Result<(), Box<dyn Error>> {
                 surplus: String::new(),
                 size: 0,
                 verified: None,
+                activity: None,
             }],
         };
         let mut cache = TextCache::default();

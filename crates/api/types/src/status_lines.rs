@@ -147,6 +147,7 @@ mod tests {
                 surplus: text(5),
                 size: 0,
                 verified: None,
+                activity: None,
             });
             let status = GlobalPinStatus { pin, created: UnixMillis(1000), peers: peers.collect() };
             let (mut written, mut expected) = (Vec::new(), Vec::new());

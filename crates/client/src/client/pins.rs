@@ -2,7 +2,7 @@
 
 use super::{Call, Client};
 use crate::{Cid, ClientError, IpfsPath, Lines, Scope};
-use cluster_api_types::{GlobalPinInfo, Pin, PinEdit, PinOptions, Resolved, StoredPin};
+use cluster_api_types::{GlobalPinInfo, Pin, PinEdit, PinOptions, Resolved, StoredPin, VerbosePinInfo};
 use http::Method;
 
 impl Client {
@@ -40,8 +40,8 @@ impl Client {
     }
 
     /// Like [`Client::status`], but a token without the scope `read` gets the statuses too, without the pin's options.
-    pub(crate) async fn progress(&self, cid: &Cid, scope: Scope) -> Result<GlobalPinInfo, ClientError> {
-        match self.status(cid, scope).await {
+    pub(crate) async fn progress(&self, cid: &Cid, scope: Scope) -> Result<VerbosePinInfo, ClientError> {
+        match self.status_with_activity(cid, scope).await {
             Err(refusal) if refusal.code() == 403 => {
                 let call = Call::new(Method::GET, &format!("/progress/{cid}")).query(local(scope));
                 self.object(call).await.map_err(|error| if error.code() == 404 { refusal } else { error })
@@ -87,6 +87,14 @@ impl Client {
     /// # Errors
     /// [`ClientError`].
     pub async fn status(&self, cid: &Cid, scope: Scope) -> Result<GlobalPinInfo, ClientError> {
+        self.object(Call::new(Method::GET, &format!("/pins/{cid}")).query(local(scope))).await
+    }
+
+    /// Like [`Client::status`]. A [verbose](Client::verbose) client also learns how the peers' fetches are doing.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn status_with_activity(&self, cid: &Cid, scope: Scope) -> Result<VerbosePinInfo, ClientError> {
         self.object(Call::new(Method::GET, &format!("/pins/{cid}")).query(local(scope))).await
     }
 

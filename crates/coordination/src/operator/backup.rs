@@ -5,7 +5,7 @@ use crate::{
     pinset_reader::{PinsetReader, pages},
     roster::Roster,
 };
-use cluster_backup::{ClusterKeys, Identity, Manifest, Recipient, Writer, parse_recipient, recipient_of};
+use cluster_backup::{ClusterKeys, Identity, Manifest, Recipient, Writer, parse_recipients, recipient_of};
 use cluster_core::{
     PeerId,
     backup::{self, Backup, BackupKeys, Contents},
@@ -45,8 +45,8 @@ impl BackupApi for BackupService {
             if self.roster.is_follower {
                 return Err(impossible("a follower has no tenants, tokens or keys: ask a trusted peer"));
             }
-            let given = keys.recipients.iter().map(|text| parse_recipient(text));
-            let mut recipients: Vec<_> = given.collect::<Result<_, _>>().map_err(impossible)?;
+            let given = keys.recipients.iter().map(|text| parse_recipients(text));
+            let mut recipients = given.collect::<Result<Vec<_>, _>>().map_err(impossible)?.concat();
             let lacks = Box::pin(self.catch_up_for_backup()).await?;
             let (local, others) =
                 (self.roster.local, Vec::from_iter(self.sync_status.writers().await.into_keys()));

@@ -61,7 +61,7 @@ impl FollowerApi for FollowerService {
                         .to_owned(),
                 );
             }
-            let min = config.settings.replication.0;
+            let min = roster.default_replication().min;
             if roster.is_collaborative() && usize::try_from(min).is_ok_and(|min| min > writers.len()) {
                 invited.notes.push(format!("replication_factor_min is {min}, and only trusted peers count now: lower it, or new pins are refused."));
             }

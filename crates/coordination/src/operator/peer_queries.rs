@@ -134,7 +134,10 @@ impl QueryHandler {
             Trust::Only(peers) => Some(peers.iter().map(ToString::to_string).collect()),
         };
         let duplicate_ids = self.duplicate_ids.list().iter().map(ToString::to_string).collect();
+        let factors = self.roster.default_replication();
         PeerSettings {
+            replication: (factors.min, factors.max),
+            is_replication_shared: self.roster.settings.borrow().replication.is_some(),
             trusted,
             has_unsaved_trust: !self.tables.trust.is_saved(),
             time: now().0,

@@ -8,13 +8,14 @@ use crate::{
     status::{ClusterStatus, merge::bare},
 };
 use cluster_core::{
-    Pin, PinKey, StatusFilter, TrackerStatus, UnixMillis,
+    PeerId, Pin, PinKey, StatusFilter, TrackerStatus, UnixMillis,
     claims::{Claim, Owner, read},
     pinset::{
         ChangeKind,
         removed::Removed,
         search::{FoundPins, PinSearch},
     },
+    ports::cluster_api::PinActivity,
     ports::{
         BoxStream, Datastore,
         cluster_api::{ApiError, GlobalPinStatus, PinStatusOnPeer, Scope},
@@ -115,7 +116,7 @@ impl TenantPins {
         scope: Scope,
         real: impl Future<Output = Result<GlobalPinStatus, ApiError>>,
     ) -> Result<GlobalPinStatus, ApiError> {
-        let Some(claim) = self.pinset.shown_claim(&self.owner, key.clone()).await? else {
+        let Some(claim) = self.pinset.named_claim(self.owner.clone(), key.clone()).await? else {
             let roster = &self.status.roster;
             let mut peers = if scope == Scope::Local { vec![roster.local] } else { roster.peers_to_call() };
             peers.sort_by_cached_key(|peer| peer.to_base58());
@@ -172,6 +173,7 @@ impl TenantPins {
                 verified: on_peer.verified.filter(|at| *at >= created),
                 attempt_count: if status == TrackerStatus::Pinned { 1 } else { on_peer.attempt_count },
                 size: claim.size.unwrap_or(0),
+                activity: self.activity_as_seen(&on_peer, created),
                 error: takedown
                     .or_else(|| is_awaited.then(|| self.why_waiting(&on_peer))?)
                     .map_or(on_peer.error, str::to_owned),
@@ -179,6 +181,22 @@ impl TenantPins {
             },
         };
         GlobalPinStatus { peers: real.peers.into_iter().map(seen).collect(), pin, created }
+    }
+
+    /// Leaves out the operator's gateways, and what happened for other owners before the claim was `created`.
+    fn activity_as_seen(&self, on_peer: &PinStatusOnPeer, created: UnixMillis) -> Option<Box<PinActivity>> {
+        let mut activity = on_peer.activity.clone()?;
+        if let Some(fetch) = &mut activity.fetch {
+            fetch.sources.retain(|source| source.parse::<PeerId>().is_ok());
+            fetch.last_data = fetch.last_data.max(created);
+        }
+        activity.failed_at = activity.failed_at.filter(|at| *at >= created);
+        if activity.failed_at.is_none() {
+            activity.last_error.clear();
+        } else if says_not_fetched(&activity.last_error) && !says_no_room(&activity.last_error) {
+            "the content was not found".clone_into(&mut activity.last_error);
+        }
+        Some(activity)
     }
 
     /// Tells a tenant what it can do about content that no peer has. The holder's own error is advice for the operator.

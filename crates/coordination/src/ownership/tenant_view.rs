@@ -64,8 +64,9 @@ fn passing(mut statuses: Vec<GlobalPinStatus>, filter: StatusFilter) -> Vec<Glob
 impl PinsetApi for TenantView {
     fn allocation(&self, key: PinKey) -> Answer<'_, (Pin, Etag)> {
         Box::pin(async move {
-            let claim = self.own.pinset.shown_claim(&self.own.owner, key).await?;
-            let etag = claim.as_ref().map(Claim::etag);
+            let etag =
+                self.own.pinset.shown_claim(&self.own.owner, key.clone()).await?.as_ref().map(Claim::etag);
+            let claim = self.own.pinset.named_claim(self.own.owner.clone(), key).await?;
             self.own.pins(claim.into_iter().collect()).await?.pop().zip(etag).ok_or(ApiError::NotPinned)
         })
     }

@@ -32,7 +32,6 @@ pub struct PinService {
     pub(crate) pinset: Arc<PinsetReader>,
     pub(crate) consensus: Arc<dyn Consensus>,
     pub(crate) metrics: MetricsBoard,
-    pub(crate) replication: ReplicationFactors,
     pub(crate) allocate_by: Vec<String>,
     pub(crate) copies: Arc<CompleteCopies>,
     pub(crate) hand_overs: HandOvers,
@@ -64,6 +63,10 @@ impl PinService {
             && !operation.is_repair
         {
             pin.created = self.arrivals.next(&self.roster);
+            // The writer of the pinset knows only the defaults of this peer's configuration.
+            if let Some(defaults) = self.roster.settings.borrow().replication {
+                pin.options.replication = pin.options.replication.or(defaults);
+            }
             if !pin.options.user_allocations.is_empty() && self.roster.outdated_member().is_none() {
                 pin.named.clone_from(&pin.options.user_allocations);
             }
@@ -91,9 +94,9 @@ impl PinService {
         Ok((applied.pin, applied.etag))
     }
 
-    /// Returns the replication factors of a pin with these options: its own, or else this peer's defaults.
+    /// Returns the replication factors of a pin with these options: its own, or else the defaults.
     pub(crate) fn factors(&self, options: &PinOptions) -> ReplicationFactors {
-        options.replication.or(self.replication)
+        options.replication.or(self.roster.default_replication())
     }
 
     fn is_everywhere(&self, pin: &Pin) -> bool {

@@ -18,7 +18,6 @@ use cluster_core::{
     ports::{
         BoxFuture, Datastore, IpfsConnector,
         datastore::{Snapshot, StoreError},
-        ipfs_connector::PinProgress,
     },
     tracker::{
         Action, Confirmations, InFlight, InFlightPin, Job, JobResult, Questions, Tracker, TrackerCommand,
@@ -337,14 +336,12 @@ fn traced(job: &Job) -> Context {
 
 /// Builds the `InFlightPin` entry for a job that is starting now.
 fn running(job: &Job) -> InFlightPin {
-    let progress = PinProgress::default();
-    InFlightPin { action: job.action, revision: job.revision, since: now(), progress, is_pinned: false }
+    InFlightPin::new(job.action, job.revision, now())
 }
 
 /// Builds the `InFlightPin` entry for a pin that the IPFS daemon has just completed.
 fn pinned(revision: u64) -> InFlightPin {
-    let progress = PinProgress::default();
-    InFlightPin { action: Action::Pin, revision, since: now(), progress, is_pinned: true }
+    InFlightPin { is_pinned: true, ..InFlightPin::new(Action::Pin, revision, now()) }
 }
 
 fn name_of(action: Action) -> &'static str {

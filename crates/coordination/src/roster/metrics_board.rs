@@ -52,7 +52,7 @@ impl MetricsBoard {
         if peer == self.me {
             return Verdict::Ignore;
         }
-        let now = now();
+        let (now, is_ping) = (now(), metric.name == PING);
         let mut state = self.state.lock();
         let taken = state.monitor.insert(metric, now);
         let counts = state.monitor.counts();
@@ -61,6 +61,9 @@ impl MetricsBoard {
             state.quiet_until = now.plus(WARN_EVERY);
         }
         drop(state);
+        if is_ping && taken.is_ok() {
+            self.read_ping(&peer, |ping| cluster_runtime::note_peer_name(&peer, &ping.peername));
+        }
         if warn {
             warn_about(&peer, taken, counts);
         }

@@ -253,6 +253,7 @@ pub(crate) fn template(
         surplus: String::new(),
         size: 0,
         verified: None,
+        activity: None,
     }
 }
 

@@ -5,7 +5,7 @@ use crate::status::merge::bare;
 use cluster_core::{
     PinKey, StatusFilter, TrackerStatus, UnixMillis,
     pinset::{TrackedState, TrackerRow, read::Tracked},
-    ports::cluster_api::{LocalPinStatus, PinStatusOnPeer},
+    ports::cluster_api::{LocalPinStatus, PinActivity, PinStatusOnPeer},
     tracker::InFlightPin,
 };
 use parking_lot::Mutex;
@@ -87,7 +87,7 @@ pub(crate) fn on_peer(
                 WAITS_FOR_COLLECTION.to_owned()
             }
             Some(_) => String::new(),
-            None if row.state.is_kept() => String::new(),
+            None if row.state.is_kept() || row.state.is_queued() => String::new(),
             None => row.error.clone(),
         },
         surplus: if row.state.is_kept() { row.error.clone() } else { String::new() },
@@ -96,6 +96,7 @@ pub(crate) fn on_peer(
         verified: row
             .verified
             .or(template.verified.filter(|at| row.state == TrackedState::Pinned && *at >= row.since)),
+        activity: activity(row, status, current.map(|(request, _)| request)),
         attempt_count: row.attempts + u32::from(current.is_some()),
         priority_pin: row.state == TrackedState::PinQueuedPriority && status != TrackerStatus::Pinned,
         peer: template.peer,
@@ -103,6 +104,25 @@ pub(crate) fn on_peer(
         ipfs_peer_id: template.ipfs_peer_id,
         ipfs_peer_addresses: template.ipfs_peer_addresses.clone(),
     }
+}
+
+/// `request` is the running attempt.
+fn activity(
+    row: &TrackerRow,
+    status: TrackerStatus,
+    request: Option<&InFlightPin>,
+) -> Option<Box<PinActivity>> {
+    let has_failed = !row.error.is_empty() && !row.state.is_kept() && status != TrackerStatus::Pinned;
+    let fetch = request.filter(|_| status == TrackerStatus::Pinning);
+    let is_waiting = has_failed && row.state.is_waiting();
+    (has_failed || fetch.is_some()).then(|| {
+        Box::new(PinActivity {
+            fetch: fetch.map(|request| request.meter.read(cluster_runtime::now())),
+            last_error: if has_failed { row.error.clone() } else { String::new() },
+            failed_at: is_waiting.then_some(row.since),
+            next_attempt: row.next_attempt.filter(|_| is_waiting && request.is_none()),
+        })
+    })
 }
 
 /// Makes the status of a CID that a peer does not track.

@@ -19,7 +19,7 @@ use cluster_runtime::{now, round};
 use futures_util::future::{join, join_all, join3};
 use parking_lot::Mutex;
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     sync::{Arc, atomic::AtomicBool},
     time::Duration,
 };
@@ -153,13 +153,14 @@ impl Tables {
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
         let lacks = |peer: &PeerId| roster.is_writer(peer) && roster.has(peer, capability) == Some(false);
-        roster.running().into_iter().chain(roster.members()).find(lacks).map_or(Ok(()), |peer| {
-            let cause = format!(
-                "{} runs an older release: the operator must upgrade or remove it",
-                roster.name_of(&peer)
-            );
-            Err(ApiError::Impossible { what: "make the change", cause })
-        })
+        let older = BTreeSet::from_iter(roster.running().into_iter().chain(roster.members()).filter(lacks));
+        let names = Vec::from_iter(older.iter().map(|peer| roster.name_of(peer))).join(", ");
+        let cause = match older.len() {
+            0 => return Ok(()),
+            1 => format!("{names} runs an older release: the operator must upgrade or remove it"),
+            _ => format!("{names} run an older release: the operator must upgrade or remove them"),
+        };
+        Err(ApiError::Impossible { what: "make the change", cause })
     }
 
     /// Returns whether this peer would hear it if a guarded row of `author` were deleted. If not, it must not honour the row.

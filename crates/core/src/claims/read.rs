@@ -54,6 +54,24 @@ pub fn shown(view: &dyn Snapshot, key: &PinKey, owner: &Owner) -> Result<Option<
     Ok(Claim::shown(&on(view, key, Some(owner))?).cloned())
 }
 
+/// Like [`shown`], for display. A request without a name has that of the newest named one, which it hides.
+pub fn shown_with_name(
+    view: &dyn Snapshot,
+    key: &PinKey,
+    owner: &Owner,
+) -> Result<Option<Claim>, StoreError> {
+    let own = on(view, key, Some(owner))?;
+    let is_named =
+        |claim: &&Claim| claim.is_live() && claim.is_request() && !claim.pin.options.name.is_empty();
+    let mut shown = Claim::shown(&own).cloned();
+    if let Some(shown) = shown.as_mut().filter(|shown| shown.pin.options.name.is_empty())
+        && let Some(named) = Claim::shown(own.iter().filter(is_named))
+    {
+        shown.pin.options.name.clone_from(&named.pin.options.name);
+    }
+    Ok(shown)
+}
+
 /// Reads the pin as `owner` has requested it, with the tag for a precondition. Nothing in its options comes from others.
 pub fn own_pin(view: &dyn Snapshot, key: &PinKey, owner: &Owner) -> Result<Option<(Pin, Etag)>, StoreError> {
     let own = || shown(view, key, owner).map(|own| own.filter(|claim| claim.is_live() && claim.is_request()));
@@ -157,13 +175,15 @@ pub fn search(
     after: Option<Vec<u8>>,
     limit: usize,
 ) -> Result<Page, StoreError> {
-    let is_found = |claim: &Claim| {
+    let find = |claim: Claim| {
+        let may_match = claim.pin.options.name.is_empty() || search.matches(&claim.pin);
+        let shown = if may_match { shown_with_name(view, &claim.pin.key(), owner)? } else { None };
         Ok::<_, StoreError>(
-            search.matches(&claim.pin) && shown(view, &claim.pin.key(), owner)?.as_ref() == Some(claim),
+            shown.filter(|shown| shown.request == claim.request && search.matches(&shown.pin)),
         )
     };
     if matches!(search.order, SearchOrder::Name | SearchOrder::Largest) {
-        return sorted(view, owner, search.order, after, limit, is_found);
+        return sorted(view, owner, search.order, after, limit, find);
     }
     let (mut found, mut next, mut looked_at) = (Vec::new(), after, 0);
     while found.len() < limit && looked_at < MAX_LOOKED_AT {
@@ -176,7 +196,7 @@ pub fn search(
                 return Ok((found, next));
             }
             next = Some(index::place(&claim));
-            found.extend(is_found(&claim)?.then_some(claim));
+            found.extend(find(claim)?);
         }
         next = more;
         if next.is_none() {
@@ -193,13 +213,18 @@ fn sorted(
     order: SearchOrder,
     after: Option<Vec<u8>>,
     limit: usize,
-    is_found: impl Fn(&Claim) -> Result<bool, StoreError>,
+    find: impl Fn(Claim) -> Result<Option<Claim>, StoreError>,
 ) -> Result<Page, StoreError> {
     let (mut first, mut position) = (BTreeMap::<Vec<u8>, Claim>::new(), None);
     loop {
         let claims;
         (claims, position) = listed(view, owner, false, position.as_deref(), MAX_PAGE)?;
-        for claim in claims {
+        for mut claim in claims {
+            // Its place depends on the name that it is shown with.
+            if order == SearchOrder::Name && claim.pin.options.name.is_empty() {
+                let Some(shown) = find(claim)? else { continue };
+                claim = shown;
+            }
             let mut place = match order {
                 // Short enough for a cursor in a URL.
                 SearchOrder::Name => {
@@ -210,7 +235,10 @@ fn sorted(
             place.extend(claim.pin.key().as_bytes());
             let is_early =
                 first.len() <= limit || first.last_key_value().is_some_and(|(last, _)| place < *last);
-            if is_early && after.as_ref().is_none_or(|after| place > *after) && is_found(&claim)? {
+            if is_early
+                && after.as_ref().is_none_or(|after| place > *after)
+                && let Some(claim) = find(claim)?
+            {
                 first.insert(place, claim);
                 if first.len() > limit + 1 {
                     first.pop_last();

@@ -4,6 +4,7 @@ use super::{
     mutation::{Before, Mutation},
     tracker_row::{TrackedState, TrackerRow},
 };
+use crate::ports::ipfs_connector::says_no_room;
 use crate::{
     PinKey, UnixMillis,
     ports::datastore::{StoreError, Tree},
@@ -249,6 +250,10 @@ impl Mutation<'_> {
                     },
                 };
                 row.revision = self.next_revision();
+                // For `status --verbose`. A lack of room would keep a follower's share from trying again.
+                if !says_no_room(&old.error) {
+                    row.error.clone_from(&old.error);
+                }
             }
             TrackerInput::Pinned { .. }
             | TrackerInput::Unpinned { .. }

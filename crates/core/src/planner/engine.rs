@@ -85,6 +85,11 @@ impl Planner {
         Self { config, detector: FailureDetector::default(), work: Work::default() }
     }
 
+    /// Changes the grace period, also for peers that are silent already.
+    pub fn set_grace_period(&mut self, grace_period: std::time::Duration) {
+        self.config.grace_period = grace_period;
+    }
+
     /// Returns this peer's offer to plan, for its ping.
     pub fn candidacy(&self) -> Option<Candidacy> {
         self.detector.candidacy(&self.config)

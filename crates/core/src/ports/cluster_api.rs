@@ -8,7 +8,7 @@ pub use super::{
     ipfs_path::{IpfsPath, PathError},
     peer_info::PeerInfo,
     pin_request::PinRequest,
-    pin_status::{GlobalPinStatus, LocalPinStatus, PinStatusOnPeer},
+    pin_status::{FetchProgress, GlobalPinStatus, LocalPinStatus, PinActivity, PinStatusOnPeer},
     rpc::RepoGc,
     scope::Scope,
 };
@@ -102,6 +102,7 @@ ports! {
         repairs: RepairApi,
         restores: RestoreApi,
         secrets: SecretApi,
+        settings: SettingsApi,
         takedowns: TakedownApi,
         tenants: TenantApi,
         tokens: TokenApi,

@@ -73,7 +73,7 @@ pub struct RepoStat {
 }
 
 /// Progress of an in-flight pin request. The block and byte counts never decrease.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct PinProgress {
     /// Blocks fetched.
     pub blocks: u64,
@@ -83,6 +83,26 @@ pub struct PinProgress {
     pub total: Option<u64>,
     /// Whether the pin is waiting for the daemon to finish a garbage collection, which blocks all pinning.
     pub waits_for_garbage_collection: bool,
+    /// Set if the report is about a block that this peer has fetched. Kubo does not say where its blocks come from.
+    pub fetched: Option<FetchedBlock>,
+}
+
+/// A block that has just arrived for a pin.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FetchedBlock {
+    /// Who has sent it.
+    pub source: FetchSource,
+    /// Its size in bytes.
+    pub size: u64,
+}
+
+/// Where a block came from.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum FetchSource {
+    /// A peer of the cluster.
+    Peer(PeerId),
+    /// A gateway or the public network, by name.
+    Outside(String),
 }
 
 /// Receives the progress of a running pin. Must not block.

@@ -32,6 +32,38 @@ pub struct PinStatusOnPeer {
     pub size: u64,
     /// When the peer last read its copy and found it intact.
     pub verified: Option<UnixMillis>,
+    /// Set while the peer fetches the content, and after a failure.
+    pub activity: Option<Box<PinActivity>>,
+}
+
+/// What a peer is doing about a pin that it has not completed.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct PinActivity {
+    /// The running attempt.
+    pub fetch: Option<FetchProgress>,
+    /// Why the last attempt failed, also during the next one. Empty if none has.
+    pub last_error: String,
+    /// When it failed. Unknown after `recover`.
+    pub failed_at: Option<UnixMillis>,
+    /// When the next attempt is due, while the pin waits for it.
+    pub next_attempt: Option<UnixMillis>,
+}
+
+/// How far a running attempt is.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct FetchProgress {
+    /// The blocks that are there.
+    pub blocks: u64,
+    /// Their bytes; `None` with Kubo before 0.40.
+    pub bytes: Option<u64>,
+    /// The size that the root states.
+    pub total: Option<u64>,
+    /// Bytes a second, over the last few seconds.
+    pub rate: Option<u64>,
+    /// The peer IDs, gateways and networks that have sent blocks lately.
+    pub sources: Vec<String>,
+    /// When the last block came, or else when the attempt began.
+    pub last_data: UnixMillis,
 }
 
 /// Status of one pin on one peer, together with the pin (reference/objects.md#status-answers, PinInfo).

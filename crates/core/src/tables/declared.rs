@@ -81,6 +81,10 @@ tables! {
     DenyReasons "deny-reason/": String => crate::takedown::Takedown, Guarded, Kept, later_wins, Takedowns;
     /// The newest rotation of the cluster secret. The secret itself is in no table.
     SecretRotation "secret-rotation": () => Rotation, Open, Kept, keyring::merge, Rotation;
+    /// The replication factors of pins that set none, in place of each peer's own setting.
+    DefaultReplication "default-replication": () => crate::ReplicationFactors, Open, Kept, later_wins, Settings;
+    /// The `repin_grace_period` of all peers.
+    GracePeriod "grace-period": () => std::time::Duration, Open, Kept, later_wins, Settings;
 }
 
 /// The version with the greater time and author wins.

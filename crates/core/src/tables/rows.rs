@@ -50,9 +50,14 @@ impl Write {
         Self { name: name_of::<T>(key), value: Vec::new() }
     }
 
+    /// Puts a row, or deletes it for `None`.
+    pub fn put_or_delete<T: Table>(key: &T::Key, row: Option<T::Row>) -> Self {
+        row.map_or_else(|| Self::delete::<T>(key), |row| Self::put::<T>(key, &row))
+    }
+
     /// Puts `key` into a set or takes it out; turns a switch on or off.
     pub fn set<T: Table<Row = ()>>(key: &T::Key, is_in: bool) -> Self {
-        if is_in { Self::put::<T>(key, &()) } else { Self::delete::<T>(key) }
+        Self::put_or_delete::<T>(key, is_in.then_some(()))
     }
 
     /// Returns the row's table.

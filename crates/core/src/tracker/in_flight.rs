@@ -1,7 +1,7 @@
 //! Tracks IPFS requests that are running or whose results are not committed yet, so that status queries are up to date
 //! even while the stored tracker row lags behind.
 
-use super::Action;
+use super::{Action, FetchMeter};
 use crate::{
     PinDepth, PinKey, TrackerStatus, UnixMillis, pinset::TrackerRow, ports::ipfs_connector::PinProgress,
 };
@@ -22,12 +22,20 @@ pub struct InFlightPin {
     pub since: UnixMillis,
     /// How far the request has got.
     pub progress: PinProgress,
+    /// The same for users.
+    pub meter: FetchMeter,
     /// Whether the IPFS daemon has finished pinning. This lets status queries report `pinned` immediately, so the
     /// tracker row can be committed lazily, without an extra fsync.
     pub is_pinned: bool,
 }
 
 impl InFlightPin {
+    /// Describes a request that starts `now`.
+    pub fn new(action: Action, revision: u64, now: UnixMillis) -> Self {
+        let (progress, meter) = (PinProgress::default(), FetchMeter::new(now));
+        Self { action, revision, since: now, progress, meter, is_pinned: false }
+    }
+
     /// Returns the status to show clients while the request is in flight, or `None` if the status of `row` applies
     /// instead, for example because the request is for an older revision.
     pub fn status(&self, row: &TrackerRow) -> Option<TrackerStatus> {

@@ -1,12 +1,16 @@
 //! The `config` commands.
 
 use super::CommandError;
-use cluster_config::{Config, ConfigFiles, Conversion, ConvertError, Converted, Environment, Report};
+use cluster_config::{
+    Config, ConfigFiles, Conversion, ConvertError, Converted, Environment, KeyChange, KeyError, Report,
+    is_secret_key,
+};
 use cluster_runtime::{NewFile, PRIVATE, keep_copy_if_changed};
 use std::{
-    io::{self, Write},
+    io::{self, Read, Write},
     path::{Path, PathBuf},
 };
+use zeroize::Zeroizing;
 
 /// The arguments of the `config` command.
 #[derive(Debug, Clone)]
@@ -22,8 +26,24 @@ pub struct ConfigOptions {
 pub enum ConfigCommand {
     /// Print the effective settings and where each was set, or all errors if the configuration is invalid.
     Check,
+    /// Print the value of a key.
+    Get(String),
+    /// Set keys in the file: `KEY=VALUE` each, or one key and its value. The value `-` is read from standard input.
+    Set(Assignments),
+    /// Remove keys from the file.
+    Unset(Vec<String>),
     /// Convert the configuration from TOML to JSON, or from JSON to TOML.
     Convert(ConfigConvert),
+}
+
+/// The arguments of `config set`. `Debug` hides them, because one may be a secret that was given by mistake.
+#[derive(Clone)]
+pub struct Assignments(pub Vec<String>);
+
+impl std::fmt::Debug for Assignments {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Assignments")
+    }
 }
 
 /// The arguments of `config convert`.
@@ -43,6 +63,14 @@ pub struct ConfigConvert {
 pub(super) fn run(options: ConfigOptions, environment: &Environment) -> Result<(), CommandError> {
     match options.command {
         ConfigCommand::Check => check(&options.base, environment),
+        ConfigCommand::Get(key) => {
+            let value = Config::value_of(&options.base, &key, environment).map_err(CommandError::GetKey)?;
+            print(format!("{value}\n").as_bytes()).map_err(|source| CommandError::Print { source })
+        }
+        ConfigCommand::Set(Assignments(words)) => Ok(set(&options.base, &words, environment)?),
+        ConfigCommand::Unset(keys) => {
+            Ok(change(&options.base, &Vec::from_iter(keys.iter().map(|key| (&**key, None))), environment)?)
+        }
         ConfigCommand::Convert(convert) => Ok(run_convert(&options.base, convert)?),
     }
 }
@@ -59,6 +87,50 @@ fn check(base: &Path, environment: &Environment) -> Result<(), CommandError> {
     for open in &report.open_apis {
         eprintln!("warning: {open}");
     }
+    Ok(())
+}
+
+fn set(base: &Path, words: &[String], environment: &Environment) -> Result<(), KeyError> {
+    let refused =
+        |key: &str, problem: &str| KeyError::Refused { key: key.to_owned(), problem: problem.to_owned() };
+    let pairs = match words {
+        [key, value] if !key.contains('=') => Some(vec![(key.as_str(), value.as_str())]),
+        _ => words.iter().map(|word| word.split_once('=')).collect(),
+    };
+    let pairs: Vec<_> =
+        pairs.ok_or_else(|| refused("the arguments", "expected KEY=VALUE for each setting"))?;
+    if let Some((key, _)) = pairs.iter().find(|(key, value)| *value != "-" && is_secret_key(key)) {
+        return Err(refused(
+            key,
+            "other users can see arguments: give - for the value, and the secret on standard input",
+        ));
+    }
+    let mut input = Zeroizing::new(String::new());
+    match Vec::from_iter(pairs.iter().filter(|(_, value)| *value == "-"))[..] {
+        [] => {}
+        [(key, _)] => {
+            let read = io::stdin().read_to_string(&mut input);
+            read.ok()
+                .filter(|_| !input.trim().is_empty())
+                .ok_or_else(|| refused(key, "standard input has no value"))?;
+        }
+        _ => return Err(refused("the arguments", "only one value can come from standard input")),
+    }
+    let value = |given| if given == "-" { input.trim_end_matches(['\r', '\n']) } else { given };
+    change(
+        base,
+        &Vec::from_iter(pairs.into_iter().map(|(key, given)| (key, Some(value(given))))),
+        environment,
+    )
+}
+
+fn change(base: &Path, changes: &[(&str, Option<&str>)], environment: &Environment) -> Result<(), KeyError> {
+    let KeyChange { path, has_changed, warnings } = KeyChange::apply(base, changes, environment)?;
+    match has_changed {
+        true => eprintln!("changed {}. A running peer reads it at its next start.", path.display()),
+        false => eprintln!("{} is unchanged.", path.display()),
+    }
+    warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
     Ok(())
 }
 

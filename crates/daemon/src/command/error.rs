@@ -28,6 +28,12 @@ pub enum CommandError {
     /// The configuration is invalid or cannot be read.
     #[error("loading configurations: {0}")]
     Config(#[from] ConfigError),
+    /// A key of the configuration cannot be read.
+    #[error("reading the configuration: {0}")]
+    GetKey(cluster_config::KeyError),
+    /// Keys of the configuration cannot be changed.
+    #[error("changing the configuration: {0}")]
+    ChangeKeys(#[from] cluster_config::KeyError),
     /// The configuration cannot be converted between TOML and JSON.
     #[error("converting the configuration: {0}")]
     Convert(#[from] ConvertError),

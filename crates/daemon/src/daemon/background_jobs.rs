@@ -91,6 +91,9 @@ impl Assembly {
         jobs.run_until_stop("tables", OnEnd::Stop, self.peer.tables.clone().keep_up());
         jobs.run_until_stop("contact", OnEnd::Stop, self.peer.sync_status.clone().watch());
         jobs.run_until_stop("secret", OnEnd::Stop, self.peer.secrets.clone().run());
+        let settings =
+            super::shared_settings::follow(prepared, self.node.clone(), self.peer.settings.watch());
+        jobs.run_until_stop("settings", OnEnd::Stop, settings);
         jobs.run_until_stop("twins", OnEnd::Stop, self.peer.duplicate_ids.clone().run());
         jobs.run_until_stop("measuring", OnEnd::Stop, self.peer.measuring.clone().run());
         if let Some(interval) = config.ipfshttp.verify_interval.filter(|_| self.node.is_none()) {

@@ -143,11 +143,12 @@ pub(super) fn peer(
 
 /// Returns the settings that a peer tells others.
 pub(crate) fn shared(config: &Config) -> PeerSettings {
+    let factors = config.default_replication();
     PeerSettings {
         peername: config.cluster.peername.clone(),
         follower: config.cluster.follower_mode,
         cluster_name: config.consensus.crdt().map(|crdt| crdt.cluster_name.clone()),
-        replication: (config.cluster.replication_factor_min, config.cluster.replication_factor_max),
+        replication: (factors.min, factors.max),
         allocate_by: config.allocator.allocate_by.clone(),
         protected_apis: config.apis_with_password(true),
         open_apis: config.apis_with_password(false),

@@ -1,9 +1,41 @@
-//! Logs the settings that all peers of a cluster should share, so that an operator can compare them.
+//! The settings that all peers of a cluster should share: logs them, so that an operator can compare them, and follows
+//! those that are set for all peers.
 
-use cluster_config::{Config, ConsensusConfig, TrustedPeers};
+use cluster_blockstore::Node;
+use cluster_config::{Config, ConsensusConfig, Prepared, TrustedPeers, save_cluster_settings};
+use cluster_core::cluster_settings::ClusterSettings;
+use cluster_runtime::blocking;
+use tokio::sync::watch;
+
+/// Passes each change of the settings for all peers on to the node and to their file.
+pub(super) fn follow(
+    Prepared { base, config, .. }: &Prepared,
+    node: Option<Node>,
+    mut settings: watch::Receiver<ClusterSettings>,
+) -> impl Future<Output = ()> + use<> {
+    let (base, own_grace_period) = (base.clone(), config.cluster.repin_grace_period);
+    async move {
+        loop {
+            let (current, base) = (*settings.borrow_and_update(), base.clone());
+            node.iter().for_each(|node| {
+                node.set_disk_grace_period(current.grace_period.unwrap_or(own_grace_period))
+            });
+            if let Ok(Err(error)) = blocking(move || save_cluster_settings(&base, current)).await {
+                tracing::warn!(target: "config", %error, "cannot save the settings for all peers; they apply, but `config check` does not show them");
+            }
+            if settings.changed().await.is_err() {
+                return;
+            }
+            let values = Vec::from_iter(
+                settings.borrow().values().iter().map(|(key, value)| format!("{key}={value}")),
+            );
+            tracing::info!(target: "config", settings = values.join(" "), "the settings for all peers have changed");
+        }
+    }
+}
 
 pub(super) fn log(config: &Config) {
-    let replication = config.cluster.replication();
+    let replication = config.default_replication();
     match &config.consensus {
         ConsensusConfig::Crdt(crdt) => {
             let trusted = match &crdt.trusted_peers {

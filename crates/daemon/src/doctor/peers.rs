@@ -92,7 +92,7 @@ impl Report {
         }
         let routes =
             if self.running { follow_routes(config, own, &mut known).await } else { BTreeMap::new() };
-        let (ours, mut silent) = (shared(config), 0);
+        let (mut ours, mut silent) = (shared(config), 0);
         let name = |peer: PeerId| match routes.get(&peer) {
             Some((name, _)) if !name.is_empty() => format!("{name:?} ({peer})"),
             _ => peer.to_string(),
@@ -101,6 +101,11 @@ impl Report {
         let is_follower = |peer: PeerId| trusted.is_some_and(|trusted| !trusted.contains(&peer.to_string()));
         let mut others = Vec::new();
         let answers: Vec<_> = stream::iter(known).map(ask).buffered(VISITS_AT_ONCE).collect().await;
+        // A peer that was off during `cluster-ctl config set` follows when it is back.
+        let mut reached = answers.iter().filter_map(|(.., answer)| Some(&answer.as_ref().ok()?.as_ref()?.1));
+        if let Some(other) = reached.find(|other| other.is_replication_shared).filter(|_| !self.running) {
+            ours.replication = other.replication;
+        }
         // A peer that is stopped, or has just started, has no routes to follow.
         let circuits = Vec::from_iter(relays.lock().iter().take(MAX_RELAYS).cloned());
         let or_relayed = async |(peer, open_port, answer): (_, _, Result<_, _>)| {
@@ -195,7 +200,7 @@ impl Report {
             self.found(
                 "factors",
                 format!("the replication factor cannot be met: each pin needs {min} peers, and this peer knows of {peers}"),
-                "add peers with `cluster-ctl peers invite`, or lower cluster.replication_factor_min",
+                "add peers with `cluster-ctl peers invite`, or lower replication_factor_min with `cluster-ctl config set`",
             );
         }
     }

@@ -20,7 +20,7 @@ const MAX_WANTED: usize = 1 << 17;
 
 /// The blocks below one block. Only those are taken that a block of the DAG links to, so the gateway cannot fill the store.
 pub(crate) struct Download {
-    gateway: String,
+    pub(crate) gateway: String,
     blocks: BoxStream<'static, Result<ContentBlock, SourceError>>,
     /// The links that have not arrived, by their CIDv1: a gateway may name a block in either version.
     wanted: HashMap<LongCid, LongCid>,

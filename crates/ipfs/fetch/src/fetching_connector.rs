@@ -1,6 +1,7 @@
 //! An IPFS daemon or embedded node, together with the fetching of the blocks that it cannot get by itself.
 
 mod oversize;
+mod progress;
 mod strangers;
 
 pub use strangers::Strangers;
@@ -28,7 +29,7 @@ use cluster_unixfs::{
     read::{Resolver, Step},
 };
 use futures_util::{FutureExt, StreamExt, future::OptionFuture, stream};
-use parking_lot::Mutex;
+use progress::Progress;
 use std::{sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep};
 
@@ -106,8 +107,9 @@ impl FetchingConnector {
         self.inner.put_blocks(progress.counting(blocks)).await
     }
 
-    fn missing(&self, request: &IpfsPinRequest, session: &ReadSession) -> Missing {
+    fn missing(&self, request: &IpfsPinRequest, session: &ReadSession, progress: &Progress) -> Missing {
         Missing::new(request.cid, request.depth, self.inner.clone(), session)
+            .with_last_source(progress.last_source.clone())
     }
 
     async fn fetch_and_pin(&self, request: IpfsPinRequest, progress: Progress) -> Result<(), IpfsError> {
@@ -158,7 +160,7 @@ impl FetchingConnector {
                 Err(IpfsError::MissingBlock(cid)) => *cid,
                 ended => return ended,
             };
-            match self.missing(&request, session).with_patience(limit).fetch().await {
+            match self.missing(&request, session, &progress).with_patience(limit).fetch().await {
                 Some(blocks) => self.store_missing(request.cid, blocks, &progress).await?,
                 None => self.await_block(session, cid, limit).await?,
             }
@@ -206,7 +208,7 @@ impl FetchingConnector {
                     if !has_failed && self.session(None).has_sources() =>
                 {
                     has_failed = true;
-                    Box::pin(self.missing(&request, &self.session_for(&request)).fetch())
+                    Box::pin(self.missing(&request, &self.session_for(&request), &progress).fetch())
                         .await
                         .ok_or(error)?
                 }
@@ -235,7 +237,7 @@ impl FetchingConnector {
             let session =
                 session.map(|session| if has_stalled { session.with_relayed_kubos() } else { session });
             if let Some(session) = session.filter(ReadSession::has_sources)
-                && let Some(blocks) = Box::pin(self.missing(request, &session).fetch()).await
+                && let Some(blocks) = Box::pin(self.missing(request, &session, progress).fetch()).await
             {
                 return blocks;
             }
@@ -308,42 +310,6 @@ impl FetchingConnector {
     }
 }
 
-/// Combines what several attempts report into numbers that never decrease.
-#[derive(Clone)]
-struct Progress(Arc<(ProgressSink, Mutex<(PinProgress, u64)>)>);
-
-impl Progress {
-    fn report(&self, now: PinProgress) {
-        let (sink, state) = &*self.0;
-        let (highest, reports) = &mut *state.lock();
-        *highest = PinProgress {
-            blocks: highest.blocks.max(now.blocks),
-            bytes: highest.bytes.max(now.bytes),
-            ..now
-        };
-        *reports += 1;
-        sink(*highest);
-    }
-
-    fn reports(&self) -> u64 {
-        self.0.1.lock().1
-    }
-
-    fn sink(&self) -> ProgressSink {
-        let progress = self.clone();
-        Arc::new(move |now| progress.report(now))
-    }
-
-    /// Reports `blocks` as they pass. The last one is not counted: it repeats the root.
-    fn counting(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxStream<'static, ContentBlock> {
-        let (progress, mut count, mut bytes) = (self.clone(), 0, 0);
-        Box::pin(blocks.inspect(move |block| {
-            progress.report(PinProgress { blocks: count, bytes: Some(bytes), ..PinProgress::default() });
-            (count, bytes) = (count + 1, bytes + block.data.len() as u64);
-        }))
-    }
-}
-
 impl ContentBlocks for FetchingConnector {
     fn has_block(&self, cid: LongCid) -> BoxFuture<'_, Result<bool, IpfsError>> {
         self.inner.has_block(cid)
@@ -371,7 +337,7 @@ impl ContentBlocks for FetchingConnector {
 
 impl IpfsConnector for FetchingConnector {
     fn pin(&self, request: IpfsPinRequest, sink: ProgressSink) -> BoxFuture<'_, Result<(), IpfsError>> {
-        let progress = Progress(Arc::new((sink, Mutex::default())));
+        let progress = Progress::new(sink);
         Box::pin(async move {
             let was_late = self.awaits_disk();
             match self.fetch_and_pin(request, progress).await {

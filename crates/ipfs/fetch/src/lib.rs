@@ -28,7 +28,7 @@ pub use local_source::LocalSource;
 pub use missing::Unavailable;
 pub use peers::{ContentHost, ContentHosts, ContentPeers, Outage, PeerDirectory};
 pub use read::{
-    ContentReader, Outgoing, OutsideSources, ReadAhead, ReadFailure, ReadSession, ReaderConfig, SourceFigures,
-    UploadInTransit,
+    ContentReader, Outgoing, OutsideSources, ReadAhead, ReadFailure, ReadSession, ReaderConfig,
+    SourceFigures, UploadInTransit,
 };
 pub use salvaging::salvage;

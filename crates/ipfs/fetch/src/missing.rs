@@ -11,6 +11,7 @@ use cluster_core::{
     ports::{
         BoxStream, ContentBlocks,
         content::{ContentBlock, DagScope, HolderWalk, SourceError},
+        ipfs_connector::FetchSource,
     },
 };
 use cluster_unixfs::{LongCid, Walk, cid_format, links::links};
@@ -39,7 +40,11 @@ pub(crate) struct Missing {
     /// The walk ends at a missing block if it has found none, stored or fetched, for this long.
     patience: Duration,
     unavailable: Arc<Mutex<Option<Unavailable>>>,
+    last_source: LastSource,
 }
+
+/// Gets the source of each block just before the block is passed on.
+pub(crate) type LastSource = Arc<Mutex<Option<FetchSource>>>;
 
 /// A block that no source has sent.
 #[derive(Debug, Clone)]
@@ -70,16 +75,32 @@ impl Missing {
             // Below the other blocks, a download may be better.
             ahead.follows = |origin| match origin {
                 Origin::Outside(_, source) => source.fetch_dag(LongCid::default()).is_none(),
-                origin => matches!(origin, Origin::Peer(_)),
+                origin => matches!(origin, Origin::Peer(..)),
             };
         }
-        let (root_data, download, vain_downloads, unavailable) = Default::default();
+        let (root_data, download, vain_downloads, unavailable, last_source) = Default::default();
         let (walk, patience) = (Walk::new(root, is_recursive), Duration::MAX);
-        Self { root, root_data, local, session, ahead, walk, download, vain_downloads, patience, unavailable }
+        Self {
+            root,
+            root_data,
+            local,
+            session,
+            ahead,
+            walk,
+            download,
+            vain_downloads,
+            patience,
+            unavailable,
+            last_source,
+        }
     }
 
     pub(crate) fn with_patience(self, patience: Duration) -> Self {
         Self { patience, ..self }
+    }
+
+    pub(crate) fn with_last_source(self, last_source: LastSource) -> Self {
+        Self { last_source, ..self }
     }
 
     /// Returns a cell that gets the last block that no source has sent.
@@ -108,6 +129,7 @@ impl Missing {
                 Ok(Found { data, origin }) => {
                     self.follow(cid, &data, &origin).await;
                     if !matches!(origin, Origin::Local) {
+                        *self.last_source.lock() = origin.source();
                         return Some(ContentBlock { cid, data });
                     }
                     progressed = Instant::now();
@@ -167,6 +189,7 @@ impl Missing {
         while let Some(Arrived { block, is_stored }) = download.next(&*self.local, &self.session).await {
             download.want(self.new_links(&block.cid, &block.data));
             if !is_stored {
+                *self.last_source.lock() = Some(FetchSource::Outside(download.gateway.clone()));
                 self.download = Some(download);
                 return Some(block);
             }

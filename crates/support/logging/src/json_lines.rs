@@ -1,5 +1,6 @@
 //! JSON log output: one object per line, with the same keys as Go IPFS Cluster's logger.
 
+use crate::named_peers::name_in;
 use cluster_api_types::Timestamp;
 use cluster_core::UnixMillis;
 use serde::{Serialize, Serializer, ser::SerializeMap};
@@ -86,6 +87,9 @@ impl<M: SerializeMap> Fields<M> {
 impl<M: SerializeMap> Visit for Fields<M> {
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
         self.write(field, &format!("{value:?}"));
+        if let Some(name) = name_in(field, value).filter(|_| self.failed.is_none()) {
+            self.failed = self.map.serialize_entry(&format!("{field}_name"), &name).err();
+        }
     }
 
     fn record_str(&mut self, field: &Field, value: &str) {
@@ -130,6 +134,32 @@ mod tests {
         fn flush(&mut self) -> io::Result<()> {
             Ok(())
         }
+    }
+
+    #[test]
+    fn both_formats_give_a_name_beside_the_id_of_a_known_peer() {
+        let (sink, known, other) =
+            (Sink::default(), cluster_core::PeerId::random(), cluster_core::PeerId::random());
+        cluster_runtime::note_peer_name(&known, "al\npha");
+        let writer = sink.clone();
+        let log = || {
+            tracing_subscriber::fmt().with_ansi(false).with_writer({
+                let writer = writer.clone();
+                move || writer.clone()
+            })
+        };
+        let event = || tracing::info!(peer = %known, relay = %other, "gone");
+        tracing::subscriber::with_default(log().event_format(JsonLines).finish(), event);
+        tracing::subscriber::with_default(log().fmt_fields(crate::named_peers::NamedPeers).finish(), event);
+        let text = String::from_utf8(sink.0.lock().clone()).unwrap();
+        assert!(
+            text.contains(&format!(r#""peer":"{known}","peer_name":"al\npha","relay":"{other}"}}"#)),
+            "{text}"
+        );
+        assert!(
+            text.ends_with(&format!("gone peer={known} peer_name=\"al\\npha\" relay={other}\n")),
+            "{text}"
+        );
     }
 
     #[test]

@@ -4,6 +4,7 @@
 mod json_lines;
 mod levels;
 mod line_buffer;
+mod named_peers;
 mod status_line;
 
 pub use levels::{LogLevelError, LogLevels};
@@ -73,7 +74,7 @@ pub fn start(levels: Option<&str>, debug: bool, environment: &Environment) -> Re
     // This fails only if a subscriber is already installed, for example by another peer in the same process.
     let _ = match format {
         "json" => registry.with(lines.event_format(JsonLines)).try_init(),
-        _ => registry.with(lines.with_ansi(color)).try_init(),
+        _ => registry.with(lines.with_ansi(color).fmt_fields(named_peers::NamedPeers)).try_init(),
     };
     Ok(())
 }

@@ -10,6 +10,7 @@ mod job_figures;
 mod new_file;
 mod old_copy;
 mod owner;
+mod peer_names;
 mod pinset;
 mod printing;
 #[cfg(feature = "simulation")]
@@ -36,6 +37,7 @@ pub use old_copy::{
     PEER_FILES, keep_copy, keep_copy_before_output, keep_copy_if_changed, replace_keeping_copy,
 };
 pub use owner::write_as_owner_of;
+pub use peer_names::{note_peer_name, peer_name};
 pub use pinset::{Effects, Group, GroupFailed, Pinset, start_pinset};
 pub use printing::print;
 pub use sorter::{KeyedRow, SortKey, SortedRows, Sorter};

@@ -184,9 +184,24 @@ impl<'a> Peer<'a> {
         output(self.program("cluster-ctl").args(["--host", &loopback(self.rest)]).args(arguments))
     }
 
+    /// Prints the answer of `cluster-ctl` as a table.
+    pub(crate) fn show(&self, arguments: &[&str]) -> Result<()> {
+        let mut ctl = self.program("cluster-ctl");
+        let status = ctl.args(["--host", &loopback(self.rest), "--enc", "table"]).args(arguments).status()?;
+        if status.success() {
+            Ok(())
+        } else {
+            Err(format!("cluster-ctl {} has failed", arguments.join(" ")).into())
+        }
+    }
+
     /// Returns how a user calls `cluster-ctl` for this peer.
     pub(crate) fn ctl_line(&self) -> String {
-        format!("{} --host {}", self.setup.programs.join("cluster-ctl").display(), loopback(self.rest))
+        format!(
+            "{} --host {} --enc table",
+            self.setup.programs.join("cluster-ctl").display(),
+            loopback(self.rest)
+        )
     }
 
     pub(crate) fn pin(&self, cid: &str) -> Result<()> {

@@ -5,7 +5,7 @@ const A: &str = "bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy";
 const B: &str = "QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn";
 
 fn read(text: &[u8]) -> Result<Vec<Entry>, String> {
-    let found = entries(io::Cursor::new(text.to_vec())).and_then(Iterator::collect);
+    let found = entries(io::Cursor::new(text.to_vec()), link::mentions_cid).and_then(Iterator::collect);
     found.map_err(|error: io::Error| error.to_string())
 }
 

@@ -47,7 +47,7 @@ export function parseBytes(text) {
       .toLowerCase()
       .match(/^(\d+(?:,\d{3})*(?:\.\d+)?) *(\w+)$/) ?? [];
   for (const { base, units } of [DECIMAL, BINARY]) {
-    const power = units.findIndex((each) => each.toLowerCase() === unit);
+    const power = units.findIndex((each) => [unit, `${unit}b`].includes(each.toLowerCase()));
     if (power >= 0) return Math.round(Number(digits.replaceAll(",", "")) * base ** power);
   }
   throw new Error(`"${text}" is not a size. Give a number and a unit, such as 400 MB or 1.5 GiB.`);

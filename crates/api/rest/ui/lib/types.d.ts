@@ -87,11 +87,26 @@ export interface Copy {
   surplus?: string;
   size?: number;
 }
+export interface FetchProgress {
+  blocks: number;
+  bytes?: number;
+  total_bytes?: number;
+  bytes_per_second?: number;
+  sources: string[];
+  last_data: string;
+}
+export interface Activity {
+  progress?: FetchProgress;
+  last_error?: string;
+  failed_at?: string;
+  next_attempt?: string;
+}
 export interface PinStatus {
   cid: string;
   name: string;
   created: string;
   peer_map: Record<string, Copy> | null;
+  activity?: Record<string, Activity>;
 }
 /** The API calls this a name. */
 export interface Site {

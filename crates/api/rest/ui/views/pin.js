@@ -2,11 +2,12 @@
 
 import { hasCode, object, request } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
-import { bytes, count, factors, withUnits } from "../lib/format.js";
+import { bytes, factors, withUnits } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { nameOf, withOwners } from "../lib/pin-pages.js";
 import { sizeOf, stateOf, summarize } from "../lib/status.js";
 import { useTakedowns } from "../lib/takedowns.js";
+import { copyDetails } from "../parts/activity.js";
 import {
   badge,
   Copyable,
@@ -86,8 +87,7 @@ function holders(status) {
     Peer: (copy) => h("strong", { class: "name" }, foreign(peerName(copy))),
     Status: (copy) => badge(copy.surplus ? { label: "Surplus copy", tone: "plain" } : stateOf(copy.status)),
     Since: ({ timestamp }) => when(timestamp),
-    Details: ({ error, surplus, attempt_count }) =>
-      error ? [foreign(error), attempt_count > 0 && ` (${count(attempt_count, "attempt")})`] : surplus || "–",
+    Details: (copy) => copyDetails(copy, status),
   });
 }
 

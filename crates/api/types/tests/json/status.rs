@@ -32,6 +32,7 @@ fn on_peer(peer: &str, ipfs: Option<&str>) -> PinStatusOnPeer {
         surplus: String::new(),
         size: 0,
         verified: None,
+        activity: None,
     }
 }
 

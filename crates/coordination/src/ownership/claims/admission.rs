@@ -34,7 +34,7 @@ impl ClaimService {
     }
 
     fn default_factors(&self, owner: &Owner) -> ReplicationFactors {
-        self.settings(owner).factors(self.pin_service.replication)
+        self.settings(owner).factors(self.roster.default_replication())
     }
 
     /// Fills in the factors that are not `asked` for, and lowers those that `owner` may not have.

@@ -246,7 +246,7 @@ impl ClaimService {
         own.retain(|claim| !claim.is_listed() && ended(claim) >= Some(tenant.data_since));
         Ok(own.into_iter().max_by_key(|claim| (claim.is_request(), ended(claim))).map(|mut claim| {
             let factors = claim
-                .new_factors(&tenant, self.pin_service.replication)
+                .new_factors(&tenant, self.roster.default_replication())
                 .unwrap_or(claim.pin.options.replication);
             claim.pin.options.replication = self.factors(owner, factors);
             Claim { request: if claim.is_request() { claim.request } else { 0 }, ..claim }

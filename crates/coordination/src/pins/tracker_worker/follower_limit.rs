@@ -68,10 +68,10 @@ impl Tools {
         let (lease, (abort, registration)) = (Arc::new(Mutex::new(lease)), AbortHandle::new_pair());
         let growing = lease.clone();
         let sink = Arc::new(move |progress: PinProgress| {
-            sink(progress);
             if !growing.lock().grow_to(progress.bytes.unwrap_or(0).saturating_sub(planned)) {
                 abort.abort();
             }
+            sink(progress);
         });
         let fits = async {
             let mut delay = ROOT_CHECKS.first;

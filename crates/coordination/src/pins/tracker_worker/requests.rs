@@ -15,11 +15,14 @@ use cluster_core::{
     },
     tracker::{Action, InFlight, InFlightPin, Job, JobResult},
 };
-use cluster_runtime::TrackerPort;
-
+use cluster_runtime::{TrackerPort, now};
+use cluster_unixfs::cid_format::DAG_PB;
 use parking_lot::Mutex;
-use std::sync::Arc;
-use tokio::sync::Notify;
+use std::{convert::Infallible, sync::Arc, time::Duration};
+use tokio::{sync::Notify, time::sleep};
+
+/// Most pins end sooner, and so never read their root for its size.
+const ROOT_POLL: Duration = Duration::from_secs(1);
 
 /// What every job needs.
 pub(super) struct Tools {
@@ -94,7 +97,7 @@ impl Tools {
     fn is_still_claimed(&self, key: &PinKey) -> bool {
         let is_claimed = self.store.snapshot().and_then(|view| {
             let claims = claims::read::on(&*view, key, None)?;
-            Ok(claims::mismatch(None, &claims, cluster_runtime::now()) == Some(Mismatch::TooLittle)
+            Ok(claims::mismatch(None, &claims, now()) == Some(Mismatch::TooLittle)
                 && read::pin(&*view, key)?.is_none())
         });
         is_claimed.unwrap_or(true)
@@ -127,16 +130,24 @@ impl Tools {
         let sink = Arc::new(move |progress: PinProgress| {
             let mut seen = seen.lock();
             let request = seen.get_or_insert_with(|| running(&started));
+            grown.iter().filter(|_| progress.bytes > Some(SMALL_PIN)).for_each(|grown| grown.notify_one());
+            request.meter.note(&progress, now());
             request.progress = progress;
             shown.start(started.key.clone(), request.clone());
-            grown.iter().filter(|_| progress.bytes > Some(SMALL_PIN)).for_each(|grown| grown.notify_one());
         });
         self.informers.on_pin_event();
         let progress =
-            || last.lock().as_ref().map(|request: &InFlightPin| request.progress).unwrap_or_default();
+            || last.lock().as_ref().map(|request: &InFlightPin| request.progress.clone()).unwrap_or_default();
         let pin_service = match self.informers.budget.lease() {
             Some(lease) => Box::pin(self.pin_within_limit(key, request.pin, sink, lease)),
             None => self.ipfs.pin(request.pin, sink),
+        };
+        let pin_service = async {
+            tokio::select! {
+                biased;
+                pinned = pin_service => pinned,
+                never = async { Box::pin(self.show_total(key, depth, &last, in_flight)).await } => match never {},
+            }
         };
         let counted = Mutex::new(None);
         let fetched = || progress().bytes.max(*counted.lock());
@@ -179,6 +190,29 @@ impl Tools {
             self.informers.report(|report| report.misfits += u64::from(is_news || report.misfits == 0));
         }
         pinned.map(|()| JobResult::Done { size: bytes })
+    }
+
+    /// Adds the size that a UnixFS root states to the running pin in `last`, once that root has arrived.
+    async fn show_total(
+        &self,
+        key: &PinKey,
+        depth: PinDepth,
+        last: &Mutex<Option<InFlightPin>>,
+        in_flight: &InFlight,
+    ) -> Infallible {
+        while key.cid().codec() == DAG_PB && depth != PinDepth::DIRECT {
+            sleep(ROOT_POLL).await;
+            if last.lock().as_ref().is_some_and(|request| request.progress != PinProgress::default())
+                // A missing root measures 1.
+                && let Ok(total @ 2..) = measure(&*self.ipfs, key.cid(), depth).await
+                && let Some(request) = &mut *last.lock()
+            {
+                request.meter.total = Some(total);
+                in_flight.start(key.clone(), request.clone());
+                break;
+            }
+        }
+        std::future::pending().await
     }
 
     /// Waits until no owner's quota has room for what was `fetched`. A small pin ends too soon to be worth a look.

@@ -280,7 +280,7 @@ impl RepairService {
         let prospect = match offer.map_or(self.config.heals, |offer| !offer.never_heals) {
             true => format!(
                 "its copies are replaced once that has lasted {}",
-                go_duration::print_short(self.config.grace_period)
+                go_duration::print_short(self.roster.grace_period())
             ),
             false => "disable_repinning is set, so its copies are replaced only if you drain it".to_owned(),
         };

@@ -117,6 +117,7 @@ impl Worker {
             repairs.pin_service.note_sizes(&self.counters);
         }
         let situation = repairs.situation(&self.counters);
+        self.planner.set_grace_period(repairs.roster.grace_period());
         let role = self.planner.observe(steady_now(), &situation);
         repairs.informers.report(|report| report.offer(self.planner.candidacy()));
         match (std::mem::replace(&mut self.role, role), role) {

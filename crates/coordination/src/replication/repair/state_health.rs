@@ -94,7 +94,7 @@ impl RepairService {
                     let tenant = root.tenant().and_then(|owner| self.roster.rows().get::<Tenants>(&owner));
                     health
                         .unpinned_roots
-                        .push(tenant.unwrap_or_default().factors(self.pin_service.replication).needed());
+                        .push(tenant.unwrap_or_default().factors(self.roster.default_replication()).needed());
                 }
                 if (!is_pinned || root.problem.is_some()) && health.problems.len() < NAMED {
                     health.problems.push(Problem::general(root.describe(&self.roster.name_of(peer))));

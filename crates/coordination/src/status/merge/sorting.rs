@@ -83,6 +83,7 @@ fn decode(key: &PinKey, row: &[u8]) -> Option<LocalPinStatus> {
         // Only the answers of Go peers are sorted, and they say nothing of these.
         size: 0,
         verified: None,
+        activity: None,
     };
     Some(LocalPinStatus { pin, created, on_peer })
 }

@@ -20,6 +20,7 @@ fn status(peer: PeerId, number: u32, status: TrackerStatus) -> LocalPinStatus {
         surplus: String::new(),
         size: 0,
         verified: None,
+        activity: None,
         ..template(peer, "name".to_owned(), Some((peer, vec!["/ip4/1.2.3.4/tcp/4001".parse().unwrap()])))
     };
     LocalPinStatus { pin, created: UnixMillis(7000), on_peer }

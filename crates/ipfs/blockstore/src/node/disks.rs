@@ -4,12 +4,21 @@ use super::Node;
 use crate::store::{BlockStore, Result, failed};
 use cluster_core::disk::{DiskAction, DiskReport};
 use cluster_unixfs::LongCid;
-use std::path::{Path, PathBuf};
+use std::{
+    path::{Path, PathBuf},
+    sync::atomic::Ordering::Relaxed,
+    time::Duration,
+};
 
 impl Node {
     /// Describes the node's own folder, and then its other disks. Does not block.
     pub fn disks(&self) -> Vec<DiskReport> {
         self.store.disk_reports()
+    }
+
+    /// Changes how long a disk that has left service is awaited.
+    pub fn set_disk_grace_period(&self, period: Duration) {
+        self.store.disks.shared.grace_period.store(period.as_secs(), Relaxed);
     }
 
     /// Has the drain of a disk name `what`, if `path` is on the same device. Blocks.

@@ -58,6 +58,8 @@ pub(super) enum Io {
 pub(crate) struct Shared {
     /// How often a disk has left service.
     pub(super) outages: AtomicU64,
+    /// For how many seconds a disk that has left service is awaited.
+    pub(crate) grace_period: AtomicU64,
     /// Wakes the upkeep.
     pub(crate) has_work: Notify,
     /// The free bytes of each file system, by its device.
@@ -74,7 +76,6 @@ pub(crate) struct Disk {
     /// `None` for the node's own folder. It has the index, so nothing could go on without it.
     pub(crate) threads: Option<Runtime>,
     timeout: u64,
-    grace_period: u64,
     shared: Arc<Shared>,
 }
 
@@ -153,7 +154,6 @@ impl Disk {
             hangs: watch::Sender::new(false),
             threads: (!is_home).then(threads).transpose()?,
             timeout: node.disk_timeout.as_secs().max(1),
-            grace_period: node.disk_grace_period.as_secs(),
             shared,
         }))
     }
@@ -165,7 +165,9 @@ impl Disk {
     /// Returns whether it is not fully in service, but has been within the grace period. A start begins that anew.
     pub(super) fn is_in_grace_period(&self) -> bool {
         let state = self.state.lock();
-        !state.is_synced && state.ticks - state.left_at < self.grace_period
+        !state.is_synced
+            && state.ticks - state.left_at
+                < self.shared.grace_period.load(std::sync::atomic::Ordering::Relaxed)
     }
 
     pub(crate) fn hang_error(&self) -> io::Error {

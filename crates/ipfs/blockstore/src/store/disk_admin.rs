@@ -21,7 +21,16 @@ impl BlockStore {
         let removed = self.disks.removed().into_iter().map(|(id, folder)| {
             self.report(Some(id), &folder, "it was replaced, or is no longer configured".to_owned())
         });
-        self.disks.all.iter().map(|disk| self.report_of(disk)).chain(removed).collect()
+        let mut reports =
+            Vec::from_iter(self.disks.all.iter().map(|disk| self.report_of(disk)).chain(removed));
+        // The disks share what `storage_max` leaves.
+        let (left, free) =
+            (self.space.left_below_limit(), reports.iter().map(|disk| u128::from(disk.free)).sum::<u128>());
+        for disk in reports.iter_mut().filter(|_| free > left.into()) {
+            disk.free = u64::try_from(u128::from(disk.free) * u128::from(left) / free).unwrap_or(0);
+            disk.capacity = disk.capacity.min(self.space.limit);
+        }
+        reports
     }
 
     fn id_at(&self, disk: &Disk) -> Option<u64> {

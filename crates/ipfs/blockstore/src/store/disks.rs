@@ -49,7 +49,9 @@ pub(super) struct Target {
 impl Disks {
     /// Puts the disks that answer into service, and starts the thread that watches them.
     pub(super) fn open(config: &NodeConfig) -> Result<Arc<Self>> {
-        let (shared, own) = (Arc::<Shared>::default(), absolute(&config.folder).map_err(failed)?);
+        let shared =
+            Arc::new(Shared { grace_period: config.disk_grace_period.as_secs().into(), ..Shared::default() });
+        let own = absolute(&config.folder).map_err(failed)?;
         let mut listed = config.disks.clone();
         for disk in &mut listed {
             disk.folder = absolute(&disk.folder).map_err(failed)?.components().collect();

@@ -75,7 +75,7 @@ impl BlockStore {
                 progress.blocks += 1;
                 progress.bytes = progress.bytes.map(|bytes| bytes + location.length);
                 if progress.blocks.is_multiple_of(REPORT_EVERY) {
-                    report(progress);
+                    report(progress.clone());
                 }
                 Ok(())
             }

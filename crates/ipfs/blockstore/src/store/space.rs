@@ -42,7 +42,7 @@ pub(crate) struct Need {
 
 pub(super) struct Space {
     disks: Arc<Disks>,
-    limit: u64,
+    pub(super) limit: u64,
     /// The size of the index when it was last measured, and an estimate of what was added since.
     index_bytes: AtomicU64,
     index_growth: AtomicU64,
@@ -89,10 +89,18 @@ impl Space {
     /// Returns what is used, and what uploads may use at most.
     pub(super) fn used_and_limit(&self) -> Result<(u64, u64)> {
         let (used, room) = (self.used(), self.disks.room()?);
+        Ok((used, self.limit.min(used + room).saturating_sub(self.reserve())))
+    }
+
+    /// Returns how many more bytes `storage_max` allows. Touches no disk.
+    pub(super) fn left_below_limit(&self) -> u64 {
+        self.limit.saturating_sub(self.reserve() + self.used())
+    }
+
+    /// A collection must always be able to copy one pack, and to write its changes to the index.
+    fn reserve(&self) -> u64 {
         let largest_pack = self.disks.totals.lock().values().map(|disk| disk.largest).max().unwrap_or(0);
-        // A collection must always be able to copy one pack, and to write its changes to the index.
-        let reserve = largest_pack.max(self.pack_size()) + self.pack_size();
-        Ok((used, self.limit.min(used + room).saturating_sub(reserve)))
+        largest_pack.max(self.pack_size()) + self.pack_size()
     }
 
     /// Returns how many bytes must be freed before there is room for `need`.

@@ -73,7 +73,8 @@ impl FetchingConnector {
                 ended => return ended,
             }
             // The other holder may have fetched other blocks than the one that was awaited.
-            let Some(blocks) = self.missing(&request, &session).with_patience(wait).fetch().await else {
+            let Some(blocks) = self.missing(&request, &session, &progress).with_patience(wait).fetch().await
+            else {
                 break;
             };
             self.store_missing(request.cid, blocks, &progress).await?;

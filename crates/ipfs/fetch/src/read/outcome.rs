@@ -1,7 +1,14 @@
 //! What has become of reading one block.
 
 use bytes::Bytes;
-use cluster_core::ports::{ContentSource, content::SourceError, ipfs_connector::IpfsError};
+use cluster_core::{
+    PeerId,
+    ports::{
+        ContentSource,
+        content::SourceError,
+        ipfs_connector::{FetchSource, IpfsError},
+    },
+};
 use std::{sync::Arc, time::Duration};
 
 pub(crate) type Outcome = Result<Found, ReadFailure>;
@@ -17,8 +24,19 @@ pub(crate) struct Found {
 pub(crate) enum Origin {
     Local,
     Cache,
-    Peer(Duration),
+    Peer(Duration, PeerId),
     Outside(Duration, Arc<dyn ContentSource>),
+}
+
+impl Origin {
+    /// Returns `None` if the block was not fetched.
+    pub(crate) fn source(&self) -> Option<FetchSource> {
+        match self {
+            Self::Local | Self::Cache => None,
+            Self::Peer(_, peer) => Some(FetchSource::Peer(*peer)),
+            Self::Outside(_, source) => Some(FetchSource::Outside(source.to_string())),
+        }
+    }
 }
 
 /// Why a block was not read.

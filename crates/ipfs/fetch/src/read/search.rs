@@ -342,7 +342,7 @@ impl<'a> Search<'a> {
         }
         let candidate = &mut self.candidates[place];
         let origin = match candidate.peer {
-            Some(_) => Origin::Peer(candidate.round_trip()),
+            Some(peer) => Origin::Peer(candidate.round_trip(), peer),
             None => Origin::Outside(candidate.round_trip(), candidate.source.clone()),
         };
         let accept = |cid: &LongCid, data: Bytes| {

@@ -415,7 +415,7 @@ impl ReadSession {
         }
         let all = outcomes.iter().flatten().flatten().chain(walked.iter().map(|(_, found)| found));
         let bytes =
-            all.filter(|found| matches!(found.origin, Origin::Peer(_))).map(|found| found.data.len()).sum();
+            all.filter(|found| matches!(found.origin, Origin::Peer(..))).map(|found| found.data.len()).sum();
         // Waiting before the request would need its size, and waiting during it would make the source look slow.
         reader.cap.admit(*priority, bytes).await;
         walked.into_iter().for_each(|(cid, found)| self.keep(cid, found));

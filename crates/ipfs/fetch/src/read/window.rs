@@ -48,7 +48,7 @@ impl Default for Window {
 
 impl Window {
     pub(super) fn on_taken(&mut self, bytes: usize, origin: &Origin) {
-        if let Origin::Peer(round_trip) | Origin::Outside(round_trip, _) = origin {
+        if let Origin::Peer(round_trip, _) | Origin::Outside(round_trip, _) = origin {
             // With several sources, the farthest one decides.
             self.round_trip =
                 Some(self.round_trip.map_or(*round_trip, |old| (old - old / 16).max(*round_trip)));

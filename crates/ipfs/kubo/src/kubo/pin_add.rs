@@ -137,7 +137,7 @@ impl Kubo {
             match watch.take(&answer, &line, cid)? {
                 LineMeaning::Growth => {
                     deadline = Deadline::progress_within(self.pin_timeout);
-                    sink(watch.progress);
+                    sink(watch.progress.clone());
                 }
                 LineMeaning::Nothing if watch.has_begun() || Instant::now() < check_at => {}
                 LineMeaning::Nothing => {
@@ -149,14 +149,14 @@ impl Kubo {
                         deadline = Deadline::progress_within(self.pin_timeout);
                     }
                     if waits != std::mem::replace(&mut watch.progress.waits_for_garbage_collection, waits) {
-                        sink(watch.progress);
+                        sink(watch.progress.clone());
                     }
                     check_at = Instant::now() + check_interval;
                 }
                 LineMeaning::Pinned => {
                     // Kubo gives its final count just before.
                     if watch.progress.bytes.is_some() {
-                        sink(PinProgress { total: watch.progress.bytes, ..watch.progress });
+                        sink(PinProgress { total: watch.progress.bytes, ..watch.progress.clone() });
                     }
                     return drain(&mut answer).await;
                 }

@@ -180,6 +180,7 @@ pub(crate) fn status(number: u32) -> LocalPinStatus {
             surplus: String::new(),
             size: 0,
             verified: None,
+            activity: None,
         },
     }
 }

@@ -64,7 +64,8 @@ impl ClaimReconciler {
     pub(super) fn is_outdated(&self, claim: &Claim) -> bool {
         let tenant = self.claims.settings(&claim.owner);
         (claim.is_listed() && tenant.removed.is_some())
-            || (claim.is_live() && claim.new_factors(&tenant, self.claims.pin_service.replication).is_some())
+            || (claim.is_live()
+                && claim.new_factors(&tenant, self.claims.roster.default_replication()).is_some())
     }
 
     /// Ends the claims of removed tenants on these CIDs, and gives the others their new factors. The pins follow by reconciling.
@@ -84,7 +85,8 @@ impl ClaimReconciler {
                     let tenant = stored::row::<Tenants>(&*view, &claim.owner)?.unwrap_or_default();
                     if tenant.removed.is_some() {
                         ended.push(claim);
-                    } else if let Some(factors) = claim.new_factors(&tenant, service.pin_service.replication)
+                    } else if let Some(factors) =
+                        claim.new_factors(&tenant, service.roster.default_replication())
                     {
                         (claim.pin.options.replication, claim.has_own_factors) = (factors, false);
                         changed.push(claim);

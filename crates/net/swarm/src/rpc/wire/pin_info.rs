@@ -7,8 +7,8 @@ use crate::rpc::{
     encoder::Encoder,
 };
 use cluster_core::{
-    Pin, TrackerStatus,
-    ports::cluster_api::{LocalPinStatus, PinStatusOnPeer},
+    Pin, TrackerStatus, UnixMillis,
+    ports::cluster_api::{FetchProgress, LocalPinStatus, PinActivity, PinStatusOnPeer},
 };
 use serde::Deserialize;
 
@@ -34,6 +34,59 @@ struct Fields<'a> {
     su: Raw<'a>,
     sz: Number,
     vt: Time,
+    ac: Option<Activity<'a>>,
+}
+
+/// The fields of a fetch are there if `ld` is.
+#[derive(Default, Deserialize)]
+#[serde(default, expecting = "a map")]
+struct Activity<'a> {
+    #[serde(borrow)]
+    e: Raw<'a>,
+    ft: Time,
+    nt: Time,
+    ld: Time,
+    bl: Number,
+    by: Option<Number>,
+    to: Option<Number>,
+    ra: Option<Number>,
+    so: Vec<Raw<'a>>,
+}
+
+impl Activity<'_> {
+    fn write(PinActivity { fetch, last_error, failed_at, next_attempt }: &PinActivity, to: &mut Encoder) {
+        to.structure(|fields| {
+            fields.text("e", last_error);
+            fields.time("ft", failed_at.unwrap_or_default());
+            fields.time("nt", next_attempt.unwrap_or_default());
+            let Some(fetch) = fetch else { return };
+            fields.time("ld", fetch.last_data);
+            fields.uint("bl", fetch.blocks);
+            for (key, number) in [("by", fetch.bytes), ("to", fetch.total), ("ra", fetch.rate)] {
+                number.inspect(|number| fields.value(key).uint(*number));
+            }
+            let sources = fields.value("so");
+            sources.array(fetch.sources.len());
+            fetch.sources.iter().for_each(|source| sources.raw(source.as_bytes()));
+        });
+    }
+
+    fn read(self) -> Box<PinActivity> {
+        let fetch = if_set(self.ld).map(|last_data| FetchProgress {
+            blocks: self.bl.unsigned(),
+            bytes: self.by.map(Number::unsigned),
+            total: self.to.map(Number::unsigned),
+            rate: self.ra.map(Number::unsigned),
+            sources: self.so.into_iter().map(Raw::text).collect(),
+            last_data,
+        });
+        let (failed_at, next_attempt) = (if_set(self.ft), if_set(self.nt));
+        Box::new(PinActivity { fetch, last_error: self.e.text(), failed_at, next_attempt })
+    }
+}
+
+fn if_set(Time(at): Time) -> Option<UnixMillis> {
+    (at.0 != 0).then_some(at)
 }
 
 impl Wire for LocalPinStatus {
@@ -61,12 +114,15 @@ impl Wire for LocalPinStatus {
             fields.text("su", &on_peer.surplus);
             fields.uint("sz", on_peer.size);
             fields.time("vt", on_peer.verified.unwrap_or_default());
+            if let Some(activity) = &on_peer.activity {
+                Activity::write(activity, fields.value("ac"));
+            }
         });
     }
 
     /// Reads a status. The type of the pin is not sent, so every pin becomes a data pin.
     fn read(value: &[u8]) -> Result<Self, DecodeError> {
-        let Fields { c, m, p, o, g, t: Time(created), md, pn, i, ia, st, ts, e, a, y, su, sz, vt } =
+        let Fields { c, m, p, o, g, t: Time(created), md, pn, i, ia, st, ts, e, a, y, su, sz, vt, ac } =
             decode(value)?;
         let mut pin = Pin::new(c.cid()?);
         pin.allocations = o.peers()?;
@@ -86,7 +142,8 @@ impl Wire for LocalPinStatus {
             priority_pin: y.unwrap_or_default(),
             surplus: su.text(),
             size: sz.unsigned(),
-            verified: Some(vt.0).filter(|at| at.0 != 0),
+            verified: if_set(vt),
+            activity: ac.map(Activity::read),
         };
         Ok(Self { pin, created, on_peer })
     }

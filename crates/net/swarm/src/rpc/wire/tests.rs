@@ -83,6 +83,7 @@ fn a_status_matches_the_reference() {
             surplus: String::new(),
             size: 0,
             verified: None,
+            activity: None,
         },
     };
     assert_eq!(read(&value), Ok(status.clone()));
