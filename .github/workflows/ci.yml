@@ -72,13 +72,45 @@ jobs:
           persist-credentials: false
       # The packages take their commit and the time of their files from Git.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: apt-get update -qq && apt-get install -y -qq dpkg-dev
+      - run: apt-get update -qq && apt-get install -y -qq dpkg-dev gcc-aarch64-linux-gnu qemu-user
+      - run: rustup target add aarch64-unknown-linux-gnu
       - run: cargo package-release
+      - run: cargo package-release --target aarch64-unknown-linux-gnu
       - uses: actions/upload-artifact@v4
         with:
           name: packages
           path: target/dist
           if-no-files-found: error
+      # An ARM peer under qemu-user, in one cluster with an x86-64 peer.
+      - run: |
+          export CLUSTER_AARCH64_BIN=$PWD/target/aarch64-unknown-linux-gnu/release
+          cargo test --locked --workspace --features all-tiers --test interop -- --ignored aarch64::
+
+  platforms:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - os: ubuntu-24.04-arm
+            programs: -p cluster-service -p cluster-ctl -p cluster-follow
+            tests: --workspace
+          - os: macos-15
+            programs: -p cluster-service -p cluster-ctl -p cluster-follow
+            tests: --workspace
+          - os: windows-2025
+            programs: -p cluster-ctl
+            tests: -p cluster-ctl --bins
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 120
+    env:
+      # Windows has no assembler for aws-lc.
+      AWS_LC_SYS_PREBUILT_NASM: 1
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: cargo build --locked ${{ matrix.programs }}
+      - run: cargo test --locked --no-fail-fast ${{ matrix.tests }}
 
   book:
     runs-on: ubuntu-24.04

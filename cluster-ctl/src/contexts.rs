@@ -1,5 +1,6 @@
 //! The file of contexts: named hosts with their credentials (reference/cluster-ctl.md#contexts).
 
+use crate::platform;
 use crate::{failure::Failure, global_flags::HiddenText};
 use serde::{Deserialize, Serialize};
 use std::{
@@ -66,8 +67,9 @@ impl Contexts {
 
     /// Applies `change` to the file, under a lock.
     pub(crate) fn update(change: impl FnOnce(&mut Self) -> Result<(), Failure>) -> Result<(), Failure> {
-        let path =
-            path().ok_or_else(|| Failure::client("storing contexts", "set HOME or XDG_CONFIG_HOME"))?;
+        let path = path().ok_or_else(|| {
+            Failure::client("storing contexts", format!("set {} or XDG_CONFIG_HOME", platform::HOME_VARIABLE))
+        })?;
         let failed =
             |error: io::Error| Failure::client("storing contexts", format!("{}: {error}", path.display()));
         let _lock = lock(&path).map_err(failed)?;
@@ -105,9 +107,8 @@ impl Contexts {
 
 fn path() -> Option<PathBuf> {
     let named = env::var_os("XDG_CONFIG_HOME").map(PathBuf::from).filter(|folder| folder.is_absolute());
-    // Not the home of the user database: a script that clears its environment gets no context.
-    let home = || env::var_os("HOME").map(PathBuf::from).filter(|home| home.is_absolute());
-    Some(named.or_else(|| Some(home()?.join(".config")))?.join("cluster-ctl/contexts.toml"))
+    let usual = || platform::config_folder().filter(|folder| folder.is_absolute());
+    Some(named.or_else(usual)?.join("cluster-ctl").join("contexts.toml"))
 }
 
 fn folder_of(path: &Path) -> &Path {

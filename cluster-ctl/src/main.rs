@@ -10,7 +10,6 @@ mod exit;
 mod failure;
 mod global_flags;
 mod hosts;
-mod interruption;
 #[cfg(feature = "libp2p")]
 mod libp2p;
 mod link;
@@ -18,6 +17,7 @@ mod output;
 mod parse;
 mod peer_names;
 mod pin_options;
+mod platform;
 mod program;
 mod progress;
 mod relative_time;

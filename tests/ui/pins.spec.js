@@ -61,6 +61,7 @@ test("pins a CID, shows why it fails, and retries", async ({ page, cluster }) =>
   await page.getByLabel("CID or IPFS path").fill(cidOf("late"));
   await button(page, "Pin").click();
   await expect(row(page, "Pin failed")).toContainText("attempt");
+  await expect(row(page, "Pin failed")).toContainText("Next attempt");
 
   await link(page, "Pins").click();
   await page.getByLabel("Status").selectOption("Failed or silent");

@@ -5,7 +5,7 @@
 
 use crate::{
     failure::{Failure, eprint_line},
-    interruption,
+    platform,
     session::Session,
     text::Text,
 };
@@ -63,7 +63,7 @@ pub(super) async fn backup(session: &mut Session, args: &BackupArgs) -> Result<(
     } else {
         None
     };
-    interruption::guard(save(session, args, &recipients, passphrase)).await
+    platform::guard_against_signals(save(session, args, &recipients, passphrase)).await
 }
 
 async fn save(
@@ -104,7 +104,7 @@ async fn save(
     new.as_file().sync_all().map_err(unwritable)?;
     cluster_runtime::keep_copy_before_output(&path).map_err(unwritable)?;
     new.persist(&path).map_err(|error| unwritable(error.error))?;
-    File::open(folder).and_then(|folder| folder.sync_all()).map_err(unwritable)?;
+    cluster_runtime::sync_parent(&path).map_err(unwritable)?;
     if keys.cluster_secret {
         session.output.note(&describe_keys(manifest.cluster_keys.as_ref()));
     }

@@ -1,7 +1,6 @@
 //! `get`: fetches content block by block, checks each against its CID, and writes files or a CAR file
 //! (reference/cluster-ctl.md#get).
 
-mod attributes;
 mod blocks;
 mod car;
 mod files;
@@ -10,7 +9,11 @@ mod staging;
 mod tree_stream;
 
 use crate::{
-    descriptors::is_descriptor, failure::Failure, interruption, parse::parse_path, session::Session,
+    descriptors::is_descriptor,
+    failure::Failure,
+    parse::parse_path,
+    platform::{self, SpecialFile},
+    session::Session,
     text::plain,
 };
 use blocks::Blocks;
@@ -27,7 +30,6 @@ use std::{
     fmt::Display,
     fs::File,
     io::{self, BufWriter, Write},
-    os::unix::fs::FileTypeExt,
     path::{Path, PathBuf},
 };
 
@@ -97,7 +99,7 @@ async fn download(session: &mut Session, wanted: &IpfsPath, args: &GetArgs) -> R
         return write_stream(&blocks, target, args.car, stream).await;
     }
     let plan = Plan::make(&blocks, target, (path, &name), args).await?;
-    let notes = interruption::guard(fetch(&blocks, &plan, args)).await?;
+    let notes = platform::guard_against_signals(fetch(&blocks, &plan, args)).await?;
     output.progress().end();
     notes.iter().for_each(|note| output.note(note));
     output.note(&format!("wrote {}, verified", plan.root.display()));
@@ -110,7 +112,9 @@ fn open_stream(path: &Path) -> io::Result<Option<Box<dyn Write>>> {
         return Ok(Some(Box::new(io::stdout())));
     }
     let Ok(kind) = path.metadata().map(|found| found.file_type()) else { return Ok(None) };
-    if kind.is_fifo() || kind.is_char_device() || (kind.is_file() && is_descriptor(path)) {
+    if matches!(platform::special_file(kind), Some(SpecialFile::Pipe | SpecialFile::CharacterDevice))
+        || (kind.is_file() && is_descriptor(path))
+    {
         return Ok(Some(Box::new(File::options().append(true).open(path)?)));
     }
     Ok(None)

@@ -1,6 +1,5 @@
 use super::*;
 use crate::commands::{Command, pin::PinCommand};
-use cluster_testkit::generated_docs::check_generated;
 
 fn words(line: &str) -> Result<Cli, Stop> {
     parse(&program("cluster-ctl"), line.split(' ').filter(|w| !w.is_empty()).map(OsString::from))
@@ -62,6 +61,7 @@ fn no_help_line_is_wider_than_120_and_all_sections_are_there() {
 }
 
 #[test]
+#[cfg(unix)]
 fn every_help_page_has_examples_that_parse_and_show_its_command() {
     let program = program("ipfs-cluster-ctl");
     let parses = |words: Vec<OsString>| parse(&program, words.into_iter().skip(1)).is_ok();
@@ -167,6 +167,7 @@ fn every_command_has_a_manual_page_and_is_completed() {
 }
 
 #[test]
+#[cfg(unix)]
 fn the_reference_is_up_to_date() {
-    check_generated("cluster-ctl.md", program("").reference());
+    cluster_testkit::generated_docs::check_generated("cluster-ctl.md", program("").reference());
 }

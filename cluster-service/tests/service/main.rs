@@ -6,4 +6,5 @@ mod go_folder;
 mod overwriting;
 mod program;
 mod proxies;
+mod settings;
 mod state;

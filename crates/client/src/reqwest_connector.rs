@@ -77,6 +77,9 @@ impl ReqwestConnector {
             Self { direct: None, proxied: None, sockets: HashMap::new(), secure: https.is_some() };
         for host in hosts {
             match host {
+                #[cfg(not(unix))]
+                Host::Unix(_) => return Err(TransportError::new("this system has no Unix sockets")),
+                #[cfg(unix)]
                 Host::Unix(path) => {
                     let client = build(builder().no_proxy().unix_socket(path.clone()))?;
                     connector.sockets.insert(path.clone(), client);

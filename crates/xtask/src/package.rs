@@ -3,6 +3,7 @@
 mod deb;
 mod files;
 mod licences;
+mod platform;
 mod tree;
 
 use crate::{
@@ -10,6 +11,7 @@ use crate::{
     cargo::{ROOT, cargo, target},
     process::{self, output},
 };
+use platform::Platform;
 use std::{env, fs, path::PathBuf, process::Command};
 
 const NAME: &str = "ipfs-cluster-rs";
@@ -18,6 +20,9 @@ const PROGRAMS: [&str; 3] = ["cluster-service", "cluster-ctl", "cluster-follow"]
 
 #[derive(clap::Args)]
 pub(crate) struct Options {
+    /// Build for this platform [default: that of this machine]
+    #[arg(long, value_name = "TRIPLE")]
+    target: Option<Platform>,
     /// Pack the three programs in this folder, and build nothing
     #[arg(long, value_name = "FOLDER")]
     bin_dir: Option<PathBuf>,
@@ -33,10 +38,13 @@ pub(crate) struct Options {
 }
 
 pub(crate) fn run(options: &Options) -> Result<()> {
+    let platform =
+        options.target.or_else(Platform::of_this_machine).ok_or("packages are for Linux: give --target")?;
+    platform.check_tools()?;
     if !options.no_deb {
         deb::check_tools()?;
     }
-    let programs = options.bin_dir.clone().map_or_else(build, Ok)?;
+    let programs = options.bin_dir.clone().map_or_else(|| build(platform), Ok)?;
     if let Some(name) = PROGRAMS.iter().find(|name| !programs.join(name).is_file()) {
         return Err(format!("{} has no {name}", programs.display()).into());
     }
@@ -48,9 +56,9 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         fs::remove_dir_all(&work)?;
     }
 
-    let name = format!("{NAME}-{VERSION}-{}-{}", env::consts::ARCH, env::consts::OS);
+    let name = format!("{NAME}-{VERSION}-{}-linux", platform.architecture());
     let (prefix, time) = (work.join(&name), time());
-    tree::fill(&prefix, &programs)?;
+    tree::fill(&prefix, &programs, platform)?;
     let mut files = vec![format!("{name}.tar.gz")];
     output(
         Command::new("tar")
@@ -60,9 +68,21 @@ pub(crate) fn run(options: &Options) -> Result<()> {
             .current_dir(&work),
     )?;
     if !options.no_deb {
-        files.push(deb::pack(&work, &prefix, &time, options.fast)?);
+        files.push(deb::pack(&work, &prefix, platform, &time, options.fast)?);
     }
-    fs::write(work.join("SHA256SUMS"), output(Command::new("sha256sum").args(&files).current_dir(&work))?)?;
+    // The sums of this version's packages for other platforms stay.
+    let earlier = fs::read_to_string(out.join("SHA256SUMS")).unwrap_or_default();
+    let is_kept = |line: &str| {
+        let file = line.split_once("  ").map_or("", |(_, file)| file);
+        file.replace('~', "-").contains(VERSION)
+            && out.join(file).is_file()
+            && !files.iter().any(|new| new == file)
+    };
+    let kept = String::from_iter(earlier.split_inclusive('\n').filter(|line| is_kept(line.trim_end())));
+    fs::write(
+        work.join("SHA256SUMS"),
+        kept + &output(Command::new("sha256sum").args(&files).current_dir(&work))?,
+    )?;
     files.push("SHA256SUMS".to_owned());
 
     for file in files {
@@ -73,11 +93,14 @@ pub(crate) fn run(options: &Options) -> Result<()> {
 }
 
 /// Builds the programs, and returns their folder.
-fn build() -> Result<PathBuf> {
-    process::run(
-        cargo(&["build", "--release", "--locked"]).args(PROGRAMS.map(|name| format!("--package={name}"))),
-    )?;
-    Ok(target()?.join("release"))
+fn build(platform: Platform) -> Result<PathBuf> {
+    let (mut build, mut folder) = (cargo(&["build", "--release", "--locked"]), target()?);
+    if platform.is_foreign() {
+        platform.cross_compile(&mut build);
+        folder.push(platform.triple());
+    }
+    process::run(build.args(PROGRAMS.map(|name| format!("--package={name}"))))?;
+    Ok(folder.join("release"))
 }
 
 /// Returns the time for all packed files, in seconds. It is not the present one, so that the same programs give the

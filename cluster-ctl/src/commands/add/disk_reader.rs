@@ -2,12 +2,12 @@
 
 use super::{Selection, Source};
 use crate::failure::eprint_line;
+use crate::platform;
 use bytes::Bytes;
 use cluster_client::{AddPiece, EntryAttributes};
 use std::{
     fs::{self, File, Metadata},
     io::{self, BufRead, BufReader, Read},
-    os::unix::fs::MetadataExt,
     path::Path,
     thread,
 };
@@ -81,7 +81,7 @@ impl DiskReader {
                 for entry in self.selection.walk(path) {
                     let entry = entry.map_err(|error| Stop::Failed(error.into()))?;
                     let below = entry.path().strip_prefix(path).unwrap_or_else(|_| Path::new(""));
-                    let below = below.as_os_str().as_encoded_bytes();
+                    let below = &platform::ipfs_path(below);
                     let slash = if below.is_empty() { &b""[..] } else { b"/" };
                     self.entry(&entry, [name, slash, below].concat())?;
                 }
@@ -115,7 +115,7 @@ impl DiskReader {
         if kind.is_dir() {
             return self.send(AddPiece::Folder { path: name, attributes });
         }
-        let target = fs::read_link(path).map_err(failed)?.into_os_string().into_encoded_bytes();
+        let target = platform::ipfs_path(&fs::read_link(path).map_err(failed)?);
         self.send(AddPiece::Symlink { path: name, target, attributes })
     }
 
@@ -145,10 +145,9 @@ impl DiskReader {
     }
 
     fn attributes(&self, found: &Metadata) -> EntryAttributes {
-        let nanos = u32::try_from(found.mtime_nsec()).unwrap_or_default();
         EntryAttributes {
-            mode: self.sent.mode.then_some(found.mode() & 0o7777),
-            mtime: self.sent.mtime.then_some((found.mtime(), nanos)),
+            mode: platform::mode_of(found).filter(|_| self.sent.mode),
+            mtime: platform::mtime_of(found).filter(|_| self.sent.mtime),
         }
     }
 

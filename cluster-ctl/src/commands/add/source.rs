@@ -1,11 +1,11 @@
 //! Classifies the arguments of `add` as local paths, URLs or standard input.
 
+use crate::platform::{SpecialFile, special_file};
 use crate::{descriptors::is_descriptor, failure::Failure};
 use percent_encoding::percent_decode_str;
 use reqwest::Url;
 use std::{
     ffi::{OsStr, OsString},
-    os::unix::fs::FileTypeExt,
     path::{Path, PathBuf},
 };
 
@@ -43,7 +43,9 @@ impl Source {
                 .map_err(|error| Failure::client("", format!("{}: {error}", path.display())))?,
         };
         let name = name.into_encoded_bytes();
-        if is_descriptor(&path) || path.metadata().is_ok_and(|found| found.file_type().is_fifo()) {
+        if is_descriptor(&path)
+            || path.metadata().is_ok_and(|found| special_file(found.file_type()) == Some(SpecialFile::Pipe))
+        {
             let name = if stdin_name.is_empty() { name } else { stdin_name.as_encoded_bytes().to_vec() };
             return Ok(Self::Stream { path, name });
         }

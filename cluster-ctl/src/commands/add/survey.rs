@@ -1,10 +1,10 @@
 //! Checks all files and folders up front, so that a long upload does not fail halfway through.
 
 use super::{Selection, Source};
+use crate::platform::{SpecialFile, special_file};
 use crate::text::plain;
 use std::{
     fs::File,
-    os::unix::fs::FileTypeExt,
     path::{Path, PathBuf},
 };
 use walkdir::DirEntry;
@@ -122,10 +122,10 @@ fn checked_size(entry: &DirEntry, selection: &Selection) -> Result<u64, String> 
         let size = File::open(entry.path()).and_then(|file| Ok(file.metadata()?.len()));
         return size.map_err(|error| format!("{path}: {error}"));
     }
-    let what = match () {
-        () if kind.is_socket() => "a socket",
-        () if kind.is_fifo() => "a named pipe; to add its content, give it as an argument of its own",
-        () => "a device",
+    let what = match special_file(kind) {
+        Some(SpecialFile::Socket) => "a socket",
+        Some(SpecialFile::Pipe) => "a named pipe; to add its content, give it as an argument of its own",
+        _ => "a device",
     };
     Err(format!("{path} is {what}"))
 }

@@ -4,11 +4,10 @@
 //! opened, and a folder is entered only after it was made here. So no path leads through a symlink.
 
 use super::{
-    attributes::{RUNS_AS_OWNER, apply},
     blocks::{Blocks, InOrder},
     cannot_write, failed,
 };
-use crate::failure::Failure;
+use crate::{failure::Failure, platform};
 use bytes::Bytes;
 use cluster_fetch::DagScope;
 use cluster_unixfs::{
@@ -17,16 +16,18 @@ use cluster_unixfs::{
 };
 use std::collections::HashSet;
 use std::{
-    ffi::{OsStr, OsString},
+    ffi::OsString,
     fs::{self, File},
     io::Write,
-    os::unix::ffi::OsStrExt,
     path::{Path, PathBuf},
 };
 
 /// The most bytes in one write. For longer ones, Linux takes large runs of unused memory, which a virtual machine must first
 /// get from its host: that can make writing four times as slow.
 const WRITE: usize = 64 << 10;
+
+/// Set-user-ID and set-group-ID. A file that anybody may have added must not run with the rights of who fetched it.
+const RUNS_AS_OWNER: u32 = 0o6000;
 
 /// Something to fetch.
 #[derive(Clone)]
@@ -79,7 +80,7 @@ impl Tree {
         let (inspected, mut listing) = (as_entry(cid, &block)?, None);
         match &inspected.content {
             Content::Symlink(target) => {
-                std::os::unix::fs::symlink(OsStr::from_bytes(target), staged).map_err(cannot_write(path))?;
+                platform::symlink(target, staged).map_err(cannot_write(path))?;
             }
             Content::File(_) => {
                 let mut file = File::create_new(staged).map_err(cannot_write(path))?;
@@ -116,8 +117,10 @@ impl Tree {
     }
 
     /// Some file systems have no permissions, and a folder that existed may be somebody else's. The content is whole anyway.
-    fn apply(&mut self, attributes: Attributes, at: &Path, shown: &Path) {
-        if let Err(error) = apply(attributes, at) {
+    fn apply(&mut self, Attributes { mode, mtime }: Attributes, at: &Path, shown: &Path) {
+        let set_mode =
+            |()| mode.filter(|mode| *mode != 0).map_or(Ok(()), |mode| platform::set_mode(at, mode));
+        if let Err(error) = mtime.map_or(Ok(()), |time| platform::set_mtime(at, time)).and_then(set_mode) {
             self.refused.get_or_insert_with(|| format!("{}: {error}", shown.display()));
         }
     }
@@ -184,17 +187,19 @@ impl Listing {
                 Step::End => return Ok(None),
             }
         };
-        let name = OsStr::from_bytes(&entry.name);
-        let problem = if matches!(&entry.name[..], b"" | b"." | b"..") || entry.name.contains(&b'/') {
-            "which is no file name"
-        } else if !self.names.insert(name.to_owned()) {
-            "which exists twice"
-        } else {
-            return Ok(Some((name.to_owned(), entry.link)));
+        let problem = match platform::file_name(&entry.name) {
+            Some(name) if !matches!(&entry.name[..], b"" | b"." | b"..") => {
+                match self.names.insert(name.to_owned()) {
+                    true => return Ok(Some((name.to_owned(), entry.link))),
+                    false => "which exists twice",
+                }
+            }
+            _ => "which is no file name",
         };
         Err(failed(format!(
-            "the folder {} has an entry {name:?}, {problem}. --car takes any content",
-            self.cid
+            "the folder {} has an entry {:?}, {problem}. --car takes any content",
+            self.cid,
+            String::from_utf8_lossy(&entry.name)
         )))
     }
 }

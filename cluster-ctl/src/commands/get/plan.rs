@@ -1,17 +1,15 @@
 //! Works out before the download where its parts go, and whether they can be written there.
 
 use super::{GetArgs, blocks::Blocks, cannot_write, failed, files};
-use crate::failure::Failure;
+use crate::{failure::Failure, platform};
 use cluster_unixfs::{
     Attributes, LongCid,
     read::{Content, Inspected},
 };
 use futures_util::future::try_join_all;
 use indicatif::BinaryBytes;
-use rustix::fs::{Access, access, statvfs};
 use std::{
     io,
-    os::unix::ffi::OsStrExt,
     path::{Path, PathBuf},
 };
 
@@ -38,7 +36,7 @@ impl Plan {
         args: &GetArgs,
     ) -> Result<Self, Failure> {
         let content = if args.car { None } else { Some(files::open(blocks, &cid).await?.content) };
-        let is_into = path.is_dir() || path.as_os_str().as_bytes().ends_with(b"/");
+        let is_into = path.is_dir() || platform::ipfs_path(path).ends_with(b"/");
         let root = if is_into && content != Some(Content::Folder) {
             path.join(name)
         } else {
@@ -72,7 +70,7 @@ impl Plan {
                         plan.filled.push((path, attributes));
                     }
                     Content::Symlink(target)
-                        if path.read_link().is_ok_and(|old| old.as_os_str().as_bytes() == target) => {}
+                        if path.read_link().is_ok_and(|old| platform::ipfs_path(&old) == target) => {}
                     _ => return Err(no_file(&path)),
                 }
             }
@@ -125,14 +123,12 @@ fn nearest_folder(path: &Path) -> &Path {
 }
 
 fn check_writable(path: &Path) -> Result<(), Failure> {
-    access(nearest_folder(path), Access::WRITE_OK | Access::EXEC_OK)
-        .map_err(|error| cannot_write(path)(error.into()))
+    platform::check_writable(nearest_folder(path)).map_err(cannot_write(path))
 }
 
 fn check_space(path: &Path, bytes: u64) -> Result<(), Failure> {
     let folder = nearest_folder(path);
-    let disk = statvfs(folder).ok().filter(|disk| disk.f_blocks > 0);
-    match disk.map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize)).filter(|free| *free < bytes) {
+    match platform::free_bytes(folder).filter(|free| *free < bytes) {
         None => Ok(()),
         Some(free) => {
             let (bytes, folder, free) = (BinaryBytes(bytes), folder.display(), BinaryBytes(free));

@@ -5,12 +5,11 @@ use super::{
     files::Entry,
     plan::{check_free, folder_of},
 };
-use crate::failure::Failure;
+use crate::{failure::Failure, platform};
 use std::{
     collections::HashMap,
     fs::{self, File},
     io,
-    os::unix::fs::{MetadataExt, PermissionsExt},
     path::{Path, PathBuf},
 };
 use tempfile::TempDir;
@@ -39,7 +38,7 @@ impl Staging {
         self.made.extend(missing.map(Path::to_owned));
         let mut place = || {
             fs::create_dir_all(parent)?;
-            let device = parent.metadata()?.dev();
+            let device = platform::file_system_of(parent)?;
             let folder = match self.folders.entry(device) {
                 std::collections::hash_map::Entry::Occupied(known) => known.into_mut(),
                 std::collections::hash_map::Entry::Vacant(new) => new.insert(begin(parent)?),
@@ -70,10 +69,7 @@ fn begin(parent: &Path) -> io::Result<(TempDir, File)> {
             _ = fs::remove_dir_all(found.path());
         }
     }
-    let folder = tempfile::Builder::new()
-        .prefix(PREFIX)
-        .permissions(fs::Permissions::from_mode(0o700))
-        .tempdir_in(parent)?;
+    let folder = cluster_runtime::temporary(0o700).prefix(PREFIX).tempdir_in(parent)?;
     let lock = File::create_new(folder.path().join(LOCK))?;
     // Its length says that it was locked. Where files cannot be locked, nobody else removes the folder.
     if lock.try_lock().is_ok() {

@@ -7,10 +7,10 @@ use super::{
 use crate::{failure::Failure, output::Output, session::Session};
 use clap::ValueEnum;
 use cluster_client::KeyFormat;
+use cluster_runtime::{NewFile, PRIVATE};
 use std::{
-    fs::{self, File},
+    fs::File,
     io::{self, IsTerminal, Read, Write},
-    os::unix::fs::OpenOptionsExt,
     path::Path,
 };
 
@@ -60,8 +60,8 @@ pub(super) async fn export(
 
 /// Syncs the file, because the key may be removed from the cluster next.
 fn write_new(path: &Path, key: &[u8]) -> io::Result<()> {
-    let mut file = File::options().write(true).create_new(true).mode(0o600).open(path)?;
-    file.write_all(key).and_then(|()| file.sync_all()).inspect_err(|_| drop(fs::remove_file(path)))
+    let mut new = NewFile::beside(path, PRIVATE)?;
+    new.file().write_all(key).and_then(|()| new.create())
 }
 
 pub(super) async fn import(

@@ -218,16 +218,18 @@ impl Service {
         Arguments::of(&head.uri).check_switches(call.switches())?;
         let api = &*cluster_for(&head, &self.cluster);
         match call {
-            Call::PinAdd => pins::add(&self, api, &head, body).await,
-            Call::PinRemove => pins::remove(&self, api, &head, body).await,
-            Call::PinUpdate => pins::update(&self, api, &head).await,
+            Call::PinAdd => pins::add(&self, api.into(), &head, body).await,
+            Call::PinRemove => pins::remove(&self, &*api.pins, &*api.pinset, &head, body).await,
+            Call::PinUpdate => {
+                pins::update(&self, api.into(), api.optional.own_claims.as_deref(), &head).await
+            }
             Call::PinList => pin_list::list(&self, &*api.pinset, &head).await,
             Call::Add => add::add(&self, &head, body).await,
             Call::Node(command) => command.answer(self, head, body).await,
             Call::Put(put) => put::put(self, put, head, body).await,
             Call::Import if caller(&head).tenant.is_some() => import::add_car(&self, &head, body).await,
             Call::Import => import::import(self, head, body).await,
-            Call::RepoStat => Ok(repo::stat(&self, api, &head).await),
+            Call::RepoStat => Ok(repo::stat(&self, &*api.statuses, &head).await),
             Call::CollectGarbage => Ok(repo::collect_garbage(self.cluster.health()?.clone(), &head).await),
         }
     }

@@ -5,7 +5,11 @@ use crate::{
     arguments::{Arguments, with_namespace},
     cid_base::CidBase,
     error::ProxyError,
-    node::{pin_wait, provide_wait::ProvideWait, request::Request},
+    node::{
+        pin_wait::{self, PinPorts},
+        provide_wait::ProvideWait,
+        request::Request,
+    },
     piped_arguments,
     service::Service,
 };
@@ -15,7 +19,7 @@ use cluster_api_types::{CidText, kubo::Pins};
 use cluster_core::{
     Cid, Pin, PinDepth, PinKey, PinKind,
     ports::{
-        ClusterApi, PinApi, PinsetApi,
+        ClaimApi, PinApi, PinsetApi,
         cluster_api::{ApiError, IpfsPath, PinRequest},
         consensus::{Precondition, Rejection, SubmitError},
     },
@@ -31,7 +35,7 @@ pub(crate) const MAX_CONCURRENT: usize = 64;
 
 pub(crate) async fn add(
     service: &Arc<Service>,
-    api: &ClusterApi,
+    api: PinPorts<'_>,
     head: &Parts,
     body: Body,
 ) -> Result<Reply, ProxyError> {
@@ -59,7 +63,8 @@ pub(crate) async fn add(
 
 pub(crate) async fn remove(
     service: &Arc<Service>,
-    api: &ClusterApi,
+    pin_api: &dyn PinApi,
+    pinset: &dyn PinsetApi,
     head: &Parts,
     body: Body,
 ) -> Result<Reply, ProxyError> {
@@ -69,9 +74,8 @@ pub(crate) async fn remove(
     let paths = paths(head, body).await?.into_iter();
     let cids = all(paths.map(|path| async move {
         let cid = resolve(service, head, &path).await?;
-        let precondition =
-            if only_direct { while_direct(&*api.pinset, cid).await? } else { Precondition::None };
-        unpin(&*api.pins, cid, precondition, head).await?;
+        let precondition = if only_direct { while_direct(pinset, cid).await? } else { Precondition::None };
+        unpin(pin_api, cid, precondition, head).await?;
         Ok(cid)
     }))
     .await?;
@@ -80,7 +84,8 @@ pub(crate) async fn remove(
 
 pub(crate) async fn update(
     service: &Arc<Service>,
-    api: &ClusterApi,
+    api: PinPorts<'_>,
+    own_claims: Option<&dyn ClaimApi>,
     head: &Parts,
 ) -> Result<Reply, ProxyError> {
     let arguments = Arguments::of(&head.uri);
@@ -96,13 +101,13 @@ pub(crate) async fn update(
     let mut template = template(head)?;
     template.pin.options.pin_update = Some(from);
     let unpins = arguments.switch(&["unpin"]) != Some(false);
-    if let Some(claims) = api.optional.own_claims.as_deref().filter(|_| unpins) {
+    if let Some(claims) = own_claims.filter(|_| unpins) {
         let update = async { Ok(claims.update(of(&template, to)).await?) };
         pin_wait::around(service, api, head, &of(&template, to).pin, update).await?;
     } else {
         pin_wait::pin(service, api, head, of(&template, to)).await?;
         if unpins {
-            unpin(&*api.pins, from, Precondition::None, head).await?;
+            unpin(api.pins, from, Precondition::None, head).await?;
         }
     }
     if let Some(wait) = ProvideWait::of(service, &arguments) {

@@ -7,14 +7,14 @@ use crate::{
 };
 use axum::body::{Body, to_bytes};
 use bytes::Bytes;
-use cluster_api_server::reply::Reply;
+use cluster_api_server::{admission::auth::caller, reply::Reply};
 use cluster_api_types::{
     CidText, json,
     kubo::{Garbage, Link, RepoStat},
 };
 use cluster_core::{
     ErrorChain,
-    ports::{ClusterApi, HealthApi, cluster_api::Scope, ipfs_connector::GcItem},
+    ports::{HealthApi, StatusApi, cluster_api::Scope, ipfs_connector::GcItem},
 };
 use futures_util::{FutureExt, StreamExt, stream};
 use http::{HeaderMap, Response, header::AUTHORIZATION, request::Parts, uri::PathAndQuery};
@@ -28,15 +28,15 @@ const STAT_LIMIT: usize = 64 << 10;
 
 /// Responds with the repo sizes summed over all members. The other fields come from the local daemon. A
 /// tenant gets its usage and its quota instead.
-pub(crate) async fn stat(service: &Service, api: &ClusterApi, head: &Parts) -> Reply {
+pub(crate) async fn stat(service: &Service, statuses: &dyn StatusApi, head: &Parts) -> Reply {
     let wants_sizes = Arguments::of(&head.uri).switch(&["size-only", "s"]) == Some(true);
     let own = async {
-        match wants_sizes || api.optional.own_claims.as_deref().is_some() {
+        match wants_sizes || caller(head).tenant.is_some() {
             true => RepoStat::default(),
             false => own_stat(service, &head.headers).await.unwrap_or_default(),
         }
     };
-    let (sizes, mut stat) = futures_util::future::join(api.statuses.repo_stats(), own).await;
+    let (sizes, mut stat) = futures_util::future::join(statuses.repo_stats(), own).await;
     stat.repo_size = sizes.iter().fold(0, |sum, stat| stat.repo_size.saturating_add(sum));
     stat.storage_max = sizes.iter().fold(0, |sum, stat| stat.storage_max.saturating_add(sum));
     Response::new(Body::from(line(&stat)))

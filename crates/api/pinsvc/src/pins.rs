@@ -8,20 +8,20 @@ use crate::{
     pin_status::describe,
     requested::Requested,
     requests::{self, Requests},
-    service::Service,
+    service::{Port, Service},
     status,
 };
 use axum::extract::State;
 use bytes::Bytes;
 use cluster_api_server::{
-    admission::auth::{caller, cluster_for},
+    admission::auth::caller,
     reply::{Reply, empty, object},
 };
 use cluster_api_types::pinsvc::Status;
 use cluster_core::{
     Cid, Pin, PinKey, PinKind,
     ports::{
-        ClusterApi, PinsetApi,
+        ConsistencyApi, PeerApi, PinApi, PinsetApi, StatusApi,
         cluster_api::{ApiError, PinRequest, Scope},
         consensus::{Precondition, Rejection, SubmitError},
     },
@@ -29,53 +29,76 @@ use cluster_core::{
 use http::{StatusCode, Uri, request::Parts};
 use std::sync::Arc;
 
-type Shared = State<Arc<Service>>;
 type Answer = Result<Reply, PinningError>;
 
-pub(crate) async fn list_pins(State(service): Shared, head: Parts) -> Answer {
-    service.cluster.consistency.check_readable().await?;
-    let query = ListQuery::parse(head.uri.query().unwrap_or_default())?;
-    match Requests::of(&cluster_for(&head, &service.cluster)) {
+pub(crate) async fn list_pins(
+    State(service): State<Arc<Service>>,
+    Port(consistency): Port<dyn ConsistencyApi>,
+    tenant: Option<Requests>,
+    uri: Uri,
+) -> Answer {
+    consistency.check_readable().await?;
+    let query = ListQuery::parse(uri.query().unwrap_or_default())?;
+    match tenant {
         Some(requests) => requests.list(&query).await,
         None => Ok(object(StatusCode::OK, &listing::list(&service, query).await?)),
     }
 }
 
-pub(crate) async fn post_pin(State(service): Shared, head: Parts, body: Bytes) -> Answer {
+pub(crate) async fn post_pin(
+    Port(pins): Port<dyn PinApi>,
+    Port(peers): Port<dyn PeerApi>,
+    tenant: Option<Requests>,
+    head: Parts,
+    body: Bytes,
+) -> Answer {
     let pin = Requested::read(&body)?.pin();
-    match Requests::of(&cluster_for(&head, &service.cluster)) {
+    match tenant {
         Some(requests) => requests.add(pin, None, &head).await,
-        None => request(&service.cluster, pin, None, &head).await,
+        None => request(&*pins, &*peers, pin, None, &head).await,
     }
 }
 
-pub(crate) async fn get_pin(State(service): Shared, head: Parts) -> Answer {
-    let api = &*cluster_for(&head, &service.cluster);
-    api.consistency.check_readable().await?;
-    if let Some(requests) = Requests::of(api) {
+pub(crate) async fn get_pin(
+    Port(consistency): Port<dyn ConsistencyApi>,
+    Port(pinset): Port<dyn PinsetApi>,
+    Port(statuses): Port<dyn StatusApi>,
+    Port(peers): Port<dyn PeerApi>,
+    tenant: Option<Requests>,
+    head: Parts,
+) -> Answer {
+    consistency.check_readable().await?;
+    if let Some(requests) = tenant {
         return requests.get(&head).await;
     }
-    let pin = find(&*api.pinset, request_id(&head.uri)?).await?;
-    let found = api.statuses.status(pin.key(), Scope::Cluster).await?;
-    let delegates = Delegates::read(&*api.peers);
+    let pin = find(&*pinset, request_id(&head.uri)?).await?;
+    let found = statuses.status(pin.key(), Scope::Cluster).await?;
+    let delegates = Delegates::read(&*peers);
     Ok(object(StatusCode::OK, &describe(&pin, status::of(&found.peers), &found.peers, &delegates)))
 }
 
-pub(crate) async fn replace_pin(State(service): Shared, head: Parts, body: Bytes) -> Answer {
-    let api = &*cluster_for(&head, &service.cluster);
-    if let Some(requests) = Requests::of(api) {
+pub(crate) async fn replace_pin(
+    Port(pins): Port<dyn PinApi>,
+    Port(pinset): Port<dyn PinsetApi>,
+    Port(peers): Port<dyn PeerApi>,
+    tenant: Option<Requests>,
+    head: Parts,
+    body: Bytes,
+) -> Answer {
+    if let Some(requests) = tenant {
         return requests.replace(&head, &body).await;
     }
     let key = request_id(&head.uri)?;
     let requested = Requested::read(&body)?;
-    let mut old = find(&*api.pinset, key.clone()).await?;
+    let mut old = find(&*pinset, key.clone()).await?;
     if old.is_claimed {
-        old = api.pinset.own_pin(key.clone()).await?.0;
+        old = pinset.own_pin(key.clone()).await?.0;
     }
     let is_other = requested.cid != old.cid;
-    let reply = request(api, requested.in_place_of(&old), is_other.then_some(old.cid), &head).await?;
+    let reply =
+        request(&*pins, &*peers, requested.in_place_of(&old), is_other.then_some(old.cid), &head).await?;
     if is_other {
-        match api.pins.unpin(key, Precondition::None, None, caller(&head)).await {
+        match pins.unpin(key, Precondition::None, None, caller(&head)).await {
             // Another request may have removed the old pin already.
             Ok(_) | Err(ApiError::Submit(SubmitError::Rejected(Rejection::NotPinned))) => {}
             Err(error) => return Err(error.into()),
@@ -84,18 +107,28 @@ pub(crate) async fn replace_pin(State(service): Shared, head: Parts, body: Bytes
     Ok(reply)
 }
 
-pub(crate) async fn delete_pin(State(service): Shared, head: Parts) -> Answer {
-    let api = &*cluster_for(&head, &service.cluster);
-    if let Some(requests) = Requests::of(api) {
+pub(crate) async fn delete_pin(
+    Port(pins): Port<dyn PinApi>,
+    Port(pinset): Port<dyn PinsetApi>,
+    tenant: Option<Requests>,
+    head: Parts,
+) -> Answer {
+    if let Some(requests) = tenant {
         return requests.delete(&head).await;
     }
-    let pin = find(&*api.pinset, request_id(&head.uri)?).await?;
-    api.pins.unpin(pin.key(), Precondition::None, None, caller(&head)).await?;
+    let pin = find(&*pinset, request_id(&head.uri)?).await?;
+    pins.unpin(pin.key(), Precondition::None, None, caller(&head)).await?;
     Ok(empty(StatusCode::ACCEPTED))
 }
 
 /// Submits `pin` to the cluster. The response always has status `queued`, even if the content is already pinned.
-async fn request(api: &ClusterApi, pin: Pin, replaces: Option<Cid>, head: &Parts) -> Answer {
+async fn request(
+    pins: &dyn PinApi,
+    peers: &dyn PeerApi,
+    pin: Pin,
+    replaces: Option<Cid>,
+    head: &Parts,
+) -> Answer {
     let pin_request = PinRequest {
         pin,
         expires_in: None,
@@ -104,8 +137,8 @@ async fn request(api: &ClusterApi, pin: Pin, replaces: Option<Cid>, head: &Parts
         replaces,
         by: caller(head),
     };
-    let (pin, _) = api.pins.pin(pin_request).await?;
-    Ok(object(StatusCode::ACCEPTED, &describe(&pin, Status::Queued, &[], &Delegates::read(&*api.peers))))
+    let (pin, _) = pins.pin(pin_request).await?;
+    Ok(object(StatusCode::ACCEPTED, &describe(&pin, Status::Queued, &[], &Delegates::read(peers))))
 }
 
 /// Parses the request ID from `/pins/{requestid}`. For the operator, that is the pin's CID.

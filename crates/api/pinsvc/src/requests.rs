@@ -2,10 +2,11 @@
 
 use crate::{
     created::Created, delegates::Delegates, error::PinningError, list_query::ListQuery,
-    listing::end_between_times, pin_status::describe, requested::Requested, status,
+    listing::end_between_times, pin_status::describe, requested::Requested, service::Service, status,
 };
+use axum::extract::OptionalFromRequestParts;
 use cluster_api_server::{
-    admission::auth::caller,
+    admission::auth::{caller, cluster_for},
     reply::{Reply, empty, object},
 };
 use cluster_api_types::pinsvc::{PinResults, PinStatus, Status};
@@ -14,14 +15,14 @@ use cluster_core::{
     claims::Claim,
     parse_cid,
     ports::{
-        ClaimApi, ClusterApi,
+        ClaimApi,
         cluster_api::{ApiError, GlobalPinStatus},
     },
 };
 use cluster_runtime::now;
 use futures_util::TryStreamExt;
 use http::{StatusCode, request::Parts};
-use std::time::Duration;
+use std::{convert::Infallible, sync::Arc, time::Duration};
 
 /// A list takes a request as `pinned`, without asking the peers, once its content was complete and it is this old.
 const SETTLED_AFTER: Duration = Duration::from_mins(10);
@@ -41,17 +42,29 @@ fn status_of(claim: &Claim, found: &GlobalPinStatus) -> Status {
     if claim.is_live() { status::of(&found.peers) } else { Status::Failed }
 }
 
-pub(crate) struct Requests<'a> {
-    claims: &'a dyn ClaimApi,
+pub(crate) struct Requests {
+    claims: Arc<dyn ClaimApi>,
     delegates: Delegates,
 }
 
-impl<'a> Requests<'a> {
-    /// Returns `None` for the operator.
-    pub(crate) fn of(api: &'a ClusterApi) -> Option<Self> {
-        Some(Self { claims: api.optional.own_claims.as_deref()?, delegates: Delegates::read(&*api.peers) })
-    }
+/// `None` for the operator.
+impl OptionalFromRequestParts<Arc<Service>> for Requests {
+    type Rejection = Infallible;
 
+    async fn from_request_parts(
+        head: &mut Parts,
+        service: &Arc<Service>,
+    ) -> Result<Option<Self>, Infallible> {
+        let api = cluster_for(head, &service.cluster);
+        Ok(api
+            .optional
+            .own_claims
+            .clone()
+            .map(|claims| Self { claims, delegates: Delegates::read(&*api.peers) }))
+    }
+}
+
+impl Requests {
     fn describe(&self, claim: &Claim, status: Status, found: Option<&GlobalPinStatus>) -> PinStatus {
         let (pin, peers) = found.map_or((&claim.pin, &[][..]), |found| (&found.pin, &found.peers));
         let mut described = describe(pin, status, peers, &self.delegates);

@@ -13,8 +13,7 @@ use cluster_core::{
         consensus::{AppliedOn, Operation, OperationKind},
         content::UploadMessage,
         ipfs_connector::{
-            GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinRequest, IpfsPinStatus, PinProgress, ProgressSink,
-            RepoStat,
+            GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinRequest, IpfsPinStatus, ProgressSink, RepoStat,
         },
         swarm::PeerEvent,
     },
@@ -352,9 +351,7 @@ async fn waiting_pins_are_counted_without_those_in_progress() {
         pinset.submit(Operation::new(OperationKind::Pin(Box::new(Pin::new(key.cid()))))).await.unwrap();
         let action = [Action::Pin, Action::Unpin][usize::from(number % 2)];
         if number < 2 {
-            let progress = PinProgress::default();
-            in_flight
-                .start(key, InFlightPin { action, revision: 1, since: now(), progress, is_pinned: false });
+            in_flight.start(key, InFlightPin::new(action, 1, now()));
         }
     }
     let pinqueue = Some(PinqueueInformer { metric_ttl: TTL, weight_bucket_size: 2 });

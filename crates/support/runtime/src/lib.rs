@@ -19,6 +19,7 @@ mod sorter;
 mod spawn;
 mod spawned;
 mod standby;
+#[cfg(unix)]
 mod stop_signal;
 mod tasks;
 mod tls;
@@ -32,7 +33,7 @@ pub use chance::{is_simulated, random};
 pub use clock::{now, since_1970, steady_now, until};
 pub use feed::{Feed, FeedSender, News, feed};
 pub use job_figures::JobFigures;
-pub use new_file::{NewFile, PRIVATE, READABLE, make_private_folder, replace_file, sync_parent};
+pub use new_file::{NewFile, PRIVATE, READABLE, make_private_folder, replace_file, sync_parent, temporary};
 pub use old_copy::{
     PEER_FILES, keep_copy, keep_copy_before_output, keep_copy_if_changed, replace_keeping_copy,
 };
@@ -44,6 +45,7 @@ pub use sorter::{KeyedRow, SortKey, SortedRows, Sorter};
 pub use spawn::{blocking, spawn, with_blocking_threads};
 pub use spawned::{Spawned, TaskGone};
 pub use standby::start_standby_thread;
+#[cfg(unix)]
 pub use stop_signal::StopSignal;
 pub use tasks::{OnEnd, Tasks, delay_after, round};
 pub use tls::choose_tls_cryptography;

@@ -1,9 +1,8 @@
 //! Atomic file writes: readers never see a partly written file, even after a power cut.
 
 use std::{
-    fs::{DirBuilder, File, Permissions},
+    fs::{DirBuilder, File},
     io::{self, Write},
-    os::unix::fs::{DirBuilderExt as _, PermissionsExt as _},
     path::{Path, PathBuf},
 };
 use tempfile::NamedTempFile;
@@ -28,9 +27,7 @@ impl NewFile {
     /// # Errors
     /// When the temporary file cannot be created.
     pub fn beside(path: &Path, mode: u32) -> io::Result<Self> {
-        let mut new = tempfile::Builder::new();
-        new.prefix(".new-").permissions(Permissions::from_mode(mode));
-        Ok(Self { file: new.tempfile_in(parent(path))?, path: path.to_owned() })
+        Ok(Self { file: temporary(mode).prefix(".new-").tempfile_in(parent(path))?, path: path.to_owned() })
     }
 
     /// Returns the temporary file for writing.
@@ -59,6 +56,16 @@ impl NewFile {
     }
 }
 
+/// Returns a builder of temporary files or folders with a Unix `mode`. On Windows, they get the access rules of their folder.
+pub fn temporary(mode: u32) -> tempfile::Builder<'static, 'static> {
+    let mut builder = tempfile::Builder::new();
+    #[cfg(unix)]
+    builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(mode));
+    #[cfg(not(unix))]
+    let _ = (&mut builder, mode);
+    builder
+}
+
 /// Atomically writes `content` to `path`, replacing any existing file (see [`NewFile::replace`]).
 ///
 /// # Errors
@@ -77,7 +84,10 @@ pub fn replace_file(path: &Path, mode: u32, content: &[u8]) -> io::Result<()> {
 pub fn make_private_folder(path: &Path) -> io::Result<()> {
     let is_missing = |folder: &&Path| !folder.as_os_str().is_empty() && !folder.exists();
     let missing: Vec<&Path> = path.ancestors().take_while(is_missing).collect();
-    DirBuilder::new().recursive(true).mode(0o700).create(path)?;
+    let mut builder = DirBuilder::new();
+    #[cfg(unix)]
+    std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
+    builder.recursive(true).create(path)?;
     missing.into_iter().rev().try_for_each(sync_parent)
 }
 
@@ -86,7 +96,8 @@ pub fn make_private_folder(path: &Path) -> io::Result<()> {
 /// # Errors
 /// When the disk fails.
 pub fn sync_parent(path: &Path) -> io::Result<()> {
-    File::open(parent(path))?.sync_all()
+    // Windows cannot sync a folder.
+    if cfg!(unix) { File::open(parent(path))?.sync_all() } else { Ok(()) }
 }
 
 fn parent(path: &Path) -> &Path {
@@ -96,7 +107,7 @@ fn parent(path: &Path) -> &Path {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::fs;
+    use std::{fs, os::unix::fs::PermissionsExt};
 
     #[test]
     fn the_old_file_stays_until_the_new_one_is_complete() {

@@ -3,6 +3,7 @@
 use super::{
     NAME, PROGRAMS, VERSION,
     files::{copy, set_modes, write},
+    platform::Platform,
     tree::write_units,
 };
 use crate::{Result, process::output};
@@ -18,7 +19,13 @@ pub(crate) fn check_tools() -> Result<()> {
 }
 
 /// Turns the files in `prefix` into a package in `work`, and returns the name of its file.
-pub(crate) fn pack(work: &Path, prefix: &Path, time: &str, is_fast: bool) -> Result<String> {
+pub(crate) fn pack(
+    work: &Path,
+    prefix: &Path,
+    platform: Platform,
+    time: &str,
+    is_fast: bool,
+) -> Result<String> {
     let (source, root) = (Path::new(SOURCE), work.join("package"));
     fs::create_dir(&root)?;
     fs::rename(prefix, root.join("usr"))?;
@@ -40,14 +47,14 @@ pub(crate) fn pack(work: &Path, prefix: &Path, time: &str, is_fast: bool) -> Res
         kibibytes += fs::metadata(root.join(file))?.len().div_ceil(1024);
     }
 
-    let architecture = output(Command::new("dpkg").arg("--print-architecture"))?.trim().to_owned();
+    let architecture = platform.debian_architecture();
     // To Debian, 1.0.0-rc1 would be later than 1.0.0.
     let version = VERSION.replace('-', "~");
     let control = fs::read_to_string(source.join("control"))?
         .replace("@VERSION@", &version)
-        .replace("@ARCHITECTURE@", &architecture)
+        .replace("@ARCHITECTURE@", architecture)
         .replace("@SIZE@", &kibibytes.to_string())
-        .replace("@LIBRARIES@", &libraries(work, &root)?);
+        .replace("@LIBRARIES@", &libraries(work, &root, platform)?);
     write(&root.join("DEBIAN/control"), control)?;
     set_modes(&root, SCRIPTS.map(|name| format!("DEBIAN/{name}")))?;
 
@@ -62,11 +69,18 @@ pub(crate) fn pack(work: &Path, prefix: &Path, time: &str, is_fast: bool) -> Res
 }
 
 /// Returns the packages of the shared libraries that the programs need, each with its oldest version that will do.
-fn libraries(work: &Path, root: &Path) -> Result<String> {
+fn libraries(work: &Path, root: &Path, platform: Platform) -> Result<String> {
     // The tool runs only where it finds this file.
     write(&work.join("debian/control"), "")?;
     let programs = PROGRAMS.map(|name| root.join("usr/bin").join(name));
-    let found = output(Command::new("dpkg-shlibdeps").arg("-O").args(programs).current_dir(work))?;
+    let mut tool = Command::new("dpkg-shlibdeps");
+    if platform.is_foreign() {
+        tool.env("DEB_HOST_ARCH", platform.debian_architecture())
+            .arg(format!("-l/usr/{}/lib", platform.gnu_name()));
+    }
+    let found = output(tool.arg("-O").args(programs).current_dir(work))?;
+    // The packages of cross libraries add their architecture, which is the package's own.
+    let found = found.replace(&format!(":{}", platform.debian_architecture()), "");
     // Static programs need none.
     Ok(found.trim().strip_prefix("shlibs:Depends=").map(|list| format!(", {list}")).unwrap_or_default())
 }

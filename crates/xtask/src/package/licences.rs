@@ -10,13 +10,13 @@ use std::{
 };
 
 /// Returns a list of the libraries, and then each text once, below the libraries that have it.
-pub(crate) fn of_libraries() -> Result<String> {
+pub(crate) fn of_libraries(triple: &str) -> Result<String> {
     // `cargo metadata` knows the folders, but also lists what only the tests use.
-    let mut tree = cargo(&["tree", "--locked", "--edges=normal", "--prefix=none"]);
+    let mut tree = cargo(&["tree", "--locked", "--edges=normal", "--prefix=none", "--target", triple]);
     let tree = output(tree.args(PROGRAMS.iter().flat_map(|name| ["--package", name])))?;
     let used = BTreeSet::from_iter(tree.lines().filter_map(|line| line.split(" (").next()));
     let metadata =
-        output(&mut cargo(&["metadata", "--locked", "--format-version=1", "--filter-platform=host-tuple"]))?;
+        output(&mut cargo(&["metadata", "--locked", "--format-version=1", "--filter-platform", triple]))?;
     let metadata: Value = serde_json::from_str(&metadata)?;
 
     let mut page = String::from(

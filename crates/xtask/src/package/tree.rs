@@ -4,11 +4,12 @@ use super::{
     NAME, PROGRAMS,
     files::{copy, set_modes, write},
     licences,
+    platform::Platform,
 };
 use crate::{Result, cargo::ROOT, process::output};
 use std::{fs, os::unix::fs::symlink, path::Path, process::Command};
 
-pub(crate) fn fill(prefix: &Path, programs: &Path) -> Result<()> {
+pub(crate) fn fill(prefix: &Path, programs: &Path, platform: Platform) -> Result<()> {
     let (root, bin, share) = (Path::new(ROOT), prefix.join("bin"), prefix.join("share"));
     let executables = PROGRAMS.map(|name| format!("bin/{name}"));
     for name in PROGRAMS {
@@ -21,7 +22,7 @@ pub(crate) fn fill(prefix: &Path, programs: &Path) -> Result<()> {
     let pages = share.join("man/man1");
     fs::create_dir_all(&pages)?;
     for name in PROGRAMS {
-        let program = || Command::new(bin.join(name));
+        let program = || platform.run(&bin.join(name));
         output(program().arg("man").arg(&pages))?;
         for (shell, file) in [
             ("bash", format!("bash-completion/completions/{name}")),
@@ -36,7 +37,10 @@ pub(crate) fn fill(prefix: &Path, programs: &Path) -> Result<()> {
     for name in ["README.md", "LICENSE-APACHE", "LICENSE-MIT"] {
         copy(&root.join(name), &share.join("doc").join(NAME).join(name))?;
     }
-    write(&share.join("doc").join(NAME).join("LICENSES-OF-LIBRARIES"), licences::of_libraries()?)?;
+    write(
+        &share.join("doc").join(NAME).join("LICENSES-OF-LIBRARIES"),
+        licences::of_libraries(&platform.triple())?,
+    )?;
     for name in ["prometheus-alerts.yaml", "grafana-dashboard.json"] {
         copy(&root.join("docs/install").join(name), &share.join(NAME).join(name))?;
     }

@@ -62,6 +62,11 @@ static NEEDS: &[Need] = &[
         r#"test -x "$CLUSTER_0_5_BIN/cluster-service""#,
     ),
     given(
+        "aarch64",
+        "qemu-user, and CLUSTER_AARCH64_BIN, the absolute path of the programs of `cargo package-release --target aarch64`",
+        r#"command -v qemu-aarch64 && test -x "$CLUSTER_AARCH64_BIN/cluster-service""#,
+    ),
+    given(
         "gateway-suite",
         "GATEWAY_SUITE, the absolute path of ipfs/gateway-conformance 0.13.2 with its compiled tests as suite.test",
         r#"test -x "$GATEWAY_SUITE/suite.test""#,

@@ -5,6 +5,7 @@ mod add;
 mod crdt_ceiling;
 mod data_path;
 mod disks;
+mod filters;
 mod names;
 mod node;
 mod public;
@@ -26,6 +27,7 @@ fn main() -> Result<ExitCode> {
         "crdt-ceiling" => crdt_ceiling::run(options())?,
         "data-path" => data_path::run(options()),
         "disks" => disks::run(options())?,
+        "filters" => filters::run(),
         "names" => run_selected(names::MEASUREMENTS)?,
         "node" => run_selected(node::MEASUREMENTS)?,
         "public" => run_selected(public::MEASUREMENTS)?,

@@ -1,6 +1,7 @@
 //! Tests against other implementations: `cargo xtask test interop`.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
+mod aarch64;
 mod applications;
 mod clients;
 mod disagreement;

@@ -12,6 +12,7 @@ use super::{
 };
 use crate::{error::ProxyError, repo, service::Service};
 use axum::body::Body;
+use cluster_api_server::admission::auth::cluster_for;
 use cluster_api_server::reply::Reply;
 use cluster_core::ports::BoxFuture;
 use http::request::Parts;
@@ -139,5 +140,5 @@ fn check_options(command: &'static str, Request { arguments, .. }: &Request) -> 
 }
 
 async fn repo_stat(Request { service, head, .. }: Request) -> Result<Output, CallError> {
-    Ok(Output::Whole(repo::stat(&service, &service.cluster, &head).await))
+    Ok(Output::Whole(repo::stat(&service, &*cluster_for(&head, &service.cluster).statuses, &head).await))
 }

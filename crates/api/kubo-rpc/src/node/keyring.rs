@@ -9,7 +9,7 @@ use cluster_core::{
     access::{Caller, Scopes},
     claims::Owner,
     ports::{
-        ClusterApi, NameApi,
+        AuditApi, NameApi,
         cluster_api::ApiError,
         name_api::{NameRef, NameReport},
     },
@@ -20,7 +20,7 @@ use futures_util::TryStreamExt;
 pub(super) const SELF: &str = "self";
 
 pub(super) struct Keyring<'a> {
-    cluster: &'a ClusterApi,
+    audit: &'a dyn AuditApi,
     pub(super) names: &'a dyn NameApi,
     pub(super) by: Caller,
     owner: Owner,
@@ -30,7 +30,7 @@ impl<'a> Keyring<'a> {
     pub(super) fn of(request: &'a Request) -> Result<Self, CallError> {
         let (cluster, by) = (&*request.service.cluster, caller(&request.head));
         Ok(Self {
-            cluster,
+            audit: &**cluster.audit()?,
             names: &**cluster.names()?,
             owner: by.tenant.clone().unwrap_or(Owner::Operator),
             by,
@@ -69,7 +69,7 @@ impl<'a> Keyring<'a> {
     }
 
     pub(super) fn audit(&self, action: String) -> Result<(), CallError> {
-        self.cluster.audit()?.record(&self.by, action);
+        self.audit.record(&self.by, action);
         Ok(())
     }
 }

@@ -9,7 +9,7 @@ use crate::{arguments::Arguments, error::ProxyError, service::Service};
 use cluster_core::{
     pin::{Pin, PinDepth},
     ports::{
-        StatusApi,
+        PinApi, PinsetApi, StatusApi,
         cluster_api::{ClusterApi, PinRequest, Scope},
         content::DagScope,
     },
@@ -31,10 +31,24 @@ const MAX_DELAY: Duration = Duration::from_secs(1);
 /// Without a limit from the caller, so long is the status polled while no holder works on the pin.
 const MAX_IDLE: Duration = Duration::from_secs(10);
 
+/// The ports that make a pin and wait for it.
+#[derive(Clone, Copy)]
+pub(crate) struct PinPorts<'a> {
+    pub(crate) pins: &'a dyn PinApi,
+    pub(crate) pinset: &'a dyn PinsetApi,
+    statuses: &'a dyn StatusApi,
+}
+
+impl<'a> From<&'a ClusterApi> for PinPorts<'a> {
+    fn from(api: &'a ClusterApi) -> Self {
+        Self { pins: &*api.pins, pinset: &*api.pinset, statuses: &*api.statuses }
+    }
+}
+
 /// Makes a pin, and waits for it if the call or the configuration asks for that.
 pub(crate) async fn pin(
     service: &Arc<Service>,
-    api: &ClusterApi,
+    api: PinPorts<'_>,
     head: &Parts,
     new: PinRequest,
 ) -> Result<(), ProxyError> {
@@ -44,7 +58,7 @@ pub(crate) async fn pin(
 /// Like [`pin`], for any `change` that makes `pin`.
 pub(crate) async fn around(
     service: &Arc<Service>,
-    api: &ClusterApi,
+    api: PinPorts<'_>,
     head: &Parts,
     pin: &Pin,
     change: impl Future<Output = Result<(), ProxyError>>,
@@ -72,7 +86,7 @@ pub(crate) async fn around(
         }
     }
     change.await?;
-    let pinned = Box::pin(until_pinned(&*api.statuses, pin, has_limit));
+    let pinned = Box::pin(until_pinned(api.statuses, pin, has_limit));
     if has_limit || !pin.options.origins.is_empty() {
         pinned.await
     } else {

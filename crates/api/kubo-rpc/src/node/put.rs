@@ -115,7 +115,9 @@ async fn put(request: &Request, recipe: Recipe) -> Result<Vec<(LongCid, usize)>,
     .await?;
     let api = cluster_for(&request.head, &request.service.cluster);
     let pinned = stream::iter(roots)
-        .map(|root| pin_wait::pin(&request.service, &api, &request.head, pins::of(&template, root)))
+        .map(|root| {
+            pin_wait::pin(&request.service, api.as_ref().into(), &request.head, pins::of(&template, root))
+        })
         .buffered(pins::MAX_CONCURRENT);
     pinned.map_ok(drop).try_collect::<()>().await?;
     if is_pinned {

@@ -121,10 +121,15 @@ fn read_range(file: &File, offset: u64, length: usize) -> io::Result<Vec<u8>> {
 
 /// Tells lost data from failures that will pass, such as too many open files.
 pub(super) fn is_damage(error: &io::Error) -> bool {
+    // ext4 and XFS report damaged metadata so.
+    #[cfg(target_os = "linux")]
+    if Errno::from_io_error(error) == Some(Errno::UCLEAN) {
+        return true;
+    }
     matches!(
         error.kind(),
         io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof | io::ErrorKind::InvalidData
-    ) || matches!(Errno::from_io_error(error), Some(Errno::IO | Errno::UCLEAN | Errno::BADMSG))
+    ) || matches!(Errno::from_io_error(error), Some(Errno::IO | Errno::BADMSG))
 }
 
 /// Reads the multihashes of the records at `offsets`, as far as they can be read. They are not checked.

@@ -343,3 +343,18 @@ fn planners_of_all_releases_move_a_pin_off_a_full_disk_but_not_off_a_late_one() 
     }
     assert!(!says_not_fetched(&IpfsError::DiskLate.to_string()));
 }
+
+#[tokio::test]
+async fn the_disks_together_promise_no_more_than_the_limit() {
+    let (server, limit) = (Server::new(), 500_000_000);
+    let disks = ["a", "b"].map(|name| NodeDisk { folder: server.path(name), capacity: None });
+    let node = try_open(&server.path("node"), |config| {
+        (config.disks, config.storage_max) = (disks.to_vec(), Some(limit))
+    })
+    .unwrap();
+    file(1, 200).add(&node).await.unwrap();
+    let (stat, disks) = (node.repo_stat().await.unwrap(), node.disks());
+    let free = disks.iter().map(|disk| disk.free).sum::<u64>();
+    assert!(free.abs_diff(stat.storage_max - stat.repo_size) < 1 << 20, "{stat:?} {disks:?}");
+    assert!(disks.iter().all(|disk| disk.capacity <= limit), "{disks:?}");
+}

@@ -53,6 +53,7 @@ fn one_word_makes_a_raft_member_with_the_factors_of_the_cluster() {
         invited.err.contains("is a secret") && invited.out.chars().all(|c| c.is_ascii_alphanumeric()),
         "{invited:?}"
     );
+    assert!(invited.err.contains("init --ipfs embedded --join -"), "{invited:?}");
     let file = host.path("word.txt");
     fs::write(&file, format!("\u{feff}{}\r\n", invited.out)).unwrap();
     let mut member = join(&host, "member", file.to_str().unwrap());

@@ -7,7 +7,7 @@ use crate::rpc::{
 use cluster_core::{
     Pin, PinDepth, PinKind, ReplicationFactors, TrackerStatus, UnixMillis, UnixSeconds,
     ports::{
-        cluster_api::{LocalPinStatus, PeerInfo, PinStatusOnPeer, RepoGc},
+        cluster_api::{FetchProgress, LocalPinStatus, PeerInfo, PinActivity, PinStatusOnPeer, RepoGc},
         ipfs_connector::{GcItem, RepoStat},
     },
 };
@@ -88,6 +88,23 @@ fn a_status_matches_the_reference() {
     };
     assert_eq!(read(&value), Ok(status.clone()));
     assert_eq!(encoded(&status), value);
+
+    let (sources, time) = (vec!["https://gateway.example".to_owned()], UnixMillis(TIME * 1000 + 7));
+    let fetch =
+        FetchProgress { blocks: 3, bytes: Some(0), total: None, rate: Some(9), sources, last_data: time };
+    for activity in [
+        PinActivity { fetch: Some(fetch), ..PinActivity::default() },
+        PinActivity {
+            fetch: None,
+            last_error: "x".to_owned(),
+            failed_at: Some(time),
+            next_attempt: Some(time),
+        },
+    ] {
+        let mut status = status.clone();
+        status.on_peer.activity = Some(Box::new(activity));
+        assert_eq!(read(&encoded(&status)), Ok(status));
+    }
 }
 
 #[test]

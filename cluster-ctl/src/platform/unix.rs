@@ -1,0 +1,111 @@
+//! Files and signals on Linux and macOS.
+
+use super::SpecialFile;
+use cluster_unixfs::Mtime;
+use futures_util::future::select_all;
+use rustix::fs::{Access, AtFlags, CWD, Timespec, Timestamps, UTIME_OMIT, access, statvfs, utimensat};
+use signal_hook::low_level::emulate_default_handler;
+use std::{
+    env,
+    ffi::OsStr,
+    fs::{self, FileType, Metadata, Permissions},
+    io,
+    os::unix::{
+        ffi::OsStrExt,
+        fs::{FileTypeExt, MetadataExt, PermissionsExt},
+    },
+    path::{Path, PathBuf},
+};
+use tokio::signal::unix::{SignalKind, signal};
+
+/// The variable that [`config_folder`] needs.
+pub(crate) const HOME_VARIABLE: &str = "HOME";
+
+/// Not below the home of the user database: a script that clears its environment gets no context.
+pub(crate) fn config_folder() -> Option<PathBuf> {
+    Some(PathBuf::from(env::var_os(HOME_VARIABLE)?).join(".config"))
+}
+
+/// Returns `None` if `name` would be more than one part of a path.
+pub(crate) fn file_name(name: &[u8]) -> Option<&OsStr> {
+    (!name.contains(&b'/')).then(|| OsStr::from_bytes(name))
+}
+
+/// Returns a path as IPFS writes it.
+pub(crate) fn ipfs_path(path: &Path) -> Vec<u8> {
+    path.as_os_str().as_bytes().to_vec()
+}
+
+pub(crate) fn symlink(target: &[u8], path: &Path) -> io::Result<()> {
+    std::os::unix::fs::symlink(OsStr::from_bytes(target), path)
+}
+
+pub(crate) fn special_file(kind: FileType) -> Option<SpecialFile> {
+    match () {
+        () if kind.is_fifo() => Some(SpecialFile::Pipe),
+        () if kind.is_socket() => Some(SpecialFile::Socket),
+        () => kind.is_char_device().then_some(SpecialFile::CharacterDevice),
+    }
+}
+
+pub(crate) fn mode_of(found: &Metadata) -> Option<u32> {
+    Some(found.mode() & 0o7777)
+}
+
+pub(crate) fn set_mode(path: &Path, mode: u32) -> io::Result<()> {
+    fs::set_permissions(path, Permissions::from_mode(mode))
+}
+
+/// Returns seconds and nanoseconds.
+pub(crate) fn mtime_of(found: &Metadata) -> Option<(i64, u32)> {
+    Some((found.mtime(), found.mtime_nsec().try_into().unwrap_or_default()))
+}
+
+/// The time is that of `path` itself, also if it is a symlink.
+pub(crate) fn set_mtime(path: &Path, time: Mtime) -> io::Result<()> {
+    let last_modification = Timespec { tv_sec: time.seconds, tv_nsec: time.nanos.into() };
+    let times = Timestamps { last_access: Timespec { tv_sec: 0, tv_nsec: UTIME_OMIT }, last_modification };
+    Ok(utimensat(CWD, path, &times, AtFlags::SYMLINK_NOFOLLOW)?)
+}
+
+/// Returns a number that is the same for folders between which an entry can be renamed.
+pub(crate) fn file_system_of(folder: &Path) -> io::Result<u64> {
+    Ok(folder.metadata()?.dev())
+}
+
+pub(crate) fn check_writable(folder: &Path) -> io::Result<()> {
+    Ok(access(folder, Access::WRITE_OK | Access::EXEC_OK)?)
+}
+
+pub(crate) fn free_bytes(folder: &Path) -> Option<u64> {
+    let disk = statvfs(folder).ok().filter(|disk| disk.f_blocks > 0)?;
+    Some(disk.f_bavail.saturating_mul(disk.f_frsize))
+}
+
+/// Runs `work`. At a signal, it is dropped, so that it cleans up, and then the program ends as it would have.
+pub(crate) async fn guard_against_signals<T>(work: impl Future<Output = T>) -> T {
+    let kinds = [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup(), SignalKind::quit()];
+    let listen = |kind: SignalKind| Some((kind.as_raw_value(), signal(kind).ok()?));
+    let mut signals = Vec::from_iter(kinds.into_iter().filter(|kind| !is_ignored(*kind)).filter_map(listen));
+    if signals.is_empty() {
+        return work.await;
+    }
+    let next = signals
+        .iter_mut()
+        .map(|(number, signal)| Box::pin(async { signal.recv().await.map_or(0, |()| *number) }));
+    let number = tokio::select! {
+        done = Box::pin(work) => return done,
+        (number, ..) = select_all(next) => number,
+    };
+    _ = emulate_default_handler(number);
+    std::process::exit(128 + number)
+}
+
+/// Returns whether the program was started to outlive this signal, as by `nohup`. A handler would undo that.
+fn is_ignored(kind: SignalKind) -> bool {
+    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let mask =
+        status.lines().find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
+    // Only Linux says so. Elsewhere, `nohup` is assumed.
+    mask.map_or(kind == SignalKind::hangup(), |mask| (mask >> (kind.as_raw_value() - 1)) & 1 == 1)
+}
