@@ -69,7 +69,7 @@ fn expand(text: &str, base: &Path, home: Option<&Path>) -> Result<Vec<NodeDisk>,
             return Err("at most 1,024 disks");
         }
     }
-    if disks.is_empty() { text.parse().map(|disk| vec![disk]) } else { Ok(disks) }
+    if disks.is_empty() { Err("a folder") } else { Ok(disks) }
 }
 
 /// Splits outside of braces, at separators that an absolute path or the end follows.

@@ -6,7 +6,7 @@ use std::{fmt, str::FromStr};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ByteSize(pub(crate) u64);
 
-/// Unit suffixes and their sizes in bytes. A size is displayed in the first unit that divides it evenly.
+/// Unit suffixes and their sizes in bytes. A size is displayed in the largest unit that divides it evenly.
 const UNITS: [(&str, u64); 9] = [
     ("TiB", 1 << 40),
     ("GiB", 1 << 30),
@@ -122,7 +122,8 @@ impl fmt::Display for ByteSize {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (unit, scale) = UNITS
             .into_iter()
-            .find(|(_, scale)| self.0 >= *scale && self.0.is_multiple_of(*scale))
+            .filter(|(_, scale)| self.0 >= *scale && self.0.is_multiple_of(*scale))
+            .max_by_key(|(_, scale)| *scale)
             .unwrap_or(("B", 1));
         write!(f, "{}{unit}", self.0 / scale)
     }

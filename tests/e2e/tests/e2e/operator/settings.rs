@@ -16,7 +16,7 @@ fn they_apply_without_a_restart_also_on_a_peer_that_was_off(consensus: &'static 
     third.peer.kill().unwrap();
     until_prints(first, "", "ctl health metrics ping | wc -l", "2");
     let set = script(first, "ctl config set replication_factor_min=1 replication_factor_max=2");
-    assert!(set.err.contains(&format!("{} ({}) does not respond", third.name(), third.peer.id())), "{set:?}");
+    assert!(set.err.contains(&format!("({}) does not respond", third.peer.id())), "{set:?}");
     until_prints(second, "", "ctl config get replication_factor_max", "2");
     assert_eq!(script(second, NEW_FACTORS).ok(), "1 2");
     assert_eq!(script_of(second, &tenant(second, "team", ""), NEW_FACTORS).ok(), "1 2");

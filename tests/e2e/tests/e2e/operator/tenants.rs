@@ -237,17 +237,14 @@ fn a_nameless_request_does_not_hide_the_name_of_an_upload() {
     let cid = script_of(&peer, &token, "echo text | ctl add -Q --name report -").ok();
     let (status, request) = answer(&peer, PINNING, &token, &format!(r#"POST /pins {{"cid":"{cid}"}}"#));
     assert!(status / 100 == 2 && !request.contains("report"), "{request}");
-    for command in [
-        "pin ls",
-        "pin ls --name report",
-        "pin ls --order name",
-        "status",
-        &format!("pin ls {cid}"),
-        &format!("status {cid}"),
-    ] {
+    for command in
+        ["pin ls", "pin ls --name report", "status", &format!("pin ls {cid}"), &format!("status {cid}")]
+    {
         let shown = script_of(&peer, &token, &format!("ctl {command}")).ok();
         assert_eq!(shown.matches(&format!("{cid} | report")).count(), 1, "{command}: {shown}");
     }
+    let sorted = answer(&peer, REST, &token, "GET /allocations?order=name").1;
+    assert_eq!(sorted.matches(r#""name":"report""#).count(), 1, "{sorted}");
     let edited =
         script_of(&peer, &token, &format!("ctl pin edit --name other {cid} >/dev/null; ctl pin ls")).ok();
     assert!(edited.contains("| other |"), "{edited}");
