@@ -1,7 +1,7 @@
 //! The file of contexts: named hosts with their credentials (reference/cluster-ctl.md#contexts).
 
 use crate::platform;
-use crate::{failure::Failure, global_flags::HiddenText};
+use crate::{failure::Failure, hidden_text::HiddenText};
 use serde::{Deserialize, Serialize};
 use std::{
     collections::BTreeMap,

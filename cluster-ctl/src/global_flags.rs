@@ -3,16 +3,13 @@
 use crate::{
     contexts::{Context, Contexts, DEFAULT},
     failure::Failure,
+    hidden_text::HiddenText,
 };
 use clap::Args;
 use cluster_client::go_duration::{self, DurationError};
-use serde::{Deserialize, Serialize};
 use std::{
-    convert::Infallible,
-    env, fmt,
+    env,
     io::{self, IsTerminal},
-    ops::Deref,
-    str::FromStr,
     time::Duration,
 };
 
@@ -134,36 +131,4 @@ pub(crate) enum Consistency {
 
 fn seconds_or_duration(text: &str) -> Result<Duration, DurationError> {
     text.parse().map(Duration::from_secs).or_else(|_| go_duration::parse(text))
-}
-
-/// A secret or a password on the command line.
-#[derive(Clone, Default, Serialize, Deserialize)]
-pub(crate) struct HiddenText(String);
-
-impl FromStr for HiddenText {
-    type Err = Infallible;
-
-    fn from_str(text: &str) -> Result<Self, Infallible> {
-        Ok(Self(text.to_owned()))
-    }
-}
-
-impl From<String> for HiddenText {
-    fn from(text: String) -> Self {
-        Self(text)
-    }
-}
-
-impl Deref for HiddenText {
-    type Target = str;
-
-    fn deref(&self) -> &str {
-        &self.0
-    }
-}
-
-impl fmt::Debug for HiddenText {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("XXX_hidden_XXX")
-    }
 }

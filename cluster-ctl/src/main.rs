@@ -9,6 +9,7 @@ mod domains;
 mod exit;
 mod failure;
 mod global_flags;
+mod hidden_text;
 mod hosts;
 #[cfg(feature = "libp2p")]
 mod libp2p;
@@ -25,6 +26,7 @@ mod remedy;
 mod search;
 mod session;
 mod settle;
+mod size;
 mod table;
 mod text;
 mod waiting;

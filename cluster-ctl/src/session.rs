@@ -9,7 +9,7 @@ use crate::{
     text::Text,
 };
 #[cfg(feature = "libp2p")]
-use crate::{global_flags::HiddenText, libp2p::AnyConnector};
+use crate::{hidden_text::HiddenText, libp2p::AnyConnector};
 use cluster_client::{
     BuildError, CertificateCheck, Client, Connector, ContactProblem, Credentials, Host, HostError, Lines,
     TlsProblem,

@@ -5,7 +5,7 @@ mod row;
 
 pub(crate) use row::{Row, Tone};
 
-use crate::text::plain;
+use cluster_client::api_types::core::text::plain;
 use comfy_table::{Attribute, Cell, Color, ColumnConstraint, Width, presets::NOTHING};
 use layout::{Column, GAP};
 use row::Kind;

@@ -3,7 +3,8 @@
 use crate::{
     contexts::{Context, Contexts, DEFAULT},
     failure::Failure,
-    global_flags::{GlobalArgs, HiddenText, host_variable},
+    global_flags::{GlobalArgs, host_variable},
+    hidden_text::HiddenText,
     hosts::Hosts,
     output::Output,
     table::{Row, Tone},

@@ -2,7 +2,7 @@
 
 use crate::{
     relative_time::{now, short},
-    text::si_size,
+    size::si_size,
 };
 use cluster_client::api_types::Timestamp;
 

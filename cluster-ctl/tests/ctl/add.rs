@@ -160,7 +160,7 @@ async fn entries_that_cannot_be_added_are_reported_before_anything_is_sent() {
     assert_eq!(missing.err, format!("error : {}/no: No such file or directory (os error 2)\n", d.display()));
 
     let _socket = UnixListener::bind(d.join("socket")).unwrap();
-    rustix::fs::mkfifoat(rustix::fs::CWD, d.join("pipe"), rustix::fs::Mode::RUSR).unwrap();
+    assert!(std::process::Command::new("mkfifo").arg(d.join("pipe")).status().unwrap().success());
     let special = add(format!("-r {}", d.display())).await;
     let text = format!(
         "error : 2 entries cannot be added, and nothing was sent\n  {d}/pipe is a named pipe; to add its content, give it as an argument of its own\n  {d}/socket is a socket\n",

@@ -3,17 +3,14 @@
 use crate::{
     Config, ConfigError, Environment, Mistake, edit,
     loading::{Role, read_entries},
+    rewrite::{RewriteError, replace_config},
     source::{self, Lookup},
     suggestion,
     table::{self, Key, SECTIONS},
     toml_writer::show,
     variable,
 };
-use cluster_runtime::{PRIVATE, replace_keeping_copy};
-use std::{
-    io,
-    path::{Path, PathBuf},
-};
+use std::path::{Path, PathBuf};
 use zeroize::Zeroizing;
 
 /// Why a key cannot be read or changed. No message has a secret in it.
@@ -31,13 +28,8 @@ pub enum KeyError {
     #[error(transparent)]
     Config(#[from] ConfigError),
     /// The file cannot be written, and is unchanged.
-    #[error("cannot write {}: {source}", path.display())]
-    Write {
-        /// The file.
-        path: PathBuf,
-        /// The cause.
-        source: io::Error,
-    },
+    #[error(transparent)]
+    Write(#[from] RewriteError),
 }
 
 fn refused(key: &str, problem: impl Into<String>) -> KeyError {
@@ -179,10 +171,7 @@ impl KeyChange {
         }
         let has_changed = *text != *old;
         if has_changed {
-            // The file may be a link.
-            let written =
-                path.canonicalize().and_then(|file| replace_keeping_copy(&file, PRIVATE, text.as_bytes()));
-            written.map_err(|source| KeyError::Write { path: path.clone(), source })?;
+            replace_config(&path, &text)?;
         }
         Ok(Self { path, has_changed, warnings })
     }

@@ -46,11 +46,15 @@ impl Config {
                 config.to_json(loaded.go_stores.first().unwrap_or(&GO_STORES[0]))
             }
         };
-        // The file may be a link.
-        path.canonicalize()
-            .and_then(|target| replace_keeping_copy(&target, PRIVATE, new.as_bytes()))
-            .map_err(|source| RewriteError::Write { path: path.clone(), source })?;
+        replace_config(&path, &new)?;
         tracing::info!(target: "config", "changed {what} in {}", path.display());
         Ok(())
     }
+}
+
+/// Replaces the file at `path`, or the target of the link that it is, and keeps a copy.
+pub(crate) fn replace_config(path: &Path, text: &str) -> Result<(), RewriteError> {
+    let written =
+        path.canonicalize().and_then(|target| replace_keeping_copy(&target, PRIVATE, text.as_bytes()));
+    written.map_err(|source| RewriteError::Write { path: path.to_owned(), source })
 }

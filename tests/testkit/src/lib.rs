@@ -38,6 +38,5 @@ pub mod service;
 pub mod small_disk;
 pub mod stored;
 pub mod swarm_host;
-#[cfg(target_os = "linux")]
 pub mod two_sides;
 pub mod waiting;

@@ -1,9 +1,8 @@
 //! Makes invitations, and trusts the peers that come with one (reference/access.md#invitations).
 
-use super::secrets::newest_secret;
 use crate::{Tables, roster::Roster};
 use cluster_core::{
-    Multiaddr, PeerId, access,
+    ClusterSecret, Multiaddr, PeerId, access,
     invitation::Invitation,
     keyring::Keyring,
     ports::{
@@ -159,4 +158,13 @@ fn may_be_public(address: &Multiaddr) -> bool {
         Some(Protocol::Ip6(ip)) => !(ip.is_loopback() || ip.is_unique_local()),
         _ => true,
     }
+}
+
+/// Returns the secret that a newcomer needs.
+pub(super) fn newest_secret(keyring: &Keyring, what: &'static str) -> Result<ClusterSecret, ApiError> {
+    let cause = "this peer has not got the secret of the last rotation yet. If no peer has it, run `secret rotate` again";
+    keyring.missing().map_or_else(
+        || Ok(keyring.current()),
+        |_| Err(ApiError::Impossible { what, cause: cause.to_owned() }),
+    )
 }

@@ -3,7 +3,7 @@
 
 mod notes;
 
-use super::invitations::InvitationService;
+use super::invitations::{InvitationService, newest_secret};
 use crate::{PeerQuery, Tables, job_failures::JobFailures, roster::Roster};
 use cluster_core::{
     ClusterSecret, PeerId,
@@ -38,15 +38,6 @@ pub struct SecretService {
     pub(crate) roster: Arc<Roster>,
     pub(crate) tables: Arc<Tables>,
     pub(crate) invitations: Arc<InvitationService>,
-}
-
-/// Returns the secret that a newcomer needs.
-pub(super) fn newest_secret(keyring: &Keyring, what: &'static str) -> Result<ClusterSecret, ApiError> {
-    let cause = "this peer has not got the secret of the last rotation yet. If no peer has it, run `secret rotate` again";
-    keyring.missing().map_or_else(
-        || Ok(keyring.current()),
-        |_| Err(ApiError::Impossible { what, cause: cause.to_owned() }),
-    )
 }
 
 impl SecretService {

@@ -20,6 +20,7 @@ mod links;
 mod mdns;
 mod named_tcp;
 mod own_addresses;
+mod parts;
 mod peerstore;
 mod port_mapping;
 mod private_stream;
@@ -49,10 +50,10 @@ pub use gossip::heads_topic;
 pub use handle::Host;
 pub(crate) use handle::STOP_LIMIT;
 pub use http_host::{HTTP_PROTOCOL, HttpHost, HttpHostConfig, TakeStream};
+pub use parts::HostParts;
 pub(crate) use protocols::{CONTENT_PROTOCOL, CONTENT_PROTOCOLS, STREAM_PROTOCOLS_WITH_RAFT};
 pub use protocols::{
     OWN_RPC_PROTOCOL, RAFT_CONTROL_PROTOCOL, RAFT_LOG_PROTOCOL, RAFT_SNAPSHOT_PROTOCOL, RPC_PROTOCOL,
     STREAM_PROTOCOLS,
 };
-pub use start::HostParts;
 pub use streams::InboundStreams;

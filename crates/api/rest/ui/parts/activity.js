@@ -34,7 +34,12 @@ export function copyDetails({ peer, error, surplus, attempt_count }, status) {
     error && h("p", null, foreign(error), attempt_count > 0 && ` (${count(attempt_count, "attempt")})`),
     last_error &&
       !error &&
-      h("p", { class: "detail" }, `Last attempt failed${failed_at ? ` ${relative(failed_at)}` : ""}: `, foreign(last_error)),
+      h(
+        "p",
+        { class: "detail" },
+        `Last attempt failed${failed_at ? ` ${relative(failed_at)}` : ""}: `,
+        foreign(last_error),
+      ),
     next_attempt && h("p", { class: "detail" }, `Next attempt ${isDue ? "in a moment" : relative(next_attempt)}`),
     surplus,
   ].filter(Boolean);

@@ -9,22 +9,19 @@ use super::{
     gossip::{METRICS_TOPIC, heads_topic},
     handle::Host,
     inbound::Inbound,
-    mdns, peerstore,
+    mdns,
+    parts::HostParts,
+    peerstore,
     relay::{CircuitTransport, RelayServer},
     routing,
     secrets::Secrets,
     shared::Shared,
-    streams::InboundStreams,
     transport,
     worker::Worker,
 };
-use crate::Trusted;
-use cluster_core::{
-    Metric, Multiaddr, Named,
-    ports::{BoxFuture, SwarmListener},
-};
+use cluster_core::{Multiaddr, Named, ports::BoxFuture};
 use cluster_net_common::own_port::check_free;
-use cluster_runtime::{OnEnd, Tasks};
+use cluster_runtime::OnEnd;
 use libp2p::{
     core::transport::ListenerId, gossipsub::IdentTopic, multiaddr::Protocol, swarm::Config as Libp2pConfig,
 };
@@ -41,22 +38,6 @@ const MAX_NEGOTIATING: usize = 128;
 
 /// An effectively infinite idle timeout, so that idle connections stay open.
 const NEVER: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
-
-/// The callbacks and the task group needed to start a `Host`.
-pub struct HostParts {
-    /// Gets events about peers, and the heads and metrics that others broadcast.
-    pub listener: Arc<dyn SwarmListener>,
-    /// Handles inbound streams.
-    pub inbound: Arc<dyn InboundStreams>,
-    /// Decides for whom this peer relays without limits, and whom it asks to relay.
-    pub trusted: Trusted,
-    /// The task group in which the swarm's tasks are spawned.
-    pub tasks: Tasks,
-    /// Decodes a metric; `None` when the bytes are not one.
-    pub decode_metric: fn(&[u8]) -> Option<Metric>,
-    /// Encodes a metric.
-    pub encode_metric: fn(&Metric) -> Vec<u8>,
-}
 
 impl Host {
     /// Starts the swarm: listens, and connects to the known peers in the background. Waits until every listener has an

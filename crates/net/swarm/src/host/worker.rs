@@ -22,11 +22,11 @@ use super::{
     error::SwarmError,
     handle::{Command, Host},
     own_addresses::OwnAddresses,
+    parts::HostParts,
     peerstore,
     refusal_alarm::RefusalAlarm,
     routing,
     shared::Shared,
-    start::HostParts,
     topic_alarm::TopicAlarm,
     wrong_secret_alarm::WrongSecretAlarm,
 };
