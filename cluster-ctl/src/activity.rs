@@ -7,7 +7,7 @@ use crate::{
 use cluster_client::api_types::{FetchProgress, GlobalPinInfo, PinActivity};
 
 /// After so many seconds without data, that is said in place of the rate.
-const STALL_SECONDS: i64 = 5;
+const STALL_SECONDS: i64 = 10;
 
 /// Returns the name of a peer in `info`, or else `id` itself.
 pub(crate) fn name_in<'a>(info: &'a GlobalPinInfo, id: &'a str) -> &'a str {
@@ -21,14 +21,19 @@ pub(crate) fn fetch_line(fetch: &FetchProgress, info: &GlobalPinInfo, now: i64) 
     if let Some(total) = fetch.total_bytes {
         line += &format!(" of {}", si_size(total));
     }
-    let idle = now - fetch.last_data.unix_seconds();
-    if idle >= STALL_SECONDS && fetch.bytes_per_second.unwrap_or(0) == 0 {
-        line += &format!(", nothing for {}", short_span(idle));
-    } else if let Some(rate) = fetch.bytes_per_second.filter(|rate| *rate > 0) {
+    let rate = fetch.bytes_per_second.filter(|rate| *rate > 0);
+    if let Some(rate) = rate {
         line += &format!(", {}/s", si_size(rate));
     }
-    let sources = Vec::from_iter(fetch.sources.iter().map(|source| name_in(info, source)));
-    if sources.is_empty() { line } else { format!("{line} from {}", sources.join(", ")) }
+    if !fetch.sources.is_empty() {
+        let sources = Vec::from_iter(fetch.sources.iter().map(|source| name_in(info, source)));
+        line += &format!(" from {}", sources.join(", "));
+    }
+    let idle = now - fetch.last_data.unix_seconds();
+    if rate.is_none() && idle >= STALL_SECONDS {
+        line += &format!(", nothing for {}", short_span(idle));
+    }
+    line
 }
 
 /// Returns a line for each thing that `activity` says. `shown_error` is not repeated.

@@ -69,9 +69,13 @@ pub(crate) async fn for_each<T: Display>(
         return Err(error.into());
     }
     output.object(&Summary { verb, done, failed })?;
+    outcome(failed, items.len())
+}
+
+pub(crate) fn outcome(failed: u64, count: usize) -> Result<(), Failure> {
     match failed {
         0 => Ok(()),
-        _ => Err(Failure::client("in a batch", format!("{failed} of {} failed", items.len()))),
+        _ => Err(Failure::client("in a batch", format!("{failed} of {count} failed"))),
     }
 }
 

@@ -206,7 +206,13 @@ pub(crate) async fn run(program: &Program, cli: Cli, mut output: Output) -> Exit
     output.progress().begin();
     let mut session = Session { client, output };
     if let Some(table) = session.output.table()
-        && matches!(command, Command::Pin(_) | Command::Health(_) | Command::Files(_))
+        && matches!(
+            command,
+            Command::Pin(_)
+                | Command::Health(_)
+                | Command::Files(_)
+                | Command::Peers(peers::PeersCommand::Ls { .. })
+        )
     {
         table.peer_names = peer_names::all(&session.client).await;
     }

@@ -32,7 +32,7 @@ pub(crate) struct BackupArgs {
     /// Encrypt to this public key of age; may be repeated
     #[arg(short = 'r', long, value_name = "age1…", group = "key")]
     recipient: Vec<String>,
-    /// Encrypt to the public keys in this file, as age -R does; may be repeated
+    /// Encrypt to the public keys in this file, one on each line; may be repeated
     #[arg(short = 'R', long, value_name = "path", conflicts_with_all = ["passphrase", "passphrase_file"])]
     recipients_file: Vec<PathBuf>,
     /// Ask for a passphrase, and encrypt with it

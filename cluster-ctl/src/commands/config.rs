@@ -3,7 +3,10 @@
 use crate::{failure::Failure, session::Session, table::Row, text::Text};
 use clap::Subcommand;
 use cluster_client::api_types::{Setting, Settings, core::cluster_settings::unknown_key};
-use std::io::{self, Write};
+use std::{
+    collections::BTreeMap,
+    io::{self, Write},
+};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ConfigCommand {
@@ -22,8 +25,8 @@ pub(crate) enum ConfigCommand {
         config set repin_grace_period=2h")]
     Set {
         /// The keys are replication_factor_min, replication_factor_max and repin_grace_period
-        #[arg(value_name = "KEY=VALUE", required = true, value_parser = assignment)]
-        changes: Vec<(String, String)>,
+        #[arg(value_name = "KEY=VALUE", required = true, allow_negative_numbers = true)]
+        changes: Vec<String>,
     },
     /// Let each peer use its own configuration again
     ///
@@ -36,9 +39,19 @@ pub(crate) enum ConfigCommand {
     },
 }
 
-fn assignment(text: &str) -> Result<(String, String), &'static str> {
-    let (key, value) = text.split_once('=').ok_or("expected KEY=VALUE, such as repin_grace_period=2h")?;
-    Ok((key.trim().to_owned(), value.to_owned()))
+/// Reads `KEY=VALUE…`, or one `KEY VALUE`.
+fn assignments(words: &[String]) -> Result<BTreeMap<String, Option<String>>, Failure> {
+    let pairs = match words {
+        [key, value] if !key.contains('=') => Some(vec![(key.as_str(), value.as_str())]),
+        _ => words.iter().map(|word| word.split_once('=')).collect(),
+    };
+    let wrong =
+        || Failure::client("reading the arguments", "expected KEY=VALUE, such as repin_grace_period=2h");
+    Ok(pairs
+        .ok_or_else(wrong)?
+        .into_iter()
+        .map(|(key, value)| (key.trim().into(), Some(value.into())))
+        .collect())
 }
 
 pub(super) async fn config(
@@ -53,11 +66,7 @@ pub(super) async fn config(
             let found = found.ok_or_else(|| Failure::client("reading the setting", unknown_key(&key)))?;
             return Ok(output.object(&found.value)?);
         }
-        ConfigCommand::Set { changes } => {
-            client
-                .edit_settings(&changes.into_iter().map(|(key, value)| (key, Some(value))).collect())
-                .await?
-        }
+        ConfigCommand::Set { changes } => client.edit_settings(&assignments(&changes)?).await?,
         ConfigCommand::Unset { keys } => {
             client.edit_settings(&keys.into_iter().map(|key| (key, None)).collect()).await?
         }

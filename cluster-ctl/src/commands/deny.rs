@@ -11,7 +11,7 @@ use crate::{
     text::Text,
 };
 use clap::Subcommand;
-use cluster_client::{Cid, Client, api_types::Takedown};
+use cluster_client::{Cid, Client, IpfsPath, api_types::Takedown};
 use std::{
     cell::RefCell,
     collections::BTreeSet,
@@ -74,8 +74,7 @@ async fn deny_listed(session: &mut Session, from: &Path, reason: &str, dry_run: 
     let reading =
         |error: io::Error| Failure::client("reading the list", format!("{}: {error}", from.display()));
     let mut targets = BTreeSet::new();
-    // A notice names sites by their links, which need not have a CID.
-    let is_entry = |line: &str| mentions_cid(line) || (line.contains("://") && !line.trim().contains(' '));
+    let is_entry = |line: &str| mentions_cid(line) || site_in(line).is_some();
     for entry in pin_list::open_with(from, is_entry).map_err(reading)? {
         match entry.map_err(reading)? {
             Entry::Note(note) => session.output.note(&format!("{}: {note}", from.display())),
@@ -83,13 +82,18 @@ async fn deny_listed(session: &mut Session, from: &Path, reason: &str, dry_run: 
         }
     }
     if dry_run {
+        let mut failed = 0;
         for target in &targets {
             match resolve(&session.client, target).await {
-                Ok(cid) => session.output.object(&cid.to_string())?,
-                Err(error) => session.output.note(&format!("{target}: {error}")),
+                Ok(cid) if cid.to_string() == *target => session.output.object(target)?,
+                Ok(cid) => session.output.object(&format!("{cid} {target}"))?,
+                Err(error) => {
+                    failed += 1;
+                    session.output.note(&format!("{target}: {error}"));
+                }
             }
         }
-        return Ok(());
+        return batch::outcome(failed, targets.len());
     }
     let warnings = RefCell::new(BTreeSet::new());
     let outcome = batch::for_each(session, "denied", &Vec::from_iter(targets), async |client, target| {
@@ -102,11 +106,20 @@ async fn deny_listed(session: &mut Session, from: &Path, reason: &str, dry_run: 
     outcome
 }
 
+/// A notice names a site by a link or a domain, which need not have a CID, and may have other columns beside it.
+fn site_in(line: &str) -> Option<IpfsPath> {
+    let words = || line.split(|letter: char| letter.is_whitespace() || ",;|\"<>".contains(letter));
+    let is_domain = |word: &&str| {
+        let ending = word.split('/').next().and_then(|host| host.rsplit_once('.')).map(|(_, ending)| ending);
+        ending.is_some_and(|ending| ending.len() > 1 && ending.bytes().all(|byte| byte.is_ascii_alphabetic()))
+    };
+    let linked = words().find_map(|word| word.split_once("://")).map(|(_, site)| site);
+    let site = linked.or_else(|| words().find(|word| !word.is_empty()).filter(is_domain))?;
+    parse_path(&format!("/ipns/{}", site.split(['?', '#']).next()?)).ok()
+}
+
 async fn resolve(client: &Client, text: &str) -> Result<Cid, Failure> {
-    // A notice names a page of a site by its domain.
-    let of_site =
-        || parse_path(&format!("/ipns/{}", text.split_once("://")?.1.split(['?', '#']).next()?)).ok();
-    let path = parse_path(text).or_else(|error| of_site().ok_or(error))?;
+    let path = parse_path(text).or_else(|error| site_in(text).ok_or(error))?;
     match path.as_cid() {
         Some(cid) => Ok(cid),
         None => parse_cid(&client.resolve(&path).await?.cid),
@@ -127,5 +140,23 @@ impl Text for Takedown {
                 .time("DENIED", self.time)
                 .text("BY", &self.by),
         ]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_site_is_found_among_other_columns() {
+        let site = |line| site_in(line).map(|path| path.as_str().to_owned());
+        for line in
+            ["https://bad.example/a?b", "17,\"https://bad.example/a\",phishing", "bad.example/a phishing"]
+        {
+            assert_eq!(site(line).as_deref(), Some("/ipns/bad.example/a"), "{line}");
+        }
+        for title in ["url,reason", "Reported by abuse.example", "1. Phishing", "v1.2"] {
+            assert_eq!(site(title), None, "{title}");
+        }
     }
 }

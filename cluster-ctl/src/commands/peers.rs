@@ -171,9 +171,13 @@ impl Text for ListedPeer<'_> {
         };
         let trust =
             self.trust.map(|trust| format!("{}: {}", if trust.trusted { "yes" } else { "no" }, trust.detail));
+        // A peer that is down does not say its name.
+        let named = match peername.is_empty() {
+            true => Row::default().peers("NAME", [id.as_str()]),
+            false => Row::default().text("NAME", peername),
+        };
         vec![
-            Row::default()
-                .text("NAME", peername)
+            named
                 .state("STATE", state)
                 .identifier("ID", id)
                 .optional(
@@ -184,7 +188,7 @@ impl Text for ListedPeer<'_> {
                         .map(|peers| peers.len().saturating_sub(1)),
                 )
                 .text("TRUSTED", trust.unwrap_or_default())
-                .notes([problem]),
+                .notes([problem.replace('\n', " ")]),
         ]
     }
 }

@@ -33,6 +33,8 @@ fn keys_change_and_everything_else_stays() {
             ("connection_manager.high_water", "500", "500"),
             ("crdt.trusted_peers", "*", r#"["*"]"#),
             ("embedded.disks", "/mnt/d{1...2}", r#"["/mnt/d1", "/mnt/d2"]"#),
+            ("embedded.disks", "/mnt/{a,b},/mnt/c", r#"["/mnt/a", "/mnt/b", "/mnt/c"]"#),
+            ("pin_recover_interval", "1d", "24h0m0s"),
             ("tags.tags", "rack:7", r#"{ "rack" = "7" }"#),
         ] {
             config(&format!("set {key}={given}")).unwrap();
@@ -50,6 +52,7 @@ fn keys_change_and_everything_else_stays() {
             Vec::from_iter(text.lines().filter_map(|line| Some(line.split_once('#')?.1.to_owned())))
         };
         assert_eq!(comments(&after), comments(&before));
+        assert_eq!(after.contains("\"1d\""), format == "toml");
         assert_eq!(after.matches('\n').count(), after.matches("\r\n").count());
 
         for (line, cause) in [
@@ -60,6 +63,8 @@ fn keys_change_and_everything_else_stays() {
             ("set raft.heartbeat_timeout=2s", "state convert"),
             (&format!("set secret={SECRET}"), "standard input"),
             ("get secret", "not printed"),
+            ("unset secret", "secret rotate"),
+            ("get embedded", "lists all"),
         ] {
             let error = config(line).unwrap_err();
             assert!(error.contains(cause) && !error.contains(SECRET), "{line}: {error}");
@@ -75,6 +80,8 @@ fn a_variable_hides_no_mistake_and_old_mistakes_are_fixed_one_by_one() {
     let (_parent, base) = new_base();
     said(&base, "init", &[], "").unwrap();
     let variable = [("CLUSTER_REPINGRACEPERIOD", "1h")];
+    let opened = "config set restapi.http_listen_multiaddress=/ip4/0.0.0.0/tcp/9094";
+    assert!(said(&base, opened, &[], "").unwrap().contains("has no password"));
     said(&base, "config set repin_grace_period=soon", &variable, "").unwrap_err();
     assert!(
         said(&base, "config set repin_grace_period=2h", &variable, "")

@@ -135,6 +135,7 @@ pub fn parse_recipients(text: &str) -> Result<Vec<Recipient>, KeyError> {
 /// Also if it cannot be read.
 pub fn read_recipients(file: &Path) -> Result<Vec<Recipient>, KeyError> {
     parse_recipients(&read_secret(file)?)
+        .map_err(|error| KeyError::File(file.to_owned(), io::Error::other(error)))
 }
 
 pub(crate) fn read_secret(file: &Path) -> Result<Zeroizing<String>, KeyError> {

@@ -3,8 +3,9 @@
 //! A missing folder is created, so a list that was taken for one name would put all content on the system's disk.
 
 use crate::{Config, Environment, document::Document, environment::user_home, mistake::quote};
-use cluster_core::disk::NodeDisk;
+use cluster_core::disk::{KNOWN_DISKS_FILE, NodeDisk};
 use std::{
+    fs,
     path::{Path, PathBuf},
     str::FromStr,
 };
@@ -19,7 +20,7 @@ impl FromStr for DiskList {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        expand(text, Path::new("."), user_home(&Environment::process()).as_deref()).map(Self)
+        expand(text, Path::new("."), "", user_home(&Environment::process()).as_deref()).map(Self)
     }
 }
 
@@ -27,12 +28,6 @@ impl Document {
     /// Expands the lists and the `~` in the folders of the embedded node.
     pub(crate) fn expand_disks(&mut self, config: &mut Config, base: &Path) {
         let (Some(node), home) = (&mut config.embedded, self.home.clone()) else { return };
-        for text in std::mem::take(&mut node.disks).iter().map(NodeDisk::to_string) {
-            match expand(&text, base, home.as_deref()) {
-                Ok(disks) => node.disks.extend(disks),
-                Err(expected) => self.reject("ipfs_connector.embedded.disks", quote(&text), expected),
-            }
-        }
         if !base.join(&node.folder).exists() {
             match below_home(&node.folder, home.as_deref()) {
                 Ok(folder) => node.folder = folder,
@@ -43,12 +38,26 @@ impl Document {
                 ),
             }
         }
+        let known = fs::read_to_string(base.join(&node.folder).join(KNOWN_DISKS_FILE)).unwrap_or_default();
+        for text in std::mem::take(&mut node.disks).iter().map(NodeDisk::to_string) {
+            match expand(&text, base, &known, home.as_deref()) {
+                Ok(disks) => node.disks.extend(disks),
+                Err(expected) => self.reject("ipfs_connector.embedded.disks", quote(&text), expected),
+            }
+        }
     }
 }
 
-/// A folder that exists is taken as it is written: an earlier release may have created it, and put content there.
-fn expand(text: &str, base: &Path, home: Option<&Path>) -> Result<Vec<NodeDisk>, &'static str> {
-    let existing = |text: &str| text.parse::<NodeDisk>().ok().filter(|disk| base.join(&disk.folder).exists());
+/// A folder that exists is taken as it is written: an earlier release may have created it, and put content there. So is one
+/// in `known`, the text of the node's [`KNOWN_DISKS_FILE`]: that disk is only unplugged.
+fn expand(text: &str, base: &Path, known: &str, home: Option<&Path>) -> Result<Vec<NodeDisk>, &'static str> {
+    let existing = |text: &str| {
+        let disk = text.parse::<NodeDisk>().ok()?;
+        let folder = std::path::absolute(base.join(&disk.folder)).ok()?;
+        let is_known =
+            known.lines().filter_map(|line| line.splitn(4, ' ').nth(3)).any(|it| folder == Path::new(it));
+        (is_known || folder.exists()).then_some(disk)
+    };
     if let Some(disk) = existing(text) {
         return Ok(vec![disk]);
     }
@@ -121,11 +130,11 @@ fn below_home(folder: &Path, home: Option<&Path>) -> Result<PathBuf, &'static st
     }
 }
 
-/// Looks at the part of `folder` that would be created. Mount points with spaces are common, and missing while unplugged.
+/// Looks at the part of `folder` that would be created.
 fn check_is_one_folder(folder: &Path, base: &Path) -> Result<(), &'static str> {
     let missing =
         folder.ancestors().take_while(|above| !base.join(above).exists()).filter_map(Path::file_name);
-    let is_suspect = |letter: char| ",;{}*?$".contains(letter) || (letter == ' ' && folder.is_relative());
+    let is_suspect = |letter: char| ",;:|{}[]*?$\"'".contains(letter) || letter.is_whitespace();
     if missing.into_iter().any(|name| name.to_string_lossy().contains(is_suspect)) {
         return Err(
             "whole paths, such as /mnt/a,/mnt/b or /mnt/disk{1..4}: this may be a list or a pattern, or one folder \
@@ -140,7 +149,7 @@ mod tests {
     use super::*;
 
     fn expanded(text: &str, base: &Path) -> Result<String, &'static str> {
-        let disks = expand(text, base, Some(Path::new("/home/me")))?;
+        let disks = expand(text, base, "01 in-use mount /media/My Disk/ipfs\n", Some(Path::new("/home/me")))?;
         Ok(Vec::from_iter(disks.iter().map(NodeDisk::to_string)).join("|"))
     }
 
@@ -163,6 +172,10 @@ mod tests {
             "a,b",
             "a b",
             "/mnt/a,b",
+            "/mnt/a b",
+            "/mnt/a:b",
+            "/mnt/disk[1-4]",
+            "[\"/mnt/a\"]",
             "/mnt/disk*",
             "/mnt/{3..1}",
             "/mnt/{a",

@@ -2,6 +2,8 @@
 
 use crate::{
     Config, ConfigError, Environment, Mistake, edit,
+    format::ConfigFormat,
+    kind::Kind,
     loading::{Role, read_entries},
     rewrite::{RewriteError, replace_config},
     source::{self, Lookup},
@@ -10,6 +12,8 @@ use crate::{
     toml_writer::show,
     variable,
 };
+use cluster_core::go_duration;
+use serde_json::Value;
 use std::path::{Path, PathBuf};
 use zeroize::Zeroizing;
 
@@ -46,8 +50,9 @@ fn find(name: &str) -> Result<&'static Key, KeyError> {
     match Vec::from_iter(table::keys().filter(|key| key.path.ends_with(&end)))[..] {
         [key] => Ok(key),
         [] => {
-            let similar = suggestion::closest(&format!("cluster{end}")).filter(|_| !name.contains('.'));
-            let similar = similar.or_else(|| suggestion::closest(name)).filter(|path| path != name);
+            let closest = |path: &str| suggestion::closest(path).filter(|path| table::find(path).is_some());
+            let similar = closest(&format!("cluster{end}")).filter(|_| !name.contains('.'));
+            let similar = similar.or_else(|| closest(name));
             let advice =
                 similar.map_or("`config check` lists all".to_owned(), |path| format!("did you mean {path}?"));
             Err(refused(name, format!("unknown key; {advice}")))
@@ -123,13 +128,16 @@ impl KeyChange {
             let has = |path: &str| entries.iter().any(|entry| entry.path == path);
             let edited = match value {
                 None if !has(&key.path) => Some(text.to_string()),
+                None if key.path == "cluster.secret" => {
+                    return Err(refused(
+                        &key.path,
+                        "without it, anybody could connect to this peer. `cluster-ctl secret rotate` replaces it",
+                    ));
+                }
                 None => edit::remove(&text, format, &key.path),
                 Some(value) => {
                     warnings.extend(check_section(key, has)?);
-                    let value = variable::read(key.kind, value).ok_or_else(|| {
-                        refused(&key.path, format!("expected {}", variable::expected(key.kind)))
-                    })?;
-                    edit::set(&text, format, &key.path, &value)
+                    edit::set(&text, format, &key.path, &parse(key, value, format)?)
                 }
             };
             text = Zeroizing::new(
@@ -160,6 +168,9 @@ impl KeyChange {
         warnings.extend(
             left.iter().map(|mistake| format!("another mistake keeps the peer from starting: {mistake}")),
         );
+        if let Ok(loaded) = Config::from_layers(&text, &path, format, environment) {
+            warnings.extend(loaded.config.open_apis().iter().map(|open| format!("the peer will be {open}")));
+        }
         let shared = crate::cluster_settings::read(base).values();
         for key in keys {
             if shared.iter().any(|(name, _)| key.path.strip_prefix("cluster.") == Some(name)) {
@@ -175,6 +186,15 @@ impl KeyChange {
         }
         Ok(Self { path, has_changed, warnings })
     }
+}
+
+fn parse(key: &Key, text: &str, format: ConfigFormat) -> Result<Value, KeyError> {
+    let value = variable::read(key.kind, text)
+        .ok_or_else(|| refused(&key.path, format!("expected {}", variable::expected(key.kind))))?;
+    // Go IPFS Cluster may read a `service.json` again, and knows no days.
+    let for_go = (key.kind, format) == (Kind::Duration, ConfigFormat::Json);
+    let duration = value.as_str().filter(|_| for_go).and_then(|text| go_duration::parse(text).ok());
+    Ok(duration.map_or(value, |duration| go_duration::print(duration).into()))
 }
 
 /// A new optional section turns its part on. Returns a warning if that happens, and refuses it where data would be left behind.

@@ -30,7 +30,7 @@ pub(crate) fn read(kind: Kind, text: &str) -> Option<Value> {
             }
             match kind {
                 Kind::Multiaddrs | Kind::Texts => {
-                    Some(parts(text).map(|part| Value::from(bare(part))).collect())
+                    Some(entries(text).map(|part| Value::from(bare(part))).collect())
                 }
                 Kind::ListMap => lists(text),
                 _ => parts(text)
@@ -61,6 +61,16 @@ pub(crate) fn expected(kind: Kind) -> &'static str {
 /// Splits `text` at commas and line breaks, skipping empty items.
 fn parts(text: &str) -> impl Iterator<Item = &str> {
     text.split([',', '\n']).map(str::trim).filter(|part| !part.is_empty())
+}
+
+/// Like [`parts`], but keeps `/mnt/{a,b}` whole. Not for pairs: a password may have a brace.
+fn entries(text: &str) -> impl Iterator<Item = &str> {
+    let mut is_in_braces = false;
+    let is_separator = move |letter| {
+        is_in_braces = letter == '{' || (is_in_braces && letter != '}');
+        letter == '\n' || (letter == ',' && !is_in_braces)
+    };
+    text.split(is_separator).map(str::trim).filter(|part| !part.is_empty())
 }
 
 fn lists(text: &str) -> Option<Value> {

@@ -68,10 +68,11 @@ impl ByteSize {
         let tells_case = amount.contains(char::is_uppercase);
         let lower = amount.to_lowercase();
         let bits = lower.strip_suffix("bit").or(lower.strip_suffix("bits"));
-        match bits.or(amount.strip_suffix('b').filter(|_| tells_case || has_ps)) {
-            Some(bits) => Ok(Self(bits.parse::<Self>()?.0.div_ceil(8))),
+        let rate = match bits.or(amount.strip_suffix('b').filter(|_| tells_case || has_ps)) {
+            Some(bits) => bits.parse().map(|Self(bits)| Self(bits.div_ceil(8))),
             None => amount.parse(),
-        }
+        };
+        rate.map_err(|error| if error == BadSize::Malformed { BadSize::MalformedRate } else { error })
     }
 }
 
@@ -84,6 +85,9 @@ pub enum BadSize {
     /// It is malformed, or too large.
     #[error("a number with a unit, such as 500MB, 1.5TB or 96MiB")]
     Malformed,
+    /// The same of a rate.
+    #[error("a rate per second, such as 10MB, 512KiB/s or 100Mbit")]
+    MalformedRate,
 }
 
 impl FromStr for ByteSize {
@@ -178,6 +182,6 @@ mod tests {
         ] {
             assert_eq!(ByteSize::parse_rate(text), Ok(ByteSize(10_000_000)), "{text}");
         }
-        assert_eq!(ByteSize::parse_rate("10MB/h"), Err(BadSize::Malformed));
+        assert_eq!(ByteSize::parse_rate("10MB/h"), Err(BadSize::MalformedRate));
     }
 }

@@ -4,6 +4,9 @@ use crate::byte_size::ByteSize;
 use serde::{Deserialize, Serialize};
 use std::{fmt, path::PathBuf, str::FromStr, time::Duration};
 
+/// The file in a node's folder that lists the disks that it has had (reference/disks.md#files).
+pub const KNOWN_DISKS_FILE: &str = "known-disks";
+
 /// A folder for packs. It is written `/mnt/a`, or `/mnt/a=4TB`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeDisk {

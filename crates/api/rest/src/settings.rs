@@ -6,10 +6,10 @@ use crate::{
     route::{Operation, Permission, Refused, Route, Whole, body_of, get, patch},
 };
 use bytes::Bytes;
-use cluster_api_server::reply::object;
+use cluster_api_server::{admission::auth::caller, reply::object};
 use cluster_api_types::Settings;
-use cluster_core::ports::SettingsApi;
-use http::StatusCode;
+use cluster_core::ports::{AuditApi, SettingsApi};
+use http::{StatusCode, request::Parts};
 use serde_json::{Map, Value};
 
 pub(crate) fn routes() -> Vec<Route> {
@@ -32,7 +32,12 @@ async fn get_settings(Port(settings): Port<dyn SettingsApi>) -> Answer {
     Ok(object(StatusCode::OK, &Settings::from(settings.get())))
 }
 
-async fn patch_settings(Port(settings): Port<dyn SettingsApi>, body: Bytes) -> Answer {
+async fn patch_settings(
+    Port(settings): Port<dyn SettingsApi>,
+    Port(audit): Port<dyn AuditApi>,
+    head: Parts,
+    body: Bytes,
+) -> Answer {
     let changes =
         serde_json::from_slice::<Map<String, Value>>(&body).ok().filter(|changes| !changes.is_empty());
     let changes = changes.ok_or_else(|| {
@@ -43,6 +48,13 @@ async fn patch_settings(Port(settings): Port<dyn SettingsApi>, body: Bytes) -> A
         Value::String(text) => Some(text),
         other => Some(other.to_string()),
     };
-    let changes = changes.into_iter().map(|(key, value)| (key, text(value))).collect();
-    Ok(object(StatusCode::OK, &Settings::from(settings.edit(changes).await?)))
+    let changes = Vec::from_iter(changes.into_iter().map(|(key, value)| (key, text(value))));
+    let report = settings.edit(changes.clone()).await?;
+    for (key, value) in changes {
+        audit.record(
+            &caller(&head),
+            value.map_or(format!("unset {key}"), |value| format!("set {key}={value}")),
+        );
+    }
+    Ok(object(StatusCode::OK, &Settings::from(report)))
 }

@@ -45,7 +45,7 @@ impl SettingsService {
             Some(format!("{} {cause}", roster.name_of(peer)))
         };
         let mut warnings = Vec::from_iter(writers.iter().filter_map(warning));
-        let holders = roster.running().into_iter().filter(roster.may_hold()).count();
+        let holders = roster.staying().into_iter().filter(roster.may_hold()).count();
         if let Some(factors) = shared.replication.filter(|factors| factors.needed() > holders.max(1)) {
             warnings.push(format!(
                 "new pins need {} peers, and {holders} can hold them: those without factors of their own are refused",

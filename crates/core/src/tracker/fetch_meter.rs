@@ -9,8 +9,8 @@ use crate::{
 };
 use std::time::Duration;
 
-/// The rate is an average over one to two of these. It is 0 after one without data.
-const WINDOW: Duration = Duration::from_secs(5);
+/// The rate is an average over one to two of these. It is 0 after one without data. A rate limit lets blocks through in bursts.
+const WINDOW: Duration = Duration::from_secs(10);
 
 /// A source is listed until others have sent blocks for this long without it.
 const SOURCE_TTL: Duration = Duration::from_secs(30);

@@ -7,7 +7,7 @@ import { foreign } from "./basics.js";
 /** @import { Copy, FetchProgress, PinStatus } from "../lib/types.js" */
 
 /** After so many seconds without data, that is said in place of the rate. */
-const STALL_SECONDS = 5;
+const STALL_SECONDS = 10;
 
 /** @param {FetchProgress} fetch @param {PinStatus} status */
 function progress({ blocks, bytes: done, total_bytes: total, bytes_per_second: rate, sources, last_data }, status) {
@@ -16,8 +16,9 @@ function progress({ blocks, bytes: done, total_bytes: total, bytes_per_second: r
   const text = [
     done === undefined ? count(blocks, "block") : bytes(done, total),
     total ? ` of ${bytes(total)}` : "",
-    rate ? `, ${bytes(rate)}/s` : idle >= STALL_SECONDS ? `, nothing for ${duration(idle)}` : "",
+    rate ? `, ${bytes(rate)}/s` : "",
     names.length ? ` from ${names.join(", ")}` : "",
+    !rate && idle >= STALL_SECONDS ? `, nothing for ${duration(idle)}` : "",
   ];
   return [
     total && done !== undefined ? h("progress", { value: done / total, "aria-label": "Fetched" }) : null,

@@ -26,9 +26,11 @@ impl BlockStore {
         // The disks share what `storage_max` leaves.
         let (left, free) =
             (self.space.left_below_limit(), reports.iter().map(|disk| u128::from(disk.free)).sum::<u128>());
+        let is_alone = reports.len() == 1;
         for disk in reports.iter_mut().filter(|_| free > left.into()) {
             disk.free = u64::try_from(u128::from(disk.free) * u128::from(left) / free).unwrap_or(0);
-            disk.capacity = disk.capacity.min(self.space.limit);
+            disk.capacity =
+                disk.capacity.min(if is_alone { self.space.limit } else { disk.bytes + disk.free });
         }
         reports
     }

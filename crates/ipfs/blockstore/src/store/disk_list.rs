@@ -2,6 +2,7 @@
 //! empty mount point must be recognized after the loss of that too, and a backup cannot open it.
 
 use super::{Result, disk::HOME, disk_marker, file_failed};
+use cluster_core::disk::KNOWN_DISKS_FILE;
 use std::{
     collections::BTreeMap,
     fs,
@@ -10,8 +11,6 @@ use std::{
     sync::mpsc,
     time::Duration,
 };
-
-const NAME: &str = "known-disks";
 
 /// How long a command waits for a disk. One that sleeps must spin up first.
 const ANSWER_LIMIT: Duration = Duration::from_secs(20);
@@ -49,7 +48,7 @@ pub(super) struct DiskList(pub(super) Vec<KnownDisk>);
 
 impl DiskList {
     pub(super) fn read(node: &Path) -> Result<Self> {
-        let path = node.join(NAME);
+        let path = node.join(KNOWN_DISKS_FILE);
         let text = match fs::read_to_string(&path) {
             Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
             read => read.map_err(|error| file_failed(&path, &error))?,
@@ -80,7 +79,7 @@ impl DiskList {
                 disk.folder.display()
             )
         };
-        let (path, text) = (node.join(NAME), String::from_iter(self.0.iter().map(line)));
+        let (path, text) = (node.join(KNOWN_DISKS_FILE), String::from_iter(self.0.iter().map(line)));
         cluster_runtime::replace_file(&path, 0o600, text.as_bytes())
             .map_err(|error| file_failed(&path, &error))
     }

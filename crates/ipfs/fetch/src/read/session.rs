@@ -42,7 +42,8 @@ const FEW_EARLY: usize = 8;
 const MIN_LOCAL_HEDGE: Duration = Duration::from_millis(500);
 
 /// How long a read waits for a block that is in transit. Its holders may be Go peers, which cannot be asked for it.
-const TRANSIT_TIMEOUT: Duration = Duration::from_secs(30);
+/// A holder beside Kubo collects blocks for up to 35 s before it stores them.
+const TRANSIT_TIMEOUT: Duration = Duration::from_secs(45);
 const TRANSIT_POLL: Duration = Duration::from_millis(50);
 
 /// Reads verified blocks of one DAG. Clones share what they learn about its holders.

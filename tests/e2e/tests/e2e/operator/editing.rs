@@ -123,6 +123,9 @@ fn a_list_is_denied_except_its_invalid_lines() {
     let [one, two] = ["one", "two"].map(|text| script(&peer, &format!("echo {text} | ctl add -Q -")).ok());
     let list = format!("cid,name\r\n{one},a\r\nhttps://gateway.test/ipfs/{two},b\r\n{},c\r\n", &one[..30]);
     std::fs::write(peer.path("list.csv"), list).unwrap();
+    let tried = script(&peer, "ctl deny add --dry-run --from list.csv");
+    assert!(tried.code == 1 && tried.out.contains(&one) && tried.out.contains(&two), "{tried:?}");
+    assert_eq!(script(&peer, "ctl deny ls").ok(), "");
     let denied = script(&peer, "ctl deny add --reason notice --from list.csv");
     assert_eq!((denied.code, &*denied.out), (1, "denied 2, failed 1"), "{denied:?}");
     assert_eq!(script(&peer, "ctl deny ls | grep -c notice").ok(), "2");

@@ -33,7 +33,11 @@ fn a_fetch_shows_its_bytes_and_its_source_and_then_that_it_stalls() {
     assert_eq!(json(&first, &format!("/pins/{cid}")).get("activity"), None);
 
     first.peer.kill().unwrap();
-    until_shown(&second, &format!("ctl status --local --verbose {cid}"), &[" of 60 MB, nothing for "]);
+    until_shown(
+        &second,
+        &format!("ctl status --local --verbose {cid}"),
+        &[" of 60 MB from ", ", nothing for "],
+    );
 }
 
 #[test]

@@ -20,6 +20,7 @@ fn they_apply_without_a_restart_also_on_a_peer_that_was_off(consensus: &'static 
     until_prints(second, "", "ctl config get replication_factor_max", "2");
     assert_eq!(script(second, NEW_FACTORS).ok(), "1 2");
     assert_eq!(script_of(second, &tenant(second, "team", ""), NEW_FACTORS).ok(), "1 2");
+    assert!(script(first, "ctl audit").out.contains("set replication_factor_max=2"));
     third.peer.start().unwrap();
     until_prints(third, "", NEW_FACTORS, "1 2");
     until_prints(third, "", "service config check | grep -c '^replication_factor_m.* # cluster'", "2");
@@ -46,7 +47,7 @@ fn a_shorter_grace_period_heals_a_peer_that_is_silent_already() {
     cluster.add(3, 2, &[1, 2]);
     cluster.until_whole("");
     cluster.members[2].peer.kill().unwrap();
-    cluster.ctl(&["config", "set", "repin_grace_period=1s"]);
+    cluster.ctl(&["config", "set", "repin_grace_period", "1s"]);
     cluster.until_whole(cluster.id(2));
 }
 

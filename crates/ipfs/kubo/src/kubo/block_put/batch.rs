@@ -7,7 +7,7 @@ use cluster_unixfs::{Block, HashFunction, LongCid, car, cid_format};
 use futures_util::{Stream, StreamExt};
 use sha2::{Digest, Sha256};
 use std::time::Duration;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 /// Target batch size in bytes: small enough to keep a few batches in memory, large enough to amortize the request
 /// overhead.
@@ -18,6 +18,8 @@ const BLOCKS: usize = 16_384;
 /// A batch that has been filling for this long ends with the next block. Otherwise each of many slow uploads would hold
 /// up to [`BYTES`] in memory.
 const MAX_AGE: Duration = Duration::from_secs(30);
+/// A batch also ends after this long without a block: the client may be waiting to read what it has sent so far.
+const MAX_IDLE: Duration = Duration::from_secs(5);
 /// Blocks of at least this many bytes are sent without copying. Smaller blocks are coalesced into buffers of about this
 /// size.
 const PIECE: usize = 64 << 10;
@@ -45,7 +47,10 @@ pub(super) async fn next_batch(blocks: &mut (impl Stream<Item = ContentBlock> + 
     while (batch.bytes as usize) < BYTES
         && batch.blocks.len() < BLOCKS
         && (batch.blocks.is_empty() || began.elapsed() < MAX_AGE)
-        && let Some(ContentBlock { cid, data }) = blocks.next().await
+        && let Some(ContentBlock { cid, data }) = match batch.blocks.is_empty() {
+            true => blocks.next().await,
+            false => timeout(MAX_IDLE, blocks.next()).await.unwrap_or(None),
+        }
     {
         // An identity CID inlines its content, so there is no block to store.
         if cid_format::inlined(&cid).is_none() {

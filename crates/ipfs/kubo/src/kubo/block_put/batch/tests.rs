@@ -36,9 +36,12 @@ async fn batches_hold_every_block_in_order_and_a_guard_that_links_to_them() {
 
 #[tokio::test(start_paused = true)]
 async fn a_slow_upload_is_sent_in_small_batches() {
-    let mut blocks = Box::pin(stream::iter(0..100).then(async |number| {
-        tokio::time::sleep(MAX_AGE / 2).await;
-        block(vec![number], RAW)
-    }));
-    assert_eq!(next_batch(&mut blocks).await.unwrap().size(), (2, 2));
+    for (interval, count) in [(MAX_AGE / 10, 10), (MAX_IDLE * 2, 1)] {
+        let mut blocks = Box::pin(stream::iter(0..100).then(async |number| {
+            tokio::time::sleep(interval).await;
+            block(vec![number], RAW)
+        }));
+        assert_eq!(next_batch(&mut blocks).await.unwrap().size(), (count, count));
+        assert_eq!(next_batch(&mut blocks).await.unwrap().blocks[0].data[..], [count as u8]);
+    }
 }
