@@ -91,7 +91,8 @@ mod tests {
         ] {
             assert_eq!(name(argument), expected, "{argument}");
         }
-        assert!(Source::parse("no-such-folder/..".as_ref(), "".as_ref()).is_err());
+        // Windows resolves `..` without looking at the folder.
+        assert_eq!(Source::parse("no-such-folder/..".as_ref(), "".as_ref()).is_err(), cfg!(unix));
         assert!(Source::parse("http://".as_ref(), "".as_ref()).is_err());
     }
 }
