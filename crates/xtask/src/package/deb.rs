@@ -79,8 +79,9 @@ fn libraries(work: &Path, root: &Path, platform: Platform) -> Result<String> {
             .arg(format!("-l/usr/{}/lib", platform.gnu_name()));
     }
     let found = output(tool.arg("-O").args(programs).current_dir(work))?;
-    // The packages of cross libraries add their architecture, which is the package's own.
-    let found = found.replace(&format!(":{}", platform.debian_architecture()), "");
+    // The tool names the packages of the cross libraries, which the target machine does not have.
+    let architecture = platform.debian_architecture();
+    let found = found.replace(&format!("-{architecture}-cross"), "").replace(&format!(":{architecture}"), "");
     // Static programs need none.
     Ok(found.trim().strip_prefix("shlibs:Depends=").map(|list| format!(", {list}")).unwrap_or_default())
 }
