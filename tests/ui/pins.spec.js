@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import { expect } from "@playwright/test";
 import { cidOf, USER } from "./cluster.js";
 import { button, goTo, HOSTILE, link, row, SHOWN, signIn, test, title } from "./fixtures.js";
@@ -42,6 +43,16 @@ test("a new pin appears by itself, and is edited, unpinned and brought back", as
   await expect(row(page, "theirs")).toContainText("Still there");
   await row(page, "theirs").getByRole("button", { name: "Restore" }).click();
   await expect(page.getByText("Nothing to restore")).toBeVisible();
+});
+
+test("shows the bytes, the rate and the source of a running fetch", async ({ page, cluster }) => {
+  const alpha = await cluster.grow("alpha");
+  const cid = await alpha.add("film", {}, new Blob([randomBytes(60_000_000)]));
+  // At this rate, the content takes five minutes.
+  await cluster.grow("beta", undefined, { CLUSTER_MAXRECEIVERATE: "200kB" });
+  await signIn(page, alpha, `pins/${cid}`);
+  await expect(row(page, "beta")).toContainText(/ of 57.* MiB, .*B\/s from alpha/);
+  await expect(page.getByRole("progressbar", { name: "Fetched" })).toBeVisible();
 });
 
 test("pins a CID, shows why it fails, and retries", async ({ page, cluster }) => {
