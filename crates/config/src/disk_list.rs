@@ -1,6 +1,7 @@
 //! Reads lists of disks as people write them for other stores and in shells (reference/disks.md).
 //!
 //! A missing folder is created, so a list that was taken for one name would put all content on the system's disk.
+//! The file system is asked only about ambiguous names: `doctor` must be able to load the configuration while a disk hangs.
 
 use crate::{Config, Environment, document::Document, environment::user_home, mistake::quote};
 use cluster_core::disk::{KNOWN_DISKS_FILE, NodeDisk};
@@ -20,7 +21,7 @@ impl FromStr for DiskList {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        expand(text, Path::new("."), "", user_home(&Environment::process()).as_deref()).map(Self)
+        expand(text, Path::new("."), String::new, user_home(&Environment::process()).as_deref()).map(Self)
     }
 }
 
@@ -28,7 +29,7 @@ impl Document {
     /// Expands the lists and the `~` in the folders of the embedded node.
     pub(crate) fn expand_disks(&mut self, config: &mut Config, base: &Path) {
         let (Some(node), home) = (&mut config.embedded, self.home.clone()) else { return };
-        if !base.join(&node.folder).exists() {
+        if node.folder.to_string_lossy().starts_with('~') && !base.join(&node.folder).exists() {
             match below_home(&node.folder, home.as_deref()) {
                 Ok(folder) => node.folder = folder,
                 Err(expected) => self.reject(
@@ -38,9 +39,9 @@ impl Document {
                 ),
             }
         }
-        let known = fs::read_to_string(base.join(&node.folder).join(KNOWN_DISKS_FILE)).unwrap_or_default();
+        let known = || fs::read_to_string(base.join(&node.folder).join(KNOWN_DISKS_FILE)).unwrap_or_default();
         for text in std::mem::take(&mut node.disks).iter().map(NodeDisk::to_string) {
-            match expand(&text, base, &known, home.as_deref()) {
+            match expand(&text, base, known, home.as_deref()) {
                 Ok(disks) => node.disks.extend(disks),
                 Err(expected) => self.reject("ipfs_connector.embedded.disks", quote(&text), expected),
             }
@@ -50,12 +51,20 @@ impl Document {
 
 /// A folder that exists is taken as it is written: an earlier release may have created it, and put content there. So is one
 /// in `known`, the text of the node's [`KNOWN_DISKS_FILE`]: that disk is only unplugged.
-fn expand(text: &str, base: &Path, known: &str, home: Option<&Path>) -> Result<Vec<NodeDisk>, &'static str> {
+fn expand(
+    text: &str,
+    base: &Path,
+    known: impl Fn() -> String,
+    home: Option<&Path>,
+) -> Result<Vec<NodeDisk>, &'static str> {
     let existing = |text: &str| {
         let disk = text.parse::<NodeDisk>().ok()?;
+        if !disk.folder.to_string_lossy().contains(|letter| letter == '~' || is_suspect(letter)) {
+            return Some(disk);
+        }
         let folder = std::path::absolute(base.join(&disk.folder)).ok()?;
         let is_known =
-            known.lines().filter_map(|line| line.splitn(4, ' ').nth(3)).any(|it| folder == Path::new(it));
+            known().lines().filter_map(|line| line.splitn(4, ' ').nth(3)).any(|it| folder == Path::new(it));
         (is_known || folder.exists()).then_some(disk)
     };
     if let Some(disk) = existing(text) {
@@ -130,12 +139,17 @@ fn below_home(folder: &Path, home: Option<&Path>) -> Result<PathBuf, &'static st
     }
 }
 
+fn is_suspect(letter: char) -> bool {
+    ",;:|{}[]*?$\"'".contains(letter) || letter.is_whitespace()
+}
+
 /// Looks at the part of `folder` that would be created.
 fn check_is_one_folder(folder: &Path, base: &Path) -> Result<(), &'static str> {
     let missing =
         folder.ancestors().take_while(|above| !base.join(above).exists()).filter_map(Path::file_name);
-    let is_suspect = |letter: char| ",;:|{}[]*?$\"'".contains(letter) || letter.is_whitespace();
-    if missing.into_iter().any(|name| name.to_string_lossy().contains(is_suspect)) {
+    if folder.to_string_lossy().contains(is_suspect)
+        && missing.into_iter().any(|name| name.to_string_lossy().contains(is_suspect))
+    {
         return Err(
             "whole paths, such as /mnt/a,/mnt/b or /mnt/disk{1..4}: this may be a list or a pattern, or one folder \
                     that does not exist. If it is one folder, create it first",
@@ -149,7 +163,12 @@ mod tests {
     use super::*;
 
     fn expanded(text: &str, base: &Path) -> Result<String, &'static str> {
-        let disks = expand(text, base, "01 in-use mount /media/My Disk/ipfs\n", Some(Path::new("/home/me")))?;
+        let disks = expand(
+            text,
+            base,
+            || "01 in-use mount /media/My Disk/ipfs\n".to_owned(),
+            Some(Path::new("/home/me")),
+        )?;
         Ok(Vec::from_iter(disks.iter().map(NodeDisk::to_string)).join("|"))
     }
 
