@@ -22,6 +22,7 @@ mod secret;
 mod status;
 mod tenant;
 mod token;
+mod upload;
 mod watch;
 
 use crate::{

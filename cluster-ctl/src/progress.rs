@@ -1,8 +1,9 @@
 //! The progress line for long-running commands. It is drawn on standard error, and only if that is a terminal.
 
-use crate::text::plain;
+use crate::{size::si_size, text::plain};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use std::time::Duration;
+use parking_lot::Mutex;
+use std::{sync::Arc, time::Duration};
 use tokio::task::JoinHandle;
 
 /// How long a command must run before the progress line appears. Most commands finish sooner.
@@ -20,9 +21,8 @@ const SENDING_OF: &str =
 const DOWNLOADING: &str =
     "{spinner} {decimal_bytes} received and verified, {decimal_bytes_per_sec} ({elapsed})";
 const SENT: &str = "{spinner} all {decimal_bytes} sent, waiting for the peers to store them ({elapsed})";
-const READING_OF: &str =
-    "{spinner} {bar:20} {decimal_bytes} of {decimal_total_bytes} read, sending what is new, {eta} left";
-const READ: &str = "{spinner} all {decimal_bytes} read, waiting for the copies ({elapsed})";
+const READING_OF: &str = "{spinner} {bar:20} {msg}, {eta} left";
+const READ: &str = "{spinner} {msg}, waiting for the copies ({elapsed})";
 
 #[derive(Debug)]
 pub(crate) struct Progress {
@@ -75,30 +75,9 @@ impl Progress {
         self.bar.inc(1);
     }
 
-    /// Switches to showing upload progress. `total` is the upload size in bytes, if known. Returns a callback to call
-    /// with the size of each chunk sent.
-    pub(crate) fn measure(&self, total: Option<u64>) -> impl Fn(u64) + Send + 'static {
-        self.count_up_to(total, if total.is_some() { SENDING_OF } else { SENDING }, SENT)
-    }
-
-    /// Like [`Progress::measure`], if only some of what is read is sent.
-    pub(crate) fn measure_reading(&self, total: u64) -> impl Fn(u64) + use<> {
-        self.count_up_to(Some(total), READING_OF, READ)
-    }
-
-    fn count_up_to(&self, total: Option<u64>, during: &str, after: &'static str) -> impl Fn(u64) + use<> {
-        self.bar.set_style(style(during));
-        self.bar.reset();
-        if let Some(total) = total {
-            self.bar.set_length(total);
-        }
-        let bar = self.bar.clone();
-        move |bytes| {
-            bar.inc(bytes);
-            if total == Some(bar.position()) {
-                bar.set_style(style(after));
-            }
-        }
+    /// Returns what shows the progress of an upload.
+    pub(crate) fn upload_meter(&self) -> UploadMeter {
+        UploadMeter { bar: self.bar.clone(), counts: Arc::default() }
     }
 
     /// Switches to showing download progress. Returns a callback to call with the size of each block.
@@ -119,6 +98,81 @@ impl Progress {
             shows.abort();
             self.bar.finish_and_clear();
         }
+    }
+}
+
+/// Counts the bytes of an upload, and shows them.
+#[derive(Clone)]
+pub(crate) struct UploadMeter {
+    bar: ProgressBar,
+    counts: Arc<Mutex<UploadCounts>>,
+}
+
+#[derive(Default, Clone, Copy)]
+struct UploadCounts {
+    total: Option<u64>,
+    is_incremental: bool,
+    sent: u64,
+    skipped: u64,
+    /// What earlier attempts have sent.
+    sent_before: u64,
+}
+
+impl UploadMeter {
+    /// Begins an attempt. `total` is the size of the content, if known.
+    pub(crate) fn begin(&self, total: Option<u64>, is_incremental: bool) {
+        let mut counts = self.counts.lock();
+        let sent_before = counts.sent_before + counts.sent;
+        *counts = UploadCounts { total, is_incremental, sent: 0, skipped: 0, sent_before };
+        drop(counts);
+        let plain = if total.is_some() { SENDING_OF } else { SENDING };
+        self.bar.set_style(style(if is_incremental { READING_OF } else { plain }));
+        self.bar.reset();
+        total.inspect(|total| self.bar.set_length(*total));
+        self.show();
+    }
+
+    pub(crate) fn on_sent(&self, bytes: u64) {
+        let mut counts = self.counts.lock();
+        counts.sent += bytes;
+        if !counts.is_incremental {
+            self.bar.inc(bytes);
+            if counts.total == Some(counts.sent) {
+                self.bar.set_style(style(SENT));
+            }
+        }
+    }
+
+    pub(crate) fn on_skipped(&self, bytes: u64) {
+        self.counts.lock().skipped += bytes;
+    }
+
+    /// Brings the line of an incremental upload up to date.
+    pub(crate) fn show(&self) {
+        self.bar.set_position(self.handled());
+        self.bar.set_message(self.summary());
+    }
+
+    pub(crate) fn on_all_read(&self) {
+        self.show();
+        self.bar.set_style(style(READ));
+    }
+
+    /// Returns the bytes that this attempt has sent or left out.
+    pub(crate) fn handled(&self) -> u64 {
+        let counts = self.counts.lock();
+        counts.sent + counts.skipped
+    }
+
+    /// Returns the bytes that all attempts have sent.
+    pub(crate) fn sent(&self) -> u64 {
+        let counts = self.counts.lock();
+        counts.sent + counts.sent_before
+    }
+
+    pub(crate) fn summary(&self) -> String {
+        let (sent, handled) = (self.sent(), self.handled());
+        format!("{} sent, {} already there", si_size(sent), si_size(handled.saturating_sub(sent)))
     }
 }
 

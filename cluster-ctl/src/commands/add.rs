@@ -1,37 +1,25 @@
 //! The `add` command, which uploads files to the cluster (reference/cluster-ctl.md#adding-files).
 
-mod disk_reader;
-mod download;
 mod options;
-mod pieces;
-mod selection;
-mod source;
-mod survey;
+mod printer;
 
-pub(super) use pieces::{PieceStream, Pieces, pieces};
-pub(super) use selection::Selection;
-pub(super) use source::Source;
-pub(super) use survey::{Survey, survey};
-
+use super::upload::{Command, Content, Form, PieceStream, Selection, SelectionArgs, Source, Uploaded};
 use crate::{
-    failure::Failure,
-    parse::parse_duration,
-    peer_names::find_peer,
-    pin_options::report_dropped,
-    session::Session,
-    settle::wait_for,
-    text::{Text, cid},
+    failure::Failure, parse::parse_duration, peer_names::find_peer, pin_options::report_dropped,
+    session::Session, settle::wait_for,
 };
 use clap::Args;
 use cluster_client::{
-    ClientError, TrackerStatus, WaitFor,
+    AddFormat, AddOptions, Client, TrackerStatus, WaitFor,
     api_types::{AddedOutput, PeerText},
 };
+use cluster_unixfs::cid_format;
 use options::{AddPinArgs, ImportArgs, options};
-use selection::SelectionArgs;
+use printer::Printer;
 use std::{
+    cell::RefCell,
     ffi::OsString,
-    io::{self, Write},
+    io::{self, IsTerminal},
     time::Duration,
 };
 
@@ -53,6 +41,12 @@ pub(crate) struct AddArgs {
     /// Send the blocks only to the IPFS daemon of the contacted peer
     #[arg(long)]
     local: bool,
+    /// Read and send everything, also what is cached or in the cluster already
+    #[arg(long)]
+    full: bool,
+    /// An earlier version of the content; its holders are preferred [default: the last root of these paths]
+    #[arg(long, value_name = "CID", conflicts_with = "full")]
+    base: Option<String>,
     /// Print only CIDs
     #[arg(short = 'q', long)]
     quiet: bool,
@@ -89,44 +83,86 @@ pub(super) async fn add(session: &mut Session, args: AddArgs) -> Result<(), Fail
 
     options.pin.user_allocations = known_peers(session, &args.pin.allocations).await;
 
-    session.output.progress().set_message("checking the files");
-    let surveyed = (sources.clone(), selection.clone());
-    let surveyed = tokio::task::spawn_blocking(move || survey(&surveyed.0, &surveyed.1)).await;
-    let Survey { total, notes, .. } =
-        surveyed.map_err(|error| Failure::client("", error))?.map_err(|text| Failure::client("", text))?;
-    notes.iter().for_each(|note| session.output.note(note));
-    let sent = session.output.progress().measure(total);
-    let Pieces { stream, failure } =
-        pieces(sources, &selection, (options.preserve_mode, options.preserve_mtime), sent);
-    // Prefer a local read error to the request's error: the peer can only report that the upload was interrupted.
-    let explained = |error: ClientError| match failure.get() {
-        Some(text) => Failure::client("reading what to add", text),
-        None => error.into(),
-    };
+    let not_a_cid = || Failure::client("parsing base", "it is not a CID");
+    let base = args.base.as_deref().map(|text| cid_format::parse(text).ok_or_else(not_a_cid)).transpose()?;
+    let content =
+        Content { sources, selection, options: options.clone(), base, is_full: args.full, is_version: false };
+    let upload = content.check(&mut session.output).await?;
 
-    let mut entries = session.client.add_of_size(&options, total, stream).await.map_err(explained)?;
-    let mut printer = Printer { args: &args, held: Vec::new() };
-    let mut root = None;
-    while let Some(entry) = entries.next().await {
-        let mut entry = entry.map_err(explained)?;
-        report_dropped(&mut session.output, &entry.cid, &std::mem::take(&mut entry.dropped));
-        if !entry.cid.is_defined() {
-            continue;
-        }
-        root = (!entry.name.contains('/')).then(|| entry.cid.clone());
-        printer.take(session, entry)?;
+    let output = RefCell::new(&mut session.output);
+    let adding = Adding {
+        client: &session.client,
+        options: &options,
+        printer: RefCell::new(Printer::new(&args, &output)),
+    };
+    let Uploaded { answer, root: imported, meter } =
+        Box::pin(upload.run(&session.client, &output, &adding)).await?;
+    let (mut printer, root) = (adding.printer.into_inner(), answer.cid.clone());
+    let is_incremental = imported.is_some();
+    if let Some(AddedOutput { name, size, bytes, .. }) = imported {
+        let size = if options.format == AddFormat::Car { answer.size } else { size };
+        printer.take(AddedOutput { name, size, bytes, ..answer })?;
     }
-    // Go peers and older releases report a late error only in a trailer, which a reverse proxy may drop.
-    let root = root.ok_or_else(|| {
-        Failure::client("reading the answer", "it ends before the root: the add has failed")
-    })?;
-    printer.finish(session)?;
+    printer.finish()?;
+    if is_incremental && io::stderr().is_terminal() {
+        session.output.note(&meter.summary());
+    }
     if !args.wait || args.pin.no_pin {
         return Ok(());
     }
     session.output.flush()?;
     let cid = root.parse("cid").map_err(|error| Failure::client("reading the answer", error))?;
     wait(session, cid, options.pin.replication_factor_min, bound).await
+}
+
+struct Adding<'a, 'o> {
+    client: &'a Client,
+    options: &'a AddOptions,
+    printer: RefCell<Printer<'a, 'o>>,
+}
+
+impl Command for Adding<'_, '_> {
+    /// The peer's line about the root.
+    type Answer = AddedOutput;
+
+    async fn request(
+        &self,
+        form: Form,
+        size: Option<u64>,
+        body: PieceStream,
+    ) -> Result<AddedOutput, Failure> {
+        let mut lines = match form {
+            Form::Incremental(upload) => {
+                self.client.add_incremental(self.options, upload, size, body).await?
+            }
+            Form::Plain | Form::Changes => self.client.add_of_size(self.options, size, body).await?,
+        };
+        let mut root = None;
+        while let Some(line) = lines.next().await {
+            let (mut line, mut printer) = (line?, self.printer.borrow_mut());
+            report_dropped(&mut printer.output.borrow_mut(), &line.cid, &std::mem::take(&mut line.dropped));
+            if line.cid.is_defined() {
+                root = (!line.name.contains('/')).then(|| line.clone());
+                if form == Form::Plain {
+                    printer.take(line)?;
+                }
+            } else if let Some(allocations) = line.allocations.filter(|_| form != Form::Plain) {
+                printer.on_admitted(allocations)?;
+            }
+        }
+        // Go peers and older releases report a late error only in a trailer, which a reverse proxy may drop.
+        root.ok_or_else(|| {
+            Failure::client("reading the answer", "it ends before the root: the add has failed")
+        })
+    }
+
+    fn on_entry(&self, entry: AddedOutput) -> Result<(), Failure> {
+        self.printer.borrow_mut().take_imported(entry)
+    }
+
+    fn on_retry(&self) {
+        self.printer.borrow_mut().restart();
+    }
 }
 
 /// Waits until enough peers have pinned the root: as many as its minimum replication factor.
@@ -142,42 +178,6 @@ async fn wait(
     wait_for(session, wanted, factor.into(), bound).await.map(drop)
 }
 
-/// Prints the added files and folders, honouring output flags such as `--quiet`.
-struct Printer<'a> {
-    args: &'a AddArgs,
-    /// Entries held back until the upload has finished.
-    held: Vec<AddedOutput>,
-}
-
-impl Printer<'_> {
-    fn take(&mut self, session: &mut Session, entry: AddedOutput) -> Result<(), Failure> {
-        if self.args.quieter {
-            self.held.clear();
-        } else if !self.args.no_stream {
-            return self.print(session, &entry);
-        }
-        self.held.push(entry);
-        Ok(())
-    }
-
-    fn finish(&self, session: &mut Session) -> Result<(), Failure> {
-        if self.args.no_stream && session.output.is_json() {
-            return if self.held.is_empty() { Ok(()) } else { Ok(session.output.array(&self.held)?) };
-        }
-        self.held.iter().try_for_each(|entry| self.print(session, entry))
-    }
-
-    fn print(&self, session: &mut Session, entry: &AddedOutput) -> Result<(), Failure> {
-        let is_short = (self.args.quiet || self.args.quieter) && !session.output.is_json();
-        if is_short {
-            session.output.object_above_progress(&entry.cid.to_string())?;
-        } else {
-            session.output.object_above_progress(entry)?;
-        }
-        Ok(())
-    }
-}
-
 /// Leaves out what names no peer, as Go IPFS Cluster does: some scripts pass lists with empty or broken entries.
 async fn known_peers(session: &mut Session, list: &str) -> Option<Vec<PeerText>> {
     let mut peers = Vec::new();
@@ -190,10 +190,4 @@ async fn known_peers(session: &mut Session, list: &str) -> Option<Vec<PeerText>>
         }
     }
     (!peers.is_empty()).then_some(peers)
-}
-
-impl Text for AddedOutput {
-    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
-        writeln!(out, "added {} {}", cid(&self.cid), self.name)
-    }
 }

@@ -12,9 +12,10 @@ use std::{
     io,
     os::unix::{
         ffi::OsStrExt,
-        fs::{FileTypeExt, MetadataExt, PermissionsExt},
+        fs::{DirBuilderExt, FileTypeExt, MetadataExt, PermissionsExt},
     },
     path::{Path, PathBuf},
+    time::{Duration, SystemTime, UNIX_EPOCH},
 };
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -24,6 +25,54 @@ pub(crate) const HOME_VARIABLE: &str = "HOME";
 /// Not below the home of the user database: a script that clears its environment gets no context.
 pub(crate) fn config_folder() -> Option<PathBuf> {
     Some(PathBuf::from(env::var_os(HOME_VARIABLE)?).join(".config"))
+}
+
+pub(crate) fn cache_folder() -> Option<PathBuf> {
+    let chosen = env::var_os("XDG_CACHE_HOME").map(PathBuf::from).filter(|folder| folder.is_absolute());
+    chosen.or_else(|| Some(PathBuf::from(env::var_os(HOME_VARIABLE)?).join(".cache")))
+}
+
+pub(crate) fn create_private_folder(path: &Path) -> io::Result<()> {
+    fs::DirBuilder::new().recursive(true).mode(0o700).create(path)
+}
+
+/// Returns numbers of which one changes when a file does.
+pub(crate) fn change_stamp(found: &Metadata) -> Option<[i64; 6]> {
+    let (inode, size) = (found.ino().cast_signed(), found.size().cast_signed());
+    Some([inode, size, found.mtime(), found.mtime_nsec(), found.ctime(), found.ctime_nsec()])
+}
+
+pub(crate) fn device_and_ctime(found: &Metadata) -> Option<(u64, SystemTime)> {
+    let since_1970 = Duration::new(found.ctime().try_into().ok()?, found.ctime_nsec().try_into().ok()?);
+    Some((found.dev(), UNIX_EPOCH.checked_add(since_1970)?))
+}
+
+/// Returns whether each change of `file` shows in its ctime at once. FAT and most of FUSE only repeat the mtime there, and
+/// network file systems cache it.
+pub(crate) fn has_true_ctime(file: &fs::File) -> bool {
+    let Ok(found) = rustix::fs::fstatfs(file) else { return false };
+    #[cfg(target_os = "linux")]
+    {
+        // ext2 to ext4, XFS, Btrfs, ZFS, F2FS, bcachefs, tmpfs and overlayfs.
+        let known = [
+            0xEF53,
+            0x5846_5342,
+            0x9123_683E,
+            0x2FC1_2FC1,
+            0xF2F5_2010,
+            0xCA45_1A4E,
+            0x0102_1994,
+            0x794C_7630,
+        ];
+        known.contains(&(found.f_type as u32))
+    }
+    #[cfg(not(target_os = "linux"))]
+    {
+        let name = Vec::from_iter(
+            found.f_fstypename.iter().map(|letter| *letter as u8).take_while(|letter| *letter != 0),
+        );
+        [&b"apfs"[..], b"hfs", b"zfs"].contains(&&*name)
+    }
 }
 
 /// Returns `None` if `name` would be more than one part of a path.

@@ -29,6 +29,27 @@ pub(crate) fn config_folder() -> Option<PathBuf> {
     env::var_os(HOME_VARIABLE).map(PathBuf::from)
 }
 
+pub(crate) fn cache_folder() -> Option<PathBuf> {
+    env::var_os("LOCALAPPDATA").map(PathBuf::from)
+}
+
+pub(crate) fn create_private_folder(path: &Path) -> io::Result<()> {
+    std::fs::create_dir_all(path)
+}
+
+/// Any program can set each time of a file here, so none proves that the file is unchanged.
+pub(crate) fn change_stamp(_: &Metadata) -> Option<[i64; 6]> {
+    None
+}
+
+pub(crate) fn device_and_ctime(_: &Metadata) -> Option<(u64, std::time::SystemTime)> {
+    None
+}
+
+pub(crate) fn has_true_ctime(_: &File) -> bool {
+    false
+}
+
 /// Returns `None` if `name` would lead to another folder, a drive, a device or a stream, or would be changed.
 pub(crate) fn file_name(name: &[u8]) -> Option<&OsStr> {
     let name = str::from_utf8(name).ok()?;

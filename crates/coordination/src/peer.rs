@@ -225,6 +225,7 @@ impl Peer {
         });
         records.resolver.join(Arc::downgrade(&records) as _);
         let adding = UploadService {
+            offers: Arc::default(),
             content: deps.content.clone(),
             claims: claims.clone(),
             roster: roster.clone(),
@@ -295,6 +296,13 @@ impl Peer {
         });
         let trust_watch = Arc::new(TrustWatch { roster: roster.clone(), tables: tables.clone() });
         let queries = Arc::new(QueryHandler {
+            uploads: Arc::new(crate::upload::receiver::UploadReceiver {
+                roster: roster.clone(),
+                ipfs: deps.ipfs.clone(),
+                informers: deps.informers.clone(),
+                arriving: Arc::downgrade(&inventory.work.uploads),
+                jobs: Default::default(),
+            }),
             config: config.operator.clone(),
             roster: roster.clone(),
             pin_service: pin_service.clone(),

@@ -12,6 +12,7 @@ pub(crate) mod ping_value;
 pub(crate) mod routes;
 pub(crate) mod storage_budget;
 pub(crate) mod topic_rpc;
+pub(crate) mod upload_query;
 
 use crate::{MetricsBoard, PeerConfig, PeerDeps, PeerStates, PingValue, PlaceOn};
 use cluster_core::{

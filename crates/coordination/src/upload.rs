@@ -1,26 +1,28 @@
 //! Adding content: splits uploaded files into blocks as they arrive, and streams the blocks to the peers that will hold
 //! the pin (reference/behaviour.md#adding-content).
 
+mod assembly;
 pub(crate) mod block_release;
 mod car_upload;
 mod delivery;
 mod destinations;
-mod folders;
-mod import_options;
+pub(crate) mod offers;
+pub(crate) mod receiver;
 mod roots;
 mod session;
-mod uploaded_file;
 mod window;
 
 use crate::{PinService, ownership::claims::ClaimService, pinset_reader::PinsetReader, roster::Roster};
 use cluster_core::ports::{
-    AddApi, BoxStream,
+    AddApi, BoxFuture, BoxStream,
     add_api::{AddFormat, AddInputError, AddPiece, AddReport, AddRequest},
     cluster_api::ApiError,
+    content::LongCid,
 };
 use cluster_fetch::ContentReader;
+use cluster_import::Importer;
 use futures_util::{StreamExt, stream};
-use import_options::ImportOptions;
+use offers::Offers;
 use session::Upload;
 use std::sync::Arc;
 use tokio::sync::mpsc;
@@ -37,6 +39,7 @@ pub(crate) struct UploadService {
     pub(crate) pin_service: Arc<PinService>,
     pub(crate) claims: Arc<ClaimService>,
     pub(crate) content: Arc<ContentReader>,
+    pub(crate) offers: Arc<Offers>,
 }
 
 impl AddApi for UploadService {
@@ -51,7 +54,12 @@ impl AddApi for UploadService {
         if request.wrap && request.format == AddFormat::Car {
             return Err(ApiError::BadImport("cannot wrap a CAR file upload".to_owned()));
         }
-        let options = ImportOptions::new(&request.import, &request.folder_sharding)?;
+        if request.incremental.is_some() && (request.format != AddFormat::Car || request.only_hash) {
+            return Err(ApiError::BadImport(
+                "an incremental upload must be a CAR file that is stored".to_owned(),
+            ));
+        }
+        let importer = Importer::new(&request)?;
         let mut reservation = None;
         if let Some(owner) = request.by.tenant.clone().filter(|_| !request.only_hash) {
             let tenant = self.claims.settings(&owner);
@@ -65,7 +73,7 @@ impl AddApi for UploadService {
         let upload = Upload::new(self.clone(), request, reservation, reports.clone());
         // Polling the returned report stream drives the upload, and dropping the stream cancels it.
         let work = async move {
-            if let Err(error) = upload.run(options, pieces).await {
+            if let Err(error) = upload.run(importer, pieces).await {
                 // Sending fails only if the client has disconnected.
                 let _ = reports.send(Err(error)).await;
             }
@@ -74,9 +82,8 @@ impl AddApi for UploadService {
         let reports = stream::unfold(receiver, async |mut receiver| Some((receiver.recv().await?, receiver)));
         Ok(stream::select(reports, work).boxed())
     }
-}
 
-/// Makes the error for an upload that cannot be read. `error` says what is wrong with it.
-fn malformed(error: impl std::fmt::Display) -> ApiError {
-    AddInputError::Malformed(error.to_string()).into()
+    fn offer(&self, upload: u64, cids: Vec<LongCid>) -> BoxFuture<'_, Result<Vec<bool>, ApiError>> {
+        Box::pin(self.offers.answer(&self.roster, upload, cids))
+    }
 }

@@ -21,10 +21,12 @@ pub enum Capability {
     Rotation,
     /// Obeys `cluster-ctl config set`.
     Settings,
+    /// Says which offered blocks it stores, and assembles an upload of which it got only a part.
+    Offers,
 }
 
 /// The names in a ping. They never change.
-const NAMES: [(Capability, &str); 9] = [
+const NAMES: [(Capability, &str); 10] = [
     (Capability::Facts, "facts"),
     (Capability::TableSync, "table-sync"),
     (Capability::Claims, "claims"),
@@ -34,6 +36,7 @@ const NAMES: [(Capability, &str); 9] = [
     (Capability::Takedowns, "takedowns"),
     (Capability::Rotation, "secret-rotation"),
     (Capability::Settings, "settings"),
+    (Capability::Offers, "offers"),
 ];
 
 /// A set of capabilities.

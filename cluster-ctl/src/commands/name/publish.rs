@@ -1,31 +1,25 @@
-//! The `publish` and `name rollback` commands (reference/cluster-ctl.md#names). A file or folder is sent as a CAR file of
-//! the blocks that the cluster lacks.
-
-mod changes;
-mod importer;
-mod known_blocks;
+//! The `publish` and `name rollback` commands (reference/cluster-ctl.md#names).
 
 use super::{
     Address,
     options::{SettingsArgs, WhichName, print_notes, settings_of},
 };
 use crate::{
-    commands::add::{Selection, Source, Survey, pieces, survey},
+    commands::upload::{Command, Content, Form, KnownBlocks, PieceStream, Selection, Source, Uploaded},
     failure::Failure,
     parse::parse_path,
     session::Session,
 };
-use changes::{Outcome, changes};
 use clap::Args;
 use cluster_client::{
-    AddFormat, Client, Host, IpfsPath, NameSettings, Names,
+    AddFormat, AddOptions, Client, Host, ImportChoices, IpfsPath, NameSettings, Names,
     api_types::{self, Name},
 };
-use known_blocks::KnownBlocks;
 use std::{
+    cell::RefCell,
+    io::{self, IsTerminal},
     net::{IpAddr, SocketAddr},
     path::{Path, PathBuf},
-    sync::{Arc, atomic::Ordering::Relaxed},
 };
 use tokio::task::JoinHandle;
 
@@ -37,6 +31,9 @@ pub(crate) struct PublishArgs {
     /// What to publish: a folder, a file, or /ipfs/<CID>[/path]
     #[arg(value_name = "path")]
     path: PathBuf,
+    /// Read and send everything, also what is cached or in the cluster already
+    #[arg(long)]
+    full: bool,
     #[command(flatten)]
     settings: SettingsArgs,
 }
@@ -52,7 +49,10 @@ pub(crate) async fn publish(session: &mut Session, args: PublishArgs) -> Result<
             session.output.progress().set_message(WAITING);
             (names.publish(name, &path, &settings).await?, find_gateway(session.client.clone()))
         }
-        None => upload(session, &names, name, &args.path, &settings).await?,
+        None => {
+            upload(session, Publishing { names: &names, name, settings: &settings }, &args.path, args.full)
+                .await?
+        }
     };
     report(session, &published, gateway).await
 }
@@ -76,55 +76,57 @@ fn ipfs_path(path: &Path) -> Result<Option<IpfsPath>, Failure> {
     }
 }
 
-async fn upload(
-    session: &mut Session,
-    names: &Names,
-    name: &str,
-    path: &Path,
-    settings: &NameSettings,
-) -> Result<(Name, JoinHandle<Option<String>>), Failure> {
-    let (source, size) = check(session, path).await?;
-    session.output.progress().set_message("asking what the cluster has");
-    let known = KnownBlocks::of(names, name).await?;
-    let gateway = find_gateway(session.client.clone());
-    // Otherwise most of it may need no room.
-    let announced = known.is_empty().then_some(size);
-    let on_bytes = session.output.progress().measure_reading(size);
-    let read = pieces(vec![source], &Selection::of_site(), (false, false), on_bytes);
-    let outcome = Arc::new(Outcome::default());
-    let car =
-        changes(read.stream, known, outcome.clone()).map_err(|error| Failure::client(READING, error))?;
-    let published = names.upload(name, settings, AddFormat::Car, announced, car).await;
-    if let Some(cause) = outcome.failure.get() {
-        return Err(Failure::client(READING, cause));
-    }
-    let published = published?;
-    session.output.note(&format!(
-        "sent {} of {} bytes",
-        outcome.sent.load(Relaxed),
-        outcome.total.load(Relaxed)
-    ));
-    Ok((published, gateway))
+struct Publishing<'a> {
+    names: &'a Names,
+    name: &'a str,
+    settings: &'a NameSettings,
 }
 
-/// Checks the files below `path`, and returns their size.
-async fn check(session: &mut Session, path: &Path) -> Result<(Source, u64), Failure> {
-    session.output.progress().set_message("checking the files");
+impl Command for Publishing<'_> {
+    type Answer = Name;
+
+    async fn request(&self, form: Form, size: Option<u64>, body: PieceStream) -> Result<Name, Failure> {
+        let Self { names, name, settings } = self;
+        Ok(match form {
+            Form::Plain => names.upload(name, settings, AddFormat::Files, size, body).await?,
+            Form::Changes => names.upload(name, settings, AddFormat::Car, size, body).await?,
+            Form::Incremental(upload) => names.upload_incremental(name, settings, upload, size, body).await?,
+        })
+    }
+
+    async fn known_blocks(&self) -> Result<Option<KnownBlocks>, Failure> {
+        Ok(Some(KnownBlocks::of(self.names, self.name).await?))
+    }
+}
+
+async fn upload(
+    session: &mut Session,
+    publishing: Publishing<'_>,
+    path: &Path,
+    is_full: bool,
+) -> Result<(Name, JoinHandle<Option<String>>), Failure> {
     // The result of a build is often a link, and nobody means to publish only that.
     let real = if path.is_symlink() { path.canonicalize() } else { Ok(path.to_owned()) };
     let real = real.map_err(|error| Failure::client(READING, format!("{}: {error}", path.display())))?;
-    let source = Source::Disk { path: real, name: b"root".to_vec() };
-    let sources = [source.clone()];
-    let surveyed = tokio::task::spawn_blocking(move || survey(&sources, &Selection::of_site())).await;
-    let Survey { total, has_files, notes } = surveyed
-        .map_err(|error| Failure::client(READING, error))?
-        .map_err(|text| Failure::client(READING, text))?;
-    notes.iter().for_each(|note| session.output.note(note));
-    if !has_files {
+    let import = ImportChoices { cid_version: Some(1), ..ImportChoices::default() };
+    let content = Content {
+        sources: vec![Source::Disk { path: real, name: b"root".to_vec() }],
+        selection: Selection::of_site(),
+        options: AddOptions { import, ..AddOptions::default() },
+        base: None,
+        is_full,
+        is_version: true,
+    };
+    let upload = content.check(&mut session.output).await?;
+    if !upload.survey.has_files {
         let problem = format!("{} has no files, and an empty folder is not published", path.display());
         return Err(Failure::client(READING, problem));
     }
-    Ok((source, total.unwrap_or_default()))
+    let (gateway, output) = (find_gateway(session.client.clone()), RefCell::new(&mut session.output));
+    let Uploaded { answer, meter, .. } = Box::pin(upload.run(&session.client, &output, &publishing)).await?;
+    let for_scripts = || format!("sent {} of {} bytes", meter.sent(), meter.handled());
+    session.output.note(&if io::stderr().is_terminal() { meter.summary() } else { for_scripts() });
+    Ok((answer, gateway))
 }
 
 /// Asks in the background, since a distant peer takes some round trips. A failure says nothing about the publication.

@@ -2,12 +2,14 @@
 //! (reference/rest-api.md#adding-content).
 
 mod answer;
+mod offer;
+
 use crate::{
     errors::{answer as answer_error, of_api},
     parameters::{
         ADD_FORMAT, EXPIRE_AT, EXPIRE_IN, Group,
         Kind::{Flag, Number, OneOf, Text},
-        METADATA, ORIGINS, PIN_NAME, REPLICATION, REPLICATION_MAX, REPLICATION_MIN, UPLOAD_SIZE,
+        METADATA, ORIGINS, PIN_NAME, REPLICATION, REPLICATION_MAX, REPLICATION_MIN, UPLOAD_ID, UPLOAD_SIZE,
         USER_ALLOCATIONS, WRAP_WITH_DIRECTORY, in_query,
     },
     ports::Port,
@@ -42,6 +44,7 @@ const OPTIONS: Group = (
         in_query("no-pin", Flag, "Add the blocks without pinning them."),
         in_query("keep-pin", Flag, "A root that is pinned already keeps its options."),
         UPLOAD_SIZE,
+        UPLOAD_ID,
         in_query("pin", Flag, "The value false means the same as no-pin=true."),
         in_query(
             "stream-channels",
@@ -105,7 +108,8 @@ pub(crate) fn routes(uploads: Uploads) -> Vec<Route> {
                  with stream-channels=false. After an error, the last line has the keys end, code and \
                  message, and the trailer X-Stream-Error has the message too.",
             )
-            .fails(&[501]),
+            .fails(&[412, 501]),
+        offer::route(),
     ]
 }
 

@@ -140,7 +140,7 @@ pub(crate) fn routes(uploads: Uploads) -> Vec<Route> {
                  version 1. With `format=car`, a file that names no root must end with it.",
         )
         .needs_pin_and_unpin()
-        .takes(&[ADD_FORMAT, WRAP_WITH_DIRECTORY, UPLOAD_SIZE])
+        .takes(&[ADD_FORMAT, WRAP_WITH_DIRECTORY, UPLOAD_SIZE, crate::parameters::UPLOAD_ID])
         .request_body(
             "As for POST /add. A CAR file that names no root must end with it.",
             json!({ "multipart/form-data": { "schema": { "type": "object" } } }),

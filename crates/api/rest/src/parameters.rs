@@ -113,6 +113,11 @@ pub(crate) const ADD_FORMAT: Parameter =
 pub(crate) const WRAP_WITH_DIRECTORY: Parameter =
     in_query("wrap-with-directory", Flag, "Wrap everything in a folder without a name.");
 pub(crate) const SINCE: Parameter = in_query("since", Text, "An age such as 10m, or a time.");
+pub(crate) const UPLOAD_ID: Parameter = in_query(
+    "upload",
+    Number(Some(0), None),
+    "A random number below 2^53 that the offers and the request of one incremental upload share.",
+);
 pub(crate) const UPLOAD_SIZE: Parameter = in_header(
     "X-Upload-Size",
     Number(Some(0), None),

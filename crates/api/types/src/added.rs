@@ -40,3 +40,17 @@ impl AddedOutput {
     /// The header in which a client that streams its upload can say about how many bytes that has.
     pub const SIZE_HEADER: &str = "x-upload-size";
 }
+
+/// The body of `POST /add/offer`.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+pub struct Offer {
+    /// The CIDs of blocks that the client is about to upload.
+    pub cids: Vec<String>,
+}
+
+/// The response to `POST /add/offer`.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+pub struct OfferAnswer {
+    /// For each offered block, whether the upload can leave it out.
+    pub stored: Vec<bool>,
+}

@@ -59,7 +59,7 @@ mod trust;
 mod version;
 
 pub use activity::{FetchProgress, PinActivity, VerbosePinInfo};
-pub use added::AddedOutput;
+pub use added::{AddedOutput, Offer, OfferAnswer};
 pub use backup::BackupPreview;
 pub use bandwidth::{Bandwidth, BandwidthByProtocol};
 pub use bulk::{BulkAction, BulkChange, BulkLineError, BulkOutcome};

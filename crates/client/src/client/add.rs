@@ -2,7 +2,7 @@
 
 use super::{Answer, Call, Client};
 use crate::{AddFormat, AddPiece, ClientError, ImportChoices, Lines, UploadBody, add_form::AddForm};
-use cluster_api_types::{AddedOutput, PinOptions};
+use cluster_api_types::{AddedOutput, Offer, OfferAnswer, PinOptions};
 use futures_core::Stream;
 use http::{HeaderValue, Method, header};
 use std::io;
@@ -106,6 +106,50 @@ impl Client {
         Ok(self.upload(call, size, pieces).await?.into_lines())
     }
 
+    /// Asks which of up to 1,024 blocks the incremental upload with the random ID `upload` can leave out
+    /// (`POST /add/offer`).
+    ///
+    /// # Errors
+    /// [`ClientError`]. Go peers and releases before 0.6.0 lack the route, and a cluster that has one answers with 501.
+    pub async fn offer(&self, upload: u64, cids: Vec<String>) -> Result<Vec<bool>, ClientError> {
+        let call =
+            Call::new(Method::POST, "/add/offer").optional("upload", Some(upload)).json(&Offer { cids });
+        Ok(self.object::<OfferAnswer>(call).await?.stored)
+    }
+
+    /// Like [`Client::add_of_size`], after [offers](Client::offer). `pieces` are a CAR file of the missing blocks, and a
+    /// part that names the root (reference/rest-api.md#incremental-uploads). The first line has only the allocations.
+    ///
+    /// # Errors
+    /// As [`Client::add`]; code 412 if blocks that were left out are not stored.
+    pub async fn add_incremental(
+        &self,
+        options: &AddOptions,
+        upload: u64,
+        size: Option<u64>,
+        pieces: impl Stream<Item = io::Result<AddPiece>> + Send + 'static,
+    ) -> Result<Lines<AddedOutput>, ClientError> {
+        let query = AddOptions { format: AddFormat::Car, wrap: false, ..options.clone() }.to_query();
+        let query = query.iter().map(|(key, value)| (key.as_str(), value.as_str()));
+        let call = Call::new(Method::POST, "/add").query(query);
+        Ok(self.upload_after_offers(call, upload, size, pieces).await?.into_lines())
+    }
+
+    /// Saves the round trip that finds the host: the offers have shown that the only one answers.
+    pub(super) async fn upload_after_offers(
+        &self,
+        call: Call,
+        upload: u64,
+        size: Option<u64>,
+        pieces: impl Stream<Item = io::Result<AddPiece>> + Send + 'static,
+    ) -> Result<Answer, ClientError> {
+        let call = call.optional("upload", Some(upload));
+        match &self.hosts[..] {
+            [host] => self.upload_to(host.clone(), call, size, pieces).await,
+            _ => self.upload(call, size, pieces).await,
+        }
+    }
+
     /// Sends `pieces` as a form to the first host that answers.
     pub(super) async fn upload(
         &self,
@@ -113,7 +157,16 @@ impl Client {
         size: Option<u64>,
         pieces: impl Stream<Item = io::Result<AddPiece>> + Send + 'static,
     ) -> Result<Answer, ClientError> {
-        let host = self.answering_host().await?;
+        self.upload_to(self.answering_host().await?, call, size, pieces).await
+    }
+
+    async fn upload_to(
+        &self,
+        host: crate::Host,
+        call: Call,
+        size: Option<u64>,
+        pieces: impl Stream<Item = io::Result<AddPiece>> + Send + 'static,
+    ) -> Result<Answer, ClientError> {
         let form = AddForm::new(pieces);
         let content_type = HeaderValue::try_from(form.content_type()).map_err(http::Error::from)?;
         let mut request = self.request(&call)?.map(|_| Box::pin(form) as UploadBody);

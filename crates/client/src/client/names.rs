@@ -123,6 +123,27 @@ impl Names {
         self.client.upload(call, size, pieces).await.map_err(explained)?.into_object().await
     }
 
+    /// Like [`Names::upload`], for content that is sent as by [`Client::add_incremental`].
+    ///
+    /// # Errors
+    /// As [`Client::add_incremental`].
+    pub async fn upload_incremental(
+        &self,
+        name: &str,
+        settings: &NameSettings,
+        upload: u64,
+        size: Option<u64>,
+        pieces: impl Stream<Item = io::Result<AddPiece>> + Send + 'static,
+    ) -> Result<Name, ClientError> {
+        let call = self.call(Method::POST, &[name, "upload"]).query([("format", "car")]).settings(settings);
+        self.client
+            .upload_after_offers(call, upload, size, pieces)
+            .await
+            .map_err(explained)?
+            .into_object()
+            .await
+    }
+
     /// Publishes an earlier version again, by default the one before the current (`POST /names/{name}/rollback`).
     /// Only one host gets the request, because a second one would roll back once more.
     ///

@@ -8,6 +8,7 @@ use crate::{
     pinset_reader::pages::PINS_PER_CALL,
     publishing::records::RecordService,
     roster::{Roster, call_failed, peer_query::UNKNOWN_QUERY},
+    upload::receiver::UploadReceiver,
 };
 use cluster_core::{
     PeerId, UnixMillis,
@@ -32,6 +33,7 @@ pub(crate) struct QueryHandler {
     pub(crate) invitations: Arc<InvitationService>,
     pub(crate) tokens: Arc<TokenService>,
     pub(crate) secrets: Arc<SecretService>,
+    pub(crate) uploads: Arc<UploadReceiver>,
 }
 
 impl QueryHandler {
@@ -109,6 +111,7 @@ impl QueryHandler {
                     &found.map(|(name, grant)| (name, cluster_core::tables::Row::encode(&grant))),
                 )
             }
+            PeerQuery::Upload(query) => serde_json::to_vec(&Box::pin(self.uploads.answer(query)).await?),
             PeerQuery::TokenUses => serde_json::to_vec(&self.tokens.uses.all()),
             PeerQuery::Inventory(query) if self.config.is_volunteer && from != self.roster.local => {
                 serde_json::to_vec(

@@ -1,6 +1,6 @@
 //! The call `Cluster.Ask`, whose query and reply are JSON (reference/wire-protocol.md#questions).
 
-use crate::roster::{Roster, call_failed, inventory_query::InventoryQuery};
+use crate::roster::{Roster, call_failed, inventory_query::InventoryQuery, upload_query::UploadQuery};
 use cluster_core::{
     PeerId,
     ports::{PeerCalls, audit_api::AuditQuery, rpc::CallError},
@@ -43,6 +43,8 @@ pub enum PeerQuery {
     Share,
     /// About what the peer holds. Answered only to trusted peers.
     Inventory(InventoryQuery),
+    /// About an incremental upload. Answered only to trusted peers.
+    Upload(UploadQuery),
     /// Answered with the IDs of the writers that the peer waits for, or with `null` if it is in touch.
     Awaited,
     /// Asks how the peer reaches the others: see [`ask_routes`](crate::ask_routes).
@@ -96,7 +98,8 @@ impl PeerQuery {
             | Self::Inventory(_)
             | Self::Probe(_)
             | Self::Share
-            | Self::TokenUses => true,
+            | Self::TokenUses
+            | Self::Upload(_) => true,
             // The answer depends on who asks.
             Self::Counterpart { .. } | Self::Redeem { .. } | Self::Secret(_) | Self::Tables(_) => false,
             Self::Awaited
@@ -166,6 +169,7 @@ mod tests {
             json!([]),
             json!(vec![0; 32]),
             json!("settle"),
+            json!({ "stored": [] }),
             json!(cluster_core::ClusterSecret::from_bytes([1; 32]).fingerprint()),
             fields,
         ];

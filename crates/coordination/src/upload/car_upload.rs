@@ -1,8 +1,12 @@
 //! Adding a CAR file: its blocks are added as they are.
 
-use super::malformed;
 use crate::upload::session::{Pieces, Upload};
-use cluster_core::ports::{add_api::AddPiece, cluster_api::ApiError, content::MAX_BLOCK};
+use cluster_core::ports::{
+    add_api::{AddPiece, ROOT_PART, SPARSE_ROOT_PART},
+    cluster_api::ApiError,
+    content::MAX_BLOCK,
+};
+use cluster_import::malformed;
 use cluster_unixfs::{
     Block, LongCid,
     car::CarReader,
@@ -10,6 +14,9 @@ use cluster_unixfs::{
     read::{Content, inspect},
 };
 use futures_util::StreamExt;
+
+/// Longer than the text of any CID.
+const MAX_ROOT_PART: usize = 1024;
 
 /// A CAR file that is being read.
 struct Car {
@@ -19,8 +26,9 @@ struct Car {
     root_block: Option<Block>,
     /// Total size of the blocks so far, in bytes.
     bytes: u64,
-    /// Whether the last block is the root if the header names none.
+    /// Whether the root may come at the end if the header names none.
     may_end_with_root: bool,
+    has_header: bool,
 }
 
 impl Car {
@@ -37,18 +45,38 @@ impl Car {
 
 impl Upload {
     pub(super) async fn add_car(&mut self, mut pieces: Pieces) -> Result<(), ApiError> {
-        let mut car: Option<Car> = None;
+        let (mut car, mut root_part, is_incremental) =
+            (None::<Car>, None::<Vec<u8>>, self.request.incremental.is_some());
         while let Some(piece) = pieces.next().await {
             match (piece?, &mut car) {
                 (AddPiece::File { path, .. }, None) => {
                     let reader = CarReader::new(MAX_BLOCK);
+                    // The client has hashed the blocks, and each receiver verifies what it stores, except a Go peer.
+                    let roster = &self.adding.roster;
+                    let reader =
+                        if is_incremental && !roster.running().iter().any(|peer| roster.is_foreign(peer)) {
+                            reader.unverified()
+                        } else {
+                            reader
+                        };
                     car = Some(Car {
                         path,
                         reader,
                         root_block: None,
                         bytes: 0,
-                        may_end_with_root: self.request.is_version,
+                        may_end_with_root: self.request.is_version || is_incremental,
+                        has_header: false,
                     });
+                }
+                (AddPiece::File { path, .. }, Some(_))
+                    if is_incremental
+                        && root_part.is_none()
+                        && [ROOT_PART, SPARSE_ROOT_PART].map(str::as_bytes).contains(&&*path) =>
+                {
+                    (self.is_sparse, root_part) = (path == SPARSE_ROOT_PART.as_bytes(), Some(Vec::new()));
+                }
+                (AddPiece::Bytes(bytes), _) if let Some(text) = &mut root_part => {
+                    text.extend(bytes.iter().take(MAX_ROOT_PART - text.len()));
                 }
                 (AddPiece::File { .. }, Some(_)) => {
                     return Err(malformed("only one CAR file can be added at a time"));
@@ -68,7 +96,13 @@ impl Upload {
         let Some(car) = car else { return Ok(()) };
         let root = car.root()?;
         let Car { path, reader, root_block, bytes, .. } = car;
-        let root = root.or(root_block.as_ref().map(|last| last.cid));
+        let root = match root_part.and_then(|text| cid_format::parse(str::from_utf8(&text).ok()?.trim())) {
+            Some(named) if root.is_none_or(|root| root == named) => Some(named),
+            _ if is_incremental => {
+                return Err(malformed("an incremental upload must end with a part that names its root"));
+            }
+            _ => root.or(root_block.as_ref().map(|last| last.cid)),
+        };
         reader.finish().map_err(malformed)?;
         let root = root.ok_or_else(|| malformed("the CAR file has no header"))?;
         let inlined = cid_format::inlined(&root).map(<[u8]>::to_vec);
@@ -86,20 +120,28 @@ impl Upload {
     }
 
     async fn take_blocks(&mut self, car: &mut Car) -> Result<(), ApiError> {
-        while let Some(block) = car.reader.next_block().map_err(malformed)? {
-            car.bytes += block.data.len() as u64;
-            let root = car.root()?;
-            if let Some(root) = root.as_ref().and_then(cid_format::shorten) {
-                self.join_holders(&root).await?;
+        loop {
+            let (block, root) = (car.reader.next_block().map_err(malformed)?, car.root()?);
+            if car.reader.roots().is_some() && !std::mem::replace(&mut car.has_header, true) {
+                self.on_header(root).await?;
             }
+            let Some(block) = block else { return Ok(()) };
+            car.bytes += block.data.len() as u64;
             if root == Some(block.cid) {
                 car.root_block = Some(block);
-            } else if root.is_none() {
+            } else if root.is_none() && self.request.incremental.is_none() {
                 self.send(car.root_block.replace(block)).await?;
             } else {
                 self.send([block]).await?;
             }
         }
-        car.root().map(drop)
+    }
+
+    async fn on_header(&mut self, root: Option<LongCid>) -> Result<(), ApiError> {
+        self.has_whole_roots |= root.is_none();
+        if let Some(root) = root.as_ref().and_then(cid_format::shorten) {
+            self.join_holders(&root).await?;
+        }
+        if self.request.incremental.is_some() { self.report_allocations().await } else { Ok(()) }
     }
 }

@@ -8,6 +8,7 @@ use crate::roster::Roster;
 use cluster_core::ports::content::MAX_BLOCK;
 use cluster_core::{
     Cid, PeerId,
+    capability::Capability,
     ports::{cluster_api::ApiError, content::UploadMessage, rpc::CallError},
 };
 use cluster_unixfs::cid_format::shorten;
@@ -21,11 +22,11 @@ use tokio_util::task::JoinMap;
 
 /// Total time that an upload may spend waiting for one slow peer. The allowance grows as the upload runs; see
 /// [`SHARE`].
-const PATIENCE: Duration = Duration::from_secs(10);
+pub(super) const PATIENCE: Duration = Duration::from_secs(10);
 
 /// How long a finished upload waits for the holders beyond a minimum that its pin names. Mostly they are a moment behind, and
 /// would otherwise fetch the blocks a second time.
-const GRACE: Duration = Duration::from_millis(100);
+pub(super) const GRACE: Duration = Duration::from_millis(100);
 
 /// How often a waiting upload checks whether the peers that it waits for are unresponsive.
 const CHECK_EVERY: Duration = Duration::from_millis(100);
@@ -49,10 +50,23 @@ pub(super) struct Delivery {
     /// What a spare would have to be sent, and its bytes. `None` without spares, and once it exceeds a window: a peer that
     /// was frozen from the start has shown by then.
     replay: Option<(Vec<UploadMessage>, usize)>,
+    /// Whether the roots will be whole DAGs, which a spare can fetch from another receiver.
+    has_whole_roots: bool,
+    /// The spares that came too late for the replay. Each stands for one of the wanted copies.
+    late: Vec<PeerId>,
     roster: Arc<Roster>,
     began: Instant,
     /// The latest failure: the peer and the reason.
     cause: String,
+}
+
+/// Who has got an upload.
+pub(super) struct Delivered {
+    /// The number of complete copies.
+    pub(super) complete: usize,
+    /// The peers that are yet to [assemble](Delivered::assemble) theirs.
+    pub(super) partial: Vec<PeerId>,
+    pub(super) destinations: Destinations,
 }
 
 struct Receiver {
@@ -66,13 +80,15 @@ struct Receiver {
 
 impl Delivery {
     /// Starts a block-streaming RPC to each receiver in `destinations`.
-    pub(super) fn start(roster: &Arc<Roster>, destinations: &Destinations) -> Self {
+    pub(super) fn start(roster: &Arc<Roster>, destinations: &Destinations, has_whole_roots: bool) -> Self {
         let mut delivery = Self {
             calls: JoinMap::new(),
             receivers: Vec::new(),
             root: None,
             destinations: destinations.clone(),
             replay: (!destinations.spares.is_empty()).then(Default::default),
+            has_whole_roots,
+            late: Vec::new(),
             roster: roster.clone(),
             began: Instant::now(),
             cause: String::new(),
@@ -88,12 +104,26 @@ impl Delivery {
         self.receivers.push(Receiver { peer, window, waited: Duration::ZERO, has_message: false });
     }
 
-    /// Sends the upload to a spare instead of `lost`. Returns whether that is possible.
+    /// Returns how many receivers must get the whole stream.
+    fn wanted(&self) -> usize {
+        self.destinations.wanted - self.late.len()
+    }
+
+    /// Gives the place of `lost` to a spare. Returns whether that is possible. Once the start of the upload is no longer
+    /// here, the spare needs another receiver to fetch it from.
     fn fail_over(&mut self, lost: PeerId) -> bool {
-        let Some((missed, _)) = &self.replay else { return false };
+        if self.replay.is_none() {
+            if !self.has_whole_roots || self.wanted() == 1 {
+                return false;
+            }
+            self.destinations.spares.retain(|peer| self.roster.has(peer, Capability::Offers) == Some(true));
+        }
         let Some(spare) = self.destinations.replace(lost, &self.roster) else { return false };
         tracing::info!(target: "adder", peer = %lost, %spare, "a peer has failed or does not respond; sending the upload to another");
-        self.add_receiver(spare, missed.clone());
+        match &self.replay {
+            Some((missed, _)) => self.add_receiver(spare, missed.clone()),
+            None => self.late.push(spare),
+        }
         self.calls.abort(&lost);
         self.receivers.retain(|receiver| receiver.peer != lost);
         true
@@ -136,7 +166,7 @@ impl Delivery {
     fn on_stall(&mut self, peer: PeerId, waited: Duration) {
         let patience = if self.destinations.everywhere { PATIENCE } else { PATIENCE / 5 };
         let is_stalled = self.roster.state(&peer).is_stalled();
-        if self.receivers.len() <= self.destinations.wanted {
+        if self.receivers.len() <= self.wanted() {
             if is_stalled {
                 self.fail_over(peer);
             }
@@ -147,12 +177,12 @@ impl Delivery {
         }
     }
 
-    /// Ends the streams and returns how many peers have all blocks, and the allocations for the pin.
+    /// Ends the streams. If the upload `is_sparse`, they have brought no complete copy.
     ///
     /// # Errors
     /// When fewer peers than needed have all blocks.
-    pub(super) async fn finish(mut self) -> Result<(usize, Vec<PeerId>), ApiError> {
-        let Destinations { wanted, everywhere, .. } = self.destinations;
+    pub(super) async fn finish(mut self, is_sparse: bool) -> Result<Delivered, ApiError> {
+        let everywhere = self.destinations.everywhere;
         let (mut storing, mut complete, mut failed, mut deadline) =
             (Vec::new(), Vec::new(), Vec::new(), None);
         while deadline.is_none_or(|deadline| {
@@ -171,6 +201,7 @@ impl Delivery {
             }
             let frozen =
                 Vec::from_iter(storing.iter().copied().filter(|peer| self.roster.state(peer).is_stalled()));
+            let wanted = self.wanted();
             let is_short = complete.len() + storing.len() - frozen.len() < wanted;
             if complete.len() >= wanted {
                 // As with Go, scripts may expect each peer to have the blocks of a pin for all.
@@ -185,8 +216,10 @@ impl Delivery {
                 deadline.get_or_insert(Instant::now() + PATIENCE);
             }
         }
-        if complete.len() >= wanted {
-            return Ok((complete.len(), self.destinations.allocations));
+        if complete.len() >= self.wanted() {
+            let (complete, partial) =
+                if is_sparse { (0, [complete, self.late].concat()) } else { (complete.len(), self.late) };
+            return Ok(Delivered { complete, partial, destinations: self.destinations });
         }
         if let Some(root) = self.root {
             let tell =
@@ -199,7 +232,7 @@ impl Delivery {
 
     /// Returns an error if fewer than `wanted` peers are still receiving blocks.
     async fn check_enough(&mut self) -> Result<(), ApiError> {
-        if self.receivers.len() >= self.destinations.wanted {
+        if self.receivers.len() >= self.wanted() {
             return Ok(());
         }
         // The RPC to the peer that stopped accepting blocks is about to finish. Wait for it to learn the cause.
@@ -211,7 +244,7 @@ impl Delivery {
             if !(self.note_end(&peer, outcome) && self.fail_over(peer)) {
                 break;
             }
-            if self.receivers.len() >= self.destinations.wanted {
+            if self.receivers.len() >= self.wanted() {
                 return Ok(());
             }
         }

@@ -30,7 +30,7 @@ pub(super) struct Destinations {
 impl Destinations {
     /// Chooses the destinations by allocating a pin with the options in `request`. `holders` have it already.
     pub(super) fn choose(
-        UploadService { roster, pin_service, claims, .. }: &UploadService,
+        UploadService { roster, pin_service, claims, offers, .. }: &UploadService,
         request: &AddRequest,
         holders: &[PeerId],
     ) -> Result<Self, ApiError> {
@@ -48,10 +48,20 @@ impl Destinations {
                 (admitted.filter(|peer| !departing.contains(peer)).collect(), 1)
             }
             ReplicationPolicy::Between { min, max } => {
-                let candidates = match request.by.tenant.is_some() || request.is_version {
+                let mut candidates = match request.by.tenant.is_some() || request.is_version {
                     true => claims.candidates(),
                     false => pin_service.candidates(&request.pin.user_allocations, &[]),
                 };
+                // Only if they suffice: a mix of them and the best others could lie in one region.
+                let mut sources =
+                    request.incremental.map(|upload| offers.sources(upload)).unwrap_or_default();
+                sources.retain(|peer| candidates.contains(peer));
+                if request.pin.user_allocations.is_empty() && sources.len() >= max {
+                    let mut preferred = pin_service.candidates(&sources, &[]);
+                    preferred.retain(|peer| sources.contains(peer));
+                    candidates.retain(|peer| !preferred.contains(peer));
+                    candidates.splice(..0, preferred);
+                }
                 let holders =
                     Vec::from_iter(holders.iter().filter(|peer| !departing.contains(peer)).copied());
                 // The pieces of a CAR file must stay together.
@@ -62,8 +72,8 @@ impl Destinations {
                 }
                 let avoids_frozen = is_free && candidates.iter().any(|peer| roster.state(peer).is_stalled());
                 // A peer that has just died is still a candidate, and each new version would go to the same holders.
-                let among_connected =
-                    (request.is_version || avoids_frozen).then(|| {
+                let among_connected = (request.is_version || request.incremental.is_some() || avoids_frozen)
+                    .then(|| {
                         let running = roster.reachable();
                         let of =
                             |peers: &[PeerId]| {

@@ -2,45 +2,38 @@
 
 use super::{
     UploadService,
-    delivery::Delivery,
+    delivery::{Delivered, Delivery},
     destinations::Destinations,
-    folders::{Folders, Made},
-    import_options::ImportOptions,
-    malformed,
-    uploaded_file::UploadedFile,
 };
-use bytes::Bytes;
 use cid::Cid;
-use cluster_core::ports::content::SMALL_PIN;
 use cluster_core::{
     PinKey,
     ports::{
         BoxStream,
-        add_api::{AddFormat, AddInputError, AddPiece, AddReport, AddRequest, AddedEntry, EntryAttributes},
+        add_api::{AddFormat, AddInputError, AddPiece, AddReport, AddRequest, AddedEntry},
         cluster_api::ApiError,
-        content::{ContentBlock, UploadMessage},
+        consensus::{Rejection, SubmitError},
+        content::{ContentBlock, SMALL_PIN, UploadMessage},
         tenant_api::Reservation,
     },
-};
-use cluster_core::{
-    ports::consensus::{Rejection, SubmitError},
     tenant::OverQuota,
 };
 use cluster_fetch::UploadInTransit;
-use cluster_unixfs::{Attributes, Block, Link, LongCid, Mtime, cid_format, symlink};
+use cluster_import::{ImportSink, Imported, Importer, malformed};
+use cluster_unixfs::{Block, LongCid, cid_format};
 use futures_util::StreamExt;
-use std::collections::VecDeque;
-use tokio::sync::mpsc;
+use std::{pin::pin, time::Duration};
+use tokio::{sync::mpsc, time::timeout};
 
-/// Number of bytes of a file to read between progress reports.
-const PROGRESS_EVERY: u64 = 256 << 10;
+/// While copies are assembled, the client of an incremental upload gets a line this often, so that no proxy gives up.
+const KEEP_ALIVE: Duration = Duration::from_secs(15);
 
 /// The files, folders and symlinks that a client sends.
 pub(super) type Pieces = BoxStream<'static, Result<AddPiece, AddInputError>>;
 
 /// The state of an add request in progress.
 pub(super) struct Upload {
-    adding: UploadService,
+    pub(super) adding: UploadService,
     pub(super) request: AddRequest,
     /// For a tenant.
     reservation: Option<Box<dyn Reservation>>,
@@ -53,6 +46,10 @@ pub(super) struct Upload {
     /// block many times.
     sent: [Option<LongCid>; 2],
     sent_bytes: u64,
+    /// Whether each root stands for a whole DAG. That of a CAR file may have its blocks in several uploads.
+    pub(super) has_whole_roots: bool,
+    /// Whether the client has left out blocks.
+    pub(super) is_sparse: bool,
     /// The roots of all top-level entries, each with its size unless it is that of a CAR file, which may be a part.
     pub(super) roots: Vec<(LongCid, Option<u64>)>,
     /// The most recently added entry, not yet reported to the client. The final entry must include the replica count,
@@ -70,6 +67,8 @@ impl Upload {
         let (sent, roots) = ([None; 2], Vec::new());
         Self {
             in_transit: adding.content.begin_upload(),
+            has_whole_roots: request.format == AddFormat::Files || request.is_version,
+            is_sparse: false,
             adding,
             request,
             reservation,
@@ -84,7 +83,7 @@ impl Upload {
     }
 
     /// Imports the uploaded content and pins its roots.
-    pub(super) async fn run(mut self, options: ImportOptions, pieces: Pieces) -> Result<(), ApiError> {
+    pub(super) async fn run(mut self, importer: Importer, pieces: Pieces) -> Result<(), ApiError> {
         if let Some(owner) =
             self.request.by.tenant.clone().filter(|_| !self.request.only_hash && !self.request.no_pin)
         {
@@ -100,132 +99,18 @@ impl Upload {
             self.start_delivery().await?;
         }
         match self.request.format {
-            AddFormat::Files => self.add_files(&options, pieces).await?,
+            AddFormat::Files => self.add_files(importer, pieces).await?,
             AddFormat::Car => self.add_car(pieces).await?,
         }
         self.finish().await
     }
 
-    async fn add_files(&mut self, options: &ImportOptions, mut pieces: Pieces) -> Result<(), ApiError> {
-        let mut folders = self
-            .request
-            .wrap
-            .then(|| Folders::around_all(&options.plain, attributes_of(self.request.wrapper)));
-        let mut file: Option<UploadedFile> = None;
+    async fn add_files(&mut self, mut importer: Importer, mut pieces: Pieces) -> Result<(), ApiError> {
         while let Some(piece) = pieces.next().await {
-            let piece = piece?;
-            if let AddPiece::Bytes(bytes) = piece {
-                let file =
-                    file.as_mut().ok_or_else(|| malformed("the upload has content before the first file"))?;
-                self.read(file, bytes).await?;
-                continue;
-            }
-            if let Some(file) = file.take() {
-                self.finish_file(file, &mut folders).await?;
-            }
-            match piece {
-                AddPiece::Bytes(_) => {}
-                AddPiece::File { path, attributes } => {
-                    self.enter(&mut folders, &path, path.contains(&b'/'), options).await?;
-                    let attributes = attributes_of(attributes);
-                    file = Some(UploadedFile::new(path, &options.of(attributes)?, attributes));
-                }
-                AddPiece::Folder { path, attributes } => {
-                    self.enter(&mut folders, &path, true, options).await?;
-                    if let Some(folders) = folders.as_mut().filter(|_| !path.is_empty()) {
-                        folders.add_folder(&path, attributes_of(attributes))?;
-                    }
-                }
-                AddPiece::Symlink { path, target, attributes } => {
-                    self.enter(&mut folders, &path, path.contains(&b'/'), options).await?;
-                    let (block, link) =
-                        symlink(&options.plain, &target, attributes_of(attributes)).map_err(malformed)?;
-                    self.send(block).await?;
-                    self.add_entry(path, &link, &mut folders).await?;
-                }
-            }
+            importer.push(piece?, self).await?;
         }
-        if let Some(file) = file.take() {
-            self.finish_file(file, &mut folders).await?;
-        }
-        self.finish_folders(folders).await
-    }
-
-    /// Points `folders` at the directory tree that the next entry belongs to. A tree covers one top-level directory, or
-    /// the whole upload. Finishes the current tree if the entry lies outside it, and starts a new tree if needed.
-    async fn enter(
-        &mut self,
-        folders: &mut Option<Folders>,
-        path: &[u8],
-        is_in_folder: bool,
-        options: &ImportOptions,
-    ) -> Result<(), ApiError> {
-        if folders.as_ref().is_some_and(|folders| !folders.takes(path)) {
-            self.finish_folders(folders.take()).await?;
-        }
-        if folders.is_none() && is_in_folder {
-            *folders = Some(Folders::of_item(path, &options.plain));
-        }
-        Ok(())
-    }
-
-    async fn read(&mut self, file: &mut UploadedFile, mut bytes: Bytes) -> Result<(), ApiError> {
-        while !bytes.is_empty() {
-            let before = file.read / PROGRESS_EVERY;
-            file.write(&mut bytes).await?;
-            while let Some(block) = file.next_block() {
-                self.send([block]).await?;
-            }
-            if self.request.progress && file.read / PROGRESS_EVERY > before {
-                self.report_read(&file.path, file.read).await?;
-            }
-        }
-        Ok(())
-    }
-
-    async fn finish_file(
-        &mut self,
-        file: UploadedFile,
-        folders: &mut Option<Folders>,
-    ) -> Result<(), ApiError> {
-        if self.request.progress && (file.read == 0 || !file.read.is_multiple_of(PROGRESS_EVERY)) {
-            self.report_read(&file.path, file.read).await?;
-        }
-        let path = file.path.clone();
-        let (blocks, link): (VecDeque<Block>, Link) = file.finish().await?;
-        self.send(blocks).await?;
-        self.add_entry(path, &link, folders).await
-    }
-
-    /// Records a file or symlink after its blocks have been sent. An unnamed entry is named after its CID, as with
-    /// `ipfs add`.
-    async fn add_entry(
-        &mut self,
-        path: Vec<u8>,
-        link: &Link,
-        folders: &mut Option<Folders>,
-    ) -> Result<(), ApiError> {
-        let path = if path.is_empty() { link.cid.to_string().into_bytes() } else { path };
-        match folders {
-            Some(folders) => folders.add(&path, link)?,
-            None => self.roots.push((link.cid, Some(link.cumulative_size))),
-        }
-        self.report_added(path, link).await
-    }
-
-    async fn finish_folders(&mut self, folders: Option<Folders>) -> Result<(), ApiError> {
-        let Some(folders) = folders else { return Ok(()) };
-        let mut root = None;
-        for made in folders.finish() {
-            match made? {
-                Made::Block(block) => self.send([block]).await?,
-                Made::Folder(folder) => {
-                    root = Some((folder.link.cid, Some(folder.link.cumulative_size)));
-                    self.report_added(folder.path, &folder.link).await?;
-                }
-            }
-        }
-        self.roots.extend(root);
+        let roots = importer.finish(self).await?;
+        self.roots.extend(roots.iter().map(|root| (root.cid, Some(root.cumulative_size))));
         Ok(())
     }
 
@@ -240,15 +125,18 @@ impl Upload {
                 continue;
             }
             self.sent = [Some(cid), self.sent[0]];
-            self.sent_bytes += data.len() as u64;
-            if let Some(reservation) = &mut self.reservation {
-                let grown = reservation.grow(data.len() as u64).await;
-                grown.map_err(|error| with_whole_size(error, self.request.size))?;
-            }
+            self.charge(data.len() as u64).await?;
             self.in_transit.note(&cid);
             self.deliver(UploadMessage::Block(ContentBlock { cid, data })).await?;
         }
         Ok(())
+    }
+
+    /// Counts more bytes of the content, also against a tenant's quota.
+    async fn charge(&mut self, bytes: u64) -> Result<(), ApiError> {
+        self.sent_bytes += bytes;
+        let Some(reservation) = &mut self.reservation else { return Ok(()) };
+        reservation.grow(bytes).await.map_err(|error| with_whole_size(error, self.request.size))
     }
 
     /// Chooses the peers that already hold the pin of `root`, so that all pieces of a CAR file come together.
@@ -268,7 +156,14 @@ impl Upload {
     async fn start_delivery(&mut self) -> Result<(), ApiError> {
         if self.delivery.is_none() {
             let destinations = self.destinations()?.clone();
-            let delivery = self.delivery.insert(Delivery::start(&self.adding.roster, &destinations));
+            self.request
+                .incremental
+                .inspect(|upload| self.adding.offers.set_receivers(*upload, &destinations.receivers));
+            let delivery = self.delivery.insert(Delivery::start(
+                &self.adding.roster,
+                &destinations,
+                self.has_whole_roots,
+            ));
             if let Some(size) = self.request.size.filter(|size| *size > 0) {
                 delivery.send(&UploadMessage::Size(size)).await?;
             }
@@ -293,9 +188,10 @@ impl Upload {
         Ok(self.destinations.insert(chosen))
     }
 
-    async fn report_added(&mut self, path: Vec<u8>, link: &Link) -> Result<(), ApiError> {
-        let (cid, size) = (link.cid.to_string(), link.cumulative_size);
-        self.report_entry(path, cid, size, 0).await
+    /// Tells the client of an incremental upload that it is admitted, and who will hold it.
+    pub(super) async fn report_allocations(&mut self) -> Result<(), ApiError> {
+        let allocations = self.destinations()?.allocations.clone();
+        self.report(AddReport::Added(AddedEntry { allocations, ..AddedEntry::default() })).await
     }
 
     pub(super) async fn report_entry(
@@ -340,18 +236,8 @@ impl Upload {
             let text = "an entry is so small that its CID holds the content, and this CID is too long to be pinned: use a lower inline-limit";
             return Err(ApiError::BadImport(text.to_owned()));
         }
-        let destinations = self.destinations()?.clone();
-        let is_partial = self.request.format == AddFormat::Car;
-        for (cid, _) in self.roots.clone() {
-            if self.delivery.is_some() || cid_format::inlined(&cid).is_none() {
-                self.deliver(UploadMessage::Root { cid, is_partial }).await?;
-            }
-        }
-        // If no blocks were sent, all content is inlined in the CIDs, so every receiver counts as having a copy.
-        let mut copies = destinations.receivers.len();
-        if let Some(delivery) = self.delivery.take() {
-            (copies, last.allocations) = delivery.finish().await?;
-        }
+        let Delivered { complete, destinations, .. } = Box::pin(self.complete_copies()).await?;
+        last.allocations = destinations.allocations;
         if self.request.no_pin {
             self.adding.pin_service.expect_pins(pinned.iter().flatten().map(|(root, _)| *root));
         } else if let Some(roots) = pinned {
@@ -362,8 +248,55 @@ impl Upload {
             }
         }
         self.reservation = None;
-        last.copies = Some(copies);
+        last.copies = Some(complete);
         self.report(AddReport::Added(last)).await
+    }
+
+    /// Ends the delivery, and waits until enough peers have all blocks.
+    async fn complete_copies(&mut self) -> Result<Delivered, ApiError> {
+        let is_partial = self.request.format == AddFormat::Car
+            && (self.request.incremental.is_none() || !self.has_whole_roots);
+        let roots = Vec::from_iter(self.roots.iter().map(|(cid, _)| *cid));
+        for cid in roots.iter().copied() {
+            // A stream without blocks is an error.
+            if self.sent[0].is_some() || (!self.is_sparse && cid_format::inlined(&cid).is_none()) {
+                self.deliver(UploadMessage::Root { cid, is_partial }).await?;
+            }
+        }
+        let destinations = self.destinations()?.clone();
+        let mut delivered = match self.delivery.take() {
+            Some(delivery) if self.sent[0].is_some() || !self.is_sparse => {
+                delivery.finish(self.is_sparse).await?
+            }
+            _ if self.is_sparse => {
+                Delivered { complete: 0, partial: destinations.receivers.clone(), destinations }
+            }
+            // All content is inlined in the CIDs, so every receiver counts as having a copy.
+            _ => Delivered { complete: destinations.receivers.len(), partial: Vec::new(), destinations },
+        };
+        let measured = {
+            let mut assembling = pin!(delivered.assemble(&self.adding.roster, &roots));
+            loop {
+                match timeout(KEEP_ALIVE, &mut assembling).await {
+                    Ok(measured) => break measured?,
+                    Err(_) if self.request.incremental.is_none() => {}
+                    Err(_) => self.report(AddReport::Read { path: Vec::new(), bytes: 0 }).await?,
+                }
+            }
+        };
+        self.charge(measured.unwrap_or(0).saturating_sub(self.sent_bytes)).await.map(|()| delivered)
+    }
+}
+
+impl ImportSink for Upload {
+    async fn take(&mut self, item: Imported) -> Result<(), ApiError> {
+        match item {
+            Imported::Block(block) => self.send([block]).await,
+            Imported::Read(path, bytes) => self.report_read(&path, bytes).await,
+            Imported::Entry(path, link) => {
+                self.report_entry(path, link.cid.to_string(), link.cumulative_size, 0).await
+            }
+        }
     }
 }
 
@@ -375,9 +308,4 @@ fn with_whole_size(mut error: ApiError, size: Option<u64>) -> ApiError {
         *more = size.unwrap_or(0).max(*more);
     }
     error
-}
-
-fn attributes_of(given: EntryAttributes) -> Attributes {
-    let mtime = given.mtime.map(|(seconds, nanos)| Mtime { seconds, nanos });
-    Attributes { mode: given.mode, mtime }
 }

@@ -2,11 +2,24 @@
 
 pub use super::add_input_error::AddInputError;
 
-use super::{BoxStream, api_error::ApiError};
+use super::{BoxFuture, BoxStream, api_error::ApiError, content::LongCid};
 use crate::{PinOptions, access::Caller};
 use bytes::Bytes;
 use libp2p_identity::PeerId;
 use std::time::Duration;
+
+/// The most CIDs in one [offer](AddApi::offer).
+pub const MAX_OFFERED: usize = 1024;
+
+/// The name of the last part of an [incremental upload](AddRequest::incremental), if the client has sent all blocks. Its
+/// content is the CID of the root.
+pub const ROOT_PART: &str = "root";
+
+/// The same, if the client has left out blocks.
+pub const SPARSE_ROOT_PART: &str = "sparse-root";
+
+/// What the error says if the blocks that a client has left out are not stored after all.
+pub const CANNOT_ASSEMBLE: &str = "assemble the upload";
 
 /// Options for adding content to the cluster.
 #[derive(Debug, Clone, Default)]
@@ -42,6 +55,9 @@ pub struct AddRequest {
     /// Whether it is a version of a name. That has one root. A CAR file may end with it instead of naming it, so that its
     /// sender can begin before it knows the root.
     pub is_version: bool,
+    /// The ID under which the client has [offered](AddApi::offer) the blocks. The upload is then a CAR file of those that
+    /// were missing, followed by [`ROOT_PART`] or [`SPARSE_ROOT_PART`].
+    pub incremental: Option<u64>,
     /// Who adds.
     pub by: Caller,
 }
@@ -181,4 +197,13 @@ pub trait AddApi: Send + Sync + 'static {
         request: AddRequest,
         pieces: BoxStream<'static, Result<AddPiece, AddInputError>>,
     ) -> Result<BoxStream<'static, Result<AddReport, ApiError>>, ApiError>;
+
+    /// Returns for each block whether the upload with the ID `upload` can leave it out. The answer is no promise:
+    /// [`AddApi::add`] checks that the copies are complete.
+    ///
+    /// # Errors
+    /// [`ApiError::Unsupported`] if the cluster cannot take incremental uploads.
+    fn offer(&self, _upload: u64, _cids: Vec<LongCid>) -> BoxFuture<'_, Result<Vec<bool>, ApiError>> {
+        Box::pin(std::future::ready(Err(ApiError::Unsupported { what: "an incremental upload" })))
+    }
 }

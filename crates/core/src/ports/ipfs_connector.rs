@@ -7,7 +7,7 @@ pub use super::{
 
 use super::content::LongCid;
 use super::{BoxFuture, BoxStream, ContentBlocks, kept_blocks::KeptBlocks};
-use crate::{PinDepth, UnixMillis};
+use crate::{PinDepth, UnixMillis, takedown::Takedowns};
 use cid::Cid;
 use libp2p_identity::PeerId;
 use multiaddr::Multiaddr;
@@ -132,6 +132,15 @@ pub struct PinHolders {
     pub replication: crate::ReplicationFactors,
 }
 
+/// What [`IpfsConnector::keep_dag`] has found.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum KeptDag {
+    /// All blocks are stored and protected. They have so many bytes, if the daemon says so.
+    Complete(Option<u64>),
+    /// This block is taken down.
+    Denied(Box<LongCid>),
+}
+
 /// The result of garbage collection for one block.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum GcItem {
@@ -165,6 +174,12 @@ pub trait IpfsConnector: ContentBlocks {
         progress: ProgressSink,
     ) -> BoxFuture<'_, Result<(), IpfsError>> {
         self.pin(request, progress)
+    }
+
+    /// Checks that all blocks below `root` are stored, and protects them like those of an [upload](ContentBlocks::upload)
+    /// with that root. A daemon fetches nothing for it, and fails with [`IpfsError::MissingBlock`].
+    fn keep_dag(&self, root: LongCid, _denied: Takedowns) -> BoxFuture<'_, Result<KeptDag, IpfsError>> {
+        Box::pin(std::future::ready(Err(IpfsError::MissingBlock(root.into()))))
     }
 
     /// Unpins a CID. If it is not pinned, that counts as success.

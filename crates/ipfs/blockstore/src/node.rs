@@ -27,6 +27,7 @@ use cluster_core::{
         kept_roots::KeptRoots,
     },
 };
+use cluster_core::{ports::ipfs_connector::KeptDag, takedown::Takedowns};
 use cluster_unixfs::LongCid;
 use futures_util::{FutureExt, StreamExt, TryStreamExt, future, stream};
 use std::sync::{Arc, OnceLock, Weak};
@@ -282,6 +283,11 @@ impl IpfsConnector for Node {
             public.inspect(|host| host.on_pinned(&request.cid));
             Ok(())
         }))
+    }
+
+    fn keep_dag(&self, root: LongCid, denied: Takedowns) -> BoxFuture<'_, Result<KeptDag>> {
+        // Not among the writers, which the walk of a large DAG would hold up.
+        Box::pin(self.run(future::ready(()), move |store, cancel| store.keep_dag(root, &denied, cancel)))
     }
 
     fn pin_with(

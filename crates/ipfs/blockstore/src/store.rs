@@ -19,6 +19,7 @@ mod disk_marker;
 mod disks;
 mod drain;
 mod forecast;
+mod keep;
 mod ledger;
 mod lost;
 mod marks;

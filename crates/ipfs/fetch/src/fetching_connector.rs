@@ -1,5 +1,6 @@
 //! An IPFS daemon or embedded node, together with the fetching of the blocks that it cannot get by itself.
 
+mod assemble;
 mod oversize;
 mod progress;
 mod strangers;
@@ -12,7 +13,6 @@ use crate::{
 };
 use bytes::Bytes;
 use cid::Cid;
-use cluster_core::ports::content::Priority;
 use cluster_core::{
     Backoff, Multiaddr, PeerId, PinDepth, UnixMillis,
     ports::{
@@ -23,6 +23,10 @@ use cluster_core::{
             ProgressSink, RepoStat,
         },
     },
+};
+use cluster_core::{
+    ports::{content::Priority, ipfs_connector::KeptDag},
+    takedown::Takedowns,
 };
 use cluster_unixfs::{
     LongCid, cid_format,
@@ -315,6 +319,10 @@ impl ContentBlocks for FetchingConnector {
         self.inner.has_block(cid)
     }
 
+    fn known_stored(&self, cids: &[LongCid]) -> BoxFuture<'_, Option<Vec<bool>>> {
+        self.inner.known_stored(cids)
+    }
+
     fn get_block(&self, cid: LongCid) -> BoxFuture<'_, Result<Option<Bytes>, IpfsError>> {
         self.inner.get_block(cid)
     }
@@ -359,6 +367,10 @@ impl IpfsConnector for FetchingConnector {
 
     fn id(&self) -> BoxFuture<'_, Result<IpfsId, IpfsError>> {
         self.inner.id()
+    }
+
+    fn keep_dag(&self, root: LongCid, denied: Takedowns) -> BoxFuture<'_, Result<KeptDag, IpfsError>> {
+        Box::pin(self.assemble(root, denied))
     }
 
     fn unpin(&self, cid: Cid) -> BoxFuture<'_, Result<(), IpfsError>> {

@@ -35,6 +35,7 @@ use cluster_core::{
         },
     },
 };
+use cluster_core::{ports::ipfs_connector::KeptDag, takedown::Takedowns};
 use cluster_unixfs::LongCid;
 use libp2p_identity::PeerId;
 use multiaddr::Multiaddr;
@@ -186,6 +187,10 @@ impl IpfsConnector for Kubo {
 
     fn pin(&self, request: IpfsPinRequest, progress: ProgressSink) -> BoxFuture<'_, Result<(), IpfsError>> {
         Box::pin(self.ensure_pin(request, progress))
+    }
+
+    fn keep_dag(&self, root: LongCid, denied: Takedowns) -> BoxFuture<'_, Result<KeptDag, IpfsError>> {
+        Box::pin(self.guard_dag(root, denied))
     }
 
     fn unpin(&self, cid: Cid) -> BoxFuture<'_, Result<(), IpfsError>> {

@@ -122,6 +122,7 @@ impl AddQuery {
                 wrap,
                 progress,
                 keeps_pin: switch("keep-pin")?.unwrap_or(false),
+                incremental: number(query, "upload")?,
                 ..AddRequest::default()
             },
             kept: KeptAttributes {

@@ -108,7 +108,7 @@ impl BlockStore {
     fn count_pin(&self, pin: NodePin, missing: &mut MissingBlocks, cancel: &Cancel) -> Result<()> {
         let (mut is_whole, was_whole) = (true, pin.health != Health::Unfinished);
         let blocks = self.walk(&pin, cancel, |visit| {
-            is_whole &= matches!(visit, Visit::Stored(_));
+            is_whole &= matches!(visit, Visit::Stored(..));
             if let Visit::Missing { cid, may_link } = visit
                 && (was_whole || (may_link && self.is_hidden(&cid)?))
             {

@@ -71,7 +71,7 @@ impl BlockStore {
             }
             Visit::Missing { cid: missing, .. } => Err(IpfsError::MissingBlock(missing.into())),
             Visit::Invalid(error) => Err(error),
-            Visit::Stored(location) => {
+            Visit::Stored(_, location) => {
                 progress.blocks += 1;
                 progress.bytes = progress.bytes.map(|bytes| bytes + location.length);
                 if progress.blocks.is_multiple_of(REPORT_EVERY) {

@@ -13,9 +13,9 @@ use cluster_unixfs::{
 use std::collections::HashMap;
 
 /// What a walk has found.
-pub(super) enum Visit {
+pub(super) enum Visit<'a> {
     /// A block that the walk has not seen before.
-    Stored(Location),
+    Stored(&'a LongCid, Location),
     /// The block is not stored. If it `may_link`, the walk cannot know which other blocks belong to the pin.
     Missing { cid: LongCid, may_link: bool },
     /// The block is not valid in its codec.
@@ -31,11 +31,21 @@ impl BlockStore {
         &self,
         pin: &NodePin,
         cancel: &Cancel,
-        mut visit: impl FnMut(Visit) -> Result<()>,
+        visit: impl FnMut(Visit<'_>) -> Result<()>,
+    ) -> Result<Marks> {
+        self.walk_from(cid_format::lengthen(&pin.cid), pin.status == IpfsPinStatus::Recursive, cancel, visit)
+    }
+
+    /// Like [`BlockStore::walk`], for a root that need not be pinned.
+    pub(super) fn walk_from(
+        &self,
+        root: LongCid,
+        is_recursive: bool,
+        cancel: &Cancel,
+        mut visit: impl FnMut(Visit<'_>) -> Result<()>,
     ) -> Result<Marks> {
         // Marks take less memory than the CIDs that the walk would keep. The same bytes have other links in another codec.
         let mut followed: HashMap<u64, Marks> = HashMap::new();
-        let (root, is_recursive) = (cid_format::lengthen(&pin.cid), pin.status == IpfsPinStatus::Recursive);
         let (mut walk, mut stored) = (Walk::new(root, is_recursive).repeating(), Marks::default());
         while let Some(cid) = walk.next() {
             cancel.check()?;
@@ -52,7 +62,7 @@ impl BlockStore {
                     continue;
                 };
                 if stored.insert(location.place()) {
-                    visit(Visit::Stored(location))?;
+                    visit(Visit::Stored(&cid, location))?;
                 }
                 let is_leaf = !may_link || (cid.codec() == DAG_PB && location.is_leaf);
                 if is_leaf || !followed.entry(cid.codec()).or_default().insert(location.place()) {

@@ -2,6 +2,7 @@
 //! (reference/behaviour.md#blocks-on-their-way).
 
 mod batch;
+mod dag_guard;
 mod import;
 mod keeping;
 mod records;

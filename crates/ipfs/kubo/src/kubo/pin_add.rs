@@ -127,7 +127,12 @@ impl Kubo {
 
     /// Calls `pin/add` and reports its progress until it finishes. Fails if neither the block count nor the byte count
     /// grows for `pin_timeout`, unless the pin is blocked by a garbage collection.
-    async fn follow_pin(&self, path: &str, cid: &Cid, sink: &ProgressSink) -> Result<(), IpfsError> {
+    pub(super) async fn follow_pin(
+        &self,
+        path: &str,
+        cid: &Cid,
+        sink: &ProgressSink,
+    ) -> Result<(), IpfsError> {
         let mut deadline = Deadline::progress_within(self.pin_timeout);
         let mut answer = self.rpc.open(path, deadline).await?;
         let mut watch = ProgressWatch::default();

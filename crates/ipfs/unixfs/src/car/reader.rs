@@ -76,6 +76,7 @@ pub struct CarReader {
     /// For CARv2, the number of bytes remaining in the CARv1 payload.
     left: Option<u64>,
     blocks: u64,
+    verifies: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -94,7 +95,13 @@ impl CarReader {
     pub fn new(max_block: usize) -> Self {
         let max_block = max_block as u64;
         let (waiting, place) = (BytesMut::new(), Place::Start);
-        Self { max_block, waiting, place, roots: None, left: None, blocks: 0 }
+        Self { max_block, waiting, place, roots: None, left: None, blocks: 0, verifies: true }
+    }
+
+    /// Makes the reader hash no block, for a caller that has the blocks verified later.
+    #[must_use]
+    pub fn unverified(self) -> Self {
+        Self { verifies: false, ..self }
     }
 
     /// Feeds the next bytes of the CAR file to the reader.
@@ -140,7 +147,7 @@ impl CarReader {
         if part.len() as u64 > self.max_block {
             return Err(CarError::TooLong { length: part.len() as u64, limit: self.max_block });
         }
-        match cid_format::matches(&cid, &part) {
+        match if self.verifies { cid_format::matches(&cid, &part) } else { Some(true) } {
             None => return Err(CarError::HashFunction(cid.into())),
             Some(false) => return Err(CarError::Content(cid.into())),
             Some(true) => self.blocks += 1,

@@ -60,27 +60,31 @@ pub(super) async fn next_batch(blocks: &mut (impl Stream<Item = ContentBlock> + 
     (!batch.blocks.is_empty()).then_some(batch)
 }
 
+/// Builds a guard block with these links. Guards are unique, so that each can be unpinned independently.
+pub(super) fn guard_of(links: Vec<LongCid>) -> Result<Block, IpfsError> {
+    let unique = format!("{:032x}", rand::random::<u128>());
+    let data = serde_ipld_dagcbor::to_vec(&(GUARD_MARK, unique, links));
+    let data = data.map_err(|error| IpfsError::Record { cause: error.to_string() })?;
+    let hash = Multihash::wrap(SHA2_256, &Sha256::digest(&data));
+    let hash = hash.map_err(|error| IpfsError::Record { cause: error.to_string() })?;
+    Ok(Block { cid: LongCid::new_v1(DAG_CBOR, hash), data: data.into() })
+}
+
 impl Batch {
-    fn push(&mut self, block: Block) {
+    pub(super) fn push(&mut self, block: Block) {
         self.bytes += block.data.len() as u64;
         self.blocks.push(block);
     }
 
     /// Builds a *guard* block that links to the blocks of the batch, so that pinning it protects them from garbage
-    /// collection. Guards are unique, so that each can be unpinned independently.
+    /// collection.
     pub(super) fn guard(&self) -> Result<Block, IpfsError> {
         // The daemon refuses to import a block with a weak hash, and a pinned link to one would fail every collection.
         let is_accepted = |cid: &LongCid| {
             HashFunction::from_code(cid.hash().code()).is_ok()
                 && cid.hash().digest().len() >= HashFunction::SHORTEST
         };
-        let links: Vec<LongCid> = self.blocks.iter().map(|block| block.cid).filter(is_accepted).collect();
-        let unique = format!("{:032x}", rand::random::<u128>());
-        let data = serde_ipld_dagcbor::to_vec(&(GUARD_MARK, unique, links));
-        let data = data.map_err(|error| IpfsError::Record { cause: error.to_string() })?;
-        let hash = Multihash::wrap(SHA2_256, &Sha256::digest(&data));
-        let hash = hash.map_err(|error| IpfsError::Record { cause: error.to_string() })?;
-        Ok(Block { cid: LongCid::new_v1(DAG_CBOR, hash), data: data.into() })
+        guard_of(self.blocks.iter().map(|block| block.cid).filter(is_accepted).collect())
     }
 
     pub(super) fn has_blake3(&self) -> bool {

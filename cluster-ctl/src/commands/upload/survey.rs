@@ -1,6 +1,6 @@
 //! Checks all files and folders up front, so that a long upload does not fail halfway through.
 
-use super::{Selection, Source};
+use super::{Selection, Source, cache::Cache, source::name_below};
 use crate::platform::{SpecialFile, special_file};
 use crate::text::plain;
 use std::{
@@ -26,11 +26,11 @@ pub(crate) struct Survey {
 ///
 /// # Errors
 /// When an entry cannot be read, or is neither a file, a folder nor a symbolic link. The error lists these entries.
-pub(crate) fn survey(sources: &[Source], selection: &Selection) -> Result<Survey, String> {
+pub(super) fn survey(sources: &[Source], selection: &Selection, cache: &Cache) -> Result<Survey, String> {
     let (mut total, mut problems, mut notes) = (Some(0), Vec::new(), Vec::new());
     let (mut hidden, mut has_files) = (Hidden::default(), false);
     for source in sources {
-        let Source::Disk { path, .. } = source else {
+        let Source::Disk { path, name } = source else {
             total = total.zip(size_of_stream(source)).map(|(total, size)| total + size);
             continue;
         };
@@ -42,8 +42,13 @@ pub(crate) fn survey(sources: &[Source], selection: &Selection) -> Result<Survey
         }
         for entry in selection.walk_noting(path, |path| hidden.add(path)) {
             has_files |= entry.as_ref().is_ok_and(|entry| entry.file_type().is_file());
-            match entry.map_err(|error| text(path, &error)).and_then(|entry| checked_size(&entry, selection))
+            // A cached file was readable, and a change of its permissions would have changed its key.
+            let size = |entry: DirEntry| match cache.note_if_current(&name_below(path, name, &entry), &entry)
             {
+                Some(size) => Ok(size),
+                None => checked_size(&entry, selection),
+            };
+            match entry.map_err(|error| text(path, &error)).and_then(size) {
                 Ok(bytes) => total = total.map(|total| total + bytes),
                 Err(problem) => problems.push(problem),
             }

@@ -26,7 +26,7 @@ pub(crate) struct SelectionArgs {
     pub(super) ignore_rules_path: Option<PathBuf>,
     /// File name for the content of standard input or a pipe
     #[arg(long, value_name = "name", default_value = "", hide_default_value = true)]
-    pub(super) stdin_name: OsString,
+    pub(crate) stdin_name: OsString,
 }
 
 /// A filter that decides which files and subfolders are uploaded.

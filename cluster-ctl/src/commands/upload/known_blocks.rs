@@ -1,4 +1,4 @@
-//! The blocks that need not be sent.
+//! The blocks of a name's current version. They stand in for offers where the cluster or the token allows none.
 
 use cluster_client::{ClientError, Names};
 use cluster_unixfs::LongCid;
@@ -21,7 +21,7 @@ impl KnownBlocks {
                     && let Some(Ok(block)) = blocks.next().await
                     && let Ok(cid) = LongCid::try_from(block.cid.as_str())
                 {
-                    known.insert(&cid);
+                    known.0.extend(key_of(&cid));
                 }
             }
             Err(error) if matches!(error.code(), 400 | 401 | 403 | 501) => return Err(error),
@@ -30,13 +30,15 @@ impl KnownBlocks {
         Ok(known)
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Returns whether the block is new.
-    pub(super) fn insert(&mut self, cid: &LongCid) -> bool {
-        let Ok(key) = <[u8; 36]>::try_from(cid.to_bytes()) else { return true };
-        if self.0.len() < MAX_BLOCKS { self.0.insert(key) } else { !self.0.contains(&key) }
+    pub(super) fn has(&self, cid: &LongCid) -> bool {
+        key_of(cid).is_some_and(|key| self.0.contains(&key))
     }
+}
+
+fn key_of(cid: &LongCid) -> Option<[u8; 36]> {
+    cid.to_bytes().try_into().ok()
 }

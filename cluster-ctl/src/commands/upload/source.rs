@@ -1,6 +1,6 @@
 //! Classifies the arguments of `add` as local paths, URLs or standard input.
 
-use crate::platform::{SpecialFile, special_file};
+use crate::platform::{SpecialFile, ipfs_path, special_file};
 use crate::{descriptors::is_descriptor, failure::Failure};
 use percent_encoding::percent_decode_str;
 use reqwest::Url;
@@ -8,6 +8,7 @@ use std::{
     ffi::{OsStr, OsString},
     path::{Path, PathBuf},
 };
+use walkdir::DirEntry;
 
 /// One input of the `add` command, with the file name to use in the upload.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -51,6 +52,13 @@ impl Source {
         }
         Ok(Self::Disk { path, name })
     }
+}
+
+/// Returns the path in the upload of an entry of the source that is at `root` and has the name `name`.
+pub(super) fn name_below(root: &Path, name: &[u8], entry: &DirEntry) -> Vec<u8> {
+    let below = ipfs_path(entry.path().strip_prefix(root).unwrap_or_else(|_| Path::new("")));
+    let slash = if below.is_empty() || name.is_empty() { &b""[..] } else { b"/" };
+    [name, slash, &below].concat()
 }
 
 /// Resolves a path such as `.` or `..` to the folder's actual name.

@@ -1,15 +1,22 @@
 //! Reads files on a dedicated thread, so that disk reads overlap with the upload.
 
-use super::{Selection, Source};
+use super::{
+    Selection, Source,
+    cache::{Cache, Key},
+    source::name_below,
+};
 use crate::failure::eprint_line;
 use crate::platform;
 use bytes::Bytes;
 use cluster_client::{AddPiece, EntryAttributes};
+use cluster_unixfs::Link;
 use std::{
     fs::{self, File, Metadata},
     io::{self, BufRead, BufReader, Read},
     path::Path,
+    sync::Arc,
     thread,
+    time::SystemTime,
 };
 use tokio::sync::mpsc;
 use walkdir::DirEntry;
@@ -27,14 +34,24 @@ pub(crate) struct SentAttributes {
     pub(crate) mtime: bool,
 }
 
+/// What the reader has found.
+pub(super) enum Found {
+    Piece(AddPiece),
+    /// A file that is in the cache, in place of its pieces.
+    Cached(Vec<u8>, Box<Link>),
+    /// The file that has just ended may be cached under this key.
+    Cacheable(Key),
+}
+
 /// Reads `sources` on a dedicated thread. The thread is never joined, because it may be blocked on standard input.
 pub(super) fn read(
     sources: Vec<Source>,
     selection: Selection,
     sent: SentAttributes,
-) -> mpsc::Receiver<io::Result<AddPiece>> {
+    cache: Arc<Cache>,
+) -> mpsc::Receiver<io::Result<Found>> {
     let (pieces, taken) = mpsc::channel(PIECES_AHEAD);
-    let reader = DiskReader { pieces: pieces.clone(), selection, sent };
+    let reader = DiskReader { pieces: pieces.clone(), selection, sent, cache };
     let started = thread::Builder::new().name("reader".to_owned()).spawn(move || {
         for source in sources {
             match reader.source(&source) {
@@ -54,7 +71,8 @@ pub(super) fn read(
 }
 
 struct DiskReader {
-    pieces: mpsc::Sender<io::Result<AddPiece>>,
+    pieces: mpsc::Sender<io::Result<Found>>,
+    cache: Arc<Cache>,
     selection: Selection,
     sent: SentAttributes,
 }
@@ -80,10 +98,7 @@ impl DiskReader {
             Source::Disk { path, name } => {
                 for entry in self.selection.walk(path) {
                     let entry = entry.map_err(|error| Stop::Failed(error.into()))?;
-                    let below = entry.path().strip_prefix(path).unwrap_or_else(|_| Path::new(""));
-                    let below = &platform::ipfs_path(below);
-                    let slash = if below.is_empty() { &b""[..] } else { b"/" };
-                    self.entry(&entry, [name, slash, below].concat())?;
+                    self.entry(&entry, name_below(path, name, &entry))?;
                 }
                 Ok(())
             }
@@ -105,10 +120,10 @@ impl DiskReader {
         let failed = |error| with_path(path, error);
         let kind = entry.file_type();
         if kind.is_file() {
-            let mut file = File::open(path).map_err(failed)?;
-            let found = file.metadata().map_err(failed)?;
-            self.send(AddPiece::File { path: name, attributes: self.attributes(&found) })?;
-            return self.content(&mut file, path, Some(found.len()));
+            return match self.cache.find(&name, entry) {
+                Some(link) => self.pass_on(Found::Cached(name, link.into())),
+                None => self.file(path, name),
+            };
         }
         let found = fs::symlink_metadata(path).map_err(failed)?;
         let attributes = self.attributes(&found);
@@ -117,6 +132,17 @@ impl DiskReader {
         }
         let target = platform::ipfs_path(&fs::read_link(path).map_err(failed)?);
         self.send(AddPiece::Symlink { path: name, target, attributes })
+    }
+
+    fn file(&self, path: &Path, name: Vec<u8>) -> Result<(), Stop> {
+        let (failed, began) = (|error| with_path(path, error), SystemTime::now());
+        let mut file = File::open(path).map_err(failed)?;
+        let found = file.metadata().map_err(failed)?;
+        // A change from now on gives the file another key, so an entry with torn content is never found.
+        let key = self.cache.key_to_store(&name, &file, &found, began);
+        self.send(AddPiece::File { path: name, attributes: self.attributes(&found) })?;
+        self.content(&mut file, path, Some(found.len()))?;
+        key.map_or(Ok(()), |key| self.pass_on(Found::Cacheable(key)))
     }
 
     /// Sends a file's content. Fails if the length differs from `size`, which means the file changed while being read.
@@ -152,7 +178,11 @@ impl DiskReader {
     }
 
     fn send(&self, piece: AddPiece) -> Result<(), Stop> {
-        self.pieces.blocking_send(Ok(piece)).map_err(|_| Stop::Gone)
+        self.pass_on(Found::Piece(piece))
+    }
+
+    fn pass_on(&self, found: Found) -> Result<(), Stop> {
+        self.pieces.blocking_send(Ok(found)).map_err(|_| Stop::Gone)
     }
 }
 
@@ -163,7 +193,7 @@ fn with_path(path: &Path, error: io::Error) -> Stop {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::commands::add::SelectionArgs;
+    use crate::commands::upload::SelectionArgs;
     use std::ffi::OsString;
 
     fn content(mut bytes: &[u8], size: Option<u64>) -> Result<usize, String> {
@@ -176,14 +206,14 @@ mod tests {
             stdin_name: OsString::new(),
         };
         let selection = Selection::new(&args).unwrap();
-        let reader = DiskReader { pieces, selection, sent: SentAttributes::default() };
+        let reader = DiskReader { pieces, selection, sent: SentAttributes::default(), cache: Arc::default() };
         match reader.content(&mut bytes, Path::new("a"), size) {
             Ok(()) => {}
             Err(Stop::Failed(error)) => return Err(error.to_string()),
             Err(Stop::Gone) => panic!(),
         }
         let mut total = 0;
-        while let Ok(Ok(AddPiece::Bytes(bytes))) = taken.try_recv() {
+        while let Ok(Ok(Found::Piece(AddPiece::Bytes(bytes)))) = taken.try_recv() {
             total += bytes.len();
         }
         Ok(total)

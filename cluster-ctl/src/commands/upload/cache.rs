@@ -1,0 +1,251 @@
+//! Remembers the CIDs of files, so that the next upload of the same sources reads only those that have changed
+//! (reference/cluster-ctl.md#the-cache).
+//!
+//! The file is a log. Each record has a checksum and is true by itself, so a crash, damage or a second process can only
+//! lose records. Nothing here is synced, and no failure is reported: without a cache, all files are read.
+
+use super::Source;
+use crate::platform;
+use cluster_client::AddOptions;
+use cluster_unixfs::{Link, LongCid};
+use parking_lot::Mutex;
+use sha2::{Digest, Sha256};
+use std::{
+    collections::HashMap,
+    fs::{self, File, Metadata, OpenOptions},
+    io::{self, BufReader, BufWriter, Read, Write},
+    path::{Path, PathBuf},
+    time::{Duration, SystemTime},
+};
+use walkdir::DirEntry;
+
+/// A part of each file's name. Raise it if the records or the CIDs of an import change.
+const FORMAT: u32 = 1;
+
+/// A file that has changed more recently is not cached: the next change might leave its timestamps as they are.
+const MIN_AGE: Duration = Duration::from_secs(2);
+
+/// A cache that no upload has used for this long is deleted.
+const MAX_IDLE: Duration = Duration::from_hours(90 * 24);
+
+/// New records are appended when they have this many bytes, or those of a file this large has been read.
+const APPEND_AT: usize = 64 << 10;
+const LARGE_FILE: u64 = 16 << 20;
+
+/// A hash of the import options, a file's path in the upload, and its inode, size, mtime and ctime.
+pub(super) type Key = [u8; 16];
+
+/// The key of the record that names the root of the files before it.
+const ROOT: Key = [0; 16];
+
+/// The default has no entries, and takes none.
+#[derive(Default)]
+pub(super) struct Cache {
+    /// Has seen the import options.
+    hasher: Option<Sha256>,
+    path: Option<PathBuf>,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    files: HashMap<Key, Entry>,
+    /// The root of the last upload that has succeeded.
+    root: Option<LongCid>,
+    unwritten: Vec<u8>,
+    /// Whether each device has a ctime that no program can set.
+    devices: HashMap<u64, bool>,
+}
+
+struct Entry {
+    cid: Box<[u8]>,
+    size: u64,
+    is_below_root: bool,
+    /// Whether the sources still have the file.
+    is_current: bool,
+}
+
+impl Entry {
+    fn link(&self) -> Option<Link> {
+        Some(Link { cid: LongCid::try_from(&*self.cid).ok()?, cumulative_size: self.size })
+    }
+}
+
+impl Cache {
+    /// Opens the cache of these sources and options in `folder`. Without a folder, it lasts for this command.
+    pub(super) fn open(folder: Option<PathBuf>, sources: &[Source], options: &AddOptions) -> Self {
+        let import = (FORMAT, &options.import, options.preserve_mode, options.preserve_mtime);
+        let hasher = Sha256::new_with_prefix(format!("{import:?}"));
+        let mut name = hasher.clone();
+        for source in sources {
+            if let Source::Disk { path, .. } = source {
+                name.update(path.canonicalize().unwrap_or_default().as_os_str().as_encoded_bytes());
+                name.update([0]);
+            }
+        }
+        let path =
+            folder.map(|folder| folder.join(format!("{:032x}", u128::from_be_bytes(first_bytes(name)))));
+        let state = path.as_deref().and_then(|path| File::open(path).ok()).map(load).unwrap_or_default();
+        Self { hasher: Some(hasher), path, state: Mutex::new(state) }
+    }
+
+    fn key(&self, name: &[u8], found: &Metadata) -> Option<Key> {
+        let (mut hasher, stamp) = (self.hasher.clone()?, platform::change_stamp(found)?);
+        stamp.iter().for_each(|number| hasher.update(number.to_be_bytes()));
+        Some(first_bytes(hasher.chain_update(name)))
+    }
+
+    fn with_entry<T>(
+        &self,
+        name: &[u8],
+        file: &DirEntry,
+        visit: impl FnOnce(&mut Entry, u64) -> Option<T>,
+    ) -> Option<T> {
+        if !file.file_type().is_file() || self.state.lock().files.is_empty() {
+            return None;
+        }
+        let found = file.metadata().ok()?;
+        let key = self.key(name, &found)?;
+        let mut state = self.state.lock();
+        let entry = state.files.get_mut(&key)?;
+        entry.is_current = true;
+        visit(entry, found.len())
+    }
+
+    /// Returns the size of a file, if it is cached.
+    pub(super) fn note_if_current(&self, name: &[u8], file: &DirEntry) -> Option<u64> {
+        self.with_entry(name, file, |_, size| Some(size))
+    }
+
+    pub(super) fn find(&self, name: &[u8], file: &DirEntry) -> Option<Link> {
+        self.with_entry(name, file, |entry, _| entry.link())
+    }
+
+    /// Returns the key of a file that was opened at `opened`, if any later change will give it another.
+    pub(super) fn key_to_store(
+        &self,
+        name: &[u8],
+        file: &File,
+        found: &Metadata,
+        opened: SystemTime,
+    ) -> Option<Key> {
+        let key = self.key(name, found)?;
+        let (device, changed) = platform::device_and_ctime(found)?;
+        let is_old = opened.duration_since(changed).is_ok_and(|age| age >= MIN_AGE);
+        (is_old && *self.state.lock().devices.entry(device).or_insert_with(|| platform::has_true_ctime(file)))
+            .then_some(key)
+    }
+
+    pub(super) fn insert(&self, key: Key, link: &Link) {
+        let (cid, size) = (link.cid.to_bytes().into_boxed_slice(), link.cumulative_size);
+        let mut state = self.state.lock();
+        state.unwritten.extend(record(key, size, &cid));
+        state.files.insert(key, Entry { cid, size, is_below_root: false, is_current: true });
+        if state.unwritten.len() >= APPEND_AT || size >= LARGE_FILE {
+            _ = self.append(&std::mem::take(&mut state.unwritten));
+        }
+    }
+
+    fn append(&self, records: &[u8]) -> io::Result<()> {
+        let Some(path) = &self.path else { return Ok(()) };
+        platform::create_private_folder(path.parent().unwrap_or(path))?;
+        OpenOptions::new().create(true).append(true).open(path)?.write_all(records)
+    }
+
+    pub(super) fn root(&self) -> Option<LongCid> {
+        self.state.lock().root
+    }
+
+    /// Lists the current files, except those below the root if that `has_root`.
+    pub(super) fn unconfirmed(&self, has_root: bool) -> Vec<Key> {
+        let state = self.state.lock();
+        let files =
+            state.files.iter().filter(|(_, entry)| entry.is_current && !(has_root && entry.is_below_root));
+        files.map(|(key, _)| *key).collect()
+    }
+
+    pub(super) fn cid_of(&self, key: &Key) -> Option<LongCid> {
+        Some(self.state.lock().files.get(key)?.link()?.cid)
+    }
+
+    /// Has a file read again.
+    pub(super) fn remove(&self, key: &Key) {
+        self.state.lock().files.remove(key);
+    }
+
+    /// Has all files read again, also by the next command.
+    pub(super) fn clear(&self) {
+        *self.state.lock() = State::default();
+        _ = self.path.as_ref().map(fs::remove_file);
+    }
+
+    /// Returns about how many bytes need not be read.
+    pub(super) fn bytes(&self) -> u64 {
+        self.state.lock().files.values().filter(|entry| entry.is_current).map(|entry| entry.size).sum()
+    }
+
+    /// Replaces the log by the current files and their root.
+    pub(super) fn save(&self, root: &LongCid) -> io::Result<()> {
+        let Some((path, folder)) = self.path.as_ref().and_then(|path| Some((path, path.parent()?))) else {
+            return Ok(());
+        };
+        platform::create_private_folder(folder)?;
+        let mut new = BufWriter::new(tempfile::NamedTempFile::new_in(folder)?);
+        for (key, entry) in self.state.lock().files.iter().filter(|(_, entry)| entry.is_current) {
+            new.write_all(&record(*key, entry.size, &entry.cid))?;
+        }
+        new.write_all(&record(ROOT, 0, &root.to_bytes()))?;
+        new.into_inner()?.persist(path)?;
+        delete_idle(folder)
+    }
+}
+
+fn first_bytes<const N: usize>(hasher: Sha256) -> [u8; N] {
+    let hash = hasher.finalize();
+    std::array::from_fn(|at| hash[at])
+}
+
+/// The length of the CID, the key, the cumulative size, the CID, and a checksum of these.
+fn record(key: Key, size: u64, cid: &[u8]) -> Vec<u8> {
+    let mut record = [&[cid.len() as u8][..], &key, &size.to_be_bytes(), cid].concat();
+    record.extend(first_bytes::<8>(Sha256::new_with_prefix(&record)));
+    record
+}
+
+/// Reads up to the first record that is damaged or cut off.
+fn load(file: File) -> State {
+    let (mut file, mut state) = (BufReader::new(file), State::default());
+    let mut next = || {
+        let (mut length, mut key, mut size, mut checksum) = ([0], ROOT, [0; 8], [0; 8]);
+        [&mut length[..], &mut key, &mut size]
+            .into_iter()
+            .try_for_each(|field| file.read_exact(field))
+            .ok()?;
+        let (mut cid, size) = (vec![0; length[0].into()].into_boxed_slice(), u64::from_be_bytes(size));
+        file.read_exact(&mut cid).and_then(|()| file.read_exact(&mut checksum)).ok()?;
+        let is_intact = record(key, size, &cid).ends_with(&checksum);
+        is_intact.then_some((key, Entry { cid, size, is_below_root: false, is_current: false }))
+    };
+    while let Some((key, entry)) = next() {
+        if key == ROOT {
+            state.root = entry.link().map(|link| link.cid);
+            state.files.values_mut().for_each(|file| file.is_below_root = true);
+        } else {
+            state.files.insert(key, entry);
+        }
+    }
+    state
+}
+
+fn delete_idle(folder: &Path) -> io::Result<()> {
+    for file in fs::read_dir(folder)? {
+        let file = file?;
+        if file.metadata()?.modified()?.elapsed().is_ok_and(|idle| idle > MAX_IDLE) {
+            fs::remove_file(file.path())?;
+        }
+    }
+    Ok(())
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests;

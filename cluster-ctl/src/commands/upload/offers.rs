@@ -1,0 +1,98 @@
+//! Finds out which blocks the cluster stores (reference/rest-api.md#incremental-uploads).
+
+use super::{Stop, cache::Cache, known_blocks::KnownBlocks};
+use cluster_client::{Client, ClientError, api_types::core::ports::add_api::MAX_OFFERED};
+use cluster_unixfs::LongCid;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+    time::Duration,
+};
+
+/// An offer whose connection breaks is repeated so often. Otherwise a large file would be read anew.
+const REPEATS: u32 = 2;
+const REPEAT_AFTER: Duration = Duration::from_millis(500);
+
+/// So many offers of cached files run at once.
+const AT_ONCE: usize = 4;
+
+/// Who knows which blocks can be left out.
+#[derive(Clone)]
+pub(super) enum Lookup {
+    Offers(Offers),
+    /// The pin of the new version checks that nothing is missing.
+    CurrentVersion(Arc<KnownBlocks>),
+}
+
+/// The offers of one upload.
+#[derive(Clone)]
+pub(super) struct Offers {
+    pub(super) client: Client,
+    pub(super) upload: u64,
+    /// Whether this command has had an answer to an offer.
+    pub(super) is_supported: Arc<AtomicBool>,
+}
+
+impl Lookup {
+    pub(super) async fn stored(self, cids: Vec<LongCid>) -> Result<Vec<bool>, Stop> {
+        match self {
+            Self::Offers(offers) => offers.stored(&cids).await,
+            Self::CurrentVersion(known) => Ok(cids.iter().map(|cid| known.has(cid)).collect()),
+        }
+    }
+}
+
+impl Offers {
+    async fn stored(&self, cids: &[LongCid]) -> Result<Vec<bool>, Stop> {
+        let (is_supported, mut repeats) = (self.is_supported.load(Relaxed), 0..REPEATS);
+        if cids.is_empty() && is_supported {
+            return Ok(Vec::new());
+        }
+        loop {
+            match self.client.offer(self.upload, cids.iter().map(LongCid::to_string).collect()).await {
+                Ok(stored) if stored.len() == cids.len() => {
+                    self.is_supported.store(true, Relaxed);
+                    return Ok(stored);
+                }
+                Err(ClientError::Transport { .. }) if is_supported && repeats.next().is_some() => {
+                    tokio::time::sleep(REPEAT_AFTER).await;
+                }
+                Err(error)
+                    if matches!(error, ClientError::Transport { .. })
+                        || (is_supported && error.code() != 501) =>
+                {
+                    return Err(error.into());
+                }
+                // If the cause holds for any upload, the next request reports it.
+                _ => return Err(Stop::NoOffers),
+            }
+        }
+    }
+
+    /// Removes from `cache` the files that the cluster lacks. If it has their last root, they need no offers of their own.
+    /// `base` is offered only so that its holders get the upload.
+    pub(super) async fn confirm(&self, cache: &Cache, base: Option<LongCid>) -> Result<(), Stop> {
+        if let Some(base) = base.filter(|base| Some(*base) != cache.root()) {
+            self.stored(&[base]).await?;
+        }
+        let has_root = match cache.root() {
+            Some(root) => self.stored(&[root]).await? == [true],
+            None => false,
+        };
+        let check = async |keys: &[_]| {
+            let (keys, cids): (Vec<_>, Vec<_>) =
+                keys.iter().filter_map(|key| Some((key, cache.cid_of(key)?))).unzip();
+            let lacking = keys.into_iter().zip(self.stored(&cids).await?).filter(|(_, is_stored)| !is_stored);
+            lacking.for_each(|(key, _)| cache.remove(key));
+            Ok(())
+        };
+        stream::iter(cache.unconfirmed(has_root).chunks(MAX_OFFERED))
+            .map(check)
+            .buffered(AT_ONCE)
+            .try_collect()
+            .await
+    }
+}

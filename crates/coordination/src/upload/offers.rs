@@ -1,0 +1,143 @@
+//! Tells a client which blocks it need not send (reference/behaviour.md#incremental-uploads).
+
+use crate::roster::{Roster, upload_query::UploadQuery};
+use cluster_core::{
+    PeerId,
+    capability::Capability,
+    ports::{cluster_api::ApiError, content::LongCid},
+};
+use cluster_unixfs::cid_format::inlined;
+use futures_util::{StreamExt, stream::FuturesUnordered};
+use hashlink::LruCache;
+use parking_lot::Mutex;
+use std::time::Duration;
+use tokio::time::{Instant, timeout_at};
+
+/// More than the uploads that the API runs at once.
+const MAX_UPLOADS: usize = 4096;
+
+/// At most so many offers of an upload go to all peers. They have the previous root, the cached files and the first blocks.
+const MAX_SEARCHES: u32 = 3;
+
+/// How long a search waits for the other peers after the first has answered.
+const STRAGGLERS: Duration = Duration::from_secs(1);
+
+/// Remembers whom to ask about each upload. Losing that costs only traffic.
+pub(crate) struct Offers(Mutex<LruCache<u64, Peers>>);
+
+#[derive(Clone, Default)]
+struct Peers {
+    searches: u32,
+    /// Those that had at least half of an offer, the best first.
+    sources: Vec<PeerId>,
+    receivers: Vec<PeerId>,
+}
+
+impl Default for Offers {
+    fn default() -> Self {
+        Self(Mutex::new(LruCache::new(MAX_UPLOADS)))
+    }
+}
+
+impl Offers {
+    fn update<T>(&self, upload: u64, change: impl FnOnce(&mut Peers) -> T) -> T {
+        let mut all = self.0.lock();
+        let mut peers = all.remove(&upload).unwrap_or_default();
+        let result = change(&mut peers);
+        all.insert(upload, peers);
+        result
+    }
+
+    /// Lists the peers that have much of the upload already.
+    pub(super) fn sources(&self, upload: u64) -> Vec<PeerId> {
+        self.update(upload, |peers| peers.sources.clone())
+    }
+
+    pub(super) fn set_receivers(&self, upload: u64, receivers: &[PeerId]) {
+        self.update(upload, |peers| peers.receivers = receivers.to_vec());
+    }
+
+    /// A block is left out if one peer has it, because the receivers can fetch it from there.
+    pub(super) async fn answer(
+        &self,
+        roster: &Roster,
+        upload: u64,
+        cids: Vec<LongCid>,
+    ) -> Result<Vec<bool>, ApiError> {
+        roster.check_may_write()?;
+        let (may_hold, mut holders) = (roster.may_hold(), roster.running());
+        holders.retain(may_hold);
+        let is_old =
+            |peer: &PeerId| roster.is_foreign(peer) || roster.has(peer, Capability::Offers) == Some(false);
+        if holders.iter().any(|peer| roster.is_writer(peer) && is_old(peer)) {
+            return Err(ApiError::Unsupported {
+                what: "an incremental upload to Go peers or releases before 0.6.0",
+            });
+        }
+        let (reachable, query) =
+            (roster.reachable(), UploadQuery::Stored(cids.iter().map(LongCid::to_string).collect()));
+        holders.retain(|peer| reachable.contains(peer) && !is_old(peer) && !roster.state(peer).is_stalled());
+        let (peers, searches) = self.update(upload, |peers| {
+            let searches = peers.sources.is_empty() && peers.searches < MAX_SEARCHES;
+            peers.searches += u32::from(searches);
+            (peers.clone(), searches)
+        });
+        let stored = if searches {
+            self.search(roster, upload, &holders, (&query, cids.len())).await
+        } else {
+            let mut asked = if peers.sources.is_empty() { peers.receivers } else { peers.sources };
+            asked.retain(|peer| holders.contains(peer));
+            first_answer(roster, asked, (&query, cids.len())).await
+        };
+        let is_stored = |at: usize| stored.get(at) == Some(&true);
+        // A block that is taken down must be sent, and is refused then.
+        let may_skip = |(at, cid): (usize, &LongCid)| {
+            inlined(cid).is_some() || (is_stored(at) && !roster.takedowns.has(cid))
+        };
+        Ok(cids.iter().enumerate().map(may_skip).collect())
+    }
+
+    /// Asks all `holders`, notes the sources among them, and returns the best answer.
+    async fn search(
+        &self,
+        roster: &Roster,
+        upload: u64,
+        holders: &[PeerId],
+        offer: (&UploadQuery, usize),
+    ) -> Vec<bool> {
+        let ask = |peer: PeerId| async move { (peer, first_answer(roster, vec![peer], offer).await) };
+        let mut asking = FuturesUnordered::from_iter(holders.iter().copied().map(ask));
+        let mut answers = Vec::from_iter(asking.next().await);
+        let deadline = Instant::now() + STRAGGLERS;
+        while let Ok(Some(answer)) = timeout_at(deadline, asking.next()).await {
+            answers.push(answer);
+        }
+        let count = |stored: &[bool]| stored.iter().filter(|is_stored| **is_stored).count();
+        // The sort is stable, so the nearest of equals comes first.
+        answers.sort_by_key(|(_, stored)| std::cmp::Reverse(count(stored)));
+        let sources = answers.iter().filter(|(_, stored)| count(stored) * 2 >= offer.1.max(1));
+        let sources = Vec::from_iter(sources.map(|(peer, _)| *peer));
+        if !sources.is_empty() {
+            self.update(upload, |peers| peers.sources = sources);
+        }
+        answers.into_iter().next().map(|(_, stored)| stored).unwrap_or_default()
+    }
+}
+
+/// Asks `peers` in turn. Without an answer, nothing counts as stored.
+async fn first_answer(
+    roster: &Roster,
+    peers: Vec<PeerId>,
+    (query, count): (&UploadQuery, usize),
+) -> Vec<bool> {
+    for peer in peers {
+        match query.ask::<Vec<bool>>(roster, peer).await {
+            Ok(stored) if stored.len() == count => return stored,
+            Ok(_) => {}
+            Err(error) => {
+                tracing::debug!(target: "adder", %peer, %error, "cannot ask a peer which blocks it stores")
+            }
+        }
+    }
+    Vec::new()
+}

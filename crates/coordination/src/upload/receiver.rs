@@ -1,0 +1,123 @@
+//! A holder's side of incremental uploads (reference/wire-protocol.md#uploads).
+
+use crate::{
+    Informers,
+    roster::{
+        Roster, call_failed,
+        upload_query::{Assembled, UploadQuery},
+    },
+};
+use cluster_core::ports::{
+    IpfsConnector,
+    add_api::MAX_OFFERED,
+    content::LongCid,
+    ipfs_connector::{IpfsError, KeptDag},
+    rpc::CallError,
+};
+use cluster_unixfs::cid_format;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use parking_lot::Mutex;
+use std::{collections::HashMap, sync::Arc, time::Duration};
+use tokio::{
+    sync::{Notify, watch},
+    time::timeout,
+};
+
+/// Kubo is asked block by block. If it has none of every so many blocks of an offer, it is not asked about the others.
+const SAMPLE_EVERY: usize = 16;
+const ASKED_AT_ONCE: usize = 8;
+
+/// How long a query waits for an assembly to end. Well below the deadline of the call.
+const POLL: Duration = Duration::from_secs(5);
+
+/// An assembly ends if nobody has asked about it for this long.
+const ABANDONED_AFTER: Duration = Duration::from_secs(20);
+
+/// Answers an [`UploadQuery`].
+pub(crate) struct UploadReceiver {
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) ipfs: Arc<dyn IpfsConnector>,
+    pub(crate) informers: Informers,
+    /// A drain waits while there are clones of it.
+    pub(crate) arriving: std::sync::Weak<()>,
+    pub(crate) jobs: Mutex<HashMap<u64, Job>>,
+}
+
+#[derive(Clone)]
+pub(crate) struct Job {
+    state: watch::Receiver<Assembled>,
+    polled: Arc<Notify>,
+}
+
+impl UploadReceiver {
+    pub(crate) async fn answer(self: &Arc<Self>, query: UploadQuery) -> Result<serde_json::Value, CallError> {
+        let parse = |cid: &String| cid_format::parse(cid).ok_or_else(|| call_failed("a CID is invalid"));
+        match query {
+            UploadQuery::Stored(cids) => {
+                let cids = cids.iter().take(MAX_OFFERED).map(parse).collect::<Result<Vec<_>, _>>()?;
+                Ok(self.stored(&cids).await.map_err(call_failed)?.into())
+            }
+            UploadQuery::Assemble { job, root } => {
+                let root = parse(&root)?;
+                let Job { mut state, polled } =
+                    self.jobs.lock().entry(job).or_insert_with(|| self.start(job, root)).clone();
+                polled.notify_one();
+                _ = timeout(POLL, state.wait_for(|state| *state != Assembled::Running)).await;
+                let state = state.borrow().clone();
+                serde_json::to_value(state).map_err(call_failed)
+            }
+        }
+    }
+
+    async fn stored(&self, cids: &[LongCid]) -> Result<Vec<bool>, IpfsError> {
+        if let Some(stored) = self.ipfs.known_stored(cids).await {
+            return Ok(stored);
+        }
+        let ask_each = async |cids: Vec<LongCid>| {
+            stream::iter(cids)
+                .map(|cid| self.ipfs.has_block(cid))
+                .buffered(ASKED_AT_ONCE)
+                .try_collect::<Vec<_>>()
+                .await
+        };
+        let sample = Vec::from_iter(cids.iter().step_by(SAMPLE_EVERY).chain(cids.last()).copied());
+        match cids.len() <= 2 || ask_each(sample).await?.contains(&true) {
+            true => ask_each(cids.to_vec()).await,
+            false => Ok(vec![false; cids.len()]),
+        }
+    }
+
+    /// In a task of its own, because it may take longer than any call.
+    fn start(self: &Arc<Self>, id: u64, root: LongCid) -> Job {
+        let ((sender, state), polled) = (watch::channel(Assembled::Running), Arc::new(Notify::new()));
+        let (this, job) = (self.clone(), Job { state, polled: polled.clone() });
+        drop(cluster_runtime::spawn(async move {
+            let work = async {
+                sender.send_replace(this.assemble(root).await);
+                std::future::pending::<()>().await;
+            };
+            let abandoned = async { while timeout(ABANDONED_AFTER, polled.notified()).await.is_ok() {} };
+            cluster_runtime::select! {
+                () = work => {},
+                () = abandoned => {},
+            }
+            this.jobs.lock().remove(&id);
+        }));
+        job
+    }
+
+    async fn assemble(&self, root: LongCid) -> Assembled {
+        // Nothing here would hold it to its limit. It fetches the content as a pin.
+        if self.informers.budget.offered().is_some() {
+            return Assembled::Failed("it is a follower with a storage limit".to_owned());
+        }
+        let _arriving = self.arriving.upgrade();
+        let kept = self.ipfs.keep_dag(root, self.roster.takedowns.clone()).await;
+        self.informers.on_pin_event();
+        match kept {
+            Ok(KeptDag::Complete(bytes)) => Assembled::Complete(bytes.unwrap_or(0)),
+            Ok(KeptDag::Denied(block)) => Assembled::Denied(block.to_string()),
+            Err(error) => Assembled::Failed(error.to_string()),
+        }
+    }
+}

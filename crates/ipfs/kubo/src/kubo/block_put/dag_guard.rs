@@ -1,0 +1,81 @@
+//! Protects a whole DAG that the daemon stores already, for an upload that has left out blocks.
+
+use super::{
+    batch::{Batch, guard_of},
+    records::Records,
+};
+use crate::{kubo::Kubo, lanes::Lane, rpc::Deadline};
+use cluster_core::{
+    UnixMillis,
+    ports::ipfs_connector::{IpfsError, KeptDag, PinProgress, ProgressSink},
+    takedown::Takedowns,
+};
+use cluster_runtime::now;
+use cluster_unixfs::{Block, LongCid, cid_format};
+use std::{
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
+
+impl Kubo {
+    /// Pins a guard that links to `root`. Unlike the guard of a batch it is pinned by `pin/add`, so that the daemon checks
+    /// each block. A pin of `root` itself could not be told from the real one when it is released.
+    pub(in crate::kubo) async fn guard_dag(
+        &self,
+        root: LongCid,
+        denied: Takedowns,
+    ) -> Result<KeptDag, IpfsError> {
+        let (guard, record) = (guard_of(vec![root])?, self.kept.as_ref().map(Records::begin));
+        let guard_cid = cid_format::shorten(&guard.cid).unwrap_or_default();
+        if let Some(record) = &record {
+            record.note(guard.cid).await?;
+        }
+        let kept = match self.pin_dag_guard(root, guard).await {
+            Ok(bytes) => self.first_denied(root, &denied).await.map(|found| match found {
+                Some(block) => KeptDag::Denied(block.into()),
+                None => KeptDag::Complete(bytes),
+            }),
+            Err(error) => Err(error),
+        };
+        match (&record, &kept) {
+            (Some(record), Ok(KeptDag::Complete(_))) => record.end(now(), &[root]).await?,
+            // As an upload of long ago, this one is released next.
+            (Some(record), _) => _ = record.end(UnixMillis(0), &[]).await,
+            // Without a record, nothing would ever release the guard.
+            (None, _) => self.unpin_own(guard_cid).await?,
+        }
+        kept
+    }
+
+    /// Returns the bytes below the guard, if the daemon counts them.
+    async fn pin_dag_guard(&self, root: LongCid, guard: Block) -> Result<Option<u64>, IpfsError> {
+        let (cid, guard_size) =
+            (cid_format::shorten(&guard.cid).unwrap_or_default(), guard.data.len() as u64);
+        let mut batch = Batch::default();
+        batch.push(Block { cid: LongCid::new_v1(cid_format::RAW, *guard.cid.hash()), data: guard.data });
+        self.import(batch).await?;
+        let path =
+            format!("pin/add?arg={cid}&recursive=true&progress=true&offline=true&fast-provide-root=false");
+        // Not the lane of pins, where a client would wait behind those that fetch for hours.
+        let _turn = self.enter(Lane::Blocks, &path, Deadline::within(Duration::MAX)).await?;
+        let total = Arc::new(OnceLock::new());
+        let noted = total.clone();
+        let sink: ProgressSink =
+            Arc::new(move |progress: PinProgress| _ = progress.total.map(|it| noted.set(it)));
+        match self.follow_pin(&path, &cid, &sink).await {
+            Ok(()) => Ok(total.get().map(|bytes: &u64| bytes.saturating_sub(guard_size))),
+            // Versions differ in how they report a missing block, and not all name it.
+            Err(IpfsError::Api { .. }) => Err(IpfsError::MissingBlock(root.into())),
+            Err(error) => Err(error),
+        }
+    }
+
+    async fn first_denied(&self, root: LongCid, denied: &Takedowns) -> Result<Option<LongCid>, IpfsError> {
+        let mut found = denied.has(&root).then_some(root);
+        if !denied.is_empty() {
+            let check = |cid| found = found.or_else(|| denied.has(&cid).then_some(cid));
+            self.each_block(Some(&root.to_string()), check).await?;
+        }
+        Ok(found)
+    }
+}
