@@ -129,6 +129,6 @@ pub(crate) enum Consistency {
     Strong,
 }
 
-fn seconds_or_duration(text: &str) -> Result<Duration, DurationError> {
+pub(crate) fn seconds_or_duration(text: &str) -> Result<Duration, DurationError> {
     text.parse().map(Duration::from_secs).or_else(|_| go_duration::parse(text))
 }

@@ -4,13 +4,18 @@
 mod blocks;
 mod car;
 mod files;
+mod in_order;
+mod journal;
 mod plan;
+mod retry;
+mod staged_file;
 mod staging;
 mod tree_stream;
 
 use crate::{
     descriptors::is_descriptor,
     failure::Failure,
+    global_flags::seconds_or_duration,
     parse::parse_path,
     platform::{self, SpecialFile},
     session::Session,
@@ -25,12 +30,16 @@ use cluster_unixfs::{
 };
 use files::Tree;
 use plan::Plan;
+use retry::Retry;
+use staged_file::StagedFile;
 use staging::Staging;
 use std::{
+    cell::RefCell,
     fmt::Display,
     fs::File,
     io::{self, BufWriter, Write},
     path::{Path, PathBuf},
+    time::Duration,
 };
 
 /// Flags of `get`.
@@ -48,7 +57,13 @@ pub(crate) struct GetArgs {
     /// Replace existing files, and begin even if the disk seems too small
     #[arg(long)]
     force: bool,
+    /// How long to retry after the connection is lost, in seconds or as a duration; 0 means not at all
+    #[arg(long, value_name = "duration", default_value = "5m", value_parser = seconds_or_duration)]
+    retry_for: Duration,
 }
+
+/// Writes a line to standard error.
+type Note<'a> = &'a dyn Fn(&str);
 
 fn failed(problem: impl Display) -> Failure {
     Failure::client("getting", plain(&problem.to_string()))
@@ -56,6 +71,14 @@ fn failed(problem: impl Display) -> Failure {
 
 fn cannot_write(path: &Path) -> impl Fn(io::Error) -> Failure {
     move |error| failed(format!("cannot write {}: {error}", path.display()))
+}
+
+/// Names the file in a failure to write.
+fn writing_to(path: &Path) -> impl Fn(Failure) -> Failure {
+    move |failure| match failure {
+        Failure::Output(error) => cannot_write(path)(error),
+        other => other,
+    }
 }
 
 pub(super) async fn get(session: &mut Session, args: &GetArgs) -> Result<(), Failure> {
@@ -90,7 +113,9 @@ async fn download(session: &mut Session, wanted: &IpfsPath, args: &GetArgs) -> R
         _ => parse_cid(root),
     };
     let root = cid_format::lengthen(&root.map_err(failed)?);
-    let blocks = Blocks::new(client.clone(), root, output.progress().count_download());
+    let (count, output) = (output.progress().count_download(), RefCell::new(output));
+    let note = &|line: &str| output.borrow_mut().note(&line);
+    let blocks = Blocks::new(client, root, Retry::new(args.retry_for, note), count);
     let target = resolve(&blocks, root, &below.join("/")).await?;
     let path = args.output.as_deref().unwrap_or(Path::new(&name));
     if let Some(stream) =
@@ -99,10 +124,12 @@ async fn download(session: &mut Session, wanted: &IpfsPath, args: &GetArgs) -> R
         return write_stream(&blocks, target, args.car, stream).await;
     }
     let plan = Plan::make(&blocks, target, (path, &name), args).await?;
-    let notes = platform::guard_against_signals(fetch(&blocks, &plan, args)).await?;
-    output.progress().end();
-    notes.iter().for_each(|note| output.note(note));
-    output.note(&format!("wrote {}, verified", plan.root.display()));
+    let content = format!("{target}{}", if args.car { ".car" } else { "" });
+    let staging = Staging::new(plan.name(), content.as_bytes(), note);
+    let warnings = platform::guard_against_signals(fetch(&blocks, &plan, staging, args)).await?;
+    output.borrow_mut().progress().end();
+    warnings.iter().for_each(|warning| note(warning));
+    note(&format!("wrote {}, verified", plan.root.display()));
     Ok(())
 }
 
@@ -120,36 +147,49 @@ fn open_stream(path: &Path) -> io::Result<Option<Box<dyn Write>>> {
     Ok(None)
 }
 
-async fn write_stream(blocks: &Blocks, cid: LongCid, as_car: bool, out: impl Write) -> Result<(), Failure> {
+async fn write_stream(
+    blocks: &Blocks<'_>,
+    cid: LongCid,
+    as_car: bool,
+    out: impl Write,
+) -> Result<(), Failure> {
     let mut out = BufWriter::new(out);
     match as_car {
-        true => car::write(blocks, cid, &mut out).await?,
+        true => car::write(blocks, cid, None, &mut out).await?,
         false => files::write_content(blocks, cid, &mut out).await?,
     }
     Ok(out.flush()?)
 }
 
 /// Fetches all, and only then puts it in its place. Returns what the user should know.
-async fn fetch(blocks: &Blocks, plan: &Plan, args: &GetArgs) -> Result<Vec<String>, Failure> {
-    let (mut staging, mut tree) = (Staging::default(), Tree::default());
+async fn fetch<'a>(
+    blocks: &'a Blocks<'a>,
+    plan: &Plan,
+    mut staging: Staging<'a>,
+    args: &GetArgs,
+) -> Result<Vec<String>, Failure> {
     let entries = plan.new.iter().map(|(cid, path)| {
         Ok(files::Entry { cid: *cid, staged: staging.place_for(path)?, path: path.clone() })
     });
     let entries: Vec<_> = entries.collect::<Result<_, Failure>>()?;
-    match &entries[..] {
-        [entry] if args.car => {
-            let file = File::create_new(&entry.staged).map_err(cannot_write(&entry.path))?;
-            write_stream(blocks, entry.cid, true, file).await?;
-        }
-        _ => tree.write(blocks, entries.clone()).await?,
+    if !args.force {
+        plan.check_space(staging.bytes())?;
     }
-    entries.iter().try_for_each(|entry| staging::put_in_place(entry, args.force))?;
-    // Removing it changes the time of the folder around it.
-    drop(staging);
+    let (journal, mut tree) = (staging.journal()?, Tree::default());
+    match &entries[..] {
+        [files::Entry { cid, staged, path }] if args.car => {
+            let mut file = StagedFile::new(staged, staged.symlink_metadata().is_ok());
+            car::write(blocks, *cid, journal, &mut file).await.map_err(writing_to(path))?;
+            file.finish().map_err(cannot_write(path))?;
+        }
+        _ => tree.write(blocks, entries.clone(), journal).await?,
+    }
+    // This changes the time of the folder around them, so that is set afterwards.
+    staging.finish(&entries, args.force)?;
     Ok(tree.finish(&plan.filled))
 }
 
-async fn resolve(blocks: &Blocks, root: LongCid, path: &str) -> Result<LongCid, Failure> {
+async fn resolve(blocks: &Blocks<'_>, root: LongCid, path: &str) -> Result<LongCid, Failure> {
     let (mut resolver, mut at) = (Resolver::new(&root, path), root);
     loop {
         match resolver.step().map_err(failed)? {

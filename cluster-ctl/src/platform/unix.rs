@@ -122,6 +122,23 @@ pub(crate) fn file_system_of(folder: &Path) -> io::Result<u64> {
     Ok(folder.metadata()?.dev())
 }
 
+pub(crate) fn owner_of(found: &Metadata) -> Option<u32> {
+    Some(found.uid())
+}
+
+/// Writes all that is below `folder` to its disk. For many files, syncing their whole file system is much faster than each of them.
+pub(crate) fn sync_below(folder: &Path) -> io::Result<()> {
+    let folder = fs::File::open(folder)?;
+    #[cfg(target_os = "linux")]
+    rustix::fs::syncfs(&folder)?;
+    #[cfg(not(target_os = "linux"))]
+    {
+        rustix::fs::sync();
+        drop(folder);
+    }
+    Ok(())
+}
+
 pub(crate) fn check_writable(folder: &Path) -> io::Result<()> {
     Ok(access(folder, Access::WRITE_OK | Access::EXEC_OK)?)
 }

@@ -105,6 +105,21 @@ pub(crate) fn file_system_of(folder: &Path) -> io::Result<u64> {
     Ok(hasher.finish())
 }
 
+pub(crate) fn owner_of(_: &Metadata) -> Option<u32> {
+    None
+}
+
+/// Writes the files below `folder` to their disk.
+pub(crate) fn sync_below(folder: &Path) -> io::Result<()> {
+    for found in walkdir::WalkDir::new(folder) {
+        let found = found?;
+        if found.file_type().is_file() {
+            File::options().write(true).open(found.path())?.sync_all()?;
+        }
+    }
+    Ok(())
+}
+
 /// The first write will tell.
 pub(crate) fn check_writable(_: &Path) -> io::Result<()> {
     Ok(())

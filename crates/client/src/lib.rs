@@ -24,6 +24,7 @@ mod contact_problem;
 mod credentials;
 mod error;
 mod host;
+mod idle_timeout;
 mod lines;
 mod percent;
 mod reqwest_connector;

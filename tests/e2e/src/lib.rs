@@ -6,6 +6,7 @@ pub mod disagreement;
 #[cfg(target_os = "linux")]
 pub mod disk_replay;
 pub mod far_apart;
+pub mod faulty_proxy;
 pub mod guide;
 pub mod hostile;
 pub mod kubo_rpc;

@@ -9,7 +9,7 @@ use cluster_core::{
         ipfs_connector::{ContentBlock, IpfsError, IpfsPinRequest},
     },
 };
-use cluster_unixfs::{Attributes, FileImport, Options, cid_format};
+use cluster_unixfs::{Attributes, Block, FileImport, HashFunction, LongCid, Options, car, cid_format};
 use futures_util::{StreamExt, stream};
 use std::sync::Arc;
 
@@ -22,6 +22,24 @@ pub fn random_bytes(seed: u64, length: usize) -> Vec<u8> {
     }
     bytes.truncate(length);
     bytes
+}
+
+/// Returns the CID and the CAR file of `blocks` documents, each of which has `size` bytes of text and links to the next.
+///
+/// # Errors
+/// If there are no blocks.
+pub fn chain_car(blocks: usize, size: usize) -> Result<(String, Vec<u8>)> {
+    let (mut next, mut sections) = (None::<LongCid>, Vec::new());
+    for _ in 0..blocks {
+        let link = next.map_or("null".to_owned(), |cid| format!(r#"{{"/":"{cid}"}}"#));
+        let data = format!(r#"{{"next":{link},"text":"{}"}}"#, "x".repeat(size)).into_bytes();
+        next = cid_format::of_block(cid_format::DAG_JSON, HashFunction::SHA2_256, None, &data);
+        let block = Block { cid: next.context("no CID")?, data: data.into() };
+        sections.push([&car::before_block(&block)[..], &block.data].concat());
+    }
+    let root = next.context("a chain needs a block")?;
+    sections.push(car::car_header(&[root])?);
+    Ok((root.to_string(), sections.into_iter().rev().flatten().collect()))
 }
 
 /// A file as the blocks that `ipfs add` makes of it.

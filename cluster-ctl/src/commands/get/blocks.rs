@@ -1,16 +1,15 @@
 //! Fetches blocks from the cluster, and checks them: a read session whose only source is the peer's REST API.
 
-use super::{failed, tree_stream::TreeStream};
+use super::{failed, retry::Retry};
 use crate::failure::Failure;
 use bytes::Bytes;
-use cluster_client::Client;
+use cluster_client::{BlockStream, Client, ClientError};
 use cluster_fetch::{
-    ContentReader, ContentSource, DagScope, ReadAhead, ReadFailure, ReadSession, ReaderConfig, Selector,
-    SourceError,
+    ContentReader, ContentSource, DagScope, ReadAhead, ReadSession, ReaderConfig, Selector, SourceError,
 };
 use cluster_unixfs::{LongCid, cid_format};
 use futures_util::future::{BoxFuture, join_all};
-use std::{fmt, sync::Arc};
+use std::{fmt, sync::Arc, time::Duration};
 
 /// A peer takes a request line of this length, whatever its settings.
 const MAX_QUERY: usize = 3500;
@@ -18,52 +17,50 @@ const MAX_QUERY: usize = 3500;
 /// How many blocks of a batch are asked for at once from a peer up to 0.4.0 that does not store them.
 const SINGLE_AT_ONCE: usize = 4;
 
-pub(super) struct Blocks {
+/// A peer may wait 45 s for a block that is still being uploaded.
+const FIRST_BYTE_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// A response that pauses for so long is given up. If the peer was only slow, the next request waits for it.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
+
+pub(super) struct Blocks<'a> {
     client: Client,
     root: LongCid,
     session: ReadSession,
+    pub(super) retry: Retry<'a>,
     /// Is told the length of each block.
-    count: Box<dyn Fn(u64) + Send + Sync>,
+    count: Box<dyn Fn(u64)>,
 }
 
-impl Blocks {
-    pub(super) fn new(client: Client, root: LongCid, count: impl Fn(u64) + Send + Sync + 'static) -> Self {
+impl<'a> Blocks<'a> {
+    pub(super) fn new(
+        client: &Client,
+        root: LongCid,
+        retry: Retry<'a>,
+        count: impl Fn(u64) + 'static,
+    ) -> Self {
+        let client = client.with_idle_timeout(FIRST_BYTE_TIMEOUT, IDLE_TIMEOUT);
         let peer = [Arc::new(RestSource { client: client.clone(), root }) as _].into_iter().collect();
         let session =
             ContentReader::new(None, None, ReaderConfig::default()).session(None).with_outside(Some(peer));
-        Self { client, root, session, count: Box::new(count) }
+        Self { client, root, session, retry, count: Box::new(count) }
     }
 
     /// Reads a block that will probably be read again.
     pub(super) async fn get(&self, cid: LongCid) -> Result<Bytes, Failure> {
         let selector = Selector { root: cid, path: Vec::new(), scope: DagScope::Block };
-        self.or_alone(cid, self.session.get_along(cid, &selector).await).await
-    }
-
-    /// Prepares to read `roots` in order, each with `scope` below it.
-    pub(super) fn below(&self, roots: &[LongCid], scope: DagScope) -> InOrder<'_> {
-        let (last, earlier) =
-            roots.split_last().map_or_else(Default::default, |(last, earlier)| (*last, earlier));
-        let mut ahead = self.session.read_ahead(&last, scope.clone());
-        ahead.prepend(earlier, &scope);
-        InOrder { blocks: self, stream: None, ahead }
-    }
-
-    /// Prepares to read files and folders.
-    pub(super) async fn of_files(&self, roots: &[LongCid]) -> InOrder<'_> {
-        let stream = match roots {
-            [only] => self.client.tree(&self.root, only).await.ok().map(TreeStream::new),
-            _ => None,
-        };
-        InOrder { stream, ..self.below(roots, DagScope::Files) }
-    }
-
-    /// A request for one block gets the peer's reason, or another peer's copy of a damaged block.
-    async fn or_alone(&self, cid: LongCid, read: Result<Bytes, ReadFailure>) -> Result<Bytes, Failure> {
-        if let Ok(block) = read {
-            return Ok(block);
+        match self.session.get_along(cid, &selector).await {
+            Ok(block) => {
+                self.retry.on_answer();
+                Ok(block)
+            }
+            Err(_) => self.get_alone(cid).await,
         }
-        let block = self.client.block(&cid).await?;
+    }
+
+    /// A request for one block gets the peer's reason, or another peer's copy of a damaged block. It outlasts an interruption.
+    pub(super) async fn get_alone(&self, cid: LongCid) -> Result<Bytes, Failure> {
+        let block = self.retry.run(async || self.client.block(&cid).await).await?;
         match cid_format::matches(&cid, &block) {
             Some(true) => Ok(block),
             Some(false) => {
@@ -72,33 +69,28 @@ impl Blocks {
             None => Err(failed(format!("the block {cid} has a hash function that cannot be verified"))),
         }
     }
-}
 
-/// Blocks that are read ahead.
-pub(super) struct InOrder<'a> {
-    blocks: &'a Blocks,
-    /// Is used for as long as it has what is needed.
-    stream: Option<TreeStream>,
-    ahead: ReadAhead,
-}
-
-impl InOrder<'_> {
-    pub(super) async fn get(&mut self, cid: LongCid) -> Result<Bytes, Failure> {
-        let block = match self.streamed(&cid).await {
-            Some(block) => block,
-            None => {
-                // The requests run on the thread that writes.
-                tokio::task::yield_now().await;
-                self.blocks.or_alone(cid, self.ahead.get(cid).await).await?
-            }
-        };
-        (self.blocks.count)(block.len() as u64);
-        Ok(block)
+    /// Prepares batched requests for `roots`, each with `scope` below it.
+    pub(super) fn read_ahead(&self, roots: &[LongCid], scope: &DagScope) -> ReadAhead {
+        let (last, earlier) =
+            roots.split_last().map_or_else(Default::default, |(last, earlier)| (*last, earlier));
+        let mut ahead = self.session.read_ahead(&last, scope.clone());
+        ahead.prepend(earlier, scope);
+        ahead
     }
 
-    async fn streamed(&mut self, cid: &LongCid) -> Option<Bytes> {
-        let mut stream = self.stream.take_if(|_| cid_format::inlined(cid).is_none())?;
-        stream.get(cid).await.inspect(|_| self.stream = Some(stream))
+    /// Requests all blocks from `cid` down, unverified.
+    pub(super) async fn stream(&self, cid: &LongCid, scope: &DagScope) -> Result<BlockStream, ClientError> {
+        let response = match scope {
+            DagScope::All => self.client.dag(&self.root, cid).await,
+            _ => self.client.tree(&self.root, cid).await,
+        };
+        response.inspect(|_| self.retry.on_answer())
+    }
+
+    pub(super) fn on_received(&self, block: &Bytes) {
+        self.retry.on_answer();
+        (self.count)(block.len() as u64);
     }
 }
 
@@ -125,6 +117,9 @@ impl ContentSource for RestSource {
             let mut blocks = Vec::new();
             for (group, reply) in groups.zip(replies) {
                 let before = blocks.len();
+                if let (Err(error @ ClientError::Transport { .. }), 0) = (&reply, before) {
+                    return Err(SourceError(error.to_string()));
+                }
                 blocks.extend(reply.into_iter().flatten().map(Some));
                 if blocks.len() < before + group.len() {
                     break;

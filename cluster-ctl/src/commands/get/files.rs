@@ -1,11 +1,15 @@
 //! Writes files, folders and symlinks.
 //!
-//! Nothing can land outside the target: a name is one plain part of a path, each entry is created anew and never
-//! opened, and a folder is entered only after it was made here. So no path leads through a symlink.
+//! Nothing can land outside the target: a name is one plain part of a path, and each entry is created anew, unless an earlier
+//! run has left an ordinary file or a folder of exactly that name. So no path leads through a symlink.
 
 use super::{
-    blocks::{Blocks, InOrder},
+    blocks::Blocks,
     cannot_write, failed,
+    in_order::InOrder,
+    journal::Journal,
+    staged_file::{Destination, StagedFile, remove},
+    writing_to,
 };
 use crate::{failure::Failure, platform};
 use bytes::Bytes;
@@ -17,8 +21,7 @@ use cluster_unixfs::{
 use std::collections::HashSet;
 use std::{
     ffi::OsString,
-    fs::{self, File},
-    io::Write,
+    fs, io,
     path::{Path, PathBuf},
 };
 
@@ -39,6 +42,14 @@ pub(super) struct Entry {
     pub(super) path: PathBuf,
 }
 
+/// A folder that is being written.
+struct OpenFolder {
+    entry: Entry,
+    listing: Listing,
+    /// The names that an earlier run has left in it, and that were not listed yet.
+    earlier: HashSet<OsString>,
+}
+
 /// What is left to do or to say when all is written.
 #[derive(Default)]
 pub(super) struct Tree {
@@ -51,51 +62,62 @@ pub(super) struct Tree {
 }
 
 impl Tree {
-    pub(super) async fn write(&mut self, blocks: &Blocks, roots: Vec<Entry>) -> Result<(), Failure> {
-        let blocks = &mut blocks.of_files(&Vec::from_iter(roots.iter().map(|entry| entry.cid))).await;
+    pub(super) async fn write<'a>(
+        &mut self,
+        blocks: &'a Blocks<'a>,
+        roots: Vec<Entry>,
+        journal: Option<Journal<'a>>,
+    ) -> Result<(), Failure> {
+        let cids = Vec::from_iter(roots.iter().map(|entry| entry.cid));
+        let mut blocks = InOrder::new(blocks, &cids, DagScope::Files, journal);
         for root in roots {
-            // The open folders, the innermost last.
-            let mut open = Vec::from_iter(self.write_entry(blocks, root).await?);
-            while let Some((folder, listing)) = open.last_mut() {
-                let Some((name, link)) = listing.next(blocks).await? else {
+            let is_taken = root.staged.symlink_metadata().is_ok();
+            // The innermost is last.
+            let mut open = Vec::from_iter(self.write_entry(&mut blocks, root, is_taken).await?);
+            while let Some(OpenFolder { entry: folder, listing, earlier }) = open.last_mut() {
+                let Some((name, link)) = listing.next(&mut blocks).await? else {
+                    let mut strays = earlier.iter().map(|name| folder.staged.join(name));
+                    strays.try_for_each(|stray| remove(&stray).map_err(cannot_write(&stray)))?;
                     open.pop();
                     continue;
                 };
+                let is_taken = earlier.remove(&name);
                 let entry =
                     Entry { cid: link.cid, staged: folder.staged.join(&name), path: folder.path.join(name) };
-                open.extend(self.write_entry(blocks, entry).await?);
+                open.extend(self.write_entry(&mut blocks, entry, is_taken).await?);
             }
         }
-        Ok(())
+        blocks.finish()
     }
 
-    /// Writes one entry. Returns it with what is in it, if it is a folder.
+    /// Writes one entry, at whose path an earlier run has left something if it `is_taken`. Returns it if it is a folder.
     async fn write_entry(
         &mut self,
         blocks: &mut InOrder<'_>,
         entry: Entry,
-    ) -> Result<Option<(Entry, Listing)>, Failure> {
+        is_taken: bool,
+    ) -> Result<Option<OpenFolder>, Failure> {
         let Entry { cid, staged, path } = &entry;
-        let block = blocks.get(*cid).await?;
-        let (inspected, mut listing) = (as_entry(cid, &block)?, None);
+        let mut file = StagedFile::new(staged, is_taken);
+        let block = blocks.get_for(*cid, &mut file).await?;
+        let (inspected, mut opened) = (as_entry(cid, &block)?, None);
         match &inspected.content {
             Content::Symlink(target) => {
-                platform::symlink(target, staged).map_err(cannot_write(path))?;
+                let cleared = if is_taken { remove(staged) } else { Ok(()) };
+                cleared.and_then(|()| platform::symlink(target, staged)).map_err(cannot_write(path))?;
             }
             Content::File(_) => {
-                let mut file = File::create_new(staged).map_err(cannot_write(path))?;
-                copy_file(blocks, cid, block, &mut file).await.map_err(|failure| match failure {
-                    Failure::Output(error) => cannot_write(path)(error),
-                    other => other,
-                })?;
+                copy_file(blocks, cid, block, &mut file).await.map_err(writing_to(path))?;
+                file.finish().map_err(cannot_write(path))?;
             }
             Content::Folder => {
-                fs::create_dir(staged).map_err(cannot_write(path))?;
-                listing = Some(Listing::new(*cid, block)?);
+                let earlier = open_folder(staged, is_taken).map_err(cannot_write(path))?;
+                opened =
+                    Some(OpenFolder { entry: entry.clone(), listing: Listing::new(*cid, block)?, earlier });
             }
         }
         self.on_written(&entry, inspected);
-        Ok(listing.map(|listing| (entry, listing)))
+        Ok(opened)
     }
 
     fn on_written(&mut self, entry: &Entry, Inspected { content, attributes }: Inspected) {
@@ -140,15 +162,30 @@ impl Tree {
     }
 }
 
+/// Makes a folder, unless an earlier run has. Returns the names in it.
+fn open_folder(path: &Path, is_taken: bool) -> io::Result<HashSet<OsString>> {
+    if is_taken {
+        if path.symlink_metadata()?.is_dir() {
+            return fs::read_dir(path)?.map(|found| Ok(found?.file_name())).collect();
+        }
+        remove(path)?;
+    }
+    fs::create_dir(path).map(|()| HashSet::new())
+}
+
 /// Writes the bytes of a file.
-pub(super) async fn write_content(blocks: &Blocks, cid: LongCid, out: &mut dyn Write) -> Result<(), Failure> {
-    let blocks = &mut blocks.of_files(&[cid]).await;
-    let root = blocks.get(cid).await?;
+pub(super) async fn write_content(
+    blocks: &Blocks<'_>,
+    cid: LongCid,
+    out: &mut dyn Destination,
+) -> Result<(), Failure> {
+    let blocks = &mut InOrder::new(blocks, &[cid], DagScope::Files, None);
+    let root = blocks.get_for(cid, out).await?;
     copy_file(blocks, &cid, root, out).await
 }
 
 /// Fetches the first block of an entry.
-pub(super) async fn open(blocks: &Blocks, cid: &LongCid) -> Result<Inspected, Failure> {
+pub(super) async fn open(blocks: &Blocks<'_>, cid: &LongCid) -> Result<Inspected, Failure> {
     as_entry(cid, &blocks.get(*cid).await?)
 }
 
@@ -156,8 +193,8 @@ fn as_entry(cid: &LongCid, block: &Bytes) -> Result<Inspected, Failure> {
     inspect(cid, block).map_err(|error| failed(format!("{error}. --car takes any content")))
 }
 
-pub(super) async fn list(blocks: &Blocks, cid: &LongCid) -> Result<Vec<(OsString, Link)>, Failure> {
-    let shards = &mut blocks.below(&[*cid], DagScope::Shards);
+pub(super) async fn list(blocks: &Blocks<'_>, cid: &LongCid) -> Result<Vec<(OsString, Link)>, Failure> {
+    let shards = &mut InOrder::new(blocks, &[*cid], DagScope::Shards, None);
     let (mut listing, mut entries) = (Listing::new(*cid, shards.get(*cid).await?)?, Vec::new());
     while let Some(entry) = listing.next(shards).await? {
         entries.push(entry);
@@ -208,13 +245,13 @@ async fn copy_file(
     blocks: &mut InOrder<'_>,
     cid: &LongCid,
     root: Bytes,
-    out: &mut dyn Write,
+    out: &mut dyn Destination,
 ) -> Result<(), Failure> {
     let mut reader = FileReader::new(cid, ..);
     reader.supply(root).map_err(failed)?;
     loop {
         match reader.step().map_err(failed)? {
-            Step::Need(cid) => reader.supply(blocks.get(cid).await?).map_err(failed)?,
+            Step::Need(cid) => reader.supply(blocks.get_for(cid, out).await?).map_err(failed)?,
             Step::Ready(bytes) => bytes.chunks(WRITE).try_for_each(|piece| out.write_all(piece))?,
             Step::End => return Ok(()),
         }

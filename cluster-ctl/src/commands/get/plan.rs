@@ -25,12 +25,14 @@ pub(super) struct Plan {
     pub(super) new: Vec<(LongCid, PathBuf)>,
     /// The folders that exist already, each before those in it.
     pub(super) filled: Vec<(PathBuf, Attributes)>,
+    /// About how many bytes the new entries have.
+    bytes: u64,
 }
 
 impl Plan {
     /// If `path` is a folder, a folder's entries go into it, and anything else gets the `name` there.
     pub(super) async fn make(
-        blocks: &Blocks,
+        blocks: &Blocks<'_>,
         cid: LongCid,
         (path, name): (&Path, &str),
         args: &GetArgs,
@@ -42,7 +44,7 @@ impl Plan {
         } else {
             path.components().collect()
         };
-        let (mut plan, mut bytes) = (Self { root: root.clone(), ..Self::default() }, 0);
+        let mut plan = Self { root: root.clone(), ..Self::default() };
         // The user may name a folder by a link. No link in it is followed.
         let start = if content == Some(Content::Folder) && root.is_dir() { root.join("") } else { root };
         let size = if start.is_dir() { 0 } else { size_in_bytes(blocks, &cid, content).await? };
@@ -56,7 +58,7 @@ impl Plan {
                 } else {
                     check_free(&path, args.force)?;
                     check_writable(&path)?;
-                    bytes = size.saturating_add(bytes);
+                    plan.bytes = size.saturating_add(plan.bytes);
                     plan.new.push((cid, path));
                 }
             }
@@ -75,13 +77,22 @@ impl Plan {
                 }
             }
         }
-        plan.new.first().filter(|_| !args.force).map_or(Ok(()), |(_, path)| check_space(path, bytes))?;
         Ok(plan)
+    }
+
+    /// Fails if the disk cannot take what is not `staged` yet.
+    pub(super) fn check_space(&self, staged: u64) -> Result<(), Failure> {
+        self.new.first().map_or(Ok(()), |(_, path)| check_space(path, self.bytes.saturating_sub(staged)))
+    }
+
+    /// Returns the name of the destination in the folder in which its content is staged. It is empty for that folder itself.
+    pub(super) fn name(&self) -> &[u8] {
+        self.root.file_name().filter(|_| self.filled.is_empty()).unwrap_or_default().as_encoded_bytes()
     }
 }
 
 /// Returns about how many bytes `content` has.
-async fn size_in_bytes(blocks: &Blocks, cid: &LongCid, content: Option<Content>) -> Result<u64, Failure> {
+async fn size_in_bytes(blocks: &Blocks<'_>, cid: &LongCid, content: Option<Content>) -> Result<u64, Failure> {
     Ok(match content {
         Some(Content::File(size)) => size,
         Some(Content::Folder) => {

@@ -1,7 +1,7 @@
-//! Receives a whole file or folder in one response. On a long link, several connections would slow each other down.
+//! Receives a whole file, folder or DAG in one response. On a long link, several connections would slow each other down.
 
 use bytes::Bytes;
-use cluster_client::BlockStream;
+use cluster_client::{BlockStream, ClientError};
 use cluster_unixfs::{LongCid, cid_format};
 use std::collections::VecDeque;
 use tokio::task::{JoinHandle, spawn_blocking};
@@ -17,13 +17,14 @@ type Group = VecDeque<(LongCid, Bytes)>;
 
 pub(super) struct TreeStream {
     response: Option<BlockStream>,
+    failure: Option<ClientError>,
     verifying: VecDeque<JoinHandle<Group>>,
     verified: Group,
 }
 
 impl TreeStream {
     pub(super) fn new(response: BlockStream) -> Self {
-        Self { response: Some(response), verifying: VecDeque::new(), verified: Group::new() }
+        Self { response: Some(response), failure: None, verifying: VecDeque::new(), verified: Group::new() }
     }
 
     /// Returns `None` if the block does not come next, or is not intact.
@@ -43,6 +44,11 @@ impl TreeStream {
         None
     }
 
+    /// Returns why the response has broken off, if it has.
+    pub(super) fn into_failure(self) -> Option<ClientError> {
+        self.failure
+    }
+
     async fn receive(&mut self) -> Group {
         let (mut group, mut bytes) = (Group::new(), 0);
         while group.len() < GROUP_BLOCKS
@@ -58,7 +64,7 @@ impl TreeStream {
                     bytes += block.len();
                     group.push_back((cid, block));
                 }
-                None => self.response = None,
+                None => self.failure = self.response.take().and_then(BlockStream::into_failure),
             }
         }
         group

@@ -18,7 +18,7 @@ use cluster_api_server::{
     reply::{Reply, object},
 };
 use cluster_api_types::{CidText, Entries, Entry, EntryKind};
-use cluster_core::ports::ContentApi;
+use cluster_core::ports::{BoxStream, ContentApi};
 use cluster_unixfs::{
     LongCid, cid_format,
     links::stated_size,
@@ -37,6 +37,8 @@ const READ_AT_ONCE: usize = 16;
 
 const BLOCKS_ROOT: Parameter =
     in_query("root", Text, "A CID that the blocks are below. With it, the other peers are asked too.");
+
+const BLOCK_STREAM: &str = "The binary CID and the bytes of each block, depth first, both after their length in four bytes, big-endian.";
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
@@ -63,10 +65,16 @@ pub(crate) fn routes() -> Vec<Route> {
                  It may end early, as before a block that cannot be read.",
             )
             .takes(&[CID, BLOCKS_ROOT])
-            .download(
-                "The binary CID and the bytes of each block, depth first, both after their length in \
-                 four bytes, big-endian.",
+            .download(BLOCK_STREAM)
+            .fails(&[412]),
+        get("/blocks/{hash}/dag", Permission::READ, Shared, get_dag)
+            .operation("getDag", "Stream the blocks of any DAG")
+            .details(
+                "As for a file or folder, but in the order of the links, and each block once, as in a \
+                 CAR file. It may end early.",
             )
+            .takes(&[CID, BLOCKS_ROOT])
+            .download(BLOCK_STREAM)
             .fails(&[412]),
         get("/entries/{hash}", Permission::READ, Shared, get_entries)
             .operation("getEntries", "See what a CID stands for, and list a folder")
@@ -172,11 +180,20 @@ async fn list_blocks(Port(content): Port<dyn ContentApi>, head: Parts) -> Answer
 }
 
 async fn get_tree(Port(content): Port<dyn ContentApi>, head: Parts) -> Answer {
+    stream_blocks(&head, |root, cid| content.tree(root, cid))
+}
+
+async fn get_dag(Port(content): Port<dyn ContentApi>, head: Parts) -> Answer {
+    stream_blocks(&head, |root, cid| content.dag(root, cid))
+}
+
+fn stream_blocks(
+    head: &Parts,
+    read: impl FnOnce(LongCid, LongCid) -> BoxStream<'static, (LongCid, Bytes)>,
+) -> Answer {
     let cid = path::block_cid(&head.uri)?;
     let root = Query::parse(head.uri.query()).get("root").map_or(Ok(cid), path::parse_block_cid)?;
-    Ok(with_lengths(
-        content.tree(root, cid).flat_map(|(cid, block)| stream::iter([cid.to_bytes().into(), block])),
-    ))
+    Ok(with_lengths(read(root, cid).flat_map(|(cid, block)| stream::iter([cid.to_bytes().into(), block]))))
 }
 
 fn with_lengths(blocks: impl Stream<Item = Bytes> + Send + 'static) -> Reply {

@@ -13,12 +13,18 @@ const MAX_BLOCK: usize = 4 << 20;
 pub struct BlockStream {
     answer: Answer,
     unread: Bytes,
+    failure: Option<ClientError>,
 }
 
 impl BlockStream {
     /// Returns the next block's binary CID and its bytes; `None` once the response has ended, or has broken off.
     pub async fn next(&mut self) -> Option<(Bytes, Bytes)> {
         Some((self.field().await?, self.field().await?))
+    }
+
+    /// Returns why the response has broken off, if it has.
+    pub fn into_failure(self) -> Option<ClientError> {
+        self.failure
     }
 
     async fn field(&mut self) -> Option<Bytes> {
@@ -34,7 +40,13 @@ impl BlockStream {
                 return Some(bytes.into());
             }
             let frame = std::future::poll_fn(|cx| self.answer.body.as_mut().poll_next(cx)).await?;
-            self.unread = frame.ok()?.into_data().ok()?;
+            match frame {
+                Ok(frame) => self.unread = frame.into_data().ok()?,
+                Err(source) => {
+                    self.failure = Some(ClientError::Transport { host: self.answer.host.clone(), source });
+                    return None;
+                }
+            }
         }
     }
 }
@@ -49,9 +61,24 @@ impl Client {
         root: &(impl Display + Sync),
         cid: &(impl Display + Sync),
     ) -> Result<BlockStream, ClientError> {
-        let call =
-            Call::new(Method::GET, &format!("/blocks/{cid}/tree")).query([("root", &*root.to_string())]);
-        Ok(BlockStream { answer: self.send(call).await?.if_ok()?, unread: Bytes::new() })
+        self.stream_blocks(&format!("/blocks/{cid}/tree"), &root.to_string()).await
+    }
+
+    /// Streams `cid` and all blocks that it leads to, in the order of a CAR file (`GET /blocks/{hash}/dag`).
+    ///
+    /// # Errors
+    /// [`ClientError`]; code 404 from a peer before 0.6.0.
+    pub async fn dag(
+        &self,
+        root: &(impl Display + Sync),
+        cid: &(impl Display + Sync),
+    ) -> Result<BlockStream, ClientError> {
+        self.stream_blocks(&format!("/blocks/{cid}/dag"), &root.to_string()).await
+    }
+
+    async fn stream_blocks(&self, path: &str, root: &str) -> Result<BlockStream, ClientError> {
+        let answer = self.send(Call::new(Method::GET, path).query([("root", root)])).await?.if_ok()?;
+        Ok(BlockStream { answer, unread: Bytes::new(), failure: None })
     }
 
     /// Reads a block from the cluster (`GET /blocks/{hash}`). Its CID may be longer than a [`Cid`](crate::Cid).

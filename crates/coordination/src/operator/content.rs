@@ -1,6 +1,6 @@
 //! Reads blocks and files for clients (reference/rest-api.md#content).
 
-use crate::pins::block_reader::{read_block, read_file, read_tree};
+use crate::pins::block_reader::{read_block, read_dag, read_file, read_tree};
 use bytes::Bytes;
 use cluster_core::{
     ports::{
@@ -26,6 +26,14 @@ impl ContentService {
     fn before_denied(&self, cids: Vec<LongCid>) -> Vec<LongCid> {
         cids.into_iter().take_while(|cid| !self.denied.has(cid)).collect()
     }
+
+    fn until_denied(
+        &self,
+        blocks: BoxStream<'static, (LongCid, Bytes)>,
+    ) -> BoxStream<'static, (LongCid, Bytes)> {
+        let denied = self.denied.clone();
+        blocks.take_while(move |(cid, _)| std::future::ready(!denied.has(cid))).boxed()
+    }
 }
 
 impl ContentApi for ContentService {
@@ -48,10 +56,11 @@ impl ContentApi for ContentService {
     }
 
     fn tree(&self, root: LongCid, cid: LongCid) -> BoxStream<'static, (LongCid, Bytes)> {
-        let denied = self.denied.clone();
-        read_tree(&self.content.session(Some(root)), &cid)
-            .take_while(move |(cid, _)| std::future::ready(!denied.has(cid)))
-            .boxed()
+        self.until_denied(read_tree(&self.content.session(Some(root)), &cid))
+    }
+
+    fn dag(&self, root: LongCid, cid: LongCid) -> BoxStream<'static, (LongCid, Bytes)> {
+        self.until_denied(read_dag(&self.content.session(Some(root)), &cid))
     }
 
     fn file(&self, root: LongCid, length: u64) -> BoxStream<'static, Result<Bytes, ApiError>> {

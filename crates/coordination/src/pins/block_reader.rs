@@ -8,6 +8,10 @@ use cluster_unixfs::{
     read::{FileReader, ReadError, Step},
 };
 use futures_util::stream;
+use std::{collections::HashSet, hash::BuildHasher};
+
+/// The stream of a DAG ends after so many blocks, because each takes memory. The client then asks for the rest.
+const MAX_DAG_BLOCKS: usize = 400_000;
 
 pub(crate) async fn read_block(session: &ReadSession, cid: LongCid) -> Result<Bytes, ApiError> {
     session.get(cid).await.map_err(not_read(cid))
@@ -52,5 +56,20 @@ pub(crate) fn read_tree(session: &ReadSession, root: &LongCid) -> BoxStream<'sta
     Box::pin(stream::unfold(session.read_ahead(root, DagScope::Files), |mut blocks| async move {
         let cid = blocks.peek()?;
         Some(((cid, blocks.get(cid).await.ok()?), blocks))
+    }))
+}
+
+/// Streams the blocks below `root` in the order of the links, each once, as far as they can be read.
+pub(crate) fn read_dag(session: &ReadSession, root: &LongCid) -> BoxStream<'static, (LongCid, Bytes)> {
+    // Short hashes save memory. If two are equal, the client misses a block, and asks for it.
+    let start = (session.read_ahead(root, DagScope::All), HashSet::<u64>::new());
+    Box::pin(stream::unfold(start, |(mut blocks, mut sent)| async move {
+        loop {
+            let cid = blocks.peek().filter(|_| sent.len() < MAX_DAG_BLOCKS)?;
+            if sent.insert(sent.hasher().hash_one(cid)) {
+                return Some(((cid, blocks.get(cid).await.ok()?), (blocks, sent)));
+            }
+            blocks.skip_next();
+        }
     }))
 }

@@ -21,6 +21,9 @@ pub trait ContentApi: Send + Sync + 'static {
     /// Streams the blocks of a file or folder below `root`, in the order of reading them. It ends before one that cannot be read.
     fn tree(&self, root: LongCid, cid: LongCid) -> BoxStream<'static, (LongCid, Bytes)>;
 
+    /// Like `tree`, for any codec: streams the blocks in the order of the links, each once.
+    fn dag(&self, root: LongCid, cid: LongCid) -> BoxStream<'static, (LongCid, Bytes)>;
+
     /// Streams the first `length` bytes of a file.
     fn file(&self, root: LongCid, length: u64) -> BoxStream<'static, Result<Bytes, ApiError>>;
 }

@@ -1,6 +1,6 @@
 //! Content over a long link, among many peers and to a crowd, beside plain HTTP, Kubo and an earlier release.
 
-mod far;
+pub(crate) mod far;
 mod loopback;
 
 use clap::Parser;

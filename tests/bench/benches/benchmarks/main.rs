@@ -6,6 +6,7 @@ mod crdt_ceiling;
 mod data_path;
 mod disks;
 mod filters;
+mod mirror;
 mod names;
 mod node;
 mod public;
@@ -28,6 +29,7 @@ fn main() -> Result<ExitCode> {
         "data-path" => data_path::run(options()),
         "disks" => disks::run(options())?,
         "filters" => filters::run(),
+        "mirror" => mirror::run(options()),
         "names" => run_selected(names::MEASUREMENTS)?,
         "node" => run_selected(node::MEASUREMENTS)?,
         "public" => run_selected(public::MEASUREMENTS)?,

@@ -22,6 +22,7 @@ mod progress;
 mod publishing;
 mod quotas;
 mod restoring;
+mod resuming_get;
 mod settings;
 mod tenant_routes;
 mod tenants;

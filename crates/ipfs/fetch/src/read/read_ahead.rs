@@ -104,17 +104,48 @@ impl ReadAhead {
         self.expected.last().map(|next| next.block.cid())
     }
 
+    /// Leaves out the block that is expected next, and those below it that are not expected yet.
+    pub fn skip_next(&mut self) {
+        self.expected.pop();
+    }
+
+    /// Lists the blocks that are expected next, as far as they are requested.
+    pub fn requested(&self) -> impl Iterator<Item = LongCid> {
+        self.expected.iter().rev().take_while(|next| next.loaded.is_some()).map(|next| next.block.cid())
+    }
+
+    /// Follows a reader that has got `block` elsewhere. Requests nothing.
+    pub fn advance(&mut self, cid: &LongCid, block: &Bytes) {
+        if cid_format::inlined(cid).is_none() {
+            self.skip_to(cid);
+            let links = self.expected.pop().map(|taken| below(cid, block, &taken.block.scope));
+            self.push(links.unwrap_or_default());
+        }
+    }
+
+    /// Cancels the running requests and forgets the failed ones, so that their blocks are requested again in batches.
+    pub fn restart_requests(&mut self) {
+        self.batches.clear();
+        for next in &mut self.expected {
+            next.loaded.take_if(|loaded| !matches!(loaded.get(), Some(Some(Ok(_)))));
+        }
+    }
+
+    fn skip_to(&mut self, cid: &LongCid) {
+        let wanted = Upcoming::new(cid, self.other_scope.clone());
+        match self.expected.iter().rposition(|next| next.block.encoded == wanted.encoded) {
+            Some(place) => self.expected.truncate(place + 1),
+            None => self.expected.push(wanted.into()),
+        }
+    }
+
     pub(crate) async fn find(&mut self, cid: LongCid) -> Outcome {
         // Blocks from memory come without a wait, and their reader would keep the thread.
         tokio::task::consume_budget().await;
         if cid_format::inlined(&cid).is_some() {
             return self.session.find(cid, HolderWalk::default()).await;
         }
-        let wanted = Upcoming::new(&cid, self.other_scope.clone());
-        match self.expected.iter().rposition(|next| next.block.encoded == wanted.encoded) {
-            Some(place) => self.expected.truncate(place + 1),
-            None => self.expected.push(wanted.into()),
-        }
+        self.skip_to(&cid);
         let (outcome, taken) = (self.await_next(cid).await, self.expected.pop());
         let found = outcome?;
         if let Some(taken) = taken.filter(|_| (self.follows)(&found.origin)) {

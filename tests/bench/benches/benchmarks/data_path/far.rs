@@ -59,6 +59,26 @@ pub(crate) fn download(command: &mut Command, source: &str, content: &Path) -> f
     took
 }
 
+/// Starts a Kubo on each machine, and connects them.
+pub(crate) fn kubos(far: &FarApart) -> [Kubo; 2] {
+    let (binary, sides) = (KuboBinary::find_or_build(None).unwrap(), &far.0);
+    let [first, second] = [0, 1].map(|machine| {
+        let (control, own) = (sides.control_address(machine), sides.address(machine));
+        let mut kubo = Kubo::start_by(&binary, &sides.launcher(machine), control, own).unwrap();
+        kubo.ipfs(&[
+            "config",
+            "--json",
+            "Addresses.API",
+            &format!(r#"["/ip4/{control}/tcp/5001", "/ip4/{own}/tcp/5001"]"#),
+        ])
+        .unwrap();
+        kubo.restart().unwrap();
+        kubo
+    });
+    second.connect(&first).unwrap();
+    [first, second]
+}
+
 impl Link {
     pub(crate) fn new(round_trip: Duration, mbit: u64, size: u64) -> Self {
         Self { far: FarApart::build(round_trip, mbit), size, folder: tempfile::tempdir().unwrap() }
@@ -157,21 +177,7 @@ impl Link {
     }
 
     pub(crate) fn kubo(&self, record: Record<'_>) {
-        let (binary, sides) = (KuboBinary::find_or_build(None).unwrap(), &self.far.0);
-        let [first, second] = [0, 1].map(|machine| {
-            let (control, own) = (sides.control_address(machine), sides.address(machine));
-            let mut kubo = Kubo::start_by(&binary, &sides.launcher(machine), control, own).unwrap();
-            kubo.ipfs(&[
-                "config",
-                "--json",
-                "Addresses.API",
-                &format!(r#"["/ip4/{control}/tcp/5001", "/ip4/{own}/tcp/5001"]"#),
-            ])
-            .unwrap();
-            kubo.restart().unwrap();
-            kubo
-        });
-        second.connect(&first).unwrap();
+        let (binary, [first, second]) = (KuboBinary::find_or_build(None).unwrap(), kubos(&self.far));
         let client = |address| {
             let mut ipfs = self.far.command(1, binary.path());
             ipfs.env("IPFS_PATH", second.repo_path()).args(["--api", &format!("/ip4/{address}/tcp/5001")]);

@@ -1,0 +1,69 @@
+//! Repeats a request while the peer is away.
+
+use super::Note;
+use cluster_client::ClientError;
+use std::{cell::Cell, time::Duration};
+use tokio::time::{Instant, sleep};
+
+/// The delay between attempts doubles from the first to the longest.
+const FIRST_DELAY: Duration = Duration::from_millis(100);
+const LONGEST_DELAY: Duration = Duration::from_secs(5);
+
+pub(super) struct Retry<'a> {
+    /// For how long one request is repeated.
+    limit: Duration,
+    /// Whether the peer has answered since the start, or since the last interruption.
+    contact: Cell<Contact>,
+    note: Note<'a>,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Contact {
+    /// A wrong address is reported at once.
+    Never,
+    Working,
+    Lost,
+}
+
+impl<'a> Retry<'a> {
+    pub(super) fn new(limit: Duration, note: Note<'a>) -> Self {
+        Self { limit, contact: Cell::new(Contact::Never), note }
+    }
+
+    pub(super) fn on_answer(&self) {
+        self.contact.set(Contact::Working);
+    }
+
+    /// Tells the user once for each interruption.
+    pub(super) fn on_interruption(&self, error: &ClientError) {
+        if self.contact.get() == Contact::Working && !self.limit.is_zero() {
+            self.contact.set(Contact::Lost);
+            (self.note)(&format!("the download was interrupted, and is retried: {error}"));
+        }
+    }
+
+    pub(super) async fn run<T>(
+        &self,
+        ask: impl AsyncFn() -> Result<T, ClientError>,
+    ) -> Result<T, ClientError> {
+        let (mut first_failure, mut delay) = (None, FIRST_DELAY);
+        loop {
+            let error = match ask().await {
+                Err(error) if is_transient(&error) && self.contact.get() != Contact::Never => error,
+                answer => return answer.inspect(|_| self.on_answer()),
+            };
+            let left = self.limit.saturating_sub(first_failure.get_or_insert_with(Instant::now).elapsed());
+            if left.is_zero() {
+                return Err(error);
+            }
+            self.on_interruption(&error);
+            sleep(delay.min(left)).await;
+            delay = LONGEST_DELAY.min(2 * delay);
+        }
+    }
+}
+
+/// A reverse proxy answers with 502 to 504 while its peer restarts.
+pub(super) fn is_transient(error: &ClientError) -> bool {
+    matches!(error, ClientError::Transport { .. }) || matches!(error.code(), 408 | 429 | 502..=504)
+}
