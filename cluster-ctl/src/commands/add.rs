@@ -3,7 +3,9 @@
 mod options;
 mod printer;
 
-use super::upload::{Command, Content, Form, PieceStream, Selection, SelectionArgs, Source, Uploaded};
+use super::upload::{
+    Command, Content, Form, PieceStream, Selection, SelectionArgs, Source, TransferArgs, Uploaded,
+};
 use crate::{
     failure::Failure, parse::parse_duration, peer_names::find_peer, pin_options::report_dropped,
     session::Session, settle::wait_for,
@@ -41,9 +43,8 @@ pub(crate) struct AddArgs {
     /// Send the blocks only to the IPFS daemon of the contacted peer
     #[arg(long)]
     local: bool,
-    /// Read and send everything, also what is cached or in the cluster already
-    #[arg(long)]
-    full: bool,
+    #[command(flatten)]
+    transfer: TransferArgs,
     /// An earlier version of the content; its holders are preferred [default: the last root of these paths]
     #[arg(long, value_name = "CID", conflicts_with = "full")]
     base: Option<String>,
@@ -85,8 +86,14 @@ pub(super) async fn add(session: &mut Session, args: AddArgs) -> Result<(), Fail
 
     let not_a_cid = || Failure::client("parsing base", "it is not a CID");
     let base = args.base.as_deref().map(|text| cid_format::parse(text).ok_or_else(not_a_cid)).transpose()?;
-    let content =
-        Content { sources, selection, options: options.clone(), base, is_full: args.full, is_version: false };
+    let content = Content {
+        sources,
+        selection,
+        options: options.clone(),
+        base,
+        transfer: args.transfer,
+        is_version: false,
+    };
     let upload = content.check(&mut session.output).await?;
 
     let output = RefCell::new(&mut session.output);

@@ -18,9 +18,12 @@ pub(super) use known_blocks::KnownBlocks;
 pub(super) use selection::{Selection, SelectionArgs};
 pub(super) use source::Source;
 
-use crate::{failure::Failure, output::Output, platform, progress::UploadMeter};
+use crate::{
+    failure::Failure, global_flags::seconds_or_duration, output::Output, platform, progress::UploadMeter,
+};
 use batches::{BATCHES_AHEAD, Item};
 use cache::Cache;
+use clap::Args;
 use cluster_client::{
     AddFormat, AddOptions, AddPiece, Client, ClientError,
     api_types::{
@@ -38,7 +41,7 @@ use std::{
     cell::RefCell,
     io,
     sync::{Arc, OnceLock, atomic::AtomicBool},
-    time::Instant,
+    time::{Duration, Instant},
 };
 use survey::Survey;
 use tokio::sync::mpsc;
@@ -51,6 +54,17 @@ const CACHE_FOLDER: &str = "ipfs-cluster-ctl/uploads";
 
 pub(super) type PieceStream = BoxStream<'static, io::Result<AddPiece>>;
 
+/// Flags about how the content travels.
+#[derive(Debug, Clone, Copy, Args)]
+pub(super) struct TransferArgs {
+    /// Read and send everything, also what is cached or in the cluster already
+    #[arg(long)]
+    full: bool,
+    /// How long to retry after a peer is lost, in seconds or as a duration; 0 means not at all
+    #[arg(long, value_name = "duration", default_value = "1m", value_parser = seconds_or_duration)]
+    retry_for: Duration,
+}
+
 /// What is uploaded, and how it becomes blocks.
 #[derive(Clone)]
 pub(super) struct Content {
@@ -59,8 +73,7 @@ pub(super) struct Content {
     pub(super) options: AddOptions,
     /// A root with mostly the same content.
     pub(super) base: Option<LongCid>,
-    /// Whether to read and send everything.
-    pub(super) is_full: bool,
+    pub(super) transfer: TransferArgs,
     /// Whether it is a version of a name.
     pub(super) is_version: bool,
 }
@@ -172,7 +185,7 @@ impl Content {
                 &self.sources,
                 &self.options,
             );
-            if self.is_full {
+            if self.transfer.full {
                 cache.clear();
             }
             survey::survey(&self.sources, &self.selection, &cache).map(|survey| (self, cache, survey))
@@ -182,7 +195,7 @@ impl Content {
         survey.notes.iter().for_each(|note| output.note(note));
         let is_worth_it =
             content.is_version || content.base.is_some() || survey.total >= Some(MIN_INCREMENTAL);
-        let mode = if is_worth_it && content.is_repeatable() && !content.is_full {
+        let mode = if is_worth_it && content.is_repeatable() && !content.transfer.full {
             Mode::Offers
         } else {
             Mode::Plain
@@ -208,8 +221,11 @@ impl Upload {
         output: &RefCell<&mut Output>,
         command: &C,
     ) -> Result<Uploaded<C::Answer>, Failure> {
-        let (mut retry, mut has_reread, meter) =
-            (Retry::default(), false, output.borrow_mut().progress().upload_meter());
+        let (mut retry, mut has_reread, meter) = (
+            Retry::new(self.content.transfer.retry_for),
+            false,
+            output.borrow_mut().progress().upload_meter(),
+        );
         let note = |text: &str| output.borrow_mut().note(&text);
         loop {
             let error = match self.attempt(client, command, &meter).await {

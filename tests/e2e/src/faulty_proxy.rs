@@ -1,10 +1,10 @@
-//! A TCP proxy on loopback that counts what a client downloads, and breaks off at a chosen byte.
+//! A TCP proxy on loopback that counts what a client moves, and breaks off at a chosen byte.
 #![allow(clippy::unwrap_used, reason = "a failure here fails the calling test")]
 
 use std::{
     io::{Read, Write},
     net::{Shutdown, SocketAddr, TcpListener, TcpStream},
-    sync::{Arc, Mutex},
+    sync::{Arc, Mutex, mpsc},
     thread,
 };
 
@@ -24,6 +24,8 @@ pub enum Fault {
 pub struct Traffic {
     /// Bytes from the server.
     pub bytes: usize,
+    /// Bytes from the client.
+    pub uploaded: usize,
     /// GET requests.
     pub requests: usize,
 }
@@ -33,6 +35,18 @@ struct State {
     traffic: Traffic,
     fault: Option<(Fault, usize)>,
     hidden: Option<&'static str>,
+    /// After so many uploaded bytes, a connection is handed over here.
+    hold: Option<(usize, mpsc::Sender<HeldConnection>)>,
+}
+
+/// A connection whose upload stands still. Dropping this closes it.
+pub struct HeldConnection(mpsc::Sender<()>);
+
+impl HeldConnection {
+    /// Lets the upload go on.
+    pub fn release(self) {
+        _ = self.0.send(());
+    }
 }
 
 /// It runs until the process ends.
@@ -65,6 +79,13 @@ impl FaultyProxy {
         self.state.lock().unwrap().fault = Some((fault, bytes));
     }
 
+    /// Holds the first connection that has uploaded so many bytes.
+    pub fn hold_upload_after(&self, bytes: usize) -> mpsc::Receiver<HeldConnection> {
+        let (sender, held) = mpsc::channel();
+        self.state.lock().unwrap().hold = Some((bytes, sender));
+        held
+    }
+
     /// Ends an outage, and returns the traffic since the last call.
     pub fn reset(&self) -> Traffic {
         let mut state = self.state.lock().unwrap();
@@ -79,15 +100,28 @@ impl FaultyProxy {
 }
 
 fn requests(mut client: &TcpStream, mut server: &TcpStream, state: &Mutex<State>) {
-    let mut buffer = vec![0; 64 << 10];
+    let (mut buffer, mut uploaded) = (vec![0; 64 << 10], 0);
     while let Ok(length @ 1..) = client.read(&mut buffer) {
-        let (mut text, mut state) = (String::from_utf8_lossy(&buffer[..length]), state.lock().unwrap());
-        state.traffic.requests += text.matches("GET /").count();
-        if let Some(part) = state.hidden {
-            text = text.replace(part, &format!("/unknown{part}")).into();
+        let (bytes, mut state) = (&mut buffer[..length], state.lock().unwrap());
+        state.traffic.requests += usize::from(bytes.starts_with(b"GET /"));
+        state.traffic.uploaded += length;
+        uploaded += length;
+        let request_line = bytes.split_mut(|byte| *byte == b'\n').next().unwrap();
+        if let Some(at) = state.hidden.and_then(|part| str::from_utf8(request_line).ok()?.find(part)) {
+            request_line[at + 1] = b'_';
         }
+        let hold = state.hold.take_if(|(after, _)| uploaded >= *after);
         drop(state);
-        _ = server.write_all(text.as_bytes());
+        if let Some((_, held)) = hold {
+            let (sender, released) = mpsc::channel();
+            _ = held.send(HeldConnection(sender));
+            if released.recv().is_err() {
+                break;
+            }
+        }
+        if server.write_all(bytes).is_err() {
+            break;
+        }
     }
     _ = server.shutdown(Shutdown::Both);
 }

@@ -68,6 +68,7 @@ pub fn script(peer: &TestPeer, text: &str) -> Ran {
     let (programs, mut bash) = (Programs::build().unwrap(), Command::new("bash"));
     let functions = r#"ctl() { "$CTL" --host "$REST" "$@"; }; service() { "$SERVICE" -c peer "$@"; }"#;
     bash.args(["-ec", &format!("{functions}\n{text}")]).current_dir(peer.path(""));
+    bash.env("XDG_CACHE_HOME", peer.path("cache"));
     Ran::of(bash.env("CTL", programs.ctl).env("SERVICE", programs.service).env("REST", peer.peer.rest()))
 }
 

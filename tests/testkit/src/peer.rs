@@ -193,7 +193,11 @@ impl<D> TestPeer<D> {
     /// # Errors
     /// When it fails; the error includes its output.
     pub fn ctl_with(&self, ctl: &Path, arguments: &[&str]) -> Result<String> {
-        let output = Command::new(ctl).args(["--host", self.peer.rest()]).args(arguments).output()?;
+        let output = Command::new(ctl)
+            .env("XDG_CACHE_HOME", self.path("cache"))
+            .args(["--host", self.peer.rest()])
+            .args(arguments)
+            .output()?;
         let [printed, errors] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
         ensure!(output.status.success(), "{} {arguments:?}: {printed}{errors}", ctl.display());
         Ok(printed.into_owned())
@@ -277,7 +281,11 @@ impl<D> TestPeer<D> {
     /// When it cannot be run.
     pub fn ctl_output(&self, arguments: &[&str]) -> Result<Output> {
         let mut command = Command::new(Programs::build()?.ctl);
-        Ok(command.args(["--host", self.peer.rest()]).args(arguments).output()?)
+        Ok(command
+            .env("XDG_CACHE_HOME", self.path("cache"))
+            .args(["--host", self.peer.rest()])
+            .args(arguments)
+            .output()?)
     }
 }
 

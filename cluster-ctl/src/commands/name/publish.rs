@@ -5,7 +5,9 @@ use super::{
     options::{SettingsArgs, WhichName, print_notes, settings_of},
 };
 use crate::{
-    commands::upload::{Command, Content, Form, KnownBlocks, PieceStream, Selection, Source, Uploaded},
+    commands::upload::{
+        Command, Content, Form, KnownBlocks, PieceStream, Selection, Source, TransferArgs, Uploaded,
+    },
     failure::Failure,
     parse::parse_path,
     session::Session,
@@ -31,9 +33,8 @@ pub(crate) struct PublishArgs {
     /// What to publish: a folder, a file, or /ipfs/<CID>[/path]
     #[arg(value_name = "path")]
     path: PathBuf,
-    /// Read and send everything, also what is cached or in the cluster already
-    #[arg(long)]
-    full: bool,
+    #[command(flatten)]
+    transfer: TransferArgs,
     #[command(flatten)]
     settings: SettingsArgs,
 }
@@ -50,8 +51,13 @@ pub(crate) async fn publish(session: &mut Session, args: PublishArgs) -> Result<
             (names.publish(name, &path, &settings).await?, find_gateway(session.client.clone()))
         }
         None => {
-            upload(session, Publishing { names: &names, name, settings: &settings }, &args.path, args.full)
-                .await?
+            upload(
+                session,
+                Publishing { names: &names, name, settings: &settings },
+                &args.path,
+                args.transfer,
+            )
+            .await?
         }
     };
     report(session, &published, gateway).await
@@ -103,7 +109,7 @@ async fn upload(
     session: &mut Session,
     publishing: Publishing<'_>,
     path: &Path,
-    is_full: bool,
+    transfer: TransferArgs,
 ) -> Result<(Name, JoinHandle<Option<String>>), Failure> {
     // The result of a build is often a link, and nobody means to publish only that.
     let real = if path.is_symlink() { path.canonicalize() } else { Ok(path.to_owned()) };
@@ -114,7 +120,7 @@ async fn upload(
         selection: Selection::of_site(),
         options: AddOptions { import, ..AddOptions::default() },
         base: None,
-        is_full,
+        transfer,
         is_version: true,
     };
     let upload = content.check(&mut session.output).await?;

@@ -74,7 +74,7 @@ impl Entry {
 impl Cache {
     /// Opens the cache of these sources and options in `folder`. Without a folder, it lasts for this command.
     pub(super) fn open(folder: Option<PathBuf>, sources: &[Source], options: &AddOptions) -> Self {
-        let import = (FORMAT, &options.import, options.preserve_mode, options.preserve_mtime);
+        let import = (FORMAT, options.format, &options.import, options.preserve_mode, options.preserve_mtime);
         let hasher = Sha256::new_with_prefix(format!("{import:?}"));
         let mut name = hasher.clone();
         for source in sources {

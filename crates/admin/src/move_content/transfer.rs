@@ -182,7 +182,7 @@ impl<'a> Transfer<'a> {
                 || shorten(cid).is_some_and(|cid| self.node.has_here(&cid).unwrap_or(false))
         };
         match self.kubo.each_block(None, |cid| cids.extend((!is_moved(&cid)).then(|| cid.to_bytes()))).await {
-            Ok(()) => Some(
+            Ok(_) => Some(
                 unpinned_blocks(&self.kubo, &cids).await?
                     + ". Once the peer runs, `ipfs adopt --keep-unpinned` keeps them. It also adopts all pins that Kubo has, so run it before you remove any",
             ),

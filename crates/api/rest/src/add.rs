@@ -23,8 +23,11 @@ use cluster_api_server::{
     reply::Reply,
     request_body::BodyTimeout,
     upload::{
-        SILENCE_LIMIT, Uploads, announced_size, multipart::Multipart, pieces, query::AddQuery,
-        reports::driven,
+        SILENCE_LIMIT, Uploads, announced_size,
+        multipart::Multipart,
+        pieces,
+        query::AddQuery,
+        reports::{driven, driven_incremental},
     },
 };
 use cluster_api_types::AddedOutput;
@@ -129,6 +132,7 @@ async fn post_add(Port(adder): Port<dyn AddApi>, uploads: Uploads, request: Requ
         Err(busy) => return *busy,
     };
     let pieces = pieces::pieces(body, form, BodyTimeout::of(&head.extensions).max(SILENCE_LIMIT), kept);
+    let is_incremental = request.incremental.is_some();
     let reports = match adder
         .add(AddRequest { by: caller(&head), size: announced_size(&head.headers), ..request }, pieces)
     {
@@ -136,7 +140,8 @@ async fn post_add(Port(adder): Port<dyn AddApi>, uploads: Uploads, request: Requ
         Err(error) => return of_api(&error),
     };
     let mut reply = if is_streamed {
-        streamed(driven(reports, permit, &head.extensions)).await
+        let drive = if is_incremental { driven_incremental } else { driven };
+        streamed(drive(reports, permit, &head.extensions), is_incremental).await
     } else {
         whole(reports, permit).await
     };

@@ -22,4 +22,10 @@ impl StreamEnd {
     pub fn new(error: Option<String>) -> Self {
         Self { end: true, error: error.map(|message| Error { code: 500, message }) }
     }
+
+    /// Gives the error another code than 500.
+    #[must_use]
+    pub fn with_code(self, code: i32) -> Self {
+        Self { error: self.error.map(|error| Error { code, ..error }), ..self }
+    }
 }

@@ -16,8 +16,9 @@ use tokio::time::{Instant, timeout_at};
 /// More than the uploads that the API runs at once.
 const MAX_UPLOADS: usize = 4096;
 
-/// At most so many offers of an upload go to all peers. They have the previous root, the cached files and the first blocks.
-const MAX_SEARCHES: u32 = 3;
+/// Until a source is found, so many offers go to all peers, and more while there are no receivers to ask. They have the
+/// previous root, the cached files and the first blocks.
+const MIN_SEARCHES: u32 = 3;
 
 /// How long a search waits for the other peers after the first has answered.
 const STRAGGLERS: Duration = Duration::from_secs(1);
@@ -78,7 +79,8 @@ impl Offers {
             (roster.reachable(), UploadQuery::Stored(cids.iter().map(LongCid::to_string).collect()));
         holders.retain(|peer| reachable.contains(peer) && !is_old(peer) && !roster.state(peer).is_stalled());
         let (peers, searches) = self.update(upload, |peers| {
-            let searches = peers.sources.is_empty() && peers.searches < MAX_SEARCHES;
+            let searches =
+                peers.sources.is_empty() && (peers.searches < MIN_SEARCHES || peers.receivers.is_empty());
             peers.searches += u32::from(searches);
             (peers.clone(), searches)
         });

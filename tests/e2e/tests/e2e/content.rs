@@ -8,6 +8,7 @@ mod data_path;
 mod embedded;
 mod foreign_pins;
 mod full_node;
+mod incremental;
 mod kubo_connections;
 mod kubo_trouble;
 mod one_peer;

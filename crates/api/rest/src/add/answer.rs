@@ -6,22 +6,28 @@ use crate::{
 };
 use axum::body::Body;
 use cluster_api_server::{
+    error_status,
     reply::{Reply, end_line, push_line},
     upload::reports::{CHUNKED_OUTPUT, Reports, WHOLE_LIMIT},
 };
 use cluster_api_types::{AddedOutput, CidText, PeerText};
 use cluster_core::ports::add_api::AddReport;
-use futures_util::StreamExt;
+use futures_util::{StreamExt, TryStreamExt};
 use http::{HeaderValue, Response, StatusCode};
 use tokio::sync::OwnedSemaphorePermit;
 
-/// Streams one line per report. An error before the first report determines the HTTP status.
-pub(super) async fn streamed(reports: Reports) -> Reply {
-    let pages = reports.map(|report| report.map(|report| vec![report]));
+/// Streams one line per report. An error before the first report determines the HTTP status. An incremental upload
+/// gets its first report at once, so its last line has that status.
+pub(super) async fn streamed(reports: Reports, is_incremental: bool) -> Reply {
+    let status = end_line::FailureStatus::default();
+    let noted = status.clone();
+    let note = move |error: &_| _ = is_incremental.then(|| noted.0.set(error_status::status(error)));
+    let pages = reports.inspect_err(note).map_ok(|report| vec![report]);
     let mut reply = ndjson::answer(pages, |report, lines| push_line(&output(report), lines)).await;
     if reply.status().is_success() {
         reply.headers_mut().insert(CHUNKED_OUTPUT, HeaderValue::from_static("1"));
         reply.extensions_mut().insert(end_line::OnFailure);
+        reply.extensions_mut().insert(status);
     }
     reply
 }

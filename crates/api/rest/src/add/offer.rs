@@ -4,7 +4,7 @@ use crate::{
     errors::{Answer, bad_request},
     parameters::UPLOAD_ID,
     ports::Port,
-    route::{Operation, Own, Permission, Route, body_of, post},
+    route::{Operation, Own, Permission, Route, Whole, body_of, post},
 };
 use bytes::Bytes;
 use cluster_api_server::{admission::auth::caller, query::Query, reply::object};
@@ -18,6 +18,7 @@ use http::{StatusCode, request::Parts};
 
 pub(super) fn route() -> Route {
     post("/add/offer", Permission::PIN, Own, post_offer)
+        .body(Whole)
         .operation("offerBlocks", "Ask which blocks an upload can leave out")
         .details("It needs the scope `read` too. See [incremental uploads](#incremental-uploads).")
         .takes(&[UPLOAD_ID])

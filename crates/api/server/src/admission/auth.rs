@@ -95,9 +95,10 @@ impl Logins {
             (None, None) => return Ok(Caller::default()),
         };
         if let Some((tenant, cluster)) = by.tenant.as_ref().zip(self.cluster.as_ref()) {
-            // An upload cannot be sent again, so clients ask for the version until there is room for it.
-            let view =
-                cluster.tenants().and_then(|all| all.admit(cluster, tenant, head.uri.path() != "/version"));
+            // An upload cannot be sent again, so clients ask for the version until there is room for it. Its offers
+            // are a part of it, and must not take that room.
+            let counts = !matches!(head.uri.path(), "/version" | "/add/offer");
+            let view = cluster.tenants().and_then(|all| all.admit(cluster, tenant, counts));
             let view = view.map_err(|refusal| error_status::refusal(&refusal, error))?;
             head.extensions.insert(TenantView(view.into()));
         }

@@ -35,6 +35,27 @@ pub fn driven(reports: Reports, permit: OwnedSemaphorePermit, request: &Extensio
     }
 }
 
+/// Like [`driven`], for an incremental upload. Its second report comes after the request's body, and from then on a reverse
+/// proxy must see lines, or it gives up on a long check of the copies.
+pub fn driven_incremental(
+    mut reports: Reports,
+    permit: OwnedSemaphorePermit,
+    request: &Extensions,
+) -> Reports {
+    if request.get::<Relayed>().is_none() {
+        return read_ahead(reports, permit);
+    }
+    let held = async move {
+        let mut first = reports.by_ref().take(2).collect::<Vec<_>>().await;
+        // So that it becomes the HTTP status.
+        if first.iter().any(Result::is_err) {
+            first.retain(Result::is_err);
+        }
+        stream::iter(first).chain(reports)
+    };
+    read_ahead(stream::once(held).flatten().boxed(), permit)
+}
+
 /// Runs the upload to its end, so that an error becomes the HTTP status. No reverse proxy drops that.
 async fn all_or_error(
     mut reports: Reports,

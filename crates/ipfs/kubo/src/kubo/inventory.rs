@@ -113,6 +113,7 @@ impl Kubo {
     }
 
     /// Shows `visit` the CID of each block below `root`, up to the first that is lost; without a root, of each stored block.
+    /// Returns whether none is lost.
     ///
     /// # Errors
     /// If the daemon does not answer, or cannot list its store.
@@ -120,22 +121,23 @@ impl Kubo {
         &self,
         root: Option<&str>,
         mut visit: impl FnMut(LongCid),
-    ) -> Result<(), IpfsError> {
+    ) -> Result<bool, IpfsError> {
         let path = root.map_or("refs/local".to_owned(), |root| {
             format!("refs?arg={}&recursive=true&unique=true&offline=true", escaped(root))
         });
         let deadline = || Deadline::within(self.request_timeout);
         let listed = async {
-            let mut answer = self.rpc.open(&path, deadline()).await?;
+            let (mut answer, mut is_whole) = (self.rpc.open(&path, deadline()).await?, true);
             while let Some(line) = answer.next_line(deadline()).await? {
                 let line: Value =
                     serde_json::from_slice(&line).map_err(|error| answer.bad(error.to_string()))?;
                 line["Ref"].as_str().and_then(cid_format::parse).into_iter().for_each(&mut visit);
+                is_whole &= line["Err"].as_str().is_none_or(str::is_empty);
             }
-            Ok(())
+            Ok(is_whole)
         };
         match listed.await {
-            Err(IpfsError::Api { .. }) if root.is_some() => Ok(()),
+            Err(IpfsError::Api { .. }) if root.is_some() => Ok(false),
             listed => listed,
         }
     }

@@ -12,10 +12,11 @@ use cluster_core::{
 };
 use cluster_runtime::now;
 use cluster_unixfs::{Block, LongCid, cid_format};
-use std::{
-    sync::{Arc, OnceLock},
-    time::Duration,
-};
+use std::{sync::Arc, time::Duration};
+use tokio::{sync::watch, time::timeout};
+
+/// The daemon reports its progress twice a second.
+const STALL: Duration = Duration::from_millis(1500);
 
 impl Kubo {
     /// Pins a guard that links to `root`. Unlike the guard of a batch it is pinned by `pin/add`, so that the daemon checks
@@ -54,19 +55,30 @@ impl Kubo {
         let mut batch = Batch::default();
         batch.push(Block { cid: LongCid::new_v1(cid_format::RAW, *guard.cid.hash()), data: guard.data });
         self.import(batch).await?;
-        let path =
-            format!("pin/add?arg={cid}&recursive=true&progress=true&offline=true&fast-provide-root=false");
+        let path = format!("pin/add?arg={cid}&recursive=true&progress=true&fast-provide-root=false");
         // Not the lane of pins, where a client would wait behind those that fetch for hours.
         let _turn = self.enter(Lane::Blocks, &path, Deadline::within(Duration::MAX)).await?;
-        let total = Arc::new(OnceLock::new());
-        let noted = total.clone();
-        let sink: ProgressSink =
-            Arc::new(move |progress: PinProgress| _ = progress.total.map(|it| noted.set(it)));
-        match self.follow_pin(&path, &cid, &sink).await {
-            Ok(()) => Ok(total.get().map(|bytes: &u64| bytes.saturating_sub(guard_size))),
-            // Versions differ in how they report a missing block, and not all name it.
-            Err(IpfsError::Api { .. }) => Err(IpfsError::MissingBlock(root.into())),
-            Err(error) => Err(error),
+        let (report, progress) = watch::channel(PinProgress::default());
+        let sink: ProgressSink = Arc::new(move |progress| _ = report.send_replace(progress));
+        tokio::select! {
+            pinned = self.follow_pin(&path, &cid, &sink) => match pinned {
+                // As a daemon that is offline reports a missing block.
+                Err(IpfsError::Api { .. }) => return Err(IpfsError::MissingBlock(root.into())),
+                pinned => pinned?,
+            },
+            lacking = self.until_lacking(root, progress.clone()) => return Err(lacking),
+        }
+        Ok(progress.borrow().total.map(|bytes| bytes.saturating_sub(guard_size)))
+    }
+
+    /// `pin/add` ignores `offline`, and would search the network for a missing block. `refs` fails at once, but reads all
+    /// blocks again, so it waits for a stall.
+    async fn until_lacking(&self, root: LongCid, mut progress: watch::Receiver<PinProgress>) -> IpfsError {
+        while let Ok(Ok(())) = timeout(STALL, progress.changed()).await {}
+        match self.each_block(Some(&root.to_string()), drop).await {
+            Ok(true) => std::future::pending().await,
+            Ok(false) => IpfsError::MissingBlock(root.into()),
+            Err(error) => error,
         }
     }
 
