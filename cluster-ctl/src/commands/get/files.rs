@@ -107,6 +107,7 @@ impl Tree {
                 cleared.and_then(|()| platform::symlink(target, staged)).map_err(cannot_write(path))?;
             }
             Content::File(_) => {
+                file.create().map_err(cannot_write(path))?;
                 copy_file(blocks, cid, block, &mut file).await.map_err(writing_to(path))?;
                 file.finish().map_err(cannot_write(path))?;
             }

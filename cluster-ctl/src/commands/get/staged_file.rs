@@ -19,7 +19,7 @@ impl Destination for io::Sink {}
 
 impl<W: Write> Destination for BufWriter<W> {}
 
-/// It changes nothing on disk before it is written to or finished.
+/// It can be read before it is known whether the entry is a file at all.
 pub(super) struct StagedFile<'a> {
     path: &'a Path,
     /// Whether an earlier run has left anything at the path.
@@ -36,6 +36,11 @@ impl<'a> StagedFile<'a> {
         let is_file = is_taken && path.symlink_metadata().is_ok_and(|found| found.is_file());
         let earlier = is_file.then(|| open_own(File::options().read(true), path).ok()).flatten();
         Self { path, is_taken, earlier, equal: 0, writer: None }
+    }
+
+    /// Makes the file unless an earlier run has, so that a name that the disk refuses is reported before more is fetched.
+    pub(super) fn create(&mut self) -> io::Result<()> {
+        if self.earlier.is_none() { self.writer().map(drop) } else { Ok(()) }
     }
 
     /// Makes the file end here.

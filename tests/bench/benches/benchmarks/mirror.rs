@@ -26,7 +26,7 @@ enum Measure {
 pub(crate) struct Options {
     #[arg(default_values = ["again", "resume", "update", "follower", "snapshots", "chain"])]
     measures: Vec<Measure>,
-    /// Multiplies the sizes, and the numbers of files and blocks
+    /// Multiplies the sizes, and the numbers of files
     #[arg(long, default_value = "1")]
     scale: f64,
 }

@@ -22,7 +22,7 @@ use std::{
 
 const SIZE: f64 = 256.0 * MIB;
 
-/// Both peers hold the content, and the command waits for them.
+/// Both peers hold the content.
 const ADD_TO_BOTH: &str = "add -Qr --rmin=2 --rmax=2";
 
 /// The first peer alone holds it.
@@ -139,7 +139,7 @@ pub(super) fn follower(scale: f64, table: &mut Table) {
         lab.cost(&side, &format!("add -Qr --local {} {flags} mirror", ONLY_FIRST.join(" "))).output
     };
     let mut old = add("--wait");
-    let invitation = host.ctl(&["followers", "open"]).unwrap();
+    let invitation = host.ctl(&["followers", "open", "--force"]).unwrap();
     let follow = || {
         let mut follow = lab.machines.command(1, Programs::build().unwrap().follow);
         follow.envs([("CLUSTER_MDNSINTERVAL", "0s"), ("CLUSTER_ENABLEPORTMAPPING", "false")]);
@@ -170,6 +170,8 @@ pub(super) fn follower(scale: f64, table: &mut Table) {
 }
 
 pub(super) fn snapshots(scale: f64, table: &mut Table) {
+    // A node has at least 64 MiB.
+    let scale = scale.max(0.2);
     let (lab, record) = (Lab::new(), &mut table.column("ours"));
     lab.make_mirror(20_000.0 * scale, SIZE * scale);
     let peers = lab.cluster(&[("CLUSTER_EMBEDDED_STORAGEMAX", &((1.5 * SIZE * scale) as u64).to_string())]);
@@ -188,7 +190,9 @@ pub(super) fn snapshots(scale: f64, table: &mut Table) {
 
 pub(super) fn chain(scale: f64, table: &mut Table) {
     let lab = Lab::on(FarApart::build(Duration::from_millis(100), 200));
-    let ((cid, car), path) = (chain_car((1000.0 * scale) as usize, 1024).unwrap(), lab.path("chain.car"));
+    // Kubo takes two round trips for each link, so the chain never grows.
+    let ((cid, car), path) =
+        (chain_car((1000.0 * scale.min(1.0)) as usize, 1024).unwrap(), lab.path("chain.car"));
     fs::write(&path, &car).unwrap();
     // The client is on the second machine, and the first holds the chain.
     let mut export = |name, client: &dyn Fn(&str) -> Command| {
