@@ -16,7 +16,9 @@ enum Measure {
     Update,
     /// A follower with a limit follows three changes of 0.5 MB
     Follower,
-    /// Ten snapshots of a mirror that takes two thirds of a node
+    /// A week of new versions of a mirror that takes two thirds of a node
+    Nightly,
+    /// Ten snapshots of such a mirror
     Snapshots,
     /// `get --car` of a chain of 1,000 blocks, 100 ms away
     Chain,
@@ -24,7 +26,7 @@ enum Measure {
 
 #[derive(Parser)]
 pub(crate) struct Options {
-    #[arg(default_values = ["again", "resume", "update", "follower", "snapshots", "chain"])]
+    #[arg(default_values = ["again", "resume", "update", "follower", "nightly", "snapshots", "chain"])]
     measures: Vec<Measure>,
     /// Multiplies the sizes, and the numbers of files
     #[arg(long, default_value = "1")]
@@ -39,6 +41,7 @@ pub(crate) fn run(options: Options) {
             Measure::Resume => rows::resume,
             Measure::Update => rows::update,
             Measure::Follower => rows::follower,
+            Measure::Nightly => rows::nightly,
             Measure::Snapshots => rows::snapshots,
             Measure::Chain => rows::chain,
         };

@@ -7,7 +7,7 @@ use cluster_e2e::far_apart::FarApart;
 use cluster_testkit::{
     cluster::health,
     content::chain_car,
-    files::fill,
+    files::{files_below, fill},
     kubo::{KuboBinary, write_random},
     peer::TestPeer,
     process::KillOnDrop,
@@ -24,9 +24,6 @@ const SIZE: f64 = 256.0 * MIB;
 
 /// Both peers hold the content.
 const ADD_TO_BOTH: &str = "add -Qr --rmin=2 --rmax=2";
-
-/// The first peer alone holds it.
-const ONLY_FIRST: [&str; 2] = ["--rmin=1", "--rmax=1"];
 
 pub(super) fn again(scale: f64, table: &mut Table) {
     let lab = Lab::new();
@@ -133,13 +130,13 @@ pub(super) fn follower(scale: f64, table: &mut Table) {
     let (lab, files) = (Lab::new(), ((80.0 * scale) as usize).max(8));
     fill(&lab.path("mirror"), files, 512 << 10).unwrap();
     let [host, other] = lab.cluster(&[]);
+    let id = other.peer.id().to_owned();
     drop(other);
+    host.ctl(&["peers", "rm", "--forget", "--force", &id]).unwrap();
     let side = Side::ours(&host);
-    let add = |flags: &str| {
-        lab.cost(&side, &format!("add -Qr --local {} {flags} mirror", ONLY_FIRST.join(" "))).output
-    };
+    let add = |flags: &str| lab.cost(&side, &format!("add -Qr {flags} mirror")).output;
     let mut old = add("--wait");
-    let invitation = host.ctl(&["followers", "open", "--force"]).unwrap();
+    let invitation = host.ctl(&["followers", "open"]).unwrap();
     let follow = || {
         let mut follow = lab.machines.command(1, Programs::build().unwrap().follow);
         follow.envs([("CLUSTER_MDNSINTERVAL", "0s"), ("CLUSTER_ENABLEPORTMAPPING", "false")]);
@@ -157,35 +154,66 @@ pub(super) fn follower(scale: f64, table: &mut Table) {
         host.until("the follower holds it", || list().map(is_held)).unwrap();
     };
     until_held(&old);
-    let before = side.traffic()[1];
+    let mut moved = 0.0;
     for _ in 0..3 {
         write_random(&lab.path("mirror/0"), 512 << 10).unwrap();
-        let new = add("--no-pin");
+        let (new, before) = (add("--no-pin"), side.traffic()[1]);
         host.ctl(&["pin", "update", "--wait", &old, &new]).unwrap();
         host.ctl(&["pin", "rm", &old]).unwrap();
         until_held(&new);
-        old = new;
+        (old, moved) = (new, moved + side.traffic()[1] - before);
     }
-    table.column("ours")("a follower with a limit, for changes of 1.5 MiB: MiB", side.traffic()[1] - before);
+    table.column("ours")("a follower with a limit, for changes of 1.5 MiB: MiB", moved);
+}
+
+/// Makes a mirror that takes two thirds of each of two peers.
+fn two_thirds(scale: f64) -> (Lab, [TestPeer; 2]) {
+    // A node has at least 64 MiB, and keeps a reserve.
+    let (lab, scale) = (Lab::new(), scale.max(0.25));
+    lab.make_mirror(2000.0 * scale, SIZE * scale);
+    let peers = lab.cluster(&[("CLUSTER_EMBEDDED_STORAGEMAX", &((1.5 * SIZE * scale) as u64).to_string())]);
+    (lab, peers)
+}
+
+/// Returns the CID, unless the upload is refused.
+fn add_version(lab: &Lab, peer: &TestPeer) -> Option<String> {
+    let added = lab.client(&Side::ours(peer), &format!("{ADD_TO_BOTH} --wait mirror")).output().unwrap();
+    let said = String::from_utf8([added.stdout, added.stderr].concat()).unwrap();
+    // The peers announce their free space meanwhile.
+    sleep(Duration::from_secs(3));
+    if !added.status.success() {
+        eprintln!("{said}");
+    }
+    said.lines().next().filter(|_| added.status.success()).map(str::to_owned)
+}
+
+pub(super) fn nightly(scale: f64, table: &mut Table) {
+    let (lab, peers) = two_thirds(scale);
+    let mut old = add_version(&lab, &peers[0]).unwrap();
+    // What is new comes first, and the earlier versions fill the nodes with garbage.
+    let night = |_| {
+        for file in files_below(&lab.path("mirror/0")).unwrap() {
+            write_random(&file, file.metadata().unwrap().len()).unwrap();
+        }
+        let new = add_version(&lab, &peers[0])?;
+        peers[0].ctl(&["pin", "rm", "--wait", &std::mem::replace(&mut old, new)]).ok()
+    };
+    let added = (0..7).map_while(night).count();
+    table.column("ours")(
+        "of 7 nightly `add -r` of a mirror that takes two thirds of a node: added",
+        added as f64,
+    );
 }
 
 pub(super) fn snapshots(scale: f64, table: &mut Table) {
-    // A node has at least 64 MiB.
-    let scale = scale.max(0.2);
-    let (lab, record) = (Lab::new(), &mut table.column("ours"));
-    lab.make_mirror(20_000.0 * scale, SIZE * scale);
-    let peers = lab.cluster(&[("CLUSTER_EMBEDDED_STORAGEMAX", &((1.5 * SIZE * scale) as u64).to_string())]);
-    let add = |_: &usize| {
+    let (lab, peers) = two_thirds(scale);
+    for _ in 0..10 {
         lab.change(1);
-        let added =
-            lab.client(&Side::ours(&peers[0]), &format!("{ADD_TO_BOTH} --wait mirror")).output().unwrap();
-        // The peers announce their free space meanwhile.
-        sleep(Duration::from_secs(3));
-        added.status.success()
-    };
-    record("of 10 snapshots that take two thirds of a node: added", (0..10).take_while(add).count() as f64);
+        add_version(&lab, &peers[0]).unwrap();
+    }
     let peer = health(&peers[0]).unwrap().peers.remove(0);
-    record("then that node is shown as full, %", 100.0 * peer.bytes as f64 / peer.capacity as f64);
+    let full = 100.0 * peer.bytes as f64 / peer.capacity as f64;
+    table.column("ours")("with 10 snapshots that take two thirds of it, a node is shown as full, %", full);
 }
 
 pub(super) fn chain(scale: f64, table: &mut Table) {
@@ -205,7 +233,7 @@ pub(super) fn chain(scale: f64, table: &mut Table) {
         }
     };
     let peers = lab.cluster(&[]);
-    peers[0].add(&path, &[&ONLY_FIRST[..], &["--format=car", "--wait"]].concat()).unwrap();
+    peers[0].add(&path, &["--rmin=1", "--rmax=1", "--format=car", "--wait"]).unwrap();
     export("ours", &|host| {
         let mut ctl = lab.machines.command(1, Programs::build().unwrap().ctl);
         ctl.args(["-l", &format!("{host}/9094"), "get", "--car", "-o", "-"]);
