@@ -41,6 +41,8 @@ pub struct Ranked {
     pub key: PinKey,
     /// Its bytes; 0 if they are not known.
     pub size: u64,
+    /// How many of them are stored already, for other pins or as garbage. Only a candidate has this estimate.
+    pub shared: u64,
 }
 
 /// The space of a follower, in bytes.
@@ -48,8 +50,10 @@ pub struct Ranked {
 pub struct Space {
     /// What its pins may take.
     pub limit: u64,
-    /// What they take, or will when they are complete.
+    /// The sum of their sizes.
     pub used: u64,
+    /// What they and their garbage take, or will when they are complete. A shared block counts once.
+    pub stored: u64,
     /// What is assumed for a pin of unknown size.
     pub estimate: u64,
 }
@@ -69,12 +73,17 @@ impl Space {
         if pin.size == 0 { self.estimate } else { pin.size }
     }
 
+    /// Returns the bytes that fetching `pin` adds.
+    pub fn growth(&self, pin: &Ranked) -> u64 {
+        self.cost(pin).saturating_sub(pin.shared)
+    }
+
     /// Decides between `candidates` and the pins that are `held`. Both are sorted.
     pub fn choose(mut self, candidates: Vec<Ranked>, mut held: Vec<Ranked>) -> ShareChange {
         // The rest is for garbage, and for pins that turn out larger than they said.
         let target = self.limit - self.limit / 20;
         let mut change = ShareChange::default();
-        if self.used > self.limit {
+        if self.used.min(self.stored) > self.limit {
             self.evict_down_to(target, &mut held, &mut change);
         }
         // What the first so many held pins take.
@@ -83,14 +92,21 @@ impl Space {
             sums.push(sums[sums.len() - 1].saturating_add(self.cost(pin)));
         }
         for candidate in candidates {
-            let worse = sums[held.len()] - sums[held.partition_point(|pin| pin.rank < candidate.rank)];
-            if let Some(rest) = target.checked_sub(self.cost(&candidate))
-                && self.used.saturating_sub(worse) <= rest
-            {
-                self.evict_down_to(rest, &mut held, &mut change);
-                self.used += self.cost(&candidate);
-                change.take.push(candidate);
+            // A new version may use the rest, since what it replaces is soon garbage.
+            let most = if candidate.shared > candidate.size / 2 { self.limit } else { target };
+            let stored = self.stored.saturating_add(self.growth(&candidate));
+            if stored > most {
+                // Nobody knows what an eviction frees, so the pins that stay are taken to share nothing.
+                let worse = sums[held.len()] - sums[held.partition_point(|pin| *pin < candidate)];
+                match target.checked_sub(self.cost(&candidate)) {
+                    Some(rest) if self.used.saturating_sub(worse) <= rest => {
+                        self.evict_down_to(rest, &mut held, &mut change);
+                    }
+                    _ => continue,
+                }
             }
+            (self.used, self.stored) = (self.used.saturating_add(self.cost(&candidate)), stored);
+            change.take.push(candidate);
         }
         // A large pin that had to go may have left room for the small ones that went before it.
         change.evict.reverse();
@@ -123,14 +139,15 @@ mod tests {
     fn pins(follower: u64, sizes: impl IntoIterator<Item = u64>) -> BTreeSet<Ranked> {
         let pin = |(number, size)| {
             let key = PinKey::from_cid(&format!("f01550002{number:04x}").parse::<Cid>().unwrap());
-            Ranked { rank: Seed::of(&follower.to_be_bytes()).rank(Seed::of_pin(&key)), key, size }
+            Ranked { rank: Seed::of(&follower.to_be_bytes()).rank(Seed::of_pin(&key)), key, size, shared: 0 }
         };
         sizes.into_iter().enumerate().map(pin).collect()
     }
 
     /// Returns how many pins have moved.
     fn settle(all: &BTreeSet<Ranked>, held: &mut BTreeSet<Ranked>, limit: u64) -> usize {
-        let space = Space { limit, used: held.iter().map(|pin| pin.size).sum(), estimate: 0 };
+        let used = held.iter().map(|pin| pin.size).sum();
+        let space = Space { limit, used, stored: used, estimate: 0 };
         let ShareChange { take, evict } =
             space.choose(all.difference(held).cloned().collect(), held.iter().cloned().collect());
         let moved = take.len() + evict.len();
@@ -150,6 +167,26 @@ mod tests {
             covered.extend(held.into_iter().map(|pin| pin.key));
         }
         assert!(covered.len() >= 1980, "{}", covered.len());
+    }
+
+    #[test]
+    fn a_pin_that_shares_its_blocks_displaces_nothing() {
+        let mut held = Vec::from_iter(pins(0, [30; 4]));
+        let best = held.remove(0);
+        let space = Space { limit: 100, used: 90, stored: 90, estimate: 0 };
+        let evicted =
+            |shared| space.choose(vec![Ranked { shared, ..best.clone() }], held.clone()).evict.len();
+        assert_eq!([evicted(0), evicted(19), evicted(20)], [1, 1, 0]);
+        assert_eq!(Space { used: 120, ..space }.choose(Vec::new(), held), ShareChange::default());
+    }
+
+    #[test]
+    fn two_versions_with_one_rank_do_not_displace_each_other() {
+        let mut all = BTreeSet::from_iter(pins(0, [60; 2]).into_iter().map(|pin| Ranked { rank: 1, ..pin }));
+        let mut held = BTreeSet::new();
+        assert_eq!(settle(&all, &mut held, 100), 1);
+        all.pop_last();
+        assert_eq!(held, all);
     }
 
     #[test]

@@ -23,9 +23,10 @@ impl ShareKeeper {
         if counters.get(Counter::Unmeasured) > 0 {
             self.measuring.wanted.notify_one();
         }
+        let on_disk = self.stored_share().await?.map_or(u64::MAX, |stored| stored.bytes);
         Ok(Share {
             pins: counters.get(Counter::State(TrackedState::Pinned)),
-            bytes: counters.get(Counter::Bytes),
+            bytes: counters.get(Counter::Bytes).min(on_disk).min(self.repo_size().await),
             limit: self.limit,
         })
     }

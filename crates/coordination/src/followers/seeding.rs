@@ -5,6 +5,7 @@ use crate::pinset_reader::pages::PINS_PER_CALL;
 use cluster_core::{
     Backoff, PinKey,
     follower_share::{Ranked, Seed},
+    pinset::sharing::seed_of,
     ports::cluster_api::ApiError,
 };
 use cluster_runtime::{now, random};
@@ -72,9 +73,12 @@ impl ShareKeeper {
         }
         let (pins, mut waiting) =
             (BTreeMap::from_iter(pins.iter().map(|pin| (pin.key.clone(), pin))), BTreeMap::new());
-        for (pin, _) in self.pinset.pins_of(pins.keys().cloned().collect()).await? {
+        let found = self.pinset.pins_of(pins.keys().cloned().collect()).await?;
+        let seeded = self.pinset.view(|view| {
+            found.into_iter().map(|(pin, _)| Ok((seed_of(view, &pin)?, pin))).collect::<Result<Vec<_>, _>>()
+        });
+        for (seed, pin) in seeded.await? {
             let (Some(ours), Some(made)) = (pins.get(&pin.key()), pin.timestamp) else { continue };
-            let seed = Seed::of_pin(&ours.key);
             let ranks = others.iter().map(|(_, share, peer)| (peer.rank(seed), *share));
             let ahead = ranks.filter(|(rank, share)| *rank < ours.rank && is_in_share(*rank, *share)).count();
             let wait = (WAVE + Duration::from_secs(ours.size / ASSUMED_RATE)) * ahead.max(1).ilog2();

@@ -1,8 +1,11 @@
 //! The job that keeps a follower's share within its storage limit (reference/followers.md#shares).
 
 use super::{
+    StoredShare,
     sample::Sampler,
     share_scan::{ShareScan, WINDOW},
+    share_storage::Usage,
+    shared_blocks::SharedBlocks,
 };
 use crate::{
     Informers, MetricsBoard, SizeCollector, job_failures::JobFailures, pinset_reader::PinsetReader,
@@ -19,7 +22,7 @@ use cluster_core::{
 use cluster_runtime::{TrackerPort, delay_after, round};
 use futures_util::future::join_all;
 use parking_lot::Mutex;
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep};
 
 const SHORTEST_DELAY: Duration = Duration::from_millis(500);
@@ -63,6 +66,38 @@ struct Rounds {
     full_at: Option<(u64, Instant)>,
     /// When bytes have last come that the share had not planned.
     spent_at: Option<Instant>,
+    /// The sum of the sizes of the pins after the last round, and whether it has fallen since the last collection.
+    sizes: u64,
+    has_garbage: bool,
+    shared: SharedBlocks,
+    /// The sum of the sizes when `shared` was begun.
+    estimated_at: u64,
+}
+
+impl Rounds {
+    fn has_collection_failed(&self) -> bool {
+        self.collection_failed_at.is_some_and(|at| at.elapsed() < IDLE_DELAY)
+    }
+}
+
+/// What a round has found and decided.
+struct Round {
+    scan: ShareScan,
+    space: Space,
+    usage: Usage,
+    may_collect: bool,
+    /// Whether the share can be chosen only once its garbage is gone.
+    must_collect: bool,
+}
+
+/// Returns whether `pin` shares blocks with what is on the disk, and fits beside that.
+fn builds_on_stored(pin: &Ranked, space: Space) -> bool {
+    pin.shared > 0 && space.stored.saturating_add(space.growth(pin)) <= space.limit
+}
+
+/// Returns whether a collection might remove blocks that a new version is about to use.
+fn needs_garbage(take: &[Ranked], scan: &ShareScan, space: Space) -> bool {
+    scan.is_updating || take.iter().any(|pin| builds_on_stored(pin, space))
 }
 
 impl ShareKeeper {
@@ -87,6 +122,10 @@ impl ShareKeeper {
                 awaits_kubo: false,
                 full_at: None,
                 spent_at: None,
+                sizes: 0,
+                has_garbage: true,
+                shared: SharedBlocks::default(),
+                estimated_at: 0,
             },
             JobFailures::default(),
         );
@@ -126,7 +165,11 @@ impl ShareKeeper {
         };
         (rounds.last, rounds.settled_at) = (Instant::now(), None);
         let (is_collaborative, spent) = (self.roster.is_collaborative(), self.informers.budget.take_spent());
-        let mut scan = self.scan(is_collaborative, limit).await?;
+        let stored = self.stored_share().await?;
+        let before = stored.clone().unwrap_or_default();
+        let mut scan = self.scan(is_collaborative, limit, before.planned.clone()).await?;
+        let usage = self.usage(&before, &scan, spent).await;
+        rounds.has_garbage |= usage.sizes < rounds.sizes;
         rounds.delay = delay_after(rounds.last, 2 * SHORTEST_DELAY) / 2;
         if scan.is_disk_full {
             rounds.full_at = Some((self.share().await?.bytes, Instant::now()));
@@ -139,15 +182,24 @@ impl ShareKeeper {
         let mut candidates = std::mem::take(&mut scan.candidates).into_sorted_vec();
         self.learn_sizes(&mut candidates).await;
         let estimate = (scan.bytes / scan.measured.max(1)).min(limit / 4);
-        let space = Space {
-            limit,
-            estimate,
-            used: scan.bytes.saturating_add(estimate.saturating_mul(scan.unmeasured)),
-        };
-        let held =
-            std::mem::take(&mut scan.held).into_sorted_vec().into_iter().rev().map(|pin| pin.0).collect();
+        let estimated = estimate.saturating_mul(scan.unmeasured);
+        let [used, on_disk] = [scan.bytes, usage.on_disk].map(|bytes| bytes.saturating_add(estimated));
+        let space = Space { limit, estimate, used, stored: on_disk };
+        let held = Vec::from_iter(
+            std::mem::take(&mut scan.held).into_sorted_vec().into_iter().rev().map(|pin| pin.0),
+        );
+        // What queued pins bring would outdate these estimates at once.
+        let newest = scan.newest.drain().map(|(_, key)| key).filter(|_| scan.queued == 0).collect();
+        if scan.queued == 0 && std::mem::replace(&mut rounds.estimated_at, usage.sizes) != usage.sizes {
+            rounds.shared.forget();
+        }
+        rounds.shared.estimate(&*self.ipfs, space, (&mut candidates, &held), newest).await;
+        let without_garbage = Space { stored: usage.live.saturating_add(estimated), ..space };
+        let is_garbage_in_the_way = candidates
+            .iter()
+            .any(|pin| builds_on_stored(pin, without_garbage) && !builds_on_stored(pin, space));
         let considered = candidates.len();
-        let ShareChange { take, evict } = space.choose(candidates, held);
+        let ShareChange { mut take, mut evict } = space.choose(candidates, held);
         let (is_full, inside) = (take.len() < considered, scan.measured + scan.unmeasured);
         let sixteenths = if is_full {
             16 * (inside + take.len() as u64 - evict.len() as u64) / (inside + scan.outside)
@@ -158,14 +210,25 @@ impl ShareKeeper {
         rounds.spent_at =
             (spent > 0).then(Instant::now).or(rounds.spent_at).filter(|at| at.elapsed() < PIN_WAIT);
         let may_collect = !scan.is_unpinning && rounds.spent_at.is_none();
-        let is_settled = take.is_empty() && evict.is_empty() && may_collect;
+        // Pins that share blocks are chosen by what is on the disk, so garbage would displace them.
+        let must_collect = self.limit.is_some()
+            && (is_garbage_in_the_way
+                || (usage.live < usage.sizes && rounds.has_garbage && (is_full || !evict.is_empty())))
+            && !rounds.has_collection_failed()
+            && !needs_garbage(&take, &scan, space);
+        if must_collect {
+            evict.clear();
+            take.clear();
+        }
+        let is_settled = take.is_empty() && evict.is_empty() && may_collect && !must_collect;
 
         // An evicted copy may be the last one. But the limit comes first, and a Go host confirms nothing to a follower.
         let (mut excess, mut dropped, mut released) = (
-            space.used.saturating_add(scan.leaving_bytes).saturating_sub(limit),
+            usage.live.saturating_add(estimated).saturating_sub(limit),
             scan.misfits.clone(),
             scan.strays.clone(),
         );
+        dropped.extend(scan.replaced.iter().filter(|_| excess > 0).cloned());
         let surplus = scan.surplus.iter().filter(|_| !scan.is_unpinning).map(|pin| (pin, true));
         for (pin, may_wait) in surplus.chain(evict.iter().map(|pin| (pin, is_collaborative))) {
             (if may_wait && excess == 0 { &mut released } else { &mut dropped }).push(pin.key.clone());
@@ -174,8 +237,9 @@ impl ShareKeeper {
         self.apply(ShareStep::Release, released).await;
         self.apply(ShareStep::Drop, dropped).await;
         rounds.settled_at = is_settled.then_some((batch, rows));
-        let taken = self.take(take, space, &scan, (spent, may_collect), rounds).await;
-        let on_disk = taken.inspect_err(|_| rounds.settled_at = None)?;
+        let round = Round { scan, space, usage, may_collect, must_collect };
+        let on_disk =
+            self.take(take, round, stored, rounds).await.inspect_err(|_| rounds.settled_at = None)?;
         if self.limit.is_some() {
             self.informers.budget.set(limit.saturating_sub(on_disk), is_full);
         }
@@ -184,7 +248,7 @@ impl ShareKeeper {
 
     /// Returns whether the garbage is gone. Otherwise it goes on counting against the limit.
     async fn try_collection(&self, rounds: &mut Rounds) -> bool {
-        if rounds.collection_failed_at.is_some_and(|at| at.elapsed() < IDLE_DELAY) {
+        if rounds.has_collection_failed() {
             return false;
         }
         let collected = self.collect_garbage().await;
@@ -206,44 +270,56 @@ impl ShareKeeper {
     async fn take(
         &self,
         mut pins: Vec<Ranked>,
-        space: Space,
-        scan: &ShareScan,
-        (spent, may_collect): (u64, bool),
+        Round { scan, space, usage, may_collect, must_collect }: Round,
+        stored: Option<StoredShare>,
         rounds: &mut Rounds,
     ) -> Result<u64, ApiError> {
-        let waiting = self.unseeded(&pins).await?;
+        let may_collect = may_collect && !needs_garbage(&pins, &scan, space);
+        let (is_idle, waiting) = (pins.is_empty() && scan.queued == 0, self.unseeded(&pins).await?);
         // The estimate is only as good as the number of sizes behind it.
         let mut guesses = 0..scan.measured.saturating_sub(scan.unmeasured).max(1);
         pins.retain(|pin| {
             !waiting.contains(&pin.key) && (pin.size > 0 || self.limit.is_none() || guesses.next().is_some())
         });
+        // These go before any pin for which garbage must be collected.
+        pins.sort_by_key(|pin| !builds_on_stored(pin, space));
         pins.truncate(WINDOW.saturating_sub(scan.queued));
 
-        let (stored, live) = (self.stored_bytes().await?, scan.bytes.saturating_add(scan.leaving_bytes));
-        // Without a limit, garbage is the business of the daemon.
-        let mut on_disk = live.max(self.limit.and(stored).unwrap_or(0).saturating_add(spent));
-        let estimated = space.used - scan.bytes;
-        let needed = pins.first().map_or(0, |pin| space.cost(pin).saturating_add(estimated));
-        // Garbage must not eat up the space that is offered for uploads either.
-        if on_disk > live
-            && on_disk.saturating_add(needed.max((on_disk - live) / 2)) > space.limit
-            && may_collect
-        {
+        let (Usage { sizes, live, mut on_disk }, estimated) = (usage, space.used - scan.bytes);
+        let needed = match pins.first() {
+            Some(pin) => space.growth(pin).saturating_add(estimated),
+            // Garbage must not eat up the space that is offered for uploads, or that the next version needs.
+            None if is_idle => (on_disk - live) / 2,
+            None => 0,
+        };
+        if may_collect && (must_collect || (on_disk > live && on_disk.saturating_add(needed) > space.limit)) {
             if self.try_collection(rounds).await {
-                on_disk = live;
+                on_disk = live.min(self.repo_size().await.saturating_add(scan.pending_bytes));
+                (rounds.has_garbage, rounds.settled_at) = (false, None);
+                // The blocks that a pin was to share may be gone.
+                rounds.shared.forget();
+                pins.retain(|pin| pin.shared == 0);
             } else {
                 rounds.delay = rounds.delay.max(COLLECTION_RETRY);
                 rounds.settled_at = None;
             }
         }
         let mut room = Some(space.limit.saturating_sub(on_disk.saturating_add(estimated)));
+        if !pins.is_empty() && on_disk == live && room < Some(needed - estimated) {
+            self.apply(ShareStep::Drop, scan.replaced).await;
+        }
         pins.retain(|pin| {
-            room = room.and_then(|room| room.checked_sub(space.cost(pin)));
+            room = room.and_then(|room| room.checked_sub(space.growth(pin)));
             room.is_some()
         });
-        on_disk += pins.iter().map(|pin| pin.size).sum::<u64>();
-        if stored != Some(on_disk) {
-            self.set_stored_bytes(Some(on_disk)).await?;
+        let mut planned = scan.planned;
+        planned
+            .extend(pins.iter().filter(|pin| pin.shared > 0).map(|pin| (pin.key.clone(), space.growth(pin))));
+        on_disk += pins.iter().map(|pin| pin.size.saturating_sub(pin.shared)).sum::<u64>();
+        rounds.sizes = pins.iter().fold(sizes, |sum, pin| sum.saturating_add(pin.size));
+        let now = Some(StoredShare { bytes: on_disk, shared: rounds.sizes.saturating_sub(on_disk), planned });
+        if stored != now {
+            self.set_stored_share(now.as_ref()).await?;
         }
 
         self.apply(ShareStep::Take, pins.into_iter().map(|pin| pin.key).collect()).await;
@@ -252,24 +328,31 @@ impl ShareKeeper {
 
     /// Goes back to the pins that are allocated to this peer, after its limit or its role has changed. Returns whether that is done.
     async fn dissolve(&self) -> Result<bool, ApiError> {
-        if self.stored_bytes().await?.is_none() {
+        if self.stored_share().await?.is_none() {
             return Ok(true);
         }
-        let scan = self.scan(false, u64::MAX).await?;
+        let scan = self.scan(false, u64::MAX, BTreeMap::new()).await?;
         let is_done = scan.candidates.is_empty() && scan.strays.is_empty() && !scan.is_unpinning;
         // Until then, no verdict may take this peer for a holder of everything.
         self.informers.report(|report| report.share = (!is_done).then_some(0));
         self.apply(ShareStep::Take, scan.candidates.into_iter().map(|pin| pin.key).collect()).await;
         self.apply(ShareStep::Release, scan.strays).await;
         if is_done {
-            self.set_stored_bytes(None).await?;
+            self.set_stored_share(None).await?;
         }
         Ok(is_done)
     }
 
-    async fn scan(&self, takes_any: bool, limit: u64) -> Result<ShareScan, ApiError> {
+    async fn scan(
+        &self,
+        takes_any: bool,
+        limit: u64,
+        planned: BTreeMap<PinKey, u64>,
+    ) -> Result<ShareScan, ApiError> {
         let (local, denied) = (self.roster.local, self.roster.takedowns.clone());
-        self.pinset.read(move |store| ShareScan::read(store, local, takes_any, limit, &denied)).await
+        self.pinset
+            .read(move |store| ShareScan::read(store, local, takes_any, limit, &denied, &planned))
+            .await
     }
 
     async fn apply(&self, step: ShareStep, keys: Vec<PinKey>) {

@@ -3,29 +3,39 @@
 use super::sample::keep_lowest;
 
 use cluster_core::{
-    PeerId, PinKey,
+    PeerId, PinKey, UnixMillis,
     follower_share::{Ranked, Seed},
     pinset::{
         TrackedState,
         read::{Tracked, TrackedCursor},
+        sharing::seed_of,
     },
     ports::{
         Datastore,
         cluster_api::ApiError,
+        content::SMALL_PIN,
         ipfs_connector::{IpfsError, says_no_room},
     },
     takedown::Takedowns,
 };
-use std::{cmp::Reverse, collections::BinaryHeap};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BinaryHeap},
+};
 
 /// The most pins that one round adds or evicts.
 pub(super) const WINDOW: usize = 16_384;
+
+/// So many of the newest pins outside the share are suspected of being new versions.
+const NEWEST: usize = 16;
 
 #[derive(Default)]
 pub(super) struct ShareScan {
     /// The best pins outside the share, and the number of all.
     pub(super) candidates: BinaryHeap<Ranked>,
     pub(super) outside: u64,
+    /// The large ones among them that have come last.
+    pub(super) newest: BinaryHeap<(Reverse<UnixMillis>, PinKey)>,
     /// The worst pins in it.
     pub(super) held: BinaryHeap<Reverse<Ranked>>,
     /// The pins in it whose size is known, and their bytes.
@@ -33,8 +43,14 @@ pub(super) struct ShareScan {
     pub(super) bytes: u64,
     pub(super) unmeasured: u64,
     pub(super) queued: usize,
-    /// Copies that wait to be released.
+    /// What its unfinished pins may still add to the daemon.
+    pub(super) pending_bytes: u64,
+    /// What is left of [`StoredShare::planned`](super::StoredShare::planned), and whether one of these pins is queued.
+    pub(super) planned: BTreeMap<PinKey, u64>,
+    pub(super) is_updating: bool,
+    /// Copies that wait to be released. The pins of the `replaced` ones have left the pinset.
     pub(super) surplus: Vec<Ranked>,
+    pub(super) replaced: Vec<PinKey>,
     /// The bytes of those, and of the copies that are being unpinned.
     pub(super) leaving_bytes: u64,
     pub(super) is_unpinning: bool,
@@ -54,6 +70,7 @@ impl ShareScan {
         takes_any: bool,
         limit: u64,
         denied: &Takedowns,
+        planned: &BTreeMap<PinKey, u64>,
     ) -> Result<Self, ApiError> {
         let (mut scan, mut cursor, seed) = (Self::default(), TrackedCursor::all(), Seed::of_peer(&local));
         let note =
@@ -63,16 +80,21 @@ impl ShareScan {
             if page.is_empty() {
                 return Ok(scan);
             }
+            let view = store.snapshot()?;
             for Tracked { key, pin, row } in page {
                 scan.is_unpinning |= row.state.wants_unpin() && row.state.is_queued();
                 if row.state.is_kept() || row.state.wants_unpin() {
                     scan.leaving_bytes = scan.leaving_bytes.saturating_add(row.size);
                 }
+                if row.state == TrackedState::Replaced {
+                    note(&mut scan.replaced, &key);
+                }
                 let Some(pin) = pin else { continue };
                 let is_allocated = !pin.is_everywhere() && pin.allocations.contains(&local);
                 let is_eligible =
                     is_allocated || ((takes_any || !pin.is_remote_for(&local)) && !denied.has(&pin.cid));
-                let ranked = Ranked { rank: seed.rank(Seed::of_pin(&key)), key, size: row.size };
+                let ranked =
+                    Ranked { rank: seed.rank(seed_of(&*view, &pin)?), key, size: row.size, shared: 0 };
                 match row.state {
                     TrackedState::Remote | TrackedState::Surplus if is_eligible => {
                         if row.state.is_kept() && scan.surplus.len() < WINDOW {
@@ -80,6 +102,13 @@ impl ShareScan {
                         }
                         if row.size <= limit {
                             scan.outside += 1;
+                            if row.size > SMALL_PIN {
+                                keep_lowest(
+                                    &mut scan.newest,
+                                    (Reverse(row.since), ranked.key.clone()),
+                                    NEWEST,
+                                );
+                            }
                             keep_lowest(&mut scan.candidates, ranked, WINDOW);
                         }
                     }
@@ -96,6 +125,12 @@ impl ShareScan {
                         *(if row.size == 0 { &mut scan.unmeasured } else { &mut scan.measured }) += 1;
                         scan.bytes = scan.bytes.saturating_add(row.size);
                         scan.queued += usize::from(state.is_queued());
+                        if state.wants_pin() {
+                            let plan = planned.get(&ranked.key).copied();
+                            scan.pending_bytes = scan.pending_bytes.saturating_add(plan.unwrap_or(row.size));
+                            scan.planned.extend(plan.map(|bytes| (ranked.key.clone(), bytes)));
+                            scan.is_updating |= plan.is_some() && state.is_queued();
+                        }
                         if !is_eligible {
                             note(&mut scan.strays, &ranked.key);
                         } else if !is_allocated {

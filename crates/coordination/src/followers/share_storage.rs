@@ -1,6 +1,6 @@
 //! What a share takes in the IPFS daemon, which may hold the volunteer's own content too.
 
-use super::ShareKeeper;
+use super::{ShareKeeper, StoredShare, share_scan::ShareScan};
 use cluster_core::{
     PinKey,
     pinset::{TrackerRow, read, sharing::SHARE_KEY},
@@ -12,6 +12,17 @@ use cluster_core::{
 };
 use cluster_unixfs::cid_format::shorten;
 use futures_util::TryStreamExt;
+
+/// Upper bounds on the bytes of a share, with its queued pins.
+#[derive(Clone, Copy)]
+pub(super) struct Usage {
+    /// The sum of the sizes of its pins.
+    pub(super) sizes: u64,
+    /// What they take.
+    pub(super) live: u64,
+    /// What they and their garbage take.
+    pub(super) on_disk: u64,
+}
 
 impl ShareKeeper {
     pub(super) fn has_node(&self) -> bool {
@@ -73,16 +84,32 @@ impl ShareKeeper {
         Ok((!self.ipfs.awaits_disk()).then(|| self.limit.map_or(of_node, |limit| limit.min(of_node))))
     }
 
-    /// Reads how many bytes this follower has put into the daemon, and not had collected. Kubo may hold others too.
-    pub(super) async fn stored_bytes(&self) -> Result<Option<u64>, ApiError> {
-        let row = self.pinset.view(|view| view.get(Tree::Meta, SHARE_KEY)).await?;
-        Ok(row.map(|row| row.first_chunk().copied().map_or(0, u64::from_be_bytes)))
+    /// Returns the size of the repository, which has all that the share takes; no bound if the daemon does not answer.
+    pub(super) async fn repo_size(&self) -> u64 {
+        self.ipfs.repo_stat().await.map_or(u64::MAX, |repo| repo.repo_size)
     }
 
-    pub(super) async fn set_stored_bytes(&self, bytes: Option<u64>) -> Result<(), ApiError> {
+    /// `spent` has come since the share was `stored`.
+    pub(super) async fn usage(&self, stored: &StoredShare, scan: &ShareScan, spent: u64) -> Usage {
+        let sizes = scan.bytes.saturating_add(scan.leaving_bytes);
+        let live = sizes.min(self.repo_size().await.saturating_add(scan.pending_bytes));
+        let on_disk = match self.limit {
+            // Pins can come without being taken or leased, as when the limit is new.
+            Some(_) => stored.bytes.saturating_add(spent).max(live.min(sizes.saturating_sub(stored.shared))),
+            // Without a limit, garbage is the business of the daemon.
+            None => live,
+        };
+        Usage { sizes, live: live.min(on_disk), on_disk }
+    }
+
+    pub(super) async fn stored_share(&self) -> Result<Option<StoredShare>, ApiError> {
+        self.pinset.view(StoredShare::read).await
+    }
+
+    pub(super) async fn set_stored_share(&self, share: Option<&StoredShare>) -> Result<(), ApiError> {
         let mut batch = Batch::new();
-        match bytes {
-            Some(bytes) => batch.put(Tree::Meta, SHARE_KEY, bytes.to_be_bytes()),
+        match share {
+            Some(share) => batch.put(Tree::Meta, SHARE_KEY, share.encode()),
             None => batch.delete(Tree::Meta, SHARE_KEY),
         }
         self.pinset.read(|store| Ok(store.commit(batch, Durability::Lazy)?)).await

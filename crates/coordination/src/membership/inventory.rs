@@ -30,7 +30,7 @@ use cluster_core::{
         TrackedState, TrackerRow,
         read::{self, Tracked, TrackedCursor},
     },
-    ports::{Consensus, IpfsConnector, cluster_api::ApiError},
+    ports::{BoxFuture, Consensus, IpfsConnector, cluster_api::ApiError},
 };
 use cluster_fetch::ContentReader;
 use cluster_fetch::{read_intact, salvage};
@@ -50,6 +50,9 @@ const MAX_SURPLUS: usize = 8 * PINS_PER_CALL;
 
 /// How many blocks are looked up at once.
 const LOOKS_AT_ONCE: usize = 8;
+
+/// The pins that are not measured after this time count with their whole size.
+const MEASURE_LIMIT: Duration = Duration::from_secs(8);
 
 /// How many salvaged pins are remembered.
 const MAX_SALVAGED: usize = 100_000;
@@ -79,6 +82,23 @@ pub(crate) struct Work {
     salvaged: Mutex<HashSet<Cid>>,
 }
 
+async fn measure_each<'a>(
+    roots: Vec<Root>,
+    measure: impl Fn(Cid) -> BoxFuture<'a, Option<u64>>,
+) -> Vec<Option<u64>> {
+    let mut sizes = vec![None; roots.len()];
+    let each = Vec::from_iter(roots.iter().enumerate().map(|(place, root)| {
+        let size = measure(root.cid);
+        async move { (place, size.await) }
+    }));
+    let all = stream::iter(each).buffer_unordered(2).for_each(|(place, size)| {
+        sizes[place] = size;
+        std::future::ready(())
+    });
+    _ = tokio::time::timeout(MEASURE_LIMIT, all).await;
+    sizes
+}
+
 impl Inventory {
     pub(crate) async fn answer(self: &Arc<Self>, query: InventoryQuery) -> Result<Value, ApiError> {
         let this = self.clone();
@@ -103,6 +123,12 @@ impl Inventory {
                 json!(looks.try_any(std::future::ready).await?)
             }
             InventoryQuery::Presence(roots) => json!(self.presence(roots).await),
+            InventoryQuery::NewBytes(roots) => {
+                json!(measure_each(roots, |cid| self.ipfs.new_bytes(cid)).await)
+            }
+            InventoryQuery::UnsharedBytes(roots) => {
+                json!(measure_each(roots, |cid| self.ipfs.unshared_bytes(cid)).await)
+            }
             InventoryQuery::HadOtherPeer(daemon) => {
                 let (mut gone, running) = (self.pinset.holders().await?, self.roster.reachable());
                 gone.retain(|peer| !running.contains(peer));

@@ -6,6 +6,7 @@ mod counted_pins;
 mod drain;
 mod live_copies;
 mod planner_worker;
+mod shared_blocks;
 mod state_health;
 mod survey;
 

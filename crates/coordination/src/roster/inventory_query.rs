@@ -29,6 +29,10 @@ pub enum InventoryQuery {
     Intact(Vec<String>),
     /// Answered with how much of each the IPFS daemon has, pinned or not.
     Presence(Vec<Root>),
+    /// Answered with the bytes that a copy of each would add, or `null` if that is not known to be less than its size.
+    NewBytes(Vec<Root>),
+    /// Answered with the bytes that only each of these pins needs, or `null` if that is not known.
+    UnsharedBytes(Vec<Root>),
     /// Answered with the uploads that have no pin yet.
     Uploads,
     /// Answered with the state that the pinset does not show.

@@ -133,7 +133,11 @@ impl Mutation<'_> {
         if pin.is_claimed || before.is_some_and(|before| before.pin.is_claimed) {
             update_pending(self.staged, key)?;
         }
-        pin.options.pin_update.map_or(Ok(()), |from| self.add_successor(&PinKey::from_cid(&from), key))
+        let Some(from) = pin.options.pin_update.as_ref().map(PinKey::from_cid) else { return Ok(()) };
+        if before.is_none() {
+            self.inherit_seed(&from, key)?;
+        }
+        self.add_successor(&from, key)
     }
 
     /// Like [`Mutation::put_pin`], for a key known to have no pin or tracker row yet. Skips all reads, which speeds up
@@ -298,6 +302,7 @@ impl Mutation<'_> {
     ) -> Result<(), StoreError> {
         if let Some(old) = old {
             self.forget_successors(key)?;
+            self.forget_seed(key)?;
             self.guard_own_pin(key, Some(old.state), None);
             self.unindex_tracker(key, old, None);
             self.staged.delete(Tree::Tracker, key.as_bytes().to_vec());

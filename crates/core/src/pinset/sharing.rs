@@ -6,7 +6,8 @@ use super::{
 };
 use crate::{
     Pin, PinKey,
-    ports::datastore::{StoreError, Tree},
+    follower_share::Seed,
+    ports::datastore::{Snapshot, StoreError, Tree},
     tables::{Collaborative, Table},
 };
 
@@ -17,6 +18,25 @@ pub const SHARE_KEY: &[u8] = b"follower-share";
 /// written when the pin is queued, and deleted once Kubo is known to lack the pin.
 pub fn own_pin_key(key: &PinKey) -> Vec<u8> {
     [b"follower-own-pin/", key.as_bytes()].concat()
+}
+
+fn seed_key(key: &PinKey) -> Vec<u8> {
+    [b"follower-seed/", key.as_bytes()].concat()
+}
+
+fn decode_seed(key: &PinKey, row: Option<Vec<u8>>) -> Seed {
+    let inherited = row.and_then(|row| row.first_chunk().copied());
+    inherited.map_or_else(|| Seed::of_pin(key), |bytes| Seed(u64::from_be_bytes(bytes)))
+}
+
+/// Returns the seed that ranks `pin`. All versions that `pin update` makes have that of the first, so they stay in the same shares.
+///
+/// # Errors
+/// When the store fails.
+pub fn seed_of(view: &dyn Snapshot, pin: &Pin) -> Result<Seed, StoreError> {
+    let key = pin.key();
+    let row = pin.options.pin_update.map(|_| view.get(Tree::Meta, &seed_key(&key))).transpose()?;
+    Ok(decode_seed(&key, row.flatten()))
 }
 
 /// What becomes of a pin in a share.
@@ -45,6 +65,22 @@ impl Mutation<'_> {
             }
             other => other == Sharing::Always,
         }
+    }
+
+    /// Gives `successor` the seed of the pin that it replaces.
+    pub(super) fn inherit_seed(&mut self, from: &PinKey, successor: &PinKey) -> Result<(), StoreError> {
+        if self.keeps_share() {
+            let seed = decode_seed(from, self.staged.get(Tree::Meta, &seed_key(from))?);
+            self.staged.put(Tree::Meta, seed_key(successor), seed.0.to_be_bytes().to_vec());
+        }
+        Ok(())
+    }
+
+    pub(super) fn forget_seed(&mut self, key: &PinKey) -> Result<(), StoreError> {
+        if self.sharing != Sharing::Never && self.staged.has(Tree::Meta, &seed_key(key))? {
+            self.staged.delete(Tree::Meta, seed_key(key));
+        }
+        Ok(())
     }
 
     /// Maintains the row of [`own_pin_key`] when a tracker row changes its state.
@@ -77,6 +113,11 @@ impl Mutation<'_> {
         old: &TrackerRow,
         step: ShareStep,
     ) -> Result<TrackerOutcome, StoreError> {
+        if (step, old.state) == (ShareStep::Drop, TrackedState::Replaced) {
+            let row = TrackerRow::new(self.next_revision(), TrackedState::UnpinQueued, self.now);
+            self.put_tracker(key, row.after(Some(old)), Some(old));
+            return Ok(TrackerOutcome::Applied);
+        }
         let Some(Before { pin, .. }) = Before::read(self.staged, key)? else {
             return Ok(TrackerOutcome::Ignored);
         };

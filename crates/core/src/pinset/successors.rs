@@ -95,6 +95,7 @@ impl Mutation<'_> {
 
     fn keep_for(&mut self, successor: &PinKey, key: &PinKey, old: &TrackerRow) {
         let mut row = TrackerRow::new(self.next_revision(), TrackedState::Replaced, self.now);
+        row.size = old.size;
         row.error = format!("kept until {successor}, which replaces it, is complete");
         self.put_tracker(key, row, Some(old));
     }

@@ -104,25 +104,27 @@ impl Balance {
 
     /// Returns whether the present giver could give `pin` away, if its size suits.
     pub fn concerns(&self, pin: &Pin) -> bool {
-        self.taker(pin, 0).is_some()
+        self.taker(pin, |_| 0).is_some()
     }
 
     /// Moves the present giver's copy if that evens the fills. Returns the taker.
     pub fn offer(&mut self, found: &PinCopies) -> Option<PeerId> {
         let is_settled =
             found.size > 0 && found.pin.allocations.iter().all(|peer| found.is_complete_on(peer));
-        let (giver, taker) =
-            (*self.givers.last()?, self.taker(&found.pin, found.size).filter(|_| is_settled)?);
+        let (giver, taker) = (
+            *self.givers.last()?,
+            self.taker(&found.pin, |peer| found.size_on(peer)).filter(|_| is_settled)?,
+        );
         // A pin that has fewer holders than its maximum gains one instead.
         if HolderSet::of(&found.pin).is_some_and(|set| set.peers.len() == set.max) {
-            self.held.entry(giver).and_modify(|held| *held = held.saturating_sub(found.size));
+            self.held.entry(giver).and_modify(|held| *held = held.saturating_sub(found.size_on(&giver)));
         }
-        self.held.entry(taker).and_modify(|held| *held = held.saturating_add(found.size));
-        self.spaces.reserve(&taker, found.size);
+        self.held.entry(taker).and_modify(|held| *held = held.saturating_add(found.size_on(&taker)));
+        self.spaces.reserve(&taker, found.size_on(&taker));
         Some(taker)
     }
 
-    fn taker(&self, pin: &Pin, size: u64) -> Option<PeerId> {
+    fn taker(&self, pin: &Pin, size_on: impl Fn(&PeerId) -> u64) -> Option<PeerId> {
         let giver = self.givers.last().filter(|giver| !pin.named.contains(giver))?;
         let set = HolderSet::of(pin).filter(|set| !set.is_irregular() && set.peers.contains(giver))?;
         let others = Vec::from_iter(set.peers.iter().copied().filter(|peer| peer != giver));
@@ -132,7 +134,7 @@ impl Balance {
         let allowed = Vec::from_iter(neighbours.iter().copied().filter(|peer| crowding(peer) <= as_it_is));
         // If the two means differ, a peer that goes beyond either may have to undo that in a later pass.
         let means = [self.mean(&neighbours), self.mean(&allowed)];
-        let share = |peer| size as f64 / self.spaces.0[peer].capacity as f64;
+        let share = |peer| size_on(peer) as f64 / self.spaces.0[peer].capacity as f64;
         let suits = |taker, mean: f64| {
             let (given, taken) = (self.fill(giver) - share(giver), self.fill(taker) + share(taker));
             let stay_on_their_sides = given >= mean * (1.0 - TOLERANCE) && taken <= mean * (1.0 + TOLERANCE);
@@ -140,7 +142,10 @@ impl Balance {
                 && (stay_on_their_sides || (pass.may_cross && given >= taken * (1.0 - TOLERANCE)))
         };
         let able = allowed.iter().filter(|taker| {
-            means.iter().all(|mean| suits(*taker, *mean)) && self.spaces.can_take(taker, &set.peers, size)
+            // Otherwise the fills would be evened by storing shared blocks twice.
+            size_on(taker) / 2 <= size_on(giver)
+                && means.iter().all(|mean| suits(*taker, *mean))
+                && self.spaces.can_take(taker, &set.peers, size_on(taker))
         });
         able.min_by(|a, b| self.fill(a).total_cmp(&self.fill(b))).copied()
     }

@@ -142,6 +142,16 @@ impl Planner {
         }
     }
 
+    /// Returns the peer whose pins are on the page, if that is one of a rebalance.
+    pub fn giver(&self) -> Option<PeerId> {
+        Some(self.work.balance.as_ref().filter(|_| self.work.sweep.is_none())?.place()?.0)
+    }
+
+    /// Returns the peers' space, less what is in flight.
+    pub fn spaces(&self) -> &PeerSpaces {
+        &self.work.spaces
+    }
+
     /// Returns whether a rebalance has ended. The worker then tells the cluster.
     pub fn is_balanced(&self) -> bool {
         self.work.moves.is_empty()
@@ -255,7 +265,12 @@ impl Planner {
     }
 
     fn rule(&self) -> Rule<'_> {
-        Rule { liveness: &self.work.liveness, spaces: &self.work.spaces, heals: self.config.heals }
+        Rule {
+            liveness: &self.work.liveness,
+            spaces: &self.work.spaces,
+            heals: self.config.heals,
+            is_moving: !self.work.moves.is_empty(),
+        }
     }
 
     fn can_afford(&self, copies: usize, size: u64) -> bool {
@@ -414,12 +429,12 @@ impl Work {
     }
 
     fn begin_move(&mut self, now: UnixMillis, found: &PinCopies, targets: Vec<PeerId>) {
-        targets.iter().for_each(|target| self.spaces.reserve(target, found.size));
+        targets.iter().for_each(|target| self.spaces.reserve(target, found.size_on(target)));
+        let size = targets.iter().map(|target| found.size_on(target)).max().unwrap_or(found.size);
         self.progress.copies += targets.len() as u64;
-        self.progress.bytes =
-            self.progress.bytes.saturating_add(found.size.saturating_mul(targets.len() as u64));
+        self.progress.bytes = self.progress.bytes.saturating_add(size.saturating_mul(targets.len() as u64));
         self.busy_since.get_or_insert(now);
-        self.moves.insert(found.pin.key(), Move { began: now, size: found.size, targets });
+        self.moves.insert(found.pin.key(), Move { began: now, size, targets });
     }
 
     fn end_move(&mut self, key: &PinKey) -> Option<Move> {

@@ -1,6 +1,7 @@
 //! The running peers as places for copies.
 
-use crate::PeerId;
+use super::PinCopies;
+use crate::{PeerId, ports::content::SMALL_PIN};
 use std::collections::BTreeMap;
 
 /// What a running peer has said about its space.
@@ -14,7 +15,7 @@ pub struct PeerSpace {
     pub capacity: u64,
     /// Bytes that it can still store.
     pub free: u64,
-    /// The sizes of the pins that it holds, added up; `None` for a Go peer or an older release.
+    /// The bytes that its pins take; `None` for a Go peer or an older release.
     pub held: Option<u64>,
     /// Whether `held` still lacks the sizes of more than a few pins.
     pub is_measuring: bool,
@@ -26,6 +27,14 @@ pub struct PeerSpace {
     pub may_confirm: bool,
     /// The peers that it cannot call.
     pub cut_off_from: Vec<PeerId>,
+}
+
+impl PeerSpace {
+    /// Returns whether a pin of `size` bytes lacks room here, but might fit if it shares blocks with other pins. A peer that has
+    /// no room for a 64th of its capacity is full either way.
+    pub fn may_share(&self, size: u64) -> bool {
+        size >= self.free && size > SMALL_PIN.max(self.capacity / 64) && size < self.capacity
+    }
 }
 
 /// The peers that have answered.
@@ -59,15 +68,18 @@ impl PeerSpaces {
     pub(super) fn choose(
         &self,
         staying: &[PeerId],
-        size: u64,
+        found: &PinCopies,
         admit: impl Fn(&PeerId, &PeerSpace) -> bool,
     ) -> Option<PeerId> {
-        let fill = |space: &PeerSpace| {
-            let used = u128::from(space.capacity.saturating_sub(space.free)) + u128::from(size);
+        let fill = |peer, space: &PeerSpace| {
+            let used =
+                u128::from(space.capacity.saturating_sub(space.free)) + u128::from(found.size_on(peer));
             (used << 48) / u128::from(space.capacity.max(1))
         };
         let admitted = self.0.iter().filter(|(peer, space)| admit(peer, space));
-        admitted.min_by_key(|(_, space)| (self.crowding(space, staying), fill(space))).map(|(peer, _)| *peer)
+        admitted
+            .min_by_key(|(peer, space)| (self.crowding(space, staying), fill(*peer, space)))
+            .map(|(peer, _)| *peer)
     }
 
     /// Counts `size` bytes against the free space of `peer`.

@@ -39,9 +39,17 @@ pub struct PinCopies {
     pub copies: BTreeMap<PeerId, CopyState>,
     /// Size of the content in bytes; 0 if nobody knows it.
     pub size: u64,
+    /// For the peers that share some of its blocks with other pins: the bytes that a new copy would add, or that giving up
+    /// the copy would free.
+    pub unshared: BTreeMap<PeerId, u64>,
 }
 
 impl PinCopies {
+    /// Returns the space that a copy takes on `peer`, beside its other pins.
+    pub fn size_on(&self, peer: &PeerId) -> u64 {
+        self.unshared.get(peer).map_or(self.size, |bytes| self.size.min(*bytes))
+    }
+
     /// Returns whether `peer` has said that its copy is complete.
     pub fn is_complete_on(&self, peer: &PeerId) -> bool {
         self.copies.get(peer) == Some(&CopyState::Complete)
@@ -69,6 +77,8 @@ pub(super) struct Rule<'a> {
     pub(super) spaces: &'a PeerSpaces,
     /// Whether a pin with too few allocations gets more, even if none of them is in trouble.
     pub(super) heals: bool,
+    /// Whether copies are in flight.
+    pub(super) is_moving: bool,
 }
 
 impl Rule<'_> {
@@ -128,6 +138,13 @@ impl Rule<'_> {
             if self.heals && away.any(|peer| !found.pin.allocations.contains(peer)) {
                 return Step::Stuck(Obstacle::HolderAway);
             }
+            // A copy in flight may bring most of the blocks, and then this one fits beside it.
+            let may_fit = |(peer, space): (&PeerId, &PeerSpace)| {
+                space.may_share(found.size) && space.takes_pins && !found.pin.allocations.contains(peer)
+            };
+            if self.is_moving && keepers.len() >= min && unfit == 0 && self.spaces.0.iter().any(may_fit) {
+                return Step::Stuck(Obstacle::NoRoom);
+            }
         }
         self.wait_or_narrow(found, keepers, &others, (min, max))
     }
@@ -154,9 +171,9 @@ impl Rule<'_> {
         let admit = |peer: &PeerId, space: &PeerSpace| {
             can_try(peer, space)
                 && space.may_confirm
-                && self.spaces.can_take(peer, &found.pin.allocations, found.size)
+                && self.spaces.can_take(peer, &found.pin.allocations, found.size_on(peer))
         };
-        self.spaces.choose(keepers, found.size, admit).filter(|_| keepers.len() < max).map(Step::Rescue)
+        self.spaces.choose(keepers, found, admit).filter(|_| keepers.len() < max).map(Step::Rescue)
     }
 
     fn choose(&self, found: &PinCopies, keepers: &[PeerId], others: &[PeerId], max: usize) -> Vec<PeerId> {
@@ -176,13 +193,13 @@ impl Rule<'_> {
             let admit = |peer: &PeerId, space: &PeerSpace| {
                 self.liveness.of(peer) == Liveness::Staying
                     && (space.may_confirm || !must_confirm)
-                    && self.spaces.can_take(peer, &holders, found.size)
+                    && self.spaces.can_take(peer, &holders, found.size_on(peer))
             };
             let has_path =
                 |peer: &PeerId, space: &PeerSpace| admit(peer, space) && !self.reaches_no_source(found, peer);
             // Two Kubos may have a path that their peers lack.
-            let any = || self.spaces.choose(&staying, found.size, admit);
-            let Some(peer) = self.spaces.choose(&staying, found.size, has_path).or_else(any) else { break };
+            let any = || self.spaces.choose(&staying, found, admit);
+            let Some(peer) = self.spaces.choose(&staying, found, has_path).or_else(any) else { break };
             staying.push(peer);
         }
         staying.split_off(keepers.len())

@@ -99,6 +99,11 @@ pub trait ContentBlocks: Send + Sync + 'static {
         Box::pin(std::future::ready(None))
     }
 
+    /// Returns for each block whether it is stored, and known to have no links in dag-pb. A walk need not read those.
+    fn known_leaves(&self, cids: &[LongCid]) -> BoxFuture<'_, Vec<bool>> {
+        Box::pin(std::future::ready(vec![false; cids.len()]))
+    }
+
     /// Reads a block; `None` if it is not stored.
     fn get_block(&self, cid: LongCid) -> BoxFuture<'_, Result<Option<Bytes>, IpfsError>>;
 

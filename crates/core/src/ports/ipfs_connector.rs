@@ -244,6 +244,17 @@ pub trait IpfsConnector: ContentBlocks {
         false
     }
 
+    /// Estimates how many bytes a recursive pin of `cid` would add to those that are stored. May read a few blocks from
+    /// other peers, and stores none. `None` if there is no reason to expect less than the pin's whole size.
+    fn new_bytes(&self, _cid: Cid) -> BoxFuture<'_, Option<u64>> {
+        Box::pin(std::future::ready(None))
+    }
+
+    /// Returns the bytes of a pin that no other pin needs; `None` if the daemon cannot tell.
+    fn unshared_bytes(&self, _cid: Cid) -> BoxFuture<'_, Option<u64>> {
+        Box::pin(std::future::ready(None))
+    }
+
     /// Asks for the size of the repository.
     fn repo_stat(&self) -> BoxFuture<'_, Result<RepoStat, IpfsError>>;
 

@@ -92,6 +92,14 @@ pub struct Holdings {
     pub progress: Progress,
 }
 
+impl Holdings {
+    /// Returns the bytes that the pins take. Their sizes count a shared block many times, and the repository may have other
+    /// content too, so the smaller figure is closer.
+    pub fn stored_bytes(&self) -> u64 {
+        self.bytes.min(self.repo.repo_size)
+    }
+}
+
 /// The RPC methods that can be called on a peer. The local peer implements this trait too, so code that calls every
 /// member needs no special case for itself.
 ///

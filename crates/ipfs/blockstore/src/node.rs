@@ -222,6 +222,12 @@ impl ContentBlocks for Node {
         Box::pin(self.read(move |store| cids.iter().map(|cid| store.has(cid)).collect()).map(Result::ok))
     }
 
+    fn known_leaves(&self, cids: &[LongCid]) -> BoxFuture<'_, Vec<bool>> {
+        let (count, cids) = (cids.len(), cids.to_vec());
+        let known = self.read(move |store| cids.iter().map(|cid| store.has_leaf(cid)).collect());
+        Box::pin(known.map(move |known| known.unwrap_or_else(|_| vec![false; count])))
+    }
+
     fn checks_reads(&self) -> bool {
         true
     }
@@ -366,6 +372,14 @@ impl IpfsConnector for Node {
 
     fn awaits_disk(&self) -> bool {
         !self.store.disks.late().is_empty()
+    }
+
+    fn unshared_bytes(&self, cid: Cid) -> BoxFuture<'_, Option<u64>> {
+        let turn = self.checkers.clone().acquire_owned();
+        Box::pin(
+            self.run(turn, move |store, cancel| store.unshared_bytes(&cid, cancel))
+                .map(|bytes| bytes.ok()?),
+        )
     }
 
     fn repo_stat(&self) -> BoxFuture<'_, Result<RepoStat>> {

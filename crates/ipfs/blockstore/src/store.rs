@@ -41,6 +41,7 @@ mod rows;
 mod space;
 mod survey;
 mod unknown_pins;
+mod unshared;
 mod upkeep;
 mod uploads;
 mod walk;
@@ -148,6 +149,11 @@ impl BlockStore {
             }
         }
         Ok(blocks)
+    }
+
+    /// Returns whether a block is in the index, as a dag-pb node without links.
+    pub(crate) fn has_leaf(&self, cid: &LongCid) -> Result<bool> {
+        Ok(self.locate(&rows::key_of(cid))?.is_some_and(|location| location.is_leaf))
     }
 
     pub(crate) fn blocks_after(&self, last: Option<&cid::Cid>) -> Result<Vec<cid::Cid>> {

@@ -1,6 +1,7 @@
 //! An IPFS daemon or embedded node, together with the fetching of the blocks that it cannot get by itself.
 
 mod assemble;
+mod new_bytes;
 mod oversize;
 mod progress;
 mod strangers;
@@ -164,7 +165,10 @@ impl FetchingConnector {
                 Err(IpfsError::MissingBlock(cid)) => *cid,
                 ended => return ended,
             };
-            match self.missing(&request, session, &progress).with_patience(limit).fetch().await {
+            // A new version finds its unchanged folders stored. If one is incomplete, the pin fails again, below its root.
+            let is_new = cid == cid_format::lengthen(&request.cid);
+            let walk = if is_new { session.clone().skipping_stored() } else { session.clone() };
+            match self.missing(&request, &walk, &progress).with_patience(limit).fetch().await {
                 Some(blocks) => self.store_missing(request.cid, blocks, &progress).await?,
                 None => self.await_block(session, cid, limit).await?,
             }
@@ -231,15 +235,16 @@ impl FetchingConnector {
         let (mut pause, mut stalls, mut reports) = (SEARCHES.first, 0, progress.reports());
         loop {
             sleep(pause).await;
-            // Asking for a missing root is cheap. A walk reads everything that Kubo has of the DAG, so it waits for a stall.
+            // Fetching what is new is cheap. A full walk reads everything that Kubo has of the DAG, so it waits for a stall.
             let has_stalled =
                 pause >= STALLS.first && std::mem::replace(&mut reports, progress.reports()) == reports;
             let has_nodes = self.session(None).has_sources();
             let lacks_root = has_nodes
                 && matches!(self.inner.has_block(cid_format::lengthen(&request.cid)).await, Ok(false));
             let session = (lacks_root || has_stalled).then(|| self.session_for(request));
-            let session =
-                session.map(|session| if has_stalled { session.with_relayed_kubos() } else { session });
+            let session = session.map(|session| {
+                if has_stalled { session.with_relayed_kubos() } else { session.skipping_stored() }
+            });
             if let Some(session) = session.filter(ReadSession::has_sources)
                 && let Some(blocks) = Box::pin(self.missing(request, &session, progress).fetch()).await
             {
@@ -426,6 +431,14 @@ impl IpfsConnector for FetchingConnector {
 
     fn awaits_disk(&self) -> bool {
         self.inner.awaits_disk()
+    }
+
+    fn new_bytes(&self, cid: Cid) -> BoxFuture<'_, Option<u64>> {
+        Box::pin(self.estimate_new_bytes(cid))
+    }
+
+    fn unshared_bytes(&self, cid: Cid) -> BoxFuture<'_, Option<u64>> {
+        self.inner.unshared_bytes(cid)
     }
 
     fn repo_stat(&self) -> BoxFuture<'_, Result<RepoStat, IpfsError>> {

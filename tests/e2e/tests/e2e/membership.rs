@@ -4,6 +4,7 @@ mod collaborative;
 mod disagreement;
 mod follower;
 mod hostile;
+mod mirrors;
 mod names;
 mod restriction;
 mod rotation;

@@ -6,4 +6,5 @@ mod healing;
 mod moving_pins;
 mod ordinary_acts;
 mod safety;
+pub(crate) mod snapshots;
 mod three_peers;

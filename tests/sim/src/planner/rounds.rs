@@ -136,7 +136,7 @@ impl World {
         let copies = asked
             .filter_map(|holder| Some((self.ids[*holder], self.peers[*holder].state_of(number)?)))
             .collect();
-        PinCopies { pin, copies, size: self.pins[number].size }
+        PinCopies { pin, copies, size: self.pins[number].size, unshared: Default::default() }
     }
 
     fn page(&self, me: usize, request: &PageRequest) -> (Vec<usize>, Option<PinKey>) {

@@ -1,11 +1,12 @@
 //! What the jobs of a follower with a share respect: its storage limit, and the volunteer's own pins.
 
 use super::requests::Tools;
-use crate::{pins::size_collector::measure, roster::storage_budget::Lease};
+use crate::{followers::StoredShare, pins::size_collector::measure, roster::storage_budget::Lease};
 use cluster_core::{
     Backoff, PinDepth, PinKey,
     pinset::{read, sharing::own_pin_key},
     ports::{
+        content::SMALL_PIN,
         datastore::{Batch, Durability, Tree},
         ipfs_connector::{IpfsError, IpfsPinRequest, PinProgress, ProgressSink, says_no_room},
     },
@@ -17,6 +18,40 @@ use std::{sync::Arc, time::Duration};
 
 /// How often a pin of unknown size looks for its root, which states one.
 const ROOT_CHECKS: Backoff = Backoff { first: Duration::from_millis(10), max: Duration::from_secs(1) };
+
+/// How often Kubo is asked how much it has grown, while it pins content of which it has a part.
+const GROWTH_POLL: Duration = Duration::from_millis(100);
+
+/// Leases the bytes of one pin that are not counted yet.
+struct Meter {
+    lease: Lease,
+    /// How many of the pin's bytes are counted already.
+    counted: u64,
+    /// How many of the bytes that it adds to the daemon are. `None` if all its bytes are taken to be new.
+    counted_new: Option<u64>,
+    /// The pin's size, as far as it is known. A daemon reports the blocks that it had too.
+    size: u64,
+    /// What this peer has fetched for it, and how much Kubo has grown meanwhile.
+    fetched: u64,
+    grown: u64,
+}
+
+impl Meter {
+    /// Returns whether the pin is still within the limit.
+    fn charge(&mut self) -> bool {
+        let new =
+            self.counted_new.map_or(u64::MAX, |counted| self.fetched.max(self.grown).saturating_sub(counted));
+        self.lease.grow_to(self.size.saturating_sub(self.counted).min(new))
+    }
+
+    fn on_progress(&mut self, progress: &PinProgress) -> bool {
+        self.size = self.size.max(progress.bytes.unwrap_or(0));
+        self.fetched += progress.fetched.as_ref().map_or(0, |block| block.size);
+        // Small pins do not report what they fetch.
+        self.fetched = self.fetched.max(progress.total.filter(|total| *total <= SMALL_PIN).unwrap_or(0));
+        self.charge()
+    }
+}
 
 impl Tools {
     pub(super) fn is_volunteers_own(&self, key: &PinKey) -> bool {
@@ -44,7 +79,7 @@ impl Tools {
         Ok(())
     }
 
-    /// Aborts a pin that outgrows both the size that the share has planned with, and the follower's free space.
+    /// Aborts a pin that outgrows both the bytes that the share has planned with, and the follower's free space.
     pub(super) async fn pin_within_limit(
         &self,
         key: &PinKey,
@@ -60,15 +95,47 @@ impl Tools {
         // A missing root measures 1.
         let stated =
             || async move { measure(&*self.ipfs, key.cid(), depth).await.ok().filter(|size| *size > 1) };
-        let planned = match size {
-            _ if was_refused => lease.reserve(size).then_some(0).ok_or(IpfsError::OverFollowerLimit)?,
-            0 => self.informers.budget.take_uploaded(stated().await.unwrap_or(0)),
-            size => size,
+        let share = self
+            .store
+            .snapshot()
+            .and_then(|view| StoredShare::read(&*view))
+            .ok()
+            .flatten()
+            .unwrap_or_default();
+        // Of a pin whose size is not known, at most `shared` bytes are stored already.
+        let (mut counted, mut counted_new, mut shared) = (size, None, 0);
+        if was_refused {
+            counted = lease.reserve(size).then_some(0).ok_or(IpfsError::OverFollowerLimit)?;
+        } else if let Some(planned) = share.planned.get(key) {
+            (counted, counted_new) = (*planned, Some(*planned));
+        } else if size == 0 {
+            let whole = stated().await.unwrap_or(0);
+            counted = self.informers.budget.take_uploaded(whole);
+            // An upload may have left out what was here.
+            let is_version = request.update_from.is_some() || (1..whole).contains(&counted);
+            let may_share = share.bytes > SMALL_PIN && depth != PinDepth::DIRECT;
+            if may_share && (is_version || self.ipfs.new_bytes(key.cid()).await.is_some()) {
+                (counted_new, shared) = (Some(0), share.bytes);
+            }
+        }
+        // Kubo does not say which blocks it has fetched.
+        let repo_before =
+            match counted_new.filter(|_| self.ipfs.kept_blocks().is_none_or(|kept| kept.roots().is_none())) {
+                Some(_) => Some(self.ipfs.repo_stat().await?.repo_size),
+                None => None,
+            };
+        let meter = Meter {
+            lease,
+            counted,
+            counted_new,
+            size: counted_new.map_or(0, |_| size),
+            fetched: 0,
+            grown: 0,
         };
-        let (lease, (abort, registration)) = (Arc::new(Mutex::new(lease)), AbortHandle::new_pair());
-        let growing = lease.clone();
+        let (meter, (abort, registration)) = (Arc::new(Mutex::new(meter)), AbortHandle::new_pair());
+        let growing = meter.clone();
         let sink = Arc::new(move |progress: PinProgress| {
-            if !growing.lock().grow_to(progress.bytes.unwrap_or(0).saturating_sub(planned)) {
+            if !growing.lock().on_progress(&progress) {
                 abort.abort();
             }
             sink(progress);
@@ -77,16 +144,33 @@ impl Tools {
             let mut delay = ROOT_CHECKS.first;
             loop {
                 if let Some(stated) = stated().await {
-                    return lease.lock().reserve(stated.saturating_sub(planned));
+                    let mut meter = meter.lock();
+                    meter.size = meter.size.max(counted_new.map_or(0, |_| stated));
+                    return meter.lease.reserve(stated.saturating_sub(counted).saturating_sub(shared));
                 }
                 tokio::time::sleep(delay).await;
                 delay = ROOT_CHECKS.longer(delay);
             }
         };
-        tokio::select! {
+        let charge_growth = async || {
+            let Some(before) = repo_before else { return true };
+            let grown = self.ipfs.repo_stat().await.map_or(0, |repo| repo.repo_size.saturating_sub(before));
+            let mut meter = meter.lock();
+            meter.grown = meter.grown.max(grown);
+            meter.charge()
+        };
+        let outgrows = async {
+            while charge_growth().await {
+                tokio::time::sleep(GROWTH_POLL).await;
+            }
+        };
+        let pinned = tokio::select! {
             biased;
             pinned = Abortable::new(self.ipfs.pin(request, sink), registration) => pinned.unwrap_or(Err(IpfsError::OverFollowerLimit)),
             false = fits, if size == 0 => Err(IpfsError::OverFollowerLimit),
-        }
+            () = outgrows, if repo_before.is_some() => Err(IpfsError::OverFollowerLimit),
+        };
+        charge_growth().await;
+        pinned
     }
 }

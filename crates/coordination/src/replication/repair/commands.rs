@@ -71,6 +71,7 @@ impl RepairService {
         self.require_overview("rebalance").await?;
         let (counters, situation, answers) = self.once_measured().await?;
         let (mut balance, mut plan) = (self.begin_balance(&situation, &answers)?, RebalancePlan::default());
+        let spaces = self.spaces(&answers);
         // Nothing moves, so a later pass would come across the same copies again.
         let (hasher, mut moved) = (RandomState::new(), HashSet::new());
         while let Some((giver, after)) = balance.place() {
@@ -82,11 +83,13 @@ impl RepairService {
                 .pins_of(keys.into_iter().filter(|key| !moved.contains(&name(key))).collect())
                 .await?;
             let pins = pins.into_iter().map(|(pin, _)| pin).filter(|pin| balance.concerns(pin)).collect();
-            for found in
-                self.ask_holders(pins, &situation).await.iter().filter(|found| balance.offer(found).is_some())
-            {
+            let mut surveyed = self.ask_holders(pins, &situation).await;
+            self.ask_about_sharing(&mut surveyed, &spaces, Some(giver)).await;
+            for found in &surveyed {
+                let Some(taker) = balance.offer(found) else { continue };
                 moved.insert(name(&found.pin.key()));
-                (plan.copies, plan.bytes) = (plan.copies + 1, plan.bytes.saturating_add(found.size));
+                (plan.copies, plan.bytes) =
+                    (plan.copies + 1, plan.bytes.saturating_add(found.size_on(&taker)));
             }
             balance.advance(last);
         }

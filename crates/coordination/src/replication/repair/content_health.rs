@@ -22,7 +22,7 @@ use cluster_core::{
         BoxFuture,
         cluster_api::ApiError,
         repair_api::{ContentHealth, PeerContent, Problem},
-        rpc::CallError,
+        rpc::{CallError, Holdings},
     },
     tables::{Drains, Retired},
 };
@@ -337,8 +337,9 @@ impl RepairService {
             is_draining: rows.has::<Drains>(&peer),
             is_retired: rows.has::<Retired>(&peer) || !self.roster.is_admitted(&peer),
             pins: assigned(counters, &peer),
-            bytes: answer
-                .map_or(0, |answer| answer.holdings.as_ref().map_or(answer.repo.repo_size, |has| has.bytes)),
+            bytes: answer.map_or(0, |answer| {
+                answer.holdings.as_ref().map_or(answer.repo.repo_size, Holdings::stored_bytes)
+            }),
             capacity: answer.map_or(0, |answer| answer.repo.storage_max),
         }
     }

@@ -3,16 +3,19 @@
 use super::RepairService;
 use crate::{
     membership::{Leaving, Purpose, Risk},
+    pinset_reader::pages::PINS_PER_CALL,
     roster::inventory_query::InventoryQuery,
     sync::status::Changes,
 };
 use cluster_core::{
     PeerId,
     pinset::counters::Counter,
+    planner::{PageRequest, PeerSpaces, PinCopies, Situation, Source},
     ports::{
         cluster_api::ApiError,
         members::MemberChange,
         repair_api::{Drain, Problem},
+        rpc::Holdings,
     },
     tables::{Drains, VoteSuspended},
 };
@@ -105,13 +108,30 @@ impl RepairService {
             counters.get(Counter::Everywhere) == 0 && sets.iter().all(|(set, _)| set.peers.len() <= set.min);
         let holdings =
             answers.get(&peer).and_then(|answer| answer.holdings.as_ref()).filter(|_| must_all_move);
-        let needed = holdings.map_or(0, |has| has.bytes.min(has.repo.repo_size));
-        match takers.values().fold(0_u64, |free, space| free.saturating_add(space.free)) {
-            free if free < needed => refuse(format!(
+        let needed = holdings.map_or(0, Holdings::stored_bytes);
+        let free = takers.values().fold(0_u64, |free, space| free.saturating_add(space.free));
+        if free < needed && self.bytes_on_takers(peer, &situation, PeerSpaces(takers)).await? < needed - free
+        {
+            return refuse(format!(
                 "it holds {needed} bytes, and the other peers have room for {free}. Add a peer, or free some space"
-            )),
-            _ => Ok(()),
+            ));
         }
+        Ok(())
+    }
+
+    /// Estimates how many bytes of the first pins of `peer` the `takers` have already, as parts of other pins.
+    async fn bytes_on_takers(
+        &self,
+        peer: PeerId,
+        situation: &Situation,
+        takers: PeerSpaces,
+    ) -> Result<u64, ApiError> {
+        let first = PageRequest { source: Source::Allocated(peer), after: None, limit: PINS_PER_CALL };
+        let pins = self.pinset.pins_of(self.page(first).await?.0).await?;
+        let mut surveyed = self.ask_holders(pins.into_iter().map(|(pin, _)| pin).collect(), situation).await;
+        self.ask_about_sharing(&mut surveyed, &takers, None).await;
+        let shared = |found: &PinCopies| takers.0.keys().map(|taker| found.size - found.size_on(taker)).max();
+        Ok(surveyed.iter().filter_map(shared).fold(0, u64::saturating_add))
     }
 
     pub(super) async fn judge_drain(&self, peer: PeerId) -> Result<Drain, ApiError> {
@@ -169,7 +189,8 @@ impl RepairService {
         let share = |bytes: u64, of: u64| {
             (u128::from(bytes) * u128::from(pins_left.min(of)) / u128::from(of.max(1))) as u64
         };
-        let bytes_left = holdings.map(|has| share(has.bytes, has.pinned - has.unmeasured.min(has.pinned)));
+        let bytes_left =
+            holdings.map(|has| share(has.stored_bytes(), has.pinned - has.unmeasured.min(has.pinned)));
         Ok(Drain {
             is_draining,
             pins_left,

@@ -86,7 +86,8 @@ impl Worker {
         let began = Instant::now();
         while let Some(request) = self.planner.next_page().filter(|_| began.elapsed() < DELAYS.max) {
             let (keys, last) = repairs.page(request).await?;
-            let surveyed = self.ask_holders(keys, Planner::concerns, &situation).await?;
+            let mut surveyed = self.ask_holders(keys, Planner::concerns, &situation).await?;
+            repairs.ask_about_sharing(&mut surveyed, self.planner.spaces(), self.planner.giver()).await;
             let (changes, is_whole) = self.planner.on_page(steady_now(), &surveyed, last);
             has_progress |= is_whole || !changes.is_empty();
             self.submit(changes, &surveyed, &situation).await?;

@@ -180,7 +180,7 @@ impl RepairService {
                 tags: tags.map(|tag| tag.value.clone()).collect(),
                 capacity: repo.storage_max,
                 free: repo.storage_max.saturating_sub(repo.repo_size),
-                held: holdings.as_ref().map(|holdings| holdings.bytes),
+                held: holdings.as_ref().map(Holdings::stored_bytes),
                 is_measuring: holdings
                     .as_ref()
                     .is_some_and(|holdings| holdings.unmeasured * 200 > holdings.pinned),
@@ -236,8 +236,12 @@ impl RepairService {
 
     /// Asks the running holders of `pins` about their copies, with one call to each.
     pub(super) async fn ask_holders(&self, pins: Vec<Pin>, situation: &Situation) -> Vec<PinCopies> {
-        let mut surveyed =
-            Vec::from_iter(pins.into_iter().map(|pin| PinCopies { pin, copies: BTreeMap::new(), size: 0 }));
+        let mut surveyed = Vec::from_iter(pins.into_iter().map(|pin| PinCopies {
+            pin,
+            copies: BTreeMap::new(),
+            size: 0,
+            unshared: BTreeMap::new(),
+        }));
         let up = situation.peers.iter().filter(|(_, seen)| seen.state.is_up()).map(|(peer, _)| *peer);
         let asked = up.map(|peer| {
             let held = surveyed.iter().enumerate().filter(|(_, found)| found.pin.allocations.contains(&peer));

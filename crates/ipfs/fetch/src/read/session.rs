@@ -26,7 +26,12 @@ use cluster_core::{
 use cluster_unixfs::{LongCid, cid_format, links::may_link};
 use hashlink::LinkedHashMap;
 use parking_lot::Mutex;
-use std::{collections::HashMap, pin::pin, sync::Arc, time::Duration};
+use std::{
+    collections::{HashMap, HashSet},
+    pin::pin,
+    sync::Arc,
+    time::Duration,
+};
 use tokio::{
     sync::OnceCell,
     time::{Instant, sleep, timeout},
@@ -71,6 +76,8 @@ pub(super) enum LocalUse {
     Read,
     /// For filling the store: a stored block that cannot have links is not read, and comes back empty.
     LinksOnly,
+    /// Likewise, but no stored block is read except the root.
+    RootOnly,
     Skip,
 }
 
@@ -134,7 +141,12 @@ impl ReadSession {
     pub(crate) fn filling_store(self) -> Self {
         // An earlier attempt may have stored them since.
         self.dag.early.lock().clear();
-        Self { local: LocalUse::LinksOnly, ..self }
+        if self.local == LocalUse::RootOnly { self } else { Self { local: LocalUse::LinksOnly, ..self } }
+    }
+
+    /// Makes [`Self::filling_store`] take every stored block for a leaf.
+    pub(crate) fn skipping_stored(self) -> Self {
+        Self { local: LocalUse::RootOnly, ..self }
     }
 
     /// Leaves out the peers with Kubo.
@@ -301,7 +313,7 @@ impl ReadSession {
         else {
             return vec![Some(Err(ReadFailure::Missing)); cids.len()];
         };
-        if self.local == LocalUse::LinksOnly {
+        if self.local != LocalUse::Read {
             return Box::pin(self.look_up(store, cids)).await;
         }
         let stats = self.reader.stats.of(SourceId::Local);
@@ -332,15 +344,25 @@ impl ReadSession {
 
     /// If the store fails, a block counts as missing, and storing it reports the failure.
     async fn look_up(&self, store: &dyn ContentBlocks, cids: &[LongCid]) -> Vec<Option<Outcome>> {
-        let is_read = |cid: &LongCid| may_link(cid) || self.dag.root == Some(*cid);
-        let (parents, leaves): (Vec<_>, Vec<_>) = cids.iter().copied().partition(is_read);
+        let is_root = |cid: &LongCid| self.dag.root == Some(*cid);
+        let is_read = |cid: &LongCid| is_root(cid) || (may_link(cid) && self.local == LocalUse::LinksOnly);
+        // With CIDv0, the leaves are dag-pb too.
+        let may_be_leaf = |cid: &LongCid| is_read(cid) && !is_root(cid) && cid.codec() == cid_format::DAG_PB;
+        let asked = Vec::from_iter(cids.iter().copied().filter(may_be_leaf));
+        let known = if asked.is_empty() { Vec::new() } else { store.known_leaves(&asked).await };
+        let known: HashSet<_> =
+            asked.iter().zip(known).filter_map(|(cid, is_leaf)| is_leaf.then_some(cid)).collect();
+        let (parents, leaves): (Vec<_>, Vec<_>) =
+            cids.iter().filter(|cid| !known.contains(cid)).copied().partition(is_read);
         let mut parents =
             if parents.is_empty() { Vec::new() } else { read_stored(store, &parents).await }.into_iter();
         let mut leaves =
             if leaves.is_empty() { Vec::new() } else { are_stored(store, &leaves).await.unwrap_or_default() }
                 .into_iter();
         let outcome = |cid| {
-            let data = if is_read(cid) {
+            let data = if known.contains(cid) {
+                Some(Bytes::new())
+            } else if is_read(cid) {
                 parents.next()?.ok().flatten()
             } else {
                 (leaves.next() == Some(true)).then(Bytes::new)
