@@ -122,7 +122,8 @@ async fn a_peer_without_names_gets_no_upload() {
     let server = FakeServer::start([("GET /names/site/blocks", vec![error(404, "not found")])]).await;
     let run = run(&format!("--host {} publish site {}/src", server.host, env!("CARGO_MANIFEST_DIR"))).await;
     assert!(run.code == 2 && run.out.contains("cannot publish or follow names"), "{run:?}");
-    assert_eq!(server.requests().len(), 1);
+    let posts = Vec::from_iter(server.requests().into_iter().filter(|request| request.starts_with("POST")));
+    assert!(matches!(&posts[..], [only] if only.starts_with("POST /add/offer")), "{posts:?}");
 }
 
 #[tokio::test]

@@ -80,7 +80,12 @@ impl Batcher {
     }
 
     async fn flush(&mut self, is_last: bool) {
-        let stored = tokio::spawn(self.lookup.clone().stored(std::mem::take(&mut self.cids)));
+        let stored = self.lookup.clone().stored(std::mem::take(&mut self.cids));
+        // A peer that lacks offers gets only one. The wait costs nothing while the connection is in its slow start.
+        let stored = match self.lookup.is_supported() {
+            true => tokio::spawn(stored),
+            false => tokio::spawn(std::future::ready(stored.await)),
+        };
         // The receiver goes only together with this future.
         _ = self.batches.send(Batch { items: std::mem::take(&mut self.items), stored, is_last }).await;
         (self.bytes, self.max_bytes, self.began) = (0, MAX_BYTES.min(2 * self.max_bytes), Instant::now());

@@ -37,6 +37,10 @@ pub(super) struct Offers {
 }
 
 impl Lookup {
+    pub(super) fn is_supported(&self) -> bool {
+        !matches!(self, Self::Offers(offers) if !offers.is_supported.load(Relaxed))
+    }
+
     pub(super) async fn stored(self, cids: Vec<LongCid>) -> Result<Vec<bool>, Stop> {
         match self {
             Self::Offers(offers) => offers.stored(&cids).await,

@@ -107,6 +107,9 @@ impl Destinations {
 
     /// Gives the place of `lost` to a spare that responds, and returns that.
     pub(super) fn replace(&mut self, lost: PeerId, roster: &Roster) -> Option<PeerId> {
+        if self.spares.is_empty() {
+            return None;
+        }
         // The spares were ranked when the upload began. One may have been drained or removed since.
         let (responding, departing, may_hold) = (roster.reachable(), roster.departing(), roster.may_hold());
         self.spares.retain(|peer| !departing.contains(peer) && may_hold(peer));

@@ -25,6 +25,7 @@ const MAP: &[(&str, &[&str])] = &[
     ("blockstore", &["unixfs", "runtime", "core"]),
     ("certificates", &["http-proxy", "runtime", "core"]),
     ("fetch", &["unixfs", "runtime", "core"]),
+    ("import", &["unixfs", "runtime", "core"]),
     ("config", &["http-proxy", "kubo", "datastore", "runtime", "core"]),
     (
         "admin",
@@ -46,7 +47,7 @@ const MAP: &[(&str, &[&str])] = &[
         ],
     ),
     ("logging", &["config", "api-types", "runtime", "core"]),
-    ("coordination", &["backup", "mfs", "fetch", "ipns", "unixfs", "runtime", "core"]),
+    ("coordination", &["backup", "mfs", "fetch", "import", "ipns", "unixfs", "runtime", "core"]),
     ("api-server", &["api-types", "runtime", "core"]),
     ("rest", &["api-server", "api-types", "ipns", "unixfs", "runtime", "core"]),
     ("pinsvc", &["api-server", "api-types", "runtime", "core"]),
