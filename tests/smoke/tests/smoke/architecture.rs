@@ -183,6 +183,14 @@ fn core_depends_on_no_runtime_network_or_engine() {
 }
 
 #[test]
+fn users_install_the_build_that_is_measured() {
+    let manifest = include_str!("../../../../Cargo.toml");
+    let (_, quick) = manifest.split_once("[profile.quick]").unwrap();
+    assert_eq!(quick.trim(), r#"inherits = "release""#);
+    assert!(!manifest.contains("[profile.release.package"));
+}
+
+#[test]
 fn the_two_programs_share_the_build_of_their_libraries() {
     let libraries = |program| {
         let output = Command::new(env!("CARGO"))
