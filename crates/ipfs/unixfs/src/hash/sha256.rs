@@ -27,6 +27,11 @@ pub(super) const LANES: usize = 16;
 /// With fewer messages than this, too many lanes would be idle.
 pub(super) const MIN_GROUP: usize = 4;
 
+/// With SHA instructions, two messages at a time are faster than fewer lanes than this: 0.53 s for 1 GiB, against 1.31 s in 4
+/// lanes, 0.66 s in 8, and 0.35 s in 16. A batch of 4 MiB has only 4 chunks of 1 MiB.
+#[cfg(target_arch = "x86_64")]
+const MIN_GROUP_WITH_SHA: usize = 11;
+
 const START: State = fractions_of_roots(2);
 const ROUNDS: [u32; 64] = fractions_of_roots(3);
 
@@ -65,11 +70,19 @@ fn registers() -> Option<Arch> {
     }
 }
 
-pub(super) fn digests(messages: &[&[u8]]) -> Vec<[u8; 32]> {
-    digests_in(registers(), messages)
+fn min_group() -> usize {
+    #[cfg(target_arch = "x86_64")]
+    if is_x86_feature_detected!("sha") {
+        return MIN_GROUP_WITH_SHA;
+    }
+    MIN_GROUP
 }
 
-fn digests_in(registers: Option<Arch>, messages: &[&[u8]]) -> Vec<[u8; 32]> {
+pub(super) fn digests(messages: &[&[u8]]) -> Vec<[u8; 32]> {
+    digests_in(registers(), min_group(), messages)
+}
+
+fn digests_in(registers: Option<Arch>, min_group: usize, messages: &[&[u8]]) -> Vec<[u8; 32]> {
     let mut digests = vec![[0; 32]; messages.len()];
     let mut longest_first = Vec::from_iter(0..messages.len());
     longest_first.sort_unstable_by_key(|place| usize::MAX - messages[*place].len());
@@ -82,7 +95,7 @@ fn digests_in(registers: Option<Arch>, messages: &[&[u8]]) -> Vec<[u8; 32]> {
                 let blocks = Vec::from_iter(
                     group[..=last].iter().map(|place| &messages[*place].as_chunks().0[done..end]),
                 );
-                match registers.filter(|_| blocks.len() >= MIN_GROUP) {
+                match registers.filter(|_| blocks.len() >= min_group) {
                     Some(arch) => arch.dispatch(InLanes(&mut states[..=last], &blocks)),
                     None => in_pairs(&mut states, &blocks),
                 }
@@ -208,7 +221,7 @@ mod tests {
                 Vec::from_iter(messages.iter().map(|message| digest(&SHA256, message).as_ref().to_vec()));
             for registers in [None, Some(Arch::Scalar), Some(Arch::new())] {
                 assert_eq!(
-                    digests_in(registers, &messages).concat(),
+                    digests_in(registers, MIN_GROUP, &messages).concat(),
                     expected.concat(),
                     "{count} in {registers:?}"
                 );

@@ -110,7 +110,7 @@ impl<'a> NodeLink<'a> {
                 return Err(Malformed("a link has fields that are repeated or out of order"));
             }
             match (field, value) {
-                (1, Value::Bytes(bytes)) => cid = read_cid(bytes).map(|_| bytes),
+                (1, Value::Bytes(bytes)) => cid = Some(bytes).filter(|bytes| is_cid(bytes)),
                 (2, Value::Bytes(bytes)) => name = bytes,
                 (3, Value::Number(number)) => cumulative_size = number,
                 _ => return Err(Malformed("a link has an unknown field")),
@@ -138,6 +138,14 @@ fn next_field<'a>(input: &mut &'a [u8]) -> Result<(u32, Value<'a>), Malformed> {
             Ok((field, Value::Bytes(bytes.ok_or(Malformed("a field is cut off"))?)))
         }
         _ => Err(Malformed("a field has an unknown type")),
+    }
+}
+
+/// Knows the usual CIDs without decoding them, since each request for a path checks all links of its folders.
+fn is_cid(bytes: &[u8]) -> bool {
+    match bytes {
+        [0x12, 32, digest @ ..] | [1, 0x55 | 0x70, 0x12, 32, digest @ ..] if digest.len() == 32 => true,
+        _ => read_cid(bytes).is_some(),
     }
 }
 
