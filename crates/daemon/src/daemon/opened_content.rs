@@ -81,8 +81,11 @@ impl OpenedContent {
             let network = public.network().clone();
             Box::new(move |origins| network.session(origins))
         });
-        let connector = match self.node {
-            Some(_) => FetchingConnector::node(
+        if let Some(node) = self.node.clone().filter(|_| cache_bytes > 0) {
+            reader.cache_hot_blocks(Box::new(move || node.epoch()));
+        }
+        let connector = match &self.node {
+            Some(node) => FetchingConnector::node(
                 self.own.clone(),
                 reader.clone(),
                 peers,
@@ -90,6 +93,7 @@ impl OpenedContent {
                 prepared.config.ipfshttp.pin_timeout,
                 super::settings::tracker(&prepared.config).concurrent_pins,
             )
+            .with_store_for_verified(Arc::new(node.for_verified_blocks()))
             .with_strangers(strangers),
             None => FetchingConnector::kubo(self.own.clone(), reader.clone(), peers),
         };

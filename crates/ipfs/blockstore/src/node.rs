@@ -41,6 +41,8 @@ const THREADS: usize = 8;
 pub struct Node {
     pub(crate) store: Arc<BlockStore>,
     pub(crate) public: Arc<OnceLock<Weak<dyn PublicHost>>>,
+    /// Whether the uploads through this handle are known to match their CIDs.
+    is_verified: bool,
     threads: Arc<threads::Threads>,
     readers: Arc<Semaphore>,
     writers: Arc<Semaphore>,
@@ -81,6 +83,7 @@ impl Node {
         Ok(Self {
             store,
             public,
+            is_verified: false,
             threads: threads::Threads::new()?.into(),
             readers,
             writers,
@@ -91,6 +94,17 @@ impl Node {
             upkeep,
             deferral,
         })
+    }
+
+    /// Returns a handle whose uploads are not hashed. Give it only blocks that this process has verified.
+    #[must_use]
+    pub fn for_verified_blocks(&self) -> Self {
+        Self { is_verified: true, ..self.clone() }
+    }
+
+    /// Returns a number that changes whenever a block is removed, lost or hidden; `None` while the node is down. Does not block.
+    pub fn epoch(&self) -> Option<u64> {
+        self.store.epoch()
     }
 
     /// Returns how much the node stores. Does not block.
@@ -233,7 +247,16 @@ impl ContentBlocks for Node {
     }
 
     fn get_block(&self, cid: LongCid) -> BoxFuture<'_, Result<Option<Bytes>>> {
-        Box::pin(self.read_from_disk(Some(cid), move |store| store.get(&cid)))
+        Box::pin(async move {
+            // A caller whose blocks all come without a wait would keep the thread.
+            tokio::task::consume_budget().await;
+            match self.store.get_if_cached(&cid) {
+                Some(block) => Ok(Some(block)),
+                None => {
+                    Box::pin(self.read_from_disk(Some(cid), move |store| store.get_and_remember(&cid))).await
+                }
+            }
+        })
     }
 
     fn get_blocks(&self, cids: Vec<LongCid>, bytes: usize) -> BoxFuture<'_, Result<Vec<Bytes>>> {

@@ -6,6 +6,7 @@
 //! * The index is synced before a pack that it pointed into is deleted.
 //! * What the index does not know of is read from the packs at the next start.
 
+mod cached_reads;
 mod cancel;
 mod catch_up;
 mod changes;
@@ -96,6 +97,7 @@ pub(crate) struct BlockStore {
     /// Held by whoever writes to a pack or to the index.
     packs: Mutex<Packs>,
     log: PutLog,
+    cached_reads: cached_reads::CachedReads,
     space: Arc<Space>,
     /// Also held by whoever changes a pin.
     pinning: Mutex<Pinning>,
@@ -122,20 +124,30 @@ impl BlockStore {
         if *home.hangs.borrow() { Err(file_failed(&home.config.folder, &home.hang_error())) } else { Ok(()) }
     }
 
+    pub(crate) fn epoch(&self) -> Option<u64> {
+        self.check_answers().ok().map(|()| self.disks.epoch())
+    }
+
     pub(crate) fn has(&self, cid: &LongCid) -> Result<bool> {
         let key = rows::key_of(cid);
         Ok(cid_format::inlined(cid).is_some() || self.log.get(&key).is_some() || self.locate(&key)?.is_some())
     }
 
     pub(crate) fn get(&self, cid: &LongCid) -> Result<Option<Bytes>> {
+        Ok(self.find(cid)?.map(|(block, _)| block))
+    }
+
+    /// Also returns where the index had the block, unless it is inlined or in the put log.
+    fn find(&self, cid: &LongCid) -> Result<Option<(Bytes, Option<Location>)>> {
         if let Some(inlined) = cid_format::inlined(cid) {
-            return Ok(Some(Bytes::copy_from_slice(inlined)));
+            return Ok(Some((Bytes::copy_from_slice(inlined), None)));
         }
         let key = rows::key_of(cid);
         if let Some(logged) = self.log.get(&key) {
-            return Ok(Some(logged));
+            return Ok(Some((logged, None)));
         }
-        self.locate(&key)?.map_or(Ok(None), |location| self.read(&key, location))
+        let Some(location) = self.locate(&key)? else { return Ok(None) };
+        Ok(self.read(&key, location)?.map(|block| (block, Some(location))))
     }
 
     pub(crate) fn get_many(&self, cids: &[LongCid], bytes: usize) -> Result<Vec<Bytes>> {

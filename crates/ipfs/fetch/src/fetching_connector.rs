@@ -47,6 +47,8 @@ const STALLS: Backoff = Backoff { first: Duration::from_secs(2), max: Duration::
 /// Wraps a connector, so that its pins get their blocks from the other peers.
 pub struct FetchingConnector {
     inner: Arc<dyn IpfsConnector>,
+    /// Takes the blocks that a read session has verified.
+    verified: Arc<dyn ContentBlocks>,
     reader: Arc<ContentReader>,
     peers: ContentPeers,
     kind: Kind,
@@ -68,7 +70,17 @@ impl FetchingConnector {
     /// `inner` and `peers`.
     pub fn kubo(inner: Arc<dyn IpfsConnector>, reader: Arc<ContentReader>, peers: ContentPeers) -> Self {
         let (pieces, (strangers, small, measured)) = (CarPieces::new(inner.clone()), Default::default());
-        Self { inner, reader, peers, kind: Kind::Kubo, pieces, strangers, small, measured }
+        Self {
+            verified: inner.clone(),
+            inner,
+            reader,
+            peers,
+            kind: Kind::Kubo,
+            pieces,
+            strangers,
+            small,
+            measured,
+        }
     }
 
     /// Supplies an embedded node from all peers and from `gateways`. A pin fails after `pin_timeout` without a new block.
@@ -85,6 +97,12 @@ impl FetchingConnector {
             kind: Kind::Node(pin_timeout, gateways.into_iter().collect()),
             ..Self::kubo(inner, reader, peers)
         }
+    }
+
+    /// Stores the fetched blocks of pins through `verified`, a handle of the same store that does not hash them again.
+    #[must_use]
+    pub fn with_store_for_verified(self, verified: Arc<dyn ContentBlocks>) -> Self {
+        Self { verified, ..self }
     }
 
     /// Opens a session on the sources that the store cannot reach by itself.
@@ -109,7 +127,7 @@ impl FetchingConnector {
         progress: &Progress,
     ) -> Result<(), IpfsError> {
         let Some(blocks) = self.unless_too_large(root, blocks, progress).await? else { return Ok(()) };
-        self.inner.put_blocks(progress.counting(blocks)).await
+        self.verified.put_blocks(progress.counting(blocks)).await
     }
 
     fn missing(&self, request: &IpfsPinRequest, session: &ReadSession, progress: &Progress) -> Missing {

@@ -29,6 +29,6 @@ pub use missing::Unavailable;
 pub use peers::{ContentHost, ContentHosts, ContentPeers, Outage, PeerDirectory};
 pub use read::{
     ContentReader, Outgoing, OutsideSources, ReadAhead, ReadFailure, ReadSession, ReaderConfig,
-    SourceFigures, UploadInTransit,
+    SourceFigures, StoreEpoch, UploadInTransit,
 };
 pub use salvaging::salvage;

@@ -1,11 +1,13 @@
 //! The one way to read blocks (`docs/adr/0031-one-read-session.md`).
 //!
-//! `read_ahead` decides which blocks to load next. `session` loads them from the `cache` or the local store, or has
-//! `search` ask the sources, which `source_stats` ranks. Until their reader takes them, blocks wait in the `buffers`.
+//! `read_ahead` decides which blocks to load next. `session` loads them from the `cache`, the `hot_blocks` or the local
+//! store, or has `search` ask the sources, which `source_stats` ranks.
+//! Until their reader takes them, blocks wait in the `buffers`.
 
 mod buffers;
 mod cache;
 mod holders;
+mod hot_blocks;
 mod in_transit;
 mod outcome;
 mod outgoing;
@@ -16,6 +18,7 @@ mod session;
 mod source_stats;
 mod window;
 
+pub use hot_blocks::StoreEpoch;
 pub use in_transit::UploadInTransit;
 pub use outcome::ReadFailure;
 pub(crate) use outcome::{Found, Origin};

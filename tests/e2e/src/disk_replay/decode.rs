@@ -98,6 +98,8 @@ pub(super) fn decode(call: &Call, working_folder: &Path) -> Option<Option<System
         "fork" | "vfork" => SystemCall::Spawn { shares_descriptors: false },
         "execve" | "execveat" => SystemCall::Execute,
         "ioctl" if !parts.text(1)?.contains("FICLONE") => return Some(None),
+        // With an offset, it does not move the file's position.
+        "preadv2" if parts.text(3)? != "-1" => return Some(None),
         "ioctl" | "pwritev2" | "preadv2" | "sendmmsg" => foreign(Some(Object::Open(parts.descriptor(0)?))),
         "io_uring_setup" | "chdir" | "fchdir" => foreign(None),
         _ => return Some(None),
@@ -266,6 +268,10 @@ mod tests {
             one("mmap(NULL, 4096, PROT_READ|PROT_WRITE, MAP_SHARED, 7<\\x2f\\x61>, 0) = 0x7f0000000000"),
             Some(SystemCall::Foreign { object: Some(Object::Open(_)), .. })
         ));
+        assert_eq!(
+            one("preadv2(7<\\x2f\\x61>, [{iov_base=\"\\x61\", iov_len=1}], 1, 9, RWF_NOWAIT) = 1"),
+            None
+        );
         assert_eq!(one("mmap(NULL, 4096, PROT_READ, MAP_SHARED, 7<\\x2f\\x61>, 0) = 0x7f0000000000"), None);
         assert_eq!(
             one("io_uring_setup(8, {flags=0}) = 5"),

@@ -136,8 +136,15 @@ impl Node {
         let is_small = last_root.is_some()
             && batch.iter().map(|block| block.data.len() as u64).sum::<u64>() <= SMALL_PIN;
         loop {
-            let (put, public) =
-                (Put { upload: upload.clone(), blocks: batch.clone(), last_root }, self.public_host());
+            let (put, public) = (
+                Put {
+                    upload: upload.clone(),
+                    blocks: batch.clone(),
+                    last_root,
+                    is_verified: self.is_verified,
+                },
+                self.public_host(),
+            );
             let result = match is_small {
                 true => self.unless_hanging(async { Ok(self.small_uploads.call(put).await) }).await?,
                 false => self.write(move |store| put_and_announce(store, public, &[put])).await?.pop(),

@@ -58,6 +58,8 @@ pub(super) enum Io {
 pub(crate) struct Shared {
     /// How often a disk has left service.
     pub(super) outages: AtomicU64,
+    /// How many commits have removed blocks from the index, or were undone.
+    pub(super) removals: AtomicU64,
     /// For how many seconds a disk that has left service is awaited.
     pub(crate) grace_period: AtomicU64,
     /// Wakes the upkeep.

@@ -242,6 +242,10 @@ impl Disks {
         self.shared.outages.load(SeqCst)
     }
 
+    pub(super) fn epoch(&self) -> u64 {
+        self.outages() + self.shared.removals.load(SeqCst)
+    }
+
     pub(super) fn totals_of(&self, id: u64) -> DiskTotals {
         self.totals.lock().get(&id).copied().unwrap_or_default()
     }

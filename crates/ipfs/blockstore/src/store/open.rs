@@ -94,8 +94,20 @@ impl BlockStore {
         );
         let (pinning, collection, wanted) = Default::default();
         let log = PutLog::open(&folder)?;
-        let store =
-            Self { config, index, disks, packs, log, space, pinning, uploads, collection, due, wanted };
+        let store = Self {
+            config,
+            index,
+            disks,
+            packs,
+            log,
+            cached_reads: Default::default(),
+            space,
+            pinning,
+            uploads,
+            collection,
+            due,
+            wanted,
+        };
         store.note_other_file("the node's index", &index_folder);
         let surveys = store
             .disks

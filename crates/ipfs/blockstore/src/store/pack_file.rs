@@ -86,11 +86,7 @@ pub(super) fn read(
         let prefetch = disk.state.lock().prefetch.clone();
         let record = prefetch
             .around(&file, pack, offset..offset + length, || read_range(&file, offset, length as usize))?;
-        let (stored_head, block) = record.split_at(HEADER + key.len());
-        let is_intact = stored_head == head(&key, block);
-        is_intact
-            .then(|| Bytes::from(record).slice(HEADER + key.len()..))
-            .ok_or(io::ErrorKind::InvalidData.into())
+        block_in(record, &key).ok_or(io::ErrorKind::InvalidData.into())
     });
     match read {
         Err(error) if is_damage(&error) || disk.id().is_none() => Ok(None),
@@ -104,6 +100,12 @@ pub(super) fn read(
         }
         read => read.map(Some).map_err(|error| file_failed(&path(&disk.packs, pack), &error)),
     }
+}
+
+/// Returns the block of a whole record, if that is intact and has this `key`.
+pub(super) fn block_in(record: Vec<u8>, key: &[u8]) -> Option<Bytes> {
+    let (stored_head, block) = record.split_at_checked(HEADER + key.len())?;
+    (stored_head == head(key, block)).then(|| Bytes::from(record).slice(HEADER + key.len()..))
 }
 
 /// Unlike `read_exact_at`, this needs no buffer that was filled with zeros first.

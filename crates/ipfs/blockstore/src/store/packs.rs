@@ -28,7 +28,7 @@ use std::{
     fs::{self, File},
     io,
     path::Path,
-    sync::Arc,
+    sync::{Arc, atomic::Ordering::SeqCst},
 };
 
 /// The most blocks in one pack. The list of a pack's blocks must fit in memory.
@@ -51,6 +51,8 @@ pub(super) struct Packs {
     /// The rows that changed since the last commit. If a change failed, they stay here until [`Packs::recover`].
     changed: BTreeMap<u64, Option<Pack>>,
     have_totals_changed: bool,
+    /// Whether the next commit removes a block.
+    has_removed: bool,
     pub(super) has_commit_failed: bool,
     reloads: u64,
 }
@@ -105,6 +107,7 @@ impl Packs {
             unsynced: BTreeMap::new(),
             changed: BTreeMap::new(),
             have_totals_changed: false,
+            has_removed: false,
             reloads: 0,
         };
         packs.load().map(|()| packs)
@@ -121,6 +124,7 @@ impl Packs {
             (self.open, self.pending, self.ledger) = Default::default();
             self.reloads += 1;
             self.index.recover().and_then(|()| self.index.sync()).map_err(index_failed)?;
+            self.disks.shared.removals.fetch_add(1, SeqCst);
             self.load()?;
             self.drop_uncommitted()?;
             for (id, disk) in self.disks.in_service() {
@@ -322,6 +326,7 @@ impl Packs {
     /// Removes a block from the index, and returns what it was stored for. Its bytes stay in the pack.
     pub(super) fn remove(&mut self, key: &[u8], location: Location, batch: &mut Batch) -> Result<Use> {
         batch.delete(LOCATIONS, key);
+        self.has_removed = true;
         Ok(self.update(location.place(), |_| None)?.map_or(Use::Held, |entry| entry.used))
     }
 
@@ -427,6 +432,8 @@ impl Packs {
         }
         self.space.add_index_rows(batch.len());
         let committed = self.disks.home.timed(Io::Write, || self.index.commit(batch, durability));
+        // After the commit: until then, a reader still finds the blocks.
+        self.disks.shared.removals.fetch_add(std::mem::take(&mut self.has_removed).into(), SeqCst);
         if let Err(error @ StoreError::DiskFull { .. }) = &committed {
             self.disks.home.on_full(error);
         }

@@ -20,6 +20,8 @@ pub(crate) struct Put {
     pub(crate) blocks: Arc<[ContentBlock]>,
     /// With this, the upload ends now.
     pub(crate) last_root: Option<LongCid>,
+    /// Whether the blocks are known to match their CIDs.
+    pub(crate) is_verified: bool,
 }
 
 /// The key of a block, the head of its record, and its data.
@@ -29,7 +31,7 @@ impl BlockStore {
     /// Verifies and stores the blocks of each put, and protects them as part of its upload. They are durable once that has
     /// ended. If there is no room for a put, stores nothing of it, and returns what it needs. All share the syncs of the disk.
     pub(crate) fn put(&self, puts: &[Put]) -> Result<Vec<Result<Option<Need>>>> {
-        let prepared = Vec::from_iter(puts.iter().map(|put| self.prepare(&put.upload, &put.blocks)));
+        let prepared = Vec::from_iter(puts.iter().map(|put| self.prepare(put)));
         let mut packs = self.packs()?;
         let before = Vec::from_iter(puts.iter().map(|put| put.upload.batches.load(Relaxed)));
         self.put_prepared(puts, &prepared, &mut packs).or_else(|error| {
@@ -50,7 +52,7 @@ impl BlockStore {
     ) -> Result<Vec<Result<Option<Need>>>> {
         let (mut batch, mut appended) = (Batch::new(), HashSet::new());
         let (mut results, mut ending) = (Vec::new(), Vec::new());
-        for (Put { upload, blocks, last_root }, records) in puts.iter().zip(prepared) {
+        for (Put { upload, blocks, last_root, .. }, records) in puts.iter().zip(prepared) {
             let result = match last_root
                 .map_or(Ok(()), |_| self.check_batches(upload))
                 .and(records.as_ref().map_err(Clone::clone))
@@ -67,8 +69,10 @@ impl BlockStore {
     }
 
     /// Does what needs no lock.
-    fn prepare<'a>(&self, upload: &Upload, blocks: &'a [ContentBlock]) -> Result<Vec<Record<'a>>> {
-        verify(blocks)?;
+    fn prepare<'a>(&self, Put { upload, blocks, is_verified, .. }: &'a Put) -> Result<Vec<Record<'a>>> {
+        if !is_verified || blocks.iter().any(|block| block.data.len() > MAX_BLOCK) {
+            verify(blocks)?;
+        }
         self.check_folder()?;
         self.check_size(upload.forecast())?;
         let mut seen = HashSet::new();

@@ -76,6 +76,69 @@ async fn the_node_keeps_the_contract() {
 }
 
 #[tokio::test]
+async fn the_epoch_changes_when_a_block_is_collected_or_found_damaged() {
+    let folder = tempfile::tempdir().unwrap();
+    let (node, [kept, garbage]) = (open(folder.path()), [1, 2].map(|seed| file(seed, 3)));
+    let first = node.epoch().unwrap();
+    kept.add(&node).await.unwrap();
+    garbage.add(&node).await.unwrap();
+    node.unpin(garbage.root).await.unwrap();
+    assert_eq!(node.epoch(), Some(first));
+    assert_eq!(collect(&node).await.unwrap(), 4);
+    let second = node.epoch().unwrap();
+    damage(folder.path(), &kept.blocks[0].data, 0);
+    assert_eq!(node.get_block(kept.blocks[0].cid).await.unwrap(), None);
+    assert!(first < second && second < node.epoch().unwrap());
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn a_second_read_needs_no_other_thread_and_still_notices_damage_and_collections() {
+    let folder = tempfile::tempdir().unwrap();
+    let (node, [kept, garbage]) = (open(folder.path()), [1, 2].map(|seed| file(seed, 3)));
+    kept.add(&node).await.unwrap();
+    garbage.add(&node).await.unwrap();
+    let has_cached_reads = {
+        use rustix::{
+            fs::{CWD, Mode, OFlags, ResolveFlags, openat2},
+            io::{IoSliceMut, ReadWriteFlags, preadv2},
+        };
+        let pack =
+            openat2(CWD, &packs(folder.path())[0], OFlags::RDONLY, Mode::empty(), ResolveFlags::CACHED);
+        let read = |pack| preadv2(pack, &mut [IoSliceMut::new(&mut [0])], 0, ReadWriteFlags::NOWAIT);
+        pack.and_then(read).is_ok()
+    };
+    let read_twice = async |block: &cluster_core::ports::content::ContentBlock| {
+        assert_eq!(node.get_block(block.cid).await.unwrap().unwrap(), block.data);
+        if has_cached_reads {
+            // Outside a runtime, nothing can go to its threads.
+            let again =
+                std::thread::scope(|scope| scope.spawn(|| node.get_block(block.cid).now_or_never()).join());
+            assert_eq!(again.unwrap().unwrap().unwrap().unwrap(), block.data);
+        }
+    };
+    // Too little of its pack to have that compacted, so its bytes stay where they are.
+    FileBlocks::random(3, 200, 1000).unwrap().add(&node).await.unwrap();
+    read_twice(&garbage.blocks[0]).await;
+    node.unpin(garbage.root).await.unwrap();
+    collect(&node).await.unwrap();
+    assert_eq!(node.get_block(garbage.blocks[0].cid).await.unwrap(), None);
+    read_twice(&kept.blocks[0]).await;
+    damage(folder.path(), &kept.blocks[0].data, 0);
+    assert_eq!(node.get_block(kept.blocks[0].cid).await.unwrap(), None);
+}
+
+#[tokio::test]
+async fn only_the_handle_for_verified_blocks_does_not_hash_them() {
+    let folder = tempfile::tempdir().unwrap();
+    let (node, mut block) = (open(folder.path()), file(1, 1).blocks.remove(0));
+    block.data = "other bytes".into();
+    let (trusting, blocks) = (node.for_verified_blocks(), || stream::iter([block.clone()]).boxed());
+    assert!(matches!(node.put_blocks(blocks()).await, Err(IpfsError::BadContent { .. })));
+    trusting.put_blocks(blocks()).await.unwrap();
+}
+
+#[tokio::test]
 async fn a_pin_needs_every_block_and_reports_their_size() {
     let folder = tempfile::tempdir().unwrap();
     let (node, mut file) = (open(folder.path()), file(1, 400));

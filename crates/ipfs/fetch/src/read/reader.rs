@@ -4,14 +4,15 @@ use super::{
     buffers::Buffers,
     cache::Cache,
     holders::RecentHolders,
+    hot_blocks::{HotBlocks, StoreEpoch},
     in_transit::{InTransit, UploadInTransit},
-    source_stats::{AllStats, SourceFigures},
+    source_stats::{AllStats, SourceFigures, SourceId},
 };
 use crate::PeerDirectory;
 use cluster_core::ports::ContentBlocks;
 use cluster_core::{PeerId, ports::content::ContentSource};
 use cluster_runtime::BandwidthCap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 /// Settings of a [`ContentReader`].
 #[derive(Debug, Clone, Copy, Default)]
@@ -27,6 +28,7 @@ pub struct ContentReader {
     pub(super) local: Option<Arc<dyn ContentBlocks>>,
     pub(super) peers: Option<Arc<dyn PeerDirectory>>,
     pub(super) cache: Cache,
+    pub(super) hot: OnceLock<HotBlocks>,
     pub(super) buffers: Arc<Buffers>,
     pub(super) holders: RecentHolders,
     pub(super) in_transit: Arc<InTransit>,
@@ -42,8 +44,13 @@ impl ContentReader {
         config: ReaderConfig,
     ) -> Arc<Self> {
         let (cache, cap) = (Cache::new(config.cache_bytes), BandwidthCap::new(config.receive_rate));
-        let (buffers, holders, in_transit, stats) = Default::default();
-        Arc::new(Self { local, peers, cache, buffers, holders, in_transit, stats, cap })
+        let (hot, buffers, holders, in_transit, stats) = Default::default();
+        Arc::new(Self { local, peers, cache, hot, buffers, holders, in_transit, stats, cap })
+    }
+
+    /// Lets clients get the small blocks that were just read from the own store from memory, until `epoch` changes.
+    pub fn cache_hot_blocks(&self, epoch: StoreEpoch) {
+        _ = self.hot.set(HotBlocks::new(epoch, self.stats.of(SourceId::Local)));
     }
 
     /// Returns one peer as a source. Nothing that it sends is verified.

@@ -3,6 +3,7 @@
 use super::{
     buffers::Buffered,
     holders::Holders,
+    hot_blocks::HotBlocks,
     outcome::{Found, Origin, Outcome, ReadFailure},
     reader::ContentReader,
     search::{HEDGE_FACTOR, OutsideSources, Search, mismatched},
@@ -204,6 +205,9 @@ impl ReadSession {
     /// # Errors
     /// If no source sends it.
     pub async fn get_along(&self, cid: LongCid, selector: &Selector) -> Result<Bytes, ReadFailure> {
+        if let Some(block) = self.hot_blocks().and_then(|hot| hot.get(&cid)) {
+            return Ok(block);
+        }
         let found =
             self.find(cid, HolderWalk { selectors: vec![selector.clone()], bytes: FIRST_WALK }).await?;
         // A file's root is read to choose a response, and again to send it.
@@ -260,7 +264,14 @@ impl ReadSession {
                     found.map(Ok)
                 });
             }
+            // Several blocks at once are read ahead for a long transfer, which would evict all others.
+            let hot = self.hot_blocks().filter(|_| cids.len() == 1).and_then(|hot| Some((hot, hot.epoch()?)));
             let stored = self.load_local(&open).await;
+            if let (Some((hot, epoch)), [Some(Ok(Found { data, origin: Origin::Local }))]) =
+                (hot, &stored[..])
+            {
+                hot.insert(&open[0], data, epoch);
+            }
             outcomes.extend(open.iter().copied().zip(stored));
             open.retain(|cid| matches!(outcomes[cid], Some(Err(_))));
             if !open.is_empty() {
@@ -292,7 +303,12 @@ impl ReadSession {
             early.remove(cid);
         }
         let early = found.filter(|found| self.caches || !matches!(found.origin, Origin::Cache));
-        early.or_else(|| self.cached(cid))
+        let hot = || Some(Found { data: self.hot_blocks()?.get(cid)?, origin: Origin::Cache });
+        early.or_else(hot).or_else(|| self.cached(cid))
+    }
+
+    fn hot_blocks(&self) -> Option<&HotBlocks> {
+        self.reader.hot.get().filter(|_| self.caches && self.local == LocalUse::Read)
     }
 
     fn cached(&self, cid: &LongCid) -> Option<Found> {

@@ -12,7 +12,11 @@ use cluster_unixfs::{
     read::{FileReader, Step},
 };
 use futures_util::future::join_all;
-use std::sync::LazyLock;
+use parking_lot::Mutex;
+use std::{
+    sync::{Arc, LazyLock},
+    time::Duration,
+};
 use tokio::time::Instant;
 
 const MIB: usize = 1 << 20;
@@ -185,6 +189,32 @@ async fn a_peer_stands_in_for_a_local_store_that_hangs_or_has_rotted() {
         let peers = [holder()];
         let took = read(reader(Some(local), &peers, CACHING).session(None), &FILM).await.unwrap();
         assert!(took < 3.0 && peers[0].sent() <= most, "{took}, {}", peers[0].sent());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_hot_block_comes_from_memory_until_the_store_changes_or_a_second_has_passed() {
+    let (local, epoch, cid) = (near(&[]), Arc::new(Mutex::new(Some(0))), FILM[0].cid);
+    let (reader, shared) = (reader(Some(local.clone()), &[], CACHING), epoch.clone());
+    reader.cache_hot_blocks(Box::new(move || *shared.lock()));
+    let (session, selector) =
+        (|| reader.session(None), Selector { root: cid, path: Vec::new(), scope: DagScope::Block });
+    let is_read = async |session: ReadSession| session.get_along(cid, &selector).await.is_ok();
+    let leave_only_in_memory = async || {
+        local.1.lock().blocks.insert(cid, FILM[0].data.clone());
+        assert!(is_read(session()).await);
+        local.1.lock().blocks.clear();
+        assert_eq!(session().get(cid).await.unwrap(), FILM[0].data);
+        assert!(is_read(session()).await);
+    };
+    leave_only_in_memory().await;
+    assert!(!is_read(session().uncached()).await && !is_read(session().only_local()).await);
+    tokio::time::advance(Duration::from_secs(1)).await;
+    assert!(!is_read(session()).await);
+    for changed in [Some(1), None] {
+        leave_only_in_memory().await;
+        *epoch.lock() = changed;
+        assert!(!is_read(session()).await, "{changed:?}");
     }
 }
 
