@@ -90,7 +90,21 @@ const MAP: &[(&str, &[&str])] = &[
     ("same-features", &[]),
     ("service", &["daemon", "admin", "config", "cli", "same-features"]),
     ("follow", &["daemon", "config", "client", "cli"]),
-    ("ctl", &["http-proxy", "runtime", "backup", "client", "fetch", "net", "cli", "unixfs", "same-features"]),
+    (
+        "ctl",
+        &[
+            "http-proxy",
+            "runtime",
+            "backup",
+            "client",
+            "fetch",
+            "import",
+            "net",
+            "cli",
+            "unixfs",
+            "same-features",
+        ],
+    ),
 ];
 
 /// Crates that `core` may not depend on, directly or indirectly.
