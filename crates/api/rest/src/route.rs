@@ -41,7 +41,8 @@ pub(crate) struct Route {
     details: &'static str,
     /// Differs from that of its module.
     tag: Option<&'static str>,
-    needs_pin_and_unpin: bool,
+    /// The scope that a token needs besides `pin`.
+    beside_pin: Option<&'static str>,
     /// Each with the name of its group.
     parameters: Vec<(Parameter, Option<&'static str>)>,
     body: Option<Value>,
@@ -75,7 +76,7 @@ impl Operation for Endpoint<State> {
             summary,
             details: "",
             tag: None,
-            needs_pin_and_unpin: false,
+            beside_pin: None,
             parameters: Vec::new(),
             body: None,
             answers: Vec::new(),
@@ -113,7 +114,12 @@ impl Route {
 
     /// Documents a check that the handler makes.
     pub(crate) fn needs_pin_and_unpin(self) -> Self {
-        Self { needs_pin_and_unpin: true, ..self }
+        Self { beside_pin: Some("unpin"), ..self }
+    }
+
+    /// Documents a check that the handler makes.
+    pub(crate) fn needs_pin_and_read(self) -> Self {
+        Self { beside_pin: Some("read"), ..self }
     }
 
     pub(crate) fn request_body(self, description: &str, content: Value) -> Self {
@@ -181,9 +187,9 @@ impl Route {
         described["x-tenants"] = json!(format!("{tenants:?}").to_lowercase());
         match permission {
             Permission::Open => described["security"] = json!([]),
-            _ if self.needs_pin_and_unpin => {
+            _ if let Some(other) = self.beside_pin => {
                 described["x-scopes"] = json!(["admin"]);
-                described["x-scopes-together"] = json!(["pin", "unpin"]);
+                described["x-scopes-together"] = json!(["pin", other]);
             }
             Permission::AnyOf(scopes) => described["x-scopes"] = json!(scopes.names()),
         }

@@ -12,7 +12,7 @@ const HEADER: &str =
 fn scope(route: &Route) -> String {
     let Permission::AnyOf(scopes) = route.endpoint.permission else { return "none".to_owned() };
     let needed = match scopes.names() {
-        _ if route.needs_pin_and_unpin => "`pin` and `unpin`".to_owned(),
+        _ if let Some(other) = route.beside_pin => format!("`pin` and `{other}`"),
         names if names == Scopes::ALL.names() => "any".to_owned(),
         names => format!("`{}`", names.join("` or `")),
     };

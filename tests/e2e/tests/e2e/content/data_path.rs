@@ -126,8 +126,9 @@ fn an_upload_fails_over_from_a_receiver_that_has_just_frozen_or_died() {
         spare.until_offers(2).unwrap();
         fill(&spare.path("file"), 1, size).unwrap();
         if dies { chosen.peer.kill() } else { chosen.peer.freeze(true) }.unwrap();
-        let cid =
-            spare.ctl(&["add", "-Q", "--rmin=1", "--rmax=1", spare.path("file").to_str().unwrap()]).unwrap();
+        // Offers would find out about the peer before it is chosen.
+        let add = ["add", "-Q", "--full", "--retry-for=0", "--rmin=1", "--rmax=1"];
+        let cid = spare.ctl(&[&add[..], &[spare.path("file").to_str().unwrap()]].concat()).unwrap();
         spare.own_blocks(cid.trim()).unwrap();
         assert!(spare.ctl(&["pin", "ls", cid.trim()]).unwrap().contains(spare.peer.id()));
         assert!(

@@ -22,7 +22,7 @@ fn create(peer: &TestPeer, scopes: &str) -> String {
 fn every_route_takes_exactly_the_scopes_that_it_declares() {
     let peer = TestPeer::start(Kubo, &[]).unwrap();
     let tokens = SCOPES.map(|scope| (scope, create(&peer, scope)));
-    let both = create(&peer, "pin,unpin");
+    let pairs = ["unpin", "read"].map(|other| (other, create(&peer, &format!("pin,{other}"))));
     let walk = |api, request: &str, needed: &[&str]| {
         for (scope, token) in &tokens {
             let is_allowed = *scope == "admin" || needed.contains(scope);
@@ -49,8 +49,9 @@ fn every_route_takes_exactly_the_scopes_that_it_declares() {
             let followed = if path == "/follows" { "&path=/ipns/site.example&keep=0" } else { "" };
             let request = format!("{} {path}?follow=false&cid=bafkqaaa{followed}", method.to_uppercase());
             walk(REST, &request, &needed);
-            if operation["x-scopes-together"].is_array() {
-                assert_ne!(send(&peer, REST, &both, &request).status, 403, "{request}");
+            if let Some(together) = operation["x-scopes-together"].as_array() {
+                let (_, both) = pairs.iter().find(|(other, _)| *together == ["pin", other]).unwrap();
+                assert_ne!(send(&peer, REST, both, &request).status, 403, "{request}");
             }
         }
     }
