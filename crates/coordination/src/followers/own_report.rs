@@ -24,11 +24,10 @@ impl ShareKeeper {
             self.measuring.wanted.notify_one();
         }
         let on_disk = self.stored_share().await?.map_or(u64::MAX, |stored| stored.bytes);
-        Ok(Share {
-            pins: counters.get(Counter::State(TrackedState::Pinned)),
-            bytes: counters.get(Counter::Bytes).min(on_disk).min(self.repo_size().await),
-            limit: self.limit,
-        })
+        let (pins, sizes) =
+            (counters.get(Counter::State(TrackedState::Pinned)), counters.get(Counter::Bytes));
+        let bytes = sizes.min(on_disk).min(self.repo_size(sizes / pins.max(1)).await);
+        Ok(Share { pins, bytes, limit: self.limit })
     }
 
     /// Answers [`PeerQuery::Share`](crate::PeerQuery::Share).

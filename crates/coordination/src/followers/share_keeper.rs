@@ -168,7 +168,7 @@ impl ShareKeeper {
         let stored = self.stored_share().await?;
         let before = stored.clone().unwrap_or_default();
         let mut scan = self.scan(is_collaborative, limit, before.planned.clone()).await?;
-        let usage = self.usage(&before, &scan, spent).await;
+        let usage = self.usage(&before, &scan, spent).await?;
         rounds.has_garbage |= usage.sizes < rounds.sizes;
         rounds.delay = delay_after(rounds.last, 2 * SHORTEST_DELAY) / 2;
         if scan.is_disk_full {
@@ -294,7 +294,7 @@ impl ShareKeeper {
         };
         if may_collect && (must_collect || (on_disk > live && on_disk.saturating_add(needed) > space.limit)) {
             if self.try_collection(rounds).await {
-                on_disk = live.min(self.repo_size().await.saturating_add(scan.pending_bytes));
+                on_disk = live.min(self.repo_size(scan.largest).await.saturating_add(scan.pending_bytes));
                 (rounds.has_garbage, rounds.settled_at) = (false, None);
                 // The blocks that a pin was to share may be gone.
                 rounds.shared.forget();

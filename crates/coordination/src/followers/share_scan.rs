@@ -43,6 +43,8 @@ pub(super) struct ShareScan {
     pub(super) bytes: u64,
     pub(super) unmeasured: u64,
     pub(super) queued: usize,
+    /// The size of its largest complete pin.
+    pub(super) largest: u64,
     /// What its unfinished pins may still add to the daemon.
     pub(super) pending_bytes: u64,
     /// What is left of [`StoredShare::planned`](super::StoredShare::planned), and whether one of these pins is queued.
@@ -130,6 +132,8 @@ impl ShareScan {
                             scan.pending_bytes = scan.pending_bytes.saturating_add(plan.unwrap_or(row.size));
                             scan.planned.extend(plan.map(|bytes| (ranked.key.clone(), bytes)));
                             scan.is_updating |= plan.is_some() && state.is_queued();
+                        } else {
+                            scan.largest = scan.largest.max(row.size);
                         }
                         if !is_eligible {
                             note(&mut scan.strays, &ranked.key);

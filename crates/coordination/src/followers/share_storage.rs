@@ -12,6 +12,11 @@ use cluster_core::{
 };
 use cluster_unixfs::cid_format::shorten;
 use futures_util::TryStreamExt;
+use std::time::Duration;
+use tokio::time::timeout;
+
+/// A daemon that hangs must not hold up `cluster-follow info`.
+const REPO_STAT_LIMIT: Duration = Duration::from_secs(3);
 
 /// Upper bounds on the bytes of a share, with its queued pins.
 #[derive(Clone, Copy)]
@@ -84,22 +89,35 @@ impl ShareKeeper {
         Ok((!self.ipfs.awaits_disk()).then(|| self.limit.map_or(of_node, |limit| limit.min(of_node))))
     }
 
-    /// Returns the size of the repository, which has all that the share takes; no bound if the daemon does not answer.
-    pub(super) async fn repo_size(&self) -> u64 {
-        self.ipfs.repo_stat().await.map_or(u64::MAX, |repo| repo.repo_size)
+    /// Returns the size of the repository, which has all that the share takes; no bound if the daemon does not answer,
+    /// or reports less than the size of `a_pin` that it holds: some datastores compress, or count late.
+    pub(super) async fn repo_size(&self, a_pin: u64) -> u64 {
+        let repo = timeout(REPO_STAT_LIMIT, self.ipfs.repo_stat()).await.ok().and_then(Result::ok);
+        repo.map(|repo| repo.repo_size).filter(|size| *size >= a_pin).unwrap_or(u64::MAX)
     }
 
     /// `spent` has come since the share was `stored`.
-    pub(super) async fn usage(&self, stored: &StoredShare, scan: &ShareScan, spent: u64) -> Usage {
+    pub(super) async fn usage(
+        &self,
+        stored: &StoredShare,
+        scan: &ShareScan,
+        spent: u64,
+    ) -> Result<Usage, ApiError> {
         let sizes = scan.bytes.saturating_add(scan.leaving_bytes);
-        let live = sizes.min(self.repo_size().await.saturating_add(scan.pending_bytes));
+        let repo_size = match self.limit {
+            // Then nothing else tells what the pins share, and a guess would evict them.
+            None if self.has_node() => self.ipfs.repo_stat().await?.repo_size,
+            None => u64::MAX,
+            Some(_) => self.repo_size(scan.largest).await,
+        };
+        let live = sizes.min(repo_size.saturating_add(scan.pending_bytes));
         let on_disk = match self.limit {
             // Pins can come without being taken or leased, as when the limit is new.
             Some(_) => stored.bytes.saturating_add(spent).max(live.min(sizes.saturating_sub(stored.shared))),
             // Without a limit, garbage is the business of the daemon.
             None => live,
         };
-        Usage { sizes, live: live.min(on_disk), on_disk }
+        Ok(Usage { sizes, live: live.min(on_disk), on_disk })
     }
 
     pub(super) async fn stored_share(&self) -> Result<Option<StoredShare>, ApiError> {

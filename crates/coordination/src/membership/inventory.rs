@@ -28,6 +28,7 @@ use cluster_core::{
     Cid, PinKey,
     pinset::{
         TrackedState, TrackerRow,
+        counters::{Counter, Counters},
         read::{self, Tracked, TrackedCursor},
     },
     ports::{BoxFuture, Consensus, IpfsConnector, cluster_api::ApiError},
@@ -127,7 +128,13 @@ impl Inventory {
                 json!(measure_each(roots, |cid| self.ipfs.new_bytes(cid)).await)
             }
             InventoryQuery::UnsharedBytes(roots) => {
-                json!(measure_each(roots, |cid| self.ipfs.unshared_bytes(cid)).await)
+                // Pins that share nothing would be walked in full, only to find their sizes.
+                let sizes = self.pinset.view(|view| Counters::read(view, Counter::Bytes)).await?;
+                let shares = sizes > self.ipfs.repo_stat().await?.repo_size;
+                let measure = |cid| {
+                    if shares { self.ipfs.unshared_bytes(cid) } else { Box::pin(std::future::ready(None)) }
+                };
+                json!(measure_each(roots, measure).await)
             }
             InventoryQuery::HadOtherPeer(daemon) => {
                 let (mut gone, running) = (self.pinset.holders().await?, self.roster.reachable());

@@ -31,6 +31,7 @@ use cluster_core::{
 };
 use cluster_unixfs::{
     LongCid, cid_format,
+    links::stated_size,
     read::{Resolver, Step},
 };
 use futures_util::{FutureExt, StreamExt, future::OptionFuture, stream};
@@ -43,6 +44,9 @@ const SEARCHES: Backoff = Backoff { first: Duration::from_millis(50), max: Durat
 
 /// How long Kubo must make no progress with a pin before the nodes are searched for what it lacks.
 const STALLS: Backoff = Backoff { first: Duration::from_secs(2), max: Duration::from_secs(30) };
+
+/// The root of a larger pin is fetched twice rather than stored alone, which would make the node walk all that it has of the DAG.
+const LARGE_PIN: u64 = 16 << 20;
 
 /// Wraps a connector, so that its pins get their blocks from the other peers.
 pub struct FetchingConnector {
@@ -63,6 +67,15 @@ enum Kind {
     Kubo,
     /// An embedded node, how long its pins may make no progress, and its gateways.
     Node(Duration, OutsideSources),
+}
+
+/// What has come of pinning content as a small pin.
+enum Small {
+    Pinned,
+    /// The content `is_new` if its root was not stored before.
+    Not {
+        is_new: bool,
+    },
 }
 
 impl FetchingConnector {
@@ -136,25 +149,30 @@ impl FetchingConnector {
     }
 
     async fn fetch_and_pin(&self, request: IpfsPinRequest, progress: Progress) -> Result<(), IpfsError> {
-        if Box::pin(self.pin_if_small(&request, &progress)).await? {
-            return Ok(());
-        }
+        let is_new = match Box::pin(self.pin_if_small(&request, &progress)).await? {
+            Small::Pinned => return Ok(()),
+            Small::Not { is_new } => is_new,
+        };
         let _turn =
             OptionFuture::from(self.small.as_ref().map(|small| small.turns_of_others.acquire())).await;
         let attempt = || match self.kind {
             Kind::Kubo => self.pin_on_kubo(request.clone(), progress.clone()).boxed(),
-            Kind::Node(limit, _) => self.pin_in_turn(request.clone(), progress.clone(), limit).boxed(),
+            Kind::Node(limit, _) => {
+                self.pin_in_turn(request.clone(), progress.clone(), limit, is_new).boxed()
+            }
         };
         self.pieces.pin(&request, || progress.reports(), attempt).await
     }
 
-    /// Pins small content on a node together with other pins, if it is stored or the peers have it. Returns whether it has.
-    async fn pin_if_small(&self, request: &IpfsPinRequest, progress: &Progress) -> Result<bool, IpfsError> {
+    /// Pins small content on a node together with other pins, if it is stored or the peers have it.
+    async fn pin_if_small(&self, request: &IpfsPinRequest, progress: &Progress) -> Result<Small, IpfsError> {
         let Some(small) = self.small.as_ref().filter(|_| cid_format::inlined(&request.cid).is_none()) else {
-            return Ok(false);
+            return Ok(Small::Not { is_new: false });
         };
         let cid = cid_format::lengthen(&request.cid);
-        let blocks = match self.inner.get_block(cid).await? {
+        let root = self.inner.get_block(cid).await?;
+        let not_small = Small::Not { is_new: root.is_none() && !self.inner.awaits_disk() };
+        let blocks = match root {
             // Below any link there may be a large DAG, whose walk would hold up the other pins.
             Some(data) => links_if_small(&ContentBlock { cid, data }, request.depth)
                 .filter(Vec::is_empty)
@@ -163,10 +181,15 @@ impl FetchingConnector {
             None if self.inner.awaits_disk() => None,
             None => small.fetch(request, self.peers.priority_of(&request.holders)).await,
         };
-        let Some(blocks) = blocks else { return Ok(false) };
+        let is_large = |root: &ContentBlock| {
+            stated_size(&root.cid, &root.data) > LARGE_PIN && request.depth != PinDepth::DIRECT
+        };
+        let Some(blocks) = blocks.filter(|blocks| !blocks.last().is_some_and(is_large)) else {
+            return Ok(not_small);
+        };
         match self.inner.pin_with(request.clone(), blocks, progress.sink()).await {
-            Err(IpfsError::MissingBlock(_)) => Ok(false),
-            ended => ended.map(|()| true),
+            Err(IpfsError::MissingBlock(_)) => Ok(not_small),
+            ended => ended.map(|()| Small::Pinned),
         }
     }
 
@@ -176,19 +199,27 @@ impl FetchingConnector {
         request: IpfsPinRequest,
         progress: Progress,
         limit: Duration,
+        mut is_new: bool,
     ) -> Result<(), IpfsError> {
         progress.report(PinProgress::default());
+        let root = cid_format::lengthen(&request.cid);
         loop {
-            let cid = match self.inner.pin(request.clone(), progress.sink()).await {
-                Err(IpfsError::MissingBlock(cid)) => *cid,
-                ended => return ended,
+            // The attempt as a small pin has brought the root, and found more to be missing.
+            let has_failed = is_new && self.inner.has_block(root).await?;
+            let missing = match has_failed {
+                true => None,
+                false => match self.inner.pin(request.clone(), progress.sink()).await {
+                    Err(IpfsError::MissingBlock(cid)) => Some(*cid),
+                    ended => return ended,
+                },
             };
-            // A new version finds its unchanged folders stored. If one is incomplete, the pin fails again, below its root.
-            let is_new = cid == cid_format::lengthen(&request.cid);
-            let walk = if is_new { session.clone().skipping_stored() } else { session.clone() };
-            match self.missing(&request, &walk, &progress).with_patience(limit).fetch().await {
-                Some(blocks) => self.store_missing(request.cid, blocks, &progress).await?,
-                None => self.await_block(session, cid, limit).await?,
+            // A new version finds its unchanged folders stored. If one is incomplete, the pin fails again.
+            let skips = std::mem::take(&mut is_new) || missing == Some(root);
+            let walk = if skips { session.clone().skipping_stored() } else { session.clone() };
+            match (self.missing(&request, &walk, &progress).with_patience(limit).fetch().await, missing) {
+                (Some(blocks), _) => self.store_missing(request.cid, blocks, &progress).await?,
+                (None, Some(cid)) => self.await_block(session, cid, limit).await?,
+                (None, None) => {}
             }
         }
     }

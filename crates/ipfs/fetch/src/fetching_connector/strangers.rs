@@ -63,12 +63,13 @@ impl FetchingConnector {
         request: IpfsPinRequest,
         progress: Progress,
         limit: Duration,
+        is_new: bool,
     ) -> Result<(), IpfsError> {
         let session = self.session_for(&request);
         let earlier = if self.strangers.is_some() { self.holders_before(&request) } else { 0 };
         let wait = (TURN * earlier).min(limit / 2);
         while !wait.is_zero() && session.has_sources() {
-            match self.pin_on_node(&session, request.clone(), progress.clone(), wait).await {
+            match self.pin_on_node(&session, request.clone(), progress.clone(), wait, is_new).await {
                 Err(IpfsError::NobodyHas(_)) => {}
                 ended => return ended,
             }
@@ -79,6 +80,13 @@ impl FetchingConnector {
             };
             self.store_missing(request.cid, blocks, &progress).await?;
         }
-        self.pin_on_node(&self.reaching_strangers(session, &request.origins), request, progress, limit).await
+        self.pin_on_node(
+            &self.reaching_strangers(session, &request.origins),
+            request,
+            progress,
+            limit,
+            is_new,
+        )
+        .await
     }
 }

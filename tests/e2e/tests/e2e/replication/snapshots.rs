@@ -30,7 +30,7 @@ fn only_on(peer: &TestPeer) -> String {
     format!("--wait --rmin=1 --rmax=1 --allocs={}", peer.peer.id())
 }
 
-/// Counts the bytes that the peer has read from files and sockets.
+/// Counts the bytes that the peer has read from files.
 fn bytes_read(peer: &TestPeer) -> u64 {
     let counts = fs::read_to_string(format!("/proc/{}/io", peer.peer.pid().unwrap())).unwrap();
     counts.lines().find_map(|line| line.strip_prefix("rchar: ")).unwrap().parse().unwrap()
@@ -43,7 +43,8 @@ fn bytes_held(fleet: &Cluster, member: usize) -> u64 {
 
 #[test]
 fn a_holder_reads_only_what_is_new_and_still_finds_holes() {
-    let fleet = Cluster::start("crdt", &[Node; 2], &WATCHFUL).unwrap();
+    let no_scrub = ("CLUSTER_EMBEDDED_VERIFYINTERVAL", "0s");
+    let fleet = Cluster::start("crdt", &[Node; 2], &[WATCHFUL[0], WATCHFUL[1], no_scrub]).unwrap();
     let [source, holder] = &fleet.members[..] else { unreachable!() };
     let on_both = |options: &str, cid: &str| {
         let before = bytes_read(holder);
@@ -105,4 +106,18 @@ fn a_version_moves_to_a_peer_that_has_room_only_for_what_is_new() {
     script(large, &format!("ctl peers drain --wait {}", fleet.id(0))).ok();
     assert!(small.own_blocks(&version).unwrap().len() as u64 > MIRROR);
     assert!(bytes_held(&fleet, 1) < MIRROR * 3 / 2);
+}
+
+#[test]
+fn a_drain_leaves_no_version_short_while_the_first_is_in_flight() {
+    let mut fleet = Cluster::start("crdt", &[Node; 2], &WATCHFUL).unwrap();
+    fleet.members[0].until_offers(2).unwrap();
+    mirror(&fleet.members[0]);
+    let versions = [(); 2].map(|()| next_version(&fleet.members[0], "--wait --rmin=1 --rmax=2"));
+    fleet.add_peer(Node, &[WATCHFUL[0], SMALL]).unwrap();
+    fleet.members.iter().for_each(|peer| peer.until_offers(3).unwrap());
+
+    script(&fleet.members[0], &format!("ctl peers drain --wait {}", fleet.id(1))).ok();
+    let allocations = fleet.allocations();
+    assert!(versions.iter().all(|cid| allocations[cid].contains(fleet.id(2))), "{allocations:?}");
 }
