@@ -79,7 +79,7 @@ pub struct PeerContent {
     pub retired: bool,
     /// Number of pins that it should hold.
     pub pins: u64,
-    /// The sizes of the pins that it holds, added up.
+    /// The bytes that its pins take. A block that they share counts once.
     pub bytes: u64,
     /// Bytes that it may store; 0 if it does not answer.
     pub capacity: u64,

@@ -39,7 +39,7 @@ pub struct PeerContent {
     pub is_retired: bool,
     /// Number of pins that it should hold.
     pub pins: u64,
-    /// The sizes of the pins that it holds, added up. For a Go peer, the size of its repository.
+    /// The bytes that its pins take. A block that they share counts once. For a Go peer, the size of its repository.
     pub bytes: u64,
     /// Bytes that it may store; 0 if it does not answer.
     pub capacity: u64,
