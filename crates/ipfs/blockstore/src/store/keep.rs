@@ -18,7 +18,7 @@ impl BlockStore {
     /// Walks the DAG as a pin does, and protects its blocks until `root` is pinned.
     pub(crate) fn keep_dag(&self, root: LongCid, denied: &Takedowns, cancel: &Cancel) -> Result<KeptDag> {
         self.check_folder()?;
-        let upload = self.begin_upload();
+        let (upload, epoch) = (self.begin_upload(), self.disks.epoch());
         upload.outages.store(self.disks.outages(), Relaxed);
         let (mut keys, mut bytes, mut first_denied) = (Vec::new(), 0, None);
         self.walk_from(root, true, cancel, |visit| match visit {
@@ -28,20 +28,26 @@ impl BlockStore {
                 first_denied = first_denied.or_else(|| denied.has(cid).then_some(*cid));
                 bytes += location.length;
                 keys.push(rows::key_of(cid));
-                if keys.len() < BATCH { Ok(()) } else { self.protect(&upload, &std::mem::take(&mut keys)) }
+                if keys.len() < BATCH {
+                    Ok(())
+                } else {
+                    self.protect(&upload, &std::mem::take(&mut keys), epoch)
+                }
             }
         })?;
         if let Some(block) = first_denied {
             return Ok(KeptDag::Denied(block.into()));
         }
-        self.protect(&upload, &keys)?;
+        self.protect(&upload, &keys, epoch)?;
         self.end_upload(&upload, &root).map(|()| KeptDag::Complete(Some(bytes)))
     }
 
-    fn protect(&self, upload: &Upload, keys: &[Vec<u8>]) -> Result<()> {
+    /// `epoch` is from before the walk.
+    fn protect(&self, upload: &Upload, keys: &[Vec<u8>], epoch: u64) -> Result<()> {
         let (mut packs, mut batch) = (self.packs()?, Batch::new());
         // A collection may have begun since the walk saw them. None begins under this lock.
-        for key in keys {
+        let may_be_lost = self.disks.epoch() != epoch || self.collection.lock().is_some();
+        for key in keys.iter().filter(|_| may_be_lost) {
             if self.locate_and_keep(key)?.is_none() {
                 return Err(IpfsError::MissingBlock(rows::cid_of(key)?.into()));
             }
