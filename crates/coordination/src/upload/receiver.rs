@@ -70,6 +70,10 @@ impl UploadReceiver {
     }
 
     async fn stored(&self, cids: &[LongCid]) -> Result<Vec<bool>, IpfsError> {
+        // It must not become a source, and so a receiver: see `assemble`.
+        if self.informers.budget.offered().is_some() {
+            return Ok(vec![false; cids.len()]);
+        }
         if let Some(stored) = self.ipfs.known_stored(cids).await {
             return Ok(stored);
         }
