@@ -105,13 +105,13 @@ pub(super) async fn add(session: &mut Session, args: AddArgs) -> Result<(), Fail
     let Uploaded { answer, root: imported, meter } =
         Box::pin(upload.run(&session.client, &output, &adding)).await?;
     let (mut printer, root) = (adding.printer.into_inner(), answer.cid.clone());
-    let is_incremental = imported.is_some();
+    let has_summary = imported.is_some() || args.transfer.full;
     if let Some(AddedOutput { name, size, bytes, .. }) = imported {
         let size = if options.format == AddFormat::Car { answer.size } else { size };
         printer.take(AddedOutput { name, size, bytes, ..answer })?;
     }
     printer.finish()?;
-    if is_incremental && io::stderr().is_terminal() {
+    if has_summary && io::stderr().is_terminal() {
         session.output.note(&meter.summary());
     }
     if !args.wait || args.pin.no_pin {

@@ -126,7 +126,7 @@ async fn download(session: &mut Session, wanted: &IpfsPath, args: &GetArgs) -> R
     let plan = Plan::make(&blocks, target, (path, &name), args).await?;
     let content = format!("{target}{}", if args.car { ".car" } else { "" });
     let staging = Staging::new(plan.name(), content.as_bytes(), note);
-    let warnings = platform::guard_against_signals(fetch(&blocks, &plan, staging, args)).await?;
+    let warnings = platform::guard_against_signals(Box::pin(fetch(&blocks, &plan, staging, args))).await?;
     output.borrow_mut().progress().end();
     warnings.iter().for_each(|warning| note(warning));
     note(&format!("wrote {}, verified", plan.root.display()));

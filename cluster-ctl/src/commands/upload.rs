@@ -34,11 +34,11 @@ use cluster_client::{
 use cluster_unixfs::{LongCid, cid_format};
 use disk_reader::Found;
 use futures_util::{StreamExt, future::try_join3, stream::BoxStream};
-use offers::{Lookup, Offers};
+use offers::{ANSWER_LIMIT, Lookup, Offers};
 use retry::Retry;
 use sender::Sender;
 use std::{
-    cell::RefCell,
+    cell::{Cell, RefCell},
     io,
     sync::{Arc, OnceLock, atomic::AtomicBool},
     time::{Duration, Instant},
@@ -59,7 +59,7 @@ pub(super) type PieceStream = BoxStream<'static, io::Result<AddPiece>>;
 pub(super) struct TransferArgs {
     /// Read and send everything, also what is cached or in the cluster already
     #[arg(long)]
-    full: bool,
+    pub(super) full: bool,
     /// How long to retry after a peer is lost, in seconds or as a duration; 0 means not at all
     #[arg(long, value_name = "duration", default_value = "1m", value_parser = seconds_or_duration)]
     retry_for: Duration,
@@ -249,7 +249,7 @@ impl Upload {
                 if std::mem::replace(&mut has_reread, true) || self.content.options.format == AddFormat::Car {
                     self.mode = Mode::Plain;
                 } else {
-                    note("the cluster has lost a part of what it had: reading all files again");
+                    note("some blocks that were left out are gone: reading all files again");
                     self.cache.clear();
                 }
             } else if has_offered && text.contains("the upload needs about") && !self.announced.1 {
@@ -307,15 +307,22 @@ impl Upload {
                 )
             }
         };
-        let (batches, to_send) = mpsc::channel(BATCHES_AHEAD);
+        let ((batches, to_send), blocked) = (mpsc::channel(BATCHES_AHEAD), Cell::default());
         // A later attempt may read for a long time before it has something to send, and needs no connection meanwhile.
-        let (sender, body) = Sender::new(form != Form::Changes, self.is_first_attempt);
-        let ((), root, answer) = try_join3(
-            self.content.import(&cache, lookup, batches),
+        let (sender, body) = Sender::new(form != Form::Changes, self.is_first_attempt, &blocked);
+        let work = try_join3(
+            self.content.import(&cache, lookup.clone(), batches),
             sender.run(to_send, meter, |entry| command.on_entry(entry)),
             async { Ok(command.request(form, size, body.begun().await).await?) },
-        )
-        .await?;
+        );
+        let lost = async {
+            let Lookup::Offers(offers) = &lookup else { return std::future::pending().await };
+            offers.until_lost(&blocked).await
+        };
+        let ((), root, answer) = tokio::select! {
+            done = work => done?,
+            error = lost => return Err(error.into()),
+        };
         if let Some(root) = cid_format::parse(root.cid.as_str()) {
             _ = cache.save(&root);
         }
@@ -325,7 +332,8 @@ impl Upload {
     async fn begin_offers(&self, client: &Client) -> Result<Offers, Stop> {
         // Below 2^53, like all numbers of the API.
         let (upload, is_supported) = (cluster_runtime::random() >> 11, self.has_offers.clone());
-        let offers = Offers { client: client.clone(), upload, is_supported };
+        let offers =
+            Offers { client: client.with_idle_timeout(ANSWER_LIMIT, ANSWER_LIMIT), upload, is_supported };
         offers.confirm(&self.cache, self.content.base).await.map(|()| offers)
     }
 

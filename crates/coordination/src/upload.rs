@@ -69,6 +69,10 @@ impl AddApi for UploadService {
             request.is_local = false;
             reservation = Some(self.pin_service.reservations.begin(&self.pinset, owner, tenant.quota));
         }
+        let pieces = match request.incremental {
+            Some(upload) => self.offers.watch(upload, pieces),
+            None => pieces,
+        };
         let (reports, receiver) = mpsc::channel(REPORTS);
         let upload = Upload::new(self.clone(), request, reservation, reports.clone());
         // Polling the returned report stream drives the upload, and dropping the stream cancels it.
@@ -85,5 +89,9 @@ impl AddApi for UploadService {
 
     fn offer(&self, upload: u64, cids: Vec<LongCid>) -> BoxFuture<'_, Result<Vec<bool>, ApiError>> {
         Box::pin(self.offers.answer(&self.roster, upload, cids))
+    }
+
+    fn starved_for(&self, upload: u64) -> std::time::Duration {
+        self.offers.starved_for(upload)
     }
 }

@@ -25,8 +25,9 @@ use std::{
 };
 use tokio::{sync::mpsc, task::JoinHandle};
 
-/// Batches double in size from the first to the largest, so that sending begins early.
-const FIRST_BYTES: usize = 512 << 10;
+/// Batches double in size from the first to the largest, so that sending begins early. The first must have enough blocks to
+/// tell which peers have the content.
+const FIRST_BYTES: usize = 2 << 20;
 const MAX_BYTES: usize = 4 << 20;
 const MAX_ITEMS: usize = 4 * MAX_OFFERED;
 

@@ -1,20 +1,30 @@
 //! Finds out which blocks the cluster stores (reference/rest-api.md#incremental-uploads).
 
 use super::{Stop, cache::Cache, known_blocks::KnownBlocks};
-use cluster_client::{Client, ClientError, api_types::core::ports::add_api::MAX_OFFERED};
+use cluster_client::{
+    Client, ClientError, ContactProblem, TransportError,
+    api_types::{OfferAnswer, core::ports::add_api::MAX_OFFERED},
+};
 use cluster_unixfs::LongCid;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use std::{
+    cell::Cell,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering::Relaxed},
     },
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 /// An offer whose connection breaks is repeated so often. Otherwise a large file would be read anew.
 const REPEATS: u32 = 2;
 const REPEAT_AFTER: Duration = Duration::from_millis(500);
+
+/// How long a peer may take to answer an offer. It may ask several holders in turn.
+pub(super) const ANSWER_LIMIT: Duration = Duration::from_secs(45);
+
+/// The connection counts as lost if client and peer have both been waiting for each other for this long.
+const STALL: Duration = Duration::from_secs(10);
 
 /// So many offers of cached files run at once.
 const AT_ONCE: usize = 4;
@@ -57,11 +67,13 @@ impl Offers {
         }
         loop {
             match self.client.offer(self.upload, cids.iter().map(LongCid::to_string).collect()).await {
-                Ok(stored) if stored.len() == cids.len() => {
+                Ok(OfferAnswer { stored, .. }) if stored.len() == cids.len() => {
                     self.is_supported.store(true, Relaxed);
                     return Ok(stored);
                 }
-                Err(ClientError::Transport { .. }) if is_supported && repeats.next().is_some() => {
+                Err(error @ ClientError::Transport { .. })
+                    if is_supported && error.contact_problem().is_none() && repeats.next().is_some() =>
+                {
                     tokio::time::sleep(REPEAT_AFTER).await;
                 }
                 Err(error)
@@ -72,6 +84,27 @@ impl Offers {
                 }
                 // If the cause holds for any upload, the next request reports it.
                 _ => return Err(Stop::NoOffers),
+            }
+        }
+    }
+
+    /// Waits until the request's connection is lost without a sign, or the peer is frozen. TCP takes a quarter of an hour to
+    /// notice the first, and a time limit would also end an upload that only waits for a slow holder.
+    pub(super) async fn until_lost(&self, blocked: &Cell<Option<Instant>>) -> ClientError {
+        loop {
+            tokio::time::sleep(STALL / 2).await;
+            let Some(since) = blocked.get().filter(|since| since.elapsed() >= STALL) else { continue };
+            match self.client.offer(self.upload, Vec::new()).await {
+                _ if blocked.get() != Some(since) => {}
+                Ok(answer) if answer.idle_seconds >= STALL.as_secs() => {
+                    let source = TransportError::new("the peer receives nothing of what is sent");
+                    return match self.client.answering_host().await {
+                        Ok(host) => ClientError::Transport { host, source },
+                        Err(error) => error,
+                    };
+                }
+                Err(error) if error.contact_problem() == Some(ContactProblem::TimedOut) => return error,
+                _ => {}
             }
         }
     }

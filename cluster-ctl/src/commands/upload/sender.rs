@@ -19,6 +19,7 @@ use cluster_unixfs::{
 };
 use futures_util::{StreamExt, stream};
 use std::{
+    cell::Cell,
     collections::HashSet,
     io,
     time::{Duration, Instant},
@@ -65,8 +66,10 @@ impl PendingBody {
     }
 }
 
-pub(super) struct Sender {
+pub(super) struct Sender<'a> {
     parts: mpsc::Sender<Part>,
+    /// Since when it has been waiting for the request to take a part, or for the response.
+    blocked: &'a Cell<Option<Instant>>,
     /// Whether the body ends with a part that names the root. Otherwise it ends with the root's block.
     names_root: bool,
     /// Whether the request begins with the first batch, and not only when there is a block to send.
@@ -78,10 +81,17 @@ pub(super) struct Sender {
     recent: Recent,
 }
 
-impl Sender {
-    pub(super) fn new(names_root: bool, begins_at_once: bool) -> (Self, PendingBody) {
+impl<'a> Sender<'a> {
+    pub(super) fn new(
+        names_root: bool,
+        begins_at_once: bool,
+        blocked: &'a Cell<Option<Instant>>,
+    ) -> (Self, PendingBody) {
         let ((parts, body), (car_root, last_write, small, recent)) = (mpsc::channel(4), Default::default());
-        (Self { parts, names_root, begins_at_once, car_root, last_write, small, recent }, PendingBody(body))
+        (
+            Self { parts, blocked, names_root, begins_at_once, car_root, last_write, small, recent },
+            PendingBody(body),
+        )
     }
 
     /// Sends the batches, and tells `on_entry` of each entry but the root, which it returns.
@@ -174,6 +184,7 @@ impl Sender {
             self.flush().await;
         }
         self.send(None).await;
+        self.blocked.set(Some(Instant::now()));
         meter.on_all_read();
         Ok(())
     }
@@ -191,10 +202,12 @@ impl Sender {
     }
 
     async fn send(&mut self, part: Part) {
+        self.blocked.set(Some(Instant::now()));
         if self.parts.send(part).await.is_err() {
             // The request has ended early, and says why.
             std::future::pending::<()>().await;
         }
+        self.blocked.set(None);
         self.last_write = Some(Instant::now());
     }
 }

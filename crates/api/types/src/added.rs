@@ -53,4 +53,6 @@ pub struct Offer {
 pub struct OfferAnswer {
     /// For each offered block, whether the upload can leave it out.
     pub stored: Vec<bool>,
+    /// For how long the running upload with this ID has been waiting for the client's next bytes.
+    pub idle_seconds: u64,
 }

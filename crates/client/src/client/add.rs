@@ -111,10 +111,10 @@ impl Client {
     ///
     /// # Errors
     /// [`ClientError`]. Go peers and releases before 0.6.0 lack the route, and a cluster that has one answers with 501.
-    pub async fn offer(&self, upload: u64, cids: Vec<String>) -> Result<Vec<bool>, ClientError> {
+    pub async fn offer(&self, upload: u64, cids: Vec<String>) -> Result<OfferAnswer, ClientError> {
         let call =
             Call::new(Method::POST, "/add/offer").optional("upload", Some(upload)).json(&Offer { cids });
-        Ok(self.object::<OfferAnswer>(call).await?.stored)
+        self.object(call).await
     }
 
     /// Like [`Client::add_of_size`], after [offers](Client::offer). `pieces` are a CAR file of the missing blocks, and a

@@ -1,10 +1,11 @@
 //! Chooses the peers that receive the blocks of an upload (reference/behaviour.md#adding-content).
 
 use super::UploadService;
-use crate::roster::Roster;
+use crate::{PinService, roster::Roster};
 use cluster_core::{
     PeerId, ReplicationPolicy,
     allocation::allocate,
+    metric::FREE_SPACE,
     ports::{
         add_api::AddRequest,
         cluster_api::ApiError,
@@ -52,15 +53,9 @@ impl Destinations {
                     true => claims.candidates(),
                     false => pin_service.candidates(&request.pin.user_allocations, &[]),
                 };
-                // Only if they suffice: a mix of them and the best others could lie in one region.
-                let mut sources =
-                    request.incremental.map(|upload| offers.sources(upload)).unwrap_or_default();
-                sources.retain(|peer| candidates.contains(peer));
-                if request.pin.user_allocations.is_empty() && sources.len() >= max {
-                    let mut preferred = pin_service.candidates(&sources, &[]);
-                    preferred.retain(|peer| sources.contains(peer));
-                    candidates.retain(|peer| !preferred.contains(peer));
-                    candidates.splice(..0, preferred);
+                if let Some(upload) = request.incremental.filter(|_| request.pin.user_allocations.is_empty())
+                {
+                    prefer_sources(&mut candidates, offers.sources(upload), max, request.size, pin_service);
                 }
                 let holders =
                     Vec::from_iter(holders.iter().filter(|peer| !departing.contains(peer)).copied());
@@ -120,5 +115,32 @@ impl Destinations {
         let allocation = self.allocations.iter_mut().find(|peer| **peer == lost)?;
         *allocation = self.spares.remove(place);
         Some(*allocation)
+    }
+}
+
+/// Moves the peers that have most of an upload to the front, if there are `max` of them: a mix of them and the best others
+/// could lie in one region. They give way if they lack room for the `size` of what is new, and enough others have it.
+fn prefer_sources(
+    candidates: &mut Vec<PeerId>,
+    mut sources: Vec<PeerId>,
+    max: usize,
+    size: Option<u64>,
+    pin_service: &PinService,
+) {
+    let space = pin_service.metrics.metrics(FREE_SPACE);
+    let has_room = |peer: &PeerId| {
+        let free = space
+            .iter()
+            .find(|metric| metric.peer == *peer)
+            .and_then(|metric| metric.value.parse::<u64>().ok());
+        free.zip(size).is_none_or(|(free, size)| free >= size)
+    };
+    let has_choice = candidates.iter().filter(|peer| has_room(peer)).count() >= max;
+    sources.retain(|peer| candidates.contains(peer) && (has_room(peer) || !has_choice));
+    if sources.len() >= max {
+        let mut preferred = pin_service.candidates(&sources, &[]);
+        preferred.retain(|peer| sources.contains(peer));
+        candidates.retain(|peer| !preferred.contains(peer));
+        candidates.splice(..0, preferred);
     }
 }

@@ -1,5 +1,6 @@
 //! Tells a client which blocks it need not send (reference/behaviour.md#incremental-uploads).
 
+use super::session::Pieces;
 use crate::roster::{Roster, upload_query::UploadQuery};
 use cluster_core::{
     PeerId,
@@ -7,10 +8,17 @@ use cluster_core::{
     ports::{cluster_api::ApiError, content::LongCid},
 };
 use cluster_unixfs::cid_format::inlined;
-use futures_util::{StreamExt, stream::FuturesUnordered};
+use futures_util::{
+    StreamExt,
+    stream::{self, FuturesUnordered},
+};
 use hashlink::LruCache;
 use parking_lot::Mutex;
-use std::time::Duration;
+use std::{
+    collections::HashSet,
+    sync::{Arc, Weak},
+    time::Duration,
+};
 use tokio::time::{Instant, timeout_at};
 
 /// More than the uploads that the API runs at once.
@@ -29,9 +37,11 @@ pub(crate) struct Offers(Mutex<LruCache<u64, Peers>>);
 #[derive(Clone, Default)]
 struct Peers {
     searches: u32,
-    /// Those that had at least half of an offer, the best first.
+    /// Those that had three quarters of an offer, the best first.
     sources: Vec<PeerId>,
     receivers: Vec<PeerId>,
+    /// Since when the running upload has been waiting for its client.
+    starved: Weak<Mutex<Option<Instant>>>,
 }
 
 impl Default for Offers {
@@ -58,6 +68,24 @@ impl Offers {
         self.update(upload, |peers| peers.receivers = receivers.to_vec());
     }
 
+    /// Notes while the upload waits for one of `pieces`.
+    pub(super) fn watch(&self, upload: u64, pieces: Pieces) -> Pieces {
+        let starved = Arc::new(Mutex::new(None));
+        self.update(upload, |peers| peers.starved = Arc::downgrade(&starved));
+        let next = |(mut pieces, starved): (Pieces, Arc<Mutex<_>>)| async move {
+            *starved.lock() = Some(Instant::now());
+            let piece = pieces.next().await?;
+            *starved.lock() = None;
+            Some((piece, (pieces, starved)))
+        };
+        stream::unfold((pieces, starved), next).boxed()
+    }
+
+    pub(super) fn starved_for(&self, upload: u64) -> Duration {
+        let since = self.update(upload, |peers| peers.starved.upgrade()).and_then(|starved| *starved.lock());
+        since.map_or(Duration::ZERO, |since| since.elapsed())
+    }
+
     /// A block is left out if one peer has it, because the receivers can fetch it from there.
     pub(super) async fn answer(
         &self,
@@ -75,6 +103,9 @@ impl Offers {
                 what: "an incremental upload to Go peers or releases before 0.6.0",
             });
         }
+        if cids.is_empty() {
+            return Ok(Vec::new());
+        }
         let (reachable, query) =
             (roster.reachable(), UploadQuery::Stored(cids.iter().map(LongCid::to_string).collect()));
         holders.retain(|peer| reachable.contains(peer) && !is_old(peer) && !roster.state(peer).is_stalled());
@@ -85,7 +116,7 @@ impl Offers {
             (peers.clone(), searches)
         });
         let stored = if searches {
-            self.search(roster, upload, &holders, (&query, cids.len())).await
+            self.search(roster, upload, &holders, &query, &cids).await
         } else {
             let mut asked = if peers.sources.is_empty() { peers.receivers } else { peers.sources };
             asked.retain(|peer| holders.contains(peer));
@@ -105,8 +136,10 @@ impl Offers {
         roster: &Roster,
         upload: u64,
         holders: &[PeerId],
-        offer: (&UploadQuery, usize),
+        query: &UploadQuery,
+        cids: &[LongCid],
     ) -> Vec<bool> {
+        let offer = (query, cids.len());
         let ask = |peer: PeerId| async move { (peer, first_answer(roster, vec![peer], offer).await) };
         let mut asking = FuturesUnordered::from_iter(holders.iter().copied().map(ask));
         let mut answers = Vec::from_iter(asking.next().await);
@@ -114,10 +147,19 @@ impl Offers {
         while let Ok(Some(answer)) = timeout_at(deadline, asking.next()).await {
             answers.push(answer);
         }
-        let count = |stored: &[bool]| stored.iter().filter(|is_stored| **is_stored).count();
+        // Unrelated files share a few blocks, above all that of zeros, so each counts once.
+        let count = |stored: &[bool]| {
+            cids.iter()
+                .zip(stored)
+                .filter_map(|(cid, is_stored)| is_stored.then_some(cid))
+                .collect::<HashSet<_>>()
+                .len()
+        };
+        let distinct = count(&vec![true; cids.len()]);
+        let needed = (3 * distinct).div_ceil(4).max(cids.len().min(2));
         // The sort is stable, so the nearest of equals comes first.
         answers.sort_by_key(|(_, stored)| std::cmp::Reverse(count(stored)));
-        let sources = answers.iter().filter(|(_, stored)| count(stored) * 2 >= offer.1.max(1));
+        let sources = answers.iter().filter(|(_, stored)| count(stored) >= needed);
         let sources = Vec::from_iter(sources.map(|(peer, _)| *peer));
         if !sources.is_empty() {
             self.update(upload, |peers| peers.sources = sources);

@@ -206,4 +206,9 @@ pub trait AddApi: Send + Sync + 'static {
     fn offer(&self, _upload: u64, _cids: Vec<LongCid>) -> BoxFuture<'_, Result<Vec<bool>, ApiError>> {
         Box::pin(std::future::ready(Err(ApiError::Unsupported { what: "an incremental upload" })))
     }
+
+    /// Returns for how long the upload with this ID has been waiting for its client's next bytes.
+    fn starved_for(&self, _upload: u64) -> Duration {
+        Duration::ZERO
+    }
 }

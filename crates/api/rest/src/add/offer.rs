@@ -40,5 +40,5 @@ async fn post_offer(Port(adder): Port<dyn AddApi>, head: Parts, body: Bytes) -> 
     let cids = cids.iter().map(|cid| cid_format::parse(cid)).collect::<Option<_>>();
     let stored =
         adder.offer(upload, cids.ok_or_else(|| bad_request("the offer has an invalid CID"))?).await?;
-    Ok(object(StatusCode::OK, &OfferAnswer { stored }))
+    Ok(object(StatusCode::OK, &OfferAnswer { stored, idle_seconds: adder.starved_for(upload).as_secs() }))
 }

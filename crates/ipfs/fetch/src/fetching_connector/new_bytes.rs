@@ -5,9 +5,12 @@
 //! count what arrives.
 
 use super::FetchingConnector;
-use crate::local_source::are_stored;
+use crate::{local_source::are_stored, missing::Missing};
 use cid::Cid;
-use cluster_core::ports::content::{Priority, SMALL_PIN};
+use cluster_core::{
+    PinDepth,
+    ports::content::{Priority, SMALL_PIN},
+};
 use cluster_unixfs::{
     LongCid,
     cid_format::{DAG_PB, inlined, lengthen},
@@ -24,10 +27,21 @@ const MAX_READ: usize = 1024;
 const MAX_VAIN: usize = 8;
 
 impl FetchingConnector {
-    pub(super) async fn estimate_new_bytes(&self, root: Cid) -> Option<u64> {
-        let (root, deadline) = (lengthen(&root), Instant::now() + TIME_LIMIT);
-        // A stored root may be all that an earlier attempt has left.
-        if root.codec() != DAG_PB || self.inner.has_block(root).await.ok()? {
+    async fn is_whole(&self, root: Cid) -> bool {
+        let session = self.reader.session(Some(lengthen(&root))).uncached().only_local();
+        let missing = Missing::new(root, PinDepth::RECURSIVE, self.inner.clone(), &session)
+            .with_patience(Duration::ZERO);
+        let unavailable = missing.unavailable();
+        Box::pin(missing.fetch()).await.is_none() && unavailable.lock().is_none()
+    }
+
+    pub(super) async fn estimate_new_bytes(&self, short: Cid) -> Option<u64> {
+        let (root, deadline) = (lengthen(&short), Instant::now() + TIME_LIMIT);
+        // A stored root may be all that an earlier attempt has left, or that of a removed pin whose garbage is whole.
+        if self.inner.has_block(root).await.ok()? {
+            return timeout_at(deadline, self.is_whole(short)).await.ok()?.then_some(0);
+        }
+        if root.codec() != DAG_PB {
             return None;
         }
         let session = self.reader.session(Some(root)).background(Priority::Repair).only_remote();

@@ -203,6 +203,25 @@ fn a_mirror_of_two_thirds_of_a_node_is_added_again() {
     site.ctl("add -rQ tree").fails_with("no space for more content");
 }
 
+#[test]
+fn a_holder_is_passed_over_for_unrelated_content_or_if_it_lacks_room() {
+    let mut site = Site::start(&[Node], &[("CLUSTER_EMBEDDED_STORAGEMAX", "64MiB")]);
+    site.run("for n in 1 2; do { head -c 1M /dev/zero; head -c 3M /dev/urandom; } >image$n; done");
+    ["image1", "tree"]
+        .iter()
+        .for_each(|path| _ = site.ctl(&format!("add -r --replication 1 --wait {path}")).ok());
+    site.cluster.add_peer(Node, &[]).unwrap();
+    let holder_of = |path: &str| {
+        let root = site.ctl(&format!("add -rQ --replication 1 {path}")).ok();
+        site.holders_of(&root)[0].peer.id().to_owned()
+    };
+    assert_eq!(holder_of("image2"), site.cluster.id(1));
+    site.run("echo new >tree/tiny");
+    assert_eq!(holder_of("tree"), site.cluster.id(0));
+    site.run("head -c 56M /dev/urandom >tree/z");
+    assert_eq!(holder_of("tree"), site.cluster.id(1));
+}
+
 fn tenants_get_past_no_limit(holder: Holder) {
     let site = Site::start(&[holder], &[]);
     let root = site.ctl("add -rQ tree").ok();

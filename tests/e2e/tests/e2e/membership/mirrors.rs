@@ -50,6 +50,10 @@ async fn follows_each_kind_of_version<D>(follower: Follower<D>, more: &[&str]) {
     until_held(&follower, &mut running, &published).await;
     let fetched = served(&host) - before;
     assert!((11 * CHANGE..13 * CHANGE).contains(&fetched), "{fetched}");
+    script(&host, &format!("ctl pin rm --no-status {old}")).ok();
+    follower.until_listed(&mut running, &old, |list| !list.contains(&old)).await.unwrap();
+    script(&host, &format!("ctl pin restore {old}")).ok();
+    until_held(&follower, &mut running, &old).await;
     let share = || json(&host, "/followers")["followers"][0]["share"]["bytes"].as_u64();
     host.until("it has reported its share", || {
         Ok(share().is_some_and(|bytes| (MIRROR..=LIMIT).contains(&bytes)))

@@ -64,6 +64,15 @@ fn an_upload_resumes_after_its_connection_is_cut() {
     assert_eq!(lines, site.ctl("add -r --full tree").ok(), "each line is printed once");
 }
 
+#[test]
+fn an_upload_resumes_after_its_connection_has_gone_silent() {
+    let site = Site::with_film(&[Node]);
+    let (running, _connection) = site.held("add -rQ tree");
+    let (root, notes, _) = site.finish(running);
+    assert!(notes.contains("the peer receives nothing"), "{notes}");
+    site.assert_stored(&[site.peer()], &root, "/film", "tree/film");
+}
+
 fn a_killed_command_resumes_when_it_is_repeated(holder: Holder, words: &str) {
     let site = Site::with_film(&[holder, holder]);
     drop(site.held(words));
