@@ -132,7 +132,7 @@ fn an_upload_fails_over_from_a_receiver_that_has_just_frozen_or_died() {
         spare.own_blocks(cid.trim()).unwrap();
         assert!(spare.ctl(&["pin", "ls", cid.trim()]).unwrap().contains(spare.peer.id()));
         assert!(
-            spare.peer.log_text().contains("sending the upload to another"),
+            spare.peer.log_with("sending the upload to another").contains("sending the upload to another"),
             "{size} bytes, dies: {dies}"
         );
     }

@@ -114,8 +114,11 @@ fn a_repeated_download_moves_only_what_is_missing() {
 #[test]
 fn a_folder_that_exists_is_filled_by_a_repeated_download() {
     let (site, words) = (Site::start(), |site: &Site| format!("-o got {}", site.tree));
-    site.run("mkdir out/got");
-    site.break_off(&words(&site));
+    // Several entries come in parallel batches, so a cut connection may leave nothing that is whole.
+    let late = site.run("mkdir out/got; ctl add -Q --no-pin --cid-version 1 --preserve-mode tree/b/ab");
+    site.peer.until("it is denied", || Ok(site.peer.ctl(&["deny", "add", &late]).is_ok())).unwrap();
+    Ran::of(&mut site.command(&words(&site))).fails_with("repeat the command to resume");
+    site.run(&format!("ctl deny rm {late}"));
     assert!(site.run("ls out/got").starts_with("unfinished-get-"));
     assert!(site.get(&words(&site)).0.contains("already there"));
     site.assert_got("tree");
