@@ -8,7 +8,7 @@ use crate::{
     },
 };
 use cluster_core::ports::{
-    IpfsConnector,
+    BoxFuture, IpfsConnector,
     add_api::MAX_OFFERED,
     content::LongCid,
     ipfs_connector::{IpfsError, KeptDag},
@@ -91,37 +91,45 @@ impl UploadReceiver {
         }
     }
 
-    /// In a task of its own, because it may take longer than any call.
+    /// In a task of its own, because it may take longer than any call. It ends with this receiver, so that a peer that stops
+    /// can close its stores.
     fn start(self: &Arc<Self>, id: u64, root: LongCid) -> Job {
         let ((sender, state), polled) = (watch::channel(Assembled::Running), Arc::new(Notify::new()));
-        let (this, job) = (self.clone(), Job { state, polled: polled.clone() });
+        let (this, assembly, job) =
+            (Arc::downgrade(self), self.assemble(root), Job { state, polled: polled.clone() });
         drop(cluster_runtime::spawn(async move {
             let work = async {
-                sender.send_replace(this.assemble(root).await);
+                sender.send_replace(assembly.await);
                 std::future::pending::<()>().await;
             };
             let abandoned = async { while timeout(ABANDONED_AFTER, polled.notified()).await.is_ok() {} };
             cluster_runtime::select! {
                 () = work => {},
                 () = abandoned => {},
+                () = sender.closed() => {},
             }
-            this.jobs.lock().remove(&id);
+            this.upgrade().inspect(|this| _ = this.jobs.lock().remove(&id));
         }));
         job
     }
 
-    async fn assemble(&self, root: LongCid) -> Assembled {
-        // Nothing here would hold it to its limit. It fetches the content as a pin.
-        if self.informers.budget.offered().is_some() {
-            return Assembled::Failed("it is a follower with a storage limit".to_owned());
-        }
-        let _arriving = self.arriving.upgrade();
-        let kept = self.ipfs.keep_dag(root, self.roster.takedowns.clone()).await;
-        self.informers.on_pin_event();
-        match kept {
-            Ok(KeptDag::Complete(bytes)) => Assembled::Complete(bytes.unwrap_or(0)),
-            Ok(KeptDag::Denied(block)) => Assembled::Denied(block.to_string()),
-            Err(error) => Assembled::Failed(error.to_string()),
-        }
+    fn assemble(&self, root: LongCid) -> BoxFuture<'static, Assembled> {
+        let (ipfs, informers, arriving) =
+            (self.ipfs.clone(), self.informers.clone(), self.arriving.upgrade());
+        let denied = self.roster.takedowns.clone();
+        Box::pin(async move {
+            // Nothing here would hold it to its limit. It fetches the content as a pin.
+            if informers.budget.offered().is_some() {
+                return Assembled::Failed("it is a follower with a storage limit".to_owned());
+            }
+            let kept = ipfs.keep_dag(root, denied).await;
+            drop(arriving);
+            informers.on_pin_event();
+            match kept {
+                Ok(KeptDag::Complete(bytes)) => Assembled::Complete(bytes.unwrap_or(0)),
+                Ok(KeptDag::Denied(block)) => Assembled::Denied(block.to_string()),
+                Err(error) => Assembled::Failed(error.to_string()),
+            }
+        })
     }
 }

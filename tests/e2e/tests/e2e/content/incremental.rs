@@ -258,7 +258,7 @@ fn tenants_of_kubo_get_past_no_limit() {
 
 #[test]
 fn without_offers_add_sends_everything_and_publish_what_the_last_version_lacks() {
-    let site = Site::start(&[Node], &[]);
+    let mut site = Site::start(&[Node], &[]);
     let (lines, version) = (site.ctl("add -r tree").ok(), site.ctl("add -rQ --cid-version 1 tree").ok());
     let published = site.ctl("publish site tree");
     assert!(published.err.contains(&version) && published.err.contains("sent 0 of"), "{published:?}");
@@ -268,4 +268,5 @@ fn without_offers_add_sends_everything_and_publish_what_the_last_version_lacks()
     site.run("echo new >tree/tiny");
     assert!(site.send("publish site tree").1 < MIB / 10);
     assert!(site.send("publish --full site tree").1 > 5 * MIB);
+    site.cluster.members[0].peer.stop().expect("no assembly keeps the stores open");
 }
