@@ -7,6 +7,11 @@ use cluster_core::{
     secret::Fingerprint,
 };
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use std::time::Duration;
+use tokio::time::sleep;
+
+/// How often a caller checks whether the peer that it waits for is unresponsive.
+const CHECK_EVERY: Duration = Duration::from_millis(100);
 
 /// The error for a question that a later release asks.
 pub(crate) const UNKNOWN_QUERY: &str = "the question is unknown";
@@ -138,6 +143,27 @@ impl InventoryQuery {
             Err(error) if is_unknown(&error) => Ok(None),
             Err(CallError::Refused { .. }) => Ok(None),
             answer => answer.map(Some),
+        }
+    }
+}
+
+impl UploadQuery {
+    /// Does not wait for a peer that has become unresponsive.
+    pub(crate) async fn ask<T: DeserializeOwned>(
+        &self,
+        roster: &Roster,
+        peer: PeerId,
+    ) -> Result<T, CallError> {
+        let (query, calls) = (PeerQuery::Upload(self.clone()), roster.calls(peer));
+        let stalled = async {
+            sleep(CHECK_EVERY).await;
+            while !roster.state(&peer).is_stalled() {
+                sleep(CHECK_EVERY).await;
+            }
+        };
+        cluster_runtime::select! {
+            answer = query.ask(roster.local, &*calls) => answer,
+            () = stalled => Err(CallError::Unreachable { cause: "it does not respond".to_owned() }),
         }
     }
 }

@@ -1,13 +1,6 @@
 //! The queries about incremental uploads (reference/wire-protocol.md#uploads).
 
-use super::{Roster, peer_query::PeerQuery};
-use cluster_core::{PeerId, ports::rpc::CallError};
-use serde::{Deserialize, Serialize, de::DeserializeOwned};
-use std::time::Duration;
-use tokio::time::sleep;
-
-/// How often a caller checks whether the peer that it waits for is unresponsive.
-const CHECK_EVERY: Duration = Duration::from_millis(100);
+use serde::{Deserialize, Serialize};
 
 /// A query about an upload.
 #[derive(Clone, Serialize, Deserialize)]
@@ -34,25 +27,4 @@ pub(crate) enum Assembled {
     /// The CID of a block that is taken down.
     Denied(String),
     Failed(String),
-}
-
-impl UploadQuery {
-    /// Does not wait for a peer that has become unresponsive.
-    pub(crate) async fn ask<T: DeserializeOwned>(
-        &self,
-        roster: &Roster,
-        peer: PeerId,
-    ) -> Result<T, CallError> {
-        let (query, calls) = (PeerQuery::Upload(self.clone()), roster.calls(peer));
-        let stalled = async {
-            sleep(CHECK_EVERY).await;
-            while !roster.state(&peer).is_stalled() {
-                sleep(CHECK_EVERY).await;
-            }
-        };
-        cluster_runtime::select! {
-            answer = query.ask(roster.local, &*calls) => answer,
-            () = stalled => Err(CallError::Unreachable { cause: "it does not respond".to_owned() }),
-        }
-    }
 }

@@ -116,7 +116,8 @@ impl UploadReceiver {
     fn assemble(&self, root: LongCid) -> BoxFuture<'static, Assembled> {
         let (ipfs, informers, arriving) =
             (self.ipfs.clone(), self.informers.clone(), self.arriving.upgrade());
-        let denied = self.roster.takedowns.clone();
+        let takedowns = Some(self.roster.takedowns.clone()).filter(|all| !all.is_empty());
+        let denied = takedowns.map(|all| Arc::new(move |cid: &LongCid| all.has(cid)) as _);
         Box::pin(async move {
             // Nothing here would hold it to its limit. It fetches the content as a pin.
             if informers.budget.offered().is_some() {

@@ -7,7 +7,7 @@ pub use super::{
 
 use super::content::LongCid;
 use super::{BoxFuture, BoxStream, ContentBlocks, kept_blocks::KeptBlocks};
-use crate::{PinDepth, UnixMillis, takedown::Takedowns};
+use crate::{PinDepth, UnixMillis};
 use cid::Cid;
 use libp2p_identity::PeerId;
 use multiaddr::Multiaddr;
@@ -132,6 +132,9 @@ pub struct PinHolders {
     pub replication: crate::ReplicationFactors,
 }
 
+/// Says whether a block is taken down; `None` if none is.
+pub type DeniedBlocks = Option<Arc<dyn Fn(&LongCid) -> bool + Send + Sync>>;
+
 /// What [`IpfsConnector::keep_dag`] has found.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum KeptDag {
@@ -178,7 +181,7 @@ pub trait IpfsConnector: ContentBlocks {
 
     /// Checks that all blocks below `root` are stored, and protects them like those of an [upload](ContentBlocks::upload)
     /// with that root. A daemon fetches nothing for it, and fails with [`IpfsError::MissingBlock`].
-    fn keep_dag(&self, root: LongCid, _denied: Takedowns) -> BoxFuture<'_, Result<KeptDag, IpfsError>> {
+    fn keep_dag(&self, root: LongCid, _denied: DeniedBlocks) -> BoxFuture<'_, Result<KeptDag, IpfsError>> {
         Box::pin(std::future::ready(Err(IpfsError::MissingBlock(root.into()))))
     }
 

@@ -13,6 +13,7 @@ use crate::{
 };
 use bytes::Bytes;
 use cid::Cid;
+use cluster_core::ports::ipfs_connector::{DeniedBlocks, KeptDag};
 use cluster_core::{
     Multiaddr, PeerId, PinDepth, UnixMillis,
     ports::{
@@ -27,7 +28,6 @@ use cluster_core::{
         kept_roots::KeptRoots,
     },
 };
-use cluster_core::{ports::ipfs_connector::KeptDag, takedown::Takedowns};
 use cluster_unixfs::LongCid;
 use futures_util::{FutureExt, StreamExt, TryStreamExt, future, stream};
 use std::sync::{Arc, OnceLock, Weak};
@@ -314,7 +314,7 @@ impl IpfsConnector for Node {
         }))
     }
 
-    fn keep_dag(&self, root: LongCid, denied: Takedowns) -> BoxFuture<'_, Result<KeptDag>> {
+    fn keep_dag(&self, root: LongCid, denied: DeniedBlocks) -> BoxFuture<'_, Result<KeptDag>> {
         // Not among the writers, which the walk of a large DAG would hold up.
         Box::pin(self.run(future::ready(()), move |store, cancel| store.keep_dag(root, &denied, cancel)))
     }

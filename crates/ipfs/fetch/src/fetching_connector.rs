@@ -14,6 +14,10 @@ use crate::{
 };
 use bytes::Bytes;
 use cid::Cid;
+use cluster_core::ports::{
+    content::Priority,
+    ipfs_connector::{DeniedBlocks, KeptDag},
+};
 use cluster_core::{
     Backoff, Multiaddr, PeerId, PinDepth, UnixMillis,
     ports::{
@@ -24,10 +28,6 @@ use cluster_core::{
             ProgressSink, RepoStat,
         },
     },
-};
-use cluster_core::{
-    ports::{content::Priority, ipfs_connector::KeptDag},
-    takedown::Takedowns,
 };
 use cluster_unixfs::{
     LongCid, cid_format,
@@ -423,7 +423,7 @@ impl IpfsConnector for FetchingConnector {
         self.inner.id()
     }
 
-    fn keep_dag(&self, root: LongCid, denied: Takedowns) -> BoxFuture<'_, Result<KeptDag, IpfsError>> {
+    fn keep_dag(&self, root: LongCid, denied: DeniedBlocks) -> BoxFuture<'_, Result<KeptDag, IpfsError>> {
         Box::pin(self.assemble(root, denied))
     }
 

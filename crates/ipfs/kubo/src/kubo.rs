@@ -25,6 +25,7 @@ use crate::{
 use block_put::Records;
 use bytes::Bytes;
 use cid::Cid;
+use cluster_core::ports::ipfs_connector::{DeniedBlocks, KeptDag};
 use cluster_core::{
     PinDepth,
     ports::{
@@ -35,7 +36,6 @@ use cluster_core::{
         },
     },
 };
-use cluster_core::{ports::ipfs_connector::KeptDag, takedown::Takedowns};
 use cluster_unixfs::LongCid;
 use libp2p_identity::PeerId;
 use multiaddr::Multiaddr;
@@ -189,7 +189,7 @@ impl IpfsConnector for Kubo {
         Box::pin(self.ensure_pin(request, progress))
     }
 
-    fn keep_dag(&self, root: LongCid, denied: Takedowns) -> BoxFuture<'_, Result<KeptDag, IpfsError>> {
+    fn keep_dag(&self, root: LongCid, denied: DeniedBlocks) -> BoxFuture<'_, Result<KeptDag, IpfsError>> {
         Box::pin(self.guard_dag(root, denied))
     }
 

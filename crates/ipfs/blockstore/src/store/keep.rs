@@ -1,12 +1,9 @@
 //! Makes an upload out of blocks that are stored already, for a client that has left them out.
 
 use super::{BlockStore, Cancel, Result, rows, uploads::Upload, walk::Visit};
-use cluster_core::{
-    ports::{
-        datastore::{Batch, Durability},
-        ipfs_connector::{IpfsError, KeptDag},
-    },
-    takedown::Takedowns,
+use cluster_core::ports::{
+    datastore::{Batch, Durability},
+    ipfs_connector::{DeniedBlocks, IpfsError, KeptDag},
 };
 use cluster_unixfs::LongCid;
 use std::sync::atomic::Ordering::Relaxed;
@@ -16,7 +13,7 @@ const BATCH: usize = 4096;
 
 impl BlockStore {
     /// Walks the DAG as a pin does, and protects its blocks until `root` is pinned.
-    pub(crate) fn keep_dag(&self, root: LongCid, denied: &Takedowns, cancel: &Cancel) -> Result<KeptDag> {
+    pub(crate) fn keep_dag(&self, root: LongCid, denied: &DeniedBlocks, cancel: &Cancel) -> Result<KeptDag> {
         self.check_folder()?;
         let (upload, epoch) = (self.begin_upload(), self.disks.epoch());
         upload.outages.store(self.disks.outages(), Relaxed);
@@ -25,7 +22,7 @@ impl BlockStore {
             Visit::Missing { cid, .. } => Err(IpfsError::MissingBlock(cid.into())),
             Visit::Invalid(error) => Err(error),
             Visit::Stored(cid, location) => {
-                first_denied = first_denied.or_else(|| denied.has(cid).then_some(*cid));
+                first_denied = first_denied.or_else(|| denied.as_ref()?(cid).then_some(*cid));
                 bytes += location.length;
                 keys.push(rows::key_of(cid));
                 if keys.len() < BATCH {

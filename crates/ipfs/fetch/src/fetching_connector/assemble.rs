@@ -4,8 +4,7 @@ use super::FetchingConnector;
 use crate::missing::Missing;
 use cluster_core::{
     PinDepth,
-    ports::ipfs_connector::{IpfsError, KeptDag},
-    takedown::Takedowns,
+    ports::ipfs_connector::{DeniedBlocks, IpfsError, KeptDag},
 };
 use cluster_unixfs::{LongCid, cid_format::shorten, links::stated_size};
 
@@ -14,7 +13,7 @@ const MAX_FETCHES: usize = 3;
 
 impl FetchingConnector {
     /// Asks no gateway and no stranger: the client has the rest, and is waiting.
-    pub(super) async fn assemble(&self, root: LongCid, denied: Takedowns) -> Result<KeptDag, IpfsError> {
+    pub(super) async fn assemble(&self, root: LongCid, denied: DeniedBlocks) -> Result<KeptDag, IpfsError> {
         let mut fetches = 0..MAX_FETCHES;
         loop {
             let lacking = match self.inner.keep_dag(root, denied.clone()).await {

@@ -7,8 +7,7 @@ use super::{
 use crate::{kubo::Kubo, lanes::Lane, rpc::Deadline};
 use cluster_core::{
     UnixMillis,
-    ports::ipfs_connector::{IpfsError, KeptDag, PinProgress, ProgressSink},
-    takedown::Takedowns,
+    ports::ipfs_connector::{DeniedBlocks, IpfsError, KeptDag, PinProgress, ProgressSink},
 };
 use cluster_runtime::now;
 use cluster_unixfs::{Block, LongCid, cid_format};
@@ -24,7 +23,7 @@ impl Kubo {
     pub(in crate::kubo) async fn guard_dag(
         &self,
         root: LongCid,
-        denied: Takedowns,
+        denied: DeniedBlocks,
     ) -> Result<KeptDag, IpfsError> {
         let (guard, record) = (guard_of(vec![root])?, self.kept.as_ref().map(Records::begin));
         let guard_cid = cid_format::shorten(&guard.cid).unwrap_or_default();
@@ -82,12 +81,11 @@ impl Kubo {
         }
     }
 
-    async fn first_denied(&self, root: LongCid, denied: &Takedowns) -> Result<Option<LongCid>, IpfsError> {
-        let mut found = denied.has(&root).then_some(root);
-        if !denied.is_empty() {
-            let check = |cid| found = found.or_else(|| denied.has(&cid).then_some(cid));
-            self.each_block(Some(&root.to_string()), check).await?;
-        }
+    async fn first_denied(&self, root: LongCid, denied: &DeniedBlocks) -> Result<Option<LongCid>, IpfsError> {
+        let Some(is_denied) = denied else { return Ok(None) };
+        let mut found = is_denied(&root).then_some(root);
+        let check = |cid| found = found.or_else(|| is_denied(&cid).then_some(cid));
+        self.each_block(Some(&root.to_string()), check).await?;
         Ok(found)
     }
 }
