@@ -158,8 +158,7 @@ impl CrdtWorker {
                         self.handle(EngineInput::CommitFailed);
                         // A failed commit may have lost merged blocks. Exchange heads now, to fetch those blocks from
                         // other peers again.
-                        self.exchanges.announced();
-                        self.next_round = Some(Instant::now());
+                        self.exchange_now();
                     }
                 }
                 Some(message) = messages.queue.recv(), if may_listen => self.on_message(message),
@@ -275,6 +274,11 @@ impl CrdtWorker {
         }
     }
 
+    fn exchange_now(&mut self) {
+        self.exchanges.announced();
+        self.next_round = Some(Instant::now());
+    }
+
     /// Sends our heads to each peer that is due for an exchange. The peer replies with its own heads.
     fn exchange(&mut self) {
         while let Some(peer) = self.exchanges.next() {
@@ -316,6 +320,13 @@ impl CrdtWorker {
             match output {
                 EngineOutput::Stage(input) => {
                     log_input(&input);
+                    // A reconciliation drops the open walks, and its source may lack their heads. Nobody would announce
+                    // those again before the next periodic broadcast.
+                    if let CrdtInput::History(_, input) = &input
+                        && matches!(**input, HistoryInput::Finish { .. } | HistoryInput::Abort)
+                    {
+                        self.exchange_now();
+                    }
                     self.outbox.push_back(input);
                 }
                 EngineOutput::Fetch { id, from } => self.fetch(id, from),

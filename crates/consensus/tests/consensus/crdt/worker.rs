@@ -1,4 +1,7 @@
-//! Tests when the CRDT worker packs pending operations into a delta, using a real pinset writer thread.
+//! Tests the CRDT worker with a real pinset writer thread: when it packs pending operations into a delta, and how it
+//! catches up.
+
+mod catching_up;
 
 use cluster_consensus::{
     CrdtConsensus, CrdtInbox, CrdtParts, CrdtWorker,
@@ -66,13 +69,18 @@ impl Rpc for Nobody {
 struct Running {
     store: Arc<MemoryStore>,
     consensus: CrdtConsensus,
+    inbox: CrdtInbox,
     stop: CancellationToken,
     threads: [WorkerThread; 2],
 }
 
 fn start(store: Arc<MemoryStore>, batching: Option<Batching>) -> Running {
+    start_in(Arc::new(Nobody), store, EngineConfig { batching, ..EngineConfig::default() })
+}
+
+fn start_in(network: Arc<impl Blocks + Rpc>, store: Arc<MemoryStore>, config: EngineConfig) -> Running {
     let local = PeerId::random();
-    let engine = CrdtEngine::new(EngineConfig { batching, ..EngineConfig::default() });
+    let engine = CrdtEngine::new(config);
     let config = WriterConfig {
         local,
         replication: ReplicationFactors::EVERYWHERE,
@@ -83,14 +91,13 @@ fn start(store: Arc<MemoryStore>, batching: Option<Batching>) -> Running {
     let (sender, commits) = feed();
     let (pinset, writer) = start_pinset(writer, Arc::new(ToWorker(sender))).unwrap();
     let stop = CancellationToken::new();
-    let (_, messages) = CrdtInbox::new(store.clone(), Arc::new(|_| true), "test".into());
-    let nobody = Arc::new(Nobody);
+    let (inbox, messages) = CrdtInbox::new(store.clone(), Arc::new(|_| true), "test".into());
     let parts = CrdtParts {
         pinset: pinset.clone(),
         store: store.clone(),
-        blocks: nobody.clone(),
+        blocks: network.clone(),
         gossip: None,
-        rpc: nobody,
+        rpc: network,
         local,
         may_listen: tokio::sync::watch::channel(true).1,
     };
@@ -101,7 +108,7 @@ fn start(store: Arc<MemoryStore>, batching: Option<Batching>) -> Running {
         pinset,
         store.clone(),
     );
-    Running { store, consensus, stop, threads: [worker, writer] }
+    Running { store, consensus, inbox, stop, threads: [worker, writer] }
 }
 
 impl Running {
@@ -132,7 +139,7 @@ impl Running {
 
     /// Shuts down the peer's components in the same order as the daemon does, and returns the store.
     fn stop(self) -> Arc<MemoryStore> {
-        let Self { store, consensus, stop, threads } = self;
+        let Self { store, consensus, stop, threads, .. } = self;
         stop.cancel();
         drop(consensus);
         assert!(threads.into_iter().all(WorkerThread::join));
