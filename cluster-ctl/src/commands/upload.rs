@@ -341,16 +341,13 @@ impl Upload {
         let (failure, meter) = (Arc::new(OnceLock::new()), meter.clone());
         let noted = failure.clone();
         let pieces = self.content.read(&Arc::default()).filter_map(move |found| {
-            match &found {
-                Ok(Found::Piece(AddPiece::Bytes(bytes))) => meter.on_sent(bytes.len() as u64),
-                Err(error) => _ = noted.set(error.to_string()),
-                Ok(_) => {}
+            let piece = found.map(Found::into_piece).transpose();
+            match &piece {
+                Some(Ok(AddPiece::Bytes(bytes))) => meter.on_sent(bytes.len() as u64),
+                Some(Err(error)) => _ = noted.set(error.to_string()),
+                _ => {}
             }
-            std::future::ready(
-                found
-                    .map(|found| if let Found::Piece(piece) = found { Some(piece) } else { None })
-                    .transpose(),
-            )
+            std::future::ready(piece)
         });
         let answer = command.request(Form::Plain, self.survey.total, pieces.boxed()).await;
         // Prefer a local read error to the request's error: the peer can only report that the upload was interrupted.

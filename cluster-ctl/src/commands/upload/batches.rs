@@ -138,6 +138,7 @@ impl Content {
             has_files |= matches!(found, Found::Cached(..) | Found::Piece(AddPiece::File { .. }));
             match found {
                 Found::Piece(piece) => importer.push(piece, batcher).await?,
+                Found::Chunk(chunk) => importer.push_chunk(chunk, batcher).await?,
                 Found::Cached(path, link) => {
                     batcher.push(Item::Cached(link.cumulative_size)).await;
                     importer.push_link(path, *link, batcher).await?;
@@ -165,7 +166,7 @@ impl Content {
         let (mut car, mut reader, mut root, mut bytes) =
             (CarReader::new(MAX_BLOCK), self.read(&Arc::default()), None, 0);
         while let Some(found) = reader.try_next().await.map_err(|error| self.unreadable(&error))? {
-            let Found::Piece(AddPiece::Bytes(piece)) = found else { continue };
+            let Some(AddPiece::Bytes(piece)) = found.into_piece() else { continue };
             car.push(&piece);
             loop {
                 let block = car.next_block().map_err(malformed)?;

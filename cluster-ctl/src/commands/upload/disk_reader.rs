@@ -9,7 +9,7 @@ use crate::failure::eprint_line;
 use crate::platform;
 use bytes::Bytes;
 use cluster_client::{AddPiece, EntryAttributes};
-use cluster_unixfs::Link;
+use cluster_unixfs::{Chunk, Link};
 use std::{
     fs::{self, File, Metadata},
     io::{self, BufRead, BufReader, Read},
@@ -21,7 +21,7 @@ use std::{
 use tokio::sync::mpsc;
 use walkdir::DirEntry;
 
-/// Files are sent in pieces of at most this many bytes.
+/// Files are sent in pieces of at most this many bytes, which is also the default size of a chunk.
 const PIECE: usize = 256 << 10;
 
 /// Maximum number of pieces buffered for upload (8 MiB in total). Reading pauses while the buffer is full.
@@ -37,10 +37,23 @@ pub(crate) struct SentAttributes {
 /// What the reader has found.
 pub(super) enum Found {
     Piece(AddPiece),
+    /// A piece of a large file, which can become a block without a copy.
+    Chunk(Chunk),
     /// A file that is in the cache, in place of its pieces.
     Cached(Vec<u8>, Box<Link>),
     /// The file that has just ended may be cached under this key.
     Cacheable(Key),
+}
+
+impl Found {
+    /// Returns it as a piece of an upload, unless it is about the cache.
+    pub(super) fn into_piece(self) -> Option<AddPiece> {
+        match self {
+            Self::Piece(piece) => Some(piece),
+            Self::Chunk(chunk) => Some(AddPiece::Bytes(chunk.into_bytes())),
+            Self::Cached(..) | Self::Cacheable(_) => None,
+        }
+    }
 }
 
 /// Reads `sources` on a dedicated thread. The thread is never joined, because it may be blocked on standard input.
@@ -150,6 +163,14 @@ impl DiskReader {
         // Skip the length check for size 0: files in `/proc` and the like report 0 regardless of their content.
         let size = size.filter(|size| *size > 0);
         let mut total = 0;
+        while size.is_some_and(|size| size - total >= PIECE as u64) {
+            let chunk = Chunk::read(&mut *content, PIECE).map_err(|error| with_path(path, error))?;
+            if chunk.bytes().is_empty() {
+                break;
+            }
+            total += chunk.bytes().len() as u64;
+            self.pass_on(Found::Chunk(chunk))?;
+        }
         loop {
             let left = size.map_or(PIECE, |size| usize::try_from(size - total + 1).unwrap_or(PIECE));
             let mut bytes = vec![0; left.min(PIECE)];
@@ -213,7 +234,9 @@ mod tests {
             Err(Stop::Gone) => panic!(),
         }
         let mut total = 0;
-        while let Ok(Ok(Found::Piece(AddPiece::Bytes(bytes)))) = taken.try_recv() {
+        while let Ok(Ok(found)) = taken.try_recv()
+            && let Some(AddPiece::Bytes(bytes)) = found.into_piece()
+        {
             total += bytes.len();
         }
         Ok(total)
@@ -227,6 +250,7 @@ mod tests {
         assert_eq!(content(&bytes, Some(size)), Ok(bytes.len()));
         assert_eq!(content(&bytes, Some(size - 1)), Err(changed.clone()));
         assert_eq!(content(&bytes, Some(size + 1)), Err(changed.clone()));
+        assert_eq!(content(&bytes, Some(3 * size)), Err(changed.clone()));
         assert_eq!(content(&bytes, Some(PIECE as u64)), Err(changed));
         assert_eq!(content(&bytes, None), Ok(bytes.len()));
         assert_eq!(content(&bytes, Some(0)), Ok(bytes.len()), "like a file in /proc");

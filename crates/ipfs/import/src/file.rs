@@ -70,6 +70,20 @@ impl UploadedFile {
         while let Some(chunk) = self.chunks.next_chunk() {
             self.push(chunk).await?;
         }
+        self.pass_on().await
+    }
+
+    /// Takes `chunk` as it is, if the chunker would cut there. Otherwise returns its bytes, for [`UploadedFile::write`].
+    pub(super) async fn adopt(&mut self, chunk: Chunk) -> Result<Bytes, ApiError> {
+        if !self.chunks.is_next_chunk(chunk.bytes().len()) {
+            return Ok(chunk.into_bytes());
+        }
+        self.read += chunk.bytes().len() as u64;
+        self.push(chunk).await?;
+        self.pass_on().await.map(|()| Bytes::new())
+    }
+
+    async fn pass_on(&mut self) -> Result<(), ApiError> {
         if self.group.as_ref().is_some_and(|group| group.began.elapsed() >= GROUP_WAIT) {
             self.hash_group().await?;
         }
@@ -144,6 +158,22 @@ impl UploadedFile {
 mod tests {
     use super::*;
     use cluster_unixfs::Chunker;
+
+    #[tokio::test]
+    async fn only_a_whole_chunk_is_adopted_and_the_root_stays_the_same() {
+        let options = Options { chunker: "size-100".parse::<Chunker>().unwrap(), ..Options::default() };
+        let content = Vec::from_iter((0..520u32).map(|at| (at / 3) as u8));
+        let new = || UploadedFile::new(b"a".into(), &options, Attributes::default());
+        let (mut file, mut plain, mut source, mut adopted) = (new(), new(), &content[..], Vec::new());
+        for length in [100, 30, 100, 70, 100, 120] {
+            let mut rest = file.adopt(Chunk::read(&mut source, length).unwrap()).await.unwrap();
+            adopted.push(rest.is_empty());
+            file.write(&mut rest).await.unwrap();
+        }
+        assert_eq!((adopted, file.read), (vec![true, false, false, false, true, false], 520));
+        plain.write(&mut content.into()).await.unwrap();
+        assert_eq!(file.finish().await.unwrap().1.cid, plain.finish().await.unwrap().1.cid);
+    }
 
     #[tokio::test(start_paused = true)]
     async fn a_slow_upload_does_not_keep_its_chunks() {

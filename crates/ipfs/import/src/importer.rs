@@ -11,7 +11,7 @@ use cluster_core::ports::{
     add_api::{AddPiece, AddRequest, EntryAttributes},
     cluster_api::ApiError,
 };
-use cluster_unixfs::{Attributes, Block, Link, Mtime, symlink};
+use cluster_unixfs::{Attributes, Block, Chunk, Link, Mtime, symlink};
 
 /// Number of bytes of a file to read between progress reports.
 const PROGRESS_EVERY: u64 = 256 << 10;
@@ -82,6 +82,20 @@ impl Importer {
                 self.add_entry(path, link, sink).await
             }
         }
+    }
+
+    /// Imports the next bytes of a file, like [`AddPiece::Bytes`]. They are not copied if they are one of its chunks, and then
+    /// cause no progress report.
+    ///
+    /// # Errors
+    /// As [`Importer::push`].
+    pub async fn push_chunk(&mut self, chunk: Chunk, sink: &mut impl ImportSink) -> Result<(), ApiError> {
+        let Some(file) = &mut self.file else { return self.write(chunk.into_bytes(), sink).await };
+        let rest = file.adopt(chunk).await?;
+        while let Some(block) = file.next_block() {
+            sink.take(Imported::Block(block)).await?;
+        }
+        self.write(rest, sink).await
     }
 
     /// Adds a file whose root is known from an earlier import, without its blocks.

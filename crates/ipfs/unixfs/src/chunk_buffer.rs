@@ -59,6 +59,11 @@ impl ChunkBuffer {
         self.buffer.truncate(self.end);
     }
 
+    /// Returns whether the next `length` bytes would be one whole chunk. Those need not pass through this buffer.
+    pub fn is_next_chunk(&self, length: usize) -> bool {
+        self.start == self.end && self.chunker.is_fixed() && self.chunker.longest() == length
+    }
+
     /// Returns the preferred size of the next read.
     fn wanted(&self) -> usize {
         let missing = self.chunker.longest().saturating_sub(self.end - self.start);

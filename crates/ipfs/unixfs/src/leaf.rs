@@ -7,6 +7,7 @@ use crate::{
 };
 use bytes::Bytes;
 use prost::encoding::uint64;
+use std::io::{self, Read};
 
 /// A chunk of a file. Its buffer has headroom, so that the chunk can be wrapped in a dag-pb node without copying.
 #[derive(Debug)]
@@ -30,6 +31,22 @@ impl Chunk {
         buffer.resize(ROOM_BEFORE, 0);
         buffer.extend_from_slice(data);
         Self(buffer)
+    }
+
+    /// Reads `length` bytes, or fewer at the end of `source`. Nothing is copied or zeroed.
+    ///
+    /// # Errors
+    /// If reading fails.
+    pub fn read(source: impl Read, length: usize) -> io::Result<Self> {
+        let mut buffer = Vec::with_capacity(ROOM_BEFORE + length + ROOM_BEHIND);
+        buffer.resize(ROOM_BEFORE, 0);
+        source.take(length as u64).read_to_end(&mut buffer)?;
+        Ok(Self(buffer))
+    }
+
+    /// Turns the chunk into its data, without a copy.
+    pub fn into_bytes(self) -> Bytes {
+        Bytes::from(self.0).slice(ROOM_BEFORE..)
     }
 
     /// Returns the chunk's data, without the headroom.
