@@ -73,6 +73,10 @@ pub(super) fn resume(scale: f64, table: &mut Table) {
         repeat("`get`", &format!("get -o got {cid}"));
         run(Command::new("cmp").args([lab.path("film"), lab.path("got")]));
         remove(&lab.path("got"));
+        // The headers of packets and the nodes of the DAG, which the figures above include.
+        let unbroken = lab.cost(side, &format!("get -o got {cid}")).client_mib;
+        table.column(side.name)("`get` without a break: more than the content, MiB", unbroken - mib);
+        remove(&lab.path("got"));
     };
     both(&Side::ours(&lab.cluster(&[])[0]), ADD_TO_BOTH);
     both(&Side::kubo(&kubos(&lab.machines)[0]), "add -Q");
