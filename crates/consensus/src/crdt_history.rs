@@ -4,7 +4,9 @@ use crate::{
     CrdtInbox,
     crdt::{
         CrdtInput, Cut, Floor, Undelivered, read_past, read_progress,
-        reconcile::{Asked, FloorMark, HistoryInput, Question, Said, Status, has_all, status_question},
+        reconcile::{
+            Asked, FloorMark, HistoryInput, Question, Said, Status, has_all, heads_and_mark, status_question,
+        },
         rows::PendingRow,
     },
     crdt_inbox::ask,
@@ -25,6 +27,7 @@ use futures_util::{
     StreamExt, TryStreamExt,
     stream::{self, FuturesUnordered},
 };
+use prost::Message;
 use std::{future::ready, sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -83,6 +86,29 @@ impl CrdtHistory {
             )
         };
         until(CATCH_UP, has).await?.then_some(()).ok_or(PruneError::Behind(Box::new(peer)))
+    }
+
+    /// Waits until this peer has stored the heads and the pruning in the `status` of `peer`.
+    async fn until_arrived(
+        &self,
+        peer: PeerId,
+        Status { heads, mark, .. }: Status,
+    ) -> Result<bool, CallError> {
+        let has = || {
+            let heads = heads.clone();
+            self.read(move |store| {
+                let view = store.snapshot()?;
+                let has = has_all(&*view, &heads)? && !mark.is_news_to(FloorMark::of(&Floor::read(&*view)?));
+                drop(view);
+                if has { store.sync().map(|()| true) } else { Ok(false) }
+            })
+        };
+        if has().await.map_err(unreadable)? {
+            return Ok(true);
+        }
+        // Its announcement may have been lost, or have come before it was trusted.
+        self.inbox.on_rust_peer(peer);
+        until(ARRIVAL, has).await.map_err(unreadable)
     }
 
     async fn question_about_heads(&self) -> Result<Question, CallError> {
@@ -165,23 +191,25 @@ impl History for CrdtHistory {
 
     fn catch_up_with(&self, peer: PeerId) -> BoxFuture<'_, Result<bool, CallError>> {
         Box::pin(async move {
-            let Status { heads, mark, .. } = *self.status(peer, &self.question_about_heads().await?).await?;
-            let has = || {
-                let heads = heads.clone();
-                self.read(move |store| {
-                    let view = store.snapshot()?;
-                    let has =
-                        has_all(&*view, &heads)? && !mark.is_news_to(FloorMark::of(&Floor::read(&*view)?));
-                    drop(view);
-                    if has { store.sync().map(|()| true) } else { Ok(false) }
-                })
-            };
-            if has().await.map_err(unreadable)? {
-                return Ok(true);
+            let status = *self.status(peer, &self.question_about_heads().await?).await?;
+            self.until_arrived(peer, status).await
+        })
+    }
+
+    fn settled_heads(&self) -> BoxFuture<'_, Result<Option<Vec<u8>>, StoreError>> {
+        Box::pin(async move {
+            if !(self.is_whole().await? && self.pack_all().await?) {
+                return Ok(None);
             }
-            // Its announcement may have been lost, or have come before it was trusted.
-            self.inbox.on_rust_peer(peer);
-            until(ARRIVAL, has).await.map_err(unreadable)
+            Ok(Some(self.read(|store| heads_and_mark(&*store.snapshot()?)).await?.encode_to_vec()))
+        })
+    }
+
+    fn catch_up_to(&self, peer: PeerId, heads: Vec<u8>) -> BoxFuture<'_, Result<bool, CallError>> {
+        Box::pin(async move {
+            let status =
+                Status::decode(&*heads).map_err(|error| CallError::Failed { message: error.to_string() })?;
+            self.until_arrived(peer, status).await
         })
     }
 

@@ -17,8 +17,8 @@ mod taking;
 mod unfinished;
 
 pub use super::commands::HistoryInput;
-pub(crate) use answering::has_all;
 pub use answering::{Source, status_question};
+pub(crate) use answering::{has_all, heads_and_mark};
 pub use messages::{
     Answer, Asked, Checked, Compared, Comparison, Entries, Entry, FloorMark, Listed, Part, Question, Range,
     Ranges, Said, Status, StatusQuestion,

@@ -59,7 +59,10 @@ impl QueryHandler {
                 serde_json::to_vec(&welcome)
             }
             PeerQuery::Tables(question) => {
-                serde_json::to_vec(&Box::pin(self.tables.answer(&from, &question)).await?)
+                serde_json::to_vec(&Box::pin(self.tables.answer(&from, &question, None)).await?)
+            }
+            PeerQuery::TablesAfter { heads, query } => {
+                serde_json::to_vec(&Box::pin(self.tables.answer(&from, &query, Some(&heads))).await?)
             }
             PeerQuery::Counterpart { topic, question } => {
                 serde_json::to_vec(&self.topic_rpc.answer(&from, &topic, question).await?)

@@ -58,6 +58,13 @@ pub enum PeerQuery {
     Probe(String),
     /// About the tables. It and its answer are in Base64.
     Tables(String),
+    /// Like `Tables`, if the query has rows that wait for their pins.
+    TablesAfter {
+        /// The caller's [settled heads](cluster_core::ports::History::settled_heads), in Base64.
+        heads: String,
+        /// The query, in Base64.
+        query: String,
+    },
     /// Has a key looked up on the IPFS network. Answered with its record in Base64 or `null`, and only to trusted peers.
     FindRecord(String),
     /// Has the stored record of a key announced. Answered with why that has failed or `null`, and only to trusted peers.
@@ -106,7 +113,11 @@ impl PeerQuery {
             | Self::TokenUses
             | Self::Upload(_) => true,
             // The answer depends on who asks.
-            Self::Counterpart { .. } | Self::Redeem { .. } | Self::Secret(_) | Self::Tables(_) => false,
+            Self::Counterpart { .. }
+            | Self::Redeem { .. }
+            | Self::Secret(_)
+            | Self::Tables(_)
+            | Self::TablesAfter { .. } => false,
             Self::Awaited
             | Self::Hello { .. }
             | Self::KeepRecord { .. }
@@ -187,7 +198,7 @@ mod tests {
         let error = serde_json::from_str::<PeerQuery>("\"?\"").unwrap_err().to_string();
         let fields = json!({
             "pass": vec![0; 16], "peer": "", "since": 0, "cids": [], "key": "", "record": "", "topic": "", "question": null,
-            "process": 0, "limit": 1,
+            "process": 0, "limit": 1, "heads": "", "query": "",
         });
         let arguments = [
             json!(null),

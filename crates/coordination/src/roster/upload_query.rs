@@ -15,6 +15,8 @@ pub enum UploadQuery {
         /// The root of the upload.
         root: String,
     },
+    /// Answered with whether the peer confirms its copy of this root. It waits a moment for the pin, which is on its way.
+    Confirm(String),
 }
 
 /// How far an assembly is.

@@ -109,7 +109,7 @@ impl Offers {
         let (reachable, query) =
             (roster.reachable(), UploadQuery::Stored(cids.iter().map(LongCid::to_string).collect()));
         holders.retain(|peer| reachable.contains(peer) && !is_old(peer) && !roster.state(peer).is_stalled());
-        let (peers, searches) = self.update(upload, |peers| {
+        let (mut peers, searches) = self.update(upload, |peers| {
             let searches =
                 peers.sources.is_empty() && (peers.searches < MIN_SEARCHES || peers.receivers.is_empty());
             peers.searches += u32::from(searches);
@@ -118,6 +118,8 @@ impl Offers {
         let stored = if searches {
             self.search(roster, upload, &holders, &query, &cids).await
         } else {
+            // A query to another peer would wait behind the blocks that go there.
+            peers.receivers.sort_by_key(|peer| *peer != roster.local);
             let mut asked = if peers.sources.is_empty() { peers.receivers } else { peers.sources };
             asked.retain(|peer| holders.contains(peer));
             first_answer(roster, asked, (&query, cids.len())).await

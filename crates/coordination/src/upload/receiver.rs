@@ -7,12 +7,15 @@ use crate::{
         upload_query::{Assembled, UploadQuery},
     },
 };
-use cluster_core::ports::{
-    BoxFuture, IpfsConnector,
-    add_api::MAX_OFFERED,
-    content::LongCid,
-    ipfs_connector::{IpfsError, KeptDag},
-    rpc::CallError,
+use cluster_core::{
+    PinKey,
+    ports::{
+        BoxFuture, IpfsConnector,
+        add_api::MAX_OFFERED,
+        content::LongCid,
+        ipfs_connector::{IpfsError, KeptDag},
+        rpc::CallError,
+    },
 };
 use cluster_unixfs::cid_format;
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -20,7 +23,7 @@ use parking_lot::Mutex;
 use std::{collections::HashMap, sync::Arc, time::Duration};
 use tokio::{
     sync::{Notify, watch},
-    time::timeout,
+    time::{Instant, sleep, timeout},
 };
 
 /// Kubo is asked block by block. If it has none of every so many blocks of an offer, it is not asked about the others.
@@ -32,6 +35,10 @@ const POLL: Duration = Duration::from_secs(5);
 
 /// An assembly ends if nobody has asked about it for this long.
 const ABANDONED_AFTER: Duration = Duration::from_secs(20);
+
+/// How long a confirmation waits for the pin, and the shortest pause between two looks at it.
+const PIN_ARRIVAL: Duration = Duration::from_secs(1);
+const LOOK_AFTER: Duration = Duration::from_millis(4);
 
 /// Answers an [`UploadQuery`].
 pub(crate) struct UploadReceiver {
@@ -66,7 +73,19 @@ impl UploadReceiver {
                 let state = state.borrow().clone();
                 serde_json::to_value(state).map_err(call_failed)
             }
+            UploadQuery::Confirm(root) => {
+                let key = PinKey::from_cid(&root.parse().map_err(call_failed)?);
+                Ok(timeout(PIN_ARRIVAL, self.until_confirmed(key)).await.unwrap_or(Ok(false))?.into())
+            }
         }
+    }
+
+    async fn until_confirmed(&self, key: PinKey) -> Result<bool, CallError> {
+        let (local, began) = (self.roster.calls(self.roster.local), Instant::now());
+        while local.confirm(vec![key.clone()]).await?.pins.is_empty() {
+            sleep(LOOK_AFTER.max(began.elapsed() / 8)).await;
+        }
+        Ok(true)
     }
 
     async fn stored(&self, cids: &[LongCid]) -> Result<Vec<bool>, IpfsError> {

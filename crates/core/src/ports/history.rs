@@ -71,6 +71,13 @@ pub trait History: Send + Sync + 'static {
     /// than 2 s.
     fn catch_up_with(&self, peer: PeerId) -> BoxFuture<'_, Result<bool, CallError>>;
 
+    /// Encodes this peer's heads and its last pruning, once they cover all that it has acknowledged or merged so far. `None` if
+    /// [`History::is_whole`] or [`History::pack_all`] fails.
+    fn settled_heads(&self) -> BoxFuture<'_, Result<Option<Vec<u8>>, StoreError>>;
+
+    /// Like [`History::catch_up_with`], without a call: `peer` has sent its [`History::settled_heads`].
+    fn catch_up_to(&self, peer: PeerId, heads: Vec<u8>) -> BoxFuture<'_, Result<bool, CallError>>;
+
     /// Waits for some seconds at most until `peer` has all blocks that this peer has now.
     fn let_catch_up(&self, peer: PeerId) -> BoxFuture<'_, ()>;
 

@@ -80,6 +80,12 @@ pub fn status_question(view: &dyn Snapshot) -> Result<(Question, Vec<BlockId>), 
     Ok((state.question(heads, false), ids))
 }
 
+/// Reads the part of this peer's status by which another tells whether it has caught up.
+pub(crate) fn heads_and_mark(view: &dyn Snapshot) -> Result<Status, StoreError> {
+    let state = State::read(view)?;
+    Ok(Status { heads: state.heads()?, mark: FloorMark::of(&state.floor), ..Status::default() })
+}
+
 /// Returns whether the pinset has the changes of all `blocks` and of their ancestors.
 pub(crate) fn has_all(view: &dyn Snapshot, blocks: &[Entry]) -> Result<bool, StoreError> {
     let state = State::read(view)?;

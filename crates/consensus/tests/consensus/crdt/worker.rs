@@ -4,7 +4,7 @@
 mod catching_up;
 
 use cluster_consensus::{
-    CrdtConsensus, CrdtInbox, CrdtParts, CrdtWorker,
+    CrdtConsensus, CrdtHistory, CrdtInbox, CrdtParts, CrdtWorker,
     crdt::{Batching, Block, BlockId, CrdtBackend, CrdtEngine, CrdtOutput, EngineConfig},
 };
 use cluster_core::{
@@ -97,17 +97,27 @@ fn start_in(network: Arc<impl Blocks + Rpc>, store: Arc<MemoryStore>, config: En
         store: store.clone(),
         blocks: network.clone(),
         gossip: None,
-        rpc: network,
+        rpc: network.clone(),
         local,
         may_listen: tokio::sync::watch::channel(true).1,
     };
     let worker = CrdtWorker::start(engine, parts, commits, messages, stop.clone()).unwrap();
+    // Not that of the worker, which would call the peers that it hears of.
+    let history = CrdtHistory {
+        inbox: CrdtInbox::new(store.clone(), Arc::new(|_| true), "test".into()).0,
+        pinset: pinset.clone(),
+        store: store.clone(),
+        rpc: network,
+        local,
+        cluster_name: "test".into(),
+    };
     let consensus = CrdtConsensus::new(
         Arc::new(TrustSet::fixed(local, Trust::Everyone)),
         Arc::new(vec![local]),
         pinset,
         store.clone(),
-    );
+    )
+    .with_history(history);
     Running { store, consensus, inbox, stop, threads: [worker, writer] }
 }
 
@@ -166,6 +176,21 @@ async fn batching_waits_for_its_number() {
     running.pin(3).await;
     running.until_deltas(&[3]).await;
     running.stop();
+}
+
+#[tokio::test]
+async fn settled_heads_cover_a_batched_pin_and_only_a_peer_with_that_pin_has_them() {
+    let (author, peer) = (start(Arc::new(MemoryStore::new()), Batching::new(1000, LONG)), PeerId::random());
+    author.pin(1).await;
+    let heads = author.consensus.history().unwrap().settled_heads().await.unwrap().unwrap();
+    assert_eq!(author.deltas(), [1]);
+    assert_eq!(author.consensus.history().unwrap().catch_up_to(peer, heads.clone()).await, Ok(true));
+    let other = start(Arc::new(MemoryStore::new()), None);
+    let history = other.consensus.history().unwrap();
+    assert_eq!(history.catch_up_to(peer, heads).await, Ok(false));
+    assert!(history.catch_up_to(peer, vec![0xff]).await.is_err());
+    author.stop();
+    other.stop();
 }
 
 #[tokio::test]

@@ -1,14 +1,22 @@
 //! Finds out whether a claim has its copies, and gives it living holders.
 
 use super::ClaimService;
+use crate::roster::upload_query::UploadQuery;
 use cluster_core::{
     Cid, ErrorKind, PeerId, Pin, PinKey, TrackerStatus,
-    claims::{ClaimId, Owner},
+    capability::Capability,
+    claims::{Claim, ClaimId, Owner},
     ports::{
         StatusApi,
         cluster_api::{ApiError, Scope},
     },
 };
+use futures_util::future::join_all;
+use std::time::Duration;
+use tokio::time::timeout;
+
+/// How long the receiver of an upload may take to confirm its copy.
+const CONFIRM_LIMIT: Duration = Duration::from_secs(2);
 
 /// How far the holders are with a claim.
 pub(crate) enum Copies {
@@ -35,13 +43,7 @@ impl ClaimService {
         let (key, needed) = (claim.pin.key(), claim.pin.options.replication.needed());
         let status = self.status.status(key.clone(), Scope::Cluster).await?;
         let (mut pinned, mut working, mut cause) = (Vec::new(), 0, None);
-        // Anybody may follow a pin that is on every peer. Only the word of a peer that was chosen, or is trusted, counts.
-        let counts = |peer: &PeerId| {
-            status.pin.allocations.contains(peer)
-                || (status.pin.is_everywhere()
-                    && self.roster.may_confirm(peer)
-                    && self.roster.holds_all(peer))
-        };
+        let counts = |peer| self.counts(peer, &status.pin.allocations, status.pin.is_everywhere());
         for holder in status.peers.iter().filter(|holder| counts(&holder.peer)) {
             match holder.status {
                 TrackerStatus::Pinned => pinned.push(holder.peer),
@@ -52,8 +54,7 @@ impl ClaimService {
             }
         }
         let complete = self.pin_service.copies.complete_among(&pinned, &key).await.len();
-        // Until its size is known, the claim can still fail.
-        let is_charged = claim.size.is_some() || self.settings(owner).quota.max_bytes.is_none();
+        let is_charged = self.is_charged(owner, &claim);
         Ok(match complete {
             _ if complete >= needed && is_charged => {
                 Copies::Enough { more_are_coming: working > 0, copies: complete }
@@ -67,6 +68,45 @@ impl ClaimService {
                 Copies::Stuck(format!("it has {complete} of {needed} copies ({cause})"))
             }
         })
+    }
+
+    /// Returns whether a new claim has all its copies, if its holders are the `receivers` of its upload. That takes one round
+    /// trip, because each answers as soon as it has the pin. Polling [`ClaimService::copies`] takes three or more.
+    pub(crate) async fn is_held_by(
+        &self,
+        receivers: &[PeerId],
+        owner: &Owner,
+        id: ClaimId,
+    ) -> Result<bool, ApiError> {
+        let Some((pin, _)) = self.pinset.pin_of(PinKey::from_cid(&id.0)).await? else { return Ok(false) };
+        let mut holders = if pin.is_everywhere() { self.roster.running() } else { pin.allocations.clone() };
+        holders.retain(|peer| self.counts(peer, &pin.allocations, pin.is_everywhere()));
+        let can_tell =
+            |peer| receivers.contains(peer) && self.roster.has(peer, Capability::Offers) == Some(true);
+        if !holders.iter().all(can_tell) {
+            return Ok(false);
+        }
+        let query = UploadQuery::Confirm(id.0.to_string());
+        let answers =
+            join_all(holders.iter().map(|peer| timeout(CONFIRM_LIMIT, query.ask(&self.roster, *peer)))).await;
+        let has_enough = |claim: Claim| {
+            claim.failure().is_none()
+                && self.is_charged(owner, &claim)
+                && holders.len() >= claim.pin.options.replication.needed()
+        };
+        Ok(answers.into_iter().all(|answer| answer == Ok(Ok(true)))
+            && self.get(owner, id).await?.is_some_and(has_enough))
+    }
+
+    /// Anybody may follow a pin that is on every peer. Only the word of a peer that was chosen, or is trusted, counts.
+    fn counts(&self, peer: &PeerId, allocations: &[PeerId], is_everywhere: bool) -> bool {
+        allocations.contains(peer)
+            || (is_everywhere && self.roster.may_confirm(peer) && self.roster.holds_all(peer))
+    }
+
+    /// Until its size is known, a claim can still fail.
+    fn is_charged(&self, owner: &Owner, claim: &Claim) -> bool {
+        claim.size.is_some() || self.settings(owner).quota.max_bytes.is_none()
     }
 
     /// Lists the running peers that confirm a complete copy.

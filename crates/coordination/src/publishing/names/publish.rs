@@ -19,14 +19,17 @@ use cluster_core::{
     },
 };
 use cluster_ipns::key_file;
-use cluster_runtime::{now, random, spawn};
+use cluster_runtime::{Spawned, now, random, spawn};
 use cluster_unixfs::{Walk, cid_format};
 use futures_util::{
     StreamExt, TryStreamExt,
-    future::{try_join, try_join3},
+    future::{OptionFuture, try_join, try_join3},
     stream,
 };
-use tokio::time::{Instant, sleep};
+use tokio::{
+    sync::oneshot,
+    time::{Instant, sleep},
+};
 
 use super::{LOOKUP_LIMIT, NameService, PATIENCE, impossible};
 use crate::{
@@ -51,6 +54,16 @@ struct Candidate {
     /// The peers that have got its blocks.
     holders: Vec<PeerId>,
     restores: Option<u64>,
+    /// When the rows were fetched after its upload.
+    prefetched: Option<Spawned<Option<Instant>>>,
+}
+
+/// The receiver wakes when the last piece of an upload has arrived.
+fn watch_end(content: NewContent) -> (NewContent, oneshot::Receiver<()>) {
+    let (end, arrived) = oneshot::channel();
+    let NewContent::Upload(request, pieces) = content else { return (content, arrived) };
+    let last = stream::once(async move { end.send(()) }).filter_map(|_| std::future::ready(None));
+    (NewContent::Upload(request, pieces.chain(last).boxed()), arrived)
 }
 
 pub(super) fn next_sequence(name: &Name) -> Result<u64, ApiError> {
@@ -80,19 +93,30 @@ impl NameService {
         };
         // An upload need not wait for distant peers: outdated rows only send it to other holders.
         let is_upload = matches!(content, NewContent::Upload(..));
+        let (content, arrived) = watch_end(content);
         if !is_upload {
             self.catch_up().await?;
         }
         let caught_up = async {
+            let mut prefetched = None;
             if is_upload {
                 self.catch_up().await?;
+                let tables = self.tables.clone();
+                // While distant holders get the last blocks.
+                prefetched = Some(spawn(async move {
+                    arrived.await.ok()?;
+                    tables.prefetch_rows().await;
+                    Some(Instant::now())
+                }));
             }
-            edited().await
+            edited().await.map(|edited| (edited, prefetched))
         };
         let located = async { self.locate(&edited().await?.1, content, &by).await };
-        let ((is_new, name), (cid, holders, restores)) = Box::pin(try_join(caught_up, located)).await?;
+        let (((is_new, name), prefetched), (cid, holders, restores)) =
+            Box::pin(try_join(caught_up, located)).await?;
         self.roster.takedowns.check(&cid)?;
-        let candidate = Candidate { name, is_new, claim: (cid, random().max(1)), holders, restores };
+        let candidate =
+            Candidate { name, is_new, claim: (cid, random().max(1)), holders, restores, prefetched };
         // In a task of its own, so that a client that goes away leaves no step half done.
         let this = self.clone();
         let published = spawn(async move { Box::pin(this.make_current(candidate, edit, by)).await });
@@ -147,7 +171,8 @@ impl NameService {
         edit: NameEdit,
         by: Caller,
     ) -> Result<NameReport, ApiError> {
-        let Candidate { name, is_new, claim: claim @ (cid, request), holders, restores } = candidate;
+        let Candidate { name, is_new, claim: claim @ (cid, request), holders, restores, prefetched } =
+            candidate;
         let pin = self.claim(&name, claim, holders.clone()).await?;
         // If this fails, waiting for the copies tells why.
         _ = self.claims.ensure_holders(cid, pin.options.replication.needed(), &holders).await;
@@ -158,10 +183,21 @@ impl NameService {
         };
         // Another peer may have published meanwhile.
         let prefetched = async {
+            if let Some(Ok(Some(at))) = OptionFuture::from(prefetched).await
+                && at.elapsed() < ROWS_TTL / 2
+            {
+                return Ok(at);
+            }
             self.tables.prefetch_rows().await;
             Ok(Instant::now())
         };
-        let ready = Box::pin(try_join3(self.wait_for_copies(&name, claim), on_the_network, prefetched)).await;
+        let copied = async {
+            if self.claims.is_held_by(&holders, &name.owner, claim).await? {
+                return Ok(());
+            }
+            self.wait_for_copies(&name, claim).await
+        };
+        let ready = Box::pin(try_join3(copied, on_the_network, prefetched)).await;
         if ready.is_err() {
             self.release(&name.owner, claim).await;
         }

@@ -3,7 +3,7 @@
 use super::Tables;
 use crate::roster::{
     call_failed,
-    peer_query::{self, is_unknown},
+    peer_query::{PeerQuery, is_unknown},
 };
 use cluster_core::{
     PeerId,
@@ -116,13 +116,16 @@ impl Tables {
                 return Ok(Exchanged::All);
             }
             if comparison.found.rows.len() + comparison.found.gone.len() > MAX_HELD
-                && !self.take_in(&peer, std::mem::take(&mut comparison.found)).await.map_err(call_failed)?
+                && !self
+                    .take_in(&peer, std::mem::take(&mut comparison.found), None)
+                    .await
+                    .map_err(call_failed)?
             {
                 return Ok(Exchanged::Some);
             }
         }
         let saw_guarded = comparison.saw_guarded();
-        let has_all = self.take_in(&peer, comparison.found).await.map_err(call_failed)?;
+        let has_all = self.take_in(&peer, comparison.found, None).await.map_err(call_failed)?;
         let shares_guarded = takes_guarded && self.roster.is_writer(&peer);
         if shares_guarded {
             self.state.gives_guarded.lock().insert(peer, saw_guarded);
@@ -138,9 +141,20 @@ impl Tables {
     }
 
     async fn ask(&self, peer: PeerId, question: &Question) -> Result<Answer, CallError> {
-        let (question, calls) =
-            (peer_query::PeerQuery::Tables(BASE64.encode(&question.encode())), self.roster.calls(peer));
-        let answer: String = in_time(question.ask(self.roster.local, &*calls)).await?;
+        let (query, calls) = (BASE64.encode(&question.encode()), self.roster.calls(peer));
+        let call = async {
+            // Otherwise the peer calls back twice for them, which takes two round trips.
+            if let Some(heads) = self.heads_for(&question.rows).await {
+                let with_heads =
+                    PeerQuery::TablesAfter { heads: BASE64.encode(&heads), query: query.clone() };
+                match with_heads.ask(self.roster.local, &*calls).await {
+                    Err(error) if is_unknown(&error) => {}
+                    answer => return answer,
+                }
+            }
+            PeerQuery::Tables(query).ask(self.roster.local, &*calls).await
+        };
+        let answer: String = in_time(Box::pin(call)).await?;
         let answer = BASE64.decode(answer.as_bytes()).ok().and_then(|bytes| Answer::decode(&bytes));
         answer.ok_or_else(|| call_failed("the answer about the tables cannot be read"))
     }
@@ -152,15 +166,21 @@ impl Tables {
         }
     }
 
-    /// Answers the question of `peer`. Both are in Base64.
-    pub(crate) async fn answer(&self, peer: &PeerId, question: &str) -> Result<String, CallError> {
+    /// Answers the question of `peer`, which may have sent its `heads` along. All are in Base64.
+    pub(crate) async fn answer(
+        &self,
+        peer: &PeerId,
+        question: &str,
+        heads: Option<&str>,
+    ) -> Result<String, CallError> {
+        let heads = heads.map(|heads| BASE64.decode(heads.as_bytes())).transpose().map_err(call_failed)?;
         let question = BASE64.decode(question.as_bytes()).ok().and_then(|bytes| Question::decode(&bytes));
         let mut question =
             question.ok_or_else(|| call_failed("the question about the tables cannot be read"))?;
         let answer = async {
             let rows = std::mem::take(&mut question.rows);
             if !rows.is_empty() {
-                self.take_in(peer, rows.into()).await?;
+                self.take_in(peer, rows.into(), heads).await?;
             }
             let gives_guarded = self.gives_guarded_to(peer);
             let answer = self
@@ -189,7 +209,12 @@ impl Tables {
     }
 
     /// Stores what has come from `peer`, as far as it counts. Returns whether all of it does.
-    async fn take_in(&self, peer: &PeerId, mut change: Change) -> Result<bool, ApiError> {
+    async fn take_in(
+        &self,
+        peer: &PeerId,
+        mut change: Change,
+        heads: Option<Vec<u8>>,
+    ) -> Result<bool, ApiError> {
         if self.roster.is_raft || !self.trust.may_merge_from(peer) {
             return Ok(false);
         }
@@ -201,7 +226,7 @@ impl Tables {
             change.rows = change.rows.open();
         }
         if is_trusted && change.rows.has_any_for(Audience::WithPins) {
-            self.get_pins_of(*peer).await?;
+            self.get_pins_of(*peer, heads).await?;
         }
         if is_trusted && !change.is_empty() {
             self.consensus.change_tables(change).await?;
@@ -225,7 +250,7 @@ impl Tables {
         if self.roster.is_raft {
             self.catch_up_with_log(is_known || !self.roster.is_trusted(peer)).await?;
         } else if !is_known {
-            self.take_in(peer, theirs.clone().into()).await?;
+            self.take_in(peer, theirs.clone().into(), None).await?;
         }
         let mut reply = self.rows_for_0_3(peer);
         self.pinset

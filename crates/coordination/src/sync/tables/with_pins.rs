@@ -6,7 +6,7 @@ use cluster_core::{
     PeerId, access,
     capability::Capability,
     ports::{ConsistencyApi, cluster_api::ApiError},
-    tables::{Rows, SealKeys, Seals, Write, comparing::Scope},
+    tables::{Audience, Rows, SealKeys, Seals, Write, comparing::Scope},
 };
 use cluster_runtime::random;
 use std::time::Duration;
@@ -82,11 +82,23 @@ impl Tables {
         Ok(())
     }
 
-    /// Waits for all pins that `peer` has now, so that none of its rows is stored before its pin.
-    pub(super) async fn get_pins_of(&self, peer: PeerId) -> Result<(), ApiError> {
+    /// Returns the heads that another peer must have before it stores `rows`, if any of them waits for a pin.
+    pub(super) async fn heads_for(&self, rows: &Rows) -> Option<Vec<u8>> {
+        let history = self.consensus.history().filter(|_| rows.has_any_for(Audience::WithPins))?;
+        history.settled_heads().await.ok()?
+    }
+
+    /// Waits for all pins that `peer` has now, so that none of its rows is stored before its pin. It is asked for its `heads`
+    /// unless it has sent them.
+    pub(super) async fn get_pins_of(&self, peer: PeerId, heads: Option<Vec<u8>>) -> Result<(), ApiError> {
         let Some(history) = self.consensus.history() else { return Ok(()) };
-        let has_all = InventoryQuery::Settle.put(&self.roster, peer).await == Ok(Some(true))
-            && history.catch_up_with(peer).await == Ok(true);
+        let has_all = match heads {
+            Some(heads) => history.catch_up_to(peer, heads).await == Ok(true),
+            None => {
+                InventoryQuery::Settle.put(&self.roster, peer).await == Ok(Some(true))
+                    && history.catch_up_with(peer).await == Ok(true)
+            }
+        };
         let cause = "their pins have not arrived".to_owned();
         has_all.then_some(()).ok_or(ApiError::Impossible { what: "store the rows", cause })
     }
