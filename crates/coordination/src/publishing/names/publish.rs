@@ -105,7 +105,7 @@ impl NameService {
                 // While distant holders get the last blocks.
                 prefetched = Some(spawn(async move {
                     arrived.await.ok()?;
-                    tables.prefetch_rows().await;
+                    tables.refresh_rows().await;
                     Some(Instant::now())
                 }));
             }
@@ -188,7 +188,7 @@ impl NameService {
             {
                 return Ok(at);
             }
-            self.tables.prefetch_rows().await;
+            self.tables.refresh_rows().await;
             Ok(Instant::now())
         };
         let copied = async {
@@ -203,7 +203,7 @@ impl NameService {
         }
         let ((), newest, prefetched) = ready?;
         if prefetched.elapsed() >= ROWS_TTL {
-            self.tables.prefetch_rows().await;
+            self.tables.refresh_rows().await;
         }
         let kept_as = async { self.claims.get(&name.owner, (cid, name.current()?.claim)).await.ok()? }.await;
         let is_kept_alike = kept_as.is_some_and(|claim| claim.is_live() && claim.pin.options == pin.options);

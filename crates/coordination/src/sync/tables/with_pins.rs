@@ -9,6 +9,7 @@ use cluster_core::{
     tables::{Audience, Rows, SealKeys, Seals, Write, comparing::Scope},
 };
 use cluster_runtime::random;
+use futures_util::future::join_all;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -63,6 +64,16 @@ impl Tables {
         if let Err(error) = self.sync_rows().await {
             tracing::debug!(target: "cluster", %error, "going on with the rows that this peer has");
         }
+    }
+
+    /// Like [`Tables::prefetch_rows`], in one round trip, for a caller that has done that before. The rows that go with pins do
+    /// not wait for the latest trust.
+    pub(crate) async fn refresh_rows(&self) {
+        if self.roster.is_raft {
+            return self.prefetch_rows().await;
+        }
+        let writers = self.others().filter(|peer| self.roster.is_writer(peer)).collect();
+        join_all([Scope::Small, Scope::WithPins].map(|scope| self.exchange_all_with(&writers, scope))).await;
     }
 
     /// Makes a new key whenever a peer that has the last one may have lost its trust: by a row, or by the configuration.
