@@ -49,6 +49,9 @@ use tokio::sync::mpsc;
 /// `add` sends less than this without offers, which would take longer than they can save.
 const MIN_INCREMENTAL: u64 = 2 << 20;
 
+/// The first batch is at most 3 % of so many bytes.
+const LARGE: u64 = 64 << 20;
+
 /// Below the user's cache folder.
 const CACHE_FOLDER: &str = "ipfs-cluster-ctl/uploads";
 
@@ -332,8 +335,9 @@ impl Upload {
     async fn begin_offers(&self, client: &Client) -> Result<Offers, Stop> {
         // Below 2^53, like all numbers of the API.
         let (upload, is_supported) = (cluster_runtime::random() >> 11, self.has_offers.clone());
-        let offers =
-            Offers { client: client.with_idle_timeout(ANSWER_LIMIT, ANSWER_LIMIT), upload, is_supported };
+        let (client, is_large) =
+            (client.with_idle_timeout(ANSWER_LIMIT, ANSWER_LIMIT), self.survey.total >= Some(LARGE));
+        let offers = Offers { client, upload, is_supported, is_large };
         offers.confirm(&self.cache, self.content.base).await.map(|()| offers)
     }
 

@@ -87,8 +87,13 @@ impl AddApi for UploadService {
         Ok(stream::select(reports, work).boxed())
     }
 
-    fn offer(&self, upload: u64, cids: Vec<LongCid>) -> BoxFuture<'_, Result<Vec<bool>, ApiError>> {
-        Box::pin(self.offers.answer(&self.roster, upload, cids))
+    fn offer(
+        &self,
+        upload: u64,
+        cids: Vec<LongCid>,
+        is_quick: bool,
+    ) -> BoxFuture<'_, Result<Vec<bool>, ApiError>> {
+        Box::pin(self.offers.answer(&self.roster, upload, cids, is_quick))
     }
 
     fn starved_for(&self, upload: u64) -> std::time::Duration {

@@ -3,7 +3,7 @@
 use super::{Stop, cache::Cache, known_blocks::KnownBlocks};
 use cluster_client::{
     Client, ClientError, ContactProblem, TransportError,
-    api_types::{OfferAnswer, core::ports::add_api::MAX_OFFERED},
+    api_types::{Offer, OfferAnswer, core::ports::add_api::MAX_OFFERED},
 };
 use cluster_unixfs::LongCid;
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -44,6 +44,8 @@ pub(super) struct Offers {
     pub(super) upload: u64,
     /// Whether this command has had an answer to an offer.
     pub(super) is_supported: Arc<AtomicBool>,
+    /// Whether the content is so large that waiting for distant holders costs more than sending the first batch in vain.
+    pub(super) is_large: bool,
 }
 
 impl Lookup {
@@ -53,7 +55,9 @@ impl Lookup {
 
     pub(super) async fn stored(self, cids: Vec<LongCid>) -> Result<Vec<bool>, Stop> {
         match self {
-            Self::Offers(offers) => offers.stored(&cids).await,
+            Self::Offers(offers) => {
+                offers.ask(&cids, offers.is_large && !offers.is_supported.load(Relaxed)).await
+            }
             Self::CurrentVersion(known) => Ok(cids.iter().map(|cid| known.has(cid)).collect()),
         }
     }
@@ -61,12 +65,17 @@ impl Lookup {
 
 impl Offers {
     async fn stored(&self, cids: &[LongCid]) -> Result<Vec<bool>, Stop> {
+        self.ask(cids, false).await
+    }
+
+    async fn ask(&self, cids: &[LongCid], quick: bool) -> Result<Vec<bool>, Stop> {
         let (is_supported, mut repeats) = (self.is_supported.load(Relaxed), 0..REPEATS);
         if cids.is_empty() && is_supported {
             return Ok(Vec::new());
         }
+        let offer = Offer { cids: cids.iter().map(LongCid::to_string).collect(), quick };
         loop {
-            match self.client.offer(self.upload, cids.iter().map(LongCid::to_string).collect()).await {
+            match self.client.offer(self.upload, &offer).await {
                 Ok(OfferAnswer { stored, .. }) if stored.len() == cids.len() => {
                     self.is_supported.store(true, Relaxed);
                     return Ok(stored);
@@ -94,7 +103,7 @@ impl Offers {
         loop {
             tokio::time::sleep(STALL / 2).await;
             let Some(since) = blocked.get().filter(|since| since.elapsed() >= STALL) else { continue };
-            match self.client.offer(self.upload, Vec::new()).await {
+            match self.client.offer(self.upload, &Offer::default()).await {
                 _ if blocked.get() != Some(since) => {}
                 Ok(answer) if answer.idle_seconds >= STALL.as_secs() => {
                     let source = TransportError::new("the peer receives nothing of what is sent");

@@ -46,6 +46,9 @@ impl AddedOutput {
 pub struct Offer {
     /// The CIDs of blocks that the client is about to upload.
     pub cids: Vec<String>,
+    /// Whether the answer is wanted without a wait for other peers. It may then miss the blocks that only they store.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub quick: bool,
 }
 
 /// The response to `POST /add/offer`.

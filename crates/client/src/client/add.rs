@@ -111,9 +111,8 @@ impl Client {
     ///
     /// # Errors
     /// [`ClientError`]. Go peers and releases before 0.6.0 lack the route, and a cluster that has one answers with 501.
-    pub async fn offer(&self, upload: u64, cids: Vec<String>) -> Result<OfferAnswer, ClientError> {
-        let call =
-            Call::new(Method::POST, "/add/offer").optional("upload", Some(upload)).json(&Offer { cids });
+    pub async fn offer(&self, upload: u64, offer: &Offer) -> Result<OfferAnswer, ClientError> {
+        let call = Call::new(Method::POST, "/add/offer").optional("upload", Some(upload)).json(offer);
         self.object(call).await
     }
 

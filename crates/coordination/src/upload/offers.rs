@@ -40,6 +40,8 @@ struct Peers {
     /// Those that had three quarters of an offer, the best first.
     sources: Vec<PeerId>,
     receivers: Vec<PeerId>,
+    /// Held by the search that goes on after a quick answer.
+    searching: Arc<tokio::sync::Mutex<()>>,
     /// Since when the running upload has been waiting for its client.
     starved: Weak<Mutex<Option<Instant>>>,
 }
@@ -62,6 +64,11 @@ impl Offers {
     /// Lists the peers that have much of the upload already.
     pub(super) fn sources(&self, upload: u64) -> Vec<PeerId> {
         self.update(upload, |peers| peers.sources.clone())
+    }
+
+    /// Waits until [`Offers::sources`] covers the offers that were answered.
+    pub(super) async fn until_searched(&self, upload: u64) {
+        drop(self.update(upload, |peers| peers.searching.clone()).lock_owned().await);
     }
 
     pub(super) fn set_receivers(&self, upload: u64, receivers: &[PeerId]) {
@@ -88,10 +95,11 @@ impl Offers {
 
     /// A block is left out if one peer has it, because the receivers can fetch it from there.
     pub(super) async fn answer(
-        &self,
-        roster: &Roster,
+        self: &Arc<Self>,
+        roster: &Arc<Roster>,
         upload: u64,
         cids: Vec<LongCid>,
+        is_quick: bool,
     ) -> Result<Vec<bool>, ApiError> {
         roster.check_may_write()?;
         let (may_hold, mut holders) = (roster.may_hold(), roster.running());
@@ -115,15 +123,25 @@ impl Offers {
             peers.searches += u32::from(searches);
             (peers.clone(), searches)
         });
-        let stored = if searches {
-            self.search(roster, upload, &holders, &query, &cids).await
-        } else {
-            // A query to another peer would wait behind the blocks that go there.
-            peers.receivers.sort_by_key(|peer| *peer != roster.local);
-            let mut asked = if peers.sources.is_empty() { peers.receivers } else { peers.sources };
-            asked.retain(|peer| holders.contains(peer));
-            first_answer(roster, asked, (&query, cids.len())).await
-        };
+        let in_background = searches && is_quick && holders.contains(&roster.local);
+        let stored =
+            if let Some(turn) = in_background.then(|| peers.searching.try_lock_owned().ok()).flatten() {
+                let search = (self.clone(), roster.clone(), query.clone(), cids.clone());
+                drop(cluster_runtime::spawn(async move {
+                    let (this, roster, query, cids) = search;
+                    this.search(&roster, upload, &holders, &query, &cids).await;
+                    drop(turn);
+                }));
+                first_answer(roster, vec![roster.local], (&query, cids.len())).await
+            } else if searches {
+                self.search(roster, upload, &holders, &query, &cids).await
+            } else {
+                // A query to another peer would wait behind the blocks that go there.
+                peers.receivers.sort_by_key(|peer| *peer != roster.local);
+                let mut asked = if peers.sources.is_empty() { peers.receivers } else { peers.sources };
+                asked.retain(|peer| holders.contains(peer));
+                first_answer(roster, asked, (&query, cids.len())).await
+            };
         let is_stored = |at: usize| stored.get(at) == Some(&true);
         // A block that is taken down must be sent, and is refused then.
         let may_skip = |(at, cid): (usize, &LongCid)| {

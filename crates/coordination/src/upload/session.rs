@@ -91,6 +91,9 @@ impl Upload {
             let quota = self.adding.roster.tenant(&owner)?.quota;
             quota.check_pins(self.adding.pinset.usage(owner, 0).await?.pins)?;
         }
+        if let Some(upload) = self.request.incremental {
+            self.adding.offers.until_searched(upload).await;
+        }
         if let Some(pin) = self.request.beside {
             self.join_holders(&pin).await?;
         }

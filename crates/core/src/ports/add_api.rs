@@ -199,11 +199,16 @@ pub trait AddApi: Send + Sync + 'static {
     ) -> Result<BoxStream<'static, Result<AddReport, ApiError>>, ApiError>;
 
     /// Returns for each block whether the upload with the ID `upload` can leave it out. The answer is no promise:
-    /// [`AddApi::add`] checks that the copies are complete.
+    /// [`AddApi::add`] checks that the copies are complete. If it `is_quick`, it may be about this peer alone.
     ///
     /// # Errors
     /// [`ApiError::Unsupported`] if the cluster cannot take incremental uploads.
-    fn offer(&self, _upload: u64, _cids: Vec<LongCid>) -> BoxFuture<'_, Result<Vec<bool>, ApiError>> {
+    fn offer(
+        &self,
+        _upload: u64,
+        _cids: Vec<LongCid>,
+        _is_quick: bool,
+    ) -> BoxFuture<'_, Result<Vec<bool>, ApiError>> {
         Box::pin(std::future::ready(Err(ApiError::Unsupported { what: "an incremental upload" })))
     }
 

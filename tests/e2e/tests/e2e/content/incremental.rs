@@ -270,3 +270,16 @@ fn without_offers_add_sends_everything_and_publish_what_the_last_version_lacks()
     assert!(site.send("publish --full site tree").1 > 5 * MIB);
     site.cluster.members[0].peer.stop().expect("no assembly keeps the stores open");
 }
+
+#[test]
+fn a_large_upload_begins_before_other_peers_have_answered_and_still_goes_to_its_source() {
+    let site = Site::start(&[Node, Node], &[]);
+    let source = &site.cluster.members[1];
+    site.run("head -c 64M /dev/urandom >large");
+    site.ctl(&format!("add -Q --full --replication 1 --allocs {} large", source.peer.id())).ok();
+    site.run("echo more >>large");
+    let (root, sent) = site.send("add -Q --replication 1 large");
+    assert!((2 * MIB..3 * MIB).contains(&sent), "{sent}");
+    assert!(site.holders_of(&root).iter().map(|peer| peer.name()).eq([source.name()]));
+    site.assert_stored(&[source], &root, "", "large");
+}
