@@ -26,6 +26,7 @@ mod remedy;
 mod search;
 mod session;
 mod settle;
+mod shards;
 mod size;
 mod table;
 mod text;

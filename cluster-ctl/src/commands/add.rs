@@ -8,7 +8,7 @@ use super::upload::{
 };
 use crate::{
     failure::Failure, parse::parse_duration, peer_names::find_peer, pin_options::report_dropped,
-    session::Session, settle::wait_for,
+    session::Session, settle::wait_for, shards,
 };
 use clap::Args;
 use cluster_client::{
@@ -22,7 +22,6 @@ use std::{
     cell::RefCell,
     ffi::OsString,
     io::{self, IsTerminal},
-    time::Duration,
 };
 
 /// Flags of `add`.
@@ -43,9 +42,15 @@ pub(crate) struct AddArgs {
     /// Send the blocks only to the IPFS daemon of the contacted peer
     #[arg(long)]
     local: bool,
+    /// Cut the content into shards with holders of their own, so that it may be larger than any peer
+    #[arg(long, conflicts_with_all = ["local", "no_pin"])]
+    shard: bool,
+    /// With --shard: the size of a shard [default: 100MiB, and at most an eighth of the smallest peer]
+    #[arg(long, value_name = "size", requires = "shard", value_parser = shards::parse_size)]
+    shard_size: Option<u64>,
     #[command(flatten)]
     transfer: TransferArgs,
-    /// An earlier version of the content; its holders are preferred [default: the last root of these paths]
+    /// An earlier version of the content; its holders are preferred, and its shards reused [default: the last root of these paths]
     #[arg(long, value_name = "CID", conflicts_with = "full")]
     base: Option<String>,
     /// Print only CIDs
@@ -86,6 +91,9 @@ pub(super) async fn add(session: &mut Session, args: AddArgs) -> Result<(), Fail
 
     let not_a_cid = || Failure::client("parsing base", "it is not a CID");
     let base = args.base.as_deref().map(|text| cid_format::parse(text).ok_or_else(not_a_cid)).transpose()?;
+    if args.shard {
+        shards::set_form(session, true).await?;
+    }
     let content = Content {
         sources,
         selection,
@@ -93,8 +101,11 @@ pub(super) async fn add(session: &mut Session, args: AddArgs) -> Result<(), Fail
         base,
         transfer: args.transfer,
         is_version: false,
+        is_sharded: args.shard,
     };
     let upload = content.check(&mut session.output).await?;
+    let earlier = upload.earlier_root().as_ref().and_then(cid_format::shorten);
+    options.pin.pin_update = earlier.filter(|_| args.shard).as_ref().map(Into::into);
 
     let output = RefCell::new(&mut session.output);
     let adding = Adding {
@@ -114,12 +125,20 @@ pub(super) async fn add(session: &mut Session, args: AddArgs) -> Result<(), Fail
     if has_summary && io::stderr().is_terminal() {
         session.output.note(&meter.summary());
     }
-    if !args.wait || args.pin.no_pin {
+    if args.pin.no_pin || !(args.wait || args.shard) {
         return Ok(());
     }
     session.output.flush()?;
     let cid = root.parse("cid").map_err(|error| Failure::client("reading the answer", error))?;
-    wait(session, cid, options.pin.replication_factor_min, bound).await
+    let stored = session.client.allocation(&cid).await.map(|pin| pin.options);
+    let factor = stored.unwrap_or(options.pin).replication_factor_min;
+    if args.shard {
+        shards::check_factor(session, factor);
+    }
+    if args.wait {
+        wait_for(session, WaitFor::new(cid, TrackerStatus::Pinned), factor.into(), bound).await?;
+    }
+    Ok(())
 }
 
 struct Adding<'a, 'o> {
@@ -170,19 +189,6 @@ impl Command for Adding<'_, '_> {
     fn on_retry(&self) {
         self.printer.borrow_mut().restart();
     }
-}
-
-/// Waits until enough peers have pinned the root: as many as its minimum replication factor.
-async fn wait(
-    session: &mut Session,
-    cid: cluster_client::Cid,
-    requested: i32,
-    bound: Duration,
-) -> Result<(), Failure> {
-    let stored = session.client.allocation(&cid).await;
-    let factor = stored.map_or(requested, |pin| pin.options.replication_factor_min);
-    let wanted = WaitFor::new(cid, TrackerStatus::Pinned);
-    wait_for(session, wanted, factor.into(), bound).await.map(drop)
 }
 
 /// Leaves out what names no peer, as Go IPFS Cluster does: some scripts pass lists with empty or broken entries.

@@ -10,7 +10,7 @@ use crate::{
 };
 use clap::Subcommand;
 use cluster_client::api_types::{
-    FollowerInfo, FollowerInvitation, Followers, Timestamp,
+    FollowerInfo, FollowerInvitation, Followers, RootCoverage, Timestamp,
     core::{byte_size::ByteSize, invitation::Invitation},
 };
 use std::{
@@ -199,5 +199,12 @@ fn coverage(all: &Followers) -> impl Iterator<Item = String> {
     let title = format!("volunteer copies{}:", if all.estimated { ", estimated from a sample" } else { "" });
     let counts = ["0", "1", "2", "3 or more"].into_iter().zip(all.coverage);
     let lines = counts.map(|(copies, pins)| format!("  > {copies:<9} : {}", part(all, pins)));
-    [title].into_iter().chain(lines).chain([CAVEAT.to_owned()])
+    let roots = all.roots.iter().map(|RootCoverage { cid, name, shards, held, estimated, .. }| {
+        let (about, percent) =
+            (if *estimated { "about " } else { "" }, 100.0 * *held as f64 / (*shards).max(1) as f64);
+        format!("  > {cid} | {name} | {about}{held} of {shards} shards ({percent:.1} %)")
+    });
+    let roots_title =
+        all.roots.first().map(|_| "sharded roots, as far as the volunteers hold them together:".to_owned());
+    [title].into_iter().chain(lines).chain(roots_title).chain(roots).chain([CAVEAT.to_owned()])
 }

@@ -3,6 +3,7 @@
 pub(super) mod content;
 mod dot;
 mod network;
+mod one_pin;
 
 use crate::{
     failure::Failure,
@@ -34,8 +35,13 @@ pub(crate) enum HealthCommand {
     /// Say whether the content is safe
     ///
     /// The exit status is 0 only if every pin has its minimum of living copies.
-    #[command(after_help = "health content")]
-    Content,
+    #[command(after_help = "health content\n\
+        health content $CID")]
+    Content {
+        /// Judge only this pin
+        #[arg(value_name = "CID")]
+        cid: Option<String>,
+    },
     /// Show whether each pair of peers is direct, relayed or cut
     #[command(after_help = "health network")]
     Network,
@@ -78,7 +84,8 @@ pub(super) async fn health(session: &mut Session, command: HealthCommand) -> Res
         HealthCommand::Certificates { retry: true } => {
             session.print_all(session.client.retry_certificates().await?).await
         }
-        HealthCommand::Content => content::content(session).await,
+        HealthCommand::Content { cid: None } => content::content(session).await,
+        HealthCommand::Content { cid: Some(cid) } => one_pin::judge(session, &cid).await,
         HealthCommand::Network => {
             let health = session.client.network_health().await?;
             Ok(session.output.object(&health)?)

@@ -16,6 +16,7 @@ use crate::{
     search::{self, SearchArgs},
     session::Session,
     settle::{WaitArgs, WaitOptions},
+    shards,
     table::Row,
     text::{Text, cid},
 };
@@ -41,6 +42,7 @@ pub(crate) enum PinCommand {
     ///
     /// The command returns when the pin is stored. With --wait it returns when the peers have pinned the content.
     #[command(after_help = "pin add --name backup-1 --replication 2 --wait $CID\n\
+        pin add --shard --replication 2 $CID\n\
         pin add --from cids.txt\n\
         pin add --follow /ipns/docs.example.org")]
     Add(PinAddArgs),
@@ -99,6 +101,9 @@ pub(crate) enum PinCommand {
         /// Only the pins that this figure of "health content" counts
         #[arg(long, value_name = "figure", conflicts_with_all = ["cid", "removed", "tenant", "text", "SearchArgs"], value_parser = FIGURES)]
         health: Option<String>,
+        /// List the shards of this CID, and their holders
+        #[arg(long, requires = "cid", conflicts_with_all = ["removed", "tenant", "text", "health"])]
+        shards: bool,
         /// List the unpinned pins that "pin restore" can bring back
         #[arg(long, conflicts_with = "order")]
         removed: bool,
@@ -139,7 +144,13 @@ pub(super) async fn pin(session: &mut Session, command: PinCommand) -> Result<()
             }
             let waiting = WaitOptions::parse(&args.wait, TrackerStatus::Pinned)?;
             let options = add_options(&session.client, &args).await?;
+            if let Some(is_sharded) = args.shard {
+                shards::set_form(session, is_sharded).await?;
+            }
             let pin = replace(session, &path, &options).await?;
+            if args.shard == Some(true) {
+                shards::check_factor(session, pin.options.replication_factor_min);
+            }
             waiting.finish(session, &pin).await
         }
         PinCommand::Edit(args) => edit::edit(session, args).await,
@@ -154,6 +165,10 @@ pub(super) async fn pin(session: &mut Session, command: PinCommand) -> Result<()
         PinCommand::Restore { cid, since: None } => restore::one(session, &cid.unwrap_or_default()).await,
         PinCommand::Ls { removed: true, cid, since, search, .. } => {
             restore::list(session, cid.as_deref(), since.as_deref(), &search).await
+        }
+        PinCommand::Ls { cid: Some(cid), shards: true, .. } => {
+            let shards = session.client.shards(&parse_cid(&cid)?).await?;
+            session.print_all(shards).await
         }
         PinCommand::Ls { cid: Some(cid), .. } => {
             let cid = parse_cid(&cid)?;

@@ -79,6 +79,7 @@ pub(super) struct Content {
     pub(super) transfer: TransferArgs,
     /// Whether it is a version of a name.
     pub(super) is_version: bool,
+    pub(super) is_sharded: bool,
 }
 
 /// The form of a request's body.
@@ -217,6 +218,11 @@ impl Content {
 }
 
 impl Upload {
+    /// Returns the root that the content probably has most in common with.
+    pub(super) fn earlier_root(&self) -> Option<LongCid> {
+        self.content.base.or(self.cache.root())
+    }
+
     /// Makes attempts until one succeeds, or a failure is final.
     pub(super) async fn run<C: Command>(
         mut self,
@@ -337,7 +343,7 @@ impl Upload {
         let (upload, is_supported) = (cluster_runtime::random() >> 11, self.has_offers.clone());
         let (client, is_large) =
             (client.with_idle_timeout(ANSWER_LIMIT, ANSWER_LIMIT), self.survey.total >= Some(LARGE));
-        let offers = Offers { client, upload, is_supported, is_large };
+        let offers = Offers { client, upload, is_supported, is_large, is_sharded: self.content.is_sharded };
         offers.confirm(&self.cache, self.content.base).await.map(|()| offers)
     }
 

@@ -19,6 +19,7 @@ use cluster_core::{
     claims::exports,
     pinset::store_origin::StoreOrigin,
     ports::datastore::{Cursor, Datastore, Tree},
+    shards,
     tables::{Change, Claims, stored},
 };
 use cluster_datastore::BuildPurpose;
@@ -87,13 +88,18 @@ fn import(
         // An import is the remedy for a damaged store, so damage must not stop it.
         exports::imported(&**view, pin.clone(), claims, cluster_runtime::now()).unwrap_or(Some(pin))
     };
-    let pins =
-        sorter.finish().map_err(sort_failed)?.inspect(|_| progress.advance(1)).filter_map(move |row| {
-            row.map(|(key, value)| classify(Pin::decode_lossy(&key, &value))).transpose()
-        });
+    let mut records = Vec::new();
+    let mut decode = |(key, value): (_, Vec<u8>)| {
+        let mut pin = Pin::decode_lossy(&key, &value);
+        records.extend(shards::exports::detach(&mut pin));
+        pin
+    };
+    let rows = sorter.finish().map_err(sort_failed)?.inspect(|_| progress.advance(1));
+    let pins = rows.map(|row| row.map(&mut decode)).filter_map(move |pin| pin.map(&classify).transpose());
     let pins = pins.map(|pin| pin.map_err(sort_failed));
     let count = fill(prepared, prepared.config.consensus.kind(), &store, &old.path, pins)?;
     tables.into_iter().try_for_each(|tables| tables.store(&*store))?;
+    shards::exports::revive(&*store, &records, (peer, cluster_runtime::now()), rand::random)?;
     let expiring = Expiring::count(&*store)?;
     drop((store, progress));
     if let Some(store) = &old.store {

@@ -6,6 +6,7 @@ use cluster_core::{
     claims::{self, Claim, End, Owner, read::own_pin},
     pinset::read,
     ports::datastore::{Cursor, Datastore, MAX_PAGE, Tree},
+    shards,
     tables::{Change, stored},
 };
 
@@ -50,8 +51,10 @@ pub(crate) fn merge(
             }
         }
     }
+    let roots = if unpins == LaterUnpins::Undone { shards::read::all(&*view)? } else { Vec::new() };
     drop(view);
     later.store(restored)?;
+    shards::exports::revive(restored, &roots, (local, cluster_runtime::now()), rand::random)?;
     let (view, mut writes) = (restored.snapshot()?, Vec::new());
     for mut pin in own {
         if own_pin(&*view, &pin.key(), &Owner::Operator)?.is_none() {

@@ -61,7 +61,7 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
     drop((progress, replaced));
     let has_later_tables =
         later_tables::merge(&*store, old.as_deref(), prepared.identity.id(), LaterUnpins::Undone)?;
-    postponed += expiry::restore_claims(&*store, now())?;
+    postponed += expiry::restore_claims(&*store, prepared.identity.id(), now())?;
     let expiring = Expiring::count(&*store)?.with_postponed(postponed);
     let created = UnixMillis(manifest.created_unix_ms);
     sequences::reserve(&*store, prepared.identity.id(), created)?;

@@ -122,6 +122,14 @@ impl ClientBuilder {
         };
         let (credentials, is_strong, prefix) =
             (self.credentials, self.is_strong, self.prefix.unwrap_or_default());
-        Ok(Client { hosts, credentials, connector: connector.into(), is_strong, is_verbose: false, prefix })
+        Ok(Client {
+            hosts,
+            credentials,
+            connector: connector.into(),
+            is_strong,
+            is_verbose: false,
+            is_sharded: None,
+            prefix,
+        })
     }
 }

@@ -17,6 +17,7 @@ mod peers;
 mod pins;
 mod repairs;
 mod settings;
+mod shards;
 mod tenants;
 mod trust;
 
@@ -61,6 +62,8 @@ pub struct Client {
     pub(crate) is_strong: bool,
     /// Whether statuses include the size of each copy, and when it was verified.
     pub(crate) is_verbose: bool,
+    /// Whether pins and uploads ask for shards, or for a whole pin.
+    pub(crate) is_sharded: Option<bool>,
     /// What stands before each path.
     pub(crate) prefix: String,
 }

@@ -3,7 +3,7 @@
 pub(crate) mod earlier_names;
 
 use crate::{Cid, Client, ClientError, Scope, TrackerStatus};
-use cluster_api_types::{GlobalPinInfo, PeerText, PinActivity, VerbosePinInfo};
+use cluster_api_types::{GlobalPinInfo, PeerText, PinActivity, ShardSummary, VerbosePinInfo};
 use std::{collections::BTreeMap, time::Duration};
 use tokio::time::{Instant, sleep};
 
@@ -20,6 +20,8 @@ const POLL_EVERY: Duration = Duration::from_secs(1);
 /// such as `pinning` during the next attempt, restarts the time. So the wait survives the restart of an IPFS daemon,
 /// but fails for a CID that nobody has. With `Duration::ZERO` the first error ends the wait. With a `limit`, errors end
 /// the wait only when fewer than `limit` peers can still reach the target.
+///
+/// For a sharded root, `limit` counts the copies of each shard, and an error of any holder ends the wait.
 ///
 /// Go's client gives up on the first error, although its peers would retry, and never gives up on
 /// `unexpectedly_unpinned`.
@@ -93,6 +95,12 @@ impl WaitFor {
     fn progress<'a>(&self, info: &'a GlobalPinInfo) -> WaitProgress<'a> {
         let reached = info.peers().filter(|(_, p)| p.status == self.target).count();
         WaitProgress { info, reached, needed: self.needed(info) }
+    }
+
+    /// A holder has only some shards, so the peers are enough only if all are done.
+    fn has_shards(&self, shards: &ShardSummary, all_peers: &WaitProgress<'_>) -> bool {
+        let has_limit = self.limit > 0 && shards.fewest_copies >= self.limit as u64;
+        !shards.splitting && (has_limit || (all_peers.is_enough() && shards.complete == shards.total))
     }
 
     fn is_error(&self, status: TrackerStatus) -> bool {
@@ -192,17 +200,21 @@ impl Client {
         let mut pauses = PAUSES_MS.into_iter().map(Duration::from_millis);
         loop {
             sleep(pauses.next().unwrap_or(POLL_EVERY)).await;
-            let VerbosePinInfo { info, activity, .. } = match self.progress(&wait.cid, wait.scope).await {
-                // A tenant's limit on requests, or a busy peer.
-                Err(error) if error.code() == 429 => continue,
-                answer => answer?,
-            };
-            let progress = wait.progress(&info);
+            let VerbosePinInfo { info, activity, shards, .. } =
+                match self.progress(&wait.cid, wait.scope).await {
+                    // A tenant's limit on requests, or a busy peer.
+                    Err(error) if error.code() == 429 => continue,
+                    answer => answer?,
+                };
+            let shards =
+                shards.filter(|_| wait.target == TrackerStatus::Pinned && wait.scope == Scope::Cluster);
+            let of_peers = WaitFor { limit: if shards.is_some() { 0 } else { wait.limit }, ..*wait };
+            let progress = of_peers.progress(&info);
             on_progress(&progress, &activity);
-            if progress.is_enough() {
+            if shards.map_or_else(|| progress.is_enough(), |shards| wait.has_shards(&shards, &progress)) {
                 return Ok(info);
             }
-            if let Some(failure) = errors.on_poll(wait, &info, Instant::now()) {
+            if let Some(failure) = errors.on_poll(&of_peers, &info, Instant::now()) {
                 return Err(failure);
             }
         }

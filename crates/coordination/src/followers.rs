@@ -2,6 +2,7 @@
 
 mod own_report;
 mod published_config;
+mod root_coverage;
 mod sample;
 mod seeding;
 mod share_keeper;
@@ -14,6 +15,7 @@ mod spot_checker;
 mod stored_share;
 
 pub use published_config::follower_config;
+pub(crate) use root_coverage::add_root_coverage;
 pub(crate) use sample::Sampler;
 pub use share_keeper::ShareKeeper;
 pub use spot_checker::SpotChecker;

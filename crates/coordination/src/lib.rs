@@ -2,6 +2,7 @@
 //! docs/architecture.md describes each.
 
 mod config;
+mod delivery;
 mod followers;
 mod job_failures;
 mod membership;
@@ -13,6 +14,7 @@ mod pinset_reader;
 mod publishing;
 mod replication;
 mod roster;
+mod sharding;
 mod status;
 mod sync;
 mod upload;
@@ -53,6 +55,7 @@ pub use roster::peer_states::PeerStates;
 pub use roster::ping_value::{PeerReport, PingValue};
 pub use roster::routes::ask_routes;
 pub use roster::topic_rpc::{Topic, TopicRpc};
+pub use sharding::Sharding;
 pub use status::count;
 pub use sync::go_repair::GoRepair;
 pub use sync::history_pruner::HistoryPruner;

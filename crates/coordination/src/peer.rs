@@ -4,8 +4,8 @@ mod calls;
 
 use crate::{
     ClaimReconciler, CopyConfirmer, DuplicateIdDetector, GoRepair, HistoryPruner, Informers, Membership,
-    PeerConfig, PeerDeps, PinService, Recovery, RepairService, SecretService, SizeCollector, SyncStatus,
-    Tables, TopicRpc, TrustWatch,
+    PeerConfig, PeerDeps, PinService, Recovery, RepairService, SecretService, Sharding, SizeCollector,
+    SyncStatus, Tables, TopicRpc, TrustWatch,
     followers::{Sampler, ShareKeeper, SpotChecker},
     membership::{Decommission, health::Health, inventory::Inventory},
     operator::{
@@ -23,6 +23,7 @@ use crate::{
     pinset_reader::PinsetReader,
     publishing::{names::NameService, records::RecordService},
     roster::Roster,
+    sharding::{PinsWithRoots, RestoresWithRoots, WithRoots},
     status::{ClusterStatus, LocalStatus},
     sync,
     upload::UploadService,
@@ -63,6 +64,8 @@ pub struct Peer {
     pub topic_rpc: Arc<TopicRpc>,
     /// Keeps pins, claims and usage in step.
     pub claim_upkeep: Arc<ClaimReconciler>,
+    /// Keeps the records of sharded roots.
+    pub sharding: Arc<Sharding>,
     /// Publishes and follows names.
     pub naming: NameService,
     /// Keeps the file systems.
@@ -164,6 +167,17 @@ impl Peer {
             informers: deps.informers.clone(),
             state: sync::status::State::new(&config.sync),
         });
+        let sharding = Arc::new(Sharding {
+            roster: roster.clone(),
+            pinset: pinset.clone(),
+            claims: claims.clone(),
+            tables: tables.clone(),
+            status: status.clone(),
+            sync_status: sync_status.clone(),
+            content: deps.content.clone(),
+            ipfs: deps.ipfs.clone(),
+            local: Default::default(),
+        });
         let decommission = Arc::new(Decommission {
             roster: roster.clone(),
             pinset: pinset.clone(),
@@ -202,6 +216,7 @@ impl Peer {
             pinset: pinset.clone(),
             tables: tables.clone(),
             sync_status: sync_status.clone(),
+            sharding: sharding.clone(),
             limits: Default::default(),
         };
         let claim_upkeep = Arc::new(ClaimReconciler {
@@ -226,6 +241,7 @@ impl Peer {
         records.resolver.join(Arc::downgrade(&records) as _);
         let adding = UploadService {
             offers: Arc::default(),
+            sharding: sharding.clone(),
             content: deps.content.clone(),
             claims: claims.clone(),
             roster: roster.clone(),
@@ -269,6 +285,7 @@ impl Peer {
             informers: deps.informers.clone(),
             measuring: measuring.clone(),
             sampler: Sampler::new(pinset.clone()),
+            sharding: sharding.clone(),
             trusted_heard: Default::default(),
         });
         let spot_checker = Arc::new(SpotChecker {
@@ -326,6 +343,7 @@ impl Peer {
             status: status.clone(),
             tables: tables.clone(),
             decommission: decommission.clone(),
+            sharding: sharding.clone(),
             files: files.clone(),
             naming: naming.clone(),
             disks: disks.clone(),
@@ -366,6 +384,17 @@ impl Peer {
             version: config.version,
         });
         let settings = Arc::new(SettingsService { roster: roster.clone(), tables: tables.clone() });
+        let names = deps.names.resolves_paths.then_some(deps.names.resolver);
+        let whole =
+            PinRequests { claims: claims.clone(), naming: naming.clone(), ipfs: deps.ipfs.clone(), names };
+        let pins = Arc::new(PinsWithRoots { sharding: sharding.clone(), whole: Arc::new(whole) });
+        let restores = Arc::new(RestoreService {
+            roster: roster.clone(),
+            pinset: pinset.clone(),
+            claims,
+            sync_status: sync_status.clone(),
+            disks: disks.clone(),
+        });
         let optional = OptionalPorts {
             audit: Some(Arc::new(AuditService {
                 roster: roster.clone(),
@@ -386,7 +415,7 @@ impl Peer {
                 ipfs: deps.ipfs.clone(),
                 denied: roster.takedowns.clone(),
             })),
-            disks: Some(Arc::new(disks.clone())),
+            disks: Some(Arc::new(disks)),
             endpoints: Some(Arc::new(Endpoints { config: config.operator, ipfs: deps.ipfs.clone() })),
             files: Some(Arc::new(files.clone())),
             followers: Some(Arc::new(FollowerService {
@@ -402,15 +431,10 @@ impl Peer {
             names: Some(Arc::new(naming.clone())),
             own_claims: None,
             repairs: Some(repairs.clone()),
-            restores: Some(Arc::new(RestoreService {
-                roster: roster.clone(),
-                pinset: pinset.clone(),
-                claims: claims.clone(),
-                sync_status: sync_status.clone(),
-                disks,
-            })),
+            restores: Some(Arc::new(RestoresWithRoots { sharding: sharding.clone(), whole: restores })),
             secrets: Some(secrets.clone()),
             settings: Some(settings.clone()),
+            shards: Some(pins.clone()),
             takedowns: Some(Arc::new(TakedownService {
                 roster: roster.clone(),
                 tables: tables.clone(),
@@ -419,13 +443,13 @@ impl Peer {
             tenants: Some(Arc::new(tenancy)),
             tokens: Some(tokens),
         };
-        let names = deps.names.resolves_paths.then_some(deps.names.resolver);
+        let listings = Arc::new(WithRoots(sharding.clone()));
         let api = Arc::new(ClusterApi {
             consistency: pinset.clone(),
             peers: health.clone(),
-            pins: Arc::new(PinRequests { claims, naming: naming.clone(), ipfs: deps.ipfs.clone(), names }),
-            pinset: pinset.clone(),
-            statuses: status,
+            pins,
+            pinset: listings.clone(),
+            statuses: listings,
             uploads: Arc::new(adding),
             optional,
         });
@@ -446,6 +470,7 @@ impl Peer {
             pruning,
             topic_rpc,
             claim_upkeep,
+            sharding,
             naming,
             files,
             share_keeper,

@@ -56,7 +56,7 @@ impl ClusterStatus {
 
 /// Makes a cluster-wide status from this peer's status alone.
 fn as_global(local: LocalPinStatus) -> GlobalPinStatus {
-    GlobalPinStatus { pin: local.pin, created: local.created, peers: vec![local.on_peer] }
+    GlobalPinStatus { pin: local.pin, created: local.created, peers: vec![local.on_peer], shards: None }
 }
 
 impl StatusApi for ClusterStatus {

@@ -1,21 +1,20 @@
 //! Adding content: splits uploaded files into blocks as they arrive, and streams the blocks to the peers that will hold
 //! the pin (reference/behaviour.md#adding-content).
 
-mod assembly;
 pub(crate) mod block_release;
 mod car_upload;
-mod delivery;
 mod destinations;
 pub(crate) mod offers;
 pub(crate) mod receiver;
 mod roots;
 mod session;
-mod window;
 
-use crate::{PinService, ownership::claims::ClaimService, pinset_reader::PinsetReader, roster::Roster};
+use crate::{
+    PinService, Sharding, ownership::claims::ClaimService, pinset_reader::PinsetReader, roster::Roster,
+};
 use cluster_core::ports::{
     AddApi, BoxFuture, BoxStream,
-    add_api::{AddFormat, AddInputError, AddPiece, AddReport, AddRequest},
+    add_api::{AddFormat, AddInputError, AddPiece, AddReport, AddRequest, Asked},
     cluster_api::ApiError,
     content::LongCid,
 };
@@ -40,6 +39,7 @@ pub(crate) struct UploadService {
     pub(crate) claims: Arc<ClaimService>,
     pub(crate) content: Arc<ContentReader>,
     pub(crate) offers: Arc<Offers>,
+    pub(crate) sharding: Arc<Sharding>,
 }
 
 impl AddApi for UploadService {
@@ -58,6 +58,10 @@ impl AddApi for UploadService {
             return Err(ApiError::BadImport(
                 "an incremental upload must be a CAR file that is stored".to_owned(),
             ));
+        }
+        request.is_sharded &= !request.only_hash;
+        if request.is_sharded {
+            crate::sharding::check_upload(&request)?;
         }
         let importer = Importer::new(&request)?;
         let mut reservation = None;
@@ -91,9 +95,9 @@ impl AddApi for UploadService {
         &self,
         upload: u64,
         cids: Vec<LongCid>,
-        is_quick: bool,
+        asked: Asked,
     ) -> BoxFuture<'_, Result<Vec<bool>, ApiError>> {
-        Box::pin(self.offers.answer(&self.roster, upload, cids, is_quick))
+        Box::pin(self.offers.answer(&self.roster, upload, cids, asked))
     }
 
     fn starved_for(&self, upload: u64) -> std::time::Duration {

@@ -50,7 +50,7 @@ pub struct Contents {
     pub tenants: u64,
     /// The tokens that are not revoked.
     pub tokens: u64,
-    /// The live claims.
+    /// The live claims, except those of shards.
     pub claims: u64,
     /// The published and the followed names.
     pub names: u64,
@@ -66,7 +66,7 @@ impl Contents {
             pins: Counters::load(view)?.pins(),
             tenants: count::<Tenants>(view, |tenant| tenant.removed.is_none())?,
             tokens: count::<Tokens>(view, |_| true)?,
-            claims: count::<Claims>(view, |claim| claim.is_live())?,
+            claims: count::<Claims>(view, |claim| claim.is_live() && claim.owner.shard_record().is_none())?,
             names: count::<Names>(view, |name| name.exists())?,
         })
     }

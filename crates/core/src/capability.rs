@@ -23,10 +23,12 @@ pub enum Capability {
     Settings,
     /// Says which offered blocks it stores, and assembles an upload of which it got only a part.
     Offers,
+    /// Keeps the records of sharded roots.
+    Shards,
 }
 
 /// The names in a ping. They never change.
-const NAMES: [(Capability, &str); 10] = [
+const NAMES: [(Capability, &str); 11] = [
     (Capability::Facts, "facts"),
     (Capability::TableSync, "table-sync"),
     (Capability::Claims, "claims"),
@@ -37,6 +39,7 @@ const NAMES: [(Capability, &str); 10] = [
     (Capability::Rotation, "secret-rotation"),
     (Capability::Settings, "settings"),
     (Capability::Offers, "offers"),
+    (Capability::Shards, "shards"),
 ];
 
 /// A set of capabilities.

@@ -38,6 +38,7 @@ pub mod planner;
 pub mod ports;
 pub mod rate_limit;
 pub mod secret;
+pub mod shards;
 pub mod status;
 pub mod tables;
 pub mod takedown;

@@ -11,6 +11,7 @@ pub fn targets() -> impl Iterator<Item = Target> {
         cluster_unixfs::fuzzing::TARGETS.as_slice(),
         cluster_api_types::fuzzing::TARGETS.as_slice(),
         cluster_mfs::fuzzing::TARGETS.as_slice(),
+        cluster_shards::fuzzing::TARGETS.as_slice(),
         cluster_ipns::fuzzing::TARGETS.as_slice(),
         cluster_consensus::fuzzing::TARGETS.as_slice(),
         cluster_api_server::fuzzing::TARGETS.as_slice(),

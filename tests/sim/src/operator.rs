@@ -30,6 +30,7 @@ mod promises;
 mod publishing;
 mod recovery;
 mod retiring;
+mod sharding;
 mod stores;
 mod trusting;
 mod using;

@@ -169,6 +169,7 @@ pub fn peer(seed: u8) -> PeerId {
 /// Returns the status of a pin that one peer holds.
 pub fn status_of(cid: Cid) -> GlobalPinStatus {
     GlobalPinStatus {
+        shards: None,
         pin: Pin::new(cid),
         created: UnixMillis(1_769_854_830_000),
         peers: vec![PinStatusOnPeer {

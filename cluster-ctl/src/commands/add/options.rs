@@ -120,6 +120,7 @@ pub(super) fn options(args: &AddArgs) -> Result<AddOptions, Failure> {
             replication_factor_max: max,
             expire_at: expire_at(&pin.expire_in)?,
             metadata: parse_metadata(&pin.metadata)?,
+            shard_size: args.shard_size.unwrap_or(0),
             ..PinOptions::default()
         },
         import: import(&args.import)?,

@@ -122,6 +122,7 @@ async fn upload(
         base: None,
         transfer,
         is_version: true,
+        is_sharded: false,
     };
     let upload = content.check(&mut session.output).await?;
     if !upload.survey.has_files {

@@ -6,6 +6,7 @@ use crate::{
     pin_options::{expire_at, factors, parse_metadata, parse_peers},
     session::Session,
     settle::WaitArgs,
+    shards,
     waiting::Waiting,
 };
 use clap::{Args, builder::NonEmptyStringValueParser};
@@ -78,6 +79,13 @@ pub(crate) struct PinAddArgs {
     /// Metadata as key=value; may be repeated
     #[arg(long, value_name = "key=value")]
     pub(crate) metadata: Vec<String>,
+    /// Keep the content as shards with holders of their own; =false makes a whole pin of it again [default: as it is]
+    #[arg(long, value_name = "bool", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    #[arg(conflicts_with_all = ["from", "follow"])]
+    pub(crate) shard: Option<bool>,
+    /// With --shard: the size of a shard [default: 100MiB, and at most an eighth of the smallest peer]
+    #[arg(long, value_name = "size", requires = "shard", conflicts_with_all = ["from", "follow"], value_parser = shards::parse_size)]
+    shard_size: Option<u64>,
     #[command(flatten)]
     pub(crate) wait: WaitArgs,
 }
@@ -92,6 +100,7 @@ pub(super) async fn add_options(client: &Client, args: &PinAddArgs) -> Result<Pi
         user_allocations: parse_peers(client, &args.allocations).await?,
         expire_at: expire_at(&args.expire_in)?,
         metadata: parse_metadata(&args.metadata)?,
+        shard_size: args.shard_size.unwrap_or(0),
         ..PinOptions::default()
     })
 }

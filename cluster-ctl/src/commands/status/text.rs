@@ -3,12 +3,13 @@
 use crate::{
     activity,
     relative_time::now,
+    shards,
     table::{Row, Tone},
     text::{Text, cid, plain},
 };
 use cluster_client::{
     TrackerStatus,
-    api_types::{GlobalPinInfo, PeerText, PinActivity, PinInfoShort, VerbosePinInfo},
+    api_types::{GlobalPinInfo, PeerText, PinActivity, PinInfoShort, ShardSummary, VerbosePinInfo},
 };
 use indicatif::BinaryBytes;
 use std::{
@@ -18,25 +19,25 @@ use std::{
 
 impl Text for GlobalPinInfo {
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
-        Status(self, &BTreeMap::new()).write_text(out)
+        Status(self, &BTreeMap::new(), None).write_text(out)
     }
 
     fn rows(&self) -> Vec<Row> {
-        Status(self, &BTreeMap::new()).rows()
+        Status(self, &BTreeMap::new(), None).rows()
     }
 }
 
 impl Text for VerbosePinInfo {
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
-        Status(&self.info, &self.activity).write_text(out)
+        Status(&self.info, &self.activity, self.shards.as_ref()).write_text(out)
     }
 
     fn rows(&self) -> Vec<Row> {
-        Status(&self.info, &self.activity).rows()
+        Status(&self.info, &self.activity, self.shards.as_ref()).rows()
     }
 }
 
-struct Status<'a>(&'a GlobalPinInfo, &'a BTreeMap<PeerText, PinActivity>);
+struct Status<'a>(&'a GlobalPinInfo, &'a BTreeMap<PeerText, PinActivity>, Option<&'a ShardSummary>);
 
 impl Status<'_> {
     fn activity_lines(&self, peer: &PeerText, on: &PinInfoShort) -> Vec<String> {
@@ -62,6 +63,9 @@ impl Status<'_> {
             if !status.surplus.is_empty() {
                 write!(out, " | Surplus copy: {}", plain(&status.surplus))?;
             }
+            if let Some(count) = self.2.and_then(|shards| shards.by_peer.get(peer)) {
+                write!(out, " | Shards: {count}")?;
+            }
             if let Some(size) = status.size {
                 write!(out, " | Size: {}", BinaryBytes(size))?;
             }
@@ -73,7 +77,7 @@ impl Status<'_> {
             writeln!(out)?;
             self.activity_lines(peer, status).iter().try_for_each(|line| writeln!(out, "        {line}"))?;
         }
-        Ok(())
+        self.2.map_or(Ok(()), |shards| writeln!(out, "    {}", shards::summary(shards)))
     }
 
     fn rows(&self) -> Vec<Row> {
@@ -102,14 +106,24 @@ impl Status<'_> {
                 .chain(self.activity_lines(id, on))
                 .map(|line| format!("{}: {line}", name(id, on)))
         });
+        let (copies, size) = match self.2 {
+            Some(shards) => {
+                let wanted = shards.by_peer.values().sum::<u64>().div_ceil(shards.total.max(1));
+                (format!("{}/{wanted}", shards.fewest_copies), Some(shards.bytes))
+            }
+            None => (
+                format!("{}/{}", pinned.len(), holders.len()),
+                holders.iter().filter_map(|(_, on)| on.size).max(),
+            ),
+        };
         vec![
             Row::default()
                 .identifier("CID", cid(&self.0.cid))
                 .state("STATUS", worst.unwrap_or(state(TrackerStatus::Remote)))
                 .text("NAME", &self.0.name)
-                .whole("COPIES", format!("{}/{}", pinned.len(), holders.len()))
+                .whole("COPIES", copies)
                 .text("PINNED ON", pinned.join(", "))
-                .size("SIZE", holders.iter().filter_map(|(_, on)| on.size).max())
+                .size("SIZE", size)
                 .time(
                     "VERIFIED",
                     holders.iter().filter_map(|(_, on)| on.verified).min_by_key(|at| at.unix_seconds()),
@@ -118,7 +132,7 @@ impl Status<'_> {
                     "UPDATED",
                     holders.iter().map(|(_, on)| on.timestamp).max_by_key(|at| at.unix_seconds()),
                 )
-                .notes(notes),
+                .notes(self.2.map(shards::summary).into_iter().chain(notes)),
         ]
     }
 }

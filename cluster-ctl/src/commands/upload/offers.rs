@@ -46,6 +46,7 @@ pub(super) struct Offers {
     pub(super) is_supported: Arc<AtomicBool>,
     /// Whether the content is so large that waiting for distant holders costs more than sending the first batch in vain.
     pub(super) is_large: bool,
+    pub(super) is_sharded: bool,
 }
 
 impl Lookup {
@@ -73,7 +74,8 @@ impl Offers {
         if cids.is_empty() && is_supported {
             return Ok(Vec::new());
         }
-        let offer = Offer { cids: cids.iter().map(LongCid::to_string).collect(), quick };
+        let offer =
+            Offer { cids: cids.iter().map(LongCid::to_string).collect(), quick, shard: self.is_sharded };
         loop {
             match self.client.offer(self.upload, &offer).await {
                 Ok(OfferAnswer { stored, .. }) if stored.len() == cids.len() => {

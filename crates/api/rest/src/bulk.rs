@@ -264,7 +264,8 @@ impl Change {
             return Ok(BulkOutcome { code: StatusCode::NO_CONTENT.as_u16(), ..BulkOutcome::default() });
         };
         let pin_request = PinRequest { pin, expires_in, precondition, request_id, replaces: None, by };
-        let (_, etag, dropped) = pins::replace(&**pins, &**pinset, pin_request, mode.reports_dropped).await?;
+        let (_, etag, dropped) =
+            pins::replace(|it| pins.pin(it), &**pinset, pin_request, mode.reports_dropped).await?;
         Ok(BulkOutcome { etag: Some(etag.to_string()), dropped, ..BulkOutcome::default() })
     }
 }

@@ -106,8 +106,11 @@ async fn patch_pin(
 }
 
 fn edited(current: &Pin, edit: &PinEdit) -> Result<Pin, RestError> {
-    if current.kind != PinKind::Data {
-        return Err(bad_request("the pins of sharded content cannot be edited"));
+    // Only the roots that this implementation has sharded have a time of creation and no holders.
+    let is_our_root =
+        current.kind == PinKind::Meta && current.created.is_some() && current.allocations.is_empty();
+    if current.kind != PinKind::Data && !is_our_root {
+        return Err(bad_request("the pins of content that Go IPFS Cluster has sharded cannot be edited"));
     }
     let mut pin = current.clone();
     edit.apply(&mut pin.options).map_err(bad_request)?;

@@ -35,6 +35,7 @@ mod request;
 mod route;
 mod routes;
 mod settings;
+mod shards;
 mod statuses;
 mod tenants;
 mod tokens;

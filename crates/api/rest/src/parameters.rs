@@ -100,6 +100,11 @@ pub(crate) const ORIGINS: Parameter = in_query(
     Text,
     "Comma-separated list of multiaddresses (with /p2p/) of IPFS nodes that have the content.",
 );
+pub(crate) const SHARD_SIZE: Parameter = in_query(
+    "shard-size",
+    Number(Some(0), None),
+    "With shard=true: the size of a shard in bytes. 0 and 104857600 let the peer choose.",
+);
 pub(crate) const IF_MATCH: Parameter =
     in_header("If-Match", Text, "Make the change only if the pin has this ETag.");
 pub(crate) const CONSISTENCY: Parameter = in_query(

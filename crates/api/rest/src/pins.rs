@@ -7,9 +7,9 @@ use crate::{
     pages,
     parameters::{
         CID, CONSISTENCY, EXPIRE_AT, EXPIRE_IN, Group, IF_MATCH,
-        Kind::{Number, Text},
+        Kind::{Flag, Text},
         METADATA, ORIGINS, OWNERS, PIN_NAME, Parameter, REPLICATION, REPLICATION_MAX, REPLICATION_MIN,
-        REPORT_DROPPED, SEARCH, USER_ALLOCATIONS, WHOLE_PATH, in_header, in_path, in_query,
+        REPORT_DROPPED, SEARCH, SHARD_SIZE, USER_ALLOCATIONS, WHOLE_PATH, in_header, in_path, in_query,
     },
     ports::{Port, Readable},
     request::{
@@ -26,13 +26,14 @@ use cluster_api_server::{
     pin_options,
     query::Query,
     reply::{Reply, object},
+    upload::query::switch,
 };
 use cluster_api_types::{OwnedPin, Pin, Resolved, StoredPin};
 use cluster_core::{
     Cid, PinKey, PinKindFilter, parse_cid,
     ports::{
-        PinApi, PinsetApi, TenantApi,
-        cluster_api::{ApiError, IpfsPath, PinRequest},
+        PinApi, PinsetApi, ShardApi, TenantApi,
+        cluster_api::{self, ApiError, IpfsPath, PinRequest},
         consensus::{Etag, Precondition},
     },
 };
@@ -55,7 +56,8 @@ const PIN_OPTIONS: Group = (
         REPLICATION,
         REPLICATION_MIN,
         REPLICATION_MAX,
-        in_query("shard-size", Number(Some(0), None), "Size of a shard in bytes."),
+        in_query("shard", Flag, "Whether the content is kept as shards. Without it, a pin keeps its form."),
+        SHARD_SIZE,
         USER_ALLOCATIONS,
         EXPIRE_AT,
         EXPIRE_IN,
@@ -184,12 +186,25 @@ pub(crate) fn routes() -> Vec<Route> {
 /// Only `force` needs it.
 type Tenants = Result<Port<dyn TenantApi>, RestError>;
 
-async fn post_pin(Port(pins): Port<dyn PinApi>, Port(pinset): Port<dyn PinsetApi>, head: Parts) -> Answer {
-    pin(&*pins, &*pinset, path::cid(&head.uri)?, &head).await
+/// Only `shard` needs it.
+type Shards = Result<Port<dyn ShardApi>, RestError>;
+
+async fn post_pin(
+    Port(pins): Port<dyn PinApi>,
+    Port(pinset): Port<dyn PinsetApi>,
+    shards: Shards,
+    head: Parts,
+) -> Answer {
+    pin((&*pins, shards), &*pinset, path::cid(&head.uri)?, &head).await
 }
 
-async fn post_path(Port(pins): Port<dyn PinApi>, Port(pinset): Port<dyn PinsetApi>, head: Parts) -> Answer {
-    pin(&*pins, &*pinset, resolved(&*pins, &head).await?, &head).await
+async fn post_path(
+    Port(pins): Port<dyn PinApi>,
+    Port(pinset): Port<dyn PinsetApi>,
+    shards: Shards,
+    head: Parts,
+) -> Answer {
+    pin((&*pins, shards), &*pinset, resolved(&*pins, &head).await?, &head).await
 }
 
 pub(crate) async fn delete_pin(Port(pins): Port<dyn PinApi>, tenants: Tenants, head: Parts) -> Answer {
@@ -237,13 +252,24 @@ async fn get_allocation(Readable(pinset): Readable<dyn PinsetApi>, request: Requ
     Ok(tagged(&Pin::from(&pin), &etag))
 }
 
-async fn pin(pins: &dyn PinApi, pinset: &dyn PinsetApi, cid: Cid, head: &Parts) -> Answer {
+async fn pin(
+    (pins, shards): (&dyn PinApi, Shards),
+    pinset: &dyn PinsetApi,
+    cid: Cid,
+    head: &Parts,
+) -> Answer {
     let query = Query::parse(head.uri.query());
     let (pin, expires_in) = pin_options::pin(cid, &query, now()).map_err(bad_request)?;
     let Conditions { precondition, request_id } = Conditions::parse(&head.headers).map_err(bad_request)?;
     let request = PinRequest { pin, expires_in, precondition, request_id, replaces: None, by: caller(head) };
-    let (pin, etag, dropped) =
-        replace(pins, pinset, request, head.headers.contains_key(StoredPin::HEADER)).await?;
+    let asks = head.headers.contains_key(StoredPin::HEADER);
+    let (pin, etag, dropped) = match (switch(&query, "shard").map_err(bad_request)?, shards) {
+        (Some(is_sharded), Ok(Port(shards))) => {
+            replace(|it| shards.pin_as(it, is_sharded), pinset, request, asks).await?
+        }
+        (Some(true), Err(unsupported)) => return Err(unsupported),
+        _ => replace(|it| pins.pin(it), pinset, request, asks).await?,
+    };
     let mut wire = Pin::from(&pin);
     // Empty metadata is `{}` in this response, but `null` in all others
     // (reference/rest-api.md#pin-options-in-the-query).
@@ -252,8 +278,8 @@ async fn pin(pins: &dyn PinApi, pinset: &dyn PinsetApi, cid: Cid, head: &Parts) 
 }
 
 /// Pins. Also returns what an earlier pin of the CID has lost, if the client `asks`: that costs a read of the store.
-pub(crate) async fn replace(
-    pins: &dyn PinApi,
+pub(crate) async fn replace<'a>(
+    store: impl FnOnce(PinRequest) -> cluster_api::Answer<'a, (cluster_core::Pin, Etag)>,
     pinset: &dyn PinsetApi,
     request: PinRequest,
     asks: bool,
@@ -266,7 +292,7 @@ pub(crate) async fn replace(
             .map(|(before, _)| (before, request.pin.options.clone())),
         false => None,
     };
-    let (pin, etag) = pins.pin(request).await?;
+    let (pin, etag) = store(request).await?;
     let dropped = before.map(|(before, asked)| before.dropped_by(&asked, &pin.options));
     Ok((pin, etag, dropped.unwrap_or_default()))
 }

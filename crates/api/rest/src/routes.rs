@@ -6,7 +6,7 @@ use crate::{
     ports::State,
     removed, repairs,
     route::{Module, Operation, Own, Permission, Route, Shared, delete, get, post},
-    settings, statuses, tenants, tokens, trust, web_page,
+    settings, shards, statuses, tenants, tokens, trust, web_page,
 };
 use cluster_api_server::{reply::Reply, routes::Endpoint, upload::Uploads};
 use serde_json::{Map, Value};
@@ -18,6 +18,7 @@ pub(crate) fn modules() -> Vec<Module> {
         module("Pins", "pins", editing::routes()),
         module("Pins", "pins", bulk::routes()),
         module("Pins", "pins", add::routes(uploads.clone())),
+        module("Pins", "pins", shards::routes()),
         module("Statuses", "pins", statuses::routes()),
         module("Peers", "peers", peers::routes()),
         module("Health", "health", health::routes()),

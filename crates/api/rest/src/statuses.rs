@@ -106,7 +106,7 @@ async fn get_progress(Readable(statuses): Readable<dyn StatusApi>, head: Parts) 
 async fn read_status(statuses: &dyn StatusApi, head: &Parts) -> Result<VerbosePinInfo, RestError> {
     let query = Query::parse(head.uri.query());
     let status = statuses.status(pin_key(&head.uri)?, query.scope()).await?;
-    Ok(match is_verbose(&query) {
+    Ok(match is_verbose(&query) || status.shards.is_some() {
         true => VerbosePinInfo::from_core(&status, &mut TextCache::default()),
         false => GlobalPinInfo::from(&status).into(),
     })
@@ -162,7 +162,7 @@ async fn recover_all(Port(statuses): Port<dyn StatusApi>, request: Request) -> R
 /// Returns a closure that appends a status to a buffer as one line of JSON.
 fn writer(verbose: bool) -> impl FnMut(&GlobalPinStatus, &mut Vec<u8>) + Send + 'static {
     let (mut writer, mut cache) = (StatusLines::default(), TextCache::default());
-    move |status, lines| match verbose {
+    move |status, lines| match verbose || status.shards.is_some() {
         true => push_line(&VerbosePinInfo::from_core(status, &mut cache), lines),
         false => writer.push(status, lines),
     }

@@ -23,6 +23,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         pin.options.name = "a name of usual length".into();
         pin.timestamp = Some(UnixSeconds(1_795_417_450));
         let status = GlobalPinStatus {
+            shards: None,
             pin: pin.clone(),
             created: UnixMillis(1_795_417_450_000),
             peers: vec![PinStatusOnPeer {

@@ -1,6 +1,6 @@
 //! What the peers are doing about a pin that they have not completed (reference/objects.md#activity).
 
-use crate::{GlobalPinInfo, PeerText, TextCache, Timestamp};
+use crate::{GlobalPinInfo, PeerText, ShardSummary, TextCache, Timestamp};
 use cluster_core::ports::cluster_api::{self as core, GlobalPinStatus};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -16,6 +16,9 @@ pub struct VerbosePinInfo {
     /// Only with `verbose=true`: the peers that are fetching the content, or have failed to.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub activity: BTreeMap<PeerText, PinActivity>,
+    /// Only for a sharded root. Each peer then has the worst status of its shards, and their size.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shards: Option<ShardSummary>,
 }
 
 /// What one peer is doing about a pin.
@@ -64,13 +67,18 @@ impl VerbosePinInfo {
     pub fn from_core(status: &GlobalPinStatus, cache: &mut TextCache) -> Self {
         let info = GlobalPinInfo::verbose(status, cache);
         let activity = status.peers.iter().filter_map(|on| Some((&on.peer, on.activity.as_deref()?)));
-        Self { info, activity: activity.map(|(peer, one)| (cache.peer(peer), activity_of(one))).collect() }
+        let activity = activity.map(|(peer, one)| (cache.peer(peer), activity_of(one))).collect();
+        Self {
+            info,
+            activity,
+            shards: status.shards.as_ref().map(|counts| ShardSummary::from_core(counts, cache)),
+        }
     }
 }
 
 impl From<GlobalPinInfo> for VerbosePinInfo {
     fn from(info: GlobalPinInfo) -> Self {
-        Self { info, activity: BTreeMap::new() }
+        Self { info, ..Self::default() }
     }
 }
 

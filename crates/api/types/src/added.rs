@@ -49,6 +49,9 @@ pub struct Offer {
     /// Whether the answer is wanted without a wait for other peers. It may then miss the blocks that only they store.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub quick: bool,
+    /// Whether the upload has `shard=true`. A block then counts as stored if any peer has it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub shard: bool,
 }
 
 /// The response to `POST /add/offer`.

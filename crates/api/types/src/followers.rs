@@ -1,6 +1,6 @@
 //! The responses about followers, which Go IPFS Cluster does not have (reference/followers.md#the-api).
 
-use crate::{PeerText, Timestamp};
+use crate::{PeerText, RootCoverage, Timestamp};
 use cluster_core::{
     PeerId,
     ports::follower_api::{self as core, CheckResult},
@@ -40,6 +40,9 @@ pub struct Followers {
     pub estimated: bool,
     /// Each follower that this peer has heard.
     pub followers: Vec<FollowerInfo>,
+    /// The sharded roots.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub roots: Vec<RootCoverage>,
 }
 
 /// A follower, as a trusted peer knows it.
@@ -114,6 +117,7 @@ impl From<core::FollowersReport> for Followers {
             coverage: report.coverage,
             estimated: report.is_estimate,
             followers: report.followers.into_iter().map(describe).collect(),
+            roots: report.roots.into_iter().map(Into::into).collect(),
         }
     }
 }

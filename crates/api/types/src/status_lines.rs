@@ -149,7 +149,8 @@ mod tests {
                 verified: None,
                 activity: None,
             });
-            let status = GlobalPinStatus { pin, created: UnixMillis(1000), peers: peers.collect() };
+            let status =
+                GlobalPinStatus { pin, created: UnixMillis(1000), peers: peers.collect(), shards: None };
             let (mut written, mut expected) = (Vec::new(), Vec::new());
             lines.push(&status, &mut written);
             to_line(&GlobalPinInfo::from(&status), &mut expected).unwrap();

@@ -102,7 +102,7 @@ impl Client {
     {
         let query = options.to_query();
         let query = query.iter().map(|(key, value)| (key.as_str(), value.as_str()));
-        let call = Call::new(Method::POST, "/add").query(query);
+        let call = Call::new(Method::POST, "/add").query(query).optional("shard", self.is_sharded);
         Ok(self.upload(call, size, pieces).await?.into_lines())
     }
 
@@ -130,7 +130,7 @@ impl Client {
     ) -> Result<Lines<AddedOutput>, ClientError> {
         let query = AddOptions { format: AddFormat::Car, wrap: false, ..options.clone() }.to_query();
         let query = query.iter().map(|(key, value)| (key.as_str(), value.as_str()));
-        let call = Call::new(Method::POST, "/add").query(query);
+        let call = Call::new(Method::POST, "/add").query(query).optional("shard", self.is_sharded);
         Ok(self.upload_after_offers(call, upload, size, pieces).await?.into_lines())
     }
 

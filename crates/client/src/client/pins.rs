@@ -12,7 +12,7 @@ impl Client {
     /// # Errors
     /// [`ClientError`].
     pub async fn pin(&self, path: &IpfsPath, options: &PinOptions) -> Result<Pin, ClientError> {
-        self.object(pinning(path, options)).await
+        self.object(self.pinning(path, options)).await
     }
 
     /// Like [`Client::pin`]. If that replaces a pin, the result also names the options that it has lost.
@@ -20,7 +20,7 @@ impl Client {
     /// # Errors
     /// [`ClientError`].
     pub async fn replace_pin(&self, path: &IpfsPath, options: &PinOptions) -> Result<StoredPin, ClientError> {
-        self.object(Call { reports_dropped: true, ..pinning(path, options) }).await
+        self.object(Call { reports_dropped: true, ..self.pinning(path, options) }).await
     }
 
     /// Changes some options of a pin, and keeps the others (`PATCH /pins/{cid}`).
@@ -132,12 +132,12 @@ impl Client {
     pub async fn recover_all(&self, scope: Scope) -> Result<Lines<GlobalPinInfo>, ClientError> {
         self.stream(Call::new(Method::POST, "/pins/recover").query(local(scope))).await
     }
-}
 
-fn pinning(path: &IpfsPath, options: &PinOptions) -> Call {
-    let query = options.to_query();
-    let call = Call::new(Method::POST, &format!("/pins{}", path.as_str()));
-    call.query(query.iter().map(|(k, v)| (k.as_str(), v.as_str())))
+    fn pinning(&self, path: &IpfsPath, options: &PinOptions) -> Call {
+        let query = options.to_query();
+        let call = Call::new(Method::POST, &format!("/pins{}", path.as_str()));
+        call.query(query.iter().map(|(k, v)| (k.as_str(), v.as_str()))).optional("shard", self.is_sharded)
+    }
 }
 
 /// Yields the query parameter `(key, value)`, or nothing if `value` is empty.

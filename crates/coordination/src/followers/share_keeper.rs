@@ -8,8 +8,8 @@ use super::{
     shared_blocks::SharedBlocks,
 };
 use crate::{
-    Informers, MetricsBoard, SizeCollector, job_failures::JobFailures, pinset_reader::PinsetReader,
-    roster::Roster,
+    Informers, MetricsBoard, Sharding, SizeCollector, job_failures::JobFailures, pinset_reader::PinsetReader,
+    roster::Roster, sharding::KnownShards,
 };
 use cluster_core::{
     PinKey,
@@ -49,6 +49,7 @@ pub struct ShareKeeper {
     pub(crate) informers: Informers,
     pub(crate) measuring: Arc<SizeCollector>,
     pub(crate) sampler: Arc<Sampler>,
+    pub(crate) sharding: Arc<Sharding>,
     /// It outlasts the pings themselves.
     pub(crate) trusted_heard: Mutex<Option<UnixMillis>>,
 }
@@ -57,8 +58,8 @@ pub struct ShareKeeper {
 struct Rounds {
     last: Instant,
     delay: Duration,
-    /// The store's batch and the tables with which nothing was left to do.
-    settled_at: Option<(u64, Arc<Rows>)>,
+    /// The store's batch, the tables and the shards with which nothing was left to do.
+    settled_at: Option<(u64, Arc<Rows>, Arc<KnownShards>)>,
     collection_failed_at: Option<Instant>,
     /// Whether the last collection had to wait for a pin.
     awaits_kubo: bool,
@@ -145,8 +146,12 @@ impl ShareKeeper {
     }
 
     async fn update(&self, rounds: &mut Rounds) -> Result<(), ApiError> {
-        let (batch, rows) = (self.pinset.newest_batch(), self.roster.rows());
-        if rounds.settled_at.as_ref().is_some_and(|(at, with)| *at == batch && Arc::ptr_eq(with, &rows))
+        let (batch, rows, shards) =
+            (self.pinset.newest_batch(), self.roster.rows(), self.sharding.known_shards());
+        if rounds
+            .settled_at
+            .as_ref()
+            .is_some_and(|it| it.0 == batch && Arc::ptr_eq(&it.1, &rows) && Arc::ptr_eq(&it.2, &shards))
             && !self.informers.budget.has_spent()
             && rounds.last.elapsed() < IDLE_DELAY
         {
@@ -236,7 +241,7 @@ impl ShareKeeper {
         }
         self.apply(ShareStep::Release, released).await;
         self.apply(ShareStep::Drop, dropped).await;
-        rounds.settled_at = is_settled.then_some((batch, rows));
+        rounds.settled_at = is_settled.then_some((batch, rows, shards));
         let round = Round { scan, space, usage, may_collect, must_collect };
         let on_disk =
             self.take(take, round, stored, rounds).await.inspect_err(|_| rounds.settled_at = None)?;
@@ -350,8 +355,9 @@ impl ShareKeeper {
         planned: BTreeMap<PinKey, u64>,
     ) -> Result<ShareScan, ApiError> {
         let (local, denied) = (self.roster.local, self.roster.takedowns.clone());
+        let first = self.sharding.known_shards().first_within(limit / 20);
         self.pinset
-            .read(move |store| ShareScan::read(store, local, takes_any, limit, &denied, &planned))
+            .read(move |store| ShareScan::read(store, local, takes_any, limit, &denied, &planned, &first))
             .await
     }
 

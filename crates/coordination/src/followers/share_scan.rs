@@ -20,7 +20,7 @@ use cluster_core::{
 };
 use std::{
     cmp::Reverse,
-    collections::{BTreeMap, BinaryHeap},
+    collections::{BTreeMap, BTreeSet, BinaryHeap},
 };
 
 /// The most pins that one round adds or evicts.
@@ -65,7 +65,7 @@ pub(super) struct ShareScan {
 }
 
 impl ShareScan {
-    /// With `takes_any`, the pins that are allocated to other peers are candidates too.
+    /// With `takes_any`, the pins that are allocated to other peers are candidates too. The pins in `first` rank before all others.
     pub(super) fn read(
         store: &dyn Datastore,
         local: PeerId,
@@ -73,6 +73,7 @@ impl ShareScan {
         limit: u64,
         denied: &Takedowns,
         planned: &BTreeMap<PinKey, u64>,
+        first: &BTreeSet<PinKey>,
     ) -> Result<Self, ApiError> {
         let (mut scan, mut cursor, seed) = (Self::default(), TrackedCursor::all(), Seed::of_peer(&local));
         let note =
@@ -95,8 +96,8 @@ impl ShareScan {
                 let is_allocated = !pin.is_everywhere() && pin.allocations.contains(&local);
                 let is_eligible =
                     is_allocated || ((takes_any || !pin.is_remote_for(&local)) && !denied.has(&pin.cid));
-                let ranked =
-                    Ranked { rank: seed.rank(seed_of(&*view, &pin)?), key, size: row.size, shared: 0 };
+                let rank = if first.contains(&key) { 0 } else { seed.rank(seed_of(&*view, &pin)?) };
+                let ranked = Ranked { rank, key, size: row.size, shared: 0 };
                 match row.state {
                     TrackedState::Remote | TrackedState::Surplus if is_eligible => {
                         if row.state.is_kept() && scan.surplus.len() < WINDOW {

@@ -10,7 +10,7 @@ use cluster_core::{
     inventory::StateKind,
     pinset::counters::Counters,
     ports::{cluster_api::ApiError, files_api::FilesApi},
-    tables::Tenants,
+    tables::{Tenants, UsesShards},
 };
 use cluster_runtime::now;
 use std::time::Duration;
@@ -53,7 +53,10 @@ impl BackupService {
         {
             return Err(impossible(cause));
         }
-        let unsynced = self.tables.sync_rows().await.err().map(|error| error.to_string());
+        let mut unsynced = self.tables.sync_rows().await.err().map(|error| error.to_string());
+        if self.roster.rows().has::<UsesShards>(&()) && !self.tables.sync_public_rows().await {
+            unsynced.get_or_insert_with(|| "a writer has not sent its records of sharded roots".to_owned());
+        }
         self.drop_claimed(&mut states, began).await?;
         let (mut orphans, known) = (self.pinset.view(claims::read::owners).await?, self.roster.rows());
         orphans.retain(|owner| !owner.is_operator() && !known.has::<Tenants>(owner));

@@ -1,7 +1,9 @@
 //! Opens the cluster to followers, closes it, and reports on them (reference/followers.md#opening-a-cluster).
 
 use super::{invitations::is_loopback, peer_queries::QueryHandler};
-use crate::{PlaceOn, SpotChecker, follower_config, pinset_reader::PinsetReader};
+use crate::{
+    PlaceOn, SpotChecker, follower_config, followers::add_root_coverage, pinset_reader::PinsetReader,
+};
 use cluster_core::{
     capability::Capability,
     pinset::counters::{Counter, Counters},
@@ -99,7 +101,10 @@ impl FollowerApi for FollowerService {
     }
 
     fn report(&self) -> Answer<'_, FollowersReport> {
-        Box::pin(self.spot_checker.report())
+        Box::pin(async move {
+            let mut report = self.spot_checker.report().await?;
+            add_root_coverage(&self.queries.share_keeper.sharding, &mut report).await.map(|()| report)
+        })
     }
 
     fn health(&self) -> Answer<'_, FollowerHealth> {

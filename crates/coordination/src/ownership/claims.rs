@@ -114,7 +114,7 @@ impl ClaimService {
 }
 
 /// Takes it for a success if somebody else has changed or ended the claim first.
-fn unless_outdated<T>(outcome: Result<T, ApiError>) -> Result<(), ApiError> {
+pub(crate) fn unless_outdated<T>(outcome: Result<T, ApiError>) -> Result<(), ApiError> {
     use cluster_core::ports::consensus::{
         Rejection::{NotPinned, PreconditionFailed},
         SubmitError,

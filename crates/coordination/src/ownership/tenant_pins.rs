@@ -123,6 +123,7 @@ impl TenantPins {
             let unpinned =
                 |peer| PinStatusOnPeer { status: TrackerStatus::Unpinned, ..self.status.template(peer) };
             return Ok(GlobalPinStatus {
+                shards: None,
                 pin: bare(&key),
                 created: now(),
                 peers: peers.into_iter().map(unpinned).collect(),
@@ -145,7 +146,7 @@ impl TenantPins {
                 timestamp,
                 ..self.status.template(self.status.roster.local)
             };
-            return GlobalPinStatus { pin: claim.pin, created, peers: vec![here] };
+            return GlobalPinStatus { pin: claim.pin, created, peers: vec![here], shards: None };
         };
         // Until its size is known, the pin can still fail for the quota.
         let is_open = claim.size.is_none() && self.tenant.quota.max_bytes.is_some();
@@ -180,7 +181,7 @@ impl TenantPins {
                 ..on_peer
             },
         };
-        GlobalPinStatus { peers: real.peers.into_iter().map(seen).collect(), pin, created }
+        GlobalPinStatus { peers: real.peers.into_iter().map(seen).collect(), pin, created, shards: None }
     }
 
     /// Leaves out the operator's gateways, and what happened for other owners before the claim was `created`.

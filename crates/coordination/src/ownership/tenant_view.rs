@@ -48,6 +48,7 @@ impl TenantView {
                 files: all.files.clone(),
                 names: all.names.clone(),
                 restores: all.restores.clone(),
+                shards: all.shards.clone(),
                 tenants: all.tenants.clone(),
                 tokens: all.tokens.clone(),
                 ..OptionalPorts::default()

@@ -5,7 +5,7 @@ mod removal;
 
 use super::{tenant_pins::TenantPins, tenant_view::TenantView};
 use crate::{
-    SyncStatus, Tables,
+    Sharding, SyncStatus, Tables,
     ownership::claims::ClaimService,
     pinset_reader::{PinsetReader, pages},
     roster::Roster,
@@ -34,6 +34,7 @@ pub(crate) struct TenantService {
     pub(crate) claims: Arc<ClaimService>,
     pub(crate) tables: Arc<Tables>,
     pub(crate) sync_status: Arc<SyncStatus>,
+    pub(crate) sharding: Arc<Sharding>,
     pub(crate) limits: RequestLimits,
 }
 
@@ -112,9 +113,9 @@ impl TenantApi for TenantService {
         let rows = self.roster.rows();
         Box::pin(self.pinset.view(move |view| {
             let owners_of = |key| {
-                let claims = cluster_core::claims::read::on(view, key, None)?
-                    .into_iter()
-                    .filter(|claim| claim.is_live() && !claim.owner.is_operator());
+                let claims = cluster_core::claims::read::on(view, key, None)?.into_iter().filter(|claim| {
+                    claim.is_live() && !claim.owner.is_operator() && claim.owner.shard_record().is_none()
+                });
                 Ok(Vec::from_iter(std::collections::BTreeSet::from_iter(
                     claims.map(|claim| (label(&rows, &claim.owner), claim.pin.options.name)),
                 )))
@@ -149,6 +150,9 @@ impl TenantApi for TenantService {
             let write = |known: &Rows| {
                 let impossible = |cause| Err(ApiError::Impossible { what: "create the tenant", cause });
                 match resolve(known, &owner.name()) {
+                    _ if owner.shard_record().is_some() => {
+                        return impossible("this name is reserved".to_owned());
+                    }
                     Some((_, Tenant { removed: None, .. })) => {
                         return impossible(format!("there is one named {owner}"));
                     }
@@ -250,10 +254,16 @@ impl TenantApi for TenantService {
 
     fn unpin_by_force(&self, key: PinKey, by: Caller) -> BoxFuture<'_, Result<Pin, ApiError>> {
         Box::pin(async move {
+            let root = match by.tenant {
+                None => self.sharding.unpin(&key, &Default::default(), &by, true).await?,
+                Some(_) => None,
+            };
             let claims = self.pinset.claims_on(key.clone(), None).await?;
             let live = claims.into_iter().filter(|claim| claim.is_live() && !claim.is_operators_pin());
             let ended = BTreeMap::from_iter(live.map(|claim| (claim.owner, claim.pin)));
-            if ended.is_empty() || by.tenant.is_some() {
+            if let Some(root) = root.filter(|_| ended.is_empty()) {
+                return Ok(root);
+            } else if ended.is_empty() || by.tenant.is_some() {
                 return self.claims.unpin(key, Default::default(), None, by).await;
             }
             by.check(Scopes::ADMIN, "end the pins of tenants and names")?;

@@ -6,12 +6,13 @@ mod counted_pins;
 mod drain;
 mod live_copies;
 mod planner_worker;
+mod sharded_roots;
 mod shared_blocks;
 mod state_health;
 mod survey;
 
 use crate::{
-    DuplicateIdDetector, Informers, MetricsBoard, NameService, PinService, SyncStatus, Tables,
+    DuplicateIdDetector, Informers, MetricsBoard, NameService, PinService, Sharding, SyncStatus, Tables,
     membership::Decommission,
     operator::{disks::DiskService, takedowns},
     ownership::mfs::MfsService,
@@ -43,6 +44,7 @@ pub struct RepairService {
     pub(crate) tables: Arc<Tables>,
     pub(crate) decommission: Arc<Decommission>,
     pub(crate) sync_status: Arc<SyncStatus>,
+    pub(crate) sharding: Arc<Sharding>,
     pub(crate) files: MfsService,
     pub(crate) naming: NameService,
     pub(crate) disks: DiskService,

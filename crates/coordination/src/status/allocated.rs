@@ -65,7 +65,7 @@ impl ClusterStatus {
             .into_iter()
             .map(|pin| {
                 let created = pin.timestamp.map_or_else(now, |time| time.millis());
-                GlobalPinStatus { pin, created, peers: Vec::with_capacity(members.len()) }
+                GlobalPinStatus { pin, created, peers: Vec::with_capacity(members.len()), shards: None }
             })
             .collect();
         for (peer, (answers, mut surplus)) in peers.iter().zip(answers) {
@@ -88,7 +88,7 @@ impl ClusterStatus {
     }
 
     /// Returns the statuses of those of `keys` of which the member `peer` keeps a surplus copy. Go peers keep none.
-    async fn surplus_on(&self, peer: PeerId, keys: Vec<PinKey>) -> HashMap<Cid, PinStatusOnPeer> {
+    pub(crate) async fn surplus_on(&self, peer: PeerId, keys: Vec<PinKey>) -> HashMap<Cid, PinStatusOnPeer> {
         if keys.is_empty() || !self.roster.is_rust_peer(&peer) {
             return HashMap::new();
         }
@@ -110,6 +110,6 @@ impl ClusterStatus {
         let mut peers = join_all(others).await;
         peers.push(local.on_peer);
         peers.sort_by_cached_key(|status| status.peer.to_base58());
-        Ok(GlobalPinStatus { pin: local.pin, created: local.created, peers })
+        Ok(GlobalPinStatus { pin: local.pin, created: local.created, peers, shards: None })
     }
 }

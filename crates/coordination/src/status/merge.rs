@@ -121,7 +121,7 @@ impl Merging {
         }
         let (pin, created) = pin.unwrap_or_else(|| (bare(key), cluster_runtime::now()));
         peers.retain(|status| !absent.contains(&status.peer) || pin.allocations.contains(&status.peer));
-        GlobalPinStatus { pin, created, peers }
+        GlobalPinStatus { pin, created, peers, shards: None }
     }
 }
 

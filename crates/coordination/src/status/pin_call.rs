@@ -61,7 +61,7 @@ impl PinCall {
 
     /// Like [`PinCall::ask`], for a peer that is no member. Even its refusal is an error, because a removed peer
     /// refuses calls, and nobody else would report on its pins.
-    pub(super) async fn ask_absent(self, roster: &Roster, peer: PeerId, keys: Vec<PinKey>) -> Vec<Answer> {
+    pub(crate) async fn ask_absent(self, roster: &Roster, peer: PeerId, keys: Vec<PinKey>) -> Vec<Answer> {
         let count = keys.len();
         let absent = |what: &str| CallError::Failed {
             message: format!("the peer is down or has left the cluster: {what}"),

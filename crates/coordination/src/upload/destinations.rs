@@ -1,7 +1,7 @@
 //! Chooses the peers that receive the blocks of an upload (reference/behaviour.md#adding-content).
 
 use super::UploadService;
-use crate::{PinService, roster::Roster};
+use crate::{PinService, delivery::Destinations};
 use cluster_core::{
     PeerId, ReplicationPolicy,
     allocation::allocate,
@@ -12,21 +12,6 @@ use cluster_core::{
         consensus::{Rejection, SubmitError},
     },
 };
-
-/// The peers chosen to receive an upload's blocks and to pin it.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Destinations {
-    /// Peers that the blocks are sent to.
-    pub(super) receivers: Vec<PeerId>,
-    /// The peers that will hold the pin. If `everywhere` is set, these are all members with a recent ping.
-    pub(super) allocations: Vec<PeerId>,
-    /// Whether all peers will hold the pin, including those that join later.
-    pub(super) everywhere: bool,
-    /// Minimum number of `receivers` that must receive every block for the upload to succeed.
-    pub(super) wanted: usize,
-    /// The peers that may take the place of a lost receiver, best first.
-    pub(super) spares: Vec<PeerId>,
-}
 
 impl Destinations {
     /// Chooses the destinations by allocating a pin with the options in `request`. `holders` have it already.
@@ -98,23 +83,6 @@ impl Destinations {
             allocations.push(me);
         }
         Ok(Self { receivers: vec![me], allocations, everywhere, wanted: 1, spares: Vec::new() })
-    }
-
-    /// Gives the place of `lost` to a spare that responds, and returns that.
-    pub(super) fn replace(&mut self, lost: PeerId, roster: &Roster) -> Option<PeerId> {
-        if self.spares.is_empty() {
-            return None;
-        }
-        // The spares were ranked when the upload began. One may have been drained or removed since.
-        let (responding, departing, may_hold) = (roster.reachable(), roster.departing(), roster.may_hold());
-        self.spares.retain(|peer| !departing.contains(peer) && may_hold(peer));
-        let place = self
-            .spares
-            .iter()
-            .position(|peer| responding.contains(peer) && !roster.state(peer).is_stalled())?;
-        let allocation = self.allocations.iter_mut().find(|peer| **peer == lost)?;
-        *allocation = self.spares.remove(place);
-        Some(*allocation)
     }
 }
 

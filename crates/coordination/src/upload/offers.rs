@@ -5,11 +5,12 @@ use crate::roster::{Roster, upload_query::UploadQuery};
 use cluster_core::{
     PeerId,
     capability::Capability,
-    ports::{cluster_api::ApiError, content::LongCid},
+    ports::{add_api::Asked, cluster_api::ApiError, content::LongCid},
 };
 use cluster_unixfs::cid_format::inlined;
 use futures_util::{
     StreamExt,
+    future::join_all,
     stream::{self, FuturesUnordered},
 };
 use hashlink::LruCache;
@@ -99,7 +100,7 @@ impl Offers {
         roster: &Arc<Roster>,
         upload: u64,
         cids: Vec<LongCid>,
-        is_quick: bool,
+        asked: Asked,
     ) -> Result<Vec<bool>, ApiError> {
         roster.check_may_write()?;
         let (may_hold, mut holders) = (roster.may_hold(), roster.running());
@@ -123,25 +124,28 @@ impl Offers {
             peers.searches += u32::from(searches);
             (peers.clone(), searches)
         });
-        let in_background = searches && is_quick && holders.contains(&roster.local);
-        let stored =
-            if let Some(turn) = in_background.then(|| peers.searching.try_lock_owned().ok()).flatten() {
-                let search = (self.clone(), roster.clone(), query.clone(), cids.clone());
-                drop(cluster_runtime::spawn(async move {
-                    let (this, roster, query, cids) = search;
-                    this.search(&roster, upload, &holders, &query, &cids).await;
-                    drop(turn);
-                }));
-                first_answer(roster, vec![roster.local], (&query, cids.len())).await
-            } else if searches {
-                self.search(roster, upload, &holders, &query, &cids).await
-            } else {
-                // A query to another peer would wait behind the blocks that go there.
-                peers.receivers.sort_by_key(|peer| *peer != roster.local);
-                let mut asked = if peers.sources.is_empty() { peers.receivers } else { peers.sources };
-                asked.retain(|peer| holders.contains(peer));
-                first_answer(roster, asked, (&query, cids.len())).await
-            };
+        let in_background = searches && asked == Asked::ThisPeer && holders.contains(&roster.local);
+        let stored = if asked == Asked::AllHolders {
+            let ask = |peer: &PeerId| first_answer(roster, vec![*peer], (&query, cids.len()));
+            let answers = join_all(holders.iter().map(ask)).await;
+            (0..cids.len()).map(|at| answers.iter().any(|stored| stored.get(at) == Some(&true))).collect()
+        } else if let Some(turn) = in_background.then(|| peers.searching.try_lock_owned().ok()).flatten() {
+            let search = (self.clone(), roster.clone(), query.clone(), cids.clone());
+            drop(cluster_runtime::spawn(async move {
+                let (this, roster, query, cids) = search;
+                this.search(&roster, upload, &holders, &query, &cids).await;
+                drop(turn);
+            }));
+            first_answer(roster, vec![roster.local], (&query, cids.len())).await
+        } else if searches {
+            self.search(roster, upload, &holders, &query, &cids).await
+        } else {
+            // A query to another peer would wait behind the blocks that go there.
+            peers.receivers.sort_by_key(|peer| *peer != roster.local);
+            let mut asked = if peers.sources.is_empty() { peers.receivers } else { peers.sources };
+            asked.retain(|peer| holders.contains(peer));
+            first_answer(roster, asked, (&query, cids.len())).await
+        };
         let is_stored = |at: usize| stored.get(at) == Some(&true);
         // A block that is taken down must be sent, and is refused then.
         let may_skip = |(at, cid): (usize, &LongCid)| {

@@ -77,6 +77,10 @@ impl UploadService {
         pin.options.pin_update = None;
         let operation = Operation { expires_in, ..Operation::new(OperationKind::Pin(Box::new(pin))) };
         let details = Details { size, uploaded, receivers: allocations.to_vec(), ..Details::default() };
-        Ok(self.claims.request(&request.by, "add", operation, details).await?.0)
+        let (pin, _) = self.claims.request(&request.by, "add", operation, details).await?;
+        if request.by.tenant.is_none() && self.sharding.is_used() {
+            Box::pin(self.sharding.begin_join(pin.key())).await?;
+        }
+        Ok(pin)
     }
 }

@@ -1,9 +1,9 @@
 //! Runs one add request: reads the uploaded data, distributes the blocks and pins the roots.
 
-use super::{
-    UploadService,
-    delivery::{Delivered, Delivery},
-    destinations::Destinations,
+use super::UploadService;
+use crate::{
+    delivery::{Delivered, Delivery, Destinations},
+    sharding::ShardedUpload,
 };
 use cid::Cid;
 use cluster_core::{
@@ -41,6 +41,8 @@ pub(super) struct Upload {
     /// The peers that get the blocks and the pin, chosen lazily on first use.
     destinations: Option<Destinations>,
     delivery: Option<Delivery>,
+    /// Takes the blocks in place of `delivery`.
+    shards: Option<Box<ShardedUpload>>,
     in_transit: UploadInTransit,
     /// The CIDs of the last two blocks sent, used to skip duplicates. A file of zeros, for instance, yields the same
     /// block many times.
@@ -75,6 +77,7 @@ impl Upload {
             reports,
             destinations: None,
             delivery: None,
+            shards: None,
             sent,
             sent_bytes: 0,
             roots,
@@ -84,6 +87,18 @@ impl Upload {
 
     /// Imports the uploaded content and pins its roots.
     pub(super) async fn run(mut self, importer: Importer, pieces: Pieces) -> Result<(), ApiError> {
+        if self.request.is_sharded {
+            let shards = Box::pin(ShardedUpload::begin(self.adding.sharding.clone(), &self.request)).await?;
+            (self.destinations, self.shards) = (Some(shards.candidates()), Some(shards.into()));
+        }
+        let outcome = self.import(importer, pieces).await;
+        if let (Err(error), Some(shards)) = (&outcome, self.shards) {
+            Box::pin(shards.fail(error)).await;
+        }
+        outcome
+    }
+
+    async fn import(&mut self, importer: Importer, pieces: Pieces) -> Result<(), ApiError> {
         if let Some(owner) =
             self.request.by.tenant.clone().filter(|_| !self.request.only_hash && !self.request.no_pin)
         {
@@ -130,7 +145,10 @@ impl Upload {
             self.sent = [Some(cid), self.sent[0]];
             self.charge(data.len() as u64).await?;
             self.in_transit.note(&cid);
-            self.deliver(UploadMessage::Block(ContentBlock { cid, data })).await?;
+            match &mut self.shards {
+                Some(shards) => Box::pin(shards.push(Block { cid, data })).await?,
+                None => self.deliver(UploadMessage::Block(ContentBlock { cid, data })).await?,
+            }
         }
         Ok(())
     }
@@ -225,9 +243,9 @@ impl Upload {
     }
 
     /// Waits for the receivers to store all blocks, then pins the roots and reports the last entry.
-    async fn finish(mut self) -> Result<(), ApiError> {
+    async fn finish(&mut self) -> Result<(), ApiError> {
         let Some(mut last) = self.last.take() else { return Ok(()) };
-        if self.request.is_version && self.roots.len() > 1 {
+        if (self.request.is_version || self.request.is_sharded) && self.roots.len() > 1 {
             return Err(malformed("the upload must be one file or folder: add wrap-with-directory=true"));
         }
         if self.request.only_hash {
@@ -238,6 +256,12 @@ impl Upload {
         if pinned.is_none() && !self.request.no_pin {
             let text = "an entry is so small that its CID holds the content, and this CID is too long to be pinned: use a lower inline-limit";
             return Err(ApiError::BadImport(text.to_owned()));
+        }
+        if let (Some(shards), Some([(root, _)])) = (&mut self.shards, pinned.as_deref()) {
+            let finishing = Box::pin(shards.finish(*root, self.is_sparse, &self.request, &mut last));
+            keeping_alive(finishing, &self.request, &self.reports).await?;
+            self.shards = None;
+            return self.report(AddReport::Added(last)).await;
         }
         let Delivered { complete, destinations, .. } = Box::pin(self.complete_copies()).await?;
         last.allocations = destinations.allocations;
@@ -277,16 +301,8 @@ impl Upload {
             // All content is inlined in the CIDs, so every receiver counts as having a copy.
             _ => Delivered { complete: destinations.receivers.len(), partial: Vec::new(), destinations },
         };
-        let measured = {
-            let mut assembling = pin!(delivered.assemble(&self.adding.roster, &roots));
-            loop {
-                match timeout(KEEP_ALIVE, &mut assembling).await {
-                    Ok(measured) => break measured?,
-                    Err(_) if self.request.incremental.is_none() => {}
-                    Err(_) => self.report(AddReport::Read { path: Vec::new(), bytes: 0 }).await?,
-                }
-            }
-        };
+        let assembling = delivered.assemble(&self.adding.roster, &roots);
+        let measured = keeping_alive(assembling, &self.request, &self.reports).await?;
         self.charge(measured.unwrap_or(0).saturating_sub(self.sent_bytes)).await.map(|()| delivered)
     }
 }
@@ -298,6 +314,25 @@ impl ImportSink for Upload {
             Imported::Read(path, bytes) => self.report_read(&path, bytes).await,
             Imported::Entry(path, link) => {
                 self.report_entry(path, link.cid.to_string(), link.cumulative_size, 0).await
+            }
+        }
+    }
+}
+
+/// Awaits `work`, and sends the client a line every [`KEEP_ALIVE`]. Those of Go's plain uploads expect none.
+async fn keeping_alive<T>(
+    work: impl Future<Output = Result<T, ApiError>>,
+    request: &AddRequest,
+    reports: &mpsc::Sender<Result<AddReport, ApiError>>,
+) -> Result<T, ApiError> {
+    let mut work = pin!(work);
+    loop {
+        match timeout(KEEP_ALIVE, &mut work).await {
+            Ok(outcome) => return outcome,
+            Err(_) if request.incremental.is_none() => {}
+            Err(_) => {
+                let line = AddReport::Read { path: Vec::new(), bytes: 0 };
+                reports.send(Ok(line)).await.map_err(|_| ApiError::Stopping)?;
             }
         }
     }

@@ -2,9 +2,10 @@
 //! (`docs/backup.md`).
 
 use crate::{
-    Pin, PinKey, UnixMillis, UnixSeconds, claims,
+    PeerId, Pin, PinKey, UnixMillis, UnixSeconds, claims,
     pinset::{read, removed},
     ports::datastore::{Cursor, Datastore, MAX_PAGE, Snapshot, StoreError, Tree},
+    shards::{self, Record},
     tables::{Change, Claims, Table, stored},
 };
 use std::time::Duration;
@@ -25,11 +26,11 @@ pub fn restore_pin(pin: &mut Pin, replaced: Option<&dyn Snapshot>, now: UnixMill
     !has_expired && postpone(pin, now)
 }
 
-/// Postpones the live claims that have expired, and counts them. Any later change by their owners wins over that.
+/// Postpones the live claims and the sharded roots that have expired, and counts them. Any later change by their owners wins over that.
 ///
 /// # Errors
 /// When the store fails.
-pub fn restore_claims(store: &dyn Datastore, now: UnixMillis) -> Result<u64, StoreError> {
+pub fn restore_claims(store: &dyn Datastore, local: PeerId, now: UnixMillis) -> Result<u64, StoreError> {
     let (mut cursor, mut count) = (Cursor::prefix(Tree::Tables, Claims::SPEC.prefix.as_bytes()), 0);
     while !cursor.is_done() {
         let page = cursor.next_page(store, MAX_PAGE)?;
@@ -41,7 +42,19 @@ pub fn restore_claims(store: &dyn Datastore, now: UnixMillis) -> Result<u64, Sto
             count += due.len() as u64;
         }
     }
-    Ok(count)
+    let (view, mut writes) = (store.snapshot()?, Vec::new());
+    for mut record in shards::read::all(&*view)?.into_iter().filter(Record::is_live) {
+        if let Some(mut pin) = record.to_pin()
+            && postpone(&mut pin, now)
+        {
+            record.options = pin.options;
+            writes.push(record.changed_to(record.state, record.worker, now).to_write());
+        }
+    }
+    count += writes.len() as u64;
+    let rows = stored::stamp(&*view, writes, local, now)?;
+    drop(view);
+    Change::from(rows).store(store).map(|()| count)
 }
 
 /// Visits the expiries of live claims that their pins do not show: a pin has only the latest one of its owners.

@@ -34,6 +34,7 @@ pub fn exported(view: &dyn Snapshot, mut pin: Pin) -> Result<Pin, StoreError> {
         let mark = format!("{:x}-{}", claim.owner.number(), claim.pin.timestamp.unwrap_or_default().0);
         pin.options.metadata.insert(key.to_owned(), mark);
     }
+    crate::shards::exports::attach(view, &mut pin, &others)?;
     Ok(pin)
 }
 

@@ -6,6 +6,9 @@ use std::{fmt, str::FromStr, sync::Arc};
 
 const MAX_NAME: usize = 64;
 
+/// The name of the owners that stand for sharded roots. Release 0.5.0 takes them for lost tenants, and so keeps their claims.
+const SHARDS: &str = "ipfs-cluster.shards";
+
 /// Who owns claims, tokens, names and MFS roots. It is displayed by its name, and stored by its ID.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Owner {
@@ -52,6 +55,16 @@ impl Owner {
         } else {
             format!("{name}@@{number:016x}").into()
         }))
+    }
+
+    /// Returns the owner of the claims of the [record](crate::shards::Record) with this ID.
+    pub fn of_shard_record(id: u64) -> Self {
+        Self::tenant(SHARDS, id)
+    }
+
+    /// Reverses [`Owner::of_shard_record`].
+    pub fn shard_record(&self) -> Option<u64> {
+        self.as_str().strip_prefix(SHARDS).map(split).and_then(|(rest, id)| id.filter(|_| rest.is_empty()))
     }
 
     /// Returns whether this is the operator.

@@ -86,11 +86,12 @@ pub fn own_pin(view: &dyn Snapshot, key: &PinKey, owner: &Owner) -> Result<Optio
     })
 }
 
-/// Lists the owners that have live claims.
+/// Lists the owners that have live claims, except those of shards.
 pub fn owners(view: &dyn Snapshot) -> Result<Vec<Owner>, StoreError> {
     Ok(all(view, Tree::TableIndex, &[index::COUNTS])?
         .iter()
         .filter_map(|(key, _)| Owner::read(&key[1..]))
+        .filter(|owner| owner.shard_record().is_none())
         .collect())
 }
 

@@ -68,10 +68,10 @@ pub fn plan(
 }
 
 /// Checks a condition against the tag of what the operation would replace.
-pub(crate) fn check_precondition(
-    precondition: &Precondition,
-    current: Option<Etag>,
-) -> Result<(), Rejection> {
+///
+/// # Errors
+/// If it does not hold.
+pub fn check_precondition(precondition: &Precondition, current: Option<Etag>) -> Result<(), Rejection> {
     match (precondition, current) {
         (Precondition::None, _) | (Precondition::IfAbsent, None) => Ok(()),
         (Precondition::IfMatch(tag), Some(current)) if *tag == current => Ok(()),

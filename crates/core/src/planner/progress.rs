@@ -28,7 +28,8 @@ impl Obstacle {
                  that can fetch from outside the cluster, if there is one, searches for it"
             }
             Self::NoRoom => {
-                "no other peer has room for a copy: add a peer, free some space, or lower the factor"
+                "no other peer has room for a copy: add a peer, free some space, or lower the factor. `pin add \
+                 --shard` spreads a large pin over several peers"
             }
             Self::HolderAway => "a peer that is to hold a copy is silent: bring it back, or drain it",
             Self::HolderFails => "a new holder does not get its copy: `cluster-ctl status` shows why",

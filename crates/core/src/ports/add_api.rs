@@ -11,6 +11,17 @@ use std::time::Duration;
 /// The most CIDs in one [offer](AddApi::offer).
 pub const MAX_OFFERED: usize = 1024;
 
+/// The peers that an offer is put to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Asked {
+    /// Those that are likely to receive the upload.
+    Receivers,
+    /// This peer, if asking others would delay the first block.
+    ThisPeer,
+    /// All that hold content, because the blocks of a sharded root may be anywhere.
+    AllHolders,
+}
+
 /// The name of the last part of an [incremental upload](AddRequest::incremental), if the client has sent all blocks. Its
 /// content is the CID of the root.
 pub const ROOT_PART: &str = "root";
@@ -52,6 +63,8 @@ pub struct AddRequest {
     pub size: Option<u64>,
     /// A pin with mostly the same content. Its holders get the blocks.
     pub beside: Option<crate::Cid>,
+    /// Whether the content is cut into shards of `pin.shard_size` bytes, each with holders of its own.
+    pub is_sharded: bool,
     /// Whether it is a version of a name. That has one root. A CAR file may end with it instead of naming it, so that its
     /// sender can begin before it knows the root.
     pub is_version: bool,
@@ -199,7 +212,7 @@ pub trait AddApi: Send + Sync + 'static {
     ) -> Result<BoxStream<'static, Result<AddReport, ApiError>>, ApiError>;
 
     /// Returns for each block whether the upload with the ID `upload` can leave it out. The answer is no promise:
-    /// [`AddApi::add`] checks that the copies are complete. If it `is_quick`, it may be about this peer alone.
+    /// [`AddApi::add`] checks that the copies are complete.
     ///
     /// # Errors
     /// [`ApiError::Unsupported`] if the cluster cannot take incremental uploads.
@@ -207,7 +220,7 @@ pub trait AddApi: Send + Sync + 'static {
         &self,
         _upload: u64,
         _cids: Vec<LongCid>,
-        _is_quick: bool,
+        _asked: Asked,
     ) -> BoxFuture<'_, Result<Vec<bool>, ApiError>> {
         Box::pin(std::future::ready(Err(ApiError::Unsupported { what: "an incremental upload" })))
     }

@@ -8,7 +8,7 @@ pub use super::{
     ipfs_path::{IpfsPath, PathError},
     peer_info::PeerInfo,
     pin_request::PinRequest,
-    pin_status::{FetchProgress, GlobalPinStatus, LocalPinStatus, PinActivity, PinStatusOnPeer},
+    pin_status::{FetchProgress, GlobalPinStatus, LocalPinStatus, PinActivity, PinStatusOnPeer, ShardCounts},
     rpc::RepoGc,
     scope::Scope,
 };
@@ -103,6 +103,7 @@ ports! {
         restores: RestoreApi,
         secrets: SecretApi,
         settings: SettingsApi,
+        shards: ShardApi,
         takedowns: TakedownApi,
         tenants: TenantApi,
         tokens: TokenApi,

@@ -71,6 +71,21 @@ pub struct FollowersReport {
     pub is_estimate: bool,
     /// Sorted by ID.
     pub followers: Vec<(PeerId, FollowerInfo)>,
+    /// The sharded roots.
+    pub roots: Vec<RootCoverage>,
+}
+
+/// How much of a sharded root the followers hold together.
+#[derive(Debug, Clone)]
+pub struct RootCoverage {
+    /// The root.
+    pub pin: crate::Pin,
+    /// The number of its shards, and one for the manifest.
+    pub shards: u64,
+    /// How many of them are on a follower.
+    pub held: u64,
+    /// Whether that comes from a sample.
+    pub is_estimate: bool,
 }
 
 /// How a follower itself is doing.

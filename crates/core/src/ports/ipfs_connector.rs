@@ -185,6 +185,11 @@ pub trait IpfsConnector: ContentBlocks {
         Box::pin(std::future::ready(Err(IpfsError::MissingBlock(root.into()))))
     }
 
+    /// Reads a block from wherever a pin would get it, also from outside the cluster.
+    fn fetch_block(&self, cid: LongCid) -> BoxFuture<'_, Result<bytes::Bytes, IpfsError>> {
+        Box::pin(async move { self.get_block(cid).await?.ok_or_else(|| IpfsError::NobodyHas(cid.into())) })
+    }
+
     /// Unpins a CID. If it is not pinned, that counts as success.
     fn unpin(&self, cid: Cid) -> BoxFuture<'_, Result<(), IpfsError>>;
 

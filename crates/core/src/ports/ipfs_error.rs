@@ -112,7 +112,7 @@ pub enum IpfsError {
     /// The embedded node may not use more space.
     #[error(
         "no space for more content: {used} of {limit} bytes are used. Unpin content, \
-         raise ipfs_connector.embedded.storage_max, or free space on the disk"
+         raise ipfs_connector.embedded.storage_max, or free space on the disk. Content that fits no peer needs `--shard`"
     )]
     NoSpace {
         /// Bytes that the node uses.
@@ -146,8 +146,9 @@ pub enum IpfsError {
     /// The rest of an upload cannot fit, even if all garbage is collected.
     #[error(
         "no space for more content: the upload needs about {needed} more bytes, and the node has room for {room}. Unpin \
-         content, raise ipfs_connector.embedded.storage_max, or free space on the disk. A file that repeats itself, as \
-         disk images do, may fit anyway: add it through a pipe, whose size is not judged"
+         content, raise ipfs_connector.embedded.storage_max, or free space on the disk. `add --shard` spreads it over \
+         several peers. A file that repeats itself, as disk images do, may fit anyway: add it through a pipe, whose size \
+         is not judged"
     )]
     TooLarge {
         /// Bytes that are still to be stored.
@@ -158,7 +159,8 @@ pub enum IpfsError {
     /// A pin would not fit even into the empty node.
     #[error(
         "no space for more content: the pin has about {stated} bytes, and the whole node takes only {room}. Raise \
-         ipfs_connector.embedded.storage_max, or give the pin other holders"
+         ipfs_connector.embedded.storage_max, give the pin other holders, or spread it over several with \
+         `pin add --shard`"
     )]
     LargerThanNode {
         /// The size that its root states.

@@ -86,4 +86,23 @@ pub struct GlobalPinStatus {
     pub created: UnixMillis,
     /// One entry per peer, sorted by textual peer ID.
     pub peers: Vec<PinStatusOnPeer>,
+    /// Only for a sharded root. Each of `peers` then has the worst status of its shards.
+    pub shards: Option<Box<ShardCounts>>,
+}
+
+/// How far the shards of a root are. The manifest counts as one of them.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ShardCounts {
+    /// Whether the content is still being cut, so that there will be more.
+    pub is_splitting: bool,
+    /// Their number.
+    pub total: u64,
+    /// Their bytes.
+    pub bytes: u64,
+    /// How many have their minimum of copies.
+    pub complete: u64,
+    /// The copies of the one that has the fewest.
+    pub fewest_copies: u64,
+    /// How many each peer should hold.
+    pub by_peer: Vec<(PeerId, u64)>,
 }

@@ -8,6 +8,7 @@ use crate::{
     claims::{self, Claim, Owner},
     keyring::{self, Rotation},
     naming::{self, Assignment, KeptRecord, Name},
+    shards,
     tenant::{self, DailyUsage, Tenant},
 };
 use crdts::CvRDT;
@@ -85,6 +86,10 @@ tables! {
     DefaultReplication "default-replication": () => crate::ReplicationFactors, Open, Kept, later_wins, Settings;
     /// The `repin_grace_period` of all peers.
     GracePeriod "grace-period": () => std::time::Duration, Open, Kept, later_wins, Settings;
+    /// Whether there has ever been a sharded root. Until then, no request looks for one.
+    UsesShards "uses-shards": () => (), Open, Kept, later_wins, Shards;
+    /// The sharded roots and the unfinished uploads of such, by a random ID.
+    ShardRecords "sharded/": String => shards::Record, Public, Kept, shards::merge, Shards;
 }
 
 /// The version with the greater time and author wins.

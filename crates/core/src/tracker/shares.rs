@@ -62,15 +62,20 @@ impl Shares {
         // An owner whose sweep finds nothing now goes on at the next call, so that no call reads a million claims.
         let mut passed = BTreeSet::new();
         loop {
-            let first_with = |has_room: &dyn Fn(&Share) -> bool| {
-                let is_ready =
-                    |share: &Share| has_room(share) && (!share.next.is_empty() || share.sweep.is_some());
-                self.turns
-                    .iter()
-                    .position(|owner| !passed.contains(owner) && self.shares.get(owner).is_some_and(is_ready))
+            let first_with = |has_room: &dyn Fn(&Owner, &Share) -> bool| {
+                self.turns.iter().position(|owner| {
+                    let is_ready = |share: &Share| {
+                        has_room(owner, share) && (!share.next.is_empty() || share.sweep.is_some())
+                    };
+                    !passed.contains(owner) && self.shares.get(owner).is_some_and(is_ready)
+                })
             };
-            let place = first_with(&|share| share.running == 0)
-                .or_else(|| first_with(&|share| share.running < most + share.extra));
+            // Shards are the operator's, whose pins have no such limit.
+            let place = first_with(&|_, share| share.running == 0).or_else(|| {
+                first_with(&|owner, share| {
+                    share.running < most + share.extra || owner.shard_record().is_some()
+                })
+            });
             let Some(owner) = place.and_then(|place| self.turns.remove(place)) else { return Ok(None) };
             self.turns.push_back(owner.clone());
             let Some(share) = self.shares.get_mut(&owner) else { return Ok(None) };

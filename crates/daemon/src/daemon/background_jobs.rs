@@ -150,6 +150,7 @@ impl Assembly {
         jobs.run_until_stop("recovery", OnEnd::Nothing, self.peer.recovery.clone().run());
         let on_end = if config.cluster.follower_mode { OnEnd::Stop } else { OnEnd::Nothing };
         jobs.run_until_stop("share", on_end, self.peer.share_keeper.clone().run());
+        jobs.run_until_stop("shards", OnEnd::Stop, self.peer.sharding.clone().run());
         if config.cluster.follower_mode {
             // The jobs below change the pinset or check that others trust this peer. A follower needs neither.
             return;

@@ -427,6 +427,10 @@ impl IpfsConnector for FetchingConnector {
         Box::pin(self.assemble(root, denied))
     }
 
+    fn fetch_block(&self, cid: LongCid) -> BoxFuture<'_, Result<Bytes, IpfsError>> {
+        Box::pin(self.fetch_from_outside(cid))
+    }
+
     fn unpin(&self, cid: Cid) -> BoxFuture<'_, Result<(), IpfsError>> {
         self.inner.unpin(cid)
     }

@@ -1,7 +1,7 @@
 //! The other peers, as sources of content.
 
 use cluster_core::{
-    Cid, PeerId, Pin, PinKey,
+    Cid, PeerId, Pin, PinDepth, PinKey,
     peer_state::{PeerState, Ping, Reachability},
     pinset::{
         TrackedState,
@@ -11,8 +11,9 @@ use cluster_core::{
     },
     ports::{
         BoxFuture, ContentExchange, ContentSource, Datastore, Network, content::Priority,
-        ipfs_connector::PinHolders,
+        datastore::Snapshot, ipfs_connector::PinHolders,
     },
+    shards,
 };
 use cluster_runtime::blocking;
 use cluster_unixfs::{LongCid, cid_format};
@@ -69,6 +70,11 @@ pub trait PeerDirectory: ContentExchange {
     /// Returns the allocations of `root`; none if it is no pin, or is pinned everywhere.
     fn allocations(&self, root: LongCid) -> BoxFuture<'_, Vec<PeerId>>;
 
+    /// Returns the holders of the shard that has the block `root`, if that is a sharded root.
+    fn top_shard_holders(&self, _root: LongCid) -> BoxFuture<'_, Option<Vec<PeerId>>> {
+        Box::pin(std::future::ready(None))
+    }
+
     /// Returns whether `peer` can be called.
     fn reachability(&self, _peer: &PeerId) -> Reachability {
         Reachability::Direct
@@ -114,15 +120,24 @@ pub struct ContentPeers {
 }
 
 impl ContentPeers {
-    /// Also finds a pin with CIDv0 by its CIDv1, which is what subdomains have.
-    async fn pin_of(&self, root: LongCid) -> Option<Pin> {
+    /// Looks `root` up in the store. Also tries the CIDv0 of a CIDv1, which is what subdomains have.
+    async fn look_up(&self, root: LongCid, find: fn(&dyn Snapshot, &PinKey) -> Option<Pin>) -> Option<Pin> {
         let (store, cid) = (self.store.clone(), cid_format::shorten(&root)?);
         let v0 = Cid::new_v0(*cid.hash()).ok().filter(|v0| *v0 != cid && v0.codec() == cid.codec());
         let read = move || {
             let view = store.snapshot().ok()?;
-            [cid].into_iter().chain(v0).find_map(|cid| read::pin(&*view, &PinKey::from_cid(&cid)).ok()?)
+            [cid].into_iter().chain(v0).find_map(|cid| find(&*view, &PinKey::from_cid(&cid)))
         };
-        Some(blocking(read).await.ok()??.0)
+        blocking(read).await.ok()?
+    }
+
+    /// A sharded root has none: the direct pin that a name makes of it says nothing about the other blocks.
+    async fn pin_of(&self, root: LongCid) -> Option<Pin> {
+        self.look_up(root, |view, key| {
+            let pin = read::untagged_pin(view, key).ok()??;
+            (pin.depth != PinDepth::DIRECT || top_shard(view, key).is_none()).then_some(pin)
+        })
+        .await
     }
 
     /// Returns whether some pin may be complete only on peers that cannot be reached.
@@ -171,6 +186,14 @@ impl ContentPeers {
     }
 }
 
+fn top_shard(view: &dyn Snapshot, root: &PinKey) -> Option<Pin> {
+    let layout = shards::read::of_root(view, root)
+        .ok()?
+        .into_iter()
+        .find_map(|it| it.layout.filter(|_| it.is_live()))?;
+    read::untagged_pin(view, &PinKey::from_cid(&layout.top)).ok()?
+}
+
 impl ContentExchange for ContentPeers {
     fn source(&self, peer: PeerId) -> Box<dyn ContentSource> {
         self.exchange.source(peer)
@@ -196,6 +219,10 @@ impl PeerDirectory for ContentPeers {
 
     fn allocations(&self, root: LongCid) -> BoxFuture<'_, Vec<PeerId>> {
         Box::pin(async move { self.pin_of(root).await.map(|pin| pin.allocations).unwrap_or_default() })
+    }
+
+    fn top_shard_holders(&self, root: LongCid) -> BoxFuture<'_, Option<Vec<PeerId>>> {
+        Box::pin(async move { Some(self.look_up(root, top_shard).await?.allocations) })
     }
 
     fn reachability(&self, peer: &PeerId) -> Reachability {

@@ -193,6 +193,10 @@ impl IpfsConnector for Kubo {
         Box::pin(self.guard_dag(root, denied))
     }
 
+    fn fetch_block(&self, cid: LongCid) -> BoxFuture<'_, Result<Bytes, IpfsError>> {
+        Box::pin(self.search_block(cid))
+    }
+
     fn unpin(&self, cid: Cid) -> BoxFuture<'_, Result<(), IpfsError>> {
         Box::pin(self.remove_pin(cid))
     }

@@ -59,7 +59,8 @@ fn names(flag: &Arg) -> String {
     let short = flag.get_short().map(|letter| format!("-{letter}"));
     let mut names = Vec::from_iter(short.into_iter().chain(longs.map(|long| format!("--{long}"))));
     if let Some(last) = names.last_mut().filter(|_| flag.get_action().takes_values()) {
-        *last += &format!(" <{}>", value_name(flag));
+        let value = value_name(flag);
+        *last += &if flag.is_require_equals_set() { format!("[=<{value}>]") } else { format!(" <{value}>") };
     }
     Vec::from_iter(names.iter().map(|name| code(name))).join(", ")
 }

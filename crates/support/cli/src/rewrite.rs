@@ -91,6 +91,8 @@ fn push_flag(arg: &Arg, value: Option<&str>, rest: &mut VecDeque<OsString>, word
     let takes_value = matches!(arg.get_action(), ArgAction::Set | ArgAction::Append);
     match (takes_value, value) {
         (true, Some(value)) => join(&mut flag, value.as_ref()),
+        // A switch that tells false from absent.
+        (true, None) if arg.is_require_equals_set() => {}
         (true, None) => {
             if let Some(value) = rest.pop_front() {
                 join(&mut flag, &value);

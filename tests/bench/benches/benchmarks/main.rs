@@ -14,6 +14,7 @@ mod reachability;
 mod repair;
 mod rotation;
 mod rpc;
+mod shards;
 mod store_ingest;
 mod suite;
 
@@ -37,6 +38,7 @@ fn main() -> Result<ExitCode> {
         "repair" => run_selected(repair::MEASUREMENTS)?,
         "rotation" => rotation::run(),
         "rpc" => run_selected(rpc::MEASUREMENTS)?,
+        "shards" => shards::run(options()),
         "store-ingest" => store_ingest::run(options())?,
         "suite" => return Ok(suite::run()),
         other => bail!("there is no benchmark {other:?}"),

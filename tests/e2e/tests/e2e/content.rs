@@ -14,3 +14,4 @@ mod kubo_trouble;
 mod one_peer;
 pub(crate) mod other_gateways;
 mod reported;
+mod shards;

@@ -1,6 +1,6 @@
 //! How peers find each other, and what untrusted and hostile members can do.
 
-mod collaborative;
+pub(crate) mod collaborative;
 mod disagreement;
 mod follower;
 mod hostile;

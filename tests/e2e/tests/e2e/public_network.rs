@@ -12,6 +12,7 @@ mod pebble;
 mod publishing;
 mod reach;
 mod rpc;
+mod shards;
 mod standing_alone;
 
 use cluster_e2e::closed_network::{

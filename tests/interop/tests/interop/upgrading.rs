@@ -1,5 +1,6 @@
 //! Rolling upgrades from the programs of earlier releases.
 
 mod history;
+mod shards;
 mod tables;
 mod tenants;

@@ -314,6 +314,9 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
     if world.setup.has_names || world.setup.is_hosting {
         spawn(peer.naming.clone().run());
     }
+    if world.setup.has_shards {
+        spawn(peer.sharding.clone().run());
+    }
     if world.setup.is_hosting {
         spawn(peer.files.clone().run());
     }

@@ -5,7 +5,7 @@ use super::{
     model::{Machine, Setup, Tally, World},
     publishing,
     recovery::{self, Later},
-    retiring, trusting, using, verdict,
+    retiring, sharding, trusting, using, verdict,
 };
 use crate::simulation::Trace;
 use anyhow::{Context, Result, bail};
@@ -145,6 +145,9 @@ async fn run(world: &Arc<World>) -> Result<()> {
         }
         if world.setup.has_names && world.chance(50) {
             publishing::act(world);
+        }
+        if world.setup.has_shards && world.chance(50) {
+            Box::pin(sharding::act(world)).await;
         }
         world.pause(0..if world.chance(88) { 600 } else { 9_000 }).await;
     }

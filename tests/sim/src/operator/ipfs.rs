@@ -17,7 +17,11 @@ use cluster_core::{
         kept_roots::{KeptRoot, KeptRoots, StagedRoot},
     },
 };
-use cluster_unixfs::{LongCid, cid_format::lengthen, links::links};
+use cluster_unixfs::{
+    LongCid,
+    cid_format::{DAG_PB, RAW, lengthen},
+    links::links,
+};
 use futures_util::{StreamExt, stream};
 use parking_lot::Mutex;
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
@@ -32,11 +36,18 @@ impl Content {
         Self { is_node, ..Self::default() }
     }
 
+    /// Returns the CID under which a block is here. A shard names some as raw ones, and real stores go by the hash.
+    fn key(&self, cid: &LongCid) -> LongCid {
+        let others = [DAG_PB, RAW].map(|codec| LongCid::new_v1(codec, *cid.hash()));
+        [*cid].into_iter().chain(others).find(|key| self.blocks.contains_key(key)).unwrap_or(*cid)
+    }
+
     pub(super) fn intact(&self, cid: &LongCid) -> Option<Bytes> {
-        self.blocks.get(cid).filter(|data| !data.is_empty()).cloned()
+        self.blocks.get(&self.key(cid)).filter(|data| !data.is_empty()).cloned()
     }
 
     pub(super) fn read(&mut self, cid: &LongCid) -> Option<Bytes> {
+        let cid = &self.key(cid);
         if self.is_node && self.blocks.get(cid).is_some_and(Bytes::is_empty) {
             self.lose(cid);
         }
@@ -44,7 +55,7 @@ impl Content {
     }
 
     fn serves(&self, cid: &LongCid) -> bool {
-        self.blocks.contains_key(cid) && !self.denied.contains(cid)
+        self.blocks.contains_key(&self.key(cid)) && !self.denied.contains(cid)
     }
 
     /// Takes a block from a node, which no longer confirms the pins that need it.
@@ -59,7 +70,7 @@ impl Content {
     pub(super) fn below(&self, root: &Cid) -> Vec<LongCid> {
         let root = lengthen(root);
         let below = self.intact(&root).and_then(|data| links(&root, &data).ok());
-        [root].into_iter().chain(below.unwrap_or_default()).collect()
+        [root].into_iter().chain(below.unwrap_or_default()).map(|cid| self.key(&cid)).collect()
     }
 
     fn size_of(&self, root: &Cid) -> u64 {
@@ -305,9 +316,10 @@ impl IpfsConnector for Daemon {
     }
 
     fn repo_stat(&self) -> Reply<'_, RepoStat> {
-        self.with(|content| RepoStat {
+        let capacity = if self.world.setup.has_shards { 1 << 25 } else { 1 << 20 };
+        self.with(move |content| RepoStat {
             repo_size: 100 * content.blocks.len() as u64,
-            storage_max: if content.failed_disk.is_some() { 1 << 19 } else { 1 << 20 },
+            storage_max: if content.failed_disk.is_some() { capacity / 2 } else { capacity },
         })
     }
 

@@ -63,6 +63,7 @@ pub(super) struct Setup {
     pub(super) has_snapshots: bool,
     pub(super) has_tenants: bool,
     pub(super) has_names: bool,
+    pub(super) has_shards: bool,
     /// Whether embedded nodes have two disks, of which one may fail.
     pub(super) has_disks: bool,
     /// Whether single links lose their packets, in one direction or both.

@@ -61,6 +61,8 @@ pub(super) struct TokenPromise {
 #[derive(Default)]
 pub(super) struct Promises {
     pub(super) pins: BTreeMap<Cid, PinPromise>,
+    /// The sharded roots, each with its shards. These are among `pins`.
+    pub(super) roots: BTreeMap<Cid, Vec<Cid>>,
     /// A token's name is its place.
     pub(super) tokens: Vec<TokenPromise>,
     /// Whether each tenant must have a live claim on a CID in the end, and when that was last changed.

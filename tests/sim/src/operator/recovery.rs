@@ -17,6 +17,7 @@ use cluster_core::{
     Cid, Pin, claims,
     pinset::{Input, Writer, format},
     ports::{Datastore, consensus::AppliedOn, datastore::Tree, history::PruneOptions},
+    shards,
 };
 use cluster_datastore::MemoryStore;
 use cluster_runtime::{now, random};
@@ -142,8 +143,10 @@ pub(super) fn import_into(world: &World, machine: &Machine, pins: &[Pin]) -> Res
         Writer::open(Arc::new(store.clone()), backend, writer_config(machine.id, AppliedOn::Local))?;
     let tables = tables_of(machine)?;
     let view = machine.state.lock().folder.store.snapshot()?;
+    let mut records = Vec::new();
     for pin in pins {
-        let line = Pin { is_claimed: false, ..pin.clone() };
+        let mut line = Pin { is_claimed: false, ..pin.clone() };
+        records.extend(shards::exports::detach(&mut line));
         let Some(pin) = claims::exports::imported(&*view, line, Vec::new(), now())? else { continue };
         // A peer that is behind cannot recognise a derived pin. In `hosting`, it has caught up.
         let is_excused = !pin.is_claimed && !world.setup.is_hosting;
@@ -152,6 +155,7 @@ pub(super) fn import_into(world: &World, machine: &Machine, pins: &[Pin]) -> Res
     }
     writer.commit_except(&[], now())?;
     tables.store(&store)?;
+    shards::exports::revive(&store, &records, (machine.id, now()), random)?;
     store.sync()?;
     machine.state.lock().folder.store = store;
     Ok(())
@@ -166,6 +170,8 @@ fn on_import(world: &World, pins: &[Pin], is_whole_cluster: bool) {
         promises.change(&cid, |pin| match is_imported {
             _ if pin.expires.is_some() && (is_imported || is_whole_cluster) => pin.give_up(),
             true if !pin.is_in_doubt => pin.due = Due::Present,
+            // A shard comes back only with its root, of which the export may have been too early.
+            true if pin.due == Due::Absent => pin.due = Due::Either,
             // A daemon still has what was pinned after the export.
             false if is_whole_cluster => {
                 (pin.due, pin.blocks) = (

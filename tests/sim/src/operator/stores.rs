@@ -98,7 +98,7 @@ pub(super) fn restore(
     if let Some(replaced) = replaced {
         Change::of_store(replaced)?.store(&store)?;
     }
-    expiry::restore_claims(&store, now())?;
+    expiry::restore_claims(&store, machine.id, now())?;
     Ok(store.sync()?)
 }
 

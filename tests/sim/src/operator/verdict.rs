@@ -7,6 +7,7 @@ use super::{
     name_verdict,
     network::rewire,
     promises::{Blocks, Due, PinPromise},
+    sharding,
     using::stored_pin,
 };
 use anyhow::{Context, Result, bail, ensure};
@@ -242,6 +243,7 @@ pub(super) async fn judge(world: &World) -> Result<()> {
     }
     claim_verdict::judge(world)?;
     name_verdict::judge(world)?;
+    sharding::judge(world)?;
     let judge = world.writer().context("no writer runs")?;
     let health =
         judge.command(async |peer| peer.repairs()?.content_health().await).await.context("no answer")??;

@@ -12,6 +12,7 @@ use tokio::time::{Instant, sleep};
 /// The seeds below are known to catch the planted defects, and one more act would change all their runs.
 const FIRST_SEED_WITH_DISKS: u64 = 500;
 const FIRST_SEED_WITH_BROKEN_LINKS: u64 = 600;
+const FIRST_SEED_WITH_SHARDS: u64 = 700;
 
 impl World {
     pub(super) fn new(seed: u64, trace: Trace) -> Arc<Self> {
@@ -32,6 +33,7 @@ impl World {
             has_snapshots,
             has_tenants: is_hosting || !seed.is_multiple_of(4),
             has_names: seed.is_multiple_of(3),
+            has_shards: seed >= FIRST_SEED_WITH_SHARDS && !is_hosting,
             has_disks: seed >= FIRST_SEED_WITH_DISKS && seed % 5 < 3,
             has_broken_links: seed >= FIRST_SEED_WITH_BROKEN_LINKS && seed % 7 < 5,
             has_relays: seed % 7 < 2,

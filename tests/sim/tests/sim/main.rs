@@ -41,6 +41,12 @@ fn single_links_break_under_the_operator() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn the_operator_adds_edits_and_removes_sharded_roots() {
+    operator::SIMULATION.check_replay(&[701, 702, 704]);
+}
+
+#[test]
 fn work_goes_on_after_a_recovery() {
     operator::RECOVERY.check(1);
     operator::RECOVERY.check_replay(&[3]);

@@ -26,6 +26,7 @@ const MAP: &[(&str, &[&str])] = &[
     ("certificates", &["http-proxy", "runtime", "core"]),
     ("fetch", &["unixfs", "runtime", "core"]),
     ("import", &["unixfs", "runtime", "core"]),
+    ("shards", &["unixfs"]),
     ("config", &["http-proxy", "kubo", "datastore", "runtime", "core"]),
     (
         "admin",
@@ -47,7 +48,7 @@ const MAP: &[(&str, &[&str])] = &[
         ],
     ),
     ("logging", &["config", "api-types", "runtime", "core"]),
-    ("coordination", &["backup", "mfs", "fetch", "import", "ipns", "unixfs", "runtime", "core"]),
+    ("coordination", &["backup", "mfs", "fetch", "import", "shards", "ipns", "unixfs", "runtime", "core"]),
     ("api-server", &["api-types", "runtime", "core"]),
     ("rest", &["api-server", "api-types", "ipns", "unixfs", "runtime", "core"]),
     ("pinsvc", &["api-server", "api-types", "runtime", "core"]),

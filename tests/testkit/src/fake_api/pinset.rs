@@ -69,7 +69,12 @@ impl Pinset {
             ..super::status_of(key.cid()).peers.remove(0)
         };
         let created = pin.timestamp.unwrap_or_default().millis();
-        GlobalPinStatus { pin, created, peers: vec![on(1, status), on(2, TrackerStatus::Remote)] }
+        GlobalPinStatus {
+            pin,
+            created,
+            peers: vec![on(1, status), on(2, TrackerStatus::Remote)],
+            shards: None,
+        }
     }
 
     pub(super) fn pin(&self, request: PinRequest) -> BoxFuture<'_, Result<(Pin, Etag), ApiError>> {

@@ -9,13 +9,14 @@ use super::{error::CallError, output::Output, path::ContentPath, request::Reques
 use crate::error::ProxyError;
 use cluster_api_server::{admission::auth::caller, reply::Reply};
 use cluster_core::{
+    PinKey, PinKind,
     access::Scopes,
     claims::Owner,
     ports::{cluster_api::ApiError, datastore::Durability, files_api::FilesRequest},
 };
 use cluster_gateway::blocks::Blocks;
 use cluster_mfs::{Dag, FilePath, FilesError, Format, Source, Tree};
-use cluster_unixfs::{HashFunction, Mtime};
+use cluster_unixfs::{HashFunction, LongCid, Mtime, cid_format};
 
 const FLUSH: &[&str] = &["flush", "f"];
 const PARENTS: &[&str] = &["parents", "p"];
@@ -101,6 +102,20 @@ impl Request {
     /// A token that cannot unpin must not lose content in another way.
     fn check_may_replace(&self) -> Result<(), CallError> {
         Ok(caller(&self.head).check(Scopes::UNPIN, "overwrite or move a file").map_err(ApiError::from)?)
+    }
+
+    /// A file system is whole on one peer, which a sharded root probably does not fit on.
+    async fn check_not_sharded(&self, cid: &LongCid) -> Result<(), CallError> {
+        let Some(key) = cid_format::shorten(cid).as_ref().map(PinKey::from_cid) else { return Ok(()) };
+        match self.service.cluster.pinset.allocation(key).await {
+            Ok((pin, _)) if pin.kind == PinKind::Meta && caller(&self.head).tenant.is_none() => {
+                Err(CallError::Usage(
+                    "cp: the source is sharded, and MFS keeps everything on one peer: copy a path below it, or first make it \
+                 whole with `cluster-ctl pin add --shard=false`",
+                ))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Opens the file system as it is now, without holding up changes.

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::answer::line;
 use cluster_api_types::kubo::content::{BadBlock, VerifiedPin};
-use cluster_core::{PinDepth, PinKindFilter};
+use cluster_core::{Cid, Pin, PinDepth, PinKind, PinKindFilter, ports::cluster_api::ApiError};
 use cluster_unixfs::{LongCid, cid_format::lengthen};
 use futures_util::TryStreamExt;
 
@@ -24,14 +24,19 @@ pub(super) fn verify(request: Request) -> Result<Output, CallError> {
         let service = &request.service;
         service.cluster.consistency.check_readable().await?;
         // Not the node's own list, which leaves out the pins that it knows to be broken.
-        let mut pages = service.cluster.pinset.allocations(PinKindFilter::parse("pin").0);
+        let mut pages = service.cluster.pinset.allocations(PinKindFilter::parse("pin,meta-pin").0);
         while let Some(mut pins) = pages.try_next().await? {
             pins.retain(|pin| {
                 pin.depth != PinDepth::DIRECT
                     && (pin.allocations.is_empty() || pin.allocations.contains(&service.peer))
             });
             for pin in pins {
-                let bad = bad_blocks(lengthen(&pin.cid), &request).await?;
+                let Some(held) = held_here(&pin, &request).await? else { continue };
+                let mut bad = Vec::new();
+                for cid in &held {
+                    bad.extend(bad_blocks(lengthen(cid), &request).await?);
+                    bad.truncate(MAX_BAD_BLOCKS);
+                }
                 let (ok, bad_nodes) = (bad.is_empty(), if is_quiet { Vec::new() } else { bad });
                 if is_verbose || !ok {
                     sink.send(line(&VerifiedPin { cid: request.base.write(&pin.cid).into(), ok, bad_nodes }))
@@ -41,6 +46,20 @@ pub(super) fn verify(request: Request) -> Result<Output, CallError> {
         }
         Ok(())
     })))
+}
+
+/// Lists the pin itself, or those of its shards that this peer holds.
+async fn held_here(pin: &Pin, Request { service, .. }: &Request) -> Result<Option<Vec<Cid>>, CallError> {
+    if pin.kind == PinKind::Data {
+        return Ok(Some(vec![pin.cid]));
+    }
+    let parts = match service.cluster.shards()?.parts(pin.key()).await {
+        Err(ApiError::NotFound(_)) => return Ok(None),
+        parts => parts?.try_concat().await?,
+    };
+    let held =
+        Vec::from_iter(parts.iter().filter(|it| it.holders.contains(&service.peer)).map(|it| it.part.cid));
+    Ok((!held.is_empty()).then_some(held))
 }
 
 async fn bad_blocks(root: LongCid, request: &Request) -> Result<Vec<BadBlock>, CallError> {

@@ -11,7 +11,11 @@ use cluster_api_server::{admission::auth::caller, query::Query, reply::object};
 use cluster_api_types::{Offer, OfferAnswer, json};
 use cluster_core::{
     access::Scopes,
-    ports::{AddApi, add_api::MAX_OFFERED, cluster_api::ApiError},
+    ports::{
+        AddApi,
+        add_api::{Asked, MAX_OFFERED},
+        cluster_api::ApiError,
+    },
 };
 use cluster_unixfs::cid_format;
 use http::{StatusCode, request::Parts};
@@ -33,12 +37,17 @@ async fn post_offer(Port(adder): Port<dyn AddApi>, head: Parts, body: Bytes) -> 
     caller(&head).check(Scopes::READ, "ask which blocks are stored").map_err(ApiError::from)?;
     let upload = Query::parse(head.uri.query()).get("upload").and_then(|id| id.parse().ok());
     let upload = upload.ok_or_else(|| bad_request("upload must be a number"))?;
-    let Offer { cids, quick } = json::from_slice(&body).map_err(bad_request)?;
+    let Offer { cids, quick, shard } = json::from_slice(&body).map_err(bad_request)?;
     if cids.len() > MAX_OFFERED {
         return Err(bad_request(format!("an offer has at most {MAX_OFFERED} CIDs")));
     }
     let cids = cids.iter().map(|cid| cid_format::parse(cid)).collect::<Option<_>>();
+    let asked = match (shard, quick) {
+        (true, _) => Asked::AllHolders,
+        (_, true) => Asked::ThisPeer,
+        _ => Asked::Receivers,
+    };
     let stored =
-        adder.offer(upload, cids.ok_or_else(|| bad_request("the offer has an invalid CID"))?, quick).await?;
+        adder.offer(upload, cids.ok_or_else(|| bad_request("the offer has an invalid CID"))?, asked).await?;
     Ok(object(StatusCode::OK, &OfferAnswer { stored, idle_seconds: adder.starved_for(upload).as_secs() }))
 }

@@ -28,13 +28,16 @@ export const stateOf = (status) => STATES.get(status) ?? { label: "Unknown", ton
 /** @param {PinStatus} pin */
 export function summarize(pin) {
   const statuses = Object.values(pin.peer_map ?? {}).map((copy) => copy.status);
+  const { shards } = pin;
+  const holders = statuses.filter((status) => status !== "remote" && status !== "unpinned").length;
+  const shardCopies = Object.values(shards?.by_peer ?? {}).reduce((sum, held) => sum + held, 0);
   return {
     state: stateOf([...STATES.keys()].find((status) => statuses.includes(status)) ?? ""),
     error: Object.values(pin.peer_map ?? {}).find((copy) => copy.error)?.error ?? "",
-    held: statuses.filter((status) => status === "pinned").length,
-    wanted: statuses.filter((status) => status !== "remote" && status !== "unpinned").length,
+    held: shards ? shards.fewest_copies : statuses.filter((status) => status === "pinned").length,
+    wanted: shards ? Math.ceil(shardCopies / (shards.total || 1)) : holders,
   };
 }
 
 /** The bytes of the content, once a peer has all of it. @param {PinStatus | undefined} pin */
-export const sizeOf = (pin) => Object.values(pin?.peer_map ?? {}).find((copy) => copy.size)?.size;
+export const sizeOf = (pin) => pin?.shards?.bytes ?? Object.values(pin?.peer_map ?? {}).find((copy) => copy.size)?.size;

@@ -107,6 +107,22 @@ export interface PinStatus {
   created: string;
   peer_map: Record<string, Copy> | null;
   activity?: Record<string, Activity>;
+  shards?: ShardSummary;
+}
+export interface ShardSummary {
+  splitting: boolean;
+  total: number;
+  bytes: number;
+  complete: number;
+  fewest_copies: number;
+  by_peer: Record<string, number>;
+}
+export interface Shard {
+  cid: string;
+  kind: string;
+  size: number;
+  holders: string[];
+  pinned: string[];
 }
 /** The API calls this a name. */
 export interface Site {
@@ -190,6 +206,7 @@ export interface Followers {
   coverage: number[];
   estimated: boolean;
   followers: Follower[];
+  roots?: { cid: string; name: string; shards: number; held: number; estimated: boolean }[];
 }
 
 export interface Health {

@@ -1,7 +1,7 @@
 // What the followers hold, and what the spot checks have found.
 
 import { bytes, count, isTime, number } from "../lib/format.js";
-import { badge, card, facts, foreign, hint, identifier, table, warning, when } from "../parts/basics.js";
+import { badge, card, facts, foreign, hint, identifier, pinLink, table, warning, when } from "../parts/basics.js";
 import { h } from "../vendor/preact.js";
 
 /** @import { Follower, Followers, Tone } from "../lib/types.js" */
@@ -20,7 +20,7 @@ const COPIES = ["No copy", "1 copy", "2 copies", "3 or more"];
 const urgency = ({ check }) => Object.keys(RESULTS).indexOf(check);
 
 /** @param {Followers} report @param {number} dependent the pins that need untrusted peers for their minimum */
-export function followersCard({ open, coverage, estimated, followers }, dependent) {
+export function followersCard({ open, coverage, estimated, followers, roots }, dependent) {
   if (followers.length === 0) return open && card("Followers", hint("The cluster is open, and nobody follows it yet."));
   const total = coverage.reduce((sum, pins) => sum + pins, 0);
   /** @param {number} pins */
@@ -31,6 +31,11 @@ export function followersCard({ open, coverage, estimated, followers }, dependen
     dependent > 0 && warning(`Untrusted peers hold copies that ${count(dependent, "pin")} cannot do without.`),
     hint(`Copies on the followers that are online and have failed no check${estimated ? ", from a sample" : ""}:`),
     facts(COPIES.map((label, copies) => [label, part(coverage[copies] ?? 0)])),
+    roots &&
+      table(roots, ({ cid }) => cid, {
+        "Sharded root": pinLink,
+        "On followers": (root) => `${root.estimated ? "About " : ""}${number(root.held)} of ${count(root.shards, "shard")}`,
+      }),
     table(sorted, ({ peer }) => peer, {
       Follower: ({ peer, peername }) => [h("strong", { class: "name" }, foreign(peername)), identifier(peer)],
       Share: ({ share }) =>

@@ -29,6 +29,7 @@ import { Fragment, h } from "../vendor/preact.js";
 import { Content } from "./content.js";
 import { EditPin } from "./pin-forms.js";
 import { RestoreButton, restore } from "./removed.js";
+import { ShardMap } from "./shards.js";
 import { ForcedUnpin, TakeDownButton, undoButton } from "./takedowns.js";
 
 /** @import { Audit, Owner, Pin, PinStatus } from "../lib/types.js" */
@@ -104,8 +105,8 @@ function history(audit) {
   return [h(AuditGaps, { audit }), changes];
 }
 
-/** @param {{pin: OwnedPin, tag: string, troubled: boolean, isDenied: boolean}} props */
-function PinActions({ pin, tag, troubled, isDenied }) {
+/** @param {{pin: OwnedPin, tag: string, troubled: boolean, isDenied: boolean, isSharded: boolean}} props */
+function PinActions({ pin, tag, troubled, isDenied, isSharded }) {
   const { cid, owners = [] } = pin;
   const { may } = useApp();
   const retry = () => request("POST", `pins/${pin.cid}/recover`).then(() => ({ text: "The peers try again." }));
@@ -118,7 +119,7 @@ function PinActions({ pin, tag, troubled, isDenied }) {
     null,
     may("pin") && troubled && h(Action, { label: "Retry", run: retry }),
     may("pin") &&
-      pin.type === "pin" &&
+      (pin.type === "pin" || isSharded) &&
       h(DialogButton, { label: "Edit", title: "Edit pin", content: (close) => h(EditPin, { pin, tag, close }) }),
     owners.length
       ? may("admin") &&
@@ -172,7 +173,7 @@ export function PinDetails({ cid, path }) {
     null,
     heading(
       foreign(pin ? nameOf(pin) || "Pin without a name" : status.data?.name || "Pin"),
-      pin && h(PinActions, { pin, tag, troubled, isDenied: Boolean(takedown) }),
+      pin && h(PinActions, { pin, tag, troubled, isDenied: Boolean(takedown), isSharded: Boolean(status.data?.shards) }),
       may("admin") && !session.tenant && (takedown ? undoButton(takedown) : h(TakeDownButton, { cid })),
     ),
     h(Copyable, { label: "CID", text: cid }),
@@ -194,6 +195,7 @@ export function PinDetails({ cid, path }) {
         ),
       pin && !takedown && h(Content, { key: path, root: cid, name: nameOf(pin) || cid, path, isComplete }),
       pin ? options(pin, status.data) : h("div", { class: "card" }, gone),
+      status.data?.shards && h(ShardMap, { status: status.data, summary: status.data.shards }),
       !(failure && !pin) && card("Holders", loaded(status, holders)),
       card("History", loaded(audit, history)),
     ]),

@@ -38,11 +38,6 @@ pub enum AddQueryError {
     #[error("cannot wrap a CAR file upload")]
     WrappedCar,
     #[error(
-        "shard=true is not supported: a pin's content cannot be split across peers. Remove the shard option, or \
-         split the content yourself and add each part separately"
-    )]
-    Sharding,
-    #[error(
         "nocopy=true is not supported: content added through the cluster is always copied to the IPFS daemons. \
          Remove the nocopy option"
     )]
@@ -53,7 +48,7 @@ impl AddQueryError {
     /// Returns the HTTP status for this error.
     pub fn status(&self) -> StatusCode {
         match self {
-            Self::Sharding | Self::NoCopy => StatusCode::NOT_IMPLEMENTED,
+            Self::NoCopy => StatusCode::NOT_IMPLEMENTED,
             _ => StatusCode::BAD_REQUEST,
         }
     }
@@ -64,9 +59,10 @@ impl AddQuery {
     pub fn parse(query: &Query<'_>, now: UnixMillis) -> Result<Self, AddQueryError> {
         let (pin, expires_in) = pin_options::pin(Cid::default(), query, now)?;
         let mut pin = pin.options;
-        // Ignore `pin-update`, as Go IPFS Cluster does: an upload creates a new pin rather than updating one.
-        pin.pin_update = None;
         let switch = |name| switch(query, name);
+        let is_sharded = switch("shard")? == Some(true);
+        // A whole pin ignores `pin-update`, as in Go IPFS Cluster.
+        let beside = pin.pin_update.take().filter(|_| is_sharded);
         let is_trickle = match query.get("layout") {
             None | Some("balanced") => switch("trickle")?.unwrap_or(false),
             Some("trickle") => true,
@@ -80,9 +76,6 @@ impl AddQuery {
         let wrap = switch("wrap-with-directory")?.unwrap_or(false);
         if wrap && format == AddFormat::Car {
             return Err(AddQueryError::WrappedCar);
-        }
-        if switch("shard")? == Some(true) {
-            return Err(AddQueryError::Sharding);
         }
         if switch("nocopy")? == Some(true) {
             return Err(AddQueryError::NoCopy);
@@ -122,6 +115,8 @@ impl AddQuery {
                 wrap,
                 progress,
                 keeps_pin: switch("keep-pin")?.unwrap_or(false),
+                is_sharded,
+                beside,
                 incremental: number(query, "upload")?,
                 ..AddRequest::default()
             },
@@ -134,7 +129,11 @@ impl AddQuery {
     }
 }
 
-fn switch(query: &Query<'_>, name: &'static str) -> Result<Option<bool>, AddQueryError> {
+/// Reads a parameter that is true or false.
+///
+/// # Errors
+/// If it is neither.
+pub fn switch(query: &Query<'_>, name: &'static str) -> Result<Option<bool>, AddQueryError> {
     match query.switch(name) {
         None => Ok(None),
         Some("1" | "t" | "T" | "true" | "True" | "TRUE") => Ok(Some(true)),
@@ -194,6 +193,8 @@ mod tests {
         assert_eq!(parse("inline=true").unwrap().request.import.inline, Some(32));
         assert_eq!(parse("inline-limit=9").unwrap().request.import.inline, None);
         assert_eq!(parse("format=car").unwrap().request.format, AddFormat::Car);
+        let sharded = parse("shard=true&pin-update=bafkqaaa").unwrap().request;
+        assert!(sharded.is_sharded && sharded.beside.is_some() && sharded.pin.pin_update.is_none());
         assert!(parse("trickle=true").unwrap().request.import.trickle);
         let bare = parse("wrap-with-directory&raw-leaves&only-hash&trickle=").unwrap().request;
         assert_eq!(
@@ -212,7 +213,7 @@ mod tests {
             ("cid-version=x", 400, "parameter cid-version invalid"),
             ("replication-min=x", 400, "parameter replication-min invalid"),
             ("format=car&wrap-with-directory=true", 400, "cannot wrap a CAR file upload"),
-            ("shard=true", 501, "shard=true is not supported: "),
+            ("shard=yes", 400, "parameter shard invalid"),
             ("nocopy=true", 501, "nocopy=true is not supported: "),
         ] {
             let error = parse(query).unwrap_err();

@@ -39,6 +39,7 @@ fn on_peer(peer: &str, ipfs: Option<&str>) -> PinStatusOnPeer {
 #[test]
 fn a_global_status() {
     let status = GlobalPinStatus {
+        shards: None,
         pin: Pin::new("bafkqaaa".parse().unwrap()),
         created: UnixMillis(1_795_417_450_000),
         peers: vec![on_peer(A, Some(B)), on_peer(B, None)],

@@ -2,17 +2,19 @@
 //! that another peer lets go at the same time.
 
 use cluster_core::{
-    PeerId, Pin, PinKey, PinOptions, ReplicationFactors,
+    PeerId, Pin, PinDepth, PinKey, PinOptions, ReplicationFactors,
     claims::{Admission, Claim, ClaimId, Owner, Source},
     naming::{Name, index},
     ports::{
         cluster_api::ApiError,
         consensus::{Precondition, Rejection, SubmitError},
     },
+    shards,
+    tables::UsesShards,
     tenant::Quota,
 };
 
-use super::NameService;
+use super::{NameService, impossible};
 
 impl NameService {
     /// Returns the options of a new version's pin.
@@ -38,7 +40,10 @@ impl NameService {
         if let Some(current) = name.current().filter(|_| holders.is_empty()) {
             holders = self.claims.holders_for_successor(&current.cid).await?;
         }
-        let pin = Pin { options: self.pin_options(name)?, allocations: holders, ..Pin::new(cid) };
+        let is_sharded = name.owner.is_operator() && self.is_sharded(PinKey::from_cid(&cid)).await?;
+        // The record keeps the content, and cannot be removed while this version is current.
+        let depth = if is_sharded { PinDepth::DIRECT } else { PinDepth::RECURSIVE };
+        let pin = Pin { options: self.pin_options(name)?, allocations: holders, depth, ..Pin::new(cid) };
         let mut claim = Claim {
             request,
             source: Source::of_name(name.label.clone()),
@@ -55,14 +60,30 @@ impl NameService {
                 max_pins: quota.max_pins.filter(|_| adds_a_pin).map(|most| most.saturating_add(1)),
             };
             let earlier = self.pinset.claims_on(claim.pin.key(), Some(name.owner.clone())).await?;
-            claim.size = earlier.iter().filter(|it| it.source.label().is_some()).find_map(|it| it.size);
+            claim.size = earlier
+                .iter()
+                .filter(|it| it.source.label().is_some() && it.pin.depth == depth)
+                .find_map(|it| it.size);
         }
-        let admission = if is_kept && name.claims().contains(&id) {
+        let admission = if is_sharded || (is_kept && name.claims().contains(&id)) {
             Admission::Admitted
         } else {
             Admission::Check(quota)
         };
         self.claims.put(claim, admission, Precondition::None).await
+    }
+
+    async fn is_sharded(&self, root: PinKey) -> Result<bool, ApiError> {
+        if !self.roster.rows().has::<UsesShards>(&()) {
+            return Ok(false);
+        }
+        match self.pinset.view(move |view| shards::read::current(view, &root)).await? {
+            Some(record) if record.layout.is_none() => impossible(
+                "publish the version",
+                "it is still being cut into shards: try again when `cluster-ctl status` shows it as pinned",
+            ),
+            record => Ok(record.is_some()),
+        }
     }
 
     /// Ends a claim. If that fails, [`NameService::reconcile`] does it later.

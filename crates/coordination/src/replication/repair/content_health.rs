@@ -1,7 +1,7 @@
 //! Answers "is my content safe?" (reference/copies.md#is-the-content-safe). The counts by holder set say how many copies
 //! each pin has if all running peers are complete. Only the copies that are not complete are then listed, and taken off.
 
-use super::{RepairService, survey::Answers};
+use super::{RepairService, sharded_roots::ShardedRoots, survey::Answers};
 use crate::{
     membership::inventory::LocalStates,
     replication::repair::live_copies::Living,
@@ -60,6 +60,8 @@ impl RepairService {
         let behind = self.peers_behind(&situation, &counters, &mut answers).await?;
         let living = self.living(&situation, &answers, &sets).await;
         sets.push((living.everywhere(), counters.get(Counter::Everywhere)));
+        let sharded = Box::pin(self.judge_sharded(&living)).await?;
+        sharded.subtract_from(&mut sets);
 
         let mut problems = self.problems_of_peers(&situation, &answers, &living);
         let mut groups = Vec::from_iter(sets.iter().map(|(set, pins)| (set, *pins, Vec::new())));
@@ -86,7 +88,10 @@ impl RepairService {
             living.count(&mut census, pins.cast_signed(), set, lacking, &[])
         });
         let mut surplus = self.surplus(&answers, &census).await;
-        problems.extend(self.take_off_incomplete(&answers, &living, &mut surplus, &mut census).await?);
+        surplus.retain(|key, _| !sharded.parts.contains_key(key));
+        problems.extend(
+            self.take_off_incomplete(&answers, (&living, &sharded), &mut surplus, &mut census).await?,
+        );
         for (pin, _) in self.pinset.pins_of(surplus.keys().cloned().collect()).await? {
             if let Some((set, peers)) = HolderSet::of(&pin).zip(surplus.get(&pin.key())) {
                 living.correct(&mut census, &set, &[], peers);
@@ -107,6 +112,7 @@ impl RepairService {
 
         let progress = self.progress_in(&situation, &answers);
         problems.extend(self.problems_of_planner(&situation, &progress));
+        sharded.add_to(&mut census, &mut problems);
         let untrusted = Vec::from_iter(answers.keys().copied().filter(|peer| !self.roster.is_writer(peer)));
         let needs_them =
             |set: &HolderSet| living.copies(set, &untrusted) < living.copies(set, &[]).min(set.min);
@@ -186,7 +192,7 @@ impl RepairService {
     async fn take_off_incomplete(
         &self,
         answers: &Answers,
-        living: &Living,
+        (living, sharded): (&Living, &ShardedRoots),
         surplus: &mut Surplus,
         census: &mut Census,
     ) -> Result<Vec<Problem>, ApiError> {
@@ -229,6 +235,7 @@ impl RepairService {
                     (set.as_ref().unwrap_or(&everywhere), surplus.remove(&pin.key()).unwrap_or_default());
                 if let Some(waiting) = waiting
                     .get(&pin.key())
+                    .filter(|_| !sharded.parts.contains_key(&pin.key()))
                     .filter(|_| surplus.is_empty() && living.copies(set, &lacking) == 0)
                 {
                     living.count(census, -1, set, &[], &[]);
@@ -236,7 +243,9 @@ impl RepairService {
                     owners.extend(waiting.iter().cloned());
                     continue;
                 }
-                living.correct(census, set, &lacking, &surplus);
+                if !sharded.parts.contains_key(&pin.key()) {
+                    living.correct(census, set, &lacking, &surplus);
+                }
                 if let Some(on_peer) = status.peers.iter().find(|on_peer| on_peer.status == PinError) {
                     let cause = || {
                         format!(

@@ -44,6 +44,11 @@ impl RepairService {
             let is_sound = !set.is_irregular() && set.peers.iter().all(|peer| running.contains_key(peer));
             is_sound && is_counted(figure, &living, set, &[], &[])
         });
+        let sharded = Box::pin(self.judge_sharded(&living)).await?;
+        let is_after = |key: &PinKey| after.as_ref().is_none_or(|after| key > after);
+        let roots = Vec::from_iter(
+            sharded.roots.iter().filter(|(key, (_, census))| is_after(key) && counts(figure, census)),
+        );
         let lists = if counts_sound_pins || figure == Figure::AtFactor {
             vec![self.all_keys(after).await?]
         } else {
@@ -60,13 +65,16 @@ impl RepairService {
         // Beyond the end of a full list, a pin could still be missing.
         let end =
             lists.iter().filter(|keys| keys.len() >= EXAMINED).filter_map(|keys| keys.last()).min().cloned();
-        let keys = lists.into_iter().flatten().filter(|key| end.as_ref().is_none_or(|end| key <= end));
+        let is_due = |key: &PinKey| end.as_ref().is_none_or(|end| key <= end);
+        let roots =
+            Vec::from_iter(roots.into_iter().filter(|(key, _)| is_due(key)).map(|(_, (pin, _))| pin.clone()));
+        let keys = lists.into_iter().flatten().filter(|key| is_due(key) && !sharded.parts.contains_key(key));
         let pins = self.pinset.pins_of(BTreeSet::from_iter(keys).into_iter().collect()).await?;
         let pins = Vec::from_iter(pins.into_iter().map(|(pin, _)| pin));
         let waiting = self.waiting_owners(pins.iter()).await?;
 
         let leaving = self.roster.leaving();
-        let counts = |GlobalPinStatus { pin, peers, .. }: &GlobalPinStatus| {
+        let is_listed = |GlobalPinStatus { pin, peers, .. }: &GlobalPinStatus| {
             let Some(set) = HolderSet::of(pin).or_else(|| pin.is_everywhere().then(|| living.everywhere()))
             else {
                 return false;
@@ -89,8 +97,10 @@ impl RepairService {
                 || is_counted(figure, &living, &set, &lacking, &Vec::from_iter(surplus.map(|on| on.peer)))
         };
         let statuses = self.status.call_allocated_for(pins, PinCall::ListedStatus).await;
-        let mut pins = Vec::from_iter(statuses.into_iter().filter(counts).map(|status| status.pin));
+        let mut pins =
+            Vec::from_iter(statuses.into_iter().filter(is_listed).map(|status| status.pin).chain(roots));
         pins.sort_by_cached_key(|pin| pin.key());
+        pins.dedup_by_key(|pin| pin.cid);
         let next = if pins.len() > limit { pins.get(limit - 1).map(|pin| pin.key()) } else { end };
         pins.truncate(limit);
         Ok(FoundPins { pins, next: next.map(|key| key.as_bytes().to_vec()) })
@@ -121,6 +131,10 @@ fn is_counted(
 ) -> bool {
     let mut census = Census::default();
     living.count(&mut census, 1, set, lacking, surplus);
+    counts(figure, &census)
+}
+
+fn counts(figure: Figure, census: &Census) -> bool {
     let count = match figure {
         Figure::AtFactor => census.at_factor,
         Figure::BelowFactor | Figure::Stuck => census.below_factor,

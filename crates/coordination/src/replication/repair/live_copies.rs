@@ -3,6 +3,9 @@
 use cluster_core::{PeerId, pinset::holder_sets::HolderSet, planner::Census};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The allocated and the surplus copies of a pin, and how many it needs and should have.
+pub(super) type Copies = ((usize, usize), (usize, usize));
+
 /// The IPFS daemon of each running peer.
 pub(super) struct Living {
     pub(super) daemons: BTreeMap<PeerId, PeerId>,
@@ -32,11 +35,16 @@ impl Living {
         lacking: &[PeerId],
         surplus: &[PeerId],
     ) {
+        let (copies, factors) = self.judge(set, lacking, surplus);
+        census.count(pins, copies, factors);
+    }
+
+    pub(super) fn judge(&self, set: &HolderSet, lacking: &[PeerId], surplus: &[PeerId]) -> Copies {
         let (allocated, wanted) = (self.copies(set, lacking), set.peers.len().clamp(set.min, set.max));
         let with_surplus = HolderSet { peers: [&set.peers, surplus].concat(), ..*set };
         // Surplus copies beyond the factor are about to go.
         let surplus = self.copies(&with_surplus, lacking).min(wanted).saturating_sub(allocated);
-        census.count(pins, (allocated, surplus), (set.min, wanted));
+        ((allocated, surplus), (set.min, wanted))
     }
 
     /// Moves one pin from among those that are complete on all their running holders.

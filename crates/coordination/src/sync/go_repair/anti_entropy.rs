@@ -346,7 +346,7 @@ mod tests {
             pin.timestamp = Some(UnixSeconds(made));
             let mut on_peer = template(PeerId::random(), String::new(), None);
             on_peer.status = on;
-            GlobalPinStatus { pin, created: now(), peers: vec![on_peer] }
+            GlobalPinStatus { pin, created: now(), peers: vec![on_peer], shards: None }
         };
         let page = vec![
             listed(1, 5, TrackerStatus::Pinned),

@@ -6,7 +6,7 @@ use std::time::Duration;
 use cluster_core::{
     PeerId,
     capability::Capability,
-    ports::cluster_api::ApiError,
+    ports::{ConsistencyApi, cluster_api::ApiError},
     tables::{Audience, Rows, Write, comparing::Scope, stored},
 };
 use cluster_runtime::{random, round};
@@ -51,6 +51,15 @@ impl Tables {
                 && roster.has(peer, Capability::TableSync) != Some(false)
         });
         stream::iter(peers).for_each_concurrent(ASKED_AT_ONCE, tell).await;
+    }
+
+    /// Fetches the public rows of the running writers. Returns whether all have answered.
+    pub(crate) async fn sync_public_rows(&self) -> bool {
+        if self.roster.is_raft {
+            return self.pinset.read_barrier().await.is_ok();
+        }
+        let writers = self.others().filter(|peer| self.roster.is_writer(peer)).collect();
+        self.exchange_all_with(&writers, Scope::Public).await
     }
 
     /// Runs the job that fetches the rows which this peer has missed.

@@ -41,7 +41,8 @@ pub enum PinTime {
 }
 
 impl PinTime {
-    pub(super) fn of(self, pin: &Pin) -> Option<UnixMillis> {
+    /// Returns that time of `pin`.
+    pub fn of(self, pin: &Pin) -> Option<UnixMillis> {
         match self {
             Self::Timestamp => pin.timestamp,
             Self::FirstPinned => pin.created_second(),

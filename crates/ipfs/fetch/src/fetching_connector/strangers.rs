@@ -3,6 +3,7 @@
 
 use super::{FetchingConnector, Progress};
 use crate::{ContentHost, PeerDirectory, ReadSession};
+use bytes::Bytes;
 use cluster_core::{
     Multiaddr, PeerId,
     ports::{
@@ -10,6 +11,7 @@ use cluster_core::{
         ipfs_connector::{IpfsError, IpfsPinRequest},
     },
 };
+use cluster_unixfs::LongCid;
 use std::{
     hash::{DefaultHasher, Hash, Hasher},
     sync::Arc,
@@ -55,6 +57,14 @@ impl FetchingConnector {
         let gateways = session.outside.iter().flat_map(|gateways| gateways.sources.iter().cloned());
         let outside = gateways.chain([strangers(origins)]).collect();
         session.with_outside(Some(outside))
+    }
+
+    pub(super) async fn fetch_from_outside(&self, cid: LongCid) -> Result<Bytes, IpfsError> {
+        let session = self.reaching_strangers(self.session(None), &[]);
+        match session.get(cid).await {
+            Ok(block) => Ok(block),
+            Err(_) => self.inner.fetch_block(cid).await,
+        }
     }
 
     /// Pins from the cluster for as long as an earlier holder brings blocks into it, and then from everybody.

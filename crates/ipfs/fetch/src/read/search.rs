@@ -78,6 +78,7 @@ struct Candidate {
     /// The running request, and how long it may take.
     request: Option<(InFlight, Duration)>,
     is_probing: bool,
+    was_probed: bool,
 }
 
 impl Candidate {
@@ -161,6 +162,7 @@ impl<'a> Search<'a> {
             was_asked: false,
             request: None,
             is_probing: false,
+            was_probed: false,
         };
         let peers = peers
             .into_iter()
@@ -251,7 +253,13 @@ impl<'a> Search<'a> {
                 .min_by_key(|(_, one)| one.stats.is_suspect())
         };
         let next = holder.or_else(guess).or_else(outside).map(|(place, _)| place);
-        if holder.is_none_or(|(_, one)| one.stats.is_suspect()) || asked >= HOLDERS_BEFORE_PROBES {
+        // A reader that waits is at the start of a file or range, which is likely to be in another shard.
+        let doubts_holder = self.holders.is_sharded
+            && (self.request.walk.bytes > 0 || self.candidates.iter().any(|one| one.lacks.contains(&true)));
+        if holder.is_none_or(|(_, one)| one.stats.is_suspect())
+            || asked >= HOLDERS_BEFORE_PROBES
+            || doubts_holder
+        {
             self.start_probes();
         }
         next.map_or(now + OUTSIDE_HEDGE / 4, |place| self.ask(place))
@@ -312,7 +320,7 @@ impl<'a> Search<'a> {
         match answer {
             Ok(Answer::Probe(has)) => {
                 let candidate = &mut self.candidates[place];
-                candidate.is_probing = false;
+                (candidate.is_probing, candidate.was_probed) = (false, true);
                 blocks.iter().zip(&has).for_each(|(block, has)| candidate.lacks[*block] |= !has);
                 let has_any = blocks.iter().any(|block| !candidate.lacks[*block]);
                 self.note_holder(place, has_any);
@@ -333,6 +341,11 @@ impl<'a> Search<'a> {
     fn on_blocks(&mut self, place: usize, blocks: &[usize], reply: BlockReply) {
         let (bytes, BlockReply { answers, walked }) = (reply.bytes(), reply);
         let has_any = answers.iter().any(Option::is_some);
+        if self.holders.is_sharded && answers.contains(&None) {
+            // Its shard ends here, and so do the other copies of that shard.
+            let guessed = self.candidates.iter_mut().filter(|one| !one.is_probing && !one.was_probed);
+            guessed.for_each(|one| one.is_holder = None);
+        }
         self.note_holder(place, has_any);
         if let Some((request, _)) = self.candidates[place].request.take() {
             if has_any {

@@ -432,13 +432,7 @@ impl ReadSession {
         let Self { reader, dag, priority, .. } = self;
         let look_up = || async {
             match reader.peers.as_ref().zip(dag.root) {
-                Some((peers, root)) => {
-                    let allocations = peers.allocations(root).await;
-                    if self.waits_for_peers() {
-                        peers.connect_to_any(&allocations).await;
-                    }
-                    reader.holders.of(dag.root, &allocations)
-                }
+                Some((peers, root)) => reader.holders.look_up(&**peers, root, self.waits_for_peers()).await,
                 None => reader.holders.of(None, &[]),
             }
         };

@@ -31,6 +31,12 @@ impl Kubo {
         self.call_offline("block/get", cid, MAX_BLOCK).await
     }
 
+    /// Lets the daemon search the network for the block.
+    pub(super) async fn search_block(&self, cid: LongCid) -> Result<Bytes, IpfsError> {
+        let deadline = Deadline::within(self.request_timeout);
+        self.rpc.open(&format!("block/get?arg={cid}"), deadline).await?.whole(deadline, MAX_BLOCK).await
+    }
+
     /// Returns the daemon's answer of at most `limit` bytes; `None` if it lacks the block.
     async fn call_offline(
         &self,

@@ -19,7 +19,7 @@ use cluster_testkit::{
 use std::{fs, ops::Range, time::Duration};
 
 /// Returns the token.
-pub(super) fn open(host: &TestPeer) -> String {
+pub(crate) fn open(host: &TestPeer) -> String {
     host.ctl(&["followers", "open"]).unwrap().split(' ').nth(1).unwrap().to_owned()
 }
 
@@ -39,7 +39,7 @@ fn add(host: &TestPeer, seeds: Range<u64>, size: usize, query: &str) -> Vec<Stri
     )
 }
 
-pub(super) fn volunteer(source: &str, limit: usize) -> (Running, Follower<()>) {
+pub(crate) fn volunteer(source: &str, limit: usize) -> (Running, Follower<()>) {
     let follower = Follower::alone().unwrap();
     (
         follower

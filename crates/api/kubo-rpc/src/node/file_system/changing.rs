@@ -39,6 +39,7 @@ pub(in crate::node) async fn copy(mut request: Request) -> Outcome {
         if !matches!(cid.codec(), DAG_PB | RAW) {
             return Err(CallError::Usage("cp: source must be a valid UnixFS (dag-pb or raw codec)"));
         }
+        request.check_not_sharded(&cid).await?;
         // One missing block would keep the whole file system from getting copies.
         let link = dag
             .fetch(&cid, caller(&request.head).tenant.is_some())

@@ -37,6 +37,8 @@ impl ToFiles {
         };
         if request.only_hash {
             return Err(CallError::Usage("only-hash and to-files options are not compatible"));
+        } else if request.is_sharded {
+            return Err(CallError::Usage("MFS keeps everything on one peer: leave out shard, or to-files"));
         } else if request.wrap {
             return Err(CallError::Usage("wrap-with-directory and to-files options are not compatible"));
         }

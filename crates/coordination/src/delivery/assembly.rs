@@ -1,14 +1,17 @@
 //! Gets complete copies from receivers that were sent only a part of an upload: the client has left out blocks, or the
 //! receiver has taken the place of a lost one (reference/behaviour.md#incremental-uploads).
 
-use super::delivery::{Delivered, GRACE, PATIENCE};
+use super::{Delivered, GRACE, PATIENCE};
 use crate::roster::{
     Roster,
     upload_query::{Assembled, UploadQuery},
 };
 use cluster_core::{
     PeerId,
-    ports::{add_api::CANNOT_ASSEMBLE, cluster_api::ApiError, content::LongCid, rpc::CallError},
+    ports::{
+        add_api::CANNOT_ASSEMBLE, cluster_api::ApiError, content::LongCid, ipfs_connector::says_no_room,
+        rpc::CallError,
+    },
 };
 use futures_util::{StreamExt, stream::FuturesUnordered};
 use tokio::time::{Instant, timeout_at};
@@ -16,7 +19,7 @@ use tokio::time::{Instant, timeout_at};
 impl Delivered {
     /// Has the `partial` receivers assemble `roots`, until there are enough complete copies. Returns the bytes of the
     /// content, if one of them has measured it.
-    pub(super) async fn assemble(
+    pub(crate) async fn assemble(
         &mut self,
         roster: &Roster,
         roots: &[LongCid],
@@ -46,7 +49,10 @@ impl Delivered {
                 Err(error) => (error.to_string(), true),
             };
             tracing::warn!(target: "adder", %peer, %cause, "a peer cannot complete its copy of an upload");
-            failure = Some((format!("{peer}: {cause}"), is_lost));
+            // The others then lack blocks too, and the client would send everything again for that.
+            if !failure.as_ref().is_some_and(|(earlier, _): &(String, _)| says_no_room(earlier)) {
+                failure = Some((format!("{peer}: {cause}"), is_lost));
+            }
             // Unless a copy is complete, a spare would fail for the same missing block.
             if self.complete + running.len() < self.destinations.wanted
                 && (is_lost || self.complete > 0)

@@ -1,9 +1,11 @@
 //! Sends blocks to several peers at once. A slow peer holds up the others only for a limited time.
 
-use super::{
-    destinations::Destinations,
-    window::{self, Offered, Window},
-};
+mod assembly;
+mod destinations;
+mod window;
+
+pub(crate) use destinations::Destinations;
+
 use crate::roster::Roster;
 use cluster_core::ports::content::MAX_BLOCK;
 use cluster_core::{
@@ -19,14 +21,15 @@ use std::time::Duration;
 use tokio::task::JoinError;
 use tokio::time::{Instant, timeout};
 use tokio_util::task::JoinMap;
+use window::{Offered, Window};
 
 /// Total time that an upload may spend waiting for one slow peer. The allowance grows as the upload runs; see
 /// [`SHARE`].
-pub(super) const PATIENCE: Duration = Duration::from_secs(10);
+const PATIENCE: Duration = Duration::from_secs(10);
 
 /// How long a finished upload waits for the holders beyond a minimum that its pin names. Mostly they are a moment behind, and
 /// would otherwise fetch the blocks a second time.
-pub(super) const GRACE: Duration = Duration::from_millis(100);
+const GRACE: Duration = Duration::from_millis(100);
 
 /// How often a waiting upload checks whether the peers that it waits for are unresponsive.
 const CHECK_EVERY: Duration = Duration::from_millis(100);
@@ -38,7 +41,7 @@ const SHARE: u32 = 4;
 const ENDED_EARLY: &str = "it stopped taking blocks";
 
 /// Streams the blocks of one upload to the destination peers.
-pub(super) struct Delivery {
+pub(crate) struct Delivery {
     /// One streaming RPC per destination peer. Dropped before `receivers`, so that an aborted upload does not seem to end
     /// in order.
     calls: JoinMap<PeerId, Result<(), CallError>>,
@@ -61,12 +64,12 @@ pub(super) struct Delivery {
 }
 
 /// Who has got an upload.
-pub(super) struct Delivered {
+pub(crate) struct Delivered {
     /// The number of complete copies.
-    pub(super) complete: usize,
+    pub(crate) complete: usize,
     /// The peers that are yet to [assemble](Delivered::assemble) theirs.
-    pub(super) partial: Vec<PeerId>,
-    pub(super) destinations: Destinations,
+    pub(crate) partial: Vec<PeerId>,
+    pub(crate) destinations: Destinations,
 }
 
 struct Receiver {
@@ -80,7 +83,7 @@ struct Receiver {
 
 impl Delivery {
     /// Starts a block-streaming RPC to each receiver in `destinations`.
-    pub(super) fn start(roster: &Arc<Roster>, destinations: &Destinations, has_whole_roots: bool) -> Self {
+    pub(crate) fn start(roster: &Arc<Roster>, destinations: &Destinations, has_whole_roots: bool) -> Self {
         let mut delivery = Self {
             calls: JoinMap::new(),
             receivers: Vec::new(),
@@ -134,7 +137,7 @@ impl Delivery {
     ///
     /// # Errors
     /// When too few peers are left.
-    pub(super) async fn send(&mut self, message: &UploadMessage) -> Result<(), ApiError> {
+    pub(crate) async fn send(&mut self, message: &UploadMessage) -> Result<(), ApiError> {
         if let UploadMessage::Root { cid, .. } = message {
             self.root = shorten(cid);
         }
@@ -181,7 +184,7 @@ impl Delivery {
     ///
     /// # Errors
     /// When fewer peers than needed have all blocks.
-    pub(super) async fn finish(mut self, is_sparse: bool) -> Result<Delivered, ApiError> {
+    pub(crate) async fn finish(mut self, is_sparse: bool) -> Result<Delivered, ApiError> {
         let everywhere = self.destinations.everywhere;
         let (mut storing, mut complete, mut failed, mut deadline) =
             (Vec::new(), Vec::new(), Vec::new(), None);

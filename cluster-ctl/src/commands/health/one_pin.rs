@@ -1,0 +1,79 @@
+//! `health content CID` (reference/copies.md#is-the-content-safe).
+
+use crate::{
+    activity::name_in,
+    failure::Failure,
+    parse::parse_cid,
+    session::Session,
+    shards,
+    text::{Text, amount},
+};
+use cluster_client::{
+    Scope, TrackerStatus,
+    api_types::{CidText, ShardSummary, VerbosePinInfo},
+};
+use serde::Serialize;
+use std::{
+    collections::BTreeSet,
+    io::{self, Write},
+};
+
+#[derive(Serialize)]
+struct PinHealth {
+    cid: CidText,
+    safe: bool,
+    /// For a sharded root, those of its weakest shard.
+    copies: u64,
+    minimum: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    shards: Option<ShardSummary>,
+    /// One for each holder that lacks its copy.
+    problems: Vec<String>,
+}
+
+pub(super) async fn judge(session: &mut Session, cid: &str) -> Result<(), Failure> {
+    let cid = parse_cid(cid)?;
+    let pin = session.client.allocation(&cid).await?;
+    let VerbosePinInfo { info, shards, .. } =
+        session.client.status_with_activity(&cid, Scope::Cluster).await?;
+    let holders = info.allocations.as_deref().unwrap_or_default();
+    let (mut daemons, mut problems) = (BTreeSet::new(), Vec::new());
+    for (peer, on) in info.peers() {
+        let is_holder = holders.is_empty() || holders.contains(peer);
+        if (is_holder && on.status == TrackerStatus::Pinned) || !on.surplus.is_empty() {
+            // Peers that share an IPFS daemon have one copy.
+            daemons.insert(on.ipfs_peer_id.as_ref().unwrap_or(peer));
+        } else if is_holder && on.status != TrackerStatus::Remote {
+            problems.push(format!(
+                "{}: {}",
+                name_in(&info, peer),
+                if on.error.is_empty() { on.status.name() } else { &on.error }
+            ));
+        }
+    }
+    let copies =
+        shards.as_ref().map_or(daemons.len() as u64, |it| if it.splitting { 0 } else { it.fewest_copies });
+    let minimum = u64::try_from(pin.options.replication_factor_min).unwrap_or(1).max(1);
+    session.output.object(&PinHealth {
+        cid: pin.cid,
+        safe: copies >= minimum,
+        copies,
+        minimum,
+        shards,
+        problems,
+    })?;
+    if copies >= minimum { Ok(()) } else { Err(Failure::NotSafe) }
+}
+
+impl Text for PinHealth {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        let (verdict, copies) = (
+            if self.safe { "SAFE" } else { "NOT SAFE" },
+            amount(self.copies, ("living copy", "living copies")),
+        );
+        let of = if self.shards.is_some() { " of its weakest shard" } else { "" };
+        writeln!(out, "{verdict}: {} has {copies}{of}, and its minimum is {}", self.cid, self.minimum)?;
+        let mut lines = self.shards.iter().map(shards::summary).chain(self.problems.iter().cloned());
+        lines.try_for_each(|line| writeln!(out, "  > {line}"))
+    }
+}

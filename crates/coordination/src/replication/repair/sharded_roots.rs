@@ -1,0 +1,173 @@
+//! Counts each sharded root as one pin, with the copies of its weakest shard (reference/shards.md#health).
+
+use super::{
+    RepairService,
+    live_copies::{Copies, Living},
+};
+use crate::sharding::{Surveyed, shown_roots};
+use cluster_core::{
+    Cid, PeerId, Pin, PinDepth, PinKey,
+    byte_size::ByteSize,
+    pinset::holder_sets::HolderSet,
+    planner::Census,
+    ports::{cluster_api::ApiError, repair_api::Problem},
+    shards::{Part, Record, State},
+};
+use futures_util::TryStreamExt;
+use std::collections::{BTreeMap, HashMap};
+
+/// So many roots or uploads are named among the problems.
+const NAMED: usize = 10;
+
+/// What a survey has found of a pin.
+pub(super) struct PartCopies {
+    /// `None` for a pin on every peer.
+    pub(super) set: Option<HolderSet>,
+    lacking: Vec<PeerId>,
+    surplus: Vec<PeerId>,
+    root: Option<Cid>,
+}
+
+#[derive(Default)]
+pub(super) struct ShardedRoots {
+    /// The pins that do not count by themselves: shards, and the new form of a root that is being converted.
+    pub(super) parts: HashMap<PinKey, PartCopies>,
+    /// Each root, counted alone.
+    pub(super) roots: BTreeMap<PinKey, (Pin, Census)>,
+    weakest: Vec<Option<Copies>>,
+    problems: Vec<Problem>,
+}
+
+impl ShardedRoots {
+    /// Takes the parts out of the counts by holder set. The last of `sets` stands for the pins on every peer.
+    pub(super) fn subtract_from(&self, sets: &mut [(HolderSet, u64)]) {
+        let mut counts = BTreeMap::<Option<&HolderSet>, u64>::new();
+        self.parts.values().for_each(|part| *counts.entry(part.set.as_ref()).or_default() += 1);
+        let Some(((_, everywhere), others)) = sets.split_last_mut() else { return };
+        *everywhere = everywhere.saturating_sub(counts.get(&None).copied().unwrap_or(0));
+        for (set, pins) in others {
+            *pins = pins.saturating_sub(counts.get(&Some(&*set)).copied().unwrap_or(0));
+        }
+    }
+
+    /// Counts the roots, and names them in place of their shards.
+    pub(super) fn add_to(self, census: &mut Census, problems: &mut Vec<Problem>) {
+        self.weakest.iter().for_each(|weakest| count(census, *weakest));
+        for example in problems.iter_mut().filter_map(|problem| problem.example.as_mut()) {
+            *example =
+                self.parts.get(&PinKey::from_cid(example)).and_then(|part| part.root).unwrap_or(*example);
+        }
+        problems.extend(self.problems.into_iter().take(NAMED));
+    }
+}
+
+/// `None` stands for a root whose content is still being fetched.
+fn count(census: &mut Census, weakest: Option<Copies>) {
+    match weakest {
+        Some((copies, factors)) => census.count(1, copies, factors),
+        None => census.never_arrived += 1,
+    }
+}
+
+impl RepairService {
+    pub(super) async fn judge_sharded(&self, living: &Living) -> Result<ShardedRoots, ApiError> {
+        let (records, mut judged) = (self.sharding.records().await?, ShardedRoots::default());
+        let shown = shown_roots(&records);
+        for record in &records {
+            let parts = self.sharding.parts(&Record { state: State::Complete, ..record.clone() }).await?;
+            self.survey_parts(record, &parts, living, &mut judged).await?;
+            let (Some(pin), true) = (record.to_pin(), record.is_live()) else {
+                judged.problems.extend(unfinished_upload(
+                    record,
+                    &parts,
+                    self.roster.running().contains(&record.worker),
+                ));
+                continue;
+            };
+            let whole = self.pinset.pins_of(vec![pin.key()]).await?.pop().map(|(whole, _)| whole);
+            let is_direct = whole.as_ref().is_some_and(|whole| whole.depth == PinDepth::DIRECT);
+            let is_joining = record.state == State::Joining && record.layout.is_some();
+            if !is_joining && shown.get(&pin.key()).is_none_or(|it| it.id != record.id) {
+                continue;
+            }
+            match whole {
+                Some(whole) if is_direct || is_joining => {
+                    let (lacking, surplus) = Default::default();
+                    judged.parts.insert(
+                        pin.key(),
+                        PartCopies { set: HolderSet::of(&whole), lacking, surplus, root: None },
+                    );
+                }
+                // The whole pin counts until the shards replace it.
+                Some(_) if record.layout.is_none() => continue,
+                _ => {}
+            }
+            let weakest = record.layout.map(|_| judge_root(record, &parts, living, &mut judged));
+            let mut census = Census::default();
+            count(&mut census, weakest);
+            judged.weakest.push(weakest);
+            judged.roots.insert(pin.key(), (pin, census));
+        }
+        Ok(judged)
+    }
+
+    /// Versions share most shards, and each is surveyed once.
+    async fn survey_parts(
+        &self,
+        record: &Record,
+        parts: &[Part],
+        living: &Living,
+        judged: &mut ShardedRoots,
+    ) -> Result<(), ApiError> {
+        let is_new = |part: &&Part| !judged.parts.contains_key(&PinKey::from_cid(&part.cid));
+        let mut pages = self.sharding.survey(parts.iter().filter(is_new).copied().collect());
+        while let Some(page) = pages.try_next().await? {
+            for surveyed in page {
+                let Surveyed { pin: Some(pin), surplus, .. } = &surveyed else { continue };
+                let (set, pinned) = (HolderSet::of(pin), Vec::from_iter(surveyed.pinned()));
+                let mut lacking = set.as_ref().map_or(&living.hold_all, |set| &set.peers).clone();
+                lacking.retain(|peer| !pinned.contains(peer) && !living.presumed.contains(peer));
+                judged.parts.insert(
+                    pin.key(),
+                    PartCopies { set, lacking, surplus: surplus.clone(), root: record.root },
+                );
+            }
+        }
+        Ok(())
+    }
+}
+
+fn judge_root(record: &Record, parts: &[Part], living: &Living, judged: &mut ShardedRoots) -> Copies {
+    let (everywhere, factors) = (living.everywhere(), record.options.replication);
+    let (min, total) = (factors.needed(), record.layout.map_or(0, |layout| layout.parts));
+    let none = ((0, 0), (min, min));
+    let judge = |part: &Part| {
+        let Some(found) = judged.parts.get(&PinKey::from_cid(&part.cid)) else { return none };
+        // Another version may have given the shard higher factors.
+        let peers = found.set.as_ref().unwrap_or(&everywhere).peers.clone();
+        let max = usize::try_from(factors.max).unwrap_or(everywhere.max);
+        living.judge(&HolderSet { peers, min, max }, &found.lacking, &found.surplus)
+    };
+    let unclaimed = std::iter::repeat_n(none, total.saturating_sub(parts.len() as u64) as usize);
+    let all = Vec::from_iter(parts.iter().map(judge).chain(unclaimed));
+    let short = all.iter().filter(|((allocated, surplus), _)| allocated + surplus < min).count();
+    judged.problems.extend((short > 0).then(|| Problem {
+        pins: 1,
+        cause: format!("{short} of its {} shards have fewer living copies than the minimum: `cluster-ctl pin ls --shards` lists them", all.len()),
+        example: record.root,
+    }));
+    all.into_iter()
+        .min_by_key(|((allocated, surplus), (_, wanted))| (allocated + surplus, allocated >= wanted))
+        .unwrap_or(none)
+}
+
+fn unfinished_upload(record: &Record, parts: &[Part], has_worker: bool) -> Option<Problem> {
+    let (shard, bytes) = (parts.first()?.cid, parts.iter().map(|part| part.size).sum());
+    (record.state == State::Interrupted || (record.state == State::Uploading && !has_worker)).then(|| {
+        Problem::general(format!(
+            "a sharded upload has broken off, and its {} are kept for a day: repeat it to resume, or free them with \
+             `cluster-ctl pin rm {shard}`",
+            ByteSize::readable(bytes, bytes)
+        ))
+    })
+}

@@ -1,0 +1,145 @@
+//! Sharded roots (reference/shards.md, ADR 0038).
+//!
+//! `upload` cuts the blocks of an upload into shards, which `builder` stores on the peers that `rooms` chooses. `repack` then
+//! proves that they cover the root. `job` does the same for `pin add --shard`, and finishes every change of a record.
+//! `requests` and `listing` wrap the operator's ports, so that a root looks like one pin. No other service treats a shard
+//! differently from any pin.
+
+mod builder;
+mod claims;
+mod job;
+mod listing;
+mod manifests;
+mod pages;
+mod repack;
+mod requests;
+mod restore;
+mod rooms;
+mod settle;
+mod status;
+mod survey;
+mod upload;
+
+pub(crate) use listing::WithRoots;
+pub(crate) use manifests::KnownShards;
+pub(crate) use pages::shown_roots;
+pub(crate) use requests::PinsWithRoots;
+pub(crate) use restore::RestoresWithRoots;
+pub(crate) use survey::Surveyed;
+pub(crate) use upload::{ShardedUpload, check_upload};
+
+use crate::{
+    SyncStatus, Tables, job_failures::JobFailures, ownership::claims::ClaimService,
+    pinset_reader::PinsetReader, roster::Roster, status::ClusterStatus,
+};
+use arc_swap::ArcSwap;
+use cluster_core::{
+    PinKey,
+    capability::Capability,
+    ports::{IpfsConnector, cluster_api::ApiError},
+    shards::{Part, Record, State, read},
+    tables::{UsesShards, Write},
+};
+use cluster_fetch::ContentReader;
+use cluster_runtime::now;
+use parking_lot::Mutex;
+use std::{collections::BTreeSet, sync::Arc};
+use tokio::sync::Notify;
+
+/// Keeps the records of sharded roots, and their claims.
+pub struct Sharding {
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) pinset: Arc<PinsetReader>,
+    pub(crate) claims: Arc<ClaimService>,
+    pub(crate) tables: Arc<Tables>,
+    pub(crate) status: Arc<ClusterStatus>,
+    pub(crate) sync_status: Arc<SyncStatus>,
+    pub(crate) content: Arc<ContentReader>,
+    pub(crate) ipfs: Arc<dyn IpfsConnector>,
+    pub(crate) local: LocalState,
+}
+
+#[derive(Default)]
+pub(crate) struct LocalState {
+    /// The records whose uploads this peer is receiving.
+    receiving: Mutex<BTreeSet<u64>>,
+    /// Held from reading a record until its change is stored.
+    changing: tokio::sync::Mutex<()>,
+    has_work: Notify,
+    failures: JobFailures,
+    /// The number of hidden pins, and the number of claims of each record when they were counted.
+    hidden: Mutex<(u64, Vec<(u64, u64)>)>,
+    /// Only on a follower.
+    known: ArcSwap<KnownShards>,
+}
+
+fn impossible<T>(what: &'static str, cause: impl Into<String>) -> Result<T, ApiError> {
+    Err(ApiError::Impossible { what, cause: cause.into() })
+}
+
+impl Sharding {
+    /// Returns whether there has ever been a sharded root. It reads nothing.
+    pub(crate) fn is_used(&self) -> bool {
+        self.roster.rows().has::<UsesShards>(&())
+    }
+
+    pub(crate) async fn records(&self) -> Result<Vec<Record>, ApiError> {
+        if self.is_used() { self.pinset.view(read::all).await } else { Ok(Vec::new()) }
+    }
+
+    async fn current(&self, root: PinKey) -> Result<Option<Record>, ApiError> {
+        self.pinset.view(move |view| read::current(view, &root)).await
+    }
+
+    /// Reads the record that stands for the operator's pin of `root`. While it is joining, the whole pin does.
+    async fn shown(&self, root: PinKey) -> Result<Option<Record>, ApiError> {
+        Ok(self.current(root).await?.filter(|record| record.state != State::Joining))
+    }
+
+    pub(crate) async fn parts(&self, record: &Record) -> Result<Vec<Part>, ApiError> {
+        let record = record.clone();
+        self.pinset.view(move |view| read::parts(view, &record)).await
+    }
+
+    /// Stores a new record. The running peers have it before its first claim, so that no claim is left without it.
+    async fn create(&self, record: &Record) -> Result<(), ApiError> {
+        self.roster.may_write().await?;
+        self.tables.require(Capability::Shards).await?;
+        if !self.is_used() {
+            self.tables.set::<UsesShards>((), true).await?;
+        }
+        self.write(vec![record.to_write()]).await
+    }
+
+    async fn write(&self, writes: Vec<Write>) -> Result<(), ApiError> {
+        let rows = self.tables.store(writes).await?;
+        self.local.has_work.notify_one();
+        self.tables.spread(&rows).await;
+        Ok(())
+    }
+
+    /// Stores what `change` makes of the newest version of a record, and returns that.
+    async fn update(
+        &self,
+        id: u64,
+        change: impl FnOnce(Record) -> Option<Record>,
+    ) -> Result<Option<Record>, ApiError> {
+        let changing = self.local.changing.lock().await;
+        let Some(new) = self.pinset.view(move |view| read::by_id(view, id)).await?.and_then(change) else {
+            return Ok(None);
+        };
+        let rows = self.tables.store(vec![new.to_write()]).await?;
+        drop(changing);
+        self.local.has_work.notify_one();
+        self.tables.spread(&rows).await;
+        Ok(Some(new))
+    }
+
+    /// Gives a record a new state, unless it has changed since it was read.
+    async fn advance(&self, record: &Record, state: State) -> Result<(), ApiError> {
+        let change = |newest: Record| {
+            (newest.changed == record.changed).then(|| newest.changed_to(state, self.roster.local, now()))
+        };
+        self.update(record.id, change).await.map(drop)
+    }
+}

@@ -1,0 +1,139 @@
+//! Stores new shards on their holders, and claims them.
+
+use super::{Sharding, rooms::Rooms};
+use crate::delivery::{Delivery, Destinations};
+use cluster_core::{
+    Cid, PeerId,
+    ports::{
+        cluster_api::ApiError,
+        content::{ContentBlock, UploadMessage},
+    },
+    shards::{Part, PartKind, Record},
+};
+use cluster_import::malformed;
+use cluster_shards::List;
+use cluster_unixfs::{Block, cid_format::shorten};
+use std::{sync::Arc, time::Duration};
+use tokio::{task::JoinSet, time::Instant};
+
+/// So many shards may wait for their holders' disks while the next one is sent. Each can have a window of blocks in memory.
+const FINISHING: usize = 2;
+
+/// The same for shards of which only the list is sent.
+const FINISHING_LISTS: usize = 16;
+
+/// After this time, an upload asks the peers for their space again: others use it too.
+const MEASURE_EVERY: Duration = Duration::from_secs(30);
+
+/// The new shards of one record. Dropping it stops those that are on their way.
+pub(super) struct Builder {
+    pub(super) sharding: Arc<Sharding>,
+    pub(super) record: Record,
+    pub(super) rooms: Rooms,
+    /// `None` once room is taken for blocks that the holders are yet to fetch, and so do not report.
+    measured: Option<Instant>,
+    finishing: JoinSet<Result<Part, ApiError>>,
+    stored: Vec<Part>,
+}
+
+/// A shard whose blocks are being sent.
+pub(super) struct OpenShard {
+    delivery: Delivery,
+    /// The peers whose room it has taken, and how much.
+    reserved: (Vec<PeerId>, u64),
+    has_blocks: bool,
+}
+
+impl OpenShard {
+    pub(super) async fn send(&mut self, Block { cid, data }: Block) -> Result<(), ApiError> {
+        self.delivery.send(&UploadMessage::Block(ContentBlock { cid, data })).await
+    }
+}
+
+impl Builder {
+    pub(super) fn new(sharding: Arc<Sharding>, record: Record, rooms: Rooms) -> Self {
+        let (measured, finishing, stored) = (Some(Instant::now()), JoinSet::new(), Vec::new());
+        Self { sharding, record, rooms, measured, finishing, stored }
+    }
+
+    /// Begins a shard of up to `size` bytes. Unless it `has_blocks`, only its list is sent, and the holders fetch the rest.
+    pub(super) async fn open(
+        &mut self,
+        size: u64,
+        preferred: &[PeerId],
+        has_blocks: bool,
+    ) -> Result<OpenShard, ApiError> {
+        if self.measured.is_some_and(|at| at.elapsed() >= MEASURE_EVERY) {
+            self.measure().await?;
+        }
+        let choose =
+            |this: &mut Self| this.rooms.choose(&this.sharding, &this.record.options, (size, preferred));
+        let chosen = match choose(self) {
+            Err(_) if self.measured.is_some() => self.measure().await.and_then(|()| choose(self))?,
+            chosen => chosen?,
+        };
+        self.measured = self.measured.filter(|_| has_blocks);
+        let charged = chosen.allocations.iter().filter(|peer| !preferred.contains(peer)).copied().collect();
+        let delivery = Delivery::start(&self.sharding.roster, &chosen, has_blocks);
+        Ok(OpenShard { delivery, reserved: (charged, size), has_blocks })
+    }
+
+    async fn measure(&mut self) -> Result<(), ApiError> {
+        self.await_finishing(0).await?;
+        (self.rooms, self.measured) = (self.sharding.measure_rooms().await, Some(Instant::now()));
+        Ok(())
+    }
+
+    /// Ends a shard with its list, and returns it before it is stored. It takes the place of `replaces` on followers.
+    pub(super) async fn close(
+        &mut self,
+        shard: OpenShard,
+        (kind, list): (PartKind, &List),
+        replaces: Option<Cid>,
+    ) -> Result<Part, ApiError> {
+        let (root, size) = list.encode();
+        self.close_with(shard, (kind, root, size), replaces).await
+    }
+
+    pub(super) async fn close_with(
+        &mut self,
+        mut shard: OpenShard,
+        (kind, root, size): (PartKind, Block, u64),
+        replaces: Option<Cid>,
+    ) -> Result<Part, ApiError> {
+        let cid = root.cid;
+        let part = Part { kind, cid: shorten(&cid).ok_or_else(|| malformed("a CID is too long"))?, size };
+        shard.send(root).await?;
+        shard.delivery.send(&UploadMessage::Root { cid, is_partial: false }).await?;
+        let OpenShard { delivery, reserved: (charged, reserved), has_blocks } = shard;
+        self.rooms.refund(&charged, reserved.saturating_sub(size));
+        let (sharding, mut claim) = (self.sharding.clone(), part.claim(&self.record, Vec::new()));
+        claim.pin.options.pin_update = replaces.filter(|old| *old != part.cid);
+        self.finishing.spawn(async move {
+            let mut delivered = delivery.finish(false).await?;
+            delivered.assemble(&sharding.roster, &[cid]).await?;
+            let Destinations { allocations, everywhere, wanted, .. } = delivered.destinations;
+            claim.pin.allocations = if everywhere { Vec::new() } else { allocations.clone() };
+            sharding.put_claim(claim).await?;
+            // Another record may have had this shard already, on peers that are gone.
+            let receivers = if has_blocks { &allocations[..] } else { &[] };
+            sharding.claims.ensure_holders(part.cid, wanted, receivers).await.map(|()| part)
+        });
+        self.await_finishing(if has_blocks { FINISHING } else { FINISHING_LISTS }).await.map(|()| part)
+    }
+
+    async fn await_finishing(&mut self, most: usize) -> Result<(), ApiError> {
+        while let Some(ended) = match self.finishing.len() > most {
+            true => self.finishing.join_next().await,
+            false => self.finishing.try_join_next(),
+        } {
+            self.stored.push(ended.map_err(|_| ApiError::Stopping)??);
+        }
+        Ok(())
+    }
+
+    /// Waits until all closed shards are claimed, and returns those that are new since the last call.
+    pub(super) async fn take_stored(&mut self) -> Result<Vec<Part>, ApiError> {
+        self.await_finishing(0).await.map(|()| std::mem::take(&mut self.stored))
+    }
+}

@@ -1,0 +1,199 @@
+//! The job that finishes what a change of a record has begun. Its worker does that, or else the first writer.
+
+use super::{Sharding, builder::Builder};
+use cluster_core::{
+    Backoff, ErrorChain, PinKey, UnixMillis,
+    capability::Capability,
+    claims::{self, usage},
+    ports::{
+        BoxFuture,
+        cluster_api::ApiError,
+        datastore::{Snapshot, StoreError},
+    },
+    shards::{Facts, Record, State, Step, read},
+};
+use cluster_runtime::{delay_after, now, round};
+use std::{collections::HashMap, sync::Arc, time::Duration};
+use tokio::time::{Instant, timeout};
+use tokio_util::task::JoinMap;
+
+const CHECK_EVERY: Duration = Duration::from_secs(1);
+
+/// For so long, the shards of an upload that has broken off wait for its client.
+pub(crate) const UPLOAD_PATIENCE: Duration = Duration::from_hours(24);
+
+const RETRIES: Backoff = Backoff { first: Duration::from_secs(1), max: Duration::from_mins(5) };
+
+/// So many records are worked on at once for each kind of step, so that long ones hold up no others.
+const AT_ONCE: usize = 4;
+
+/// The last attempt for a record.
+struct Attempt {
+    /// What it was about.
+    due: (Step, UnixMillis),
+    failures: u32,
+    next: Instant,
+}
+
+#[derive(Default)]
+struct Work {
+    running: JoinMap<u64, Result<(), ApiError>>,
+    attempts: HashMap<u64, Attempt>,
+}
+
+impl Sharding {
+    /// Runs the job. It does nothing until there is a sharded root.
+    pub fn run(self: Arc<Self>) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let mut work = Work::default();
+            loop {
+                let began = Instant::now();
+                if self.is_used() && self.pinset.is_readable() {
+                    let outcome = match self.roster.is_follower {
+                        true => round(self.read_manifests()).await,
+                        false => round(self.start_steps(&mut work)).await,
+                    };
+                    self.local.failures.report("read the records of sharded roots", outcome);
+                }
+                let woken = timeout(delay_after(began, CHECK_EVERY), self.local.has_work.notified());
+                cluster_runtime::select! {
+                    Some((id, Ok(outcome))) = work.running.join_next() => {
+                        if let Some(attempt) = work.attempts.get_mut(&id) {
+                            attempt.failures = if outcome.is_ok() { 0 } else { attempt.failures + 1 };
+                            attempt.next = Instant::now() + RETRIES.after(attempt.failures.max(1));
+                        }
+                        self.local.failures.report("finish a change of a sharded root", outcome);
+                    },
+                    _ = woken => {},
+                }
+            }
+        })
+    }
+
+    async fn start_steps(self: &Arc<Self>, work: &mut Work) -> Result<(), ApiError> {
+        if self.roster.check_may_write().is_err() {
+            return Ok(());
+        }
+        let (this, is_first) = (self.clone(), self.tables.is_first_with(Capability::Shards));
+        let due = self.pinset.view(move |view| this.due(view, is_first)).await?;
+        // A split goes on through an edit, which the next step applies.
+        work.attempts.retain(|id, Attempt { due: (step, changed), .. }| {
+            let is_same = |(now, record): &(Step, Record)| {
+                now == step
+                    && (record.changed == *changed || (*step == Step::Split && work.running.contains_key(id)))
+            };
+            due.get(id).is_some_and(is_same)
+        });
+        // The others end by their own change of the record, and must still spread that.
+        let outdated =
+            work.running.keys().filter(|id| !work.attempts.contains_key(id) && due.contains_key(id));
+        Vec::from_iter(outdated.copied()).iter().for_each(|id| _ = work.running.abort(id));
+        for (id, (step, record)) in due {
+            let is_alike = |other: &&u64| work.attempts.get(other).is_some_and(|it| it.due.0 == step);
+            let is_busy =
+                work.running.contains_key(&id) || work.running.keys().filter(is_alike).count() >= AT_ONCE;
+            let first = Attempt { due: (step, record.changed), failures: 0, next: Instant::now() };
+            if !is_busy && work.attempts.entry(id).or_insert(first).next <= Instant::now() {
+                work.running.spawn(id, self.clone().take_step(step, record));
+            }
+        }
+        Ok(())
+    }
+
+    fn due(&self, view: &dyn Snapshot, is_first: bool) -> Result<HashMap<u64, (Step, Record)>, StoreError> {
+        // Before the records, which an upload completes before it leaves this set.
+        let receiving = self.local.receiving.lock().clone();
+        let (records, mut workers, mut due) = (read::all(view)?, self.roster.running(), HashMap::new());
+        workers.retain(|peer| {
+            self.roster.is_writer(peer) && self.roster.has(peer, Capability::Shards) == Some(true)
+        });
+        // An earlier version stays until its successor has claimed the shards that they share.
+        let is_building = |it: &&Record| matches!(it.state, State::Uploading | State::Splitting);
+        let bases = Vec::from_iter(records.iter().filter(is_building).filter_map(|it| it.options.pin_update));
+        for record in &records {
+            let (owner, is_worker) = (record.owner(), record.worker == self.roster.local);
+            if !is_worker && (!is_first || workers.contains(&record.worker)) {
+                continue;
+            }
+            let newest = match record.root {
+                None => claims::read::listed(view, &owner, true, None, 1)?.0.pop(),
+                Some(_) => None,
+            };
+            let facts = Facts {
+                now: now(),
+                is_worker,
+                is_receiving: receiving.contains(&record.id),
+                claims: usage::now(view, &owner, 0)?.pins,
+                active: newest
+                    .map_or(record.changed, |claim| claim.pin.created_at().millis().max(record.changed)),
+                patience: UPLOAD_PATIENCE,
+            };
+            let is_awaited =
+                |step: &Step| *step == Step::Release && record.root.is_some_and(|it| bases.contains(&it));
+            let step = record.next_step(&facts).filter(|step| !is_awaited(step));
+            due.extend(step.map(|step| (record.id, (step, record.clone()))));
+        }
+        Ok(due)
+    }
+
+    /// Returns whether no writer can have changed a record without this peer's knowledge.
+    async fn has_newest_records(&self) -> bool {
+        self.sync_status.has_heard_all().await && self.tables.sync_public_rows().await
+    }
+
+    fn take_step(self: Arc<Self>, step: Step, record: Record) -> BoxFuture<'static, Result<(), ApiError>> {
+        Box::pin(async move {
+            let needs_all =
+                matches!(step, Step::Abandon | Step::Expire) || (step == Step::Settle && record.is_settled);
+            if needs_all && !self.has_newest_records().await {
+                return Ok(());
+            }
+            match step {
+                Step::Interrupt if self.local.receiving.lock().contains(&record.id) => Ok(()),
+                Step::Interrupt if self.parts(&record).await?.is_empty() => {
+                    self.advance(&record, State::Abandoned).await
+                }
+                Step::Interrupt => self.advance(&record, State::Interrupted).await,
+                Step::Abandon => self.advance(&record, State::Abandoned).await,
+                Step::Expire => self.expire(&record).await,
+                Step::Split => Box::pin(self.split(record)).await,
+                Step::Settle => Box::pin(self.settle(&record)).await,
+                Step::Join => self.join(&record).await,
+                Step::Release => self.release(&record).await,
+                Step::Delete => self.write(vec![record.to_deletion()]).await,
+            }
+        })
+    }
+
+    /// A root outlives its expiry for as long as a name points to it.
+    async fn expire(&self, record: &Record) -> Result<(), ApiError> {
+        let Some(root) = record.root.as_ref().map(PinKey::from_cid) else { return Ok(()) };
+        let names = self.pinset.view(move |view| read::name_claims(view, &root)).await?;
+        match names.iter().any(|(_, is_current)| *is_current) {
+            true if record.state == State::Complete && !record.is_settled => {
+                Box::pin(self.settle(record)).await
+            }
+            true => Ok(()),
+            false => self.advance(record, State::Removed).await,
+        }
+    }
+
+    async fn split(self: &Arc<Self>, record: Record) -> Result<(), ApiError> {
+        let (id, Some(root)) = (record.id, record.root) else { return Ok(()) };
+        let earlier = self.parts_of_versions(&record, root).await?;
+        let mut builder = Builder::new(self.clone(), record, self.measure_rooms().await);
+        let outcome = builder.complete(root, earlier).await.map(|completed| completed.layout);
+        let note = |newest: Record| match &outcome {
+            _ if newest.state != State::Splitting => None,
+            Ok(layout) => Some(Record {
+                layout: Some(*layout),
+                ..newest.changed_to(State::Complete, self.roster.local, now())
+            }),
+            Err(error) => Some(ErrorChain(error).to_string())
+                .filter(|problem| *problem != newest.problem)
+                .map(|problem| Record { problem, ..newest }),
+        };
+        self.update(id, note).await?;
+        outcome.map(drop)
+    }
+}

@@ -1,0 +1,243 @@
+//! The operator's listings: they have one entry for each sharded root, and none for its shards.
+
+use super::{Sharding, pages::Listed};
+use cluster_core::{
+    Pin, PinKey, PinKind, PinKindFilter, StatusFilter,
+    claims::usage,
+    pinset::search::{FoundPins, PinSearch},
+    ports::{
+        BoxFuture, BoxStream, PinsetApi, StatusApi,
+        cluster_api::{Answer, ApiError, GlobalPinStatus, Pages, Scope},
+        consensus::Etag,
+        ipfs_connector::RepoStat,
+        pinset_api::{EventPage, EventStart},
+        status_api::{FoundStatuses, Totals},
+    },
+    shards::{Record, read},
+};
+use futures_util::{StreamExt, TryStreamExt};
+use std::{collections::HashSet, sync::Arc};
+
+/// Wraps the ports that show the pinset as it is stored.
+pub(crate) struct WithRoots(pub(crate) Arc<Sharding>);
+
+impl Listed for Pin {
+    type Query = ();
+
+    fn pin(&self) -> &Pin {
+        self
+    }
+
+    async fn of_root(_: &Arc<Sharding>, record: &Record, (): ()) -> Result<Option<Self>, ApiError> {
+        Ok(record.to_pin())
+    }
+}
+
+impl Listed for GlobalPinStatus {
+    type Query = (StatusFilter, Scope);
+
+    fn pin(&self) -> &Pin {
+        &self.pin
+    }
+
+    async fn of_root(
+        sharding: &Arc<Sharding>,
+        record: &Record,
+        (filter, scope): Self::Query,
+    ) -> Result<Option<Self>, ApiError> {
+        let mut status = sharding.status_of(record, scope).await?;
+        status.peers.retain(|on| filter.matches(on.status));
+        Ok(Some(status).filter(|status| !status.peers.is_empty()))
+    }
+}
+
+impl WithRoots {
+    /// A follower has no claims, and lists the shards that it may hold.
+    fn shows_roots(&self) -> bool {
+        self.0.is_used() && !self.0.roster.is_follower
+    }
+
+    async fn shown(&self, key: &PinKey) -> Result<Option<Record>, ApiError> {
+        if self.shows_roots() { self.0.shown(key.clone()).await } else { Ok(None) }
+    }
+
+    fn pins(&self, stored: Pages<Pin>, kinds: PinKindFilter) -> Pages<Pin> {
+        if self.shows_roots() { self.0.with_roots(stored, kinds, ()) } else { stored }
+    }
+
+    /// Counts the pins that the listings leave out. That reads all shards, so it is done only when their claims have changed.
+    async fn count_hidden(&self, records: Vec<Record>) -> Result<u64, ApiError> {
+        let sharding = self.0.clone();
+        self.0
+            .pinset
+            .view(move |view| {
+                let count = |it: &Record| usage::now(view, &it.owner(), 0).map(|usage| (it.id, usage.pins));
+                let (claims, mut hidden) =
+                    (records.iter().map(count).collect::<Result<Vec<_>, _>>()?, sharding.local.hidden.lock());
+                if hidden.1 != claims {
+                    let mut shards = HashSet::new();
+                    for record in &records {
+                        shards.extend(read::claims_of(view, record, |claim| Some(claim.pin.key()))?);
+                    }
+                    *hidden = (shards.len() as u64, claims);
+                }
+                Ok(hidden.0)
+            })
+            .await
+    }
+}
+
+impl PinsetApi for WithRoots {
+    fn allocation(&self, key: PinKey) -> Answer<'_, (Pin, Etag)> {
+        if !self.shows_roots() {
+            return self.0.pinset.allocation(key);
+        }
+        Box::pin(async move {
+            match self.shown(&key).await? {
+                Some(record) => Ok((record.to_pin().ok_or(ApiError::NotPinned)?, record.etag())),
+                None => self.0.pinset.allocation(key).await,
+            }
+        })
+    }
+
+    fn allocations(&self, kinds: PinKindFilter) -> Pages<Pin> {
+        self.pins(self.0.pinset.allocations(kinds), kinds)
+    }
+
+    fn search_pins(&self, search: PinSearch, after: Option<Vec<u8>>, limit: usize) -> Answer<'_, FoundPins> {
+        if !self.shows_roots() || search.tenant.is_some() {
+            return self.0.pinset.search_pins(search, after, limit);
+        }
+        Box::pin(async move {
+            let stored = |after, limit| -> Answer<'_, _> {
+                let found = self.0.pinset.search_pins(search.clone(), after, limit);
+                Box::pin(async move { found.await.map(|found| (found.pins, found.next)) })
+            };
+            let (pins, next) = self.0.page_with_roots(&search, (after, limit), (), &stored).await?;
+            Ok(FoundPins { pins, next })
+        })
+    }
+
+    /// An export has the shards, so that Go IPFS Cluster can keep them too.
+    fn pinset_at_once(&self, kinds: PinKindFilter) -> Pages<Pin> {
+        self.0.pinset.pinset_at_once(kinds)
+    }
+
+    fn events(
+        &self,
+        start: EventStart,
+        follow: bool,
+    ) -> Answer<'_, BoxStream<'static, Result<EventPage, ApiError>>> {
+        self.0.pinset.events(start, follow)
+    }
+
+    fn own_pin(&self, key: PinKey) -> Answer<'_, (Pin, Etag)> {
+        if !self.shows_roots() {
+            return self.0.pinset.own_pin(key);
+        }
+        Box::pin(async move { self.0.own_pin(key).await?.ok_or(ApiError::NotPinned) })
+    }
+
+    fn requested_pins(&self) -> Pages<Pin> {
+        self.pins(self.0.pinset.requested_pins(), PinKindFilter::ALL)
+    }
+
+    fn own_part_of_export(&self, line: Pin) -> Answer<'_, Option<Pin>> {
+        self.0.pinset.own_part_of_export(line)
+    }
+}
+
+impl StatusApi for WithRoots {
+    fn status(&self, key: PinKey, scope: Scope) -> Answer<'_, GlobalPinStatus> {
+        if !self.shows_roots() {
+            return self.0.status.status(key, scope);
+        }
+        Box::pin(async move {
+            match self.shown(&key).await? {
+                Some(record) => self.0.status_of(&record, scope).await,
+                None => self.0.status.status(key, scope).await,
+            }
+        })
+    }
+
+    fn status_all(&self, filter: StatusFilter, scope: Scope) -> Pages<GlobalPinStatus> {
+        let (stored, known) = (self.0.status.status_all(filter, scope), self.0.known_shards());
+        let name_shards = move |mut page: Vec<GlobalPinStatus>| {
+            for pin in page.iter_mut().map(|status| &mut status.pin).filter(|pin| pin.options.name.is_empty())
+            {
+                known.name_of(&pin.key()).unwrap_or_default().clone_into(&mut pin.options.name);
+            }
+            page
+        };
+        match (self.0.is_used(), self.0.roster.is_follower) {
+            (false, _) => stored,
+            (true, true) => stored.map_ok(name_shards).boxed(),
+            (true, false) => self.0.with_roots(stored, PinKindFilter::ALL, (filter, scope)),
+        }
+    }
+
+    fn search_statuses(
+        &self,
+        search: PinSearch,
+        filter: StatusFilter,
+        scope: Scope,
+        after: Option<Vec<u8>>,
+        limit: usize,
+    ) -> Answer<'_, FoundStatuses> {
+        if !self.shows_roots() || search.tenant.is_some() {
+            return self.0.status.search_statuses(search, filter, scope, after, limit);
+        }
+        Box::pin(async move {
+            let stored = |after, limit| -> Answer<'_, _> {
+                let found = self.0.status.search_statuses(search.clone(), filter, scope, after, limit);
+                Box::pin(async move { found.await.map(|found| (found.statuses, found.next)) })
+            };
+            let (statuses, next) =
+                self.0.page_with_roots(&search, (after, limit), (filter, scope), &stored).await?;
+            Ok(FoundStatuses { statuses, next })
+        })
+    }
+
+    fn recover(&self, key: PinKey, scope: Scope) -> Answer<'_, GlobalPinStatus> {
+        Box::pin(async move {
+            let Some(record) = self.shown(&key).await? else {
+                return self.0.status.recover(key, scope).await;
+            };
+            self.0.recover(&record).await?;
+            self.status(key, scope).await
+        })
+    }
+
+    fn recover_all(&self, scope: Scope) -> Pages<GlobalPinStatus> {
+        self.0.status.recover_all(scope)
+    }
+
+    fn totals(&self) -> Answer<'_, Totals> {
+        Box::pin(async move {
+            let mut totals = self.0.status.totals().await?;
+            if self.shows_roots() {
+                let records = self.0.records().await?;
+                let roots = Vec::from_iter(super::pages::shown_roots(&records).into_keys());
+                let (count, replaced) =
+                    (roots.len() as u64, self.0.pinset.pins_of(roots).await?.len() as u64);
+                let hidden = self.count_hidden(records).await? + replaced;
+                if totals.kinds.iter().all(|(kind, _)| *kind != PinKind::Meta) {
+                    totals.kinds.push((PinKind::Meta, 0));
+                }
+                for (kind, total) in &mut totals.kinds {
+                    match kind {
+                        PinKind::Data => *total = total.saturating_sub(hidden),
+                        PinKind::Meta => *total += count,
+                        _ => {}
+                    }
+                }
+                totals.kinds.retain(|(_, total)| *total > 0);
+            }
+            Ok(totals)
+        })
+    }
+
+    fn repo_stats(&self) -> BoxFuture<'_, Vec<RepoStat>> {
+        self.0.status.repo_stats()
+    }
+}

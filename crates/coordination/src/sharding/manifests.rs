@@ -1,0 +1,101 @@
+//! Reads manifests. A follower has no claims, and learns from them which pins are shards.
+
+use super::Sharding;
+use cluster_core::{
+    Cid, PinKey,
+    ports::cluster_api::ApiError,
+    shards::{Part, PartKind, Record},
+};
+use cluster_import::malformed;
+use cluster_shards::{ManifestHead, Shard};
+use cluster_unixfs::{cid_format::lengthen, links::stated_size};
+use std::{
+    collections::{BTreeSet, HashMap},
+    sync::Arc,
+    time::Duration,
+};
+use tokio::time::Instant;
+
+/// How soon a follower tries again to read a manifest.
+const RETRY_AFTER: Duration = Duration::from_secs(10);
+
+/// What a follower knows of shards.
+#[derive(Default)]
+pub(crate) struct KnownShards {
+    /// The manifests, each with the name for its shards.
+    wanted: Vec<(Cid, Arc<str>)>,
+    /// Set if one could not be read.
+    retry_at: Option<Instant>,
+    names: HashMap<PinKey, Arc<str>>,
+    /// The manifests and interior shards, the newest root's first.
+    connecting: Vec<(PinKey, u64)>,
+}
+
+impl KnownShards {
+    pub(super) fn name_of(&self, key: &PinKey) -> Option<&str> {
+        self.names.get(key).map(|name| &**name)
+    }
+
+    /// Lists the pins that a share takes before all others, as far as they fit into `bytes`. Without them, no shard can be found.
+    pub(crate) fn first_within(&self, mut bytes: u64) -> BTreeSet<PinKey> {
+        let fits = |(_, size): &&(PinKey, u64)| bytes.checked_sub(*size).map(|rest| bytes = rest).is_some();
+        self.connecting.iter().filter(fits).map(|(key, _)| key.clone()).collect()
+    }
+}
+
+fn shard_name(record: &Record) -> Arc<str> {
+    match &*record.options.name {
+        "" => format!("shard of {}", record.root.unwrap_or_default()).into(),
+        name => format!("shard of {name}").into(),
+    }
+}
+
+impl Sharding {
+    /// Returns the manifest itself, and its shards.
+    pub(super) async fn read_manifest(&self, manifest: &Cid) -> Result<Vec<Part>, ApiError> {
+        let block = self.read_part(manifest, lengthen(manifest)).await?;
+        let (head, size) =
+            (ManifestHead::decode(&block).map_err(malformed)?, stated_size(&lengthen(manifest), &block));
+        let mut parts = vec![Part { kind: PartKind::Manifest, cid: *manifest, size }];
+        for (number, page) in head.pages.iter().enumerate() {
+            let shards =
+                head.decode_page(number, &self.read_part(manifest, *page).await?).map_err(malformed)?;
+            parts.extend(shards.into_iter().map(|Shard { cid, size, is_interior }| Part {
+                kind: if is_interior { PartKind::Interior } else { PartKind::Data },
+                cid,
+                size,
+            }));
+        }
+        Ok(parts)
+    }
+
+    pub(crate) fn known_shards(&self) -> Arc<KnownShards> {
+        self.local.known.load_full()
+    }
+
+    /// Brings [`Sharding::known_shards`] up to date.
+    pub(super) async fn read_manifests(&self) -> Result<(), ApiError> {
+        let (mut records, old) = (self.records().await?, self.known_shards());
+        records.retain(Record::is_live);
+        records.sort_by_key(|record| std::cmp::Reverse(record.created));
+        let wanted =
+            Vec::from_iter(records.iter().filter_map(|it| Some((it.layout?.manifest, shard_name(it)))));
+        if wanted == old.wanted && old.retry_at.is_none_or(|at| Instant::now() < at) {
+            return Ok(());
+        }
+        let mut known = KnownShards::default();
+        for (manifest, name) in &wanted {
+            let parts = self.read_manifest(manifest).await;
+            known.retry_at = known.retry_at.or(parts.is_err().then(|| Instant::now() + RETRY_AFTER));
+            for Part { kind, cid, size } in parts.unwrap_or_default() {
+                let key = PinKey::from_cid(&cid);
+                if !known.names.contains_key(&key) {
+                    known.connecting.extend((kind != PartKind::Data).then(|| (key.clone(), size)));
+                    known.names.insert(key, name.clone());
+                }
+            }
+        }
+        self.local.known.store(Arc::new(KnownShards { wanted, ..known }));
+        Ok(())
+    }
+}

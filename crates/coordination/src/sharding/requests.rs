@@ -1,0 +1,406 @@
+//! Pins and unpins of the operator that are about a sharded root, or change the form of a pin.
+
+use super::{Sharding, impossible, rooms::Rooms};
+use crate::ownership::claims::unless_outdated;
+use cluster_core::{
+    Cid, PeerId, Pin, PinDepth, PinKey, PinKind, PinOptions, ReplicationPolicy,
+    access::{Caller, Scopes, weakening},
+    byte_size::ByteSize,
+    claims::{self, Action, Owner},
+    pinset::plan::check_precondition,
+    ports::{
+        BoxFuture, ConsistencyApi, PinApi, ShardApi,
+        cluster_api::{Answer, ApiError, IpfsPath, Pages, PinRequest},
+        consensus::{Etag, Operation, OperationKind, Precondition, Rejection, RequestId, SubmitError},
+        shard_api::PartCopies,
+    },
+    shards::{Part, Record, State, read},
+};
+use cluster_runtime::{now, random};
+use futures_util::{StreamExt, TryStreamExt};
+use std::{collections::BTreeMap, sync::Arc};
+
+pub(super) const NOT_FOR_TENANTS: &str =
+    "only the operator can shard content: leave out shard, or ask the operator";
+
+/// The most bytes of a root's options. Every listing reads all records.
+const MAX_OPTIONS: usize = 64 << 10;
+
+fn rejected(rejection: impl Into<Rejection>) -> ApiError {
+    SubmitError::Rejected(rejection.into()).into()
+}
+
+/// The ports for pins, which pass on to `whole` what is not about shards.
+pub(crate) struct PinsWithRoots {
+    pub(crate) sharding: Arc<Sharding>,
+    pub(crate) whole: Arc<dyn PinApi>,
+}
+
+impl PinApi for PinsWithRoots {
+    fn pin(&self, request: PinRequest) -> Answer<'_, (Pin, Etag)> {
+        match self.concerns(&request.by) {
+            true => Box::pin(self.pin_in(request, None)),
+            false => self.whole.pin(request),
+        }
+    }
+
+    fn unpin(
+        &self,
+        key: PinKey,
+        precondition: Precondition,
+        id: Option<RequestId>,
+        by: Caller,
+    ) -> Answer<'_, Pin> {
+        if !self.concerns(&by) {
+            return self.whole.unpin(key, precondition, id, by);
+        }
+        Box::pin(async move {
+            match self.sharding.unpin(&key, &precondition, &by, false).await? {
+                Some(pin) => Ok(pin),
+                None => self.whole.unpin(key, precondition, id, by).await,
+            }
+        })
+    }
+
+    fn unpin_own(&self, key: PinKey, precondition: Precondition, by: Caller) -> Answer<'_, Pin> {
+        Box::pin(async move {
+            if self.concerns(&by)
+                && let Some(pin) = self.sharding.unpin(&key, &precondition, &by, false).await?
+            {
+                return Ok(pin);
+            }
+            self.whole.unpin_own(key, precondition, by).await
+        })
+    }
+
+    fn resolve(&self, path: IpfsPath) -> Answer<'_, Cid> {
+        self.whole.resolve(path)
+    }
+
+    fn send_batch(&self) -> BoxFuture<'_, ()> {
+        self.whole.send_batch()
+    }
+}
+
+impl ShardApi for PinsWithRoots {
+    fn pin_as(&self, request: PinRequest, is_sharded: bool) -> Answer<'_, (Pin, Etag)> {
+        Box::pin(async move {
+            match (request.by.tenant.is_some(), is_sharded) {
+                (true, true) => Err(ApiError::NotForTenant(NOT_FOR_TENANTS.to_owned())),
+                (true, false) => self.whole.pin(request).await,
+                (false, _) => self.pin_in(request, Some(is_sharded)).await,
+            }
+        })
+    }
+
+    fn parts(&self, root: PinKey) -> Answer<'_, Pages<PartCopies>> {
+        Box::pin(async move {
+            let unknown = ApiError::NotFound(format!("{root} is no sharded root"));
+            let record = self.sharding.current(root).await?.ok_or(unknown)?;
+            let pages = self.sharding.survey(self.sharding.parts(&record).await?);
+            Ok(pages.map_ok(|page| page.iter().map(super::Surveyed::to_copies).collect()).boxed() as Pages<_>)
+        })
+    }
+}
+
+/// A conversion changes only the form, and what the request gives.
+fn inherit(asked: &mut PinOptions, old: &PinOptions) {
+    asked.replication = asked.replication.or(old.replication);
+    asked.expire_at = asked.expire_at.or(old.expire_at);
+    if asked.name.is_empty() {
+        asked.name.clone_from(&old.name);
+    }
+    if asked.metadata.is_empty() {
+        asked.metadata.clone_from(&old.metadata);
+    }
+}
+
+impl PinsWithRoots {
+    fn concerns(&self, by: &Caller) -> bool {
+        by.tenant.is_none() && self.sharding.is_used()
+    }
+
+    /// Without `is_sharded`, a pin keeps its form, and a new version gets that of the earlier one.
+    async fn pin_in(
+        &self,
+        mut request: PinRequest,
+        is_sharded: Option<bool>,
+    ) -> Result<(Pin, Etag), ApiError> {
+        let (sharding, key) = (&self.sharding, request.pin.key());
+        sharding.catch_up().await?;
+        let current = sharding.current(key.clone()).await?;
+        let shown = current.clone().filter(|record| record.state != State::Joining);
+        let base = match request.pin.options.pin_update.filter(|from| *from != request.pin.cid) {
+            Some(from) => sharding.shown(PinKey::from_cid(&from)).await?,
+            None => None,
+        };
+        if let Some(base) = &base {
+            inherit(&mut request.pin.options, &base.options);
+        }
+        if !is_sharded.unwrap_or(shown.is_some() || base.is_some()) {
+            if base.is_some() {
+                request.pin.options.pin_update = None;
+            }
+            return match shown {
+                Some(record) => Box::pin(self.join(request, record)).await,
+                None => self.whole.pin(request).await,
+            };
+        }
+        let before = sharding.own_pin(key).await?;
+        check_precondition(&request.precondition, before.as_ref().map(|(_, etag)| *etag))
+            .map_err(rejected)?;
+        let PinRequest { mut pin, precondition, by, .. } = request;
+        if pin.depth != PinDepth::RECURSIVE {
+            return impossible(
+                "pin it",
+                "a direct pin is one block, and has no shards: leave out the mode, or shard",
+            );
+        } else if !matches!(precondition, Precondition::IfMatch(_)) {
+            sharding.roster.takedowns.check(&pin.cid)?;
+        }
+        if let Some((whole, _)) = before.as_ref().filter(|(pin, _)| pin.kind != PinKind::Meta) {
+            inherit(&mut pin.options, &whole.options);
+        }
+        pin.options = sharding.check_options(pin.options)?;
+        sharding.check_change(&by, before.as_ref().map(|(pin, _)| pin), &pin)?;
+        let record =
+            match current.filter(|record| record.state == State::Splitting || record.layout.is_some()) {
+                Some(current) => sharding.edit(&current, pin.options).await?,
+                None => sharding.begin_split(pin).await?,
+            };
+        let pin = record.to_pin().ok_or(ApiError::NotPinned)?;
+        sharding.claims.pin_service.audit.record_pin(&by, "pin", &pin);
+        Ok((pin, record.etag()))
+    }
+
+    /// Pins a sharded root whole. The job removes the shards once that pin has its copies.
+    async fn join(&self, mut request: PinRequest, record: Record) -> Result<(Pin, Etag), ApiError> {
+        let sharding = &self.sharding;
+        check_precondition(&std::mem::take(&mut request.precondition), Some(record.etag()))
+            .map_err(rejected)?;
+        inherit(&mut request.pin.options, &record.options);
+        request.pin.options = sharding.check_options(request.pin.options)?;
+        sharding.check_change(&request.by, record.to_pin().as_ref(), &request.pin)?;
+        if request.pin.depth != PinDepth::RECURSIVE {
+            return Err(rejected(Rejection::AlreadyRecursive { new: request.pin.depth.mode().name() }));
+        } else if record.layout.is_some() {
+            request.pin.allocations = sharding.holders_for_whole(&record, &request.pin.options).await?;
+        }
+        // First, or the job might take the whole pin for the one that the shards replace.
+        sharding.advance(&record, State::Joining).await?;
+        self.whole.pin(request).await
+    }
+}
+
+impl Sharding {
+    /// With Raft, this peer may not have applied the latest record.
+    pub(super) async fn catch_up(&self) -> Result<(), ApiError> {
+        self.roster.may_write().await?;
+        if self.roster.is_raft { self.pinset.read_barrier().await } else { Ok(()) }
+    }
+
+    /// Reads the operator's pin of a CID, in either form.
+    pub(super) async fn own_pin(&self, key: PinKey) -> Result<Option<(Pin, Etag)>, ApiError> {
+        match self.shown(key.clone()).await? {
+            Some(record) => Ok(record.to_pin().map(|pin| (pin, record.etag()))),
+            None => self.pinset.requested_by(Owner::Operator, key).await,
+        }
+    }
+
+    /// Fills in the factors, and makes the checks that the pinset makes for a whole pin.
+    pub(super) fn check_options(&self, mut options: PinOptions) -> Result<PinOptions, ApiError> {
+        options.replication = self.claims.pin_service.factors(&options);
+        options.replication.policy().map_err(rejected)?;
+        let pin = Pin { options, ..Pin::new(Cid::default()) };
+        match pin.encode().len() {
+            _ if pin.is_expired_at(now()) => Err(rejected(Rejection::AlreadyExpired)),
+            size if size > MAX_OPTIONS => Err(rejected(Rejection::TooLarge { size, limit: MAX_OPTIONS })),
+            _ => Ok(pin.options),
+        }
+    }
+
+    /// Checks that `by` may replace the pin `before` by `new`, and that there are peers enough for more copies.
+    pub(super) fn check_change(&self, by: &Caller, before: Option<&Pin>, new: &Pin) -> Result<(), ApiError> {
+        by.check(Scopes::PIN, "pin")?;
+        let weakens = before.and_then(|before| weakening(before, new, new.options.replication));
+        weakens.map_or(Ok(()), |what| by.check(Scopes::UNPIN, what))?;
+        let available = self.roster.running().into_iter().filter(self.roster.may_hold()).count();
+        match new.options.replication.policy() {
+            _ if before.is_some_and(|before| before.options.replication == new.options.replication) => Ok(()),
+            Ok(ReplicationPolicy::Between { min, max }) if available < min => {
+                Err(rejected(Rejection::NotEnoughPeers { needed: min, wanted: max, available }))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    pub(super) async fn shard_size(&self, options: &PinOptions, rooms: &Rooms) -> Result<u64, ApiError> {
+        let base = match options.pin_update {
+            Some(base) => self.current(PinKey::from_cid(&base)).await?,
+            None => None,
+        };
+        rooms.shard_size(options.shard_size, base.map(|base| base.options.shard_size))
+    }
+
+    /// Lists the shards that `record` may reuse: those of its earlier version, and of other records of its `root`.
+    pub(super) async fn parts_of_versions(&self, record: &Record, root: Cid) -> Result<Vec<Part>, ApiError> {
+        let roots = Vec::from_iter([root].into_iter().chain(record.options.pin_update));
+        self.pinset
+            .view(move |view| {
+                let mut parts = Vec::new();
+                for root in roots {
+                    // An earlier version that was removed keeps its claims until this one is complete.
+                    for other in read::of_root(view, &PinKey::from_cid(&root))? {
+                        parts.extend(read::claims_of(view, &other, |claim| Some(Part::of(claim)))?);
+                    }
+                }
+                Ok(parts)
+            })
+            .await
+    }
+
+    async fn begin_split(&self, Pin { cid, mut options, .. }: Pin) -> Result<Record, ApiError> {
+        options.shard_size = self.shard_size(&options, &self.measure_rooms().await).await?;
+        let record = Record::new(random(), self.roster.local, options, now());
+        let record = Record { state: State::Splitting, root: Some(cid), ..record };
+        self.create(&record).await.map(|()| record)
+    }
+
+    async fn edit(&self, current: &Record, options: PinOptions) -> Result<Record, ApiError> {
+        let change = |newest: Record| {
+            let PinOptions { shard_size, pin_update, .. } = newest.options;
+            let state = if newest.layout.is_some() { State::Complete } else { State::Splitting };
+            let edited = newest.changed_to(state, self.roster.local, now());
+            let options = PinOptions { shard_size, pin_update, user_allocations: Vec::new(), ..options };
+            (newest.changed == current.changed).then_some(Record { options, ..edited })
+        };
+        self.update(current.id, change).await?.ok_or_else(|| rejected(Rejection::PreconditionFailed))
+    }
+
+    /// Notes that the operator has a whole pin of `root` now.
+    pub(crate) async fn begin_join(&self, root: PinKey) -> Result<(), ApiError> {
+        match self.shown(root).await? {
+            Some(record) => self.advance(&record, State::Joining).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Chooses peers that have room for all of a root, and prefers those that have most of it.
+    async fn holders_for_whole(
+        self: &Arc<Self>,
+        record: &Record,
+        options: &PinOptions,
+    ) -> Result<Vec<PeerId>, ApiError> {
+        let ReplicationPolicy::Between { min, max } = options.replication.policy().map_err(rejected)? else {
+            return Ok(Vec::new());
+        };
+        let (mut held, size) =
+            (BTreeMap::<PeerId, u64>::new(), record.layout.map_or(0, |layout| layout.bytes));
+        let (mut pages, rooms) = (self.survey(self.parts(record).await?), self.measure_rooms().await);
+        while let Some(page) = pages.try_next().await? {
+            for PartCopies { part, pinned, .. } in page.iter().map(super::Surveyed::to_copies) {
+                pinned.into_iter().for_each(|peer| *held.entry(peer).or_default() += part.size);
+            }
+        }
+        let (held_by, mut peers) =
+            (|peer: &PeerId| held.get(peer).copied().unwrap_or(0), self.usable_peers());
+        peers.retain(|peer| rooms.free_on(peer).saturating_add(held_by(peer)) >= size);
+        peers
+            .sort_by_key(|peer| (!options.user_allocations.contains(peer), std::cmp::Reverse(held_by(peer))));
+        peers.truncate(max);
+        if peers.len() < min {
+            let size = ByteSize::readable(size, size);
+            let cause =
+                format!("fewer than {min} peers have room for its {size}: add space, or leave it sharded");
+            return impossible("pin it whole", cause);
+        }
+        Ok(peers)
+    }
+
+    /// Removes a sharded root in both its forms, and refuses a shard. `None` if `key` is neither.
+    pub(crate) async fn unpin(
+        &self,
+        key: &PinKey,
+        precondition: &Precondition,
+        by: &Caller,
+        is_forced: bool,
+    ) -> Result<Option<Pin>, ApiError> {
+        if !self.is_used() {
+            return Ok(None);
+        }
+        self.catch_up().await?;
+        let wanted = key.clone();
+        let found = self.pinset.view(move |view| {
+            let has_whole = claims::read::own_pin(view, &wanted, &Owner::Operator)?.is_some();
+            Ok((
+                read::of_root(view, &wanted)?,
+                read::claiming(view, &wanted)?,
+                read::name_claims(view, &wanted)?,
+                has_whole,
+            ))
+        });
+        let (mut records, claiming, names, has_whole) = found.await?;
+        records.retain(Record::is_live);
+        if records.is_empty() && claiming.is_empty() {
+            return Ok(None);
+        }
+        by.check(Scopes::UNPIN, "unpin")?;
+        let before = self.own_pin(key.clone()).await?;
+        let etag = before.as_ref().map(|(_, etag)| *etag).or(records.first().map(Record::etag));
+        check_precondition(precondition, etag).map_err(rejected)?;
+        if let Some((claim, _)) = names.into_iter().find(|(_, is_current)| *is_current && !records.is_empty())
+        {
+            let cause = format!(
+                "it is the current version of {}: publish another one, or remove the name",
+                claim.source
+            );
+            if !is_forced {
+                return impossible("unpin it", cause);
+            }
+            by.check(Scopes::ADMIN, "end the pins of tenants and names")?;
+        }
+        if records.is_empty() && (!has_whole || is_forced) {
+            self.give_up_uploads(claiming).await?;
+        }
+        let states = [State::Removed].into_iter().chain(std::iter::repeat(State::Replaced));
+        let ended =
+            records.iter().zip(states).map(|(it, state)| it.changed_to(state, self.roster.local, now()));
+        if !records.is_empty() {
+            self.write(ended.map(|record| record.to_write()).collect()).await?;
+        }
+        if has_whole {
+            self.end_whole_pin(key.clone()).await?;
+        }
+        let pin = before.map(|(pin, _)| pin).or(records.first().and_then(Record::to_pin));
+        let pin = pin.unwrap_or_else(|| Pin::new(key.cid()));
+        self.claims.pin_service.audit.record_pin(by, "unpin", &pin);
+        Ok(Some(pin))
+    }
+
+    /// Unpinning a shard is the way to free the space of an upload that has broken off.
+    async fn give_up_uploads(&self, mut claiming: Vec<Record>) -> Result<(), ApiError> {
+        claiming.retain(|record| !record.state.has_ended());
+        let is_running =
+            |it: &Record| it.state == State::Uploading && self.roster.running().contains(&it.worker);
+        if let Some(root) = claiming.iter().find_map(|record| record.root) {
+            return impossible("unpin it", format!("it is a shard of {root}: unpin that"));
+        } else if claiming.iter().any(is_running) {
+            return impossible("unpin it", "it is a shard of a running upload: stop that first");
+        }
+        for record in claiming {
+            self.advance(&record, State::Abandoned).await?;
+        }
+        Ok(())
+    }
+
+    /// Ends the operator's own pin of a CID, whoever else has claims on it.
+    pub(super) async fn end_whole_pin(&self, key: PinKey) -> Result<(), ApiError> {
+        unless_outdated(match self.pinset.pin_of(key.clone()).await? {
+            Some((pin, _)) if pin.is_claimed => {
+                let end = Action::End { owner: Owner::Operator, request: None };
+                self.claims.apply(key, end, Precondition::None).await.map(drop)
+            }
+            _ => self.claims.pin_service.submit(Operation::new(OperationKind::Unpin(key))).await.map(drop),
+        })
+    }
+}

@@ -1,0 +1,119 @@
+//! `pin restore` of a sharded root: a new record claims the same shards, on their former holders.
+
+use super::Sharding;
+use crate::pinset_reader::pages::PINS_PER_CALL;
+use cluster_core::{
+    Pin, PinKey,
+    access::{Caller, Scopes},
+    claims::Owner,
+    pinset::removed::{self, Removed},
+    ports::{
+        RestoreApi,
+        cluster_api::{Answer, ApiError, Pages},
+        restore_api::Presence,
+    },
+    shards::{Record, State, read},
+};
+use cluster_runtime::{now, random};
+use futures_util::{FutureExt, StreamExt, TryStreamExt};
+use std::{collections::BTreeSet, sync::Arc};
+
+/// The port for undo, which passes on to `whole` what is not about shards.
+pub(crate) struct RestoresWithRoots {
+    pub(crate) sharding: Arc<Sharding>,
+    pub(crate) whole: Arc<dyn RestoreApi>,
+}
+
+impl Sharding {
+    /// A root that was last removed as a whole pin comes back as one.
+    async fn restorable(&self, root: PinKey) -> Result<Option<Record>, ApiError> {
+        self.pinset
+            .view(move |view| {
+                let whole = removed::get(view, &root, now())?.filter(|removed| !removed.pin.is_claimed);
+                let is_later = |record: &Record| {
+                    whole.as_ref().is_none_or(|it| it.pin.created_at().millis() <= record.changed)
+                };
+                Ok(read::restorable(view, &root, now())?.filter(is_later))
+            })
+            .await
+    }
+}
+
+impl RestoreApi for RestoresWithRoots {
+    fn removed(&self, tenant: Option<Owner>) -> Pages<Removed> {
+        if tenant.is_some() || !self.sharding.is_used() {
+            return self.whole.removed(tenant);
+        }
+        let (sharding, whole) = (self.sharding.clone(), self.whole.removed(None));
+        let open = async move {
+            let (records, mut roots) = (sharding.records().await?, Vec::new());
+            // A conversion has removed the whole pins of these.
+            let mut skipped =
+                BTreeSet::from_iter(records.iter().filter(|it| it.is_live()).filter_map(|it| it.root));
+            for root in records.iter().filter(|it| it.state == State::Removed).filter_map(|it| it.root) {
+                let record =
+                    sharding.restorable(PinKey::from_cid(&root)).await?.filter(|_| skipped.insert(root));
+                roots.extend(record.and_then(|it| Some(Removed { pin: it.to_pin()?, at: it.changed })));
+            }
+            let others = whole
+                .map_ok(move |page| page.into_iter().filter(|it| !skipped.contains(&it.pin.cid)).collect());
+            Ok::<_, ApiError>(futures_util::stream::iter([Ok(roots)]).chain(others))
+        };
+        open.into_stream().try_flatten().boxed()
+    }
+
+    fn restore(&self, key: PinKey, by: Caller) -> Answer<'_, Pin> {
+        Box::pin(async move {
+            let sharding = &self.sharding;
+            if by.tenant.is_some() || !sharding.is_used() {
+                return self.whole.restore(key, by).await;
+            }
+            sharding.catch_up().await?;
+            if sharding.current(key.clone()).await?.is_some() {
+                return super::impossible("restore the pin", "it is in the pinset");
+            }
+            let Some(old) = sharding.restorable(key.clone()).await? else {
+                return self.whole.restore(key, by).await;
+            };
+            by.check(Scopes::PIN, "pin")?;
+            sharding.roster.takedowns.check(&key.cid())?;
+            let mut record = old.revived(random(), sharding.roster.local, now());
+            record.options.expire_at.take_if(|at| at.millis() <= now());
+            sharding.create(&record).await?;
+            // The job would read the manifest, which a collection may have taken.
+            let (parts, mut rooms) = (sharding.parts(&old).await?, sharding.measure_rooms().await);
+            sharding.claim_stored(&record, &parts, &mut rooms).await?;
+            let pin = record.to_pin().ok_or(ApiError::NotPinned)?;
+            sharding.claims.pin_service.audit.record_pin(&by, "restore", &pin);
+            Ok(pin)
+        })
+    }
+
+    fn presence(&self, keys: Vec<PinKey>) -> Answer<'_, Vec<Presence>> {
+        Box::pin(async move {
+            let (sharding, mut found) = (&self.sharding, self.whole.presence(keys.clone()).await?);
+            for (key, found) in keys.into_iter().zip(&mut found).filter(|_| sharding.is_used()) {
+                let record = match sharding.current(key.clone()).await? {
+                    None => sharding.restorable(key).await?,
+                    current => current,
+                };
+                let Some(record) = record.filter(|_| *found != Presence::Whole) else { continue };
+                let mut seen = BTreeSet::new();
+                for parts in sharding.parts(&record).await?.chunks(PINS_PER_CALL) {
+                    seen.extend(
+                        self.whole
+                            .presence(parts.iter().map(|it| PinKey::from_cid(&it.cid)).collect())
+                            .await?,
+                    );
+                }
+                *found = match (seen.first(), seen.last()) {
+                    (Some(Presence::Gone), Some(Presence::Partial | Presence::Unknown | Presence::Whole)) => {
+                        Presence::Partial
+                    }
+                    (least, _) => least.copied().unwrap_or(Presence::Unknown),
+                };
+            }
+            Ok(found)
+        })
+    }
+}

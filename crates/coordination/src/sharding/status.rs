@@ -1,0 +1,131 @@
+//! The status of a sharded root: for each holder, the worst status of its shards.
+
+use super::{Sharding, Surveyed};
+use crate::status::PinCall;
+use cluster_core::{
+    PeerId, TrackerStatus,
+    ports::cluster_api::{ApiError, GlobalPinStatus, PinStatusOnPeer, Scope, ShardCounts},
+    shards::{Record, State},
+};
+use futures_util::TryStreamExt;
+use std::{collections::BTreeMap, sync::Arc};
+
+fn severity(status: TrackerStatus) -> u8 {
+    use TrackerStatus as S;
+    match status {
+        S::Pinned => 0,
+        S::PinQueued => 1,
+        S::Pinning => 2,
+        S::ClusterError => 3,
+        S::UnexpectedlyUnpinned => 4,
+        _ => 5,
+    }
+}
+
+/// The shards of one holder.
+struct Holder {
+    worst: PinStatusOnPeer,
+    shards: u64,
+    bytes: u64,
+}
+
+impl Holder {
+    fn add(&mut self, mut status: PinStatusOnPeer, size: u64) {
+        use TrackerStatus as S;
+        // It has not heard of the pin yet.
+        if matches!(status.status, S::Unpinned | S::Remote | S::UnpinQueued | S::Unpinning) {
+            status.status = S::PinQueued;
+        }
+        let verified =
+            if self.shards == 0 { status.verified } else { self.worst.verified.min(status.verified) };
+        let rank = |it: &PinStatusOnPeer| (severity(it.status), it.timestamp);
+        if self.shards == 0 || rank(&status) > rank(&self.worst) {
+            self.worst = status;
+        }
+        (self.worst.verified, self.shards, self.bytes) =
+            (verified, self.shards + 1, self.bytes.saturating_add(size));
+    }
+}
+
+impl Sharding {
+    pub(super) async fn status_of(
+        self: &Arc<Self>,
+        record: &Record,
+        scope: Scope,
+    ) -> Result<GlobalPinStatus, ApiError> {
+        let (mut pin, parts) = (record.to_pin().ok_or(ApiError::NotPinned)?, self.parts(record).await?);
+        let mut counts = ShardCounts {
+            is_splitting: record.state == State::Splitting,
+            total: record.layout.map_or(0, |layout| layout.parts).max(parts.len() as u64),
+            bytes: record
+                .layout
+                .map_or_else(|| parts.iter().map(|part| part.size).sum(), |layout| layout.bytes),
+            ..ShardCounts::default()
+        };
+        let mut fewest = (counts.total > parts.len() as u64).then_some(0);
+        let (mut pages, mut holders) = (self.survey(parts), BTreeMap::<PeerId, Holder>::new());
+        while let Some(page) = pages.try_next().await? {
+            for surveyed in page {
+                let copies = surveyed.pinned().count() + surveyed.surplus.len();
+                counts.complete += u64::from(copies >= record.options.replication.needed());
+                fewest = fewest.into_iter().chain([copies as u64]).min();
+                for status in surveyed.statuses {
+                    let first = || Holder { worst: status.clone(), shards: 0, bytes: 0 };
+                    holders.entry(status.peer).or_insert_with(first).add(status, surveyed.part.size);
+                }
+            }
+        }
+        counts.fewest_copies = fewest.unwrap_or(0);
+        counts.by_peer = holders.iter().map(|(peer, holder)| (*peer, holder.shards)).collect();
+        if !pin.is_everywhere() {
+            pin.allocations = holders.keys().copied().collect();
+        }
+        let size = |(peer, Holder { worst, bytes, .. })| (peer, PinStatusOnPeer { size: bytes, ..worst });
+        let mut peers = BTreeMap::from_iter(holders.into_iter().map(size));
+        let remote = |peer| PinStatusOnPeer {
+            status: TrackerStatus::Remote,
+            verified: None,
+            ..self.status.template(peer)
+        };
+        for peer in self.roster.peers_to_call() {
+            peers.entry(peer).or_insert_with(|| remote(peer));
+        }
+        if counts.is_splitting {
+            // Clients that know no shards wait for any few peers to say `pinned`.
+            let done = peers.values_mut().filter(|on| on.status == TrackerStatus::Pinned);
+            done.for_each(|on| on.status = TrackerStatus::Pinning);
+            let worker = peers.entry(record.worker).or_insert_with(|| remote(record.worker));
+            match &*record.problem {
+                "" if worker.status == TrackerStatus::Remote => worker.status = TrackerStatus::Pinning,
+                "" => {}
+                problem => (worker.status, worker.error) = (TrackerStatus::PinError, problem.to_owned()),
+            }
+        }
+        let mut peers = Vec::from_iter(peers.into_values());
+        if scope == Scope::Local {
+            peers.retain(|on| on.peer == self.roster.local);
+            // Who asks about one peer wants to know whether the content is there, as for a backup.
+            let has_all = counts.by_peer.contains(&(self.roster.local, counts.total));
+            let done = peers.iter_mut().filter(|on| on.status == TrackerStatus::Pinned && !has_all);
+            done.for_each(|on| on.status = TrackerStatus::Remote);
+        }
+        peers.sort_by_cached_key(|on| on.peer.to_base58());
+        Ok(GlobalPinStatus { pin, created: record.changed, peers, shards: Some(counts.into()) })
+    }
+
+    /// Retries the shards that have failed, and a split that waits for its next attempt.
+    pub(super) async fn recover(self: &Arc<Self>, record: &Record) -> Result<(), ApiError> {
+        if !record.problem.is_empty() {
+            self.advance(record, record.state).await?;
+        }
+        let mut pages = self.survey(self.parts(record).await?);
+        while let Some(page) = pages.try_next().await? {
+            let has_failed = |it: &Surveyed| {
+                it.statuses.iter().any(|on| severity(on.status) > severity(TrackerStatus::ClusterError))
+            };
+            let failed = page.into_iter().filter(has_failed).filter_map(|surveyed| surveyed.pin);
+            self.status.call_allocated_for(failed.collect(), PinCall::Recover).await;
+        }
+        Ok(())
+    }
+}

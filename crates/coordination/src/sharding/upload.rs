@@ -1,0 +1,249 @@
+//! `add --shard`: sends each shard to its holders while the upload arrives.
+
+use super::{
+    Sharding,
+    builder::{Builder, OpenShard},
+    claims::CANNOT_COPY,
+    impossible,
+    repack::{Completed, size_limit},
+    requests::NOT_FOR_TENANTS,
+};
+use crate::delivery::Destinations;
+use cluster_core::{
+    Cid, Pin, PinKey,
+    byte_size::ByteSize,
+    ports::{
+        add_api::{AddInputError, AddRequest, AddedEntry, CANNOT_ASSEMBLE},
+        cluster_api::ApiError,
+        ipfs_connector::says_no_room,
+    },
+    shards::{Part, PartKind, Record, State},
+};
+use cluster_import::malformed;
+use cluster_runtime::{now, random};
+use cluster_shards::{Cut, Cutter, Entry, List};
+use cluster_unixfs::Block;
+use std::sync::Arc;
+
+/// A shard goes to the peers that have its first so many blocks. One block says little: many files begin with zeros.
+const SAMPLE: usize = 4;
+
+/// Refuses the options that do not go with shards.
+pub(crate) fn check_upload(request: &AddRequest) -> Result<(), ApiError> {
+    let refusal = match request {
+        _ if request.by.tenant.is_some() => return Err(ApiError::NotForTenant(NOT_FOR_TENANTS.to_owned())),
+        AddRequest { is_local: true, .. } => {
+            "local sends all blocks to one peer, and shard to several: leave one out"
+        }
+        AddRequest { no_pin: true, .. } => "shards exist only as pins: leave out no-pin, or shard",
+        AddRequest { is_version: true, .. } => "add the content with shard, and then publish its CID",
+        _ => return Ok(()),
+    };
+    Err(ApiError::BadImport(refusal.to_owned()))
+}
+
+/// A running upload. If it is dropped, its shards wait for the client to try again.
+pub(crate) struct ShardedUpload {
+    builder: Builder,
+    cutter: Cutter,
+    /// The first blocks of a shard that has no holders yet.
+    sample: Vec<Block>,
+    open: Option<OpenShard>,
+    interior: (List, Vec<Block>),
+}
+
+impl Drop for ShardedUpload {
+    fn drop(&mut self) {
+        let Builder { sharding, record, .. } = &self.builder;
+        sharding.local.receiving.lock().remove(&record.id);
+        sharding.local.has_work.notify_one();
+    }
+}
+
+impl ShardedUpload {
+    pub(crate) async fn begin(sharding: Arc<Sharding>, request: &AddRequest) -> Result<Self, ApiError> {
+        let (rooms, mut options) =
+            (sharding.measure_rooms().await, sharding.check_options(request.pin.clone())?);
+        options.pin_update = request.beside;
+        options.shard_size = sharding.shard_size(&options, &rooms).await?;
+        // Only after offers does the size leave out what is stored.
+        let needed = request.incremental.and(request.size).unwrap_or(0);
+        let needed = needed.saturating_mul(options.replication.needed() as u64);
+        if needed > rooms.total() && !options.replication.is_everywhere() {
+            let [needed, room] = [needed, rooms.total()].map(|bytes| ByteSize::readable(bytes, needed));
+            let cause = format!(
+                "no space for more content: the upload needs about {needed} with its copies, and all peers together have \
+                 room for {room}. `cluster-ctl health content` shows what uses the space"
+            );
+            return impossible("add the content", cause);
+        }
+        let (cutter, record) =
+            (Cutter::new(options.shard_size), Record::new(random(), sharding.roster.local, options, now()));
+        sharding.local.receiving.lock().insert(record.id);
+        let (builder, (sample, open, interior)) = (Builder::new(sharding, record, rooms), Default::default());
+        let upload = Self { builder, cutter, sample, open, interior };
+        upload.builder.sharding.create(&upload.builder.record).await.map(|()| upload)
+    }
+
+    /// Returns the peers that may get shards, for the lines of the response.
+    pub(crate) fn candidates(&self) -> Destinations {
+        let (allocations, (receivers, spares)) = (self.builder.sharding.usable_peers(), Default::default());
+        Destinations { receivers, allocations, everywhere: false, wanted: 0, spares }
+    }
+
+    pub(crate) async fn push(&mut self, block: Block) -> Result<(), ApiError> {
+        for cut in self.cutter.push(block).map_err(malformed)? {
+            self.apply(cut).await?;
+        }
+        Ok(())
+    }
+
+    async fn apply(&mut self, cut: Cut) -> Result<(), ApiError> {
+        let limit = self.builder.record.options.shard_size;
+        match (cut, &mut self.open) {
+            (Cut::Data(block), Some(open)) => open.send(block).await?,
+            (Cut::Data(block), None) => {
+                self.sample.push(block);
+                if self.sample.len() == SAMPLE {
+                    let sample = std::mem::take(&mut self.sample);
+                    self.open = Some(self.begin_shard(limit, sample).await?);
+                }
+            }
+            (Cut::End(list), open) => {
+                let (open, sample) = (open.take(), std::mem::take(&mut self.sample));
+                let open = match open {
+                    Some(open) => open,
+                    None => self.begin_shard(list.bytes(), sample).await?,
+                };
+                self.builder.close(open, (PartKind::Data, &list), None).await?;
+            }
+            (Cut::Interior(block), _) => {
+                let entry = Entry::alone(&block);
+                if self.interior.0.is_full_before(&entry, size_limit(PartKind::Interior, limit)) {
+                    self.store_interior().await?;
+                }
+                self.interior.0.push(entry);
+                self.interior.1.push(block);
+            }
+        }
+        Ok(())
+    }
+
+    /// A repeated upload finds its blocks again, and so needs no room twice.
+    async fn begin_shard(&mut self, size: u64, blocks: Vec<Block>) -> Result<OpenShard, ApiError> {
+        let cids = Vec::from_iter(blocks.iter().take(SAMPLE).map(|block| block.cid));
+        let found = self.builder.sharding.locate(&cids).await;
+        let mut preferred = found.first().cloned().unwrap_or_default();
+        preferred.retain(|peer| found.iter().all(|holders| holders.contains(peer)));
+        let mut open = self.builder.open(size, &preferred, true).await?;
+        for block in blocks {
+            open.send(block).await?;
+        }
+        Ok(open)
+    }
+
+    async fn store_interior(&mut self) -> Result<(), ApiError> {
+        let (list, blocks) = std::mem::take(&mut self.interior);
+        if !blocks.is_empty() {
+            let open = self.begin_shard(list.bytes(), blocks).await?;
+            self.builder.close(open, (PartKind::Interior, &list), None).await?;
+        }
+        Ok(())
+    }
+
+    /// Completes the record, and notes in `report` what has become of an earlier pin of the root.
+    pub(crate) async fn finish(
+        &mut self,
+        root: Cid,
+        is_sparse: bool,
+        request: &AddRequest,
+        report: &mut AddedEntry,
+    ) -> Result<(), ApiError> {
+        for cut in self.cutter.finish() {
+            self.apply(cut).await?;
+        }
+        self.store_interior().await?;
+        let (sharding, id) = (self.builder.sharding.clone(), self.builder.record.id);
+        sharding.roster.takedowns.check(&root)?;
+        let before = sharding.own_pin(PinKey::from_cid(&root)).await?.map(|(pin, _)| pin);
+        let options = &mut self.builder.record.options;
+        if let Some(before) = before.as_ref().filter(|_| request.keeps_pin) {
+            let (shard_size, pin_update) = (options.shard_size, options.pin_update);
+            (*options, report.is_kept) =
+                (cluster_core::PinOptions { shard_size, pin_update, ..before.options.clone() }, true);
+        }
+        let pin = Pin { options: options.clone(), ..Pin::new(root) };
+        sharding.check_change(&request.by, before.as_ref(), &pin)?;
+
+        let unfinished = self.unfinished().await?;
+        let mut earlier = Vec::new();
+        if is_sparse {
+            earlier = sharding.parts_of_versions(&self.builder.record, root).await?;
+            earlier.extend(unfinished.iter().flat_map(|(_, parts)| parts));
+        }
+        let Completed { layout, used } =
+            self.builder.complete(root, earlier).await.map_err(|error| match error {
+                // The client then reads its files again.
+                ApiError::Impossible { what: CANNOT_COPY, cause } => {
+                    ApiError::Impossible { what: CANNOT_ASSEMBLE, cause }
+                }
+                error => error,
+            })?;
+        sharding.claims.pin_service.send_batch().await;
+        let complete = |record: Record| {
+            // As of now, so that it is later than a record that was made during the upload.
+            let record = Record { root: Some(root), layout: Some(layout), created: now(), ..record };
+            let record = Record { options: pin.options.clone(), ..record };
+            Some(record.changed_to(State::Complete, sharding.roster.local, now()))
+        };
+        let record = sharding.update(id, complete).await?;
+        let stored = record.as_ref().and_then(Record::to_pin).ok_or(ApiError::NotPinned)?;
+        sharding.claims.pin_service.audit.record_pin(&request.by, "add", &stored);
+        report.copies = Some(stored.options.replication.needed());
+        report.dropped.extend(
+            before
+                .iter()
+                .filter(|_| !report.is_kept)
+                .flat_map(|it| it.dropped_by(&request.pin, &stored.options)),
+        );
+
+        for (record, parts) in unfinished {
+            let has_ended =
+                record.state == State::Interrupted || !sharding.roster.reachable().contains(&record.worker);
+            if has_ended && parts.iter().any(|part| used.contains(&part.cid)) {
+                let outcome = sharding.advance(&record, State::Abandoned).await;
+                sharding.local.failures.report("give up the upload that another has completed", outcome);
+            }
+        }
+        Ok(())
+    }
+
+    /// Lists the other uploads that are not complete. One of them may be the attempt that this one repeats.
+    async fn unfinished(&self) -> Result<Vec<(Record, Vec<Part>)>, ApiError> {
+        let (Builder { sharding, record: own, .. }, mut found) = (&self.builder, Vec::new());
+        for record in sharding.records().await? {
+            if matches!(record.state, State::Uploading | State::Interrupted) && record.id != own.id {
+                let parts = sharding.parts(&record).await?;
+                found.push((record, parts));
+            }
+        }
+        Ok(found)
+    }
+
+    /// Frees the shards at once if the same upload would fail again.
+    pub(crate) async fn fail(self: Box<Self>, error: &ApiError) {
+        let is_final = match error {
+            ApiError::AddInput(cause) => matches!(cause, AddInputError::Malformed(_)),
+            ApiError::BadImport(_) | ApiError::Denied(_) | ApiError::NotAllowed(_) => true,
+            ApiError::Impossible { what: CANNOT_ASSEMBLE, .. } => true,
+            error => says_no_room(&error.to_string()),
+        };
+        if is_final {
+            let Builder { sharding, record, .. } = &self.builder;
+            sharding
+                .local
+                .failures
+                .report("give up an upload", sharding.advance(record, State::Abandoned).await);
+        }
+    }
+}

@@ -1,0 +1,55 @@
+//! The pins that a sharded root consists of.
+
+use super::Record;
+use crate::{Cid, PeerId, Pin, PinOptions, claims::Claim};
+
+/// What a [`Part`] holds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum PartKind {
+    /// The list of the shards.
+    Manifest,
+    /// The blocks that connect other shards.
+    Interior,
+    /// Whole subtrees.
+    Data,
+}
+
+impl PartKind {
+    /// Returns the name in claims and in JSON.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Manifest => "manifest",
+            Self::Interior => "interior",
+            Self::Data => "data",
+        }
+    }
+}
+
+/// A shard, or a manifest.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Part {
+    /// What it holds.
+    pub kind: PartKind,
+    /// The CID of its pin.
+    pub cid: Cid,
+    /// Its bytes.
+    pub size: u64,
+}
+
+impl Part {
+    /// Reads a claim of a record.
+    pub fn of(claim: &Claim) -> Self {
+        let named = [PartKind::Manifest, PartKind::Interior].into_iter();
+        let kind = { named }.find(|kind| kind.name() == claim.pin.options.name).unwrap_or(PartKind::Data);
+        Self { kind, cid: claim.pin.cid, size: claim.charged() }
+    }
+
+    /// Makes the claim of `record`, which prefers these `holders`. The expiry stays on the record, so that one write extends it.
+    pub fn claim(&self, record: &Record, holders: Vec<PeerId>) -> Claim {
+        let PinOptions { replication, origins, .. } = record.options.clone();
+        let options =
+            PinOptions { replication, origins, name: self.kind.name().to_owned(), ..Default::default() };
+        let pin = Pin { options, allocations: holders, ..Pin::new(self.cid) };
+        Claim { size: Some(self.size), ..Claim::new(record.owner(), pin) }
+    }
+}
