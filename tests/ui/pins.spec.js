@@ -118,3 +118,26 @@ test("pages and searches a large pinset with bounded requests", async ({ page, p
   await expect(page.getByText("No pin matches")).toBeVisible();
   expect(lists.filter((url) => !/[?&](limit|cids)=/.test(url))).toEqual([]);
 });
+
+test("a sharded root is one pin, and its page shows where the shards lie", async ({ page, cluster }) => {
+  const settings = { CLUSTER_EMBEDDED_STORAGEMAX: "1GB" };
+  const peer = await cluster.grow("alpha", undefined, settings);
+  await cluster.grow("beta", undefined, settings);
+  const lost = await cluster.grow("gamma", undefined, settings);
+  const options = { shard: "true", "shard-size": "300000", replication: "2" };
+  await peer.add("archive", options, new Blob([randomBytes(12 << 18)]));
+  await signIn(page, peer, "pins");
+  await expect(row(page, "archive")).toContainText("2 of 2");
+  await expect(page.getByRole("row")).toHaveCount(2);
+  await row(page, "archive").getByRole("link").first().click();
+  await expect(page.getByText("14 shards, each with at least 2 copies.")).toBeVisible();
+  await expect(page.locator(".strip rect.good")).toHaveCount(28);
+
+  await button(page, "Edit").click();
+  await page.getByLabel("Name").fill("films");
+  await button(page, "Save").click();
+  await expect(title(page)).toHaveText("films");
+  await lost.kill();
+  await expect(page.getByText("have fewer copies than the minimum")).toBeVisible();
+  await expect(page.locator(".strip rect.bad").first()).toBeVisible();
+});

@@ -34,7 +34,8 @@ export function followersCard({ open, coverage, estimated, followers, roots }, d
     roots &&
       table(roots, ({ cid }) => cid, {
         "Sharded root": pinLink,
-        "On followers": (root) => `${root.estimated ? "About " : ""}${number(root.held)} of ${count(root.shards, "shard")}`,
+        "On followers": (root) =>
+          `${root.estimated ? "About " : ""}${number(root.held)} of ${count(root.shards, "shard")}`,
       }),
     table(sorted, ({ peer }) => peer, {
       Follower: ({ peer, peername }) => [h("strong", { class: "name" }, foreign(peername)), identifier(peer)],

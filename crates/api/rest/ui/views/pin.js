@@ -173,7 +173,8 @@ export function PinDetails({ cid, path }) {
     null,
     heading(
       foreign(pin ? nameOf(pin) || "Pin without a name" : status.data?.name || "Pin"),
-      pin && h(PinActions, { pin, tag, troubled, isDenied: Boolean(takedown), isSharded: Boolean(status.data?.shards) }),
+      pin &&
+        h(PinActions, { pin, tag, troubled, isDenied: Boolean(takedown), isSharded: Boolean(status.data?.shards) }),
       may("admin") && !session.tenant && (takedown ? undoButton(takedown) : h(TakeDownButton, { cid })),
     ),
     h(Copyable, { label: "CID", text: cid }),

@@ -37,25 +37,21 @@ function verdict({ splitting, total, complete, fewest_copies }) {
 
 /** @param {{status: PinStatus, summary: ShardSummary}} props */
 export function ShardMap({ status, summary }) {
-  const read = useLoad(
-    status.cid,
-    useApp().tick,
-    (signal) => /** @type {Promise<Shard[]>} */ (list(`shards/${status.cid}`, { signal }, DRAWN)),
-  );
+  const read = useLoad(status.cid, useApp().tick, (signal) => list(`shards/${status.cid}`, { signal }, DRAWN));
   const holders = Object.entries(summary.by_peer)
     .map(([peer, shards]) => ({ peer, shards, peername: status.peer_map?.[peer]?.peername ?? "" }))
     .sort(byName);
   return card(
     "Shards",
     verdict(summary),
-    loaded(read, (shards) =>
+    loaded(read, ({ items }) =>
       h(
         "div",
         { class: "shards" },
         table(holders, ({ peer }) => peer, {
           Peer: (holder) => h("strong", { class: "name" }, foreign(peerName(holder))),
           Holds: ({ peer, shards }) => `${count(shards, "shard")}, ${bytes(status.peer_map?.[peer]?.size ?? 0)}`,
-          Which: (holder) => strip(shards, holder.peer, `The shards on ${peerName(holder)}`),
+          Which: (holder) => strip(items, holder.peer, `The shards on ${peerName(holder)}`),
         }),
       ),
     ),
