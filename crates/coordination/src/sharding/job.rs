@@ -13,7 +13,11 @@ use cluster_core::{
     shards::{Facts, Record, State, Step, read},
 };
 use cluster_runtime::{delay_after, now, round};
-use std::{collections::HashMap, sync::Arc, time::Duration};
+use std::{
+    collections::{HashMap, HashSet},
+    sync::Arc,
+    time::Duration,
+};
 use tokio::time::{Instant, timeout};
 use tokio_util::task::JoinMap;
 
@@ -33,6 +37,13 @@ struct Attempt {
     due: (Step, UnixMillis),
     failures: u32,
     next: Instant,
+}
+
+#[derive(Default)]
+struct Due {
+    steps: HashMap<u64, (Step, Record)>,
+    /// The records that other peers work on.
+    of_others: HashSet<u64>,
 }
 
 #[derive(Default)]
@@ -75,7 +86,7 @@ impl Sharding {
             return Ok(());
         }
         let (this, is_first) = (self.clone(), self.tables.is_first_with(Capability::Shards));
-        let due = self.pinset.view(move |view| this.due(view, is_first)).await?;
+        let Due { steps: due, of_others } = self.pinset.view(move |view| this.due(view, is_first)).await?;
         // A split goes on through an edit, which the next step applies.
         work.attempts.retain(|id, Attempt { due: (step, changed), .. }| {
             let is_same = |(now, record): &(Step, Record)| {
@@ -85,8 +96,9 @@ impl Sharding {
             due.get(id).is_some_and(is_same)
         });
         // The others end by their own change of the record, and must still spread that.
-        let outdated =
-            work.running.keys().filter(|id| !work.attempts.contains_key(id) && due.contains_key(id));
+        let is_outdated =
+            |id: &&u64| of_others.contains(id) || (!work.attempts.contains_key(id) && due.contains_key(id));
+        let outdated = work.running.keys().filter(is_outdated);
         Vec::from_iter(outdated.copied()).iter().for_each(|id| _ = work.running.abort(id));
         for (id, (step, record)) in due {
             let is_alike = |other: &&u64| work.attempts.get(other).is_some_and(|it| it.due.0 == step);
@@ -100,10 +112,10 @@ impl Sharding {
         Ok(())
     }
 
-    fn due(&self, view: &dyn Snapshot, is_first: bool) -> Result<HashMap<u64, (Step, Record)>, StoreError> {
+    fn due(&self, view: &dyn Snapshot, is_first: bool) -> Result<Due, StoreError> {
         // Before the records, which an upload completes before it leaves this set.
         let receiving = self.local.receiving.lock().clone();
-        let (records, mut workers, mut due) = (read::all(view)?, self.roster.running(), HashMap::new());
+        let (records, mut workers, mut due) = (read::all(view)?, self.roster.running(), Due::default());
         workers.retain(|peer| {
             self.roster.is_writer(peer) && self.roster.has(peer, Capability::Shards) == Some(true)
         });
@@ -113,6 +125,7 @@ impl Sharding {
         for record in &records {
             let (owner, is_worker) = (record.owner(), record.worker == self.roster.local);
             if !is_worker && (!is_first || workers.contains(&record.worker)) {
+                due.of_others.insert(record.id);
                 continue;
             }
             let newest = match record.root {
@@ -126,12 +139,13 @@ impl Sharding {
                 claims: usage::now(view, &owner, 0)?.pins,
                 active: newest
                     .map_or(record.changed, |claim| claim.pin.created_at().millis().max(record.changed)),
+                strands_a_name: !read::stranded_versions(view, record)?.is_empty(),
                 patience: UPLOAD_PATIENCE,
             };
             let is_awaited =
                 |step: &Step| *step == Step::Release && record.root.is_some_and(|it| bases.contains(&it));
             let step = record.next_step(&facts).filter(|step| !is_awaited(step));
-            due.extend(step.map(|step| (record.id, (step, record.clone()))));
+            due.steps.extend(step.map(|step| (record.id, (step, record.clone()))));
         }
         Ok(due)
     }
@@ -169,7 +183,7 @@ impl Sharding {
     async fn expire(&self, record: &Record) -> Result<(), ApiError> {
         let Some(root) = record.root.as_ref().map(PinKey::from_cid) else { return Ok(()) };
         let names = self.pinset.view(move |view| read::name_claims(view, &root)).await?;
-        match names.iter().any(|(_, is_current)| *is_current) {
+        match names.iter().any(|(_, used)| *used == read::NameUse::Current) {
             true if record.state == State::Complete && !record.is_settled => {
                 Box::pin(self.settle(record)).await
             }

@@ -158,8 +158,10 @@ impl PinsWithRoots {
         } else if !matches!(precondition, Precondition::IfMatch(_)) {
             sharding.roster.takedowns.check(&pin.cid)?;
         }
-        if let Some((whole, _)) = before.as_ref().filter(|(pin, _)| pin.kind != PinKind::Meta) {
-            inherit(&mut pin.options, &whole.options);
+        if let Some((old, _)) =
+            before.as_ref().filter(|(pin, _)| is_sharded.is_some() || pin.kind != PinKind::Meta)
+        {
+            inherit(&mut pin.options, &old.options);
         }
         pin.options = sharding.check_options(pin.options)?;
         sharding.check_change(&by, before.as_ref().map(|(pin, _)| pin), &pin)?;
@@ -291,8 +293,13 @@ impl Sharding {
         record: &Record,
         options: &PinOptions,
     ) -> Result<Vec<PeerId>, ApiError> {
-        let ReplicationPolicy::Between { min, max } = options.replication.policy().map_err(rejected)? else {
-            return Ok(Vec::new());
+        let mut peers = self.usable_peers();
+        let (min, max) = match options.replication.policy().map_err(rejected)? {
+            ReplicationPolicy::Between { min, max } => (min, max),
+            _ => {
+                peers.retain(|peer| self.roster.holds_all(peer));
+                (peers.len(), 0)
+            }
         };
         let (mut held, size) =
             (BTreeMap::<PeerId, u64>::new(), record.layout.map_or(0, |layout| layout.bytes));
@@ -302,18 +309,18 @@ impl Sharding {
                 pinned.into_iter().for_each(|peer| *held.entry(peer).or_default() += part.size);
             }
         }
-        let (held_by, mut peers) =
-            (|peer: &PeerId| held.get(peer).copied().unwrap_or(0), self.usable_peers());
+        let held_by = |peer: &PeerId| held.get(peer).copied().unwrap_or(0);
         peers.retain(|peer| rooms.free_on(peer).saturating_add(held_by(peer)) >= size);
         peers
             .sort_by_key(|peer| (!options.user_allocations.contains(peer), std::cmp::Reverse(held_by(peer))));
-        peers.truncate(max);
         if peers.len() < min {
             let size = ByteSize::readable(size, size);
-            let cause =
-                format!("fewer than {min} peers have room for its {size}: add space, or leave it sharded");
+            let cause = format!(
+                "fewer than {min} peers have room for its {size}: add space, lower the replication, or leave it sharded"
+            );
             return impossible("pin it whole", cause);
         }
+        peers.truncate(max);
         Ok(peers)
     }
 
@@ -348,16 +355,18 @@ impl Sharding {
         let before = self.own_pin(key.clone()).await?;
         let etag = before.as_ref().map(|(_, etag)| *etag).or(records.first().map(Record::etag));
         check_precondition(precondition, etag).map_err(rejected)?;
-        if let Some((claim, _)) = names.into_iter().find(|(_, is_current)| *is_current && !records.is_empty())
-        {
-            let cause = format!(
-                "it is the current version of {}: publish another one, or remove the name",
-                claim.source
-            );
+        let current = names.iter().find(|(_, used)| *used == read::NameUse::Current);
+        if let Some((claim, _)) = current.filter(|_| !records.is_empty()) {
             if !is_forced {
+                let cause = format!(
+                    "it is the current version of {}: publish another one, or remove the name",
+                    claim.source
+                );
                 return impossible("unpin it", cause);
             }
             by.check(Scopes::ADMIN, "end the pins of tenants and names")?;
+            // First, or the job would keep the root for them.
+            self.withdraw(names.clone()).await?;
         }
         if records.is_empty() && (!has_whole || is_forced) {
             self.give_up_uploads(claiming).await?;

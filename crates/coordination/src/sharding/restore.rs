@@ -25,6 +25,16 @@ pub(crate) struct RestoresWithRoots {
 }
 
 impl Sharding {
+    /// Makes a new record for the shards of a removed one.
+    pub(super) async fn revive(&self, old: &Record) -> Result<Record, ApiError> {
+        let mut record = old.revived(random(), self.roster.local, now());
+        record.options.expire_at.take_if(|at| at.millis() <= now());
+        self.create(&record).await?;
+        // The job would read the manifest, which a collection may have taken.
+        let (parts, mut rooms) = (self.parts(old).await?, self.measure_rooms().await);
+        self.claim_stored(&record, &parts, &mut rooms).await.map(|()| record)
+    }
+
     /// A root that was last removed as a whole pin comes back as one.
     async fn restorable(&self, root: PinKey) -> Result<Option<Record>, ApiError> {
         self.pinset
@@ -77,12 +87,7 @@ impl RestoreApi for RestoresWithRoots {
             };
             by.check(Scopes::PIN, "pin")?;
             sharding.roster.takedowns.check(&key.cid())?;
-            let mut record = old.revived(random(), sharding.roster.local, now());
-            record.options.expire_at.take_if(|at| at.millis() <= now());
-            sharding.create(&record).await?;
-            // The job would read the manifest, which a collection may have taken.
-            let (parts, mut rooms) = (sharding.parts(&old).await?, sharding.measure_rooms().await);
-            sharding.claim_stored(&record, &parts, &mut rooms).await?;
+            let record = sharding.revive(&old).await?;
             let pin = record.to_pin().ok_or(ApiError::NotPinned)?;
             sharding.claims.pin_service.audit.record_pin(&by, "restore", &pin);
             Ok(pin)

@@ -5,7 +5,11 @@ use cluster_core::{
     Pin, PinDepth, PinKey,
     claims::{self, Claim, Owner},
     ports::cluster_api::ApiError,
-    shards::{Part, Record, State, exports::is_imported, read},
+    shards::{
+        Part, Record, State,
+        exports::is_imported,
+        read::{self, NameUse},
+    },
 };
 use cluster_runtime::now;
 use std::{
@@ -98,7 +102,7 @@ impl Sharding {
         let Some(root) = record.root.as_ref().map(PinKey::from_cid) else { return Ok(()) };
         let whole = self.pinset.requested_by(Owner::Operator, root.clone()).await?;
         match whole.filter(|(pin, _)| pin.depth != PinDepth::DIRECT) {
-            Some((pin, _)) if self.confirmed(&pin).await.len() >= pin.options.replication.needed() => {
+            Some((pin, _)) if self.can_replace_shards(&pin, record).await => {
                 let records = self.pinset.view(move |view| read::of_root(view, &root)).await?;
                 // The earlier ones first, or one of them would count again.
                 for other in records.iter().rev().filter(|it| it.is_live() && !it.is_later_than(record)) {
@@ -117,22 +121,37 @@ impl Sharding {
     pub(super) async fn release(&self, record: &Record) -> Result<(), ApiError> {
         let own = record.clone();
         let found = self.pinset.view(move |view| {
-            let (cids, mut names) = (read::claims_of(view, &own, |claim| Some(claim.pin.cid))?, Vec::new());
-            if let Some(root) = own.root.as_ref().map(PinKey::from_cid)
-                && read::current(view, &root)?.is_none()
-            {
-                // Names have relied on the record. One may have been published just as it was removed.
-                let has_whole = claims::read::own_pin(view, &root, &Owner::Operator)?.is_some();
-                names = read::name_claims(view, &root)?;
-                names.retain(|(claim, is_current)| {
-                    claim.pin.depth == PinDepth::DIRECT && (has_whole || *is_current)
-                });
-            }
-            Ok((cids, names))
+            Ok((
+                read::claims_of(view, &own, |claim| Some(claim.pin.cid))?,
+                read::stranded_versions(view, &own)?,
+            ))
         });
-        let (cids, names) = found.await?;
-        self.set_depth(names.into_iter().map(|(claim, _)| claim).collect(), PinDepth::RECURSIVE).await?;
+        let (cids, versions) = found.await?;
+        if let Some((claim, _)) = versions.first() {
+            let has_whole = self.pinset.requested_by(Owner::Operator, claim.pin.key()).await?.is_some();
+            if has_whole || record.state != State::Removed || record.layout.is_none() {
+                self.set_depth(versions.into_iter().map(|(claim, _)| claim).collect(), PinDepth::RECURSIVE)
+                    .await?;
+            } else if versions.iter().any(|(_, used)| *used == NameUse::Current) {
+                // As of two concurrent changes of a pin, the one that keeps the content wins.
+                tracing::warn!(target: "cluster", root = %claim.pin.cid, "a sharded root was unpinned while it was being published; it stays");
+                self.revive(record).await?;
+            } else {
+                self.withdraw(versions).await?;
+            }
+        }
         self.end_claims(record, cids).await?;
         self.mark_settled(record).await
+    }
+
+    /// Returns whether a whole pin has so many copies that the shards can go.
+    async fn can_replace_shards(&self, pin: &Pin, record: &Record) -> bool {
+        // The minimum of a pin on every peer is one, which may be fewer than the shards have.
+        let mut holders = self.roster.running_holders(pin);
+        holders.retain(|peer| {
+            pin.is_everywhere() && self.roster.may_confirm(peer) && self.roster.holds_all(peer)
+        });
+        let had = usize::try_from(record.options.replication.min).unwrap_or(usize::MAX);
+        self.confirmed(pin).await.len() >= pin.options.replication.needed().max(holders.len().min(had))
     }
 }

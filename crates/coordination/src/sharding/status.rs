@@ -3,12 +3,15 @@
 use super::{Sharding, Surveyed};
 use crate::status::PinCall;
 use cluster_core::{
-    PeerId, TrackerStatus,
+    Cid, PeerId, PinKey, TrackerStatus,
     ports::cluster_api::{ApiError, GlobalPinStatus, PinStatusOnPeer, Scope, ShardCounts},
     shards::{Record, State},
 };
 use futures_util::TryStreamExt;
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use tokio::time::{Instant, sleep};
+
+const PATIENCE: Duration = Duration::from_secs(5);
 
 fn severity(status: TrackerStatus) -> u8 {
     use TrackerStatus as S;
@@ -111,6 +114,28 @@ impl Sharding {
         }
         peers.sort_by_cached_key(|on| on.peer.to_base58());
         Ok(GlobalPinStatus { pin, created: record.changed, peers, shards: Some(counts.into()) })
+    }
+
+    /// Waits until all shards of `root` have their copies, for as long as more and more do.
+    pub(crate) async fn await_root(self: &Arc<Self>, root: &Cid) -> Result<(), ApiError> {
+        let (mut most, mut progressed) = (0, Instant::now());
+        while let Some(record) = self.current(PinKey::from_cid(root)).await? {
+            let ShardCounts { complete, total, .. } =
+                *self.status_of(&record, Scope::Cluster).await?.shards.unwrap_or_default();
+            if complete == total {
+                break;
+            } else if complete > most {
+                (most, progressed) = (complete, Instant::now());
+            } else if progressed.elapsed() >= PATIENCE {
+                let cause = format!(
+                    "{} of its {total} shards lack copies: `cluster-ctl status {root}` says why",
+                    total - complete
+                );
+                return super::impossible("publish the version", cause);
+            }
+            sleep(PATIENCE / 10).await;
+        }
+        Ok(())
     }
 
     /// Retries the shards that have failed, and a split that waits for its next attempt.

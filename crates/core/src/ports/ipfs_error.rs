@@ -112,7 +112,7 @@ pub enum IpfsError {
     /// The embedded node may not use more space.
     #[error(
         "no space for more content: {used} of {limit} bytes are used. Unpin content, \
-         raise ipfs_connector.embedded.storage_max, or free space on the disk. Content that fits no peer needs `--shard`"
+         raise ipfs_connector.embedded.storage_max, or free space on the disk. `--shard` spreads a pin that is larger than any peer"
     )]
     NoSpace {
         /// Bytes that the node uses.

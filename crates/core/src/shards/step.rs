@@ -15,6 +15,8 @@ pub struct Facts {
     pub is_receiving: bool,
     /// The number of the record's live claims.
     pub claims: u64,
+    /// Whether a name still relies on it, although it has ended.
+    pub strands_a_name: bool,
     /// When the last of them was made, or else when the record changed.
     pub active: UnixMillis,
     /// For how long an upload that has broken off is kept.
@@ -36,7 +38,7 @@ pub enum Step {
     Settle,
     /// Replaces the record once the whole pin has its copies.
     Join,
-    /// Ends its claims.
+    /// Ends its claims, and sees to the names that have relied on it.
     Release,
     /// Deletes the record, which can no longer be restored.
     Delete,
@@ -57,7 +59,9 @@ impl Record {
             State::Complete if !self.is_settled || lacks_claims => Step::Settle,
             State::Joining => Step::Join,
             // A peer that has not heard of the end may still be making claims.
-            state if state.has_ended() && (facts.claims > 0 || !self.is_settled) => Step::Release,
+            state if state.has_ended() && (facts.claims > 0 || facts.strands_a_name || !self.is_settled) => {
+                Step::Release
+            }
             state if state.has_ended() && facts.now.since(self.changed) >= KEPT_FOR => Step::Delete,
             _ => return None,
         })

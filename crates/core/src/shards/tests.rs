@@ -54,6 +54,7 @@ fn each_state_has_its_next_step() {
         is_worker: false,
         is_receiving: false,
         claims: 3,
+        strands_a_name: false,
         active: record.changed,
         patience: DAY,
     };
@@ -68,6 +69,7 @@ fn each_state_has_its_next_step() {
         (State::Complete, Facts { claims: 2, ..facts }, Some(Step::Settle)),
         (State::Abandoned, facts, Some(Step::Release)),
         (State::Removed, later(KEPT_FOR), Some(Step::Release)),
+        (State::Removed, Facts { claims: 0, strands_a_name: true, ..facts }, Some(Step::Release)),
         (State::Removed, Facts { claims: 0, ..later(DAY) }, None),
         (State::Removed, Facts { claims: 0, ..later(KEPT_FOR) }, Some(Step::Delete)),
     ] {

@@ -71,7 +71,7 @@ pub(crate) fn run(Options { measures, scale }: Options) {
 
 /// Starts a [`READER`], and four holders.
 fn five_peers(mut cluster: Cluster) -> Cluster {
-    cluster.template.limit = Duration::from_hours(1);
+    cluster.template.limit = Duration::from_mins(1);
     cluster
         .with_peers(&[Node], &READER)
         .unwrap()
@@ -168,7 +168,7 @@ fn range(size: u64, table: &mut Table) {
             write_random(&cluster.members[1].path("film"), size).unwrap();
             let (root, at) =
                 (add(&cluster.members[1], &flags.replace("100MB", "70MB")), size / READS * number + 12_345);
-            cluster.members[0].until_status(&root, "pinned").unwrap();
+            until_ok(&cluster.members[0], &format!("ctl health content {root}"));
             let url = format!("http://{}:8080/ipfs/{root}", far.0.control_address(0));
             sum += seconds(|| {
                 run_command(Command::new("curl").args(["-sSf", "-r", &format!("{at}-{at}"), &url]))

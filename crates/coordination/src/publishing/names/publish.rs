@@ -6,7 +6,7 @@ use cluster_fetch::ReadAhead;
 use std::time::Duration;
 
 use cluster_core::{
-    Cid, PeerId,
+    Cid, PeerId, PinDepth,
     access::Caller,
     claims::ClaimId,
     naming::{Ahead, Name, Secret, Version},
@@ -192,6 +192,9 @@ impl NameService {
             Ok(Instant::now())
         };
         let copied = async {
+            if pin.depth == PinDepth::DIRECT {
+                Box::pin(self.adding.sharding.await_root(&cid)).await?;
+            }
             if self.claims.is_held_by(&holders, &name.owner, claim).await? {
                 return Ok(());
             }

@@ -90,8 +90,9 @@ impl RepairService {
             if !is_joining && shown.get(&pin.key()).is_none_or(|it| it.id != record.id) {
                 continue;
             }
+            judged.problems.extend(failed_split(record));
             match whole {
-                Some(whole) if is_direct || is_joining => {
+                Some(whole) if is_direct || is_joining || (record.layout.is_some() && !record.is_settled) => {
                     let (lacking, surplus) = Default::default();
                     judged.parts.insert(
                         pin.key(),
@@ -159,6 +160,15 @@ fn judge_root(record: &Record, parts: &[Part], living: &Living, judged: &mut Sha
     all.into_iter()
         .min_by_key(|((allocated, surplus), (_, wanted))| (allocated + surplus, allocated >= wanted))
         .unwrap_or(none)
+}
+
+fn failed_split(record: &Record) -> Option<Problem> {
+    let keeps = record
+        .options
+        .pin_update
+        .map(|base| format!(". Until it is pinned or unpinned, the shards of {base} stay"));
+    let cause = format!("it cannot be cut into shards: {}{}", record.problem, keeps.unwrap_or_default());
+    (!record.problem.is_empty()).then_some(Problem { pins: 1, cause, example: record.root })
 }
 
 fn unfinished_upload(record: &Record, parts: &[Part], has_worker: bool) -> Option<Problem> {

@@ -32,6 +32,7 @@ impl Archive {
         let capacity = ("CLUSTER_EMBEDDED_STORAGEMAX", "1GB");
         let limit = environment.iter().all(|(name, _)| *name != capacity.0).then_some(capacity);
         let cluster = Cluster::start(consensus, holders, &[environment, limit.as_slice()].concat()).unwrap();
+
         script(&cluster.members[0], ARCHIVE).ok();
         Self { cluster, root: String::new() }
     }
@@ -160,6 +161,7 @@ fn content_larger_than_any_peer_survives_a_loss_and_a_drain() {
     archive.script(&format!("{add} 5")).fails_with("no space");
     archive.root = archive.run(&format!("{add} 2"));
     archive.script("ctl pin add --shard=false $ROOT").fails_with("leave it sharded");
+    archive.script("ctl pin add --shard=false -r -1 $ROOT").fails_with("leave it sharded");
     archive.collect();
 
     let [lost, drained] = [3, 4].map(|number| archive.cluster.id(number).to_owned());
@@ -235,9 +237,12 @@ fn a_new_version_keeps_the_shards_that_have_not_changed() {
 fn a_pin_converts_in_both_directions(consensus: &'static str, holders: &[Holder]) {
     let mut archive = Archive::empty(consensus, holders, &[]);
     archive.root = archive.run("ctl add -Qr --name archive --replication 2 --wait archive");
-    for (flags, kind) in
-        [("--shard --shard-size 600KB", "META-PIN"), ("", "META-PIN"), ("--shard=false", "PIN")]
-    {
+    for (flags, kind) in [
+        ("--shard --shard-size 600KB", "META-PIN"),
+        ("", "META-PIN"),
+        ("--shard", "META-PIN"),
+        ("--shard=false", "PIN"),
+    ] {
         let same = if flags.is_empty() { "--name archive -r 2" } else { "" };
         archive.run(&format!("ctl pin add {flags} {same} $ROOT"));
         archive.assert_readable();
