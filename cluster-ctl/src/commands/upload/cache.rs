@@ -11,7 +11,7 @@ use cluster_unixfs::{Link, LongCid};
 use parking_lot::Mutex;
 use sha2::{Digest, Sha256};
 use std::{
-    collections::HashMap,
+    collections::{BTreeMap, HashMap},
     fs::{self, File, Metadata, OpenOptions},
     io::{self, BufReader, BufWriter, Read, Write},
     path::{Path, PathBuf},
@@ -49,7 +49,9 @@ pub(super) struct Cache {
 
 #[derive(Default)]
 struct State {
-    files: HashMap<Key, Entry>,
+    /// A hash table would need twice the memory, and more while it grows.
+    files: BTreeMap<Key, Entry>,
+    links: Links,
     /// The root of the last upload that has succeeded.
     root: Option<LongCid>,
     unwritten: Vec<u8>,
@@ -58,16 +60,32 @@ struct State {
 }
 
 struct Entry {
-    cid: Box<[u8]>,
-    size: u64,
+    /// Its place in [`Links`].
+    link: u32,
     is_below_root: bool,
     /// Whether the sources still have the file.
     is_current: bool,
 }
 
-impl Entry {
-    fn link(&self) -> Option<Link> {
-        Some(Link { cid: LongCid::try_from(&*self.cid).ok()?, cumulative_size: self.size })
+/// The cumulative size, the length of the CID and the CID of each file. A million files take 43 MB.
+#[derive(Default)]
+struct Links(Vec<u8>);
+
+impl Links {
+    fn push(&mut self, size: u64, cid: &[u8]) -> Option<u32> {
+        let place = u32::try_from(self.0.len()).ok()?;
+        self.0.extend(size.to_be_bytes().iter().chain(&[cid.len() as u8]).chain(cid));
+        Some(place)
+    }
+
+    fn get(&self, entry: &Entry) -> (u64, &[u8]) {
+        let (size, rest) = self.0[entry.link as usize..].split_first_chunk().unwrap_or((&[0; 8], &[0]));
+        (u64::from_be_bytes(*size), &rest[1..=rest[0].into()])
+    }
+
+    fn link(&self, entry: &Entry) -> Option<Link> {
+        let (cumulative_size, cid) = self.get(entry);
+        Some(Link { cid: LongCid::try_from(cid).ok()?, cumulative_size })
     }
 }
 
@@ -99,26 +117,26 @@ impl Cache {
         &self,
         name: &[u8],
         file: &DirEntry,
-        visit: impl FnOnce(&mut Entry, u64) -> Option<T>,
+        visit: impl FnOnce(&Links, &Entry, u64) -> Option<T>,
     ) -> Option<T> {
         if !file.file_type().is_file() || self.state.lock().files.is_empty() {
             return None;
         }
         let found = file.metadata().ok()?;
         let key = self.key(name, &found)?;
-        let mut state = self.state.lock();
-        let entry = state.files.get_mut(&key)?;
+        let State { files, links, .. } = &mut *self.state.lock();
+        let entry = files.get_mut(&key)?;
         entry.is_current = true;
-        visit(entry, found.len())
+        visit(links, entry, found.len())
     }
 
     /// Returns the size of a file, if it is cached.
     pub(super) fn note_if_current(&self, name: &[u8], file: &DirEntry) -> Option<u64> {
-        self.with_entry(name, file, |_, size| Some(size))
+        self.with_entry(name, file, |_, _, size| Some(size))
     }
 
     pub(super) fn find(&self, name: &[u8], file: &DirEntry) -> Option<Link> {
-        self.with_entry(name, file, |entry, _| entry.link())
+        self.with_entry(name, file, |links, entry, _| links.link(entry))
     }
 
     /// Returns the key of a file that was opened at `opened`, if any later change will give it another.
@@ -137,10 +155,11 @@ impl Cache {
     }
 
     pub(super) fn insert(&self, key: Key, link: &Link) {
-        let (cid, size) = (link.cid.to_bytes().into_boxed_slice(), link.cumulative_size);
+        let (cid, size) = (link.cid.to_bytes(), link.cumulative_size);
         let mut state = self.state.lock();
         state.unwritten.extend(record(key, size, &cid));
-        state.files.insert(key, Entry { cid, size, is_below_root: false, is_current: true });
+        let Some(link) = state.links.push(size, &cid) else { return };
+        state.files.insert(key, Entry { link, is_below_root: false, is_current: true });
         if state.unwritten.len() >= APPEND_AT || size >= LARGE_FILE {
             _ = self.append(&std::mem::take(&mut state.unwritten));
         }
@@ -165,7 +184,8 @@ impl Cache {
     }
 
     pub(super) fn cid_of(&self, key: &Key) -> Option<LongCid> {
-        Some(self.state.lock().files.get(key)?.link()?.cid)
+        let state = self.state.lock();
+        Some(state.links.link(state.files.get(key)?)?.cid)
     }
 
     /// Has a file read again.
@@ -181,7 +201,8 @@ impl Cache {
 
     /// Returns about how many bytes need not be read.
     pub(super) fn bytes(&self) -> u64 {
-        self.state.lock().files.values().filter(|entry| entry.is_current).map(|entry| entry.size).sum()
+        let State { files, links, .. } = &*self.state.lock();
+        files.values().filter(|entry| entry.is_current).map(|entry| links.get(entry).0).sum()
     }
 
     /// Replaces the log by the current files and their root.
@@ -191,8 +212,10 @@ impl Cache {
         };
         platform::create_private_folder(folder)?;
         let mut new = BufWriter::new(tempfile::NamedTempFile::new_in(folder)?);
-        for (key, entry) in self.state.lock().files.iter().filter(|(_, entry)| entry.is_current) {
-            new.write_all(&record(*key, entry.size, &entry.cid))?;
+        let State { files, links, .. } = &*self.state.lock();
+        for (key, entry) in files.iter().filter(|(_, entry)| entry.is_current) {
+            let (size, cid) = links.get(entry);
+            new.write_all(&record(*key, size, cid))?;
         }
         new.write_all(&record(ROOT, 0, &root.to_bytes()))?;
         new.into_inner()?.persist(path)?;
@@ -221,17 +244,17 @@ fn load(file: File) -> State {
             .into_iter()
             .try_for_each(|field| file.read_exact(field))
             .ok()?;
-        let (mut cid, size) = (vec![0; length[0].into()].into_boxed_slice(), u64::from_be_bytes(size));
+        let (mut cid, size) = (vec![0; length[0].into()], u64::from_be_bytes(size));
         file.read_exact(&mut cid).and_then(|()| file.read_exact(&mut checksum)).ok()?;
         let is_intact = record(key, size, &cid).ends_with(&checksum);
-        is_intact.then_some((key, Entry { cid, size, is_below_root: false, is_current: false }))
+        is_intact.then_some((key, size, cid))
     };
-    while let Some((key, entry)) = next() {
+    while let Some((key, size, cid)) = next() {
         if key == ROOT {
-            state.root = entry.link().map(|link| link.cid);
+            state.root = LongCid::try_from(cid).ok();
             state.files.values_mut().for_each(|file| file.is_below_root = true);
-        } else {
-            state.files.insert(key, entry);
+        } else if let Some(link) = state.links.push(size, &cid) {
+            state.files.insert(key, Entry { link, is_below_root: false, is_current: false });
         }
     }
     state

@@ -99,7 +99,9 @@ pub(super) fn update(scale: f64, table: &mut Table) {
     let lab = Lab::new();
     lab.make_mirror(100_000.0 * scale, SIZE * scale);
     let mut follow = |side: &Side, add: &str, copy: &dyn Fn(&str), update: &dyn Fn(&str, &str)| {
-        let old = lab.cost(side, &format!("{add} mirror")).output;
+        let added = lab.cost(side, &format!("{add} mirror"));
+        added.record("`add -r` of the mirror", &mut table.column(side.name));
+        let old = added.output;
         let first = seconds(|| copy(&old));
         lab.change(10);
         let (new, before) = (lab.cost(side, &format!("{add} mirror")).output, side.traffic()[1]);
@@ -121,6 +123,10 @@ pub(super) fn update(scale: f64, table: &mut Table) {
         &|old, new| pin(&["update", "--no-status", old], new),
     );
     drop((first, second));
+    // Kubo takes over a minute for each 100,000 files.
+    if scale > 1.0 {
+        return;
+    }
     let [first, second] = kubos(&lab.machines);
     follow(
         &Side::kubo(&first),

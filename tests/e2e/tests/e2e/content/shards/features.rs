@@ -23,6 +23,32 @@ fn an_unpin_is_undone_and_a_collected_root_is_reported() {
 }
 
 #[test]
+fn the_scrub_repairs_a_shard() {
+    let archive = Archive::empty("crdt", &[Node; 2], &[("CLUSTER_EMBEDDED_VERIFYINTERVAL", "2s")]).added(2);
+    archive.run("printf rot | dd of=$(find peer -name '*.pack' -size +1M) bs=1 seek=1000000 conv=notrunc");
+    let is_whole = || Ok(archive.peer().own_blocks(&archive.root).is_ok());
+    archive
+        .peer()
+        .until_logged("damaged")
+        .and_then(|()| archive.peer().until("it is repaired", is_whole))
+        .unwrap();
+}
+
+#[test]
+fn a_rebalance_moves_shards_to_a_new_peer() {
+    let capacity = [("CLUSTER_EMBEDDED_STORAGEMAX", "64MiB")];
+    let mut archive = Archive::empty("crdt", &[Node], &capacity);
+    archive.run("head -c 12MB /dev/urandom >>archive/film");
+    archive = archive.added(1);
+    archive.cluster.add_peer(Node, &capacity).unwrap();
+    archive.run("ctl rebalance --wait");
+    let shards = archive.shards();
+    let moved = shards.iter().filter(|shard| shard.holders[0].as_str() == archive.cluster.id(1)).count();
+    assert!((1..shards.len()).contains(&moved), "{shards:?}");
+    archive.assert_readable();
+}
+
+#[test]
 fn a_root_expires_as_one() {
     let archive = Archive::small();
     archive.run("ctl pin edit --expire-in 1h $ROOT");
