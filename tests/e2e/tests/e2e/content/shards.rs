@@ -156,13 +156,9 @@ fn content_larger_than_any_peer_survives_a_loss_and_a_drain() {
     let small = [WATCHFUL[0], ("CLUSTER_EMBEDDED_STORAGEMAX", "64MiB"), ("CLUSTER_REPINGRACEPERIOD", "1s")];
     let mut archive = Archive::empty("crdt", &[Node; 5], &small);
     archive.run("head -c 66MB /dev/urandom >>archive/film");
-    archive.script("ctl add -Qr --replication 2 archive").fails_with("--shard");
-    let add = "ctl add -Qr --shard --wait archive --replication";
-    archive.script(&format!("{add} 5")).fails_with("no space");
-    archive.root = archive.run(&format!("{add} 2"));
+    archive.root = archive.run("ctl add -Qr --shard --wait --replication 2 archive");
     archive.script("ctl pin add --shard=false $ROOT").fails_with("leave it sharded");
     archive.script("ctl pin add --shard=false -r -1 $ROOT").fails_with("leave it sharded");
-    archive.collect();
 
     let [lost, drained] = [3, 4].map(|number| archive.cluster.id(number).to_owned());
     archive.cluster.members[3].peer.kill().unwrap();
@@ -173,6 +169,11 @@ fn content_larger_than_any_peer_survives_a_loss_and_a_drain() {
     archive.cluster.members[4].peer.kill().unwrap();
     archive.run("ctl health content $ROOT");
     archive.assert_readable();
+
+    // Last, because a drain waits a minute for the pin of a failed upload.
+    archive.run("head -c 70MB /dev/urandom >other");
+    archive.script("ctl add -Q --replication 2 other").fails_with("--shard");
+    archive.script("ctl add -Q --shard --replication 2 other").fails_with("no space");
 }
 
 #[test]
