@@ -69,17 +69,27 @@ struct Entry {
 
 /// The cumulative size, the length of the CID and the CID of each file. A million files take 43 MB.
 #[derive(Default)]
-struct Links(Vec<u8>);
+struct Links(Vec<Vec<u8>>);
+
+/// The size of each part of [`Links`]. One growing buffer would take three times the memory.
+const SEGMENT: usize = 1 << 20;
 
 impl Links {
     fn push(&mut self, size: u64, cid: &[u8]) -> Option<u32> {
-        let place = u32::try_from(self.0.len()).ok()?;
-        self.0.extend(size.to_be_bytes().iter().chain(&[cid.len() as u8]).chain(cid));
+        let link = [&size.to_be_bytes()[..], &[cid.len() as u8], cid].concat();
+        if self.0.last().is_none_or(|last| last.len() + link.len() > SEGMENT) {
+            self.0.push(Vec::with_capacity(SEGMENT));
+        }
+        let (before, last) = ((self.0.len() - 1) * SEGMENT, self.0.last_mut()?);
+        let place = u32::try_from(before + last.len()).ok()?;
+        last.extend(link);
         Some(place)
     }
 
     fn get(&self, entry: &Entry) -> (u64, &[u8]) {
-        let (size, rest) = self.0[entry.link as usize..].split_first_chunk().unwrap_or((&[0; 8], &[0]));
+        let place = entry.link as usize;
+        let (size, rest) =
+            self.0[place / SEGMENT][place % SEGMENT..].split_first_chunk().unwrap_or((&[0; 8], &[0]));
         (u64::from_be_bytes(*size), &rest[1..=rest[0].into()])
     }
 
