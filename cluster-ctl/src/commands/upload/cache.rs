@@ -259,15 +259,17 @@ fn load(file: File) -> State {
         let is_intact = record(key, size, &cid).ends_with(&checksum);
         is_intact.then_some((key, size, cid))
     };
+    // A tree that is built at once has full nodes, and takes half the memory.
+    let mut files = Vec::<(Key, Entry)>::new();
     while let Some((key, size, cid)) = next() {
         if key == ROOT {
             state.root = LongCid::try_from(cid).ok();
-            state.files.values_mut().for_each(|file| file.is_below_root = true);
+            files.iter_mut().for_each(|(_, file)| file.is_below_root = true);
         } else if let Some(link) = state.links.push(size, &cid) {
-            state.files.insert(key, Entry { link, is_below_root: false, is_current: false });
+            files.push((key, Entry { link, is_below_root: false, is_current: false }));
         }
     }
-    state
+    State { files: files.into_iter().collect(), ..state }
 }
 
 fn delete_idle(folder: &Path) -> io::Result<()> {
