@@ -3,6 +3,7 @@
 //! The root itself is not in the pinset. It has a [`Record`], which owns a claim on each [`Part`].
 
 pub mod exports;
+pub(crate) mod index;
 mod part;
 pub mod read;
 mod record;

@@ -3,11 +3,10 @@
 use super::Sharding;
 use cluster_core::{
     Pin, PinDepth, PinKey,
-    claims::{self, Claim, Owner},
+    claims::{self, Claim, Owner, exports::is_imported},
     ports::cluster_api::ApiError,
     shards::{
         Part, Record, State,
-        exports::is_imported,
         read::{self, NameUse},
     },
 };

@@ -38,6 +38,11 @@ pub fn exported(view: &dyn Snapshot, mut pin: Pin) -> Result<Pin, StoreError> {
     Ok(pin)
 }
 
+/// Returns whether the operator has `pin` only because it was imported without its claims.
+pub fn is_imported(pin: &Pin) -> bool {
+    pin.options.metadata.contains_key(DERIVED)
+}
+
 /// Returns the pin that a line stands for if its claims are lost. It keeps whatever they may have wanted.
 pub fn without_claims(mut pin: Pin) -> Pin {
     if pin.options.metadata.contains_key(SHARED) {

@@ -3,7 +3,7 @@
 use super::{PartKind, Record, State, read};
 use crate::{
     PeerId, Pin, PinKey, PinOptions, UnixMillis,
-    claims::{self, Claim},
+    claims::Claim,
     ports::datastore::{Datastore, Snapshot, StoreError},
     tables::{Change, Row, UsesShards, Write, stored},
 };
@@ -61,9 +61,4 @@ pub fn revive(
     let rows = stored::stamp(&*view, writes, local, now)?;
     drop(view);
     Change::from(rows).store(store)
-}
-
-/// Returns whether the operator has `pin` only because it was imported without its claims.
-pub fn is_imported(pin: &Pin) -> bool {
-    pin.options.metadata.contains_key(claims::exports::DERIVED)
 }

@@ -99,7 +99,7 @@ impl Indexed {
         let claim = claim_in(name, version);
         let (of_naming, subjects) = naming::index::entries(name, &version.val, claim.as_ref());
         keys.extend(claim.iter().flat_map(claims::index::keys).chain(of_naming));
-        keys.extend(crate::shards::read::index_entry(name, &version.val));
+        keys.extend(crate::shards::index::entry(name, &version.val));
         let whole = write_version(RowWriter::new(VERSION).bytes(name.as_bytes()), version);
         Some(Self { keys, subjects, bucket, hash: hash(&whole.finish()) })
     }
