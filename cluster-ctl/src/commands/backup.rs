@@ -1,4 +1,4 @@
-//! The command `backup` (`docs/backup.md`).
+//! The command `backup` (`docs/guides/backup.md`).
 //!
 //! The peer encrypts, also to a key that lives only as long as this command. With that key, the file is read back before it
 //! replaces an earlier one, and is encrypted again under a passphrase, which thus never leaves this machine.

@@ -1,4 +1,4 @@
-//! Runs `state export` and `state import` as people and scripts do (reference/state.md#exports).
+//! Runs `state export` and `state import` as people and scripts do (internals/state.md#exports).
 
 use crate::program::{PROGRAM, failed, run_as};
 use serde_json::json;

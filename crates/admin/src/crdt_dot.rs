@@ -1,4 +1,4 @@
-//! `state crdt dot`: writes the CRDT's DAG in Graphviz DOT format (reference/state.md#the-drawing-of-the-dag).
+//! `state crdt dot`: writes the CRDT's DAG in Graphviz DOT format (internals/state.md#the-drawing-of-the-dag).
 
 use crate::{BesideGo, OpenedState, StateCrdtDot, StateError, output};
 use cluster_config::Prepared;

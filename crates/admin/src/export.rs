@@ -1,4 +1,4 @@
-//! `state export`: writes the pins in key order, one JSON object per line (reference/state.md#exports).
+//! `state export`: writes the pins in key order, one JSON object per line (internals/state.md#exports).
 
 use crate::{
     BesideGo, OpenedState, StateError, StateExport,

@@ -1,4 +1,4 @@
-//! `state import`: replaces the pinset with the pins read from a file (reference/state.md#exports).
+//! `state import`: replaces the pinset with the pins read from a file (internals/state.md#exports).
 //!
 //! The pins are committed to a new store as ordinary pin operations, so they replicate to other peers as usual. The new
 //! store replaces the current one only after the whole input has been read, so invalid input changes nothing. Valid

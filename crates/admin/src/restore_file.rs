@@ -1,4 +1,4 @@
-//! `state restore` with the file of `cluster-ctl backup` (`docs/backup.md`).
+//! `state restore` with the file of `cluster-ctl backup` (`docs/guides/backup.md`).
 //!
 //! The file has no history, so any peer can take it, and begins a new one as after an import. The new store replaces the current
 //! one only after the end of the file is authenticated.

@@ -1,4 +1,4 @@
-//! The file into which `state export --tables` writes the rows of the tables (reference/tables.md#backups-and-exports).
+//! The file into which `state export --tables` writes the rows of the tables (internals/tables.md#backups-and-exports).
 
 use crate::{StateError, output};
 use cluster_core::{

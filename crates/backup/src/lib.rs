@@ -1,4 +1,4 @@
-//! The file of `cluster-ctl backup`: a manifest and rows of the store, encrypted with age (reference/state.md#cluster-backups).
+//! The file of `cluster-ctl backup`: a manifest and rows of the store, encrypted with age (internals/state.md#cluster-backups).
 
 mod keys;
 mod manifest;

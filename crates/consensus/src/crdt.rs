@@ -1,5 +1,5 @@
 //! The Merkle-CRDT: an add-wins observed-remove set of pins whose changes are the blocks of a DAG
-//! (reference/wire-protocol.md#the-pinset-as-a-merkle-crdt).
+//! (internals/wire-protocol.md#the-pinset-as-a-merkle-crdt).
 //!
 //! Changes of other peers: `broadcast` reads the announced heads, `engine` fetches the missing blocks, and `merge`
 //! turns their elements into pins. Changes of this peer: `pending` records them and `pack` writes them as a block.

@@ -23,7 +23,7 @@ use std::sync::Arc;
 const MAX_REPUBLISHED: usize = 5000;
 
 /// The Merkle-CRDT implementation of `Consensus`, which submits changes to the local pinset writer. Membership is
-/// implicit: a peer counts as a member while its metrics keep arriving (reference/wire-protocol.md#membership).
+/// implicit: a peer counts as a member while its metrics keep arriving (internals/wire-protocol.md#membership).
 #[derive(Clone)]
 pub struct CrdtConsensus {
     trust: Arc<TrustSet>,

@@ -130,7 +130,7 @@ impl CrdtInbox {
     }
 
     /// Handles a gossiped head announcement: if `author` is trusted and `payload` is well-formed, forwards the heads to
-    /// the worker (reference/wire-protocol.md#announced-heads, reference/wire-protocol.md#trust).
+    /// the worker (internals/wire-protocol.md#announced-heads, internals/wire-protocol.md#trust).
     pub fn on_heads(&self, author: PeerId, payload: &[u8]) -> Verdict {
         if !(self.trusted)(&author) {
             return Verdict::Reject;
@@ -199,7 +199,7 @@ impl CrdtInbox {
     }
 }
 
-/// Encodes our heads (reference/wire-protocol.md#announced-heads).
+/// Encodes our heads (internals/wire-protocol.md#announced-heads).
 pub(crate) fn heads_payload(store: &dyn Datastore) -> Result<Vec<u8>, StoreError> {
     let rows = store.snapshot()?.prefix(Tree::Heads, &[], MAX_HEADS)?;
     let heads = rows.iter().filter_map(|(key, _)| BlockId::from_slice(key)).collect();

@@ -23,14 +23,14 @@ pub const TARGETS: [Target; 9] = [
     ("raft_rows", raft::fuzzing::rows),
 ];
 
-/// Fuzzes the decoder for head announcements and head-exchange replies (reference/wire-protocol.md#announced-heads).
+/// Fuzzes the decoder for head announcements and head-exchange replies (internals/wire-protocol.md#announced-heads).
 pub fn broadcast(bytes: &[u8]) {
     if let Ok(heads) = Broadcast::decode(bytes) {
         assert_eq!(Broadcast::decode(&heads.encode()).as_ref(), Ok(&heads));
     }
 }
 
-/// Fuzzes the decoder for DAG blocks (reference/wire-protocol.md#blocks).
+/// Fuzzes the decoder for DAG blocks (internals/wire-protocol.md#blocks).
 pub fn block(bytes: &[u8]) {
     if let Ok(mut block) = Block::decode(bytes) {
         look_at(&block.delta);
@@ -39,7 +39,7 @@ pub fn block(bytes: &[u8]) {
     }
 }
 
-/// Fuzzes the decoder for deltas, the payload of DAG blocks (reference/wire-protocol.md#deltas).
+/// Fuzzes the decoder for deltas, the payload of DAG blocks (internals/wire-protocol.md#deltas).
 pub fn delta(bytes: &[u8]) {
     if let Ok(delta) = Delta::decode(bytes) {
         look_at(&delta);

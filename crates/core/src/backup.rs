@@ -1,4 +1,4 @@
-//! What a backup of the cluster has, and how one is requested (`docs/backup.md`).
+//! What a backup of the cluster has, and how one is requested (`docs/guides/backup.md`).
 
 pub mod expiry;
 

@@ -1,4 +1,4 @@
-//! What a peer's release can do (reference/tables.md#capabilities).
+//! What a peer's release can do (internals/tables.md#capabilities).
 
 /// Something that a feature needs of the peers on which it depends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

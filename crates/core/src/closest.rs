@@ -1,5 +1,5 @@
 //! Picks the peer responsible for removing an expired pin
-//! (reference/behaviour.md#expiry, reference/wire-protocol.md#duties-of-a-trusted-peer).
+//! (reference/behaviour.md#expiry, internals/wire-protocol.md#duties-of-a-trusted-peer).
 
 use blake2::{Blake2b, Digest, digest::consts::U32};
 use cid::Cid;

@@ -32,7 +32,7 @@ pub fn tables(bytes: &[u8]) {
     }
 }
 
-/// Fuzzes the decoder for pins that arrive in other peers' CRDT deltas (reference/wire-protocol.md#pins-as-values).
+/// Fuzzes the decoder for pins that arrive in other peers' CRDT deltas (internals/wire-protocol.md#pins-as-values).
 pub fn pin(bytes: &[u8]) {
     let Ok(key) = PinKey::from_datastore_key("/AFKQAAA") else { return };
     let _ = Pin::decode_lossy(&key, bytes);

@@ -1,4 +1,4 @@
-//! Metrics, which peers broadcast about themselves (reference/wire-protocol.md#metric-messages,
+//! Metrics, which peers broadcast about themselves (internals/wire-protocol.md#metric-messages,
 //! reference/behaviour.md#metrics-of-peers).
 
 use crate::UnixMillis;

@@ -43,7 +43,7 @@ impl ClusterSecret {
         Self(Zeroizing::new(bytes))
     }
 
-    /// Parses 64 hexadecimal digits of either case (reference/wire-protocol.md#the-cluster-secret). Line breaks, spaces
+    /// Parses 64 hexadecimal digits of either case (internals/wire-protocol.md#the-cluster-secret). Line breaks, spaces
     /// and quotes from pasting are ignored.
     ///
     /// # Errors

@@ -1,4 +1,4 @@
-//! Tables: what the peers agree on besides pins (reference/tables.md). A table is a key type, a row type and a merge rule,
+//! Tables: what the peers agree on besides pins (internals/tables.md). A table is a key type, a row type and a merge rule,
 //! declared in `tables/declared.rs`. Storing, comparing and dropping tombstones are the same for all.
 
 mod change;

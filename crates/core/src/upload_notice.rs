@@ -1,5 +1,5 @@
 //! How version 0.3.0 speaks of the roots of an upload: with blocks whose content is in their CID
-//! (reference/wire-protocol.md#uploads).
+//! (internals/wire-protocol.md#uploads).
 
 use crate::ports::content::{ContentBlock, LongCid};
 use multihash::Multihash;

@@ -24,7 +24,7 @@ macro_rules! cid_starts {
     };
 }
 
-/// How keys are stored (reference/state.md#files-of-the-engines). Both forms keep the order of a tree's keys.
+/// How keys are stored (internals/state.md#files-of-the-engines). Both forms keep the order of a tree's keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum KeyForm {
     /// The number of the tree, then the key.

@@ -1,4 +1,4 @@
-//! `cargo xtask`: the tasks of a developer (docs/contributing.md).
+//! `cargo xtask`: the tasks of a developer (docs/internals/contributing.md).
 //!
 //! It imports no crate of the workspace, so that it builds in seconds.
 

@@ -1,4 +1,4 @@
-//! `cargo xtask test`: runs a tier of tests, and names what this machine lacks for it (docs/contributing.md#tests).
+//! `cargo xtask test`: runs a tier of tests, and names what this machine lacks for it (docs/internals/contributing.md#tests).
 
 mod needs;
 mod nextest;

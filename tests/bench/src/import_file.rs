@@ -1,4 +1,4 @@
-//! Writes generated pins in the export format (reference/state.md#exports).
+//! Writes generated pins in the export format (internals/state.md#exports).
 
 use anyhow::{Context, Result};
 use cluster_testkit::cids;

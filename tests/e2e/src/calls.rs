@@ -1,4 +1,4 @@
-//! Encodes peer-to-peer RPC messages (reference/wire-protocol.md#rpc), independently of the code under test.
+//! Encodes peer-to-peer RPC messages (internals/wire-protocol.md#rpc), independently of the code under test.
 
 use cluster_client::Cid;
 
@@ -157,7 +157,7 @@ pub fn pin(cid: &Cid) -> Vec<u8> {
     [vec![0x85], everywhere, text("c"), raw(&cid.to_bytes()), data].concat()
 }
 
-/// Encodes the header of a call to `Service.Method` (reference/wire-protocol.md#ends-of-calls). The reply echoes this
+/// Encodes the header of a call to `Service.Method` (internals/wire-protocol.md#ends-of-calls). The reply echoes this
 /// header.
 pub fn call_to(name: &str) -> Vec<u8> {
     let (service, method) = name.split_once('.').unwrap_or((name, ""));

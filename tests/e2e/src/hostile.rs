@@ -99,7 +99,7 @@ fn metric_bytes(metric: &Metric) -> Vec<u8> {
 }
 
 /// Wraps a received metric message with [`metric_of`]. Only the peer ID is decoded; it follows `KEY` and a two-byte
-/// length (reference/wire-protocol.md#metric-messages).
+/// length (internals/wire-protocol.md#metric-messages).
 fn read_metric(bytes: &[u8]) -> Option<Metric> {
     const KEY: &[u8] = b"\xa1p\xda";
     let at = bytes.windows(KEY.len()).position(|window| window == KEY)? + KEY.len();

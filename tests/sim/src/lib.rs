@@ -1,5 +1,5 @@
 //! Deterministic simulations: the production code of many peers runs in virtual time, with random faults
-//! (docs/testing.md). The same seed gives the same run.
+//! (docs/internals/testing.md). The same seed gives the same run.
 
 pub mod crdt;
 pub mod defects;

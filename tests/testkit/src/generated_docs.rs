@@ -24,11 +24,11 @@ pub fn check_generated(page: &str, parts: impl IntoIterator<Item = (&'static str
     }
 }
 
-/// Asserts that the table of `docs/security.md` with this `header` has exactly these names, each in the row of its class. The
+/// Asserts that the table of `docs/reference/security.md` with this `header` has exactly these names, each in the row of its class. The
 /// page is written by hand, so that somebody has to decide about each new method or route.
 #[allow(clippy::unwrap_used, reason = "a panic fails the test")]
 pub fn check_classified(section: &str, header: &str, classified: impl IntoIterator<Item = (String, String)>) {
-    let page = include_str!("../../../docs/security.md");
+    let page = include_str!("../../../docs/reference/security.md");
     let table = page.split_once(&format!("\n## {section}\n")).unwrap().1.split_once(header).unwrap().1;
     let rows =
         table.lines().skip(2).map_while(|row| row.strip_prefix("| ")?.strip_suffix(" |")?.rsplit_once(" | "));
@@ -40,6 +40,6 @@ pub fn check_classified(section: &str, header: &str, classified: impl IntoIterat
         (Vec::from_iter(actual.difference(&listed)), Vec::from_iter(listed.difference(&actual)));
     assert!(
         missing.is_empty() && wrong.is_empty(),
-        "docs/security.md lacks {missing:?}, and is wrong about {wrong:?}"
+        "docs/reference/security.md lacks {missing:?}, and is wrong about {wrong:?}"
     );
 }

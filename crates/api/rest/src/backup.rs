@@ -28,7 +28,7 @@ pub(crate) fn routes() -> Vec<Route> {
         post("/backup", Permission::ADMIN, Refused, post_backup)
             .operation("backUp", "Back up everything except content")
             .details(
-                "It streams the [encrypted file](state.md#cluster-backups), and says in \
+                "It streams the [encrypted file](../internals/state.md#cluster-backups), and says in \
                  `X-Backup-Complete` whether that is complete. `recipients` are public keys of age, \
                  separated by commas. `cluster-secret` says whether [the cluster's own \
                  keys](trust.md#the-keys-of-backups) decrypt it too; by default only without recipients. It gets 412 for an unusable key, from a follower, and from a \

@@ -73,7 +73,7 @@ pub fn delete<S: Shared, T: 'static>(
 }
 
 impl<S> Endpoint<S> {
-    /// Returns who may call it, and its name, as `docs/security.md` writes them.
+    /// Returns who may call it, and its name, as `docs/reference/security.md` writes them.
     pub fn classify(&self) -> (String, String) {
         let scopes = match self.permission {
             Permission::Open => "none".to_owned(),

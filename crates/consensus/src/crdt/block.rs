@@ -1,5 +1,5 @@
-//! A block of the DAG: a dag-pb node that links to earlier blocks and holds a delta (reference/wire-protocol.md#blocks,
-//! reference/wire-protocol.md#deltas).
+//! A block of the DAG: a dag-pb node that links to earlier blocks and holds a delta (internals/wire-protocol.md#blocks,
+//! internals/wire-protocol.md#deltas).
 
 use super::BlockId;
 use prost::{
@@ -53,7 +53,7 @@ pub struct Delta {
     #[prost(uint64, tag = "3")]
     pub priority: u64,
     /// Name of the DAG. Later versions of the Go library write it; this peer leaves it empty
-    /// (reference/wire-protocol.md#fields-of-later-versions).
+    /// (internals/wire-protocol.md#fields-of-later-versions).
     #[prost(string, tag = "4")]
     pub dag_name: String,
     /// A random number for a chain of blocks by one process, each of which has the one before as an ancestor. Go peers

@@ -4,7 +4,7 @@ use cid::Cid;
 use multihash::Multihash;
 
 /// Identifies a block of the DAG by the SHA-256 of its bytes. The CID always has version 1, codec dag-pb and hash
-/// sha2-256, so only the hash is stored (reference/wire-protocol.md#blocks).
+/// sha2-256, so only the hash is stored (internals/wire-protocol.md#blocks).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct BlockId(pub [u8; 32]);
 

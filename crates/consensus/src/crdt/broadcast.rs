@@ -1,4 +1,4 @@
-//! The gossip message in which a peer announces its heads (reference/wire-protocol.md#announced-heads).
+//! The gossip message in which a peer announces its heads (internals/wire-protocol.md#announced-heads).
 
 use super::BlockId;
 use prost::Message;

@@ -1,4 +1,4 @@
-//! Draws the DAG in the DOT language (reference/state.md#the-drawing-of-the-dag).
+//! Draws the DAG in the DOT language (internals/state.md#the-drawing-of-the-dag).
 
 use super::{Block, BlockId, rows::decode_height};
 use cluster_core::ports::datastore::{Cursor, Snapshot, StoreError, Tree};

@@ -1,4 +1,4 @@
-//! Merging a block of another peer (reference/wire-protocol.md#merging).
+//! Merging a block of another peer (internals/wire-protocol.md#merging).
 
 use super::{
     Block, BlockId, CrdtBackend, CrdtOutput, Delta,
@@ -178,7 +178,7 @@ impl CrdtBackend {
             Some(PendingRow::Add { .. }) | None => &[],
         };
         let pending_add = matches!(waiting, Some(PendingRow::Add { .. }));
-        // The greatest priority wins, and on a tie the bytewise greatest value (reference/wire-protocol.md#merging).
+        // The greatest priority wins, and on a tie the bytewise greatest value (internals/wire-protocol.md#merging).
         // The block decides between equal values, so the order in which elements arrive never matters.
         let best = live
             .iter()

@@ -1,4 +1,4 @@
-//! Packing operations into deltas (reference/wire-protocol.md#writing).
+//! Packing operations into deltas (internals/wire-protocol.md#writing).
 
 use super::{
     Block, BlockId, CrdtBackend, CrdtOutput, Delta, Element, MAX_DELTA, PinHistory, Tombstone,

@@ -20,7 +20,7 @@ use cluster_core::{
 };
 use prost::Message;
 
-/// The fields that a repair adds to an encoded pin (reference/wire-protocol.md#pins-as-values). Whoever encodes the pin
+/// The fields that a repair adds to an encoded pin (internals/wire-protocol.md#pins-as-values). Whoever encodes the pin
 /// anew drops them, so a user's edit is no repair, whichever program receives it.
 #[derive(Clone, PartialEq, Message)]
 struct BaseFields {

@@ -1,5 +1,5 @@
 //! Rows of tables that travel in the block of the pin with which they were written
-//! (reference/tables.md#rows-and-a-pin-in-one-change). Followers and Go peers get that block too, so the rows are encrypted.
+//! (internals/tables.md#rows-and-a-pin-in-one-change). Followers and Go peers get that block too, so the rows are encrypted.
 
 use super::{CrdtBackend, rows::PendingRow};
 use cluster_core::{

@@ -1,4 +1,4 @@
-//! Asks and answers the questions of reconciliations (reference/wire-protocol.md#reconciliation).
+//! Asks and answers the questions of reconciliations (internals/wire-protocol.md#reconciliation).
 
 use super::{CrdtInbox, CrdtMessage, of_cluster, to_cluster};
 use crate::crdt::reconcile::{Answer, Asked, Question, Said, Source};

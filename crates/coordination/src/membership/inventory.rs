@@ -1,5 +1,5 @@
 //! Answers what this peer really holds and has not sent, whatever is allocated to it. Verdicts rest on these answers
-//! (reference/wire-protocol.md#questions).
+//! (internals/wire-protocol.md#questions).
 
 mod background_task;
 mod kubo_copies;

@@ -1,4 +1,4 @@
-//! Streams one snapshot of the store as an encrypted backup (reference/state.md#cluster-backups).
+//! Streams one snapshot of the store as an encrypted backup (internals/state.md#cluster-backups).
 
 use crate::{
     MfsService, Recovery, SyncStatus, Tables,

@@ -1,4 +1,4 @@
-//! Answers the questions of other peers (reference/wire-protocol.md#questions).
+//! Answers the questions of other peers (internals/wire-protocol.md#questions).
 
 use super::{invitations::InvitationService, secrets::SecretService, tokens::TokenService};
 use crate::{

@@ -1,4 +1,4 @@
-//! The call `Cluster.Ask`, whose query and reply are JSON (reference/wire-protocol.md#questions).
+//! The call `Cluster.Ask`, whose query and reply are JSON (internals/wire-protocol.md#questions).
 
 use crate::roster::{Roster, call_failed, inventory_query::InventoryQuery, upload_query::UploadQuery};
 use cluster_core::{
@@ -101,7 +101,7 @@ impl std::fmt::Debug for PeerQuery {
 }
 
 impl PeerQuery {
-    /// Returns whether only trusted peers get an answer (`docs/security.md`).
+    /// Returns whether only trusted peers get an answer (`docs/reference/security.md`).
     pub fn needs_trust(&self) -> bool {
         match self {
             Self::AnnounceRecord(_)

@@ -29,7 +29,7 @@ pub struct PingValue {
     pub report: Option<PeerReport>,
 }
 
-/// What a peer tells the planners of the others (reference/wire-protocol.md#metric-messages).
+/// What a peer tells the planners of the others (internals/wire-protocol.md#metric-messages).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct PeerReport {

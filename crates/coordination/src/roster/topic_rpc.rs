@@ -1,5 +1,5 @@
 //! RPC by topic: lets a component outside this crate call the same component on other peers
-//! (reference/wire-protocol.md#questions).
+//! (internals/wire-protocol.md#questions).
 
 use crate::{
     PeerQuery,

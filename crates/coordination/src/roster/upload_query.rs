@@ -1,4 +1,4 @@
-//! The queries about incremental uploads (reference/wire-protocol.md#uploads).
+//! The queries about incremental uploads (internals/wire-protocol.md#uploads).
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,4 @@
-//! Writes the tables, and keeps this peer's copy of them up to date (reference/tables.md).
+//! Writes the tables, and keeps this peer's copy of them up to date (internals/tables.md).
 
 mod anti_entropy;
 mod large;

@@ -1,4 +1,4 @@
-//! A holder's side of incremental uploads (reference/wire-protocol.md#uploads).
+//! A holder's side of incremental uploads (internals/wire-protocol.md#uploads).
 
 use crate::{
     Informers,

@@ -1,5 +1,5 @@
 //! An expiry in a backup may have been extended or removed since. So a restore postpones those that have passed
-//! (`docs/backup.md`).
+//! (`docs/guides/backup.md`).
 
 use crate::{
     PeerId, Pin, PinKey, UnixMillis, UnixSeconds, claims,

@@ -1,5 +1,5 @@
 //! What follows from the rows of claims in `Tree::TableIndex`: each owner's lists and counters, and the times at which
-//! something is due (reference/state.md#trees).
+//! something is due (internals/state.md#trees).
 
 use super::{Claim, Owner, Source, mismatch};
 use crate::{

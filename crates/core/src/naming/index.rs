@@ -1,4 +1,4 @@
-//! The lists of names, records and their claims in `Tree::TableIndex` (reference/state.md#trees). Reads fail when the store does.
+//! The lists of names, records and their claims in `Tree::TableIndex` (internals/state.md#trees). Reads fail when the store does.
 
 use std::{collections::BTreeSet, ops::Bound};
 

@@ -1,4 +1,4 @@
-//! How names, records and domains are stored and sent (reference/wire-protocol.md#tables).
+//! How names, records and domains are stored and sent (internals/wire-protocol.md#tables).
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Protobuf encoding of pins for storage. The bytes match reference/wire-protocol.md#pins-as-values exactly.
+//! Protobuf encoding of pins for storage. The bytes match internals/wire-protocol.md#pins-as-values exactly.
 
 use super::{Metadata, Pin, PinDepth, PinKey, PinKind, PinOptions, ReplicationFactors};
 use crate::{metric::UnixNanos, time::UnixSeconds};

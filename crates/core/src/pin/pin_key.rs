@@ -35,7 +35,7 @@ impl PinKey {
         Self::try_from(bytes.to_vec())
     }
 
-    /// Parses the key format used in CRDT deltas: `/` and unpadded upper-case base32 (reference/wire-protocol.md#keys).
+    /// Parses the key format used in CRDT deltas: `/` and unpadded upper-case base32 (internals/wire-protocol.md#keys).
     ///
     /// # Errors
     /// When the text has another form or does not hold a CID.

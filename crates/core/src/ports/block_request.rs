@@ -1,4 +1,4 @@
-//! What one peer asks of another's content (reference/wire-protocol.md#content).
+//! What one peer asks of another's content (internals/wire-protocol.md#content).
 
 use super::long_cid::LongCid;
 use crate::PinDepth;

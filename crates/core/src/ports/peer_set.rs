@@ -1,5 +1,5 @@
 //! Supplies the current cluster members to the Merkle-CRDT, which keeps no member list itself
-//! (reference/wire-protocol.md#membership).
+//! (internals/wire-protocol.md#membership).
 
 use libp2p_identity::PeerId;
 

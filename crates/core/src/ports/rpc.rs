@@ -1,4 +1,4 @@
-//! The interface for RPC between cluster peers (reference/wire-protocol.md#rpc).
+//! The interface for RPC between cluster peers (internals/wire-protocol.md#rpc).
 
 use super::{
     BoxFuture, BoxStream,
@@ -15,7 +15,7 @@ use std::{sync::Arc, time::Duration};
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CallError {
     /// The remote peer does not authorize this call. Cluster-wide queries omit such peers from their results
-    /// (reference/wire-protocol.md#rpc-errors).
+    /// (internals/wire-protocol.md#rpc-errors).
     #[error("the remote peer refused the call {method}: it does not trust the caller")]
     Refused {
         /// Name of the method that was called.
@@ -184,13 +184,13 @@ pub trait PeerCalls: Send + Sync + 'static {
     /// peer's request to its daemon can time out.
     fn collect_garbage(&self) -> BoxFuture<'_, Result<RepoGc, CallError>>;
 
-    /// Sends the caller's CRDT heads and returns the callee's (reference/wire-protocol.md#announced-heads). `from` is
+    /// Sends the caller's CRDT heads and returns the callee's (internals/wire-protocol.md#announced-heads). `from` is
     /// the caller's ID; it is not transmitted, since the connection identifies the caller. Go peers do not support
     /// this.
     fn exchange_heads(&self, from: PeerId, payload: Vec<u8>) -> BoxFuture<'_, Result<Vec<u8>, CallError>>;
 
     /// `Crdt.Reconcile`: answers a question of the caller `from` about the state of the Merkle-CRDT
-    /// (reference/wire-protocol.md#reconciliation). Go peers and older releases lack it.
+    /// (internals/wire-protocol.md#reconciliation). Go peers and older releases lack it.
     fn reconcile(&self, _from: PeerId, _question: Vec<u8>) -> BoxFuture<'_, Result<Vec<u8>, CallError>> {
         Box::pin(std::future::ready(Err(CallError::Refused { method: "Crdt.Reconcile" })))
     }

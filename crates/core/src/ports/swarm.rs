@@ -41,7 +41,7 @@ pub enum PeerEvent {
 /// Receives messages and events of the swarm. The methods run on the swarm's own task, so they must not block or take
 /// long: put the work into a bounded queue, and drop what does not fit.
 pub trait SwarmListener: Send + Sync + 'static {
-    /// Called when a peer's signed announcement of its DAG heads arrives (reference/wire-protocol.md#announced-heads).
+    /// Called when a peer's signed announcement of its DAG heads arrives (internals/wire-protocol.md#announced-heads).
     fn on_heads(&self, author: PeerId, payload: &[u8]) -> Verdict;
 
     /// Called with an announcement that the connected peer `from` passed to [`Blocks::offer`]. It may be ignored, since
@@ -61,7 +61,7 @@ pub trait Broadcast: Send + Sync + 'static {
     /// Broadcasts a metric of this peer.
     fn publish_metric(&self, metric: &Metric);
 
-    /// Broadcasts this peer's CRDT heads, encoded as in reference/wire-protocol.md#announced-heads.
+    /// Broadcasts this peer's CRDT heads, encoded as in internals/wire-protocol.md#announced-heads.
     fn publish_heads(&self, payload: Vec<u8>);
 }
 
@@ -256,10 +256,10 @@ pub trait Network: Send + Sync + 'static {
 /// Exchanges CRDT DAG heads directly with another ipfs-cluster-rs peer.
 pub trait HeadsExchange: Send + Sync + 'static {
     /// Handles the DAG heads that peer `from` sent in `payload`, and returns this peer's heads in reply. Heads from
-    /// untrusted peers are ignored (reference/wire-protocol.md#announced-heads).
+    /// untrusted peers are ignored (internals/wire-protocol.md#announced-heads).
     fn exchange_heads(&self, from: PeerId, payload: Vec<u8>) -> BoxFuture<'_, Vec<u8>>;
 
-    /// Answers a question of `from` about this peer's state (reference/wire-protocol.md#reconciliation). The answer is
+    /// Answers a question of `from` about this peer's state (internals/wire-protocol.md#reconciliation). The answer is
     /// empty if there is none.
     fn reconcile(&self, _from: PeerId, _question: Vec<u8>) -> BoxFuture<'_, Vec<u8>> {
         Box::pin(std::future::ready(Vec::new()))

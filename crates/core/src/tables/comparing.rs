@@ -1,4 +1,4 @@
-//! Finds the rows in which two peers differ, without reading the others (reference/wire-protocol.md#tables).
+//! Finds the rows in which two peers differ, without reading the others (internals/wire-protocol.md#tables).
 //!
 //! A *bucket* has the rows of one audience whose hashed names begin alike. One peer asks about buckets with its digests. The
 //! other answers that they are the same, or with its rows, or for a large bucket with the digests of its parts.

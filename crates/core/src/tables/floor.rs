@@ -1,4 +1,4 @@
-//! Floors, which stand in for the tombstones that were dropped (reference/tables.md#tombstones).
+//! Floors, which stand in for the tombstones that were dropped (internals/tables.md#tombstones).
 
 use super::{ALL, Rows, Spec, Tombstones, Version, rows::VERSION};
 use crate::{

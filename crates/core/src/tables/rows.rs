@@ -179,7 +179,7 @@ impl Rows {
         has_changed
     }
 
-    /// Encodes the rows (reference/wire-protocol.md#tables).
+    /// Encodes the rows (internals/wire-protocol.md#tables).
     pub fn encode(&self) -> Vec<u8> {
         let write =
             |to: RowWriter, (name, version): (&String, _)| write_version(to.bytes(name.as_bytes()), version);

@@ -1,4 +1,4 @@
-//! The keys with which a peer seals rows into blocks, which followers get too (reference/tables.md#rows-and-a-pin-in-one-change).
+//! The keys with which a peer seals rows into blocks, which followers get too (internals/tables.md#rows-and-a-pin-in-one-change).
 
 use super::Row;
 

@@ -1,4 +1,4 @@
-//! The tables in the store (reference/state.md#trees). `Tree::Tables` has the rows and the floors, and `Tree::TableIndex`
+//! The tables in the store (internals/state.md#trees). `Tree::Tables` has the rows and the floors, and `Tree::TableIndex`
 //! what follows from them: the rows by bucket, the digests of the buckets, and the tombstones by time.
 
 use super::{

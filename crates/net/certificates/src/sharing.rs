@@ -1,4 +1,4 @@
-//! What the peers behind one name tell each other (reference/wire-protocol.md#questions).
+//! What the peers behind one name tell each other (internals/wire-protocol.md#questions).
 
 use crate::failures::Failure;
 use crate::{

@@ -1,4 +1,4 @@
-//! The exchange of blocks (reference/wire-protocol.md#bitswap).
+//! The exchange of blocks (internals/wire-protocol.md#bitswap).
 //!
 //! A *want* is a request for a block. Two state machines, each behind its own lock, decide what to send: [`want_list`]
 //! tracks this peer's wants, and [`ledger`] tracks the wants of other peers. Tasks do the I/O: one reader per inbound

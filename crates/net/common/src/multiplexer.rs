@@ -1,4 +1,4 @@
-//! Runs many streams on one connection, with yamux (reference/wire-protocol.md#connections).
+//! Runs many streams on one connection, with yamux (internals/wire-protocol.md#connections).
 
 mod driven_muxer;
 mod frames;

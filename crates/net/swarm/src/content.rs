@@ -1,4 +1,4 @@
-//! The protocol by which peers send each other blocks of content (reference/wire-protocol.md#content).
+//! The protocol by which peers send each other blocks of content (internals/wire-protocol.md#content).
 
 mod client;
 pub(crate) mod frame;

@@ -1,7 +1,7 @@
 //! The private swarm: transport, gossip, routing, block exchange and calls between peers.
 //!
 //! Except in protocols of our own, such as Raft's, this crate exchanges the same bytes as Go IPFS Cluster peers. A
-//! citation such as `(reference/wire-protocol.md#bitswap)` names a section of a page under `docs/`.
+//! citation such as `(internals/wire-protocol.md#bitswap)` names a section of a page under `docs/`.
 
 mod content;
 #[cfg(any(test, feature = "fuzzing"))]

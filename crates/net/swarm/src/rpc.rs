@@ -1,4 +1,4 @@
-//! Calls between peers (reference/wire-protocol.md#rpc). Also encodes the metrics sent by gossip, which use the same
+//! Calls between peers (internals/wire-protocol.md#rpc). Also encodes the metrics sent by gossip, which use the same
 //! format.
 
 mod call_stream;

@@ -1,4 +1,4 @@
-//! XSalsa20, the cipher of private libp2p networks (reference/wire-protocol.md#the-cluster-secret).
+//! XSalsa20, the cipher of private libp2p networks (internals/wire-protocol.md#the-cluster-secret).
 //!
 //! Each lane of a SIMD register computes a block of its own. The crate `salsa20`, which libp2p's `pnet` uses too, takes
 //! 2.5 s of processor time for 1 GiB, and this code 0.55 s (AVX2, pieces of 64 KiB). All traffic passes through the cipher

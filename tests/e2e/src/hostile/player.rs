@@ -236,7 +236,7 @@ fn bytes(hex: &str) -> Result<Vec<u8>> {
 }
 
 /// Overwrites the expiry time in an encoded metric: the eight bytes after `KEY`
-/// (reference/wire-protocol.md#metric-messages).
+/// (internals/wire-protocol.md#metric-messages).
 fn set_expiry(metric: &mut [u8], expires: UnixNanos) -> Option<()> {
     const KEY: &[u8] = b"\xa1e\xd3";
     let at = metric.windows(KEY.len()).position(|window| window == KEY)? + KEY.len();

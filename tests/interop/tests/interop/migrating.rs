@@ -1,4 +1,4 @@
-//! Runs the commands of `docs/migrating-from-go.md` exactly as written, with real Kubos.
+//! Runs the commands of `docs/guides/migrating-from-go.md` exactly as written, with real Kubos.
 //!
 //! If `CLUSTER_GO_BIN` names a folder with the programs of Go IPFS Cluster 1.1.6, the tests migrate real Go peers.
 //! Otherwise our own peers stand in for them, with a `service.json` and a state folder that imitates Go's. Commands
@@ -19,7 +19,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-const GUIDE: &str = include_str!("../../../../docs/migrating-from-go.md");
+const GUIDE: &str = include_str!("../../../../docs/guides/migrating-from-go.md");
 
 /// An identity with an RSA key.
 const RSA: &str = include_str!("../../../../crates/config/tests/fixtures/rsa.json");

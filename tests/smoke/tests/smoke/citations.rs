@@ -1,4 +1,4 @@
-//! Checks that links in Markdown pages, and citations of the reference docs in code comments, point to existing
+//! Checks that links in Markdown pages, and citations of the manual in code comments, point to existing
 //! headings.
 
 use std::{
@@ -7,8 +7,8 @@ use std::{
     path::{Component, Path, PathBuf},
 };
 
-/// The folder that the prefix `reference/` stands for in code comments.
-const REFERENCE: &str = "docs/reference";
+/// Code cites a page by its path below `docs`, which begins with one of these folders.
+const FOLDERS: [&str; 3] = ["guides/", "reference/", "internals/"];
 
 fn top() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
@@ -80,12 +80,11 @@ fn every_citation_and_link_has_a_target() {
         if path.extension().is_some_and(|end| end == "md") {
             links.extend(after(text, "](", |c| c != ')').map(|link| (folder.to_owned(), link)));
         } else {
-            let belongs = |c: char| c.is_ascii_alphanumeric() || "-_.#".contains(c);
-            links.extend(
-                after(text, "reference/", belongs)
-                    .filter(|link| link.contains(".md"))
-                    .map(|link| (REFERENCE.into(), link)),
-            );
+            let belongs = |c: char| c.is_ascii_alphanumeric() || "-_.#/".contains(c);
+            for folder in FOLDERS {
+                let pages = after(text, folder, belongs).filter(|link| link.contains(".md"));
+                links.extend(pages.map(|link| (Path::new("docs").join(folder), link)));
+            }
             cited += links.len();
         }
         for (from, link) in links.into_iter().filter(|(_, link)| !link.contains("://")) {

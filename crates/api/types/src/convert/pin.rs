@@ -48,7 +48,7 @@ impl From<&CorePin> for Pin {
     }
 }
 
-/// Converts an exported pin (reference/state.md#exports). Ignores `mode`, which is derived from `max_depth`, and
+/// Converts an exported pin (internals/state.md#exports). Ignores `mode`, which is derived from `max_depth`, and
 /// `user_allocations`, which are never stored.
 impl TryFrom<Pin> for CorePin {
     type Error = ConvertError;

@@ -1,4 +1,4 @@
-//! The periodic broadcast of heads (reference/wire-protocol.md#announcing-again).
+//! The periodic broadcast of heads (internals/wire-protocol.md#announcing-again).
 
 use crate::crdt::BlockId;
 use cluster_core::UnixMillis;

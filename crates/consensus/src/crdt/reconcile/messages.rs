@@ -1,4 +1,4 @@
-//! The questions and answers of `Crdt.Reconcile` (reference/wire-protocol.md#reconciliation).
+//! The questions and answers of `Crdt.Reconcile` (internals/wire-protocol.md#reconciliation).
 #![expect(missing_docs, reason = "the plain fields are described in the reference")]
 
 use crate::crdt::{BlockId, Cut, Floor, rows::Stamp};

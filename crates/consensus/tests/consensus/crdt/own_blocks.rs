@@ -140,7 +140,7 @@ fn c1() -> Cid {
     "bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy".parse().unwrap()
 }
 
-/// The writer makes exactly the two blocks that reference/wire-protocol.md#blocks shows.
+/// The writer makes exactly the two blocks that internals/wire-protocol.md#blocks shows.
 #[test]
 fn the_documented_example_comes_out_exactly() {
     let mut replica = Replica::new(Packing::Immediate);

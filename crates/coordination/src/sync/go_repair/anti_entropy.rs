@@ -1,7 +1,7 @@
 //! Anti-entropy: detects and repairs differences in a Go peer's pinset after it reconnects.
 //!
 //! A Go peer can end up with a wrong pinset in two ways. If it was killed during its first walk through the DAG, it
-//! believes that the part it has is complete, and never fetches the rest (reference/wire-protocol.md#receiving). If it
+//! believes that the part it has is complete, and never fetches the rest (internals/wire-protocol.md#receiving). If it
 //! merges two changes of one pin at the same moment, it may end with the wrong value, or keep or lose the pin, because
 //! each merge reads the old state first and writes later.
 

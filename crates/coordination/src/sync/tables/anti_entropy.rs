@@ -1,4 +1,4 @@
-//! Compares the tables with other peers, and decides what is given to whom and taken from whom (reference/tables.md).
+//! Compares the tables with other peers, and decides what is given to whom and taken from whom (internals/tables.md).
 
 use super::Tables;
 use crate::roster::{

@@ -1,4 +1,4 @@
-//! Spreads the rows of the tables that are not kept in memory (reference/tables.md#how-rows-spread).
+//! Spreads the rows of the tables that are not kept in memory (internals/tables.md#how-rows-spread).
 
 use futures_util::future::{OptionFuture, join};
 use std::time::Duration;

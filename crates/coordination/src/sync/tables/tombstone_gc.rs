@@ -1,4 +1,4 @@
-//! The job that drops tombstones once every writer has them (reference/tables.md#tombstones).
+//! The job that drops tombstones once every writer has them (internals/tables.md#tombstones).
 
 use super::Tables;
 use crate::sync::tables::anti_entropy::Exchanged;

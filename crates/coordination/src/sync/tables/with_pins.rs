@@ -1,4 +1,4 @@
-//! Rows that are written together with a pin (reference/tables.md#rows-and-a-pin-in-one-change).
+//! Rows that are written together with a pin (internals/tables.md#rows-and-a-pin-in-one-change).
 
 use super::Tables;
 use crate::roster::inventory_query::InventoryQuery;

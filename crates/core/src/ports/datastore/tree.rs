@@ -1,4 +1,4 @@
-//! The trees (sorted keyspaces) that make up a peer's store (reference/state.md#trees).
+//! The trees (sorted keyspaces) that make up a peer's store (internals/state.md#trees).
 
 /// A logical tree: an ordered key-value table. To save memory, an engine may keep several in one physical table.
 ///

@@ -1,5 +1,5 @@
 //! Checks that a store has the files without which fjall would open as if it were empty, or delete rows. Some ways to
-//! restore a folder leave out empty files; those are made again (reference/state.md#missing-files).
+//! restore a folder leave out empty files; those are made again (internals/state.md#missing-files).
 
 use super::journal;
 use crate::{durable_file, fjall_store::layout::Space};

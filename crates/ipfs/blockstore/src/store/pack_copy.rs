@@ -1,4 +1,4 @@
-//! Copies the packs of a node that may be running (`docs/backup.md`). The index is left out: it is built again from them.
+//! Copies the packs of a node that may be running (`docs/guides/backup.md`). The index is left out: it is built again from them.
 //!
 //! Packs only grow, until one is deleted. By then its blocks are in another pack, which a plain copy of the folder may have
 //! passed or never listed. So the copy is complete only after a round in which no listed pack has vanished.

@@ -2,7 +2,7 @@
 
 use libp2p::StreamProtocol;
 
-/// The Bitswap protocol IDs, in order of preference (reference/wire-protocol.md#protocols).
+/// The Bitswap protocol IDs, in order of preference (internals/wire-protocol.md#protocols).
 pub const IDS: [&str; 4] =
     ["/ipfs/bitswap/1.2.0", "/ipfs/bitswap/1.1.0", "/ipfs/bitswap/1.0.0", "/ipfs/bitswap"];
 

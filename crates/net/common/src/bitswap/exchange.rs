@@ -34,7 +34,7 @@ pub(super) const MAX_OFFERED: usize = 128 * 1024;
 /// How long the timer sleeps when nothing is due.
 const IDLE_SLEEP: Duration = Duration::from_secs(3600);
 
-/// Fetches blocks from other peers and serves blocks to them (reference/wire-protocol.md#bitswap). Clones are handles
+/// Fetches blocks from other peers and serves blocks to them (internals/wire-protocol.md#bitswap). Clones are handles
 /// of the same exchange.
 ///
 /// In the private swarm, only blocks of the DAG (CIDv1, dag-pb, sha2-256) can be fetched. Others are dropped when they

@@ -1,4 +1,4 @@
-//! Messages of bitswap (reference/wire-protocol.md#bitswap).
+//! Messages of bitswap (internals/wire-protocol.md#bitswap).
 
 use super::{
     dialect::Dialect,
@@ -213,7 +213,7 @@ pub(super) fn parse_cid(bytes: &[u8]) -> Option<Cid> {
     Cid::try_from(bytes).ok().filter(|cid| cid.encoded_len() == bytes.len())
 }
 
-/// Computes the CID of a block of the DAG from its bytes (reference/wire-protocol.md#blocks).
+/// Computes the CID of a block of the DAG from its bytes (internals/wire-protocol.md#blocks).
 pub(super) fn dag_cid(data: &[u8]) -> Cid {
     // `wrap` fails only if the digest is too long, and 32 bytes always fit.
     Cid::new_v1(DAG_PB, Multihash::wrap(SHA2_256, &Sha256::digest(data)).unwrap_or_default())

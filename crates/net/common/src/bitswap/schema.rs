@@ -1,4 +1,4 @@
-//! The protobuf messages of bitswap (reference/wire-protocol.md#bitswap).
+//! The protobuf messages of bitswap (internals/wire-protocol.md#bitswap).
 
 use bytes::{Buf, Bytes};
 use prost::{

@@ -1,4 +1,4 @@
-//! Tells a stream that was closed from one that broke off (reference/wire-protocol.md#ends-of-calls).
+//! Tells a stream that was closed from one that broke off (internals/wire-protocol.md#ends-of-calls).
 //!
 //! A streaming call has succeeded if its stream is closed without an error message. The yamux crate blurs that in both
 //! directions: it reports a reset or a lost connection as an ordinary end, and it closes a dropped stream if the other

@@ -16,8 +16,8 @@ pub(super) const MAX_ADDRESSES: usize = 16;
 /// The rank of peers that are dialled last: those that were given no rank, and those that could not be reached.
 pub(super) const LAST_RANK: u32 = 9999;
 
-/// The known peers (reference/wire-protocol.md#rest-over-libp2p-and-mdns,
-/// reference/wire-protocol.md#starting-and-joining).
+/// The known peers (internals/wire-protocol.md#rest-over-libp2p-and-mdns,
+/// internals/wire-protocol.md#starting-and-joining).
 #[derive(Debug, Default)]
 pub(super) struct AddressBook {
     peers: HashMap<PeerId, Entry>,

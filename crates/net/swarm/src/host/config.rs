@@ -38,7 +38,7 @@ pub struct SwarmConfig {
     pub peer_addresses: Vec<Multiaddr>,
     /// The file that keeps addresses of peers between runs. With `None`, none are kept.
     pub peerstore_file: Option<PathBuf>,
-    /// The cluster name, which determines the gossip topic for CRDT heads (reference/wire-protocol.md#topics).
+    /// The cluster name, which determines the gossip topic for CRDT heads (internals/wire-protocol.md#topics).
     pub cluster_name: String,
     /// The agent version that this peer sends in identify.
     pub agent_version: String,
@@ -100,7 +100,7 @@ pub struct ResourceLimits {
     pub file_descriptors: u64,
 }
 
-/// Parameters of the gossip (reference/wire-protocol.md#gossip).
+/// Parameters of the gossip (internals/wire-protocol.md#gossip).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PubsubConfig {
     /// How long gossipsub remembers a message in order to ignore duplicates.

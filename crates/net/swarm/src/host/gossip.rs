@@ -1,4 +1,4 @@
-//! The gossip: its parameters, topics and message IDs (reference/wire-protocol.md#gossip).
+//! The gossip: its parameters, topics and message IDs (internals/wire-protocol.md#gossip).
 
 use super::{config::PubsubConfig, error::SwarmError};
 use libp2p::{
@@ -30,14 +30,14 @@ const MAX_SUBSCRIPTIONS_PER_FRAME: usize = 100;
 /// The prefix of an MD5 multihash: hash code and digest length.
 const MD5_MULTIHASH: [u8; 3] = [0xd5, 0x01, 0x10];
 
-/// Returns the name of the topic on which the peers of a cluster announce heads (reference/wire-protocol.md#topics).
+/// Returns the name of the topic on which the peers of a cluster announce heads (internals/wire-protocol.md#topics).
 pub fn heads_topic(cluster_name: &str) -> String {
     let mut multihash = MD5_MULTIHASH.to_vec();
     multihash.extend_from_slice(&Md5::digest(cluster_name.as_bytes()));
     bs58::encode(multihash).into_string()
 }
 
-/// Builds the ID of a message as Go's peers do (reference/wire-protocol.md#gossip).
+/// Builds the ID of a message as Go's peers do (internals/wire-protocol.md#gossip).
 pub(super) fn message_id(message: &Message) -> MessageId {
     let mut id: Vec<u8> = message.source.map(|source| source.to_bytes()).unwrap_or_default();
     id.truncate(16);

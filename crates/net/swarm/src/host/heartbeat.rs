@@ -1,4 +1,4 @@
-//! Heartbeats show within seconds that a connection no longer works (reference/wire-protocol.md#heartbeats).
+//! Heartbeats show within seconds that a connection no longer works (internals/wire-protocol.md#heartbeats).
 //!
 //! They are not requests with replies: on a congested uplink, a request would wait behind the upload, and the connection
 //! that carries the upload would be replaced.

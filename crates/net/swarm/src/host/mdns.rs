@@ -1,5 +1,5 @@
 //! Finds peers on the local network by mDNS, and lets them find this one
-//! (reference/wire-protocol.md#services-of-a-peer).
+//! (internals/wire-protocol.md#services-of-a-peer).
 
 pub(super) mod message;
 

@@ -1,5 +1,5 @@
 //! The private network (pnet) layer. It encrypts each raw connection with the cluster secret, so that only peers
-//! sharing the secret can communicate (reference/wire-protocol.md#the-cluster-secret).
+//! sharing the secret can communicate (internals/wire-protocol.md#the-cluster-secret).
 //!
 //! libp2p's `pnet` does the same, but cannot use another cipher than its own, which is slower: see [`cluster_xsalsa20`].
 

@@ -1,4 +1,4 @@
-//! The protocols of streams (reference/wire-protocol.md#protocols).
+//! The protocols of streams (internals/wire-protocol.md#protocols).
 
 use crate::bitswap;
 use libp2p::{StreamProtocol, relay};
@@ -35,7 +35,7 @@ pub(super) const HOP_PROTOCOL: StreamProtocol = relay::HOP_PROTOCOL_NAME;
 pub(super) const STOP_PROTOCOL: StreamProtocol = relay::STOP_PROTOCOL_NAME;
 
 /// All our stream protocols: first Raft's, then the others of our own, then those that Go peers speak too
-/// (reference/wire-protocol.md#protocols).
+/// (internals/wire-protocol.md#protocols).
 pub(crate) const STREAM_PROTOCOLS_WITH_RAFT: &[StreamProtocol] = &[
     RAFT_CONTROL_PROTOCOL,
     RAFT_LOG_PROTOCOL,

@@ -1,4 +1,4 @@
-//! Builds the LAN and WAN DHTs (reference/wire-protocol.md#dht), and picks the addresses that the swarm can dial.
+//! Builds the LAN and WAN DHTs (internals/wire-protocol.md#dht), and picks the addresses that the swarm can dial.
 
 use cluster_core::{Multiaddr, PeerId};
 pub(super) use cluster_net_common::addresses::{

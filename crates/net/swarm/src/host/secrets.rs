@@ -1,5 +1,5 @@
 //! Chooses the secret of each dial during a rotation, and remembers the secret of each connection
-//! (reference/wire-protocol.md#the-cluster-secret).
+//! (internals/wire-protocol.md#the-cluster-secret).
 
 use cluster_core::{ClusterSecret, Multiaddr, PeerId, keyring::Keyring, secret::Fingerprint};
 use parking_lot::Mutex;

@@ -1,4 +1,4 @@
-//! The transport, layer by layer (reference/wire-protocol.md#connections).
+//! The transport, layer by layer (internals/wire-protocol.md#connections).
 
 use super::{
     counters::SwarmCounters,

@@ -181,7 +181,7 @@ struct Ihave {
     ids: Vec<Vec<u8>>,
 }
 
-/// Says whether a message is signed by its author, as StrictSign requires (reference/wire-protocol.md#gossip).
+/// Says whether a message is signed by its author, as StrictSign requires (internals/wire-protocol.md#gossip).
 fn is_signed(message: &Published) -> bool {
     let author = PeerId::from_bytes(message.from.as_ref().unwrap()).unwrap();
     let key = match &message.key {

@@ -1,5 +1,5 @@
 //! Decodes msgpack values with rmp-serde. The types here accept what Go peers accept
-//! (reference/wire-protocol.md#msgpack): above all, nil stands for the zero value of every type.
+//! (internals/wire-protocol.md#msgpack): above all, nil stands for the zero value of every type.
 
 use cid::Cid;
 use cid::CidGeneric;

@@ -1,4 +1,4 @@
-//! Writes msgpack as Go peers do (reference/wire-protocol.md#msgpack).
+//! Writes msgpack as Go peers do (internals/wire-protocol.md#msgpack).
 //!
 //! rmp-serde cannot write these forms: it gives bytes the type `bin`, texts of 32 to 255 bytes `str8`, and positive
 //! numbers an unsigned type. The recorded calls and metrics of Go peers would no longer match byte for byte.

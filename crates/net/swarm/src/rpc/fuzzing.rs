@@ -30,7 +30,7 @@ use futures_util::{StreamExt, future::ready, stream};
 use libp2p::StreamProtocol;
 use std::sync::Arc;
 
-/// Decodes a metric (reference/wire-protocol.md#metric-messages). If the bytes are valid, the metric must stay the same
+/// Decodes a metric (internals/wire-protocol.md#metric-messages). If the bytes are valid, the metric must stay the same
 /// when it is encoded and decoded again.
 pub(crate) fn metric(bytes: &[u8]) {
     if let Some(metric) = decode_metric(bytes) {

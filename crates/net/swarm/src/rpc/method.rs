@@ -1,4 +1,4 @@
-//! Every method of the protocol, and who may call it (reference/wire-protocol.md#methods).
+//! Every method of the protocol, and who may call it (internals/wire-protocol.md#methods).
 
 use super::{limits::Limits, service_id::ServiceId};
 use std::{borrow::Cow, time::Duration};

@@ -1,4 +1,4 @@
-//! Encodes metrics as sent by gossip (reference/wire-protocol.md#metric-messages).
+//! Encodes metrics as sent by gossip (internals/wire-protocol.md#metric-messages).
 
 use super::{
     decoder::{Number, Raw, decode},

@@ -10,7 +10,7 @@ use serde::{Deserialize, de::IgnoredAny};
 /// Error messages are truncated to this many bytes, because an IPFS daemon error may quote an entire HTTP response.
 const MAX_ERROR: usize = 16 << 10;
 
-/// What caused an error (reference/wire-protocol.md#rpc-errors).
+/// What caused an error (internals/wire-protocol.md#rpc-errors).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ErrorType {
     /// The method failed.

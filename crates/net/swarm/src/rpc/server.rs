@@ -1,4 +1,4 @@
-//! Answers calls of other peers (reference/wire-protocol.md#rpc).
+//! Answers calls of other peers (internals/wire-protocol.md#rpc).
 
 mod request;
 mod slots;

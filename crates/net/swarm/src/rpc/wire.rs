@@ -1,4 +1,4 @@
-//! The values that calls carry (reference/wire-protocol.md#fields-of-the-types). Fields are in the order of the Go
+//! The values that calls carry (internals/wire-protocol.md#fields-of-the-types). Fields are in the order of the Go
 //! structs, and are named by their keys.
 
 mod block;

@@ -152,7 +152,7 @@ impl Node {
         Ok(())
     }
 
-    /// Asks as another peer does before it releases its copy (reference/wire-protocol.md#methods).
+    /// Asks as another peer does before it releases its copy (internals/wire-protocol.md#methods).
     fn confirmations(&self, cid: &Cid, record: Record<'_>) -> Result<()> {
         const OWN_RPC: usize = RawPeer::CALLS + 1;
         const LIST_OF_ONE: u8 = 0x91;

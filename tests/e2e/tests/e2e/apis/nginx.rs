@@ -63,7 +63,7 @@ fn an_add_that_fails_late_is_an_error_and_names_no_root() {
 fn the_recipe_of_the_manual_works() {
     let users = ["CLUSTER_RESTAPI_BASICAUTHCREDENTIALS", "CLUSTER_IPFSPROXY_BASICAUTHCREDENTIALS"];
     let peer = TestPeer::start(Holder::Node, &users.map(|name| (name, "ann:secret"))).unwrap();
-    let manual = include_str!("../../../../../docs/configuration.md");
+    let manual = include_str!("../../../../../docs/guides/configuration.md");
     let recipe = manual.split("```nginx").nth(1).unwrap().split("```").next().unwrap();
     let nginx = Nginx::start(&peer, |folder, ports, behind| {
         let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();

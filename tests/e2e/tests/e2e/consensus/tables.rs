@@ -1,4 +1,4 @@
-//! Tests of the tables with real peers (docs/reference/tables.md). Tokens stand for all rows.
+//! Tests of the tables with real peers (docs/internals/tables.md). Tokens stand for all rows.
 
 use cluster_e2e::tokens::{
     BRISK, DROPPED, SENT_SNAPSHOT, create, revoke, stored, until_logged, until_only, works,

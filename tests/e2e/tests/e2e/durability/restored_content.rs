@@ -1,4 +1,4 @@
-//! Tests peers with an embedded node whose files come from a backup. The commands are those of `docs/backup.md`.
+//! Tests peers with an embedded node whose files come from a backup. The commands are those of `docs/guides/backup.md`.
 
 use cluster_e2e::guide::{Machine, Section, lay_out_programs};
 use cluster_testkit::{
@@ -12,7 +12,7 @@ use std::{
     sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst},
 };
 
-const GUIDE: &str = include_str!("../../../../../docs/backup.md");
+const GUIDE: &str = include_str!("../../../../../docs/guides/backup.md");
 
 /// Packs of 4 MiB, so that a little content fills several.
 const SMALL: (&str, &str) = ("CLUSTER_EMBEDDED_STORAGEMAX", "200MiB");

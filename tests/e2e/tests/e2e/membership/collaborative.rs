@@ -255,7 +255,7 @@ async fn no_token_is_taken_for_a_name_and_a_lone_follower_says_so() {
 #[test]
 fn the_commands_of_the_guide_work() {
     let host = TestPeer::start(Node, &[WATCHFUL[0], ("CLUSTER_PEERNAME", "name-of-the-host")]).unwrap();
-    let guide = include_str!("../../../../../docs/collaborative.md");
+    let guide = include_str!("../../../../../docs/guides/collaborative.md");
     let blocks =
         Vec::from_iter(guide.split("```sh\n").skip(1).map(|block| block.split_once("```").unwrap().0));
     let [opening, following, looking, checking, leaving] = blocks[..] else { panic!("{blocks:?}") };

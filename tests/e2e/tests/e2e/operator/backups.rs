@@ -1,4 +1,4 @@
-//! `cluster-ctl backup` and `state restore` (`docs/backup.md`).
+//! `cluster-ctl backup` and `state restore` (`docs/guides/backup.md`).
 
 use cluster_e2e::operator::{REST, Ran, answer, run, tenant, until_ran};
 use cluster_testkit::peer::{

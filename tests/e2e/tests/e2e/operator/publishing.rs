@@ -144,7 +144,7 @@ fn the_commands_of_the_manual_work_and_a_build_job_can_do_nothing_else() {
     )
     .unwrap();
     let address = script(&peer, &publish("one", "")).ok();
-    let blocks = include_str!("../../../../../docs/website.md")
+    let blocks = include_str!("../../../../../docs/guides/website.md")
         .split("```sh\n")
         .skip(1)
         .map(|block| block.split_once("```").unwrap().0)

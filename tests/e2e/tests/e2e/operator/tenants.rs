@@ -210,7 +210,7 @@ fn the_commands_of_run_a_pinning_service_work() {
         ["RESTAPI", "PINSVCAPI", "IPFSPROXY"].map(|api| format!("CLUSTER_{api}_BASICAUTHCREDENTIALS"));
     let peer =
         TestPeer::start(Node, &passwords.each_ref().map(|name| (name.as_str(), "admin:word"))).unwrap();
-    let guide = include_str!("../../../../../docs/pinning-service.md");
+    let guide = include_str!("../../../../../docs/guides/pinning-service.md");
     let blocks = guide.split("```sh\n").skip(1).map(|block| block.split_once("```").unwrap().0);
     let commands = blocks.collect::<String>().replace("cluster-ctl", "ctl");
     let commands =

@@ -8,7 +8,7 @@ use cluster_e2e::{
 use cluster_testkit::programs::Programs;
 use std::{fs, os::unix::fs::PermissionsExt, process::Command};
 
-const GUIDE: &str = include_str!("../../../../../docs/website.md");
+const GUIDE: &str = include_str!("../../../../../docs/guides/website.md");
 const NAMES: [&str; 2] = ["ipfs.example.org", "www.example.org"];
 
 /// The host of this test, and so of DNS, the authority and Chromium.

@@ -343,7 +343,7 @@ fn a_kubo_that_still_lists_its_pins_but_has_no_blocks_is_noticed() {
     kubo_returns_without(&["blocks"]);
 }
 
-/// The way of `docs/backup.md`: Kubo stops for the copy, and the peer keeps running.
+/// The way of `docs/guides/backup.md`: Kubo stops for the copy, and the peer keeps running.
 #[test]
 fn a_kubo_from_a_backup_has_its_content_and_the_peer_knows_what_it_lacks() {
     let mut peer = TestPeer::start(Holder::Kubo, &[]).unwrap();

@@ -139,7 +139,7 @@ impl Game {
             let number = members[self.dice.index(members.len())];
             if program == Program::Go || self.fetching {
                 // Let the pinsets converge first, to avoid two problems of Go peers. If killed while fetching blocks,
-                // they never fetch the rest (reference/wire-protocol.md#receiving). And if the source of a block goes
+                // they never fetch the rest (internals/wire-protocol.md#receiving). And if the source of a block goes
                 // down, they fetch nothing else for two minutes.
                 self.restart_some(100)?;
                 self.cluster.until_equal(self.limits.quiet, |_| true).await?;

@@ -87,7 +87,7 @@ async fn expired_pins_are_removed() {
     let mut cluster = plan.start().await.unwrap();
     expire(&cluster, "all").await;
     // Go peers come last, because they stall if the peers that they are catching up from stop
-    // (docs/interoperability.md, "Weaknesses of Go peers").
+    // (docs/reference/interoperability.md, "Weaknesses of Go peers").
     for (program, permanent) in [(Program::Ours, 2), (Program::Go, 3)] {
         for number in cluster.of(program) {
             cluster.members[number].peer.stop().unwrap();
@@ -137,7 +137,7 @@ fn responsible(cluster: &Mixed, cids: &[Cid]) -> [(Program, usize); 2] {
 }
 
 /// Returns whether a Go peer or ours is responsible for `cid`. The responsible peer is the running peer whose ID is
-/// closest to the CID (reference/wire-protocol.md#duties-of-a-trusted-peer).
+/// closest to the CID (internals/wire-protocol.md#duties-of-a-trusted-peer).
 fn responsible_for(cluster: &Mixed, cid: &Cid) -> Program {
     let hash = |bytes: &[u8]| <[u8; 32]>::from(Blake2b::<U32>::digest(bytes));
     let target = hash(&cid.to_bytes());

@@ -1,4 +1,4 @@
-//! Disks and machines are lost or retired (docs/reference/copies.md, docs/raft.md).
+//! Disks and machines are lost or retired (docs/reference/copies.md, docs/guides/raft.md).
 
 use super::{
     archive::{Archive, File, writer},

@@ -1,4 +1,4 @@
-//! The state is lost or wrong, and the content stays (docs/backup.md).
+//! The state is lost or wrong, and the content stays (docs/guides/backup.md).
 
 use super::{
     archive::{Archive, File, writer},

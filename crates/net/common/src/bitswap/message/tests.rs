@@ -5,7 +5,7 @@ use cid::Cid;
 use rand::{Rng, SeedableRng, rngs::StdRng};
 use serde_json::Value;
 
-/// Block 1 of the wire protocol's examples, and its CID (reference/wire-protocol.md#blocks).
+/// Block 1 of the wire protocol's examples, and its CID (internals/wire-protocol.md#blocks).
 const NODE: &str = "0a790a750a3b2f41464b524549474832414b49534341494c444351414253594733444652364348553346475052454749594d53434b374537415141345335325a591a360a2401551220c7d01489080858c500065836c658f847a6ca67c4864619212be4f8200e4bbace100120013204080110013880e2cfaa061801";
 const CID1: &str = "01701220bcf40a28052350d9e29a61b765db3dbd4aec6f7b7e920632ba422f7b93359d63";
 

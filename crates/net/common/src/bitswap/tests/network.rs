@@ -86,7 +86,7 @@ fn put_bytes(out: &mut Vec<u8>, field: u32, bytes: &[u8]) {
     prost::encoding::bytes::encode(field, &bytes.to_vec(), out);
 }
 
-/// Makes a block of the DAG (reference/wire-protocol.md#blocks) with at least `size` bytes. `salt` makes it unique.
+/// Makes a block of the DAG (internals/wire-protocol.md#blocks) with at least `size` bytes. `salt` makes it unique.
 pub(super) fn block(links: &[Cid], salt: u64, size: usize) -> (Cid, Vec<u8>) {
     let (mut node, mut data) = (Vec::new(), salt.to_be_bytes().to_vec());
     for link in links {

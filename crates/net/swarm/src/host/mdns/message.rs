@@ -1,5 +1,5 @@
 //! The mDNS messages of service discovery, as Go peers write and read them
-//! (reference/wire-protocol.md#services-of-a-peer).
+//! (internals/wire-protocol.md#services-of-a-peer).
 
 use crate::host::peerstore;
 use cluster_core::{Multiaddr, PeerId};

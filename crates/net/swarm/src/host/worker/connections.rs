@@ -24,7 +24,7 @@ pub(super) struct Connection {
 }
 
 /// Whether a connection has seen the other peer start. A Go peer listens before its Bitswap runs, which then ignores the
-/// connections that are already open (reference/wire-protocol.md#receiving). It offers RPC only afterwards.
+/// connections that are already open (internals/wire-protocol.md#receiving). It offers RPC only afterwards.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Startup {
     NotSeen,

@@ -1,4 +1,4 @@
-//! Saves forwarding a metric that its author has sent to everybody (reference/wire-protocol.md#metric-messages).
+//! Saves forwarding a metric that its author has sent to everybody (internals/wire-protocol.md#metric-messages).
 //!
 //! Gossipsub would have each of n peers receive it n times, and check its signature each time. But a dead connection stays open for
 //! longer than a metric lasts. So a peer that misses a metric sends its own without the trailer, and that makes all resend and forward.

@@ -156,7 +156,7 @@ impl Worker {
         }
         match (self.decode_metric)(payload) {
             // Peers publish only their own metrics, so a metric whose `peer` is not the message's author is forged
-            // (reference/wire-protocol.md#metric-messages).
+            // (internals/wire-protocol.md#metric-messages).
             Some(metric) if metric.peer == author => self.listener.on_metric(metric),
             _ => Verdict::Reject,
         }

@@ -1,4 +1,4 @@
-//! Receives the blocks that another peer uploads (reference/wire-protocol.md#uploads).
+//! Receives the blocks that another peer uploads (internals/wire-protocol.md#uploads).
 
 use super::{RpcServer, write_call_error};
 use crate::rpc::{

@@ -1,4 +1,4 @@
-//! Uploads blocks to another peer, in the way that it understands (reference/wire-protocol.md#uploads).
+//! Uploads blocks to another peer, in the way that it understands (internals/wire-protocol.md#uploads).
 
 use super::{ANSWER_LIMIT, Call, RemotePeer, unreachable};
 use crate::rpc::{

@@ -1,4 +1,4 @@
-//! Sends the small uploads that go to one peer at the same time in one call (reference/wire-protocol.md#uploads).
+//! Sends the small uploads that go to one peer at the same time in one call (internals/wire-protocol.md#uploads).
 
 use super::{Call, RemotePeer, upload::STORED_LIMIT};
 use crate::rpc::{method::Method, wire::Wire};
