@@ -1,5 +1,5 @@
 //! Raft: a majority of the voters stores a log of changes, and every member applies it to its own pinset
-//! (`docs/internals/adr/0008-raft-stands-on-the-datastore-and-the-one-writer.md`).
+//! (`docs/internals/adr/0008-raft-on-openraft-and-the-datastore.md`).
 //!
 //! The library openraft decides who leads and which entries are committed. This module gives it storage, a state
 //! machine and a network:

@@ -1,4 +1,4 @@
-//! What a peer remembers of the pruned history (internals/adr/0021-peers-reconcile-state-and-prune-history.md).
+//! What a peer remembers of the pruned history (internals/adr/0021-set-reconciliation-and-history-pruning.md).
 
 use super::{
     BlockId, MAX_OPEN_WALKS,

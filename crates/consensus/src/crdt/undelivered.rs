@@ -1,5 +1,5 @@
 //! Keeps the blocks that no other peer is known to have from being taken for pruned
-//! (internals/adr/0022-safe-needs-evidence.md).
+//! (internals/adr/0022-safety-checks-fail-closed.md).
 //!
 //! A process that is put back to a snapshot goes on with its run, which thus *forks*. A floor that was made from the other
 //! branch covers its new blocks, though nobody has seen them. Only their author can tell: it meets a block of its run that it

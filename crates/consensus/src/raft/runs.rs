@@ -1,5 +1,5 @@
 //! Finds two processes that run with the same identity, for example after a data folder was copied
-//! (`docs/internals/adr/0010-a-process-says-which-run-it-is.md`).
+//! (`docs/internals/adr/0010-detect-duplicate-raft-identities.md`).
 //!
 //! Raft would treat such *duplicates* as one member, but each has its own disk and knows nothing of the other's votes and
 //! acknowledged entries. So neither may take part.

@@ -1,5 +1,5 @@
 //! Writes a large batch as whole tables, past the journal and the memtables
-//! (internals/adr/0021-peers-reconcile-state-and-prune-history.md).
+//! (internals/adr/0021-set-reconciliation-and-history-pruning.md).
 //!
 //! fjall adds tables to one keyspace at a time. So that the batch is still atomic, its rows first go into the file
 //! `BATCH`. From then on the batch counts as committed: whoever opens the store and finds the file writes them again.

@@ -1,5 +1,5 @@
 //! The embedded IPFS node: it stores blocks, keeps the pinned ones, and collects the rest
-//! (reference/embedded-node.md, `docs/internals/adr/0013-content-lives-in-pack-files.md`).
+//! (reference/embedded-node.md, `docs/internals/adr/0013-pack-file-blockstore.md`).
 //!
 //! [`Node`] implements the same ports as the connector to Kubo. It never uses a network: the crate `fetch` fetches what a
 //! pin lacks. The module `store` does the work, and blocks on the disk; `Node` runs it on other threads.

@@ -1,4 +1,4 @@
-//! The one way to read blocks (`docs/internals/adr/0031-one-read-session.md`).
+//! The one way to read blocks (`docs/internals/adr/0031-read-session-for-block-fetching.md`).
 //!
 //! `read_ahead` decides which blocks to load next. `session` loads them from the `cache`, the `hot_blocks` or the local
 //! store, or has `search` ask the sources, which `source_stats` ranks.

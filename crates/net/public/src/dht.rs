@@ -1,4 +1,4 @@
-//! The public DHT (reference/public-network.md#the-dht). Why it is not libp2p's: internals/adr/0020-strangers-get-a-host-of-their-own.md.
+//! The public DHT (reference/public-network.md#the-dht). Why it is not libp2p's: internals/adr/0020-separate-public-libp2p-host.md.
 
 mod backoff;
 mod key;

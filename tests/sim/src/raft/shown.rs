@@ -29,7 +29,7 @@ pub(super) struct Seen {
     is_installing: bool,
 }
 
-/// Keys of rows in `RaftState` (`docs/internals/adr/0008-raft-stands-on-the-datastore-and-the-one-writer.md`).
+/// Keys of rows in `RaftState` (`docs/internals/adr/0008-raft-on-openraft-and-the-datastore.md`).
 pub(super) const APPLIED: &[u8] = b"applied";
 pub(super) const CLUSTER: &[u8] = b"cluster";
 pub(super) const INSTALLING: &[u8] = b"installing";

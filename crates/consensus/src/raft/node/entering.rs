@@ -1,4 +1,4 @@
-//! Entering a cluster with an empty store (`docs/internals/adr/0012-a-voter-that-comes-with-nothing-has-no-vote.md`).
+//! Entering a cluster with an empty store (`docs/internals/adr/0012-empty-raft-voter-rejoins-as-learner.md`).
 //!
 //! The peer may be new, or a voter that lost its disk. Such a voter has forgotten which entries it acknowledged and
 //! whom it voted for, so it must not vote. Only the leader can tell the two cases apart, so the peer asks the leader

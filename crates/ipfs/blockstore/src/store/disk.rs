@@ -1,4 +1,4 @@
-//! One folder for packs: its I/O queue, and whether it is in service (`docs/internals/adr/0033-a-failed-disk-is-hidden.md`).
+//! One folder for packs: its I/O queue, and whether it is in service (`docs/internals/adr/0033-keep-index-of-failed-disks.md`).
 //!
 //! A thread that is stuck in the kernel cannot be stopped. So each disk has threads of its own, and callers stop waiting for them.
 

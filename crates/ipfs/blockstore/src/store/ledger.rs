@@ -1,5 +1,5 @@
 //! The ledger lists the blocks of each pack, and says of each how many pins need it, or since when none does
-//! (`docs/internals/adr/0016-the-node-counts-the-pins-of-each-block.md`).
+//! (`docs/internals/adr/0016-reference-counted-garbage-collection.md`).
 //!
 //! Blocks that were added together lie together, so a pin or an unpin changes one row for dozens of blocks.
 

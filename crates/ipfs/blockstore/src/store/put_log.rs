@@ -1,4 +1,4 @@
-//! The *put log* takes small blocks that come one at a time (`docs/internals/adr/0028-small-puts-go-through-a-log.md`).
+//! The *put log* takes small blocks that come one at a time (`docs/internals/adr/0028-write-ahead-log-for-small-blocks.md`).
 //!
 //! Such a block is durable after one sync of a file that does not grow. Until it moves to a pack, it is read from memory.
 

@@ -1,5 +1,5 @@
 //! Tests that a verdict rests on evidence, that a peer which may be behind destroys nothing, and that a removed peer has no
-//! say (docs/internals/adr/0022-safe-needs-evidence.md).
+//! say (docs/internals/adr/0022-safety-checks-fail-closed.md).
 
 mod acts;
 mod disks;
