@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum InventoryQuery {
-    /// Tells that a removal runs, or has ended.
+    /// Tells that a removal runs, or has ended. Unless it ends, the peer counts as departing for 10 min.
     Removal {
         /// A random number for this removal.
         number: u64,
@@ -27,7 +27,7 @@ pub enum InventoryQuery {
     Surplus(Option<Vec<Root>>),
     /// Answered with whether one of these blocks can be read, or is hidden by a denylist.
     Intact(Vec<String>),
-    /// Answered with how much of each the IPFS daemon has, pinned or not.
+    /// Answered with how much of each the IPFS daemon has, pinned or not: `whole`, `partial`, `gone` or `unknown`.
     Presence(Vec<Root>),
     /// Answered with the bytes that a copy of each would add, or `null` if that is not known to be less than its size.
     NewBytes(Vec<Root>),
@@ -47,7 +47,7 @@ pub enum InventoryQuery {
     Verify(Vec<Root>),
 }
 
-/// The root of a pin.
+/// The root of a pin. In JSON it is `["<CID>", <whether the pin is direct>]`.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 #[serde(try_from = "(String, bool)", into = "(String, bool)")]
 pub struct Root {

@@ -22,7 +22,8 @@ pub(crate) const UNKNOWN_QUERY: &str = "the question is unknown";
 pub enum PeerQuery {
     /// Answered with [`PeerSettings`](crate::PeerSettings).
     Settings,
-    /// Has the cluster trust a newcomer. Answered with [`PeerSettings`](crate::PeerSettings).
+    /// Has the cluster trust a newcomer. Answered with [`PeerSettings`](crate::PeerSettings), to which a peer with a
+    /// console under HTTPS adds its passwords as `console_users`.
     Redeem {
         /// The pass of the invitation.
         pass: [u8; 16],
@@ -33,18 +34,20 @@ pub enum PeerQuery {
     Audit(AuditQuery),
     /// Answered with when the peer last took each token, by the beginning of its hash, and only to trusted peers.
     TokenUses,
-    /// Asks, for a follower, what the token with this hash allows.
+    /// Asks, for a follower, what the token with this hash allows. Answered with its name and its encoded row, or with
+    /// `null` if it is unknown or a tenant's.
     Token([u8; 32]),
-    /// Asks, for a follower, how many bytes these pins have.
+    /// Asks, for a follower, how many bytes these pins have, for up to 256. Answered with 0 where that is not known.
     Sizes(Vec<String>),
     /// Answered with those of the pins whose removal the peer has recorded.
     Removed {
         /// Earlier removals do not count. In milliseconds since 1970.
         since: u64,
-        /// The CIDs of the pins.
+        /// The CIDs of up to 512 pins.
         cids: Vec<String>,
     },
-    /// Asks a follower what it holds.
+    /// Asks a follower what it holds. Answered with `share`, and in `held` the bytes 4 to 7 of the SHA-256 of each key
+    /// that it has pinned, among the 2,048 with the lowest hashes.
     Share,
     /// About what the peer holds. Answered only to trusted peers.
     Inventory(InventoryQuery),
@@ -60,7 +63,8 @@ pub enum PeerQuery {
     Tables(String),
     /// Like `Tables`, if the query has rows that wait for their pins.
     TablesAfter {
-        /// The caller's [settled heads](cluster_core::ports::History::settled_heads), in Base64.
+        /// The caller's [settled heads](cluster_core::ports::History::settled_heads), in Base64: its `Status` of
+        /// `Crdt.Reconcile` with only the heads and the floor's mark. With `Tables`, the callee has to call back for it.
         heads: String,
         /// The query, in Base64.
         query: String,
@@ -76,7 +80,8 @@ pub enum PeerQuery {
         /// The record, in Base64.
         record: String,
     },
-    /// For another part of the peer: see [`TopicRpc`](crate::Counterparts).
+    /// For another part of the peer: see [`TopicRpc`](crate::Counterparts). The module that declares a topic defines its
+    /// query and answer.
     Counterpart {
         /// Says which part.
         topic: String,

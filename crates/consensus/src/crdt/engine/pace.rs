@@ -1,6 +1,6 @@
 //! Limits the rate at which this peer writes deltas while slow peers (Go peers) are connected.
 //!
-//! A Go peer queues 32 announcements and merges about 50 blocks a second (internals/wire-protocol.md#receiving). It
+//! A Go peer queues 32 announcements and merges about 50 blocks a second (internals/wire-protocol.md#writing). It
 //! loses announcements that come faster, and learns of those heads only from the next periodic broadcast.
 
 use cluster_core::{PeerId, UnixMillis};

@@ -1,5 +1,5 @@
 //! Finds peers on the local network by mDNS, and lets them find this one
-//! (internals/wire-protocol.md#services-of-a-peer).
+//! (internals/wire-protocol.md#rest-over-libp2p-and-mdns).
 
 pub(super) mod message;
 

@@ -1,5 +1,5 @@
 //! The peerstore file, which keeps the addresses of peers between runs
-//! (internals/wire-protocol.md#rest-over-libp2p-and-mdns, reference/configuration.md#peerstore).
+//! (internals/wire-protocol.md#starting-and-joining, reference/configuration.md#peerstore).
 
 use super::address_book::AddressBook;
 use cluster_core::{Multiaddr, Named, PeerId, text};

@@ -1,5 +1,5 @@
 //! The mDNS messages of service discovery, as Go peers write and read them
-//! (internals/wire-protocol.md#services-of-a-peer).
+//! (internals/wire-protocol.md#rest-over-libp2p-and-mdns).
 
 use crate::host::peerstore;
 use cluster_core::{Multiaddr, PeerId};
