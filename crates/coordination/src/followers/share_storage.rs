@@ -60,6 +60,7 @@ impl ShareKeeper {
                 }
             }
         }
+        // A collection that waits for a running pin blocks the volunteer's `ipfs add`. A stalled pin delays it until `pin_timeout`.
         if let Some(kept) = self.ipfs.kept_blocks()
             && kept.would_block_collection().await
         {

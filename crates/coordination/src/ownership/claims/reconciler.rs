@@ -1,4 +1,4 @@
-//! The job that keeps pins, claims and usage in step (reference/tenants.md#what-the-peers-do-by-themselves).
+//! The job that keeps pins, claims and usage in step (reference/tenants.md#claims).
 //!
 //! It examines a CID when the change feed names it, or the index of pending work does. What it finds goes to `sizes`,
 //! which every holder runs, or to `pins`, which one writer is enough for.

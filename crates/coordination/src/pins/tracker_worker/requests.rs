@@ -118,6 +118,7 @@ impl Tools {
             tracing::info!(target: "pintracker", cid = %key, "mended a damaged copy");
         }
         // The daemon would refuse the direct pin, and go on keeping blocks that nobody is charged for.
+        // A garbage collection between the unpin and the pin makes it fetch the root again.
         if is_claimed
             && depth == PinDepth::DIRECT
             && !self.is_volunteers_own(key)

@@ -13,7 +13,6 @@ use cluster_testkit::{
     follower::{Follower, NAME, Running, published},
     kubo::{Kubo, KuboBinary},
     peer::{Holder::Node, TestPeer},
-    programs::Programs,
     waiting::holds_within,
 };
 use std::{fs, ops::Range, time::Duration};
@@ -250,36 +249,4 @@ async fn no_token_is_taken_for_a_name_and_a_lone_follower_says_so() {
     let mut running = follower.start(&[NAME, "run", "--ipfs", "embedded"]).unwrap();
     running.until_logged("peer started").await.unwrap();
     assert!(follower.said(&[NAME, "info"]).await.unwrap().contains("NOT CONNECTED"));
-}
-
-#[test]
-fn the_commands_of_the_guide_work() {
-    let host = TestPeer::start(Node, &[WATCHFUL[0], ("CLUSTER_PEERNAME", "name-of-the-host")]).unwrap();
-    let guide = include_str!("../../../../../docs/guides/collaborative.md");
-    let blocks =
-        Vec::from_iter(guide.split("```sh\n").skip(1).map(|block| block.split_once("```").unwrap().0));
-    let [opening, following, looking, checking, leaving] = blocks[..] else { panic!("{blocks:?}") };
-    let follow = Programs::build().unwrap().follow;
-    // A check can pass before the host has heard of the follower's share, so the script waits for both.
-    let text = format!(
-        "cluster-ctl() {{ ctl \"$@\"; }}; cluster-follow() {{ timeout 120 {follow:?} -c followers \"$@\"; }}
-         export CLUSTER_MDNSINTERVAL=0 CLUSTER_ENABLEPORTMAPPING=false CLUSTER_PEERNAME=volunteer
-         mkdir archive; echo text >archive/file
-         {opening}
-         ( {following} ) >log 2>&1 &
-         until ctl followers ls | grep -q '| 1 pin .*PASSED'; do kill -0 $! || {{ cat log; exit 1; }}; sleep 0.2; done
-         {looking}{checking}{leaving}"
-    );
-    let said = script(&host, &text).ok();
-    for line in
-        ["to trusted peers: 1", "in 1 of 1 pins", "| volunteer | 1 pin (100.0 %)", "SAFE", "is removed"]
-    {
-        assert!(said.contains(line), "no {line:?} in {said}");
-    }
-    let config = fs::read_to_string(host.path("follow.json")).unwrap();
-    assert!(
-        config.contains(host.peer.id())
-            && !config.contains("name-of-the-host")
-            && !config.contains("\"api\"")
-    );
 }

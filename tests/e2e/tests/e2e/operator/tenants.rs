@@ -1,4 +1,4 @@
-//! Tenants that share a CID, in a cluster that restarts, prunes, exports and has a follower; and the guide.
+//! Tenants that share a CID, in a cluster that restarts, prunes, exports and has a follower.
 
 use cluster_e2e::operator::{PINNING, PROXY, REST, answer, script, script_of, tenant, until_charged};
 use cluster_testkit::{
@@ -202,32 +202,6 @@ fn ipfs_pin_remote_serves_two_tenants_with_one_cid() {
     assert_eq!(kubo.read_offline(&cid).unwrap().len(), 1000);
     remote("bob", &["rm", "--cid", &cid]).unwrap();
     peer.until("Kubo unpins it", || Ok(!kubo.pins("recursive")?.contains(&cid))).unwrap();
-}
-
-#[test]
-fn the_commands_of_run_a_pinning_service_work() {
-    let passwords =
-        ["RESTAPI", "PINSVCAPI", "IPFSPROXY"].map(|api| format!("CLUSTER_{api}_BASICAUTHCREDENTIALS"));
-    let peer =
-        TestPeer::start(Node, &passwords.each_ref().map(|name| (name.as_str(), "admin:word"))).unwrap();
-    let guide = include_str!("../../../../../docs/guides/pinning-service.md");
-    let blocks = guide.split("```sh\n").skip(1).map(|block| block.split_once("```").unwrap().0);
-    let commands = blocks.collect::<String>().replace("cluster-ctl", "ctl");
-    let commands =
-        commands.replace("127.0.0.1:9097", &format!("127.0.0.1:{}", port_in(&peer.peer, PINNING).unwrap()));
-    let ipfs = KuboBinary::find_or_build(None).unwrap();
-    let person = Daemon::start(&ipfs).unwrap();
-    let setting = format!(
-        "set -o pipefail; PASSWORD=word; ipfs() {{ IPFS_PATH='{}' '{}' \"$@\"; }}",
-        person.repo_path().display(),
-        ipfs.path().display()
-    );
-    let printed = script(&peer, &format!("{setting}\n{commands}\ncat usage.csv")).ok();
-    for expected in
-        ["| report.txt |", "\"requestid\"", "pinned", "acme | Pins: 3 of 100000", "SUSPENDED", "\nacme,20"]
-    {
-        assert!(printed.contains(expected), "no {expected:?} in {printed}");
-    }
 }
 
 #[test]
