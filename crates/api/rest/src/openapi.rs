@@ -1,5 +1,8 @@
 //! The OpenAPI 3.1 description of the REST API. Operations come from the routes, and
 //! their schemas from the types of `cluster-api-types`.
+//!
+//! To check a peer against it, run Schemathesis on one whose pins may be lost. It takes each expected 500 or 501 for a defect.
+//! `st run http://127.0.0.1:9094/openapi.json --exclude-path /events`
 
 use crate::route::Module;
 use schemars::{Schema, generate::SchemaSettings, transform::RecursiveTransform};

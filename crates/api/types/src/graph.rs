@@ -1,4 +1,4 @@
-//! The graph of connections (reference/objects.md#peers-and-health, reference/behaviour.md#the-connection-graph).
+//! The graph of connections (reference/objects.md#connection-graph).
 
 use crate::PeerText;
 use schemars::JsonSchema;

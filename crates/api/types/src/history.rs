@@ -1,4 +1,4 @@
-//! The response to `GET /history`, which Go IPFS Cluster does not have (reference/objects.md#history).
+//! The response to `GET /history`, which Go IPFS Cluster does not have (reference/objects.md#other-objects).
 
 use crate::{PeerText, Timestamp};
 use cluster_core::ports::history as core;

@@ -54,7 +54,7 @@ impl Timestamp {
     }
 
     /// Returns the time in whole seconds, as pins store it. The Unix epoch and earlier times, such
-    /// as the zero time, become `None`: a stored pin cannot express them (reference/objects.md#stored-pins).
+    /// as the zero time, become `None`: a stored pin cannot express them (internals/wire-protocol.md#pins-as-values).
     pub fn stored(self) -> Option<UnixSeconds> {
         u64::try_from(self.seconds).ok().filter(|s| *s != 0).map(UnixSeconds)
     }

@@ -103,7 +103,7 @@ impl Pin {
     }
 
     /// Decodes a stored pin, taking the CID from `key` rather than `value`. Like Go IPFS Cluster, this drops malformed
-    /// reference CIDs, peer IDs and addresses (reference/objects.md#stored-pins).
+    /// reference CIDs, peer IDs and addresses (internals/wire-protocol.md#pins-as-values).
     ///
     /// # Errors
     /// When `value` is not a protobuf-encoded pin.

@@ -9,7 +9,7 @@ use super::{
 use crate::{Metric, PeerId, UnixMillis, peer_state::Reachability};
 use std::{collections::BTreeMap, time::Duration};
 
-/// The connections among cluster peers and among their IPFS daemons (reference/behaviour.md#the-connection-graph).
+/// The connections among cluster peers and among their IPFS daemons (reference/objects.md#connection-graph).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConnectGraph {
     /// ID of the peer that made this graph.

@@ -1,4 +1,4 @@
-//! Checks `rank` against a naive implementation that follows reference/behaviour.md#allocation step by step.
+//! Checks `rank` against a naive implementation that follows its documented order step by step.
 
 use super::*;
 use crate::metric::UnixNanos;
