@@ -1,5 +1,5 @@
 //! The background job that tells the embedded node at each start which pins it must keep, once the pinset can be relied on
-//! (reference/embedded-node.md#when-the-index-is-built-again).
+//! (reference/embedded-node.md#rebuilding-the-index).
 
 use crate::{Node, UnknownPins, pin_adoption};
 use cluster_core::{

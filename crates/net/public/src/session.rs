@@ -1,4 +1,4 @@
-//! Fetches one DAG from the strangers who have it (reference/public-network.md#pinning-what-strangers-have).
+//! Fetches one DAG from the strangers who have it (reference/public-network.md#pinning-from-external-nodes).
 //!
 //! To a read session of `cluster-fetch`, this is one source among others. Its ranking and hedging cannot choose the providers
 //! too: they work on a known list of peers and gateways, while providers are searched for as blocks turn out to be lacking.

@@ -1,5 +1,5 @@
 //! Takes the records that the index does not know from the packs: a few after a crash, all of them if the index is new
-//! (reference/embedded-node.md#when-the-index-is-built-again).
+//! (reference/embedded-node.md#rebuilding-the-index).
 //!
 //! Each pack is one commit, so a start that is interrupted goes on where it was.
 

@@ -1,5 +1,5 @@
 //! Opens the node's folder. The packs outrank the index: one that cannot be used is set aside, and built again
-//! (reference/embedded-node.md#when-the-index-is-built-again).
+//! (reference/embedded-node.md#rebuilding-the-index).
 
 use super::{
     BlockStore, INDEX, PACKS_FOLDER, Result, failed, file_failed, index_failed,

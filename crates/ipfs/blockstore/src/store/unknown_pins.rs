@@ -1,5 +1,5 @@
 //! Packs do not say what is pinned. So after the index has learnt blocks from them, nothing is collected until the caller
-//! names the pins (reference/embedded-node.md#when-the-index-is-built-again).
+//! names the pins (reference/embedded-node.md#rebuilding-the-index).
 
 use super::{
     BlockStore, Cancel, Result, meta_number, open,

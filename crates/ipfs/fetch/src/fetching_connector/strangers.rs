@@ -1,5 +1,5 @@
 //! Lets a pin on an embedded node get blocks from the public network, so that they come from there only once
-//! (reference/public-network.md#pinning-what-strangers-have).
+//! (reference/public-network.md#pinning-from-external-nodes).
 
 use super::{FetchingConnector, Progress};
 use crate::{ContentHost, PeerDirectory, ReadSession};
