@@ -339,8 +339,10 @@ pub fn decode_height(row: &[u8]) -> Option<u64> {
 /// limit, new heads are ignored; peers will announce them again later.
 pub const MAX_OPEN_WALKS: usize = 1024;
 
+/// Key of the row in `Tree::Meta` with the greatest priority of a block that this peer has seen.
 pub(super) const MAX_PRIORITY_KEY: &[u8] = b"crdt/max-priority";
 
+/// Key of the row in `Tree::Meta` with the number that the next walk gets.
 pub(super) const NEXT_WALK_KEY: &[u8] = b"crdt/next-walk";
 
 fn decode_int(row: &[u8]) -> Option<u64> {

@@ -4,7 +4,9 @@ use super::row_codec::RowWriter;
 use crate::ports::datastore::{Batch, Cursor, Datastore, Durability, StoreError, Tree};
 
 const VERSION: u8 = 1;
+/// Key of the row in [`Tree::Meta`] with the ID of the peer that owns the store.
 const IDENTITY_KEY: &[u8] = b"peer";
+/// Key of the row in [`Tree::Meta`] that [`accept_empty`] writes.
 const SETTLED_KEY: &[u8] = b"settled";
 
 /// Records `peer` as the store's owner if it has none yet. If a different peer owns the store, returns that peer's ID.

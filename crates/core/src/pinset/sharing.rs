@@ -20,6 +20,8 @@ pub fn own_pin_key(key: &PinKey) -> Vec<u8> {
     [b"follower-own-pin/", key.as_bytes()].concat()
 }
 
+/// Returns the key of the row in [`Tree::Meta`] with the hash by which a follower ranks a pin that `pin update` has made.
+/// The value has no version byte. The row is deleted with the pin's tracker row.
 fn seed_key(key: &PinKey) -> Vec<u8> {
     [b"follower-seed/", key.as_bytes()].concat()
 }

@@ -1,4 +1,4 @@
-//! Tells the embedded node which pins this peer holds (reference/embedded-node.md#when-the-index-is-built-again).
+//! Tells the embedded node which pins this peer holds (reference/embedded-node.md#rebuilding-the-index).
 
 use crate::Node;
 use cluster_core::{
@@ -15,6 +15,8 @@ use std::sync::Arc;
 /// Number of pins that are read from the store at a time. The node's pins wait for one such page at most.
 const PAGE: usize = 256;
 
+/// Key of the row in [`Tree::Meta`] that exists from the restore of a backup that is older than the packs until
+/// `ipfs trust-pinset`.
 const OLDER_THAN_CONTENT: &[u8] = b"older-than-content";
 
 /// Returns whether a pin in this state may have blocks on this peer that must stay.

@@ -12,7 +12,7 @@ fn every_patch_applies() -> Result<()> {
 fn the_docs_name_only_known_defects() -> Result<()> {
     let defects = Defects::read()?;
     assert!(defects.named(&["no-such-defect".to_owned()]).is_err());
-    for page in ["docs/internals/testing.md", "docs/reference/copies.md"] {
+    for page in ["docs/internals/testing.md", "docs/internals/contributing.md"] {
         let text = std::fs::read_to_string(workspace().join(page))?;
         for rest in text.split("cargo xtask simulate defects --only ").skip(1) {
             let names = rest.split([' ', '`', '\n']).next().unwrap_or_default();

@@ -1,4 +1,4 @@
-//! Empties a disk while the node runs, and says when it may go (reference/disks.md#drain-a-disk). Each step is a compaction, so a
+//! Empties a disk while the node runs, and says when it may go (guides/disks.md#drain-a-disk). Each step is a compaction, so a
 //! crash loses nothing. The caller makes sure that no other upkeep runs.
 
 use super::{

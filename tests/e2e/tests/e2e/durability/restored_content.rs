@@ -40,7 +40,7 @@ fn until_collected(peer: &TestPeer) {
 }
 
 /// Returns a shell beside `peer`, with the variables of the guide.
-pub(crate) fn shell(peer: &TestPeer) -> Machine {
+fn shell(peer: &TestPeer) -> Machine {
     let (programs, folder) = (Programs::build().unwrap(), peer.path("bin"));
     fs::create_dir(&folder).unwrap();
     lay_out_programs(&folder, &programs.service, &programs.ctl, None).unwrap();
@@ -83,19 +83,17 @@ fn follow_the_guide(peer: &mut TestPeer, is_alone: bool) -> Machine {
     fs::remove_dir_all(peer.peer.base()).unwrap();
 
     machine.run(&section.next("cp -Rp").unwrap()).unwrap();
-    let (restore, start, join) = (
-        section.next("state restore").unwrap(),
-        section.next("daemon").unwrap(),
-        section.next("--bootstrap").unwrap(),
-    );
+    let (restore, mut start) = (section.next("state restore").unwrap(), section.next("daemon").unwrap());
     let trust = section.next("trust-pinset").unwrap();
     section.end().unwrap();
     if is_alone {
         machine.run(&restore).unwrap();
         machine.run(&trust).unwrap();
+    } else {
+        start.text = format!("{} --bootstrap \"$OTHER\"\n", start.text.trim_end());
     }
     machine.set("OTHER", fs::read_to_string(peer.path("other")).unwrap_or_default());
-    machine.start(if is_alone { &start } else { &join }).unwrap();
+    machine.start(&start).unwrap();
     until_collected(peer);
     for file in &kept {
         peer.until_pinned(&file.0).unwrap();

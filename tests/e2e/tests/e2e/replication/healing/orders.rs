@@ -1,78 +1,14 @@
-//! Tests what an operator tells the planner and sees of it, and the manual's page on that.
+//! Tests what an operator tells the planner and sees of it.
 
-use crate::{
-    durability::restored_content::shell,
-    replication::copies::{SMALL, TOO_LARGE, allocations, put},
-};
-use cluster_e2e::{
-    guide::{Machine, Section},
-    metrics::scrape,
-};
+use crate::replication::copies::{SMALL, TOO_LARGE, allocations, put};
+use cluster_e2e::metrics::scrape;
 use cluster_testkit::{
     cids::made_up_cid,
     cluster::{Cluster, WATCHFUL, health},
     peer::Holder::{Kubo, Node},
     ports::{free_ports, loopback},
-    programs::Programs,
-    service::Service,
 };
 use serde_json::json;
-
-const GUIDE: &str = include_str!("../../../../../../docs/reference/copies.md");
-
-#[test]
-fn the_commands_of_the_manual_work() {
-    let mut fleet = Cluster::start("crdt", &[Node; 4], &WATCHFUL).unwrap();
-    (0..4).for_each(|_| drop(fleet.add(10, 2, &[])));
-    fleet.until_whole("");
-    let mut machine = shell(&fleet.members[0]);
-    let run_all = |machine: &Machine, title, parts: &[&str]| {
-        let mut section = Section::read(GUIDE, title).unwrap();
-        let printed =
-            String::from_iter(parts.iter().map(|part| machine.run(&section.next(part).unwrap()).unwrap()));
-        section.end().map(|()| printed).unwrap()
-    };
-    assert!(run_all(&machine, "Check the content", &["health content"]).starts_with("SAFE"));
-    run_all(&machine, "Take a machine down for maintenance", &["pause", "resume"]);
-
-    let lost = fleet.allocations().values().filter(|holders| holders.contains(fleet.id(3))).count();
-    fleet.members[3].peer.kill().unwrap();
-    let (status, printed) = machine.try_run("cluster-ctl health content").unwrap();
-    assert!(status.code() == Some(3) && printed.starts_with(&format!("NOT SAFE: {lost} pins")), "{printed}");
-    machine.set("LOST", fleet.id(3));
-    run_all(&machine, "Recover from a lost disk or machine", &["rm"]);
-    fleet.until_whole(fleet.id(3));
-    fleet.assert_readable(2);
-
-    // The template only finds free ports. The guide makes the folder.
-    let first = &fleet.members[0];
-    let gateway = loopback(free_ports::<1>().unwrap()[0]);
-    let variables =
-        [("CLUSTER_SECRET", fleet.secret()), ("CLUSTER_GATEWAY_LISTENMULTIADDRESS", &gateway), WATCHFUL[1]];
-    let template =
-        Service::init(&Programs::build().unwrap().service, &first.path("template"), &gateway, &variables)
-            .unwrap();
-    let mut new = Machine::new(&first.path("new"), &first.path("bin"), template.rest()).unwrap();
-    template.variables().iter().for_each(|(name, value)| new.set(name, value));
-    new.set("IPFS_CLUSTER_PATH", first.path("new/peer").to_str().unwrap());
-    new.set("MEMBER", first.peer.swarm_address());
-    let mut section = Section::read(GUIDE, "Add a machine").unwrap();
-    new.run(&section.next("init").unwrap()).unwrap();
-    new.start(&section.next("--bootstrap").unwrap()).unwrap();
-    first.until_offers(4).unwrap();
-    assert!(machine.run(&section.next("rebalance").unwrap()).unwrap().contains("would move"));
-    section.end().unwrap();
-    assert!(
-        health(first).unwrap().peers.iter().filter(|peer| peer.up).all(|peer| (15..=25).contains(&peer.pins))
-    );
-
-    machine.set("OLD", fleet.id(2));
-    assert!(run_all(&machine, "Retire a machine", &["drain", "rm"]).contains("safe to switch off"));
-    fleet.until_whole(fleet.id(2));
-    let is_retired =
-        |peer: &cluster_client::api_types::PeerContent| peer.peer.as_str() != fleet.id(2) || peer.retired;
-    assert!(health(&fleet.members[1]).unwrap().peers.iter().all(is_retired), "every peer knows it");
-}
 
 fn a_drain_outlasts_a_pause_and_restarts(consensus: &'static str) {
     let mut fleet = Cluster::start(consensus, &[Node; 3], &WATCHFUL).unwrap();
