@@ -1,4 +1,4 @@
-//! Counts the bytes that publishing a changed site sends (benchmarks.md#names).
+//! Counts the bytes that publishing a changed site sends.
 #![allow(clippy::unwrap_used, reason = "a failure here fails the calling test")]
 
 use crate::operator::{REST, json, script};
