@@ -7,6 +7,7 @@ mod commands;
 mod consensus;
 mod content;
 mod durability;
+mod manual;
 mod membership;
 mod operator;
 mod public_network;
