@@ -27,4 +27,5 @@ mod sync_probe;
 pub mod table;
 pub mod timing;
 
+pub use limits::machine;
 pub use program::run_suite;

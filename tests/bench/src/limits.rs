@@ -7,6 +7,7 @@ use super::settings::Settings;
 use super::sync_probe;
 use anyhow::{Context, Result};
 use std::fs;
+use std::path::Path;
 use std::time::Duration;
 
 /// A description of the benchmark machine and its measured baseline performance.
@@ -29,7 +30,7 @@ pub(crate) async fn measure(settings: &Settings) -> Result<Limits> {
     let time = Duration::from_secs_f64(if settings.quick { 0.7 } else { 3.0 });
     let sync_rate = sync_probe::probe(settings, time)?;
     let mut lines = vec![
-        machine(settings)?,
+        machine(&settings.dir.clone().unwrap_or_else(std::env::temp_dir))?,
         format!(
             "append + fdatasync of 256 B before the loads: {sync_rate:.0}/s ({:.3} ms)",
             1e3 / sync_rate.max(1e-9)
@@ -54,7 +55,11 @@ pub(crate) async fn measure(settings: &Settings) -> Result<Limits> {
     Ok(Limits { sync_rate, lines })
 }
 
-fn machine(settings: &Settings) -> Result<String> {
+/// Describes the machine in one line, with the file system of `folder`.
+///
+/// # Errors
+/// If the folder does not exist.
+pub fn machine(folder: &Path) -> Result<String> {
     let cpu = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
     let model = cpu.lines().find_map(|line| line.strip_prefix("model name")).unwrap_or("?");
     let model = model.trim_start_matches([' ', '\t', ':']);
@@ -64,8 +69,7 @@ fn machine(settings: &Settings) -> Result<String> {
     let memory = memory.lines().find_map(|line| line.strip_prefix("MemTotal:")).unwrap_or("?").trim();
     let load = fs::read_to_string("/proc/loadavg").unwrap_or_default();
     let load = load.split(' ').next().unwrap_or("?");
-    let folder = settings.dir.clone().unwrap_or_else(std::env::temp_dir);
-    let kind = rustix::fs::statfs(&folder).context("looking at the disk")?.f_type;
+    let kind = rustix::fs::statfs(folder).context("looking at the disk")?.f_type;
     let disk = match u64::try_from(kind).unwrap_or(0) {
         0xEF53 => "ext4".to_owned(),
         0x9123_683E => "btrfs".to_owned(),

@@ -26,7 +26,7 @@ pub(crate) fn pss_mib(pid: u32) -> Result<f64> {
 }
 
 /// Resets the process's peak RSS (`VmHWM`) to its current RSS.
-pub(crate) fn reset_peak(pid: u32) -> Result<()> {
+pub fn reset_peak(pid: u32) -> Result<()> {
     fs::write(format!("/proc/{pid}/clear_refs"), "5").context("resetting the memory peak")
 }
 

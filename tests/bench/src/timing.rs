@@ -6,6 +6,7 @@ use std::{
     fs,
     path::Path,
     process::Command,
+    thread::sleep,
     time::{Duration, Instant},
 };
 
@@ -24,6 +25,13 @@ pub fn timed<T>(work: impl FnOnce() -> T) -> (T, Duration) {
     let began = Instant::now();
     let result = work();
     (result, began.elapsed())
+}
+
+/// Waits until `peer` has pinned `cid`. [`TestPeer::until_pinned`] polls less and less often, which would distort a time.
+pub fn until_pinned(peer: &TestPeer, cid: &str) {
+    while !peer.rest_text(&format!("/pins/{cid}?local=true")).unwrap().contains("\"pinned\"") {
+        sleep(Duration::from_millis(10));
+    }
 }
 
 const ROUNDS: usize = 3;

@@ -4,19 +4,25 @@ use std::{collections::BTreeSet, env, fs, path::Path};
 
 const END: &str = "<!-- end of generated -->";
 
-/// Asserts that `page` in `docs/reference` has each text between `<!-- generated: <its name> -->` and
-/// `<!-- end of generated -->`. Under `cargo xtask codegen`, it writes the texts there instead.
+/// Returns `page` with each text between `<!-- generated: <its name> -->` and `<!-- end of generated -->`.
+#[allow(clippy::unwrap_used, reason = "a panic fails the test")]
+pub fn with_generated(mut page: String, parts: impl IntoIterator<Item = (&'static str, String)>) -> String {
+    for (name, text) in parts {
+        let marker = format!("<!-- generated: {name} -->");
+        let start = page.find(&marker).unwrap_or_else(|| panic!("the page lacks {marker}")) + marker.len();
+        let end = start + page[start..].find(END).unwrap();
+        page.replace_range(start..end, &format!("\n\n{}\n\n", text.trim()));
+    }
+    page
+}
+
+/// Asserts that `page` in `docs/reference` has each text at [its marker](with_generated). Under `cargo xtask codegen`, it
+/// writes the texts there instead.
 #[allow(clippy::unwrap_used, reason = "a panic fails the test")]
 pub fn check_generated(page: &str, parts: impl IntoIterator<Item = (&'static str, String)>) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference").join(page);
     let old = fs::read_to_string(&path).unwrap();
-    let mut new = old.clone();
-    for (name, text) in parts {
-        let marker = format!("<!-- generated: {name} -->");
-        let start = new.find(&marker).unwrap_or_else(|| panic!("{page} lacks {marker}")) + marker.len();
-        let end = start + new[start..].find(END).unwrap();
-        new.replace_range(start..end, &format!("\n\n{}\n\n", text.trim()));
-    }
+    let new = with_generated(old.clone(), parts);
     if env::var_os("CLUSTER_CODEGEN").is_some() {
         fs::write(path, new).unwrap();
     } else {

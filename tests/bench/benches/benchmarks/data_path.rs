@@ -1,7 +1,7 @@
 //! Content over a long link, among many peers and to a crowd, beside plain HTTP, Kubo and an earlier release.
 
 pub(crate) mod far;
-mod loopback;
+pub(crate) mod loopback;
 
 use clap::Parser;
 use cluster_bench::table::Table;
@@ -70,5 +70,5 @@ pub(crate) fn run(options: Options) {
             _ => {}
         }
     }
-    table.print();
+    println!("{table}");
 }

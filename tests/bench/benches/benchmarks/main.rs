@@ -12,6 +12,7 @@ mod node;
 mod public;
 mod reachability;
 mod repair;
+mod report;
 mod rotation;
 mod rpc;
 mod shards;
@@ -30,12 +31,13 @@ fn main() -> Result<ExitCode> {
         "data-path" => data_path::run(options()),
         "disks" => disks::run(options())?,
         "filters" => filters::run(),
-        "mirror" => mirror::run(options()),
+        "mirror" => println!("{}", mirror::run(&options())),
         "names" => run_selected(names::MEASUREMENTS)?,
         "node" => run_selected(node::MEASUREMENTS)?,
         "public" => run_selected(public::MEASUREMENTS)?,
         "reachability" => run_selected(reachability::MEASUREMENTS)?,
         "repair" => run_selected(repair::MEASUREMENTS)?,
+        "report" => report::run(&options())?,
         "rotation" => rotation::run(),
         "rpc" => run_selected(rpc::MEASUREMENTS)?,
         "shards" => shards::run(options()),

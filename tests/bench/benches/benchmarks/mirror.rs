@@ -31,11 +31,14 @@ pub(crate) struct Options {
     /// Multiplies the sizes, and the numbers of files
     #[arg(long, default_value = "1")]
     scale: f64,
+    /// Leave Kubo out, which takes most of the time
+    #[arg(long)]
+    no_kubo: bool,
 }
 
-pub(crate) fn run(options: Options) {
+pub(crate) fn run(options: &Options) -> Table {
     let mut table = Table::default();
-    for measure in options.measures {
+    for measure in &options.measures {
         let row = match measure {
             Measure::Again => rows::again,
             Measure::Resume => rows::resume,
@@ -45,7 +48,7 @@ pub(crate) fn run(options: Options) {
             Measure::Snapshots => rows::snapshots,
             Measure::Chain => rows::chain,
         };
-        row(options.scale, &mut table);
+        row(options, &mut table);
     }
-    table.print();
+    table
 }

@@ -66,7 +66,7 @@ pub(crate) fn run(Options { measures, scale }: Options) {
             Measure::Many => many((100_000.0 * scale) as usize, &mut table.column("sharded")),
         }
     }
-    table.print();
+    println!("{table}");
 }
 
 /// Starts a [`READER`], and four holders.

@@ -23,7 +23,7 @@ use tokio::{
 const MIB: u64 = 1 << 20;
 
 /// Go's defaults, which the tests otherwise shorten.
-const SETTINGS: [(&str, &str); 2] =
+pub(crate) const SETTINGS: [(&str, &str); 2] =
     [("CLUSTER_MONITORPINGINTERVAL", "15s"), ("CLUSTER_PEERWATCHINTERVAL", "5s")];
 
 fn cluster(programs: &Path, size: usize) -> Vec<TestPeer> {

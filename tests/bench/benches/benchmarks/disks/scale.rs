@@ -54,7 +54,7 @@ pub(crate) fn size(gibibytes: f64) -> Result<()> {
         record("files read back", sample.len() as f64);
         sample.try_for_each(|file| file.read_back(&node.peer))?;
     }
-    table.print();
+    println!("{table}");
     Ok(())
 }
 
@@ -84,7 +84,7 @@ pub(crate) fn packs(most: usize) -> Result<()> {
         ensure!(node.count_packs()? >= count, "packs were merged or collected");
         ensure!(node.peer.get(&format!("/ipfs/{root}"), &[])?.body == bytes, "the file differs");
     }
-    table.print();
+    println!("{table}");
     Ok(())
 }
 

@@ -36,7 +36,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     let plain = plain_files(options, &mut table.column("1 disk"))?;
     let one = gateway(options, 1, &mut table.column("1 disk"))?;
     let four = gateway(options, 4, &mut table.column("4 disks"))?;
-    table.print();
+    println!("{table}");
     println!(
         "{readers} readers get {:.2} of a disk's {rate} MB/s (target 0.7), and {:.2} of what one reader of plain files gets",
         one / rate,

@@ -1,8 +1,14 @@
 //! The measurements. Each gets new machines, and content of its own.
 
-use super::lab::{Lab, MIB, Side};
+use super::{
+    Options,
+    lab::{Lab, MIB, Side},
+};
 use crate::data_path::far::{kubos, run, seconds};
-use cluster_bench::{table::Table, timing::remove};
+use cluster_bench::{
+    table::Table,
+    timing::{remove, until_pinned},
+};
 use cluster_e2e::far_apart::FarApart;
 use cluster_testkit::{
     cluster::health,
@@ -25,7 +31,7 @@ const SIZE: f64 = 256.0 * MIB;
 /// Both peers hold the content.
 const ADD_TO_BOTH: &str = "add -Qr --rmin=2 --rmax=2";
 
-pub(super) fn again(scale: f64, table: &mut Table) {
+pub(super) fn again(&Options { scale, no_kubo, .. }: &Options, table: &mut Table) {
     let lab = Lab::new();
     lab.make_mirror(20_000.0 * scale, SIZE * scale);
     lab.rsync("-a mirror/ copy/");
@@ -48,14 +54,15 @@ pub(super) fn again(scale: f64, table: &mut Table) {
         let peers = lab.cluster(&[]);
         twice(&Side::ours(&peers[0]), work, words);
     }
-    let kubos = kubos(&lab.machines);
-    twice(&Side::kubo(&kubos[0]), "`add -r`", "add -Qr mirror");
+    if !no_kubo {
+        twice(&Side::kubo(&kubos(&lab.machines)[0]), "`add -r`", "add -Qr mirror");
+    }
     ["`add -r` again", "`publish` again"]
         .iter()
         .for_each(|work| rsync.record(work, &mut table.column("rsync")));
 }
 
-pub(super) fn resume(scale: f64, table: &mut Table) {
+pub(super) fn resume(&Options { scale, no_kubo, .. }: &Options, table: &mut Table) {
     let (lab, mib) = (Lab::new(), SIZE * scale / MIB);
     write_random(&lab.path("film"), (SIZE * scale) as u64).unwrap();
     let mut both = |side: &Side, add: &str| {
@@ -79,7 +86,9 @@ pub(super) fn resume(scale: f64, table: &mut Table) {
         remove(&lab.path("got"));
     };
     both(&Side::ours(&lab.cluster(&[])[0]), ADD_TO_BOTH);
-    both(&Side::kubo(&kubos(&lab.machines)[0]), "add -Q");
+    if !no_kubo {
+        both(&Side::kubo(&kubos(&lab.machines)[0]), "add -Q");
+    }
     fs::copy(lab.path("film"), lab.path("got")).unwrap();
     File::options().write(true).open(lab.path("got")).unwrap().set_len((0.75 * mib * MIB) as u64).unwrap();
     let rsync = lab.rsync("--append-verify film got");
@@ -88,14 +97,7 @@ pub(super) fn resume(scale: f64, table: &mut Table) {
         .for_each(|work| rsync.record(work, &mut table.column("rsync")));
 }
 
-/// The harness polls less and less often, which would distort a time.
-fn until_pinned(peer: &TestPeer, cid: &str) {
-    while !peer.rest_text(&format!("/pins/{cid}?local=true")).unwrap().contains("\"pinned\"") {
-        sleep(Duration::from_millis(10));
-    }
-}
-
-pub(super) fn update(scale: f64, table: &mut Table) {
+pub(super) fn update(&Options { scale, no_kubo, .. }: &Options, table: &mut Table) {
     let lab = Lab::new();
     lab.make_mirror(100_000.0 * scale, SIZE * scale);
     let mut follow = |side: &Side, add: &str, copy: &dyn Fn(&str), update: &dyn Fn(&str, &str)| {
@@ -123,8 +125,7 @@ pub(super) fn update(scale: f64, table: &mut Table) {
         &|old, new| pin(&["update", "--no-status", old], new),
     );
     drop((first, second));
-    // Kubo takes over a minute for each 100,000 files.
-    if scale > 1.0 {
+    if no_kubo {
         return;
     }
     let [first, second] = kubos(&lab.machines);
@@ -136,7 +137,7 @@ pub(super) fn update(scale: f64, table: &mut Table) {
     );
 }
 
-pub(super) fn follower(scale: f64, table: &mut Table) {
+pub(super) fn follower(&Options { scale, .. }: &Options, table: &mut Table) {
     let (lab, files) = (Lab::new(), ((80.0 * scale) as usize).max(8));
     fill(&lab.path("mirror"), files, 512 << 10).unwrap();
     let [host, other] = lab.cluster(&[]);
@@ -197,7 +198,7 @@ fn add_version(lab: &Lab, peer: &TestPeer) -> Option<String> {
     said.lines().next().filter(|_| added.status.success()).map(str::to_owned)
 }
 
-pub(super) fn nightly(scale: f64, table: &mut Table) {
+pub(super) fn nightly(&Options { scale, .. }: &Options, table: &mut Table) {
     let (lab, peers) = two_thirds(scale);
     let mut old = add_version(&lab, &peers[0]).unwrap();
     // What is new comes first, and the earlier versions fill the nodes with garbage.
@@ -215,7 +216,7 @@ pub(super) fn nightly(scale: f64, table: &mut Table) {
     );
 }
 
-pub(super) fn snapshots(scale: f64, table: &mut Table) {
+pub(super) fn snapshots(&Options { scale, .. }: &Options, table: &mut Table) {
     let (lab, peers) = two_thirds(scale);
     for _ in 0..10 {
         lab.change(1);
@@ -226,7 +227,7 @@ pub(super) fn snapshots(scale: f64, table: &mut Table) {
     table.column("ours")("with 10 snapshots that take two thirds of it, a node is shown as full, %", full);
 }
 
-pub(super) fn chain(scale: f64, table: &mut Table) {
+pub(super) fn chain(&Options { scale, no_kubo, .. }: &Options, table: &mut Table) {
     let lab = Lab::on(FarApart::build(Duration::from_millis(100), 200));
     // Kubo takes two round trips for each link, so the chain never grows.
     let ((cid, car), path) =
@@ -250,6 +251,9 @@ pub(super) fn chain(scale: f64, table: &mut Table) {
         ctl
     });
     drop(peers);
+    if no_kubo {
+        return;
+    }
     let kubos = kubos(&lab.machines);
     kubos[0].ipfs(&["dag", "import", path.to_str().unwrap()]).unwrap();
     export("Kubo", &|host| {
