@@ -1,7 +1,7 @@
 //! Spawns tasks and blocking work. Inside a simulation, the simulator runs them instead of Tokio.
 
 use crate::{Spawned, TaskGone};
-use std::{future::Future, time::Duration};
+use std::{future::Future, pin::Pin, time::Duration};
 use tokio::runtime::Builder;
 
 /// How long a thread for blocking work waits for more. Tokio's threads take turns, so with its 10 s a trickle of work keeps
@@ -23,6 +23,8 @@ where
     if crate::simulation::is_running() {
         return crate::simulation::spawn(future);
     }
+    // Tokio's task is then compiled once for each output, and not for each future.
+    let future: Pin<Box<dyn Future<Output = F::Output> + Send>> = Box::pin(future);
     Spawned::tokio(tokio::spawn(future))
 }
 

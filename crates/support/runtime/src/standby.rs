@@ -2,6 +2,7 @@
 
 use crate::TaskGone;
 use std::{
+    any::Any,
     io,
     panic::{AssertUnwindSafe, catch_unwind},
     sync::{
@@ -12,6 +13,8 @@ use std::{
     thread,
 };
 use tokio::{runtime::Handle, sync::oneshot};
+
+type AnyResult = Box<dyn Any + Send>;
 
 static JOBS: OnceLock<mpsc::SyncSender<Box<dyn FnOnce() + Send>>> = OnceLock::new();
 
@@ -31,6 +34,12 @@ pub fn start_standby_thread() -> io::Result<()> {
 
 /// Runs `work` on that thread if it is free, and otherwise on one of Tokio's.
 pub(crate) async fn run<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, TaskGone> {
+    // Without the types of `work` and its result, Tokio's task is compiled once, and not for each of hundreds of callers.
+    let result = run_boxed(Box::new(|| Box::new(work()))).await?;
+    result.downcast().map(|result| *result).map_err(|_| TaskGone::Panicked)
+}
+
+async fn run_boxed(work: Box<dyn FnOnce() -> AnyResult + Send>) -> Result<AnyResult, TaskGone> {
     let standby = JOBS.get().filter(|_| !IS_BUSY.swap(true, Ordering::Acquire));
     let Some(jobs) = standby else { return Ok(tokio::task::spawn_blocking(work).await?) };
     let ((sender, result), runtime) = (oneshot::channel(), Handle::current());

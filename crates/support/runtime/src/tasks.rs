@@ -3,7 +3,7 @@
 
 use crate::job_figures::{Figures, JobFigures};
 use parking_lot::Mutex;
-use std::{collections::BTreeMap, future::Future, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, future::Future, pin::Pin, sync::Arc, time::Duration};
 use tokio::time::Instant;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
@@ -97,6 +97,16 @@ impl Tasks {
     where
         F: Future<Output = ()> + Send + 'static,
     {
+        self.spawn_boxed(name, on_end, Box::pin(future));
+    }
+
+    /// Not generic, so that it is compiled once.
+    fn spawn_boxed(
+        &self,
+        name: &'static str,
+        on_end: OnEnd,
+        future: Pin<Box<dyn Future<Output = ()> + Send>>,
+    ) {
         let (stop, failed) = (self.stop.clone(), self.failed.clone());
         let figures = self.figures.lock().entry(name).or_default().clone();
         let running = Figures::start(figures.clone());
