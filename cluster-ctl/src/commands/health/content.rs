@@ -20,7 +20,8 @@ pub(super) async fn content(session: &mut Session) -> Result<(), Failure> {
     {
         session.output.note(&format!("These pins and their owners: cluster-ctl pin ls --health {figure}"));
     }
-    if health.survives_losses == Some(0) && health.single_copy > 0 {
+    // A pin below its minimum needs no higher factor: it is healed.
+    if health.survives_losses == Some(0) && health.single_copy > health.below_minimum {
         session.output.note(&if health.peers.len() < 2 {
             "To survive the loss of this machine, add a second one: cluster-ctl peers invite"
         } else {
