@@ -15,6 +15,9 @@ const MIN_SPAN: Duration = Duration::from_millis(50);
 const INITIAL_LOCAL: usize = 1 << 20;
 const INITIAL_REMOTE: usize = 4 << 20;
 
+/// For each millisecond of the round trip, this fills a link of 8 Gbit/s. A larger window only takes memory on both peers.
+const MAX_PER_MILLISECOND: usize = 1 << 20;
+
 /// The size of most leaves.
 const USUAL_BLOCK: usize = 256 << 10;
 
@@ -63,7 +66,10 @@ impl Window {
     pub(super) fn bytes(&self) -> usize {
         let (initial, most) = match self.round_trip {
             None => (INITIAL_LOCAL, 2 * INITIAL_LOCAL),
-            Some(_) => (INITIAL_REMOTE, WAITING_BYTES / 2),
+            Some(round_trip) => {
+                let useful = MAX_PER_MILLISECOND.saturating_mul(round_trip.as_millis() as usize);
+                (INITIAL_REMOTE, useful.clamp(2 * INITIAL_REMOTE, WAITING_BYTES / 2))
+            }
         };
         (self.taken + if self.has_overrun { 0 } else { initial }).min(most)
     }
