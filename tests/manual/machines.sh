@@ -87,6 +87,6 @@ cluster() {
 # Mounts an empty file system of 200 MB on each of these folders below /mnt.
 disks() {
     local folder
-    findmnt --source manual /mnt >/dev/null || mount -t tmpfs manual /mnt
+    findmnt --source manual --mountpoint /mnt >/dev/null || mount -t tmpfs manual /mnt
     for folder; do mkdir -p "$folder" && mount -t tmpfs -o size=200m none "$folder"; done
 }

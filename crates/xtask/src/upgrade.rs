@@ -11,7 +11,7 @@ use std::{fs, path::PathBuf, process::Command};
 struct Release {
     version: &'static str,
     commit: &'static str,
-    /// Tells the tests where its `cluster-service` is.
+    /// Tells the tests where its programs are.
     variable: &'static str,
 }
 
@@ -22,6 +22,8 @@ const RELEASES: [Release; 4] = [
     Release { version: "0.3", commit: "260f7083", variable: "CLUSTER_LAST_BIN" },
     Release { version: "0.2", commit: "9cf2fc03", variable: "CLUSTER_BEFORE_BIN" },
 ];
+
+const PROGRAMS: [&str; 2] = ["cluster-service", "cluster-follow"];
 
 #[derive(clap::Args)]
 pub(crate) struct Options {
@@ -36,13 +38,12 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     process::run(cargo(&["xtask", "test", "interop", &filter]).env(release.variable, build(release)?))
 }
 
-/// Returns the folder with the release's `cluster-service`, which is built only once.
+/// Returns the folder with the release's `PROGRAMS`, which are built only once.
 fn build(release: &Release) -> Result<PathBuf> {
     let releases = cargo::target()?.join("releases");
     let folder = releases.join(release.commit);
-    let (program, source, archive) =
-        (folder.join("cluster-service"), folder.join("source"), folder.join("source.tar"));
-    if program.exists() {
+    let (source, archive) = (folder.join("source"), folder.join("source.tar"));
+    if PROGRAMS.iter().all(|program| folder.join(program).exists()) {
         return Ok(folder);
     }
     fs::create_dir_all(&source)?;
@@ -53,14 +54,17 @@ fn build(release: &Release) -> Result<PathBuf> {
     process::run(Command::new("tar").arg("-xmf").arg(&archive).current_dir(&source))?;
     let built = releases.join("build");
     process::run(
-        cargo(&["build", "--locked", "--package=cluster-service", "--target-dir"])
+        cargo(&["build", "--locked", "--target-dir"])
             .arg(&built)
+            .args(PROGRAMS.map(|program| format!("--package={program}")))
             .env("SUITE_COMMIT", release.commit)
             .env("CARGO_INCREMENTAL", "0")
             .env_remove("RUSTC_WORKSPACE_WRAPPER")
             .current_dir(&source),
     )?;
     fs::remove_file(archive).and_then(|()| fs::remove_dir_all(source))?;
-    fs::rename(built.join("debug/cluster-service"), program)?;
+    PROGRAMS
+        .iter()
+        .try_for_each(|program| fs::rename(built.join("debug").join(program), folder.join(program)))?;
     Ok(folder)
 }

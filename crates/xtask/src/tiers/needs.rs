@@ -58,8 +58,8 @@ static NEEDS: &[Need] = &[
     ),
     given(
         "release-0.5",
-        "CLUSTER_0_5_BIN, a folder with cluster-service 0.5.0; see `cargo xtask upgrade`",
-        r#"test -x "$CLUSTER_0_5_BIN/cluster-service""#,
+        "CLUSTER_0_5_BIN, a folder with cluster-service and cluster-follow 0.5.0; see `cargo xtask upgrade`",
+        r#"test -x "$CLUSTER_0_5_BIN/cluster-service" -a -x "$CLUSTER_0_5_BIN/cluster-follow""#,
     ),
     given(
         "aarch64",

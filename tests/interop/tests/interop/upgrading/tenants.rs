@@ -1,4 +1,4 @@
-//! Tenants, names and MFS go on working through a rolling upgrade from 0.4.0 or 0.5.0.
+//! Tenants, names, MFS and volunteers go on working through a rolling upgrade from 0.4.0 or 0.5.0.
 
 use cluster_e2e::{
     operator::{PINNING, answer, json, run, script, tenant, until_prints},
@@ -6,6 +6,7 @@ use cluster_e2e::{
 };
 use cluster_testkit::{
     cluster::Cluster,
+    follower::{Follower, NAME, Running},
     peer::{Holder::Node, Program, TestPeer},
     programs::Programs,
 };
@@ -80,16 +81,53 @@ impl Customer {
     }
 }
 
-/// `variable` names the folder with the old program.
+/// A follower that runs the old release until all peers are upgraded.
+struct Volunteer {
+    running: Running,
+    follower: Follower<()>,
+}
+
+impl Volunteer {
+    fn new(host: &TestPeer, variable: &'static str) -> Self {
+        let (mut follower, line) = (Follower::alone().unwrap(), host.ctl(&["followers", "open"]).unwrap());
+        follower.program = Program::Release(variable).service().unwrap().with_file_name("cluster-follow");
+        let token = line.split(' ').nth(1).unwrap();
+        let running = follower.start(&[NAME, "run", "--init", token, "--ipfs=embedded", "--storage-max=1GB"]);
+        Self { running: running.unwrap(), follower }
+    }
+
+    fn upgrade(self) -> Self {
+        let Self { running, mut follower } = self;
+        drop(running);
+        follower.program = Programs::build().unwrap().follow;
+        Self { running: follower.start(&[NAME, "run"]).unwrap(), follower }
+    }
+
+    fn check(&mut self, customers: &[Customer]) {
+        let has_all = |list: &str| {
+            let mut cids = customers.iter().flat_map(|customer| customer.pins.keys());
+            cids.all(|cid| list.lines().any(|line| line.starts_with("pinned") && line.contains(cid)))
+        };
+        let listed = self.follower.until_listed(&mut self.running, "the tenants' pins", has_all);
+        tokio::runtime::Runtime::new().unwrap().block_on(listed).unwrap();
+    }
+}
+
+/// `variable` names the folder with the old programs.
 fn upgrade_peer_by_peer(variable: &'static str, consensus: &'static str) {
     let brisk = [("CLUSTER_MONITORPINGINTERVAL", "3s"), ("CLUSTER_RAFT_SNAPSHOTTHRESHOLD", "32")];
     let old = Cluster::new(&brisk).unwrap().program(Program::Release(variable)).consensus(consensus);
     let (mut peers, mut customers) = (old.with_peers(&[Node; 3], &[]).unwrap().members, Vec::new());
+    // Raft has no followers, and 0.4.0 no `followers open`.
+    let has_volunteer = (variable, consensus) == ("CLUSTER_0_5_BIN", "crdt");
+    let mut volunteer = has_volunteer.then(|| Volunteer::new(&peers[0], variable));
     for step in 0..=peers.len() {
         if let Some(upgraded) = step.checked_sub(1).map(|number| &mut peers[number].peer) {
             upgraded.set_program(&Programs::build().unwrap().service);
             upgraded.stop().and_then(|()| upgraded.start()).unwrap();
-            peers.iter().for_each(|peer| until_prints(peer, "", "ctl health metrics ping | wc -l", "3"));
+            let ids = Vec::from_iter(peers.iter().map(|peer| peer.peer.id())).join("|");
+            let count = format!("ctl health metrics ping | grep -cE '{ids}'");
+            peers.iter().for_each(|peer| until_prints(peer, "", &count, "3"));
         }
         // Before the upgrade, then through a new peer, then through an old one.
         if let Some((number, name)) = [(0, "early"), (0, "midway"), (2, "late")].get(step) {
@@ -98,6 +136,9 @@ fn upgrade_peer_by_peer(variable: &'static str, consensus: &'static str) {
         for customer in &mut customers {
             (0..peers.len()).for_each(|number| customer.work(&peers, step, number));
         }
+        volunteer =
+            volunteer.map(|volunteer| if step == peers.len() { volunteer.upgrade() } else { volunteer });
+        volunteer.iter_mut().for_each(|volunteer| volunteer.check(&customers));
         for (number, peer) in peers.iter().enumerate() {
             customers.iter().for_each(|customer| customer.check(peer, number));
             // An upgraded store is no new one, and an old peer's answers raise no doubt.
