@@ -145,6 +145,11 @@ impl World {
             let at =
                 if late { self.chance.within(duration / 4..duration) } else { self.chance.within(0..500) };
             self.plan_in(at, peer, Happening::Start);
+            // Requests during a replica's first walk have rules of their own, and the others below seldom fall into it.
+            for _ in 0..if late { 16 } else { 0 } {
+                let at = at + self.chance.within(0..12_000);
+                self.plan_in(at.min(duration), peer, Happening::Client);
+            }
         }
         for _ in 0..self.faults.requests {
             let (at, peer) = (self.chance.within(0..duration), self.chance.index(peers));

@@ -15,8 +15,8 @@ use cluster_core::{
 use cluster_runtime::simulation::spawn_on;
 use std::{sync::Arc, time::Duration};
 
-/// The client ID used for extra reads that the simulator itself makes.
-pub(super) const READER: usize = 99;
+/// The client ID used for extra requests that the simulator itself makes.
+pub(super) const SIMULATOR: usize = 99;
 
 /// Maximum number of attempts per request.
 const ATTEMPTS: usize = 4;
@@ -95,6 +95,12 @@ pub(super) fn local_read(world: &World, peer: usize) {
     } else {
         world.require(world.shown.compare(peer, &seen));
     }
+}
+
+/// Gives a pin a new name through `peer`, without retries.
+pub(super) async fn pin(world: &Arc<World>, peer: usize, key: usize) {
+    let request = Request::Pin(world.number(), If::Always, None);
+    submit(world, SIMULATOR, peer, key, request, operation(world, key, request, None)).await;
 }
 
 async fn change(world: &Arc<World>, client: usize, key: usize, dice: u64, known: Known) {

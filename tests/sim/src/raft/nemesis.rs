@@ -24,7 +24,7 @@ pub(super) async fn rage(world: Arc<World>) {
             let Ok(_place) = places.try_acquire() else { return };
             let (peer, key) = (target(&world), world.index(world.faults.keys));
             let mut known = vec![None; world.faults.keys];
-            client::read(&world, client::READER, peer, key, &mut known).await;
+            client::read(&world, client::SIMULATOR, peer, key, &mut known).await;
         }
     });
     many(&world, faults.crashes, |world| async move {
@@ -170,6 +170,9 @@ async fn lose_a_disk(world: &Arc<World>) {
     cut(world, |peer| behind.contains(&peer));
     let time = if is_leader_behind { world.millis(1_200..3_000) } else { world.millis(200..1_000) };
     world.sleep_during_faults(time).await;
+    // The clients are too rare to be sure of a change that the stale peers miss, and of a read that would reveal it.
+    let key = world.index(world.faults.keys);
+    client::pin(world, number, key).await;
     if without() >= most {
         world.network.restore_lines();
         return;
@@ -185,6 +188,7 @@ async fn lose_a_disk(world: &Arc<World>) {
         world.sleep_during_faults(Duration::from_millis(50)).await;
     }
     world.sleep_during_faults(world.millis(1_500..3_000)).await;
+    client::read(world, client::SIMULATOR, behind[0], key, &mut vec![None; world.faults.keys]).await;
     world.network.restore_lines();
     world.say(|| "all connections work again".to_owned());
 }

@@ -67,7 +67,7 @@ pub(super) async fn judge(world: &Arc<World>) -> Result<()> {
     for &number in &members {
         for key in 0..world.faults.keys {
             let mut known = vec![None; world.faults.keys];
-            let was_answered = client::read(world, client::READER, number, key, &mut known).await;
+            let was_answered = client::read(world, client::SIMULATOR, number, key, &mut known).await;
             ensure!(was_answered, "peer {number} refuses a read although all faults have ended");
         }
         client::local_read(world, number);
