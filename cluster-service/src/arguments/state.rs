@@ -23,7 +23,7 @@ pub(crate) enum StateVerb {
         /// Also write who is trusted, retired or draining to this file. The peer must be stopped
         #[arg(long, value_name = "path")]
         tables: Option<PathBuf>,
-        /// Put the hashes of tokens and invitations into the file of --tables too
+        /// Put the private keys of IPNS names and the hashes of tokens and invitations into the file of --tables too
         #[arg(long, requires = "tables")]
         guarded: bool,
     },
@@ -82,7 +82,7 @@ pub(crate) enum StateVerb {
         /// Do not ask for confirmation
         #[arg(long, short)]
         force: bool,
-        /// Decrypt with the private key of age in this file [default: the key of the cluster secret]
+        /// Decrypt with this identity.json or age key file [default: the identity and the cluster secret of this peer]
         #[arg(long, short, value_name = "path")]
         identity: Option<PathBuf>,
         /// Decrypt with the passphrase in this file [default: the one in CLUSTER_BACKUP_PASSPHRASE, or ask]
