@@ -36,7 +36,8 @@ pub(crate) const LIKE_TESTS: [&str; 3] = ["--locked", "--workspace", "--example=
 pub(crate) fn cargo_all_tiers(arguments: &[&str]) -> Command {
     const WRAPPER: &str = "RUSTC_WORKSPACE_WRAPPER";
     let mut command = cargo(arguments);
-    command.arg("--features=all-tiers");
+    // LTO takes minutes for each program, and tests have many.
+    command.arg("--features=all-tiers").env("CARGO_PROFILE_RELEASE_LTO", "false");
     // The gate's own wrapper calls this one.
     if env::var_os(WRAPPER).is_none() && !arguments.contains(&"--release") {
         command.env(WRAPPER, concat!(env!("CARGO_MANIFEST_DIR"), "/optimise"));

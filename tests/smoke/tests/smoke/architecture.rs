@@ -202,7 +202,8 @@ fn users_install_the_build_that_is_measured() {
     let manifest = include_str!("../../../../Cargo.toml");
     let (_, quick) = manifest.split_once("[profile.quick]").unwrap();
     assert_eq!(quick.trim(), r#"inherits = "release""#);
-    assert!(!manifest.contains("[profile.release.package"));
+    let (_, release) = manifest.split_once("[profile.release]").unwrap();
+    assert_eq!(release.matches("opt-level =").count(), release.matches(r#"opt-level = "s""#).count());
 }
 
 #[test]
