@@ -75,7 +75,7 @@ impl Tables {
         {
             let upload = || {
                 let cid =
-                    first.ctl_with(ctl, &["add", "-rQ", "--rmin=3", "--rmax=3", path.to_str().unwrap()]);
+                    first.ctl_with(ctl, &["add", "-r", "-Q", "--rmin=3", "--rmax=3", path.to_str().unwrap()]);
                 // `add --wait` polls too rarely for a measurement.
                 let status = format!("/pins/{}", cid.unwrap().trim());
                 while first.rest_text(&status).unwrap().matches("\"pinned\"").count() < 3 {
