@@ -13,8 +13,21 @@ use cluster_core::{
 };
 use cluster_datastore::{BuildPurpose, Building};
 
-/// Replaces the state with an empty one. On failure, the old state is kept.
-pub fn run(prepared: &Prepared) -> Result<(), StateError> {
+/// Runs `state cleanup`.
+pub(crate) fn run(prepared: &Prepared) -> Result<(), StateError> {
+    clear(prepared, left_behind::after_cleanup)
+}
+
+/// Clears the state of a peer that has left its Raft cluster. Nothing is lost, because the members have the same state.
+///
+/// # Errors
+/// If the store cannot be replaced. Then the old state is kept.
+pub fn put_aside(prepared: &Prepared) -> Result<(), StateError> {
+    clear(prepared, |_| {})
+}
+
+/// Replaces the state with an empty one, and passes what the old one had to `report`.
+fn clear(prepared: &Prepared, report: fn(&Stored)) -> Result<(), StateError> {
     let old = OldState::open(prepared)?;
     let building = old.generations.build(BuildPurpose::Cleanup)?;
     let store = building.store()?;
@@ -34,7 +47,7 @@ pub fn run(prepared: &Prepared) -> Result<(), StateError> {
         building,
         stored.as_ref().is_none_or(|stored| stored.contents.tenants + stored.contents.names > 0),
     )?;
-    left_behind::after_cleanup(&stored.unwrap_or_default());
+    report(&stored.unwrap_or_default());
     tracing::info!(target: "service", "state removed");
     Ok(())
 }

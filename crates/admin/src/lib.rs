@@ -44,7 +44,7 @@ mod trial;
 
 pub use adoption::{AdoptError, AdoptOptions, adopt, adopted_key};
 pub use backup_error::BackupError;
-pub use cleanup::run as put_aside;
+pub use cleanup::put_aside;
 pub use command::{
     CrdtCommand, NoPeerId, RaftCommand, RaftRecovery, StateBackup, StateCleanup, StateCommand, StateConvert,
     StateCrdtDot, StateExport, StateImport, StateRestore, parse_allocation, parse_consensus,

@@ -107,7 +107,7 @@ pub(crate) async fn until_stopped(
             tracing::info!(target: "service", signal = name, "stopping");
             false
         }
-        () = peer.failed() => true,
+        () = peer.must_stop() => true,
     };
     notify_service_manager(NotifyState::Stopping);
     tokio::spawn(async move {

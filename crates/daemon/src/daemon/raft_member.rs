@@ -8,7 +8,7 @@ use cluster_core::{
     Named, PeerId,
     ports::{Network, consensus::RaftState},
 };
-use std::{sync::Arc, time::Duration};
+use std::{future::pending, sync::Arc, time::Duration};
 
 /// A peer logs that it is still not ready after `wait_for_leader_timeout` plus this margin.
 const EXTRA_WAIT: Duration = Duration::from_secs(5);
@@ -46,8 +46,7 @@ pub(super) async fn begin(
     Ok(raft.initialize(&members).await?)
 }
 
-/// Logs when the pinset becomes readable, or that waiting for it timed out. Returns once this peer is removed from the
-/// cluster or Raft stops.
+/// Logs when the pinset becomes readable, or that waiting for it timed out. Returns once Raft stops.
 pub(super) async fn watch(raft: Arc<RaftNode>, leader_wait: Duration) {
     let (mut ready, mut state) = (raft.ready(), raft.state());
     let limit = leader_wait + EXTRA_WAIT;
@@ -67,15 +66,17 @@ pub(super) async fn watch(raft: Arc<RaftNode>, leader_wait: Duration) {
             limit.as_secs()
         ),
     }
-    // `wait_for` fails if Raft has already shut down, in which case there is no removal to report.
-    if let Ok(gone) = state.wait_for(|state| matches!(state, RaftState::Removed | RaftState::Stopped)).await
-        && matches!(*gone, RaftState::Removed)
-    {
-        tracing::warn!(
-            target: "cluster",
-            "this peer was removed from the cluster: it stops, and its state is moved aside"
-        );
+    // `wait_for` fails if Raft has already shut down.
+    _ = state.wait_for(|state| matches!(state, RaftState::Stopped)).await;
+}
+
+/// Waits until this peer is removed from the cluster.
+pub(super) async fn removal(raft: Option<&RaftNode>) {
+    let Some(mut state) = raft.map(RaftNode::state) else { return pending().await };
+    if state.wait_for(|state| matches!(state, RaftState::Removed)).await.is_err() {
+        return pending().await;
     }
+    tracing::warn!(target: "cluster", "this peer was removed from the cluster: it stops, and its state is moved aside");
 }
 
 /// Logs an error whenever two processes are found to share a peer ID, listing the known addresses for that ID.

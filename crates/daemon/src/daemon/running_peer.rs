@@ -117,9 +117,10 @@ impl RunningPeer {
         self.serving.run_until_stop(name, OnEnd::Nothing, work);
     }
 
-    /// Waits until one of the peer's essential tasks exits.
-    pub async fn failed(&self) {
+    /// Waits until one of the peer's essential tasks exits, or Raft removes the peer.
+    pub async fn must_stop(&self) {
         tokio::select! {
+            () = raft_member::removal(self.assembly.consensus.raft.as_deref()) => {}
             () = self.tasks.failed() => {}
             () = self.serving.failed() => {}
         }

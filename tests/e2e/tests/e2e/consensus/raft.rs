@@ -97,6 +97,9 @@ async fn members_can_be_demoted_removed_and_added_again() {
     client.remove_peer(&gone, false).await.unwrap();
     cluster.members[2].peer.until_it_ends().unwrap();
     assert!(cluster.members[2].peer.base().join("store.old.0").join("CURRENT").exists());
+    let log = cluster.members[2].peer.log_text();
+    assert!(log.contains("this peer was removed"), "{log}");
+    assert!(!log.contains("ended unexpectedly") && !log.contains("no longer has"), "{log}");
     cluster.until_ready(2).await;
     let listed = client.id().await.unwrap().cluster_peers.unwrap();
     assert!(listed.iter().all(|peer| peer.to_string() != gone.to_string()) && listed.len() == 2);
