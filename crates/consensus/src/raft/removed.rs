@@ -34,6 +34,11 @@ impl Removed {
         *self.0.borrow() > own
     }
 
+    /// Returns whether the latest report names the membership entry `own`.
+    pub(super) fn is_at(&self, own: Option<LogPosition>) -> bool {
+        own.is_some() && *self.0.borrow() == own
+    }
+
     /// Subscribes to removal reports. The value is the latest log position passed to [`Removed::note`].
     pub(super) fn subscribe(&self) -> watch::Receiver<Option<LogPosition>> {
         self.0.subscribe()

@@ -55,6 +55,11 @@ impl Instance {
         members.log_id().as_ref().map(codec::position)
     }
 
+    /// Returns whether this peer has heard of no leader or candidate after itself.
+    pub(super) fn led_last(&self) -> bool {
+        self.raft.server_metrics().borrow_watched().vote.leader_id.voted_for.peer() == self.local
+    }
+
     /// Returns the role of this peer according to its own log.
     pub(super) fn state(&self) -> RaftState {
         let metrics = self.raft.server_metrics();

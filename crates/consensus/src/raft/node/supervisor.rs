@@ -171,8 +171,18 @@ async fn open(node: &Arc<RaftNode>, pinset: &Pinset<RaftInput>) -> Result<Runnin
 
 impl RaftNode {
     pub(super) fn state_of(&self, instance: &Instance) -> RaftState {
-        let is_removed = self.caller.removed.is_later_than(instance.members_since());
-        if is_removed { RaftState::Removed } else { instance.state() }
+        let since = instance.members_since();
+        if self.caller.removed.is_later_than(since) {
+            return RaftState::Removed;
+        }
+        match instance.state() {
+            // A joining peer first receives older memberships, which lack it too. So its own log proves a removal only if
+            // a member confirms it, or if this peer wrote it as the leader.
+            RaftState::Removed if !self.caller.removed.is_at(since) && !instance.led_last() => {
+                RaftState::Learner
+            }
+            state => state,
+        }
     }
 
     /// Sets the role of this peer; returns true when it changed.

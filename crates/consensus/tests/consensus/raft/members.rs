@@ -53,6 +53,26 @@ fn a_new_peer_becomes_a_voter() {
     });
 }
 
+/// A new peer first receives memberships from before it was added.
+#[test]
+fn a_peer_that_catches_up_does_not_take_itself_for_removed() {
+    simulate(async {
+        for log_kept in [10_000, 40] {
+            let mut cluster = Cluster::start(log_kept).await;
+            let leader = cluster.leader().await;
+            add_many(&cluster.members[leader], 1000).await;
+            let new = cluster.newcomer().await;
+            let mut states = cluster.members[new].node().state();
+            tokio::select! {
+                biased;
+                _ = states.wait_for(|state| *state == RaftState::Removed) => panic!("it would stop"),
+                added = cluster.members[leader].node().add_member(cluster.members[new].peer, TIME_LIMIT) => added.unwrap(),
+            }
+            cluster.stop().await;
+        }
+    });
+}
+
 /// An unreachable peer is not promoted to voter, since the cluster could lose its majority. `add_member` can be retried
 /// later.
 #[test]
