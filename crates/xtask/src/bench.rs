@@ -12,6 +12,7 @@ use std::{
     collections::BTreeMap,
     fs,
     path::{Path, PathBuf},
+    process::Command,
 };
 
 #[derive(clap::Args)]
@@ -35,7 +36,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     let benchmarks = benchmarks()?;
     let name = options.arguments.first().map_or("--help", String::as_str);
     if benchmarks.contains_key(name) {
-        return run_one(name, &options.profile, &options.arguments[1..]);
+        return process::run(command(name, &options.profile)?.args(&options.arguments[1..]));
     }
     println!("Usage: cargo xtask bench [--profile PROFILE] <BENCHMARK> [ARGUMENTS]...\n\nBenchmarks:");
     benchmarks.iter().for_each(|(name, Benchmark { about, .. })| println!("  {name:16} {about}"));
@@ -46,13 +47,14 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     }
 }
 
-pub(crate) fn run_one(name: &str, profile: &str, arguments: &[String]) -> Result<()> {
+/// Returns the command that builds and runs a benchmark.
+pub(crate) fn command(name: &str, profile: &str) -> Result<Command> {
     let Benchmark { target, .. } =
         benchmarks()?.remove(name).ok_or(format!("there is no benchmark {name}"))?;
     // Not `cargo bench`, which would add an argument of its own.
     let mut command = cargo(&["test", "--locked", "--workspace", "--features=all-tiers", "--bench", &target]);
     command.args(["--profile", profile, "--"]).args((target != name).then_some(name));
-    process::run(command.args(arguments))
+    Ok(command)
 }
 
 fn benchmarks() -> Result<BTreeMap<String, Benchmark>> {

@@ -8,7 +8,7 @@ mod tier;
 
 use crate::{
     Result, bench,
-    cargo::{self, ROOT, cargo, run_tool},
+    cargo::{self, ROOT, WITHOUT_LTO, cargo, cargo_all_tiers, run_tool},
     fuzz, process,
 };
 use programs::TestProgram;
@@ -104,8 +104,7 @@ fn run_tests(options: &Options, report: &mut Report) -> Result<()> {
         report.step(&format!("{} tests", pooled.len()), &["nextest"], || nextest::run(&pooled))?;
     }
     for (program, tests) in soak {
-        let mut command =
-            cargo(&["test", "--release", "--workspace", "--features=all-tiers", "--test", &program]);
+        let mut command = cargo_all_tiers(&["test", "--release", "--workspace", "--test", &program]);
         // Each of these tests loads the whole machine.
         command.args(["--", "--nocapture", "--test-threads=1", "--include-ignored", "--exact"]).args(&tests);
         report.step(&format!("{program} ({} tests)", tests.len()), &[], || process::run(&mut command))?;
@@ -124,7 +123,9 @@ fn run_soak_tools(options: &Options, report: &mut Report) -> Result<()> {
     if !options.gate {
         step("simulate defects", &[], &|| run_tool("simulate", false, &["defects"]))?;
         for (name, needs) in CHECKING_BENCHMARKS {
-            step(&format!("bench {name}"), needs, &|| bench::run_one(name, "release", &[]))?;
+            step(&format!("bench {name}"), needs, &|| {
+                process::run(bench::command(name, "release")?.envs(WITHOUT_LTO))
+            })?;
         }
         // The tier e2e has short runs of these two.
         step("powercut", &["strace"], &|| run_tool("powercut", false, &[""; 0]))?;
