@@ -379,7 +379,8 @@ pub fn host_instant(elapsed: Duration) -> Option<Instant> {
     let simulation = current()?;
     let at = of_host(&simulation, |host| {
         let (since, then) = host.since;
-        since + elapsed.saturating_sub(then) * host.rate() / 1000
+        // Rounded up: a timer that fires before the host's clock shows its deadline is set again, forever.
+        since + (elapsed.saturating_sub(then) * host.rate() + Duration::from_nanos(999)) / 1000
     });
     Some(at.unwrap_or(simulation.began + elapsed))
 }

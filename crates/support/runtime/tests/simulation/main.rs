@@ -114,6 +114,20 @@ fn each_host_has_its_own_clock() {
 }
 
 #[test]
+fn no_timer_fires_before_its_deadline_on_a_fast_clock() {
+    let play = async {
+        // Without rounding up, this deadline falls on a whole millisecond of virtual time.
+        let deadline = MILLI * 10 + Duration::from_nanos(1);
+        let woken = spawn_on(simulation::host(HostClock { ahead: 0, slow: -200 }, 0), async move {
+            tokio::time::sleep_until(simulation::host_instant(deadline).unwrap()).await;
+            simulation::host_elapsed().unwrap()
+        });
+        assert!(woken.await.unwrap() >= deadline);
+    };
+    simulation::run(1, play).unwrap();
+}
+
+#[test]
 fn workers_and_blocking_work_run_as_tasks_of_the_host() {
     let play = async {
         let host = simulation::host(HostClock::default(), 20);
