@@ -32,6 +32,19 @@ impl RaftNode {
     pub async fn add_member(&self, peer: PeerId, limit: Duration) -> Result<(), MembershipError> {
         let until = Instant::now() + limit;
         let added = self.request_change(MemberChange::AddLearner(peer), until).await?;
+        if !self.until_caught_up(peer, until).await? {
+            return self.promote(peer, until.saturating_duration_since(Instant::now())).await;
+        }
+        self.wait_for(added, until).await;
+        Ok(())
+    }
+
+    /// Waits until the member `peer` lacks few enough entries to vote. Returns whether it is a voter already.
+    pub(super) async fn until_caught_up(
+        &self,
+        peer: PeerId,
+        until: Instant,
+    ) -> Result<bool, MembershipError> {
         let mut logged = Instant::now();
         let mut last = None;
         loop {
@@ -42,11 +55,8 @@ impl RaftNode {
                 answer => answer?,
             };
             match answer {
-                Answer::Lag { is_voter: true, .. } => {
-                    self.wait_for(added, until).await;
-                    return Ok(());
-                }
-                Answer::Lag { lag: Some(lag), .. } if lag <= MAX_VOTER_LAG => break,
+                Answer::Lag { is_voter: true, .. } => return Ok(true),
+                Answer::Lag { lag: Some(lag), .. } if lag <= MAX_VOTER_LAG => return Ok(false),
                 Answer::Lag { lag, .. } => last = lag,
                 answer => return Err(unexpected(answer)),
             }
@@ -62,7 +72,6 @@ impl RaftNode {
             }
             tokio::time::sleep_until(until.min(Instant::now() + RETRY_DELAY)).await;
         }
-        self.promote(peer, until.saturating_duration_since(Instant::now())).await
     }
 
     /// Promotes a learner to voter.

@@ -13,6 +13,7 @@ use cluster_core::{
 };
 use openraft::async_runtime::WatchReceiver as _;
 use std::{sync::Arc, time::Duration};
+use tokio::time::Instant;
 
 /// Pause before the leader is asked again.
 const RETRY_DELAY: Duration = Duration::from_millis(200);
@@ -98,7 +99,12 @@ impl RaftNode {
             target: "raft",
             "this peer started with an empty store, so its Raft voting rights are suspended until it has caught up"
         );
-        while let Err(error) = self.add_member(self.config.local, CATCH_UP_TIMEOUT).await {
+        // Not `add_member`, which would undo a removal that this peer has not heard of yet.
+        let promote = async || {
+            self.until_caught_up(self.config.local, Instant::now() + CATCH_UP_TIMEOUT).await?;
+            self.promote(self.config.local, CATCH_UP_TIMEOUT).await
+        };
+        while let Err(error) = promote().await {
             tracing::info!(target: "raft", %error, "cannot restore this peer's Raft voting rights yet; trying again");
             tokio::time::sleep(RETRY_DELAY * 5).await;
         }
