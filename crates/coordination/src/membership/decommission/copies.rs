@@ -160,7 +160,7 @@ impl Decommission {
     }
 
     /// Allocates a pin to enough peers besides `leaving`, and returns whether there are that many. It stays allocated to
-    /// `leaving`, because a Go peer would unpin at once. Peers that could not fetch it make way for others.
+    /// `leaving`, because a Go peer would unpin at once. Peers that could not fetch it make way for others, or else try again.
     async fn add_holders(&self, status: GlobalPinStatus, leaving: PeerId) -> Result<bool, ApiError> {
         let Some((mut pin, etag)) = self.pinset.pin_of(status.pin.key()).await? else { return Ok(true) };
         let failed =
@@ -168,12 +168,18 @@ impl Decommission {
         let (failed, staying) = (Vec::from_iter(failed.map(|on_peer| on_peer.peer)), self.roster.staying());
         let others = staying.iter().filter(|peer| !pin.is_remote_for(peer) && !failed.contains(peer));
         let lacking = pin.options.replication.needed().saturating_sub(others.count());
-        if lacking == 0 || pin.is_everywhere() {
-            return Ok(lacking == 0);
+        if lacking == 0 {
+            return Ok(true);
         }
         let mut fresh = self.pin_service.candidates(&[], &pin.allocations);
         fresh.retain(|peer| staying.contains(peer));
-        let Some(fresh) = fresh.get(..lacking) else { return Ok(false) };
+        let Some(fresh) = fresh.get(..lacking).filter(|_| !pin.is_everywhere()) else {
+            // The operator may have removed the cause, and should not have to wait for their backoff.
+            for peer in failed {
+                _ = self.roster.calls(peer).recover(pin.key()).await;
+            }
+            return Ok(false);
+        };
         // The leaving peer comes last. Otherwise the planner would take the new holders for too many.
         let was_holder = pin.allocations.contains(&leaving);
         pin.allocations.retain(|peer| *peer != leaving && !failed.contains(peer));
