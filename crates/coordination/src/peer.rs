@@ -304,7 +304,6 @@ impl Peer {
             roster: roster.clone(),
             tables: tables.clone(),
             network: deps.network.clone(),
-            is_unconfirmed: Default::default(),
         });
         let secrets = Arc::new(SecretService {
             roster: roster.clone(),

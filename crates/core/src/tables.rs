@@ -23,7 +23,7 @@ pub use rows::{Rows, Version, Write};
 pub use seal_keys::SealKeys;
 pub use staged::staged_row;
 pub(crate) use staged::staged_version;
-pub use trusting::Voucher;
+pub use trusting::{Restriction, Voucher};
 pub use watch::Watch;
 
 use crate::{PeerId, capability::Capability};

@@ -14,10 +14,7 @@ use cluster_core::{
 };
 use cluster_runtime::now;
 use multiaddr::Protocol;
-use std::{
-    sync::{Arc, atomic::AtomicBool},
-    time::Duration,
-};
+use std::{sync::Arc, time::Duration};
 use zeroize::Zeroizing;
 
 /// How long the pass in an invitation makes newcomers trusted.
@@ -33,8 +30,6 @@ pub(crate) struct InvitationService {
     pub(crate) roster: Arc<Roster>,
     pub(crate) tables: Arc<Tables>,
     pub(crate) network: Arc<dyn Network>,
-    /// Whether this peer has written the restriction, and has yet to see all writers store it.
-    pub(crate) is_unconfirmed: AtomicBool,
 }
 
 impl InvitationApi for InvitationService {

@@ -5,11 +5,11 @@ use crate::{PeerQuery, PeerSettings};
 use cluster_core::{
     PeerId,
     ports::cluster_api::ApiError,
-    tables::{OnlyListedTrusted, Rows, Trusted, Voucher, Write},
+    tables::{OnlyListedTrusted, Restriction, Rows, Trusted, Voucher, Write},
     trust::Trust,
 };
 use futures_util::future::join_all;
-use std::{collections::BTreeSet, sync::atomic::Ordering::Relaxed, time::Duration};
+use std::{collections::BTreeSet, time::Duration};
 use tokio::time::{sleep, timeout};
 
 const CONFIRM_LIMIT: Duration = Duration::from_secs(5);
@@ -44,7 +44,7 @@ impl InvitationService {
                 roster.name_of(peer)
             )
         }));
-        if trust.is_restricted() && !self.is_unconfirmed.load(Relaxed) {
+        if trust.rows().get::<OnlyListedTrusted>(&()) == Some(Restriction::Confirmed) {
             return Ok(notes);
         }
 
@@ -58,11 +58,11 @@ impl InvitationService {
                     .to_owned(),
             );
         }
-        self.is_unconfirmed.store(true, Relaxed);
+        let mark = |state| Write::put::<OnlyListedTrusted>(&(), &state);
         let restrict = |known: &Rows| {
             let unvouched = writers.iter().filter(|peer| !known.has::<Trusted>(peer));
             let vouchers = unvouched.map(|peer| Write::put::<Trusted>(peer, &Voucher::of_opening()));
-            Ok(vouchers.chain([Write::set::<OnlyListedTrusted>(&(), true)]).collect())
+            Ok(vouchers.chain([mark(Restriction::Pending)]).collect())
         };
         self.tables.write(restrict).await?;
 
@@ -72,7 +72,7 @@ impl InvitationService {
             ours.iter().zip(confirmed).filter(|(_, waited)| waited.is_err()).map(|(peer, _)| *peer),
         );
         notes.extend(self.check_confirmed(&missing, force)?);
-        self.is_unconfirmed.store(false, Relaxed);
+        self.tables.write(|_: &Rows| Ok(vec![mark(Restriction::Confirmed)])).await?;
         notes.extend(self.keyring.iter().flat_map(|_| [EARLIER_BACKUPS, LATER_BACKUPS].map(str::to_owned)));
         Ok(notes)
     }

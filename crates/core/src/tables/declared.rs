@@ -1,6 +1,6 @@
 //! The tables of a cluster.
 
-use super::{Audience, Row, SealKeys, Spec, Table, Tombstones, Version, Voucher};
+use super::{Audience, Restriction, Row, SealKeys, Spec, Table, Tombstones, Version, Voucher};
 use crate::{
     PeerId, UnixMillis,
     access::Grant,
@@ -51,7 +51,7 @@ tables! {
     /// The peers that are trusted, even if `trusted_peers` does not name them.
     Trusted "trusted/": PeerId => Voucher, Open, Kept, later_wins, Facts;
     /// In `trusted_peers`, `*` stands only for the peers in [`Trusted`].
-    OnlyListedTrusted "only-listed-trusted": () => (), Open, Kept, later_wins, Facts;
+    OnlyListedTrusted "only-listed-trusted": () => Restriction, Open, Kept, later_wins, Facts;
     /// The planner is to change nothing.
     Paused "paused": () => (), Open, Kept, later_wins, Facts;
     /// The planner is to even out the fill of the peers.

@@ -62,6 +62,30 @@ impl Row for Voucher {
     }
 }
 
+/// Whether the secret may be published. Trust is restricted either way.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Restriction {
+    /// Some writer may not have stored the restriction, and so may still trust whoever has the secret.
+    Pending,
+    /// All writers have confirmed it, or the operator has forced it. Releases up to 0.5.0 write only this.
+    Confirmed,
+}
+
+const PENDING: [u8; 2] = [VERSION, 0];
+
+impl Row for Restriction {
+    fn encode(&self) -> Vec<u8> {
+        match self {
+            Self::Pending => PENDING.to_vec(),
+            Self::Confirmed => vec![VERSION],
+        }
+    }
+
+    fn decode(bytes: &[u8]) -> Option<Self> {
+        Some(if bytes == PENDING { Self::Pending } else { Self::Confirmed })
+    }
+}
+
 impl Rows {
     /// Returns the rows that say who is trusted, and who is a volunteer.
     #[must_use]

@@ -68,6 +68,21 @@ fn opening_waits_for_all_writers_and_a_list_without_one_wins() {
 }
 
 #[test]
+fn an_unconfirmed_restriction_holds_the_secret_back_on_every_writer() {
+    let mut cluster = Cluster::start("crdt", &[Node; 3], &[]).unwrap();
+    let [first, second, frozen] = &mut cluster.members[..] else { unreachable!() };
+    frozen.peer.freeze(true).unwrap();
+    script(first, "ctl followers open").fails_with(frozen.peer.id());
+    assert_eq!(json(second, "/trust")["restricted"], true);
+    script(second, "ctl peers invite --follower").fails_with(frozen.peer.id());
+
+    frozen.peer.freeze(false).unwrap();
+    until_ran(second, "it opens", || script(second, "ctl followers open"), |ran| ran.code == 0);
+    frozen.peer.stop().unwrap();
+    script(first, "ctl peers invite --follower").ok();
+}
+
+#[test]
 fn the_published_secret_opens_only_earlier_backups() {
     let cluster = Cluster::start("crdt", &[Node], &[]).unwrap();
     let host = &cluster.members[0];
