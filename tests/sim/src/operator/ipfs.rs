@@ -49,7 +49,9 @@ impl Content {
     pub(super) fn read(&mut self, cid: &LongCid) -> Option<Bytes> {
         let cid = &self.key(cid);
         if self.is_node && self.blocks.get(cid).is_some_and(Bytes::is_empty) {
+            let before = self.pins.clone();
             self.lose(cid);
+            self.found_rotten.extend(before.difference(&self.pins).map(|pin| (*pin, Instant::now())));
         }
         self.blocks.get(cid).filter(|_| self.serves(cid)).cloned()
     }

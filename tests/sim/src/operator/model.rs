@@ -162,6 +162,8 @@ pub(super) struct Content {
     pub(super) arriving: Arc<()>,
     pub(super) pins: BTreeSet<Cid>,
     pub(super) unfinished: BTreeSet<Cid>,
+    /// When a node last stopped confirming each pin because a read found a rotten block.
+    pub(super) found_rotten: BTreeMap<Cid, Instant>,
     pub(super) uploads: Vec<(KeptStream, Vec<LongCid>)>,
     pub(super) mfs_roots: BTreeMap<String, KeptRoot>,
 }

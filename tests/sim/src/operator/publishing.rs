@@ -22,7 +22,7 @@ use futures_util::{StreamExt, stream};
 use tokio::time::Instant;
 
 use super::{
-    model::{Link, World},
+    model::{Link, Machine, World},
     promises::PinPromise,
     using::{dag_of, some_factors},
 };
@@ -107,11 +107,16 @@ async fn publish(world: &World) -> Option<()> {
         return None;
     }
     let copies = world.all().iter().filter(|other| other.content.lock().pins.contains(&version.cid)).count();
+    // A confirmation does not read the blocks, so a holder may find its copy rotten just after it has confirmed it.
+    let may_have_confirmed = |other: &&Arc<Machine>| {
+        let content = other.content.lock();
+        content.pins.contains(&version.cid) || content.found_rotten.get(&version.cid) >= Some(&began)
+    };
     let knows_later = |other: &Arc<_>| {
         let stored = tables_of(other).ok().and_then(|tables| tables.rows.get::<Names>(&name.row_key()));
         stored.is_some_and(|stored| stored.current() > Some(version))
     };
-    if copies < replication.needed()
+    if world.all().iter().filter(may_have_confirmed).count() < replication.needed()
         && !world.members().iter().any(knows_later)
         && promises.pins.values().all(|pin| pin.vanished < Some(began))
     {
