@@ -13,8 +13,10 @@ use super::{
 };
 use cluster_core::{
     PeerId, ReplicationFactors, UnixMillis,
+    naming::{KeptRecord, read::record_key},
     pinset::{Input, Ordered, Writer},
     ports::datastore::{Batch, Datastore, Durability, StoreError, Tree},
+    tables::{Records, Write, stored},
 };
 use cluster_datastore::{FailMode, MemoryStore};
 use cluster_runtime::simulation::{self, HostClock};
@@ -289,4 +291,20 @@ fn entries_are_not_applied_after_a_gap() {
     }
     carry_out(Some(at(1)), 2).unwrap();
     assert_eq!(rows(&*store, Tree::Pins).len(), 2);
+}
+
+/// A gateway serves before the log is replayed, so it would go back to an older version of a name.
+#[test]
+fn an_applied_ipns_record_survives_a_power_cut() {
+    let (store, peer) = (Arc::new(MemoryStore::new()), PeerId::random());
+    let mut writer =
+        Writer::open(store.clone() as Arc<dyn Datastore>, RaftBackend::default(), config(peer)).unwrap();
+    let key = record_key(&PeerId::random(), 8);
+    let record = KeptRecord { until: START, bytes: vec![1], served: Vec::new() };
+    let writes = vec![Write::put::<Records>(&key, &record)];
+    let stamped = stored::stamp(&*store.snapshot().unwrap(), writes, peer, START).unwrap();
+    writer.stage(Input::Backend(RaftInput::Tables(stamped.into())), START);
+    writer.commit_own_synced(START).map_err(|failed| failed.error).unwrap();
+    let left = store.power_cut();
+    assert_eq!(stored::row::<Records>(&*left.snapshot().unwrap(), &key).unwrap(), Some(record));
 }

@@ -12,14 +12,15 @@ use super::{
 };
 use crate::{
     UnixMillis,
-    ports::datastore::{Batch, Durability, Row, StoreError, Tree},
+    ports::datastore::{Durability, Row, StoreError, Tree},
+    tables::{Records, Table},
 };
 
 /// Selects which batches are fsynced before the commit returns.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Synced {
     All,
-    /// Fsync only if the batch triggers an unpin, or has local changes that cannot be refetched from other peers.
+    /// Fsync only if the batch triggers an unpin, or has an IPNS record or local changes that cannot be refetched.
     Own,
     None,
 }
@@ -120,22 +121,26 @@ impl<B: Backend> Writer<B> {
         self.counters.stage(&mut self.staged)?;
         self.fingerprint.stage(&mut self.staged)?;
         self.position.stage(&mut self.staged);
-        let batch = self.staged.take();
-        let is_synced = self.write(batch, synced)?;
+        let is_synced = self.write(synced)?;
         self.staged.rebase(self.store.snapshot()?);
         self.after_tombstones = None;
         Ok((outputs, is_synced))
     }
 
-    /// Writes `batch` to the store, and returns whether it was fsynced.
+    /// Writes the batch to the store, and returns whether it was fsynced.
     ///
-    /// A batch is synced before it becomes visible in two cases: it has changes that exist only on this peer, which a
-    /// crash would lose after readers saw them; or it triggers an unpin, which may delete the only copy of the content.
+    /// A batch is synced before it becomes visible in three cases: it has changes that exist only on this peer, which a
+    /// crash would lose after readers saw them; it triggers an unpin, which may delete the only copy of the content; or
+    /// it has an IPNS record, because a restarted peer's gateway serves before it has caught up, and must not go back.
     /// Any other batch can be refetched from other peers, so it becomes visible immediately.
-    fn write(&self, batch: Batch, synced: Synced) -> Result<bool, StoreError> {
+    fn write(&mut self, synced: Synced) -> Result<bool, StoreError> {
         let unpins = |signal: &TrackerSignal| signal.row.as_ref().is_some_and(|row| row.state.wants_unpin());
-        let syncs_first =
-            self.has_flushed_input || self.backend.sealed_own() || self.signals.iter().any(unpins);
+        let has_record = !self.staged.prefix_new(Tree::Tables, Records::SPEC.prefix.as_bytes()).is_empty();
+        let syncs_first = self.has_flushed_input
+            || self.backend.sealed_own()
+            || self.signals.iter().any(unpins)
+            || has_record;
+        let batch = self.staged.take();
         if synced != Synced::None && syncs_first {
             self.store.commit(batch, Durability::Flushed)?;
             return Ok(true);
