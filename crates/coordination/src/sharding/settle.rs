@@ -32,8 +32,14 @@ impl Sharding {
         let claimed: HashMap<_, _> = claimed.await?.into_iter().map(|it| (it.0.cid, it)).collect();
         // New factors apply even if the manifest is lost.
         let listed = self.read_manifest(&layout.manifest).await;
-        let parts =
+        let mut parts =
             listed.as_ref().map_or_else(|_| claimed.values().map(|(part, _)| *part).collect(), Vec::clone);
+        // Imported shards whose old claims have ended would be unpinned while the manifest is out of reach.
+        if listed.is_err() && (parts.len() as u64) < layout.parts {
+            let own = record.clone();
+            let former = self.pinset.view(move |view| read::former_parts(view, &own)).await?;
+            parts.extend(former.into_iter().filter(|part| !claimed.contains_key(&part.cid)));
+        }
         let lacks_claim = |part: &&Part| claimed.get(&part.cid).is_none_or(|(_, is_current)| !is_current);
         let unclaimed = Vec::from_iter(parts.iter().filter(lacks_claim).copied());
         if !unclaimed.is_empty() {

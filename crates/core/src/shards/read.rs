@@ -84,6 +84,20 @@ pub fn parts(view: &dyn Snapshot, record: &Record) -> Result<Vec<Part>, StoreErr
     Ok(parts)
 }
 
+/// Reads the parts that ended records with the same manifest had. An import revives a record without its claims.
+pub fn former_parts(view: &dyn Snapshot, record: &Record) -> Result<Vec<Part>, StoreError> {
+    let (Some(root), Some(layout)) = (record.root, record.layout) else { return Ok(Vec::new()) };
+    let mut former = Vec::new();
+    for other in of_root(view, &PinKey::from_cid(&root))? {
+        if other.state.has_ended() && other.layout.is_some_and(|it| it.manifest == layout.manifest) {
+            former.extend(parts(view, &Record { state: State::Removed, ..other })?);
+        }
+    }
+    former.sort_by_key(|part| part.cid);
+    former.dedup_by_key(|part| part.cid);
+    Ok(former)
+}
+
 /// Reads the records that have live claims on a CID.
 pub fn claiming(view: &dyn Snapshot, shard: &PinKey) -> Result<Vec<Record>, StoreError> {
     let claims = claims::read::on(view, shard, None)?;
