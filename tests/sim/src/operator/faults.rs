@@ -167,11 +167,18 @@ pub(super) fn destroy_unasked(world: &World, machine: &Machine) {
 /// Gives up the changes that may be only in the store of `machine`.
 pub(super) fn lose_store(world: &World, machine: &Machine) {
     let mut promises = world.promises.lock();
+    let others = Vec::from_iter(
+        world.members().into_iter().filter(|other| other.id != machine.id && !other.is_follower),
+    );
+    if !machine.is_follower {
+        let kept = Vec::from_iter(others.iter().filter_map(|other| tables_of(other).ok()));
+        let own = tables_of(machine).unwrap_or_default().rows.open();
+        let lost =
+            own.iter().filter(|row| !kept.iter().any(|tables| tables.rows.iter().any(|it| it == *row)));
+        promises.lost_rows.extend(lost.map(|(name, version)| (name.to_owned(), version.clone())));
+    }
     // A settled change is among them if the others were set back, and have not got it again.
     if promises.set_back.is_some_and(|at| !promises.is_settled(at)) {
-        let others = Vec::from_iter(
-            world.members().into_iter().filter(|other| other.id != machine.id && !other.is_follower),
-        );
         for cid in Vec::from_iter(promises.pins.keys().copied()) {
             if others.iter().all(|other| stored_pin(other, &cid) != stored_pin(machine, &cid)) {
                 promises.change(&cid, PinPromise::give_up);

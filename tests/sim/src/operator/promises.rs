@@ -3,7 +3,7 @@
 //! A change is *settled* once all members have had the same state for a while. Only a settled change must survive the loss
 //! of a store, and only a settled pin is sure to go when it is unpinned: of two concurrent changes, the pin wins.
 
-use cluster_core::{Cid, PeerId, UnixMillis, claims::Owner};
+use cluster_core::{Cid, PeerId, UnixMillis, claims::Owner, tables::Version};
 use cluster_unixfs::LongCid;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -78,6 +78,8 @@ pub(super) struct Promises {
     pub(super) served: BTreeMap<(usize, PeerId), u64>,
     /// The blocks of which a copy has rotted, or was on a machine that died. Nobody can have noticed in time.
     pub(super) excused: BTreeSet<LongCid>,
+    /// The open rows that no other writer had when a store was lost.
+    pub(super) lost_rows: Vec<(String, Version)>,
     /// Since when the members agree.
     pub(super) agreed_since: Option<Instant>,
     /// All changes before this time are settled.

@@ -19,7 +19,7 @@ use cluster_core::{
         Datastore,
         datastore::{MAX_PAGE, Tree},
     },
-    tables::Change,
+    tables::{Change, Rows},
 };
 use cluster_runtime::now;
 use std::{sync::Arc, time::Duration};
@@ -32,6 +32,14 @@ const CONFIRMED_BEFORE: Duration = Duration::from_secs(8);
 
 pub(super) fn pins_of(machine: &Machine) -> Result<Vec<Pin>> {
     Ok(read::decode_pins(machine.store().snapshot()?.prefix(Tree::Pins, &[], MAX_PAGE)?))
+}
+
+/// Returns whether a follower has all rows of the writers, and beyond them only some that were lost with a writer's store. No
+/// writer takes those back from it.
+fn differs_only_by_lost_rows(world: &World, of_follower: &Rows, of_writers: &Rows) -> bool {
+    let lost = &world.promises.lock().lost_rows;
+    let known = || of_writers.iter().chain(lost.iter().map(|(name, version)| (name.as_str(), version)));
+    of_follower.includes(of_writers) && of_follower.iter().all(|row| known().any(|it| it == row))
 }
 
 /// Returns in what a member differs from the first, or what it has on its way; `None` if all agree.
@@ -52,8 +60,10 @@ fn difference(world: &World) -> Result<Option<String>> {
             own.0.retain(|(key, _)| first.0.iter().any(|(theirs, _)| theirs == key));
         }
         ensure!(!machine.is_follower || tables.rows == own.2, "the follower {machine} has guarded rows");
+        let has_open_rows =
+            own.2 == first.2 || (machine.is_follower && differs_only_by_lost_rows(world, &own.2, &first.2));
         let differences = [
-            (own.2 != first.2, "other open rows"),
+            (!has_open_rows, "other open rows"),
             (
                 !machine.is_follower && *of_writers.get_or_insert_with(|| tables.clone()) != tables,
                 "other guarded rows",
