@@ -140,6 +140,43 @@ impl CrdtHistory {
         Ok(self.pack_all().await? && self.carry_out(CrdtInput::Delivered(undelivered.other_branch)).await)
     }
 
+    /// Waits until one of `peers` has stored all blocks that this peer has now. Returns whether one has.
+    fn until_stored(
+        &self,
+        peers: Vec<PeerId>,
+        notes_delivery: bool,
+    ) -> BoxFuture<'_, Result<bool, StoreError>> {
+        Box::pin(async move {
+            let read = self.read(|store| {
+                let view = store.snapshot()?;
+                let is_reconciling = read_progress(&*view)?.reconciling.is_some();
+                Ok((status_question(&*view)?.0, Cut::read(&*view)?.max_priority, is_reconciling))
+            });
+            let (mut question, priority, is_reconciling) = read.await?;
+            let Some(Asked::Status(asked)) = &mut question.asked else { return Ok(false) };
+            asked.wants_sync = true;
+            let question = &question;
+            let wait_for = |peer| {
+                until(HAND_OVER, move || async move {
+                    // Its floor may cover this peer's blocks by mistake, and its blocks may show that another floor does.
+                    let has_ours = !self.status(peer, question).await?.has.contains(&false);
+                    Ok::<_, CallError>(has_ours && self.catch_up_with(peer).await?)
+                })
+            };
+            let waits = FuturesUnordered::from_iter(peers.iter().copied().map(wait_for));
+            let has_one = timeout(HAND_OVER, waits.any(|has| ready(has == Ok(true)))).await == Ok(true);
+            if let Some(forked) = self.undelivered().await?.filter(|blocks| has_one && blocks.has_forked()) {
+                return Ok(
+                    self.reconcile_fork(forked).await? && self.until_stored(peers, notes_delivery).await?
+                );
+            }
+            if notes_delivery && has_one && !is_reconciling {
+                self.pinset.backend(CrdtInput::Delivered(priority)).await;
+            }
+            Ok(has_one)
+        })
+    }
+
     async fn carry_out(&self, input: CrdtInput) -> bool {
         self.pinset.carry_out(vec![(Input::Backend(input), now())]).await.is_ok()
     }
@@ -257,33 +294,11 @@ impl History for CrdtHistory {
     }
 
     fn hand_over(&self, peers: Vec<PeerId>) -> BoxFuture<'_, Result<bool, StoreError>> {
-        Box::pin(async move {
-            let read = self.read(|store| {
-                let view = store.snapshot()?;
-                let is_reconciling = read_progress(&*view)?.reconciling.is_some();
-                Ok((status_question(&*view)?.0, Cut::read(&*view)?.max_priority, is_reconciling))
-            });
-            let (mut question, priority, is_reconciling) = read.await?;
-            let Some(Asked::Status(asked)) = &mut question.asked else { return Ok(false) };
-            asked.wants_sync = true;
-            let question = &question;
-            let wait_for = |peer| {
-                until(HAND_OVER, move || async move {
-                    // Its floor may cover this peer's blocks by mistake, and its blocks may show that another floor does.
-                    let has_ours = !self.status(peer, question).await?.has.contains(&false);
-                    Ok::<_, CallError>(has_ours && self.catch_up_with(peer).await?)
-                })
-            };
-            let waits = FuturesUnordered::from_iter(peers.iter().copied().map(wait_for));
-            let has_one = timeout(HAND_OVER, waits.any(|has| ready(has == Ok(true)))).await == Ok(true);
-            if let Some(forked) = self.undelivered().await?.filter(|blocks| has_one && blocks.has_forked()) {
-                return Ok(self.reconcile_fork(forked).await? && self.hand_over(peers).await?);
-            }
-            if has_one && !is_reconciling {
-                self.pinset.backend(CrdtInput::Delivered(priority)).await;
-            }
-            Ok(has_one)
-        })
+        self.until_stored(peers, false)
+    }
+
+    fn note_delivery(&self, peers: Vec<PeerId>) -> BoxFuture<'_, Result<bool, StoreError>> {
+        self.until_stored(peers, true)
     }
 
     fn has_undelivered(&self) -> BoxFuture<'_, Result<bool, StoreError>> {

@@ -95,7 +95,11 @@ pub trait History: Send + Sync + 'static {
     /// If this peer finds that it was put back to a snapshot, it first publishes its latest pins again.
     fn hand_over(&self, peers: Vec<PeerId>) -> BoxFuture<'_, Result<bool, StoreError>>;
 
-    /// Returns whether this peer has written blocks that no [`History::hand_over`] has covered.
+    /// Like [`History::hand_over`], but the blocks then count as delivered, and are never published again. Call it only
+    /// while no writer is awaited: that one may have pruned what this peer wrote before a return to a snapshot.
+    fn note_delivery(&self, peers: Vec<PeerId>) -> BoxFuture<'_, Result<bool, StoreError>>;
+
+    /// Returns whether this peer has written blocks that no [`History::note_delivery`] has covered.
     fn has_undelivered(&self) -> BoxFuture<'_, Result<bool, StoreError>>;
 
     /// Prunes the history up to this peer's present heads, once it and all `writers` have each other's. Returns when that is durable;

@@ -161,7 +161,7 @@ impl SyncStatus {
                 peers.sort_by_cached_key(|_| random());
                 peers.truncate(2);
                 // If this fails, the next round tries again.
-                _ = history.hand_over(peers).await;
+                _ = history.note_delivery(peers).await;
             }
         }
     }
