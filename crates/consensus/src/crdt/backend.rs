@@ -3,7 +3,7 @@
 use super::{
     BlockId, CrdtOutput, Floor, Packing, PinHistory, Undelivered,
     cleanup::Cleanup,
-    reconcile::Unfinished,
+    reconcile::{HeldRemovals, Unfinished},
     rows::{MAX_PRIORITY_KEY, NEXT_WALK_KEY, PendingRow, Stamp, WalkRow},
 };
 use cluster_core::{
@@ -24,6 +24,8 @@ pub struct CrdtBackend {
     pub(super) is_follower: bool,
     /// The run of the blocks that this peer writes.
     pub(super) run: Option<u64>,
+    /// The run with which this process began. Its later runs have the next numbers.
+    pub(super) first_run: u64,
     pub(super) undelivered: Option<Undelivered>,
     /// A priority that no block of this peer exceeds.
     pub(super) last_written: u64,
@@ -31,6 +33,7 @@ pub struct CrdtBackend {
     pub(super) cleanup: Option<Cleanup>,
     /// Whether a reconciliation is running. It is not resumed after a reload: the next one finds what is left.
     pub(super) is_reconciling: bool,
+    pub(super) held_removals: HeldRemovals,
     pub(super) unfinished: Option<Unfinished>,
     pub(super) walk_stalled: bool,
     pub(super) pack_now: bool,
@@ -73,11 +76,13 @@ impl CrdtBackend {
             configured: packing,
             is_follower: false,
             run: None,
+            first_run: 0,
             undelivered: None,
             last_written: 0,
             floor: Floor::default(),
             cleanup: None,
             is_reconciling: false,
+            held_removals: HeldRemovals::default(),
             unfinished: None,
             walk_stalled: false,
             pack_now: false,
@@ -109,7 +114,7 @@ impl CrdtBackend {
     /// Makes the backend write its blocks as a run. The number must be random, and new at each start of the peer.
     #[must_use]
     pub fn in_run(self, run: u64) -> Self {
-        Self { run: Some(run), ..self }
+        Self { run: Some(run), first_run: run, ..self }
     }
 
     /// Returns whether blocks are merged now. During a reconciliation they are not: an old block could bring back a

@@ -8,6 +8,7 @@
 mod answering;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzzing;
+mod held_removals;
 mod lost_history;
 mod messages;
 mod partners;
@@ -19,6 +20,7 @@ mod unfinished;
 pub use super::commands::HistoryInput;
 pub use answering::{Source, status_question};
 pub(crate) use answering::{has_all, heads_and_mark};
+pub(super) use held_removals::HeldRemovals;
 pub use messages::{
     Answer, Asked, Checked, Compared, Comparison, Entries, Entry, FloorMark, Listed, Part, Question, Range,
     Ranges, Said, Status, StatusQuestion,

@@ -76,7 +76,7 @@ impl Undelivered {
             && !is_own(view, &tip.to_be_bytes())?)
     }
 
-    fn includes(&self, view: &dyn Snapshot, element: &Entry) -> Result<bool, StoreError> {
+    pub(super) fn includes(&self, view: &dyn Snapshot, element: &Entry) -> Result<bool, StoreError> {
         element.block().filter(|_| element.priority > self.above).map_or(Ok(false), |id| is_own(view, &id.0))
     }
 

@@ -31,6 +31,7 @@ impl CrdtBackend {
         match input {
             HistoryInput::Begin { heads, max_priority, total } if self.cleanup.is_none() => {
                 self.is_reconciling = true;
+                self.begin_holding(mutation.staged, &heads)?;
                 self.drop_walks(mutation.staged);
                 self.put_max_priority(mutation.staged, max_priority.min(MAX_PRIORITY));
                 let heads = heads.into_iter().map(|head| head.key).collect();
@@ -41,9 +42,20 @@ impl CrdtBackend {
             {
                 forked.iter().try_for_each(|element| self.publish_again(mutation, element))?;
                 match part {
-                    Part::Elements => self.take_changes(mutation, &arrived, &removed)?,
-                    Part::Tombstones => self.take_changes(mutation, &[], &arrived)?,
-                    Part::Blocks => self.take_block_ids(mutation, &arrived)?,
+                    Part::Elements => {
+                        let removed = self.hold_removals(mutation.staged, removed, &forked)?;
+                        self.take_changes(mutation, &arrived, &removed)?;
+                    }
+                    Part::Tombstones => {
+                        let removed = self.hold_removals(mutation.staged, arrived, &[])?;
+                        self.take_changes(mutation, &[], &removed)?;
+                    }
+                    Part::Blocks => {
+                        self.take_block_ids(mutation, &arrived)?;
+                        if !arrived.is_empty() {
+                            self.merge_held_removals(mutation)?;
+                        }
+                    }
                 }
                 let unfinished = self.unfinished.take().map(|old| Unfinished { done, total, ..old });
                 self.set_unfinished(mutation.staged, unfinished);
@@ -51,6 +63,7 @@ impl CrdtBackend {
             HistoryInput::Finish { floor, heads, known_heads } if self.is_reconciling => {
                 self.is_reconciling = false;
                 self.take_heads(mutation, &heads, &known_heads)?;
+                self.merge_held_removals(mutation)?;
                 self.raise_floor(mutation.staged, &floor);
                 self.set_unfinished(mutation.staged, None);
             }
@@ -111,7 +124,7 @@ impl CrdtBackend {
         }
     }
 
-    fn take_changes(
+    pub(super) fn take_changes(
         &mut self,
         mutation: &mut Mutation<'_>,
         elements: &[Entry],

@@ -178,6 +178,41 @@ fn a_pin_of_a_forked_run_outlasts_a_pruning_though_it_was_repaired() {
 }
 
 #[test]
+fn a_pin_of_a_forked_run_outlasts_a_source_that_has_dropped_it_but_lacks_the_floor() {
+    let (mut earlier_life, mut restored, mut source) = (replica(1), replica(1), replica(2));
+    change(&mut source, 2..3, 0..0);
+    prune(&mut source);
+    change(&mut earlier_life, 1..2, 0..0);
+    sync(&earlier_life, &mut source);
+    prune(&mut earlier_life);
+    pin(&mut restored, "acknowledged");
+    sync(&restored, &mut source);
+    for answers in 1..20 {
+        if source.name(&cid(0)).is_some() {
+            reconcile(&earlier_life, false, &mut source, answers);
+        }
+    }
+    assert_eq!(source.name(&cid(0)), None);
+    assert!(read_past(&*source.store.snapshot().unwrap()).unwrap().reconciling.is_some());
+    reconcile(&source, false, &mut restored, usize::MAX);
+    assert_eq!(restored.rows(Tree::Pins).len(), 3);
+    assert_eq!(restored.name(&cid(0)).as_deref(), Some("acknowledged"));
+    assert_eq!(restored.mismatches(), [""; 0]);
+}
+
+#[test]
+fn an_undelivered_pin_stays_removed_if_its_run_has_not_forked() {
+    let (mut author, mut source) = (replica(1), replica(2));
+    pin(&mut author, "removed");
+    sync(&author, &mut source);
+    source.unpin(&cid(0));
+    prune(&mut source);
+    reconcile(&source, false, &mut author, usize::MAX);
+    assert_eq!(author.name(&cid(0)), None);
+    assert_eq!(author.mismatches(), [""; 0]);
+}
+
+#[test]
 fn a_repair_from_before_the_pruning_does_not_bring_back_a_removed_pin() {
     let (mut user, mut away) = (replica(1), replica(2));
     pin(&mut user, "first");
