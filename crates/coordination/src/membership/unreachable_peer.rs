@@ -8,6 +8,7 @@ use cluster_core::{
     inventory::StateKind,
     peer_state::{Ping, Reachability},
     ports::{cluster_api::ApiError, files_api::FilesApi},
+    tables::Tenants,
 };
 use futures_util::future::join_all;
 use std::{collections::BTreeMap, time::Duration};
@@ -82,8 +83,12 @@ impl Membership {
     }
 
     async fn root_without_copy(&self, peer: PeerId) -> Result<Option<String>, ApiError> {
-        let mut roots = self.files.list(None).await?;
-        roots.retain(|root| root.peer == peer);
+        let (mut roots, rows) = (self.files.list(None).await?, self.roster.rows());
+        // A removed tenant's files are given up already, but ending their claims may have to wait for this removal.
+        roots.retain(|root| {
+            root.peer == peer
+                && rows.get::<Tenants>(&root.owner).is_none_or(|tenant| tenant.removed.is_none())
+        });
         roots.sort_by_key(|root| root.changed);
         let mut newest = BTreeMap::new();
         newest.extend(roots.into_iter().map(|root| (root.owner, root.cid)));
