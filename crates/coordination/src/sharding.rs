@@ -69,6 +69,8 @@ pub(crate) struct LocalState {
     failures: JobFailures,
     /// The number of hidden pins, and the number of claims of each record when they were counted.
     hidden: Mutex<(u64, Vec<(u64, u64)>)>,
+    /// The record whose claims the job compares with it next, and the position among them.
+    compared: Mutex<(u64, Vec<u8>)>,
     /// Only on a follower.
     known: ArcSwap<KnownShards>,
 }

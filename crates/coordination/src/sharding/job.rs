@@ -31,6 +31,9 @@ const RETRIES: Backoff = Backoff { first: Duration::from_secs(1), max: Duration:
 /// So many records are worked on at once for each kind of step, so that long ones hold up no others.
 const AT_ONCE: usize = 4;
 
+/// So many claims are compared with their record in each round.
+const COMPARED_AT_ONCE: usize = 256;
+
 /// The last attempt for a record.
 struct Attempt {
     /// What it was about.
@@ -122,9 +125,12 @@ impl Sharding {
         // An earlier version stays until its successor has claimed the shards that they share.
         let is_building = |it: &&Record| matches!(it.state, State::Uploading | State::Splitting);
         let bases = Vec::from_iter(records.iter().filter(is_building).filter_map(|it| it.options.pin_update));
+        let is_own =
+            |it: &Record| it.worker == self.roster.local || (is_first && !workers.contains(&it.worker));
+        let differing = self.find_other_factors(view, records.iter().filter(|it| is_own(it)))?;
         for record in &records {
             let (owner, is_worker) = (record.owner(), record.worker == self.roster.local);
-            if !is_worker && (!is_first || workers.contains(&record.worker)) {
+            if !is_own(record) {
                 due.of_others.insert(record.id);
                 continue;
             }
@@ -145,14 +151,44 @@ impl Sharding {
             let is_awaited =
                 |step: &Step| *step == Step::Release && record.root.is_some_and(|it| bases.contains(&it));
             let step = record.next_step(&facts).filter(|step| !is_awaited(step));
+            let step = step.or((differing == Some(record.id)).then_some(Step::Settle));
             due.steps.extend(step.map(|step| (record.id, (step, record.clone()))));
         }
         Ok(due)
     }
 
+    /// Compares the next page of claims with their settled record, and returns its ID if their factors differ. Records and claims
+    /// merge separately: the claims of a concurrent edit can win although the edit loses, and unsent ones are lost with their peer.
+    fn find_other_factors<'a>(
+        &self,
+        view: &dyn Snapshot,
+        records: impl Iterator<Item = &'a Record>,
+    ) -> Result<Option<u64>, StoreError> {
+        let (id, after) = self.local.compared.lock().clone();
+        let settled = records.filter(|it| it.state == State::Complete && it.is_settled);
+        let Some(record) = settled.min_by_key(|it| it.id.wrapping_sub(id)) else { return Ok(None) };
+        let after = if record.id == id { after } else { Vec::new() };
+        let (page, next) =
+            claims::read::listed(view, &record.owner(), false, Some(&after), COMPARED_AT_ONCE)?;
+        let differs =
+            page.iter().any(|it| it.is_live() && it.pin.options.replication != record.options.replication);
+        *self.local.compared.lock() = match next {
+            // The step stays due until the page is right.
+            _ if differs => (record.id, after),
+            Some(next) => (record.id, next),
+            None => (record.id.wrapping_add(1), Vec::new()),
+        };
+        Ok(differs.then_some(record.id))
+    }
+
     /// Returns whether no writer can have changed a record without this peer's knowledge.
     async fn has_newest_records(&self) -> bool {
         self.sync_status.has_heard_all().await && self.tables.sync_public_rows().await
+    }
+
+    async fn is_unchanged(&self, record: &Record) -> Result<bool, ApiError> {
+        let id = record.id;
+        Ok(self.pinset.view(move |view| read::by_id(view, id)).await?.as_ref() == Some(record))
     }
 
     fn take_step(self: Arc<Self>, step: Step, record: Record) -> BoxFuture<'static, Result<(), ApiError>> {
@@ -171,6 +207,8 @@ impl Sharding {
                 Step::Abandon => self.advance(&record, State::Abandoned).await,
                 Step::Expire => self.expire(&record).await,
                 Step::Split => Box::pin(self.split(record)).await,
+                // The claims that differ may be those of an edit that has only just arrived.
+                Step::Settle if needs_all && !self.is_unchanged(&record).await? => Ok(()),
                 Step::Settle => Box::pin(self.settle(&record)).await,
                 Step::Join => self.join(&record).await,
                 Step::Release => self.release(&record).await,
