@@ -20,6 +20,7 @@ pub use change::{Action, Admission, ClaimChange, Rules};
 pub(crate) use claim::merge;
 pub use claim::{Claim, ClaimId, End};
 pub use deriving::{Mismatch, mismatch};
+pub use index::note_hidden_pin;
 pub use label::{BadLabel, Label};
 pub use owner::{BadTenantName, Owner, TenantId, TenantName};
 pub use source::Source;

@@ -8,6 +8,7 @@ use super::{
 };
 use cluster_core::{
     Pin, PinKey, UnixMillis,
+    claims::note_hidden_pin,
     pinset::{
         Staged,
         counters::Counter,
@@ -205,6 +206,11 @@ impl CrdtBackend {
             show(mutation, key, value, before.as_ref())?;
             value
         };
+        let is_derived = |value| Pin::decode_lossy(key, value).is_claimed;
+        if (before.is_some() || live.len() > 1) && !self.is_follower && shown.is_some_and(is_derived) {
+            let lost = live.iter().filter_map(|(_, row)| Pin::decode(key, row.value.as_deref()?).ok());
+            mutation.changes.extend(note_hidden_pin(mutation.staged, key, lost)?);
+        }
         match shown.and_then(Base::of) {
             Some(base) if !self.is_follower => self.overrule_repair(mutation, key, base),
             _ => Ok(()),

@@ -3,7 +3,7 @@
 
 use super::{Claim, Owner, Source, mismatch};
 use crate::{
-    Pin, PinKey, UnixMillis,
+    Pin, PinKey, UnixMillis, UnixSeconds,
     pinset::{
         RowReader, RowWriter, Staged,
         events::{Change, ChangeKind},
@@ -25,7 +25,7 @@ pub(crate) const DUE: u8 = b'e';
 const OF_NAMES: u8 = b'n';
 /// Then the owner, a zero byte and the row's name, for the live claims of MFS roots.
 pub(crate) const OF_MFS: u8 = b'f';
-/// Then the CID, if the upkeep has work to do for it: see [`is_pending`].
+/// Then the CID, if the upkeep has work to do for it: see [`is_pending`]. The value is empty, except for [`note_hidden_pin`].
 pub(crate) const PENDING: u8 = b'p';
 /// Then the owner. The value is a [`Counts`].
 pub(crate) const COUNTS: u8 = b'u';
@@ -56,12 +56,44 @@ pub(crate) fn update_pending(staged: &mut Staged, key: &PinKey) -> Result<(), St
     let claims = read_claims(key, None, |tree, key| staged.get(tree, key), scan)?;
     let (pin, entry) =
         (staged.get(Tree::Pins, key.as_bytes())?.map(|row| stored_pin::pin(key, &row)), pending_key(key));
-    match (is_crowded || is_pending(pin.as_ref(), &claims), staged.has(Tree::TableIndex, &entry)?) {
-        (true, false) => staged.put_transient(Tree::TableIndex, entry, Vec::new()),
-        (false, true) => staged.delete(Tree::TableIndex, entry),
+    match (is_crowded || is_pending(pin.as_ref(), &claims), staged.get(Tree::TableIndex, &entry)?) {
+        (_, Some(noted)) if hides_operators_pin(&noted, pin.as_ref(), &claims) => {}
+        (true, None) => staged.put_transient(Tree::TableIndex, entry, Vec::new()),
+        (true, Some(noted)) if !noted.is_empty() => staged.put(Tree::TableIndex, entry, Vec::new()),
+        (false, Some(_)) => staged.delete(Tree::TableIndex, entry),
         _ => {}
     }
     Ok(())
+}
+
+/// Returns whether the value of an entry of [`PENDING`] names a pin of the operator that is newer than the operator's claim.
+pub(super) fn hides_operators_pin(noted: &[u8], pin: Option<&Pin>, claims: &[Claim]) -> bool {
+    let hidden = RowReader::new(noted, 1).and_then(|mut row| row.optional()).map(|at| at.map(UnixSeconds));
+    let row = claims.iter().find(|claim| claim.is_operators_pin()).map(|claim| claim.pin.timestamp);
+    pin.is_some_and(|pin| pin.is_claimed) && hidden > row
+}
+
+/// Notes which versions of a derived pin have lost a merge. A plain one that was made concurrently has no claim, so nothing
+/// else would show that the pin does too little. Returns the entry for the change feed if there is such a version.
+///
+/// # Errors
+/// When the store fails.
+pub fn note_hidden_pin(
+    staged: &mut Staged,
+    key: &PinKey,
+    hidden: impl Iterator<Item = Pin>,
+) -> Result<Option<Change>, StoreError> {
+    let newest = hidden.filter(|pin| !pin.is_claimed).map(|pin| pin.timestamp).max();
+    let value = newest.map(|at| RowWriter::new(1).optional(at.map(|at| at.0)).finish()).unwrap_or_default();
+    let noted =
+        |staged: &Staged| staged.get(Tree::TableIndex, &pending_key(key)).map(Option::unwrap_or_default);
+    if noted(staged)? == value {
+        return Ok(None);
+    }
+    staged.put(Tree::TableIndex, pending_key(key), value);
+    update_pending(staged, key)?;
+    let kind = ChangeKind::Claim { owner: 0, etag: None };
+    Ok((!noted(staged)?.is_empty()).then(|| Change { key: key.clone(), kind }))
 }
 
 /// Brings the entries of a claim from store format 9 to 10. Idempotent.

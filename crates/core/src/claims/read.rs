@@ -111,6 +111,12 @@ pub fn pending(view: &dyn Snapshot, after: Option<&PinKey>, limit: usize) -> Res
     Ok(rows.iter().filter_map(|(key, _)| PinKey::from_bytes(&key[1..]).ok()).collect())
 }
 
+/// Returns whether a plain pin of the operator has lost a merge to the derived `pin`, and is not among its `claims` yet.
+pub fn hides_operators_pin(view: &dyn Snapshot, pin: &Pin, claims: &[Claim]) -> Result<bool, StoreError> {
+    let noted = view.get(Tree::TableIndex, &index::pending_key(&pin.key()))?;
+    Ok(noted.is_some_and(|noted| index::hides_operators_pin(&noted, Some(pin), claims)))
+}
+
 /// Reads the claims that rows of an index name from the byte `at` on.
 fn named(view: &dyn Snapshot, rows: &[Row], at: usize) -> Result<Vec<Claim>, StoreError> {
     let names = Vec::from_iter(rows.iter().filter_map(|(key, _)| key.get(at..)));

@@ -1,8 +1,8 @@
 //! Tests of claims that come from other peers.
 
 use cluster_core::{
-    PeerId, Pin, UnixMillis,
-    claims::{Claim, End},
+    PeerId, Pin, UnixMillis, UnixSeconds,
+    claims::{Claim, End, Owner, note_hidden_pin},
     pinset::Staged,
     ports::{Datastore, datastore::Tree},
     tables::{Change, Claims, Write, stored},
@@ -25,4 +25,24 @@ fn a_claim_that_arrives_ended_is_in_the_change_feed_if_its_pin_is_still_there() 
         }
         assert_eq!(change.stage(&mut staged).unwrap().iter().any(|entry| entry.key == key), has_pin);
     }
+}
+
+#[test]
+fn a_plain_pin_that_loses_a_merge_is_reported_until_the_operator_has_a_claim() {
+    let plain = Pin { timestamp: Some(UnixSeconds(5)), ..Pin::new("bafkqaaa".parse().unwrap()) };
+    let (store, key, derived) = (MemoryStore::new(), plain.key(), Pin { is_claimed: true, ..plain.clone() });
+    let mut staged = Staged::new(store.snapshot().unwrap());
+    staged.put(Tree::Pins, key.as_bytes().to_vec(), [vec![1], derived.encode()].concat());
+    let is_reported = |staged: &mut Staged, hidden: &Pin| {
+        note_hidden_pin(staged, &key, std::iter::once(hidden.clone())).unwrap().is_some()
+    };
+    assert!(!is_reported(&mut staged, &derived));
+    assert!(is_reported(&mut staged, &plain));
+
+    let write = Claim::new(Owner::Operator, plain.clone()).to_write();
+    let rows =
+        stored::stamp(&*store.snapshot().unwrap(), vec![write], PeerId::random(), UnixMillis(1)).unwrap();
+    Change::from(rows).stage(&mut staged).unwrap();
+    assert!(!is_reported(&mut staged, &plain));
+    assert!(is_reported(&mut staged, &Pin { timestamp: Some(UnixSeconds(6)), ..plain }));
 }

@@ -96,16 +96,27 @@ struct Found {
     key: PinKey,
     claims: Vec<Claim>,
     pin: Option<(Pin, Etag)>,
+    hides_operators_pin: bool,
 }
 
 impl Found {
     fn read(view: &dyn Snapshot, key: PinKey) -> Result<Option<Self>, StoreError> {
         let claims = claims::read::on(view, &key, None)?;
-        Ok(if claims.is_empty() { None } else { Some(Self { pin: read::pin(view, &key)?, key, claims }) })
+        if claims.is_empty() {
+            return Ok(None);
+        }
+        let pin = read::pin(view, &key)?;
+        let hides_operators_pin = match &pin {
+            Some((pin, _)) => claims::read::hides_operators_pin(view, pin, &claims)?,
+            None => false,
+        };
+        Ok(Some(Self { key, claims, pin, hides_operators_pin }))
     }
 
     fn mismatch(&self) -> Option<Mismatch> {
+        // Like an excess, a hidden pin waits for the rows of all writers: one of them may say that it was unpinned.
         claims::mismatch(self.pin.as_ref().map(|(pin, _)| pin), &self.claims, now())
+            .or(self.hides_operators_pin.then_some(Mismatch::TooMuch))
     }
 
     fn without_size(&self) -> impl Iterator<Item = &Claim> {
