@@ -5,7 +5,7 @@ use super::{
     cleanup::Cleanup,
     pending::elements,
     reconcile::Unfinished,
-    rows::{ElementRow, OpenRemovalRow, WalkRow, decode_height, max_priority, next_walk},
+    rows::{ElementRow, OpenRemovalRow, PendingRow, WalkRow, decode_height, max_priority, next_walk},
     sealed_rows,
 };
 use cluster_core::{
@@ -58,6 +58,10 @@ impl Backend for CrdtBackend {
 
     fn hidden_versions(&self, staged: &Staged, key: &PinKey) -> Result<Vec<Vec<u8>>, StoreError> {
         Ok(elements(staged, key)?.into_iter().filter_map(|(_, row)| row.value).collect())
+    }
+
+    fn has_unsent_removal(&self, staged: &Staged, key: &PinKey) -> Result<bool, StoreError> {
+        Ok(matches!(self.pending(staged, key)?, Some(PendingRow::Remove { .. })))
     }
 
     fn mark_repair(

@@ -39,7 +39,8 @@ pub(crate) struct Setting<'a> {
     pub(crate) staged: &'a Staged,
     pub(crate) key: &'a PinKey,
     pub(crate) before: Option<&'a Before>,
-    /// The versions of the pin that have lost to `before`, but were never unpinned.
+    /// The versions of the pin that have lost to `before`, but were never unpinned. Without `before`, those whose removal is not
+    /// sent yet.
     pub(crate) hidden: Vec<Pin>,
     pub(crate) defaults: ReplicationFactors,
     /// This peer; `None` with Raft, where all members must write the same rows, and each has all earlier ones.
@@ -164,7 +165,9 @@ impl Draft<'_> {
         let hidden = self.setting.hidden.iter().filter(|pin| !pin.is_claimed && Some(pin.timestamp) > row);
         let shown = self.current().filter(|pin| !pin.is_claimed);
         if let Some(pin) = shown.or(hidden.max_by_key(|pin| pin.timestamp)).cloned() {
-            self.put_operators(pin);
+            // A new pin cancels an unsent removal. Only an ended claim then shows that the operator has unpinned this version.
+            let end = self.current().is_none().then_some(End { at: self.setting.now, failure: None });
+            self.put(Claim { end, ..Claim::new(Owner::Operator, pin) });
         }
     }
 

@@ -56,6 +56,15 @@ pub trait Backend: Send {
         Ok(Vec::new())
     }
 
+    /// Returns whether the pin was removed by a change that is not sent yet. A new pin replaces that change, so the removed
+    /// versions then stay as hidden ones.
+    ///
+    /// # Errors
+    /// When the store fails.
+    fn has_unsent_removal(&self, _: &Staged, _key: &PinKey) -> Result<bool, StoreError> {
+        Ok(false)
+    }
+
     /// Records a change that passed validation (`plan`). Called before the pin's row is updated.
     ///
     /// # Errors
