@@ -183,6 +183,10 @@ impl TenantApi for TenantService {
                 edit(&mut tenant);
                 if tenant.replication != before {
                     tenant.replication_changed = Some(now());
+                } else if tenant.replication.is_some() && tenant.data_since.0 == 0 {
+                    // This edit can win over a concurrent one whose replication the claims already have, so they must follow
+                    // this row too. Not for a tenant of 0.4.0, whose claims do not say whether they asked for fewer copies.
+                    tenant.replication_changed.get_or_insert(tenant.created);
                 }
                 Ok(vec![Write::put::<Tenants>(&owner, &tenant)])
             };
