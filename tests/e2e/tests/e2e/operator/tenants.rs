@@ -223,3 +223,20 @@ fn a_nameless_request_does_not_hide_the_name_of_an_upload() {
         script_of(&peer, &token, &format!("ctl pin edit --name other {cid} >/dev/null; ctl pin ls")).ok();
     assert!(edited.contains("| other |"), "{edited}");
 }
+
+#[test]
+fn a_claim_in_the_same_batch_does_not_undo_the_operators_unpin() {
+    let batching =
+        [("CLUSTER_CRDT_BATCHING_MAXBATCHSIZE", "500"), ("CLUSTER_CRDT_BATCHING_MAXBATCHAGE", "1h")];
+    let mut peer = TestPeer::start(Node, &[]).unwrap();
+    let ann = tenant(&peer, "ann", "");
+    let cid = script(&peer, "echo shared >file; ctl add -Q --wait file").ok();
+    peer.peer.stop().unwrap();
+    batching.iter().for_each(|(name, value)| peer.peer.set_variable(name, value));
+    peer.peer.start().unwrap();
+
+    script(&peer, &format!("ctl pin rm --no-status {cid}")).ok();
+    script_of(&peer, &ann, &format!("ctl pin add --no-status {cid}; ctl pin rm --no-status {cid}")).ok();
+    peer.peer.stop().and_then(|()| peer.peer.start()).unwrap();
+    peer.until("the pin is gone", || Ok(script(&peer, "ctl pin ls").ok().is_empty())).unwrap();
+}
