@@ -177,8 +177,8 @@ pub(super) fn lose_store(world: &World, machine: &Machine) {
             own.iter().filter(|row| !kept.iter().any(|tables| tables.rows.iter().any(|it| it == *row)));
         promises.lost_rows.extend(lost.map(|(name, version)| (name.to_owned(), version.clone())));
     }
-    // A settled change is among them if the others were set back, and have not got it again.
-    if promises.set_back.is_some_and(|at| !promises.is_settled(at)) {
+    // A settled change is among them if only followers have it, or the others were set back and have not got it again.
+    if others.is_empty() || promises.set_back.is_some_and(|at| !promises.is_settled(at)) {
         for cid in Vec::from_iter(promises.pins.keys().copied()) {
             if others.iter().all(|other| stored_pin(other, &cid) != stored_pin(machine, &cid)) {
                 promises.change(&cid, PinPromise::give_up);
