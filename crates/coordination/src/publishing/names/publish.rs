@@ -34,7 +34,7 @@ use tokio::{
 use super::{LOOKUP_LIMIT, NameService, PATIENCE, impossible};
 use crate::{
     ownership::claims::Copies,
-    publishing::names::update::{address, no_such_name},
+    publishing::names::update::{address, by_label, no_such_name},
 };
 
 /// How long the network is asked about a key that this process has published before.
@@ -204,9 +204,13 @@ impl NameService {
         if ready.is_err() {
             self.release(&name.owner, claim).await;
         }
-        let ((), newest, prefetched) = ready?;
+        let ((), mut newest, prefetched) = ready?;
         if prefetched.elapsed() >= ROWS_TTL {
             self.tables.refresh_rows().await;
+        }
+        // A name that seemed new may have arrived since, in outdated rows. The version then goes to that name's key.
+        if is_new && let Some(key) = self.find(&by_label(&name)).await?.and_then(|arrived| arrived.key) {
+            newest = self.records.find(key, LOOKUP_LIMIT).await;
         }
         let kept_as = async { self.claims.get(&name.owner, (cid, name.current()?.claim)).await.ok()? }.await;
         let is_kept_alike = kept_as.is_some_and(|claim| claim.is_live() && claim.pin.options == pin.options);

@@ -28,6 +28,11 @@ pub(super) fn address(name: &Name) -> String {
     name.key.map_or_else(|| name.label.to_string(), |key| format!("/ipns/{}", IpnsName::Key(key)))
 }
 
+/// Refers to whichever name has the label of `name`, with any key.
+pub(super) fn by_label(name: &Name) -> NameRef {
+    NameRef { owner: name.owner.clone(), label: name.label.clone(), suffix: String::new() }
+}
+
 pub(super) fn no_such_name(label: impl std::fmt::Display) -> ApiError {
     ApiError::NotFound(format!("there is no name {label}: `cluster-ctl name ls` lists the names"))
 }
@@ -140,14 +145,7 @@ impl NameService {
                 Some(stored) if stored.exists() => Some(stored),
                 Some(removed) if removed.life > name.life => return Err(no_such_name(&name.label)),
                 // Another request may have made it meanwhile, with another key.
-                _ => {
-                    self.find(&NameRef {
-                        owner: name.owner.clone(),
-                        label: name.label.clone(),
-                        suffix: String::new(),
-                    })
-                    .await?
-                }
+                _ => self.find(&by_label(name)).await?,
             };
             let mut name = before.as_ref().unwrap_or(name).clone();
             edit(&mut name)?;
