@@ -170,7 +170,16 @@ impl Decommission {
         if leaving.purpose == Purpose::SwitchOff
             || self.roster.last_ping(&leaving.peer).has_node(&leaving.peer)
         {
-            risk.unknown_pins = self.only_strays(leaving).await?;
+            let strays = self.strays_of(peer).await?;
+            // A stray that has entered the pinset since the pins were counted would be in neither list.
+            let may_be_missed = strays.last_change.is_some_and(|time| time >= state.time);
+            risk.unknown_pins = self.only_on(leaving, strays).await?;
+            if may_be_missed && risk.unknown_pins.is_empty() {
+                risk.damaged.clear();
+                self.secure_changes(peer).await?;
+                self.count_replaced(peer, risk).await?;
+                self.count_pins(leaving, risk).await?;
+            }
             // A node that has lost its index too lists no pins.
             if risk.unknown_pins.is_empty() && state.has_new_store() {
                 risk.doubt = LocalStates::of_writers(&self.sync_status).await.lost_state(roster);
@@ -274,14 +283,17 @@ impl Decommission {
         }
     }
 
-    /// Lists the pins of the peer's daemon that are neither in the pinset nor on the daemon of a peer that stays.
-    async fn only_strays(&self, leaving: Leaving) -> Result<Vec<Cid>, Stop> {
-        let Some(answer) = InventoryQuery::Strays.put::<Option<Strays>>(&self.roster, leaving.peer).await?
-        else {
-            return Ok(Vec::new());
+    /// Asks for the pins of the peer's daemon that are not in its pinset.
+    async fn strays_of(&self, peer: PeerId) -> Result<Strays, Stop> {
+        let Some(answer) = InventoryQuery::Strays.put::<Option<Strays>>(&self.roster, peer).await? else {
+            return Ok(Strays::default());
         };
-        let Strays { count, mut roots } =
-            answer.ok_or_else(|| Stop::Doubt("the peer is still listing its pins".to_owned()))?;
+        answer.ok_or_else(|| Stop::Doubt("the peer is still listing its pins".to_owned()))
+    }
+
+    /// Lists those of the leaving peer's `strays` that are not on the daemon of a peer that stays.
+    async fn only_on(&self, leaving: Leaving, strays: Strays) -> Result<Vec<Cid>, Stop> {
+        let Strays { count, mut roots, .. } = strays;
         let has_all = roots.len() as u64 == count;
         for peer in self.roster.staying() {
             if roots.is_empty() || self.roster.last_ping(&peer).ipfs_id == Some(leaving.daemon) {

@@ -41,7 +41,7 @@ impl Inventory {
         roots.retain(|(_, ended)| now().since(*ended) < age);
         for page in roots.chunks(PINS_PER_CALL) {
             let page = page.iter().filter_map(|(root, _)| shorten(root)).collect();
-            if !self.unknown(page, aliases).await?.is_empty() {
+            if !self.unknown(page, aliases).await?.0.is_empty() {
                 return Ok(true);
             }
         }
@@ -61,7 +61,9 @@ impl Inventory {
         while strays.count < limit
             && let Some(page) = pages.try_next().await?
         {
-            for pin in self.unknown(page, |pin| vec![pin.cid]).await? {
+            let (unknown, last_change) = self.unknown(page, |pin| vec![pin.cid]).await?;
+            strays.last_change = strays.last_change.max(last_change.map(|time| time.0));
+            for pin in unknown {
                 if strays.count < limit && !self.is_guard(&pin.cid).await? {
                     strays.count += 1;
                     strays.roots.extend((strays.roots.len() < MAX_NAMED).then(|| Root::from(&pin)));
@@ -98,25 +100,26 @@ impl Inventory {
         Ok(kept.is_guard(lengthen(pin)).await?)
     }
 
-    /// Returns those of `items` of whose CIDs none is in the pinset, or was removed from it lately.
+    /// Returns those of `items` of whose CIDs none is in the pinset, or was removed from it lately, and when the last of
+    /// the others entered its state.
     async fn unknown<T: Send + 'static>(
         &self,
         items: Vec<T>,
         cids: fn(&T) -> Vec<Cid>,
-    ) -> Result<Vec<T>, ApiError> {
+    ) -> Result<(Vec<T>, Option<UnixMillis>), ApiError> {
         let unknown = self.pinset.read(move |store| {
-            let (view, mut unknown) = (store.snapshot()?, Vec::new());
+            let (view, mut unknown, mut last_change) = (store.snapshot()?, Vec::new(), None);
             'items: for item in items {
                 for key in cids(&item).iter().map(PinKey::from_cid) {
-                    if read::tracker_row(&*view, &key)?.is_some()
-                        || removed::get(&*view, &key, now())?.is_some()
-                    {
+                    let since = read::tracker_row(&*view, &key)?.map(|row| row.since);
+                    last_change = last_change.max(since);
+                    if since.is_some() || removed::get(&*view, &key, now())?.is_some() {
                         continue 'items;
                     }
                 }
                 unknown.push(item);
             }
-            Ok(unknown)
+            Ok((unknown, last_change))
         });
         unknown.await
     }

@@ -28,6 +28,7 @@ use cluster_core::{
     },
     tables::{Tenants, Tokens},
 };
+use cluster_runtime::now;
 use futures_util::{StreamExt, future::join, stream};
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, time::Duration};
@@ -42,6 +43,8 @@ const ASKED_AT_ONCE: usize = 32;
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct LocalState {
+    /// The peer's clock, in milliseconds since 1970.
+    pub(crate) time: u64,
     /// Whether `batching` holds acknowledged changes back, or IPNS records wait in the outbox.
     pub(crate) has_unsent_changes: bool,
     /// The IDs of the owners with a running upload or change of their MFS.
@@ -162,6 +165,7 @@ impl Inventory {
         let (has_pending, has_names) = stored.await?;
         let (kubo, store) = join(self.kubo_state(), Box::pin(self.store_state())).await;
         Ok(LocalState {
+            time: now().0,
             has_unsent_changes: (has_pending && !self.roster.is_raft)
                 || !self.pinset.read(|store| Ok(cluster_ipns::outbox::keys(store)?)).await?.is_empty(),
             uploading: uploading.iter().map(|owner| owner.as_str().to_owned()).collect(),
