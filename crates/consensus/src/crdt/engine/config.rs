@@ -49,7 +49,7 @@ pub struct EngineConfig {
     pub stuck_after: Duration,
     /// Whether the peer fetches the blocks too after a reconciliation, as long as the history was never pruned.
     pub keeps_history: bool,
-    /// A follower drops its history once the writers have lacked one of its heads for this long.
+    /// A follower drops its history once the writers have lacked one of its heads, or of its changes, for this long.
     pub lost_history_after: Option<Duration>,
 }
 

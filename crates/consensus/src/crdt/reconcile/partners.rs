@@ -52,6 +52,16 @@ struct Poll {
     heads: usize,
 }
 
+impl Poll {
+    /// Returns whether both peers have the same blocks, and wait for none.
+    fn finds_same_blocks(&self, ours: &Status, theirs: &Status) -> bool {
+        ours.heads == self.blocks[..self.heads]
+            && theirs.has.iter().take(self.heads).chain(&ours.has).all(|has| *has)
+            && ours.cut.open_walks.is_empty()
+            && theirs.cut.open_walks.is_empty()
+    }
+}
+
 /// The part of the engine that reconciles and prunes.
 #[derive(Debug)]
 pub(in crate::crdt) struct Reconciler {
@@ -257,15 +267,21 @@ impl Reconciler {
             return Ok(());
         };
         let is_idle = token.is_some() && !self.is_running() && self.cleanup.is_none();
-        if is_idle && self.lost_history.on_status(&poll.blocks[..poll.heads], &status, now) {
+        let state = State::read(view)?;
+        let ours =
+            state.status(&StatusQuestion { blocks: status.heads.clone(), ..StatusQuestion::default() })?;
+        let differs =
+            poll.finds_same_blocks(&ours, &status) && !ours.is_unfinished && ours.digest != status.digest;
+        if is_idle && self.lost_history.on_status(&poll.blocks[..poll.heads], &status, differs, now) {
             self.end(HistoryInput::Reset { heads: status.heads });
             self.ask_again(poll.peer, now);
-        } else if !self.needs(&status, poll, view)? {
+        } else if !self.needs(&state, &ours, &status, poll)? {
             self.partners.entry(poll.peer).and_modify(|partner| partner.failures = 0);
         } else if !is_idle {
             self.ask_again(poll.peer, now);
         } else {
-            let Status { heads, cut, rows, blocks, .. } = *status;
+            let Status { heads, cut, rows, blocks, digest, .. } = *status;
+            self.lost_history.on_reconciling(digest);
             self.stage(HistoryInput::Begin {
                 heads,
                 max_priority: cut.max_priority,
@@ -278,16 +294,19 @@ impl Reconciler {
     }
 
     /// Returns whether blocks cannot bring this peer up to `theirs`, or only slowly.
-    fn needs(&self, theirs: &Status, poll: &Poll, view: &dyn Snapshot) -> Result<bool, StoreError> {
-        let state = State::read(view)?;
-        let ours =
-            state.status(&StatusQuestion { blocks: theirs.heads.clone(), ..StatusQuestion::default() })?;
+    fn needs(
+        &self,
+        state: &State<'_>,
+        ours: &Status,
+        theirs: &Status,
+        poll: &Poll,
+    ) -> Result<bool, StoreError> {
         // Taking over a floor always takes a reconciliation: only that proves that no removal below it was missed.
         if theirs.mark.is_news_to(ours.mark) || (ours.is_unfinished && !theirs.heads.is_empty()) {
             return Ok(true);
         }
-        let they_have = || poll.blocks.iter().zip(theirs.has.iter().copied());
-        for (block, _) in they_have().skip(poll.heads).filter(|(_, has)| *has) {
+        let they_have = poll.blocks.iter().zip(theirs.has.iter().copied());
+        for (block, _) in they_have.skip(poll.heads).filter(|(_, has)| *has) {
             if !state.has(block)? {
                 return Ok(true);
             }
@@ -295,20 +314,17 @@ impl Reconciler {
         if ours.has.contains(&false) {
             let height = |status: &Status| status.heads.iter().map(|head| head.priority).max().unwrap_or(0);
             let ahead =
-                theirs.rows.saturating_sub(ours.rows).max(height(theirs).saturating_sub(height(&ours)));
+                theirs.rows.saturating_sub(ours.rows).max(height(theirs).saturating_sub(height(ours)));
             return Ok(ahead >= self.config.far_behind && !theirs.is_unfinished);
         }
-        // With the same blocks, elements differ only if one peer has rows from a source that is gone. That peer
-        // compares too, in vain, and may do so whenever this one asks.
-        let has_same_blocks =
-            ours.heads == poll.blocks[..poll.heads] && they_have().take(poll.heads).all(|(_, has)| has);
-        let is_at_rest = ours.cut.open_walks.is_empty() && theirs.cut.open_walks.is_empty();
         // Nobody can tell whether a pruned block is below another. So peers agree on the fewest heads, lest one announce for ever
         // a block that nobody can send.
         let rank =
             |status: &Status| (status.heads.len(), Vec::from_iter(status.heads.iter().map(Entry::block)));
-        let has_needless_heads = state.floor.exists() && rank(theirs) < rank(&ours);
-        Ok(has_same_blocks && is_at_rest && (ours.digest != theirs.digest || has_needless_heads))
+        let has_needless_heads = state.floor.exists() && rank(theirs) < rank(ours);
+        // With the same blocks, elements differ only if one peer has rows from a source that is gone. That peer
+        // compares too, in vain, and may do so whenever this one asks.
+        Ok(poll.finds_same_blocks(ours, theirs) && (ours.digest != theirs.digest || has_needless_heads))
     }
 
     fn ask_again(&mut self, peer: PeerId, now: UnixMillis) {
