@@ -76,6 +76,8 @@ pub(crate) struct Work {
     to_reconcile: Mutex<BTreeSet<PinKey>>,
     to_size: Mutex<BTreeMap<Owner, BTreeSet<PinKey>>>,
     has_sizing: Notify,
+    retries: Mutex<BTreeMap<PinKey, sizes::Retry>>,
+    has_retries: Notify,
     needs_pass: Notify,
     /// Whether the change feed has begun anew.
     has_missed_changes: AtomicBool,
@@ -155,6 +157,7 @@ impl ClaimReconciler {
                 self.follow_tenants().boxed(),
                 self.note_usage().boxed(),
                 self.find_sizes().boxed(),
+                self.retry_sizes().boxed(),
             ];
             join_all(parts).await;
         })
@@ -233,6 +236,9 @@ impl ClaimReconciler {
                 .extend(found.claims.iter().any(|claim| self.is_outdated(claim)).then(|| found.key.clone()));
             if found.needs_reconciling() {
                 work.add(&mut work.to_reconcile.lock(), found.key.clone());
+            }
+            if found.without_size().next().is_none() {
+                work.retries.lock().remove(&found.key);
             }
             let can_size = row.is_some_and(|row| match &found.pin {
                 // Followers and Go peers have no claims. If only they hold the pin, the writers read its blocks from them.

@@ -1,11 +1,11 @@
 //! Finds the size of content that a tenant has pinned by its CID, and charges it or fails the claim. The sizes in links can
 //! lie, so the blocks are counted here, unless the fetch has done that.
 
-use super::{ClaimReconciler, Found, GATHER, PAGE, stopped_at};
+use super::{ClaimReconciler, Found, GATHER, MAX_WAITING, PAGE, PASS_EVERY, SECOND, stopped_at};
 use crate::ownership::claims::unless_outdated;
 use cluster_core::ports::content::Priority;
 use cluster_core::{
-    PinDepth, PinKey,
+    Backoff, PinDepth, PinKey,
     claims::{self, Action, Claim, Owner, usage},
     pinset::read,
     ports::{cluster_api::ApiError, datastore::Snapshot},
@@ -17,8 +17,9 @@ use std::{
     collections::{BTreeSet, HashSet},
     hash::{BuildHasher, RandomState},
     ops::Bound::{Excluded, Unbounded},
+    time::Duration,
 };
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, sleep, timeout_at};
 
 const JOB: &str = "charge the size of a pin";
 /// How many tenants are served at once. Each has one turn at a time, so that its pins are charged one after another.
@@ -26,6 +27,17 @@ const TENANTS_AT_ONCE: usize = 64;
 
 /// How many DAGs of one tenant are read at once.
 const READ_AT_ONCE: usize = 4;
+
+/// The pauses grow, because each attempt reads the DAG from its root.
+const RETRIES: Backoff = Backoff { first: Duration::from_secs(5), max: PASS_EVERY };
+
+/// The state of a CID whose size could not be charged.
+#[derive(Default)]
+pub(super) struct Retry {
+    failures: u32,
+    /// `None` once the next attempt is queued.
+    due: Option<Instant>,
+}
 
 /// What is known of the size of a DAG.
 #[derive(Clone, Copy)]
@@ -43,15 +55,51 @@ impl ClaimReconciler {
             {
                 busy.insert(owner.clone());
                 last = owner.clone();
-                running.push(async move { (self.charge(&owner, keys).await, owner) });
+                running.push(async move { (self.charge(&owner, keys.clone()).await, owner, keys) });
             }
             tokio::select! {
                 biased;
-                Some((outcome, owner)) = running.next() => {
+                Some((outcome, owner, keys)) = running.next() => {
+                    if outcome.is_err() {
+                        for key in keys {
+                            self.retry_later(key);
+                        }
+                    }
                     self.work.failures.report(JOB, outcome);
                     busy.remove(&owner);
                 }
                 () = self.work.has_sizing.notified() => {}
+            }
+        }
+    }
+
+    /// The change feed does not tell when a follower has fetched a pin, or is in reach again.
+    fn retry_later(&self, key: PinKey) {
+        let mut retries = self.work.retries.lock();
+        if retries.len() < MAX_WAITING {
+            let retry = retries.entry(key).or_default();
+            // The failures of several tenants on one CID count once.
+            if retry.due.is_none() {
+                retry.failures = retry.failures.saturating_add(1);
+                retry.due = Some(Instant::now() + RETRIES.after(retry.failures));
+                self.work.has_retries.notify_one();
+            }
+        }
+    }
+
+    pub(super) async fn retry_sizes(&self) {
+        loop {
+            if self.work.retries.lock().values().all(|retry| retry.due.is_none()) {
+                self.work.has_retries.notified().await;
+            }
+            sleep(SECOND).await;
+            let now = Instant::now();
+            let due = (self.work.retries.lock().iter_mut())
+                .filter_map(|(key, retry)| retry.due.take_if(|due| *due <= now).map(|_| key.clone()))
+                .take(PAGE)
+                .collect::<BTreeSet<_>>();
+            if !due.is_empty() {
+                self.work.failures.report(JOB, self.examine(due).await);
             }
         }
     }
@@ -87,10 +135,14 @@ impl ClaimReconciler {
         });
         let size_of = |(key, depth, known): (PinKey, PinDepth, Option<Size>)| async move {
             let size = match self.in_flight.take_size(&key, depth).map(Size::Exactly).or(known) {
-                Some(size) => size,
-                None => Size::Exactly(self.count_bytes(&key, depth).await?),
+                None => self.count_bytes(&key, depth).await.map(Size::Exactly),
+                size => size,
             };
-            Some((key, depth, size))
+            if size.is_none() {
+                tracing::debug!(target: "cluster", cid = %key.cid(), "cannot read a pin to charge its size; retrying");
+                self.retry_later(key.clone());
+            }
+            Some((key, depth, size?))
         };
         let mut counted = stream::iter(open.await?).map(size_of).buffer_unordered(READ_AT_ONCE);
         while let Some(first) = counted.next().await {
