@@ -3,7 +3,7 @@
 use super::{
     super::{
         cluster_id::ClusterId,
-        codec::{RaftMembership, position},
+        codec::{StoredMembership, position},
         member_change::{ChangeRefused, Decision, FormerVoters, MemberChange},
         type_config::TypeConfig,
     },
@@ -11,7 +11,7 @@ use super::{
 };
 use cluster_core::PeerId;
 use openraft::{
-    ChangeMembers, ServerState,
+    ChangeMembers, Precondition, ServerState,
     async_runtime::WatchReceiver as _,
     errors::{ChangeMembershipError, ClientWriteError, RaftError},
     type_config::{TypeConfigExt as _, alias::InstantOf},
@@ -52,7 +52,7 @@ impl RaftNode {
             if !matches!(answer, Answer::ReadIndex(_)) {
                 return answer;
             }
-            let Some((members, since)) = instance.settled_members() else {
+            let Some(settled) = instance.settled_members() else {
                 tokio::time::sleep(BUSY_DELAY).await;
                 continue;
             };
@@ -62,8 +62,8 @@ impl RaftNode {
             {
                 return stranger;
             }
-            let (members, then) = match change.decide(&members, instance.local) {
-                Decision::Nothing => return Answer::Changed(since),
+            let (members, then) = match change.decide(settled.membership(), instance.local) {
+                Decision::Nothing => return Answer::Changed(settled.log_id().map_or(0, |id| id.index)),
                 Decision::Refuse(refused) => return Answer::Refused(refused),
                 Decision::HandOver => return self.hand_over(instance, None).await,
                 Decision::Write(members, then) => (members, then),
@@ -75,7 +75,10 @@ impl RaftNode {
                 }
                 tokio::time::sleep(BUSY_DELAY).await;
             }
-            match instance.raft.change_membership(members, then == FormerVoters::BecomeLearners).await {
+            // The decision holds only for these members: removing a voter that was demoted meanwhile would leave it a learner.
+            let unchanged = Precondition::LastMembershipLogId { last_membership_log_id: *settled.log_id() };
+            let retains = then == FormerVoters::BecomeLearners;
+            match instance.raft.change_membership_if(members, retains, [unchanged]).await {
                 Ok(written) => {
                     if let MemberChange::Remove(peer) = change {
                         // Notify the removed peer directly, because the entry that removes it is not replicated to it.
@@ -215,15 +218,14 @@ impl Instance {
         members.membership().voter_ids().map(|node| node.peer()).collect()
     }
 
-    /// Returns the membership and the index of its log entry; `None` while a membership change is in progress.
-    pub(super) fn settled_members(&self) -> Option<(RaftMembership, u64)> {
+    /// Returns the membership; `None` while a change of it is in progress.
+    pub(super) fn settled_members(&self) -> Option<Arc<StoredMembership>> {
         let metrics = self.raft.server_metrics();
         let metrics = metrics.borrow_watched();
         let members = &metrics.membership_config;
         let is_settled = *members == metrics.committed_membership_config
             && members.membership().get_joint_config().len() == 1;
-        let since = members.log_id().as_ref().map_or(0, |id| id.index);
-        is_settled.then(|| (members.membership().clone(), since))
+        is_settled.then(|| members.clone())
     }
 
     /// Returns the other members that have answered since `since`, each with the number of entries that it lacks. Empty

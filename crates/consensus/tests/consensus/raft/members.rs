@@ -7,6 +7,7 @@ use super::{
 use crate::simulate;
 use cluster_core::ports::consensus::{BarrierError, MembershipError, RaftRole, RaftState, SubmitError};
 use std::time::Duration;
+use tokio::time::sleep;
 
 /// Timeout for calls that are expected to fail.
 const BRIEF: Duration = Duration::from_secs(2);
@@ -219,6 +220,34 @@ fn a_voter_that_is_needed_for_a_majority_cannot_be_removed() {
         cluster.becomes(needed, RaftState::Removed).await;
         cluster.members[leader].consensus().submit(add(2)).await.unwrap();
         cluster.stop().await;
+    });
+}
+
+/// Both changes wait for the third voter, so the leader decides on the removal while the peer still votes.
+#[test]
+fn a_voter_that_is_demoted_during_its_removal_does_not_stay_a_learner() {
+    simulate(async {
+        for offset in (5..50).step_by(10).map(Duration::from_millis) {
+            let mut cluster = Cluster::start(1000).await;
+            let leader = cluster.leader().await;
+            let (gone, third) = ((leader + 1) % 3, cluster.members[(leader + 2) % 3].peer);
+            let (node, peer) = (cluster.members[leader].node(), cluster.members[gone].peer);
+            cluster.wires.cut_off(third);
+            let (_, removed, ()) = tokio::join!(
+                biased;
+                node.demote(peer, TIME_LIMIT),
+                async {
+                    sleep(offset).await;
+                    node.remove_member(peer, TIME_LIMIT).await
+                },
+                async {
+                    sleep(offset * 2).await;
+                    cluster.wires.reconnect(third);
+                }
+            );
+            assert_eq!((removed, role(&cluster, leader, gone)), (Ok(()), None), "{offset:?}");
+            cluster.stop().await;
+        }
     });
 }
 
