@@ -101,7 +101,8 @@ impl RecordService {
         Ok(())
     }
 
-    /// Lists the running peers that are on the IPFS network, the trusted ones first.
+    /// Lists the running peers that are on the IPFS network. Those most likely to answer come first: in a partition, the
+    /// others count as running until their pings expire.
     fn on_the_network(&self) -> Vec<PeerId> {
         let roster = &self.roster;
         let mut peers = roster.running();
@@ -115,7 +116,10 @@ impl RecordService {
                 _ => false,
             }
         });
-        peers.sort_by_cached_key(|peer| (!roster.is_trusted(peer), random()));
+        let reachable = roster.reachable();
+        peers.sort_by_cached_key(|peer| {
+            (*peer != roster.local, !reachable.contains(peer), !roster.is_trusted(peer), random())
+        });
         peers
     }
 
