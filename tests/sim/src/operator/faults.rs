@@ -4,7 +4,7 @@ use super::{
     machine::tables_of,
     model::{Machine, Stage, World},
     network::rewire,
-    promises::{Blocks, Due, PinPromise},
+    promises::{Blocks, Due, PinPromise, is_among},
     using::stored_pin,
 };
 use bytes::Bytes;
@@ -85,7 +85,7 @@ pub(super) fn excuse(world: &World, blocks: Vec<LongCid>) {
     let strays = promises
         .pins
         .values_mut()
-        .filter(|pin| pin.due != Due::Present && pin.dag.iter().any(|cid| blocks.contains(cid)));
+        .filter(|pin| pin.due != Due::Present && pin.dag.iter().any(|cid| is_among(cid, &blocks)));
     strays.for_each(|pin| pin.blocks = Blocks::NotOwed);
     promises.excused.extend(blocks);
 }
@@ -142,7 +142,7 @@ fn on_vanished(world: &World, gone: &BTreeMap<LongCid, Bytes>) {
     promises
         .pins
         .values_mut()
-        .filter(|pin| pin.dag.iter().any(|cid| gone.contains_key(cid)))
+        .filter(|pin| pin.dag.iter().any(|cid| is_among(cid, gone.keys())))
         .for_each(|pin| pin.vanished = Some(Instant::now()));
 }
 

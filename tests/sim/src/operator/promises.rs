@@ -152,6 +152,11 @@ impl Promises {
     }
 }
 
+/// Returns whether `block` is among `blocks`. A shard links to some blocks as raw ones, so only the hashes are compared.
+pub(super) fn is_among<'a>(block: &LongCid, blocks: impl IntoIterator<Item = &'a LongCid>) -> bool {
+    blocks.into_iter().any(|other| other.hash() == block.hash())
+}
+
 impl PinPromise {
     pub(super) fn of_upload(dag: Vec<LongCid>) -> Self {
         let (due, blocks, changed) = (Due::Present, Blocks::Owed, Instant::now());

@@ -6,7 +6,7 @@ use super::{
     model::{Machine, Stage, World},
     name_verdict,
     network::rewire,
-    promises::{Blocks, Due, PinPromise},
+    promises::{Blocks, Due, PinPromise, is_among},
     sharding,
     using::stored_pin,
 };
@@ -160,9 +160,9 @@ fn check_blocks(world: &World) -> Result<()> {
                 pin.blocks = Blocks::NotOwed
             }
             // Without the root, nobody can find the rest.
-            _ if promises.excused.contains(&pin.dag[0]) => {}
+            _ if is_among(&pin.dag[0], &promises.excused) => {}
             _ => ensure!(
-                lost.iter().all(|block| promises.excused.contains(block)),
+                lost.iter().all(|block| is_among(block, &promises.excused)),
                 "blocks are lost: {} of the pin {cid}",
                 lost.len()
             ),
@@ -223,7 +223,7 @@ pub(super) async fn judge(world: &World) -> Result<()> {
             (Due::Present, None) => bail!("an acknowledged pin is lost: {cid}"),
             (Due::Absent, Some(_)) => bail!("a removed or expired pin is in the pinset: {cid}"),
             // Kubo cannot pin what has a rotten root on its own disk.
-            (_, Some(_)) if excused.contains(&pin.dag[0]) => incomplete += 1,
+            (_, Some(_)) if is_among(&pin.dag[0], &excused) => incomplete += 1,
             (_, Some(_)) => {
                 incomplete += u64::from(!members.iter().any(|machine| is_whole_on(machine, cid, pin)))
             }
