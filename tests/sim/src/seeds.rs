@@ -5,9 +5,16 @@ use parking_lot::Mutex;
 use std::{
     ops::{AddAssign, Range},
     panic::{RefUnwindSafe, catch_unwind},
-    sync::atomic::{AtomicU64, Ordering},
+    sync::{
+        atomic::{AtomicU64, Ordering},
+        mpsc::{self, RecvTimeoutError},
+    },
     thread,
+    time::Duration,
 };
+
+/// A seed that runs longer is reported as hanging.
+const SLOW_SEED: Duration = Duration::from_secs(120);
 
 /// The seed of a failed simulation run, and the reason for the failure.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,6 +30,12 @@ pub struct FailedSeed {
 /// # Errors
 /// If the seed fails.
 pub fn try_seed<S>(seed: u64, play: impl Fn(u64) -> Anyhow<S> + RefUnwindSafe) -> Result<S, FailedSeed> {
+    let (_running, ended) = mpsc::channel::<()>();
+    thread::spawn(move || {
+        if ended.recv_timeout(SLOW_SEED) == Err(RecvTimeoutError::Timeout) {
+            eprintln!("seed {seed} has been running for {SLOW_SEED:?}, and may hang");
+        }
+    });
     match catch_unwind(|| play(seed)) {
         Ok(Ok(summary)) => Ok(summary),
         Ok(Err(error)) => Err(FailedSeed { seed, reason: format!("{error:#}") }),
