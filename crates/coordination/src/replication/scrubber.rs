@@ -112,7 +112,7 @@ impl Scrubber {
         };
         let is_damaged = matches!(result, TrackerInput::Damaged { .. });
         if self.tracker.transition(result).await == TrackerOutcome::Applied && is_damaged {
-            tracing::error!(target: "pintracker", cid = %pin.cid, "a copy is damaged; mending it from other peers. Check the disk");
+            tracing::error!(target: "pintracker", cid = %pin.cid, "a copy is damaged; repairing it from other peers. Check the disk");
         }
         Ok(())
     }

@@ -115,7 +115,7 @@ impl Tools {
         if failed.as_ref().is_some_and(|row| row.is_damaged) {
             self.ipfs.repair(key.cid(), depth).await?;
             self.port.transition(TrackerInput::Verified { key: key.clone() }).await;
-            tracing::info!(target: "pintracker", cid = %key, "mended a damaged copy");
+            tracing::info!(target: "pintracker", cid = %key, "repaired a damaged copy");
         }
         // The daemon would refuse the direct pin, and go on keeping blocks that nobody is charged for.
         // A garbage collection between the unpin and the pin makes it fetch the root again.

@@ -143,7 +143,7 @@ fn go_ipfs_0_12_announces_names_gets_its_rot_mended_and_is_stopped_at_a_quota() 
     let intact = fs::read(&file).unwrap();
     let until_mended = || {
         second
-            .until("the block is mended", || {
+            .until("the block is repaired", || {
                 _ = second.ctl(&["recover", "--local", &film]);
                 Ok(fs::read(&file).is_ok_and(|bytes| bytes == intact))
             })

@@ -1,4 +1,4 @@
-//! Tests that the scrub finds damaged blocks, and that they are mended from another peer.
+//! Tests that the scrub finds damaged blocks, and that they are repaired from another peer.
 
 use crate::replication::copies::{MIB, put};
 use cluster_testkit::{
