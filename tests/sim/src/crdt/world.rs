@@ -123,7 +123,7 @@ impl World {
         self.run_until(end)?;
         self.read_back()?;
         self.end_faults()?;
-        let limit = self.now.plus(QUIET_LIMIT);
+        let (give_up_at, limit) = (self.now.plus(QUIET_LIMIT / 3), self.now.plus(QUIET_LIMIT));
         loop {
             self.run_until(self.now.plus(Duration::from_millis(500)))?;
             let reconciles = self.faults.partners > 0;
@@ -133,6 +133,7 @@ impl World {
                     return verdict::judge(&self.replicas, &self.blocks, &self.keys(), reconciles);
                 }
                 Some(reason) if self.now > limit => bail!("the cluster does not settle: {reason}"),
+                Some(_) if self.now > give_up_at => self.give_up_lost_blocks()?,
                 Some(_) => {}
             }
         }

@@ -7,6 +7,7 @@ use super::{
 use cluster_consensus::crdt::{
     Cut, Floor, UNDELIVERED_KEY,
     reconcile::{HistoryInput, Question, Source, status_question},
+    rows::WalkRow,
 };
 use cluster_core::{
     PeerId,
@@ -136,6 +137,22 @@ impl World {
         let replica = &mut self.replicas[peer];
         (replica.store, replica.model, replica.was_restored) = (Arc::new(store), model, true);
         self.summary.restores += 1;
+        Ok(())
+    }
+
+    /// Has each replica that waits for a block which was lost with a restored store give it up. A whole peer finds that out
+    /// by asking all writers, which the simulated operator covers.
+    pub(super) fn give_up_lost_blocks(&mut self) -> Result<()> {
+        for peer in 0..self.replicas.len() {
+            let frontier = rows(&self.replicas[peer], Tree::Frontier)?;
+            let mut missing =
+                frontier.iter().filter_map(|(key, _)| key.strip_prefix(WalkRow::MISSING_PREFIX));
+            let is_lost =
+                |block: &[u8]| self.replicas.iter().all(|replica| !replica.model.known().contains(block));
+            if self.summary.restores > 0 && missing.any(is_lost) {
+                self.on_history(peer, 0, Box::new(HistoryInput::GiveUp))?;
+            }
+        }
         Ok(())
     }
 
