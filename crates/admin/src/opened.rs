@@ -33,6 +33,13 @@ pub struct OpenedState {
     pub path: PathBuf,
 }
 
+impl OpenedState {
+    /// Returns whether a command such as `state cleanup` has left an earlier store beside this one.
+    pub fn has_old_state(&self) -> bool {
+        crate::old_states::exist(&self.path)
+    }
+}
+
 impl std::fmt::Debug for OpenedState {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("OpenedState").field("path", &self.path).finish_non_exhaustive()

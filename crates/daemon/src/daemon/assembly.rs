@@ -72,6 +72,8 @@ pub(super) struct Assembly {
     pub(super) registry: Registry,
     /// Whether the peer leaves its cluster when it stops.
     pub(super) leaves: bool,
+    /// Whether the store replaces one that was lost by accident.
+    pub(super) has_lost_store: bool,
 }
 
 /// The configured HTTP APIs, bound to their ports.
@@ -153,6 +155,8 @@ impl Assembly {
                 .await
                 .map_err(cluster_admin::StateError::from)?;
         }
+        let has_lost_store =
+            new_store::is_lost_by_accident(prepared, &opened).map_err(cluster_admin::StateError::from)?;
         if content.public.is_some() {
             informers.report_public_node();
         }
@@ -260,6 +264,7 @@ impl Assembly {
             peer,
             registry,
             leaves: config.cluster.leave_on_shutdown,
+            has_lost_store,
         };
         Ok((assembly, worker_parts))
     }

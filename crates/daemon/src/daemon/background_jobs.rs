@@ -203,7 +203,7 @@ impl Assembly {
         jobs: &Tasks,
     ) -> Result<(), DaemonError> {
         let Some(raft) = &self.consensus.raft else { return Ok(()) };
-        raft_member::begin(raft, prepared, bootstrap, &*self.swarm.network()).await?;
+        raft_member::begin(raft, prepared, bootstrap, &*self.swarm.network(), self.has_lost_store).await?;
         let wait =
             prepared.config.consensus.raft().map_or(Duration::ZERO, |raft| raft.wait_for_leader_timeout);
         jobs.run_until_stop("raft", OnEnd::Stop, raft_member::watch(raft.clone(), wait));

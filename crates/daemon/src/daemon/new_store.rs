@@ -1,6 +1,7 @@
 //! Tells a first start from a start after the loss of the store (ADR 0034).
 
 use super::kubo_denylist;
+use cluster_admin::OpenedState;
 use cluster_blockstore::Node;
 use cluster_config::Prepared;
 use cluster_core::{
@@ -26,6 +27,18 @@ pub(super) fn last_run(Prepared { base, config, .. }: &Prepared) -> Option<UnixM
     base.join(kubo_denylist::FILE).exists().then_some(())?;
     let saved = base.join(&config.cluster.peerstore_file).metadata().ok()?.modified().ok()?;
     Some(UnixMillis(saved.duration_since(UNIX_EPOCH).ok()?.as_millis().try_into().ok()?))
+}
+
+/// Returns whether the previous store went missing, rather than being put aside by a command. Call this after [`classify`],
+/// and before the swarm saves its peerstore.
+pub(super) fn is_lost_by_accident(
+    Prepared { base, config, .. }: &Prepared,
+    opened: &OpenedState,
+) -> Result<bool, StoreError> {
+    let (origin, _) = store_origin::read(&*opened.store.snapshot()?)?;
+    Ok(!matches!(origin, StoreOrigin::Established | StoreOrigin::First)
+        && base.join(&config.cluster.peerstore_file).exists()
+        && !opened.has_old_state())
 }
 
 /// Records the origin of a new store, before any upload can reach the node.

@@ -24,12 +24,14 @@ const LEAVE_LIMIT: Duration = Duration::from_secs(8);
 /// election timeout, as after a crash.
 const STEP_ASIDE_LIMIT: Duration = Duration::from_secs(2);
 
-/// Creates a new Raft cluster, unless this peer already has Raft state or was started with `--bootstrap`.
+/// Creates a new Raft cluster, unless this peer already has Raft state, was started with `--bootstrap`, or has lost its store
+/// and knows other peers.
 pub(super) async fn begin(
     raft: &RaftNode,
     prepared: &Prepared,
     bootstrap: &Bootstrap,
     network: &dyn Network,
+    has_lost_store: bool,
 ) -> Result<(), DaemonError> {
     let Some(config) = prepared.config.consensus.raft().filter(|_| bootstrap.addresses.is_empty()) else {
         return Ok(());
@@ -42,6 +44,17 @@ pub(super) async fn begin(
         || configured.any(|address| Named::by(address) == Some(Named::Domain))
     {
         raft.wait_for_own_cluster(MEET_LIMIT).await;
+        // Its cluster may start later. Alone, this peer would acknowledge pins that the others never get.
+        if has_lost_store && members.len() == 1 {
+            if *raft.state().borrow() == RaftState::Waiting {
+                tracing::warn!(
+                    target: "raft",
+                    "this peer has lost its store, so it waits for its cluster. If all stores are lost, run `state \
+                     restore`; to start an empty cluster, `state cleanup`"
+                );
+            }
+            return Ok(());
+        }
     }
     Ok(raft.initialize(&members).await?)
 }

@@ -175,6 +175,33 @@ async fn the_first_peer_with_an_emptied_store_forms_no_cluster_of_its_own() {
     restart_with_empty_store(0, false).await;
 }
 
+/// As after a power cut, the others start later than the voter that has lost its store.
+#[tokio::test]
+async fn a_voter_that_has_lost_its_store_waits_for_its_cluster() {
+    let mut cluster = Cluster::with_raft(3).await;
+    cluster.pin_number(0, 0).await.unwrap();
+    cluster.until_pins(1).await;
+    cluster.members.iter_mut().for_each(|member| member.peer.stop().unwrap());
+    let lost = &mut cluster.members[0].peer;
+    fs::remove_dir_all(lost.base().join("store")).unwrap();
+    lost.start().unwrap();
+    assert!(lost.log_with("has lost its store").contains("waits for its cluster"));
+    assert!(!cluster.health(0).await.ready);
+    cluster.members[1..].iter_mut().for_each(|member| member.peer.start().unwrap());
+    cluster.until_ready(3).await;
+    cluster.until_pins(1).await;
+
+    // Only the operator can tell that no peer has the state any more.
+    cluster.members.iter_mut().for_each(|member| member.peer.stop().unwrap());
+    let lost = &mut cluster.members[0].peer;
+    fs::remove_dir_all(lost.base().join("store")).unwrap();
+    lost.start().and_then(|()| lost.stop()).unwrap();
+    lost.run(&["state", "cleanup", "--force"]).unwrap();
+    lost.start().unwrap();
+    cluster.pin_at_last(0, 1).await;
+    assert_eq!(cluster.pinset(0).await.len(), 1);
+}
+
 async fn restart_with_empty_store(lost: usize, joins: bool) {
     let mut cluster = Cluster::with_raft(3).await;
     for number in 0..5 {
