@@ -24,6 +24,7 @@ pub(crate) fn fill(prefix: &Path, programs: &Path, platform: Platform) -> Result
     for name in PROGRAMS {
         let program = || platform.run(&bin.join(name));
         output(program().arg("man").arg(&pages))?;
+        write(&pages.join(format!("ipfs-{name}.1")), format!(".so man1/{name}.1\n"))?;
         for (shell, file) in [
             ("bash", format!("bash-completion/completions/{name}")),
             ("zsh", format!("zsh/site-functions/_{name}")),
