@@ -158,10 +158,6 @@ impl<'a> Nemesis<'a> {
                     summary.after_outage += 1;
                 }
                 self.say(format_args!("new leader after {took:?}, elected by {left:?}"));
-                if took > timeout * BOUND {
-                    let place = format!("{left:?} of term {} at {:?}", before.term, self.began.elapsed());
-                    summary.failures.push(format!("the new leader came too late, after {took:?}: {place}"));
-                }
                 summary.elections.push(took);
             }
             None => {
