@@ -107,6 +107,11 @@ fn lose_all_stores_and_restore(consensus: &'static str, holder: Holder) -> Clust
     let mut fleet = start(consensus, &[holder; 2]);
     let [moved, removed_meanwhile, unlisted] = [(); 3].map(|()| add_on(&fleet, 1));
     rebuild(&mut fleet, "rm -r peer/store");
+    if consensus == "raft" {
+        // The peer waits for its cluster, until a cleanup has it found an empty one.
+        script(&fleet.members[0], "ctl backup nightly.age").fails_with("lost its state");
+        rebuild(&mut fleet, "service state cleanup --force");
+    }
     fleet.members[0].until_offers(2).unwrap();
     fleet.running().for_each(assert_lost);
 
