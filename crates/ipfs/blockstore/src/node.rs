@@ -377,8 +377,10 @@ impl IpfsConnector for Node {
         let collection = async move {
             let turn = self.turn_to_collect();
             // Sending fails only after the stream was dropped, which also cancels the collection.
-            self.run(turn, move |store, cancel| store.collect(&|cids| _ = sender.blocking_send(cids), cancel))
-                .await
+            self.run(turn, move |store, cancel| {
+                store.collect(&|cids| _ = cluster_runtime::block_on(sender.send(cids)), cancel)
+            })
+            .await
         };
         let removed = stream::poll_fn(move |context| removed.poll_recv(context));
         let failure = collection.into_stream().filter_map(|ended| future::ready(ended.err().map(Err)));

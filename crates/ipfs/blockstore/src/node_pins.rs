@@ -15,12 +15,11 @@ use cluster_core::{
     },
 };
 use cluster_runtime::TrackerPort;
-use std::{
-    collections::BTreeSet,
-    sync::Arc,
-    time::{Duration, Instant},
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use tokio::{
+    sync::watch,
+    time::{Instant, sleep},
 };
-use tokio::{sync::watch, time::sleep};
 
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 

@@ -6,11 +6,8 @@ use cluster_core::{
     ports::{BoxFuture, StatusApi, cluster_api::Scope},
 };
 use cluster_runtime::{delay_after, round};
-use std::{
-    collections::BTreeSet,
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use tokio::time::Instant;
 
 const SHORTEST_DELAY: Duration = Duration::from_secs(1);
 

@@ -69,7 +69,7 @@ impl<I: Send + 'static, O: Send + 'static> Batches<I, O> {
         };
         self.arrived.notify_one();
         if is_first {
-            tokio::spawn(self.clone().run_next());
+            drop(crate::spawn(self.clone().run_next()));
         }
         result.await.ok()
     }

@@ -42,7 +42,7 @@ pub use peer_names::{note_peer_name, peer_name};
 pub use pinset::{Effects, Group, GroupFailed, Pinset, start_pinset};
 pub use printing::print;
 pub use sorter::{KeyedRow, SortKey, SortedRows, Sorter};
-pub use spawn::{blocking, spawn, with_blocking_threads};
+pub use spawn::{block_on, blocking, blocking_with_waits, spawn, with_blocking_threads};
 pub use spawned::{Spawned, TaskGone};
 pub use standby::start_standby_thread;
 #[cfg(unix)]

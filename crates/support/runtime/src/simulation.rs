@@ -8,6 +8,7 @@
 
 mod chance;
 mod executor;
+pub(crate) mod lockstep;
 mod paced;
 
 pub use executor::{

@@ -41,6 +41,35 @@ pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'stat
     crate::standby::run(work).await
 }
 
+/// Like [`blocking`], for work that calls [`block_on`].
+///
+/// # Errors
+/// When the work panics or the runtime stops.
+pub async fn blocking_with_waits<T: Send + 'static>(
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, TaskGone> {
+    #[cfg(feature = "simulation")]
+    if crate::simulation::is_running() {
+        // In a task of its own, because real work also goes on when its caller has gone.
+        let worker = spawn(async {
+            tokio::time::sleep(crate::simulation::delay()).await;
+            crate::simulation::lockstep::run(work).await
+        });
+        return worker.await?.ok_or(TaskGone::Killed);
+    }
+    crate::standby::run(work).await
+}
+
+/// Waits for `future` in the work of [`blocking_with_waits`]. Unlike Tokio's ways to block, a simulation can run this.
+pub fn block_on<F: Future>(future: F) -> F::Output {
+    #[cfg(feature = "simulation")]
+    let future = match crate::simulation::lockstep::block_on(future) {
+        Ok(output) => return output,
+        Err(future) => future,
+    };
+    tokio::runtime::Handle::current().block_on(future)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -55,7 +55,7 @@ impl Node {
         first: Option<LongCid>,
         work: impl FnOnce(&BlockStore) -> Result<T> + Send + 'static,
     ) -> Result<T> {
-        if let Some(cid) = first.filter(|_| !self.store.disks.is_single())
+        if let Some(cid) = first.filter(|_| !self.store.disks.is_single() && !cluster_runtime::is_simulated())
             && let Some(disk) = self.read(move |store| store.disk_with(&cid)).await?
             && let Some(threads) = &disk.threads
         {

@@ -30,8 +30,12 @@ impl Threads {
         work: impl FnOnce() -> Result<T> + Send + 'static,
     ) -> Result<T> {
         match (self.shared.clone().try_acquire_owned(), &self.own) {
-            (Err(_), Some(own)) => own.spawn_blocking(work).await.map_err(failed)?,
-            (turn, _) => cluster_runtime::blocking(move || (work(), turn).0).await.map_err(failed)?,
+            (Err(_), Some(own)) if !cluster_runtime::is_simulated() => {
+                own.spawn_blocking(work).await.map_err(failed)?
+            }
+            (turn, _) => {
+                cluster_runtime::blocking_with_waits(move || (work(), turn).0).await.map_err(failed)?
+            }
         }
     }
 }

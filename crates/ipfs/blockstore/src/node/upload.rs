@@ -89,7 +89,7 @@ impl Node {
             let (mut batch, mut bytes) = (Vec::new(), 0);
             let mut time_is_up = std::pin::pin!(tokio::time::sleep(BATCH_TIME));
             while bytes < BATCH_BYTES && batch.len() < BATCH_BLOCKS {
-                tokio::select! {
+                cluster_runtime::select! {
                     message = messages.next() => {
                         let Some(message) = message else { break };
                         if let UploadMessage::Size(total) = message {

@@ -166,7 +166,7 @@ impl BlockStore {
         }
         if !inputs.is_empty() {
             let transitions = join_all(inputs.into_iter().map(|input| pinset.tracker.transition(input)));
-            tokio::runtime::Handle::current().block_on(transitions);
+            cluster_runtime::block_on(transitions);
             pinset.store.sync().map_err(failed)?;
         }
         // A block that a pin lacks may be a damaged one, with intact blocks below it that must stay.

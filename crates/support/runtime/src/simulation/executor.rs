@@ -5,7 +5,7 @@ use crate::Spawned;
 use cluster_core::UnixMillis;
 use parking_lot::Mutex;
 use std::{
-    cell::{Cell, RefCell},
+    cell::RefCell,
     collections::{BTreeMap, BTreeSet},
     future::Future,
     pin::Pin,
@@ -95,29 +95,35 @@ impl Wake for TaskWaker {
     }
 }
 
-struct Simulation {
+/// Only one thread runs at a time, so its mutexes are never contended.
+pub(super) struct Simulation {
     began: Instant,
     queue: Arc<Queue>,
-    chance: RefCell<Chance>,
-    tasks: RefCell<BTreeMap<Key, Task>>,
-    hosts: RefCell<BTreeMap<Host, HostState>>,
-    next: Cell<u64>,
-    current: Cell<Host>,
+    chance: Mutex<Chance>,
+    tasks: Mutex<BTreeMap<Key, Task>>,
+    hosts: Mutex<BTreeMap<Host, HostState>>,
+    next: Mutex<u64>,
+    current: Mutex<Host>,
 }
 
 thread_local! {
-    static CURRENT: RefCell<Option<std::rc::Rc<Simulation>>> = const { RefCell::new(None) };
+    static CURRENT: RefCell<Option<Arc<Simulation>>> = const { RefCell::new(None) };
 }
 
-fn current() -> Option<std::rc::Rc<Simulation>> {
+fn current() -> Option<Arc<Simulation>> {
     CURRENT.try_with(|current| current.borrow().clone()).ok().flatten()
 }
 
 /// Returns the simulation running on this thread. Panics if there is none.
 #[allow(clippy::panic)]
 #[track_caller]
-fn simulation_here() -> std::rc::Rc<Simulation> {
+pub(super) fn simulation_here() -> Arc<Simulation> {
     current().unwrap_or_else(|| panic!("there is no simulation on this thread"))
+}
+
+/// Makes this thread act for `simulation`.
+pub(super) fn enter(simulation: Arc<Simulation>) {
+    CURRENT.set(Some(simulation));
 }
 
 /// Ends this thread's simulation when dropped, also after a panic.
@@ -128,7 +134,7 @@ impl Drop for EndGuard {
         let simulation = CURRENT.with(|current| current.borrow().clone());
         if let Some(simulation) = simulation {
             // Drop the tasks first: their destructors may use the simulation.
-            let tasks = std::mem::take(&mut *simulation.tasks.borrow_mut());
+            let tasks = std::mem::take(&mut *simulation.tasks.lock());
             drop(tasks);
         }
         let taken = CURRENT.with(|current| current.borrow_mut().take());
@@ -138,46 +144,57 @@ impl Drop for EndGuard {
 
 impl Simulation {
     fn next(&self) -> u64 {
-        self.next.replace(self.next.get() + 1)
+        let mut next = self.next.lock();
+        *next += 1;
+        *next - 1
+    }
+
+    fn current_host(&self) -> Host {
+        *self.current.lock()
+    }
+
+    /// Returns the host that was current before.
+    fn switch_to(&self, host: Host) -> Host {
+        std::mem::replace(&mut *self.current.lock(), host)
     }
 
     fn spawn(&self, host: Host, future: TaskFuture) {
         let key = (host, self.next());
-        self.tasks.borrow_mut().insert(key, Task(Some(future)));
+        self.tasks.lock().insert(key, Task(Some(future)));
         self.queue.push(key);
     }
 
     /// Picks a random task among those that are ready and whose host is not paused.
     fn pick(&self) -> Option<Key> {
-        let hosts = self.hosts.borrow();
+        let hosts = self.hosts.lock();
         let mut ready = self.queue.0.lock();
         let can_go_on = |key: &&Key| hosts.get(&key.0).is_none_or(|host| !host.is_paused);
         let count = ready.keys.iter().filter(can_go_on).count();
-        let number = self.chance.borrow_mut().below(count as u64) as usize;
+        let number = self.chance.lock().below(count as u64) as usize;
         let key = ready.keys.iter().filter(can_go_on).nth(number).copied()?;
         ready.keys.remove(&key);
         Some(key)
     }
 
     fn poll(&self, key: Key) {
-        let future = self.tasks.borrow_mut().get_mut(&key).and_then(|task| task.0.take());
+        let future = self.tasks.lock().get_mut(&key).and_then(|task| task.0.take());
         let Some(mut future) = future else { return };
         let waker = Waker::from(Arc::new(TaskWaker { key, queue: self.queue.clone() }));
-        let before = self.current.replace(key.0);
+        let before = self.switch_to(key.0);
         let polled = future.as_mut().poll(&mut Context::from_waker(&waker));
-        let is_over = match self.tasks.borrow_mut().get_mut(&key) {
+        let is_over = match self.tasks.lock().get_mut(&key) {
             Some(task) if polled.is_pending() => {
                 task.0 = Some(future);
                 None
             }
             _ => Some(future),
         };
-        // Drop the future only now that `tasks` is no longer borrowed: its destructors may spawn and wake tasks.
+        // Drop the future only now that `tasks` is no longer locked: its destructors may spawn and wake tasks.
         if is_over.is_some() {
-            self.tasks.borrow_mut().remove(&key);
+            self.tasks.lock().remove(&key);
         }
         drop(is_over);
-        self.current.set(before);
+        self.switch_to(before);
     }
 }
 
@@ -196,16 +213,16 @@ where
 {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build()?;
     let output = runtime.block_on(tokio::task::unconstrained(async {
-        let simulation = std::rc::Rc::new(Simulation {
+        let simulation = Arc::new(Simulation {
             began: Instant::now(),
             queue: Arc::default(),
-            chance: RefCell::new(Chance::new(seed)),
-            tasks: RefCell::default(),
-            hosts: RefCell::default(),
-            next: Cell::new(1),
-            current: Cell::new(Host::WORLD),
+            chance: Mutex::new(Chance::new(seed)),
+            tasks: Mutex::default(),
+            hosts: Mutex::default(),
+            next: Mutex::new(1),
+            current: Mutex::new(Host::WORLD),
         });
-        CURRENT.with(|current| *current.borrow_mut() = Some(simulation.clone()));
+        enter(simulation.clone());
         let end_guard = EndGuard;
         let (reply, mut answer) = oneshot::channel();
         simulation.spawn(
@@ -249,7 +266,7 @@ pub(crate) fn is_running() -> bool {
 pub fn host(clock: HostClock, disk: u64) -> Host {
     let simulation = simulation_here();
     let host = Host(simulation.next());
-    simulation.hosts.borrow_mut().insert(
+    simulation.hosts.lock().insert(
         host,
         HostState { clock, since: (Instant::now(), simulation.began.elapsed()), disk, is_paused: false },
     );
@@ -260,20 +277,20 @@ pub fn host(clock: HostClock, disk: u64) -> Host {
 pub fn kill(host: Host) {
     let simulation = simulation_here();
     let gone: Vec<Task> = {
-        let mut tasks = simulation.tasks.borrow_mut();
+        let mut tasks = simulation.tasks.lock();
         let keys: Vec<Key> = tasks.range((host, 0)..=(host, u64::MAX)).map(|(key, _)| *key).collect();
         keys.iter().filter_map(|key| tasks.remove(key)).collect()
     };
-    let before = simulation.current.replace(host);
+    let before = simulation.switch_to(host);
     drop(gone);
-    simulation.current.set(before);
-    simulation.hosts.borrow_mut().remove(&host);
+    simulation.switch_to(before);
+    simulation.hosts.lock().remove(&host);
     simulation.queue.0.lock().keys.retain(|key| key.0 != host);
 }
 
 /// Suspends a host's tasks until [`resume`] is called. Other hosts keep running.
 pub fn pause(host: Host) {
-    if let Some(host) = simulation_here().hosts.borrow_mut().get_mut(&host) {
+    if let Some(host) = simulation_here().hosts.lock().get_mut(&host) {
         host.is_paused = true;
     }
 }
@@ -281,7 +298,7 @@ pub fn pause(host: Host) {
 /// Lets a paused host continue.
 pub fn resume(host: Host) {
     let simulation = simulation_here();
-    if let Some(host) = simulation.hosts.borrow_mut().get_mut(&host) {
+    if let Some(host) = simulation.hosts.lock().get_mut(&host) {
         host.is_paused = false;
     }
     let root = simulation.queue.0.lock().root.take();
@@ -292,7 +309,7 @@ pub fn resume(host: Host) {
 
 /// Sets the clocks of a host.
 pub fn set_clock(host: Host, clock: HostClock) {
-    if let Some(host) = simulation_here().hosts.borrow_mut().get_mut(&host) {
+    if let Some(host) = simulation_here().hosts.lock().get_mut(&host) {
         host.since = (Instant::now(), host.elapsed());
         host.clock = clock;
     }
@@ -306,7 +323,7 @@ where
 {
     let simulation = simulation_here();
     let (reply, answer) = oneshot::channel();
-    if host == Host::WORLD || simulation.hosts.borrow().contains_key(&host) {
+    if host == Host::WORLD || simulation.hosts.lock().contains_key(&host) {
         simulation.spawn(
             host,
             Box::pin(async move {
@@ -324,14 +341,14 @@ where
     F: Future + Send + 'static,
     F::Output: Send + 'static,
 {
-    spawn_on(simulation_here().current.get(), future)
+    spawn_on(simulation_here().current_host(), future)
 }
 
 /// Returns a random latency for the next disk access.
 pub(crate) fn delay() -> Duration {
     let simulation = simulation_here();
-    let disk = simulation.hosts.borrow().get(&simulation.current.get()).map_or(0, |host| host.disk);
-    let mut chance = simulation.chance.borrow_mut();
+    let disk = simulation.hosts.lock().get(&simulation.current_host()).map_or(0, |host| host.disk);
+    let mut chance = simulation.chance.lock();
     let longest = match chance.below(32) {
         // Simulate latency spikes: one disk access in 32 may take up to eight times as long.
         0 => disk * 8,
@@ -344,13 +361,13 @@ pub(crate) fn delay() -> Duration {
 /// Draws random bytes; `None` outside of a simulation.
 pub fn chance_bytes<const LEN: usize>() -> Option<[u8; LEN]> {
     let simulation = current()?;
-    let mut chance = simulation.chance.borrow_mut();
+    let mut chance = simulation.chance.lock();
     Some(std::array::from_fn(|_| chance.any() as u8))
 }
 
 /// Reads the state of the current task's host; `None` for [`Host::WORLD`].
 fn of_host<T>(simulation: &Simulation, read: impl FnOnce(&HostState) -> T) -> Option<T> {
-    simulation.hosts.borrow().get(&simulation.current.get()).map(read)
+    simulation.hosts.lock().get(&simulation.current_host()).map(read)
 }
 
 /// Reads the wall clock of the current task's host; `None` outside of a simulation.
