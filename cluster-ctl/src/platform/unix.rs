@@ -48,22 +48,13 @@ pub(crate) fn device_and_ctime(found: &Metadata) -> Option<(u64, SystemTime)> {
 }
 
 /// Returns whether each change of `file` shows in its ctime at once. FAT and most of FUSE only repeat the mtime there, and
-/// network file systems cache it.
+/// network file systems cache it. On tmpfs, a write through a memory map may never show.
 pub(crate) fn has_true_ctime(file: &fs::File) -> bool {
     let Ok(found) = rustix::fs::fstatfs(file) else { return false };
     #[cfg(target_os = "linux")]
     {
-        // ext2 to ext4, XFS, Btrfs, ZFS, F2FS, bcachefs, tmpfs and overlayfs.
-        let known = [
-            0xEF53,
-            0x5846_5342,
-            0x9123_683E,
-            0x2FC1_2FC1,
-            0xF2F5_2010,
-            0xCA45_1A4E,
-            0x0102_1994,
-            0x794C_7630,
-        ];
+        // ext2 to ext4, XFS, Btrfs, ZFS, F2FS, bcachefs and overlayfs.
+        let known = [0xEF53, 0x5846_5342, 0x9123_683E, 0x2FC1_2FC1, 0xF2F5_2010, 0xCA45_1A4E, 0x794C_7630];
         known.contains(&(found.f_type as u32))
     }
     #[cfg(not(target_os = "linux"))]
@@ -128,13 +119,17 @@ pub(crate) fn owner_of(found: &Metadata) -> Option<u32> {
 
 /// Writes all that is below `folder` to its disk. For many files, syncing their whole file system is much faster than each of them.
 pub(crate) fn sync_below(folder: &Path) -> io::Result<()> {
-    let folder = fs::File::open(folder)?;
+    sync_file_system(&fs::File::open(folder)?)
+}
+
+/// Writes all changes of the file system that has `file` to its disk.
+pub(crate) fn sync_file_system(file: &fs::File) -> io::Result<()> {
     #[cfg(target_os = "linux")]
-    rustix::fs::syncfs(&folder)?;
+    rustix::fs::syncfs(file)?;
     #[cfg(not(target_os = "linux"))]
     {
         rustix::fs::sync();
-        drop(folder);
+        _ = file;
     }
     Ok(())
 }

@@ -50,6 +50,10 @@ pub(crate) fn has_true_ctime(_: &File) -> bool {
     false
 }
 
+pub(crate) fn sync_file_system(_: &File) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
 /// Returns `None` if `name` would lead to another folder, a drive, a device or a stream, or would be changed.
 pub(crate) fn file_name(name: &[u8]) -> Option<&OsStr> {
     let name = str::from_utf8(name).ok()?;

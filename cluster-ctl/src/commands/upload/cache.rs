@@ -4,6 +4,9 @@
 //! The file is a log. Each record has a checksum and is true by itself, so a crash, damage or a second process can only
 //! lose records. Nothing here is synced, and no failure is reported: without a cache, all files are read.
 
+mod device;
+
+use self::device::Device;
 use super::Source;
 use crate::platform;
 use cluster_client::AddOptions;
@@ -20,10 +23,7 @@ use std::{
 use walkdir::DirEntry;
 
 /// A part of each file's name. Raise it if the records or the CIDs of an import change.
-const FORMAT: u32 = 1;
-
-/// A file that has changed more recently is not cached: the next change might leave its timestamps as they are.
-const MIN_AGE: Duration = Duration::from_secs(2);
+const FORMAT: u32 = 2;
 
 /// A cache that no upload has used for this long is deleted.
 const MAX_IDLE: Duration = Duration::from_hours(90 * 24);
@@ -45,6 +45,7 @@ pub(super) struct Cache {
     hasher: Option<Sha256>,
     path: Option<PathBuf>,
     state: Mutex<State>,
+    devices: Mutex<HashMap<u64, Device>>,
 }
 
 #[derive(Default)]
@@ -55,8 +56,6 @@ struct State {
     /// The root of the last upload that has succeeded.
     root: Option<LongCid>,
     unwritten: Vec<u8>,
-    /// Whether each device has a ctime that no program can set.
-    devices: HashMap<u64, bool>,
 }
 
 struct Entry {
@@ -114,7 +113,7 @@ impl Cache {
         let path =
             folder.map(|folder| folder.join(format!("{:032x}", u128::from_be_bytes(first_bytes(name)))));
         let state = path.as_deref().and_then(|path| File::open(path).ok()).map(load).unwrap_or_default();
-        Self { hasher: Some(hasher), path, state: Mutex::new(state) }
+        Self { hasher: Some(hasher), path, state: Mutex::new(state), devices: Mutex::default() }
     }
 
     fn key(&self, name: &[u8], found: &Metadata) -> Option<Key> {
@@ -149,7 +148,8 @@ impl Cache {
         self.with_entry(name, file, |links, entry, _| links.link(entry))
     }
 
-    /// Returns the key of a file that was opened at `opened`, if any later change will give it another.
+    /// Returns the key of a file that was opened at `opened`, if any later change will give it another. Call this
+    /// before the file is read.
     pub(super) fn key_to_store(
         &self,
         name: &[u8],
@@ -159,9 +159,9 @@ impl Cache {
     ) -> Option<Key> {
         let key = self.key(name, found)?;
         let (device, changed) = platform::device_and_ctime(found)?;
-        let is_old = opened.duration_since(changed).is_ok_and(|age| age >= MIN_AGE);
-        (is_old && *self.state.lock().devices.entry(device).or_insert_with(|| platform::has_true_ctime(file)))
-            .then_some(key)
+        let mut devices = self.devices.lock();
+        let device = devices.entry(device).or_insert_with(|| Device::new(platform::has_true_ctime(file)));
+        device.make_next_write_visible(file, changed, opened).then_some(key)
     }
 
     pub(super) fn insert(&self, key: Key, link: &Link) {

@@ -1,4 +1,4 @@
-use super::*;
+use super::{device::MIN_AGE, *};
 use cluster_client::ImportChoices;
 use cluster_unixfs::{HashFunction, cid_format};
 use std::fs::FileTimes;
@@ -7,7 +7,7 @@ struct Fixture(tempfile::TempDir);
 
 impl Fixture {
     fn new(files: u8) -> Self {
-        // The temporary folder may be on a file system that is never cached.
+        // The temporary folder may be on a file system without a true ctime.
         let fixture = Self(tempfile::tempdir_in("/dev/shm").unwrap());
         (0..files).for_each(|number| fs::write(fixture.file(number), [number]).unwrap());
         fixture
@@ -29,7 +29,10 @@ impl Fixture {
     fn store(&self, cache: &Cache, number: u8, age: Duration) {
         let file = File::open(self.file(number)).unwrap();
         let found = file.metadata().unwrap();
-        let opened = platform::device_and_ctime(&found).unwrap().1 + age;
+        let (device, changed) = platform::device_and_ctime(&found).unwrap();
+        // No test maps these files into memory.
+        cache.devices.lock().insert(device, Device::new(true));
+        let opened = changed + age;
         cache.key_to_store(&[number], &file, &found, opened).inspect(|key| cache.insert(*key, &link(number)));
     }
 
@@ -73,6 +76,15 @@ fn a_file_that_has_just_changed_is_not_cached() {
     let cache = fixture.open();
     fixture.store(&cache, 0, MIN_AGE / 2);
     assert_eq!(fixture.find(&cache, 0), None);
+}
+
+#[test]
+fn a_file_on_tmpfs_is_not_cached() {
+    let fixture = Fixture::new(1);
+    let file = File::open(fixture.file(0)).unwrap();
+    let found = file.metadata().unwrap();
+    let opened = SystemTime::now() + MIN_AGE * 2;
+    assert_eq!(fixture.open().key_to_store(&[0], &file, &found, opened), None);
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! `add` and `publish` send only what the cluster lacks.
 
+mod mapped_files;
 mod random_edits;
 mod resuming;
 
