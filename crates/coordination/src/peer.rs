@@ -114,7 +114,12 @@ impl Peer {
             local: local_status.clone(),
             scratch: config.scratch.clone(),
         });
-        let confirmer = CopyConfirmer { roster: roster.clone(), watch: deps.watch.clone() };
+        let confirmer = CopyConfirmer {
+            roster: roster.clone(),
+            watch: deps.watch.clone(),
+            pinset: pinset.clone(),
+            departures: Arc::default(),
+        };
         // From the first ping on, so that nobody takes this peer for an older release.
         deps.informers.report(|report| {
             report.announce_capabilities();

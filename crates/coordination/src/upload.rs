@@ -5,6 +5,7 @@ pub(crate) mod block_release;
 mod car_upload;
 mod destinations;
 pub(crate) mod offers;
+mod other_holders;
 pub(crate) mod receiver;
 mod roots;
 mod session;

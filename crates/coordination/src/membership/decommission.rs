@@ -49,6 +49,8 @@ pub(crate) struct Risk {
     pub(crate) at_risk: u64,
     /// How many of them are allocated to enough other peers.
     pub(crate) copying: u64,
+    /// How many of those wait only for their last copy to be read.
+    pub(crate) unread: u64,
     /// The pins that only its IPFS daemon has, and that are not in the pinset.
     pub(crate) unknown_pins: Vec<Cid>,
     /// Other state that only it has, and that waiting does not copy.

@@ -7,6 +7,7 @@ mod last_copies;
 mod leftovers;
 mod local_state;
 mod presence;
+mod readings;
 mod store_state;
 
 pub(crate) use kubo_copies::{Exposure, KuboCopies};
@@ -14,7 +15,6 @@ pub(crate) use local_state::{LocalState, LocalStates, is_in_pinset};
 pub use store_state::LOST_STATE_REMEDY;
 
 use crate::{
-    Scrubber,
     ownership::mfs::LocalFiles,
     pins::service::Reservations,
     pinset_reader::{PinsetReader, pages::PINS_PER_CALL},
@@ -79,6 +79,7 @@ pub(crate) struct Work {
     strays: Slow<(), Strays>,
     salvages: Slow<Cid, Vec<String>>,
     scrubs: Slow<Cid, ()>,
+    readings: readings::Readings,
     /// The pins whose blocks are protected from garbage collection already.
     salvaged: Mutex<HashSet<Cid>>,
 }
@@ -162,6 +163,7 @@ impl Inventory {
                 };
                 json!(self.work.salvages.get(root.cid, salvage).await?)
             }
+            InventoryQuery::Read(copies) => json!(self.are_read(copies).await?),
             InventoryQuery::Verify(roots) => {
                 for root in roots {
                     let this = self.clone();
@@ -246,10 +248,7 @@ impl Inventory {
             return Ok(());
         };
         if row.state == TrackedState::Pinned || row.state.is_kept() {
-            let (store, ipfs, tracker) = (self.pinset.store.clone(), self.ipfs.clone(), self.tracker.clone());
-            Scrubber { store, ipfs, tracker, interval: Duration::ZERO }
-                .scrub(&pin, &row, 0.0, &mut Duration::default())
-                .await?;
+            self.scrubber().scrub(&pin, &row, (0.0, &mut Duration::default()), |_| false).await?;
         }
         Ok(())
     }

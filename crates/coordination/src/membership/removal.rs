@@ -118,6 +118,7 @@ impl Membership {
             self.tables.clear::<Drains>(peer).await?;
             members.change(MemberChange::Remove(peer)).await?;
         }
+        self.decommission.confirmer.departures.end(&peer);
         // A peer that removes itself is about to stop, and need not forget itself.
         if !forget || is_self {
             return Ok(());

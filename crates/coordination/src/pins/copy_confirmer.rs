@@ -1,8 +1,10 @@
 //! Asks other peers to confirm their copies (reference/copies.md#the-release-rule).
 
+pub(crate) mod last_copies;
+
 use crate::{
     IpfsWatch, Witnesses,
-    pinset_reader::pages::PINS_PER_CALL,
+    pinset_reader::{PinsetReader, pages::PINS_PER_CALL},
     roster::{Roster, peer_query::NO_SUCH_METHOD},
     status::PinCall,
 };
@@ -16,13 +18,15 @@ use cluster_core::{
     tracker::{Confirmations, Questions},
 };
 use futures_util::future::join_all;
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 /// Collects the confirmations without which no copy is given up.
 #[derive(Clone)]
 pub struct CopyConfirmer {
     pub(crate) roster: Arc<Roster>,
     pub(crate) watch: IpfsWatch,
+    pub(crate) pinset: Arc<PinsetReader>,
+    pub(crate) departures: Arc<last_copies::Departures>,
 }
 
 impl CopyConfirmer {
@@ -85,7 +89,9 @@ impl Witnesses for CopyConfirmer {
             let daemon = this.watch.last().as_ref().as_ref()?.id;
             let mut confirmations = Confirmations::beside(daemon);
             questions.remove(&this.roster.local);
+            let keys = BTreeSet::from_iter(questions.values().flatten().cloned());
             this.ask_to_confirm(questions, &mut confirmations).await;
+            this.withdraw_before_release(keys.into_iter().collect(), &mut confirmations).await.ok()?;
             Some(confirmations)
         })
     }

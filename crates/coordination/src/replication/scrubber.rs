@@ -12,6 +12,7 @@ use cluster_core::{
 };
 use cluster_fetch::{check_next, walk_of};
 use cluster_runtime::{TrackerPort, now, round};
+use cluster_unixfs::LongCid;
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 /// Number of pins that are read from the store at a time.
@@ -22,6 +23,17 @@ const LOOKS: u32 = 30;
 
 /// The first look comes no later than this, so that a peer which restarts every day is scrubbed too.
 const FIRST_LOOK: Duration = Duration::from_mins(10);
+
+/// What has come of reading a copy.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Scrubbed {
+    Intact,
+    Damaged,
+    /// A denylist of Kubo hides one of its blocks.
+    Denied,
+    /// A read has failed without a sign of damage.
+    Failed,
+}
 
 /// A background job that finds rot in Kubo's blocks. The tracker repairs what it marks.
 pub struct Scrubber {
@@ -70,22 +82,25 @@ impl Scrubber {
             }
             for (pin, row) in page.into_iter().filter_map(|tracked| Some((tracked.pin?, tracked.row))) {
                 if now().since(row.verified.unwrap_or(row.since)) >= self.interval {
-                    self.scrub(&pin, &row, per_byte, &mut owed).await?;
+                    self.scrub(&pin, &row, (per_byte, &mut owed), |_| false).await?;
                 }
             }
         }
     }
 
-    /// Reads one copy. `owed` is the time that the job has yet to rest for the bytes that it has read.
+    /// Reads one copy. `owed` is the time that the job has yet to rest for the bytes that it has read. `skips`
+    /// sees each block, and says whether that and all below it are known to be intact.
     pub(crate) async fn scrub(
         &self,
         pin: &Pin,
         row: &TrackerRow,
-        per_byte: f64,
-        owed: &mut Duration,
-    ) -> Result<(), IpfsError> {
+        (per_byte, owed): (f64, &mut Duration),
+        mut skips: impl FnMut(&LongCid) -> bool,
+    ) -> Result<Scrubbed, IpfsError> {
         let (mut walk, key) = (walk_of(pin.cid, pin.depth), pin.key());
         let result = loop {
+            let next = walk.find(|cid| !skips(cid));
+            walk.visit_next(next.into_iter().collect());
             match round(check_next(&mut walk, &*self.ipfs)).await {
                 Ok(Some(length)) => {
                     *owed += Duration::from_secs_f64(per_byte * length as f64).min(self.interval)
@@ -94,7 +109,7 @@ impl Scrubber {
                 // Kubo refuses to read the block, which says nothing about the copy.
                 Err(IpfsError::Damaged { cid, .. }) if self.ipfs.denies(*cid).await => {
                     tracing::info!(target: "pintracker", pin = %pin.cid, block = %cid, "a denylist of Kubo has a block of a pin, which cannot be verified or copied");
-                    return Ok(());
+                    return Ok(Scrubbed::Denied);
                 }
                 Err(error @ IpfsError::Damaged { .. }) => {
                     break TrackerInput::Damaged { key, revision: row.revision, error: error.to_string() };
@@ -103,7 +118,7 @@ impl Scrubber {
                 // One pin that cannot be read must not keep the others from their turn.
                 Err(error) => {
                     tracing::warn!(target: "pintracker", cid = %pin.cid, %error, "cannot verify a copy");
-                    return Ok(());
+                    return Ok(Scrubbed::Failed);
                 }
             }
             if *owed >= Duration::from_millis(50) {
@@ -114,6 +129,6 @@ impl Scrubber {
         if self.tracker.transition(result).await == TrackerOutcome::Applied && is_damaged {
             tracing::error!(target: "pintracker", cid = %pin.cid, "a copy is damaged; repairing it from other peers. Check the disk");
         }
-        Ok(())
+        Ok(if is_damaged { Scrubbed::Damaged } else { Scrubbed::Intact })
     }
 }

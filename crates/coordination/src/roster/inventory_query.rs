@@ -45,6 +45,8 @@ pub enum InventoryQuery {
     Salvage(Root),
     /// Has the peer read its copies, because another cannot fetch them.
     Verify(Vec<Root>),
+    /// Answered with whether the peer has found each copy intact within so many milliseconds. It begins to read the others.
+    Read(Vec<(Root, u64)>),
 }
 
 /// The root of a pin. In JSON it is `["<CID>", <whether the pin is direct>]`.

@@ -5,18 +5,18 @@ use crate::roster::{Roster, upload_query::UploadQuery};
 use cluster_core::{
     PeerId,
     capability::Capability,
-    ports::{add_api::Asked, cluster_api::ApiError, content::LongCid},
+    ports::{BoxStream, add_api::Asked, cluster_api::ApiError, content::LongCid},
 };
 use cluster_unixfs::cid_format::inlined;
 use futures_util::{
-    StreamExt,
+    StreamExt, TryStreamExt,
     future::join_all,
     stream::{self, FuturesUnordered},
 };
 use hashlink::LruCache;
 use parking_lot::Mutex;
 use std::{
-    collections::HashSet,
+    collections::{BTreeSet, HashSet},
     sync::{Arc, Weak},
     time::Duration,
 };
@@ -32,6 +32,10 @@ const MIN_SEARCHES: u32 = 3;
 /// How long a search waits for the other peers after the first has answered.
 const STRAGGLERS: Duration = Duration::from_secs(1);
 
+/// The blocks of a listing are checked so many at a time, in so many offers at once.
+const CHECKED_TOGETHER: usize = 64;
+const CHECKS_AT_ONCE: usize = 4;
+
 /// Remembers whom to ask about each upload. Losing that costs only traffic.
 pub(crate) struct Offers(Mutex<LruCache<u64, Peers>>);
 
@@ -41,6 +45,8 @@ struct Peers {
     /// Those that had three quarters of an offer, the best first.
     sources: Vec<PeerId>,
     receivers: Vec<PeerId>,
+    /// Those that had any block of an offer.
+    keepers: BTreeSet<PeerId>,
     /// Held by the search that goes on after a quick answer.
     searching: Arc<tokio::sync::Mutex<()>>,
     /// Since when the running upload has been waiting for its client.
@@ -142,9 +148,14 @@ impl Offers {
         } else {
             // A query to another peer would wait behind the blocks that go there.
             peers.receivers.sort_by_key(|peer| *peer != roster.local);
+            let mut others = peers.keepers;
+            others.extend(&peers.receivers);
             let mut asked = if peers.sources.is_empty() { peers.receivers } else { peers.sources };
             asked.retain(|peer| holders.contains(peer));
-            first_answer(roster, asked, (&query, cids.len())).await
+            others.retain(|peer| holders.contains(peer) && Some(peer) != asked.first());
+            let stored = first_answer(roster, asked, (&query, cids.len())).await;
+            check_on(roster, others, &cids, &stored).await;
+            stored
         };
         let is_stored = |at: usize| stored.get(at) == Some(&true);
         // A block that is taken down must be sent, and is refused then.
@@ -152,6 +163,37 @@ impl Offers {
             inlined(cid).is_some() || (is_stored(at) && !roster.takedowns.has(cid))
         };
         Ok(cids.iter().enumerate().map(may_skip).collect())
+    }
+
+    /// Keeps those of `blocks` that a client may leave out, for one that makes no offers of its own.
+    pub(crate) fn only_intact(
+        self: &Arc<Self>,
+        roster: &Arc<Roster>,
+        blocks: BoxStream<'static, Result<LongCid, ApiError>>,
+    ) -> BoxStream<'static, Result<LongCid, ApiError>> {
+        let (this, roster, upload) = (self.clone(), roster.clone(), cluster_runtime::random());
+        let check = move |cids| this.clone().intact_among(roster.clone(), upload, cids);
+        let checked = blocks.chunks(CHECKED_TOGETHER).map(check).buffered(CHECKS_AT_ONCE);
+        checked.map_ok(|cids| stream::iter(cids).map(Ok)).try_flatten().boxed()
+    }
+
+    async fn intact_among(
+        self: Arc<Self>,
+        roster: Arc<Roster>,
+        upload: u64,
+        cids: Vec<Result<LongCid, ApiError>>,
+    ) -> Result<Vec<LongCid>, ApiError> {
+        let cids = cids.into_iter().collect::<Result<Vec<_>, _>>()?;
+        match self.answer(&roster, upload, cids.clone(), Asked::Receivers).await {
+            Ok(stored) => Ok(cids
+                .into_iter()
+                .zip(stored)
+                .filter_map(|(cid, is_intact)| is_intact.then_some(cid))
+                .collect()),
+            // Go peers cannot be asked.
+            Err(ApiError::Unsupported { .. }) => Ok(cids),
+            Err(error) => Err(error),
+        }
     }
 
     /// Asks all `holders`, notes the sources among them, and returns the best answer.
@@ -171,6 +213,11 @@ impl Offers {
         while let Ok(Some(answer)) = timeout_at(deadline, asking.next()).await {
             answers.push(answer);
         }
+        // One that has not answered yet may be reading the blocks.
+        let has_none =
+            |peer: &PeerId| answers.iter().any(|(other, stored)| other == peer && !stored.contains(&true));
+        let keepers = Vec::from_iter(holders.iter().copied().filter(|peer| !has_none(peer)));
+        self.update(upload, |peers| peers.keepers.extend(keepers));
         // Unrelated files share a few blocks, above all that of zeros, so each counts once.
         let count = |stored: &[bool]| {
             cids.iter()
@@ -189,6 +236,18 @@ impl Offers {
             self.update(upload, |peers| peers.sources = sources);
         }
         answers.into_iter().next().map(|(_, stored)| stored).unwrap_or_default()
+    }
+}
+
+/// Has `peers` check their copies of the blocks that are left out because another peer has them `stored`. They fetch the
+/// damaged ones from there.
+async fn check_on(roster: &Roster, peers: BTreeSet<PeerId>, cids: &[LongCid], stored: &[bool]) {
+    let left_out = cids.iter().zip(stored).filter(|(_, is_stored)| **is_stored);
+    let left_out = Vec::from_iter(left_out.map(|(cid, _)| cid.to_string()));
+    let count = left_out.len();
+    let query = UploadQuery::Stored(left_out);
+    if count > 0 {
+        join_all(peers.into_iter().map(|peer| first_answer(roster, vec![peer], (&query, count)))).await;
     }
 }
 

@@ -93,21 +93,18 @@ impl UploadReceiver {
         if self.informers.budget.offered().is_some() {
             return Ok(vec![false; cids.len()]);
         }
-        if let Some(stored) = self.ipfs.known_stored(cids).await {
-            return Ok(stored);
-        }
-        let ask_each = async |cids: Vec<LongCid>| {
-            stream::iter(cids)
-                .map(|cid| self.ipfs.has_block(cid))
-                .buffered(ASKED_AT_ONCE)
-                .try_collect::<Vec<_>>()
-                .await
+        let has_any = match self.ipfs.known_stored(cids).await {
+            Some(stored) => stored.contains(&true),
+            None => cids.len() <= 2 || self.has_sample(cids).await?,
         };
+        // The client has the intact block at hand, which it may not have when the scrub finds the damage.
+        if has_any { self.ipfs.are_intact(cids.to_vec()).await } else { Ok(vec![false; cids.len()]) }
+    }
+
+    async fn has_sample(&self, cids: &[LongCid]) -> Result<bool, IpfsError> {
         let sample = Vec::from_iter(cids.iter().step_by(SAMPLE_EVERY).chain(cids.last()).copied());
-        match cids.len() <= 2 || ask_each(sample).await?.contains(&true) {
-            true => ask_each(cids.to_vec()).await,
-            false => Ok(vec![false; cids.len()]),
-        }
+        let looks = stream::iter(sample).map(|cid| self.ipfs.has_block(cid)).buffered(ASKED_AT_ONCE);
+        looks.try_any(std::future::ready).await
     }
 
     /// In a task of its own, because it may take longer than any call. It ends with this receiver, so that a peer that stops

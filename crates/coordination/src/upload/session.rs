@@ -264,6 +264,10 @@ impl Upload {
             return self.report(AddReport::Added(last)).await;
         }
         let Delivered { complete, destinations, .. } = Box::pin(self.complete_copies()).await?;
+        for (root, _) in pinned.iter().flatten() {
+            let has_sent_all = self.has_whole_roots && !self.is_sparse;
+            self.adding.repair_copies(root, has_sent_all.then(|| destinations.receivers.clone())).await?;
+        }
         last.allocations = destinations.allocations;
         if self.request.no_pin {
             self.adding.pin_service.expect_pins(pinned.iter().flatten().map(|(root, _)| *root));

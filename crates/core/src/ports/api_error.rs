@@ -57,7 +57,7 @@ pub enum ApiError {
     /// A peer was not removed, because it has copies that pins need.
     #[error(
         "the peer was not removed: {at_risk} {} at risk, with too few complete copies on other peers. Other peers are \
-         fetching {copying} of them: try again later, or see with `peers drain` what holds them up. `peers rm --force` removes the peer regardless",
+         fetching or checking {copying} of them: try again later, or see with `peers drain` what holds them up. `peers rm --force` removes the peer regardless",
         if *at_risk == 1 { "pin is" } else { "pins are" }
     )]
     PinsAtRisk {

@@ -241,8 +241,19 @@ pub trait IpfsConnector: ContentBlocks {
         None
     }
 
-    /// Replaces the damaged and missing blocks of a pin by those of other peers. A connector that checks its blocks by
-    /// itself has nothing to do: it has dropped the damaged ones, and pinning fetches them.
+    /// Reads blocks, and returns for each whether it is stored and intact. A damaged one is then fetched from other peers.
+    fn are_intact(&self, cids: Vec<LongCid>) -> BoxFuture<'_, Result<Vec<bool>, IpfsError>> {
+        Box::pin(async move {
+            let mut intact = Vec::new();
+            for cid in cids {
+                intact.push(self.checks_reads() && self.get_block(cid).await?.is_some());
+            }
+            Ok(intact)
+        })
+    }
+
+    /// Reads all blocks of a pin, and replaces the damaged and missing ones by those of other peers. A connector that
+    /// reaches no other peers does nothing.
     fn repair(&self, _cid: Cid, _depth: PinDepth) -> BoxFuture<'_, Result<(), IpfsError>> {
         Box::pin(std::future::ready(Ok(())))
     }

@@ -100,6 +100,12 @@ impl Rows {
         self.get::<T>(key).is_some()
     }
 
+    /// Returns when the row under `key` was written, by the clock of its author.
+    pub fn written<T: Table>(&self, key: &T::Key) -> Option<crate::UnixMillis> {
+        let version = self.0.get(&name_of::<T>(key))?;
+        live::<T>(version).map(|_| crate::UnixMillis(version.marker.0))
+    }
+
     /// Lists the rows of a table.
     pub fn list<T: Table>(&self) -> impl Iterator<Item = (T::Key, T::Row)> {
         self.versions::<T>().filter_map(|(key, row, _)| Some((key, row?)))

@@ -32,8 +32,15 @@ pub struct Confirmations {
     losing: PeerId,
     /// The other peers that use this daemon.
     sharing: BTreeSet<PeerId>,
-    /// For each pin, the daemons that hold it. Two peers on one daemon are one copy.
-    copies: HashMap<PinKey, Vec<(PeerId, IpfsPinStatus)>>,
+    /// The copies of each pin. Two peers on one daemon are one copy.
+    copies: HashMap<PinKey, Vec<Confirmed>>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Confirmed {
+    peer: PeerId,
+    daemon: PeerId,
+    status: IpfsPinStatus,
 }
 
 impl Confirmations {
@@ -50,16 +57,31 @@ impl Confirmations {
         }
         for pin in pins {
             let holders = self.copies.entry(PinKey::from_cid(&pin.cid)).or_default();
-            if holders.iter().all(|(holder, _)| *holder != daemon) {
-                holders.push((daemon, pin.status));
+            if holders.iter().all(|holder| holder.daemon != daemon) {
+                holders.push(Confirmed { peer, daemon, status: pin.status });
             }
         }
     }
 
     /// Returns the number of confirmed copies of `pin`.
     pub fn copies(&self, pin: &Pin) -> usize {
-        let holders = self.copies.get(&pin.key()).into_iter().flatten();
-        holders.filter(|(_, status)| status.satisfies(pin.depth)).count()
+        self.holders(pin).count()
+    }
+
+    /// Returns the peer that has confirmed `pin`, if there is exactly one copy.
+    pub fn sole_holder(&self, pin: &Pin) -> Option<PeerId> {
+        let mut holders = self.holders(pin);
+        holders.next().filter(|_| holders.next().is_none())
+    }
+
+    /// Counts no copy of the pin `key` any more.
+    pub fn withdraw(&mut self, key: &PinKey) {
+        self.copies.remove(key);
+    }
+
+    fn holders(&self, pin: &Pin) -> impl Iterator<Item = PeerId> {
+        let copies = self.copies.get(&pin.key()).into_iter().flatten();
+        copies.filter(|copy| copy.status.satisfies(pin.depth)).map(|copy| copy.peer)
     }
 
     /// Returns whether the copy that is to go is also the copy of a peer to which `pin` is allocated.

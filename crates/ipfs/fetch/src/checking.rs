@@ -7,6 +7,7 @@ use cluster_core::{
     PinDepth,
     ports::{
         ContentBlocks,
+        content::UploadMessage,
         ipfs_connector::{ContentBlock, IpfsError},
     },
 };
@@ -49,39 +50,48 @@ pub(crate) async fn repair(
     others: &ReadSession,
     (root, depth): (Cid, PinDepth),
 ) -> Result<(), IpfsError> {
-    let (mut walk, mut replaced) = (walk_of(root, depth), 0);
+    let mut walk = walk_of(root, depth);
     let root = cid_format::lengthen(&root);
     loop {
         let cid = match check_next(&mut walk, blocks).await {
             Ok(None) => return Ok(()),
-            Ok(Some(_)) => {
-                replaced = 0;
-                continue;
-            }
+            Ok(Some(_)) => continue,
             Err(IpfsError::Damaged { cid, .. }) => *cid,
             Err(error) => return Err(error),
         };
-        let damaged = |remedy| IpfsError::Damaged { cid: cid.into(), remedy };
-        replaced += 1;
-        let is_dropped = replaced == 2
-            && match blocks.drop_damaged(cid).await {
-                Err(error @ IpfsError::Damaged { .. }) => return Err(error),
-                dropped => dropped.is_ok(),
-            };
-        if is_dropped {
-            // Only a failed read makes Kubo's cache forget the block.
-            blocks.get_block(cid).await?;
-        } else if replaced > 1 {
-            return Err(damaged("Kubo does not replace it yet; set its Datastore.BlockKeyCacheSize to 0"));
-        }
         let Ok(data) = others.get(cid).await else {
-            return Err(damaged("no other peer has sent it; bring a holder back, or add the content again"));
+            let remedy = "no other peer has sent it; bring a holder back, or add the content again";
+            return Err(IpfsError::Damaged { cid: cid.into(), remedy });
         };
         // The stream ends with the root, as an upload does, so that pinning the root releases the blocks.
         let root_data = if cid == root { None } else { blocks.get_block(root).await? };
         let last = root_data.map(|data| ContentBlock { cid: root, data });
-        blocks
-            .put_blocks(Box::pin(stream::iter([ContentBlock { cid, data }].into_iter().chain(last))))
-            .await?;
+        let upload = [ContentBlock { cid, data }].into_iter().chain(last).map(UploadMessage::Block).collect();
+        replace(blocks, cid, upload).await?;
     }
+}
+
+/// Stores `upload`, which has the block `cid`, in place of what Kubo has of that. It may take two attempts.
+pub(crate) async fn replace(
+    blocks: &dyn ContentBlocks,
+    cid: LongCid,
+    upload: Vec<UploadMessage>,
+) -> Result<(), IpfsError> {
+    let refused = || IpfsError::Damaged {
+        cid: cid.into(),
+        remedy: "Kubo does not replace it yet; set its Datastore.BlockKeyCacheSize to 0",
+    };
+    blocks.upload(Box::pin(stream::iter(upload.clone()))).await?;
+    if read_intact(blocks, cid).await?.is_some() {
+        return Ok(());
+    }
+    match blocks.drop_damaged(cid).await {
+        Ok(()) => {}
+        Err(error @ IpfsError::Damaged { .. }) => return Err(error),
+        Err(_) => return Err(refused()),
+    }
+    // Only a failed read makes Kubo's cache forget the block.
+    blocks.get_block(cid).await?;
+    blocks.upload(Box::pin(stream::iter(upload))).await?;
+    read_intact(blocks, cid).await?.map(drop).ok_or_else(refused)
 }

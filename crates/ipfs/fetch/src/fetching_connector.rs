@@ -4,20 +4,19 @@ mod assemble;
 mod new_bytes;
 mod oversize;
 mod progress;
+mod repairing;
+mod rot;
 mod strangers;
 
 pub use strangers::Strangers;
 
 use crate::{
-    ContentPeers, ContentReader, OutsideSources, ReadSession, car_pieces::CarPieces, checking::repair,
-    missing::Missing, small_pins::SmallPins, small_pins::links_if_small,
+    ContentPeers, ContentReader, OutsideSources, ReadSession, car_pieces::CarPieces, missing::Missing,
+    small_pins::SmallPins, small_pins::links_if_small,
 };
 use bytes::Bytes;
 use cid::Cid;
-use cluster_core::ports::{
-    content::Priority,
-    ipfs_connector::{DeniedBlocks, KeptDag},
-};
+use cluster_core::ports::ipfs_connector::{DeniedBlocks, KeptDag};
 use cluster_core::{
     Backoff, Multiaddr, PeerId, PinDepth, UnixMillis,
     ports::{
@@ -64,7 +63,7 @@ pub struct FetchingConnector {
 }
 
 enum Kind {
-    Kubo,
+    Kubo(Arc<rot::Rot>),
     /// An embedded node, how long its pins may make no progress, and its gateways.
     Node(Duration, OutsideSources),
 }
@@ -85,10 +84,10 @@ impl FetchingConnector {
         let (pieces, (strangers, small, measured)) = (CarPieces::new(inner.clone()), Default::default());
         Self {
             verified: inner.clone(),
+            kind: Kind::Kubo(Arc::new(rot::Rot::new(inner.clone(), reader.clone()))),
             inner,
             reader,
             peers,
-            kind: Kind::Kubo,
             pieces,
             strangers,
             small,
@@ -122,7 +121,7 @@ impl FetchingConnector {
     fn session(&self, root: Option<LongCid>) -> ReadSession {
         let session = self.reader.session(root).uncached().only_remote();
         match &self.kind {
-            Kind::Kubo => session.only_nodes(),
+            Kind::Kubo(_) => session.only_nodes(),
             Kind::Node(_, gateways) => session.with_outside(Some(gateways.clone())),
         }
     }
@@ -156,7 +155,7 @@ impl FetchingConnector {
         let _turn =
             OptionFuture::from(self.small.as_ref().map(|small| small.turns_of_others.acquire())).await;
         let attempt = || match self.kind {
-            Kind::Kubo => self.pin_on_kubo(request.clone(), progress.clone()).boxed(),
+            Kind::Kubo(_) => self.pin_on_kubo(request.clone(), progress.clone()).boxed(),
             Kind::Node(limit, _) => {
                 self.pin_in_turn(request.clone(), progress.clone(), limit, is_new).boxed()
             }
@@ -386,7 +385,10 @@ impl ContentBlocks for FetchingConnector {
     }
 
     fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<(), IpfsError>> {
-        Box::pin(self.pieces.upload(messages))
+        match &self.kind {
+            Kind::Kubo(rot) => Box::pin(rot.upload(messages, |messages| self.pieces.upload(messages))),
+            Kind::Node(..) => Box::pin(self.pieces.upload(messages)),
+        }
     }
 
     fn upload_unpinned(
@@ -414,7 +416,7 @@ impl IpfsConnector for FetchingConnector {
 
     fn resolve(&self, path: String) -> BoxFuture<'_, Result<Cid, IpfsError>> {
         match self.kind {
-            Kind::Kubo => Box::pin(self.resolve_on_kubo(path)),
+            Kind::Kubo(_) => Box::pin(self.resolve_on_kubo(path)),
             Kind::Node(limit, _) => Box::pin(self.resolve_on_node(path, limit)),
         }
     }
@@ -473,13 +475,11 @@ impl IpfsConnector for FetchingConnector {
     }
 
     fn repair(&self, cid: Cid, depth: PinDepth) -> BoxFuture<'_, Result<(), IpfsError>> {
-        match &self.kind {
-            Kind::Kubo => Box::pin(async move {
-                let session = self.reader.session(Some(cid_format::lengthen(&cid)));
-                repair(&*self.inner, &session.background(Priority::Repair).only_remote(), (cid, depth)).await
-            }),
-            Kind::Node(..) => self.inner.repair(cid, depth),
-        }
+        Box::pin(self.repair_copy(cid, depth))
+    }
+
+    fn are_intact(&self, cids: Vec<LongCid>) -> BoxFuture<'_, Result<Vec<bool>, IpfsError>> {
+        Box::pin(self.check_blocks(cids))
     }
 
     fn awaits_disk(&self) -> bool {

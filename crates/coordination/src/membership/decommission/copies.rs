@@ -14,7 +14,7 @@ use cluster_core::{
         PinsetApi,
         cluster_api::{ApiError, GlobalPinStatus, PinStatusOnPeer},
         consensus::SubmitError,
-        ipfs_connector::says_not_fetched,
+        ipfs_connector::{says_damaged, says_not_fetched},
         repair_api::Problem,
         rpc::CallError,
     },
@@ -29,12 +29,20 @@ fn could_not_fetch(status: &PinStatusOnPeer) -> bool {
     status.status == TrackerStatus::PinError && says_not_fetched(&status.error)
 }
 
+/// Returns whether the peer may have asked the leaving one in vain for a block.
+fn lacks_block(status: &PinStatusOnPeer) -> bool {
+    could_not_fetch(status) || (status.status == TrackerStatus::PinError && says_damaged(&status.error))
+}
+
 impl Decommission {
     pub(super) async fn count_pins(&self, leaving: Leaving, risk: &mut Risk) -> Result<(), Stop> {
         let mut pages = self.pinset.allocations(PinKindFilter::ALL);
         while let Some(mut page) = pages.try_next().await? {
             page.retain(|pin| pin.kind != PinKind::Meta);
-            let confirmations = self.keep_unconfirmed(&mut page, leaving).await;
+            let confirmations = self.keep_with_few_copies(&mut page, leaving).await;
+            let is_confirmed = |pin: &Pin| confirmations.copies(pin) >= pin.options.replication.needed();
+            let (single, page): (Vec<Pin>, Vec<Pin>) = page.into_iter().partition(is_confirmed);
+            self.count_unread(single, confirmations.clone(), leaving, risk).await?;
             let mut needed = Vec::new();
             for (pin, held) in self.held_by(leaving, page).await? {
                 let is_needed = match held {
@@ -52,7 +60,7 @@ impl Decommission {
             }
             risk.at_risk += needed.len() as u64;
             let statuses = self.status.call_allocated_for(needed, PinCall::ListedStatus).await;
-            let has_failed = |status: &&GlobalPinStatus| status.peers.iter().any(could_not_fetch);
+            let has_failed = |status: &&GlobalPinStatus| status.peers.iter().any(lacks_block);
             let suspects =
                 Vec::from_iter(statuses.iter().filter(has_failed).map(|status| Root::of(&status.pin)));
             if !suspects.is_empty() {
@@ -67,17 +75,36 @@ impl Decommission {
         Ok(())
     }
 
-    /// Keeps those of `pins` of which the staying peers confirm too few copies.
-    async fn keep_unconfirmed(&self, pins: &mut Vec<Pin>, leaving: Leaving) -> Confirmations {
+    /// Keeps those of `pins` of which the staying peers confirm too few copies, or only one.
+    async fn keep_with_few_copies(&self, pins: &mut Vec<Pin>, leaving: Leaving) -> Confirmations {
         let mut confirmations = Confirmations::beside(leaving.daemon);
-        // One peer after the other: for pins on every peer, the first answer is usually enough.
+        // One peer after the other: for pins on every peer, the first two answers are usually enough.
         for peer in self.roster.staying() {
             let allocated = pins.iter().filter(|pin| !pin.is_remote_for(&peer));
             let questions = Questions::from([(peer, allocated.map(Pin::key).collect())]);
             self.confirmer.ask_to_confirm(questions, &mut confirmations).await;
-            pins.retain(|pin| confirmations.copies(pin) < pin.options.replication.needed());
+            pins.retain(|pin| confirmations.copies(pin) < pin.options.replication.needed().max(2));
         }
         confirmations
+    }
+
+    /// Counts those of the pins with a `single` confirmed copy that was not read yet, if the leaving peer could repair it.
+    async fn count_unread(
+        &self,
+        single: Vec<Pin>,
+        mut confirmations: Confirmations,
+        leaving: Leaving,
+        risk: &mut Risk,
+    ) -> Result<(), Stop> {
+        // A copy that the peer has released has waited for the reading too.
+        let single = self.may_hold(leaving.peer, single).await?;
+        let within = self.confirmer.departing_for(leaving.peer);
+        let pins = Vec::from_iter(single.iter().map(|pin| (pin, within)));
+        let unread = self.confirmer.withdraw_unread(pins, &mut confirmations).await as u64;
+        risk.at_risk += unread;
+        risk.copying += unread;
+        risk.unread += unread;
+        Ok(())
     }
 
     /// Asks the leaving peer what it has of `pins`.
@@ -131,8 +158,8 @@ impl Decommission {
         Ok(false)
     }
 
-    /// For a peer whose inventory gives no answer: returns those of `pins` of which it may have a copy. A pin that it could not fetch does not count: content that
-    /// nobody has must not hold up every removal.
+    /// Returns those of `pins` of which the statuses of `peer` say that it may have a copy. A pin that it could not fetch does
+    /// not count: content that nobody has must not hold up every removal.
     async fn may_hold(&self, peer: PeerId, mut pins: Vec<Pin>) -> Result<Vec<Pin>, Stop> {
         if self.roster.is_go_peer(&peer) {
             // A Go peer has no surplus copies, and is asked pin by pin.

@@ -342,7 +342,8 @@ impl NameService {
         };
         let root = cid_format::lengthen(&root);
         let blocks = self.content.session(Some(root)).uncached().read_ahead(&root, DagScope::Parents);
-        Ok(stream::try_unfold((blocks, Walk::new(root, true)), next).boxed())
+        let blocks = stream::try_unfold((blocks, Walk::new(root, true)), next).boxed();
+        Ok(self.adding.offers.only_intact(&self.roster, blocks))
     }
 
     pub(super) async fn import_key(

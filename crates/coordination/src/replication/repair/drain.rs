@@ -208,6 +208,8 @@ impl RepairService {
     fn obstacles(&self, peer: PeerId, risk: &Risk) -> Vec<Problem> {
         let unconfirmed =
             "the other peers have not confirmed enough copies: `cluster-ctl status` shows what they lack";
+        let unread = "they will have a single copy, which its peer is still reading to check it";
+        let lacking = risk.at_risk - risk.unread;
         let no_majority = "without it, the running voters are no majority of Raft: start the others, or drain it again so \
                            that it gives up its vote";
         let voters = self.roster.voters();
@@ -215,7 +217,8 @@ impl RepairService {
             && self.roster.leaving().contains(&peer)
             && 2 * self.staying_voters() <= voters.len();
         let problems = [
-            (risk.at_risk > 0).then(|| Problem { pins: risk.at_risk, ..Problem::general(unconfirmed) }),
+            (lacking > 0).then(|| Problem { pins: lacking, ..Problem::general(unconfirmed) }),
+            (risk.unread > 0).then(|| Problem { pins: risk.unread, ..Problem::general(unread) }),
             risk.unknown_pins_problem(),
             lacks_majority.then(|| Problem::general(no_majority)),
             self.duplicate_id_problem(),

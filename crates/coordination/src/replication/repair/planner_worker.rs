@@ -181,6 +181,9 @@ impl Worker {
             }
             let mut confirmations = Confirmations::beside(repairs.daemon_of(&peer));
             repairs.confirmer.ask_to_confirm(questions, &mut confirmations).await;
+            let within = repairs.confirmer.departing_for(peer);
+            let leaving = Vec::from_iter(pins.iter().map(|(pin, _)| (pin, within)));
+            repairs.confirmer.withdraw_unread(leaving, &mut confirmations).await;
             for (pin, etag) in pins {
                 match confirmations.copies(&pin) >= pin.options.replication.needed() {
                     true => changed.push((pin, etag)),

@@ -23,17 +23,16 @@ const BY_HAND: &str = "this Kubo cannot replace it; below its folder blocks, del
 
 impl Kubo {
     pub(super) async fn remove_damaged(&self, cid: LongCid) -> Result<(), IpfsError> {
-        if self.predates(Release::VERIFY_DROPS).await {
-            self.remove_block(cid).await
-        } else {
-            self.verify_and_drop().await
+        if !self.predates(Release::VERIFY_DROPS).await && self.verify_and_drop().await? {
+            return Ok(());
         }
+        self.remove_block(cid).await
     }
 
     /// `block/rm` refuses a pinned CID, but removes the same multihash under another codec. It walks all pins first,
     /// which fails if the damage has made a block undecodable.
     async fn remove_block(&self, cid: LongCid) -> Result<(), IpfsError> {
-        let mut next_run = self.next_verify.lock().await;
+        let mut next_run = self.next_removal.lock().await;
         if next_run.is_none_or(|at| Instant::now() >= at) {
             let codec = if cid.codec() == DAG_CBOR { DAG_JSON } else { DAG_CBOR };
             let path = format!("block/rm?arg={}&offline=true", LongCid::new_v1(codec, *cid.hash()));
@@ -48,10 +47,11 @@ impl Kubo {
         Err(IpfsError::Damaged { cid: cid.into(), remedy: BY_HAND })
     }
 
-    async fn verify_and_drop(&self) -> Result<(), IpfsError> {
+    /// Returns false if it is too soon for another run.
+    async fn verify_and_drop(&self) -> Result<bool, IpfsError> {
         let mut next_run = self.next_verify.lock().await;
         if next_run.is_some_and(|at| Instant::now() < at) {
-            return Ok(());
+            return Ok(false);
         }
         let deadline = Deadline::within(self.repogc_timeout);
         let _turn = self.enter(Lane::Garbage, PATH, deadline).await?;
@@ -59,7 +59,7 @@ impl Kubo {
         let end = loop {
             match answer.next_line(deadline).await {
                 Ok(Some(_)) => {}
-                end => break end.map(drop),
+                end => break end.map(|_| true),
             }
         };
         *next_run = Some(Instant::now() + DELAY);
