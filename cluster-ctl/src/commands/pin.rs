@@ -234,7 +234,12 @@ impl Text for Pin {
         let date = |time: cluster_client::api_types::Timestamp, none: &str| {
             if time.is_zero() { none.to_owned() } else { time.date_and_time() }
         };
-        writeln!(out, " | Exp: {} | Added: {}", date(options.expire_at, "∞"), date(self.timestamp, "unknown"))
+        writeln!(
+            out,
+            " | Exp: {} | Added: {}",
+            date(options.expire_at, "∞"),
+            date(self.first_pinned(), "unknown")
+        )
     }
 }
 
@@ -277,7 +282,7 @@ impl Text for OwnedPin {
                 .text("TENANTS", owners.join(", "))
                 .time("EXPIRES", options.expire_at)
                 .optional("TYPE", kind)
-                .time("ADDED", self.pin.timestamp),
+                .time("ADDED", self.pin.first_pinned()),
         ]
     }
 }

@@ -229,12 +229,6 @@ impl Roster {
         }
     }
 
-    /// Returns whether every member of Raft is known to keep [`Pin::created`](cluster_core::Pin).
-    pub(crate) fn all_keep_created(&self) -> bool {
-        let keeps = |peer: &PeerId| *peer == self.local || self.metrics.report(peer).is_some();
-        !self.is_raft || self.members().iter().all(keeps)
-    }
-
     /// Returns whether `peer` had a capability at its last ping; `None` if it was not heard, or is a Go peer.
     pub(crate) fn has(&self, peer: &PeerId, capability: Capability) -> Option<bool> {
         if *peer == self.local {

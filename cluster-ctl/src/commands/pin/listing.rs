@@ -44,8 +44,11 @@ impl Listing {
         };
         // Go peers ignore the search.
         Ok(pins.err_into().try_filter(|found| {
-            let Pin { options, timestamp, .. } = &found.pin;
-            ready(tenant.is_some() || search.finds(&options.name, options.metadata.as_ref(), *timestamp))
+            let Pin { options, .. } = &found.pin;
+            ready(
+                tenant.is_some()
+                    || search.finds(&options.name, options.metadata.as_ref(), found.pin.first_pinned()),
+            )
         }))
     }
 }

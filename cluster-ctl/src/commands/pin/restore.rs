@@ -32,8 +32,9 @@ pub(super) async fn list(
     let (cid, search) =
         (cid.map(parse_cid).transpose()?.map(|cid| cid.to_string()), search::parse(search, "all")?);
     let is_wanted = |RemovedPin { pin, .. }: &RemovedPin| {
-        let finds =
-            |search: &Search| search.finds(&pin.options.name, pin.options.metadata.as_ref(), pin.timestamp);
+        let finds = |search: &Search| {
+            search.finds(&pin.options.name, pin.options.metadata.as_ref(), pin.first_pinned())
+        };
         ready(cid.as_ref().is_none_or(|cid| cid == pin.cid.as_str()) && search.as_ref().is_none_or(finds))
     };
     let mut batches = session.client.removed(since).await?.try_filter(is_wanted).chunks(AT_ONCE);

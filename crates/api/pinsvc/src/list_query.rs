@@ -2,10 +2,7 @@
 
 use crate::{created::Created, requested::MAX_NAME};
 use cluster_api_types::{Timestamp, TimestampError, json, pinsvc::Status};
-use cluster_core::{
-    NotACid, Pin, PinKey, PinKind, PinKindFilter, parse_cid,
-    pinset::search::{PinSearch, PinTime},
-};
+use cluster_core::{NotACid, Pin, PinKey, PinKind, PinKindFilter, parse_cid, pinset::search::PinSearch};
 use std::collections::{BTreeMap, BTreeSet};
 
 const LIMIT: usize = 10;
@@ -178,7 +175,7 @@ impl ListQuery {
 /// Returns a search that matches every `PinKind::Data` pin, the only kind that this API creates.
 pub(crate) fn all_data() -> PinSearch {
     let (kinds, _) = PinKindFilter::parse(PinKind::Data.name());
-    PinSearch { kinds, time: PinTime::FirstPinned, ..PinSearch::default() }
+    PinSearch { kinds, ..PinSearch::default() }
 }
 
 fn status(word: &str) -> Option<Status> {

@@ -27,7 +27,17 @@ pub struct Pin {
     /// Only for sharded content: a `meta-pin` refers to its `clusterdag-pin`, and a `shard-pin` to the previous shard.
     #[serde(default)]
     pub reference: Option<CidText>,
-    /// When the pin was submitted to the cluster.
+    /// When the pin was submitted to the cluster, or last changed.
     #[serde(default)]
     pub timestamp: Timestamp,
+    /// When the CID was first pinned; omitted if that was in the second of `timestamp`. Not in Go IPFS Cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub created: Option<Timestamp>,
+}
+
+impl Pin {
+    /// Returns when the CID was first pinned, in the whole seconds by which a peer filters and sorts.
+    pub fn first_pinned(&self) -> Timestamp {
+        self.created.map_or(self.timestamp, |at| Timestamp::from_unix(at.unix_seconds(), 0))
+    }
 }

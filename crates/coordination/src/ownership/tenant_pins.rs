@@ -133,13 +133,14 @@ impl TenantPins {
     }
 
     fn as_seen(&self, real: Option<GlobalPinStatus>, claim: Claim) -> GlobalPinStatus {
-        let created = claim.pin.timestamp.unwrap_or_default().millis();
+        let created = claim.pin.created_millis().unwrap_or_default();
+        let requested = claim.pin.timestamp.unwrap_or_default().millis();
         let Some(real) = real.filter(|_| claim.is_live()) else {
             let (status, error) = match claim.failure() {
                 Some(failure) => (TrackerStatus::PinError, failure.to_owned()),
                 None => (TrackerStatus::PinQueued, String::new()),
             };
-            let timestamp = claim.end.map_or(created, |end| end.at);
+            let timestamp = claim.end.map_or(requested, |end| end.at);
             let here = PinStatusOnPeer {
                 status,
                 error,
@@ -151,7 +152,7 @@ impl TenantPins {
         // Until its size is known, the pin can still fail for the quota.
         let is_open = claim.size.is_none() && self.tenant.quota.max_bytes.is_some();
         let is_awaited = claim.size.is_none()
-            && now().since(created) >= EXPLAIN_AFTER
+            && now().since(requested) >= EXPLAIN_AFTER
             && real.peers.iter().all(|on_peer| on_peer.status != TrackerStatus::Pinned);
         let takedown = self
             .status
@@ -170,11 +171,11 @@ impl TenantPins {
                 } else {
                     status
                 },
-                timestamp: on_peer.timestamp.max(created),
-                verified: on_peer.verified.filter(|at| *at >= created),
+                timestamp: on_peer.timestamp.max(requested),
+                verified: on_peer.verified.filter(|at| *at >= requested),
                 attempt_count: if status == TrackerStatus::Pinned { 1 } else { on_peer.attempt_count },
                 size: claim.size.unwrap_or(0),
-                activity: self.activity_as_seen(&on_peer, created),
+                activity: self.activity_as_seen(&on_peer, requested),
                 error: takedown
                     .or_else(|| is_awaited.then(|| self.why_waiting(&on_peer))?)
                     .map_or(on_peer.error, str::to_owned),

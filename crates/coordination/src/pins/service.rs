@@ -62,7 +62,8 @@ impl PinService {
         if let OperationKind::Pin(pin) | OperationKind::PinUpdate { pin, .. } = &mut operation.kind
             && !operation.is_repair
         {
-            pin.created = self.arrivals.next(&self.roster);
+            // A pin that is restored, or changes its form, brings its time of creation along.
+            pin.created = pin.created.or_else(|| self.arrivals.next(&self.roster));
             // The writer of the pinset knows only the defaults of this peer's configuration.
             if let Some(defaults) = self.roster.settings.borrow().replication {
                 pin.options.replication = pin.options.replication.or(defaults);

@@ -61,7 +61,7 @@ struct Hidden {
 
 /// Returns bytes that sort as `search` lists `pin`. Where an index decides that, the roots come first.
 fn place(search: &PinSearch, pin: &Pin, is_root: bool) -> Vec<u8> {
-    let time = search.time.of(pin).unwrap_or_default().0;
+    let time = pin.created_millis().unwrap_or_default().0;
     let major = match search.order {
         SearchOrder::Newest => !time,
         SearchOrder::Oldest => time,

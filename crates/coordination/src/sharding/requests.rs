@@ -163,6 +163,7 @@ impl PinsWithRoots {
         {
             inherit(&mut pin.options, &old.options);
         }
+        pin.created = before.as_ref().and_then(|(old, _)| old.inherited_creation());
         pin.options = sharding.check_options(pin.options)?;
         sharding.check_change(&by, before.as_ref().map(|(pin, _)| pin), &pin)?;
         let record =
@@ -181,6 +182,7 @@ impl PinsWithRoots {
         check_precondition(&std::mem::take(&mut request.precondition), Some(record.etag()))
             .map_err(rejected)?;
         inherit(&mut request.pin.options, &record.options);
+        request.pin.created = record.to_pin().and_then(|root| root.created);
         request.pin.options = sharding.check_options(request.pin.options)?;
         sharding.check_change(&request.by, record.to_pin().as_ref(), &request.pin)?;
         if request.pin.depth != PinDepth::RECURSIVE {
@@ -261,10 +263,10 @@ impl Sharding {
             .await
     }
 
-    async fn begin_split(&self, Pin { cid, mut options, .. }: Pin) -> Result<Record, ApiError> {
+    async fn begin_split(&self, Pin { cid, mut options, created, .. }: Pin) -> Result<Record, ApiError> {
         options.shard_size = self.shard_size(&options, &self.measure_rooms().await).await?;
         let record = Record::new(random(), self.roster.local, options, now());
-        let record = Record { state: State::Splitting, root: Some(cid), ..record };
+        let record = Record { state: State::Splitting, root: Some(cid), first_pinned: created, ..record };
         self.create(&record).await.map(|()| record)
     }
 

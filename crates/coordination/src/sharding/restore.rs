@@ -40,8 +40,14 @@ impl Sharding {
         self.pinset
             .view(move |view| {
                 let whole = removed::get(view, &root, now())?.filter(|removed| !removed.pin.is_claimed);
+                let records = read::of_root(view, &root)?;
                 let is_later = |record: &Record| {
-                    whole.as_ref().is_none_or(|it| it.pin.created_at().millis() <= record.changed)
+                    // A whole pin that a conversion has made is as old as the root, so its time says nothing.
+                    let was_joined =
+                        records.iter().any(|it| it.state == State::Replaced && it.is_later_than(record));
+                    whole
+                        .as_ref()
+                        .is_none_or(|it| !was_joined && it.pin.created_at().millis() <= record.changed)
                 };
                 Ok(read::restorable(view, &root, now())?.filter(is_later))
             })

@@ -113,7 +113,8 @@ impl Sharding {
             done.for_each(|on| on.status = TrackerStatus::Remote);
         }
         peers.sort_by_cached_key(|on| on.peer.to_base58());
-        Ok(GlobalPinStatus { pin, created: record.changed, peers, shards: Some(counts.into()) })
+        let created = pin.created_millis().unwrap_or(record.created);
+        Ok(GlobalPinStatus { pin, created, peers, shards: Some(counts.into()) })
     }
 
     /// Waits until all shards of `root` have their copies, for as long as more and more do.

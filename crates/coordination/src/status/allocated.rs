@@ -64,7 +64,7 @@ impl ClusterStatus {
         let mut statuses: Vec<_> = pins
             .into_iter()
             .map(|pin| {
-                let created = pin.timestamp.map_or_else(now, |time| time.millis());
+                let created = pin.created_millis().unwrap_or_else(now);
                 GlobalPinStatus { pin, created, peers: Vec::with_capacity(members.len()), shards: None }
             })
             .collect();

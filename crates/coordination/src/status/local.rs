@@ -128,7 +128,7 @@ impl LocalStatus {
             (pin, row) = self.rows_of(key).await?;
         }
         let template = self.template();
-        let created = pin.as_ref().and_then(|p| p.timestamp).map_or_else(now, |t| t.millis());
+        let created = pin.as_ref().and_then(|pin| pin.created_millis()).unwrap_or_else(now);
         let on_peer = match &mut row {
             Some(row) => {
                 mark_if_lost(row, self.watch.lost_before());

@@ -138,7 +138,7 @@ pub(crate) fn failed(template: &PinStatusOnPeer, error: &str) -> PinStatusOnPeer
 
 /// Combines a pin of the local pinset with its status on a peer.
 pub(crate) fn of_pin(pin: Pin, on_peer: PinStatusOnPeer) -> LocalPinStatus {
-    let created = pin.timestamp.map_or(on_peer.timestamp, |time| time.millis());
+    let created = pin.created_millis().unwrap_or(on_peer.timestamp);
     LocalPinStatus { pin, created, on_peer }
 }
 

@@ -144,6 +144,6 @@ pub(crate) fn of_tracked(
 ) -> LocalPinStatus {
     let Tracked { key, pin, row } = tracked;
     let on_peer = on_peer(template, &row, in_flight.get(&key));
-    let created = pin.as_ref().and_then(|pin| pin.timestamp).map_or(row.since, |t| t.millis());
+    let created = pin.as_ref().and_then(|pin| pin.created_millis()).unwrap_or(row.since);
     LocalPinStatus { pin: pin.unwrap_or_else(|| bare(&key)), created, on_peer }
 }

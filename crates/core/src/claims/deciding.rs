@@ -351,6 +351,10 @@ impl Draft<'_> {
         }
         pin.options.pin_update = self.requested.as_ref().or(current).and_then(|pin| pin.options.pin_update);
         pin.created = current.or(self.requested.as_ref()).and_then(|pin| pin.created);
+        // A pin from Go or from an import has only its timestamp. Raft's members must all store the same bytes, also older ones.
+        if self.setting.author.is_some() {
+            pin.created = current.and_then(Pin::inherited_creation).or(pin.created);
+        }
         pin.timestamp = Some(now.seconds());
 
         Some(pin)

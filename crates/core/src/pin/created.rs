@@ -1,7 +1,7 @@
 //! When a CID was first pinned (reference/pinning-service-api.md#the-time-of-creation).
 
 use super::Pin;
-use crate::{UnixSeconds, metric::UnixNanos};
+use crate::{UnixMillis, UnixSeconds, metric::UnixNanos};
 use sha2::{Digest, Sha256};
 
 impl Pin {
@@ -23,5 +23,15 @@ impl Pin {
     /// Returns the second of [`Pin::created_at`]; `None` if the pin has no time at all.
     pub fn created_second(&self) -> Option<UnixSeconds> {
         self.created.map(|at| at.millis().seconds()).or(self.timestamp)
+    }
+
+    /// Returns the start of [`Pin::created_second`], which listings show, filter and sort by.
+    pub fn created_millis(&self) -> Option<UnixMillis> {
+        self.created_second().map(UnixSeconds::millis)
+    }
+
+    /// Returns the `created` of a pin that takes this one's place; `None` if this one has no time at all.
+    pub fn inherited_creation(&self) -> Option<UnixNanos> {
+        self.created_second().map(|_| self.created_at())
     }
 }

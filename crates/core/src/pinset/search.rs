@@ -6,7 +6,7 @@
 
 pub(crate) mod query;
 
-pub use query::{PinSearch, PinTime, SearchOrder};
+pub use query::{PinSearch, SearchOrder};
 
 use super::{
     counters::{Counter, Counters},
@@ -158,7 +158,8 @@ pub fn page(
             looked_at += 1;
             // An edited pin has a row for each of its times.
             let is_its_row = |pin: &Pin| {
-                !is_by_time || search.time.of(pin).is_some_and(|at| position.starts_with(&at.0.to_be_bytes()))
+                !is_by_time
+                    || pin.created_millis().is_some_and(|at| position.starts_with(&at.0.to_be_bytes()))
             };
             if let Some(pin) = pin.filter(is_its_row)
                 && (search.matches(&pin) || search.matches_by_owner(snapshot, &pin)?)

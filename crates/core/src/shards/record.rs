@@ -82,6 +82,8 @@ pub struct Record {
     pub state: State,
     /// When it was made. Of two records of one root, the later one counts.
     pub created: UnixMillis,
+    /// When the root was first pinned, if that was before this record.
+    pub first_pinned: Option<UnixNanos>,
     /// When its state or its options last changed.
     pub changed: UnixMillis,
     /// The peer that does what is left to do, for as long as it runs.
@@ -105,6 +107,7 @@ impl Record {
             id: id.max(1),
             state: State::Uploading,
             created: now,
+            first_pinned: None,
             changed: now,
             worker,
             root: None,
@@ -130,6 +133,7 @@ impl Record {
             state: State::Complete,
             root: self.root,
             layout: self.layout,
+            first_pinned: Some(self.pin_created()),
             ..Self::new(id, worker, options, now)
         }
     }
@@ -154,13 +158,17 @@ impl Record {
         Some(self.pin_of(self.root?))
     }
 
+    fn pin_created(&self) -> UnixNanos {
+        self.first_pinned.unwrap_or(UnixNanos::from_millis(self.created))
+    }
+
     fn pin_of(&self, root: Cid) -> Pin {
         Pin {
             kind: PinKind::Meta,
             reference: self.layout.map(|layout| layout.manifest),
             options: self.options.clone(),
             timestamp: Some(self.changed.seconds()),
-            created: Some(UnixNanos::from_millis(self.created)),
+            created: Some(self.pin_created()),
             ..Pin::new(root)
         }
     }
@@ -206,7 +214,9 @@ impl Row for Record {
             }
             None => row.byte(0),
         };
-        row.bytes(&Pin { options: self.options.clone(), ..Pin::new(Cid::default()) }.encode()).finish()
+        let pin =
+            Pin { options: self.options.clone(), created: self.first_pinned, ..Pin::new(Cid::default()) };
+        row.bytes(&pin.encode()).finish()
     }
 
     fn decode(bytes: &[u8]) -> Option<Self> {
@@ -224,11 +234,13 @@ impl Row for Record {
                 bytes: row.int()?,
             }),
         };
-        let options = Pin::decode(&PinKey::from_cid(&Cid::default()), row.bytes()?).ok()?.options;
+        let Pin { options, created: first_pinned, .. } =
+            Pin::decode(&PinKey::from_cid(&Cid::default()), row.bytes()?).ok()?;
         (id != 0).then_some(Self {
             id,
             state,
             created,
+            first_pinned,
             changed,
             worker,
             root,

@@ -9,7 +9,7 @@ use cluster_core::{
         format,
         indexing::{self, IndexState},
         mutation::LaneRule,
-        search::{self, PinSearch, PinTime, SearchError, SearchOrder},
+        search::{self, PinSearch, SearchError, SearchOrder},
         search_index::SearchIndex,
     },
     ports::{
@@ -125,7 +125,7 @@ fn searches() -> Vec<PinSearch> {
     }
     for order in [SearchOrder::Any, SearchOrder::Newest, SearchOrder::Oldest] {
         searches.push(PinSearch { order, ..any() });
-        searches.push(PinSearch { created_before: at(20), order, time: PinTime::FirstPinned, ..any() });
+        searches.push(PinSearch { created_before: at(20), order, ..any() });
         searches.push(PinSearch { metadata: vec![metadata("", "v0")], order, ..any() });
         searches.push(PinSearch { created_from: at(5), created_before: at(20), order, ..any() });
         searches.push(PinSearch { created_before: at(7), name: text("b"), order, ..any() });
@@ -159,11 +159,7 @@ fn compare_with_a_scan(at_least: u32) {
             let found = world.search(&search, limit);
             let keys: BTreeSet<_> = found.iter().map(Pin::key).collect();
             assert_eq!((keys, found.len()), (expected.clone(), expected.len()), "{search:?}");
-            let time = |pin: &Pin| match search.time {
-                PinTime::Timestamp => pin.timestamp,
-                PinTime::FirstPinned => pin.created_second(),
-            };
-            let mut times: Vec<Option<UnixSeconds>> = found.iter().map(time).collect();
+            let mut times: Vec<Option<UnixSeconds>> = found.iter().map(Pin::created_second).collect();
             match search.order {
                 SearchOrder::Any | SearchOrder::Name | SearchOrder::Largest => {}
                 SearchOrder::Oldest => assert!(times.is_sorted()),

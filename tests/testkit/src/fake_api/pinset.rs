@@ -68,7 +68,7 @@ impl Pinset {
             error: if status == TrackerStatus::PinError { "no space".to_owned() } else { String::new() },
             ..super::status_of(key.cid()).peers.remove(0)
         };
-        let created = pin.timestamp.unwrap_or_default().millis();
+        let created = pin.created_millis().unwrap_or_default();
         GlobalPinStatus {
             pin,
             created,

@@ -41,7 +41,7 @@ function rowOf(pin, tenant) {
   // A filtered status has only the peers that match, so it cannot tell how many copies there are.
   return "peer_map" in pin
     ? { cid, name, owners, created: pin.created, least: 0 }
-    : { cid, name, owners, created: pin.timestamp, least: pin.replication_factor_min };
+    : { cid, name, owners, created: pin.created ?? pin.timestamp, least: pin.replication_factor_min };
 }
 
 /** @typedef {{search: string, filter: string, tenant: string, order: string, isTenant: boolean}} Wanted */

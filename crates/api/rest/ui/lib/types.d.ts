@@ -48,6 +48,7 @@ export interface Pin {
   mode: string;
   shard_size: number;
   timestamp: string;
+  created?: string;
   expire_at: string;
   replication_factor_min: number;
   replication_factor_max: number;

@@ -4,8 +4,10 @@ use super::{ConvertError, ConvertProblem};
 use crate::{AddrText, CidText, PeerText, Pin, PinOptions, TextCache, Timestamp};
 use cluster_core::{
     Cid, Multiaddr, PeerId, Pin as CorePin, PinDepth, PinMode, PinOptions as CoreOptions, ReplicationFactors,
-    UnixSeconds,
+    UnixSeconds, metric::UnixNanos,
 };
+
+const NANOS_PER_SECOND: i64 = 1_000_000_000;
 
 impl Pin {
     /// Converts a pin to its `GET /allocations` representation. Reuse `cache` across a list, to format each peer ID
@@ -19,6 +21,7 @@ impl Pin {
             max_depth: pin.depth.0,
             reference: pin.reference.as_ref().map(CidText::from),
             timestamp: Timestamp::from(pin.timestamp),
+            created: pin.created.filter(|_| pin.created_second() != pin.timestamp).map(from_nanos),
         }
     }
 }
@@ -67,7 +70,7 @@ impl TryFrom<Pin> for CorePin {
             reference: optional_cid(pin.reference, "reference")?,
             options,
             timestamp: stored(pin.timestamp, "timestamp")?,
-            created: None,
+            created: pin.created.and_then(to_nanos),
             is_claimed: false,
         })
     }
@@ -97,6 +100,16 @@ fn core_options(options: PinOptions) -> Result<CoreOptions, ConvertError> {
         pin_update: optional_cid(options.pin_update, "pin_update")?,
         origins: addresses(options.origins, "origins")?,
     })
+}
+
+fn from_nanos(UnixNanos(nanos): UnixNanos) -> Timestamp {
+    Timestamp::from_unix(nanos / NANOS_PER_SECOND, u32::try_from(nanos % NANOS_PER_SECOND).unwrap_or(0))
+}
+
+/// Returns `None` for a time that a pin cannot store.
+fn to_nanos(time: Timestamp) -> Option<UnixNanos> {
+    let nanos = time.unix_seconds().checked_mul(NANOS_PER_SECOND)?.checked_add(time.subsec_nanos().into())?;
+    (nanos > 0).then_some(UnixNanos(nanos))
 }
 
 fn optional_cid(text: Option<CidText>, field: &'static str) -> Result<Option<Cid>, ConvertError> {

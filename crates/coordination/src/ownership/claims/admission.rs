@@ -100,8 +100,8 @@ impl ClaimService {
                 let owner = owner.clone();
                 quota = self.pinset.view(move |view| usage::quota(view, &owner, true)).await?;
             }
-            (claim.pin.allocations, claim.pin.created) =
-                (details.receivers.clone(), self.pin_service.arrivals.next(&self.roster));
+            claim.pin.allocations.clone_from(&details.receivers);
+            claim.pin.created = pin.created.or_else(|| self.pin_service.arrivals.next(&self.roster));
             Action::Put { claim: claim.into(), request, admission: Admission::Check(quota) }
         } else {
             if !is_replacement {

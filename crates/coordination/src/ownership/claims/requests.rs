@@ -151,8 +151,9 @@ impl ClaimService {
             (Rejection::AlreadyRecursive { .. }, _) if is_derived().await? => Precondition::None,
             _ => return outcome,
         };
-        let (claim, admission) =
-            (self.draft(&Owner::Operator, (**pin).clone()).into(), Admission::Check(Default::default()));
+        let created = pin.created.or_else(|| self.pin_service.arrivals.next(&self.roster));
+        let claim = self.draft(&Owner::Operator, Pin { created, ..(**pin).clone() }).into();
+        let admission = Admission::Check(Default::default());
         let put = operation(pin.key(), Action::Put { claim, request: Some(0), admission }, precondition);
         self.submit(Operation { request_id: asked.request_id.clone(), expires_in: asked.expires_in, ..put })
             .await?;
@@ -223,6 +224,7 @@ impl ClaimService {
             };
         }
         pin.options.expire_at.take_if(|at| at.millis() <= now());
+        pin.created = pin.inherited_creation();
         // Otherwise the pin that this one once replaced would be kept for it again.
         (pin.options.pin_update, pin.allocations) = (None, holders.clone());
         let operation = Operation {

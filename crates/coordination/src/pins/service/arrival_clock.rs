@@ -13,10 +13,10 @@ const SECOND: i64 = 1000 * MILLISECOND;
 pub(crate) struct Arrivals(Mutex<Option<i64>>);
 
 impl Arrivals {
-    /// Returns the time for a request that arrives now. There is none until all of Raft's members are known to keep it:
-    /// an older one would store other bytes than the rest.
+    /// Returns the time for a request that arrives now. There is none while a member of Raft may be too old to keep it:
+    /// that one would store other bytes than the rest.
     pub(crate) fn next(&self, roster: &Roster) -> Option<UnixNanos> {
-        if self.0.lock().is_none() && !roster.all_keep_created() {
+        if self.0.lock().is_none() && roster.outdated_member().is_some() {
             return None;
         }
         let mut last = self.0.lock();

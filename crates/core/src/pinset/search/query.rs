@@ -26,29 +26,6 @@ pub struct PinSearch {
     pub created_before: Option<UnixMillis>,
     /// The order in which the pins are returned.
     pub order: SearchOrder,
-    /// Which time of a pin the conditions and the order refer to.
-    pub time: PinTime,
-}
-
-/// One of the two times of a pin. They differ once it was edited.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum PinTime {
-    /// When the present version was created.
-    #[default]
-    Timestamp,
-    /// When the CID was first pinned.
-    FirstPinned,
-}
-
-impl PinTime {
-    /// Returns that time of `pin`.
-    pub fn of(self, pin: &Pin) -> Option<UnixMillis> {
-        match self {
-            Self::Timestamp => pin.timestamp,
-            Self::FirstPinned => pin.created_second(),
-        }
-        .map(crate::UnixSeconds::millis)
-    }
 }
 
 /// The sort order of search results.
@@ -80,7 +57,6 @@ impl Default for PinSearch {
             created_from: None,
             created_before: None,
             order: SearchOrder::Any,
-            time: PinTime::Timestamp,
         }
     }
 }
@@ -92,13 +68,13 @@ pub(super) fn contains(name: &str, part: &str) -> bool {
 impl PinSearch {
     /// Returns whether the query filters by nothing but pin type, and requests no particular order.
     pub fn is_all(&self) -> bool {
-        *self == Self { kinds: self.kinds, time: self.time, ..Self::default() }
+        *self == Self { kinds: self.kinds, ..Self::default() }
     }
 
     /// Returns whether a pin matches.
     pub fn matches(&self, pin: &Pin) -> bool {
         let options = &pin.options;
-        let created = self.time.of(pin);
+        let created = pin.created_millis();
         self.kinds.matches(pin.kind)
             && self.name.as_ref().is_none_or(|name| *name == options.name)
             && self.name_prefix.as_ref().is_none_or(|prefix| options.name.starts_with(prefix.as_str()))

@@ -4,7 +4,7 @@ use anyhow::Result;
 use serde_json::Value;
 
 /// JSON fields to ignore in comparisons, because they vary with time or with the responding peer.
-const LEFT_OUT: [&str; 4] = ["timestamp", "version", "rpc_protocol_version", "cluster_id"];
+const LEFT_OUT: [&str; 5] = ["timestamp", "created", "version", "rpc_protocol_version", "cluster_id"];
 
 /// Normalizes text output for comparison: removes time values and sorts the lines.
 pub(crate) fn same_text(text: &str) -> Vec<String> {
