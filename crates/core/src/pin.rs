@@ -4,6 +4,7 @@ mod codec;
 mod common_cid;
 mod created;
 mod depth;
+mod derived_mark;
 mod dropped;
 pub(crate) mod not_a_cid;
 mod options;

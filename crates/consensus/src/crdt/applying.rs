@@ -9,7 +9,7 @@ use super::{
     sealed_rows,
 };
 use cluster_core::{
-    PinKey,
+    Pin, PinKey,
     pinset::{
         Backend, Staged,
         backend::Accepted,
@@ -72,6 +72,12 @@ impl Backend for CrdtBackend {
         value: &mut Vec<u8>,
     ) -> Result<(), StoreError> {
         super::repairs::mark(staged, key, previous, value)
+    }
+
+    fn mark_derived(&self, pin: &Pin, value: &mut Vec<u8>) {
+        if pin.needs_derived_mark() {
+            *value = pin.encode_marked();
+        }
     }
 
     fn accept(&mut self, mutation: &mut Mutation<'_>, change: Accepted<'_>) -> Result<(), StoreError> {

@@ -60,7 +60,7 @@ impl CrdtBackend {
         if Base::of(shown.value()).is_some_and(|base| Some(base.block) == element.block()) {
             // The repair would be taken back with its base, so it becomes the user's version.
             let pin = Pin::decode_lossy(&key, shown.value());
-            let value = pin.encode();
+            let value = pin.encode_marked();
             self.add_pending(mutation, Accepted { key: &key, value: Some(&value), previous })?;
             mutation.put_pin(&key, &pin, &value, Some(&shown))
         } else if row.value.is_none() {

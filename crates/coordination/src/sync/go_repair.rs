@@ -2,6 +2,7 @@
 
 mod anti_entropy;
 mod contested;
+mod marking;
 
 use crate::{pinset_reader::PinsetReader, roster::Roster};
 use cluster_core::{PeerId, ports::Consensus};

@@ -1,6 +1,8 @@
 //! Protobuf encoding of pins for storage. The bytes match internals/wire-protocol.md#pins-as-values exactly.
 
-use super::{Metadata, Pin, PinDepth, PinKey, PinKind, PinOptions, ReplicationFactors};
+use super::{
+    Metadata, Pin, PinDepth, PinKey, PinKind, PinOptions, ReplicationFactors, derived_mark::is_mark,
+};
 use crate::{metric::UnixNanos, time::UnixSeconds};
 use cid::Cid;
 use libp2p_identity::PeerId;
@@ -31,6 +33,9 @@ struct PinMessage {
     created: i64,
     #[prost(bool, tag = "111")]
     is_claimed: bool,
+    /// The shard size, if the options have the mark of a derived pin in its place.
+    #[prost(uint64, tag = "114")]
+    shard_size: u64,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -72,6 +77,24 @@ impl Pin {
     /// Encodes the pin as protobuf. The encoding is deterministic: fields are in tag order, metadata is sorted by key,
     /// options are always present, and `user_allocations` is omitted.
     pub fn encode(&self) -> Vec<u8> {
+        self.to_message().encode_to_vec()
+    }
+
+    /// Encodes the pin for the Merkle-CRDT, where Go peers read it too. A derived pin gets a mark that survives their repairs.
+    pub fn encode_marked(&self) -> Vec<u8> {
+        let mut message = self.to_message();
+        if let Some(options) = message.options.as_mut().filter(|_| self.needs_derived_mark()) {
+            message.shard_size = std::mem::replace(&mut options.shard_size, self.derived_mark());
+            // Go repairs an updated pin by copying the earlier one again, with that one's mark. It ignores a CID that is
+            // followed by another byte, and our releases ignore the byte.
+            if !options.pin_update.is_empty() {
+                options.pin_update.push(0);
+            }
+        }
+        message.encode_to_vec()
+    }
+
+    fn to_message(&self) -> PinMessage {
         let options = &self.options;
         PinMessage {
             cid: self.cid.to_bytes(),
@@ -83,7 +106,8 @@ impl Pin {
                 replication_min: options.replication.min,
                 replication_max: options.replication.max,
                 name: options.name.clone(),
-                shard_size: options.shard_size,
+                // A line of a Go peer's export can have a mark.
+                shard_size: if is_mark(options.shard_size) { 0 } else { options.shard_size },
                 old_metadata: BTreeMap::new(),
                 pin_update: options.pin_update.map(|c| c.to_bytes()).unwrap_or_default(),
                 expire_at: options.expire_at.map_or(0, |t| t.0),
@@ -98,8 +122,8 @@ impl Pin {
             named: self.named.iter().map(|p| p.to_bytes()).collect(),
             created: self.created.map_or(0, |t| t.0),
             is_claimed: self.is_claimed,
+            shard_size: 0,
         }
-        .encode_to_vec()
     }
 
     /// Decodes a stored pin, taking the CID from `key` rather than `value`. Like Go IPFS Cluster, this drops malformed
@@ -117,7 +141,8 @@ impl Pin {
         let options = message.options.unwrap_or_default();
         let mut metadata: Metadata = options.old_metadata;
         metadata.extend(options.metadata.into_iter().map(|m| (m.key, m.value)));
-        Ok(Self {
+        let shard_size = [options.shard_size, message.shard_size].into_iter().find(|size| !is_mark(*size));
+        let mut pin = Self {
             cid: key.cid(),
             kind: PinKind::from_stored(message.kind),
             allocations: message.allocations.iter().filter_map(|b| PeerId::from_bytes(b).ok()).collect(),
@@ -130,7 +155,7 @@ impl Pin {
                     max: options.replication_max,
                 },
                 name: options.name,
-                shard_size: options.shard_size,
+                shard_size: shard_size.unwrap_or(0),
                 user_allocations: Vec::new(),
                 expire_at: (options.expire_at != 0).then_some(UnixSeconds(options.expire_at)),
                 metadata,
@@ -140,7 +165,11 @@ impl Pin {
             timestamp: (message.timestamp != 0).then_some(UnixSeconds(message.timestamp)),
             created: (message.created > 0).then_some(UnixNanos(message.created)),
             is_claimed: message.is_claimed,
-        })
+        };
+        if !pin.is_claimed && is_mark(options.shard_size) {
+            pin.is_claimed = options.shard_size == pin.derived_mark();
+        }
+        Ok(pin)
     }
 
     /// Decodes a stored pin, falling back to a [`PinKind::Bad`] placeholder without allocations. This way, one

@@ -144,6 +144,12 @@ impl GoRepair {
         if !self.is_trusted_go_peer(&peer) || !self.has_lowest_id() {
             return None;
         }
+        if progress.before.is_none()
+            && let Err(error) = self.mark_derived_pins().await
+        {
+            tracing::debug!(target: "crdt", %error, "cannot mark the pins that are derived from claims");
+            return Some((progress, SETTLE));
+        }
         let seen = match self.difference(peer, interval).await {
             Ok(seen) => seen,
             // The peer does not trust us, so it would ignore what we publish for it.

@@ -116,6 +116,9 @@ impl<B: Backend> Writer<B> {
         is_repair: bool,
         now: UnixMillis,
     ) -> Result<(Pin, Vec<u8>), StoreError> {
+        if let Planned::Put { pin, value } = &mut planned {
+            self.backend.mark_derived(pin, value);
+        }
         if is_repair && let (Planned::Put { value, .. }, Some(before)) = (&mut planned, &before) {
             self.backend.mark_repair(&self.staged, key, before.value(), value)?;
         }
@@ -147,7 +150,8 @@ impl<B: Backend> Writer<B> {
     /// Stages an imported pin verbatim, skipping the validation that new pins go through.
     pub(super) fn import(&mut self, pin: &Pin, now: UnixMillis) -> Result<Applied, StoreError> {
         let key = pin.key();
-        let value = pin.encode();
+        let mut value = pin.encode();
+        self.backend.mark_derived(pin, &mut value);
         let before = Before::read(&self.staged, &key)?;
         let applied_on = self.config.applied_on;
         let (mut mutation, backend) = self.mutation(now);
