@@ -3,7 +3,7 @@
 use crate::{failure::Failure, output::Output, parse::parse_duration, peer_names::find_peer};
 use cluster_client::{
     Client,
-    api_types::{PeerText, Timestamp},
+    api_types::{AddedOutput, PeerText, Timestamp},
 };
 use std::{
     collections::BTreeMap,
@@ -21,6 +21,18 @@ pub(crate) fn report_dropped(output: &mut Output, cid: &str, dropped: &[String])
         let dropped = dropped.join(", ");
         output.note(&format!(
             "{cid} was pinned already, and has lost {dropped}. `pin edit` changes only what is given"
+        ));
+    }
+}
+
+/// Says what the existing pin of an added root has kept. That is taken out of `root`, so that standard output is as with Go.
+pub(crate) fn report_kept(output: &mut Output, root: &mut AddedOutput) {
+    let options = std::mem::take(&mut root.kept_options);
+    if std::mem::take(&mut root.kept) {
+        let kept = if options.is_empty() { "its options".to_owned() } else { options.join(", ") };
+        output.note(&format!(
+            "{} was pinned already, and keeps {kept}. `pin edit` and `pin add` can change that",
+            root.cid
         ));
     }
 }

@@ -7,7 +7,7 @@ use super::upload::{
     Command, Content, Form, PieceStream, Selection, SelectionArgs, Source, TransferArgs, Uploaded,
 };
 use crate::{
-    failure::Failure, parse::parse_duration, peer_names::find_peer, pin_options::report_dropped,
+    failure::Failure, parse::parse_duration, peer_names::find_peer, pin_options::report_kept,
     session::Session, settle::wait_for, shards,
 };
 use clap::Args;
@@ -130,13 +130,16 @@ pub(super) async fn add(session: &mut Session, args: AddArgs) -> Result<(), Fail
     }
     session.output.flush()?;
     let cid = root.parse("cid").map_err(|error| Failure::client("reading the answer", error))?;
+    let asked = options.pin.replication_factor_min;
     let stored = session.client.allocation(&cid).await.map(|pin| pin.options);
     let factor = stored.unwrap_or(options.pin).replication_factor_min;
     if args.shard {
         shards::check_factor(session, factor);
     }
     if args.wait {
-        wait_for(session, WaitFor::new(cid, TrackerStatus::Pinned), factor.into(), bound).await?;
+        // An existing pin may need more copies than this upload has asked for.
+        let copies = if asked > 0 { asked } else { factor };
+        wait_for(session, WaitFor::new(cid, TrackerStatus::Pinned), copies.into(), bound).await?;
     }
     Ok(())
 }
@@ -166,7 +169,7 @@ impl Command for Adding<'_, '_> {
         let mut root = None;
         while let Some(line) = lines.next().await {
             let (mut line, mut printer) = (line?, self.printer.borrow_mut());
-            report_dropped(&mut printer.output.borrow_mut(), &line.cid, &std::mem::take(&mut line.dropped));
+            report_kept(&mut printer.output.borrow_mut(), &mut line);
             if line.cid.is_defined() {
                 root = (!line.name.contains('/')).then(|| line.clone());
                 if form == Form::Plain {

@@ -32,6 +32,7 @@ pub mod rows;
 mod sealed_rows;
 mod undelivered;
 mod upgrade;
+mod uploads;
 mod walks;
 
 pub use backend::CrdtBackend;

@@ -10,6 +10,7 @@ mod claims;
 mod job;
 mod listing;
 mod manifests;
+mod other_form;
 mod pages;
 mod repack;
 mod requests;

@@ -11,6 +11,7 @@ mod options;
 mod pin_key;
 mod pin_kind;
 mod replication;
+mod uploaded;
 
 pub use codec::PinDecodeError;
 pub use common_cid::with_cid_text;

@@ -65,12 +65,12 @@ async fn pinned(service: &Service, template: &PinRequest, answered: Bytes) -> By
     }
     let pinned = async {
         let cid = service.cluster.pins.resolve(crate::pins::path(&imported.root.cid.cid)?).await?;
-        let pin = service.cluster.pins.pin(pins::of(template, cid)).await?;
+        service.cluster.pins.pin_uploaded(pins::of(template, cid)).await?;
         service.cluster.pins.send_batch().await;
-        Ok::<_, ProxyError>(pin)
+        Ok::<_, ProxyError>(())
     };
     match pinned.await {
-        Ok(_) => answered,
+        Ok(()) => answered,
         Err(error) => {
             imported.root.pin_error_msg = ErrorChain(&error).to_string();
             line(&imported)

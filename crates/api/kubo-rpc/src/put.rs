@@ -108,9 +108,9 @@ impl RunningPut {
         for root in std::mem::take(&mut self.roots) {
             let pinned = async {
                 let cid = self.service.cluster.pins.resolve(crate::pins::path(&root)?).await?;
-                let pin = self.service.cluster.pins.pin(pins::of(template, cid)).await?;
+                self.service.cluster.pins.pin_uploaded(pins::of(template, cid)).await?;
                 self.service.cluster.pins.send_batch().await;
-                Ok::<_, ProxyError>(pin)
+                Ok::<_, ProxyError>(())
             };
             pinned.await.map_err(|error| ErrorChain(&error).to_string())?;
         }

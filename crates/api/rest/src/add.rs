@@ -45,7 +45,12 @@ const OPTIONS: Group = (
         WRAP_WITH_DIRECTORY,
         in_query("only-hash", Flag, "Only compute the CIDs. Nothing is stored or pinned."),
         in_query("no-pin", Flag, "Add the blocks without pinning them."),
-        in_query("keep-pin", Flag, "A root that is pinned already keeps its options."),
+        in_query(
+            "keep-pin",
+            Flag,
+            "A root that is pinned already keeps even the options that the upload would strengthen.",
+        ),
+        in_query("default-name", Text, "The name for a root that is not pinned yet, if name is not given."),
         in_query("shard", Flag, "Cut the content into shards, each of which has holders of its own."),
         SHARD_SIZE,
         in_query("pin-update", Text, "With shard=true: an earlier version, whose shards are reused."),

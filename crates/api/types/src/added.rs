@@ -28,12 +28,12 @@ pub struct AddedOutput {
     /// Cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub copies: Option<usize>,
-    /// Only for the root, and with `keep-pin`: whether it was pinned already, and has kept its options.
+    /// Only for the root: whether it was pinned already, and has kept options of its own. Not in Go IPFS Cluster.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub kept: bool,
-    /// Only for the root: the options that its earlier pin had, and the request did not give.
+    /// With `kept`: describes those that differ from the request's.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub dropped: Vec<String>,
+    pub kept_options: Vec<String>,
 }
 
 impl AddedOutput {

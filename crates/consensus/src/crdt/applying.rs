@@ -9,7 +9,7 @@ use super::{
     sealed_rows,
 };
 use cluster_core::{
-    Pin, PinKey,
+    PeerId, Pin, PinKey,
     pinset::{
         Backend, Staged,
         backend::Accepted,
@@ -78,6 +78,10 @@ impl Backend for CrdtBackend {
         if pin.needs_derived_mark() {
             *value = pin.encode_marked();
         }
+    }
+
+    fn mark_upload(&self, local: &PeerId, value: &mut Vec<u8>) {
+        super::uploads::mark(local, value);
     }
 
     fn accept(&mut self, mutation: &mut Mutation<'_>, change: Accepted<'_>) -> Result<(), StoreError> {

@@ -5,6 +5,7 @@ use super::{
     pending::elements,
     repairs::Base,
     rows::{ElementRow, MergedRow, OpenRemovalRow, PendingRow, Stamp, WalkRow},
+    uploads,
 };
 use cluster_core::{
     Pin, PinKey, UnixMillis,
@@ -211,10 +212,18 @@ impl CrdtBackend {
             let lost = live.iter().filter_map(|(_, row)| Pin::decode(key, row.value.as_deref()?).ok());
             mutation.changes.extend(note_hidden_pin(mutation.staged, key, lost)?);
         }
-        match shown.and_then(Base::of) {
-            Some(base) if !self.is_follower => self.overrule_repair(mutation, key, base),
-            _ => Ok(()),
+        if self.is_follower {
+            return Ok(());
         }
+        if let Some(base) = shown.and_then(Base::of) {
+            self.overrule_repair(mutation, key, base)?;
+        }
+        let has_new_version = before.is_some() && live.len() > old;
+        let values = shown.into_iter().chain(live.iter().filter_map(|(_, row)| row.value.as_deref()));
+        if has_new_version && hidden.is_empty() && uploads::has_own(&mutation.local, values) {
+            self.undo_weakening(mutation, key)?;
+        }
+        Ok(())
     }
 }
 

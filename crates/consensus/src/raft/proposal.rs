@@ -214,8 +214,15 @@ fn read(bytes: &[u8]) -> Option<Proposal> {
         let rules = if version > CLAIMS_V1 { Rules::V2 } else { Rules::V1 };
         kind = OperationKind::Claim(ClaimChange::decode(claim, rules, kind.key(), kind.pin())?.into());
     }
-    let operation =
-        Operation { precondition, request_id, expires_in, ranked_candidates, is_repair, rows, kind };
+    let operation = Operation {
+        precondition,
+        request_id,
+        expires_in,
+        ranked_candidates,
+        is_repair,
+        rows,
+        ..Operation::new(kind)
+    };
     row.is_empty().then_some(Proposal { ordered: Ordered { operation, replication }, at, nonce, last_term })
 }
 

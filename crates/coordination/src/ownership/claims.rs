@@ -8,10 +8,13 @@ mod copies;
 mod reconciler;
 mod replacement;
 mod requests;
+mod uploads;
 
 pub(crate) use admission::Details;
 pub(crate) use copies::Copies;
 pub use reconciler::ClaimReconciler;
+pub(crate) use requests::RECHECKS;
+pub(crate) use uploads::{Kept, UploadedRoot};
 
 use crate::{PinService, Tables, pinset_reader::PinsetReader, roster::Roster, status::ClusterStatus};
 use cluster_core::{

@@ -1,7 +1,7 @@
 //! Pins and unpins of the operator that are about a sharded root, or change the form of a pin.
 
 use super::{Sharding, impossible, rooms::Rooms};
-use crate::ownership::claims::unless_outdated;
+use crate::ownership::claims::{UploadedRoot, unless_outdated};
 use cluster_core::{
     Cid, PeerId, Pin, PinDepth, PinKey, PinKind, PinOptions, ReplicationPolicy,
     access::{Caller, Scopes, weakening},
@@ -42,6 +42,14 @@ impl PinApi for PinsWithRoots {
             true => Box::pin(self.pin_in(request, None)),
             false => self.whole.pin(request),
         }
+    }
+
+    fn pin_uploaded(&self, mut request: PinRequest) -> Answer<'_, ()> {
+        // As in `add`: an update would replace the options of an existing pin by those of another.
+        request.pin.options.pin_update = None;
+        Box::pin(
+            async move { self.sharding.pin_whole_upload(&UploadedRoot::of_pin(request)).await.map(drop) },
+        )
     }
 
     fn unpin(
@@ -270,7 +278,7 @@ impl Sharding {
         self.create(&record).await.map(|()| record)
     }
 
-    async fn edit(&self, current: &Record, options: PinOptions) -> Result<Record, ApiError> {
+    pub(super) async fn edit(&self, current: &Record, options: PinOptions) -> Result<Record, ApiError> {
         let change = |newest: Record| {
             let PinOptions { shard_size, pin_update, .. } = newest.options;
             let state = if newest.layout.is_some() { State::Complete } else { State::Splitting };
@@ -279,14 +287,6 @@ impl Sharding {
             (newest.changed == current.changed).then_some(Record { options, ..edited })
         };
         self.update(current.id, change).await?.ok_or_else(|| rejected(Rejection::PreconditionFailed))
-    }
-
-    /// Notes that the operator has a whole pin of `root` now.
-    pub(crate) async fn begin_join(&self, root: PinKey) -> Result<(), ApiError> {
-        match self.shown(root).await? {
-            Some(record) => self.advance(&record, State::Joining).await,
-            None => Ok(()),
-        }
     }
 
     /// Chooses peers that have room for all of a root, and prefers those that have most of it.

@@ -8,9 +8,12 @@ use super::{
     repack::{Completed, size_limit},
     requests::NOT_FOR_TENANTS,
 };
-use crate::delivery::Destinations;
+use crate::{
+    delivery::Destinations,
+    ownership::claims::{Kept, UploadedRoot},
+};
 use cluster_core::{
-    Cid, Pin, PinKey,
+    Cid, Pin, PinKey, PinKind, PinOptions,
     byte_size::ByteSize,
     ports::{
         add_api::{AddInputError, AddRequest, AddedEntry, CANNOT_ASSEMBLE},
@@ -159,20 +162,23 @@ impl ShardedUpload {
         request: &AddRequest,
         report: &mut AddedEntry,
     ) -> Result<(), ApiError> {
+        let sharding = self.builder.sharding.clone();
+        let id = self.builder.record.id;
+        let uploaded = UploadedRoot::of_add(root, request);
+        sharding.roster.takedowns.check(&root)?;
+        sharding.catch_up().await?;
+        let before = sharding.own_pin(PinKey::from_cid(&root)).await?.map(|(pin, _)| pin);
+        if let Some(whole) = &before
+            && sharding.stays_whole(whole).await
+        {
+            return self.leave_whole(&uploaded, report).await;
+        }
+
         for cut in self.cutter.finish() {
             self.apply(cut).await?;
         }
         self.store_interior().await?;
-        let (sharding, id) = (self.builder.sharding.clone(), self.builder.record.id);
-        sharding.roster.takedowns.check(&root)?;
-        let before = sharding.own_pin(PinKey::from_cid(&root)).await?.map(|(pin, _)| pin);
-        let options = &mut self.builder.record.options;
-        if let Some(before) = before.as_ref().filter(|_| request.keeps_pin) {
-            let (shard_size, pin_update) = (options.shard_size, options.pin_update);
-            (*options, report.is_kept) =
-                (cluster_core::PinOptions { shard_size, pin_update, ..before.options.clone() }, true);
-        }
-        let pin = Pin { options: options.clone(), ..Pin::new(root) };
+        let (pin, _) = self.pin_after(before.as_ref(), &uploaded)?;
         sharding.check_change(&request.by, before.as_ref(), &pin)?;
 
         let unfinished = self.unfinished().await?;
@@ -190,22 +196,23 @@ impl ShardedUpload {
                 error => error,
             })?;
         sharding.claims.pin_service.send_batch().await;
+        // Read again, because the pin may have been edited while the shards got their copies.
+        let before = sharding.own_pin(PinKey::from_cid(&root)).await?.map(|(pin, _)| pin);
+        let (pin, kept) = self.pin_after(before.as_ref(), &uploaded)?;
+        let first_pinned = before.as_ref().and_then(Pin::inherited_creation);
         let complete = |record: Record| {
             // As of now, so that it is later than a record that was made during the upload.
             let record = Record { root: Some(root), layout: Some(layout), created: now(), ..record };
-            let record = Record { options: pin.options.clone(), ..record };
+            let record = Record { options: pin.options.clone(), first_pinned, ..record };
             Some(record.changed_to(State::Complete, sharding.roster.local, now()))
         };
         let record = sharding.update(id, complete).await?;
         let stored = record.as_ref().and_then(Record::to_pin).ok_or(ApiError::NotPinned)?;
         sharding.claims.pin_service.audit.record_pin(&request.by, "add", &stored);
-        report.copies = Some(stored.options.replication.needed());
-        report.dropped.extend(
-            before
-                .iter()
-                .filter(|_| !report.is_kept)
-                .flat_map(|it| it.dropped_by(&request.pin, &stored.options)),
-        );
+        report.copies = Some(self.builder.record.options.replication.needed());
+        if let Some(kept) = kept {
+            kept.report(report);
+        }
 
         for (record, parts) in unfinished {
             let has_ended =
@@ -215,6 +222,45 @@ impl ShardedUpload {
                 sharding.local.failures.report("give up the upload that another has completed", outcome);
             }
         }
+        Ok(())
+    }
+
+    /// Returns the pin that the root becomes, and what it keeps of the operator's pin `before`.
+    fn pin_after(
+        &self,
+        before: Option<&Pin>,
+        uploaded: &UploadedRoot,
+    ) -> Result<(Pin, Option<Kept>), ApiError> {
+        let Builder { sharding, record, .. } = &self.builder;
+        let (mut pin, kept) = match before {
+            None => (uploaded.new_pin(), None),
+            Some(before) => {
+                // A whole pin gets here only without a copy, and then has no form to keep.
+                let before = Pin { kind: PinKind::Meta, ..before.clone() };
+                let (pin, kept) = sharding.claims.after_upload(&before, uploaded)?;
+                (pin, Some(kept))
+            }
+        };
+        let PinOptions { replication, shard_size, pin_update, .. } = record.options.clone();
+        pin.options = PinOptions {
+            replication: pin.options.replication.or(replication),
+            shard_size,
+            pin_update,
+            ..pin.options
+        };
+        Ok((pin, kept))
+    }
+
+    /// Strengthens the whole pin of the root, and gives up the shards.
+    async fn leave_whole(&self, uploaded: &UploadedRoot, report: &mut AddedEntry) -> Result<(), ApiError> {
+        let Builder { sharding, record, .. } = &self.builder;
+        if let Some(kept) = Box::pin(sharding.claims.pin_upload(uploaded)).await? {
+            kept.report(report);
+        }
+        sharding.claims.pin_service.send_batch().await;
+        sharding.advance(record, State::Abandoned).await?;
+        report.allocations = sharding.claims.complete_holders(&uploaded.asked.cid).await?;
+        report.copies = Some(report.allocations.len());
         Ok(())
     }
 

@@ -1,7 +1,7 @@
 //! Hooks through which a consensus backend adds its own logic and rows to the pinset writer.
 
 use super::{counters::Counters, mutation::Mutation, staged::Staged};
-use crate::{Pin, PinKey, ports::datastore::StoreError, tables::Rows};
+use crate::{PeerId, Pin, PinKey, ports::datastore::StoreError, tables::Rows};
 
 /// A validated change to one pin, which the pinset writer passes to the consensus backend.
 #[derive(Debug, Clone, Copy)]
@@ -50,6 +50,9 @@ pub trait Backend: Send {
 
     /// Makes `value`, the encoded `pin`, stay derived from claims whichever program repairs it.
     fn mark_derived(&self, _pin: &Pin, _value: &mut Vec<u8>) {}
+
+    /// Notes in `value` that an upload to the peer `local` has made it.
+    fn mark_upload(&self, _local: &PeerId, _value: &mut Vec<u8>) {}
 
     /// Returns the encoded versions of a pin that have lost to the present one, but were never unpinned.
     ///

@@ -57,8 +57,10 @@ pub struct AddRequest {
     pub wrapper: EntryAttributes,
     /// Whether to report how much of each file was read.
     pub progress: bool,
-    /// Whether a root that is pinned already keeps its options.
+    /// Whether a root that is pinned already keeps even the options that the upload would strengthen.
     pub keeps_pin: bool,
+    /// The name for a root that is not pinned yet, if `pin` has none.
+    pub default_name: String,
     /// About how many bytes the upload has, if the client has said so.
     pub size: Option<u64>,
     /// A pin with mostly the same content. Its holders get the blocks.
@@ -188,10 +190,10 @@ pub struct AddedEntry {
     pub allocations: Vec<PeerId>,
     /// How many peers in `allocations` received every block. Only set for the root.
     pub copies: Option<usize>,
-    /// Whether the root was pinned already, and has kept its options.
+    /// Whether the root was pinned already, and has kept options of its own.
     pub is_kept: bool,
-    /// The options that an earlier pin of the root had, and this one lacks.
-    pub dropped: Vec<String>,
+    /// Describes those that differ from the request's.
+    pub kept_options: Vec<String>,
 }
 
 /// Adds content to the cluster.

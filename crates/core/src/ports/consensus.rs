@@ -112,6 +112,9 @@ pub struct Operation {
     /// Whether a peer changes the pin's allocations by itself. Such a change keeps the pin's timestamp, and yields to
     /// what a user does to the pin on another peer meanwhile.
     pub is_repair: bool,
+    /// Whether this is the pin of an upload, which must not weaken a version that this peer does not know yet. With Raft, the
+    /// precondition sees to that, so its log does not have this.
+    pub is_upload: bool,
     /// Rows of tables that are written if the operation is applied, in the same change.
     pub rows: Rows,
 }
@@ -126,6 +129,7 @@ impl Operation {
             expires_in: None,
             ranked_candidates: Vec::new(),
             is_repair: false,
+            is_upload: false,
             rows: Rows::default(),
         }
     }

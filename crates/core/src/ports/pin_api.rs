@@ -12,6 +12,11 @@ pub trait PinApi: Send + Sync + 'static {
     /// Pins a CID.
     fn pin(&self, request: PinRequest) -> Answer<'_, (Pin, Etag)>;
 
+    /// Pins the root of an upload that did not come by `add`. Unlike [`PinApi::pin`], this never weakens an existing pin.
+    fn pin_uploaded(&self, request: PinRequest) -> Answer<'_, ()> {
+        Box::pin(async move { self.pin(request).await.map(drop) })
+    }
+
     /// Removes a pin from the pinset and returns the removed pin.
     fn unpin(
         &self,

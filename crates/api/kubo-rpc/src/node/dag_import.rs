@@ -102,7 +102,7 @@ async fn pin_if_complete(
     }
     cluster_for(&request.head, &request.service.cluster)
         .pins
-        .pin(pins::of(template, as_root(&root)?))
+        .pin_uploaded(pins::of(template, as_root(&root)?))
         .await?;
     Ok(())
 }

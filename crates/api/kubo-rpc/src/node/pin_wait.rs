@@ -55,6 +55,16 @@ pub(crate) async fn pin(
     around(service, api, head, &new.pin.clone(), async { Ok(api.pins.pin(new).await.map(drop)?) }).await
 }
 
+/// Like [`pin`], for content that the call has brought.
+pub(super) async fn pin_uploaded(
+    service: &Arc<Service>,
+    api: PinPorts<'_>,
+    head: &Parts,
+    new: PinRequest,
+) -> Result<(), ProxyError> {
+    around(service, api, head, &new.pin.clone(), async { Ok(api.pins.pin_uploaded(new).await?) }).await
+}
+
 /// Like [`pin`], for any `change` that makes `pin`.
 pub(crate) async fn around(
     service: &Arc<Service>,

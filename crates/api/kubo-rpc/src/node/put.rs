@@ -116,7 +116,12 @@ async fn put(request: &Request, recipe: Recipe) -> Result<Vec<(LongCid, usize)>,
     let api = cluster_for(&request.head, &request.service.cluster);
     let pinned = stream::iter(roots)
         .map(|root| {
-            pin_wait::pin(&request.service, api.as_ref().into(), &request.head, pins::of(&template, root))
+            pin_wait::pin_uploaded(
+                &request.service,
+                api.as_ref().into(),
+                &request.head,
+                pins::of(&template, root),
+            )
         })
         .buffered(pins::MAX_CONCURRENT);
     pinned.map_ok(drop).try_collect::<()>().await?;

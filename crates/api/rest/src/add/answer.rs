@@ -68,7 +68,7 @@ fn output(report: &AddReport) -> AddedOutput {
             allocations: Some(entry.allocations.iter().map(PeerText::from).collect()),
             copies: entry.copies,
             kept: entry.is_kept,
-            dropped: entry.dropped.clone(),
+            kept_options: entry.kept_options.clone(),
         },
     }
 }

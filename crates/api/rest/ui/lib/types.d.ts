@@ -162,6 +162,7 @@ export interface Added {
   cid: string;
   size: number;
   kept?: boolean;
+  kept_options?: string[];
 }
 export interface Presence {
   cid: string;

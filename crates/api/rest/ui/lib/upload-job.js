@@ -4,7 +4,7 @@ import { ApiError, hasCode, object } from "./api.js";
 import { quotaRefusals } from "./quota.js";
 import { rootsOf, send } from "./upload.js";
 
-/** @import { Added, Pin, Session } from "./types.js" */
+/** @import { Added, Session } from "./types.js" */
 /** @import { Job } from "./upload-queue.js" */
 
 const TRANSIENT = [0, 408, 429, 502, 503, 504];
@@ -38,30 +38,19 @@ async function checkReadable({ entries }) {
   }
 }
 
-/** The upload has kept an existing pin. This changes only what the user has typed. @param {string} cid @param {Job} job */
-async function editKept(cid, { edit }) {
-  const body = JSON.stringify(edit);
-  const isEdited = body !== "{}";
-  try {
-    /** @type {Pin} */
-    const pin = await (isEdited ? object("PATCH", `pins/${cid}`, { body }) : object("GET", `allocations/${cid}`));
-    if (isEdited) return "Already pinned. Only the options that you entered were changed.";
-    return pin.name ? `Already pinned as ${pin.name}` : "Already pinned, without a name.";
-  } catch (error) {
-    const cause = /** @type {Error} */ (error).message;
-    return isEdited ? `Already pinned, and its options could not be changed: ${cause}` : "Already pinned.";
-  }
+/** @param {Added} root */
+function keptNote({ kept, kept_options = [] }) {
+  return kept ? `Already pinned. It keeps ${kept_options.join(", ") || "its options"}.` : "";
 }
 
 /** @param {Job} job @param {Session} session @param {(change: Partial<Job>) => void} report @param {AbortSignal} signal */
 export async function runJob(job, session, report, signal) {
   const query = {
     ...job.options,
-    name: job.name,
+    "default-name": job.name,
     "wrap-with-directory": rootsOf(job.entries).length > 1,
     // Without a stream, every failure is an HTTP status.
     "stream-channels": "false",
-    "keep-pin": true,
   };
   let attempts = 0;
   let isThrottled = false;
@@ -77,8 +66,8 @@ export async function runJob(job, session, report, signal) {
       report({ note: "" });
       /** @type {Added[]} */
       const added = await send("add", job.entries, query, (share) => report({ share }), signal);
-      const { cid, kept } = /** @type {Added} */ (added.at(-1));
-      return { cid, note: kept ? await editKept(cid, job) : "" };
+      const root = /** @type {Added} */ (added.at(-1));
+      return { cid: root.cid, note: keptNote(root) };
     } catch (error) {
       if (signal.aborted || !(error instanceof ApiError)) throw error;
       isThrottled = hasCode(error, 429);

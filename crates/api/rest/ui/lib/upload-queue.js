@@ -5,7 +5,7 @@ import { runJob } from "./upload-job.js";
 
 /** @import { Query, Session } from "./types.js" */
 /** @import { Item } from "./upload.js" */
-/** @typedef {Item & {options: Query, edit: object}} Upload `edit` applies if the content is already pinned */
+/** @typedef {Item & {options: Query}} Upload */
 /** @typedef {"waiting" | "running" | "done" | "failed" | "cancelled"} State */
 /** @typedef {Upload & {state: State, share: number, note: string, cid?: string, stop?: AbortController}} Job */
 

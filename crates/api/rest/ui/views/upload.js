@@ -98,8 +98,9 @@ function UploadForm({ picked, close }) {
 
   /** @param {import("../parts/forms.js").Values} value */
   async function onSubmit(value) {
-    const [options, edit] = [optionsFrom(value), editFrom(value, only?.name ?? "")];
-    enqueue(fitting.map((item) => ({ ...item, name: options.name || item.name, options, edit })));
+    // Only a name that was typed may replace that of an existing pin.
+    const options = { ...optionsFrom(value), name: editFrom(value, only?.name ?? "").name ?? "" };
+    enqueue(fitting.map((item) => ({ ...item, name: options.name || item.name, options })));
     close();
   }
   const submit =

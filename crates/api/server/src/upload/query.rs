@@ -115,6 +115,7 @@ impl AddQuery {
                 wrap,
                 progress,
                 keeps_pin: switch("keep-pin")?.unwrap_or(false),
+                default_name: text("default-name").unwrap_or_default(),
                 is_sharded,
                 beside,
                 incremental: number(query, "upload")?,

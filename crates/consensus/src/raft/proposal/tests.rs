@@ -82,7 +82,7 @@ fn proposal(random: &mut ChaCha8Rng) -> Proposal {
             .then(|| Duration::new(random.random(), random.random_range(0..1_000_000_000))),
         ranked_candidates: peers(random, 5),
         is_repair: random.random(),
-
+        is_upload: false,
         rows: (peers(random, 2).into_iter())
             .map(|peer| {
                 (format!("claim/{peer}"), cluster_core::tables::Version { val: vec![1], marker: (7, peer) })

@@ -16,7 +16,7 @@ use cluster_core::{
 use cluster_runtime::now;
 
 /// How often a pin is checked again because it has changed between the check and the write.
-const RECHECKS: usize = 8;
+pub(crate) const RECHECKS: usize = 8;
 
 type Outcome = Result<(Pin, Etag), ApiError>;
 
@@ -91,14 +91,15 @@ impl ClaimService {
         details: Details,
     ) -> Outcome {
         let is_pin = operation.kind.pin().is_some();
-        let is_plain_pin = is_pin && operation.precondition == Precondition::None;
+        let is_upload = operation.is_upload;
+        let is_plain_pin = is_upload || (is_pin && operation.precondition == Precondition::None);
         if is_pin {
             by.check(Scopes::PIN, "pin")?
         } else {
             by.check(Scopes::UNPIN, "unpin")?
         }
         // An edit brings nothing back, and a drain may need it.
-        let is_edit = matches!(operation.precondition, Precondition::IfMatch(_));
+        let is_edit = !is_upload && matches!(operation.precondition, Precondition::IfMatch(_));
         operation
             .kind
             .pin()
@@ -110,7 +111,8 @@ impl ClaimService {
             false => Box::pin(self.submit_unless_weaker(by, operation, &details)).await?,
         };
         self.pin_service.audit.record_pin(by, action, &pin);
-        if is_plain_pin && !pin.allocations.is_empty() && (pin.is_claimed || by.tenant.is_some()) {
+        if is_plain_pin && !pin.allocations.is_empty() && (is_upload || pin.is_claimed || by.tenant.is_some())
+        {
             let (receivers, needed) = (&details.receivers, pin.options.replication.needed());
             let living = if receivers.is_empty() { &self.roster.running() } else { receivers };
             if pin.allocations.iter().filter(|peer| living.contains(peer)).count() < needed {

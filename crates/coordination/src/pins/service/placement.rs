@@ -57,7 +57,8 @@ impl PinService {
         };
         operation.ranked_candidates = self.candidates(&request.options.user_allocations, &[]);
         // Nearly all pins are new. Trying that first saves them a read of the store.
-        if operation.precondition == Precondition::None && operation.request_id.is_none() {
+        let may_be_new = matches!(operation.precondition, Precondition::None | Precondition::IfAbsent);
+        if may_be_new && operation.request_id.is_none() {
             let as_new = Operation { precondition: Precondition::IfAbsent, ..operation.clone() };
             match submit(as_new).await {
                 Err(SubmitError::Rejected(Rejection::PreconditionFailed)) => {}

@@ -64,7 +64,7 @@ impl<B: Backend> Writer<B> {
             Err(rejection) => return Ok(Err(rejection)),
         };
         let (mut pin, mut value) = match planned {
-            Some(planned) => self.stage_pin(&key, planned, before, operation.is_repair, now)?,
+            Some(planned) => self.stage_pin(&key, planned, before, operation, now)?,
             None => (Pin::new(key.cid()), Vec::new()),
         };
         if let Some(own) = own {
@@ -113,13 +113,22 @@ impl<B: Backend> Writer<B> {
         key: &PinKey,
         mut planned: Planned,
         before: Option<Before>,
-        is_repair: bool,
+        operation: &Operation,
         now: UnixMillis,
     ) -> Result<(Pin, Vec<u8>), StoreError> {
         if let Planned::Put { pin, value } = &mut planned {
             self.backend.mark_derived(pin, value);
+            // The versions of an unsent removal stay as hidden ones, and must not strengthen this one.
+            if operation.is_upload
+                && !pin.is_claimed
+                && !self.backend.has_unsent_removal(&self.staged, key)?
+            {
+                self.backend.mark_upload(&self.config.local, value);
+            }
         }
-        if is_repair && let (Planned::Put { value, .. }, Some(before)) = (&mut planned, &before) {
+        if operation.is_repair
+            && let (Planned::Put { value, .. }, Some(before)) = (&mut planned, &before)
+        {
             self.backend.mark_repair(&self.staged, key, before.value(), value)?;
         }
         let change = Accepted {

@@ -1,0 +1,99 @@
+//! Uploads of a root that is pinned in the other form. The pin keeps its form, and the uploaded blocks become garbage
+//! (reference/behaviour.md#if-pinned-content-is-added-again).
+
+use super::{Sharding, impossible};
+use crate::ownership::claims::{Kept, RECHECKS, UploadedRoot};
+use cluster_core::{
+    Pin, PinDepth, PinKind,
+    ports::{
+        cluster_api::ApiError,
+        consensus::{Rejection, SubmitError},
+    },
+    shards::Record,
+};
+use futures_util::TryStreamExt;
+use std::{sync::Arc, time::Duration};
+use tokio::time::{Instant, sleep};
+
+/// A holder that has only just received the content confirms its copy within this time.
+const CONFIRM_LIMIT: Duration = Duration::from_secs(5);
+const ASK_EVERY: Duration = Duration::from_millis(100);
+
+impl Sharding {
+    /// Pins the root of an upload without shards. Returns what an earlier pin has kept; `None` if there was none.
+    pub(crate) async fn pin_whole_upload(
+        self: &Arc<Self>,
+        root: &UploadedRoot,
+    ) -> Result<Option<Kept>, ApiError> {
+        if root.by.tenant.is_some() || !self.is_used() {
+            return self.claims.pin_upload(root).await;
+        }
+        self.catch_up().await?;
+        let mut rechecks = 0;
+        while let Some(record) = self.shown(root.asked.key()).await? {
+            match self.strengthen(&record, root).await {
+                Err(ApiError::Submit(SubmitError::Rejected(Rejection::PreconditionFailed)))
+                    if rechecks < RECHECKS =>
+                {
+                    rechecks += 1
+                }
+                outcome => return outcome.map(Some),
+            }
+        }
+        self.claims.pin_upload(root).await
+    }
+
+    async fn strengthen(self: &Arc<Self>, record: &Record, root: &UploadedRoot) -> Result<Kept, ApiError> {
+        let before = record.to_pin().ok_or(ApiError::NotPinned)?;
+        let (pin, kept) = self.claims.after_upload(&before, root)?;
+        self.roster.takedowns.check(&pin.cid)?;
+        self.check_change(&root.by, Some(&before), &pin)?;
+        // A successful upload promises that the content is stored.
+        if self.lacks_a_shard(record).await? {
+            let cause = format!(
+                "{} is pinned in shards, and no running peer has some of them: add it with shard, which replaces those",
+                pin.cid
+            );
+            return impossible("add the content", cause);
+        }
+        if pin.options != before.options {
+            self.edit(record, self.check_options(pin.options.clone())?).await?;
+        }
+        self.claims.pin_service.audit.record_pin(&root.by, "add", &pin);
+        Ok(kept)
+    }
+
+    /// A root that is still being split lacks none: its job finds the uploaded blocks.
+    async fn lacks_a_shard(self: &Arc<Self>, record: &Record) -> Result<bool, ApiError> {
+        if record.layout.is_none() {
+            return Ok(false);
+        }
+        let mut pages = self.survey(self.parts(record).await?);
+        while let Some(page) = pages.try_next().await? {
+            for surveyed in page.iter().filter(|it| it.to_copies().pinned.is_empty()) {
+                match &surveyed.pin {
+                    Some(pin) if self.has_copy_soon(pin).await => {}
+                    _ => return Ok(true),
+                }
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns whether the operator's pin `before` stays whole after an upload in shards. Without any complete copy, such as
+    /// of content that fits on no peer, the shards are all there is.
+    pub(super) async fn stays_whole(&self, before: &Pin) -> bool {
+        before.kind == PinKind::Data && before.depth != PinDepth::DIRECT && self.has_copy_soon(before).await
+    }
+
+    async fn has_copy_soon(&self, pin: &Pin) -> bool {
+        let began = Instant::now();
+        while self.confirmed(pin).await.is_empty() {
+            if began.elapsed() >= CONFIRM_LIMIT {
+                return false;
+            }
+            sleep(ASK_EVERY).await;
+        }
+        true
+    }
+}
