@@ -112,8 +112,11 @@ pub(crate) enum Command {
     /// It has the pins, tenants, tokens, claims, and the names with their keys. "cluster-service state restore" takes it.
     ///
     /// By default, any writer's identity.json decrypts it. So does the cluster secret, unless followers have that.
+    ///
+    /// A backup that may lack some of the cluster's state is written too, with the status 4.
     #[command(after_help = "backup cluster.backup\n\
-        backup --passphrase cluster.backup")]
+        backup --passphrase cluster.backup\n\
+        backup verify cluster.backup")]
     Backup(backup::BackupArgs),
     /// Pause or resume healing, drains and rebalancing
     #[command(subcommand)]
@@ -192,6 +195,14 @@ pub(crate) async fn run(program: &Program, cli: Cli, mut output: Output) -> Exit
     let command = match command {
         Command::Context(command) => {
             return match context::context(&global, command, &mut output).await {
+                Ok(()) => Exit::Success.into(),
+                Err(failure) => failure.report(&mut output),
+            };
+        }
+        Command::Backup(backup::BackupArgs {
+            command: Some(backup::BackupCommand::Verify(args)), ..
+        }) => {
+            return match backup::verify(&global, &args, &mut output).await {
                 Ok(()) => Exit::Success.into(),
                 Err(failure) => failure.report(&mut output),
             };

@@ -26,7 +26,7 @@ pub(crate) enum Failure {
         /// The action that timed out, for the error message.
         doing: &'static str,
     },
-    /// `health content` has printed that a pin lacks copies.
+    /// `health content` has printed that a pin lacks copies, or `backup verify` what the cluster has lost.
     #[error("the content is not safe")]
     NotSafe,
     /// A command has printed why its verdict is not known.

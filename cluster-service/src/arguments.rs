@@ -257,15 +257,30 @@ pub(crate) enum IpfsVerb {
         allow_public: bool,
     },
     /// Copy the content of the embedded node to a folder. The peer may run
-    #[command(after_help = "ipfs backup /backups/content")]
+    #[command(after_help = "ipfs backup /backups/content\n\
+        ipfs backup verify /backups/content")]
+    #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
     Backup {
+        #[command(subcommand)]
+        verb: Option<IpfsBackupVerb>,
         /// A new or empty folder
-        #[arg(value_name = "folder")]
-        folder: PathBuf,
+        #[arg(value_name = "folder", required = true)]
+        folder: Option<PathBuf>,
     },
     /// Accept this peer's pinset as complete, after its store or the index of its embedded node was lost
     #[command(after_help = "ipfs trust-pinset")]
     TrustPinset,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum IpfsBackupVerb {
+    /// Check every block of a copy against its hash, and which pins of this peer are whole in it. The peer may run
+    #[command(after_help = "ipfs backup verify /backups/content")]
+    Verify {
+        /// The folder of "ipfs backup". It is only read
+        #[arg(value_name = "folder")]
+        folder: PathBuf,
+    },
 }
 
 impl IpfsVerb {
@@ -284,7 +299,10 @@ impl IpfsVerb {
             }
             Self::Link { folder } => IpfsCommand::Link(folder),
             Self::Move { to, allow_public } => IpfsCommand::Move { to, allow_public },
-            Self::Backup { folder } => IpfsCommand::Backup(folder),
+            Self::Backup { verb: Some(IpfsBackupVerb::Verify { folder }), .. } => {
+                IpfsCommand::VerifyBackup(folder)
+            }
+            Self::Backup { verb: None, folder } => IpfsCommand::Backup(folder.unwrap_or_default()),
             Self::TrustPinset => IpfsCommand::TrustPinset,
         };
         Command::Ipfs { base, command }

@@ -16,6 +16,7 @@ use clap::Subcommand;
 use cluster_client::api_types::{
     Alert, BandwidthByProtocol, Certificate, CrdtHealth, Metric, RaftHealth, Timestamp, json,
 };
+use cluster_runtime::{OldFile, make_way_for_output};
 use std::{
     fs,
     io::{self, Write},
@@ -101,7 +102,9 @@ pub(super) async fn health(session: &mut Session, command: HealthCommand) -> Res
             if file.is_empty() {
                 return Ok(session.output.bytes(&drawing)?);
             }
-            cluster_runtime::keep_copy_before_output(std::path::Path::new(&file))
+            let is_graph =
+                |text: &str| text.starts_with("digraph cluster ") || text.contains("\"cluster_id\":");
+            make_way_for_output(std::path::Path::new(&file), |old| OldFile::of_report(old, is_graph))
                 .and_then(|()| fs::write(&file, &drawing))
                 .map_err(|e| Failure::client("creating output file", format!("{file}: {e}")))
         }

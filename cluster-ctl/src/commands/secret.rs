@@ -3,10 +3,10 @@
 use crate::{failure::Failure, session::Session, text::Text};
 use clap::Subcommand;
 use cluster_client::api_types::SecretStatus;
-use cluster_runtime::{PRIVATE, keep_copy_before_output, replace_file};
+use cluster_runtime::{OldFile, PRIVATE, make_way_for_output, replace_file};
 use std::{
     io::{self, Write},
-    path::PathBuf,
+    path::{Path, PathBuf},
 };
 
 #[derive(Debug, Subcommand)]
@@ -47,7 +47,8 @@ pub(super) async fn secret(session: &mut Session, command: SecretCommand) -> Res
         SecretCommand::Export { file } => {
             let text = session.client.export_secret().await?.secret + "\n";
             let written = super::backup::destination(&file).and_then(|path| {
-                keep_copy_before_output(&path).and_then(|_| replace_file(&path, PRIVATE, text.as_bytes()))
+                make_way_for_output(&path, |old| judge_secret(old, &text))
+                    .and_then(|()| replace_file(&path, PRIVATE, text.as_bytes()))
             });
             return written.map_err(|error| {
                 Failure::client("writing the secret", format!("{}: {error}", file.display()))
@@ -55,6 +56,16 @@ pub(super) async fn secret(session: &mut Session, command: SecretCommand) -> Res
         }
     };
     print_status(session, &status)
+}
+
+/// An earlier secret may be the only key of a backup.
+fn judge_secret(old: &Path, secret: &str) -> io::Result<OldFile> {
+    let is_same = OldFile::of_report(old, |text| text.trim() == secret.trim())? == OldFile::Superseded;
+    Ok(if is_same {
+        OldFile::Superseded
+    } else {
+        OldFile::Needed("it has another secret, or none".to_owned())
+    })
 }
 
 pub(super) fn print_status(

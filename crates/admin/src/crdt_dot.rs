@@ -6,7 +6,7 @@ use cluster_consensus::crdt::draw;
 
 pub(crate) fn run(prepared: &Prepared, options: &StateCrdtDot) -> Result<(), StateError> {
     let opened = OpenedState::open(prepared, BesideGo::Refuse)?;
-    output::write(options.file.as_deref(), |out| {
+    output::write_as(&output::Kind::Drawing, options.file.as_deref(), |out| {
         draw(&*opened.store.long_snapshot()?, |text| out.write(text.as_bytes()))
     })?;
     opened.store.close()?;

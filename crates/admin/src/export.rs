@@ -2,8 +2,9 @@
 
 use crate::{
     BesideGo, OpenedState, StateError, StateExport,
+    earlier_exports::EarlierExports,
     left_behind::{self, Stored},
-    output::{self, Output},
+    output::{self, Kind, Output},
     progress::Progress,
 };
 use cluster_api_types::{Pin, TextCache, json};
@@ -29,9 +30,11 @@ pub(crate) fn run(prepared: &Prepared, options: &StateExport) -> Result<(), Stat
     }
     let opened = OpenedState::open(prepared, BesideGo::Refuse)?;
     let file = options.file.as_deref();
-    let count = output::write(file, |out| write_pins(&*opened.store, out, file))?;
+    let export_of = |what| Kind::Export(EarlierExports::of(&prepared.base, &prepared.config, what));
+    let count = output::write_as(&export_of("pins"), file, |out| write_pins(&*opened.store, out, file))?;
     if let Some(file) = &options.tables {
-        crate::table_file::write(&*opened.store, file, options.guarded)?;
+        let kind = export_of(if options.guarded { "all tables" } else { "open tables" });
+        crate::table_file::write(&*opened.store, &kind, file, options.guarded)?;
     }
     // The pins of a store with damaged tables are still worth having.
     match Stored::read(&*opened.store) {

@@ -9,10 +9,12 @@ mod check;
 mod cleanup;
 mod command;
 pub mod content;
+mod content_check;
 mod convert;
 mod crdt_dot;
 mod crdt_info;
 mod crdt_mark;
+mod earlier_exports;
 mod error;
 mod expiring;
 mod export;
@@ -49,6 +51,7 @@ pub use command::{
     CrdtCommand, NoPeerId, RaftCommand, RaftRecovery, StateBackup, StateCleanup, StateCommand, StateConvert,
     StateCrdtDot, StateExport, StateImport, StateRestore, parse_allocation, parse_consensus,
 };
+pub use content_check::{CopyError, PinSource, note_copy_time, verify_content_backup};
 pub use error::StateError;
 pub use go_store::BesideGo;
 pub use kubo_link::{LinkError, as_kubo_config, link};

@@ -1,15 +1,17 @@
 //! `state export` for a running peer: fetches a consistent snapshot of the pinset through the REST API.
 
 use crate::{
-    OnlineExportError, StateError, StateExport, left_behind,
-    output::{self, Output},
+    OnlineExportError, StateError, StateExport,
+    earlier_exports::EarlierExports,
+    left_behind,
+    output::{self, Kind, Output},
     progress::Progress,
     running_peer::ApiAddress,
 };
 use cluster_config::{Config, Environment, HttpApiConfig};
 use cluster_core::ErrorChain;
 use http_body_util::BodyExt;
-use std::time::Duration;
+use std::{path::Path, time::Duration};
 
 /// How long connecting to the peer may take.
 const CONNECT_LIMIT: Duration = Duration::from_secs(10);
@@ -20,7 +22,12 @@ const SILENCE_LIMIT: Duration = Duration::from_secs(60);
 ///
 /// # Errors
 /// The peer's REST API cannot be used. An existing output file is left unchanged.
-pub fn run(config: &Config, options: &StateExport, environment: &Environment) -> Result<(), StateError> {
+pub fn run(
+    base: &Path,
+    config: &Config,
+    options: &StateExport,
+    environment: &Environment,
+) -> Result<(), StateError> {
     let Some((rest, place)) = config.restapi.as_ref().and_then(|rest| Some((rest, ApiAddress::of(rest)?)))
     else {
         return Err(OnlineExportError::NoApi.into());
@@ -28,7 +35,7 @@ pub fn run(config: &Config, options: &StateExport, environment: &Environment) ->
     let runtime =
         tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(StateError::Thread)?;
     let file = options.file.as_deref();
-    output::write(file, |out| {
+    output::write_as(&Kind::Export(EarlierExports::of(base, config, "pins")), file, |out| {
         let progress = Progress::of_pins("exporting", None, file);
         runtime.block_on(write_pins(rest, &place, out, &progress))
     })?;

@@ -1,8 +1,8 @@
 //! Writes the output of a state command: to standard output, or to a file that is replaced only once the output is
 //! complete.
 
-use crate::StateError;
-use cluster_runtime::{NewFile, READABLE, keep_copy_before_output};
+use crate::{StateError, earlier_exports::EarlierExports};
+use cluster_runtime::{NewFile, OldFile, READABLE, make_way_for_output};
 use std::{
     fs::{self, OpenOptions},
     io::{self, BufWriter, Write},
@@ -33,8 +33,25 @@ impl Output<'_> {
     }
 }
 
-/// Opens `file`, or standard output if `file` is `None`, passes it to the `write` closure and returns the result.
+/// What is written, which decides whether it may replace an existing file.
+pub(crate) enum Kind {
+    /// Pins or rows, one on each line.
+    Export(EarlierExports),
+    /// The drawing of the history.
+    Drawing,
+}
+
+/// Like [`write_as`], for a one-time export that the store does not remember.
 pub(crate) fn write<T>(
+    file: Option<&Path>,
+    write: impl FnOnce(&mut Output<'_>) -> Result<T, StateError>,
+) -> Result<T, StateError> {
+    write_as(&Kind::Export(EarlierExports::default()), file, write)
+}
+
+/// Opens `file`, or standard output if `file` is `None`, passes it to the `write` closure and returns the result.
+pub(crate) fn write_as<T>(
+    kind: &Kind,
     file: Option<&Path>,
     write: impl FnOnce(&mut Output<'_>) -> Result<T, StateError>,
 ) -> Result<T, StateError> {
@@ -44,13 +61,14 @@ pub(crate) fn write<T>(
             fill(&mut out, Path::new("standard output"), write)
         }
         // Pins are not secret, so others may read the file.
-        Some(file) => write_file(file, READABLE, write),
+        Some(file) => write_file(kind, file, READABLE, write),
     }
 }
 
 /// Writes to a temporary file and then renames it to `file`, so that a failed command leaves any existing file intact.
 /// Pipes and other special files are written directly.
 pub(crate) fn write_file<T>(
+    kind: &Kind,
     file: &Path,
     mode: u32,
     write: impl FnOnce(&mut Output<'_>) -> Result<T, StateError>,
@@ -69,7 +87,17 @@ pub(crate) fn write_file<T>(
         new.file().set_permissions(metadata.permissions()).map_err(failed)?;
     }
     let written = fill(&mut BufWriter::with_capacity(BUFFER, new.file()), &path, write)?;
-    keep_copy_before_output(file).and_then(|()| new.replace()).map_err(failed)?;
+    // First, so that a full disk leaves the old file under its name.
+    new.file().sync_all().map_err(failed)?;
+    let judge = |old: &Path| match kind {
+        Kind::Export(earlier) => earlier.judge(old, new.file()),
+        Kind::Drawing => OldFile::of_report(old, |text| text.starts_with("digraph CRDTDAG ")),
+    };
+    make_way_for_output(file, judge).map_err(failed)?;
+    if let Kind::Export(earlier) = kind {
+        earlier.remember(new.file());
+    }
+    new.replace().map_err(failed)?;
     Ok(written)
 }
 

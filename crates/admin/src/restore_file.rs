@@ -21,8 +21,8 @@ use cluster_config::{ConsensusKind, KeyringFile, Prepared};
 use cluster_core::{
     UnixMillis,
     backup::expiry,
-    pinset::{removed, store_origin::StoreOrigin},
-    ports::datastore::{Datastore, Row, Tree},
+    pinset::store_origin::StoreOrigin,
+    ports::datastore::Datastore,
     tables::{Change, OnlyListedTrusted, Retired, Trusted, Voucher, Write, stored},
 };
 use cluster_datastore::{BuildPurpose, Generations};
@@ -48,7 +48,8 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
     let building = generations.build(BuildPurpose::Restore { source: source.display().to_string() })?;
     let store = building.store()?;
     set_up(&*store, &path, &prepared.identity.id(), StoreOrigin::Established)?;
-    let rows = checked(reader).map(|row| row.map_err(|error| unreadable(restore, error).into()));
+    reader.lineage().add_to(&*store)?;
+    let rows = reader.checked().map(|row| row.map_err(|error| unreadable(restore, error).into()));
     let progress = Progress::of_pins_to_store("restoring", manifest.contents.pins);
     // It may well be damaged, which is why it is replaced.
     let old = generations.current_of_any_engine().ok();
@@ -104,10 +105,7 @@ fn decrypt(prepared: &Prepared, restore: &StateRestore) -> Result<Reader<BufRead
             Passphrase::given(restore.passphrase_file.as_deref())?.map_or_else(Passphrase::ask, Ok)?;
         return file.with_passphrase(passphrase).map_err(unreadable);
     }
-    let read = |file| {
-        Identity::read_all(file, |text| Some(cluster_config::Identity::from_json(text)?.keypair().clone()))
-    };
-    let mut identities = restore.identity.as_deref().map(read).transpose()?.unwrap_or_default();
+    let mut identities = restore.identity.as_deref().map(Identity::read_all).transpose()?.unwrap_or_default();
     identities.push(Identity::of_peer(prepared.identity.keypair())?);
     for secret in
         KeyringFile::of(&prepared.base).read()?.secrets.iter().chain(&prepared.config.cluster.secret)
@@ -115,22 +113,6 @@ fn decrypt(prepared: &Prepared, restore: &StateRestore) -> Result<Reader<BufRead
         identities.push(Identity::of_cluster(secret)?);
     }
     file.with_identities(&identities).map_err(unreadable)
-}
-
-/// Refuses rows that no peer writes, or not in this order: they would leave a store that contradicts itself.
-fn checked(rows: Reader<BufReader<File>>) -> impl Iterator<Item = Result<(Tree, Row), ReadError>> {
-    let mut last = (0, Vec::new());
-    rows.map(move |row| {
-        let (tree, row) = row?;
-        let part = match tree {
-            Tree::Pins => 1,
-            Tree::Tables => 2,
-            Tree::Meta if row.0.starts_with(removed::PREFIX) => 3,
-            _ => return Err(ReadError::Damaged),
-        };
-        let before = std::mem::replace(&mut last, (part, row.0.clone()));
-        (before < last).then_some((tree, row)).ok_or(ReadError::Damaged)
-    })
 }
 
 /// A new identity is not on the restored list of trusted peers, so those that get the list from it would stop listening to it.

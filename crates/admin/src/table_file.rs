@@ -19,10 +19,15 @@ struct Line {
     author: String,
 }
 
-pub(crate) fn write(store: &dyn Datastore, file: &Path, with_guarded: bool) -> Result<(), StateError> {
+pub(crate) fn write(
+    store: &dyn Datastore,
+    kind: &output::Kind,
+    file: &Path,
+    with_guarded: bool,
+) -> Result<(), StateError> {
     let all = stored::all_rows(&*store.snapshot()?)?;
     let (rows, mode) = if with_guarded { (all, PRIVATE) } else { (all.open(), READABLE) };
-    output::write_file(file, mode, |out| {
+    output::write_file(kind, file, mode, |out| {
         rows.iter().try_for_each(|(name, Version { val, marker: (time, author) })| {
             let line = Line {
                 name: name.to_owned(),

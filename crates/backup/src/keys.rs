@@ -1,9 +1,10 @@
 //! The X25519 keys of age.
 
 use bech32::{FromBase32, ToBase32, Variant};
-use cluster_core::pasted::bare;
+use cluster_core::pasted::{bare, joined};
 use cluster_core::{ClusterSecret, PeerId, text};
 use curve25519_dalek::edwards::CompressedEdwardsY;
+use data_encoding::BASE64;
 use libp2p_identity::{Keypair, PublicKey};
 use sha2::{Digest, Sha256, Sha512};
 use std::{
@@ -41,6 +42,7 @@ pub enum KeyError {
 }
 
 /// A private key.
+#[derive(Clone)]
 pub struct Identity(pub(crate) age::x25519::Identity);
 
 impl Identity {
@@ -78,11 +80,11 @@ impl Identity {
         Self::parse(&Zeroizing::new(text.or(Err(KeyError::NoIdentity))?))
     }
 
-    /// Reads the keys in a file of `age-keygen`, or that of a peer if `peer_key_in` finds one. The file may be a pipe.
+    /// Reads the keys in a file of `age-keygen`, or that in a peer's `identity.json`. The file may be a pipe.
     ///
     /// # Errors
     /// The file cannot be read, or has something other than keys and comments.
-    pub fn read_all(file: &Path, peer_key_in: fn(&str) -> Option<Keypair>) -> Result<Vec<Self>, KeyError> {
+    pub fn read_all(file: &Path) -> Result<Vec<Self>, KeyError> {
         let text = read_secret(file)?;
         if let Some(key) = peer_key_in(&text) {
             return Ok(vec![Self::of_peer(&key)?]);
@@ -99,6 +101,16 @@ impl Identity {
     fn parse(text: &str) -> Result<Self, KeyError> {
         text.parse().map(Self).or(Err(KeyError::NoIdentity))
     }
+}
+
+fn peer_key_in(text: &str) -> Option<Keypair> {
+    #[derive(serde::Deserialize)]
+    struct IdentityFile {
+        private_key: String,
+    }
+    let written = Zeroizing::new(serde_json::from_str::<IdentityFile>(text).ok()?.private_key);
+    let encoded = Zeroizing::new(BASE64.decode(joined(&written).as_bytes()).ok()?);
+    Keypair::from_protobuf_encoding(&encoded).ok()
 }
 
 /// Returns the public half of [`Identity::of_peer`]; `None` unless the ID contains an Ed25519 key, as all do that `init` makes.

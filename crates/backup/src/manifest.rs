@@ -1,6 +1,10 @@
 //! The first line of a backup.
 
-use cluster_core::{PeerId, UnixMillis, backup::Contents, pinset::format};
+use cluster_core::{
+    PeerId, UnixMillis,
+    backup::{BackupId, Contents, Lineage},
+    pinset::format,
+};
 use serde::{Deserialize, Serialize};
 
 /// The version of the file's layout.
@@ -22,6 +26,15 @@ pub struct Manifest {
     pub contents: Contents,
     /// What it lacks besides content. It is complete if this is empty.
     pub lacks: Vec<String>,
+    /// How many of `lacks` are a Kubo's own MFS and keys, which are not the cluster's.
+    #[serde(default)]
+    pub lacks_of_kubo: usize,
+    /// The earlier backups of which it lacks nothing.
+    #[serde(default, skip_serializing_if = "Lineage::is_empty")]
+    pub lineage: Lineage,
+    /// The ID of the file that the peer sent, if that was encrypted again under a passphrase.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub original: Option<BackupId>,
     /// The cluster's own keys that decrypt it. Release 0.5.0 does not say.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster_keys: Option<ClusterKeys>,
@@ -55,8 +68,16 @@ impl Manifest {
             other_peers: others.iter().map(PeerId::to_string).collect(),
             contents,
             lacks,
+            lacks_of_kubo: 0,
+            lineage: Lineage::default(),
+            original: None,
             cluster_keys: None,
         }
+    }
+
+    /// Returns whether it may lack some of the cluster's own state, which a later backup can have.
+    pub fn lacks_cluster_state(&self) -> bool {
+        self.lacks.len() > self.lacks_of_kubo
     }
 
     /// Returns whether this release can read the rows. Those of a later one can still be checked for damage.

@@ -10,7 +10,7 @@ use std::{
 const VARIABLE: &str = "CLUSTER_BACKUP_PASSPHRASE";
 
 /// A passphrase that is not empty.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Passphrase(pub(crate) SecretString);
 
 impl Passphrase {

@@ -1,9 +1,12 @@
 //! Reads a backup. age authenticates each chunk and the end, so damage and truncation need no checksum of ours.
 
-use crate::{Identity, Manifest, Passphrase, work_factor};
+use crate::{Header, Identity, Manifest, Passphrase, header::KnownKey, work_factor};
 use age::{DecryptError, Decryptor, stream::StreamReader};
-use cluster_core::ports::datastore::{Row, Tree};
-use std::io::{self, BufRead, BufReader, ErrorKind, Read};
+use cluster_core::{
+    backup::{BackupId, Lineage, part_of},
+    ports::datastore::{Row, Tree},
+};
+use std::io::{self, BufRead, BufReader, Chain, Cursor, ErrorKind, Read};
 
 /// The longest manifest, key or value, in bytes.
 const MAX_PART: u32 = 64 << 20;
@@ -44,9 +47,12 @@ impl From<io::Error> for ReadError {
 
 /// A backup of which only the header is read.
 pub struct Encrypted<R> {
-    decryptor: Decryptor<R>,
-    work_factor: Option<u8>,
+    decryptor: Decryptor<Input<R>>,
+    header: Header,
 }
+
+/// The header, which was read already, and the rest of the file.
+type Input<R> = Chain<Cursor<Vec<u8>>, R>;
 
 impl<R: BufRead> Encrypted<R> {
     /// Reads the header.
@@ -54,13 +60,15 @@ impl<R: BufRead> Encrypted<R> {
     /// # Errors
     /// The input is not encrypted with age.
     pub fn open(mut input: R) -> Result<Self, ReadError> {
-        let work_factor = work_factor::of_header(input.fill_buf()?);
-        Decryptor::new_buffered(input).map(|decryptor| Self { decryptor, work_factor }).map_err(|error| {
-            match error {
-                DecryptError::Io(error) => error.into(),
-                _ => ReadError::NoBackup,
-            }
-        })
+        let header = Header::read(&mut input)?;
+        let whole = Cursor::new(header.as_bytes().to_vec()).chain(input);
+        let decryptor = Decryptor::new_buffered(whole).or(Err(ReadError::NoBackup))?;
+        Ok(Self { decryptor, header })
+    }
+
+    /// Returns the header.
+    pub fn header(&self) -> &Header {
+        &self.header
     }
 
     /// Returns whether a passphrase opens it, and no identity.
@@ -73,10 +81,17 @@ impl<R: BufRead> Encrypted<R> {
     /// # Errors
     /// None fits, or the manifest cannot be read.
     pub fn with_identities(self, identities: &[Identity]) -> Result<Reader<R>, ReadError> {
-        Reader::new(
-            self.decryptor.decrypt(identities.iter().map(|identity| &identity.0 as _)),
-            ReadError::WrongKey,
-        )
+        let input = self.decryptor.decrypt(identities.iter().map(|identity| &identity.0 as _));
+        Reader::new(input, &self.header, ReadError::WrongKey)
+    }
+
+    /// Opens it with the result of [`Header::pass_key_to`], which `identity` decrypts.
+    ///
+    /// # Errors
+    /// The key does not fit, or the manifest cannot be read.
+    pub fn with_file_key(self, passed: &[u8], identity: &Identity) -> Result<Reader<R>, ReadError> {
+        let key = KnownKey::receive(passed, identity).ok_or(ReadError::WrongKey)?;
+        Reader::new(self.decryptor.decrypt(std::iter::once(&key as _)), &self.header, ReadError::WrongKey)
     }
 
     /// Opens it with a passphrase.
@@ -84,12 +99,18 @@ impl<R: BufRead> Encrypted<R> {
     /// # Errors
     /// It does not fit, or the manifest cannot be read.
     pub fn with_passphrase(self, passphrase: Passphrase) -> Result<Reader<R>, ReadError> {
-        if let Some(factor) = self.work_factor.filter(|factor| *factor <= work_factor::MAX) {
+        if let Some(factor) =
+            work_factor::of_header(self.header.as_bytes()).filter(|factor| *factor <= work_factor::MAX)
+        {
             work_factor::check_memory(factor).map_err(io::Error::other)?;
         }
         let mut identity = age::scrypt::Identity::new(passphrase.0);
         identity.set_max_work_factor(work_factor::MAX);
-        Reader::new(self.decryptor.decrypt(std::iter::once(&identity as _)), ReadError::WrongPassphrase)
+        Reader::new(
+            self.decryptor.decrypt(std::iter::once(&identity as _)),
+            &self.header,
+            ReadError::WrongPassphrase,
+        )
     }
 }
 
@@ -97,11 +118,17 @@ impl<R: BufRead> Encrypted<R> {
 pub struct Reader<R> {
     /// Describes the backup.
     pub manifest: Manifest,
-    input: BufReader<StreamReader<R>>,
+    /// The ID under which the peers know it.
+    pub id: BackupId,
+    input: BufReader<StreamReader<Input<R>>>,
 }
 
 impl<R: Read> Reader<R> {
-    fn new(input: Result<StreamReader<R>, DecryptError>, wrong_key: ReadError) -> Result<Self, ReadError> {
+    fn new(
+        input: Result<StreamReader<Input<R>>, DecryptError>,
+        header: &Header,
+        wrong_key: ReadError,
+    ) -> Result<Self, ReadError> {
         let mut input = BufReader::new(input.map_err(|error| match error {
             DecryptError::NoMatchingKeys | DecryptError::DecryptionFailed => wrong_key,
             DecryptError::ExcessiveWork { required, .. } => ReadError::WorkFactor(required),
@@ -109,7 +136,24 @@ impl<R: Read> Reader<R> {
         })?);
         let mut line = Vec::new();
         (&mut input).take(MAX_PART.into()).read_until(b'\n', &mut line)?;
-        Ok(Self { manifest: serde_json::from_slice(&line).or(Err(ReadError::NoBackup))?, input })
+        let manifest: Manifest = serde_json::from_slice(&line).or(Err(ReadError::NoBackup))?;
+        Ok(Self { id: manifest.original.unwrap_or_else(|| header.id()), manifest, input })
+    }
+
+    /// Returns the lineage of a store that is restored from it.
+    pub fn lineage(&self) -> Lineage {
+        self.manifest.lineage.clone().with(self.id, self.manifest.created_unix_ms)
+    }
+
+    /// Refuses rows that no peer writes, or not in this order: they would leave a store that contradicts itself.
+    pub fn checked(self) -> impl Iterator<Item = Result<(Tree, Row), ReadError>> {
+        let mut last = None;
+        self.map(move |row| {
+            let (tree, row) = row?;
+            let part = part_of(tree, &row.0).ok_or(ReadError::Damaged)?;
+            let before = last.replace((part, row.0.clone()));
+            (before < last).then_some((tree, row)).ok_or(ReadError::Damaged)
+        })
     }
 
     fn read_row(&mut self) -> Result<Option<(Tree, Row)>, ReadError> {

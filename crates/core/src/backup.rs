@@ -1,6 +1,11 @@
 //! What a backup of the cluster has, and how one is requested (`docs/guides/backup.md`).
 
+mod differences;
 pub mod expiry;
+mod lineage;
+
+pub use differences::{Counts, Differences};
+pub use lineage::{BackupId, Lineage};
 
 use crate::{
     pinset::{counters::Counters, removed},
@@ -21,6 +26,16 @@ pub fn parts() -> [(Tree, Cursor); 3] {
         (Tree::Tables, Cursor::all(Tree::Tables)),
         (Tree::Meta, removed::cursor()),
     ]
+}
+
+/// Returns which of the [`parts`] a row belongs to; `None` if no backup has such a row.
+pub fn part_of(tree: Tree, key: &[u8]) -> Option<u8> {
+    match tree {
+        Tree::Pins => Some(0),
+        Tree::Tables => Some(1),
+        Tree::Meta if key.starts_with(removed::PREFIX) => Some(2),
+        _ => None,
+    }
 }
 
 /// Who can decrypt a backup.

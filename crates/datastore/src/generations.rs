@@ -54,6 +54,12 @@ impl Generations {
         Ok(generations)
     }
 
+    /// Returns the folder of the generation that is in use below `root`. It takes no lock, so the peer may run.
+    pub fn current_folder(root: &Path) -> Option<PathBuf> {
+        let text = durable_file::read(&root.join(CURRENT)).ok()??;
+        number(text.trim_end()).map(|_| root.join(text.trim_end()))
+    }
+
     /// Creates the first generation. Fails if generation folders already exist: they may hold a peer's state, and
     /// `remove_leftovers` would later delete them as unused.
     fn create_first(&self) -> Result<(), StoreError> {

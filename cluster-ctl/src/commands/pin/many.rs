@@ -9,6 +9,7 @@ use cluster_client::{
     ClientError, IpfsPath, PinMode,
     api_types::{BulkChange, PinOptions, json},
 };
+use cluster_runtime::{OldFile, make_way_for_output};
 use futures_util::{StreamExt, stream};
 use serde::Serialize;
 use std::{
@@ -202,7 +203,10 @@ impl Failures {
         let file = match &mut self.file {
             Some(file) => file,
             none => {
-                let file = File::create(&self.path).map_err(|error| write_failure(&self.path, &error))?;
+                let is_report = |text: &str| text.starts_with("{\"op\":") && text.contains("\"error\":");
+                let file = make_way_for_output(&self.path, |old| OldFile::of_report(old, is_report))
+                    .and_then(|()| File::create(&self.path))
+                    .map_err(|error| write_failure(&self.path, &error))?;
                 none.insert(BufWriter::new(file))
             }
         };

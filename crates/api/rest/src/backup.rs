@@ -8,10 +8,11 @@ use crate::{
         in_query,
     },
     ports::Port,
-    route::{Operation, Permission, Refused, Route, get, post},
+    route::{Operation, Permission, Refused, Route, Whole, get, octet_stream, post},
 };
 use axum::body::Body;
-use cluster_api_server::reply::object;
+use bytes::Bytes;
+use cluster_api_server::{query::Query, reply::object};
 use cluster_api_types::BackupPreview;
 use cluster_core::{backup::BackupKeys, ports::BackupApi};
 use http::{HeaderValue, StatusCode, request::Parts};
@@ -46,12 +47,31 @@ pub(crate) fn routes() -> Vec<Route> {
             .download("The file, encrypted with age.")
             .header(("X-Backup-Complete", "false if the file's manifest names something that it lacks."))
             .fails(&[412]),
+        post("/backup/key", Permission::ADMIN, Refused, post_key)
+            .body(Whole)
+            .operation("getBackupKey", "Get the key of one backup")
+            .details(
+                "If the identity or the secret of this peer decrypts the backup, the answer is its \
+                 file key of 16 bytes, encrypted with age to `recipient`. Otherwise it gets 412.",
+            )
+            .takes(&[in_query("recipient", Text, "A public key of age.").required()])
+            .request_body("The header of the backup, and the 16 bytes after it.", octet_stream())
+            .download("The key, encrypted with age.")
+            .fails(&[412]),
     ]
 }
 
 async fn get_backup(Port(backups): Port<dyn BackupApi>) -> Answer {
     let (contents, lacks) = backups.preview().await?;
     Ok(object(StatusCode::OK, &BackupPreview::new(contents, lacks)))
+}
+
+async fn post_key(Port(backups): Port<dyn BackupApi>, head: Parts, header: Bytes) -> Answer {
+    let query = Query::parse(head.uri.query());
+    let recipient =
+        query.get("recipient").ok_or_else(|| bad_request("the parameter recipient is missing"))?;
+    let key = backups.file_key(header.to_vec(), recipient.to_owned()).await?;
+    Ok(never_shown(Body::from(key), "application/octet-stream"))
 }
 
 async fn post_backup(Port(backups): Port<dyn BackupApi>, head: Parts) -> Answer {

@@ -6,6 +6,9 @@ use bytes::Bytes;
 use cluster_api_types::BackupPreview;
 use http::Method;
 
+/// An encrypted key has about 300 bytes.
+const MAX_KEY_BYTES: usize = 4096;
+
 /// The encrypted file of a backup, as it arrives.
 pub struct BackupDownload(Answer);
 
@@ -32,6 +35,23 @@ impl Client {
         let query =
             recipients.chain([("cluster-secret", if keys.cluster_secret { "true" } else { "false" })]);
         self.send(Call::new(Method::POST, "/backup").query(query)).await?.if_ok().map(BackupDownload)
+    }
+
+    /// Has the peer encrypt the key of the backup that begins with `header` to `recipient` (`POST /backup/key`).
+    ///
+    /// # Errors
+    /// [`ClientError`]; code 412 if no key of the peer decrypts that backup.
+    pub async fn backup_key(&self, header: Bytes, recipient: &str) -> Result<Vec<u8>, ClientError> {
+        let call = Call::new(Method::POST, "/backup/key").query([("recipient", recipient)]);
+        let call = Call { body: header, body_type: "application/octet-stream", ..call };
+        let mut download = BackupDownload(self.send(call).await?.if_ok()?);
+        let mut key = Vec::new();
+        while key.len() < MAX_KEY_BYTES
+            && let Some(chunk) = download.chunk().await?
+        {
+            key.extend_from_slice(&chunk);
+        }
+        Ok(key)
     }
 
     /// Counts what the peer would put into a backup (`GET /backup`).

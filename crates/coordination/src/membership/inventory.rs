@@ -26,6 +26,7 @@ use crate::{
 use background_task::Slow;
 use cluster_core::{
     Cid, PinKey,
+    backup::Lineage,
     pinset::{
         TrackedState, TrackerRow,
         counters::{Counter, Counters},
@@ -148,6 +149,7 @@ impl Inventory {
             }
             InventoryQuery::Uploads => json!(self.uploads().await?),
             InventoryQuery::LocalState => json!(self.local_state().await?),
+            InventoryQuery::Lineage => json!(self.pinset.view(Lineage::read).await?),
             InventoryQuery::Strays => {
                 json!(self.work.strays.get((), async move { this.strays(u64::MAX).await }).await?)
             }

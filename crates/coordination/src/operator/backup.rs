@@ -3,12 +3,14 @@
 use crate::{
     MfsService, Recovery, SyncStatus, Tables,
     pinset_reader::{PinsetReader, pages},
-    roster::Roster,
+    roster::{Roster, inventory_query::InventoryQuery},
 };
-use cluster_backup::{ClusterKeys, Identity, Manifest, Recipient, Writer, parse_recipients, recipient_of};
+use cluster_backup::{
+    ClusterKeys, Header, Identity, Manifest, Recipient, Writer, parse_recipients, recipient_of,
+};
 use cluster_core::{
     PeerId,
-    backup::{self, Backup, BackupKeys, Contents},
+    backup::{self, Backup, BackupId, BackupKeys, Contents, Lineage},
     keyring::Keyring,
     ports::{
         BackupApi, BoxStream,
@@ -18,12 +20,17 @@ use cluster_core::{
     tables::OnlyListedTrusted,
 };
 use cluster_runtime::now;
-use futures_util::TryStreamExt;
+use futures_util::{StreamExt, TryStreamExt, stream};
 use parking_lot::Mutex;
-use std::{io, sync::Arc};
+use std::{io, sync::Arc, time::Duration};
+use tokio::time::timeout;
 
 /// Rows that are read at a time. A pin can have 512 KiB.
 const PAGE: usize = 256;
+
+/// How long a writer may take to send its lineage, and how many are asked at once.
+const LINEAGE_LIMIT: Duration = Duration::from_secs(5);
+const ASKED_AT_ONCE: usize = 32;
 
 pub(super) fn impossible(cause: impl ToString) -> ApiError {
     ApiError::Impossible { what: "make a backup", cause: cause.to_string() }
@@ -47,7 +54,9 @@ impl BackupApi for BackupService {
             }
             let given = keys.recipients.iter().map(|text| parse_recipients(text));
             let mut recipients = given.collect::<Result<Vec<_>, _>>().map_err(impossible)?.concat();
-            let lacks = Box::pin(self.catch_up_for_backup()).await?;
+            // Before catching up, so that what these backups have is among the changes that arrive.
+            let of_writers = Box::pin(self.lineage_of_writers()).await;
+            let (lacks, lacks_of_kubo) = Box::pin(self.catch_up_for_backup()).await?;
             let (local, others) =
                 (self.roster.local, Vec::from_iter(self.sync_status.writers().await.into_keys()));
             let (own, cluster_keys) =
@@ -55,14 +64,40 @@ impl BackupApi for BackupService {
             recipients.extend(own.into_iter().flatten());
             let snapshot = self.pinset.read(move |store| {
                 let (taken, view) = (now(), store.long_snapshot()?);
-                Ok((Manifest::new(local, &others, taken, Contents::count(&*view)?, lacks), view))
+                let mut manifest = Manifest::new(local, &others, taken, Contents::count(&*view)?, lacks);
+                manifest.lineage = Lineage::read(&*view)?;
+                Ok((manifest, view))
             });
             let (mut manifest, view) = snapshot.await?;
             manifest.cluster_keys = cluster_keys;
-            Ok(Backup {
-                is_complete: manifest.lacks.is_empty(),
-                file: encrypt(view, &manifest, &recipients)?,
-            })
+            manifest.lacks_of_kubo = lacks_of_kubo;
+            if !manifest.lacks_cluster_state() {
+                manifest.lineage.extend(of_writers);
+            }
+            let (id, file) = encrypt(view, &manifest, &recipients)?;
+            self.remember(manifest.lineage.with(id, manifest.created_unix_ms)).await;
+            Ok(Backup { is_complete: manifest.lacks.is_empty(), file })
+        })
+    }
+
+    fn file_key(&self, header: Vec<u8>, recipient: String) -> Answer<'_, Vec<u8>> {
+        Box::pin(async move {
+            let refuse = |cause: &dyn ToString| ApiError::Impossible {
+                what: "decrypt the backup",
+                cause: cause.to_string(),
+            };
+            if self.roster.is_follower {
+                return Err(refuse(&"a follower reads no backups: ask a trusted peer"));
+            }
+            let recipients = parse_recipients(&recipient).map_err(|error| refuse(&error))?;
+            let [recipient] = recipients.as_slice() else { return Err(refuse(&"name one recipient")) };
+            let secrets = self.keyring.iter().flat_map(|keyring| keyring.accepted());
+            let own = secrets
+                .map(|secret| Identity::of_cluster(&secret))
+                .chain([Identity::of_peer(&self.tables.key)]);
+            let own = Vec::from_iter(own.flatten());
+            let header = Header::read(&mut header.as_slice()).map_err(|error| refuse(&error))?;
+            header.pass_key_to(&own, recipient).map_err(|error| refuse(&error))
         })
     }
 
@@ -75,6 +110,30 @@ impl BackupApi for BackupService {
 }
 
 impl BackupService {
+    /// Collects the backups that the running writers descend from, so that any writer can replace the file of another.
+    async fn lineage_of_writers(&self) -> Lineage {
+        let writers = self.sync_status.writers().await;
+        let present = writers.into_iter().filter(|(_, is_present)| *is_present);
+        let asked = Vec::from_iter(present.map(|(peer, _)| {
+            timeout(LINEAGE_LIMIT, InventoryQuery::Lineage.put::<Lineage>(&self.roster, peer))
+        }));
+        let mut answers = stream::iter(asked).buffer_unordered(ASKED_AT_ONCE);
+        let mut all = Lineage::default();
+        while let Some(answer) = answers.next().await {
+            if let Ok(Ok(Some(lineage))) = answer {
+                all.extend(lineage);
+            }
+        }
+        all
+    }
+
+    /// A full disk must not prevent a backup. Without the record, the next one at worst keeps this file.
+    async fn remember(&self, lineage: Lineage) {
+        if let Err(error) = self.pinset.read(move |store| Ok(lineage.add_to(store)?)).await {
+            tracing::warn!(target: "cluster", %error, "cannot record the backup in the store");
+        }
+    }
+
     /// Returns the cluster's own keys: the identities of the writers, and the secret unless followers may have it.
     fn cluster_keys(&self, others: &[PeerId]) -> Result<(Vec<Recipient>, ClusterKeys), ApiError> {
         let roster = &self.roster;
@@ -111,14 +170,17 @@ impl BackupService {
     }
 }
 
+type Chunks = BoxStream<'static, Result<Vec<u8>, ApiError>>;
+
 fn encrypt(
     view: Box<dyn Snapshot>,
     manifest: &Manifest,
     recipients: &[Recipient],
-) -> Result<BoxStream<'static, Result<Vec<u8>, ApiError>>, ApiError> {
+) -> Result<(BackupId, Chunks), ApiError> {
     let buffer = SharedBuffer::default();
     let mut unfinished =
         Some(Writer::to_recipients(recipients, manifest, buffer.clone()).map_err(impossible)?);
+    let id = Header::read(&mut buffer.0.lock().as_slice()).map_err(impossible)?.id();
     let mut parts = backup::parts();
     let chunks = pages::stream(move || {
         let Some(mut writer) = unfinished.take() else { return Ok(None) };
@@ -132,7 +194,8 @@ fn encrypt(
         Ok(Some(std::mem::take(&mut *buffer.0.lock())))
     });
     // The client sees only that the download breaks off.
-    Ok(Box::pin(chunks.inspect_err(|error| tracing::warn!(target: "cluster", %error, "a backup has failed"))))
+    let chunks = chunks.inspect_err(|error| tracing::warn!(target: "cluster", %error, "a backup has failed"));
+    Ok((id, Box::pin(chunks)))
 }
 
 /// Lets the stream take what age has written, although age owns its output until the end.

@@ -34,8 +34,9 @@ struct Gaps {
 }
 
 impl BackupService {
-    /// Gets what the writers have acknowledged so far. Returns what the store still lacks.
-    pub(super) async fn catch_up_for_backup(&self) -> Result<Vec<String>, ApiError> {
+    /// Gets what the writers have acknowledged so far. Returns what the store still lacks, and how many of those are
+    /// a Kubo's own.
+    pub(super) async fn catch_up_for_backup(&self) -> Result<(Vec<String>, usize), ApiError> {
         let began = now();
         let mut states = LocalStates::of_writers(&self.sync_status).await;
         // Not even a partial file, because it would replace the backup that is needed now.
@@ -60,7 +61,9 @@ impl BackupService {
         self.drop_claimed(&mut states, began).await?;
         let (mut orphans, known) = (self.pinset.view(claims::read::owners).await?, self.roster.rows());
         orphans.retain(|owner| !owner.is_operator() && !known.has::<Tenants>(owner));
-        Ok(self.describe(&Gaps { states, behind, unsynced, has_orphans: !orphans.is_empty() }))
+        let gaps = Gaps { states, behind, unsynced, has_orphans: !orphans.is_empty() };
+        let of_kubo = self.describe(&gaps, &[StateKind::KuboMfs, StateKind::KuboKeys]).len();
+        Ok((self.describe(&gaps, &StateKind::ALL), of_kubo))
     }
 
     /// Returns what this peer has outside its store.
@@ -69,7 +72,7 @@ impl BackupService {
         gaps.states.answered.extend(LocalState::ask(&self.roster, local).await?.map(|state| (local, state)));
         self.drop_claimed(&mut gaps.states, began).await?;
         gaps.behind = self.recovery.has_lost_state().then(|| gaps.states.lost_state(&self.roster)).flatten();
-        Ok(self.describe(&gaps))
+        Ok(self.describe(&gaps, &StateKind::ALL))
     }
 
     /// Drops the fresh roots that have a claim, or a claimed successor from after `began`. Returns whether none is left.
@@ -85,10 +88,14 @@ impl BackupService {
         Ok(states.answered.values().all(|state| state.fresh_roots.is_empty()))
     }
 
-    fn describe(&self, Gaps { states, behind, unsynced, has_orphans }: &Gaps) -> Vec<String> {
+    fn describe(
+        &self,
+        Gaps { states, behind, unsynced, has_orphans }: &Gaps,
+        kinds: &[StateKind],
+    ) -> Vec<String> {
         let answered = || states.answered.iter().map(|(peer, state)| (self.roster.name_of(peer), state));
         let mut lacks = Vec::new();
-        for kind in StateKind::ALL {
+        for kind in kinds {
             match kind {
                 StateKind::Pins => lacks.extend(behind.iter().map(|cause| format!("any pins that have not arrived: {cause}"))),
                 // Other surplus copies are found again by their pins.

@@ -37,6 +37,8 @@ pub enum InventoryQuery {
     Uploads,
     /// Answered with the state that the pinset does not show.
     LocalState,
+    /// Answered with the backups that the peer's state descends from.
+    Lineage,
     /// Answered with the daemon's pins that are not in the pinset.
     Strays,
     /// Answered with whether the IPFS daemon with this ID has served a holder that is not connected now.

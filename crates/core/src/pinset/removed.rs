@@ -42,6 +42,11 @@ pub fn get(view: &dyn Snapshot, key: &PinKey, now: UnixMillis) -> Result<Option<
     view.get(Tree::Meta, &row_key(key))?.map_or(Ok(None), |row| restorable(view, key, &row, now))
 }
 
+/// Reads from the row of a removed pin when it was removed, however long ago.
+pub(crate) fn time_in(row: &[u8]) -> Option<UnixMillis> {
+    recent(row, UnixMillis(0)).map(|(at, _)| at)
+}
+
 /// Returns a cursor for [`page`].
 pub fn cursor() -> Cursor {
     Cursor::prefix(Tree::Meta, PREFIX)

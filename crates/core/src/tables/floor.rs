@@ -16,7 +16,7 @@ pub struct Floor(pub BTreeMap<PeerId, u64>);
 pub type Floors = BTreeMap<&'static str, Floor>;
 
 impl Floor {
-    pub(super) fn covers(&self, version: &Version) -> bool {
+    pub(crate) fn covers(&self, version: &Version) -> bool {
         self.0.get(&version.marker.1).is_some_and(|floor| version.marker.0 <= *floor)
     }
 
@@ -39,7 +39,7 @@ impl Floor {
         self.0.iter().fold(RowWriter::new(VERSION), write).finish()
     }
 
-    pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
         let (mut from, mut floor) = (RowReader::new(bytes, VERSION)?, BTreeMap::new());
         while !from.is_empty() {
             floor.insert(PeerId::from_bytes(from.bytes()?).ok()?, from.int()?);

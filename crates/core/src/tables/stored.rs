@@ -21,7 +21,7 @@ use std::{collections::BTreeSet, ops::Bound};
 pub const FACTS_OF_0_3: &[u8] = b"facts";
 
 /// The key of a floor is this, then the prefix of its table.
-const FLOOR: u8 = b'~';
+pub(crate) const FLOOR: u8 = b'~';
 
 pub(super) const BY_BUCKET: u8 = b'b';
 pub(super) const DIGEST: u8 = b'd';

@@ -110,6 +110,9 @@ pub enum NodeCommandError {
     /// The files for programs cannot be written.
     #[error(transparent)]
     Link(#[from] cluster_admin::LinkError),
+    /// A copy of the content is not whole, or cannot be checked.
+    #[error(transparent)]
+    Copy(#[from] cluster_admin::CopyError),
     /// The node failed.
     #[error(transparent)]
     Node(#[from] IpfsError),

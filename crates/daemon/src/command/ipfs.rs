@@ -23,6 +23,8 @@ pub enum IpfsCommand {
     Adopt(state::AdoptOptions),
     /// Copy the content of the embedded node to this new or empty folder. The peer may run.
     Backup(PathBuf),
+    /// Check such a copy against the hashes of its blocks, and the pins of the peer.
+    VerifyBackup(PathBuf),
     /// Let a stopped peer take the present pinset for complete.
     TrustPinset,
 }
@@ -42,6 +44,8 @@ pub(super) fn run(base: &Path, command: IpfsCommand, environment: &Environment) 
         }
         IpfsCommand::Backup(folder) => back_up(base, &Config::load(base, environment)?, &folder, environment)
             .map_err(|error| CommandError::Node { doing: "backing up content", error }),
+        IpfsCommand::VerifyBackup(folder) => verify_backup(base, &folder, environment)
+            .map_err(|error| CommandError::Node { doing: "verifying the copy", error }),
         IpfsCommand::TrustPinset => trust_pinset(&prepare(base, environment)?)
             .map_err(|error| CommandError::Node { doing: "trusting the pinset", error }),
     }
@@ -54,10 +58,21 @@ fn back_up(
     environment: &Environment,
 ) -> Result<(), NodeCommandError> {
     let embedded = config.embedded.as_ref().ok_or(NodeCommandError::HasKubo)?;
+    let began = cluster_runtime::now();
     let bytes = cluster_blockstore::back_up(&base.join(&embedded.folder), folder)?;
+    state::note_copy_time(folder, began);
     state::after_content_backup(config, environment, prepare(base, environment).ok().as_ref());
     tracing::info!(target: "service", bytes, "content backed up");
     Ok(())
+}
+
+/// Needs no peer, so that a copy can be checked where it is kept.
+fn verify_backup(base: &Path, folder: &Path, environment: &Environment) -> Result<(), NodeCommandError> {
+    let config = Config::load(base, environment).ok();
+    // A running peer holds the lock.
+    let stopped = config.as_ref().and_then(|_| prepare(base, environment).ok());
+    let running = config.as_ref().map(|config| state::PinSource::Running(config, environment));
+    Ok(state::verify_content_backup(folder, stopped.as_ref().map(state::PinSource::Stopped).or(running))?)
 }
 
 fn trust_pinset(prepared: &Prepared) -> Result<(), NodeCommandError> {

@@ -31,7 +31,12 @@ pub(super) fn run(options: StateOptions, environment: &Environment) -> Result<()
             let StateCommand::Export(export @ state::StateExport { tables: None, .. }) = &command else {
                 return Err(lock.into());
             };
-            return match state::export_from_running(&Config::load(&base, environment)?, export, environment) {
+            return match state::export_from_running(
+                &base,
+                &Config::load(&base, environment)?,
+                export,
+                environment,
+            ) {
                 Err(StateError::Online(why)) => Err(CommandError::LockedExport { lock, why }),
                 exported => exported.map_err(|error| CommandError::State { doing: command.doing(), error }),
             };

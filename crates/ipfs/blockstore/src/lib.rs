@@ -16,4 +16,5 @@ use cluster_core::disk::NodeDisk;
 pub use config::NodeConfig;
 pub use node::Node;
 pub use public_host::PublicHost;
+pub use store::CheckedCopy;
 pub use store::{FoundDisks, NodeFigures, UnknownPins, back_up, check_format, find_disks, last_written};

@@ -12,6 +12,7 @@ mod catch_up;
 mod changes;
 mod collect;
 mod compact;
+mod copy_check;
 mod counts;
 mod disk;
 mod disk_admin;
@@ -50,6 +51,7 @@ mod wanted;
 
 pub(crate) use cancel::Cancel;
 pub(crate) use changes::Change;
+pub use copy_check::CheckedCopy;
 pub use disk_list::{FoundDisks, find_disks};
 pub use open::check_format;
 pub use pack_copy::{back_up, last_written};

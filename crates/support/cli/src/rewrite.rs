@@ -52,6 +52,9 @@ pub(super) fn rewrite(root: &Command, args: Vec<OsString>) -> Rewritten {
             done.path.push(sub.get_name().to_owned());
             words.push(sub.get_name().into());
             level = sub;
+        } else if level.get_positionals().next().is_some() {
+            // A command such as `backup` takes either an argument or a subcommand.
+            words.push(given);
         } else {
             done.unknown = Some(word.to_owned());
             break;

@@ -13,6 +13,7 @@ mod owner;
 mod peer_names;
 mod pinset;
 mod printing;
+mod replaced_output;
 #[cfg(feature = "simulation")]
 pub mod simulation;
 mod sorter;
@@ -34,13 +35,12 @@ pub use clock::{now, since_1970, steady_now, until};
 pub use feed::{Feed, FeedSender, News, feed};
 pub use job_figures::JobFigures;
 pub use new_file::{NewFile, PRIVATE, READABLE, make_private_folder, replace_file, sync_parent, temporary};
-pub use old_copy::{
-    PEER_FILES, keep_copy, keep_copy_before_output, keep_copy_if_changed, replace_keeping_copy,
-};
+pub use old_copy::{PEER_FILES, keep_copy, keep_copy_if_changed, replace_keeping_copy};
 pub use owner::write_as_owner_of;
 pub use peer_names::{note_peer_name, peer_name};
 pub use pinset::{Effects, Group, GroupFailed, Pinset, start_pinset};
 pub use printing::print;
+pub use replaced_output::{OldFile, has_content, make_way_for_output};
 pub use sorter::{KeyedRow, SortKey, SortedRows, Sorter};
 pub use spawn::{block_on, blocking, blocking_with_waits, spawn, with_blocking_threads};
 pub use spawned::{Spawned, TaskGone};

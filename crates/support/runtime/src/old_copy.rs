@@ -76,11 +76,3 @@ pub fn keep_copy_if_changed(file: &Path, new: &[u8]) -> io::Result<()> {
 pub fn replace_keeping_copy(file: &Path, mode: u32, content: &[u8]) -> io::Result<()> {
     keep_copy_if_changed(file, content).and_then(|()| replace_file(file, mode, content))
 }
-
-/// Keeps a copy if the user has named one of the [`PEER_FILES`] for an output, such as an export.
-///
-/// # Errors
-/// As [`keep_copy`].
-pub fn keep_copy_before_output(file: &Path) -> io::Result<()> {
-    if PEER_FILES.iter().any(|name| file.ends_with(name)) { keep_copy_if_changed(file, &[]) } else { Ok(()) }
-}

@@ -64,9 +64,7 @@ impl Scan {
     /// it is damaged.
     pub(super) fn finish(mut self) -> io::Result<(u64, bool)> {
         let Range { start, mut end } = self.rest;
-        let rest = self.bytes_at(start)?;
-        let is_torn =
-            lengths(rest).map_or(rest.len() < HEADER, |(key, block)| rest.len() < HEADER + key + block);
+        let is_torn = self.is_torn()?;
         if start < end && is_torn {
             tracing::warn!(target: "node", file = %self.path.display(), bytes = end - start, "cutting off an incomplete record at the end of a pack");
             File::options().write(true).open(&self.path)?.set_len(start)?;
@@ -77,6 +75,18 @@ impl Scan {
             tracing::warn!(target: "node", file = %self.path.display(), bytes, "a part of a pack is damaged; the blocks before and after it are kept");
         }
         self.file.sync_data().map(|()| (end, bytes > 0))
+    }
+
+    /// Counts the bytes that belong to no intact record, after the last record was read. It changes nothing. A record of which
+    /// only the beginning is there does not count, because the copy of a running node may end so.
+    pub(super) fn damaged_bytes(mut self) -> io::Result<u64> {
+        let at_end = if self.is_torn()? { 0 } else { self.rest.end - self.rest.start };
+        Ok(self.damaged + at_end)
+    }
+
+    fn is_torn(&mut self) -> io::Result<bool> {
+        let rest = self.bytes_at(self.rest.start)?;
+        Ok(lengths(rest).map_or(rest.len() < HEADER, |(key, block)| rest.len() < HEADER + key + block))
     }
 
     /// Returns the bytes from `offset` on: enough for any record, or all that are left.
