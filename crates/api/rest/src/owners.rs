@@ -44,9 +44,27 @@ impl OwnerLookup {
     }
 }
 
-pub(crate) fn pin_writer() -> impl FnMut(&WithOwners, &mut Vec<u8>) {
+/// Which keys the pins of a listing have.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Keys {
+    /// Only Go's, so that peers of both kinds list the same bytes.
+    OfGo,
+    All,
+}
+
+impl Keys {
+    /// Go's clients send no parameter but `filter`.
+    pub(crate) fn asked_by(head: &Parts) -> Self {
+        let mut parameters = head.uri.query().unwrap_or_default().split('&');
+        if parameters.all(|it| it.is_empty() || it.starts_with("filter=")) { Self::OfGo } else { Self::All }
+    }
+}
+
+pub(crate) fn pin_writer(keys: Keys) -> impl FnMut(&WithOwners, &mut Vec<u8>) {
     let mut cache = TextCache::default();
     move |(pin, owners), lines| {
-        push_line(&OwnedPin { pin: Pin::from_core(pin, &mut cache), owners: owners.clone() }, lines)
+        let mut pin = Pin::from_core(pin, &mut cache);
+        pin.created.take_if(|_| keys == Keys::OfGo);
+        push_line(&OwnedPin { pin, owners: owners.clone() }, lines)
     }
 }

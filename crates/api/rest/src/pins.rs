@@ -3,7 +3,7 @@
 use crate::{
     errors::{Answer, RestError, bad_request},
     ndjson,
-    owners::{OwnerLookup, pin_writer},
+    owners::{Keys, OwnerLookup, pin_writer},
     pages,
     parameters::{
         CID, CONSISTENCY, EXPIRE_AT, EXPIRE_IN, Group, IF_MATCH,
@@ -226,7 +226,8 @@ async fn list_allocations(
     if !unknown.is_empty() && filter.is_only_bad() {
         return Err(bad_request("invalid filter value"));
     }
-    let (search, write) = (pin_search::of_request(tenant, &head, filter)?, pin_writer());
+    let search = pin_search::of_request(tenant, &head, filter)?;
+    let write = pin_writer(Keys::asked_by(&head));
     if search.is_all() && !Paging::is_requested(&query) {
         let at_once = query.switch("at-once") == Some("true");
         let pins = if at_once { pinset.pinset_at_once(filter) } else { pinset.allocations(filter) };

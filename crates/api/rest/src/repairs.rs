@@ -2,7 +2,7 @@
 
 use crate::{
     errors::{Answer, bad_request},
-    owners::{OwnerLookup, pin_writer},
+    owners::{Keys, OwnerLookup, pin_writer},
     pages,
     parameters::{Kind::OneOf, LIMIT, OWNERS, PAGE_CURSOR, PEER, in_path},
     peers::peer_in,
@@ -127,7 +127,7 @@ async fn list_counted_pins(Port(repairs): Port<dyn RepairApi>, owners: OwnerLook
             Ok((owners.add_to(found.pins).await?, found.next))
         }
     };
-    pages::answer(&Query::parse(head.uri.query()), [figure as u8; 8], read, pin_writer()).await
+    pages::answer(&Query::parse(head.uri.query()), [figure as u8; 8], read, pin_writer(Keys::All)).await
 }
 
 async fn get_drain(Port(repairs): Port<dyn RepairApi>, request: Request) -> Answer {
