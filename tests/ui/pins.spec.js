@@ -21,7 +21,7 @@ test("a new pin appears by itself, and is edited, unpinned and brought back", as
   await button(page, "Save").click();
   await expect(title(page)).toHaveText("report");
   const edited = { ...before, name: "report", replication_factor_max: 2, timestamp: expect.any(String) };
-  expect(await peer.call("GET", `allocations/${cid}`)).toEqual([edited]);
+  expect(await peer.call("GET", `allocations/${cid}`)).toMatchObject([edited]);
 
   await button(page, "Unpin").click();
   await expect(page.getByText("This CID is not pinned")).toBeVisible();

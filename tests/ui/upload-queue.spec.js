@@ -46,7 +46,7 @@ test("equal names stay two pins, and equal content is reported as one", async ({
   const token = await peer.tenant("acme");
   await signIn(page, peer, "", token);
   await upload(page, [file("a.txt", 1), file("a.txt", 2), file("copy.txt", 2)]);
-  await expect(uploads(page)).toContainText(/3 of 3.*copy.txtAlready pinned as a.txt/);
+  await expect(uploads(page)).toContainText(/3 of 3.*copy.txtAlready pinned. It keeps its name "a.txt"/);
   expect(await pinNames(peer, token)).toEqual(["a.txt", "a.txt"]);
 });
 

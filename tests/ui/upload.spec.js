@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect } from "@playwright/test";
-import { button, choose, copyable, drop, file, HOSTILE, SHOWN, signIn, test, upload, uploads } from "./fixtures.js";
+import { button, choose, copyable, drop, file, HOSTILE, SHOWN, signIn, test, uploads } from "./fixtures.js";
 
 /** Confirms the upload, and returns the link to it. @param {import("@playwright/test").Page} page @param {string} name */
 async function addAs(page, name) {
@@ -84,7 +84,7 @@ test("hidden files are left out and listed, and can be taken in", async ({ page,
   expect(await (await fetch(await addAs(page, "all"))).text()).toBe("index.html");
 });
 
-test("a file that is uploaded again keeps its options, and the link has the gateway's address", async ({
+test("a file that is uploaded again is not weakened, and the link has the gateway's address", async ({
   page,
   cluster,
 }) => {
@@ -93,10 +93,15 @@ test("a file that is uploaded again keeps its options, and the link has the gate
   const cid = await peer.add("report", options, new Blob(["xxx"]));
   const kept = { replication_factor_min: 1, replication_factor_max: 3, metadata: { owner: "sales" } };
   await signIn(page, peer, "pins");
-  await upload(page, [file("a.txt", 3)]);
-  await expect(uploads(page)).toContainText("Already pinned as report");
+  await choose(page, [file("a.txt", 3)]);
+  await page.getByText("Copies and expiry").click();
+  await page.getByLabel("Maximum copies").fill("1");
+  await button(page, "Start upload").click();
+  await expect(uploads(page)).toContainText(/Already pinned.*1 to 3 copies.*its name "report"/);
   expect(await peer.call("GET", `allocations/${cid}`)).toMatchObject([{ ...kept, name: "report" }]);
   await choose(page, [file("a.txt", 3)]);
   expect((await addAs(page, "renamed")).href).toBe(`https://files.example/ipfs/${cid}?filename=renamed`);
-  expect(await peer.call("GET", `allocations/${cid}`)).toMatchObject([{ ...kept, name: "renamed" }]);
+  expect(await peer.call("GET", `allocations/${cid}`)).toMatchObject([
+    { metadata: kept.metadata, replication_factor_max: -1, name: "renamed" },
+  ]);
 });

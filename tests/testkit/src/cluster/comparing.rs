@@ -95,5 +95,11 @@ pub fn export<D>(peer: &TestPeer<D>) -> Result<Vec<String>> {
         Err(error) if peer.program() == Program::Go && closed_too_soon(format!("{error:#}")) => run()?,
         other => other?,
     };
-    Ok(printed.lines().map(str::to_owned).collect())
+    Ok(printed.lines().map(without_creation).collect())
+}
+
+/// Takes out the last key of an edited pin, which Go does not know.
+fn without_creation(line: &str) -> String {
+    line.rsplit_once(r#"Z","created":""#)
+        .map_or_else(|| line.to_owned(), |(rest, _)| format!(r#"{rest}Z"}}"#))
 }

@@ -3,7 +3,7 @@
 use super::replica::{Replica, cid};
 use cluster_consensus::crdt::{Block, BlockId, CrdtBackend, CrdtInput, Packing};
 use cluster_core::{
-    PeerId, Pin, PinKey, ReplicationFactors,
+    PeerId, Pin, PinKey, ReplicationFactors, UnixSeconds,
     pinset::{Input, read},
     ports::{
         Datastore,
@@ -157,6 +157,32 @@ fn a_follower_waits_for_a_trusted_peer_to_take_a_repair_back() {
     settle(&mut peers);
     sync(&peers[0], &mut follower);
     assert_eq!(shown(&follower), None);
+}
+
+/// Uploads as scratch, on peer 1.
+fn upload_scratch(replica: &mut Replica) {
+    let mut pin = Pin { allocations: vec![peer(1)], ..Pin::new(cid(0)) };
+    pin.options.name = "scratch".to_owned();
+    pin.options.replication = ReplicationFactors { min: 1, max: 1 };
+    pin.options.expire_at = Some(UnixSeconds(u64::from(u32::MAX)));
+    let operation = Operation { is_upload: true, ..Operation::new(OperationKind::Pin(Box::new(pin))) };
+    replica.writer.stage(Input::Submit(Box::new(operation)), replica.now);
+    replica.commit();
+}
+
+#[test]
+fn an_upload_does_not_weaken_a_pin_that_its_peer_did_not_know() {
+    for packing in [Packing::Immediate, Packing::Deferred] {
+        let mut peers = [Replica::new(packing), Replica::new(packing)];
+        pin(&mut peers[0], "archive");
+        // This gives the upload the higher priority.
+        peers[1].pin(&cid(1), "other");
+        peers[1].apply(CrdtInput::Pack);
+        upload_scratch(&mut peers[1]);
+        settle(&mut peers);
+        assert_all_show(&peers, Some(("archive", 0)));
+        assert_eq!(shown(&peers[0]).unwrap().options.expire_at, None);
+    }
 }
 
 /// Returns the name that the pin would have if nobody had repaired it. `by_user` says whose tombstones count.

@@ -88,3 +88,40 @@ fn captured_values_decode_and_encode_to_the_same_bytes() {
         assert_eq!(pin.encode(), bytes, "{name}");
     }
 }
+
+/// Does to an encoded pin what a Go peer does that reads it, makes a `change`, and writes it again.
+fn through_go(value: &[u8], change: impl FnOnce(&mut OptionsMessage)) -> Vec<u8> {
+    let mut message = PinMessage::decode(value).unwrap();
+    change(message.options.as_mut().unwrap());
+    PinMessage {
+        is_claimed: false,
+        created: 0,
+        shard_size: 0,
+        timestamp: 9,
+        allocations: vec![hex(A)],
+        ..message
+    }
+    .encode_to_vec()
+}
+
+#[test]
+fn a_derived_pin_stays_derived_through_a_repair_by_go_but_not_through_a_request() {
+    let mut derived = Pin { is_claimed: true, ..c1() };
+    assert_eq!(derived.encode_marked(), derived.encode(), "no peer repairs a pin that is on every peer");
+    derived.options.replication = ReplicationFactors { min: 1, max: 2 };
+    derived.options.shard_size = 7;
+    for earlier in [key(C0).cid(), key(C1).cid()] {
+        derived.options.pin_update = Some(earlier);
+        assert_eq!(Pin::decode(&key(C1), &derived.encode_marked()).unwrap(), derived);
+    }
+
+    let value = derived.encode_marked();
+    let is_derived = |cid, value: Vec<u8>| Pin::decode(&key(cid), &value).unwrap().is_claimed;
+    assert!(is_derived(C1, through_go(&value, |_| ())));
+    assert!(!is_derived(C1, through_go(&value, |options| options.shard_size = 0)), "pin add");
+    assert!(
+        !is_derived(C1, through_go(&value, |options| options.replication_max = 3)),
+        "sent back with a change"
+    );
+    assert!(!is_derived(C0, through_go(&value, |_| ())), "pin update");
+}

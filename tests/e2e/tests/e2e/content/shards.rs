@@ -2,6 +2,7 @@
 
 mod features;
 mod interrupted;
+mod uploaded_again;
 
 use cluster_client::api_types::Shard;
 use cluster_e2e::operator::{Ran, json, script, script_with_ipfs, until_ok};

@@ -43,9 +43,12 @@ fn an_edit_changes_only_what_is_given(consensus: &'static str) {
     .ok();
     assert_eq!(edited(&["--name", "final"]).options.metadata.unwrap().len(), 8);
 
-    for replace in
-        [format!("ctl pin add {cid}"), format!("ctl pin add --from <(echo {cid})"), "ctl add file".to_owned()]
-    {
+    let before = edited(&["--name", "final", "--metadata", "owner=sales", "-r", "2"]).options;
+    let said = script(&first, "ctl add file").err;
+    assert!(said.contains("keeps its name \"final\""), "{said}");
+    assert_eq!(edited(&["--name", "final"]).options.metadata, before.metadata);
+
+    for replace in [format!("ctl pin add {cid}"), format!("ctl pin add --from <(echo {cid})")] {
         edit(&["--name", "final", "--metadata", "owner=sales", "-r", "2"]).ok();
         let said = script(&first, &replace).err;
         assert!(

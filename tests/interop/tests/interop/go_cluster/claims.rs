@@ -13,7 +13,8 @@ async fn a_go_peer_blocks_no_tenant_and_its_unpin_costs_no_content() {
     std::fs::write(&file, "a tenant's site").unwrap();
     ours.ctl(&["tenant", "create", "acme", "--replication", "1"]).unwrap();
     ours.ctl(&["publish", "--tenant", "acme", "site", &file]).unwrap();
-    cluster.until_equal(LIMIT, |pins| pins.len() == 1).await.unwrap();
+    let count = async |peer: &Member| Ok(raw_pinset(peer)?.len());
+    cluster.until_views("all have the pin", LIMIT, count, |seen| seen.iter().all(|n| *n == 1)).await.unwrap();
 
     let cid = raw_pinset(ours).unwrap().into_keys().next().unwrap();
     go.unpin(&cid.parse().unwrap()).await.unwrap();
@@ -54,4 +55,49 @@ async fn a_go_peer_sees_shards_as_pins_and_its_unpin_of_one_is_undone() {
     ours.ctl(&["ipfs", "gc"]).unwrap();
     ours.ctl(&["get", "-o", &copy, &root]).unwrap();
     assert!(std::fs::read(copy).unwrap() == content);
+}
+
+#[tokio::test]
+#[ignore = "needs go-cluster, root"]
+async fn a_repair_by_a_go_peer_makes_nobody_an_owner_but_a_request_does() {
+    let plan = Plan { variables: &[("CLUSTER_DISABLEREPINNING", "false")], ..Plan::new(1, 2) };
+    let mut cluster = plan.start().await.unwrap();
+    cluster.until_all_can_allocate().await.unwrap();
+    let [go, ours, victim] =
+        [cluster.of(Program::Go)[0], cluster.of(Program::Ours)[0], cluster.of(Program::Ours)[1]];
+    let file = cluster.members[ours].path("file").display().to_string();
+    std::fs::write(&file, random_bytes(2, 2 << 20)).unwrap();
+    // The holders that are left are enough, so Go changes nothing but the timestamp.
+    let add = [
+        "add",
+        "-Q",
+        "--shard",
+        "--shard-size",
+        "64KiB",
+        "-s",
+        "size-32768",
+        "--rmin",
+        "1",
+        "--rmax",
+        "2",
+        &file,
+    ];
+    let root = cluster.members[ours].ctl(&add).unwrap();
+    let shards = cluster.members[ours].ctl(&["pin", "ls", "--shards", &root]).unwrap();
+    let stored = async |peer: &Member| Ok(peer.rest_text("/allocations?at-once=true")?.lines().count());
+    let all_have = |count: usize| move |seen: &[usize]| seen.iter().all(|own| *own == count);
+    cluster
+        .until_views("all have the shards", LIMIT, stored, all_have(shards.lines().count()))
+        .await
+        .unwrap();
+
+    cluster.members[victim].peer.stop().unwrap();
+    cluster.members[go].until_logged("repinned").unwrap();
+    let shard = shards.split(' ').next().unwrap();
+    cluster.members[go].ctl(&["pin", "add", "--no-status", "--rmin", "1", "--rmax", "2", shard]).unwrap();
+    let is_listed = || Ok(raw_pinset(&cluster.members[ours])?.contains_key(shard));
+    cluster.members[ours].until("the operator owns that shard", is_listed).unwrap();
+    cluster.members[victim].peer.start().unwrap();
+    cluster.members[ours].ctl(&["pin", "rm", "--no-status", &root]).unwrap();
+    cluster.until_views("only that shard is left", LIMIT, stored, all_have(1)).await.unwrap();
 }

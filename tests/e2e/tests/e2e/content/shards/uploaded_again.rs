@@ -1,0 +1,69 @@
+//! What an upload does to a pin that exists, in either form (reference/behaviour.md#if-pinned-content-is-added-again).
+
+use super::Archive;
+use cluster_e2e::operator::{script_of, tenant};
+use cluster_testkit::peer::Holder::{self, Kubo, Node};
+
+const SCRATCH: &str = "ctl add -Qr --name scratch --metadata use=tmp --replication 1 --expire-in 1h";
+
+/// Prints the name, the type, the factors, the metadata and the expiry.
+const OPTIONS: &str = "ctl pin ls $ROOT | cut -d '|' -f 2-4,7-8";
+
+fn no_upload_weakens_a_pin(consensus: &'static str, holders: &[Holder]) {
+    let mut archive = Archive::empty(consensus, holders, &[]);
+    archive.root = archive.run("ctl add -Qr --name archive --replication 2 --wait archive");
+    archive.run("ctl get --car -o archive.car $ROOT");
+    let created = "ctl pin ls $ROOT | cut -d '|' -f 9";
+    let first_pinned = archive.run(created);
+    for conversion in ["", "ctl pin add --shard --shard-size 600KB --wait $ROOT"] {
+        archive.run(&format!("{conversion}\n:"));
+        let before = archive.run(OPTIONS);
+        for how in ["archive", "--shard --full archive", "--format car archive.car"] {
+            let ran = archive.script(&format!("{SCRATCH} {how}"));
+            assert!(
+                ran.err.contains("(2 copies), its unlimited lifetime, its name \"archive\""),
+                "{}",
+                ran.err
+            );
+            assert_eq!(ran.ok(), archive.root);
+            assert_eq!(archive.run(OPTIONS), before, "{how}");
+        }
+        archive.run("ipfs dag import archive.car");
+        assert_eq!(archive.run(OPTIONS).split('|').nth(1), before.split('|').nth(1));
+        assert!(archive.run(OPTIONS).contains("archive |"));
+        archive.run("ctl pin edit --replication 2 $ROOT");
+    }
+    archive.assert_readable();
+
+    archive.run("ctl pin rm $ROOT");
+    archive.until("ctl pin restore $ROOT");
+    assert_eq!(archive.run(created), first_pinned);
+}
+
+#[test]
+fn no_upload_weakens_a_pin_on_embedded_nodes() {
+    no_upload_weakens_a_pin("crdt", &[Node; 2]);
+}
+
+#[test]
+fn no_upload_weakens_a_pin_with_raft_and_kubo() {
+    no_upload_weakens_a_pin("raft", &[Kubo, Node]);
+}
+
+#[test]
+fn an_upload_strengthens_a_pin_and_neither_edits_nor_restores_reorder_pins() {
+    let archive = Archive::empty("crdt", &[Node; 2], &[]);
+    let token = tenant(archive.peer(), "acme", "--replication 2");
+    let steps = format!(
+        "ROOT=$({SCRATCH} archive/twin)
+        ctl add -Q --name real --replication 2 archive/twin >/dev/null; {SCRATCH} archive/twin >/dev/null 2>&1
+        {OPTIONS} | grep -q 'real | PIN | Repl. Factor: 2--2 | Metadata: yes | Exp: ∞'
+        second=$(date +%s); while test $(date +%s) = $second; do sleep 0.1; done
+        newer=$(ctl add -Q --name real archive/parts/ab)
+        second=$(date +%s); while test $(date +%s) = $second; do sleep 0.1; done
+        for step in 'pin edit --no-status --replication 1' 'pin rm' 'pin restore'; do ctl $step $ROOT >/dev/null; done
+        test \"$(ctl pin ls --name real --order newest | cut -d ' ' -f 1 | xargs)\" = \"$newer $ROOT\""
+    );
+    archive.run(&steps);
+    script_of(archive.peer(), &token, &steps).ok();
+}
