@@ -42,6 +42,9 @@ pub(crate) enum FilesCommand {
     Rm {
         /// The ID or name of that peer
         peer: String,
+        /// Also unpin files that were not taken
+        #[arg(long)]
+        force: bool,
         /// Act for this tenant
         #[arg(long)]
         tenant: Option<String>,
@@ -62,7 +65,10 @@ pub(super) async fn files(session: &mut Session, command: FilesCommand) -> Resul
             };
             Ok(output.object(&client.take_files_of(tenant.as_deref(), source).await?.cid.to_string())?)
         }
-        FilesCommand::Rm { peer, tenant } => {
+        FilesCommand::Rm { peer, tenant, force: true } => {
+            Ok(client.force_remove_files(tenant.as_deref(), &find(&peer).await?).await?)
+        }
+        FilesCommand::Rm { peer, tenant, force: false } => {
             Ok(client.remove_files(tenant.as_deref(), &find(&peer).await?).await?)
         }
     }

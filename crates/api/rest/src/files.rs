@@ -2,7 +2,10 @@
 
 use crate::{
     errors::{Answer, bad_request},
-    parameters::{Kind::Text, PEER, TENANT, in_query},
+    parameters::{
+        Kind::{Flag, Text},
+        PEER, TENANT, flags, in_query,
+    },
     ports::Port,
     request::path,
     route::{Operation, Own, Permission, Route, delete, get, post},
@@ -16,7 +19,10 @@ use cluster_api_types::{FilesRoot, Resolved, parse_peer_id};
 use cluster_core::{
     claims::Owner,
     parse_cid,
-    ports::{FilesApi, TenantApi, files_api::FilesSource},
+    ports::{
+        FilesApi, TenantApi,
+        files_api::{FilesSource, Untaken},
+    },
 };
 use http::{StatusCode, request::Parts};
 
@@ -46,7 +52,11 @@ pub(crate) fn routes() -> Vec<Route> {
             .json::<Resolved>("The new root."),
         delete("/files/{peer}", Permission::ADMIN, Own, delete_files)
             .operation("removeFiles", "Unpin the file system of a peer that is gone")
-            .takes(&[PEER, TENANT])
+            .takes(&[
+                PEER,
+                TENANT,
+                in_query("force", Flag, "Also unpin files that no other file system has."),
+            ])
             .fails(&[404, 412])
             .nothing("Done."),
     ]
@@ -85,6 +95,8 @@ async fn delete_files(
     head: Parts,
 ) -> Answer {
     let peer = parse_peer_id(&path::segment(&head.uri, 1)?).map_err(bad_request)?;
-    files.forget(tenant.unwrap_or(Owner::Operator), peer).await?;
+    let [force] = flags(&head.uri, ["force"])?;
+    let untaken = if force { Untaken::GiveUp } else { Untaken::Refuse };
+    files.forget(tenant.unwrap_or(Owner::Operator), peer, untaken).await?;
     Ok(empty(StatusCode::NO_CONTENT))
 }

@@ -40,14 +40,23 @@ impl Client {
         self.object(call.optional("from", from).optional("root", root).optional("since", since)).await
     }
 
-    /// Unpins the file system of a peer that is gone (`DELETE /files/{peer}`).
+    /// Unpins the file system of a peer that is gone, if its files were taken (`DELETE /files/{peer}`).
     ///
     /// # Errors
     /// [`ClientError`].
     pub async fn remove_files(&self, tenant: Option<&str>, peer: &PeerId) -> Result<(), ClientError> {
-        self.nothing(
-            Call::new(Method::DELETE, "/files").segment(&peer.to_string()).optional("tenant", tenant),
-        )
-        .await
+        self.nothing(removal(tenant, peer)).await
     }
+
+    /// Like [`Client::remove_files`], but gives up the files that were not taken.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn force_remove_files(&self, tenant: Option<&str>, peer: &PeerId) -> Result<(), ClientError> {
+        self.nothing(removal(tenant, peer).query([("force", "true")])).await
+    }
+}
+
+fn removal(tenant: Option<&str>, peer: &PeerId) -> Call {
+    Call::new(Method::DELETE, "/files").segment(&peer.to_string()).optional("tenant", tenant)
 }

@@ -96,7 +96,7 @@ impl Membership {
             if !self.has_copy(cid).await {
                 return Ok(Some(format!(
                     "it does not answer, and no running peer has a copy of its latest files (MFS root {cid}). Start it, or \
-                     give them up with `cluster-ctl files rm`"
+                     give them up with `cluster-ctl files rm --force`"
                 )));
             }
         }

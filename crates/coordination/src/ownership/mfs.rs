@@ -17,7 +17,7 @@ use cluster_core::{
     ports::{
         BoxFuture, IpfsConnector,
         cluster_api::{Answer, ApiError},
-        files_api::{ClaimedRoot, FilesApi, FilesChange, FilesRequest, FilesSource},
+        files_api::{ClaimedRoot, FilesApi, FilesChange, FilesRequest, FilesSource, Untaken},
         kept_roots::KeptRoots,
     },
 };
@@ -25,7 +25,10 @@ use cluster_fetch::ContentReader;
 use cluster_mfs::is_empty_root;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 use system::{Root, System};
 use tokio::sync::OnceCell;
 
@@ -70,6 +73,8 @@ pub(crate) struct LocalFiles {
     systems: OnceCell<ByOwner>,
     /// Each running change holds a clone.
     changes: Arc<()>,
+    /// The claimed roots that were taken over since the start. Their files may have been moved or changed since.
+    taken: Mutex<BTreeSet<(Owner, Cid)>>,
 }
 
 fn impossible(cause: impl ToString) -> ApiError {
@@ -78,7 +83,7 @@ fn impossible(cause: impl ToString) -> ApiError {
 
 impl LocalFiles {
     pub(crate) fn new(ipfs: Arc<dyn IpfsConnector>) -> Self {
-        Self { ipfs, systems: OnceCell::new(), changes: Arc::default() }
+        Self { ipfs, systems: OnceCell::new(), changes: Arc::default(), taken: Mutex::default() }
     }
 
     fn node(&self) -> Result<&dyn KeptRoots, ApiError> {
@@ -160,8 +165,8 @@ impl FilesApi for MfsService {
         Box::pin(self.take_over(owner, source))
     }
 
-    fn forget(&self, owner: Owner, peer: PeerId) -> Answer<'_, ()> {
-        Box::pin(self.end_claims(owner, peer))
+    fn forget(&self, owner: Owner, peer: PeerId, untaken: Untaken) -> Answer<'_, ()> {
+        Box::pin(self.end_claims(owner, peer, untaken))
     }
 }
 

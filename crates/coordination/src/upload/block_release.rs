@@ -44,6 +44,10 @@ impl BlockRelease {
                     );
                 }
                 tokio::time::sleep(delay_after(began, SCAN_EVERY)).await;
+                // Not at the start, when the tracker lists the daemon's pins too.
+                if let Err(error) = self.find_unlisted().await {
+                    tracing::debug!(target: "adder", %error, "cannot look for the blocks of unlisted uploads; trying again later");
+                }
             }
         })
     }
@@ -65,6 +69,17 @@ impl BlockRelease {
         self.keep_awaited(&mut late).await?;
         for stream in late {
             kept.release(&stream).await?;
+        }
+        Ok(())
+    }
+
+    /// Nothing says which roots such blocks belong to, so they stay protected while any pin may need them.
+    async fn find_unlisted(&self) -> Result<(), ApiError> {
+        let Some(kept) = self.ipfs.kept_blocks() else { return Ok(()) };
+        let is_any_waiting =
+            read_store(&self.store, |store| Ok(!waiting_pins().next_page(store, 1)?.is_empty()));
+        if !is_any_waiting.await? {
+            kept.find_unlisted().await?;
         }
         Ok(())
     }
@@ -92,9 +107,7 @@ impl BlockRelease {
     /// IPFS daemon lacks its root block, because such a pin may wait forever for unavailable content. Streams
     /// with the pin's own root always stay: the pieces of a CAR file may take many hours to arrive.
     async fn keep_awaited(&self, late: &mut Vec<KeptStream>) -> Result<(), ApiError> {
-        let waiting: Vec<TrackedState> =
-            TrackedState::ALL.into_iter().filter(|state| state.wants_pin() || state.is_kept()).collect();
-        let mut cursor = TrackedCursor::of(&waiting, BTreeSet::new());
+        let mut cursor = waiting_pins();
         while !late.is_empty() {
             let page;
             (page, cursor) =
@@ -113,6 +126,12 @@ impl BlockRelease {
         }
         Ok(())
     }
+}
+
+/// Opens a cursor over the pending pins and the kept copies.
+fn waiting_pins() -> TrackedCursor {
+    let states = TrackedState::ALL.into_iter().filter(|state| state.wants_pin() || state.is_kept());
+    TrackedCursor::of(&Vec::from_iter(states), BTreeSet::new())
 }
 
 /// Lists the roots of an upload that can be pinned.

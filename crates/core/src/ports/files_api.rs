@@ -39,6 +39,15 @@ pub enum FilesSource {
     Peer(PeerId),
 }
 
+/// What the removal of a file system does about files that no other one has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Untaken {
+    /// It fails, and names one.
+    Refuse,
+    /// It unpins them too.
+    GiveUp,
+}
+
 /// A change that a client asks for.
 pub struct FilesRequest {
     /// Who asks.
@@ -64,7 +73,7 @@ pub trait FilesApi: Send + Sync + 'static {
     fn take(&self, owner: Owner, source: FilesSource) -> Answer<'_, Cid>;
 
     /// Ends the claims of the file system on `peer`.
-    fn forget(&self, owner: Owner, peer: PeerId) -> Answer<'_, ()>;
+    fn forget(&self, owner: Owner, peer: PeerId, untaken: Untaken) -> Answer<'_, ()>;
 }
 
 /// A change of a file system. It has no effect unless it is committed.

@@ -34,6 +34,11 @@ pub trait KeptBlocks: Send + Sync + 'static {
     /// Releases an upload's blocks, so that garbage collection may remove any that are not pinned. Retry on error.
     fn release<'a>(&'a self, stream: &'a KeptStream) -> BoxFuture<'a, Result<(), IpfsError>>;
 
+    /// If the list of uploads may have been deleted, finds what they protect, and lists that as one interrupted upload.
+    fn find_unlisted(&self) -> BoxFuture<'_, Result<(), IpfsError>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
+
     /// Returns the roots of the file systems. Kubo keeps its own.
     fn roots(&self) -> Option<&dyn KeptRoots> {
         None

@@ -11,6 +11,7 @@ use cluster_unixfs::{
     Attributes, Link, LongCid,
     cid_format::{lengthen, shorten},
     node::Kind,
+    read::{FolderEntry, FolderReader},
 };
 use std::sync::Arc;
 
@@ -176,6 +177,30 @@ impl Tree {
     async fn replace(&mut self, path: &FilePath, node: Node) -> Result<()> {
         let link = self.dag.save(node).await?;
         self.set(path, Some(link), None).await
+    }
+
+    /// Returns the path of something in `folder` that is missing or different here.
+    pub async fn first_lacking(&mut self, folder: LongCid) -> Result<Option<String>> {
+        let mut open = vec![(String::new(), self.root, folder)];
+        while let Some((path, ours, theirs)) = open.pop() {
+            if ours == theirs {
+                continue;
+            }
+            let (_, our_folder) = self.dag.load(&ours).await?;
+            if !our_folder.is_folder() || !self.dag.load(&theirs).await?.1.is_folder() {
+                return Ok(Some(path));
+            }
+            let mut reader = FolderReader::new(&theirs);
+            while let Some(FolderEntry { name, link }) = self.dag.next_entry(&mut reader).await? {
+                let path = format!("{path}/{}", String::from_utf8_lossy(&name));
+                match folder::find(&mut self.dag, &our_folder, &name).await? {
+                    None => return Ok(Some(path)),
+                    Some(own) if own == link.cid => {}
+                    Some(own) => open.push((path, own, link.cid)),
+                }
+            }
+        }
+        Ok(None)
     }
 
     /// Adds the entries of a [fetched](Dag::fetch) folder to the top folder. An empty file system becomes that folder.

@@ -8,8 +8,9 @@ use cluster_core::{
     ports::{
         cluster_api::ApiError,
         datastore::Durability,
-        files_api::{ClaimedRoot, FilesSource},
+        files_api::{ClaimedRoot, FilesSource, Untaken},
     },
+    tables::Tenants,
 };
 use cluster_mfs::{Dag, FilesError, Source, Tree};
 use cluster_unixfs::cid_format::lengthen;
@@ -65,14 +66,19 @@ impl MfsService {
         };
         let is_admitted = roots.iter().any(|root| root.cid == cid);
         let is_charged = !owner.is_operator();
-        let mut dag = Dag::new(self.blocks(), Some(self.begin_change(owner, None, is_admitted).await?));
+        let mut dag =
+            Dag::new(self.blocks(), Some(self.begin_change(owner.clone(), None, is_admitted).await?));
         let taken = Box::pin(async move {
             let folder = dag.fetch(&lengthen(&cid), is_charged).await?;
             let mut tree = Tree::lock(dag).await?;
             tree.merge(folder, since).await?;
             tree.commit(Durability::Flushed).await
         });
-        taken.await.map_err(|error| match (error, earlier) {
+        let taken = taken.await;
+        if taken.is_ok() && is_admitted {
+            self.local.taken.lock().insert((owner, cid));
+        }
+        taken.map_err(|error| match (error, earlier) {
             (FilesError::Api(error), _) => *error,
             (FilesError::Source(error), Some(earlier)) => {
                 impossible(format!("{error}. If it is lost, take the root before: --root {earlier}"))
@@ -115,7 +121,55 @@ impl MfsService {
             .or(Err(ApiError::Impossible { what: "remove the file system", cause }))
     }
 
-    pub(super) async fn end_claims(&self, owner: Owner, peer: PeerId) -> Result<(), ApiError> {
+    /// Fails if the newest of `roots` that can be taken has a file that the owner's other file systems lack.
+    async fn require_taken(&self, owner: &Owner, roots: &[ClaimedRoot]) -> Result<(), ApiError> {
+        let tenant = self.claims.roster.rows().get::<Tenants>(owner);
+        if !owner.is_operator() && tenant.is_none_or(|tenant| tenant.removed.is_some()) {
+            return Ok(());
+        }
+        let Some(root) = self.newest_with_copy(roots).await? else { return Ok(()) };
+        if self.local.taken.lock().contains(&(owner.clone(), root)) {
+            return Ok(());
+        }
+        let mut heirs = self.claimed(Some(owner.clone()), None).await?;
+        heirs.retain(|heir| !roots.contains(heir));
+        // This peer's root may not be claimed yet. Without one, it stands for an empty file system.
+        let own = self.local.by_owner().await?.lock().get(owner).cloned();
+        let own = own.and_then(|system| system.root()).map(|root| root.cid);
+        let heirs = Vec::from_iter([own].into_iter().chain(heirs.iter().map(|heir| Some(heir.cid))));
+        let mut example = None;
+        for heir in heirs {
+            let mut tree = Tree::at(Dag::new(self.blocks(), None), heir);
+            match tree.first_lacking(lengthen(&root)).await {
+                Ok(None) => return Ok(()),
+                Ok(path) => example = example.or(path),
+                // A file system that cannot be read keeps no files.
+                Err(_) => {}
+            }
+        }
+        let example = example.map(|path| format!(", such as {path}")).unwrap_or_default();
+        let cause = format!(
+            "it has files that no other file system has{example}. Take them with `cluster-ctl files take --root {root}`, \
+             or give them up with `files rm --force`"
+        );
+        Err(ApiError::Impossible { what: "remove the file system", cause })
+    }
+
+    async fn newest_with_copy(&self, roots: &[ClaimedRoot]) -> Result<Option<Cid>, ApiError> {
+        for root in roots.iter().rev() {
+            if !self.claims.complete_holders(&root.cid).await?.is_empty() {
+                return Ok(Some(root.cid));
+            }
+        }
+        Ok(None)
+    }
+
+    pub(super) async fn end_claims(
+        &self,
+        owner: Owner,
+        peer: PeerId,
+        untaken: Untaken,
+    ) -> Result<(), ApiError> {
         self.claims.tables.sync_rows_except(peer).await?;
         let mut roots = self.claimed(Some(owner.clone()), Some(peer)).await?;
         if roots.is_empty() {
@@ -140,6 +194,9 @@ impl MfsService {
             let cause =
                 "its peer runs, and would claim it again. Empty it there with `ipfs files rm`".to_owned();
             return Err(ApiError::Impossible { what: "remove the file system", cause });
+        }
+        if untaken == Untaken::Refuse {
+            Box::pin(self.require_taken(&owner, &roots)).await?;
         }
         self.until_copied(&owner).await?;
         for root in roots {

@@ -14,7 +14,7 @@ use cluster_core::{
         cluster_api::ApiError,
         content::ContentBlock,
         datastore::Durability,
-        files_api::{ClaimedRoot, FilesRequest, FilesSource},
+        files_api::{ClaimedRoot, FilesRequest, FilesSource, Untaken},
     },
 };
 use cluster_mfs::{Dag, FilePath, FilesError, Source, Tree};
@@ -110,7 +110,9 @@ pub(super) async fn take_over(world: &World, ledger: &mut Ledger) -> Option<()> 
             .filter(|home| **home == peer && taken.is_some())
             .for_each(|home| *home = machine.id);
         if account.files.values().all(|home| *home != peer) {
-            let answer = machine.command(async move |api| api.files()?.forget(owner, peer).await).await;
+            let answer = machine
+                .command(async move |api| api.files()?.forget(owner, peer, Untaken::GiveUp).await)
+                .await;
             world.say(format_args!("  files rm: {answer:?}"));
         }
     }

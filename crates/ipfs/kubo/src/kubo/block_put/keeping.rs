@@ -1,18 +1,53 @@
 //! Removes the temporary pins that protect uploaded blocks from garbage collection.
 
-use super::batch::{DAG_CBOR, GUARD_MARK};
+use super::{
+    Records,
+    batch::{DAG_CBOR, GUARD_MARK},
+};
 use crate::kubo::Kubo;
 use cluster_core::{
     inventory::KuboState,
     ports::{
         BoxFuture,
-        ipfs_connector::IpfsError,
+        ipfs_connector::{IpfsError, IpfsPinStatus},
         kept_blocks::{KeptBlocks, KeptStream},
     },
 };
 use cluster_unixfs::LongCid;
+use futures_util::TryStreamExt;
+
+impl Kubo {
+    /// Records the guards among the daemon's pins that no record lists.
+    async fn record_guards(&self, records: &Records) -> Result<(), IpfsError> {
+        let record = records.begin();
+        let mut pins = self.list_pins(IpfsPinStatus::Recursive);
+        let mut candidates = Vec::new();
+        while let Some(pin) = pins.try_next().await? {
+            // The listing would time out while blocks are read.
+            candidates.extend((pin.cid.codec() == DAG_CBOR).then(|| pin.cid.to_bytes()));
+        }
+        // Only now, because a guard is recorded before it is pinned.
+        let listed = records.all_guards().await?;
+        for cid in candidates {
+            let Ok(cid) = LongCid::try_from(cid) else { continue };
+            if !listed.contains(&cid.to_string()) && self.is_guard(cid).await? {
+                record.note(cid).await?;
+            }
+        }
+        records.mark_complete().await
+    }
+}
 
 impl KeptBlocks for Kubo {
+    fn find_unlisted(&self) -> BoxFuture<'_, Result<(), IpfsError>> {
+        Box::pin(async move {
+            match &self.kept {
+                Some(records) if records.may_be_incomplete() => self.record_guards(records).await,
+                _ => Ok(()),
+            }
+        })
+    }
+
     fn ended(&self) -> BoxFuture<'_, Result<Vec<KeptStream>, IpfsError>> {
         Box::pin(async move {
             match &self.kept {

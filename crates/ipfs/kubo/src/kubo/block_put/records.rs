@@ -33,11 +33,44 @@ pub(crate) struct Records {
     folder: PathBuf,
     /// IDs of the uploads still in progress.
     running: Arc<Mutex<BTreeSet<String>>>,
+    /// Whether the folder was found missing, and the daemon was not searched for guards since.
+    was_missing: Arc<AtomicBool>,
 }
 
 impl Records {
     pub(crate) fn new(folder: PathBuf) -> Self {
-        Self { folder, running: Arc::default() }
+        Self { folder, running: Arc::default(), was_missing: Arc::default() }
+    }
+
+    /// Returns whether the daemon may have guards whose records were deleted. A new peer cannot tell either.
+    pub(super) fn may_be_incomplete(&self) -> bool {
+        self.was_missing.load(Ordering::Acquire)
+    }
+
+    /// Notes that all guards have records again.
+    pub(super) async fn mark_complete(&self) -> Result<(), IpfsError> {
+        let folder = self.folder.clone();
+        on_disk(move || make_private_folder(&folder)).await?;
+        self.was_missing.store(false, Ordering::Release);
+        Ok(())
+    }
+
+    /// Returns the lines of all records, among which are the CIDs of their guards.
+    pub(super) async fn all_guards(&self) -> Result<BTreeSet<String>, IpfsError> {
+        let folder = self.folder.clone();
+        on_disk(move || {
+            make_private_folder(&folder)?;
+            let mut lines = BTreeSet::new();
+            for entry in fs::read_dir(&folder)? {
+                match fs::read_to_string(entry?.path()) {
+                    // It has just been released.
+                    Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                    text => lines.extend(text?.lines().map(str::to_owned)),
+                }
+            }
+            Ok(lines)
+        })
+        .await
     }
 
     /// Registers a new upload and returns a handle to its record file. The file is only created on the first write.
@@ -53,7 +86,10 @@ impl Records {
         on_disk(move || {
             let running = records.running.lock().clone();
             let entries = match fs::read_dir(&records.folder) {
-                Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                    records.was_missing.store(true, Ordering::Release);
+                    return Ok(Vec::new());
+                }
                 entries => entries?,
             };
             let names = entries.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned()));
@@ -106,10 +142,12 @@ impl Record {
     }
 
     async fn append(&self, line: String, is_new: bool) -> Result<(), IpfsError> {
-        let path = self.records.folder.join(&self.id);
+        let records = self.records.clone();
+        let path = records.folder.join(&self.id);
         on_disk(move || {
-            if is_new {
-                make_private_folder(path.parent().unwrap_or(Path::new(".")))?;
+            if is_new && !records.folder.is_dir() {
+                records.was_missing.store(true, Ordering::Release);
+                make_private_folder(&records.folder)?;
             }
             let mut file = open(&path, is_new)?;
             file.write_all(line.as_bytes())?;
