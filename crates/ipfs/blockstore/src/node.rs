@@ -75,6 +75,10 @@ impl Node {
         open_index: impl Fn(&std::path::Path) -> std::result::Result<Arc<dyn Datastore>, E>,
     ) -> Result<Self> {
         let store = Arc::new(BlockStore::open(config, open_index)?);
+        // A full disk must not keep the content from being read.
+        if let Err(error) = store.restore_roots() {
+            tracing::warn!(target: "node", %error, "cannot restore the roots of the file systems");
+        }
         let (readers, writers) = (Arc::new(Semaphore::new(THREADS)), Arc::new(Semaphore::new(THREADS)));
         let (public, upkeep, deferral) = (Arc::<OnceLock<_>>::default(), Arc::default(), Arc::default());
         let changes = changes::batches(store.clone(), public.clone());

@@ -38,6 +38,7 @@ mod put;
 mod put_log;
 mod quota;
 mod resolve;
+mod root_copies;
 mod roots;
 mod rows;
 mod space;

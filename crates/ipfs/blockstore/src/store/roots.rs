@@ -39,13 +39,18 @@ impl BlockStore {
         durability: Durability,
     ) -> Result<()> {
         let (mut batch, key) = (Batch::new(), [PREFIX, name.as_bytes()].concat());
-        match root {
+        match &root {
             Some(KeptRoot { cid, note }) => {
-                batch.put(META, key, RowWriter::new(VERSION).bytes(&cid.to_bytes()).bytes(&note).finish());
+                batch.put(META, key, RowWriter::new(VERSION).bytes(&cid.to_bytes()).bytes(note).finish());
             }
-            None => batch.delete(META, key),
+            None => {
+                self.remove_copy_of_root(name)?;
+                batch.delete(META, key);
+            }
         }
-        self.hand_over(upload, batch, durability)
+        self.hand_over(upload, batch, durability)?;
+        root.inspect(|root| self.copy_root(name, root));
+        Ok(())
     }
 
     /// Passes the blocks of each to `found`. A running collection keeps them.

@@ -68,6 +68,26 @@ fn damage(folder: &Path, block: &[u8], shift: i64) {
 }
 
 #[tokio::test]
+async fn the_root_of_a_file_system_outlasts_the_index_unless_it_was_removed() {
+    let folder = tempfile::tempdir().unwrap();
+    let reopen_without_index = |node: Node| {
+        node.close().unwrap();
+        drop(node);
+        fs::remove_dir_all(folder.path().join("index")).unwrap();
+        open(folder.path())
+    };
+    let (node, files) = (open(folder.path()), file(1, 3));
+    set_mfs(&node, &files).await;
+    let node = reopen_without_index(node);
+    assert_eq!(
+        node.all().await.unwrap(),
+        [("mfs".to_owned(), KeptRoot { cid: files.root, note: Vec::new() })]
+    );
+    node.stage().set("mfs".to_owned(), None, Durability::Flushed).await.unwrap();
+    assert!(reopen_without_index(node).all().await.unwrap().is_empty());
+}
+
+#[tokio::test]
 async fn the_node_keeps_the_contract() {
     let folder = tempfile::tempdir().unwrap();
     let node = open(folder.path());
