@@ -22,7 +22,7 @@ use std::{
 use tokio::{sync::Notify, time::timeout};
 
 /// How many copies are read at once.
-const READERS: usize = 4;
+const READERS: usize = 8;
 
 /// How many copies wait to be read. Others are taken when they are asked about again.
 const MAX_QUEUED: usize = 1 << 18;

@@ -51,6 +51,22 @@ async fn guards_are_noted_before_they_are_pinned_and_found_again_after_a_crash()
 }
 
 #[tokio::test]
+async fn guards_are_found_again_after_their_records_were_deleted() {
+    let (mock, folder) = (MockKubo::start().await.unwrap(), tempfile::tempdir().unwrap());
+    let records = folder.path().join("kept");
+    let kubo = Kubo::new(config(&mock)).unwrap().keeping_blocks(records.clone());
+    kubo.put_blocks(stream::iter(blocks(2, 100)).boxed()).await.unwrap();
+    kubo.find_unlisted().await.unwrap();
+    std::fs::remove_dir_all(&records).unwrap();
+    kubo.put_blocks(stream::iter(blocks(3, 100)).boxed()).await.unwrap();
+    kubo.find_unlisted().await.unwrap();
+    let ended = kubo.ended().await.unwrap();
+    let unlisted = ended.iter().find(|stream| stream.roots.is_empty()).unwrap();
+    kubo.release(unlisted).await.unwrap();
+    assert_eq!((ended.len(), mock.pin_count(PinnedAs::Recursive)), (2, 1));
+}
+
+#[tokio::test]
 async fn an_upload_that_the_daemon_refuses_is_due_for_release() {
     let (mock, folder) = (MockKubo::start().await.unwrap(), tempfile::tempdir().unwrap());
     let kubo = Kubo::new(config(&mock)).unwrap().keeping_blocks(folder.path().join("kept"));

@@ -6,10 +6,17 @@ use cluster_client::{
     api_types::{PeerText, PinOptions},
 };
 use cluster_testkit::{
-    cids::{ipfs_path, made_up_cid},
+    cids::{identity_cid, ipfs_path, made_up_cid},
     cluster::{Cluster, pinset},
+    mock_kubo::MockKubo,
     peer::{Mock, TestPeer},
 };
+
+/// Pins content that is in its CID. A removal has the last copy read, and the mock has no blocks.
+async fn pin_readable(cluster: &Cluster<MockKubo>, through: usize, number: u64) {
+    let path = ipfs_path(&identity_cid(&number.to_string()).unwrap()).unwrap();
+    cluster.client(through).pin(&path, &PinOptions::default()).await.unwrap();
+}
 
 /// `raft_storm` covers the default engine.
 #[tokio::test]
@@ -82,7 +89,7 @@ async fn without_a_majority_there_are_no_changes_and_no_strong_reads() {
 async fn members_can_be_demoted_removed_and_added_again() {
     let mut cluster = Cluster::with_raft(3).await;
     for number in 0..20 {
-        cluster.pin_number(number as usize % 3, number).await.unwrap();
+        pin_readable(&cluster, number as usize % 3, number).await;
     }
     // Demote a member to non-voter, then promote it again.
     let client = cluster.client(0);
@@ -130,7 +137,7 @@ async fn a_refused_removal_moves_no_pins() {
     let id = |number: usize| cluster.members[number].peer.id().parse::<PeerId>().unwrap();
     let client = cluster.client(0);
     client.set_voter(&id(1), false).await.unwrap();
-    let cid = made_up_cid(1).unwrap();
+    let cid = identity_cid("readable").unwrap();
     let options = PinOptions {
         replication_factor_min: 1,
         replication_factor_max: 1,
@@ -197,7 +204,7 @@ async fn state_convert_changes_the_consensus_and_back() {
     let mut cluster =
         Cluster::with_raft(0).await.consensus("crdt").with_members([Mock]).unwrap().consensus("raft");
     for number in 0..50 {
-        cluster.pin_number(0, number).await.unwrap();
+        pin_readable(&cluster, 0, number).await;
     }
     let pins = cluster.pinset(0).await;
     for consensus in ["raft", "crdt"] {
@@ -217,7 +224,7 @@ async fn state_convert_changes_the_consensus_and_back() {
             client.remove_peer(&cluster.members[1].peer.id().parse().unwrap(), false).await.unwrap();
             cluster.members[1].peer.until_it_ends().unwrap();
         }
-        cluster.pin_number(0, 7).await.unwrap();
+        pin_readable(&cluster, 0, 7).await;
     }
     // A peer refuses a store that was created with a different consensus (CRDT or Raft).
     cluster.members[0].peer.stop().unwrap();

@@ -1,7 +1,7 @@
 //! Tests that moving many pins costs confirmations in batches.
 
 use cluster_testkit::{
-    cids::made_up_cid,
+    cids::identity_cid,
     cluster::Cluster,
     http::Connection,
     mock_kubo::{Endpoint, MockKubo, PinnedAs},
@@ -18,7 +18,8 @@ const LIMIT: Duration = Duration::from_mins(10);
 fn allocate(count: usize, holders: &[&Service]) {
     let ids = Vec::from_iter(holders.iter().map(|peer| peer.id()));
     let line = |number: &usize| {
-        let (cid, factor) = (made_up_cid(*number as u64).unwrap().to_string(), ids.len());
+        // The last copy is read before the other goes, and the mock has no blocks.
+        let (cid, factor) = (identity_cid(&number.to_string()).unwrap().to_string(), ids.len());
         let change = json!({
             "cid": cid, "replication_factor_min": factor, "replication_factor_max": factor, "user_allocations": ids
         });

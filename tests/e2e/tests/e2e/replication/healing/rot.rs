@@ -1,12 +1,17 @@
-//! Tests that the scrub finds damaged blocks, and that they are repaired from another peer.
+//! Tests that the scrub, a departure and an upload find damaged blocks, and repair them.
 
 use crate::replication::copies::{MIB, put};
+use cluster_e2e::operator::script;
 use cluster_testkit::{
     cluster::{Cluster, health},
+    content::random_bytes,
     files::files_below,
-    peer::Holder::{Kubo, Node},
+    peer::{
+        Holder::{self, Kubo, Node},
+        TestPeer,
+    },
 };
-use std::fs;
+use std::{fs, os::unix::fs::FileExt};
 
 const OFTEN: [(&str, &str); 3] = [
     ("CLUSTER_IPFSHTTP_VERIFYINTERVAL", "2s"),
@@ -44,4 +49,65 @@ fn rot_in_kubo_is_marked_and_mended() {
     fleet.members[0].until_pinned(&cid).unwrap();
     fleet.ctl(&["ipfs", "gc", "--local"]);
     assert!(fleet.members[0].own_blocks(&cid).unwrap() == blocks);
+}
+
+/// The text in two blocks of a [`marked_file`].
+const MARK: &[u8] = b"the place that rots";
+
+/// Writes a file that is large enough for offers.
+fn marked_file(peer: &TestPeer) -> Vec<u8> {
+    let content = [random_bytes(1, 1000), MARK.to_vec(), random_bytes(2, 2 * MIB), MARK.to_vec()].concat();
+    fs::write(peer.path("file"), &content).unwrap();
+    content
+}
+
+fn rot(peer: &TestPeer) {
+    let home = peer.ipfs.kubo.as_ref().map_or(peer.peer.base().to_owned(), |kubo| kubo.repo_path());
+    let mut rotten = 0;
+    for path in files_below(&home.join("blocks")).unwrap() {
+        let bytes = fs::read(&path).unwrap_or_default();
+        for (at, _) in bytes.windows(MARK.len()).enumerate().filter(|(_, window)| *window == MARK) {
+            fs::File::options().write(true).open(&path).unwrap().write_all_at(b"rot", at as u64).unwrap();
+            rotten += 1;
+        }
+    }
+    assert!(rotten >= 2);
+}
+
+fn the_copy_that_stays_is_repaired(consensus: &'static str, stays: Holder, departure: &[&str]) {
+    let mut fleet = Cluster::start(consensus, &[stays, Node], &[]).unwrap();
+    let content = marked_file(&fleet.members[0]);
+    let cid = script(&fleet.members[0], "ctl add -Q --wait --wait-timeout 2m file").ok();
+    fleet.members.iter().for_each(|peer| peer.until_pinned(&cid).unwrap());
+    rot(&fleet.members[0]);
+    fleet.ctl(&[departure, &[fleet.id(1)]].concat());
+    drop(fleet.members.pop());
+    assert!(fleet.members[0].stored(&cid).unwrap() == content);
+}
+
+#[test]
+fn a_drain_repairs_the_last_copy_on_a_node() {
+    the_copy_that_stays_is_repaired("crdt", Node, &["peers", "drain", "--wait"]);
+}
+
+#[test]
+fn a_removal_repairs_the_last_copy_in_kubo() {
+    the_copy_that_stays_is_repaired("raft", Kubo, &["peers", "rm"]);
+}
+
+#[test]
+fn adding_the_original_repairs_every_holder() {
+    let fleet = Cluster::start("crdt", &[Node, Kubo], &[]).unwrap();
+    let content = marked_file(&fleet.members[0]);
+    let cid = script(&fleet.members[0], "ctl add -Q --wait --wait-timeout 2m file").ok();
+    // Nobody has the blocks; only the peer that answers the offers has; only that peer receives them.
+    for (rotten, flags) in [(0.., ""), (1.., ""), (0.., "--full --local")] {
+        fleet.members.iter().for_each(|peer| peer.until_pinned(&cid).unwrap());
+        fleet.members[rotten].iter().for_each(rot);
+        assert_eq!(script(&fleet.members[0], &format!("rm -rf cache; ctl add -Q {flags} file")).ok(), cid);
+        for peer in &fleet.members {
+            peer.until("the copy is intact", || Ok(peer.stored(&cid).is_ok_and(|stored| stored == content)))
+                .unwrap();
+        }
+    }
 }
