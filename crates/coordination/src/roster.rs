@@ -1,6 +1,7 @@
 //! Who the peers of the cluster are, what each may do, and how to call them. Its modules hold the metrics and
 //! queries through which peers learn about each other.
 
+mod clocks;
 pub(crate) mod duplicate_id;
 pub(crate) mod informers;
 pub(crate) mod inventory_query;
@@ -20,6 +21,7 @@ use cluster_core::{
     access::Grant,
     capability::Capability,
     claims::Owner,
+    clocks::ClockVerdict,
     cluster_settings::ClusterSettings,
     peer_state::{PeerState, Ping},
     ports::{Consensus, Network, PeerCalls, Rpc, cluster_api::ApiError, consensus::RaftRole, rpc::CallError},
@@ -31,7 +33,7 @@ use cluster_fetch::ContentHosts;
 use parking_lot::Mutex;
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
-    sync::{Arc, Weak},
+    sync::{Arc, Weak, atomic::AtomicBool},
     time::Duration,
 };
 use tokio::{
@@ -68,6 +70,10 @@ pub(crate) struct Roster {
     /// The default replication and the grace period of this peer's configuration.
     pub(crate) own_settings: (ReplicationFactors, Duration),
     pub(crate) removals: Removals,
+    /// The latest comparison of the writers' clocks.
+    pub(crate) clocks: Mutex<ClockVerdict>,
+    /// Whether pins may be given a lineage, which Raft's members of earlier releases would drop.
+    pub(crate) all_keep_lineage: AtomicBool,
     /// Wakes the planner.
     pub(crate) rows_changed: Notify,
     /// Wakes the jobs about trust and secrets.
@@ -105,6 +111,8 @@ impl Roster {
             settings: watch::Sender::default(),
             own_settings: (config.replication, config.planner.grace_period),
             removals: Removals::default(),
+            clocks: Mutex::default(),
+            all_keep_lineage: AtomicBool::new(deps.members.is_none()),
             rows_changed: Notify::new(),
             new_rows: watch::Sender::new(()),
             started: Instant::now(),

@@ -25,10 +25,12 @@ pub enum Capability {
     Offers,
     /// Keeps the records of sharded roots.
     Shards,
+    /// Keeps the [`Lineage`](crate::pin::Lineage) of a pin when it applies Raft's log.
+    Lineage,
 }
 
 /// The names in a ping. They never change.
-const NAMES: [(Capability, &str); 11] = [
+const NAMES: [(Capability, &str); 12] = [
     (Capability::Facts, "facts"),
     (Capability::TableSync, "table-sync"),
     (Capability::Claims, "claims"),
@@ -40,6 +42,7 @@ const NAMES: [(Capability, &str); 11] = [
     (Capability::Settings, "settings"),
     (Capability::Offers, "offers"),
     (Capability::Shards, "shards"),
+    (Capability::Lineage, "lineage"),
 ];
 
 /// A set of capabilities.

@@ -11,6 +11,7 @@ pub mod backup;
 pub mod byte_size;
 pub mod capability;
 pub mod claims;
+pub mod clocks;
 pub mod closest;
 pub mod cluster_settings;
 pub mod direct_host;

@@ -6,6 +6,7 @@ mod created;
 mod depth;
 mod derived_mark;
 mod dropped;
+mod lineage;
 pub(crate) mod not_a_cid;
 mod options;
 mod pin_key;
@@ -16,6 +17,7 @@ mod uploaded;
 pub use codec::PinDecodeError;
 pub use common_cid::with_cid_text;
 pub use depth::{PinDepth, PinMode};
+pub use lineage::{Descent, Lineage};
 pub use not_a_cid::{NotACid, parse_cid};
 pub use options::{Metadata, PinOptions};
 pub use pin_key::{PinKey, PinKeyError};
@@ -52,6 +54,8 @@ pub struct Pin {
     pub created: Option<UnixNanos>,
     /// Whether the pin is derived from [claims](crate::claims). Any other pin is the operator's.
     pub is_claimed: bool,
+    /// The chains of replacements that the pin continues; edits keep it.
+    pub lineage: Lineage,
 }
 
 impl Pin {
@@ -68,6 +72,7 @@ impl Pin {
             timestamp: None,
             created: None,
             is_claimed: false,
+            lineage: Lineage::default(),
         }
     }
 

@@ -12,6 +12,7 @@ pub mod format;
 pub mod holder_sets;
 pub mod indexing;
 mod input;
+mod lineages;
 pub mod mutation;
 pub mod newly_queued;
 mod ownership;

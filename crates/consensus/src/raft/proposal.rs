@@ -220,6 +220,7 @@ fn read(bytes: &[u8]) -> Option<Proposal> {
         expires_in,
         ranked_candidates,
         is_repair,
+        not_after: None,
         rows,
         ..Operation::new(kind)
     };

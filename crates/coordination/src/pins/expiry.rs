@@ -17,7 +17,7 @@ use cluster_core::{
         datastore::{Cursor, Tree},
     },
 };
-use cluster_runtime::{delay_after, now, round};
+use cluster_runtime::{delay_after, round};
 use std::{ops::Bound, sync::Arc, time::Duration};
 use tokio::time::Instant;
 
@@ -75,7 +75,8 @@ impl Expiry {
     async fn remove_expired(&self, waits_since: &mut Option<Instant>) -> Result<(), ApiError> {
         let (waited, mut has_asked) = (waits_since.take(), false);
         // Index keys start with the expiry time in seconds: everything before the current second has expired.
-        let to = now().seconds().0.to_be_bytes().to_vec();
+        let now = self.sync_status.roster.expiry_time();
+        let to = now.seconds().0.to_be_bytes().to_vec();
         let delay = StaggerDelay { ours: DELAY, other: self.interval + EXTRA_DELAY };
         let stagger = Stagger::of(&self.local, &*self.consensus, &*self.network, delay);
         let mut cursor = Cursor::range(Tree::ByExpiry, Bound::Unbounded, Bound::Excluded(to));
@@ -85,7 +86,7 @@ impl Expiry {
                 read_store(&self.store, move |store| Ok((cursor.next_page(store, PAGE)?, cursor))).await?;
             for (index, _) in page {
                 let Some((expired, key)) = expiry_and_key(&index) else { continue };
-                if expired.plus(stagger.wait(&key.cid())) > now() {
+                if expired.plus(stagger.wait(&key.cid())) > now {
                     continue;
                 }
                 if !std::mem::replace(&mut has_asked, true) && !self.sync_status.has_heard_all().await {

@@ -13,7 +13,9 @@ pub(crate) use reservations::Reservations;
 use crate::{MetricsBoard, pins::audit_log::AuditLog, pinset_reader::PinsetReader, roster::Roster};
 use arrival_clock::Arrivals;
 use cluster_core::{
-    Pin, PinOptions, ReplicationFactors, ReplicationPolicy,
+    Cid, Pin, PinKey, PinOptions, ReplicationFactors, ReplicationPolicy,
+    claims::Action,
+    pin::Lineage,
     ports::{
         Consensus,
         cluster_api::ApiError,
@@ -59,6 +61,8 @@ impl PinService {
     pub(crate) async fn submit(&self, mut operation: Operation) -> Result<(Pin, Etag), ApiError> {
         self.roster.may_write().await?;
         let is_repair = operation.is_repair;
+        operation.not_after = self.roster.time_if_ahead();
+        self.set_lineage(&mut operation).await?;
         if let OperationKind::Pin(pin) | OperationKind::PinUpdate { pin, .. } = &mut operation.kind
             && !operation.is_repair
         {
@@ -93,6 +97,36 @@ impl PinService {
             self.send_batch().await;
         }
         Ok((applied.pin, applied.etag))
+    }
+
+    /// Makes a pin that replaces another continue its lineage. Whatever else the request has copied is dropped.
+    async fn set_lineage(&self, operation: &mut Operation) -> Result<(), ApiError> {
+        let (replaced, pin) = match &mut operation.kind {
+            OperationKind::Pin(pin) if !operation.is_repair => (pin.options.pin_update, &mut **pin),
+            OperationKind::PinUpdate { pin, from } => (Some(*from), &mut **pin),
+            OperationKind::Claim(change) => match &mut change.action {
+                // A version of a name has no `pin_update`, and brings its lineage.
+                Action::Put { claim, .. } if claim.pin.lineage.is_empty() => {
+                    (claim.pin.options.pin_update, &mut claim.pin)
+                }
+                _ => return Ok(()),
+            },
+            OperationKind::Pin(_) | OperationKind::Unpin(_) => return Ok(()),
+        };
+        pin.lineage = match replaced.filter(|from| *from != pin.cid) {
+            Some(from) => Box::pin(self.lineage_after(&from)).await?,
+            None => Lineage::default(),
+        };
+        Ok(())
+    }
+
+    /// Returns the lineage of a pin that replaces `from` (reference/copies.md#replaced-pins).
+    pub(crate) async fn lineage_after(&self, from: &Cid) -> Result<Lineage, ApiError> {
+        if !self.roster.all_keep_lineage.load(std::sync::atomic::Ordering::Relaxed) {
+            return Ok(Lineage::default());
+        }
+        let replaced = self.pinset.pin_of(PinKey::from_cid(from)).await?;
+        Ok(replaced.map(|(pin, _)| pin.lineage_of_successor()).unwrap_or_default())
     }
 
     /// Returns the replication factors of a pin with these options: its own, or else the defaults.

@@ -5,17 +5,55 @@ use crate::{PeerReport, PingValue};
 use cluster_core::{
     Metric, PeerId, UnixMillis,
     allocation::{self, Placement},
+    clocks::Clock,
     metric::{PING, UnixNanos},
     monitor::{MetricRefusal, Monitor, MonitorCounts, Taken},
     peer_state::Ping,
     ports::{PeerSet, health_api::Alert, swarm::Verdict},
 };
-use cluster_runtime::{now, round};
+use cluster_runtime::{now, round, steady_now};
 use parking_lot::Mutex;
-use std::{collections::HashMap, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, HashMap},
+    sync::Arc,
+    time::Duration,
+};
 
 /// Minimum interval between warnings about other peers' metrics.
 const WARN_EVERY: Duration = Duration::from_secs(60);
+
+/// The longest that a ping is taken to be valid if it does not say so, like that of a Go peer.
+const LONGEST_PING_LIFETIME: Duration = Duration::from_hours(1);
+
+/// What the latest ping of a peer has shown of its clock.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct ClockReading {
+    pub(super) clock: Clock,
+    /// When the ping came, by the steady clock.
+    pub(super) taken: UnixMillis,
+    /// For how long the ping is valid, if it says so.
+    pub(super) lifetime: Option<Duration>,
+}
+
+impl ClockReading {
+    fn of_ping(expires: UnixMillis, lifetime: Option<u64>) -> Self {
+        let taken = steady_now();
+        let clock = match lifetime {
+            Some(lifetime) => Clock::new(UnixMillis(expires.0.saturating_sub(lifetime)), taken),
+            None => Clock::new(expires, taken).or_earlier_by(LONGEST_PING_LIFETIME),
+        };
+        Self { clock, taken, lifetime: lifetime.map(Duration::from_millis) }
+    }
+
+    /// Translates the expiry of a metric from a peer that is ahead. Otherwise that peer would seem to run long after its end.
+    fn to_local(self, expires: UnixNanos, now: UnixMillis) -> UnixNanos {
+        let steady = steady_now();
+        if self.lifetime.is_none() || !self.clock.is_ahead_of(Clock::new(now, steady)) {
+            return expires;
+        }
+        UnixNanos::from_millis(now.plus(expires.millis().since(self.clock.time(steady))))
+    }
+}
 
 /// The latest metrics of all peers, from which cluster membership is derived. Clones share the same state, and all
 /// methods return immediately.
@@ -30,6 +68,7 @@ struct State {
     monitor: Monitor,
     /// The last text that was decoded for each peer. Several jobs read every ping each second.
     pings: HashMap<PeerId, (String, PingValue)>,
+    clocks: BTreeMap<PeerId, ClockReading>,
     /// No warning is logged before this time.
     quiet_until: UnixMillis,
 }
@@ -47,13 +86,17 @@ impl MetricsBoard {
 
     /// Records a metric received from another peer. Metrics that carry the local peer's ID are ignored, because local
     /// metrics are recorded directly.
-    pub fn on_metric(&self, metric: Metric) -> Verdict {
+    pub fn on_metric(&self, mut metric: Metric) -> Verdict {
         let peer = metric.peer;
         if peer == self.me {
             return Verdict::Ignore;
         }
         let (now, is_ping) = (now(), metric.name == PING);
         let mut state = self.state.lock();
+        let expires = metric.expires;
+        if let Some(reading) = state.clocks.get(&peer) {
+            metric.expires = reading.to_local(expires, now);
+        }
         let taken = state.monitor.insert(metric, now);
         let counts = state.monitor.counts();
         let warn = taken != Ok(Taken::Fresh) && now >= state.quiet_until;
@@ -63,6 +106,8 @@ impl MetricsBoard {
         drop(state);
         if is_ping && taken.is_ok() {
             self.read_ping(&peer, |ping| cluster_runtime::note_peer_name(&peer, &ping.peername));
+            let lifetime = self.report(&peer).and_then(|report| report.ping_lifetime);
+            self.state.lock().clocks.insert(peer, ClockReading::of_ping(expires.millis(), lifetime));
         }
         if warn {
             warn_about(&peer, taken, counts);
@@ -114,7 +159,8 @@ impl MetricsBoard {
 
     /// Looks for metrics that expired and returns the alerts that are new.
     pub fn check(&self) -> Vec<Alert> {
-        let State { monitor, pings, .. } = &mut *self.state.lock();
+        let State { monitor, pings, clocks, .. } = &mut *self.state.lock();
+        clocks.retain(|peer, _| monitor.last(PING, peer).is_some());
         pings.retain(|peer, _| monitor.last(PING, peer).is_some());
         monitor.check(now())
     }
@@ -167,6 +213,10 @@ impl MetricsBoard {
     pub(super) fn pings(&self) -> Vec<(PeerId, Ping)> {
         let now = now();
         self.state.lock().monitor.last_pings().map(|ping| (ping.peer, judge(ping, now))).collect()
+    }
+
+    pub(super) fn clock_readings(&self) -> Vec<(PeerId, ClockReading)> {
+        self.state.lock().clocks.iter().map(|(peer, reading)| (*peer, *reading)).collect()
     }
 
     /// Returns when the latest ping of `peer` came.

@@ -72,6 +72,9 @@ pub struct PeerReport {
     /// For a follower that keeps a share, about how many sixteenths of the pins that has. Each change costs a ping.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) share: Option<u8>,
+    /// For how many milliseconds its pings are valid. With their expiry, that gives its clock.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) ping_lifetime: Option<u64>,
 }
 
 fn write_names<S: serde::Serializer>(set: &Capabilities, to: S) -> Result<S::Ok, S::Error> {

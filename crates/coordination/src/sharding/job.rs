@@ -128,9 +128,17 @@ impl Sharding {
         let is_own =
             |it: &Record| it.worker == self.roster.local || (is_first && !workers.contains(&it.worker));
         let differing = self.find_other_factors(view, records.iter().filter(|it| is_own(it)))?;
+        let time = self.roster.expiry_time();
+        // A worker whose clock is wrong expires nothing.
+        let is_left_to_expire = |it: &Record| {
+            is_first
+                && it.state == State::Complete
+                && it.is_expired_at(time)
+                && self.roster.is_outvoted(&it.worker)
+        };
         for record in &records {
             let (owner, is_worker) = (record.owner(), record.worker == self.roster.local);
-            if !is_own(record) {
+            if !is_own(record) && !is_left_to_expire(record) {
                 due.of_others.insert(record.id);
                 continue;
             }
@@ -139,7 +147,7 @@ impl Sharding {
                 Some(_) => None,
             };
             let facts = Facts {
-                now: now(),
+                now: time,
                 is_worker,
                 is_receiving: receiving.contains(&record.id),
                 claims: usage::now(view, &owner, 0)?.pins,

@@ -10,7 +10,6 @@ use cluster_core::{
         read::{self, NameUse},
     },
 };
-use cluster_runtime::now;
 use std::{
     collections::{BTreeSet, HashMap},
     time::Duration,
@@ -115,7 +114,9 @@ impl Sharding {
                 }
                 Ok(())
             }
-            None if now().since(record.changed) >= JOIN_LIMIT && self.sync_status.has_heard_all().await => {
+            None if self.roster.expiry_time().since(record.changed) >= JOIN_LIMIT
+                && self.sync_status.has_heard_all().await =>
+            {
                 self.advance(record, if record.layout.is_some() { State::Complete } else { State::Removed })
                     .await
             }

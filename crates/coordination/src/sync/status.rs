@@ -1,6 +1,8 @@
 //! Knows whether this peer has the changes that the others have acknowledged
 //! (reference/copies.md#a-peer-that-may-be-behind). Whatever destroys content or gives a verdict asks here first.
 
+mod clocks;
+mod lineage;
 mod lost_blocks;
 mod watcher;
 

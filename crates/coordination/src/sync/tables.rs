@@ -236,11 +236,13 @@ impl Tables {
     pub(crate) fn is_first_with(&self, capability: Capability) -> bool {
         let roster = &self.roster;
         roster.check_may_write().is_ok()
+            && !roster.is_outvoted(&roster.local)
             && roster.last_ping(&roster.local).report.is_some_and(|report| !report.is_behind)
             && !self.others().any(|peer| {
                 peer < roster.local
                     && roster.is_writer(&peer)
                     && !roster.is_foreign(&peer)
+                    && !roster.is_outvoted(&peer)
                     && roster.has(&peer, capability) != Some(false)
             })
     }

@@ -4,6 +4,7 @@
 use crate::pinset_reader::pages::read_store;
 use cluster_core::{
     Cid, Pin, PinDepth, PinKey, UnixMillis,
+    clocks::expiry_time,
     pinset::{TrackedState, read},
     ports::{BoxFuture, Datastore, IpfsConnector, cluster_api::ApiError, kept_blocks::KeptStream},
 };
@@ -58,11 +59,12 @@ impl BlockRelease {
     /// When the store or the IPFS daemon fails.
     pub async fn release(&self) -> Result<(), ApiError> {
         let Some(kept) = self.ipfs.kept_blocks() else { return Ok(()) };
+        let time = read_store(&self.store, |store| Ok(expiry_time(&*store.snapshot()?, now())?)).await?;
         let mut late = Vec::new();
         for stream in kept.ended().await? {
             if self.is_pinned(&stream).await? {
                 kept.release(&stream).await?;
-            } else if now().since(stream.ended) >= PIN_LIMIT {
+            } else if time.since(stream.ended) >= PIN_LIMIT {
                 late.push(stream);
             }
         }

@@ -9,6 +9,7 @@ use super::{
 };
 use crate::{
     PeerId, Pin, PinDepth, PinKey, PinKind, ReplicationFactors, UnixMillis,
+    pin::Lineage,
     pinset::{
         Staged,
         mutation::Before,
@@ -46,6 +47,8 @@ pub(crate) struct Setting<'a> {
     /// This peer; `None` with Raft, where all members must write the same rows, and each has all earlier ones.
     pub(crate) author: Option<PeerId>,
     pub(crate) now: UnixMillis,
+    /// The time by which claims expire. It lags while the other writers do not confirm `now`.
+    pub(crate) expiry_time: UnixMillis,
     /// The earliest time that a new row may have.
     pub(crate) not_before: u64,
 }
@@ -107,7 +110,7 @@ pub(crate) fn decide(
         }
     };
     if is_synced {
-        draft.note_end(|claim| claim.pin.is_expired_at(setting.now), None);
+        draft.note_end(|claim| claim.pin.is_expired_at(setting.expiry_time), None);
     }
     let place = |pin| placement::of_derived(pin, current, draft.requested.as_ref(), operation);
     let pin = match acted.and_then(|()| draft.pin(is_synced).map(place).transpose()) {
@@ -150,6 +153,8 @@ impl Draft<'_> {
 
     fn put(&mut self, mut claim: Claim) {
         (claim.pin.allocations, claim.pin.named, claim.pin.options.user_allocations) = Default::default();
+        // Only the derived pin has a lineage.
+        claim.pin.lineage = Lineage::default();
         self.claims.retain(|other| (&other.owner, other.request) != (&claim.owner, claim.request));
         self.claims.push(claim);
     }
@@ -309,7 +314,7 @@ impl Draft<'_> {
         // The row stays while the pin does. Without it, an older version of the pin would count as the operator's again.
         let own = self.claims.iter_mut().find(|claim| claim.is_operators_pin() && claim.is_live());
         let had_pin = own.map(|own| own.end = Some(End { at: self.setting.now, failure: None })).is_some();
-        let holding = self.claims.iter().filter(|claim| holds(claim, self.setting.now));
+        let holding = self.claims.iter().filter(|claim| holds(claim, self.setting.expiry_time));
         if !had_pin
             && !is_forced
             && let Some(own) = holding.clone().find(|claim| claim.owner.is_operator())
@@ -326,7 +331,9 @@ impl Draft<'_> {
                 more => format!("{named} and {more} more"),
             }));
         }
-        for claim in self.claims.iter_mut().filter(|claim| is_forced && holds(claim, self.setting.now)) {
+        for claim in
+            self.claims.iter_mut().filter(|claim| is_forced && holds(claim, self.setting.expiry_time))
+        {
             claim.end = Some(End { at: self.setting.now, failure: Some(FORCED.to_owned()) });
         }
         Ok(())
@@ -336,7 +343,7 @@ impl Draft<'_> {
     /// nothing from that pin.
     fn pin(&self, is_synced: bool) -> Option<Pin> {
         let (now, current) = (self.setting.now, self.current());
-        let derived = derive(&self.claims, now);
+        let derived = derive(&self.claims, self.setting.expiry_time);
         let kept = current.filter(|pin| pin.is_claimed && !is_synced);
         let mut pin = derived.or(kept.cloned())?;
         if let Some(kept) = kept {
@@ -355,6 +362,8 @@ impl Draft<'_> {
         if self.setting.author.is_some() {
             pin.created = current.and_then(Pin::inherited_creation).or(pin.created);
         }
+        pin.lineage = self.requested.as_ref().map(|pin| pin.lineage.clone()).unwrap_or_default();
+        pin.keep_lineage_of(current);
         pin.timestamp = Some(now.seconds());
 
         Some(pin)

@@ -1,7 +1,7 @@
 //! Protobuf encoding of pins for storage. The bytes match internals/wire-protocol.md#pins-as-values exactly.
 
 use super::{
-    Metadata, Pin, PinDepth, PinKey, PinKind, PinOptions, ReplicationFactors, derived_mark::is_mark,
+    Descent, Metadata, Pin, PinDepth, PinKey, PinKind, PinOptions, ReplicationFactors, derived_mark::is_mark,
 };
 use crate::{metric::UnixNanos, time::UnixSeconds};
 use cid::Cid;
@@ -36,6 +36,16 @@ struct PinMessage {
     /// The shard size, if the options have the mark of a derived pin in its place.
     #[prost(uint64, tag = "114")]
     shard_size: u64,
+    #[prost(message, repeated, tag = "115")]
+    lineage: Vec<DescentMessage>,
+}
+
+#[derive(Clone, PartialEq, Message)]
+struct DescentMessage {
+    #[prost(bytes = "vec", tag = "1")]
+    first: Vec<u8>,
+    #[prost(uint32, tag = "2")]
+    generation: u32,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -122,6 +132,7 @@ impl Pin {
             named: self.named.iter().map(|p| p.to_bytes()).collect(),
             created: self.created.map_or(0, |t| t.0),
             is_claimed: self.is_claimed,
+            lineage: self.lineage.descents().iter().map(write_descent).collect(),
             shard_size: 0,
         }
     }
@@ -165,6 +176,7 @@ impl Pin {
             timestamp: (message.timestamp != 0).then_some(UnixSeconds(message.timestamp)),
             created: (message.created > 0).then_some(UnixNanos(message.created)),
             is_claimed: message.is_claimed,
+            lineage: message.lineage.iter().filter_map(read_descent).collect(),
         };
         if !pin.is_claimed && is_mark(options.shard_size) {
             pin.is_claimed = options.shard_size == pin.derived_mark();
@@ -177,6 +189,14 @@ impl Pin {
     pub fn decode_lossy(key: &PinKey, value: &[u8]) -> Self {
         Self::decode(key, value).unwrap_or_else(|_| Self { kind: PinKind::Bad, ..Self::new(key.cid()) })
     }
+}
+
+fn write_descent(descent: &Descent) -> DescentMessage {
+    DescentMessage { first: descent.first.as_bytes().to_vec(), generation: descent.generation }
+}
+
+fn read_descent(message: &DescentMessage) -> Option<Descent> {
+    Some(Descent { first: PinKey::from_bytes(&message.first).ok()?, generation: message.generation })
 }
 
 fn read_cid(bytes: &[u8]) -> Option<Cid> {

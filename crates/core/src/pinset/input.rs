@@ -39,6 +39,8 @@ pub enum Input<B> {
     /// A pin imported from an export, stored verbatim without validation. Only valid for a new store that has received
     /// nothing but imports. Committed immediately.
     Import(Box<Pin>),
+    /// A correction of a pin that was just restored or imported, stored without validation. Committed immediately.
+    Amend(Box<Pin>),
     /// An update to a pin's tracker state. Committed lazily.
     Tracker(TrackerInput),
     /// An input from the consensus backend, such as a block to merge. Committed lazily, since blocks can be refetched.

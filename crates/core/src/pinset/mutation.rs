@@ -133,6 +133,9 @@ impl Mutation<'_> {
         if pin.is_claimed || before.is_some_and(|before| before.pin.is_claimed) {
             update_pending(self.staged, key)?;
         }
+        if before.is_none_or(|before| before.pin.lineage != pin.lineage) {
+            self.succeed_in_lineage(key, &pin.lineage)?;
+        }
         let Some(from) = pin.options.pin_update.as_ref().map(PinKey::from_cid) else { return Ok(()) };
         if before.is_none() {
             self.inherit_seed(&from, key)?;
@@ -171,6 +174,7 @@ impl Mutation<'_> {
 
     fn index(&mut self, key: &PinKey, pin: &Pin) {
         self.counters.add(Counter::Kind(pin.kind.stored()), 1);
+        self.index_lineage(key, &pin.lineage);
         if self.counters.count_holders(pin, 1) {
             self.staged.put(Tree::ByPeer, irregular_key(key), Vec::new());
         }
@@ -188,6 +192,7 @@ impl Mutation<'_> {
 
     fn unindex(&mut self, key: &PinKey, pin: &Pin) {
         self.counters.sub(Counter::Kind(pin.kind.stored()), 1);
+        self.unindex_lineage(key, &pin.lineage);
         if self.counters.count_holders(pin, -1) {
             self.staged.delete(Tree::ByPeer, irregular_key(key));
         }

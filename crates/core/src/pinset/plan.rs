@@ -111,6 +111,7 @@ fn plan_pin(
     if !operation.is_repair {
         set_times(&mut pin, current, now);
     }
+    pin.keep_lineage_of(current);
     put(placement::of_requested(pin, current, operation)?)
 }
 
@@ -151,6 +152,8 @@ fn plan_update(
     let mut pin = source.clone();
     pin.cid = request.cid;
     pin.options.pin_update = Some(source.cid);
+    pin.lineage.clone_from(&request.lineage);
+    pin.keep_lineage_of(current);
     if !request.options.name.is_empty() {
         pin.options.name.clone_from(&request.options.name);
     }

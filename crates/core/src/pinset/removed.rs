@@ -7,6 +7,7 @@ use super::{
 use crate::{
     Pin, PinKey, PinKind, UnixMillis,
     claims::{self, index::staged_claims},
+    clocks::expiry_time,
     ports::datastore::{Cursor, Snapshot, StoreError, Tree},
 };
 
@@ -29,7 +30,7 @@ fn restorable(
     row: &[u8],
     now: UnixMillis,
 ) -> Result<Option<Removed>, StoreError> {
-    let Some((at, value)) = recent(row, now) else { return Ok(None) };
+    let Some((at, value)) = recent(row, expiry_time(view, now)?) else { return Ok(None) };
     let is_back = claims::read::own_pin(view, key, &claims::Owner::Operator)?.is_some();
     Ok(Pin::decode(key, value).ok().filter(|_| !is_back).map(|pin| Removed { pin, at }))
 }

@@ -2,15 +2,19 @@
 //! (reference/copies.md#replaced-pins).
 //!
 //! A *successor* names the pin that it replaces in its option `pin_update`. The list of a pin's successors lives as long
-//! as that pin's tracker row.
+//! as that pin's tracker row. A peer that was away may have missed that version, so a pin also succeeds those that come before
+//! it in its [`Lineage`]. Each tracked pin that may have such successors has a list, if only an empty one. That spares the
+//! removal of any other pin the search.
 
 use super::{
+    lineages,
     mutation::Mutation,
     row_codec::{RowReader, RowWriter},
     tracker_row::{TrackedState, TrackerRow},
 };
 use crate::{
     Pin, PinKey,
+    pin::Lineage,
     ports::datastore::{Snapshot, StoreError, Tree},
 };
 
@@ -50,6 +54,11 @@ pub fn living(view: &dyn Snapshot, key: &PinKey) -> Result<Vec<Pin>, StoreError>
             }
         }
     }
+    for successor in lineages::successors(view, key)? {
+        if !seen.contains(&successor) {
+            living.extend(super::read::untagged_pin(view, &successor)?);
+        }
+    }
     Ok(living)
 }
 
@@ -76,6 +85,43 @@ impl Mutation<'_> {
         Ok(())
     }
 
+    /// Makes the pins that come before `successor` in its `lineage` wait for it, also those that are removed already.
+    pub(super) fn succeed_in_lineage(
+        &mut self,
+        successor: &PinKey,
+        lineage: &Lineage,
+    ) -> Result<(), StoreError> {
+        for descent in lineage.descents() {
+            let mut earlier = self.removed_before(descent)?;
+            earlier.push(descent.first.clone());
+            for key in earlier.iter().filter(|key| *key != successor) {
+                let Some(old) = self.tracker_row(key)? else { continue };
+                self.ensure_list(key)?;
+                if old.state.is_removed() {
+                    self.keep_for(successor, key, &old);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn ensure_list(&mut self, key: &PinKey) -> Result<(), StoreError> {
+        if !self.staged.has(Tree::Meta, &row_key(key))? {
+            self.staged.put(Tree::Meta, row_key(key), RowWriter::new(VERSION).finish());
+        }
+        Ok(())
+    }
+
+    /// Returns a pin that comes next in the lineage of `key`, and is not complete on this peer.
+    fn unfinished_in_lineage(&self, key: &PinKey, lineage: &Lineage) -> Result<Option<PinKey>, StoreError> {
+        for successor in self.next_in_lineage(key, lineage)? {
+            if self.tracker_row(&successor)?.is_none_or(|row| row.state != TrackedState::Pinned) {
+                return Ok(Some(successor));
+            }
+        }
+        Ok(None)
+    }
+
     /// Keeps the content of the removed pin `key` if it has a successor, and returns whether it does so.
     pub(super) fn keep_if_replaced(
         &mut self,
@@ -83,7 +129,16 @@ impl Mutation<'_> {
         pin: &Pin,
         old: &TrackerRow,
     ) -> Result<bool, StoreError> {
-        let Some(successor) = self.successors(key)?.pop() else { return Ok(false) };
+        if old.state.may_hold() && !pin.lineage.is_empty() {
+            self.ensure_list(key)?;
+            self.note_removed_lineage(key, &pin.lineage)?;
+        }
+        let Some(list) = self.staged.get(Tree::Meta, &row_key(key))? else { return Ok(false) };
+        let successor = match decode(Some(list)).pop() {
+            None if old.state.may_hold() => self.unfinished_in_lineage(key, &pin.lineage)?,
+            listed => listed,
+        };
+        let Some(successor) = successor else { return Ok(false) };
         // A pin that is not held here may still be the link between a pin that is, and that pin's newest successor.
         let predecessor = pin.options.pin_update.map(|from| self.tracker_row(&PinKey::from_cid(&from)));
         let is_kept = predecessor.transpose()?.flatten().iter().chain([old]).any(|row| row.state.may_hold());
@@ -103,6 +158,7 @@ impl Mutation<'_> {
     pub(super) fn forget_successors(&mut self, key: &PinKey) -> Result<(), StoreError> {
         if self.staged.has(Tree::Meta, &row_key(key))? {
             self.staged.delete(Tree::Meta, row_key(key));
+            self.forget_removed_lineage(key)?;
         }
         Ok(())
     }

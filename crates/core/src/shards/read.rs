@@ -50,6 +50,7 @@ pub fn restorable(view: &dyn Snapshot, root: &PinKey, now: UnixMillis) -> Result
     if records.iter().any(Record::is_live) || claims::read::own_pin(view, root, &Owner::Operator)?.is_some() {
         return Ok(None);
     }
+    let now = crate::clocks::expiry_time(view, now)?;
     let is_recent =
         |it: &Record| it.state == State::Removed && it.layout.is_some() && now.since(it.changed) < KEPT_FOR;
     Ok(records.into_iter().find(is_recent))

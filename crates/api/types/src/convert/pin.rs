@@ -72,6 +72,7 @@ impl TryFrom<Pin> for CorePin {
             timestamp: stored(pin.timestamp, "timestamp")?,
             created: pin.created.and_then(to_nanos),
             is_claimed: false,
+            lineage: cluster_core::pin::Lineage::default(),
         })
     }
 }

@@ -47,8 +47,11 @@ impl RaftNode {
                 _ => return Err(busy("too many changes are under way: try again later")),
             },
         };
+        let not_after = operation.not_after;
         let ordered = Ordered { operation, replication: self.config.replication };
         let at = self.instance().map_or_else(cluster_runtime::now, |instance| self.proposal_time(&instance));
+        // A leader hears few clocks through Raft itself.
+        let at = not_after.map_or(at, |limit| at.min(limit));
         let mut proposal = Proposal { ordered, at, nonce: 0, last_term: 0 };
         let until = Instant::now() + self.config.submit_wait;
         loop {

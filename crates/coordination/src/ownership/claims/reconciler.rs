@@ -10,8 +10,9 @@ mod tenants;
 use super::ClaimService;
 use crate::{SyncStatus, Tables, job_failures::JobFailures, pinset_reader::PinsetReader, roster::Roster};
 use cluster_core::{
-    Pin, PinKey,
+    Pin, PinKey, UnixMillis,
     claims::{self, Claim, Mismatch, Owner, usage},
+    clocks::expiry_time,
     pinset::{ChangeKind, TrackedState, TrackerRow, read},
     ports::{
         BoxFuture,
@@ -99,6 +100,8 @@ struct Found {
     claims: Vec<Claim>,
     pin: Option<(Pin, Etag)>,
     hides_operators_pin: bool,
+    /// The time by which the claims expire.
+    time: UnixMillis,
 }
 
 impl Found {
@@ -112,12 +115,12 @@ impl Found {
             Some((pin, _)) => claims::read::hides_operators_pin(view, pin, &claims)?,
             None => false,
         };
-        Ok(Some(Self { key, claims, pin, hides_operators_pin }))
+        Ok(Some(Self { key, claims, pin, hides_operators_pin, time: expiry_time(view, now())? }))
     }
 
     fn mismatch(&self) -> Option<Mismatch> {
         // Like an excess, a hidden pin waits for the rows of all writers: one of them may say that it was unpinned.
-        claims::mismatch(self.pin.as_ref().map(|(pin, _)| pin), &self.claims, now())
+        claims::mismatch(self.pin.as_ref().map(|(pin, _)| pin), &self.claims, self.time)
             .or(self.hides_operators_pin.then_some(Mismatch::TooMuch))
     }
 

@@ -12,7 +12,6 @@ use cluster_core::{
         consensus::{Operation, OperationKind, Precondition},
     },
 };
-use cluster_runtime::now;
 use std::time::Duration;
 
 /// A replacement that has not made its three changes in this time was interrupted.
@@ -78,7 +77,8 @@ impl ClaimService {
     /// that waits for the claims of all writers, which `is_synced` says this peer has.
     pub(super) async fn finish_replacement(&self, old: &Claim, is_synced: bool) -> Result<bool, ApiError> {
         let (Source::Replaced(by), owner) = (&old.source, &old.owner) else { return Ok(false) };
-        let is_recent = now().since(old.pin.timestamp.unwrap_or_default().millis()) < INTERRUPTED_AFTER;
+        let is_recent = self.roster.earliest_time().since(old.pin.timestamp.unwrap_or_default().millis())
+            < INTERRUPTED_AFTER;
         let shown = Claim { request: !old.request, source: Source::Request, ..old.clone() };
         let is_shown = self
             .get(owner, shown.id())
@@ -102,7 +102,9 @@ impl ClaimService {
             }
             new if !is_synced && !new.as_ref().is_some_and(Claim::is_listed) => return Ok(true),
             // One that has expired before it arrived counts as failed.
-            Some(new) if !new.is_listed() && (new.size.is_some() || !new.pin.is_expired_at(now())) => {}
+            Some(new)
+                if !new.is_listed()
+                    && (new.size.is_some() || !new.pin.is_expired_at(self.roster.expiry_time())) => {}
             _ => unless_outdated(self.put(shown, Admission::Admitted, Precondition::IfAbsent).await)?,
         }
         self.end(owner, old.id()).await.map(|()| false)

@@ -87,7 +87,7 @@ impl ClaimService {
         &self,
         by: &Caller,
         action: &'static str,
-        operation: Operation,
+        mut operation: Operation,
         details: Details,
     ) -> Outcome {
         let is_pin = operation.kind.pin().is_some();
@@ -97,6 +97,9 @@ impl ClaimService {
             by.check(Scopes::PIN, "pin")?
         } else {
             by.check(Scopes::UNPIN, "unpin")?
+        }
+        if let OperationKind::Pin(pin) | OperationKind::PinUpdate { pin, .. } = &mut operation.kind {
+            self.roster.correct_expiry(pin, operation.expires_in).map_err(SubmitError::Rejected)?;
         }
         // An edit brings nothing back, and a drain may need it.
         let is_edit = !is_upload && matches!(operation.precondition, Precondition::IfMatch(_));

@@ -97,7 +97,9 @@ impl Tools {
     fn is_still_claimed(&self, key: &PinKey) -> bool {
         let is_claimed = self.store.snapshot().and_then(|view| {
             let claims = claims::read::on(&*view, key, None)?;
-            Ok(claims::mismatch(None, &claims, now()) == Some(Mismatch::TooLittle)
+            let time =
+                if claims.is_empty() { now() } else { cluster_core::clocks::expiry_time(&*view, now())? };
+            Ok(claims::mismatch(None, &claims, time) == Some(Mismatch::TooLittle)
                 && read::pin(&*view, key)?.is_none())
         });
         is_claimed.unwrap_or(true)

@@ -9,7 +9,6 @@ use cluster_core::{
     ports::{cluster_api::ApiError, consensus::Precondition},
     tables::{Claims, stored},
 };
-use cluster_runtime::now;
 use futures_util::FutureExt;
 
 use super::{NameService, PAGE};
@@ -43,7 +42,8 @@ impl NameService {
     }
 
     async fn old_strays(&self) -> Result<Vec<Claim>, ApiError> {
-        let limit = UnixMillis(now().0.saturating_sub(self.stray_age().as_millis() as u64));
+        let limit =
+            UnixMillis(self.roster.earliest_time().0.saturating_sub(self.stray_age().as_millis() as u64));
         let read = self.pinset.view(move |view| {
             let rows = List::Strays.before(view, limit)?;
             rows.iter().filter_map(|row| stored::row::<Claims>(view, row).transpose()).take(PAGE).collect()

@@ -43,7 +43,11 @@ impl NameService {
         let is_sharded = name.owner.is_operator() && self.is_sharded(PinKey::from_cid(&cid)).await?;
         // The record keeps the content, and cannot be removed while this version is current.
         let depth = if is_sharded { PinDepth::DIRECT } else { PinDepth::RECURSIVE };
-        let pin = Pin { options: self.pin_options(name)?, allocations: holders, depth, ..Pin::new(cid) };
+        let mut pin = Pin { options: self.pin_options(name)?, allocations: holders, depth, ..Pin::new(cid) };
+        let is_new = !name.claims().contains(&id);
+        if let Some(current) = name.current().filter(|current| is_new && current.cid != cid) {
+            pin.lineage = self.pin_service.lineage_after(&current.cid).await?;
+        }
         let mut claim = Claim {
             request,
             source: Source::of_name(name.label.clone()),

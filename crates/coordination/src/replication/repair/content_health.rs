@@ -112,6 +112,7 @@ impl RepairService {
 
         let progress = self.progress_in(&situation, &answers);
         problems.extend(self.problems_of_planner(&situation, &progress));
+        problems.extend(self.roster.clock_problems().into_iter().map(Problem::general));
         sharded.add_to(&mut census, &mut problems);
         let untrusted = Vec::from_iter(answers.keys().copied().filter(|peer| !self.roster.is_writer(peer)));
         let needs_them =

@@ -96,7 +96,10 @@ impl Gauge<'_> {
         Ok(match self {
             Self::Ping { peername, .. } => {
                 let value = PingValue {
-                    report: informers.own_report(),
+                    report: informers.own_report().map(|mut report| {
+                        report.ping_lifetime = u64::try_from(self.ttl().as_millis()).ok();
+                        report
+                    }),
                     ..PingValue::new(peername, (*deps.watch.last()).as_ref())
                 }
                 .encode();

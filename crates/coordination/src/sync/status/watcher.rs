@@ -3,7 +3,7 @@
 use super::{ASKED_AT_ONCE, Changes, SyncStatus};
 use cluster_core::PeerId;
 use cluster_runtime::{random, round, steady_now};
-use futures_util::future::{join_all, join4};
+use futures_util::future::{join_all, join3, join4};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -31,8 +31,13 @@ impl SyncStatus {
                 sleep(if is_settled { DELAY } else { PAUSE_WHILE_BEHIND }).await;
             }
         };
-        join4(watching, self.keep_writers_connected(), self.note_deliveries(), self.give_up_lost_blocks())
-            .await;
+        let contact = join4(
+            watching,
+            self.keep_writers_connected(),
+            self.note_deliveries(),
+            self.give_up_lost_blocks(),
+        );
+        join3(Box::pin(self.compare_clocks()), contact, Box::pin(self.watch_lineage_support())).await;
     }
 
     /// A follower connects only on demand: a thousand of them would keep the writers busy with heartbeats.

@@ -8,7 +8,6 @@ use cluster_core::{
     ports::cluster_api::ApiError,
     tables::{Change, Retired, comparing::Scope, stored},
 };
-use cluster_runtime::now;
 use futures_util::{StreamExt, stream};
 use std::{collections::BTreeSet, time::Duration};
 
@@ -46,7 +45,7 @@ impl Tables {
         }
         let writers = self.other_writers().await?;
         let authors = Vec::from_iter(writers.iter().copied().chain(roster.rows().keys::<Retired>()));
-        let limit = UnixMillis(now().0.saturating_sub(self.tombstone_age.as_millis() as u64));
+        let limit = UnixMillis(roster.expiry_time().0.saturating_sub(self.tombstone_age.as_millis() as u64));
         let due_floors = |authors: Vec<PeerId>| {
             self.pinset.view(move |view| {
                 let mut floors = stored::due_floors(view, limit, &authors)?;

@@ -11,6 +11,7 @@ use super::super::{
 };
 use crate::{
     UnixMillis,
+    clocks::expiry_time,
     ports::datastore::{Snapshot, StoreError},
 };
 use std::time::Duration;
@@ -90,7 +91,8 @@ impl Retention {
             (self.sweep_began, self.sweep_from) = (now, Some(removed_row::PREFIX.to_vec()));
         }
         if let Some(from) = &self.sweep_from {
-            self.sweep_from = removed_row::sweep(staged, from, SWEEP_ROWS + 8 * changes, now)?;
+            let time = expiry_time(staged.committed(), now)?;
+            self.sweep_from = removed_row::sweep(staged, from, SWEEP_ROWS + 8 * changes, time)?;
         }
         Ok(())
     }

@@ -66,6 +66,11 @@ impl<B: Backend> Writer<B> {
                     SubmitError::Busy { cause: error.to_string() }
                 }))
             }
+            Input::Amend(pin) => {
+                self.has_flushed_input = true;
+                let answer = self.amend(pin, now).map(Ok);
+                self.submit_outcome(answer)
+            }
             Input::Tracker(transition) => {
                 self.lazy_since.get_or_insert(now);
                 let key = transition.key().clone();

@@ -17,8 +17,9 @@ use crate::{
         deciding::{Decided, Setting, decide, meets_claims},
         read::USES_V2,
     },
+    clocks::expiry_time,
     ports::{
-        consensus::{Applied, AppliedOn, Etag, Operation, Rejection, RequestId},
+        consensus::{Applied, AppliedOn, Etag, Operation, OperationKind, Rejection, RequestId},
         datastore::{StoreError, Tree},
     },
     tables::{Change, Claims, Rows, Table, stored},
@@ -103,8 +104,13 @@ impl<B: Backend> Writer<B> {
         if author.is_none() && operation.kind.claim().is_some_and(|change| change.rules == Rules::V2) {
             self.staged.put(Tree::Meta, USES_V2.to_vec(), Vec::new());
         }
+        // The members of Raft must all decide alike, so its log has a time that is corrected already.
+        let expiry_time = if author.is_some() { expiry_time(self.staged.committed(), now)? } else { now };
         let (staged, not_before) = (&self.staged, self.after_tombstones.unwrap_or(0));
-        decide(&Setting { staged, key, before, hidden, defaults, author, now, not_before }, operation)
+        decide(
+            &Setting { staged, key, before, hidden, defaults, author, now, expiry_time, not_before },
+            operation,
+        )
     }
 
     /// Returns the pin that was stored or removed, also encoded.
@@ -172,6 +178,16 @@ impl<B: Backend> Writer<B> {
             None => mutation.put_first_pin(&key, pin, &value),
         }
         Ok(applied(pin.clone(), &value, applied_on, false))
+    }
+
+    /// Stages a correction of a restored pin. Like a repair, it yields to whatever users do to the pin on other peers.
+    pub(super) fn amend(&mut self, pin: Box<Pin>, now: UnixMillis) -> Result<Applied, StoreError> {
+        let key = pin.key();
+        let before = Before::read(&self.staged, &key)?;
+        let planned = Planned::Put { value: pin.encode(), pin: pin.clone() };
+        let repair = Operation { is_repair: true, ..Operation::new(OperationKind::Pin(pin)) };
+        let (pin, value) = self.stage_pin(&key, planned, before, &repair, now)?;
+        Ok(applied(pin, &value, self.config.applied_on, false))
     }
 
     /// Records a request's outcome under its idempotency key, so that a retry gets the same response.

@@ -8,6 +8,7 @@ use crate::pins::service::CHANGED_AT_ONCE;
 use cluster_core::{
     capability::Capability,
     claims::{Action, Mismatch, read},
+    clocks::expiry_time,
     pinset::removed,
     ports::{
         cluster_api::ApiError,
@@ -115,7 +116,7 @@ impl ClaimReconciler {
     async fn handle_due(&self) -> Result<(), ApiError> {
         let due = self.pinset.read(|store| {
             let (view, mut to_reconcile, mut old) = (store.snapshot()?, Vec::new(), Vec::new());
-            for claim in read::due(&*view, now())? {
+            for claim in read::due(&*view, expiry_time(&*view, now())?)? {
                 // An ended claim is the evidence that its pin may go, so it stays until then.
                 match Found::read(&*view, claim.pin.key())?.filter(|found| found.mismatch().is_some()) {
                     Some(found) => to_reconcile.push(found.key),

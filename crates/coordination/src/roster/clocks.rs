@@ -1,0 +1,104 @@
+//! What this peer has concluded from the writers' clocks (reference/behaviour.md#clocks).
+
+use super::Roster;
+use cluster_core::{
+    PeerId, Pin, UnixMillis,
+    clocks::{Clock, ClockVerdict, Standing},
+    go_duration,
+    ports::consensus::Rejection,
+};
+use cluster_runtime::{now, steady_now};
+use std::time::Duration;
+
+impl Roster {
+    /// Lists the clocks of the other writers, without those that have been silent for `patience`.
+    pub(crate) fn clocks_of_writers(&self, patience: Duration) -> Vec<(PeerId, Clock)> {
+        let is_listed = self.listed();
+        let mut readings = self.metrics.clock_readings();
+        readings.retain(|(peer, reading)| {
+            let is_recent =
+                steady_now().since(reading.taken) < patience.max(reading.lifetime.unwrap_or_default());
+            self.is_writer(peer)
+                && is_listed(peer)
+                && !self.is_forgotten(peer)
+                && (is_recent || self.state(peer).is_reachable())
+        });
+        readings.into_iter().map(|(peer, reading)| (peer, reading.clock)).collect()
+    }
+
+    /// Returns the time by which jobs end things. It stands still while the writers do not confirm this peer's clock.
+    pub(crate) fn expiry_time(&self) -> UnixMillis {
+        self.clocks.lock().agreed.at(now())
+    }
+
+    /// Like [`Roster::expiry_time`], for the age of what any writer may have dated, also one whose clock is behind.
+    pub(crate) fn earliest_time(&self) -> UnixMillis {
+        let verdict = self.clocks.lock();
+        let others = verdict.dissenters.iter().map(|(_, clock)| clock.time(steady_now()));
+        others.fold(verdict.agreed.at(now()), UnixMillis::min)
+    }
+
+    /// Returns the time of the other writers, if this peer's clock is ahead of it.
+    pub(crate) fn time_if_ahead(&self) -> Option<UnixMillis> {
+        let reference = self.clocks.lock().reference?;
+        let steady = steady_now();
+        Clock::new(now(), steady).is_ahead_of(reference).then(|| reference.time(steady))
+    }
+
+    /// Returns whether most writers agree on another time than `peer`. They take over what it would do by the clock.
+    pub(crate) fn is_outvoted(&self, peer: &PeerId) -> bool {
+        let verdict = self.clocks.lock();
+        verdict.standing != Standing::Disputed && verdict.dissenters.iter().any(|(other, _)| other == peer)
+    }
+
+    /// Lets the `lifetime` of a new pin begin at the majority's time, if this peer's clock is outvoted. One that is behind
+    /// would otherwise acknowledge a pin that the others remove at once.
+    pub(crate) fn correct_expiry(&self, pin: &mut Pin, lifetime: Option<Duration>) -> Result<(), Rejection> {
+        let Standing::Outvoted(majority) = self.clocks.lock().standing else { return Ok(()) };
+        let time = majority.time(steady_now());
+        if let Some(lifetime) = lifetime.filter(|_| time > now()) {
+            pin.options.expire_at = Some(time.plus(lifetime).seconds());
+        }
+        if pin.is_expired_at(time) { Err(Rejection::AlreadyExpired) } else { Ok(()) }
+    }
+
+    /// Describes what is wrong with the clocks, for `health content`.
+    pub(crate) fn clock_problems(&self) -> Vec<String> {
+        let ClockVerdict { standing, reference, dissenters, agreed } = self.clocks.lock().clone();
+        let local = self.name_of(&self.local);
+        if standing == Standing::Unwitnessed {
+            return vec![format!(
+                "no other writer confirms the clock of {local}, so its expiries are late by {}. Start another writer, or \
+                 remove those that are gone with `cluster-ctl peers rm --forget`",
+                rounded(now().since(agreed.at(now())))
+            )];
+        }
+        let steady = steady_now();
+        let describe = |(peer, clock): &(PeerId, Clock)| {
+            let name = self.name_of(peer);
+            match reference.filter(|_| standing != Standing::Disputed) {
+                Some(majority) => format!(
+                    "the clock of {name} is {} the other writers': set it. Until then, that peer expires nothing",
+                    difference(clock.time(steady), majority.time(steady))
+                ),
+                None => format!(
+                    "the clock of {name} is {} that of {local}: set the one that is wrong. Until then, nothing expires",
+                    difference(clock.time(steady), now())
+                ),
+            }
+        };
+        dissenters.iter().map(describe).collect()
+    }
+}
+
+fn difference(time: UnixMillis, other: UnixMillis) -> String {
+    match time > other {
+        true => format!("{} ahead of", rounded(time.since(other))),
+        false => format!("{} behind", rounded(other.since(time))),
+    }
+}
+
+/// Prints whole minutes, so that the delay of a ping does not show.
+fn rounded(duration: Duration) -> String {
+    go_duration::print_short(Duration::from_mins(duration.as_secs().saturating_add(30) / 60))
+}

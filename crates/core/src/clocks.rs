@@ -1,0 +1,224 @@
+//! Judges this peer's wall clock by those of the other writers, so that one wrong clock ends nothing
+//! (reference/behaviour.md#clocks).
+//!
+//! All clocks are kept as offsets from this peer's steady clock. So they run on between two readings, and a jump of this
+//! peer's wall clock shows at once.
+
+mod agreed_time;
+
+pub use agreed_time::{AgreedTime, expiry_time};
+
+use crate::{PeerId, UnixMillis};
+use std::time::Duration;
+
+/// Clocks that differ by no more than this agree.
+pub const TOLERANCE: Duration = Duration::from_mins(5);
+
+/// A wall clock.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Clock {
+    /// How far it is ahead of the steady clock at most, in milliseconds.
+    offset: i128,
+    /// By how much less it may be ahead.
+    uncertainty: Duration,
+}
+
+impl Clock {
+    /// Makes the clock that showed `time` when the steady clock showed `steady`.
+    pub fn new(time: UnixMillis, steady: UnixMillis) -> Self {
+        Self { offset: i128::from(time.0) - i128::from(steady.0), uncertainty: Duration::ZERO }
+    }
+
+    /// Says that the clock may have shown up to `uncertainty` less.
+    #[must_use]
+    pub fn or_earlier_by(self, uncertainty: Duration) -> Self {
+        Self { uncertainty, ..self }
+    }
+
+    /// Returns what it shows when the steady clock shows `steady`.
+    pub fn time(self, steady: UnixMillis) -> UnixMillis {
+        UnixMillis(u64::try_from((i128::from(steady.0) + self.offset).max(0)).unwrap_or(u64::MAX))
+    }
+
+    /// Returns whether it is surely more than [`TOLERANCE`] ahead of `other`.
+    pub fn is_ahead_of(self, other: Self) -> bool {
+        self.offset - other.offset > (self.uncertainty + TOLERANCE).as_millis().cast_signed()
+    }
+
+    fn agrees_with(self, other: Self) -> bool {
+        !self.is_ahead_of(other) && !other.is_ahead_of(self)
+    }
+}
+
+/// What the other clocks say of this peer's.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Standing {
+    /// Nothing is known yet.
+    #[default]
+    Unknown,
+    /// Most clocks agree with it, or nothing speaks against it.
+    Confirmed,
+    /// Most clocks agree with this other one.
+    Outvoted(Clock),
+    /// No time has a majority.
+    Disputed,
+    /// No other writer is heard, and it is ahead of the time that is known to have passed.
+    Unwitnessed,
+}
+
+/// The result of a comparison of the clocks.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct ClockVerdict {
+    /// How this peer's clock stands.
+    pub standing: Standing,
+    /// The time by which this peer ends things.
+    pub agreed: AgreedTime,
+    /// The clock of the majority, or else the earliest; `None` if no other writer is heard.
+    pub reference: Option<Clock>,
+    /// The writers that disagree with the majority, or without one with this peer.
+    pub dissenters: Vec<(PeerId, Clock)>,
+}
+
+/// What a peer knows of the other writers.
+#[derive(Debug, Clone, Copy)]
+pub struct Witnesses<'a> {
+    /// The clocks of those that it has heard lately.
+    pub clocks: &'a [(PeerId, Clock)],
+    /// Whether it is sure that there are none.
+    pub is_only_writer: bool,
+    /// Whether it has stopped waiting for those that are silent.
+    pub has_waited: bool,
+}
+
+/// Compares the clocks again and again, and remembers the time for when no other writer is heard.
+#[derive(Debug)]
+pub struct ClockJudge {
+    agreed: AgreedTime,
+    /// A clock that is not ahead of the true time.
+    known: Option<Clock>,
+    /// Whether another writer has agreed with `known`.
+    was_witnessed: bool,
+}
+
+impl ClockJudge {
+    /// Begins with the time that the peer `stored` before it stopped. Nobody can tell it for how long it was off.
+    pub fn new(stored: Option<AgreedTime>, steady: UnixMillis) -> Self {
+        let agreed = stored.unwrap_or_default();
+        let known = (agreed.time.0 > 0).then(|| Clock::new(agreed.time, steady));
+        Self { agreed, known, was_witnessed: false }
+    }
+
+    /// Judges the wall clock of the peer `local`, which shows `now`.
+    pub fn judge(
+        &mut self,
+        local: PeerId,
+        (now, steady): (UnixMillis, UnixMillis),
+        witnesses: Witnesses<'_>,
+    ) -> ClockVerdict {
+        let own = Clock::new(now, steady);
+        if witnesses.clocks.is_empty() {
+            let standing = self.judge_alone(own, steady, witnesses);
+            return ClockVerdict { standing, agreed: self.agreed, ..ClockVerdict::default() };
+        }
+        let mut all = [witnesses.clocks, &[(local, own)]].concat();
+        all.sort_by_key(|(_, clock)| *clock);
+        let earliest = all.first().map_or(own, |(_, clock)| *clock);
+        let median = all.get(all.len() / 2).map_or(own, |(_, clock)| *clock);
+        let has_majority =
+            |clock: &Clock| 2 * all.iter().filter(|(_, other)| clock.agrees_with(*other)).count() > all.len();
+        let majority = [own, median].into_iter().find(has_majority);
+        let standing = match majority {
+            Some(clock) if clock.agrees_with(own) => Standing::Confirmed,
+            Some(clock) => Standing::Outvoted(clock),
+            None => Standing::Disputed,
+        };
+        let reference = majority.unwrap_or(earliest);
+        // What this peer has believed by itself counts no more than the clock that now disputes it.
+        if majority.is_some() || !self.was_witnessed {
+            self.known = Some(reference);
+        }
+        self.was_witnessed |= majority.is_some();
+        self.agreed = match standing {
+            Standing::Confirmed => AgreedTime::running(now),
+            _ => AgreedTime::stopped(self.agreed.time.min(reference.time(steady))),
+        };
+        all.retain(|(_, clock)| !clock.agrees_with(majority.unwrap_or(own)));
+        ClockVerdict { standing, agreed: self.agreed, reference: Some(reference), dissenters: all }
+    }
+
+    fn judge_alone(&mut self, own: Clock, steady: UnixMillis, witnesses: Witnesses<'_>) -> Standing {
+        if witnesses.is_only_writer || (self.known.is_none() && witnesses.has_waited) {
+            self.known = Some(own);
+            self.was_witnessed = false;
+        }
+        match self.known {
+            Some(known) if own.is_ahead_of(known) => {
+                self.agreed = AgreedTime::stopped(known.time(steady));
+                Standing::Unwitnessed
+            }
+            Some(_) => {
+                self.agreed = AgreedTime::running(own.time(steady));
+                Standing::Confirmed
+            }
+            None => Standing::Unknown,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const DAY: u64 = 86_400_000;
+    /// The true time, which the steady clock shows too.
+    const TODAY: UnixMillis = UnixMillis(20_000 * DAY);
+
+    fn in_days(days: i64) -> UnixMillis {
+        UnixMillis(TODAY.0.saturating_add_signed(days * DAY.cast_signed()))
+    }
+
+    /// Returns the time by which a peer ends things, and how many peers it names. Clocks are given as days ahead.
+    fn judged(judge: &mut ClockJudge, own: i64, others: &[i64]) -> (UnixMillis, usize) {
+        let clock = |days: &i64| (PeerId::random(), Clock::new(in_days(*days), TODAY));
+        let clocks = Vec::from_iter(others.iter().map(clock));
+        let witnesses = Witnesses { clocks: &clocks, is_only_writer: false, has_waited: true };
+        let verdict = judge.judge(PeerId::random(), (in_days(own), TODAY), witnesses);
+        (verdict.agreed.at(in_days(own)), verdict.dissenters.len())
+    }
+
+    fn off_since_yesterday() -> ClockJudge {
+        ClockJudge::new(Some(AgreedTime::running(in_days(-1))), TODAY)
+    }
+
+    #[test]
+    fn time_goes_on_only_for_the_majority() {
+        for (own, others, expected) in [
+            (0, &[0, 365][..], (TODAY, 1)),
+            (0, &[0, -365], (TODAY, 1)),
+            (365, &[0, 0], (in_days(-1), 1)),
+            (0, &[365], (in_days(-1), 1)),
+            (365, &[0], (in_days(-1), 1)),
+            (365, &[0, 0, 365], (in_days(-1), 2)),
+        ] {
+            assert_eq!(judged(&mut off_since_yesterday(), own, others), expected, "{own} beside {others:?}");
+        }
+    }
+
+    #[test]
+    fn silence_confirms_no_clock() {
+        let mut judge = off_since_yesterday();
+        assert_eq!(judged(&mut judge, 365, &[]), (in_days(-1), 0));
+        judged(&mut judge, 0, &[0]);
+        assert_eq!(judged(&mut judge, 365, &[]), (TODAY, 0), "it has jumped");
+        judged(&mut judge, 0, &[-365]);
+        assert_eq!(judged(&mut judge, 0, &[]), (TODAY, 0), "the peer that was behind is gone");
+        assert_eq!(AgreedTime::running(TODAY).at(in_days(365)), TODAY, "a jump before the next comparison");
+    }
+
+    #[test]
+    fn the_only_writer_believes_its_clock() {
+        let witnesses = Witnesses { clocks: &[], is_only_writer: true, has_waited: false };
+        let verdict = off_since_yesterday().judge(PeerId::random(), (in_days(9), TODAY), witnesses);
+        assert_eq!(verdict.agreed.at(in_days(9)), in_days(9));
+    }
+}
