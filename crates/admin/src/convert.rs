@@ -5,7 +5,8 @@
 
 use crate::{
     BesideGo, StateError,
-    fill::fill_from_rows,
+    expiring::Expiring,
+    fill::{Layout, fill_from_rows},
     left_behind::{self, Stored},
     old_states,
     opened::{OpenedState, set_up},
@@ -54,16 +55,18 @@ fn convert(prepared: &Prepared, opened: OpenedState, wanted: ConsensusKind) -> R
         let view = opened.store.long_snapshot()?;
         let rows = backup::parts().into_iter().flat_map(|(tree, cursor)| rows(&*view, tree, cursor));
         let progress = Progress::of_pins_to_store("converting", stored.contents.pins);
-        fill_from_rows(prepared, wanted, &store, &opened.path, rows, |_| progress.advance(1))?
+        fill_from_rows(prepared, Layout::unique(wanted), &store, &opened.path, rows, || progress.advance(1))?
     };
     if wanted == ConsensusKind::Raft {
         trust_all_members(prepared, &*store)?;
     }
+    let expiring = Expiring::postpone(prepared, wanted, &store, None)?;
     drop(store);
     opened.store.close()?;
     let place = old_states::make_room(prepared)?;
     building.finish_keeping(&place)?;
     left_behind::after_conversion(&stored);
+    expiring.report();
     tracing::info!(
         target: "service", pins = count,
         "converted the state to {} consensus; the previous state is kept in {}", wanted.name(), place.display()

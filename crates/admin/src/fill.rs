@@ -23,21 +23,38 @@ use std::{io, path::Path, sync::Arc};
 const SORTED_LATER: [Tree; 7] =
     [Tree::ByPeer, Tree::ByExpiry, Tree::ByName, Tree::ByMeta, Tree::ByCreated, Tree::ByStatus, Tree::Blocks];
 
-/// Writes `pins`, which must be in key order without repeats, in the layout used by `consensus`. Returns their number.
+/// About how many bytes the rows of indexes and of the tracker add to a pin in a batch.
+const DERIVED_BYTES: usize = 250;
+
+/// What the pins are written as.
+#[derive(Clone, Copy)]
+pub(crate) struct Layout {
+    pub(crate) consensus: ConsensusKind,
+    /// The run of the Merkle-CRDT's blocks. The same pins in the same run give the same blocks on every peer.
+    pub(crate) run: u64,
+}
+
+impl Layout {
+    /// Makes the blocks differ from all earlier ones, whose pins may have been removed.
+    pub(crate) fn unique(consensus: ConsensusKind) -> Self {
+        Self { consensus, run: rand::random() }
+    }
+}
+
+/// Writes `pins`, which must be in key order without repeats, in this `layout`. Returns their number.
 /// Temporary files go into `scratch`. With Raft, this peer becomes the only member of a new cluster, which others can
 /// join.
 pub(crate) fn fill(
     prepared: &Prepared,
-    consensus: ConsensusKind,
+    layout: Layout,
     store: &Arc<dyn Datastore>,
     scratch: &Path,
     pins: impl Iterator<Item = Result<Pin, StateError>>,
 ) -> Result<u64, StateError> {
     let (config, local) = (&prepared.config, prepared.identity.id());
-    match consensus {
+    match layout.consensus {
         ConsensusKind::Crdt => {
-            // A run of its own makes the blocks differ from those of an earlier import, whose pins may have been removed.
-            let backend = CrdtBackend::new(Packing::Immediate).in_run(rand::random());
+            let backend = CrdtBackend::new(Packing::Immediate).in_run(layout.run);
             write_all(writer(store.clone(), config, local, backend)?, scratch, pins)
         }
         ConsensusKind::Raft => {
@@ -52,19 +69,19 @@ pub(crate) fn fill(
 /// Like [`fill`], from the rows that [`cluster_core::backup::parts`] lists. Indexes and usage are computed anew.
 pub(crate) fn fill_from_rows(
     prepared: &Prepared,
-    consensus: ConsensusKind,
+    layout: Layout,
     store: &Arc<dyn Datastore>,
     scratch: &Path,
     rows: impl Iterator<Item = Result<(Tree, Row), StateError>>,
-    mut on_pin: impl FnMut(&mut Pin),
+    mut on_pin: impl FnMut(),
 ) -> Result<u64, StateError> {
     let mut rows = rows.peekable();
     let pins = std::iter::from_fn(|| rows.next_if(|row| matches!(row, Ok((Tree::Pins, _))))?.ok());
-    let pins = pins.flat_map(|(_, row)| read::decode_pins(vec![row])).map(|mut pin| {
-        on_pin(&mut pin);
+    let pins = pins.flat_map(|(_, row)| read::decode_pins(vec![row])).map(|pin| {
+        on_pin();
         Ok(pin)
     });
-    let count = fill(prepared, consensus, store, scratch, pins)?;
+    let count = fill(prepared, layout, store, scratch, pins)?;
     while rows.peek().is_some() {
         let mut staged = Staged::new(store.snapshot()?);
         while staged.bytes() < BULK_BYTES
@@ -93,10 +110,15 @@ fn write_all<B: Backend>(
     let sort_failed = |source| sort_failed(scratch, source);
     let mut sorters = SORTED_LATER.map(|_| Sorter::new(scratch.to_owned()));
     let (mut pins, mut count) = (pins.peekable(), 0);
+    let mut bytes = 0;
     while let Some(pin) = pins.next() {
+        let pin = pin?;
         count += 1;
-        writer.stage(Input::Import(Box::new(pin?)), now());
-        if writer.staged_bytes() >= BULK_BYTES || pins.peek().is_none() {
+        // Each batch ends a block, so its size must depend on nothing but the pins.
+        bytes += pin.encode().len() + DERIVED_BYTES;
+        writer.stage(Input::Import(Box::new(pin)), now());
+        if bytes >= BULK_BYTES || pins.peek().is_none() {
+            bytes = 0;
             for (sorter, rows) in sorters.iter_mut().zip(writer.commit_except(&SORTED_LATER, now())?) {
                 rows.into_iter().try_for_each(|row| sorter.add(row)).map_err(sort_failed)?;
             }

@@ -8,7 +8,7 @@ use crate::{
     StateError, StateImport, cleanup,
     expiring::Expiring,
     export,
-    fill::{fill, sort_failed},
+    fill::{Layout, fill, sort_failed},
     opened::{OldState, set_up, tables_of},
     output, pin_reader,
     progress::Progress,
@@ -97,10 +97,11 @@ fn import(
     let rows = sorter.finish().map_err(sort_failed)?.inspect(|_| progress.advance(1));
     let pins = rows.map(|row| row.map(&mut decode)).filter_map(move |pin| pin.map(&classify).transpose());
     let pins = pins.map(|pin| pin.map_err(sort_failed));
-    let count = fill(prepared, prepared.config.consensus.kind(), &store, &old.path, pins)?;
+    let consensus = prepared.config.consensus.kind();
+    let count = fill(prepared, Layout::unique(consensus), &store, &old.path, pins)?;
     tables.into_iter().try_for_each(|tables| tables.store(&*store))?;
     shards::exports::revive(&*store, &records, (peer, cluster_runtime::now()), rand::random)?;
-    let expiring = Expiring::count(&*store)?;
+    let expiring = Expiring::postpone(prepared, consensus, &store, old.store.as_deref())?;
     drop((store, progress));
     if let Some(store) = &old.store {
         keep_pins(&**store, &prepared.base)?;

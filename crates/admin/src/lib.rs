@@ -39,6 +39,7 @@ mod progress;
 mod raft_recovery;
 mod restore;
 mod restore_file;
+mod revived_pins;
 mod running_peer;
 mod sequences;
 mod table_file;

@@ -16,7 +16,7 @@ use crate::{
     opened::{begin, make_ready, options},
     restore_file, sequences,
 };
-use cluster_config::Prepared;
+use cluster_config::{ConsensusKind, Prepared};
 use cluster_consensus::raft;
 use cluster_core::{
     UnixMillis,
@@ -80,6 +80,8 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
         if was_member { LaterUnpins::Undone } else { LaterUnpins::Kept },
     )?;
     let is_unreadable = cleanup::is_unreadable(old.as_deref());
+    let consensus = if was_member { ConsensusKind::Raft } else { ConsensusKind::Crdt };
+    let expiring = Expiring::postpone(prepared, consensus, &store, old.as_deref())?;
     drop(old.map(|old| old.close()));
     sequences::reserve(&*store, peer, UnixMillis(backup.manifest.created_unix_ms))?;
     if was_member {
@@ -92,7 +94,6 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
         );
     }
     kept_trust::warn_if_unknown(prepared, &*store)?;
-    let expiring = Expiring::count(&*store)?;
     drop(store);
     cleanup::finish(prepared, building, is_unreadable)?;
     expiring.report();

@@ -1,27 +1,27 @@
 //! `state restore` with the file of `cluster-ctl backup` (`docs/guides/backup.md`).
 //!
-//! The file has no history, so any peer can take it, and begins a new one as after an import. The new store replaces the current
-//! one only after the end of the file is authenticated.
+//! The file has no history, so any peer can take it, and begins a new one, which is the same on each peer. The new store
+//! replaces the current one only after the end of the file is authenticated.
 
 use crate::{
     BackupError, StateError, StateRestore, cleanup,
     convert::trust_all_members,
     expiring::Expiring,
-    fill::fill_from_rows,
+    fill::{Layout, fill_from_rows},
     import::keep_pins,
     kept_trust,
     later_tables::{self, LaterUnpins},
     opened::{options, set_up},
     progress::Progress,
-    sequences,
+    revived_pins, sequences,
 };
 use cluster_backup::{Encrypted, Identity, Manifest, Passphrase, ReadError, Reader};
 use cluster_blockstore::pin_adoption;
 use cluster_config::{ConsensusKind, KeyringFile, Prepared};
 use cluster_core::{
     UnixMillis,
-    backup::expiry,
     pinset::store_origin::StoreOrigin,
+    ports::consensus::Etag,
     ports::datastore::Datastore,
     tables::{Change, OnlyListedTrusted, Retired, Trusted, Voucher, Write, stored},
 };
@@ -53,17 +53,17 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
     let progress = Progress::of_pins_to_store("restoring", manifest.contents.pins);
     // It may well be damaged, which is why it is replaced.
     let old = generations.current_of_any_engine().ok();
-    let (replaced, mut postponed) = (old.as_ref().and_then(|old| old.snapshot().ok()), 0);
-    let pins = fill_from_rows(prepared, config.consensus.kind(), &store, &path, rows, |pin| {
-        progress.advance(1);
-        // A derived pin is counted by its claims.
-        postponed += u64::from(expiry::restore_pin(pin, replaced.as_deref(), now()) && !pin.is_claimed);
-    })?;
-    drop((progress, replaced));
+    let layout = Layout { consensus: config.consensus.kind(), run: run_of(&manifest) };
+    let pins = fill_from_rows(prepared, layout, &store, &path, rows, || progress.advance(1))?;
+    drop(progress);
+    if layout.consensus == ConsensusKind::Crdt
+        && let Some(replaced) = old.as_ref().and_then(|old| old.snapshot().ok())
+    {
+        revived_pins::pin_again(prepared, &store, &*replaced, layout.run)?;
+    }
     let has_later_tables =
         later_tables::merge(&*store, old.as_deref(), prepared.identity.id(), LaterUnpins::Undone)?;
-    postponed += expiry::restore_claims(&*store, prepared.identity.id(), now())?;
-    let expiring = Expiring::count(&*store)?.with_postponed(postponed);
+    let expiring = Expiring::postpone(prepared, layout.consensus, &store, old.as_deref())?;
     let created = UnixMillis(manifest.created_unix_ms);
     sequences::reserve(&*store, prepared.identity.id(), created)?;
     if let Some(old) = old {
@@ -90,6 +90,16 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
     report(prepared, &manifest, has_later_tables);
     expiring.report();
     Ok(())
+}
+
+/// Returns the run of the restored blocks. Peers that restore one backup thus have the same blocks, and an unpin on one
+/// of them applies to all.
+fn run_of(manifest: &Manifest) -> u64 {
+    // Blocks of one run must never differ, and a release with another format may pack other ones.
+    let name =
+        format!("{} {} {}", manifest.peer, manifest.created_unix_ms, cluster_core::pinset::format::FORMAT);
+    let Etag(hash) = Etag::of(name.as_bytes());
+    u64::from_be_bytes(hash.first_chunk().copied().unwrap_or_default())
 }
 
 fn unreadable(restore: &StateRestore, source: ReadError) -> BackupError {

@@ -43,6 +43,10 @@ pub(super) async fn pin_many(session: &mut Session, from: &Path, args: &PinAddAr
                 Entry::Note(note) => session.output.note(&format!("{}: {note}", from.display())),
                 Entry::Pin(mut listed) => {
                     override_options(&mut listed.change.options, &options);
+                    // The peer takes a date in an export for an old one, which it may postpone.
+                    if listed.is_exported && !options.expire_at.is_zero() {
+                        listed.change.expire_in = Some(args.expire_in.clone());
+                    }
                     match path_of(&listed.change) {
                         Some(path) => paths.push((path, *listed)),
                         None => cids.push(*listed),

@@ -25,6 +25,7 @@ use cluster_api_types::{
 use cluster_core::{
     ErrorChain, Pin, PinKey, PinOptions,
     access::{Caller, Scopes},
+    backup::expiry,
     claims::exports,
     ports::{
         PinApi, PinsetApi,
@@ -260,9 +261,19 @@ impl Change {
             return pins.unpin(key, precondition, request_id, by).await.map(|_| BulkOutcome::default());
         };
         let is_export = mode.is_export || pin.options.metadata.contains_key(exports::DERIVED);
-        let Some(pin) = (if is_export { pinset.own_part_of_export(pin).await? } else { Some(pin) }) else {
+        let Some(mut pin) = (if is_export { pinset.own_part_of_export(pin).await? } else { Some(pin) })
+        else {
             return Ok(BulkOutcome { code: StatusCode::NO_CONTENT.as_u16(), ..BulkOutcome::default() });
         };
+        // A lifetime is what the client asks for now. A date is from the file, and may have been extended since.
+        if is_export && expires_in.is_none() && pin.options.expire_at.is_some() {
+            match pinset.own_pin(key).await {
+                Ok((current, _)) => expiry::keep_later_expiry(&mut pin, &current),
+                Err(ApiError::NotPinned) => {}
+                Err(error) => return Err(error),
+            }
+            expiry::postpone(&mut pin, now());
+        }
         let pin_request = PinRequest { pin, expires_in, precondition, request_id, replaces: None, by };
         let (_, etag, dropped) =
             pins::replace(|it| pins.pin(it), &**pinset, pin_request, mode.reports_dropped).await?;

@@ -10,7 +10,7 @@ use super::{
     rows::{ElementRow, PendingRow, Stamp},
 };
 use cluster_core::{
-    Pin, PinKey,
+    Pin, PinKey, UnixMillis,
     pinset::{
         Staged,
         backend::Accepted,
@@ -30,6 +30,30 @@ struct BaseFields {
     run: Option<u64>,
     #[prost(uint64, tag = "121")]
     priority: u64,
+}
+
+/// Overrides the expiry of the encoded pin to which it is appended, and leaves all its other fields as they are.
+#[derive(Clone, PartialEq, Message)]
+struct ExpiryOverride {
+    #[prost(message, optional, tag = "6")]
+    options: Option<ExpiryField>,
+}
+
+#[derive(Clone, PartialEq, Message)]
+struct ExpiryField {
+    #[prost(uint64, optional, tag = "8")]
+    expire_at: Option<u64>,
+}
+
+/// A restore postpones an expiry by a `repair` of the restored `base`. That stands against the `winner` if it has the same old
+/// expiry or one that has passed too, as the pin from another restore does.
+fn keep_postponement(repair: &Pin, base: &Pin, winner: &mut Vec<u8>, now: UnixMillis) {
+    let pin = Pin::decode_lossy(&repair.key(), winner);
+    let is_postponed = repair.options.expire_at != base.options.expire_at;
+    if is_postponed && (pin.options.expire_at == base.options.expire_at || pin.is_expired_at(now)) {
+        let expire_at = Some(repair.options.expire_at.map_or(0, |at| at.0));
+        winner.extend(ExpiryOverride { options: Some(ExpiryField { expire_at }) }.encode_to_vec());
+    }
 }
 
 /// The base of a repair. Its stamp tells a base that was removed and pruned from one that has not arrived.
@@ -89,6 +113,8 @@ impl CrdtBackend {
             // The base is still to be fetched, and may be newer than every version here.
             return Ok(());
         }
+        let of_base = live.iter().find(|(block, _)| *block == base);
+        let base_pin = of_base.and_then(|(_, row)| Pin::decode(key, row.value.as_deref()?).ok());
         let newest_of_users = (live.into_iter().filter(|(block, _)| !unpinned.contains(block)))
             .filter_map(|(block, row)| Some((row.stamp.priority, row.value?, block, row.stamp.run)))
             .filter(|(_, value, ..)| Base::of(value).is_none())
@@ -99,6 +125,9 @@ impl CrdtBackend {
             Some((_, _, block, _)) if block == base => Ok(()),
             // A tombstone for the repair would have the same result here, but make Go peers unpin the content.
             Some((priority, mut value, block, run)) => {
+                if let Some(base_pin) = &base_pin {
+                    keep_postponement(&repair.pin, base_pin, &mut value, mutation.now);
+                }
                 Base { block, stamp: Stamp { priority, run } }.append_to(&mut value);
                 self.add_pending(mutation, Accepted { key, value: Some(&value), previous })?;
                 mutation.put_pin(key, &Pin::decode_lossy(key, &value), &value, Some(&repair))

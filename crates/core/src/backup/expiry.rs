@@ -1,4 +1,5 @@
-//! An expiry in a backup may have been extended or removed since. So a restore postpones those that have passed
+//! An expiry in a backup or an export may have been extended or removed since. So whatever brings state back postpones those
+//! that have passed
 //! (`docs/guides/backup.md`).
 
 use crate::{
@@ -15,15 +16,22 @@ pub const POSTPONED_BY: Duration = Duration::from_hours(7 * 24);
 
 /// Corrects the expiry of a restored pin by what the `replaced` store knows. Returns whether it was postponed.
 pub fn restore_pin(pin: &mut Pin, replaced: Option<&dyn Snapshot>, now: UnixMillis) -> bool {
-    let Some(backed_up) = pin.options.expire_at else { return false };
+    if pin.options.expire_at.is_none() {
+        return false;
+    }
     // The replaced store may be damaged, so a failed read tells nothing.
     let current = replaced.and_then(|view| read::untagged_pin(view, &pin.key()).ok()?);
     let removed = replaced.and_then(|view| removed::get(view, &pin.key(), now).ok()?);
     let has_expired = removed.as_ref().is_some_and(|removed| removed.pin.is_expired_at(removed.at));
     if let Some(later) = current.or(removed.map(|removed| removed.pin)) {
-        pin.options.expire_at = later.options.expire_at.map(|at| at.max(backed_up));
+        keep_later_expiry(pin, &later);
     }
     !has_expired && postpone(pin, now)
+}
+
+/// Gives a pin from a file the expiry of the version that is `known` besides, if that is later or there is none.
+pub fn keep_later_expiry(pin: &mut Pin, known: &Pin) {
+    pin.options.expire_at = pin.options.expire_at.zip(known.options.expire_at).map(|(one, two)| one.max(two));
 }
 
 /// Postpones the live claims and the sharded roots that have expired, and counts them. Any later change by their owners wins over that.
@@ -80,7 +88,8 @@ pub fn visit_hidden(
     Ok(())
 }
 
-fn postpone(pin: &mut Pin, now: UnixMillis) -> bool {
+/// Postpones an expiry from a file if it has passed, and returns whether it had.
+pub fn postpone(pin: &mut Pin, now: UnixMillis) -> bool {
     let is_due = pin.is_expired_at(now);
     if is_due {
         pin.options.expire_at = Some(now.plus(POSTPONED_BY).seconds());
