@@ -16,7 +16,11 @@ pub const INDEX_MEMORY: u64 = 96 << 20;
 
 /// Makes the connector to Kubo; opens no connection yet.
 pub fn kubo(prepared: &Prepared) -> Result<Kubo, KuboConfigError> {
-    Ok(Kubo::new(kubo_config(&prepared.config))?.keeping_blocks(prepared.base.join("kept-blocks")))
+    let kubo = Kubo::new(kubo_config(&prepared.config))?.keeping_blocks(prepared.base.join("kept-blocks"));
+    Ok(match prepared.config.follower_limit() {
+        Some(_) => kubo.noting_given_up(prepared.base.join("given-up")),
+        None => kubo,
+    })
 }
 
 /// Returns the settings of the connector to Kubo.

@@ -66,6 +66,15 @@ impl ShareKeeper {
         {
             return Ok(false);
         }
+        let collection = Box::pin(self.run_collection());
+        match self.ipfs.kept_blocks() {
+            Some(kept) => kept.spare_foreign_blocks(collection).await?,
+            None => collection.await?,
+        }
+        Ok(true)
+    }
+
+    async fn run_collection(&self) -> Result<(), ApiError> {
         let (mut items, mut has_removed, mut failure) = (self.ipfs.collect_garbage(), false, None);
         while let Some(item) = items.try_next().await? {
             match item {
@@ -76,7 +85,7 @@ impl ShareKeeper {
         // Kubo removes nothing if it cannot read a block of any pin.
         match failure.filter(|_| !has_removed) {
             Some(cause) => Err(ApiError::Impossible { what: "collect garbage", cause }),
-            None => Ok(true),
+            None => Ok(()),
         }
     }
 

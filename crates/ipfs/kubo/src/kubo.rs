@@ -22,7 +22,7 @@ use crate::{
     metrics::KuboMetrics,
     rpc::{Deadline, MAX_BODY, Rpc},
 };
-use block_put::Records;
+use block_put::{GivenUp, Records};
 use bytes::Bytes;
 use cid::Cid;
 use cluster_core::ports::ipfs_connector::{DeniedBlocks, KeptDag};
@@ -64,6 +64,8 @@ pub struct Kubo {
     metrics: Option<KuboMetrics>,
     /// Tracks uploaded blocks that are protected from garbage collection until they are pinned.
     kept: Option<Records>,
+    /// Set for a follower with a storage limit.
+    given_up: Option<GivenUp>,
     /// Broadcasts the root CID of each finished upload, so that a `pin/add` waiting for that content can be restarted.
     stored_roots: broadcast::Sender<Cid>,
     /// The earliest time for the next removal of damaged blocks. Locked while one runs.
@@ -96,6 +98,7 @@ impl Kubo {
             takedowns: None,
             metrics: None,
             kept: None,
+            given_up: None,
             stored_roots: broadcast::Sender::new(STORED_ROOTS),
             next_verify: Mutex::default(),
             next_removal: Mutex::default(),

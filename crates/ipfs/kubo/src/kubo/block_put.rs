@@ -3,10 +3,13 @@
 
 mod batch;
 mod dag_guard;
+mod given_up;
 mod import;
 mod keeping;
 mod records;
+mod shield;
 
+pub(super) use given_up::GivenUp;
 pub(super) use records::Records;
 
 use super::Kubo;

@@ -45,6 +45,9 @@ impl Kubo {
         if let (Some(metrics), Err(_)) = (&self.metrics, &pinned) {
             metrics.pin_add_errors.inc();
         }
+        if pinned.is_err() {
+            Box::pin(self.note_given_up(request.cid, request.depth)).await;
+        }
         pinned
     }
 

@@ -4,7 +4,8 @@ use super::Kubo;
 use super::block_get::is_denial;
 use crate::{answer::PinRmAnswer, lanes::Lane, rpc::Deadline};
 use cid::Cid;
-use cluster_core::ports::ipfs_connector::IpfsError;
+use cluster_core::PinDepth;
+use cluster_core::ports::ipfs_connector::{IpfsError, IpfsPinStatus};
 use cluster_core::takedown::double_hash;
 use cluster_unixfs::cid_format::lengthen;
 use std::{fs::File, io::Write, path::PathBuf, time::Duration};
@@ -20,6 +21,7 @@ impl Kubo {
         if self.unpin_disable {
             return Err(IpfsError::UnpinDisabled);
         }
+        let depth = self.depth_to_give_up(cid).await;
         let mut removed = self.unpin_own(cid).await;
         // Kubo does not even unpin a denied CID. So its takedown is lifted, and the peer restores that within a second.
         if is_denial(&removed)
@@ -33,7 +35,19 @@ impl Kubo {
             tokio::time::sleep(RULE_DELAY).await;
             removed = self.unpin_own(cid).await;
         }
-        removed
+        removed?;
+        self.note_given_up(cid, depth).await;
+        Ok(())
+    }
+
+    /// A pin that was never finished has no status, and counts as recursive.
+    async fn depth_to_give_up(&self, cid: Cid) -> PinDepth {
+        if self.given_up.is_none() {
+            return PinDepth::RECURSIVE;
+        }
+        let status =
+            self.query_pin_status(cid, PinDepth::DIRECT, Deadline::within(self.request_timeout)).await;
+        status.map_or(PinDepth::RECURSIVE, IpfsPinStatus::depth)
     }
 
     /// Names the denylist that the peer keeps for this daemon, so that a pin which was taken down can be removed.

@@ -34,6 +34,9 @@ const BLAKE3: u64 = 0x1e;
 /// The text with which a guard block begins, after three bytes of CBOR.
 pub(super) const GUARD_MARK: &str = "kept until its content is pinned";
 
+/// The text with which a guard block ends if it is a shield (`shield.rs`).
+const SHIELD_MARK: &str = "not the cluster's";
+
 /// A group of blocks uploaded to the daemon in a single `dag/import` request.
 #[derive(Debug, Default)]
 pub(super) struct Batch {
@@ -63,7 +66,25 @@ pub(super) async fn next_batch(blocks: &mut (impl Stream<Item = ContentBlock> + 
 /// Builds a guard block with these links. Guards are unique, so that each can be unpinned independently.
 pub(super) fn guard_of(links: Vec<LongCid>) -> Result<Block, IpfsError> {
     let unique = format!("{:032x}", rand::random::<u128>());
-    let data = serde_ipld_dagcbor::to_vec(&(GUARD_MARK, unique, links));
+    cbor_block(&(GUARD_MARK, unique, links))
+}
+
+/// Builds a guard block for blocks that are not the cluster's.
+pub(super) fn shield_of(links: Vec<LongCid>) -> Result<Block, IpfsError> {
+    let unique = format!("{:032x}", rand::random::<u128>());
+    cbor_block(&(GUARD_MARK, unique, links, SHIELD_MARK))
+}
+
+pub(super) fn is_guard(block: &[u8]) -> bool {
+    block.get(3..3 + GUARD_MARK.len()) == Some(GUARD_MARK.as_bytes())
+}
+
+pub(super) fn is_shield(block: &[u8]) -> bool {
+    is_guard(block) && block.ends_with(SHIELD_MARK.as_bytes())
+}
+
+fn cbor_block(value: &impl serde::Serialize) -> Result<Block, IpfsError> {
+    let data = serde_ipld_dagcbor::to_vec(value);
     let data = data.map_err(|error| IpfsError::Record { cause: error.to_string() })?;
     let hash = Multihash::wrap(SHA2_256, &Sha256::digest(&data));
     let hash = hash.map_err(|error| IpfsError::Record { cause: error.to_string() })?;

@@ -2,13 +2,15 @@
 
 use super::{
     Records,
-    batch::{DAG_CBOR, GUARD_MARK},
+    batch::{DAG_CBOR, is_guard},
 };
 use crate::kubo::Kubo;
 use cluster_core::{
+    PinDepth,
     inventory::KuboState,
     ports::{
         BoxFuture,
+        cluster_api::Answer,
         ipfs_connector::{IpfsError, IpfsPinStatus},
         kept_blocks::{KeptBlocks, KeptStream},
     },
@@ -68,17 +70,26 @@ impl KeptBlocks for Kubo {
     fn is_guard(&self, pin: LongCid) -> BoxFuture<'_, Result<bool, IpfsError>> {
         Box::pin(async move {
             let block = if pin.codec() == DAG_CBOR { self.read_block(pin).await? } else { None };
-            Ok(block.is_some_and(|block| block.get(3..3 + GUARD_MARK.len()) == Some(GUARD_MARK.as_bytes())))
+            Ok(block.is_some_and(|block| is_guard(&block)))
         })
     }
 
     fn release<'a>(&'a self, stream: &'a KeptStream) -> BoxFuture<'a, Result<(), IpfsError>> {
-        Box::pin(async move {
-            let Some(records) = &self.kept else { return Ok(()) };
-            for guard in records.guards(&stream.id).await? {
-                self.unpin_own(guard).await?;
-            }
-            records.remove(&stream.id).await
-        })
+        Box::pin(self.release_guards(&stream.id))
+    }
+
+    fn spare_foreign_blocks<'a>(&'a self, collection: Answer<'a, ()>) -> Answer<'a, ()> {
+        self.shield_during(collection)
+    }
+}
+
+impl Kubo {
+    pub(super) async fn release_guards(&self, upload: &str) -> Result<(), IpfsError> {
+        let Some(records) = &self.kept else { return Ok(()) };
+        for guard in records.guards(upload).await? {
+            self.unpin_own(guard).await?;
+            self.note_given_up(guard, PinDepth::RECURSIVE).await;
+        }
+        records.remove(upload).await
     }
 }

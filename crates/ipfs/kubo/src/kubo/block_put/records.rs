@@ -125,6 +125,15 @@ pub(super) struct Record {
 }
 
 impl Record {
+    pub(super) fn id(&self) -> &str {
+        &self.id
+    }
+
+    /// Returns whether a guard was noted.
+    pub(super) fn exists(&self) -> bool {
+        self.exists.load(Ordering::Acquire)
+    }
+
     /// Appends a guard block's CID to the record file, and syncs it to disk.
     pub(super) async fn note(&self, guard: LongCid) -> Result<(), IpfsError> {
         self.append(format!("{guard}\n"), !self.exists.load(Ordering::Acquire)).await?;
@@ -184,7 +193,7 @@ fn read_end(path: &Path, id: String) -> io::Result<KeptStream> {
     Ok(KeptStream { id, ended: UnixMillis(written.as_millis() as u64), roots: Vec::new() })
 }
 
-async fn on_disk<T: Send + 'static>(
+pub(super) async fn on_disk<T: Send + 'static>(
     work: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> Result<T, IpfsError> {
     let failed = |cause: String| IpfsError::Record { cause };
