@@ -75,7 +75,7 @@ impl From<NameReport> for Name {
             tenant: name.owner.to_string(),
             address,
             followed: name.key.is_none(),
-            versions: name.versions.iter().rev().map(describe).collect(),
+            versions: name.kept().map(describe).collect(),
             fetching: name.fetching().map(|version| describe((version, &false))),
             expires: expires.map(Timestamp::from),
             domains,

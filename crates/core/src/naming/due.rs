@@ -76,7 +76,8 @@ fn of_key(view: &Staged, key: &PeerId) -> Result<Vec<Vec<u8>>, StoreError> {
         newest = split_record_key(row).map(|(_, sequence)| (sequence, record));
     }
     for row in &names {
-        let due = staged_row::<Names>(view, row)?.and_then(|name| renewal(&name, newest.as_ref()));
+        let Some(name) = staged_row::<Names>(view, row)? else { continue };
+        let due = renewal(&name, newest.as_ref()).into_iter().chain(name.repeats_a_number().then_some(0));
         entries.extend(due.map(|time| List::Renewals.entry(&time.to_be_bytes(), row)));
     }
     Ok(entries)

@@ -26,7 +26,8 @@ pub struct Name {
     pub life: Life,
     /// How it is kept.
     pub settings: Settings,
-    /// The kept versions, each with whether the operator has taken its content down.
+    /// The versions, each with whether the operator has taken its content down. A merge would bring a deleted entry back, so
+    /// one that has got a new number stays under the old one too. [`Name::kept`] leaves those out.
     pub versions: BTreeMap<Version, bool>,
     /// The [place](Version::place) below which versions are dropped.
     pub(super) floor: (u64, UnixMillis),
@@ -179,6 +180,39 @@ impl Name {
         self.versions.keys().next_back().filter(|_| self.exists())
     }
 
+    /// Lists the kept versions, newest first, each under its latest number.
+    pub fn kept(&self) -> impl Iterator<Item = (&Version, &bool)> {
+        let mut seen = BTreeSet::new();
+        self.versions.iter().rev().filter(move |(version, _)| seen.insert((version.cid, version.claim)))
+    }
+
+    /// Lists the kept versions that have the number of an earlier one. Peers that publish at once cannot avoid that.
+    fn repeating_a_number(&self) -> Vec<&Version> {
+        let kept = Vec::from_iter(self.kept().map(|(version, _)| version));
+        kept.windows(2).filter(|pair| pair[0].sequence == pair[1].sequence).map(|pair| pair[0]).collect()
+    }
+
+    /// Returns whether it is published, and two kept versions have the same number.
+    pub fn repeats_a_number(&self) -> bool {
+        self.key.is_some() && self.exists() && !self.repeating_a_number().is_empty()
+    }
+
+    /// Gives the numbers from `first` on to the versions that repeat one, and to the current version.
+    pub fn renumber(&mut self, first: u64) {
+        let moving = self.repeating_a_number().into_iter().chain(self.current());
+        // By the places that they were published with, so that a renumbering never wins over a concurrent publication.
+        let first_place = |version: &Version| {
+            let same =
+                self.versions.keys().find(|other| (other.cid, other.claim) == (version.cid, version.claim));
+            same.unwrap_or(version).place()
+        };
+        let moving = BTreeSet::from_iter(moving.map(|version| (first_place(version), version.clone())));
+        for (sequence, (_, version)) in (first..).zip(moving) {
+            let is_withdrawn = self.versions[&version];
+            self.versions.insert(Version { sequence, ..version }, is_withdrawn);
+        }
+    }
+
     /// Returns the found version that is still to become current.
     pub fn fetching(&self) -> Option<&Version> {
         let found = &self.found.as_ref().filter(|_| self.exists())?.version;
@@ -225,11 +259,13 @@ impl Name {
     /// Returns the version to which a roll-back leads. Without a number, each roll-back goes one further back.
     pub fn earlier(&self, sequence: Option<u64>) -> Option<&Version> {
         if let Some(sequence) = sequence {
-            return self.versions.keys().find(|version| version.sequence == sequence);
+            // The number that a publisher was told still works, unless another version has kept it.
+            let kept = self.kept().map(|(version, _)| version).filter(|version| version.sequence == sequence);
+            return kept.last().or_else(|| self.versions.keys().find(|version| version.sequence == sequence));
         }
         let current = self.current()?;
         let last = current.restores.unwrap_or(current.sequence);
-        let usable = self.versions.iter().rev().filter(|(_, is_withdrawn)| !**is_withdrawn);
+        let usable = self.kept().filter(|(_, is_withdrawn)| !**is_withdrawn);
         usable
             .map(|(version, _)| version)
             .find(|version| version.sequence <= last && version.cid != current.cid)
@@ -238,16 +274,23 @@ impl Name {
     /// Drops the oldest versions beyond those to keep.
     pub fn trim(&mut self) {
         let keep = self.settings.keep.max(1) as usize;
-        if let Some(oldest) = self.versions.keys().nth_back(keep - 1).filter(|_| self.versions.len() > keep) {
-            self.raise_floor(oldest.place());
+        let places = Vec::from_iter(self.kept().map(|(version, _)| version.place()));
+        if places.len() > keep {
+            self.raise_floor(places[keep - 1]);
         }
+    }
+
+    /// Drops all versions, and keeps the key.
+    pub fn drop_versions(&mut self, now: UnixMillis) {
+        let found = self.found.as_ref().map_or(0, |found| found.version.sequence);
+        self.raise_floor((self.sequence().max(found), self.next_time(now)));
     }
 
     /// Drops the key and all versions.
     pub fn remove(&mut self, now: UnixMillis) {
-        self.life = Life { since: self.next_time(now), secret: None };
-        let found = self.found.as_ref().map_or(0, |found| found.version.sequence);
-        self.raise_floor((self.sequence().max(found), self.life.since));
+        let since = self.next_time(now);
+        self.drop_versions(now);
+        self.life = Life { since, secret: None };
     }
 
     /// Takes in another copy of this name.

@@ -248,6 +248,32 @@ mod tests {
         assert!(merged(&copies[2], &copies[3]).claims().is_empty());
     }
 
+    fn history(name: &Name) -> Vec<(u64, u64)> {
+        name.kept().map(|(version, _)| (version.sequence, version.time.0)).collect()
+    }
+
+    #[test]
+    fn versions_that_were_published_apart_get_numbers_of_their_own() {
+        let mut first = site();
+        first.settings.keep = 4;
+        let longer = with(first.clone(), [version(2, 10, 2), version(3, 30, 3)]);
+        let met = merged(&longer, &with(first, [version(2, 20, 4)]));
+        assert!(met.repeats_a_number());
+
+        let mut renumbered = met.clone();
+        renumbered.renumber(4);
+        renumbered.trim();
+        assert_eq!(history(&renumbered), [(5, 30), (4, 20), (2, 10), (1, 2)]);
+        assert_eq!(merged(&renumbered, &met), renumbered);
+        assert!(!renumbered.repeats_a_number());
+        assert_eq!([2, 3].map(|number| renumbered.earlier(Some(number)).unwrap().time.0), [10, 30]);
+
+        // Another peer has published meanwhile.
+        let mut again = merged(&renumbered, &with(met, [version(4, 40, 5)]));
+        again.renumber(6);
+        assert_eq!(history(&again), [(7, 40), (6, 30), (4, 20), (2, 10)]);
+    }
+
     #[test]
     fn each_roll_back_goes_further_back() {
         let name = with(site(), [version(2, 3, 2), version(3, 4, 3)]);

@@ -67,6 +67,8 @@ pub(super) fn judge(world: &World) -> Result<()> {
         let rivals =
             name.versions.keys().filter(|other| other.sequence == last.sequence && other.cid != last.cid);
         ensure!(rivals.count() == 0, "the last sequence has two values: {key}");
+        let numbers = Vec::from_iter(name.kept().map(|(version, _)| version.sequence));
+        ensure!(numbers.is_sorted_by(|one, next| one > next), "two versions share a number: {key}");
         let in_dht = world.dht.lock().get(&key).filter(|known| known.valid_until() > now()).map(value);
         ensure!(
             !world.setup.has_dht || in_dht == Some(value(&record)),

@@ -238,7 +238,7 @@ impl NameService {
             }
             Ok(())
         };
-        let (name, mut note) = self.change(&name, &add).await?;
+        let (mut name, mut note) = self.change(&name, &add).await?;
         self.state.published.lock().extend(name.key);
         if name.claims().contains(&claim) {
             self.pin_service.audit.record_pin(
@@ -250,11 +250,15 @@ impl NameService {
             self.release(&name.owner, claim).await;
             note = Some("nothing has changed, so there is no new version".to_owned());
         }
-        let newest = self
-            .reread(&name)
-            .await?
-            .and_then(|now| Some(now.current()?.cid))
-            .filter(|newest| *newest != cid);
+        let stored = self.reread(&name).await?;
+        // Of two peers that publish at once, at least one has both versions by now. If this fails, the renewal does it.
+        if let Some(stored) = stored.as_ref().filter(|stored| stored.repeats_a_number())
+            && let Ok(renumbered) = self.renumber_if_contested(stored, None).await
+            && renumbered.current().is_some_and(|current| current.claim == request)
+        {
+            name = renumbered;
+        }
+        let newest = stored.and_then(|now| Some(now.current()?.cid)).filter(|newest| *newest != cid);
         let replaced =
             newest.map(|newest| format!("another publication has replaced it already, with {newest}"));
         let silent =

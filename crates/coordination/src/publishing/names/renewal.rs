@@ -19,7 +19,8 @@ pub(super) fn has_left(name: &Name, record: Option<&IpnsRecord>, quarters: u32) 
             .is_none_or(|record| record.valid_until().since(now()) <= name.settings.lifetime / 4 * quarters)
 }
 
-/// Returns whether the current version needs a higher sequence number, because another value has its own or a higher one.
+/// Returns whether the current version needs a higher sequence number, because another value has its own or a higher one, or
+/// another version needs a new one.
 fn is_contested(name: &Name, record: Option<&IpnsRecord>) -> bool {
     if name.is_overtaken() {
         // While that record is renewed, somebody means it.
@@ -28,7 +29,7 @@ fn is_contested(name: &Name, record: Option<&IpnsRecord>) -> bool {
     let differs = |(current, record): (&Version, &IpnsRecord)| {
         record.sequence() == current.sequence && record.cid() != Some(current.cid)
     };
-    name.is_tied() || name.current().zip(record).is_some_and(differs)
+    name.repeats_a_number() || name.current().zip(record).is_some_and(differs)
 }
 
 /// Returns whether the first writer has more to do for a name than to wait for a fetch.
@@ -42,6 +43,22 @@ pub(super) fn is_due(name: &Name, record: Option<&IpnsRecord>) -> bool {
 }
 
 impl NameService {
+    /// The versions keep their times, and so lose to what a user publishes with the same number.
+    pub(super) async fn renumber_if_contested(
+        &self,
+        name: &Name,
+        record: Option<&IpnsRecord>,
+    ) -> Result<Name, ApiError> {
+        let renumber = |name: &mut Name| {
+            if name.current().is_some() && is_contested(name, record) {
+                name.renumber(next_sequence(name)?);
+                name.problem = (name.next_time(now()), String::new());
+            }
+            Ok(())
+        };
+        Ok(self.change(name, &renumber).await?.0)
+    }
+
     pub(super) async fn renew(&self, name: Name) -> Result<(), ApiError> {
         let Some(key) = name.key else { return Ok(()) };
         // A fetch must not hold up the renewal.
@@ -57,19 +74,7 @@ impl NameService {
             name = self.take_over(fresh, newest).await?;
         }
         if is_contested(&name, newest.as_ref()) {
-            let raise = |name: &mut Name| {
-                if let Some(current) = name.current().filter(|_| is_contested(name, newest.as_ref())) {
-                    // It keeps its time, and so loses to what a user publishes with the same number.
-                    let (version, is_withdrawn) = (
-                        Version { sequence: next_sequence(name)?, ..current.clone() },
-                        name.versions[current],
-                    );
-                    name.versions.insert(version, is_withdrawn);
-                    name.problem = (name.next_time(now()), String::new());
-                }
-                Ok(())
-            };
-            return self.change(&name, &raise).await.map(drop);
+            return self.renumber_if_contested(&name, newest.as_ref()).await.map(drop);
         }
         let _turn = self.turn(&name).await;
         let Some(name) = self.reread(&name).await?.filter(|name| name.current().is_some()) else {

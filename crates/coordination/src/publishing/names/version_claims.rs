@@ -58,7 +58,7 @@ impl NameService {
         let is_kept = name.versions.iter().any(|(version, is_withdrawn)| version.cid == cid && !is_withdrawn);
         if is_kept {
             // If it takes the place of the oldest version, even a lowered quota has no say.
-            let adds_a_pin = (name.versions.len() as u64) < name.settings.keep;
+            let adds_a_pin = (name.kept().count() as u64) < name.settings.keep;
             quota = Quota {
                 max_bytes: None,
                 max_pins: quota.max_pins.filter(|_| adds_a_pin).map(|most| most.saturating_add(1)),
