@@ -7,6 +7,7 @@ pub(super) mod publish;
 use super::health::certificate_line;
 use crate::{
     failure::Failure,
+    output::Output,
     parse::parse_path,
     session::Session,
     table::{Row, Tone},
@@ -64,6 +65,9 @@ pub(crate) enum NameCommand {
         /// How often a followed name is looked up, such as 5m
         #[arg(long, value_name = "duration", value_parser = go_duration::parse)]
         every: Option<Duration>,
+        /// Do not ask at a terminal before --keep drops versions
+        #[arg(short = 'y', long)]
+        yes: bool,
     },
     /// Remove a name, unpin its versions, and delete its key for good
     ///
@@ -139,17 +143,18 @@ pub(super) async fn name(session: &mut Session, command: NameCommand) -> Result<
             Ok(())
         }
         NameCommand::History(which) => {
-            let name = match followed(&which)? {
-                Some(path) => names_of(session, &which).followed(&path).await?,
-                None => names_of(session, &which).get(&which.name).await?,
-            };
+            let name = get(session, &which).await?;
             session.output.object(&Versions(&name))?;
             print_notes(&mut session.output, &name);
             Ok(())
         }
         NameCommand::Rollback { which, number } => publish::roll_back(session, which, number).await,
-        NameCommand::Edit { which, settings, every } => {
-            edit(session, &which, &NameSettings { every, ..settings_of(settings)? }).await
+        NameCommand::Edit { which, settings, every, yes } => {
+            let settings = NameSettings { every, ..settings_of(settings)? };
+            if let Some(keep) = settings.keep.filter(|_| !yes && Output::can_ask()) {
+                confirm_drop(session, &which, keep).await?;
+            }
+            edit(session, &which, &settings).await
         }
         NameCommand::Rm { which, force } => match followed(&which)? {
             Some(path) => Ok(names_of(session, &which).unfollow(&path).await?),
@@ -180,6 +185,35 @@ async fn note_certificates(session: &mut Session, only: Option<&str>) {
         if only.is_none_or(|name| name == one.name) {
             session.output.note(&format!("certificate: {}", certificate_line(&one)));
         }
+    }
+}
+
+async fn get(session: &mut Session, which: &WhichName) -> Result<Name, Failure> {
+    let names = names_of(session, which);
+    Ok(match followed(which)? {
+        Some(path) => names.followed(&path).await?,
+        None => names.get(&which.name).await?,
+    })
+}
+
+/// Asks before the versions beyond `keep` are dropped, if there are any.
+async fn confirm_drop(session: &mut Session, which: &WhichName, keep: u64) -> Result<(), Failure> {
+    let name = get(session, which).await?;
+    let dropped = name.versions.iter().skip(usize::try_from(keep).unwrap_or(usize::MAX));
+    let mut lines = Vec::from_iter(
+        dropped.map(|it| format!("  {}  {}  {}", it.version, it.cid, it.time.date_and_time())),
+    );
+    let versions = match lines.len() {
+        // The peer refuses to keep none.
+        _ if keep == 0 => return Ok(()),
+        0 => return Ok(()),
+        1 => "1 version".to_owned(),
+        count => format!("{count} versions"),
+    };
+    lines.push(format!("Really unpin {versions} of {}? [y/N]", which.name));
+    match &*session.output.ask(&Vec::from_iter(lines.iter().map(String::as_str))).await.to_lowercase() {
+        "y" | "yes" => Ok(()),
+        _ => Err(Failure::client("editing the name", "nothing was changed")),
     }
 }
 

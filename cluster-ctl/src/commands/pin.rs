@@ -21,7 +21,7 @@ use crate::{
     text::{Text, cid},
 };
 use add::{PinAddArgs, add_options, follow};
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, builder::NonEmptyStringValueParser};
 use cluster_client::{
     IpfsPath, PinMode, Search, TrackerStatus,
     api_types::{OwnedPin, PeerText, Pin, PinOptions, StoredPin},
@@ -68,7 +68,7 @@ pub(crate) enum PinCommand {
     Update(PinUpdateArgs),
     /// Bring back an unpinned pin with its name, options and holders
     ///
-    /// This works for 7 days. The content comes back as long as a peer has not collected it as garbage.
+    /// This works for 7 days, also for the dropped versions of names. The content comes back as long as a peer has not collected it as garbage.
     #[command(after_help = "pin restore $CID\n\
         pin restore --since 10m")]
     Restore {
@@ -78,6 +78,9 @@ pub(crate) enum PinCommand {
         /// Restore all that was unpinned since then: an age such as 10m, or a time such as 2026-01-31T12:00:00Z
         #[arg(long, value_name = "age|time")]
         since: Option<String>,
+        /// Restore it for this tenant
+        #[arg(long, value_name = "name", value_parser = NonEmptyStringValueParser::new())]
+        tenant: Option<String>,
     },
     /// List the pinset
     #[command(after_help = "pin ls --name-prefix backup- --order newest\n\
@@ -93,7 +96,7 @@ pub(crate) enum PinCommand {
         #[command(flatten)]
         search: SearchArgs,
         /// Only this tenant's pins. --name and --metadata then mean its own
-        #[arg(long, value_name = "name", conflicts_with_all = ["cid", "removed"])]
+        #[arg(long, value_name = "name", conflicts_with = "cid")]
         tenant: Option<String>,
         /// Only pins with this text in their name, in a tenant that keeps them, or in its name for them
         #[arg(long = "search", value_name = "text", conflicts_with_all = ["cid", "removed"])]
@@ -161,10 +164,14 @@ pub(super) async fn pin(session: &mut Session, command: PinCommand) -> Result<()
             let pin = replace(session, &path, &update_options(&args)?).await?;
             waiting.finish(session, &pin).await
         }
-        PinCommand::Restore { since: Some(since), .. } => restore::since(session, &since).await,
-        PinCommand::Restore { cid, since: None } => restore::one(session, &cid.unwrap_or_default()).await,
-        PinCommand::Ls { removed: true, cid, since, search, .. } => {
-            restore::list(session, cid.as_deref(), since.as_deref(), &search).await
+        PinCommand::Restore { since: Some(since), tenant, .. } => {
+            restore::since(session, tenant.as_deref(), &since).await
+        }
+        PinCommand::Restore { cid, since: None, tenant } => {
+            restore::one(session, tenant.as_deref(), &cid.unwrap_or_default()).await
+        }
+        PinCommand::Ls { removed: true, cid, since, search, tenant, .. } => {
+            restore::list(session, tenant.as_deref(), cid.as_deref(), since.as_deref(), &search).await
         }
         PinCommand::Ls { cid: Some(cid), shards: true, .. } => {
             let shards = session.client.shards(&parse_cid(&cid)?).await?;

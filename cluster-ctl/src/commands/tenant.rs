@@ -88,9 +88,18 @@ pub(crate) enum TenantCommand {
         /// The tenant
         #[arg(value_name = "name")]
         name: String,
-        /// Also if it has pins; they are unpinned, and cannot be restored
+        /// Also if it has pins; they are unpinned. "tenant restore" undoes that for 7 days
         #[arg(long)]
         force: bool,
+    },
+    /// Bring back a removed tenant with its pins, files and published names
+    ///
+    /// This works for 7 days. The content comes back as long as a peer has not collected it as garbage.
+    #[command(after_help = "tenant restore acme")]
+    Restore {
+        /// The tenant
+        #[arg(value_name = "name")]
+        name: String,
     },
 }
 
@@ -150,6 +159,11 @@ pub(super) async fn tenant(session: &mut Session, command: TenantCommand) -> Res
         }
         TenantCommand::Ls { .. } => return session.print_all(client.tenants().await?).await,
         TenantCommand::Rm { name, force } => return Ok(client.remove_tenant(&name, force).await?),
+        TenantCommand::Restore { name } => {
+            let tenant = client.restore_tenant(&name).await?;
+            session.output.note(&"its tokens, domains and followed names do not come back: make them again");
+            tenant
+        }
         TenantCommand::Usage { name, from, to, csv } => {
             let [tenant, from, to] = [name, from, to].map(Option::unwrap_or_default);
             let filter = UsageFilter { tenant, from, to };

@@ -215,15 +215,6 @@ impl Peer {
             has_secret: config.operator.keyring.is_some(),
             answerers: Default::default(),
         });
-        let tenancy = TenantService {
-            claims: claims.clone(),
-            roster: roster.clone(),
-            pinset: pinset.clone(),
-            tables: tables.clone(),
-            sync_status: sync_status.clone(),
-            sharding: sharding.clone(),
-            limits: Default::default(),
-        };
         let claim_upkeep = Arc::new(ClaimReconciler {
             roster: roster.clone(),
             pinset: pinset.clone(),
@@ -266,6 +257,16 @@ impl Peer {
             content: deps.content.clone(),
             topic_rpc: topic_rpc.clone(),
             state: Default::default(),
+        };
+        let tenancy = TenantService {
+            claims: claims.clone(),
+            roster: roster.clone(),
+            pinset: pinset.clone(),
+            tables: tables.clone(),
+            sync_status: sync_status.clone(),
+            sharding: sharding.clone(),
+            names: naming.clone(),
+            limits: Default::default(),
         };
         let files = MfsService {
             claims: claims.clone(),

@@ -8,6 +8,7 @@ mod change;
 mod claim;
 pub(crate) mod deciding;
 mod deriving;
+pub mod ended;
 pub mod exports;
 pub(crate) mod index;
 mod label;

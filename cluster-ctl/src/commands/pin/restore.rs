@@ -25,6 +25,7 @@ const AT_ONCE: usize = 32;
 
 pub(super) async fn list(
     session: &mut Session,
+    tenant: Option<&str>,
     cid: Option<&str>,
     since: Option<&str>,
     search: &SearchArgs,
@@ -37,7 +38,7 @@ pub(super) async fn list(
         };
         ready(cid.as_ref().is_none_or(|cid| cid == pin.cid.as_str()) && search.as_ref().is_none_or(finds))
     };
-    let mut batches = session.client.removed(since).await?.try_filter(is_wanted).chunks(AT_ONCE);
+    let mut batches = session.client.removed_of(tenant, since).await?.try_filter(is_wanted).chunks(AT_ONCE);
     while let Some(batch) = batches.next().await {
         let batch: Vec<RemovedPin> = batch.into_iter().collect::<Result<_, _>>()?;
         let found = presence(&session.client, batch.iter().map(|removed| &removed.pin)).await;
@@ -48,8 +49,8 @@ pub(super) async fn list(
     Ok(())
 }
 
-pub(super) async fn one(session: &mut Session, cid: &str) -> Result<(), Failure> {
-    let pin = session.client.restore(&parse_cid(cid)?).await?;
+pub(super) async fn one(session: &mut Session, tenant: Option<&str>, cid: &str) -> Result<(), Failure> {
+    let pin = session.client.restore_for(tenant, &parse_cid(cid)?).await?;
     if show_restored(session, &[pin]).await? == 0 {
         session.output.note(&"restored, and its content is still there");
     }
@@ -88,7 +89,7 @@ async fn show_restored(session: &mut Session, pins: &[Pin]) -> Result<u64, Failu
 }
 
 /// Restores all pins that were removed since then, except those that had expired.
-pub(super) async fn since(session: &mut Session, since: &str) -> Result<(), Failure> {
+pub(super) async fn since(session: &mut Session, tenant: Option<&str>, since: &str) -> Result<(), Failure> {
     let client = session.client.clone();
     let had_expired = |removed: &RemovedPin| {
         let end = removed.pin.options.expire_at;
@@ -96,9 +97,10 @@ pub(super) async fn since(session: &mut Session, since: &str) -> Result<(), Fail
     };
     let restore = async |removed: RemovedPin| {
         let cid = parse_cid(&removed.pin.cid)?;
-        Ok::<_, Failure>((cid, client.restore(&cid).await))
+        Ok::<_, Failure>((cid, client.restore_for(tenant, &cid).await))
     };
-    let all = client.removed(Some(since)).await?.try_filter(|removed| ready(!had_expired(removed)));
+    let all =
+        client.removed_of(tenant, Some(since)).await?.try_filter(|removed| ready(!had_expired(removed)));
     let mut batches =
         std::pin::pin!(all.err_into().map_ok(restore).try_buffer_unordered(AT_ONCE).chunks(AT_ONCE));
     let (mut restored, mut doubtful, mut failed) = (0, 0, 0);
@@ -143,7 +145,7 @@ struct Restorable {
 
 impl Text for Restorable {
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
-        let RemovedPin { pin, removed_at, restorable_until } = &self.removed;
+        let RemovedPin { pin, removed_at, restorable_until, tenant } = &self.removed;
         let (removed, until) = (removed_at.date_and_time(), restorable_until.date_and_time());
         let content = match self.content {
             Presence::Whole => "still there",
@@ -152,14 +154,15 @@ impl Text for Restorable {
             Presence::Unknown => "not known",
         };
         let (cid, name) = (&pin.cid, &pin.options.name);
+        let label = if tenant.is_empty() { "" } else { " | Tenant: " };
         writeln!(
             out,
-            "{cid} | {name} | Removed: {removed} | Can be restored until: {until} | Content: {content}"
+            "{cid} | {name} | Removed: {removed} | Can be restored until: {until} | Content: {content}{label}{tenant}"
         )
     }
 
     fn rows(&self) -> Vec<Row> {
-        let RemovedPin { pin, removed_at, restorable_until } = &self.removed;
+        let RemovedPin { pin, removed_at, restorable_until, tenant } = &self.removed;
         let content = match self.content {
             Presence::Whole => ("whole", Tone::Good),
             Presence::Partial => ("partial", Tone::Bad),
@@ -170,6 +173,7 @@ impl Text for Restorable {
             Row::default()
                 .identifier("CID", &pin.cid)
                 .text("NAME", &pin.options.name)
+                .text("TENANT", tenant)
                 .state("CONTENT", content)
                 .time("REMOVED", *removed_at)
                 .time("EXPIRES", *restorable_until),

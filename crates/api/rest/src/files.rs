@@ -12,6 +12,7 @@ use crate::{
     tenants::TenantMeant,
 };
 use cluster_api_server::{
+    admission::auth::caller,
     query::Query,
     reply::{empty, object},
 };
@@ -97,6 +98,6 @@ async fn delete_files(
     let peer = parse_peer_id(&path::segment(&head.uri, 1)?).map_err(bad_request)?;
     let [force] = flags(&head.uri, ["force"])?;
     let untaken = if force { Untaken::GiveUp } else { Untaken::Refuse };
-    files.forget(tenant.unwrap_or(Owner::Operator), peer, untaken).await?;
+    files.forget(tenant.unwrap_or(Owner::Operator), peer, untaken, caller(&head)).await?;
     Ok(empty(StatusCode::NO_CONTENT))
 }

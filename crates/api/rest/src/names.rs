@@ -374,7 +374,7 @@ async fn patch_name(
     head: Parts,
 ) -> Answer {
     let name = name_in(meant, &head, CHANGING)?;
-    let report = names.edit(name.clone(), edit_in(&head)?).await?;
+    let report = names.edit(name.clone(), edit_in(&head)?, caller(&head)).await?;
     record(&*audit, &head, "edit", &name);
     reported(report)
 }
@@ -388,7 +388,7 @@ async fn delete_name(Port(names): Port<dyn NameApi>, meant: TenantMeant, head: P
         );
         return Err(ApiError::Impossible { what: "remove the name", cause }.into());
     }
-    names.remove(name).await?;
+    names.remove(name, caller(&head)).await?;
     Ok(empty(StatusCode::NO_CONTENT))
 }
 
@@ -439,7 +439,7 @@ async fn post_follow(
     head: Parts,
 ) -> Answer {
     let name = name_in(meant, &head, CHANGING)?;
-    let report = names.follow(name.clone(), edit_in(&head)?).await?;
+    let report = names.follow(name.clone(), edit_in(&head)?, caller(&head)).await?;
     record(&*audit, &head, "follow", &name);
     reported(report)
 }
@@ -451,7 +451,7 @@ async fn delete_follow(
     head: Parts,
 ) -> Answer {
     let name = name_in(meant, &head, &[])?;
-    names.remove(name.clone()).await?;
+    names.remove(name.clone(), caller(&head)).await?;
     record(&*audit, &head, "unfollow", &name);
     Ok(empty(StatusCode::NO_CONTENT))
 }

@@ -3,10 +3,11 @@
 use crate::{
     errors::Answer,
     ndjson,
-    parameters::{CID, ROOTS, SINCE},
+    parameters::{CID, ROOTS, SINCE, TENANT},
     ports::Port,
     request::{path, time::time},
     route::{Operation, Own, Permission, Route, Shared, get, post},
+    tenants::TenantMeant,
 };
 use cluster_api_server::{
     admission::auth::caller,
@@ -14,7 +15,7 @@ use cluster_api_server::{
     reply::{object, push_line},
 };
 use cluster_api_types::{ContentPresence, Pin, RemovedPin};
-use cluster_core::{PinKey, access::Scopes, ports::RestoreApi};
+use cluster_core::{PinKey, access::Scopes, pinset::removed::Removed, ports::RestoreApi};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use http::{StatusCode, request::Parts};
 
@@ -23,12 +24,12 @@ pub(crate) fn routes() -> Vec<Route> {
         get("/removed", Permission::READ, Own, list_removed)
             .operation("listRemoved", "List the pins that can be restored")
             .details("See [restoring pins](copies.md#restoring-pins).")
-            .takes(&[SINCE])
+            .takes(&[SINCE, TENANT])
             .lines::<RemovedPin>("The pins.")
             .fails(&[404, 412]),
         post("/removed/{hash}/restore", Permission::PIN, Own, restore_pin)
             .operation("restore", "Restore a removed pin")
-            .takes(&[CID])
+            .takes(&[CID, TENANT])
             .json::<Pin>("The pin.")
             .fails(&[404, 412]),
         get("/presence", Permission::AnyOf(Scopes::READ | Scopes::PIN), Shared, list_presence)
@@ -38,11 +39,23 @@ pub(crate) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn list_removed(Port(restores): Port<dyn RestoreApi>, head: Parts) -> Answer {
+async fn list_removed(
+    Port(restores): Port<dyn RestoreApi>,
+    TenantMeant(tenant): TenantMeant,
+    head: Parts,
+) -> Answer {
     let since = time(&Query::parse(head.uri.query()), "since")?.unwrap_or(0);
-    let pages = restores.removed(caller(&head).tenant).map_ok(move |page| {
-        page.iter().filter(|removed| removed.at.0 >= since).map(RemovedPin::from).collect()
-    });
+    let is_of_one_tenant = tenant.is_some();
+    let describe = move |removed: &Removed| {
+        let mut described = RemovedPin::from(removed);
+        if is_of_one_tenant {
+            described.tenant.clear();
+        }
+        described
+    };
+    let pages = restores
+        .removed(tenant)
+        .map_ok(move |page| page.iter().filter(|removed| removed.at.0 >= since).map(describe).collect());
     Ok(ndjson::answer(pages.boxed(), push_line).await)
 }
 
@@ -54,7 +67,16 @@ async fn list_presence(Port(restores): Port<dyn RestoreApi>, head: Parts) -> Ans
     Ok(ndjson::answer(stream::iter([Ok(Vec::from_iter(lines))]), push_line).await)
 }
 
-async fn restore_pin(Port(restores): Port<dyn RestoreApi>, head: Parts) -> Answer {
-    let pin = restores.restore(path::pin_key(&head.uri)?, caller(&head)).await?;
+async fn restore_pin(
+    Port(restores): Port<dyn RestoreApi>,
+    TenantMeant(tenant): TenantMeant,
+    head: Parts,
+) -> Answer {
+    let mut by = caller(&head);
+    if by.tenant.is_none() {
+        by.acts_for.clone_from(&tenant);
+        by.tenant = tenant;
+    }
+    let pin = restores.restore(path::pin_key(&head.uri)?, by).await?;
     Ok(object(StatusCode::OK, &Pin::from(&pin)))
 }

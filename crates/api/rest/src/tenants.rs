@@ -92,6 +92,12 @@ pub(crate) fn routes() -> Vec<Route> {
             ])
             .nothing("Done.")
             .fails(&[404, 412]),
+        post("/tenants/{name}/restore", Permission::ADMIN, Refused, restore_tenant)
+            .operation("restoreTenant", "Undo the removal of a tenant")
+            .details("See [removing a tenant](tenants.md#removing-a-tenant).")
+            .takes(&[TENANT_NAME])
+            .json::<Tenant>("The tenant.")
+            .fails(&[404, 412]),
     ]
 }
 
@@ -164,6 +170,11 @@ async fn delete_tenant(Port(tenants): Port<dyn TenantApi>, head: Parts) -> Answe
     let force = Query::parse(head.uri.query()).get("force") == Some("true");
     tenants.remove(tenants.resolve(&name_in(&head)?)?, force).await?;
     Ok(empty(StatusCode::NO_CONTENT))
+}
+
+async fn restore_tenant(Port(tenants): Port<dyn TenantApi>, head: Parts) -> Answer {
+    let account = tenants.restore(tenants.resolve(&name_in(&head)?)?, caller(&head)).await?;
+    Ok(object(StatusCode::OK, &Tenant::from(&account)))
 }
 
 async fn get_tenant(Port(tenants): Port<dyn TenantApi>, head: Parts) -> Answer {

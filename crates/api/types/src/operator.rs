@@ -126,11 +126,19 @@ pub struct RemovedPin {
     pub removed_at: Timestamp,
     /// Until when it can be restored.
     pub restorable_until: Timestamp,
+    /// In the operator's list, the tenant whose it was.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub tenant: String,
 }
 
 impl From<&Removed> for RemovedPin {
-    fn from(Removed { pin, at }: &Removed) -> Self {
-        Self { pin: pin.into(), removed_at: (*at).into(), restorable_until: at.plus(KEPT_FOR).into() }
+    fn from(Removed { pin, at, owner }: &Removed) -> Self {
+        Self {
+            pin: pin.into(),
+            removed_at: (*at).into(),
+            restorable_until: at.plus(KEPT_FOR).into(),
+            tenant: owner.to_string(),
+        }
     }
 }
 

@@ -106,7 +106,20 @@ impl Client {
     /// # Errors
     /// [`ClientError`].
     pub async fn removed(&self, since: Option<&str>) -> Result<Lines<RemovedPin>, ClientError> {
-        self.stream(Call::new(Method::GET, "/removed").query(since.map(|since| ("since", since)))).await
+        self.removed_of(None, since).await
+    }
+
+    /// Like [`Client::removed`], for a tenant.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn removed_of(
+        &self,
+        tenant: Option<&str>,
+        since: Option<&str>,
+    ) -> Result<Lines<RemovedPin>, ClientError> {
+        self.stream(Call::new(Method::GET, "/removed").optional("since", since).optional("tenant", tenant))
+            .await
     }
 
     /// Pins a removed pin again, as it was (`POST /removed/{hash}/restore`).
@@ -114,7 +127,16 @@ impl Client {
     /// # Errors
     /// [`ClientError`]; code 404 if there is no such removed pin, 412 if it is pinned.
     pub async fn restore(&self, cid: &Cid) -> Result<Pin, ClientError> {
-        self.object(Call::new(Method::POST, &format!("/removed/{cid}/restore"))).await
+        self.restore_for(None, cid).await
+    }
+
+    /// Like [`Client::restore`], for a tenant.
+    ///
+    /// # Errors
+    /// As [`Client::restore`].
+    pub async fn restore_for(&self, tenant: Option<&str>, cid: &Cid) -> Result<Pin, ClientError> {
+        self.object(Call::new(Method::POST, &format!("/removed/{cid}/restore")).optional("tenant", tenant))
+            .await
     }
 
     /// Says whether the running peers still have the content of these pins, which may be removed ones (`GET /presence`).

@@ -55,6 +55,14 @@ impl Client {
         .await
     }
 
+    /// Undoes the removal of a tenant (`POST /tenants/{name}/restore`). Its tokens stay revoked.
+    ///
+    /// # Errors
+    /// [`ClientError`]; code 412 after 7 days, or if another tenant has its name.
+    pub async fn restore_tenant(&self, name: &str) -> Result<Tenant, ClientError> {
+        self.object(Call::new(Method::POST, "/tenants").segment(name).segment("restore")).await
+    }
+
     /// Returns a tenant with what it uses now (`GET /tenants/{name}`).
     ///
     /// # Errors

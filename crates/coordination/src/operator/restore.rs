@@ -3,7 +3,7 @@
 use super::disks::DiskService;
 use crate::{
     SyncStatus,
-    ownership::{claims::ClaimService, tenant_pins},
+    ownership::claims::ClaimService,
     pinset_reader::{PinsetReader, pages},
     roster::{
         Roster,
@@ -13,17 +13,18 @@ use crate::{
 use cluster_core::{
     PeerId, Pin, PinKey,
     access::Caller,
-    claims::Owner,
+    claims::{Owner, ended::Listing},
     disk::DiskStatus,
     pinset::{
         read,
-        removed::{self, Removed},
+        removed::{self, KEPT_FOR, Removed},
     },
     ports::{
         DiskApi, RestoreApi,
         cluster_api::{Answer, ApiError, Pages},
         restore_api::Presence,
     },
+    tables::Tenants,
 };
 use cluster_runtime::now;
 use futures_util::future::join_all;
@@ -39,15 +40,18 @@ pub(crate) struct RestoreService {
 
 impl RestoreApi for RestoreService {
     fn removed(&self, tenant: Option<Owner>) -> Pages<Removed> {
-        if let Some(owner) = tenant {
-            let since = self.claims.settings(&owner).data_since;
-            return tenant_pins::removed(self.pinset.store.clone(), owner, since);
-        }
-        let (store, mut cursor) = (self.pinset.store.clone(), removed::cursor());
-        pages::stream(move || match cursor.is_done() {
-            true => Ok(None),
-            false => Ok(Some(removed::page(&*store.snapshot()?, &mut cursor, now())?)),
-        })
+        let mut listing = match tenant {
+            Some(tenant) => Listing::of_tenant(tenant),
+            None => {
+                let rows = self.roster.rows();
+                let is_recent = |removed| now().since(removed) < KEPT_FOR;
+                let removed =
+                    rows.list::<Tenants>().filter(|(_, tenant)| tenant.removed.is_some_and(is_recent));
+                Listing::of_operator(removed.map(|(owner, _)| owner))
+            }
+        };
+        let store = self.pinset.store.clone();
+        pages::stream(move || Ok(listing.next_page(&*store.snapshot()?, now())?))
     }
 
     fn restore(&self, key: PinKey, by: Caller) -> Answer<'_, Pin> {

@@ -8,6 +8,7 @@ mod copies;
 mod reconciler;
 mod replacement;
 mod requests;
+mod restore;
 mod uploads;
 
 pub(crate) use admission::Details;
@@ -66,9 +67,13 @@ impl ClaimService {
     }
 
     /// Ends a claim, if it is still there.
-    pub(crate) async fn end(&self, owner: &Owner, (cid, request): ClaimId) -> Result<(), ApiError> {
+    pub(crate) async fn end(&self, owner: &Owner, id: ClaimId) -> Result<(), ApiError> {
+        unless_outdated(self.submit_end(owner, id).await)
+    }
+
+    async fn submit_end(&self, owner: &Owner, (cid, request): ClaimId) -> Result<Pin, ApiError> {
         let end = Action::End { owner: owner.clone(), request: Some(request) };
-        unless_outdated(self.apply(PinKey::from_cid(&cid), end, Precondition::None).await)
+        self.apply(PinKey::from_cid(&cid), end, Precondition::None).await
     }
 
     pub(crate) async fn apply(

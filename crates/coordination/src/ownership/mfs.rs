@@ -13,6 +13,7 @@ mod takeover;
 use crate::{SyncStatus, ownership::claims::ClaimService};
 use cluster_core::{
     Cid, PeerId,
+    access::Caller,
     claims::Owner,
     ports::{
         BoxFuture, IpfsConnector,
@@ -165,8 +166,8 @@ impl FilesApi for MfsService {
         Box::pin(self.take_over(owner, source))
     }
 
-    fn forget(&self, owner: Owner, peer: PeerId, untaken: Untaken) -> Answer<'_, ()> {
-        Box::pin(self.end_claims(owner, peer, untaken))
+    fn forget(&self, owner: Owner, peer: PeerId, untaken: Untaken, by: Caller) -> Answer<'_, ()> {
+        Box::pin(self.end_claims(owner, peer, untaken, by))
     }
 }
 

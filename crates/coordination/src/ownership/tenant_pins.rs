@@ -12,7 +12,6 @@ use cluster_core::{
     claims::{Claim, Owner, read},
     pinset::{
         ChangeKind,
-        removed::Removed,
         search::{FoundPins, PinSearch},
     },
     ports::cluster_api::PinActivity,
@@ -26,7 +25,6 @@ use cluster_core::{
     tenant::Tenant,
 };
 use cluster_runtime::now;
-use futures_util::TryStreamExt;
 use std::{collections::HashMap, sync::Arc};
 
 /// Content that the cluster has is usually pinned within this time.
@@ -255,22 +253,4 @@ fn paged(
         position = next.map(Some);
         Ok(Some(claims))
     })
-}
-
-/// Streams the pins that `owner` has removed `since` then, and not pinned again.
-pub(crate) fn removed(
-    store: Arc<dyn Datastore>,
-    owner: Owner,
-    since: UnixMillis,
-) -> BoxStream<'static, Result<Vec<Removed>, ApiError>> {
-    let claims = paged(store, move |view, after| {
-        let ((claims, next), mut gone) = (read::unpinned(view, &owner, after.as_deref(), PAGE)?, Vec::new());
-        for claim in claims.into_iter().filter(Claim::is_request) {
-            gone.extend(read::own_pin(view, &claim.pin.key(), &owner)?.is_none().then_some(claim));
-        }
-        Ok((gone, next))
-    });
-    let removed =
-        move |claim: Claim| Some(Removed { at: claim.end?.at, pin: claim.pin }).filter(|it| it.at >= since);
-    Box::pin(claims.map_ok(move |claims| claims.into_iter().filter_map(removed).collect()))
 }

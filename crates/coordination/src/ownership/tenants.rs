@@ -2,10 +2,11 @@
 
 mod rate_limit;
 mod removal;
+mod restore;
 
 use super::{tenant_pins::TenantPins, tenant_view::TenantView};
 use crate::{
-    Sharding, SyncStatus, Tables,
+    NameService, Sharding, SyncStatus, Tables,
     ownership::claims::ClaimService,
     pinset_reader::{PinsetReader, pages},
     roster::Roster,
@@ -20,10 +21,10 @@ use cluster_core::{
         cluster_api::ApiError,
         tenant_api::{Account, Edit, UsedOnDay},
     },
-    tables::{Rows, Tenants, Tokens, Write},
+    tables::{Rows, Tenants, Write},
     tenant::{Day, Tenant},
 };
-use cluster_runtime::now;
+use cluster_runtime::{now, spawn};
 use rate_limit::RequestLimits;
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -35,6 +36,7 @@ pub(crate) struct TenantService {
     pub(crate) tables: Arc<Tables>,
     pub(crate) sync_status: Arc<SyncStatus>,
     pub(crate) sharding: Arc<Sharding>,
+    pub(crate) names: NameService,
     pub(crate) limits: RequestLimits,
 }
 
@@ -68,15 +70,6 @@ pub(crate) fn label(rows: &Rows, owner: &Owner) -> String {
     let has_name =
         owner.is_operator() || resolve(rows, &owner.name()).is_some_and(|(found, _)| found == *owner);
     if has_name { owner.to_string() } else { owner.full_id() }
-}
-
-/// Returns the row of a tenant, and the revocation of all tokens with its ID.
-fn without_tokens(rows: &Rows, owner: &Owner, tenant: &Tenant) -> Vec<Write> {
-    let tokens = rows.list::<Tokens>().filter(|(_, grant)| grant.tenant.as_ref() == Some(owner));
-    tokens
-        .map(|(key, _)| Write::delete::<Tokens>(&key))
-        .chain([Write::put::<Tenants>(owner, tenant)])
-        .collect()
 }
 
 impl TenantService {
@@ -157,7 +150,10 @@ impl TenantApi for TenantService {
                         return impossible(format!("there is one named {owner}"));
                     }
                     Some(_) if known.has::<Tenants>(&owner) => {
-                        return impossible("the ID of a removed tenant is never used again".to_owned());
+                        return impossible(
+                            "the ID of a removed tenant is never used again, except by `tenant restore`"
+                                .to_owned(),
+                        );
                     }
                     None if is_mixed && name.as_id().is_none() => owner = name.with_number(0),
                     _ => {}
@@ -196,26 +192,17 @@ impl TenantApi for TenantService {
     }
 
     fn remove(&self, owner: Owner, force: bool) -> BoxFuture<'_, Result<(), ApiError>> {
+        // In a task of its own, so that a client that goes away leaves no tenant suspended.
+        let removed = spawn(removal::remove(self.sync_status.clone(), owner, force));
+        Box::pin(async move { removed.await.map_err(|_| ApiError::Stopping)? })
+    }
+
+    fn restore(&self, owner: Owner, by: Caller) -> BoxFuture<'_, Result<Account, ApiError>> {
         Box::pin(async move {
-            if !force {
-                Box::pin(removal::require_empty(&self.sync_status, &owner)).await?;
-            }
-            let is_removal_final = self.tables.require(Capability::ClaimsV2).await.is_ok();
-            let has_data = self.pinset.usage(owner.clone(), 0).await?.pins > 0;
-            let write = |known: &Rows| {
-                let is_orphan = has_data && !known.has::<Tenants>(&owner);
-                let tenant = if is_orphan {
-                    Tenant { created: now(), ..Tenant::default() }
-                } else {
-                    existing(known, &owner)?
-                };
-                Ok(without_tokens(
-                    known,
-                    &owner,
-                    &Tenant { removed: Some(now()), is_removal_final, ..tenant },
-                ))
-            };
-            self.tables.write(write).await
+            // In a task of its own, so that a client that goes away leaves no pin behind.
+            let restored = spawn(restore::restore(self.names.clone(), owner.clone(), by));
+            restored.await.map_err(|_| ApiError::Stopping)??;
+            self.account(owner).await
         })
     }
 

@@ -10,6 +10,7 @@ mod jobs;
 mod keys;
 mod publish;
 mod reconcile;
+mod removed_tenants;
 mod renewal;
 mod reports;
 mod update;
@@ -117,30 +118,33 @@ impl NameApi for NameService {
         Box::pin(self.publish_version(name, content, edit, by))
     }
 
-    fn follow(&self, name: NameRef, edit: NameEdit) -> Answer<'_, NameReport> {
-        Box::pin(self.begin_to_follow(name, edit))
+    fn follow(&self, name: NameRef, edit: NameEdit, by: Caller) -> Answer<'_, NameReport> {
+        Box::pin(self.begin_to_follow(name, edit, by))
     }
 
-    fn edit(&self, name: NameRef, edit: NameEdit) -> Answer<'_, NameReport> {
+    fn edit(&self, name: NameRef, edit: NameEdit, by: Caller) -> Answer<'_, NameReport> {
         Box::pin(async move {
             self.catch_up().await?;
             let edit = |name: &mut _| self.apply(&edit, name);
-            self.report(self.change(&self.existing(&name).await?, &edit).await?.0, None).await
+            self.report(self.change_by(Some(&by), &self.existing(&name).await?, &edit).await?.0, None).await
         })
     }
 
-    fn remove(&self, name: NameRef) -> Answer<'_, ()> {
+    fn remove(&self, name: NameRef, by: Caller) -> Answer<'_, ()> {
         Box::pin(async move {
             self.catch_up().await?;
             match self.find(&name).await? {
-                Some(name) => self.remove_name(&name).await,
+                Some(name) => self.remove_name(Some(&by), &name).await,
                 None => self.remove_unowned_record(name).await,
             }
         })
     }
 
     fn export(&self, name: NameRef) -> Answer<'_, Secret> {
-        Box::pin(async move { Ok(self.existing(&name).await?.life.secret.unwrap_or_default()) })
+        Box::pin(async move {
+            let found = self.find_stored(&name).await?.ok_or_else(|| update::no_such_name(&name.label))?;
+            Ok(found.life.secret.unwrap_or_default())
+        })
     }
 
     fn import(&self, name: NameRef, key: Secret, sequence: u64) -> Answer<'_, NameReport> {

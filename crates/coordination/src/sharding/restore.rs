@@ -69,7 +69,9 @@ impl RestoreApi for RestoresWithRoots {
             for root in records.iter().filter(|it| it.state == State::Removed).filter_map(|it| it.root) {
                 let record =
                     sharding.restorable(PinKey::from_cid(&root)).await?.filter(|_| skipped.insert(root));
-                roots.extend(record.and_then(|it| Some(Removed { pin: it.to_pin()?, at: it.changed })));
+                roots.extend(record.and_then(|it| {
+                    Some(Removed { pin: it.to_pin()?, at: it.changed, owner: Owner::Operator })
+                }));
             }
             let others = whole
                 .map_ok(move |page| page.into_iter().filter(|it| !skipped.contains(&it.pin.cid)).collect());

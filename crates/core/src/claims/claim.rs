@@ -34,6 +34,8 @@ pub struct Claim {
     pub uploaded: u64,
     /// Whether the tenant has asked for fewer copies than it may have.
     pub has_own_factors: bool,
+    /// Whether it is a root of MFS that `files rm` has ended, and not a later root.
+    pub is_given_up: bool,
 }
 
 /// Fields that follow the encoded pin, where 0.4.0 skips them.
@@ -43,6 +45,8 @@ struct Extension {
     uploaded: u64,
     #[prost(bool, tag = "121")]
     has_own_factors: bool,
+    #[prost(bool, tag = "122")]
+    is_given_up: bool,
 }
 
 /// How a claim has ended.
@@ -66,6 +70,7 @@ impl Claim {
             source: Source::Request,
             uploaded: 0,
             has_own_factors: false,
+            is_given_up: false,
         }
     }
 
@@ -130,6 +135,16 @@ impl Claim {
         self.failure().is_some_and(|cause| cause != FORCED)
     }
 
+    /// Returns whether the operator has ended it by force.
+    pub fn was_forced(&self) -> bool {
+        self.failure() == Some(FORCED)
+    }
+
+    /// Returns whether it has ended at `time` or later; false without a time.
+    pub fn has_ended_since(&self, time: Option<UnixMillis>) -> bool {
+        self.end.as_ref().zip(time).is_some_and(|(end, time)| end.at >= time)
+    }
+
     /// Returns whether its owner finds it among the statuses: it is live, or has failed.
     pub fn is_listed(&self) -> bool {
         self.is_live() || self.failure().is_some()
@@ -174,7 +189,11 @@ impl Row for Claim {
         let row = row.optional(self.end.as_ref().map(|end| end.at.0)).optional(self.size);
         let row =
             row.bytes(self.failure().unwrap_or_default().as_bytes()).bytes(self.owner.as_str().as_bytes());
-        let extension = Extension { uploaded: self.uploaded, has_own_factors: self.has_own_factors };
+        let extension = Extension {
+            uploaded: self.uploaded,
+            has_own_factors: self.has_own_factors,
+            is_given_up: self.is_given_up,
+        };
         let row = row.int(self.request).bytes(self.pin.key().as_bytes());
         row.raw(&self.pin.encode()).raw(&extension.encode_to_vec()).finish()
     }
@@ -190,9 +209,9 @@ impl Row for Claim {
         let (owner, request, key) =
             (Owner::read(row.bytes()?)?, row.int()?, PinKey::from_bytes(row.bytes()?).ok()?);
         let rest = row.rest();
-        let (pin, Extension { uploaded, has_own_factors }) =
+        let (pin, Extension { uploaded, has_own_factors, is_given_up }) =
             (Pin::decode(&key, rest).ok()?, Extension::decode(rest).ok()?);
-        Some(Self { owner, request, pin, size, end, source, uploaded, has_own_factors })
+        Some(Self { owner, request, pin, size, end, source, uploaded, has_own_factors, is_given_up })
     }
 }
 

@@ -22,6 +22,8 @@ pub struct Removed {
     pub pin: Pin,
     /// When this peer learned of the removal.
     pub at: UnixMillis,
+    /// Whose it was.
+    pub owner: claims::Owner,
 }
 
 fn restorable(
@@ -32,7 +34,11 @@ fn restorable(
 ) -> Result<Option<Removed>, StoreError> {
     let Some((at, value)) = recent(row, expiry_time(view, now)?) else { return Ok(None) };
     let is_back = claims::read::own_pin(view, key, &claims::Owner::Operator)?.is_some();
-    Ok(Pin::decode(key, value).ok().filter(|_| !is_back).map(|pin| Removed { pin, at }))
+    Ok(Pin::decode(key, value).ok().filter(|_| !is_back).map(|pin| Removed {
+        pin,
+        at,
+        owner: claims::Owner::Operator,
+    }))
 }
 
 /// Returns the removed pin of `key`, unless it is pinned again.
@@ -53,19 +59,22 @@ pub fn cursor() -> Cursor {
     Cursor::prefix(Tree::Meta, PREFIX)
 }
 
-/// Reads the next removed pins that are not pinned again.
+/// Reads the next removed pins of the operator that are not pinned again. [`claims::ended`] has the list that users see.
 ///
 /// # Errors
 /// When the store fails.
 pub fn page(view: &dyn Snapshot, cursor: &mut Cursor, now: UnixMillis) -> Result<Vec<Removed>, StoreError> {
     let mut found = Vec::new();
-    for (key, row) in cursor.next_page_of(view, PAGE_ROWS)? {
-        if let Ok(key) = PinKey::from_bytes(&key[PREFIX.len()..]) {
-            // Nobody has asked for a derived pin. Tenants restore their own claims.
-            found.extend(restorable(view, &key, &row, now)?.filter(|removed| !removed.pin.is_claimed));
-        }
+    for key in next_keys(view, cursor)? {
+        found.extend(get(view, &key, now)?.filter(|removed| !removed.pin.is_claimed));
     }
     Ok(found)
+}
+
+/// Reads the keys of the next removed pins. Some may be too old, or pinned again.
+pub(crate) fn next_keys(view: &dyn Snapshot, cursor: &mut Cursor) -> Result<Vec<PinKey>, StoreError> {
+    let rows = cursor.next_page_of(view, PAGE_ROWS)?;
+    Ok(rows.iter().filter_map(|(key, _)| PinKey::from_bytes(&key[PREFIX.len()..]).ok()).collect())
 }
 
 impl Mutation<'_> {

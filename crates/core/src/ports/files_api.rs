@@ -73,7 +73,7 @@ pub trait FilesApi: Send + Sync + 'static {
     fn take(&self, owner: Owner, source: FilesSource) -> Answer<'_, Cid>;
 
     /// Ends the claims of the file system on `peer`.
-    fn forget(&self, owner: Owner, peer: PeerId, untaken: Untaken) -> Answer<'_, ()>;
+    fn forget(&self, owner: Owner, peer: PeerId, untaken: Untaken, by: Caller) -> Answer<'_, ()>;
 }
 
 /// A change of a file system. It has no effect unless it is committed.

@@ -121,13 +121,13 @@ pub trait NameApi: Send + Sync + 'static {
     ) -> Answer<'_, NameReport>;
 
     /// Follows a name, or looks a followed one up at once. Does not wait for its content.
-    fn follow(&self, name: NameRef, edit: NameEdit) -> Answer<'_, NameReport>;
+    fn follow(&self, name: NameRef, edit: NameEdit, by: Caller) -> Answer<'_, NameReport>;
 
     /// Changes the settings.
-    fn edit(&self, name: NameRef, edit: NameEdit) -> Answer<'_, NameReport>;
+    fn edit(&self, name: NameRef, edit: NameEdit, by: Caller) -> Answer<'_, NameReport>;
 
     /// Removes a name with its key, versions and domains.
-    fn remove(&self, name: NameRef) -> Answer<'_, ()>;
+    fn remove(&self, name: NameRef, by: Caller) -> Answer<'_, ()>;
 
     /// Returns the private key.
     fn export(&self, name: NameRef) -> Answer<'_, Secret>;

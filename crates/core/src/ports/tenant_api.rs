@@ -62,6 +62,9 @@ pub trait TenantApi: Send + Sync + 'static {
     /// Removes a tenant and its tokens, or an orphan. If it has pins, that needs `force`; they are unpinned soon after.
     fn remove(&self, owner: Owner, force: bool) -> Answer<'_, ()>;
 
+    /// Undoes a removal of the last 7 days, with the pins, files and published names that it has ended, but without the tokens.
+    fn restore(&self, owner: Owner, by: Caller) -> Answer<'_, Account>;
+
     /// Lists all tenants by name, or `only` one, which must exist.
     fn accounts(&self, only: Option<Owner>) -> Answer<'_, Vec<Account>>;
 

@@ -151,11 +151,6 @@ fn node_file(options: &InitFollower) -> Option<String> {
 }
 
 fn note_on_kubo(limits: Limits) {
-    if limits.storage.is_some_and(|size| size.bytes() > 0) {
-        say!(
-            "Note: to stay within its limit, the follower runs Kubo's garbage collection. Keep your own files in MFS (`ipfs files`)."
-        );
-    }
     if limits.bandwidth.is_some_and(|size| size.bytes() > 0) {
         say!(
             "Note: the cap does not cover what Kubo transfers by itself. With --ipfs embedded, it covers all content."

@@ -134,7 +134,7 @@ pub(super) async fn rename(request: Request) -> Result<Output, CallError> {
                 return Err(CallError::Usage("key by that name already exists, refusing to overwrite"));
             }
             keys.audit(format!("key rm {now}"))?;
-            keys.names.remove(new.clone()).await?;
+            keys.names.remove(new.clone(), keys.by.clone()).await?;
         }
         keys.audit(format!("key rename {was} {now}"))?;
         keys.names.rename(keys.name(&was)?, new.label).await?;
@@ -148,7 +148,7 @@ pub(super) async fn remove(request: Request) -> Result<Output, CallError> {
         let name = other_than_self(Some(name), "remove")?;
         removed.push(base.describe(keys.existing(&name).await?));
         keys.audit(format!("key rm {name}"))?;
-        keys.names.remove(keys.name(&name)?).await?;
+        keys.names.remove(keys.name(&name)?, keys.by.clone()).await?;
     }
     Ok(Output::object(&KeyList { keys: removed }))
 }

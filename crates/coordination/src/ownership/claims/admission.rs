@@ -115,11 +115,17 @@ impl ClaimService {
                 &HEXLOWER.encode(&access::hash([owner.as_str(), id.as_str()].join("/").as_bytes())),
             )
         });
-        self.submit(Operation {
+        let is_pin = matches!(action, Action::Put { .. });
+        let submitted = Operation {
             request_id,
             expires_in: asked.expires_in,
             ..operation(key, action, asked.precondition)
-        })
-        .await
+        };
+        let applied = self.submit(submitted).await?;
+        // The request may have begun before `tenant rm` looked for pins.
+        if is_pin {
+            self.roster.tenant(owner)?;
+        }
+        Ok(applied)
     }
 }

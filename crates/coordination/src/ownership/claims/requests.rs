@@ -5,15 +5,13 @@ use super::{ClaimService, Details, operation};
 use cluster_core::{
     Pin, PinDepth, PinKey, PinOptions,
     access::{Caller, Scopes, weakening},
-    claims::{Action, Admission, Claim, Owner, Rules},
-    pinset::removed,
+    claims::{Action, Admission, Owner, Rules},
     ports::{
         ConsistencyApi,
         cluster_api::{ApiError, PinRequest},
         consensus::{Etag, Operation, OperationKind, Precondition, Rejection, RequestId, SubmitError},
     },
 };
-use cluster_runtime::now;
 
 /// How often a pin is checked again because it has changed between the check and the write.
 pub(crate) const RECHECKS: usize = 8;
@@ -193,70 +191,5 @@ impl ClaimService {
                 submitted => return submitted,
             }
         }
-    }
-
-    pub(crate) async fn restore(&self, key: PinKey, by: Caller) -> Result<Pin, ApiError> {
-        let (owner, wanted) = (by.owner(), key.clone());
-        if self.pinset.requested_by(owner.clone(), key.clone()).await?.is_some() {
-            return Err(ApiError::Impossible {
-                what: "restore the pin",
-                cause: "it is in the pinset".to_owned(),
-            });
-        }
-        let removed = self.pinset.view(move |view| removed::get(view, &wanted, now())).await?;
-        let (may_hold, leaving) = (self.roster.may_hold(), self.roster.departing());
-        let mut holders = removed.as_ref().map(|removed| removed.pin.allocations.clone()).unwrap_or_default();
-        holders.retain(|peer| may_hold(peer) && !leaving.contains(peer));
-        let found = match owner {
-            Owner::Operator => match removed {
-                Some(removed) => Some(Claim::new(Owner::Operator, removed.pin)),
-                // Other claims have kept the CID in the pinset.
-                None => self.unpinned_claim(&owner, key.clone()).await?.filter(Claim::is_request),
-            },
-            Owner::Tenant(_) => self.unpinned_claim(&owner, key.clone()).await?,
-        };
-        let unknown = || {
-            ApiError::NotFound(format!(
-                "this peer knows of no pin of {key} that was removed in the last 7 days"
-            ))
-        };
-        let Claim { mut pin, request, size, .. } = found.ok_or_else(unknown)?;
-        if std::mem::take(&mut pin.is_claimed) {
-            pin.options = PinOptions {
-                name: pin.options.name,
-                metadata: pin.options.metadata,
-                ..PinOptions::default()
-            };
-        }
-        pin.options.expire_at.take_if(|at| at.millis() <= now());
-        pin.created = pin.inherited_creation();
-        // Otherwise the pin that this one once replaced would be kept for it again.
-        (pin.options.pin_update, pin.allocations) = (None, holders.clone());
-        let operation = Operation {
-            precondition: Precondition::IfAbsent,
-            ..Operation::new(OperationKind::Pin(pin.into()))
-        };
-        let details = Details {
-            request: Some(request),
-            uploaded: size.unwrap_or(0),
-            receivers: holders,
-            ..Details::default()
-        };
-        Ok(self.request(&by, "restore", operation, details).await?.0)
-    }
-
-    /// Finds the claim that its owner can restore. What it has not requested comes back as a plain pin.
-    async fn unpinned_claim(&self, owner: &Owner, key: PinKey) -> Result<Option<Claim>, ApiError> {
-        let (tenant, mut own) =
-            (self.settings(owner), self.pinset.claims_on(key, Some(owner.clone())).await?);
-        let ended = |claim: &Claim| claim.end.as_ref().map(|end| end.at);
-        own.retain(|claim| !claim.is_listed() && ended(claim) >= Some(tenant.data_since));
-        Ok(own.into_iter().max_by_key(|claim| (claim.is_request(), ended(claim))).map(|mut claim| {
-            let factors = claim
-                .new_factors(&tenant, self.roster.default_replication())
-                .unwrap_or(claim.pin.options.replication);
-            claim.pin.options.replication = self.factors(owner, factors);
-            Claim { request: if claim.is_request() { claim.request } else { 0 }, ..claim }
-        }))
     }
 }

@@ -161,7 +161,12 @@ impl Change {
         ));
         state.is_written = true;
         state.progress.on_change();
-        Ok(())
+        drop(state);
+        // The request may have begun before `tenant rm` looked for files.
+        match self.request.as_ref().and_then(|request| request.by.tenant.as_ref()) {
+            Some(tenant) => service.roster.tenant(tenant).map(drop),
+            None => Ok(()),
+        }
     }
 }
 

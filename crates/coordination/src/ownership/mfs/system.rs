@@ -170,7 +170,10 @@ impl MfsService {
                 .await?;
         }
         self.amend(system, |root| _ = root.take_if(|root| root.owner_since == old.owner_since)).await?;
-        system.state.lock().unclaimed = None;
+        let mut state = system.state.lock();
+        state.unclaimed = None;
+        // So that it goes on from its claims if the tenant is restored.
+        state.is_written = false;
         Ok(())
     }
 }

@@ -4,6 +4,7 @@ use super::{MfsService, impossible};
 use crate::pins::block_reader::read_block;
 use cluster_core::{
     Cid, PeerId, UnixMillis,
+    access::Caller,
     claims::{self, Claim, Owner, read},
     ports::{
         cluster_api::ApiError,
@@ -169,6 +170,7 @@ impl MfsService {
         owner: Owner,
         peer: PeerId,
         untaken: Untaken,
+        by: Caller,
     ) -> Result<(), ApiError> {
         self.claims.tables.sync_rows_except(peer).await?;
         let mut roots = self.claimed(Some(owner.clone()), Some(peer)).await?;
@@ -182,7 +184,7 @@ impl MfsService {
                 && let Err(ApiError::NotFound(_)) =
                     read_block(&self.content.session(None).uncached(), lengthen(&root.cid)).await
             {
-                self.claims.end(&owner, root.id()).await?;
+                self.claims.give_up_root(&by, &owner, root.id()).await?;
                 return self.amend(&system, |now| _ = now.take_if(|now| now.cid == root.cid)).await.map(drop);
             }
             let in_use = system.root().map(|root| root.claims).unwrap_or_default();
@@ -200,8 +202,7 @@ impl MfsService {
         }
         self.until_copied(&owner).await?;
         for root in roots {
-            tracing::info!(target: "cluster", tenant = %owner, %peer, cid = %root.cid, "unpinning an MFS root; `files take --root` undoes that until garbage is collected");
-            self.claims.end(&owner, (root.cid, root.changed.0)).await?;
+            self.claims.give_up_root(&by, &owner, (root.cid, root.changed.0)).await?;
         }
         Ok(())
     }

@@ -1,14 +1,87 @@
-//! The verdict of `tenant rm` without `--force`: whether any peer has data of the tenant
+//! `tenant rm`. Without `--force`, it first makes sure that no peer has data of the tenant
 //! (reference/copies.md#what-one-peer-alone-can-hold).
 
+use super::existing;
 use crate::{
     SyncStatus,
     membership::inventory::{LocalState, LocalStates},
 };
-use cluster_core::{claims::Owner, inventory::StateKind, naming, ports::cluster_api::ApiError};
+use cluster_core::{
+    PeerId,
+    capability::Capability,
+    claims::Owner,
+    inventory::StateKind,
+    naming,
+    ports::cluster_api::ApiError,
+    tables::{Rows, Tenants, Tokens, Write},
+    tenant::Tenant,
+};
+use cluster_runtime::now;
+use std::sync::Arc;
 
-/// Fails unless it is known that removing `owner` deletes nothing.
-pub(super) async fn require_empty(sync_status: &SyncStatus, owner: &Owner) -> Result<(), ApiError> {
+/// A request can begin at any moment. So an empty tenant is suspended on all writers, and checked again. A request that stores
+/// something looks at the suspension afterwards: either it fails, or the second check finds what it has stored.
+pub(super) async fn remove(sync_status: Arc<SyncStatus>, owner: Owner, force: bool) -> Result<(), ApiError> {
+    let (sync_status, owner) = (&*sync_status, &owner);
+    if force {
+        return write_removal(sync_status, owner, None).await;
+    }
+    // First without the suspension, which would disturb a tenant that is in use.
+    Box::pin(require_empty(sync_status, owner, None)).await?;
+    let (was_suspended, told) = set_suspended(sync_status, owner, true).await?;
+    let mut removed = Box::pin(require_empty(sync_status, owner, Some(&told))).await;
+    if removed.is_ok() {
+        removed = write_removal(sync_status, owner, Some(was_suspended)).await;
+    }
+    if removed.is_err() && !was_suspended {
+        set_suspended(sync_status, owner, false).await?;
+    }
+    removed
+}
+
+/// Returns whether the tenant was suspended before, and the other peers that have confirmed the change.
+async fn set_suspended(
+    sync_status: &SyncStatus,
+    owner: &Owner,
+    is_suspended: bool,
+) -> Result<(bool, Vec<PeerId>), ApiError> {
+    let mut was_suspended = false;
+    let write = |known: &Rows| {
+        let tenant = existing(known, owner)?;
+        was_suspended = tenant.is_suspended;
+        Ok(vec![Write::put::<Tenants>(owner, &Tenant { is_suspended, ..tenant })])
+    };
+    let told = sync_status.tables.write_confirmed(write).await?;
+    Ok((was_suspended, told))
+}
+
+/// Marks the tenant as removed, and revokes all tokens with its ID. A restore brings back `was_suspended`, if that is given.
+async fn write_removal(
+    sync_status: &SyncStatus,
+    owner: &Owner,
+    was_suspended: Option<bool>,
+) -> Result<(), ApiError> {
+    let is_removal_final = sync_status.tables.require(Capability::ClaimsV2).await.is_ok();
+    let has_data = sync_status.pinset.usage(owner.clone(), 0).await?.pins > 0;
+    let write = |known: &Rows| {
+        let is_orphan = has_data && !known.has::<Tenants>(owner);
+        let tenant =
+            if is_orphan { Tenant { created: now(), ..Tenant::default() } } else { existing(known, owner)? };
+        let is_suspended = was_suspended.unwrap_or(tenant.is_suspended);
+        let removed = Tenant { removed: Some(now()), is_removal_final, is_suspended, ..tenant };
+        let tokens = known.list::<Tokens>().filter(|(_, grant)| grant.tenant.as_ref() == Some(owner));
+        let revocations = tokens.map(|(key, _)| Write::delete::<Tokens>(&key));
+        Ok(revocations.chain([Write::put::<Tenants>(owner, &removed)]).collect())
+    };
+    sync_status.tables.write(write).await
+}
+
+/// Fails unless it is known that removing `owner` deletes nothing. If `told` is given, all other writers must be among them.
+async fn require_empty(
+    sync_status: &SyncStatus,
+    owner: &Owner,
+    told: Option<&[PeerId]>,
+) -> Result<(), ApiError> {
     let SyncStatus { roster, pinset, tables, .. } = sync_status;
     let (states, id) = (LocalStates::of_writers(sync_status).await, owner.as_str());
     let is_synced = tables.sync_rows().await.is_ok();
@@ -16,6 +89,9 @@ pub(super) async fn require_empty(sync_status: &SyncStatus, owner: &Owner) -> Re
         let (peer, _) = states.answered.iter().find(|(_, state)| has(state))?;
         Some(format!("{what} on {}", roster.name_of(peer)))
     };
+    let may_take_requests =
+        |peer: &&PeerId| **peer != roster.local && told.is_some_and(|told| !told.contains(*peer));
+    let unsuspended = states.answered.iter().map(|(peer, _)| peer).find(may_take_requests);
     let mut obstacles = Vec::new();
     for kind in StateKind::ALL {
         obstacles.extend(match kind {
@@ -25,7 +101,7 @@ pub(super) async fn require_empty(sync_status: &SyncStatus, owner: &Owner) -> Re
             },
             // They are kept for the sake of a pin, which counts above.
             StateKind::SurplusCopies => None,
-            StateKind::UnsentChanges => match states.silent.first() {
+            StateKind::UnsentChanges => match states.silent.first().or(unsuspended) {
                 Some(peer) => Some(format!(
                     "it is not known whether it has pins or files on {}, which does not answer",
                     roster.name_of(peer)
@@ -43,7 +119,7 @@ pub(super) async fn require_empty(sync_status: &SyncStatus, owner: &Owner) -> Re
                 let owner = owner.clone();
                 let names = pinset.view(move |view| naming::read::labels(view, &owner));
                 (!names.await?.is_empty())
-                    .then(|| "it has names, whose keys would be deleted for good".to_owned())
+                    .then(|| "it has names, whose keys would be deleted after 7 days".to_owned())
             }
             // The proxy lets no tenant reach them.
             StateKind::KuboMfs | StateKind::KuboKeys => None,

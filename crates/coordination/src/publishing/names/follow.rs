@@ -2,6 +2,7 @@
 
 use cluster_core::{
     Cid, PeerId,
+    access::Caller,
     naming::{Ahead, Found, Name, Version, read},
     ports::{
         cluster_api::ApiError,
@@ -47,6 +48,7 @@ impl NameService {
         &self,
         meant: NameRef,
         edit: NameEdit,
+        by: Caller,
     ) -> Result<NameReport, ApiError> {
         self.catch_up().await?;
         let mut name = match self.find(&meant).await? {
@@ -60,6 +62,10 @@ impl NameService {
         let is_fine = self.pin_options(&name).ok() == options
             && name.fetching().is_none()
             && name.current().is_some_and(|it| !name.versions[it]);
+        if edit.keep.is_some() && !name.versions.is_empty() {
+            let keep = NameEdit { keep: edit.keep, ..NameEdit::default() };
+            self.change_by(Some(&by), &name, &|name| self.apply(&keep, name)).await?;
+        }
         let name = match is_fine {
             true => {
                 self.take_target(self.change(&name, &|name| self.apply(&edit, name)).await?.0, target).await?

@@ -10,7 +10,7 @@ use cluster_core::{
         read,
     },
     ports::{BoxFuture, cluster_api::ApiError, repair_api::Problem},
-    tables::{Names, Tenants, stored},
+    tables::{Names, stored},
 };
 use cluster_ipns::IpnsRecord;
 use cluster_runtime::{now, round};
@@ -135,36 +135,6 @@ impl NameService {
         let (count, due, lookups) = read.await?;
         let follow = |name: Name| self.advance_followed(lookups.contains(&name.row_key()), name).boxed();
         self.for_each_name("follow a name", due, &follow).await;
-        Ok(count)
-    }
-
-    /// Removes the names and the domains of removed tenants. Those of unknown owners stay.
-    async fn purge_tenants(&self) -> Result<usize, ApiError> {
-        if !self.tables.is_first_writer() {
-            return Ok(0);
-        }
-        let known = self.roster.rows();
-        let owners = BTreeSet::from_iter(
-            known.list::<Tenants>().filter_map(|(owner, it)| it.removed.map(|_| owner.number())),
-        );
-        self.remove_domains(&|_, to| to.owner.is_some_and(|owner| owners.contains(&owner))).await?;
-        let count = owners.len();
-        let read = self
-            .pinset
-            .view(move |view| owners.iter().map(|it| List::Owned.under(view, &it.to_be_bytes())).collect());
-        let rows: Vec<_> = read.await?;
-        let remove = |name: Name| async move {
-            // A peer of 0.4.0 gives no random IDs, and may have made a new tenant with this one.
-            let is_sure = name.owner.as_str() != name.owner.to_string()
-                || (self.sync_status.has_heard_all().await
-                    && self.tables.sync_rows().await.is_ok()
-                    && self.is_removed(&name.owner));
-            if is_sure { self.remove_name(&name).await } else { Ok(()) }
-        };
-        self.for_each_name("remove a tenant's name", rows.into_iter().flatten().collect(), &|name| {
-            remove(name).boxed()
-        })
-        .await;
         Ok(count)
     }
 

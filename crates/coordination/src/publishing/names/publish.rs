@@ -238,7 +238,7 @@ impl NameService {
             }
             Ok(())
         };
-        let (mut name, mut note) = self.change(&name, &add).await?;
+        let (mut name, mut note) = self.change_by(Some(&by), &name, &add).await?;
         self.state.published.lock().extend(name.key);
         if name.claims().contains(&claim) {
             self.pin_service.audit.record_pin(

@@ -42,6 +42,7 @@ impl NameService {
             let view = this.pinset.store.snapshot()?;
             read::next_names(&*view, &mut cursor, PAGE)?
                 .into_iter()
+                .filter(|name| !this.is_removed(&name.owner))
                 .map(|name| this.describe(&*view, name, &domains).map(Some))
                 .collect()
         })

@@ -1,7 +1,8 @@
 //! Reads and writes the row of a name. Every change goes this way: store, sign, announce, and then let old versions go.
 
 use cluster_core::{
-    PeerId, access,
+    PeerId,
+    access::{self, Caller},
     claims::Owner,
     naming::{Name, Secret, index::List, read},
     ports::{
@@ -49,6 +50,11 @@ impl NameService {
     }
 
     pub(super) async fn find(&self, name: &NameRef) -> Result<Option<Name>, ApiError> {
+        if self.is_removed(&name.owner) { Ok(None) } else { self.find_stored(name).await }
+    }
+
+    /// Like [`NameService::find`], also for a removed tenant whose keys are still kept.
+    pub(super) async fn find_stored(&self, name: &NameRef) -> Result<Option<Name>, ApiError> {
         let NameRef { owner, label, suffix } = name.clone();
         let all = self.pinset.view(move |view| read::labelled(view, &owner, &label)).await?;
         Ok(all.into_iter().find(|name| address(name).ends_with(&suffix)))
@@ -139,6 +145,16 @@ impl NameService {
 
     /// Applies `edit` to the newest copy of `name`, which may be a draft.
     pub(super) fn change<'a>(&'a self, name: &'a Name, edit: Edit<'a>) -> Changed<'a> {
+        self.change_by(None, name, edit)
+    }
+
+    /// Like [`NameService::change`]. If it is made `by` a client, the audit log names the versions that it drops.
+    pub(super) fn change_by<'a>(
+        &'a self,
+        by: Option<&'a Caller>,
+        name: &'a Name,
+        edit: Edit<'a>,
+    ) -> Changed<'a> {
         Box::pin(async move {
             let turn = self.turn(name).await;
             let before = match self.reread(name).await? {
@@ -164,7 +180,11 @@ impl NameService {
                 None => None,
             };
             for claim in &before.as_ref().map(Name::claims).unwrap_or_default() - &name.claims() {
-                self.release(&name.owner, claim).await;
+                self.release_by(by, &name.owner, claim).await;
+            }
+            // The request may have begun before `tenant rm` looked for names.
+            if before.is_none() && !name.owner.is_operator() {
+                self.roster.tenant(&name.owner)?;
             }
             Ok((name, note))
         })
@@ -218,7 +238,7 @@ impl NameService {
         if writes.is_empty() { Err(no_such_name(meant.label)) } else { self.records.store(writes).await }
     }
 
-    pub(super) async fn remove_name(&self, name: &Name) -> Result<(), ApiError> {
+    pub(super) async fn remove_domains_of(&self, name: &Name) -> Result<(), ApiError> {
         if let Some(key) = name.key {
             let mut others = self.names_with(key).await?;
             others.retain(|other| other.row_key() != name.row_key() && !self.is_removed(&other.owner));
@@ -226,10 +246,15 @@ impl NameService {
             self.remove_domains(&|_, to| to.is_of(name) && !others.iter().any(|other| to.is_of(other)))
                 .await?;
         }
+        Ok(())
+    }
+
+    pub(super) async fn remove_name(&self, by: Option<&Caller>, name: &Name) -> Result<(), ApiError> {
+        self.remove_domains_of(name).await?;
         let remove = |name: &mut Name| {
             name.remove(now());
             Ok(())
         };
-        self.change(name, &remove).await.map(drop)
+        self.change_by(by, name, &remove).await.map(drop)
     }
 }

@@ -3,6 +3,7 @@
 
 use cluster_core::{
     PeerId, Pin, PinDepth, PinKey, PinOptions, ReplicationFactors,
+    access::Caller,
     claims::{Admission, Claim, ClaimId, Owner, Source},
     naming::{Name, index},
     ports::{
@@ -92,7 +93,15 @@ impl NameService {
 
     /// Ends a claim. If that fails, [`NameService::reconcile`] does it later.
     pub(super) async fn release(&self, owner: &Owner, id: ClaimId) {
-        self.state.failures.report("end the claim of a version", self.claims.end(owner, id).await);
+        self.release_by(None, owner, id).await;
+    }
+
+    pub(super) async fn release_by(&self, by: Option<&Caller>, owner: &Owner, id: ClaimId) {
+        let ended = match by {
+            Some(by) => self.claims.end_by(by, owner, id).await,
+            None => self.claims.end(owner, id).await,
+        };
+        self.state.failures.report("end the claim of a version", ended);
     }
 
     /// Ends the claims of `owner` on a CID whose publications have not come to an end. Returns the pin of one.

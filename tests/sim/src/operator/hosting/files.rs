@@ -111,7 +111,9 @@ pub(super) async fn take_over(world: &World, ledger: &mut Ledger) -> Option<()> 
             .for_each(|home| *home = machine.id);
         if account.files.values().all(|home| *home != peer) {
             let answer = machine
-                .command(async move |api| api.files()?.forget(owner, peer, Untaken::GiveUp).await)
+                .command(async move |api| {
+                    api.files()?.forget(owner, peer, Untaken::GiveUp, Default::default()).await
+                })
                 .await;
             world.say(format_args!("  files rm: {answer:?}"));
         }

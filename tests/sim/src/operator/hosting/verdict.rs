@@ -132,7 +132,15 @@ impl View {
         let pins = BTreeSet::from_iter(
             api.pinset.allocations(PinKindFilter::ALL).try_concat().await?.iter().map(|pin| pin.cid),
         );
-        let removed = api.restores()?.removed(caller(&owner).tenant).try_concat().await?;
+        let mut removed = api.restores()?.removed(caller(&owner).tenant).try_concat().await?;
+        // The operator's list also has what it has taken from tenants.
+        removed.retain(|removed| removed.owner == owner);
+        // What `files rm` has given up belongs there. The earlier roots of a file system that is in use do not.
+        let in_use = api.files()?.list(Some(owner.clone())).await?;
+        removed.retain(|removed| match removed.pin.options.name.strip_prefix("/files/") {
+            Some(peer) => in_use.iter().any(|root| root.peer.to_string() == peer),
+            None => true,
+        });
         if let Some(root) = api.files()?.root(owner).await?.map(|root| lengthen(&root)) {
             files.extend(
                 links(&root, &api.content()?.block(root).await?).iter().flatten().filter_map(shorten),

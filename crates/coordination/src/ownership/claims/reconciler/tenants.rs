@@ -4,6 +4,7 @@ use super::{ClaimReconciler, PAGE, SECOND};
 use crate::pins::service::CHANGED_AT_ONCE;
 use cluster_core::{
     PinKey,
+    access::Caller,
     capability::Capability,
     claims::{Claim, Owner, read},
     ports::cluster_api::ApiError,
@@ -97,7 +98,10 @@ impl ClaimReconciler {
         });
         let (rows, ended) = found.await?;
         self.tables.amend(rows).await?;
-        let end = |claim: Claim| async move { self.claims.end(&claim.owner, claim.id()).await };
+        let end = |claim: Claim| async move {
+            let operator = Caller { name: Some("operator".into()), ..Caller::default() };
+            self.claims.end_by(&operator, &claim.owner, claim.id()).await
+        };
         stream::iter(ended).map(Ok).try_for_each_concurrent(CHANGED_AT_ONCE, end).await
     }
 }
