@@ -3,6 +3,7 @@
 use cluster_blockstore::{Node, NodeConfig};
 use cluster_config::{Config, EmbeddedConfig, Prepared};
 use cluster_core::disk::NodeDisk;
+use cluster_core::garbage::store_runs::StoreRuns;
 use cluster_core::ports::{Datastore, ipfs_connector::IpfsError};
 use cluster_datastore::{FjallStore, OpenError};
 use cluster_kubo::{Kubo, KuboConfig, KuboConfigError};
@@ -40,8 +41,15 @@ pub fn kubo_config(config: &Config) -> KuboConfig {
     }
 }
 
-/// Opens the embedded node, or creates it.
-pub fn node(prepared: &Prepared, embedded: &EmbeddedConfig) -> Result<Node, IpfsError> {
+/// Opens the embedded node, or creates it. `store` is the peer's, which its packs may belong to.
+pub fn node(
+    prepared: &Prepared,
+    embedded: &EmbeddedConfig,
+    store: &dyn Datastore,
+) -> Result<Node, IpfsError> {
+    let store_runs = store.snapshot().and_then(|view| StoreRuns::read(&*view));
+    let store_runs = store_runs
+        .map_err(|error| IpfsError::Storage { cause: format!("cannot read the pinset: {error}") })?;
     let config = NodeConfig {
         id: prepared.identity.id(),
         folder: prepared.base.join(&embedded.folder),
@@ -59,6 +67,7 @@ pub fn node(prepared: &Prepared, embedded: &EmbeddedConfig) -> Result<Node, Ipfs
             .or_else(|| Some(prepared.config.follower_limit()?.saturating_add(8 << 20).max(64 << 20))),
         verify_interval: embedded.verify_interval,
         unpin_disable: prepared.config.ipfshttp.unpin_disable,
+        store_runs,
     };
     Node::open(config, open_index)
 }

@@ -88,7 +88,7 @@ pub fn run(
         IpfsKind::Embedded => runtime.block_on(plan_setup(prepared, &embedded, &kubo, allow_public))?,
         IpfsKind::Kubo => setup_of_node(prepared, &embedded),
     };
-    let node = content::node(prepared, &embedded)?;
+    let node = content::node(prepared, &embedded, &*opened.store)?;
     if let Some(disk) =
         node.disks().into_iter().find(|disk| disk.status == cluster_core::disk::DiskStatus::Failed)
     {

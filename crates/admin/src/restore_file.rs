@@ -16,7 +16,6 @@ use crate::{
     revived_pins, sequences,
 };
 use cluster_backup::{Encrypted, Identity, Manifest, Passphrase, ReadError, Reader};
-use cluster_blockstore::pin_adoption;
 use cluster_config::{ConsensusKind, KeyringFile, Prepared};
 use cluster_core::{
     UnixMillis,
@@ -75,11 +74,6 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
         ConsensusKind::Raft => trust_all_members(prepared, &*store)?,
     }
     kept_trust::warn_if_unknown(prepared, &*store)?;
-    let has_later_content = config.embedded.as_ref().is_some_and(|node| {
-        let disks = Vec::from_iter(node.disks.iter().map(|disk| prepared.base.join(&disk.folder)));
-        cluster_blockstore::last_written(&prepared.base.join(&node.folder), &disks) > Some(created)
-    });
-    pin_adoption::set_older_than_content(&*store, has_later_content || !manifest.lacks.is_empty())?;
     drop(store);
     if had_store {
         cleanup::finish(prepared, building, true)?;

@@ -7,7 +7,11 @@ use crate::{
     PeerConfig, PeerDeps, PinService, Recovery, RepairService, SecretService, Sharding, SizeCollector,
     SyncStatus, Tables, TopicRpc, TrustWatch,
     followers::{Sampler, ShareKeeper, SpotChecker},
-    membership::{Decommission, health::Health, inventory::Inventory},
+    membership::{
+        Decommission,
+        health::Health,
+        inventory::{Inventory, LastCopyFinder},
+    },
     operator::{
         audit::AuditService, backup::BackupService, content::ContentService, disks::DiskService,
         endpoints::Endpoints, followers::FollowerService, invitations::InvitationService,
@@ -54,6 +58,8 @@ pub struct Peer {
     pub sync_status: Arc<SyncStatus>,
     /// Brings a new store in line with the cluster and the IPFS daemon.
     pub recovery: Arc<Recovery>,
+    /// Finds the content that no garbage collection may take.
+    pub last_copies: Arc<dyn cluster_core::ports::LastCopies>,
     /// Notices two running peers with one identity.
     pub duplicate_ids: Arc<DuplicateIdDetector>,
     /// Finds the sizes of pins.
@@ -202,6 +208,8 @@ impl Peer {
             reservations: pin_service.reservations.clone(),
             work: Default::default(),
         });
+        let last_copies =
+            Arc::new(LastCopyFinder { inventory: inventory.clone(), confirmer: confirmer.clone() });
         let recovery = Arc::new(Recovery::new(inventory.clone(), sync_status.clone()));
         let duplicate_ids = Arc::new(DuplicateIdDetector::new(roster.clone(), config.ping_interval));
         let pruning = Arc::new(HistoryPruner {
@@ -385,6 +393,7 @@ impl Peer {
             informers: deps.informers.clone(),
             sync_status: sync_status.clone(),
             inventory,
+            last_copies: last_copies.clone(),
             peername: config.peername,
             version: config.version,
         });
@@ -470,6 +479,7 @@ impl Peer {
             tables,
             sync_status,
             recovery,
+            last_copies,
             duplicate_ids,
             measuring,
             pruning,

@@ -98,6 +98,7 @@ pub struct DiskReport {
     pub fault: String,
     pub has_index: bool,
     pub bytes: u64,
+    pub unclaimed_bytes: u64,
     pub capacity: u64,
     pub free: u64,
     pub errors: u64,

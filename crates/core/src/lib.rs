@@ -22,6 +22,7 @@ pub mod follower_share;
 #[cfg(any(test, feature = "fuzzing"))]
 #[doc(hidden)]
 pub mod fuzzing;
+pub mod garbage;
 pub mod gathering;
 pub mod go_duration;
 pub mod inventory;

@@ -52,6 +52,7 @@ fn open(folder: &Path) -> Result<Node> {
         storage_max: None,
         verify_interval: None,
         unpin_disable: false,
+        store_runs: Default::default(),
     };
     let index = |folder: &Path| {
         Ok::<Arc<dyn Datastore>, OpenError>(Arc::new(FjallStore::open_with_whole_keys(

@@ -27,6 +27,7 @@ pub fn try_open(folder: &Path, change: impl FnOnce(&mut NodeConfig)) -> Result<N
         storage_max: None,
         verify_interval: None,
         unpin_disable: false,
+        store_runs: Default::default(),
     };
     change(&mut config);
     Node::open(config, |folder| {

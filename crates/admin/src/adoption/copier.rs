@@ -23,7 +23,7 @@ use std::{
 const AT_ONCE: usize = 4;
 /// With so many bytes, a batch is sent.
 const BATCH: usize = 16 << 20;
-/// A CAR file needs a root. Nobody pins this inlined one, so the node keeps each batch for its full hour.
+/// A CAR file needs a root. Nobody pins this inlined one, so the node keeps all batches until an hour after the last.
 const BATCH_ROOT: &str = "bafkqablbmrxxa5a";
 /// How many bad blocks of one DAG are named.
 const NAMED: usize = 3;

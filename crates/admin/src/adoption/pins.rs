@@ -15,7 +15,7 @@ use std::{
 
 /// How many pins are copied at once.
 const AT_ONCE: usize = 4;
-/// Copied content is pinned once there are so many pins, or after this time. It is kept for an hour without a pin.
+/// Copied content is pinned once there are so many pins, or after this time.
 const PAGE: usize = 256;
 const PAGE_TIME: Duration = Duration::from_secs(10);
 /// How many statuses fit into one request.

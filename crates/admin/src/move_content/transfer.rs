@@ -166,9 +166,11 @@ impl<'a> Transfer<'a> {
                 staying.len()
             )
         }));
-        if self.target == IpfsKind::Kubo && self.node.unknown_pins().await?.is_some() {
+        if self.target == IpfsKind::Kubo
+            && (self.node.has_unknown_pins().await? || self.node.unclaimed_bytes() > 0)
+        {
             left.push(
-                "any pins and files that the node has forgotten when its index was built again".to_owned(),
+                "the unclaimed blocks, and any pins and files that the node has forgotten when its index was built again".to_owned(),
             );
         }
         Ok(left)

@@ -43,6 +43,7 @@ pub(crate) struct Health {
     pub(crate) informers: Informers,
     pub(crate) sync_status: Arc<SyncStatus>,
     pub(crate) inventory: Arc<super::inventory::Inventory>,
+    pub(crate) last_copies: Arc<super::inventory::LastCopyFinder>,
     pub(crate) peername: String,
     pub(crate) version: &'static str,
 }
@@ -101,7 +102,7 @@ impl Health {
     pub(crate) async fn collect_own_garbage(&self) -> Result<RepoGc, CallError> {
         let (keys, error) = match self.sync_status.until_garbage_is_known().await {
             Ok(()) => {
-                Box::pin(self.inventory.keep_last_copies()).await.map_err(call_failed)?;
+                Box::pin(self.last_copies.pin_in_kubo()).await.map_err(call_failed)?;
                 (self.ipfs.collect_garbage().try_collect().await.map_err(call_failed)?, String::new())
             }
             Err(cause) => (Vec::new(), cause),

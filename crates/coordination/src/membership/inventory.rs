@@ -11,6 +11,7 @@ mod readings;
 mod store_state;
 
 pub(crate) use kubo_copies::{Exposure, KuboCopies};
+pub(crate) use last_copies::LastCopyFinder;
 pub(crate) use local_state::{LocalState, LocalStates, is_in_pinset};
 pub use store_state::LOST_STATE_REMEDY;
 

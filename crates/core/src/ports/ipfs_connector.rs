@@ -258,6 +258,16 @@ pub trait IpfsConnector: ContentBlocks {
         Box::pin(std::future::ready(Ok(())))
     }
 
+    /// Returns the bytes of the [unclaimed](crate::garbage::BlockKind::Unclaimed) blocks. Does not block. Kubo has none.
+    fn unclaimed_bytes(&self) -> u64 {
+        0
+    }
+
+    /// Turns the unclaimed blocks into garbage, durably, and returns their bytes. Only a collection deletes them.
+    fn discard_unclaimed(&self) -> BoxFuture<'_, Result<u64, IpfsError>> {
+        Box::pin(std::future::ready(Ok(0)))
+    }
+
     /// Returns whether a disk is out of service, but within its grace period. Its content and its room are expected back.
     fn awaits_disk(&self) -> bool {
         false

@@ -5,6 +5,7 @@ use cluster_admin::{self as state, BesideGo, OpenedState, StateError, content};
 use cluster_blockstore::pin_adoption;
 use cluster_config::{Config, Environment, IpfsKind, Prepared};
 use cluster_core::pinset::store_origin::{self, StoreOrigin};
+use cluster_core::ports::IpfsConnector;
 use std::path::{Path, PathBuf};
 
 /// The subcommands of `ipfs`.
@@ -82,12 +83,11 @@ fn trust_pinset(prepared: &Prepared) -> Result<(), NodeCommandError> {
         eprintln!("the pinset counts as complete. Kubo keeps its other pins.");
         return Ok(opened.store.close().map_err(StateError::from)?);
     };
-    let id = pin_adoption::pinset_id(&*opened.store).map_err(StateError::from)?;
     let runtime =
         tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(StateError::Thread)?;
-    let node = content::node(prepared, embedded)?;
-    runtime.block_on(pin_adoption::adopt(&node, opened.store.clone(), id))?;
-    pin_adoption::set_older_than_content(&*opened.store, false).map_err(StateError::from)?;
+    let node = content::node(prepared, embedded, &*opened.store)?;
+    runtime.block_on(pin_adoption::adopt(&node, opened.store.clone()))?;
+    runtime.block_on(node.discard_unclaimed())?;
     node.close()?;
     opened.store.close().map_err(StateError::from)?;
     eprintln!("the node knows its pins. All other blocks are garbage.");

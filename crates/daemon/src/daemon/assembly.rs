@@ -148,7 +148,8 @@ impl Assembly {
             .map(|https| Https::open(https, &registry))
             .transpose()?;
         let (has_run_before, last_run) = (new_store::has_run_before(prepared), new_store::last_run(prepared));
-        let content = OpenedContent::open(prepared, denylists.denylist(), gateways, &registry).await?;
+        let content =
+            OpenedContent::open(prepared, &*opened.store, denylists.denylist(), gateways, &registry).await?;
         // A follower gives no verdict, and has no state of its own to lose.
         if !config.cluster.follower_mode {
             new_store::classify(&*opened.store, content.node.as_ref(), has_run_before, last_run)
@@ -166,9 +167,6 @@ impl Assembly {
         let routing = content.public.as_ref().map(|public| Arc::new(public.network().clone()) as _);
         outbox::migrate(&*opened.store, &prepared.base.join(names::RECORDS_FOLDER), cluster_runtime::now());
         let names = names::resolver(links, routing.clone());
-        if let Some(node) = &content.node {
-            cluster_blockstore::node_pins::await_next_second(node).await;
-        }
         let (store, requests) = (opened.store.clone(), in_flight.clone());
         PinsetMetrics::register(&registry, store, requests, board.clone(), id)?;
         #[cfg(target_os = "linux")]
@@ -227,10 +225,6 @@ impl Assembly {
             settings::peer(prepared, keyring, opened.path.clone(), bootstrap.names_another(id)),
             parts,
         );
-        if let Some(node) = &content.node {
-            let in_touch = peer.sync_status.in_touch();
-            node.keep_garbage_while(move || !*in_touch.borrow());
-        }
         let lapsing = Arc::downgrade(&peer);
         node_metrics::register_all(
             &registry,

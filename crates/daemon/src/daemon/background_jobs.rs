@@ -70,7 +70,7 @@ impl Assembly {
     }
 
     /// Starts the background jobs. A follower runs only some of them.
-    pub(super) fn start_jobs(&self, prepared: &Prepared, bootstrap: &Bootstrap, jobs: &Tasks) {
+    pub(super) fn start_jobs(&self, prepared: &Prepared, jobs: &Tasks) {
         let config = &prepared.config;
         jobs.run_until_stop("swarm", OnEnd::Stop, self.swarm.ended());
         super::notify_service_manager(NotifyState::Status("the IPFS daemon has not answered yet"));
@@ -112,13 +112,11 @@ impl Assembly {
             let pins = NodePins {
                 node,
                 store: self.opened.store.clone(),
-                consensus: self.consensus.port.clone(),
                 tracker: self.consensus.tracker.clone(),
-                ready: self.consensus.ready.clone(),
-                network: self.swarm.network(),
-                joins: !bootstrap.addresses.is_empty(),
+                last_copies: self.peer.last_copies.clone(),
+                in_touch: self.peer.sync_status.in_touch(),
             };
-            jobs.run_until_stop("node pins", OnEnd::Nothing, pins.clone().job());
+            jobs.run_until_stop("node pins", OnEnd::Stop, pins.clone().job());
             jobs.run_until_stop(
                 "node upkeep",
                 OnEnd::Stop,

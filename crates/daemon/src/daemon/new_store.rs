@@ -53,7 +53,7 @@ pub(super) async fn classify(
     }
     let origin = match node {
         // Not its pins: it lists none without its index, or while a disk is missing.
-        Some(node) if node.figures().blocks > 0 || matches!(node.unknown_pins().await, Ok(Some(_))) => {
+        Some(node) if node.figures().blocks > 0 || matches!(node.has_unknown_pins().await, Ok(true)) => {
             StoreOrigin::Lost
         }
         _ if !has_run_before => StoreOrigin::First,

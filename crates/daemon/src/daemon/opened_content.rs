@@ -23,6 +23,7 @@ pub(super) struct OpenedContent {
 impl OpenedContent {
     pub(super) async fn open(
         prepared: &Prepared,
+        store: &dyn cluster_core::ports::Datastore,
         denylist: Denylist,
         gateways: Vec<Arc<dyn ContentSource>>,
         registry: &Registry,
@@ -37,7 +38,7 @@ impl OpenedContent {
             let records = (!prepared.config.cluster.follower_mode).then(|| kubo.clone() as _);
             return Ok(Self { own: kubo, node: None, public: None, records, gateways });
         };
-        let node = content::node(prepared, embedded).map_err(|error| {
+        let node = content::node(prepared, embedded, store).map_err(|error| {
             let folder = prepared.base.join(&embedded.folder);
             if is_read_only(&folder) {
                 DaemonError::ReadOnlyContent(folder)

@@ -60,7 +60,7 @@ impl RunningPeer {
         let mut threads = assembly.start_workers(prepared, worker_parts, &tasks)?;
         let config = &prepared.config;
         let traces = Traces::start(&config.tracing, &config.cluster.peername, &prepared.identity.id());
-        assembly.start_jobs(prepared, bootstrap, &tasks);
+        assembly.start_jobs(prepared, &tasks);
         if assembly.node.is_none() {
             let version = super::kubo_version::check(cluster_admin::content::kubo_config(config));
             tasks.run_until_stop("kubo version", OnEnd::Nothing, version);
@@ -156,6 +156,10 @@ impl RunningPeer {
             threads.into_iter().fold(true, |orderly, thread| thread.join() & orderly)
         });
         orderly &= matches!(tokio::time::timeout(STOP_LIMIT, joined).await, Ok(Ok(true)));
+        if let Some(node) = &node {
+            // Or else a copy of the store from the last second would pass for the latest.
+            _ = tokio::time::timeout(STOP_LIMIT, node.stamp_disks(store.clone())).await;
+        }
         match tokio::task::spawn_blocking(move || store.close()).await {
             Ok(result) => result?,
             Err(_) => orderly = false,

@@ -1,6 +1,6 @@
 //! Settings of the embedded node.
 
-use cluster_core::PeerId;
+use cluster_core::{PeerId, garbage::store_runs::StoreRuns};
 use std::{path::PathBuf, time::Duration};
 
 /// Settings of the embedded node (reference/configuration.md#ipfs_connectorembedded).
@@ -22,4 +22,6 @@ pub struct NodeConfig {
     pub verify_interval: Option<Duration>,
     /// Whether every unpin fails.
     pub unpin_disable: bool,
+    /// What the peer's store has seen. Blocks that the index does not know are unclaimed, unless this covers the stamp of their disk.
+    pub store_runs: StoreRuns,
 }

@@ -17,4 +17,4 @@ pub use config::NodeConfig;
 pub use node::Node;
 pub use public_host::PublicHost;
 pub use store::CheckedCopy;
-pub use store::{FoundDisks, NodeFigures, UnknownPins, back_up, check_format, find_disks, last_written};
+pub use store::{FoundDisks, NodeFigures, back_up, check_format, find_disks};

@@ -8,7 +8,7 @@ mod threads;
 mod upload;
 
 use crate::{
-    NodeConfig, NodeFigures, PublicHost, UnknownPins,
+    NodeConfig, NodeFigures, PublicHost,
     store::{BlockStore, Cancel, Change, Result, failed},
 };
 use bytes::Bytes;
@@ -130,8 +130,16 @@ impl Node {
     ///
     /// # Errors
     /// When the disk fails.
-    pub async fn unknown_pins(&self) -> Result<Option<UnknownPins>> {
-        self.read(BlockStore::unknown_pins).await
+    pub async fn has_unknown_pins(&self) -> Result<bool> {
+        self.read(BlockStore::has_unknown_pins).await
+    }
+
+    /// Records in `store`, and then on the disks that have changed, that the store knows what has happened to their blocks.
+    ///
+    /// # Errors
+    /// When the store or the index fails.
+    pub async fn stamp_disks(&self, store: Arc<dyn Datastore>) -> Result<()> {
+        self.run(future::ready(()), move |node, _| node.stamp_disks(&*store)).await
     }
 
     /// Lists the blocks of the uploads that wait for their pins, as raw CIDs.
@@ -147,12 +155,7 @@ impl Node {
         self.deferral.clone().try_write_owned()
     }
 
-    /// Keeps the node from collecting garbage to make room while `is_behind` returns true. Only the first call counts.
-    pub fn keep_garbage_while(&self, is_behind: impl Fn() -> bool + Send + Sync + 'static) {
-        self.store.keep_garbage_while(Box::new(is_behind));
-    }
-
-    /// Tells the node the pins of the pinset with the ID `pinset`, after which they count as known. Calls `next_page` until
+    /// Tells the node the pins of the pinset, after which they count as known. Calls `next_page` until
     /// it returns `None`, and keeps the blocks of the roots that are not pinned as if an attempt to pin them had failed. No
     /// pin of the node changes during a call of `next_page`, which may block.
     ///
@@ -160,20 +163,19 @@ impl Node {
     /// When the disk or `next_page` fails. The pins then stay unknown.
     pub async fn adopt_pins(
         &self,
-        pinset: u64,
         next_page: impl FnMut() -> Result<Option<Vec<(Cid, PinDepth)>>> + Send + 'static,
     ) -> Result<()> {
         let turn = self.upkeep.clone().lock_owned();
-        self.run(turn, move |store, cancel| store.adopt_pins(pinset, next_page, cancel)).await
+        self.run(turn, move |store, cancel| store.adopt_pins(next_page, cancel)).await
     }
 
     /// Says that nobody will repair the broken pin `cid`, so that it holds up collections no longer. It still keeps the
-    /// blocks that can be reached from its root.
+    /// blocks that can be reached from its root. If it has lost a link, all garbage becomes unclaimed.
     ///
     /// # Errors
     /// When the disk fails.
     pub async fn abandon(&self, cid: Cid) -> Result<()> {
-        self.write(move |store| store.abandon(&cid)).await
+        self.run(self.upkeep.clone().lock_owned(), move |store, _| store.abandon(&cid)).await
     }
 
     /// Closes the node's files, so that they open quickly. Blocks.
@@ -397,6 +399,14 @@ impl IpfsConnector for Node {
 
     fn verified_at(&self) -> Option<UnixMillis> {
         self.store.verified_at()
+    }
+
+    fn unclaimed_bytes(&self) -> u64 {
+        self.figures().unclaimed_bytes
+    }
+
+    fn discard_unclaimed(&self) -> BoxFuture<'_, Result<u64>> {
+        Box::pin(self.run(self.turn_to_collect(), BlockStore::discard_unclaimed))
     }
 
     fn awaits_disk(&self) -> bool {

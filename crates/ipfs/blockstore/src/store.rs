@@ -6,6 +6,7 @@
 //! * The index is synced before a pack that it pointed into is deleted.
 //! * What the index does not know of is read from the packs at the next start.
 
+mod adoption;
 mod cached_reads;
 mod cancel;
 mod catch_up;
@@ -42,8 +43,10 @@ mod root_copies;
 mod roots;
 mod rows;
 mod space;
+mod stamp_file;
+mod stamping;
 mod survey;
-mod unknown_pins;
+mod unclaimed;
 mod unshared;
 mod upkeep;
 mod uploads;
@@ -55,13 +58,13 @@ pub(crate) use changes::Change;
 pub use copy_check::CheckedCopy;
 pub use disk_list::{FoundDisks, find_disks};
 pub use open::check_format;
-pub use pack_copy::{back_up, last_written};
+pub use pack_copy::back_up;
 pub(crate) use put::Put;
 pub(crate) use rows::NodePin;
 pub(crate) use space::Need;
 pub use space::NodeFigures;
-pub use unknown_pins::UnknownPins;
 pub(crate) use uploads::Upload;
+pub(crate) use wanted::LastCopyQuestion;
 
 use crate::NodeConfig;
 use bytes::Bytes;
@@ -109,12 +112,14 @@ pub(crate) struct BlockStore {
     collection: Mutex<Option<Arc<Collection>>>,
     due: PendingUpkeep,
     wanted: wanted::Wanted,
+    stamping: stamping::Stamping,
 }
 
 impl BlockStore {
     pub(crate) fn close(&self) -> Result<()> {
         self.check_answers()?;
         self.close_log();
+        self.close_stamps();
         // Only so that the next start need not list the packs.
         _ = self.commit(Batch::new(), Durability::Lazy);
         let _packs = self.packs.lock();
@@ -227,6 +232,13 @@ impl BlockStore {
         packs::after(&*self.index, 0, MAX_PAGE)
             .filter(|found| found.as_ref().map_or(true, |(_, pack)| is_wanted(pack)))
             .collect()
+    }
+
+    /// Lists the packs in service that have blocks which no counted pin needs.
+    fn loose_packs(&self) -> Result<Vec<(u64, Pack)>> {
+        self.packs_where(|pack| {
+            pack.live_blocks > pack.pinned_blocks && self.disks.with_id(pack.disk).is_some()
+        })
     }
 
     fn read_record(&self, key: &[u8], location: Location) -> Result<Option<Bytes>> {

@@ -482,6 +482,14 @@ impl IpfsConnector for FetchingConnector {
         Box::pin(self.check_blocks(cids))
     }
 
+    fn unclaimed_bytes(&self) -> u64 {
+        self.inner.unclaimed_bytes()
+    }
+
+    fn discard_unclaimed(&self) -> BoxFuture<'_, Result<u64, IpfsError>> {
+        self.inner.discard_unclaimed()
+    }
+
     fn awaits_disk(&self) -> bool {
         self.inner.awaits_disk()
     }

@@ -5,18 +5,20 @@
 
 use super::{
     BlockStore, Result, disk_marker, file_failed,
-    ledger::Use,
-    meta_number, pack_file,
+    ledger::{Source, Use},
+    pack_file,
     pack_scan::{Record, Scan},
-    rows::{self, META, PINS_UNKNOWN, PINSET, READ_DAMAGE, RECOUNT},
+    rows::{self, HAS_ADOPTED, META, PINS_UNKNOWN, READ_DAMAGE, RECOUNT},
 };
 use super::{
     disk::{Disk, HOME, Io},
     disk_list::unless_hanging,
     rows::{Location, Pack},
     survey::Survey,
+    unclaimed::possible_links,
 };
 use cluster_core::{
+    garbage::BlockOrigin,
     ports::datastore::{Batch, Durability},
     rate_limit::OncePer,
 };
@@ -62,7 +64,7 @@ impl BlockStore {
                     .short
                     .iter()
                     .for_each(|(number, length)| self.on_short_pack(&mut packs, *number, *length));
-                survey.disk.state.lock().is_synced = true;
+                self.on_synced(survey);
             }
         }
         if count > 0 {
@@ -71,18 +73,34 @@ impl BlockStore {
             tracing::info!(target: "node", blocks, "built the index from the packs");
         }
         // A new index cannot tell what the missing disk has. That may be the root of a pin whose other blocks are here.
-        let since = self.unknown_pins()?.map(|unknown| unknown.since);
-        let is_new = meta_number(&*self.index, PINSET)?.is_none() && !self.disks.hides_packs();
-        let lacks_disk = self.disks.is_incomplete() && (since.is_some() || is_new);
+        let is_new = self.row(META, HAS_ADOPTED)?.is_none() && !self.disks.hides_packs();
+        let lacks_disk = self.disks.is_incomplete() && (self.has_unknown_pins()? || is_new);
         if at_start && (lacks_disk || (is_new && self.has_foreign_disk())) {
             let mut batch = Batch::new();
             if lacks_disk {
                 batch.put(META, READ_DAMAGE, []);
             }
-            batch.put(META, PINS_UNKNOWN, rows::number_row(since.unwrap_or_else(cluster_runtime::now).0));
+            batch.put(META, PINS_UNKNOWN, []);
             self.commit(batch, Durability::Flushed)?;
         }
         Ok(())
+    }
+
+    /// Lets a disk take blocks and stamps.
+    pub(super) fn on_synced(&self, survey: &Survey) {
+        survey.disk.state.lock().is_synced = true;
+        self.disks.shared.on_changed(survey.id);
+    }
+
+    /// An earlier start may have read packs, and ended before it compared them with its pinset. So did those of format 4 while
+    /// they doubted the pinset. What it has read is garbage only where the present store can prove that.
+    pub(super) fn doubt_earlier_rebuild(&self, surveys: &[Survey]) -> Result<()> {
+        if !self.has_unknown_pins()? {
+            return Ok(());
+        }
+        let is_proven =
+            |id| surveys.iter().any(|survey| survey.id == id && survey.origin == BlockOrigin::Stored);
+        self.doubt_garbage(|pack| !is_proven(pack.disk))
     }
 
     /// Returns whether a disk is refused for the marker of another peer. Beside a new index, that was probably this
@@ -96,12 +114,12 @@ impl BlockStore {
     /// Returns the number of blocks that are new to the index.
     fn catch_up_with(
         &self,
-        Survey { id, disk, .. }: &Survey,
+        Survey { id, disk, origin, .. }: &Survey,
         mut number: u64,
         part: Range<u64>,
         at_start: bool,
     ) -> Result<usize> {
-        let (records, (length, is_damaged)) = scan(disk, number, part)
+        let (records, (length, is_damaged)) = scan(disk, number, part, *origin)
             .map_err(|error| file_failed(&pack_file::path(&disk.packs, number), &error))?;
         let mut packs = self.packs()?;
         // Another disk has a pack of this number, as when a backup was restored beside it.
@@ -115,7 +133,7 @@ impl BlockStore {
         let known = packs.get(number)?.unwrap_or(Pack { disk: *id, ..Pack::default() });
         packs.set(number, Some(known))?;
         let (mut batch, mut new, stamp) = (Batch::new(), HashSet::new(), self.due.stamp());
-        for (key, record) in &records {
+        for (key, record, source) in &records {
             if new.contains(key) {
                 continue;
             }
@@ -127,20 +145,25 @@ impl BlockStore {
                 batch.put(META, RECOUNT, []);
             }
             new.insert(key);
-            packs.enter(key, Location { pack: number, ..*record }, Use::Unpinned(stamp), &mut batch)?;
+            packs.enter(
+                key,
+                Location { pack: number, ..*record },
+                (Use::Unpinned(stamp), *source),
+                &mut batch,
+            )?;
         }
         let whole = packs.get(number)?.map(|pack| Pack { bytes: length, ..pack });
         packs.set(number, whole)?;
         // What a crash leaves after the end that the index knows was never part of a pin.
-        if is_damaged && meta_number(&*self.index, PINSET)?.is_none() {
+        if is_damaged && self.row(META, HAS_ADOPTED)?.is_none() {
             batch.put(META, READ_DAMAGE, []);
         }
         // Any pin may want these blocks, also those that were here as garbage already.
         if !records.is_empty() {
             batch.delete(META, rows::COMPARED);
         }
-        if at_start && !new.is_empty() && self.unknown_pins()?.is_none() {
-            batch.put(META, PINS_UNKNOWN, rows::number_row(cluster_runtime::now().0));
+        if at_start && !new.is_empty() {
+            batch.put(META, PINS_UNKNOWN, []);
         }
         packs.commit(batch, Durability::Lazy).map(|()| new.len())
     }
@@ -157,10 +180,15 @@ pub(super) fn unless_disk_fails<T>(disk: &Disk, result: Result<T>) -> Result<Opt
     }
 }
 
-type Records = Vec<(Vec<u8>, Location)>;
+type Records = Vec<(Vec<u8>, Location, Source)>;
 
 /// Returns the intact records in a part of a pack, and the result of [`Scan::finish`].
-fn scan(disk: &Arc<Disk>, pack: u64, part: Range<u64>) -> io::Result<(Records, (u64, bool))> {
+fn scan(
+    disk: &Arc<Disk>,
+    pack: u64,
+    part: Range<u64>,
+    origin: BlockOrigin,
+) -> io::Result<(Records, (u64, bool))> {
     let scan = disk.run(Io::Lookup, move |disk| Scan::open(&pack_file::path(&disk.packs, pack), part))?;
     let (mut state, mut is_done) = ((scan, Vec::new()), false);
     while !is_done {
@@ -171,7 +199,13 @@ fn scan(disk: &Arc<Disk>, pack: u64, part: Range<u64>) -> io::Result<(Records, (
             {
                 let (length, is_leaf) = (block.len() as u64, links::is_dag_pb_leaf(block));
                 bytes += pack_file::record_length(key, length);
-                records.push((key.to_vec(), Location { pack, ordinal: 0, offset, length, is_leaf }));
+                let source = match origin {
+                    BlockOrigin::Stored => Source::Stored,
+                    BlockOrigin::Found => {
+                        Source::Found { may_link: !is_leaf && !possible_links(block).is_empty() }
+                    }
+                };
+                records.push((key.to_vec(), Location { pack, ordinal: 0, offset, length, is_leaf }, source));
             }
             Ok(((scan, records), bytes < STEP_BYTES))
         })?;

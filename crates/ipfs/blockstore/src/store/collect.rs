@@ -1,10 +1,10 @@
 //! Garbage collection, while uploads and pins go on (reference/embedded-node.md#garbage-collection).
 //!
 //! A collection removes blocks from the index, and then compacts the packs. It looks only at the blocks that no counted
-//! pin needs. One of these stays if:
+//! pin needs, and takes those whose [kind](BlockKind::of) is *discarded*. A block is needed after all if:
 //! * it was written after the collection began;
 //! * it belongs to a pin that is not counted, or to an upload or a pin that had begun before the collection;
-//! * it belongs to a file system;
+//! * it belongs to a file system, or to the last copy of a pin;
 //! * a later upload or pin found it stored. Those use [`BlockStore::locate_and_keep`].
 //!
 //! The caller makes sure that no other collection or upkeep runs.
@@ -17,9 +17,12 @@ use super::{
     rows::{self, Location, Place, UPLOADED},
     space::Need,
 };
-use cluster_core::ports::{
-    datastore::{Batch, Cursor, Durability},
-    ipfs_connector::IpfsError,
+use cluster_core::{
+    garbage::BlockKind,
+    ports::{
+        datastore::{Batch, Cursor, Durability},
+        ipfs_connector::IpfsError,
+    },
 };
 use cluster_unixfs::LongCid;
 use parking_lot::Mutex;
@@ -61,14 +64,15 @@ impl Collection {
         is_there
     }
 
+    fn kind_of(&self, place: Place, entry: Entry) -> BlockKind {
+        let is_new = !self.ends.include(place);
+        let may_be_needed = self.only.get().is_some_and(|old| !old.contains(&unpinned_since(entry)));
+        entry.kind(is_new || may_be_needed || self.verdicts.lock().kept.has(place))
+    }
+
     /// Returns since when a block is garbage, if it is.
     fn garbage_since(&self, place: Place, entry: Entry) -> Option<u64> {
-        let stamp = match entry.used {
-            Use::Held if self.only.get().is_none() => 0,
-            Use::Unpinned(stamp) if self.only.get().is_none_or(|old| old.contains(&stamp)) => stamp,
-            _ => return None,
-        };
-        (self.ends.include(place) && !self.verdicts.lock().kept.has(place)).then_some(stamp)
+        (self.kind_of(place, entry) == BlockKind::Discarded).then(|| unpinned_since(entry))
     }
 
     /// Decides to remove a block, unless somebody has kept it meanwhile.
@@ -76,6 +80,18 @@ impl Collection {
         let mut verdicts = self.verdicts.lock();
         !verdicts.kept.has(place) && verdicts.removed.insert(place)
     }
+}
+
+/// What an upload has left without a word counts as the oldest garbage.
+fn unpinned_since(entry: Entry) -> u64 {
+    if let Use::Unpinned(stamp) = entry.used { stamp } else { 0 }
+}
+
+/// Why more blocks may be needed than a collection has marked.
+struct Doubt {
+    error: IpfsError,
+    /// Whether even the old garbage may be needed.
+    covers_old_garbage: bool,
 }
 
 impl BlockStore {
@@ -94,6 +110,7 @@ impl BlockStore {
         // Or else a block that was put again would be reported as removed. A full disk must not prevent the collection.
         _ = self.empty_log();
         self.restore_lost(cancel)?;
+        self.pin_last_copies()?;
         self.remove_garbage(u64::MAX, report, cancel)?;
         self.compact(cancel)
     }
@@ -112,6 +129,7 @@ impl BlockStore {
         if self.due.is_behind.get().is_some_and(|is_behind| is_behind()) {
             return Ok(false);
         }
+        self.pin_last_copies()?;
         let before = self.figures().bytes;
         // Less would not be worth the copying of a pack.
         let mut least = self.space.pack_size() / 4;
@@ -138,9 +156,10 @@ impl BlockStore {
         self.keep_wanted(cancel)?;
         let collection = loop {
             self.update_counts(cancel)?;
+            self.follow_unclaimed(cancel)?;
             // While this lock is held, no batch of an upload is half done, and no block is lost.
             let packs = self.packs()?;
-            if !self.needs_recount()? {
+            if !self.needs_recount()? && !self.must_follow_unclaimed(&packs) {
                 let (ends, reloads) = (packs.ends()?, packs.reloads());
                 let collection = Arc::new(Collection {
                     ends,
@@ -154,7 +173,8 @@ impl BlockStore {
         };
         let swept = self.mark(cancel).and_then(|doubt| {
             if let Some(doubt) = doubt {
-                _ = collection.only.set(self.old_garbage()?.filter(|_| goal < u64::MAX).ok_or(doubt)?);
+                let may_take_old = goal < u64::MAX && !doubt.covers_old_garbage;
+                _ = collection.only.set(self.old_garbage()?.filter(|_| may_take_old).ok_or(doubt.error)?);
             }
             self.sweep(&collection, goal, report, cancel)
         });
@@ -163,7 +183,7 @@ impl BlockStore {
     }
 
     /// Returns why more blocks may be needed than it has marked, if so.
-    fn mark(&self, cancel: &Cancel) -> Result<Option<IpfsError>> {
+    fn mark(&self, cancel: &Cancel) -> Result<Option<Doubt>> {
         // Blocks pass from an upload to a running pin, from there to a stored pin, and then into the counts. Looking in the
         // same order cannot miss blocks that pass on meanwhile.
         self.visit_uploaded(Cursor::all(UPLOADED), |key| {
@@ -173,9 +193,11 @@ impl BlockStore {
         let of_roots = self.walk_roots(cancel, |_| Ok(()))?;
         let running = self.pinning.lock().walking.clone();
         running.iter().try_for_each(|pin| self.walk(pin, cancel, |_| Ok(())).map(drop))?;
-        let (what, root, missing) = match (self.count_pins(cancel)?, of_roots) {
-            (MissingBlocks::Links { root, missing }, _) => ("pin", root, missing),
-            (_, MissingBlocks::Links { root, missing }) => ("file system", root, missing),
+        let (what, root, missing, covers_old_garbage) = match (self.count_pins(cancel)?, of_roots) {
+            (MissingBlocks::Links { root, missing, was_garbage }, _) => ("pin", root, missing, was_garbage),
+            (_, MissingBlocks::Links { root, missing, was_garbage }) => {
+                ("file system", root, missing, was_garbage)
+            }
             (MissingBlocks::Nothing, MissingBlocks::Nothing) => return self.forget_lost().map(|()| None),
             _ => return Ok(None),
         };
@@ -183,7 +205,7 @@ impl BlockStore {
             "no garbage was collected: the {what} {root} has lost the block {missing}, so it is not known which other \
              blocks it needs. Wait until the block is fetched again or its disk is back, or remove the {what}"
         );
-        Ok(Some(IpfsError::Storage { cause }))
+        Ok(Some(Doubt { error: IpfsError::Storage { cause }, covers_old_garbage }))
     }
 
     fn sweep(
@@ -221,33 +243,35 @@ impl BlockStore {
         goal: u64,
         cancel: &Cancel,
     ) -> Result<(Vec<(u64, u64)>, u64)> {
-        let loose = self.packs_where(|pack| {
-            pack.live_blocks > pack.pinned_blocks && self.disks.with_id(pack.disk).is_some()
-        })?;
         let (mut oldest_of_packs, mut bytes_by_stamp, mut sum) = (Vec::new(), BTreeMap::<u64, u64>::new(), 0);
-        for (number, _) in loose {
+        for (number, _) in self.loose_packs()? {
             cancel.check()?;
             let (mut oldest, mut kept) = (None::<u64>, Vec::new());
+            let mut unclaimed = Vec::new();
             for (place, entry) in ledger::of_pack(&*self.index, number)? {
-                if let Some(stamp) = collection.garbage_since(place, entry) {
-                    oldest = Some(oldest.map_or(stamp, |oldest| oldest.min(stamp)));
-                    *bytes_by_stamp.entry(stamp).or_default() += entry.size;
-                    sum += entry.size;
-                } else if matches!(entry.used, Use::Unpinned(_))
-                    && collection.ends.include(place)
-                    && collection.only.get().is_none()
-                {
-                    kept.push(place);
+                let is_judged = collection.ends.include(place) && collection.only.get().is_none();
+                match (collection.kind_of(place, entry), entry.used) {
+                    (BlockKind::Discarded, _) => {
+                        let stamp = unpinned_since(entry);
+                        oldest = Some(oldest.map_or(stamp, |oldest| oldest.min(stamp)));
+                        *bytes_by_stamp.entry(stamp).or_default() += entry.size;
+                        sum += entry.size;
+                    }
+                    (BlockKind::Wanted, Use::Unpinned(_)) if is_judged => kept.push(place),
+                    (BlockKind::Unclaimed, Use::Held) => unclaimed.push(place),
+                    (BlockKind::Wanted | BlockKind::Unclaimed, _) => {}
                 }
             }
             oldest_of_packs.extend(oldest.map(|oldest| (oldest, number)));
             while let Some(newest) = bytes_by_stamp.last_entry().filter(|newest| sum - newest.get() >= goal) {
                 sum -= newest.remove();
             }
-            if !kept.is_empty() {
-                // Their space must not be offered as free.
+            if !kept.is_empty() || !unclaimed.is_empty() {
+                // The figures of free and of unclaimed space follow the ledger.
                 let mut packs = self.packs()?;
                 packs.hold(kept.into_iter())?;
+                let now = Use::Unpinned(self.due.stamp());
+                packs.change(unclaimed.into_iter(), |used| if used == Use::Held { now } else { used })?;
                 packs.commit(Batch::new(), Durability::Lazy)?;
             }
         }
@@ -262,8 +286,9 @@ impl BlockStore {
             return Err(IpfsError::Storage { cause });
         }
         for (key, location) in blocks {
-            let is_loose = matches!(packs.use_of(location.place())?, Some(Use::Held | Use::Unpinned(_)));
-            if is_loose && collection.remove(location.place()) {
+            let entry = packs.entry(location.place())?;
+            let is_discarded = entry.is_some_and(|entry| entry.kind(false) == BlockKind::Discarded);
+            if is_discarded && collection.remove(location.place()) {
                 packs.remove(key, *location, &mut batch)?;
                 removed.push(rows::cid_of(key)?);
             }

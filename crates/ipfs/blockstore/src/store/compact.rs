@@ -84,9 +84,14 @@ impl BlockStore {
     fn copy(&self, blocks: Vec<(Vec<u8>, Location, Bytes)>, disk: &mut Option<u64>) -> Result<()> {
         let (mut packs, mut batch) = (self.packs()?, Batch::new());
         for (key, location, block) in blocks {
-            if packs.use_of(location.place())?.is_some() {
-                let used = packs.remove(&key, location, &mut batch)?;
-                packs.append((&key, pack_file::head(&key, &block), &block), used, disk, &mut batch)?;
+            if let Some(Entry { used, source, .. }) = packs.entry(location.place())? {
+                packs.remove(&key, location, &mut batch)?;
+                packs.append(
+                    (&key, pack_file::head(&key, &block), &block),
+                    (used, source),
+                    disk,
+                    &mut batch,
+                )?;
             }
         }
         packs.commit(batch, Durability::Lazy)

@@ -6,7 +6,7 @@
 
 use super::{
     BlockStore, Cancel, Result, failed,
-    ledger::{self, Use},
+    ledger::{self, Source, Use},
     pages,
     pins::{PAGE, add_pin},
     rows::{self, Health, META, NodePin, RECOUNT, UNCOUNTED, UNPINS},
@@ -25,15 +25,19 @@ pub(super) enum MissingBlocks {
     Links {
         root: Box<Cid>,
         missing: Box<LongCid>,
+        /// Whether they may be among the old garbage, because the pin has brought such garbage back.
+        was_garbage: bool,
     },
 }
 
 impl MissingBlocks {
     pub(super) fn add(&mut self, root: Cid, block: LongCid, may_link: bool) {
-        if may_link {
-            *self = Self::Links { root: root.into(), missing: block.into() };
-        } else if matches!(self, Self::Nothing) {
-            *self = Self::Leaves;
+        match self {
+            Self::Links { .. } => {}
+            _ if may_link => {
+                *self = Self::Links { root: root.into(), missing: block.into(), was_garbage: false }
+            }
+            _ => *self = Self::Leaves,
         }
     }
 
@@ -73,6 +77,7 @@ impl BlockStore {
                 let stamp = rows::number_in(&key)?;
                 let pin = NodePin::decode(&key[size_of::<u64>()..], &row)?;
                 let blocks = self.walk(&pin, cancel, |_| Ok(()))?;
+                let gives_up_finds = self.has_found_root(&pin)?;
                 let (mut packs, mut batch) = (self.packs()?, Batch::new());
                 // A failed write may have undone the row, and with it the removal of the pin.
                 if self.row(UNPINS, &key)?.is_none() {
@@ -83,6 +88,9 @@ impl BlockStore {
                     Use::Pins(count @ 2..) => Use::Pins(count - 1),
                     _ => Use::Unpinned(stamp),
                 })?;
+                if gives_up_finds {
+                    packs.change_source(blocks.iter(), |_| Source::Stored)?;
+                }
                 batch.delete(UNPINS, key);
                 packs.commit(batch, Durability::Lazy)?;
             }
@@ -112,7 +120,12 @@ impl BlockStore {
             if let Visit::Missing { cid, may_link } = visit
                 && (was_whole || (may_link && self.is_hidden(&cid)?))
             {
-                missing.add(pin.cid, cid, may_link);
+                if may_link && self.is_hidden_old_garbage(&cid)? {
+                    *missing =
+                        MissingBlocks::Links { root: pin.cid.into(), missing: cid.into(), was_garbage: true };
+                } else {
+                    missing.add(pin.cid, cid, may_link);
+                }
             }
             Ok(())
         })?;
@@ -172,10 +185,24 @@ impl BlockStore {
         }
     }
 
+    /// Does the one part of an unpin that a recount does not.
+    fn give_up_finds(&self, ended: &NodePin, cancel: &Cancel) -> Result<()> {
+        if !self.has_found_root(ended)? {
+            return Ok(());
+        }
+        let blocks = self.walk(ended, cancel, |_| Ok(()))?;
+        let mut packs = self.packs()?;
+        packs.change_source(blocks.iter(), |_| Source::Stored)?;
+        packs.commit(Batch::new(), Durability::Lazy)
+    }
+
     fn reset_counts(&self, cancel: &Cancel) -> Result<()> {
         for page in pages(&*self.index, Cursor::all(UNPINS), PAGE) {
             let mut batch = Batch::new();
-            page?.into_iter().for_each(|(key, _)| batch.delete(UNPINS, key));
+            for (key, row) in page? {
+                self.give_up_finds(&NodePin::decode(&key[size_of::<u64>()..], &row)?, cancel)?;
+                batch.delete(UNPINS, key);
+            }
             self.commit(batch, Durability::Lazy)?;
         }
         let stamp = self.due.stamp();

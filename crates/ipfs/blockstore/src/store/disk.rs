@@ -64,8 +64,21 @@ pub(crate) struct Shared {
     pub(crate) grace_period: AtomicU64,
     /// Wakes the upkeep.
     pub(crate) has_work: Notify,
+    /// The disks whose blocks have changed since they were stamped.
+    pub(super) unstamped: Mutex<BTreeSet<u64>>,
+    /// Wakes the job that stamps them.
+    pub(crate) needs_stamps: Notify,
     /// The free bytes of each file system, by its device.
     pub(super) available: Mutex<BTreeMap<u64, u64>>,
+}
+
+impl Shared {
+    /// Has the disk with this ID stamped soon.
+    pub(super) fn on_changed(&self, disk: u64) {
+        if self.unstamped.lock().insert(disk) {
+            self.needs_stamps.notify_one();
+        }
+    }
 }
 
 pub(crate) struct Disk {

@@ -98,6 +98,7 @@ impl BlockStore {
             fault,
             has_index: id == Some(HOME),
             bytes: totals.bytes,
+            unclaimed_bytes: totals.unclaimed_bytes,
             drain_problems: id
                 .and_then(|id| self.due.drains.lock().problems.get(&id).cloned())
                 .unwrap_or_default(),
@@ -195,7 +196,11 @@ impl BlockStore {
         let dropped = packs.drop_uncommitted();
         drop(packs);
         dropped
-            .and_then(|()| self.catch_up(vec![self.survey(id, disk)?], false))
+            .and_then(|()| {
+                let surveys = vec![self.survey(id, disk)?];
+                self.note_origins(&surveys);
+                self.catch_up(surveys, false)
+            })
             .inspect_err(|error| disk.fail(error))?;
         tracing::info!(target: "node", disk = %disk.config.folder.display(), "a disk is in service");
         self.due.on_disk_return();

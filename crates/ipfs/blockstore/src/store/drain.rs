@@ -111,6 +111,10 @@ impl BlockStore {
         if !left.is_empty() {
             return Ok(left);
         }
+        if self.disks.totals_of(id).unclaimed_bytes > 0 {
+            // The index forgets which of its blocks are unclaimed, so its stamp must prove nothing any more.
+            self.on_foreign_content();
+        }
         for page in pages(&*self.index, Cursor::all(LOCATIONS), MAX_PAGE)
             .take_while(|_| self.disks.totals_of(id).live_blocks > 0)
         {
@@ -129,7 +133,7 @@ impl BlockStore {
 
     /// Names the state that needs blocks which cannot be read. Below such a block there may be others on any disk, so all count.
     fn left_behind(&self, cancel: &Cancel) -> Result<Vec<String>> {
-        if self.unknown_pins()?.is_some() || self.is_finding_broken_pins()? {
+        if self.has_unknown_pins()? || self.is_finding_broken_pins()? {
             return Ok(vec!["it is not known yet which pins need its blocks".to_owned()]);
         }
         let lacks_blocks = |pin: &NodePin| {

@@ -8,6 +8,7 @@ use super::{
     rows::{self, LEDGER, Place, VERSION},
 };
 use cluster_core::{
+    garbage::{BlockKind, BlockOrigin},
     pinset::{RowReader, RowWriter},
     ports::{
         Datastore,
@@ -18,6 +19,11 @@ use std::collections::{BTreeMap, btree_map};
 
 /// How many blocks share a row. Part of the format.
 const PER_ROW: u64 = 64;
+
+/// The first byte of an entry has its use in these bits, and its source in the others. Up to format 4, those are 0.
+const USE_BITS: u8 = 0x0f;
+const FOUND: u8 = 0x10;
+const FOUND_WITH_LINKS: u8 = 0x20;
 
 /// What a block is stored for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -30,6 +36,16 @@ pub(super) enum Use {
     Unpinned(u64),
 }
 
+/// The [origin](BlockOrigin) of a block.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Source {
+    Stored,
+    /// Nearly all bytes are in blocks without links, which need not be read to find out what belongs together.
+    Found {
+        may_link: bool,
+    },
+}
+
 /// A block that the index points to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Entry {
@@ -38,6 +54,32 @@ pub(super) struct Entry {
     /// Length of its record.
     pub(super) size: u64,
     pub(super) used: Use,
+    pub(super) source: Source,
+}
+
+impl Entry {
+    /// Returns the block's kind. `is_kept` says whether anything but a counted pin needs it.
+    pub(super) fn kind(self, is_kept: bool) -> BlockKind {
+        let origin = match self.source {
+            Source::Stored => BlockOrigin::Stored,
+            Source::Found { .. } => BlockOrigin::Found,
+        };
+        BlockKind::of(is_kept || matches!(self.used, Use::Pins(_)), origin)
+    }
+
+    /// Returns the kind that the block had when it was last looked at.
+    pub(super) fn last_kind(self) -> BlockKind {
+        self.kind(self.used == Use::Held)
+    }
+
+    /// Returns whether, as this entry replaces `old`, an unclaimed block may come to link to one that passes for garbage.
+    pub(super) fn may_expose_links(self, old: Option<Self>) -> bool {
+        let is_unclaimed = |entry: Self| entry.last_kind() == BlockKind::Unclaimed;
+        let becomes_unclaimed = is_unclaimed(self) && !old.is_some_and(is_unclaimed);
+        let is_given_up =
+            self.source == Source::Stored && old.is_some_and(|old| old.source != Source::Stored);
+        becomes_unclaimed || is_given_up
+    }
 }
 
 type Entries = Vec<Option<Entry>>;
@@ -105,10 +147,15 @@ fn key((pack, row): (u64, u64)) -> Vec<u8> {
 fn encode(entries: &Entries) -> Vec<u8> {
     let add = |row: RowWriter, entry: &Option<Entry>| {
         let Some(entry) = entry else { return row.byte(0) };
+        let source = match entry.source {
+            Source::Stored => 0,
+            Source::Found { may_link: false } => FOUND,
+            Source::Found { may_link: true } => FOUND_WITH_LINKS,
+        };
         let row = match entry.used {
-            Use::Held => row.byte(1),
-            Use::Pins(count) => row.byte(2).int(count),
-            Use::Unpinned(stamp) => row.byte(3).int(stamp),
+            Use::Held => row.byte(source | 1),
+            Use::Pins(count) => row.byte(source | 2).int(count),
+            Use::Unpinned(stamp) => row.byte(source | 3).int(stamp),
         };
         row.int(entry.offset).int(entry.size)
     };
@@ -117,14 +164,21 @@ fn encode(entries: &Entries) -> Vec<u8> {
 
 fn decode(row: &[u8]) -> Result<Entries> {
     let next = |row: &mut RowReader<'_>| {
-        let used = match row.byte()? {
+        let first = row.byte()?;
+        let source = match first & !USE_BITS {
+            0 => Source::Stored,
+            FOUND => Source::Found { may_link: false },
+            FOUND_WITH_LINKS => Source::Found { may_link: true },
+            _ => return None,
+        };
+        let used = match first & USE_BITS {
             0 => return Some(None),
             1 => Use::Held,
             2 => Use::Pins(row.int()?),
             3 => Use::Unpinned(row.int()?),
             _ => return None,
         };
-        Some(Some(Entry { used, offset: row.int()?, size: row.int()? }))
+        Some(Some(Entry { used, source, offset: row.int()?, size: row.int()? }))
     };
     rows::decode(row, |row| std::iter::from_fn(|| (!row.is_empty()).then(|| next(row))).collect())
 }

@@ -4,7 +4,7 @@
 use super::{
     BlockStore, Cancel, Result,
     disk::Io,
-    ledger::Use,
+    ledger::{Source, Use},
     pack_file,
     packs::Packs,
     pages,
@@ -41,6 +41,11 @@ impl BlockStore {
 
     /// Stores the lost blocks that can be read again, and forgets those that are back.
     pub(super) fn restore_lost(&self, cancel: &Cancel) -> Result<()> {
+        // The origin of a block is lost with it, and it may be the root of unclaimed content.
+        let source = match self.figures().unclaimed_bytes {
+            0 => Source::Stored,
+            _ => Source::Found { may_link: true },
+        };
         self.visit_lost(|key, location| {
             cancel.check()?;
             // A file that still fails holds up nothing else.
@@ -52,7 +57,7 @@ impl BlockStore {
                 (Some(_), _) => {}
                 (None, Some(block)) => packs.append(
                     (key, pack_file::head(key, &block), &block),
-                    Use::Held,
+                    (Use::Held, source),
                     &mut None,
                     &mut batch,
                 )?,

@@ -13,6 +13,7 @@ use super::{
     uploads::ABORTED,
 };
 use cluster_core::ports::datastore::{Batch, Durability};
+use cluster_unixfs::LongCid;
 use std::{ops::Range, time::Instant};
 
 /// The search walks each MFS, so it rests this many times as long as it has taken.
@@ -24,6 +25,15 @@ impl BlockStore {
         Ok(meta_number(&*self.index, OLD_GARBAGE)?.map(|limit| ABORTED + 1..limit))
     }
 
+    /// Returns whether a block that counts as missing was old garbage when its disk failed. What it links to may be so too.
+    pub(super) fn is_hidden_old_garbage(&self, missing: &LongCid) -> Result<bool> {
+        let Some(location) = super::indexed_location(&*self.index, &rows::key_of(missing))? else {
+            return Ok(false);
+        };
+        let Some(Use::Unpinned(stamp)) = self.packs()?.use_of(location.place())? else { return Ok(false) };
+        Ok(self.old_garbage()?.is_some_and(|old| old.contains(&stamp)))
+    }
+
     /// The caller makes sure that no other upkeep runs.
     pub(super) fn find_old_garbage_if_due(&self, cancel: &Cancel) -> Result<()> {
         let began = Instant::now();
@@ -31,7 +41,7 @@ impl BlockStore {
             || self.disks.is_incomplete()
             || began < *self.due.next_garbage_search.lock()
             || self.old_garbage()?.is_some_and(|stamps| stamps.end == self.due.last_stamp())
-            || self.unknown_pins()?.is_some()
+            || self.has_unknown_pins()?
         {
             return Ok(());
         }

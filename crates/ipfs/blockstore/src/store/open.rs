@@ -3,13 +3,14 @@
 
 use super::{
     BlockStore, INDEX, PACKS_FOLDER, Result, failed, file_failed, index_failed,
-    ledger::{Entry, Ledger, Use},
+    ledger::{Entry, Ledger, Source, Use},
     pack_file,
     packs::Packs,
     pages,
     put_log::PutLog,
     rows::{self, FORMAT, LEDGER, LOCATIONS, LOST, Location, META, PINS, RECOUNT, UNCOUNTED, UPLOADS},
     space::Space,
+    stamping::Stamping,
     upkeep::PendingUpkeep,
     uploads::Uploads,
 };
@@ -26,7 +27,7 @@ use std::sync::atomic::Ordering::SeqCst;
 use std::{fs, io, path::Path, sync::Arc};
 
 /// The number of the format of the node's files (reference/embedded-node.md#files).
-const FORMAT_NUMBER: u8 = 4;
+const FORMAT_NUMBER: u8 = 5;
 
 /// Where an index that was set aside stays until the pins are known.
 const OLD_INDEX: &str = "index.old";
@@ -82,6 +83,8 @@ impl BlockStore {
             if matches!(format.as_deref(), Some([1 | 2])) {
                 batch.put(META, RECOUNT, []);
             }
+            // The totals have got another field, and are added up anew.
+            batch.delete(META, rows::DISKS);
             batch.put(META, FORMAT, [FORMAT_NUMBER]);
             index.commit(batch, Durability::Flushed).map_err(index_failed)?;
         }
@@ -94,6 +97,7 @@ impl BlockStore {
         );
         let (pinning, collection, wanted) = Default::default();
         let log = PutLog::open(&folder)?;
+        let stamping = Stamping::open(&*index, config.store_runs.clone())?;
         let store = Self {
             config,
             index,
@@ -107,6 +111,7 @@ impl BlockStore {
             collection,
             due,
             wanted,
+            stamping,
         };
         store.note_other_file("the node's index", &index_folder);
         let surveys = store
@@ -114,23 +119,27 @@ impl BlockStore {
             .in_service()
             .filter_map(|(id, disk)| unless_disk_fails(disk, store.survey(id, disk)).transpose());
         let surveys = surveys.collect::<Result<Vec<_>>>()?;
+        store.note_origins(&surveys);
         // A disk that is no longer configured has not failed, but its blocks are missing all the same.
         store.disks.shared.outages.fetch_add(store.disks.hides_packs().into(), SeqCst);
         // A full disk must not keep the content from being read. Each write tries the index again.
         if let Some(error) = store.packs().err()
             && surveys.iter().all(|survey| survey.unknown.is_empty())
+            && !store.has_unknown_pins()?
             && !index_folder.join(CONDEMNED).exists()
         {
             tracing::warn!(target: "node", %error, "can read content, but not store any");
-            surveys.iter().for_each(|survey| survey.disk.state.lock().is_synced = true);
+            surveys.iter().for_each(|survey| store.on_synced(survey));
             return Ok(store);
         }
-        match store.is_outdated(&surveys)? {
-            true => {
-                Err(condemn_index(&index_folder, "its index and its packs were copied at different times"))
-            }
-            false => store.catch_up(surveys, true).map(|()| store),
+        if store.is_outdated(&surveys)? {
+            return Err(condemn_index(
+                &index_folder,
+                "its index and its packs were copied at different times",
+            ));
         }
+        store.doubt_earlier_rebuild(&surveys)?;
+        store.catch_up(surveys, true).map(|()| store)
     }
 }
 
@@ -180,7 +189,7 @@ fn write_ledger(index: &dyn Datastore, scratch: &Path) -> Result<()> {
             ledger.set(
                 index,
                 location.place(),
-                Some(Entry { offset: location.offset, size, used: Use::Held }),
+                Some(Entry { offset: location.offset, size, used: Use::Held, source: Source::Stored }),
             )?;
         }
         ledger.write(&mut batch);

@@ -5,8 +5,9 @@
 
 use super::{
     FoundDisks, PACKS_FOLDER, Result, disk_list::unless_hanging, file_failed, find_disks, pack_file, put_log,
+    stamp_file,
 };
-use cluster_core::{UnixMillis, ports::ipfs_connector::IpfsError, rate_limit::OncePer};
+use cluster_core::{ports::ipfs_connector::IpfsError, rate_limit::OncePer};
 use std::{
     collections::BTreeMap,
     fs::{self, File},
@@ -14,7 +15,7 @@ use std::{
     os::unix::fs::FileExt,
     path::{Path, PathBuf},
     sync::mpsc::{self, RecvTimeoutError},
-    time::{Duration, Instant, UNIX_EPOCH},
+    time::{Duration, Instant},
 };
 
 /// The name of the copy until it is complete.
@@ -46,6 +47,9 @@ pub fn back_up(from: &Path, to: &Path) -> Result<u64> {
         return Err(IpfsError::Storage { cause });
     }
     cluster_runtime::make_private_folder(&partial).map_err(|error| file_failed(&partial, &error))?;
+    // An empty stamp proves nothing, and replaces that of any folder which the copy is restored into.
+    let stamp = partial.join(stamp_file::NAME);
+    File::create(&stamp).map_err(|error| file_failed(&stamp, &error))?;
     // First, because its blocks move to the packs.
     let log = disks.copy(&from.join(put_log::NAME), &partial.join(put_log::NAME))?;
     let (mut copied, mut logged) = (BTreeMap::new(), OncePer::after(LOG_EVERY, Instant::now()));
@@ -80,18 +84,6 @@ pub fn back_up(from: &Path, to: &Path) -> Result<u64> {
         });
     }
     Ok(copied.values().chain(&log).sum())
-}
-
-/// Returns when the node or the copy in `folder` last stored a block, at the latest; `None` if it has none. Blocks.
-/// One of its `disks` that cannot be read may have done so just now.
-pub fn last_written(folder: &Path, disks: &[PathBuf]) -> Option<UnixMillis> {
-    let list = |disk: &Path| fs::read_dir(disk.join(PACKS_FOLDER));
-    let Ok(listed) = disks.iter().map(|disk| list(disk)).collect::<io::Result<Vec<_>>>() else {
-        return Some(cluster_runtime::now());
-    };
-    let files = listed.into_iter().chain(list(folder)).flatten();
-    let newest = files.filter_map(|file| fs::metadata(file.ok()?.path()).ok()?.modified().ok()).max()?;
-    Some(UnixMillis(newest.duration_since(UNIX_EPOCH).ok()?.as_millis() as u64))
 }
 
 impl FoundDisks {
@@ -183,8 +175,6 @@ fn copy(from: &Path, to: &Path) -> io::Result<Copied> {
     let copied = io::copy(&mut source, &mut copy)
         .map(Copied::Whole)
         .or_else(|_| salvage(&source, &copy, found.len()))?;
-    // For `last_written`. A file system that refuses this makes the content look newer, which is the safe side.
-    _ = source.metadata().and_then(|found| copy.set_modified(found.modified()?));
     copy.sync_all().map(|()| copied)
 }
 

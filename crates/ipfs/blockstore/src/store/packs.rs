@@ -2,7 +2,7 @@
 
 use super::{
     Result, file_failed, index_failed,
-    ledger::{Entry, Ledger, Use},
+    ledger::{Entry, Ledger, Source, Use},
     marks::Marks,
     meta_number, pack_file,
     rows::{self, LOCATIONS, Location, META, NEXT_PACK, PACKS, Pack, Place},
@@ -16,6 +16,7 @@ use super::{
     rows::{DISKS, DiskTotals},
 };
 use bytes::Bytes;
+use cluster_core::garbage::BlockKind;
 use cluster_core::ports::datastore::MAX_PAGE;
 use cluster_core::ports::ipfs_connector::IpfsError;
 use cluster_core::ports::{
@@ -54,6 +55,8 @@ pub(super) struct Packs {
     /// Whether the next commit removes a block.
     has_removed: bool,
     pub(super) has_commit_failed: bool,
+    /// Whether a block has become unclaimed, or has stopped counting as found, since their links were last followed.
+    pub(super) have_finds_changed: bool,
     reloads: u64,
 }
 
@@ -108,6 +111,7 @@ impl Packs {
             changed: BTreeMap::new(),
             have_totals_changed: false,
             has_removed: false,
+            have_finds_changed: true,
             reloads: 0,
         };
         packs.load().map(|()| packs)
@@ -123,6 +127,7 @@ impl Packs {
         if self.has_commit_failed || !self.changed.is_empty() {
             (self.open, self.pending, self.ledger) = Default::default();
             self.reloads += 1;
+            self.have_finds_changed = true;
             self.index.recover().and_then(|()| self.index.sync()).map_err(index_failed)?;
             self.disks.shared.removals.fetch_add(1, SeqCst);
             self.load()?;
@@ -226,6 +231,10 @@ impl Packs {
         self.next_number = self.next_number.max(number + 1);
     }
 
+    pub(super) fn next_number(&self) -> u64 {
+        self.next_number
+    }
+
     pub(super) fn new_number(&mut self) -> u64 {
         self.next_number += 1;
         self.next_number - 1
@@ -254,16 +263,19 @@ impl Packs {
     pub(super) fn append(
         &mut self,
         (key, head, block): (&[u8], Vec<u8>, &Bytes),
-        mut used: Use,
+        (mut used, mut source): (Use, Source),
         disk: &mut Option<u64>,
         batch: &mut Batch,
     ) -> Result<()> {
-        // It takes the place, and the count, of a copy on a failed disk.
+        // It takes the place, the count and the origin of a copy on a failed disk.
         if self.disks.hides_packs()
-            && let Some(old) = super::indexed_location(&*self.index, key)?
-            && let counted @ Use::Pins(_) = self.remove(key, old, batch)?
+            && let Some(location) = super::indexed_location(&*self.index, key)?
+            && let Some(old) = self.remove(key, location, batch)?
         {
-            used = counted;
+            source = old.source;
+            if matches!(old.used, Use::Pins(_)) {
+                used = old.used;
+            }
         }
         // Small puts of one commit share a disk, and so its sync.
         let shared =
@@ -286,20 +298,26 @@ impl Packs {
             length: block.len() as u64,
             is_leaf: links::is_dag_pb_leaf(block),
         };
-        self.enter(key, record, used, batch)?;
+        self.enter(key, record, (used, source), batch)?;
         self.unsynced.insert(number, id);
         self.pending.entry(number).or_default().extend([head.into(), block.clone()]);
         Ok(())
     }
 
     /// Takes a record at the end of a known pack into the index. It gets its ordinal here.
-    pub(super) fn enter(&mut self, key: &[u8], record: Location, used: Use, batch: &mut Batch) -> Result<()> {
+    pub(super) fn enter(
+        &mut self,
+        key: &[u8],
+        record: Location,
+        (used, source): (Use, Source),
+        batch: &mut Batch,
+    ) -> Result<()> {
         let (pack, size) =
             (self.get(record.pack)?.unwrap_or_default(), pack_file::record_length(key, record.length));
         let location = Location { ordinal: pack.blocks, ..record };
         self.set(record.pack, Some(Pack { blocks: pack.blocks + 1, bytes: record.offset + size, ..pack }))?;
         batch.put(LOCATIONS, key, location.encode());
-        self.update(location.place(), |_| Some(Entry { offset: record.offset, size, used })).map(drop)
+        self.update(location.place(), |_| Some(Entry { offset: record.offset, size, used, source })).map(drop)
     }
 
     fn begin_pack(&mut self, disk: u64) -> Result<u64> {
@@ -323,16 +341,26 @@ impl Packs {
         Ok(())
     }
 
-    /// Removes a block from the index, and returns what it was stored for. Its bytes stay in the pack.
-    pub(super) fn remove(&mut self, key: &[u8], location: Location, batch: &mut Batch) -> Result<Use> {
+    /// Removes a block from the index, and returns its entry. Its bytes stay in the pack.
+    pub(super) fn remove(
+        &mut self,
+        key: &[u8],
+        location: Location,
+        batch: &mut Batch,
+    ) -> Result<Option<Entry>> {
         batch.delete(LOCATIONS, key);
         self.has_removed = true;
-        Ok(self.update(location.place(), |_| None)?.map_or(Use::Held, |entry| entry.used))
+        self.update(location.place(), |_| None)
+    }
+
+    /// Returns the entry of a block; `None` if it has left this place.
+    pub(super) fn entry(&mut self, place: Place) -> Result<Option<Entry>> {
+        self.ledger.get(&*self.index, place)
     }
 
     /// Returns what a block is stored for; `None` if it has left this place.
     pub(super) fn use_of(&mut self, place: Place) -> Result<Option<Use>> {
-        Ok(self.ledger.get(&*self.index, place)?.map(|entry| entry.used))
+        Ok(self.entry(place)?.map(|entry| entry.used))
     }
 
     /// Adds a pin to the counts of its `blocks`. Returns false, and adds nothing, if one of them has left its place or is hidden.
@@ -364,6 +392,18 @@ impl Packs {
         Ok(())
     }
 
+    /// Changes whether blocks count as found, except those that have left their place.
+    pub(super) fn change_source(
+        &mut self,
+        places: impl Iterator<Item = Place>,
+        new: impl Fn(Entry) -> Source,
+    ) -> Result<()> {
+        for place in places {
+            self.update(place, |entry| entry.map(|entry| Entry { source: new(entry), ..entry }))?;
+        }
+        Ok(())
+    }
+
     /// Replaces an entry of the ledger, and keeps the sums of its pack right. Returns the old entry.
     fn update(
         &mut self,
@@ -376,13 +416,16 @@ impl Packs {
             && let Some(mut pack) = self.get(place.pack)?
         {
             for (entry, sign) in [(new, 1), (old, -1)] {
-                let Some(Entry { size, used, .. }) = entry else { continue };
+                let Some(entry @ Entry { size, used, .. }) = entry else { continue };
+                let size_if = |kind| if entry.last_kind() == kind { size } else { 0 };
                 let add = |sum: &mut u64, amount: u64| *sum = sum.saturating_add_signed(sign * amount as i64);
                 add(&mut pack.live_blocks, 1);
                 add(&mut pack.live_bytes, size);
                 add(&mut pack.pinned_blocks, matches!(used, Use::Pins(_)).into());
-                add(&mut pack.unpinned_bytes, if matches!(used, Use::Unpinned(_)) { size } else { 0 });
+                add(&mut pack.unpinned_bytes, size_if(BlockKind::Discarded));
+                add(&mut pack.unclaimed_bytes, size_if(BlockKind::Unclaimed));
             }
+            self.have_finds_changed |= new.is_some_and(|new| new.may_expose_links(old));
             self.set(place.pack, Some(pack))?;
             self.ledger.set(&*self.index, place, new)?;
         }
@@ -423,7 +466,10 @@ impl Packs {
         self.ledger.write(&mut batch);
         for (number, pack) in &self.changed {
             match pack {
-                Some(pack) => batch.put(PACKS, number.to_be_bytes(), pack.encode()),
+                Some(pack) => {
+                    batch.put(PACKS, number.to_be_bytes(), pack.encode());
+                    self.disks.shared.on_changed(pack.disk);
+                }
                 None => batch.delete(PACKS, number.to_be_bytes()),
             }
         }

@@ -15,6 +15,7 @@ use cluster_core::{
     },
 };
 use cluster_unixfs::cid_format::lengthen;
+use std::sync::atomic::Ordering::SeqCst;
 
 /// A pin reports its progress each time that it has found this many blocks.
 const REPORT_EVERY: u64 = 4096;
@@ -159,7 +160,13 @@ impl BlockStore {
     }
 
     /// Lets a broken pin hold up collections no longer. It still keeps the blocks that can be reached from its root.
+    /// The caller makes sure that no other upkeep runs.
     pub(crate) fn abandon(&self, cid: &Cid) -> Result<()> {
+        let is_broken = self.stored_pin(cid)?.is_some_and(|pin| pin.health == Health::Broken);
+        if is_broken && self.due.is_blocked.load(SeqCst) {
+            // Nobody has removed the pin, and any unpinned block may be below a link that it has lost.
+            self.doubt_garbage(|pack| pack.live_blocks > pack.pinned_blocks)?;
+        }
         let _changing = self.pinning.lock();
         if let Some(pin) = self.stored_pin(cid)?.filter(|pin| pin.health == Health::Broken) {
             let mut batch = Batch::new();

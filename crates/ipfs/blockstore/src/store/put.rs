@@ -1,7 +1,13 @@
 //! Stores batches of uploads.
 
 use super::packs::Packs;
-use super::{BlockStore, Result, ledger::Use, pack_file, rows, space::Need, uploads::Upload};
+use super::{
+    BlockStore, Result,
+    ledger::{Source, Use},
+    pack_file, rows,
+    space::Need,
+    uploads::Upload,
+};
 use bytes::Bytes;
 use cluster_core::ports::{
     content::{ContentBlock, MAX_BLOCK},
@@ -122,7 +128,12 @@ impl BlockStore {
         self.space.add_index_rows(records.len() - new.len());
         upload.add_rows(records.iter().map(|(key, ..)| key.as_slice()), batch);
         for (key, head, data) in new {
-            packs.append((key, head.clone(), data), Use::Held, &mut upload.disk.lock(), batch)?;
+            packs.append(
+                (key, head.clone(), data),
+                (Use::Held, Source::Stored),
+                &mut upload.disk.lock(),
+                batch,
+            )?;
             appended.insert(key.clone());
         }
         Ok(None)

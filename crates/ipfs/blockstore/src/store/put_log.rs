@@ -5,7 +5,7 @@
 use super::disk::HOME;
 use super::{
     BlockStore, Result, file_failed,
-    ledger::Use,
+    ledger::{Source, Use},
     pack_file::{self, HEADER},
     pack_scan, put, rows,
     space::Need,
@@ -173,7 +173,12 @@ impl BlockStore {
         for (key, block) in &*blocks {
             self.add_upload_of(key, &mut batch);
             if self.locate_and_keep(key)?.is_none() {
-                packs.append((key, pack_file::head(key, block), block), Use::Held, &mut None, &mut batch)?;
+                packs.append(
+                    (key, pack_file::head(key, block), block),
+                    (Use::Held, Source::Stored),
+                    &mut None,
+                    &mut batch,
+                )?;
             }
         }
         packs.commit(batch, Durability::Flushed)?;

@@ -49,12 +49,14 @@ pub(super) const NEXT_PACK: &[u8] = b"next-pack";
 pub(super) const RECOUNT: &[u8] = b"damage";
 /// The stamp below which garbage is [old](super::old_garbage).
 pub(super) const OLD_GARBAGE: &[u8] = b"old-garbage";
-/// Exists while the node may lack pins: since when.
+/// Exists from when packs were read at a start until the pinset has been walked.
 pub(super) const PINS_UNKNOWN: &[u8] = b"pins-unknown";
 /// Exists while the pins are unknown, if a pack that was read for the index is damaged.
 pub(super) const READ_DAMAGE: &[u8] = b"read-damage";
-/// The ID of the pinset that the node's pins come from.
-pub(super) const PINSET: &[u8] = b"pinset";
+/// Exists once the index has been compared with a pinset.
+pub(super) const HAS_ADOPTED: &[u8] = b"pinset";
+/// The ID of the [foreign content](super::stamping) that the ledger knows of.
+pub(super) const FOREIGN: &[u8] = b"foreign";
 /// The ID of a pinset, and the batch of its change feed up to which its pins were [compared](super::wanted) with the blocks.
 pub(super) const COMPARED: &[u8] = b"compared";
 /// The pack that was verified last, and when.
@@ -138,8 +140,9 @@ pub(super) struct Pack {
     pub(super) live_bytes: u64,
     /// The blocks that a counted pin needs.
     pub(super) pinned_blocks: u64,
-    /// The bytes of the blocks that the ledger shows as unpinned.
+    /// The bytes of the blocks that the ledger shows as unpinned, except the unclaimed ones.
     pub(super) unpinned_bytes: u64,
+    pub(super) unclaimed_bytes: u64,
     /// The ID of the disk that it lies on.
     pub(super) disk: u64,
 }
@@ -159,6 +162,7 @@ impl Pack {
             .int(self.pinned_blocks)
             .int(self.unpinned_bytes)
             .int(self.disk)
+            .int(self.unclaimed_bytes)
             .finish()
     }
 
@@ -174,6 +178,8 @@ impl Pack {
                 unpinned_bytes: row.int().unwrap_or(0),
                 // Format 3 ends here.
                 disk: row.int().unwrap_or(super::disk::HOME),
+                // Format 4 ends here.
+                unclaimed_bytes: row.int().unwrap_or(0),
             })
         })
     }
@@ -186,6 +192,7 @@ pub(super) struct DiskTotals {
     pub(super) bytes: u64,
     pub(super) live_blocks: u64,
     pub(super) garbage_bytes: u64,
+    pub(super) unclaimed_bytes: u64,
     /// At least the size of the largest pack.
     pub(super) largest: u64,
     /// The highest number that a pack has had. No other pack grows.
@@ -204,6 +211,7 @@ impl DiskTotals {
         add(&mut self.bytes, pack.bytes);
         add(&mut self.live_blocks, pack.live_blocks);
         add(&mut self.garbage_bytes, pack.unpinned_bytes + pack.dead_bytes());
+        add(&mut self.unclaimed_bytes, pack.unclaimed_bytes);
         (self.largest, self.last) = (self.largest.max(pack.bytes), self.last.max(number));
     }
 
@@ -219,6 +227,7 @@ impl DiskTotals {
                 it.last,
                 it.version,
                 it.is_dirty.into(),
+                it.unclaimed_bytes,
             ]
         };
         all.iter()
@@ -243,6 +252,7 @@ impl DiskTotals {
                     last,
                     version,
                     is_dirty: row.int()? == 1,
+                    unclaimed_bytes: row.int()?,
                 },
             ))
         };

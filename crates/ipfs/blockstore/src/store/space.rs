@@ -26,6 +26,8 @@ pub struct NodeFigures {
     pub blocks: u64,
     /// Bytes of packs and index.
     pub bytes: u64,
+    /// Bytes of the blocks that were found, and that nothing needs. They are neither garbage nor free space.
+    pub unclaimed_bytes: u64,
     /// Number of damaged blocks that were found since the start.
     pub damaged_blocks: u64,
 }
@@ -136,6 +138,7 @@ impl BlockStore {
         NodeFigures {
             blocks: self.disks.sum(|disk| disk.live_blocks),
             bytes: space.used(),
+            unclaimed_bytes: self.disks.sum(|disk| disk.unclaimed_bytes),
             damaged_blocks: space.damaged_blocks.load(Relaxed),
         }
     }
@@ -154,7 +157,7 @@ impl BlockStore {
 
     /// Returns about how many bytes a collection would free now.
     pub(super) fn collectable_bytes(&self) -> Result<u64> {
-        if self.due.is_blocked.load(SeqCst) || self.needs_recount()? || self.unknown_pins()?.is_some() {
+        if self.due.is_blocked.load(SeqCst) || self.needs_recount()? || self.has_unknown_pins()? {
             return Ok(0);
         }
         Ok(self.disks.targets().map(|disk| self.disks.totals_of(disk.id).garbage_bytes).sum())

@@ -7,7 +7,10 @@ use super::{
     file_failed, ledger, pack_file, packs,
     rows::Pack,
 };
-use cluster_core::ports::datastore::{Batch, Durability};
+use cluster_core::{
+    garbage::BlockOrigin,
+    ports::datastore::{Batch, Durability},
+};
 use std::{collections::BTreeMap, io, ops::Range, path::Path, sync::Arc};
 
 /// So many packs are cheap to look at, also on a spinning disk.
@@ -22,6 +25,10 @@ pub(super) struct Survey {
     pub(super) unknown: Vec<(u64, Range<u64>)>,
     /// The packs that are missing or too short, with their lengths.
     pub(super) short: Vec<(u64, u64)>,
+    /// The bytes that the index knows on the disk, and those that it does not.
+    pub(super) bytes: u64,
+    /// The origin of the blocks that the index does not know.
+    pub(super) origin: BlockOrigin,
 }
 
 pub(super) fn look_up<T: Send + 'static>(
@@ -72,7 +79,10 @@ impl BlockStore {
             short
                 .extend(own.filter(|(number, _)| !found.contains_key(number)).map(|(number, _)| (number, 0)));
         }
-        Ok(Survey { id, disk: disk.clone(), version, unknown, short })
+        let unknown_bytes: u64 = unknown.iter().map(|(_, part)| part.end - part.start).sum();
+        let bytes = self.disks.totals_of(id).bytes + unknown_bytes;
+        let origin = self.origin_on(disk, bytes, found.keys().next_back().copied().unwrap_or(0))?;
+        Ok(Survey { id, disk: disk.clone(), version, unknown, short, bytes, origin })
     }
 
     /// Returns whether the file on `to` is the pack that the index knows, and its old disk no longer offers it.

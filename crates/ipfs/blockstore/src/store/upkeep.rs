@@ -44,6 +44,7 @@ pub(super) struct PendingUpkeep {
     verified_at: AtomicU64,
     last_stamp: Mutex<u64>,
     pub(super) next_garbage_search: Mutex<Instant>,
+    pub(super) next_settling: Mutex<tokio::time::Instant>,
     /// When the lost blocks were last read again.
     restored: Mutex<OncePer>,
     /// The outages of disks for which a recount has been asked for.
@@ -82,6 +83,7 @@ impl PendingUpkeep {
             drains: Mutex::default(),
             last_stamp: last_stamp.into(),
             next_garbage_search: Instant::now().into(),
+            next_settling: tokio::time::Instant::now().into(),
             suspect_packs: Mutex::default(),
             short_packs: Mutex::default(),
             unreadable: Mutex::default(),
@@ -176,6 +178,7 @@ impl BlockStore {
         if self.due.broken.lock().is_empty() {
             self.empty_log()?;
             self.find_old_garbage_if_due(cancel)?;
+            self.settle_unclaimed(cancel)?;
         }
         // The lists of uncounted and of removed pins leave deletion markers behind. A failure shows at the next write.
         _ = self.index.tidy();

@@ -20,10 +20,10 @@ use cluster_core::{
         kept_blocks::KeptStream,
     },
 };
-use cluster_unixfs::LongCid;
+use cluster_unixfs::{LongCid, cid_format};
 use parking_lot::Mutex;
 use std::{
-    collections::{BTreeSet, HashSet},
+    collections::{BTreeSet, HashMap, HashSet},
     ops::Bound::{Included, Unbounded},
     sync::{
         Arc,
@@ -197,17 +197,27 @@ impl BlockStore {
     }
 
     /// Lists the ended uploads that no pin holds. Their roots are left out: an upload may have several, and the caller
-    /// would release it once the last is pinned.
+    /// would release it once the last is pinned. The pieces of a [series](is_series) all end with its latest.
     pub(crate) fn ended_uploads(&self) -> Result<Vec<KeptStream>> {
-        let mut ended = Vec::new();
+        let mut uploads = Vec::new();
+        let mut last_pieces = HashMap::<Vec<u8>, u64>::new();
         for (key, row) in all_rows(&*self.index, Cursor::all(UPLOADS))? {
             let number = rows::number_in(&key)?;
+            let (time, root) = rows::decode(&row, |row| row.int().zip(row.bytes()))?;
+            if is_series(root) {
+                let last = last_pieces.entry(root.to_vec()).or_default();
+                *last = time.max(*last);
+            }
             if !self.uploads.running.lock().contains(&number) {
-                let time = rows::decode(&row, |row| row.int())?;
-                ended.push(KeptStream { id: number.to_string(), ended: UnixMillis(time), roots: Vec::new() });
+                uploads.push((number, time, root.to_vec()));
             }
         }
-        Ok(ended)
+        let as_stream = |(number, time, root): (u64, u64, Vec<u8>)| KeptStream {
+            id: number.to_string(),
+            ended: UnixMillis(last_pieces.get(&root).copied().unwrap_or(time)),
+            roots: Vec::new(),
+        };
+        Ok(uploads.into_iter().map(as_stream).collect())
     }
 
     /// Lists the last root of each complete upload that no pin holds, as a raw CID, with the upload's end.
@@ -354,6 +364,12 @@ impl BlockStore {
 
 pub(super) fn batches_of(upload: u64) -> Cursor {
     Cursor::prefix(UPLOADED, &upload.to_be_bytes())
+}
+
+/// Returns whether uploads with this root are pieces of one transfer. An inlined root names no stored block, so it can only be a
+/// label. `ipfs adopt` sends its batches so, and may copy one pin for days before it makes it.
+fn is_series(root: &[u8]) -> bool {
+    rows::cid_of(root).is_ok_and(|root| cid_format::inlined(&root).is_some())
 }
 
 fn root_key(root: &[u8], upload: u64) -> Vec<u8> {

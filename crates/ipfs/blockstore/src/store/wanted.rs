@@ -1,7 +1,7 @@
 //! Content that the pinset wants is never garbage, however it has come (reference/embedded-node.md#garbage-collection).
 //!
 //! A pin and its root meet when one of them arrives. So only arrivals are compared: new pins, uploads that no pin has taken, and
-//! all pins after packs were read. A copy that was released has not arrived, and stays garbage.
+//! all pins after packs were read. A copy that was released has not arrived, and stays garbage unless it has become the last.
 
 use super::{
     BlockStore, Cancel, Result, failed, indexed_location,
@@ -32,14 +32,20 @@ use std::{
     ops::Bound::Unbounded,
     sync::{Arc, OnceLock, Weak},
 };
+use tokio::sync::{mpsc, oneshot};
 
 /// A row of the change feed may have thousands of changes.
 const EVENT_ROWS: usize = 16;
+
+/// Takes the answer of [`LastCopies::find`](cluster_core::ports::LastCopies::find).
+pub(crate) type LastCopyQuestion = oneshot::Sender<Result<Vec<PinKey>>>;
 
 #[derive(Default)]
 pub(super) struct Wanted {
     /// Not set while the peer is stopped. Weak, because the node is closed last.
     pinset: OnceLock<(Weak<dyn Datastore>, Weak<dyn TrackerPort>)>,
+    /// Where a collection asks for the last copies. The answer needs the network, which the node's threads cannot use.
+    last_copies: OnceLock<mpsc::Sender<LastCopyQuestion>>,
     uploads: Mutex<UploadCursor>,
 }
 
@@ -55,7 +61,13 @@ impl Pinset {
 }
 
 impl BlockStore {
-    pub(crate) fn set_pinset(&self, store: &Arc<dyn Datastore>, tracker: &Arc<dyn TrackerPort>) {
+    pub(crate) fn set_pinset(
+        &self,
+        store: &Arc<dyn Datastore>,
+        tracker: &Arc<dyn TrackerPort>,
+        last_copies: mpsc::Sender<LastCopyQuestion>,
+    ) {
+        _ = self.wanted.last_copies.set(last_copies);
         _ = self.wanted.pinset.set((Arc::downgrade(store), Arc::downgrade(tracker)));
     }
 
@@ -69,6 +81,33 @@ impl BlockStore {
         let Some(pinset) = self.pinset()? else { return Ok(false) };
         let row = pinset.view(|view| read::tracker_row(view, &PinKey::from_cid(cid)))?;
         Ok(row.is_some_and(|row| row.state == TrackedState::Surplus))
+    }
+
+    /// Returns false if the node has a pin of which the pinset knows nothing, or has no pinset.
+    pub(super) fn are_all_pins_in_pinset(&self, cancel: &Cancel) -> Result<bool> {
+        let Some(pinset) = self.pinset()? else { return Ok(false) };
+        let mut after = None;
+        loop {
+            cancel.check()?;
+            let pins = self.pins_after(after)?;
+            let Some(last) = pins.last() else { return Ok(true) };
+            after = Some(last.cid);
+            let keys = Vec::from_iter(pins.iter().map(|pin| PinKey::from_cid(&pin.cid)));
+            if pinset.view(|view| read::tracker_rows(view, &keys))?.iter().any(Option::is_none) {
+                return Ok(false);
+            }
+        }
+    }
+
+    /// Pins again what is here of the pins without a living copy. Every collection begins with this.
+    pub(super) fn pin_last_copies(&self) -> Result<()> {
+        let Some((pinset, peer)) = self.pinset()?.zip(self.wanted.last_copies.get()) else { return Ok(()) };
+        let (question, answer) = oneshot::channel();
+        let keys = cluster_runtime::block_on(async move {
+            peer.send(question).await.ok()?;
+            answer.await.ok()
+        });
+        self.keep_stored(&pinset, keys.ok_or_else(|| failed(StoreError::Closed))??)
     }
 
     /// Pins what has arrived since the last call, if the pinset wants it. The caller makes sure that no other upkeep runs.
@@ -121,8 +160,13 @@ impl BlockStore {
                 match kind {
                     ChangeKind::Pinned(_) => added = Some(key),
                     // A released copy becomes remote too, but not as the first state after a change of its pin.
-                    ChangeKind::Status(state) => keys
-                        .extend(added.take().filter(|added| *added == key && state == TrackedState::Remote)),
+                    ChangeKind::Status(state) => {
+                        let is_new = added.take().is_some_and(|added| added == key);
+                        // A long queue may keep the tracker from a pin that has brought garbage back.
+                        let is_waiting =
+                            is_new && state.wants_pin() && self.stored_pin(&key.cid())?.is_none();
+                        keys.extend((is_waiting || (is_new && state == TrackedState::Remote)).then_some(key));
+                    }
                     _ => {}
                 }
             }

@@ -164,7 +164,7 @@ async fn a_backup_and_a_new_index_cover_all_disks_also_one_that_comes_late() {
     server.unmount("b");
     let (node, copy) = (server.open("a b"), open(&server.path("backup")));
     let mut pins = Some(Vec::from_iter(files.iter().map(|file| (file.root, PinDepth::RECURSIVE))));
-    node.adopt_pins(1, move || Ok(pins.take())).await.unwrap();
+    node.adopt_pins(move || Ok(pins.take())).await.unwrap();
     server.mount("away", "b");
     until(&node, |all| all == [DiskStatus::Ok; 2]).await;
     assert_eq!(collect(&node).await.unwrap(), 0);
@@ -222,7 +222,7 @@ async fn a_copy_of_the_node_gets_no_disk_and_a_lost_folder_makes_no_mount_point_
     server.unmount("a");
     drop(open("node"));
     let node = open("node");
-    assert!(node.unknown_pins().await.unwrap().is_some());
+    assert!(node.has_unknown_pins().await.unwrap());
     server.mount("away", "a");
     until(&node, |all| all[0] == DiskStatus::Ok).await;
     assert!(is_whole(&node, &kept).await);

@@ -46,6 +46,7 @@ async fn set_mfs(node: &Node, file: &FileBlocks) {
 fn packs(folder: &Path) -> Vec<PathBuf> {
     let mut packs: Vec<_> =
         fs::read_dir(folder.join("packs")).unwrap().map(|entry| entry.unwrap().path()).collect();
+    packs.retain(|path| !path.ends_with("stamp"));
     packs.sort();
     packs
 }

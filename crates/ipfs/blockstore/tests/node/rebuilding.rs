@@ -40,7 +40,7 @@ async fn add(folder: &Path, files: &[&FileBlocks]) {
 
 pub(super) async fn adopt(node: &Node, files: &[&FileBlocks]) {
     let mut roots = Some(files.iter().map(|file| (file.root, PinDepth::RECURSIVE)).collect());
-    node.adopt_pins(1, move || Ok(roots.take())).await.unwrap();
+    node.adopt_pins(move || Ok(roots.take())).await.unwrap();
 }
 
 async fn assert_collects_nothing(node: &Node) {
@@ -69,6 +69,8 @@ async fn a_lost_index_is_built_again_and_nothing_is_collected_until_the_pins_are
 
     adopt(&node, &[&kept, &file(4, 1)]).await;
     assert!(!is_pinned(&node, &kept).await);
+    assert_eq!(collect(&node).await.unwrap(), 0);
+    assert_eq!(node.discard_unclaimed().await.unwrap() >> 20, 4);
     assert_eq!(collect(&node).await.unwrap(), 17);
     pin(&node, kept.root, PinDepth::RECURSIVE).await.unwrap();
     node.unpin(kept.root).await.unwrap();
@@ -88,7 +90,6 @@ async fn an_older_index_learns_the_rest_and_keeps_its_pins() {
     copy(&older, &index);
     let node = open(folder.path());
     assert_collects_nothing(&node).await;
-    assert_eq!(node.unknown_pins().await.unwrap().unwrap().pinset, Some(1));
     adopt(&node, &[&later]).await;
     assert_eq!(collect(&node).await.unwrap(), 0);
     assert!(is_pinned(&node, &first).await && is_whole(&node, &later).await);
@@ -109,6 +110,7 @@ async fn index_and_packs_from_both_sides_of_a_compaction_lose_nothing() {
         let node = open(folder.path());
         assert_collects_nothing(&node).await;
         adopt(&node, &[&kept]).await;
+        node.discard_unclaimed().await.unwrap();
         collect(&node).await.unwrap();
         assert!(is_whole(&node, &kept).await && !folder.path().join("index.old").exists(), "older {part}");
         assert_eq!((node.figures().blocks, node.figures().damaged_blocks), (6, 0));

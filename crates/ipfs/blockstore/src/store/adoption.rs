@@ -1,13 +1,13 @@
-//! Packs do not say what is pinned. So after the index has learnt blocks from them, nothing is collected until the caller
-//! names the pins (reference/embedded-node.md#rebuilding-the-index).
+//! Packs do not say what is pinned. So after the index has learnt blocks from them, nothing is collected until the pinset has been
+//! walked once (reference/embedded-node.md#rebuilding-the-index).
 
 use super::{
-    BlockStore, Cancel, Result, meta_number, open,
-    rows::{self, Health, META, NodePin, PINS_UNKNOWN, PINSET, READ_DAMAGE},
+    BlockStore, Cancel, Result, open,
+    rows::{self, HAS_ADOPTED, Health, META, NodePin, PINS_UNKNOWN, READ_DAMAGE},
 };
 use cid::Cid;
 use cluster_core::{
-    PinDepth, UnixMillis,
+    PinDepth,
     ports::{
         datastore::{Batch, Durability},
         ipfs_connector::IpfsError,
@@ -15,34 +15,26 @@ use cluster_core::{
 };
 use cluster_unixfs::cid_format::lengthen;
 
-/// Says that the node may lack pins.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct UnknownPins {
-    /// When the node found blocks that its index did not know.
-    pub since: UnixMillis,
-    /// The ID of the pinset that the node served before, if its index still knows that.
-    pub pinset: Option<u64>,
-}
-
 impl BlockStore {
-    pub(crate) fn unknown_pins(&self) -> Result<Option<UnknownPins>> {
-        let Some(since) = meta_number(&*self.index, PINS_UNKNOWN)? else { return Ok(None) };
-        Ok(Some(UnknownPins { since: UnixMillis(since), pinset: meta_number(&*self.index, PINSET)? }))
+    pub(crate) fn has_unknown_pins(&self) -> Result<bool> {
+        Ok(self.row(META, PINS_UNKNOWN)?.is_some())
     }
 
     pub(super) fn check_pins_are_known(&self) -> Result<()> {
-        let cause = "no garbage was collected: its index was built again from the packs, and it is not known yet which \
-                     blocks are pinned. The peer's log says what it waits for";
-        self.unknown_pins()?.map_or(Ok(()), |_| Err(IpfsError::Storage { cause: cause.to_owned() }))
+        if self.has_unknown_pins()? {
+            let cause = "no garbage was collected: its index was built again from the packs, and is yet to be compared with the \
+                         pinset. The peer's log says why that has failed";
+            return Err(IpfsError::Storage { cause: cause.to_owned() });
+        }
+        Ok(())
     }
 
     pub(crate) fn adopt_pins(
         &self,
-        pinset: u64,
         mut next_page: impl FnMut() -> Result<Option<Vec<(Cid, PinDepth)>>>,
         cancel: &Cancel,
     ) -> Result<()> {
-        let (were_unknown, reloads_before) = (self.unknown_pins()?.is_some(), self.packs()?.reloads());
+        let (were_unknown, reloads_before) = (self.has_unknown_pins()?, self.packs()?.reloads());
         let (mut batch, is_damaged) = (Batch::new(), self.row(META, READ_DAMAGE)?.is_some());
         // Also if the pins count as known: an index from a backup may lack a pin whose blocks it has.
         while self.adopt_page(&mut next_page, is_damaged)? {
@@ -57,7 +49,7 @@ impl BlockStore {
             batch.delete(META, rows::OLD_GARBAGE);
         }
         batch.delete(META, READ_DAMAGE);
-        batch.put(META, PINSET, rows::number_row(pinset));
+        batch.put(META, HAS_ADOPTED, []);
         let mut packs = self.packs()?;
         if packs.reloads() != reloads_before {
             return Err(IpfsError::Storage {
@@ -67,7 +59,8 @@ impl BlockStore {
         packs.commit(batch, Durability::Flushed)?;
         drop(packs);
         if were_unknown {
-            tracing::info!(target: "node", "the pins are known: garbage can be collected again");
+            let unclaimed_bytes = self.figures().unclaimed_bytes;
+            tracing::info!(target: "node", unclaimed_bytes, "the pins are known: garbage can be collected again");
         }
         open::remove_old_index(&self.config.folder)
     }

@@ -1,0 +1,156 @@
+//! Stamps the disks with the revision of the peer's store, and judges their stamps when they come into service (ADR 0039).
+//!
+//! A missing or old stamp costs no content: blocks that the index does not know then count as found.
+
+use super::{
+    BlockStore, Result,
+    disk::{Disk, Io},
+    failed, file_failed, meta_number,
+    rows::{self, FOREIGN, META},
+    stamp_file::{self, Stamp},
+    survey::{Survey, look_up},
+};
+use cluster_core::{
+    garbage::{
+        BlockOrigin,
+        store_runs::{self, Revision, StoreRuns},
+    },
+    ports::{
+        Datastore,
+        datastore::{Batch, Durability},
+    },
+};
+use parking_lot::Mutex;
+use std::sync::{
+    Arc,
+    atomic::{AtomicU64, Ordering::SeqCst},
+};
+
+/// What the node knows of the store.
+pub(super) struct Stamping {
+    /// The ID of this run.
+    run: u64,
+    runs: Mutex<StoreRuns>,
+    /// Not 0 while the node may have content that the store does not know: unclaimed blocks, or pins of an earlier store. Each
+    /// find draws a new random ID. Only an index with the ID of a stamp can tell that content from the rest.
+    foreign: AtomicU64,
+    /// Held while stamps are written.
+    writing: Mutex<()>,
+}
+
+impl Stamping {
+    pub(super) fn open(index: &dyn Datastore, runs: StoreRuns) -> Result<Self> {
+        Ok(Self {
+            run: cluster_runtime::random(),
+            runs: runs.into(),
+            foreign: meta_number(index, FOREIGN)?.unwrap_or(0).into(),
+            writing: Mutex::default(),
+        })
+    }
+}
+
+impl BlockStore {
+    /// Returns the origin of those blocks on `disk` that the index does not know. Its packs have `bytes`, and go up to `last_pack`.
+    pub(super) fn origin_on(&self, disk: &Arc<Disk>, bytes: u64, last_pack: u64) -> Result<BlockOrigin> {
+        let Some(stamp) = look_up(disk, |folder| Ok(Stamp::read(folder)))? else {
+            return Ok(BlockOrigin::Found);
+        };
+        let is_store_current = self.stamping.runs.lock().covers(stamp.revision);
+        let is_foreign_known = [0, self.stamping.foreign.load(SeqCst)].contains(&stamp.foreign);
+        let is_proven = is_store_current && is_foreign_known && stamp.fits(bytes, last_pack);
+        Ok(if is_proven { BlockOrigin::Stored } else { BlockOrigin::Found })
+    }
+
+    /// Takes note of disks that come into service. Call this before they may be stamped.
+    pub(super) fn note_origins(&self, surveys: &[Survey]) {
+        if surveys.iter().any(|survey| survey.origin == BlockOrigin::Found && survey.bytes > 0) {
+            self.on_foreign_content();
+        }
+    }
+
+    pub(super) fn has_foreign_content(&self) -> bool {
+        self.stamping.foreign.load(SeqCst) != 0
+    }
+
+    pub(super) fn on_foreign_content(&self) {
+        self.set_foreign(cluster_runtime::random().max(1));
+    }
+
+    pub(super) fn on_all_content_known(&self) {
+        self.set_foreign(0);
+    }
+
+    fn set_foreign(&self, id: u64) {
+        self.stamping.foreign.store(id, SeqCst);
+        self.disks.in_service().for_each(|(disk, _)| self.disks.shared.on_changed(disk));
+    }
+
+    /// Counts a change in `store`, and stamps the disks that have changed since the last call.
+    pub(crate) fn stamp_disks(&self, store: &dyn Datastore) -> Result<()> {
+        let _writing = self.stamping.writing.lock();
+        let changed = std::mem::take(&mut *self.disks.shared.unstamped.lock());
+        if changed.is_empty() {
+            return Ok(());
+        }
+        let try_again = |id: &u64| self.disks.shared.on_changed(*id);
+        let stamp = self.advance(store).inspect_err(|_| changed.iter().for_each(try_again))?;
+        for id in &changed {
+            // One that returns is stamped then.
+            let Some(disk) = self.disks.with_id(*id) else { continue };
+            if let Err(error) = self.write_stamp(*id, disk, stamp) {
+                tracing::debug!(target: "node", %error, "cannot stamp a disk; trying again with its next change");
+            }
+        }
+        Ok(())
+    }
+
+    /// Records in the stamps that no pack will change any more. Does nothing unless this run has stamped.
+    pub(super) fn close_stamps(&self) {
+        let _writing = self.stamping.writing.lock();
+        let latest = self.stamping.runs.lock().latest();
+        let Some(revision) = latest.filter(|revision| revision.run == self.stamping.run) else { return };
+        let Ok(stamp) = self.stamp_at(revision) else { return };
+        for (id, disk) in self.disks.in_service() {
+            let final_bytes = Some(self.disks.totals_of(id).bytes);
+            _ = self.write_stamp(id, disk, Stamp { final_bytes, ..stamp });
+        }
+    }
+
+    fn advance(&self, store: &dyn Datastore) -> Result<Stamp> {
+        let runs = store_runs::advance(store, self.stamping.run).map_err(failed)?;
+        let revision = runs.latest().unwrap_or(Revision { run: self.stamping.run, changes: 0 });
+        *self.stamping.runs.lock() = runs;
+        self.stamp_at(revision)
+    }
+
+    /// Makes sure that the index is not behind the stamp that it returns.
+    fn stamp_at(&self, revision: Revision) -> Result<Stamp> {
+        let foreign = self.stamping.foreign.load(SeqCst);
+        if meta_number(&*self.index, FOREIGN)?.unwrap_or(0) != foreign {
+            let mut batch = Batch::new();
+            batch.put(META, FOREIGN, rows::number_row(foreign));
+            self.commit(batch, Durability::Flushed)?;
+        }
+        let next_pack = self.packs.lock().next_number();
+        Ok(Stamp { revision, foreign, next_pack, final_bytes: None })
+    }
+
+    fn write_stamp(&self, id: u64, disk: &Arc<Disk>, stamp: Stamp) -> Result<()> {
+        // A disk that is just being attached must keep its stamp until that is judged.
+        let is_ready = {
+            let state = disk.state.lock();
+            state.is_synced && state.write_error.is_none()
+        };
+        if !is_ready {
+            return Ok(());
+        }
+        if look_up(disk, |folder| Ok(folder.join(stamp_file::NAME).exists()))? {
+            let written = disk.run(Io::Write, move |disk| stamp.write(&disk.packs));
+            return written.map_err(|error| file_failed(&disk.packs, &error));
+        }
+        self.packs()?.change_folder(id, move |folder| {
+            stamp.write(folder)?;
+            cluster_runtime::sync_parent(&folder.join(stamp_file::NAME))
+        })
+    }
+}
