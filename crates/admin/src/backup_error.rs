@@ -13,9 +13,9 @@ pub enum BackupError {
         /// What is wrong with it.
         source: cluster_backup::ReadError,
     },
-    /// The keyring cannot be read.
+    /// The keyring or the file of revocations cannot be read.
     #[error(transparent)]
-    Keyring(#[from] cluster_config::SideFileError),
+    SideFile(#[from] cluster_config::SideFileError),
     /// The key for that file cannot be had.
     #[error(transparent)]
     Key(#[from] cluster_backup::KeyError),

@@ -18,6 +18,15 @@ pub(crate) enum LaterUnpins {
     Kept,
 }
 
+/// Applies the revocations and takedowns that the peer's folder has kept, also if its store is lost.
+pub(crate) fn merge_revocations(restored: &dyn Datastore, base: &std::path::Path) -> Result<(), StateError> {
+    let rows = cluster_config::RevocationsFile::of(base).read().map_err(crate::BackupError::from)?;
+    if !rows.is_empty() {
+        Change::from(rows).store(restored)?;
+    }
+    Ok(())
+}
+
 /// Returns whether `old` had tables.
 ///
 /// The operator's claim is a row only while a CID has other claims. The later tables alone would therefore end it, or lack it,

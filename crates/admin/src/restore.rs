@@ -79,6 +79,7 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
         peer,
         if was_member { LaterUnpins::Undone } else { LaterUnpins::Kept },
     )?;
+    later_tables::merge_revocations(&*store, &prepared.base)?;
     let is_unreadable = cleanup::is_unreadable(old.as_deref());
     let consensus = if was_member { ConsensusKind::Raft } else { ConsensusKind::Crdt };
     let expiring = Expiring::postpone(prepared, consensus, &store, old.as_deref())?;

@@ -60,6 +60,7 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
     {
         revived_pins::pin_again(prepared, &store, &*replaced, layout.run)?;
     }
+    later_tables::merge_revocations(&*store, &prepared.base)?;
     let has_later_tables =
         later_tables::merge(&*store, old.as_deref(), prepared.identity.id(), LaterUnpins::Undone)?;
     let expiring = Expiring::postpone(prepared, layout.consensus, &store, old.as_deref())?;
@@ -142,10 +143,10 @@ fn report(prepared: &Prepared, manifest: &Manifest, has_later_tables: bool) {
              them, run `state cleanup` and restore again"
         );
     }
-    eprintln!("content that was taken down since then may be served again: check `cluster-ctl deny ls`");
+    eprintln!("later takedowns apply only if this folder has seen them: check `cluster-ctl deny ls`");
     if manifest.contents.tokens > 0 {
         eprintln!(
-            "warning: tokens that were revoked since then may work again: check `cluster-ctl token ls`"
+            "tokens that were revoked later stay so only if this folder has seen that: check `cluster-ctl token ls`"
         );
     }
     let local = prepared.identity.id().to_string();

@@ -29,6 +29,7 @@ mod public_file;
 mod public_guest;
 mod raft_member;
 mod raft_metrics;
+mod revocations;
 mod running_peer;
 pub(crate) mod settings;
 mod shared_settings;

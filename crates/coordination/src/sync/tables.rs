@@ -62,6 +62,8 @@ pub(crate) struct State {
     claims_checked: Mutex<Option<tokio::time::Instant>>,
     /// Whether the last attempt to save the record of trust has failed.
     is_trust_failing: AtomicBool,
+    /// Wakes [`Tables::next_rows`].
+    reloaded: tokio::sync::Notify,
 }
 
 /// Digests of the tables, as a ping has them.
@@ -74,6 +76,12 @@ struct Summary {
 }
 
 impl Tables {
+    /// Waits until the small tables were read again since the last call, and returns them. It is for one caller.
+    pub async fn next_rows(&self) -> Arc<Rows> {
+        self.state.reloaded.notified().await;
+        self.roster.rows()
+    }
+
     /// Puts `key` into a set or takes it out; turns a switch on or off.
     pub(crate) async fn set<T: Table<Row = ()>>(&self, key: T::Key, is_in: bool) -> Result<(), ApiError> {
         let write = Write::set::<T>(&key, is_in);
@@ -219,6 +227,7 @@ impl Tables {
         });
         let (old, stored_trust) = (self.roster.rows(), rows.about_trust());
         self.roster.set_rows(rows);
+        self.state.reloaded.notify_one();
         *self.state.summary.lock() = Some(summary);
         self.save_trust().await;
         self.follow_retirements(&self.roster.rows(), before.map(|_| &*old)).await;

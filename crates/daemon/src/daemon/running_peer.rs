@@ -71,6 +71,11 @@ impl RunningPeer {
                 super::kubo_denylist::keep_up(prepared.base.clone(), takedowns),
             );
         }
+        if !config.cluster.follower_mode {
+            let file = cluster_config::RevocationsFile::of(&prepared.base);
+            let job = super::revocations::keep_up(file, assembly.peer.tables.clone());
+            tasks.run_until_stop("revocations", OnEnd::Nothing, job);
+        }
         assembly.start_raft(prepared, bootstrap, &tasks).await?;
         assembly.start_joining(bootstrap, &tasks);
         for address in assembly.swarm.network().local_addresses() {

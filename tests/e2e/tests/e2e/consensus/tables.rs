@@ -60,6 +60,8 @@ fn a_revoked_token_is_dropped_only_when_all_know_and_no_backup_brings_it_back() 
         .for_each(|(number, peer)| drop(create(peer, &format!("later-{number}"))));
     fleet.members[1].peer.stop().unwrap();
     fs::remove_dir_all(fleet.members[1].peer.base().join("store")).unwrap();
+    // The floor alone must do.
+    fs::remove_file(fleet.members[1].peer.base().join("revocations.json")).unwrap();
     fleet.members[1]
         .peer
         .run(&["state", "restore", "--force", &backup])

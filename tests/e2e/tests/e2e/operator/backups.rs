@@ -148,6 +148,7 @@ fn an_old_backup_costs_no_later_content_sequence_or_revocation() {
     let sequence = publish(&peer);
 
     restore(&mut peer, "peer/store");
+    assert_eq!(answer(&peer, REST, &revoked, "GET /id").0, 401, "the folder has kept the revocation");
     collect(&peer);
     run(&peer, &token, &format!("{has_later_pin}; ipfs files read /later | cmp - <(seq 80000)")).ok();
     assert!(publish(&peer) > sequence);
