@@ -315,6 +315,7 @@ fn an_export_keeps_links_modes_and_pipes() {
     assert!(fs::symlink_metadata(&link).unwrap().is_symlink());
     assert_eq!(fs::read_to_string(&target).unwrap().lines().count(), 1);
     assert_eq!(fs::metadata(&target).unwrap().permissions().mode() & 0o777, 0o640);
+    assert!(fs::read_to_string(folder.join("target.kept-1")).unwrap().starts_with("older"));
     let piped = export(Path::new("/dev/stdout"));
     assert!(piped.status.success() && piped.stdout == fs::read(&target).unwrap(), "{piped:?}");
     let new = folder.join("new");

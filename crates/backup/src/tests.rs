@@ -37,6 +37,12 @@ fn only_a_whole_file_with_the_right_key_is_read() {
         assert!(read(&flipped, 1).is_err(), "flipped at {place}");
     }
     assert!(read(&[&file[..], b"more"].concat(), 1).is_err());
+
+    let encrypted = Encrypted::open(&file[..]).unwrap();
+    let pass = |secret| encrypted.header().pass_key_to(&[key(secret)], &key(3).recipient());
+    assert!(matches!(pass(2), Err(ReadError::WrongKey)));
+    let passed = pass(1).unwrap();
+    assert_eq!(encrypted.with_file_key(&passed, &key(3)).unwrap().flatten().collect::<Vec<_>>(), rows);
 }
 
 #[test]

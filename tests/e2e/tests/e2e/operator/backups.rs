@@ -175,6 +175,9 @@ fn a_backup_is_guarded_and_a_bad_one_changes_nothing() {
     run(&peer, "", "ctl backup peer").fails_with("regular file");
     assert_eq!(peer.rest("POST", &format!("/backup?recipient={RECIPIENT}")).unwrap().status, 400);
     warns(&peer, "ctl backup plain.age; ! grep confidential plain.age", "cluster secret");
+    assert_eq!(run(&peer, "", "cat plain.age.kept-1").ok(), "earlier");
+    run(&peer, "", "echo word >phrase; ctl backup --passphrase-file phrase ./phrase")
+        .fails_with("has the key");
     assert_eq!(run(&peer, "", "stat -c %a plain.age; ctl audit | grep -c 'POST /backup'").ok(), "600\n1");
     run(
         &peer,
@@ -213,9 +216,12 @@ fn a_backup_names_what_a_kubo_or_a_silent_peer_has() {
     let first = TestPeer::start(Node, &[]).unwrap();
     let mut second = first.add_peer(Kubo, &[("CLUSTER_PEERNAME", "second")]).unwrap();
     run(&second, "", "ctl pin add --no-status bafkqaaa; ipfs key gen shop; ipfs files mkdir /own").ok();
-    let Ran { out, err, .. } = run(&first, "", "ctl backup cluster.age");
+    let Ran { code, out, err, .. } = run(&first, "", "ctl backup cluster.age");
     assert!(
-        out.starts_with("PARTIAL") && err.contains("\"shop\"") && err.contains("(MFS) of the Kubo"),
+        code == 0
+            && out.starts_with("PARTIAL")
+            && err.contains("\"shop\"")
+            && err.contains("(MFS) of the Kubo"),
         "{out}{err}"
     );
     second.peer.kill().unwrap();
@@ -224,6 +230,69 @@ fn a_backup_names_what_a_kubo_or_a_silent_peer_has() {
         ran.code == 4 && ran.err.contains("only second") && !first.path("strict.age").exists(),
         "{ran:?}"
     );
+    assert_eq!(run(&first, "", "ctl backup nightly.age").code, 4);
+    assert_eq!(run(&first, "", "ctl backup verify nightly.age").code, 4);
+}
+
+#[test]
+fn a_backup_replaces_only_a_file_of_which_it_lacks_nothing() {
+    let mut first = TestPeer::start(Node, &[]).unwrap();
+    let mut second = first.add_peer(Node, &[]).unwrap();
+    let back_up =
+        format!("cd {:?}; ctl backup own.age; ctl backup -r {RECIPIENT} sealed.age", first.path(""));
+    let kept = |peer: &TestPeer| run(peer, "", "find . -name '*.kept-*' -printf '%P\\n' | sort | xargs").ok();
+    let token = fill(&first, "acme");
+    run(
+        &first,
+        "",
+        &format!("ctl pin add --no-status bafkqaaa; {back_up}; service state export -f pins.json"),
+    )
+    .ok();
+    run(&first, &token, "ctl name rm --force blog").ok();
+    run(&first, "", "ctl pin rm --no-status bafkqaaa; service state export -f pins.json").ok();
+    let report = run(&first, "", "ctl backup verify own.age").ok();
+    assert!(report.contains("names with their keys: 1 removed"), "{report}");
+    run(&second, "", &back_up).ok();
+    assert_eq!(kept(&first), "", "removals are no loss, on any writer");
+
+    second.peer.stop().and_then(|()| first.peer.stop()).unwrap();
+    let offline = run(&first, "", &format!("ctl backup verify -i <(echo {IDENTITY}) sealed.age")).ok();
+    assert!(offline.contains("tenants: 1") && offline.contains("Not compared"), "{offline}");
+    run(&first, "", "ctl backup verify -i peer/identity.json <(head -c -1 own.age)").fails_with("truncated");
+    let import =
+        "sha256sum <own.age >good; rm -r peer/store; head -n 1 pins.json | service state import --force
+        service state export -f pins.json";
+    warns(&first, import, "kept as");
+    first.peer.start().unwrap();
+    let ran = run(&first, "", "ctl --enc json backup verify own.age");
+    let report: Value = serde_json::from_str(&ran.out).unwrap();
+    assert!(ran.code >= 3 && report["differences"]["tenants"]["missing"] == 1, "{ran:?}");
+    for _night in 0..2 {
+        // The other peer is off, so these may be partial.
+        run(&first, "", &format!("set +e; {back_up}"));
+        assert_eq!(kept(&first), "own.age.kept-1 pins.json.kept-1 sealed.age.kept-1");
+    }
+    run(&first, "", "sha256sum <own.age.kept-1 | cmp - good").ok();
+}
+
+#[test]
+fn a_copy_of_the_content_is_checked_against_hashes_and_pins() {
+    let mut peer = TestPeer::start(Node, &[]).unwrap();
+    let add = "head -c 600K /dev/urandom | ctl add -Q --wait -";
+    let cid = run(&peer, "", &format!("{add}; service ipfs backup copy; {add} >/dev/null")).ok();
+    let rot = "cp -Rp copy rotten; pack=$(ls -S rotten/packs/*.pack | head -n 1)
+        printf damaged | dd of=$pack bs=1 seek=9000 conv=notrunc status=none";
+    run(&peer, "", rot).ok();
+    for is_running in [true, false] {
+        let report = run(&peer, "", "service ipfs backup verify copy").ok();
+        assert!(report.contains("whole: 1 | incomplete: 0 | not on this peer at the time: 1"), "{report}");
+        let ran = run(&peer, "", "service ipfs backup verify rotten");
+        let is_found = ran.out.contains("DAMAGED") && ran.out.contains(&format!("{cid} | INCOMPLETE"));
+        assert!(ran.code == 1 && is_found, "{ran:?}");
+        if is_running {
+            peer.peer.stop().unwrap();
+        }
+    }
 }
 
 #[test]

@@ -143,7 +143,9 @@ fn upgrade_peer_by_peer(variable: &'static str, consensus: &'static str) {
             customers.iter().for_each(|customer| customer.check(peer, number));
             // An upgraded store is no new one, and an old peer's answers raise no doubt.
             if step > number {
-                let is_sure = || Ok(run(peer, "", "ctl health content; ctl backup cluster.age").code == 0);
+                let is_sure = || {
+                    Ok(run(peer, "", "ctl health content; ctl backup cluster.age || [ $? = 4 ]").code == 0)
+                };
                 peer.until("it gives a verdict and a backup", is_sure).unwrap();
             }
         }
