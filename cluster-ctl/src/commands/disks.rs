@@ -132,7 +132,7 @@ impl Text for Disk {
     }
 }
 
-/// Says why a disk has failed, or whether it may be removed.
+/// Says why a disk has failed, whether it may be removed, and how much on it is unclaimed.
 fn notes(disk: &Disk) -> impl Iterator<Item = String> {
     let verdict = match &*disk.status {
         "drained" if !disk.drain_problems.is_empty() => Some("it has no packs left"),
@@ -142,5 +142,7 @@ fn notes(disk: &Disk) -> impl Iterator<Item = String> {
         _ => None,
     };
     let problems = disk.drain_problems.iter().map(|problem| format!("keep it: {problem}"));
-    verdict.map(str::to_owned).into_iter().chain(problems)
+    let unclaimed =
+        (disk.unclaimed_bytes > 0).then(|| format!("unclaimed: {}", BinaryBytes(disk.unclaimed_bytes)));
+    verdict.map(str::to_owned).into_iter().chain(problems).chain(unclaimed)
 }

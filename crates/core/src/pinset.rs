@@ -5,6 +5,7 @@
 
 pub mod backend;
 pub mod check;
+pub mod companions;
 pub mod counters;
 pub mod events;
 pub mod fingerprint;

@@ -392,6 +392,10 @@ impl HealthApi for FakeApi {
         self.metrics.lock().iter().filter(|metric| metric.name == name).cloned().collect()
     }
 
+    fn discard_unclaimed(&self, _: Scope) -> BoxFuture<'_, Vec<cluster_core::ports::health_api::Discarded>> {
+        Box::pin(std::future::ready(Vec::new()))
+    }
+
     fn collect_garbage(&self, scope: Scope) -> Answer<'_, Vec<RepoGc>> {
         let answer = self.called(format!("collect_garbage {scope:?}"));
         let outcomes = self.garbage.lock().clone();

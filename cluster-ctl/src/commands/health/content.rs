@@ -75,6 +75,13 @@ impl Text for ContentHealth {
         let (copies, bytes) =
             (amount(self.moving_copies, ("copy", "copies")), BinaryBytes(self.moving_bytes));
         writeln!(out, "moving: {copies}, {bytes}{}", if self.rebalancing { " (rebalancing)" } else { "" })?;
+        if self.unclaimed_bytes > 0 {
+            let size = BinaryBytes(self.unclaimed_bytes);
+            writeln!(
+                out,
+                "unclaimed: {size}, kept until a pin needs it or `cluster-ctl ipfs gc --unclaimed` deletes it"
+            )?;
+        }
         if !self.problems.is_empty() {
             writeln!(out, "problems:")?;
             self.problems.iter().try_for_each(|problem| writeln!(out, "{}", problem_line(problem)))?;
@@ -110,6 +117,9 @@ impl Text for Fills<'_> {
                     fill(peer.bytes),
                     ByteSize::readable(peer.capacity, peer.capacity)
                 )?,
+            }
+            if peer.unclaimed_bytes > 0 {
+                write!(out, " | {} unclaimed", BinaryBytes(peer.unclaimed_bytes))?;
             }
             let state = [(peer.retired, " | RETIRED"), (peer.draining, " | DRAINING")]
                 .into_iter()

@@ -23,8 +23,8 @@ pub(crate) fn routes() -> Vec<Route> {
             .details(
                 "It returns an array of the [disks](disks.md) of the trusted peers that answer. Each \
                  has `peer`, `peername`, `path`, `has_index`, `status` (`ok`, `failed`, `draining` or \
-                 `drained`), `error`, `drain_problems`, `bytes`, `capacity`, `free`, `errors` and \
-                 `latency_seconds`.",
+                 `drained`), `error`, `drain_problems`, `bytes`, `unclaimed_bytes`, `capacity`, `free`, \
+                 `errors` and `latency_seconds`.",
             )
             .takes(&[LOCAL])
             .json::<Vec<Disk>>("Those of the peers that answer."),

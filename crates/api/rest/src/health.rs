@@ -5,7 +5,7 @@ use crate::{
     parameters::{CONSISTENCY, Kind::Text, LOCAL, in_path},
     ports::{Port, Readable},
     request::path,
-    route::{Operation, Own, Permission, Refused, Route, Shared, get, post},
+    route::{Operation, Own, Permission, Refused, Route, Shared, delete, get, post},
 };
 use axum::extract::Request;
 use cluster_api_server::{
@@ -13,8 +13,8 @@ use cluster_api_server::{
     reply::{Reply, empty, object},
 };
 use cluster_api_types::{
-    Alert, Bandwidth, BandwidthByProtocol, ConnectGraph, CrdtHealth, GlobalRepoGc, Metric, NetworkHealth,
-    RaftHealth, Totals,
+    Alert, Bandwidth, BandwidthByProtocol, ConnectGraph, CrdtHealth, Discarded, GlobalRepoGc, Metric,
+    NetworkHealth, RaftHealth, Totals,
 };
 use cluster_core::ports::{HealthApi, PeerApi, StatusApi, cluster_api::Scope};
 use http::StatusCode;
@@ -49,6 +49,15 @@ pub(crate) fn routes() -> Vec<Route> {
             .tag("ipfs")
             .takes(&[LOCAL])
             .json::<GlobalRepoGc>("The removed blocks, by peer."),
+        delete("/ipfs/unclaimed", Permission::ADMIN, Refused, discard_unclaimed)
+            .operation("discardUnclaimed", "Turn the unclaimed blocks of the embedded nodes into garbage")
+            .details(
+                "The next collection deletes these [blocks](embedded-node.md#unclaimed-blocks). It returns an array with \
+                 `peer`, `peername`, `bytes` and, if that peer has failed, `error`.",
+            )
+            .tag("ipfs")
+            .takes(&[LOCAL])
+            .json::<Vec<Discarded>>("How much that is, by peer."),
         get("/health/graph", Permission::READ, Refused, get_graph)
             .operation("getGraph", "Get the graph of connections")
             .details("It says which peers and IPFS daemons are connected to each other.")
@@ -154,4 +163,10 @@ async fn collect_garbage(Port(health): Port<dyn HealthApi>, request: Request) ->
         Some(failed) => answer(StatusCode::INTERNAL_SERVER_ERROR, &failed.error),
         None => object(StatusCode::OK, &GlobalRepoGc::from(&outcomes[..])),
     })
+}
+
+async fn discard_unclaimed(Port(health): Port<dyn HealthApi>, request: Request) -> Answer {
+    let scope = Query::parse(request.uri().query()).scope();
+    let outcomes = health.discard_unclaimed(scope).await;
+    Ok(object(StatusCode::OK, &Vec::from_iter(outcomes.into_iter().map(Discarded::from))))
 }

@@ -23,6 +23,8 @@ pub struct Disk {
     pub has_index: bool,
     /// The size of its packs.
     pub bytes: u64,
+    /// The size of its blocks that no pin claims. They are kept.
+    pub unclaimed_bytes: u64,
     /// Its configured capacity, or else the size of its file system.
     pub capacity: u64,
     /// How many more bytes it takes. Disks on one file system share them.
@@ -45,6 +47,7 @@ impl From<DiskReport> for Disk {
             fault: error,
             has_index,
             bytes,
+            unclaimed_bytes,
             capacity,
             free,
             errors,
@@ -59,6 +62,7 @@ impl From<DiskReport> for Disk {
             error,
             has_index,
             bytes,
+            unclaimed_bytes,
             capacity,
             free,
             errors,

@@ -57,6 +57,7 @@ mod timestamp;
 mod token;
 mod totals;
 mod trust;
+mod unclaimed;
 mod version;
 
 pub use activity::{FetchProgress, PinActivity, VerbosePinInfo};
@@ -103,4 +104,5 @@ pub use timestamp::{Timestamp, TimestampError};
 pub use token::{PeerAddBody, Token};
 pub use totals::Totals;
 pub use trust::{ExportedSecret, PeerTrust, SecretRecipient, SecretStatus, TrustReport};
+pub use unclaimed::Discarded;
 pub use version::Version;

@@ -37,6 +37,8 @@ pub struct ContentHealth {
     pub moving_bytes: u64,
     /// Pins that the planner cannot help.
     pub stuck: u64,
+    /// The size of the blocks that the nodes have found, and that no pin claims. They are kept.
+    pub unclaimed_bytes: u64,
     /// What is wrong, and why.
     pub problems: Vec<Problem>,
     /// The peer that plans.
@@ -83,6 +85,8 @@ pub struct PeerContent {
     pub bytes: u64,
     /// Bytes that it may store; 0 if it does not answer.
     pub capacity: u64,
+    /// The size of its unclaimed blocks.
+    pub unclaimed_bytes: u64,
     /// Only in the plan of a rebalance: the bytes that it would hold afterwards.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bytes_after: Option<u64>,
@@ -144,6 +148,7 @@ impl From<core::ContentHealth> for ContentHealth {
             moving_copies: health.moving_copies,
             moving_bytes: health.moving_bytes,
             stuck: health.stuck,
+            unclaimed_bytes: health.peers.iter().map(|peer| peer.unclaimed_bytes).sum(),
             problems: health.problems.into_iter().map(Problem::from).collect(),
             planner: health.planner.as_ref().map(PeerText::from),
             paused: health.is_paused,
@@ -171,6 +176,7 @@ impl From<core::PeerContent> for PeerContent {
             pins,
             bytes,
             capacity,
+            unclaimed_bytes,
         } = content;
         Self {
             peer: PeerText::from(&peer),
@@ -181,6 +187,7 @@ impl From<core::PeerContent> for PeerContent {
             pins,
             bytes,
             capacity,
+            unclaimed_bytes,
             bytes_after: None,
         }
     }

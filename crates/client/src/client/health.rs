@@ -3,7 +3,8 @@
 use super::{Call, Client, pins::local};
 use crate::{ClientError, Scope};
 use cluster_api_types::{
-    Alert, BandwidthByProtocol, ConnectGraph, CrdtHealth, GlobalRepoGc, Metric, NetworkHealth, RaftHealth,
+    Alert, BandwidthByProtocol, ConnectGraph, CrdtHealth, Discarded, GlobalRepoGc, Metric, NetworkHealth,
+    RaftHealth,
 };
 use http::Method;
 
@@ -75,6 +76,15 @@ impl Client {
     pub async fn metrics(&self, name: &str) -> Result<Vec<Metric>, ClientError> {
         let call = Call::new(Method::GET, "/monitor/metrics").segment(name);
         self.object::<Option<_>>(call).await.map(Option::unwrap_or_default)
+    }
+
+    /// Turns the unclaimed blocks of the embedded nodes into garbage (`DELETE /ipfs/unclaimed`). Each peer's failure is in
+    /// its own entry of the result.
+    ///
+    /// # Errors
+    /// See [`ClientError`].
+    pub async fn discard_unclaimed(&self, scope: Scope) -> Result<Vec<Discarded>, ClientError> {
+        self.object(Call::new(Method::DELETE, "/ipfs/unclaimed").query(local(scope))).await
     }
 
     /// Collects garbage on the IPFS daemons (`POST /ipfs/gc`). With [`Scope::Cluster`] each peer's failure is in its

@@ -3,7 +3,10 @@
 use crate::{
     Informers, IpfsWatch, MetricsBoard, SyncStatus,
     pinset_reader::PinsetReader,
-    roster::{REMOVED, Roster, call_failed},
+    roster::{
+        REMOVED, Roster, call_failed,
+        peer_query::{PeerQuery, is_unknown},
+    },
 };
 use cluster_core::{
     Metric, PeerId,
@@ -12,7 +15,7 @@ use cluster_core::{
         BoxFuture, BoxStream, Consensus, HealthApi, IpfsConnector, Network, PeerApi,
         cluster_api::{Answer, ApiError, PeerInfo, RepoGc, Scope},
         consensus::{CrdtHealth, RaftHealth, RaftState},
-        health_api::{Alert, ConnectGraph, NetworkHealth},
+        health_api::{Alert, ConnectGraph, Discarded, NetworkHealth},
         rpc::CallError,
         swarm::Traffic,
     },
@@ -97,6 +100,17 @@ impl Health {
             }
             info
         })
+    }
+
+    /// Asks `peer` until it has discarded its unclaimed blocks. Each answer waits a while for that.
+    async fn discard_on(&self, peer: PeerId) -> Result<u64, CallError> {
+        loop {
+            let answer: Option<u64> =
+                PeerQuery::DiscardUnclaimed.ask(self.roster.local, &*self.roster.calls(peer)).await?;
+            if let Some(bytes) = answer {
+                return Ok(bytes);
+            }
+        }
     }
 
     pub(crate) async fn collect_own_garbage(&self) -> Result<RepoGc, CallError> {
@@ -285,6 +299,27 @@ impl HealthApi for Health {
             }
             outcomes.sort_by_cached_key(|outcome| outcome.peer.to_base58());
             Ok(outcomes)
+        })
+    }
+
+    fn discard_unclaimed(&self, scope: Scope) -> BoxFuture<'_, Vec<Discarded>> {
+        Box::pin(async move {
+            let local = self.roster.local;
+            let mut peers = if scope == Scope::Local { vec![local] } else { self.roster.peers_to_call() };
+            peers.retain(|peer| *peer == local || !self.roster.is_foreign(peer));
+            let mut outcomes = Vec::new();
+            for peer in peers {
+                let bytes = match self.discard_on(peer).await {
+                    Err(CallError::Refused { .. }) => continue,
+                    // An earlier release has no unclaimed blocks.
+                    Err(error) if is_unknown(&error) => continue,
+                    bytes => bytes.map_err(|error| error.to_string()),
+                };
+                let peername =
+                    if peer == local { self.peername.clone() } else { self.roster.last_ping(&peer).peername };
+                outcomes.push(Discarded { peer, peername, bytes });
+            }
+            outcomes
         })
     }
 }

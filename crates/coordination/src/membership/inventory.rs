@@ -9,6 +9,7 @@ mod local_state;
 mod presence;
 mod readings;
 mod store_state;
+mod unclaimed;
 
 pub(crate) use kubo_copies::{Exposure, KuboCopies};
 pub(crate) use last_copies::LastCopyFinder;
@@ -79,6 +80,7 @@ pub(crate) struct Work {
     /// Each upload that is arriving holds a clone.
     pub(crate) uploads: Arc<()>,
     strays: Slow<(), Strays>,
+    discards: Slow<(), u64>,
     salvages: Slow<Cid, Vec<String>>,
     scrubs: Slow<Cid, ()>,
     readings: readings::Readings,
@@ -148,6 +150,7 @@ impl Inventory {
                         .any(|id| id.to_string() == daemon)
                 )
             }
+            InventoryQuery::Companions => json!(self.companions().await?),
             InventoryQuery::Uploads => json!(self.uploads().await?),
             InventoryQuery::LocalState => json!(self.local_state().await?),
             InventoryQuery::Lineage => json!(self.pinset.view(Lineage::read).await?),

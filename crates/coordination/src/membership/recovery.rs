@@ -1,6 +1,7 @@
 //! The job of a peer with a new store: it waits for the state of the cluster, and then tracks the content that the IPFS
-//! daemon already has (ADR 0034).
+//! daemon already has. Every writer also records who shares its state (ADR 0034).
 
+mod meeting;
 mod untracked_pins;
 
 use super::inventory::{Inventory, LOST_STATE_REMEDY, LocalStates};
@@ -29,7 +30,7 @@ const RETRIES: Backoff = Backoff { first: Duration::from_millis(200), max: Durat
 /// How long a peer that knows of others may take to reach one, before it reports its state as lost.
 const TIME_TO_CONNECT: Duration = Duration::from_secs(30);
 
-/// Ends when nothing is left to do.
+/// Watches over the origin of the store.
 pub struct Recovery {
     inventory: Arc<Inventory>,
     sync_status: Arc<SyncStatus>,
@@ -49,16 +50,21 @@ impl Recovery {
     /// Runs the job.
     pub fn run(self: Arc<Self>) -> BoxFuture<'static, ()> {
         Box::pin(async move {
-            let began = Instant::now();
             match (self.inventory.roster.is_follower, self.has_node()) {
-                (true, true) => return self.track_daemon_pins().await,
+                (true, true) => self.track_daemon_pins().await,
                 // The pins in a volunteer's Kubo may be the volunteer's own.
-                (true, false) => return,
-                (false, false) => until_done(|| self.find_predecessor()).await,
-                (false, true) => {}
+                (true, false) => {}
+                (false, _) => _ = join(self.recover(), self.meet_writers()).await,
             }
-            join(until_done(|| self.establish(began)), self.track_daemon_pins()).await;
         })
+    }
+
+    async fn recover(&self) {
+        let began = Instant::now();
+        if !self.has_node() {
+            until_done(|| self.find_predecessor()).await;
+        }
+        join(until_done(|| self.establish(began)), self.track_daemon_pins()).await;
     }
 
     fn has_node(&self) -> bool {
@@ -94,18 +100,21 @@ impl Recovery {
     async fn establish(&self, began: Instant) -> Result<bool, ApiError> {
         let pinset = &self.inventory.pinset;
         let next = match pinset.view(store_origin::read).await? {
-            (StoreOrigin::Established | StoreOrigin::First, _) => return Ok(true),
+            (origin, _) if origin.is_final() => {
+                self.has_lost_state.store(false, Relaxed);
+                return Ok(true);
+            }
             (StoreOrigin::Replacement, created) if self.inventory.has_old_content(created).await? => {
                 StoreOrigin::Lost
             }
             (StoreOrigin::Replacement, _) => StoreOrigin::WithoutContent,
             (origin, created) => match Box::pin(self.sync(created)).await? {
-                Some(true) => StoreOrigin::Established,
-                Some(false) => return Ok(false),
-                None if origin == StoreOrigin::WithoutContent => {
+                Synced::As(next) => next,
+                Synced::NotYet => return Ok(false),
+                Synced::NoSource if origin == StoreOrigin::WithoutContent => {
                     return Ok(self.sync_status.has_waited_enough(began));
                 }
-                None => {
+                Synced::NoSource => {
                     let is_alone =
                         !self.sync_status.config.joins && self.sync_status.writers().await.is_empty();
                     if (is_alone || began.elapsed() >= TIME_TO_CONNECT)
@@ -121,30 +130,44 @@ impl Recovery {
         if self.has_lost_state.swap(false, Relaxed) {
             tracing::info!(target: "cluster", "this peer has got its state back from another peer");
         }
-        Ok(next == StoreOrigin::Established)
+        Ok(next.is_final())
     }
 
-    /// Gets the state from before `created`. Returns whether it has arrived; `None` if no running writer has it.
-    async fn sync(&self, created: UnixMillis) -> Result<Option<bool>, ApiError> {
+    /// Gets the state from before `created`.
+    async fn sync(&self, created: UnixMillis) -> Result<Synced, ApiError> {
         let (Inventory { roster, pinset, .. }, sync_status) = (&*self.inventory, &self.sync_status);
         let mut writers = sync_status.writers().await;
         writers.retain(|_, is_present| *is_present);
         if writers.is_empty() {
-            return Ok(None);
+            return Ok(Synced::NoSource);
         }
-        let mut sources = LocalStates::of_writers(sync_status).await.covering(created);
+        let states = LocalStates::of_writers(sync_status).await;
+        let mut sources = states.covering(&roster.local, created);
         // A Go peer cannot be asked, so only its pins show that it has a state. A visitor such as `doctor` sends no ping.
         if pinset.view(Counters::load).await?.pins() > 0 {
             sources.extend(
                 writers.into_keys().filter(|peer| roster.is_foreign(peer) && roster.state(peer).is_running()),
             );
         }
-        let Some(source) = sources.first() else { return Ok(None) };
-        Ok(Some(
-            sync_status.catch_up(Changes::Sent).await.is_ok()
-                && sync_status.get_changes(*source, Changes::Sent).await?,
-        ))
+        let Some(source) = sources.into_iter().min_by_key(|source| states.descends_from_none(source)) else {
+            return Ok(Synced::NoSource);
+        };
+        let has_arrived = sync_status.catch_up(Changes::Sent).await.is_ok()
+            && sync_status.get_changes(source, Changes::Sent).await?;
+        // A copy of a state proves no more than the state itself.
+        let origin =
+            if states.descends_from_none(&source) { StoreOrigin::Resynced } else { StoreOrigin::Established };
+        Ok(if has_arrived { Synced::As(origin) } else { Synced::NotYet })
     }
+}
+
+/// How far a new store has got the earlier state.
+enum Synced {
+    /// It has arrived, and gives the store this origin.
+    As(StoreOrigin),
+    NotYet,
+    /// No running writer has it.
+    NoSource,
 }
 
 /// Repeats `attempt` until it returns true.

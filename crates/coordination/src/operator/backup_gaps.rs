@@ -48,6 +48,7 @@ impl BackupService {
             sleep(POLL_INTERVAL).await;
         }
         let behind = self.sync_status.catch_up(Changes::All).await.err();
+        let behind = behind.or_else(|| states.content_without_state(&self.roster));
         // An empty file must not replace yesterday's backup.
         if let Some(cause) = &behind
             && self.pinset.read(|store| Ok(Counters::load(&*store.snapshot()?)?.pins() == 0)).await?

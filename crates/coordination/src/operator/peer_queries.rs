@@ -124,6 +124,14 @@ impl QueryHandler {
             PeerQuery::Inventory(query) => {
                 serde_json::to_vec(&Box::pin(self.inventory.answer(query)).await.map_err(call_failed)?)
             }
+            // As with a collection, nobody else decides about a follower's disk.
+            PeerQuery::DiscardUnclaimed if self.roster.is_follower && from != self.roster.local => {
+                return Err(CallError::Refused { method: "Cluster.Ask" });
+            }
+            PeerQuery::DiscardUnclaimed => {
+                let discarding = self.inventory.discard_unclaimed(self.sync_status.clone());
+                serde_json::to_vec(&Box::pin(discarding).await.map_err(call_failed)?)
+            }
             PeerQuery::Audit(mut query) => {
                 query.limit = query.limit.min(AuditQuery::MAX_LIMIT);
                 let pin_service = self.pin_service.clone();

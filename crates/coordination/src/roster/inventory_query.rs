@@ -43,6 +43,8 @@ pub enum InventoryQuery {
     Strays,
     /// Answered with whether the IPFS daemon with this ID has served a holder that is not connected now.
     HadOtherPeer(String),
+    /// Answered with the writers that have had the state of its store, each with the ID of its IPFS daemon.
+    Companions,
     /// Has the peer fetch and keep all blocks of a pin that any peer has. Answered with the others.
     Salvage(Root),
     /// Has the peer read its copies, because another cannot fetch them.

@@ -51,6 +51,8 @@ pub enum PeerQuery {
     Share,
     /// About what the peer holds. Answered only to trusted peers.
     Inventory(InventoryQuery),
+    /// Has the peer turn its unclaimed blocks into garbage. Answered with their bytes, or `null` until that is done.
+    DiscardUnclaimed,
     /// About an incremental upload. Answered only to trusted peers.
     Upload(UploadQuery),
     /// Answered with the IDs of the writers that the peer waits for, or with `null` if it is in touch.
@@ -111,6 +113,7 @@ impl PeerQuery {
         match self {
             Self::AnnounceRecord(_)
             | Self::Audit(_)
+            | Self::DiscardUnclaimed
             | Self::FindRecord(_)
             | Self::Inventory(_)
             | Self::Probe(_)

@@ -1,6 +1,6 @@
 //! The store's format version, and migrations from older formats.
 
-pub use super::ownership::{accept_empty, bind_peer, is_unexpectedly_empty};
+pub use super::ownership::{accept_empty, bind_peer, bound_peer, is_unexpectedly_empty, rebind_peer};
 
 use super::{
     Staged, TrackedState, TrackerRow,

@@ -14,16 +14,29 @@ const SETTLED_KEY: &[u8] = b"settled";
 /// # Errors
 /// When the store fails.
 pub fn bind_peer(store: &dyn Datastore, peer: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
-    match store.snapshot()?.get(Tree::Meta, IDENTITY_KEY)? {
+    match bound_peer(store)? {
         Some(bound) if bound == peer => Ok(None),
         Some(other) => Ok(Some(other)),
-        None => {
-            let mut batch = Batch::new();
-            batch.put(Tree::Meta, IDENTITY_KEY, peer);
-            store.commit(batch, Durability::Flushed)?;
-            Ok(None)
-        }
+        None => rebind_peer(store, peer).map(|()| None),
     }
+}
+
+/// Returns the ID of the store's owner.
+///
+/// # Errors
+/// When the store fails.
+pub fn bound_peer(store: &dyn Datastore) -> Result<Option<Vec<u8>>, StoreError> {
+    store.snapshot()?.get(Tree::Meta, IDENTITY_KEY)
+}
+
+/// Records `peer` as the store's owner, in place of any other.
+///
+/// # Errors
+/// When the store fails.
+pub fn rebind_peer(store: &dyn Datastore, peer: &[u8]) -> Result<(), StoreError> {
+    let mut batch = Batch::new();
+    batch.put(Tree::Meta, IDENTITY_KEY, peer);
+    store.commit(batch, Durability::Flushed)
 }
 
 /// The trees that show whether a store has been used: once it has held a pin or received a block, at least one of them

@@ -20,7 +20,7 @@ const LAST_RUN_KEY: &[u8] = b"last-run";
 /// What is known of the state that a store began with. The numbers are stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StoreOrigin {
-    /// It was restored or imported, has synced, or the operator has accepted it. So count the stores of earlier releases.
+    /// It was restored or imported, has synced with such a store, or the operator has accepted it. So count the stores of earlier releases.
     Established = 0,
     /// It began empty, in a folder in which no peer had run.
     First = 1,
@@ -30,6 +30,15 @@ pub enum StoreOrigin {
     WithoutContent = 3,
     /// It replaces another, whose content the IPFS daemon still has.
     Lost = 4,
+    /// It replaces another, and has synced with a cluster that still has the state of its first store.
+    Resynced = 5,
+}
+
+impl StoreOrigin {
+    /// Returns whether the store waits for no earlier state.
+    pub fn is_final(self) -> bool {
+        matches!(self, Self::Established | Self::First | Self::Resynced)
+    }
 }
 
 /// Reads the origin of a store, and when it was created.
@@ -37,11 +46,11 @@ pub enum StoreOrigin {
 /// # Errors
 /// When the store fails.
 pub fn read(view: &dyn Snapshot) -> Result<(StoreOrigin, UnixMillis), StoreError> {
-    use StoreOrigin::{Established, First, Lost, Replacement, WithoutContent};
+    use StoreOrigin::{Established, First, Lost, Replacement, Resynced, WithoutContent};
     let decode = |row: Vec<u8>| {
         let mut row = RowReader::new(&row, VERSION)?;
-        let origin =
-            *[Established, First, Replacement, WithoutContent, Lost].get(usize::from(row.byte()?))?;
+        let origin = *[Established, First, Replacement, WithoutContent, Lost, Resynced]
+            .get(usize::from(row.byte()?))?;
         Some((origin, UnixMillis(row.int()?)))
     };
     Ok(view.get(Tree::Meta, ORIGIN_KEY)?.and_then(decode).unwrap_or((Established, UnixMillis(0))))

@@ -26,6 +26,17 @@ pub struct ConnectGraph {
     pub cluster_to_ipfs: BTreeMap<PeerId, PeerId>,
 }
 
+/// The unclaimed blocks that one peer has turned into garbage.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Discarded {
+    /// The peer.
+    pub peer: PeerId,
+    /// Its display name.
+    pub peername: String,
+    /// Their size, or why it has discarded none.
+    pub bytes: Result<u64, String>,
+}
+
 /// How one peer reaches another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Route {
@@ -103,4 +114,7 @@ pub trait HealthApi: Send + Sync + 'static {
     /// Collects garbage on the IPFS daemons, one after another. Returns one entry for each peer, sorted by textual peer
     /// ID. If the collection failed, the entry says why.
     fn collect_garbage(&self, scope: Scope) -> Answer<'_, Vec<RepoGc>>;
+
+    /// Turns the unclaimed blocks of the embedded nodes into garbage, durably. Returns one entry for each peer that can have any.
+    fn discard_unclaimed(&self, scope: Scope) -> BoxFuture<'_, Vec<Discarded>>;
 }

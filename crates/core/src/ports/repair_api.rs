@@ -43,6 +43,8 @@ pub struct PeerContent {
     pub bytes: u64,
     /// Bytes that it may store; 0 if it does not answer.
     pub capacity: u64,
+    /// The size of the blocks that its node has found, and that no pin claims. Only a verdict asks for it.
+    pub unclaimed_bytes: u64,
 }
 
 /// The answer to "is my content safe?".

@@ -8,9 +8,14 @@ use prometheus::{PullingGauge, Registry};
 pub(super) type Gauge<F> = (&'static str, &'static str, fn(F) -> u64);
 
 pub(super) fn register(registry: &Registry, node: &Node) -> prometheus::Result<()> {
-    let gauges: [Gauge<NodeFigures>; 3] = [
+    let gauges: [Gauge<NodeFigures>; 4] = [
         ("blocks", "Blocks that the embedded node stores", |node| node.blocks),
         ("bytes", "Bytes that the embedded node's files take", |node| node.bytes),
+        (
+            "unclaimed_bytes",
+            "Bytes of the blocks that the embedded node has found, and that no pin claims",
+            |node| node.unclaimed_bytes,
+        ),
         ("damaged_blocks", "Damaged blocks that the embedded node has found since the start", |node| {
             node.damaged_blocks
         }),

@@ -57,6 +57,8 @@ pub(crate) struct LocalState {
     /// Whether it has tokens, tenants, names, or claims on its MFS roots.
     pub(crate) has_guarded_rows: bool,
     store: StoreState,
+    /// The size of the blocks that its node has found, and that no pin claims.
+    pub(crate) unclaimed_bytes: u64,
     pub(crate) kubo: KuboState,
     /// Why `kubo` is not known.
     pub(crate) kubo_error: Option<String>,
@@ -119,17 +121,43 @@ impl LocalStates {
         states
     }
 
-    /// Lists the writers that have the state which a store created at `time` lacks.
-    pub(crate) fn covering(&self, time: UnixMillis) -> Vec<PeerId> {
-        self.answered.iter().filter(|(_, state)| state.store.covers(time)).map(|(peer, _)| *peer).collect()
+    /// Lists the writers that have the state which `peer` lacks, whose store was created at `time`.
+    pub(crate) fn covering(&self, peer: &PeerId, time: UnixMillis) -> Vec<PeerId> {
+        let Some(new) = self.answered.get(peer) else { return Vec::new() };
+        let sources = self.answered.iter().filter(|(_, state)| state.store.covers(peer, &new.store, time));
+        sources.map(|(source, _)| *source).collect()
+    }
+
+    /// Returns whether the state of `peer` began empty, and was never restored, imported or accepted by the operator.
+    pub(crate) fn descends_from_none(&self, peer: &PeerId) -> bool {
+        self.answered.get(peer).is_some_and(|state| state.store.descends_from_none())
     }
 
     /// Describes a writer that has lost a state which none of the others has.
     pub(crate) fn lost_state(&self, roster: &Roster) -> Option<String> {
-        let is_gone = |time| self.covering(time).is_empty();
-        let (peer, state) =
-            self.answered.iter().find(|(_, state)| state.store.lost_at().is_some_and(is_gone))?;
+        let (peer, state) = self.answered.iter().find(|(peer, state)| {
+            state.store.lost_at().is_some_and(|time| self.covering(peer, time).is_empty())
+        })?;
         Some(state.store.describe_loss(&roster.name_of(peer)))
+    }
+
+    /// Describes unclaimed blocks that cannot come from this cluster's own past, so that their pins may be of a lost state.
+    pub(crate) fn content_without_state(&self, roster: &Roster) -> Option<String> {
+        let (peer, _) = self
+            .answered
+            .iter()
+            .find(|(_, state)| state.unclaimed_bytes > 0 && state.store.began_without_content())?;
+        let running = roster.running();
+        // They may be newer than a backup, or the garbage on the disk of a peer that is gone.
+        let has_past = |store: &StoreState| !store.descends_from_none() || store.misses_companion(&running);
+        if self.answered.values().any(|state| has_past(&state.store)) {
+            return None;
+        }
+        Some(format!(
+            "{} has unclaimed blocks, whose pins may have been in a store that is lost. Restore that store's backup, or \
+             discard them with `cluster-ctl ipfs gc --unclaimed`",
+            roster.name_of(peer)
+        ))
     }
 }
 
@@ -181,6 +209,7 @@ impl Inventory {
                 || rows.keys::<Tokens>().next().is_some()
                 || rows.list::<Tenants>().any(|(_, tenant)| tenant.removed.is_none()),
             store: store?,
+            unclaimed_bytes: self.ipfs.unclaimed_bytes(),
             kubo_error: kubo.as_ref().err().cloned(),
             kubo: kubo.unwrap_or_default(),
             has_unlisted_content: false,

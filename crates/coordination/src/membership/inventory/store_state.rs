@@ -2,8 +2,9 @@
 
 use super::Inventory;
 use cluster_core::{
-    Pin, UnixMillis,
+    PeerId, Pin, UnixMillis,
     pinset::{
+        companions::{self, Companions},
         read, removed,
         store_origin::{self, StoreOrigin},
     },
@@ -40,6 +41,17 @@ pub(crate) struct StoreState {
     covers_since: u64,
     /// Whether the content may just as well be that of a Kubo that was in use before the cluster.
     may_be_new_cluster: bool,
+    /// Whether a lost store's IPFS daemon has content that the present pinset does not account for.
+    has_unexplained_content: bool,
+    /// The ID of the IPFS daemon; empty if it is not known.
+    daemon: String,
+    /// Whether the state began empty, and was never restored, imported or accepted by the operator. It may then be that of a
+    /// new machine, whatever its age.
+    descends_from_none: bool,
+    /// Whether the store began beside an empty node, so that it cannot have made any unclaimed blocks itself.
+    began_without_content: bool,
+    /// Left empty unless the store descends from none.
+    companions: Companions,
 }
 
 impl StoreState {
@@ -47,8 +59,28 @@ impl StoreState {
         self.lost_at.map(UnixMillis)
     }
 
-    pub(super) fn covers(&self, loss: UnixMillis) -> bool {
-        self.covers_since < loss.0
+    pub(super) fn descends_from_none(&self) -> bool {
+        self.descends_from_none
+    }
+
+    pub(super) fn began_without_content(&self) -> bool {
+        self.began_without_content
+    }
+
+    /// Returns whether the store has had a companion that is not among `running`.
+    pub(super) fn misses_companion(&self, running: &[PeerId]) -> bool {
+        self.companions.keys().filter_map(|peer| peer.parse().ok()).any(|peer| !running.contains(&peer))
+    }
+
+    /// Returns whether this store has the state that `peer` lacks, whose store `new` was created at `loss`.
+    pub(super) fn covers(&self, peer: &PeerId, new: &Self, loss: UnixMillis) -> bool {
+        let is_old_enough = self.covers_since < loss.0;
+        let knows_peer = self.companions.contains_key(&peer.to_string());
+        let knows_daemon =
+            !new.daemon.is_empty() && self.companions.values().any(|daemon| *daemon == new.daemon);
+        // Age alone proves nothing: a new machine may have got a pin just before the peer started without its store.
+        let may_be_stranger = self.descends_from_none && !knows_peer && !knows_daemon;
+        is_old_enough && !(may_be_stranger && new.has_unexplained_content)
     }
 
     /// Describes the loss and its remedy for the peer `name`.
@@ -78,7 +110,7 @@ impl Inventory {
         let (origin, created) = self.pinset.view(store_origin::read).await?;
         let has_old_content = async || timeout(KUBO_LIMIT, self.has_old_content(created)).await.ok()?.ok();
         let (is_lost, covers_since) = match origin {
-            StoreOrigin::Established => (false, UnixMillis(0)),
+            StoreOrigin::Established | StoreOrigin::Resynced => (false, UnixMillis(0)),
             StoreOrigin::First => {
                 let read = self.pinset.view(|view| {
                     Ok((pin_times(view)?, !removed::cursor().next_page_of(view, 1)?.is_empty()))
@@ -98,11 +130,47 @@ impl Inventory {
             StoreOrigin::Replacement => (has_old_content().await != Some(false), NEVER),
             StoreOrigin::Lost => (true, NEVER),
         };
+        let descends_from_none = origin != StoreOrigin::Established;
+        let companions =
+            if descends_from_none { self.pinset.view(companions::read).await? } else { Companions::new() };
         Ok(StoreState {
             lost_at: is_lost.then_some(created.0),
             covers_since: covers_since.0,
             may_be_new_cluster: origin == StoreOrigin::First,
+            has_unexplained_content: is_lost
+                && origin != StoreOrigin::First
+                && self.may_have_unexplained_content().await,
+            daemon: self.as_companion(&self.roster.local).1,
+            descends_from_none,
+            began_without_content: matches!(origin, StoreOrigin::First | StoreOrigin::WithoutContent),
+            companions,
         })
+    }
+
+    async fn may_have_unexplained_content(&self) -> bool {
+        if self.ipfs.unclaimed_bytes() > 0 {
+            return true;
+        }
+        // Half the limit, as the daemon may have been asked once already.
+        let strays = timeout(KUBO_LIMIT / 2, self.strays(1)).await;
+        !matches!(strays, Ok(Ok(strays)) if strays.count == 0)
+    }
+
+    /// Lists the writers that have had the state of this store, this peer among them. None has that of a store that may be lost.
+    pub(crate) async fn companions(&self) -> Result<Companions, ApiError> {
+        let (origin, _) = self.pinset.view(store_origin::read).await?;
+        if matches!(origin, StoreOrigin::Replacement | StoreOrigin::Lost) {
+            return Ok(Companions::new());
+        }
+        let mut all = self.pinset.view(companions::read).await?;
+        all.extend([self.as_companion(&self.roster.local)]);
+        Ok(all)
+    }
+
+    /// Returns the IDs of `peer` and of its IPFS daemon.
+    pub(crate) fn as_companion(&self, peer: &PeerId) -> (String, String) {
+        let daemon = self.roster.last_ping(peer).ipfs_id;
+        (peer.to_string(), daemon.map(|id| id.to_string()).unwrap_or_default())
     }
 
     /// Returns whether there was content before a store that was `created` then. A follower may have given the pins back

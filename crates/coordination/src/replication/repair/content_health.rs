@@ -126,6 +126,7 @@ impl RepairService {
             doubt: states
                 .lost_state(&self.roster)
                 .or(may_be_behind)
+                .or(states.content_without_state(&self.roster))
                 .or(unconfirmed)
                 .or(losses)
                 .or(self.duplicate_id_problem().map(|duplicate_ids| duplicate_ids.cause)),
@@ -139,6 +140,10 @@ impl RepairService {
             is_rebalancing: situation.is_rebalancing,
             peers: listed.into_iter().map(|peer| self.describe(peer, &counters, &answers)).collect(),
         };
+        for content in &mut health.peers {
+            content.unclaimed_bytes =
+                states.answered.get(&content.peer).map_or(0, |state| state.unclaimed_bytes);
+        }
         other_state.add_to(&mut health);
         Ok(health)
     }
@@ -351,6 +356,7 @@ impl RepairService {
                 answer.holdings.as_ref().map_or(answer.repo.repo_size, Holdings::stored_bytes)
             }),
             capacity: answer.map_or(0, |answer| answer.repo.storage_max),
+            unclaimed_bytes: 0,
         }
     }
 }
