@@ -267,7 +267,7 @@ pub(crate) enum IpfsVerb {
         #[arg(value_name = "folder", required = true)]
         folder: Option<PathBuf>,
     },
-    /// Accept this peer's pinset as complete, after its store or the index of its embedded node was lost
+    /// Accept this peer's pinset as complete after its store was lost, and discard the unclaimed blocks of its embedded node
     #[command(after_help = "ipfs trust-pinset")]
     TrustPinset,
 }

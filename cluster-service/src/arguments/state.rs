@@ -92,6 +92,9 @@ pub(crate) enum StateVerb {
         #[arg(value_name = "backup")]
         source: PathBuf,
     },
+    /// Give the store to the present identity.json, or to a new one, after the earlier one was lost
+    #[command(after_help = "state new-identity")]
+    NewIdentity,
     /// Check indexes and counters against the pins
     #[command(after_help = "state check")]
     Check,
@@ -168,6 +171,7 @@ impl StateVerb {
             Self::Restore { force, identity, passphrase_file, source } => {
                 StateCommand::Restore(StateRestore { source, identity, passphrase_file, force })
             }
+            Self::NewIdentity => StateCommand::NewIdentity,
             Self::Check => StateCommand::Check,
             Self::Convert { force, consensus } => StateCommand::Convert(StateConvert { consensus, force }),
             Self::Raft(RaftVerb::RecoverFromLostMajority { export, force }) => {

@@ -5,6 +5,7 @@ use crate::{
     left_behind::{self, Stored},
     old_states,
     opened::{OldState, set_up},
+    starts::Preparation,
 };
 use cluster_config::Prepared;
 use cluster_core::{
@@ -15,19 +16,27 @@ use cluster_datastore::{BuildPurpose, Building};
 
 /// Runs `state cleanup`.
 pub(crate) fn run(prepared: &Prepared) -> Result<(), StateError> {
-    clear(prepared, left_behind::after_cleanup)
+    clear(prepared, left_behind::after_cleanup, OldStore::KeptIfUnique)
 }
 
-/// Clears the state of a peer that has left its Raft cluster. Nothing is lost, because the members have the same state.
+/// Clears the state of a peer that has left its Raft cluster, or is to get the state of another. The old store is kept.
 ///
 /// # Errors
 /// If the store cannot be replaced. Then the old state is kept.
 pub fn put_aside(prepared: &Prepared) -> Result<(), StateError> {
-    clear(prepared, |_| {})
+    clear(prepared, |_| {}, OldStore::Kept)
+}
+
+/// What becomes of the store that is cleared. With Raft, it is always kept.
+#[derive(PartialEq, Eq)]
+enum OldStore {
+    Kept,
+    /// It is kept if it may have what no other store has.
+    KeptIfUnique,
 }
 
 /// Replaces the state with an empty one, and passes what the old one had to `report`.
-fn clear(prepared: &Prepared, report: fn(&Stored)) -> Result<(), StateError> {
+fn clear(prepared: &Prepared, report: fn(&Stored), old_store: OldStore) -> Result<(), StateError> {
     let old = OldState::open(prepared)?;
     let building = old.generations.build(BuildPurpose::Cleanup)?;
     let store = building.store()?;
@@ -37,16 +46,15 @@ fn clear(prepared: &Prepared, report: fn(&Stored)) -> Result<(), StateError> {
     if let Some((StoreOrigin::Lost, since)) = origin {
         store_origin::begin(&*store, StoreOrigin::Replacement, since)?;
     }
+    Preparation::Cleanup.record(&*store)?;
     drop(store);
     let stored = old.store.as_deref().and_then(|store| Stored::read(store).ok());
     kept_trust::keep(prepared, old.store.as_deref())?;
     old.close()?;
     // A stopped peer cannot know whether another has them, and a private key cannot be made again.
-    finish(
-        prepared,
-        building,
-        stored.as_ref().is_none_or(|stored| stored.contents.tenants + stored.contents.names > 0),
-    )?;
+    let may_be_unique =
+        stored.as_ref().is_none_or(|stored| stored.contents.tenants + stored.contents.names > 0);
+    finish(prepared, building, may_be_unique || old_store == OldStore::Kept)?;
     report(&stored.unwrap_or_default());
     tracing::info!(target: "service", "state removed");
     Ok(())

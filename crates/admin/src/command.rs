@@ -17,6 +17,8 @@ pub enum StateCommand {
     Backup(StateBackup),
     /// Restore a backup.
     Restore(StateRestore),
+    /// Give the store to the identity in the peer's folder, after the earlier one was lost.
+    NewIdentity,
     /// Check the stored indexes and counters against the pins.
     Check,
     /// Switch the state and the configuration from CRDT to Raft consensus, or the other way round.
@@ -36,6 +38,7 @@ impl StateCommand {
             Self::Cleanup(_) => "cleaning up state",
             Self::Backup(_) => "backing up state",
             Self::Restore(_) => "restoring state",
+            Self::NewIdentity => "changing the identity",
             Self::Check => "checking state",
             Self::Convert(_) => "converting state",
             Self::Raft(RaftCommand::RecoverFromLostMajority(_)) => "recovering from a lost majority",

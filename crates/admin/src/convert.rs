@@ -20,6 +20,7 @@ use cluster_core::{
     tables::{Change, OnlyListedTrusted, Write, stored},
 };
 use cluster_datastore::{BuildPurpose, EngineKind};
+use std::convert::identity;
 
 /// Number of rows to read from the store per page.
 const PAGE: usize = 256;
@@ -33,12 +34,19 @@ pub(crate) fn run(prepared: &Prepared, wanted: ConsensusKind) -> Result<(), Stat
     if opened.kept_by()?.is_none_or(|kept_by| kept_by == wanted) {
         opened.store.close()?;
     } else {
-        convert(prepared, opened, wanted)?;
+        rebuild(prepared, opened, wanted, identity)?;
     }
     write_config(prepared, wanted)
 }
 
-fn convert(prepared: &Prepared, opened: OpenedState, wanted: ConsensusKind) -> Result<(), StateError> {
+/// Replaces the store by one with the same pins and tables, and a new history of the `wanted` consensus.
+/// `edit` may change the row of each pin.
+pub(crate) fn rebuild(
+    prepared: &Prepared,
+    opened: OpenedState,
+    wanted: ConsensusKind,
+    edit: impl Fn(Row) -> Row,
+) -> Result<(), StateError> {
     let stored = Stored::read(&*opened.store)?;
     if stored.unapplied > 0 {
         return Err(StateError::Behind { changes: stored.unapplied });
@@ -48,13 +56,15 @@ fn convert(prepared: &Prepared, opened: OpenedState, wanted: ConsensusKind) -> R
     set_up(&*store, &opened.path, &prepared.identity.id(), StoreOrigin::Established)?;
     // Copying does not bring a lost state back.
     let (origin, created) = store_origin::read(&*opened.store.snapshot()?)?;
-    if !matches!(origin, StoreOrigin::Established | StoreOrigin::First) {
+    if !origin.is_final() {
         store_origin::begin(&*store, origin, created)?;
     }
     let count = {
         let view = opened.store.long_snapshot()?;
         let rows = backup::parts().into_iter().flat_map(|(tree, cursor)| rows(&*view, tree, cursor));
         let progress = Progress::of_pins_to_store("converting", stored.contents.pins);
+        let rows =
+            rows.map(|row| row.map(|(tree, row)| (tree, if tree == Tree::Pins { edit(row) } else { row })));
         fill_from_rows(prepared, Layout::unique(wanted), &store, &opened.path, rows, || progress.advance(1))?
     };
     if wanted == ConsensusKind::Raft {
@@ -69,7 +79,7 @@ fn convert(prepared: &Prepared, opened: OpenedState, wanted: ConsensusKind) -> R
     expiring.report();
     tracing::info!(
         target: "service", pins = count,
-        "converted the state to {} consensus; the previous state is kept in {}", wanted.name(), place.display()
+        "rebuilt the state for {} consensus; the previous state is kept in {}", wanted.name(), place.display()
     );
     Ok(())
 }

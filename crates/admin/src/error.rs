@@ -38,6 +38,19 @@ pub enum StateError {
         /// What is wrong with the file.
         detail: String,
     },
+    /// A Raft member's store was replaced by an earlier copy of itself.
+    #[error(
+        "cannot start this Raft member: the store at {} is an old copy, so its vote could elect a leader that lacks \
+         acknowledged changes. Run `state cleanup`, and start it with --bootstrap <healthy member's address>. If no \
+         member has a newer store, delete {}",
+        path.display(), record.display()
+    )]
+    OldCopy {
+        /// Folder of the store.
+        path: PathBuf,
+        /// The file which says that the peer has run with a later one.
+        record: PathBuf,
+    },
     /// A backup cannot be written or restored.
     #[error(transparent)]
     Backup(#[from] BackupError),
@@ -46,8 +59,8 @@ pub enum StateError {
     Online(#[from] OnlineExportError),
     /// The store belongs to another peer.
     #[error(
-        "the store at {path} belongs to peer {bound}, but the local peer ID is {found}: restore the matching \
-         identity.json, or transfer the pins with `state export` and `state import`"
+        "the store at {path} belongs to peer {bound}, but the local peer ID is {found}: put back the matching \
+         identity.json. If that is lost, run `cluster-service state new-identity`"
     )]
     OtherPeer {
         /// Folder of the store.

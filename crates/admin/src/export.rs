@@ -28,7 +28,7 @@ pub(crate) fn run(prepared: &Prepared, options: &StateExport) -> Result<(), Stat
         let source = io::Error::other("the pins and the tables need two files");
         return Err(StateError::File { action: "write", path: tables.clone(), source });
     }
-    let opened = OpenedState::open(prepared, BesideGo::Refuse)?;
+    let opened = OpenedState::open_of_any_peer(prepared, BesideGo::Refuse)?;
     let file = options.file.as_deref();
     let export_of = |what| Kind::Export(EarlierExports::of(&prepared.base, &prepared.config, what));
     let count = output::write_as(&export_of("pins"), file, |out| write_pins(&*opened.store, out, file))?;

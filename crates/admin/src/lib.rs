@@ -27,8 +27,8 @@ mod kubo_setup;
 mod late_mount;
 mod later_tables;
 mod left_behind;
-mod make_way;
 mod move_content;
+mod new_identity;
 mod old_states;
 mod online_export;
 mod online_export_error;
@@ -37,13 +37,16 @@ mod output;
 mod pin_reader;
 mod progress;
 mod raft_recovery;
+mod reconfigured;
 mod restore;
 mod restore_file;
 mod revived_pins;
 mod running_peer;
 mod sequences;
+mod starts;
 mod table_file;
 mod trial;
+mod trust_pinset;
 
 pub use adoption::{AdoptError, AdoptOptions, adopt, adopted_key};
 pub use backup_error::BackupError;
@@ -57,15 +60,17 @@ pub use error::StateError;
 pub use go_store::BesideGo;
 pub use kubo_link::{LinkError, as_kubo_config, link};
 pub use kubo_setup::{SetupError, import_settings};
-pub use late_mount::{NotMounted, await_mounts, missing_mounts};
+pub use late_mount::{NotMounted, await_mounts, missing_mounts, use_substitutes};
 pub use left_behind::after_content_backup;
-pub use make_way::make_way;
 pub use move_content::{MoveError, run as move_content};
 pub use online_export::run as export_from_running;
 pub use online_export_error::OnlineExportError;
 pub use opened::{OpenedState, writer};
+pub use reconfigured::adapt_to_configuration;
 pub use running_peer::own_disks;
+pub use starts::has_run_with_raft;
 pub use trial::try_stores;
+pub use trust_pinset::{TrustError, trust_pinset};
 
 use cluster_config::Prepared;
 use cluster_consensus::crdt::Mark;
@@ -81,6 +86,7 @@ pub fn run(prepared: &Prepared, command: StateCommand) -> Result<(), StateError>
         StateCommand::Cleanup(_) => cleanup::run(prepared),
         StateCommand::Backup(options) => backup::run(prepared, &options.folder),
         StateCommand::Restore(options) => restore::run(prepared, &options),
+        StateCommand::NewIdentity => new_identity::run(prepared),
         StateCommand::Check => check::run(prepared),
         StateCommand::Convert(options) => convert::run(prepared, options.consensus),
         StateCommand::Raft(RaftCommand::RecoverFromLostMajority(recovery)) => {

@@ -22,11 +22,6 @@ pub(crate) fn make_room(prepared: &Prepared) -> Result<PathBuf, StateError> {
     })
 }
 
-/// Returns whether a command has ever put a store aside here.
-pub(crate) fn exist(store: &Path) -> bool {
-    place(store, 0).exists()
-}
-
 /// Returns the path `<store>.old.<number>`; 0 is the newest.
 fn place(store: &Path, number: u32) -> PathBuf {
     let mut name = store.as_os_str().to_owned();

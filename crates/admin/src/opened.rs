@@ -33,13 +33,6 @@ pub struct OpenedState {
     pub path: PathBuf,
 }
 
-impl OpenedState {
-    /// Returns whether a command such as `state cleanup` has left an earlier store beside this one.
-    pub fn has_old_state(&self) -> bool {
-        crate::old_states::exist(&self.path)
-    }
-}
-
 impl std::fmt::Debug for OpenedState {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("OpenedState").field("path", &self.path).finish_non_exhaustive()
@@ -48,6 +41,14 @@ impl std::fmt::Debug for OpenedState {
 
 /// The folder, configuration and ID of the peer whose store it is.
 type Owner<'a> = (&'a Path, &'a Config, PeerId);
+
+/// What to do with a store that belongs to another peer ID.
+#[derive(Clone, Copy)]
+enum OtherOwner {
+    Refuse,
+    /// For a command that only reads the store or replaces it.
+    Accept,
+}
 
 pub(crate) fn options(config: &Config) -> StoreOptions {
     StoreOptions { engine: config.datastore.engine, memory_budget: config.datastore.memory_budget.bytes() }
@@ -66,8 +67,24 @@ impl OpenedState {
 
     /// Like [`OpenedState::open`], for a store at `path`.
     pub(crate) fn open_at(path: PathBuf, owner: Owner<'_>, beside_go: BesideGo) -> Result<Self, StateError> {
+        Self::open_checked(path, owner, beside_go, OtherOwner::Refuse)
+    }
+
+    /// Like [`OpenedState::open`], but the store may belong to an identity that is lost.
+    pub(crate) fn open_of_any_peer(prepared: &Prepared, beside_go: BesideGo) -> Result<Self, StateError> {
+        let path = prepared.base.join(&prepared.config.datastore.folder);
+        let owner = (prepared.base.as_path(), &prepared.config, prepared.identity.id());
+        Self::open_checked(path, owner, beside_go, OtherOwner::Accept)
+    }
+
+    fn open_checked(
+        path: PathBuf,
+        owner: Owner<'_>,
+        beside_go: BesideGo,
+        other_owner: OtherOwner,
+    ) -> Result<Self, StateError> {
         let kind = owner.1.consensus.kind();
-        let opened = Self::open_any_at(path, owner, beside_go).and_then(|opened| {
+        let opened = Self::open_any_at(path, owner, beside_go, other_owner).and_then(|opened| {
             opened.check_consensus(kind)?;
             Ok(opened)
         });
@@ -83,13 +100,19 @@ impl OpenedState {
     /// As [`OpenedState::open`].
     pub(crate) fn open_any(prepared: &Prepared, beside_go: BesideGo) -> Result<Self, StateError> {
         let path = prepared.base.join(&prepared.config.datastore.folder);
-        Self::open_any_at(path, (&prepared.base, &prepared.config, prepared.identity.id()), beside_go)
+        Self::open_any_at(
+            path,
+            (&prepared.base, &prepared.config, prepared.identity.id()),
+            beside_go,
+            OtherOwner::Refuse,
+        )
     }
 
     fn open_any_at(
         path: PathBuf,
         (base, config, id): Owner<'_>,
         beside_go: BesideGo,
+        other_owner: OtherOwner,
     ) -> Result<Self, StateError> {
         crate::late_mount::check_store(base, config)?;
         let go_folder = go_store::find(base, &config.go_stores);
@@ -101,7 +124,11 @@ impl OpenedState {
         if store.snapshot()?.prefix(Tree::Meta, &[], 1)?.is_empty() {
             begin(&*store, StoreOrigin::Replacement)?;
         }
-        make_ready(&*store, &path, &id)?;
+        let owner = match other_owner {
+            OtherOwner::Refuse => id,
+            OtherOwner::Accept => owner_of(&*store)?.unwrap_or(id),
+        };
+        make_ready(&*store, &path, &owner)?;
         if let Some(folder) = go_folder {
             match beside_go {
                 BesideGo::Refuse => go_store::check(&*store, folder, config.consensus.kind())?,
@@ -122,18 +149,19 @@ pub(crate) struct OldState {
 }
 
 impl OldState {
-    /// Opens the state of a base folder. Tolerates a corrupt store, since corruption may be the reason for replacing
-    /// it.
+    /// Opens the state of a base folder. Tolerates a corrupt store and that of a lost identity, since either may be the reason
+    /// for replacing it.
     pub(crate) fn open(prepared: &Prepared) -> Result<Self, StateError> {
-        match OpenedState::open_any(prepared, BesideGo::Ignore) {
+        let path = prepared.base.join(&prepared.config.datastore.folder);
+        let owner = (prepared.base.as_path(), &prepared.config, prepared.identity.id());
+        match OpenedState::open_any_at(path.clone(), owner, BesideGo::Ignore, OtherOwner::Accept) {
             Ok(OpenedState { generations, store, path }) => {
                 Ok(Self { generations, path, store: Some(store) })
             }
             Err(StateError::Open(OpenError::OtherEngine { .. })) => {
-                let path = prepared.base.join(&prepared.config.datastore.folder);
                 let generations = Generations::open(&path, options(&prepared.config))?;
                 let store = generations.current_of_any_engine()?;
-                make_ready(&*store, &path, &prepared.identity.id())?;
+                make_ready(&*store, &path, &owner_of(&*store)?.unwrap_or(prepared.identity.id()))?;
                 Ok(Self { generations, path, store: Some(store) })
             }
             Err(damaged) if damaged.is_damage() => {
@@ -141,7 +169,6 @@ impl OldState {
                     target: "service",
                     "the peer's existing data is damaged and will be replaced: {damaged}"
                 );
-                let path = prepared.base.join(&prepared.config.datastore.folder);
                 let generations = Generations::open(&path, options(&prepared.config))?;
                 Ok(Self { generations, path, store: None })
             }
@@ -192,6 +219,11 @@ impl OpenedState {
         }
         Ok(None)
     }
+}
+
+/// Returns the peer that `store` belongs to.
+pub(crate) fn owner_of(store: &dyn Datastore) -> Result<Option<PeerId>, StoreError> {
+    Ok(format::bound_peer(store)?.and_then(|id| PeerId::from_bytes(&id).ok()))
 }
 
 /// Marks `store` as new.

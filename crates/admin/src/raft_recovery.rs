@@ -1,7 +1,7 @@
 //! `state raft recover-from-lost-majority`: lets this peer continue alone after most members were permanently lost.
 //! Exports the pins before changing anything.
 
-use crate::{BesideGo, OpenedState, RaftRecovery, StateError, export, output};
+use crate::{BesideGo, OpenedState, RaftRecovery, StateError, export, output, starts};
 use cluster_config::Prepared;
 use cluster_consensus::raft::{Recovered, recover_from_lost_majority};
 use cluster_runtime::say;
@@ -19,6 +19,7 @@ pub(crate) fn run(prepared: &Prepared, options: &RaftRecovery) -> Result<(), Sta
     tracing::info!(target: "service", pins = count, "exported the current pins to {}", file.display());
     let recovered = recover_from_lost_majority(&*opened.store, prepared.identity.id())?;
     opened.store.close()?;
+    starts::forget_starts(&prepared.base);
     report(&recovered);
     Ok(())
 }

@@ -121,7 +121,7 @@ fn decrypt(prepared: &Prepared, restore: &StateRestore) -> Result<Reader<BufRead
 }
 
 /// A new identity is not on the restored list of trusted peers, so those that get the list from it would stop listening to it.
-fn trust_itself(prepared: &Prepared, store: &dyn Datastore) -> Result<(), StateError> {
+pub(crate) fn trust_itself(prepared: &Prepared, store: &dyn Datastore) -> Result<(), StateError> {
     let (view, local) = (store.snapshot()?, prepared.identity.id());
     let rows = stored::small_tables(&*view)?;
     if rows.has::<OnlyListedTrusted>(&()) && !rows.has::<Trusted>(&local) && !rows.has::<Retired>(&local) {

@@ -68,12 +68,12 @@ fn request_threads() -> usize {
 ///
 /// # Errors
 /// The peer failed to start, an essential task exited, or the shutdown was not clean.
-pub fn run(prepared: Prepared, bootstrap: &Bootstrap) -> Result<(), DaemonError> {
+pub fn run(mut prepared: Prepared, bootstrap: &Bootstrap) -> Result<(), DaemonError> {
     let runtime = runtime().map_err(DaemonError::Runtime)?;
     let result = runtime.block_on(async {
         let mut signals = StopSignal::listen().map_err(DaemonError::Runtime)?;
         tokio::select! {
-            () = cluster_admin::await_mounts(&prepared) => {}
+            () = cluster_admin::await_mounts(&mut prepared) => {}
             _ = signals.next() => return Ok(Membership::Kept),
         }
         let peer = Box::pin(RunningPeer::start(&prepared, bootstrap)).await?;

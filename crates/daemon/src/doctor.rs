@@ -62,8 +62,9 @@ impl Report {
         });
         let Ok(mut config) = config else { return Ok(report) };
         let identity = Identity::load(base, environment)
-            .map_err(|error| report.found("identity", error, "restore identity.json from a backup"));
+            .map_err(|error| report.found("identity", error, "restore identity.json from a backup, or delete it and run `cluster-service state new-identity`"));
         report.check_settings(&config);
+        cluster_admin::use_substitutes(base, &mut config);
         let runtime = crate::daemon::runtime()?;
         if !runtime.block_on(report.check_disks(base, &config, environment)) {
             return Ok(report);

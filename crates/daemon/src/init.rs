@@ -162,6 +162,9 @@ pub fn init(
         Some(_) => Config::initial(base, environment).map_err(InitError::Environment)?,
     };
     protect(&mut config)?;
+    if let Some(old) = &old {
+        previous::keep_places(old, &mut config, base);
+    }
     if let Some(old) = old.as_ref().filter(|_| credentials.is_some()) {
         previous::carry_over(old, &mut config, options, environment);
     }

@@ -25,7 +25,7 @@ pub enum IdentityError {
         found: String,
     },
     /// The file does not exist.
-    #[error("{} does not exist; run init first", path.display())]
+    #[error("{} does not exist; run init first. If this peer has lost it, put back a copy, or run `cluster-service state new-identity`", path.display())]
     Missing {
         /// Where the file was looked for.
         path: PathBuf,

@@ -94,6 +94,14 @@ pub fn recover_from_lost_majority(store: &dyn Datastore, local: PeerId) -> Resul
     Ok(Recovered { cluster, left_out, last })
 }
 
+/// Lists the peers that a stopped peer's store names as members, in its state or anywhere in its log. Does blocking disk I/O.
+///
+/// # Errors
+/// The store fails, or a snapshot is half installed.
+pub fn stored_members(store: &dyn Datastore) -> Result<BTreeSet<PeerId>, RecoverError> {
+    Ok(read_state(&*store.snapshot()?)?.members)
+}
+
 /// Reads the cluster ID, last log position, vote and members from the store.
 fn read_state(view: &dyn Snapshot) -> Result<Found, RecoverError> {
     let row = |key| view.get(Tree::RaftState, key);

@@ -113,6 +113,9 @@ pub enum NodeCommandError {
     /// A copy of the content is not whole, or cannot be checked.
     #[error(transparent)]
     Copy(#[from] cluster_admin::CopyError),
+    /// The pinset cannot be accepted.
+    #[error(transparent)]
+    Trust(#[from] cluster_admin::TrustError),
     /// The node failed.
     #[error(transparent)]
     Node(#[from] IpfsError),

@@ -1,11 +1,8 @@
 //! The `ipfs` commands, which work on a peer's content (reference/embedded-node.md).
 
 use super::{CommandError, NodeCommandError, prepare};
-use cluster_admin::{self as state, BesideGo, OpenedState, StateError, content};
-use cluster_blockstore::pin_adoption;
-use cluster_config::{Config, Environment, IpfsKind, Prepared};
-use cluster_core::pinset::store_origin::{self, StoreOrigin};
-use cluster_core::ports::IpfsConnector;
+use cluster_admin as state;
+use cluster_config::{Config, Environment, IpfsKind};
 use std::path::{Path, PathBuf};
 
 /// The subcommands of `ipfs`.
@@ -43,12 +40,16 @@ pub(super) fn run(base: &Path, command: IpfsCommand, environment: &Environment) 
         IpfsCommand::Adopt(options) => {
             Ok(state::adopt(base, &Config::load(base, environment)?, &options, environment)?)
         }
-        IpfsCommand::Backup(folder) => back_up(base, &Config::load(base, environment)?, &folder, environment)
-            .map_err(|error| CommandError::Node { doing: "backing up content", error }),
+        IpfsCommand::Backup(folder) => {
+            let mut config = Config::load(base, environment)?;
+            state::use_substitutes(base, &mut config);
+            back_up(base, &config, &folder, environment)
+                .map_err(|error| CommandError::Node { doing: "backing up content", error })
+        }
         IpfsCommand::VerifyBackup(folder) => verify_backup(base, &folder, environment)
             .map_err(|error| CommandError::Node { doing: "verifying the copy", error }),
-        IpfsCommand::TrustPinset => trust_pinset(&prepare(base, environment)?)
-            .map_err(|error| CommandError::Node { doing: "trusting the pinset", error }),
+        IpfsCommand::TrustPinset => state::trust_pinset(&prepare(base, environment)?)
+            .map_err(|error| CommandError::Node { doing: "trusting the pinset", error: error.into() }),
     }
 }
 
@@ -74,22 +75,4 @@ fn verify_backup(base: &Path, folder: &Path, environment: &Environment) -> Resul
     let stopped = config.as_ref().and_then(|_| prepare(base, environment).ok());
     let running = config.as_ref().map(|config| state::PinSource::Running(config, environment));
     Ok(state::verify_content_backup(folder, stopped.as_ref().map(state::PinSource::Stopped).or(running))?)
-}
-
-fn trust_pinset(prepared: &Prepared) -> Result<(), NodeCommandError> {
-    let opened = OpenedState::open(prepared, BesideGo::Refuse)?;
-    store_origin::set(&*opened.store, StoreOrigin::Established).map_err(StateError::from)?;
-    let Some(embedded) = &prepared.config.embedded else {
-        eprintln!("the pinset counts as complete. Kubo keeps its other pins.");
-        return Ok(opened.store.close().map_err(StateError::from)?);
-    };
-    let runtime =
-        tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(StateError::Thread)?;
-    let node = content::node(prepared, embedded, &*opened.store)?;
-    runtime.block_on(pin_adoption::adopt(&node, opened.store.clone()))?;
-    runtime.block_on(node.discard_unclaimed())?;
-    node.close()?;
-    opened.store.close().map_err(StateError::from)?;
-    eprintln!("the node knows its pins. All other blocks are garbage.");
-    Ok(())
 }

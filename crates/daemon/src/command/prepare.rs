@@ -14,7 +14,8 @@ pub fn prepare(base: &Path, environment: &Environment) -> Result<Prepared, Comma
     let files = ConfigFiles::of(base);
     let config_file = files.path(files.existing()?);
     let lock = ExecutionLock::acquire(base)?;
-    let config = Config::load(base, environment)?;
+    let mut config = Config::load(base, environment)?;
+    cluster_admin::use_substitutes(base, &mut config);
     let identity = Identity::load(base, environment)?;
     warn_if_readable(config_file);
     warn_if_readable(&Identity::path(base));

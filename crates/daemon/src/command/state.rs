@@ -3,7 +3,7 @@
 use super::{CommandError, prepare};
 use crate::init::confirm_on_terminal;
 use cluster_admin::{self as state, RaftCommand, StateCommand, StateError};
-use cluster_config::{Config, Environment, LockCause, LockError};
+use cluster_config::{Config, Environment, Identity, IdentityError, LockCause, LockError};
 use std::path::PathBuf;
 
 /// The arguments of the `state` command.
@@ -27,6 +27,13 @@ const CLEANUP_QUESTION: &str = "The peer state will be removed.  Existing pins m
 pub(super) fn run(options: StateOptions, environment: &Environment) -> Result<(), CommandError> {
     let StateOptions { base, command } = options;
     let prepared = match prepare(&base, environment) {
+        Err(CommandError::Identity(IdentityError::Missing { path }))
+            if matches!(command, StateCommand::NewIdentity) =>
+        {
+            Identity::for_new_peer(environment)?.save(&base)?;
+            eprintln!("new identity written to {}", path.display());
+            prepare(&base, environment)?
+        }
         Err(CommandError::Lock(lock @ LockError { cause: LockCause::Held, .. })) => {
             let StateCommand::Export(export @ state::StateExport { tables: None, .. }) = &command else {
                 return Err(lock.into());

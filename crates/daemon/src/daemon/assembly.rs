@@ -106,7 +106,7 @@ impl Assembly {
                 .map_err(|mut errors| errors.remove(0))?;
         let (trust, keyring) = (Arc::new(trust), keyring.map(Arc::new));
 
-        let opened = OpenedState::open(prepared, bootstrap.beside_go)?;
+        let opened = OpenedState::open_for_start(prepared, bootstrap.beside_go, bootstrap.names_another(id))?;
         // Before the first connection, so that a follower is not trusted even for a moment.
         let rows = opened.store.snapshot().and_then(|view| stored::small_tables(&*view));
         let (rows, takedowns) =

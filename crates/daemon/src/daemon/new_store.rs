@@ -29,16 +29,17 @@ pub(super) fn last_run(Prepared { base, config, .. }: &Prepared) -> Option<UnixM
     Some(UnixMillis(saved.duration_since(UNIX_EPOCH).ok()?.as_millis().try_into().ok()?))
 }
 
-/// Returns whether the previous store went missing, rather than being put aside by a command. Call this after [`classify`],
-/// and before the swarm saves its peerstore.
+/// Returns whether the peer may have had a store that went missing, rather than being put aside by a cleanup just before this
+/// start. Call this after [`classify`], and before the swarm saves its peerstore.
 pub(super) fn is_lost_by_accident(
     Prepared { base, config, .. }: &Prepared,
     opened: &OpenedState,
 ) -> Result<bool, StoreError> {
     let (origin, _) = store_origin::read(&*opened.store.snapshot()?)?;
-    Ok(!matches!(origin, StoreOrigin::Established | StoreOrigin::First)
-        && base.join(&config.cluster.peerstore_file).exists()
-        && !opened.has_old_state())
+    let replaces_another = !origin.is_final() && base.join(&config.cluster.peerstore_file).exists();
+    // A store that was lost together with the node looks like the first.
+    let was_member = origin == StoreOrigin::First && cluster_admin::has_run_with_raft(base);
+    Ok((replaces_another || (was_member && opened.kept_by()?.is_none())) && !opened.is_just_cleaned()?)
 }
 
 /// Records the origin of a new store, before any upload can reach the node.

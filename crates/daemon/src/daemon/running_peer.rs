@@ -77,6 +77,7 @@ impl RunningPeer {
             tasks.run_until_stop("revocations", OnEnd::Nothing, job);
         }
         assembly.start_raft(prepared, bootstrap, &tasks).await?;
+        assembly.opened.record_start(prepared);
         assembly.start_joining(bootstrap, &tasks);
         for address in assembly.swarm.network().local_addresses() {
             tracing::info!(target: "cluster", %address, "listening for peers");

@@ -77,9 +77,9 @@ async fn follow(
     };
     let base = follower.base().to_owned();
     let identity = Identity::load(&base, environment)?;
-    let prepared = Prepared { base, config, identity, lock };
+    let mut prepared = Prepared { base, config, identity, lock };
     tokio::select! {
-        () = cluster_admin::await_mounts(&prepared) => {}
+        () = cluster_admin::await_mounts(&mut prepared) => {}
         signal = signals.next() => return Err(FollowError::Interrupted { signal }),
     }
     // Starting with an empty store next to a Go follower's state is fine: a follower syncs its pinset from other peers.

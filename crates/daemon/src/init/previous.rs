@@ -1,9 +1,12 @@
 //! What becomes of the secret and the disks when `init` overwrites a configuration.
 
 use super::{InitOptions, is_secret_given};
-use cluster_config::{Config, ConsensusKind, DOMAINS_VARIABLE, Environment, IpfsKind, NodeDisk};
+use cluster_config::{
+    Config, ConsensusKind, DOMAINS_VARIABLE, DatastoreConfig, EmbeddedConfig, Environment, IpfsKind, NodeDisk,
+};
 use cluster_datastore::EngineKind;
 use cluster_runtime::say;
+use std::path::Path;
 
 /// Precedes Go's question, which scripts wait for and which does not say what is at stake.
 pub(super) fn announce(options: &InitOptions) {
@@ -11,13 +14,18 @@ pub(super) fn announce(options: &InitOptions) {
         say!("To change only the password, give --credentials-file without other flags.");
     }
     say!(
-        "All settings are written anew. That can replace the disks and the cluster secret, which is the key of backups. A copy of the file is kept."
+        "All settings are written anew. That can replace the cluster secret, which is the key of backups. A copy of the file is kept."
     );
 }
 
-/// With a password, the flags that decide where the pins and the content are default to what the peer has.
+/// Lets the flags that decide where the pins and the content are default to what the peer has: `--ipfs` once its node has run,
+/// and all of them with a password.
 pub(super) fn with_its_kinds(options: &InitOptions) -> InitOptions {
     let mut options = options.clone();
+    let old = Config::stored(&options.base).filter(|_| options.source_url.is_none());
+    if old.is_some_and(|old| old.embedded.is_some_and(|node| has_run(&options.base, &node.folder))) {
+        options.ipfs.get_or_insert(IpfsKind::Embedded);
+    }
     if let Some(old) = options.credentials_file.as_ref().and_then(|_| Config::stored(&options.base)) {
         options.consensus.get_or_insert_with(|| old.consensus.name().to_owned());
         options.ipfs = options.ipfs.or(old.embedded.as_ref().map(|_| IpfsKind::Embedded));
@@ -41,6 +49,27 @@ pub(super) fn settings_to_keep(
             && (old.https.is_some() || environment.non_empty(DOMAINS_VARIABLE).is_none())
             && options.join.is_none()
     })
+}
+
+/// Returns whether a store or a node may have been in `folder`. One outside `base` may be on a disk that is not mounted now.
+fn has_run(base: &Path, folder: &Path) -> bool {
+    folder.is_absolute() || base.join(folder).exists()
+}
+
+/// Keeps the folders and disks that hold the peer's state and content, unless others are given. Without them, the peer
+/// would start empty.
+pub(super) fn keep_places(old: &Config, new: &mut Config, base: &Path) {
+    if new.datastore.folder == DatastoreConfig::default().folder && has_run(base, &old.datastore.folder) {
+        new.datastore.folder.clone_from(&old.datastore.folder);
+    }
+    let old_node = old.embedded.as_ref().filter(|node| has_run(base, &node.folder));
+    let (Some(old_node), Some(new_node)) = (old_node, &mut new.embedded) else { return };
+    if new_node.folder == EmbeddedConfig::default().folder {
+        new_node.folder.clone_from(&old_node.folder);
+    }
+    if new_node.disks.is_empty() {
+        new_node.disks.clone_from(&old_node.disks);
+    }
 }
 
 /// Keeps the secret and the disks unless others are given: whoever sets a password does not mean to lose them.

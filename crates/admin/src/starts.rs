@@ -1,0 +1,140 @@
+//! What a start learns from the commands and the starts before it, so that a Raft member neither founds a second cluster nor
+//! votes with a log that it has forgotten (reference/behaviour.md#raft).
+
+use crate::{BesideGo, OpenedState, StateError, put_aside};
+use cluster_config::Prepared;
+use cluster_consensus::raft;
+use cluster_core::{
+    pinset::events,
+    ports::datastore::{Batch, Datastore, Durability, Snapshot, StoreError, Tree},
+};
+use cluster_runtime::{PRIVATE, replace_file};
+use std::{fs, path::Path};
+
+/// Key of the row in [`Tree::Meta`] with the [`Preparation`]. The next start deletes it.
+const PREPARATION_KEY: &[u8] = b"preparation";
+
+/// Key of the row in [`Tree::Meta`] with the number of starts as a member of Raft.
+const STARTS_KEY: &[u8] = b"raft-starts";
+
+/// The file with the last [`Starts`]. It is outside the store, so it outlasts the loss or the rollback of that.
+const STARTS_FILE: &str = "raft-starts";
+
+/// The command that has made a store with which no peer has started yet. The numbers are stored.
+#[derive(Clone, Copy)]
+pub(crate) enum Preparation {
+    /// It is empty on purpose, so the peer may found a cluster.
+    Cleanup = 0,
+    /// `init` has converted it, without knowing whether this peer is to found the new cluster or to join it.
+    ConversionByInit = 1,
+}
+
+impl Preparation {
+    pub(crate) fn record(self, store: &dyn Datastore) -> Result<(), StoreError> {
+        let mut batch = Batch::new();
+        batch.put(Tree::Meta, PREPARATION_KEY, [self as u8]);
+        store.commit(batch, Durability::Flushed)
+    }
+
+    fn is_recorded(self, store: &dyn Datastore) -> Result<bool, StoreError> {
+        Ok(store.snapshot()?.get(Tree::Meta, PREPARATION_KEY)?.is_some_and(|row| row == [self as u8]))
+    }
+}
+
+/// How often a Raft peer has started with one store.
+struct Starts {
+    /// The ID of the store's change feed. A command that replaces the store gives it a new one, and a copy keeps it.
+    store_id: u32,
+    count: u64,
+}
+
+impl Starts {
+    fn of_store(view: &dyn Snapshot) -> Result<Self, StoreError> {
+        let row = view.get(Tree::Meta, STARTS_KEY)?;
+        let count = row.and_then(|row| row.try_into().ok()).map_or(0, u64::from_be_bytes);
+        Ok(Self { store_id: events::history(view)?, count })
+    }
+
+    fn of_folder(base: &Path) -> Option<Self> {
+        let text = fs::read_to_string(base.join(STARTS_FILE)).ok()?;
+        let (store_id, count) = text.trim().split_once(' ')?;
+        Some(Self { store_id: store_id.parse().ok()?, count: count.parse().ok()? })
+    }
+}
+
+/// Returns whether a peer has run with Raft in the folder `base`.
+pub fn has_run_with_raft(base: &Path) -> bool {
+    base.join(STARTS_FILE).exists()
+}
+
+/// Lets the store count as the latest, whatever copy it is.
+pub(crate) fn forget_starts(base: &Path) {
+    // If the file stays, the next start says what to do.
+    _ = fs::remove_file(base.join(STARTS_FILE));
+}
+
+impl OpenedState {
+    /// Opens the store for a start. `joins` says whether the peer has another one to bootstrap to.
+    ///
+    /// # Errors
+    /// As [`OpenedState::open`]. Also if the store is an old copy of that of a Raft member.
+    pub fn open_for_start(prepared: &Prepared, beside_go: BesideGo, joins: bool) -> Result<Self, StateError> {
+        let opened = Self::open(prepared, beside_go)?;
+        if prepared.config.consensus.raft().is_none() {
+            return Ok(opened);
+        }
+        // As the only member of a cluster of its own, the peer could not join.
+        if joins && Preparation::ConversionByInit.is_recorded(&*opened.store)? {
+            opened.store.close()?;
+            drop(opened);
+            put_aside(prepared)?;
+            return Self::open(prepared, beside_go);
+        }
+        if opened.is_old_copy(&prepared.base)? && raft::stored_members(&*opened.store)?.len() > 1 {
+            return Err(StateError::OldCopy { path: opened.path, record: prepared.base.join(STARTS_FILE) });
+        }
+        Ok(opened)
+    }
+
+    fn is_old_copy(&self, base: &Path) -> Result<bool, StoreError> {
+        let own = Starts::of_store(&*self.store.snapshot()?)?;
+        Ok(Starts::of_folder(base)
+            .is_some_and(|last| last.store_id == own.store_id && last.count > own.count))
+    }
+
+    /// Returns whether a cleanup has made this store, and no peer has started with it since.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn is_just_cleaned(&self) -> Result<bool, StoreError> {
+        Preparation::Cleanup.is_recorded(&*self.store)
+    }
+
+    /// Records that the peer has started. A failure is only logged: a peer whose disk is full must start all the same.
+    pub fn record_start(&self, prepared: &Prepared) {
+        if let Err(error) = self.try_to_record_start(prepared) {
+            tracing::warn!(target: "service", %error, "cannot record this start");
+        }
+    }
+
+    fn try_to_record_start(&self, Prepared { base, config, .. }: &Prepared) -> Result<(), StateError> {
+        let is_raft = config.consensus.raft().is_some();
+        let view = self.store.snapshot()?;
+        if !is_raft && view.get(Tree::Meta, PREPARATION_KEY)?.is_none() {
+            return Ok(());
+        }
+        let Starts { store_id, count } = Starts::of_store(&*view)?;
+        drop(view);
+        let mut batch = Batch::new();
+        batch.delete(Tree::Meta, PREPARATION_KEY);
+        if !is_raft {
+            return Ok(self.store.commit(batch, Durability::Flushed)?);
+        }
+        // The store comes first, so that a crash does not make it look old.
+        batch.put(Tree::Meta, STARTS_KEY, (count + 1).to_be_bytes());
+        self.store.commit(batch, Durability::Flushed)?;
+        let path = base.join(STARTS_FILE);
+        replace_file(&path, PRIVATE, format!("{store_id} {}\n", count + 1).as_bytes())
+            .map_err(|source| StateError::File { action: "write", path, source })
+    }
+}

@@ -1,0 +1,113 @@
+//! `ipfs trust-pinset`: accepts the pinset as complete, and discards the unclaimed blocks of an embedded node
+//! (reference/backup.md#a-lost-store).
+
+use crate::{BesideGo, OpenedState, StateError, content, missing_mounts};
+use cluster_blockstore::{Node, pin_adoption};
+use cluster_config::Prepared;
+use cluster_core::{
+    Cid,
+    pinset::{
+        TrackedState,
+        counters::{Counter, Counters},
+        read::TrackedCursor,
+        store_origin::{self, StoreOrigin},
+    },
+    ports::{
+        Datastore, IpfsConnector,
+        datastore::{MAX_PAGE, StoreError},
+        ipfs_connector::{IpfsError, IpfsPin, IpfsPinStatus},
+    },
+};
+use indicatif::BinaryBytes;
+use std::{collections::HashSet, sync::Arc};
+
+/// How many pins without a copy are named. All are counted.
+const NAMED_PINS: usize = 20;
+
+/// Why `ipfs trust-pinset` failed.
+#[derive(Debug, thiserror::Error)]
+pub enum TrustError {
+    /// The store cannot be used.
+    #[error(transparent)]
+    State(#[from] StateError),
+    /// The node failed.
+    #[error(transparent)]
+    Node(#[from] IpfsError),
+}
+
+impl From<StoreError> for TrustError {
+    fn from(error: StoreError) -> Self {
+        Self::State(error.into())
+    }
+}
+
+/// Runs the command, and reports on standard error.
+///
+/// # Errors
+/// A disk is not mounted, or the store or the node fails.
+pub fn trust_pinset(prepared: &Prepared) -> Result<(), TrustError> {
+    if let Some(missing) = missing_mounts(&prepared.base, &prepared.config).pop() {
+        return Err(StateError::from(missing).into());
+    }
+    let opened = OpenedState::open(prepared, BesideGo::Refuse)?;
+    store_origin::set(&*opened.store, StoreOrigin::Established)?;
+    eprintln!("the pinset counts as complete");
+    match &prepared.config.embedded {
+        None => eprintln!("Kubo keeps its other pins"),
+        Some(embedded) => {
+            let runtime = tokio::runtime::Builder::new_current_thread()
+                .enable_all()
+                .build()
+                .map_err(StateError::Thread)?;
+            let node = content::node(prepared, embedded, &*opened.store)?;
+            runtime.block_on(discard_unclaimed(&node, &opened.store))?;
+            node.close()?;
+        }
+    }
+    Ok(opened.store.close()?)
+}
+
+async fn discard_unclaimed(node: &Node, store: &Arc<dyn Datastore>) -> Result<(), TrustError> {
+    pin_adoption::adopt(node, store.clone()).await?;
+    name_missing_pins(node, &**store).await?;
+    match node.discard_unclaimed().await? {
+        0 => eprintln!("the node has no unclaimed blocks"),
+        bytes => eprintln!(
+            "discarded {} of unclaimed blocks, which the next collection deletes",
+            BinaryBytes(bytes)
+        ),
+    }
+    Ok(())
+}
+
+/// Names the pins that this peer should hold, but lacks.
+async fn name_missing_pins(node: &Node, store: &dyn Datastore) -> Result<(), TrustError> {
+    let mut cursor = TrackedCursor::all();
+    let mut missing = 0;
+    loop {
+        let page = cursor.next_page(store, MAX_PAGE)?;
+        if page.is_empty() {
+            break;
+        }
+        let own = page.iter().filter(|it| it.row.state.wants_pin() || it.row.state == TrackedState::Pinned);
+        let pins = own.filter_map(|it| it.pin.as_ref());
+        let wanted =
+            Vec::from_iter(pins.map(|pin| IpfsPin { cid: pin.cid, status: IpfsPinStatus::of(pin.depth) }));
+        let cids = Vec::from_iter(wanted.iter().map(|pin| pin.cid));
+        let held = HashSet::<Cid>::from_iter(node.held(wanted).await?.iter().map(|pin| pin.cid));
+        for cid in cids.iter().filter(|cid| !held.contains(cid)) {
+            missing += 1;
+            if missing <= NAMED_PINS {
+                eprintln!("no copy on this peer: {cid}");
+            }
+        }
+    }
+    eprintln!("pins that this peer should hold, and of which it has no complete copy: {missing}");
+    let remote = Counters::load(&*store.snapshot()?)?.get(Counter::State(TrackedState::Remote));
+    if remote > 0 {
+        eprintln!(
+            "pins of other peers: {remote}. Once they run, `cluster-ctl pin ls --health no-copy` lists those without a copy"
+        );
+    }
+    Ok(())
+}
