@@ -300,7 +300,7 @@ fn a_mistyped_folder_is_named_and_not_made() {
 }
 
 #[test]
-fn a_new_consensus_or_datastore_starts_empty_and_the_state_so_far_is_kept() {
+fn the_pins_outlast_a_new_consensus_datastore_or_identity() {
     let (_parent, base) = new_base();
     let pin = "{\"cid\": \"bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku\", \"max_depth\": -1}";
     let init = |arguments: &[&str]| {
@@ -313,21 +313,25 @@ fn a_new_consensus_or_datastore_starts_empty_and_the_state_so_far_is_kept() {
         assert!(output.status.success(), "{output:?}");
         text(&output.stdout).lines().count()
     };
-    let place = |number: usize| base.join(format!("store.old.{number}"));
-    init(&[]);
+    let variables = [ANY_PORTS, &[("CLUSTER_FJALL_FOLDER", "elsewhere")]].concat();
+    assert!(run(&base, &["init"], &variables, "").status.success());
     assert!(run(&base, &["state", "import", "--force"], &[], pin).status.success());
-    // Re-running `init` with the same consensus and datastore keeps the store.
-    assert!(!init(&[]).contains("store.old"));
+    // Re-running `init` with the same consensus and datastore leaves the store where it is.
+    assert!(!init(&[]).contains("elsewhere.old"));
     assert_eq!(pins(), 1);
-    assert!(init(&["--consensus", "raft"]).contains(&place(0).display().to_string()));
-    assert_eq!(pins(), 0);
+    assert!(init(&["--consensus", "raft"]).contains("converted to raft"));
     start_and_stop(&base, &["daemon"], &[]);
-    assert!(init(&["--datastore", "sled"]).contains(&place(0).display().to_string()));
-    assert_eq!(pins(), 0);
-    // Restore the original store, which contains the pin. The last two `init` runs rotated it to `store.old.1`.
-    fs::remove_dir_all(base.join("store")).unwrap();
-    fs::rename(place(1), base.join("store")).unwrap();
-    init(&[]);
+    assert_eq!(pins(), 1);
+
+    fs::remove_file(base.join("identity.json")).unwrap();
+    assert!(failed(&run(&base, &["daemon"], &[], "")).contains("state new-identity"));
+    init(&["--consensus", "raft"]);
+    assert!(failed(&run(&base, &["daemon"], &[], "")).contains("state new-identity"));
+    assert_eq!(pins(), 1, "an export needs no identity");
+    assert!(run(&base, &["state", "new-identity"], &[], "").status.success());
+
+    assert!(init(&["--datastore", "sled"]).contains("copied to the new datastore"));
+    start_and_stop(&base, &["daemon"], &[]);
     assert_eq!(pins(), 1);
 }
 

@@ -183,7 +183,14 @@ async fn a_voter_that_has_lost_its_store_waits_for_its_cluster() {
     cluster.until_pins(1).await;
     cluster.members.iter_mut().for_each(|member| member.peer.stop().unwrap());
     let lost = &mut cluster.members[0].peer;
-    fs::remove_dir_all(lost.base().join("store")).unwrap();
+    let (store, earlier) = (lost.base().join("store"), lost.base().join("store.old.0"));
+    copy(&store, &earlier);
+    lost.start().and_then(|()| lost.stop()).unwrap();
+    copy(&earlier, &store);
+    assert!(refused(lost).contains("is an old copy"));
+
+    // An earlier store beside it does not make the loss a cleanup.
+    fs::remove_dir_all(store).unwrap();
     lost.start().unwrap();
     assert!(lost.log_with("has lost its store").contains("waits for its cluster"));
     assert!(!cluster.health(0).await.ready);

@@ -99,10 +99,15 @@ fn mount_late(variable: &str, record: &str) {
         assert_eq!(peer.own_blocks(&cid).is_ok() && peer.ctl(&["pin", "ls", &cid]).is_ok(), is_whole);
     }
 
-    // What the last start has left below the mount point does not pass for the disk.
+    // The peer runs without the disk, and writes nothing to it when it is mounted.
+    assert_eq!(fs::read_dir(&a).unwrap().count(), 0);
+    mounts.run("mount --bind a.disk a; cp -a a/folder untouched");
+    upload(&peer, &[random_bytes(2, 100)], "");
     peer.peer.stop().unwrap();
-    mounts.run("mount --bind a.disk a");
-    peer.peer.start().and_then(|()| peer.peer.stop()).unwrap();
+    mounts.run("diff -r a/folder untouched");
+    peer.peer.start().unwrap();
+    assert!(peer.own_blocks(&cid).is_ok() && peer.ctl(&["pin", "ls", &cid]).is_ok());
+    peer.peer.stop().unwrap();
     mounts.run("umount a");
     assert!(String::from_utf8(peer.peer.command(&["doctor"]).unwrap().stdout).unwrap().contains(record));
 }
