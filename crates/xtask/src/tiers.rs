@@ -21,13 +21,14 @@ use std::{
 use tier::{Tier, classify};
 
 /// The simulators, each with its number of seeds in the gate.
-const SIMULATORS: [(&str, &str); 6] = [
+const SIMULATORS: [(&str, &str); 7] = [
     ("crdt", "100"),
     ("raft", "60"),
     ("planner", "50"),
     ("operator", "18"),
     ("recovery", "14"),
     ("trust", "12"),
+    ("deletion", "12"),
 ];
 
 /// The benchmarks that also check correctness at a size that no test reaches, each with its needs.

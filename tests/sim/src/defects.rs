@@ -51,6 +51,8 @@ pub enum Simulator {
     Recovery,
     /// Simulates whole peers among outsiders.
     Trust,
+    /// Simulates whole peers with real embedded nodes.
+    Deletion,
 }
 
 #[derive(Debug, Deserialize)]
@@ -74,6 +76,7 @@ impl Simulator {
             Self::Raft => "raft",
             Self::Recovery => "recovery",
             Self::Trust => "trust",
+            Self::Deletion => "deletion",
         }
     }
 }

@@ -20,6 +20,8 @@ enum Simulator {
     Recovery(Seeds),
     #[command(about = operator::TRUST.about)]
     Trust(Seeds),
+    #[command(about = operator::DELETION.about)]
+    Deletion(Seeds),
     Defects(defects::command::Arguments),
 }
 
@@ -31,6 +33,7 @@ fn main() -> anyhow::Result<ExitCode> {
         Simulator::Operator(seeds) => operator::SIMULATION.main(&seeds),
         Simulator::Recovery(seeds) => operator::RECOVERY.main(&seeds),
         Simulator::Trust(seeds) => operator::TRUST.main(&seeds),
+        Simulator::Deletion(seeds) => operator::DELETION.main(&seeds),
         Simulator::Defects(arguments) => defects::command::run(&arguments).map(|()| ExitCode::SUCCESS),
     }
 }

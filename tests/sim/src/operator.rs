@@ -5,16 +5,17 @@
 //! and the Merkle-CRDT or Raft. The network, the disks and the IPFS daemon are simulated; the daemon behaves like the
 //! embedded node or like Kubo. `promises` says what must hold, and `verdict` checks it.
 //!
-//! Every third seed takes the course of `hosting`, which is about what tenants own. The courses of `drills` and `trusting` have
-//! seeds of their own, as [`RECOVERY`] and [`TRUST`].
+//! Every third seed takes the course of `hosting`, which is about what tenants own. The courses of `drills`, `trusting` and
+//! `deletion` have seeds of their own, as [`RECOVERY`], [`TRUST`] and [`DELETION`]. In the last, the embedded node is the real one.
 //!
-//! A new feature joins as an entry of `course::ACTS`, `hosting::ACTS` or `drills::DRILLS`.
+//! A new feature joins as an entry of `course::ACTS`, `hosting::ACTS`, `drills::DRILLS` or `deletion::ACTS`.
 
 mod assembly;
 mod calls;
 mod claim_verdict;
 mod claiming;
 mod course;
+mod deletion;
 mod drills;
 mod faults;
 mod followers;
@@ -28,6 +29,7 @@ mod network;
 mod paths;
 mod promises;
 mod publishing;
+mod real_node;
 mod recovery;
 mod retiring;
 mod sharding;
@@ -70,6 +72,18 @@ pub const RECOVERY: Simulation<Tally> = Simulation {
     seeds: 500,
     play: |seed, trace| {
         cluster_runtime::simulation::run(seed, course::play_with(seed, trace, drills::setup))
+            .context("cannot start the async runtime")?
+    },
+};
+
+/// The command `cargo xtask simulate deletion`.
+pub const DELETION: Simulation<Tally> = Simulation {
+    command: "deletion",
+    about: "Simulates peers with real embedded nodes that lose their stores, get foreign disks and wrong clocks, run full and \
+            are restored. Checks that every block that left a disk has a decision behind it, and that what was unpinned is freed",
+    seeds: 300,
+    play: |seed, trace| {
+        cluster_runtime::simulation::run(seed, deletion::play(seed, trace))
             .context("cannot start the async runtime")?
     },
 };

@@ -21,7 +21,7 @@ use std::{collections::BTreeMap, path::Path, sync::Arc, time::Duration};
 pub(super) enum Item {
     Request {
         ticket: Ticket,
-        request: Request,
+        request: Box<Request>,
         at: UnixMillis,
     },
     Block(Name),

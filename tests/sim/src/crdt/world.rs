@@ -298,7 +298,7 @@ impl World {
         };
         let ticket = process.writer.stage(Input::Submit(Box::new(request.operation.clone())), now);
         let text = format!("request {:?}", request.operation);
-        process.items.push(Item::Request { ticket, request, at: now });
+        process.items.push(Item::Request { ticket, request: Box::new(request), at: now });
         self.say(peer, || text);
         let wait = self.chance.within(0..9);
         self.plan_commit(peer, wait);
@@ -441,7 +441,7 @@ impl World {
         }
         for item in process.items {
             if let Item::Request { request, .. } = item {
-                self.repeat_later(peer, request);
+                self.repeat_later(peer, *request);
             }
         }
         if let Some(items) = self.replicas[peer].survivor.take() {

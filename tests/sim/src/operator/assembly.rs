@@ -3,8 +3,10 @@
 use super::{
     ipfs::{Daemon, PIN_TIMEOUT},
     model::{Link, Machine, Running, State, World},
+    real_node,
 };
 use anyhow::Result;
+use cluster_blockstore::{node_pins::NodePins, upkeep_job};
 use cluster_consensus::{
     CrdtConsensus, CrdtHistory, CrdtInbox, CrdtParts, CrdtWorker, RaftConsensus, WriterThread,
     crdt::{Batching, CrdtBackend, CrdtEngine, EngineConfig},
@@ -197,6 +199,7 @@ fn settings(machine: &Machine, keyring: Arc<Keyring>, joins: bool) -> PeerConfig
 /// Starts the peer of `machine`, and has it join its cluster.
 pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) -> Result<()> {
     let (link, store): (_, Arc<dyn Datastore>) = (Link::new(world, machine), Arc::new(machine.store()));
+    let node = real_node::open(machine).await?;
     let (kept, keyring, joins) = {
         let State { folder, joins, .. } = &*machine.state.lock();
         let keyring = Keyring::new(folder.secret.clone(), folder.keyring.clone(), Box::new(link.clone()));
@@ -223,10 +226,14 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
         hosts: Arc::new(PeerStates::new(ports.clone(), board.clone(), PING)),
         store: store.clone(),
     };
-    let daemon = Arc::new(Daemon::new(world, machine));
+    let daemon: Arc<dyn IpfsConnector> = match &node {
+        Some(node) => Arc::new(node.clone()),
+        None => Arc::new(Daemon::new(world, machine)),
+    };
+    let is_node = machine.content.lock().is_node;
     let reading = ReaderConfig { cache_bytes: 1 << 20, receive_rate: 0 };
     let content = ContentReader::new(Some(daemon.clone()), Some(Arc::new(peers.clone())), reading);
-    let ipfs: Arc<dyn IpfsConnector> = Arc::new(match daemon.is_node {
+    let ipfs: Arc<dyn IpfsConnector> = Arc::new(match is_node {
         true => FetchingConnector::node(daemon, content.clone(), peers, Vec::new(), PIN_TIMEOUT, 10),
         false => FetchingConnector::kubo(daemon, content.clone(), peers),
     });
@@ -259,6 +266,17 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
     let ping = config.ping_interval;
     let peer = Peer::new(config, parts);
     start(&peer)?;
+    if let Some(node) = &node {
+        let pins = NodePins {
+            node: node.clone(),
+            store: store.clone(),
+            tracker: tracker.clone(),
+            last_copies: peer.last_copies.clone(),
+            in_touch: peer.sync_status.in_touch(),
+        };
+        spawn(pins.clone().job());
+        spawn(upkeep_job::run(pins, peer.api.statuses.clone()));
+    }
     let parts = TrackerDeps {
         store: store.clone(),
         ipfs: ipfs.clone(),
@@ -296,7 +314,9 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
     spawn(InformersWorker::new(config, parts, informers.clone()).run());
     spawn(watch.clone().run(ipfs.clone(), move |_| heard.publish_all_now()));
     spawn(LostPinDetector::new(store.clone(), ipfs.clone(), tracker.clone(), watch).run());
-    spawn(Scrubber { store: store.clone(), ipfs: ipfs.clone(), tracker, interval: 90 * SECOND }.run());
+    if node.is_none() {
+        spawn(Scrubber { store: store.clone(), ipfs: ipfs.clone(), tracker, interval: 90 * SECOND }.run());
+    }
     spawn(BlockRelease { store: store.clone(), ipfs }.run());
     if world.setup.is_crowd {
         spawn(if machine.is_follower {
@@ -339,8 +359,17 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
             spawn(peer.trust_watch.clone().run(5 * SECOND));
         }
     }
-    machine.state.lock().running =
-        Some(Arc::new(Running { host, peer: peer.clone(), link, trust, keyring, board, informers, inbox }));
+    machine.state.lock().running = Some(Arc::new(Running {
+        host,
+        peer: peer.clone(),
+        node,
+        link,
+        trust,
+        keyring,
+        board,
+        informers,
+        inbox,
+    }));
     if let Some(through) = joins {
         while peer.membership.join(format!("/p2p/{through}").parse::<Multiaddr>()?).await.is_err() {
             sleep(2 * SECOND).await;

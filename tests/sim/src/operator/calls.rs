@@ -13,6 +13,7 @@ use cluster_core::{
     },
     tables::Rows,
 };
+use cluster_fetch::LocalSource;
 use cluster_runtime::simulation::spawn_on;
 use futures_util::{FutureExt, StreamExt, stream};
 use std::{fmt, sync::Arc, time::Duration};
@@ -43,6 +44,11 @@ impl Calls {
     async fn read(&self, cids: &[LongCid]) -> Result<Vec<Option<Bytes>>, SourceError> {
         self.link.world.pause(0..300).await;
         let other = self.link.reach(&self.peer).ok_or_else(|| SourceError("no connection".to_owned()))?;
+        if let Some(node) = other.node.clone() {
+            let cids = cids.to_vec();
+            let answer = spawn_on(other.host, async move { LocalSource(Arc::new(node)).fetch(&cids).await });
+            return answer.await.map_err(|gone| SourceError(gone.to_string()))?;
+        }
         let mut content = other.link.machine.content.lock();
         Ok(cids.iter().map(|cid| content.read(cid)).collect())
     }

@@ -1,7 +1,7 @@
 //! The course of one run: a cluster is set up, the acts follow each other at random, and then all comes to rest.
 
 use super::{
-    claiming, drills, faults, hosting, meetings,
+    claiming, deletion, drills, faults, hosting, meetings,
     model::{Machine, Setup, Tally, World},
     publishing,
     recovery::{self, Later},
@@ -74,7 +74,7 @@ pub(super) async fn play_with(seed: u64, trace: Trace, setup: fn(&World, u64) ->
     play_in(world, seed).await
 }
 
-async fn play_in(world: Arc<World>, seed: u64) -> Result<Tally> {
+pub(super) async fn play_in(world: Arc<World>, seed: u64) -> Result<Tally> {
     world.say(format_args!("{:?}", world.setup));
     let played = Box::pin(run(&world)).await;
     // The machines and the world hold each other.
@@ -103,6 +103,9 @@ async fn run(world: &Arc<World>) -> Result<()> {
     sleep(Duration::from_secs(3)).await;
     if let Some(seed) = world.setup.drill {
         return Box::pin(drills::run(world, seed)).await;
+    }
+    if let Some(seed) = world.setup.deletion {
+        return Box::pin(deletion::run(world, seed)).await;
     }
     if world.setup.has_secrets {
         return Box::pin(trusting::run(world)).await;

@@ -105,7 +105,7 @@ impl Content {
 pub(super) struct Daemon {
     world: Arc<World>,
     machine: Arc<Machine>,
-    pub(super) is_node: bool,
+    is_node: bool,
 }
 
 impl Daemon {

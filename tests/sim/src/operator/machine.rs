@@ -2,7 +2,7 @@
 
 use super::{
     assembly,
-    model::{Content, Folder, Machine, Running, Stage, State, World},
+    model::{Content, Folder, Machine, NodeFolder, Running, Stage, State, World},
 };
 use anyhow::Result;
 use cluster_core::{
@@ -82,12 +82,15 @@ impl Machine {
         let (forgotten, peerstore, keyring) = Default::default();
         let folder = Folder { store: new_store(&id)?, forgotten, trust: None, secret, keyring, peerstore };
         // In the other courses, the stores are like those of a release that did not record this.
-        if world.setup.drill.is_some() {
+        if world.setup.drill.or(world.setup.deletion).is_some() {
             store_origin::begin(&folder.store, StoreOrigin::First, cluster_runtime::now())?;
         }
+        let base = world.folder.as_ref().map(|folder| folder.join(format!("p{number}")));
         let state = State {
             stage: Stage::Member,
             folder,
+            node: base.map(|base| NodeFolder::new(base, world.setup.has_disks)),
+            clock: HostClock::default(),
             side: 0,
             joins,
             run: 0,
@@ -138,7 +141,7 @@ impl Machine {
         if state.host.is_some() {
             return;
         }
-        let host = simulation::host(HostClock::default(), 2);
+        let host = simulation::host(state.clock, 2);
         (state.host, state.run) = (Some(host), run.unwrap_or_else(cluster_runtime::random));
         let (world, machine) = (world.clone(), self.clone());
         drop(spawn_on(host, async move {
@@ -153,6 +156,9 @@ impl Machine {
         let mut state = self.state.lock();
         let (Some(host), running) = (state.host.take(), state.running.take()) else { return };
         (state.folder.store, state.upsets) = (state.folder.store.power_cut(), state.upsets + 1);
+        if let Some(node) = &mut state.node {
+            node.index = node.index.power_cut();
+        }
         drop(state);
         simulation::kill(host);
         drop(running);

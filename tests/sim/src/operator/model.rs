@@ -3,6 +3,7 @@
 use super::promises::Promises;
 use crate::simulation::Trace;
 use bytes::Bytes;
+use cluster_blockstore::Node;
 use cluster_consensus::CrdtInbox;
 use cluster_coordination::{Informers, MetricsBoard, Peer};
 use cluster_core::{
@@ -13,7 +14,7 @@ use cluster_core::{
 };
 use cluster_datastore::MemoryStore;
 use cluster_ipns::IpnsRecord;
-use cluster_runtime::simulation::Host;
+use cluster_runtime::simulation::{Host, HostClock};
 use cluster_testkit::dice::Dice;
 use cluster_unixfs::LongCid;
 use parking_lot::Mutex;
@@ -21,6 +22,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fmt,
     ops::AddAssign,
+    path::PathBuf,
     sync::{Arc, OnceLock},
 };
 use tokio::{
@@ -49,6 +51,8 @@ impl fmt::Display for Tally {
 pub(super) struct Setup {
     /// The seed, if the run takes the course of `drills`.
     pub(super) drill: Option<u64>,
+    /// The seed, if the run takes the course of `deletion`.
+    pub(super) deletion: Option<u64>,
     /// Whether the run takes the course of `hosting`.
     pub(super) is_hosting: bool,
     /// Whether the run is that of `followers`, with the intervals of a real cluster.
@@ -79,6 +83,8 @@ pub(super) struct Setup {
 pub(super) struct World {
     pub(super) setup: Setup,
     pub(super) trace: Trace,
+    /// Where the machines keep their files, if they have real embedded nodes.
+    pub(super) folder: Option<PathBuf>,
     pub(super) began: Instant,
     pub(super) dice: Mutex<Dice>,
     pub(super) machines: Mutex<Vec<Arc<Machine>>>,
@@ -113,6 +119,9 @@ pub(super) struct Machine {
 pub(super) struct State {
     pub(super) stage: Stage,
     pub(super) folder: Folder,
+    /// If it has a real embedded node, which then stands in for the model with its [`Content`].
+    pub(super) node: Option<NodeFolder>,
+    pub(super) clock: HostClock,
     /// Only machines on the same side reach each other.
     pub(super) side: u64,
     /// The peer of `--bootstrap`.
@@ -148,6 +157,15 @@ pub(super) struct Folder {
     pub(super) peerstore: BTreeSet<PeerId>,
 }
 
+/// The files of a real embedded node.
+#[derive(Clone)]
+pub(super) struct NodeFolder {
+    /// The folder of its peer.
+    pub(super) base: PathBuf,
+    pub(super) disks: Vec<PathBuf>,
+    pub(super) index: MemoryStore,
+}
+
 /// The disk of a daemon.
 #[derive(Clone, Default)]
 pub(super) struct Content {
@@ -172,6 +190,7 @@ pub(super) struct Content {
 pub(super) struct Running {
     pub(super) host: Host,
     pub(super) peer: Arc<Peer>,
+    pub(super) node: Option<Node>,
     pub(super) link: Link,
     pub(super) trust: Arc<TrustSet>,
     pub(super) keyring: Arc<Keyring>,

@@ -24,6 +24,7 @@ impl World {
         let is_hosting = seed % 3 == 1;
         let setup = Setup {
             drill: None,
+            deletion: None,
             is_hosting,
             is_crowd: false,
             has_secrets: false,
@@ -43,6 +44,7 @@ impl World {
         Arc::new(Self {
             setup,
             trace,
+            folder: None,
             began: Instant::now(),
             broken: Mutex::default(),
             dht: Mutex::default(),
@@ -59,8 +61,12 @@ impl World {
 
     /// Prints an event, and counts it as `kind`.
     pub(super) fn note(&self, kind: &'static str, detail: impl fmt::Display) {
-        *self.tally.lock().0.entry(kind).or_default() += 1;
+        self.count(kind);
         self.say(format_args!("{kind}: {detail}"));
+    }
+
+    pub(super) fn count(&self, kind: &'static str) {
+        *self.tally.lock().0.entry(kind).or_default() += 1;
     }
 
     pub(super) fn say(&self, event: impl fmt::Display) {

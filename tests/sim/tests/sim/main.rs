@@ -53,6 +53,11 @@ fn work_goes_on_after_a_recovery() {
 }
 
 #[test]
+fn no_block_leaves_a_disk_without_a_decision() {
+    operator::DELETION.check(4);
+}
+
+#[test]
 fn outsiders_with_the_secret_change_nothing() {
     operator::TRUST.check_replay(&[1]);
 }

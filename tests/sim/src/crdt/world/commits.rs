@@ -2,7 +2,8 @@
 
 use super::super::verdict;
 use super::{
-    BlockContent, Context, Datastore, EngineInput, Happening, Item, Name, Peer, Result, Tree, World, ensure,
+    BlockContent, Context, Datastore, EngineInput, Happening, Item, Name, Peer, Request, Result, Tree, World,
+    ensure,
 };
 use cluster_consensus::crdt::{CrdtOutput, rows::MergedRow};
 use cluster_core::{
@@ -83,7 +84,7 @@ impl World {
                 match outcomes.get(ticket) {
                     // A rejected request stays rejected even though the commit failed, so the client does not retry it.
                     Some(Outcome::Submit(Err(SubmitError::Rejected(_)))) => {}
-                    Some(Outcome::Submit(Err(_))) => clients.push(request.clone()),
+                    Some(Outcome::Submit(Err(_))) => clients.push(Request::clone(request)),
                     other => anyhow::bail!("the commit failed, but a client is told {other:?}"),
                 }
             }
