@@ -63,8 +63,11 @@ async fn a_follower_takes_no_more_while_kubo_cannot_collect() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_collection_waits_for_a_slow_pin_and_so_blocks_no_add() {
+async fn a_collection_waits_for_a_slow_pin_and_takes_only_what_the_follower_gave_up() {
     let (host, follower) = (TestPeer::start(Node, &WATCHFUL).unwrap(), beside_kubo());
+    script(&host, "echo unpinned >unpinned").ok();
+    let unpinned =
+        follower.ipfs.ipfs(&["add", "-Q", "--pin=false", host.path("unpinned").to_str().unwrap()]).unwrap();
     let mut running = follower.start(&[NAME, "run", "--init", &open(&host), "--storage-max=1MB"]).unwrap();
     let first = add(&host, "600000");
     follower.until_listed(&mut running, "the first", |list| has(list, &first)).await.unwrap();
@@ -85,6 +88,10 @@ async fn a_collection_waits_for_a_slow_pin_and_so_blocks_no_add() {
     follower.ipfs.ipfs(&["--timeout=60s", "add", host.path("own").to_str().unwrap()]).unwrap();
     drop(slow_pin);
     follower.until_listed(&mut running, "the second", |list| has(list, &second)).await.unwrap();
+
+    let is_stored = |cid: &str| follower.ipfs.ipfs(&["block", "stat", "--offline", cid.trim()]).is_ok();
+    assert!(is_stored(&unpinned), "the collection has taken the volunteer's content");
+    assert!(!is_stored(&first), "the collection has left the follower's garbage");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -70,6 +70,62 @@ fn a_reused_name_inherits_nothing_and_the_operator_shows_in_the_audit_log() {
 }
 
 #[test]
+fn dropped_versions_and_removed_tenants_are_listed_and_come_back() {
+    with_each_consensus(|peer| {
+        let publish = |token: &str, text: &str| {
+            let current = "ctl name history blog | awk '/CURRENT/ { print $3 }'";
+            script_of(&peer, token, &format!("echo {text} >{text}; ctl publish blog {text} >&2; {current}"))
+                .ok()
+        };
+        let removed = || script(&peer, "ctl pin ls --removed").ok();
+        let versions = ["one", "two", "three"].map(|text| publish("", text));
+        script(&peer, "ctl name edit blog --keep 2; ctl name rm --force blog").ok();
+        for cid in &versions {
+            assert_eq!(removed().matches(cid).count(), 1);
+            script(&peer, &format!("ctl audit --cid {cid} | grep unpin")).ok();
+        }
+        script(&peer, "ctl pin restore --since 10m").ok();
+        assert_readable(&peer, &versions[0], "one");
+        assert_eq!(removed(), "");
+
+        let acme = tenant(&peer, "acme", "");
+        let [kept, unpinned] = ["kept", "unpinned"].map(|name| upload(&peer, &acme, name, 100, "--wait"));
+        script_of(&peer, &acme, &format!("ctl pin rm --no-status {unpinned}")).ok();
+        assert!(script(&peer, "ctl pin ls --removed --tenant acme").ok().contains(&unpinned));
+        let (site, root) = (publish(&acme, "site"), mkdir(&peer, &acme, "folder"));
+        let names = "ctl name ls --tenant acme | cut -d '|' -f 1-2";
+        let address = script(&peer, names).ok();
+        script(&peer, "ctl tenant rm --force acme").ok();
+        [&kept, &site, &root].into_iter().for_each(|cid| until_gone(&peer, cid));
+        assert!([&kept, &site, &root].into_iter().all(|cid| removed().contains(cid)), "{}", removed());
+
+        script(&peer, "ctl tenant restore acme").ok();
+        let pins = script(&peer, "ctl pin ls --tenant acme").ok();
+        assert!([&kept, &site, &root].into_iter().all(|cid| pins.contains(cid)), "{pins}");
+        assert!(!pins.contains(&unpinned), "{pins}");
+        assert_eq!(script(&peer, names).ok(), address);
+        script(&peer, &format!("ctl name history --tenant acme blog | grep '{site}.*CURRENT'")).ok();
+        let token = script(&peer, "ctl token create --tenant acme --scope read new").ok();
+        let files = || answer(&peer, PROXY, &token, "POST /api/v0/files/ls?arg=/").1;
+        peer.until("its files are back", || Ok(files().contains("folder"))).unwrap();
+    });
+}
+
+#[test]
+fn tenant_rm_loses_no_request_that_begins_meanwhile() {
+    let peer = TestPeer::start(Node, &ONE_COPY).unwrap();
+    for round in 0..8 {
+        let name = format!("racer{round}");
+        let token = tenant(&peer, &name, "");
+        let pin = format!("CLUSTER_TOKEN={token} ctl pin add --no-status {}", made_up_cid(round).unwrap());
+        let race = format!("(ctl tenant rm {name} >&2 && echo removed) & ({pin} >&2 && echo pinned) & wait");
+        let outcome = script(&peer, &race).ok();
+        assert!(outcome.lines().count() < 2, "{name} was removed with an acknowledged pin: {outcome}");
+    }
+    assert!(!peer.ctl(&["tenant", "ls"]).unwrap().contains("SUSPENDED"));
+}
+
+#[test]
 fn edit_export_undo_and_billing_work_on_the_own_claim() {
     with_each_consensus(|peer| {
         let [acme, beta] = ["acme", "beta"].map(|name| tenant(&peer, name, ""));
