@@ -131,6 +131,38 @@ fn an_add_fills_in_defaults_and_writes_every_derived_row() {
 }
 
 #[test]
+fn a_peer_that_was_away_keeps_a_pin_for_the_end_of_its_chain() {
+    let mut chain = vec![pin(0)];
+    for n in 1..50 {
+        chain.push(Pin { lineage: chain.last().unwrap().lineage_of_successor(), ..pin(n) });
+    }
+    for (held, is_removed_first) in [(0, false), (0, true), (7, false), (7, true)] {
+        let mut f = Fixture::new();
+        f.submit(add(chain[usize::from(held)].clone())).unwrap();
+        let mut changes = [add(chain[49].clone()), remove(held)];
+        changes.rotate_left(usize::from(is_removed_first));
+        changes.into_iter().for_each(|change| drop(f.submit(change).unwrap()));
+        // An edit names no lineage.
+        f.submit(add(pin(49))).unwrap();
+        assert_eq!(f.state(&cid(held)), Some(TrackedState::Replaced), "{held}, {is_removed_first}");
+        let view = f.store.snapshot().unwrap();
+        let successors = cluster_core::pinset::successors::living(&*view, &pin(held).key()).unwrap();
+        assert_eq!(Vec::from_iter(successors.iter().map(|pin| pin.cid)), [cid(49)]);
+
+        f.submit(remove(49)).unwrap();
+        assert_eq!(f.state(&cid(49)), Some(TrackedState::UnpinQueued), "nothing comes after it");
+        for key in [pin(held).key(), pin(49).key()] {
+            let revision = |f: &Fixture| {
+                read::tracker_row(&*f.store.snapshot().unwrap(), &key).unwrap().unwrap().revision
+            };
+            f.transition(TrackerInput::Released { key: key.clone(), revision: revision(&f) });
+            f.transition(TrackerInput::Unpinned { key: key.clone(), revision: revision(&f) });
+        }
+        assert_eq!(f.rows(Tree::Meta, b"lineage/"), 0);
+    }
+}
+
+#[test]
 fn a_pin_on_other_peers_is_remote_and_one_that_moves_away_is_unpinned_here() {
     let mut f = Fixture::new();
     let other = PeerId::random();

@@ -88,6 +88,16 @@ fn a_mass_unpin_is_pruned_without_further_unpins_also_after_the_clock_was_set_ba
 }
 
 #[test]
+fn a_clock_that_nobody_has_confirmed_ends_no_undo() {
+    let mut w = World::new();
+    cluster_core::clocks::AgreedTime::running(w.now).store(&**w.writer.store()).unwrap();
+    w.pin_and_unpin(0..3);
+    w.now = w.now.plus(365 * DAY);
+    w.pin(3..4);
+    assert!(w.can_restore(0..3));
+}
+
+#[test]
 fn the_idempotency_keys_of_large_batches_level_off_after_a_day() {
     let mut w = World::new();
     for batch in 0..20 {

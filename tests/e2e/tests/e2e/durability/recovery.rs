@@ -288,11 +288,42 @@ fn an_expiry_that_comes_back_is_postponed_or_announced() {
     assert!(peer.stored(&own).is_ok() && peer.stored(&tenants).is_ok());
 
     assert!(
-        offline(&mut peer, &format!("{replace} import --force pins.json"))
-            .contains("when the peer starts: 1")
+        offline(&mut peer, &format!("{replace} import --force pins.json")).contains("7 days from now: 1")
     );
-    until_ok(&peer, &format!("ctl pin restore {own}"));
     peer.until_pinned(&own).unwrap();
+}
+
+#[test]
+#[ignore = "needs faketime"]
+fn a_clock_that_is_ahead_expires_nothing_and_holds_up_nobody() {
+    let mut fleet = Cluster::start("crdt", &[Node, Node, Node], &[]).unwrap();
+    let add = "echo kept | ctl add -Q --wait --expire-in 2160h -";
+    let kept = script(&fleet.members[0], add).ok();
+    let wrong = &mut fleet.members[2].peer;
+    wrong.shift_clock("+365d");
+    wrong.stop().and_then(|()| wrong.start()).unwrap();
+    let named = format!("ctl health content | grep '{}.* ahead of the other writers'", wrong.id());
+    for member in &fleet.members {
+        until_ok(member, &format!("set +o pipefail; {named}"));
+    }
+    script(&fleet.members[0], "ctl pin add --no-status --expire-in 3s bafkqaaa").ok();
+    until_ok(&fleet.members[0], &format!("test \"$(ctl pin ls | cut -d ' ' -f 1)\" = {kept}"));
+}
+
+#[test]
+fn peers_that_restore_one_backup_write_the_same_blocks() {
+    let mut peers = [(); 2].map(|()| TestPeer::start(Node, &[]).unwrap());
+    let passphrase = "export CLUSTER_BACKUP_PASSPHRASE='a phrase of five words'";
+    let back_up = format!(
+        "{passphrase}; ctl pin add --no-status bafkqaaa >&2; ctl backup all.age >&2; realpath all.age"
+    );
+    let file = script(&peers[0], &back_up).ok();
+    let [one, other] = peers.each_mut().map(|peer| {
+        offline(peer, &format!("{passphrase}; service state restore --force {file}"));
+        until_ok(peer, "ctl pin ls bafkqaaa");
+        script(peer, "ctl health crdt | grep -i fingerprint").ok()
+    });
+    assert_eq!(one, other);
 }
 
 #[test]
