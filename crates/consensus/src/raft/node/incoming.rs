@@ -72,7 +72,7 @@ impl RaftNode {
             self.caller.foreign_peer.note(from, complaint);
             return Answer::Stranger { caller, callee };
         }
-        self.clocks.note(from, trailer.at, cluster_runtime::now());
+        self.clocks.note(from, trailer.at, cluster_runtime::steady_now());
         let Some(request) = Request::decode(request) else { return unreadable() };
         if let Some(cluster) = trailer.cluster
             && self.caller.identity.get().is_none()
@@ -167,7 +167,7 @@ impl RaftNode {
                 }
                 instance.install(vote, applied, chunks, digest).await
             }
-            Request::Propose(bytes) => match check_proposal(bytes, self.proposal_time(&instance)) {
+            Request::Propose(bytes) => match check_proposal(bytes, self.members_time(&instance)) {
                 Ok(bytes) => {
                     self.caller.waiting_members.note(from, Instant::now());
                     instance.proposer.propose(ProposalBytes(bytes.into())).await

@@ -160,7 +160,13 @@ impl RaftNode {
     /// Returns the timestamp for a new proposal: the local time, corrected if it is far ahead of the other members'
     /// clocks.
     pub(super) fn proposal_time(&self, instance: &Instance) -> UnixMillis {
+        self.members_time(instance).min(cluster_runtime::now())
+    }
+
+    /// Returns the time by most members' clocks. A leader that is behind must not date their proposals back, or no claim
+    /// would expire.
+    pub(super) fn members_time(&self, instance: &Instance) -> UnixMillis {
         let members = || instance.roles().into_iter().map(|(peer, _)| peer).collect();
-        self.clocks.fair(cluster_runtime::now(), members, self.config.local)
+        self.clocks.fair((cluster_runtime::now(), cluster_runtime::steady_now()), members, self.config.local)
     }
 }
