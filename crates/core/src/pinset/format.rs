@@ -29,7 +29,8 @@ use std::{ops::Bound, path::Path};
 /// * 8: digests of key ranges. The Merkle-CRDT's rows may have stamps, and its history may be pruned.
 /// * 9: the tables, in place of the one row with the facts of the cluster.
 /// * 10: the index of the tables says what is due for names, IPNS records and claims.
-pub const FORMAT: u32 = 10;
+/// * 11: a name whose versions repeat a number is due at once.
+pub const FORMAT: u32 = 11;
 
 /// Key of the row in [`Tree::Meta`] that a migration leaves if the Merkle-CRDT has yet to go through its blocks.
 pub const UNREAD_BLOCKS_KEY: &[u8] = b"migration/blocks";
@@ -57,6 +58,7 @@ const MIGRATIONS: &[MigrationStep] = &[
     digest_ranges,
     split_facts,
     reindex_tables,
+    reindex_names,
 ];
 
 fn read_int(store: &dyn Datastore, key: &[u8]) -> Result<Option<u64>, StoreError> {
@@ -278,8 +280,25 @@ fn reindex_tables(
     after: Option<Vec<u8>>,
     batch: &mut Batch,
 ) -> Result<Option<Vec<u8>>, StoreError> {
+    reindex_rows(store, after.into_iter().fold(Cursor::all(Tree::Tables), Cursor::after), batch)
+}
+
+/// Format 10 → 11: adds to the index of the names.
+fn reindex_names(
+    store: &dyn Datastore,
+    after: Option<Vec<u8>>,
+    batch: &mut Batch,
+) -> Result<Option<Vec<u8>>, StoreError> {
+    reindex_rows(store, after.into_iter().fold(crate::naming::read::names_of(None), Cursor::after), batch)
+}
+
+fn reindex_rows(
+    store: &dyn Datastore,
+    mut cursor: Cursor,
+    batch: &mut Batch,
+) -> Result<Option<Vec<u8>>, StoreError> {
     let mut staged = Staged::new(store.snapshot()?);
-    let mut rows = after.into_iter().fold(Cursor::all(Tree::Tables), Cursor::after).next_page(store, STEP)?;
+    let mut rows = cursor.next_page(store, STEP)?;
     rows.iter().try_for_each(|row| crate::tables::stored::reindex(&mut staged, row))?;
     *batch = staged.take();
     Ok(rows.pop().map(|(key, _)| key))

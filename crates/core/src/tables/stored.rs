@@ -158,7 +158,7 @@ fn swap_entries(staged: &mut Staged, old: BTreeSet<Vec<u8>>, new: BTreeSet<Vec<u
     new.into_iter().for_each(|key| staged.put(Tree::TableIndex, key, Vec::new()));
 }
 
-/// Gives a stored row the entries that format 10 adds to the index. Rows may come in any order, and twice.
+/// Gives a stored row the entries that formats 10 and 11 add to the index. Rows may come in any order, and twice.
 pub(crate) fn reindex(staged: &mut Staged, row: &Row) -> Result<(), StoreError> {
     let Some((name, version)) = decode_row(row) else { return Ok(()) };
     let claim = claim_in(&name, &version);

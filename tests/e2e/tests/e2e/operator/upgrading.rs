@@ -1,4 +1,4 @@
-//! Tenants, names and MFS come whole from the folders of 0.4.0 (`tests/fixtures/stores/README.md`).
+//! Tenants, names and MFS come whole from the folders of earlier releases (`tests/fixtures/stores/README.md`).
 
 use cluster_e2e::{
     operator::{json, run, script, until_prints},
@@ -53,4 +53,17 @@ fn a_folder_of_0_4_opens_whole_with_the_merkle_crdt() {
 #[test]
 fn a_folder_of_0_4_opens_whole_with_raft() {
     open_folder("raft");
+}
+
+#[test]
+fn a_folder_of_0_6_opens_whole_and_its_versions_get_numbers_of_their_own() {
+    let old = Path::new(env!("CARGO_MANIFEST_DIR")).join("../fixtures/stores/format-10/peer");
+    let mut peer = TestPeer::start(Node, &[]).unwrap();
+    peer.peer.kill().and_then(|()| peer.peer.set_identity(&owner().unwrap())).unwrap();
+    script(&peer, "rm -r peer/store peer/blocks").ok();
+    copy_store(&old, peer.peer.base()).unwrap();
+    peer.peer.start().unwrap();
+    let versions = "ctl name history blog | while read -r number _ cid _; do echo $number $(ipfs cat $cid); done | xargs";
+    until_prints(&peer, "", versions, "5 third 4 second 2 apart 1 first");
+    peer.peer.stop().and_then(|()| peer.peer.run(&["state", "check"])).unwrap();
 }
