@@ -3,7 +3,6 @@
 use super::{
     BlockStore, Result, all_rows,
     forecast::Forecast,
-    index_failed,
     ledger::Use,
     marks::Marks,
     packs::Packs,
@@ -71,10 +70,22 @@ pub(crate) struct Upload {
 }
 
 impl Uploads {
+    /// The uploads that a crash has interrupted count as aborted.
     pub(super) fn open(index: &dyn Datastore) -> Result<Self> {
-        let last = index.snapshot().and_then(|view| view.page_back(UPLOADS, Unbounded, Unbounded, 1));
-        let last = last.map_err(index_failed)?.first().map_or(Ok(0), |(key, _)| rows::number_in(key))?;
-        Ok(Self { next_number: AtomicU64::new(last + 1), running: Arc::default(), aborted: Arc::default() })
+        let mut last = 0;
+        let mut aborted = Vec::new();
+        for (key, row) in all_rows(index, Cursor::all(UPLOADS))? {
+            last = rows::number_in(&key)?;
+            let root = rows::decode(&row, |row| row.int().and_then(|_| row.bytes()))?;
+            if root.is_empty() {
+                aborted.push(last);
+            }
+        }
+        Ok(Self {
+            next_number: AtomicU64::new(last + 1),
+            running: Arc::default(),
+            aborted: Arc::new(aborted.into()),
+        })
     }
 }
 

@@ -4,7 +4,10 @@ use super::{collect, file, is_pinned, is_whole, open, try_open};
 use cluster_blockstore::Node;
 use cluster_core::{
     Cid, PinDepth,
-    ports::{ContentBlocks, IpfsConnector, KeptBlocks, ipfs_connector::IpfsError},
+    ports::{
+        ContentBlocks, IpfsConnector, KeptBlocks, content::UploadMessage, ipfs_connector::IpfsError,
+        kept_roots::KeptRoots,
+    },
 };
 use cluster_testkit::{
     content::{FileBlocks, pin, random_bytes},
@@ -149,6 +152,30 @@ async fn a_pin_that_fails_at_an_invalid_block_keeps_the_others() {
     assert!(matches!(pin(&node, root, PinDepth::RECURSIVE).await, Err(IpfsError::BadContent { .. })));
     release_all(&node).await;
     assert_eq!(collect(&node).await.unwrap(), 0);
+}
+
+#[tokio::test]
+async fn an_upload_that_a_crash_has_interrupted_is_garbage_at_once() {
+    let folder = tempfile::tempdir().unwrap();
+    let (node, file) = (open(folder.path()), file(1, 3));
+    let unended = node.stage();
+    unended.put(file.blocks.clone()).await.unwrap();
+    node.close().unwrap();
+    drop((unended, node));
+    assert_eq!(collect(&open(folder.path())).await.unwrap(), file.blocks.len());
+}
+
+#[tokio::test]
+async fn the_pieces_of_a_series_end_with_the_latest() {
+    let folder = tempfile::tempdir().unwrap();
+    let (node, label) = (open(folder.path()), lengthen(&"bafkqablbmrxxa5a".parse::<Cid>().unwrap()));
+    for seed in 0..3 {
+        let blocks = file(seed, 2).blocks.into_iter().map(UploadMessage::Block);
+        let root = UploadMessage::Root { cid: label, is_partial: true };
+        node.upload(stream::iter(Vec::from_iter(blocks.chain([root]))).boxed()).await.unwrap();
+    }
+    let latest = node.ended_roots().await.unwrap().into_iter().map(|(_, ended)| ended).max().unwrap();
+    assert_eq!(Vec::from_iter(node.ended().await.unwrap().iter().map(|piece| piece.ended)), [latest; 3]);
 }
 
 /// Files share chunks, and are pinned whole, directly and as raw blocks. The model is the list of each pin's blocks.
