@@ -276,6 +276,17 @@ async fn a_pin_that_is_removed_and_restored_during_an_outage_keeps_its_blocks() 
 }
 
 #[tokio::test]
+async fn old_garbage_that_is_pinned_again_during_an_outage_keeps_its_blocks() {
+    let server = Server::new();
+    let (node, split) = with_split_garbage(&server).await;
+    server.unmount("a");
+    until(&node, |all| all[0] == DiskStatus::Failed).await;
+    pin(&node, split.root, PinDepth::RECURSIVE).await.unwrap_err();
+    drop(node);
+    outlasts_a_full_disk(&server, &split).await;
+}
+
+#[tokio::test]
 async fn an_mfs_keeps_blocks_that_were_unpinned_before_an_outage() {
     for is_unpinned_again in [false, true] {
         let server = Server::new();

@@ -5,6 +5,7 @@ mod disks;
 mod garbage;
 mod rebuilding;
 mod small_puts;
+mod unclaimed;
 
 use cluster_blockstore::Node;
 use cluster_core::{

@@ -20,7 +20,7 @@ fn files_below(folder: &Path) -> Vec<PathBuf> {
 }
 
 /// Replaces the folder `to`. Like object storage, it leaves out empty folders.
-fn copy(from: &Path, to: &Path) {
+pub(super) fn copy(from: &Path, to: &Path) {
     _ = fs::remove_dir_all(to);
     for file in files_below(from) {
         let copy = to.join(file.strip_prefix(from).unwrap());

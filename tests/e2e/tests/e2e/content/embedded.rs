@@ -38,7 +38,7 @@ fn assert_same_blocks(cid: &str, peers: &[&TestPeer]) {
 }
 
 fn only_pack(base: &Path) -> PathBuf {
-    fs::read_dir(base.join("blocks/packs")).unwrap().next().unwrap().unwrap().path()
+    fs::read_dir(base.join("blocks/packs")).unwrap().map(|file| file.unwrap().path()).min().unwrap()
 }
 
 #[test]

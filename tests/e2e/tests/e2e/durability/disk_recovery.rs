@@ -119,8 +119,8 @@ fn a_pin_leaves_a_disk_that_is_full_although_it_reports_room() {
     let (mounts, [a, b]) = Mounts::new(["a", "b"]);
     let mut fleet = three_peers(&[(DISKS, &a)]);
     let cid = fleet.add(1, 1, &[1]).remove(0);
-    // The root, the marker and the folder of the packs.
-    mounts.run("mount --options-mode ignore -o remount,nr_inodes=3 a.disk");
+    // The root, the marker, the folder of the packs and its stamp.
+    mounts.run("mount --options-mode ignore -o remount,nr_inodes=4 a.disk");
     let holders = format!("--allocations={},{}", fleet.id(0), fleet.id(1));
     fleet.ctl(&["pin", "add", "--rmin=2", "--rmax=2", &holders, &cid]);
     fleet.until_whole(fleet.id(0));

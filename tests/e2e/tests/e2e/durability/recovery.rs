@@ -386,7 +386,7 @@ fn a_data_disk_outlives_the_rest_of_its_machine() {
     let (peer, secret) = (&mut new.members[0], old.secret());
     offline(peer, &format!("rm {}/cluster-disk", disks[1].1));
     assert_lost(peer);
-    script(peer, "ctl ipfs gc --local").fails_with("no garbage was collected");
+    until_ok(peer, "ctl ipfs gc --local");
     let backup = old.members[0].path("cluster.age");
     offline(
         peer,

@@ -121,7 +121,8 @@ fn a_running_peer_is_backed_up_and_restored_into_its_cluster() {
     let mut peer = other.add_peer(Holder::Node, &alone).unwrap();
     fs::write(peer.path("other"), other.peer.swarm_address()).unwrap();
     follow_the_guide(&mut peer, false);
-    assert!(files_below(&other.peer.base().join("blocks/packs")).unwrap().is_empty());
+    let files = files_below(&other.peer.base().join("blocks/packs")).unwrap();
+    assert!(files.iter().all(|file| file.ends_with("stamp")), "{files:?}");
 }
 
 #[test]
@@ -166,15 +167,55 @@ fn without_index_and_pinset_nothing_is_collected_until_the_operator_says_so() {
         fs::remove_dir_all(peer.peer.base().join(lost)).unwrap();
     }
     peer.peer.start().unwrap();
-    peer.until_logged("ipfs trust-pinset").unwrap();
+    peer.until_offers(1).unwrap();
     let new = add(&peer, 2, 8000);
     peer.peer.stop().unwrap();
     peer.peer.start().unwrap();
-    assert!(!is_collected(&peer) && has(&peer, &file));
+    assert!(is_collected(&peer) && has(&peer, &file));
     peer.peer.stop().unwrap();
     peer.peer.run(&["ipfs", "trust-pinset"]).unwrap();
     peer.peer.start().unwrap();
     assert!(is_collected(&peer) && !has(&peer, &file) && has(&peer, &new));
+}
+
+#[test]
+fn a_deleted_index_needs_no_operator_but_an_older_store_frees_nothing() {
+    let mut peer = TestPeer::start(Holder::Node, &[]).unwrap();
+    let (removed, machine) = (add(&peer, 1, 8000), shell(&peer));
+    peer.ctl(&["pin", "rm", "--wait", &removed.0]).unwrap();
+    peer.peer.stop().unwrap();
+    run(&machine, "cp -R store older; rm -r blocks/index");
+    peer.peer.start().unwrap();
+    assert!(is_collected(&peer) && !has(&peer, &removed));
+
+    peer.until_offers(1).unwrap();
+    let later = add(&peer, 2, 8000);
+    peer.peer.stop().unwrap();
+    run(&machine, "rm -r store blocks/index; mv older store");
+    peer.peer.start().unwrap();
+    assert!(is_collected(&peer) && has(&peer, &later));
+}
+
+#[test]
+fn a_full_node_refuses_an_upload_rather_than_collect_a_released_last_copy() {
+    let peer = TestPeer::start(Holder::Node, &[("CLUSTER_EMBEDDED_STORAGEMAX", "64MiB")]).unwrap();
+    let mut other = peer.add_peer(Holder::Node, &[]).unwrap();
+    let file = add(&peer, 1, 20 << 20);
+    peer.until_offers(2).unwrap();
+    peer.ctl(&["pin", "add", "--replication=1", "--allocations", other.peer.id(), &file.0]).unwrap();
+    other.until_pinned(&file.0).unwrap();
+    let is_released = || {
+        let status = String::from_utf8(peer.rest("GET", &format!("/pins/{}?local=true", file.0))?.body)?;
+        Ok(status.contains("\"remote\"") && !status.contains("\"surplus\""))
+    };
+    peer.until("the copy is released", is_released).unwrap();
+    other.peer.stop().unwrap();
+
+    let large = peer.path("large");
+    fs::write(&large, random_bytes(2 << 32, 44 << 20)).unwrap();
+    peer.add(&large, &["--replication=1", "--allocations", peer.peer.id()]).unwrap_err();
+    peer.until_status(&file.0, "\"surplus\"").unwrap();
+    assert!(has(&peer, &file));
 }
 
 #[test]

@@ -154,8 +154,7 @@ fn an_old_backup_costs_no_later_content_sequence_or_revocation() {
     assert!(publish(&peer) > sequence);
 
     restore(&mut peer, "peer/store peer/blocks/index");
-    peer.until_logged("older than the content").unwrap();
-    run(&peer, "", "ctl ipfs gc --local").fails_with("no garbage was collected");
+    collect(&peer);
     run(&peer, "", has_later_pin).ok();
 }
 

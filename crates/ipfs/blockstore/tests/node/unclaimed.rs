@@ -1,0 +1,145 @@
+//! Tests which of the blocks that a node finds in packs may be collected.
+
+use super::{
+    collect, file, is_whole, open,
+    rebuilding::{adopt, copy},
+    try_open,
+};
+use cluster_blockstore::Node;
+use cluster_core::{
+    PinDepth,
+    garbage::store_runs::{self, StoreRuns},
+    ports::{Datastore, IpfsConnector},
+};
+use cluster_datastore::MemoryStore;
+use cluster_testkit::content::{FileBlocks, pin, random_bytes};
+use std::{fs, path::Path, sync::Arc};
+
+fn new_store() -> Arc<dyn Datastore> {
+    Arc::new(MemoryStore::new())
+}
+
+fn runs_of(store: &Arc<dyn Datastore>) -> StoreRuns {
+    StoreRuns::read(&*store.snapshot().unwrap()).unwrap()
+}
+
+/// Opens the node without its index, beside a store that has `runs` and the pins of `files`.
+async fn rebuild(folder: &Path, runs: StoreRuns, files: &[&FileBlocks]) -> Node {
+    fs::remove_dir_all(folder.join("index")).unwrap();
+    let node = try_open(folder, |config| config.store_runs = runs).unwrap();
+    adopt(&node, files).await;
+    node
+}
+
+/// Returns a file of 8 chunks, and one that is its first half.
+fn file_and_half() -> [FileBlocks; 2] {
+    let bytes = random_bytes(1, 8000);
+    [&bytes[..], &bytes[..4000]].map(|bytes| FileBlocks::of(bytes, 1000).unwrap())
+}
+
+#[tokio::test]
+async fn found_blocks_are_garbage_only_beside_a_store_that_has_seen_them() {
+    let (folder, store) = (tempfile::tempdir().unwrap(), new_store());
+    let (node, later) = (open(folder.path()), file(1, 3));
+    node.stamp_disks(store.clone()).await.unwrap();
+    let older = runs_of(&store);
+    later.add(&node).await.unwrap();
+    node.stamp_disks(store.clone()).await.unwrap();
+    drop(node);
+    for runs in [StoreRuns::default(), older] {
+        let node = rebuild(folder.path(), runs, &[]).await;
+        assert_eq!(collect(&node).await.unwrap(), 0);
+        assert_eq!(node.unclaimed_bytes(), node.disks()[0].bytes);
+    }
+    let restarted = store_runs::advance(&*store, 1).unwrap();
+    let node = rebuild(folder.path(), restarted, &[]).await;
+    assert_eq!(node.unclaimed_bytes(), 0);
+    assert_eq!(collect(&node).await.unwrap(), later.blocks.len());
+}
+
+#[tokio::test]
+async fn a_new_store_does_not_come_to_own_old_content_by_stamping_it() {
+    for loses_index_too in [false, true] {
+        let (folder, store, old) = (tempfile::tempdir().unwrap(), new_store(), file(1, 3));
+        old.add(&open(folder.path())).await.unwrap();
+        let node = match loses_index_too {
+            true => rebuild(folder.path(), runs_of(&store), &[]).await,
+            false => open(folder.path()),
+        };
+        node.upkeep().await.unwrap();
+        node.stamp_disks(store.clone()).await.unwrap();
+        drop(node);
+        let node = rebuild(folder.path(), runs_of(&store), &[]).await;
+        assert_eq!(collect(&node).await.unwrap(), 0);
+    }
+}
+
+#[tokio::test]
+async fn a_pack_that_is_copied_beside_a_stamp_is_unclaimed() {
+    let [own, other] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let (node, store, foreign) = (open(own.path()), new_store(), file(1, 3));
+    node.stamp_disks(store.clone()).await.unwrap();
+    node.close().unwrap();
+    drop(node);
+    foreign.add(&open(other.path())).await.unwrap();
+    let pack = "packs/00000001.pack";
+    fs::copy(other.path().join(pack), own.path().join(pack)).unwrap();
+    let node = try_open(own.path(), |config| config.store_runs = runs_of(&store)).unwrap();
+    adopt(&node, &[]).await;
+    assert_eq!(collect(&node).await.unwrap(), 0);
+    assert!(is_whole(&node, &foreign).await);
+}
+
+#[tokio::test]
+async fn a_later_pin_only_borrows_found_blocks() {
+    let [whole, half] = file_and_half();
+    for (found, later) in [(&whole, &half), (&half, &whole)] {
+        let folder = tempfile::tempdir().unwrap();
+        found.add(&open(folder.path())).await.unwrap();
+        let node = rebuild(folder.path(), StoreRuns::default(), &[]).await;
+        let unclaimed = node.unclaimed_bytes();
+        later.add(&node).await.unwrap();
+        node.unpin(later.root).await.unwrap();
+        // The compaction moves the found blocks.
+        assert_eq!(collect(&node).await.unwrap(), later.blocks.len() - 4);
+        assert_eq!(collect(&node).await.unwrap(), 0);
+        assert!(is_whole(&node, found).await);
+        assert_eq!(node.unclaimed_bytes(), unclaimed);
+    }
+}
+
+#[tokio::test]
+async fn the_end_of_a_found_pin_frees_what_no_unclaimed_content_shares() {
+    let (folder, [whole, half]) = (tempfile::tempdir().unwrap(), file_and_half());
+    for file in [&whole, &half] {
+        file.add(&open(folder.path())).await.unwrap();
+    }
+    let node = rebuild(folder.path(), StoreRuns::default(), &[&whole]).await;
+    node.unpin(whole.root).await.unwrap();
+    assert_eq!(collect(&node).await.unwrap(), 5);
+    assert!(is_whole(&node, &half).await);
+
+    pin(&node, half.root, PinDepth::RECURSIVE).await.unwrap();
+    assert_eq!(node.unclaimed_bytes(), 0);
+    node.unpin(half.root).await.unwrap();
+    assert_eq!(collect(&node).await.unwrap(), 5);
+}
+
+/// `tests/fixtures/stores/README.md` describes the folders.
+#[tokio::test]
+async fn format_4_keeps_its_garbage_and_what_it_has_guarded_is_unclaimed() {
+    let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests/fixtures/stores/node-format-4");
+    let [pinned, unpinned] = ["pinned", "unpinned"].map(|word| {
+        let text: String = (1..=30).map(|number| format!("{word} {number}\n")).collect();
+        FileBlocks::of(text.as_bytes(), 100).unwrap()
+    });
+    for (name, garbage) in [("known", unpinned.blocks.len()), ("rebuilt", 0)] {
+        let folder = tempfile::tempdir().unwrap();
+        copy(&fixtures.join(name), folder.path());
+        let node = open(folder.path());
+        adopt(&node, &[]).await;
+        assert_eq!(collect(&node).await.unwrap(), garbage, "{name}");
+        assert_eq!(node.unclaimed_bytes() > 0, name == "rebuilt");
+        assert!(is_whole(&node, &pinned).await);
+    }
+}
