@@ -89,7 +89,13 @@ fn dropped_versions_and_removed_tenants_are_listed_and_come_back() {
         assert_eq!(removed(), "");
 
         let acme = tenant(&peer, "acme", "");
-        let [kept, unpinned] = ["kept", "unpinned"].map(|name| upload(&peer, &acme, name, 100, "--wait"));
+        let [kept, unpinned, forced] =
+            ["kept", "unpinned", "forced"].map(|name| upload(&peer, &acme, name, 100, "--wait"));
+        script(
+            &peer,
+            &format!("ctl pin rm --force --no-status {forced}; ctl pin ls --removed | grep {forced}"),
+        )
+        .ok();
         script_of(&peer, &acme, &format!("ctl pin rm --no-status {unpinned}")).ok();
         assert!(script(&peer, "ctl pin ls --removed --tenant acme").ok().contains(&unpinned));
         let (site, root) = (publish(&acme, "site"), mkdir(&peer, &acme, "folder"));
@@ -103,6 +109,7 @@ fn dropped_versions_and_removed_tenants_are_listed_and_come_back() {
         let pins = script(&peer, "ctl pin ls --tenant acme").ok();
         assert!([&kept, &site, &root].into_iter().all(|cid| pins.contains(cid)), "{pins}");
         assert!(!pins.contains(&unpinned), "{pins}");
+        assert_eq!(pin_of(&peer, &forced)["code"], 404);
         assert_eq!(script(&peer, names).ok(), address);
         script(&peer, &format!("ctl name history --tenant acme blog | grep '{site}.*CURRENT'")).ok();
         let token = script(&peer, "ctl token create --tenant acme --scope read new").ok();

@@ -9,6 +9,7 @@ use cluster_core::{
     claims::{Claim, Owner, read},
     ports::cluster_api::ApiError,
     tables::{Tenants, stored},
+    tenant::Tenant,
 };
 use cluster_runtime::{delay_after, round};
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -17,6 +18,12 @@ use std::{
     sync::{Arc, atomic::Ordering::Relaxed},
 };
 use tokio::time::{Instant, sleep};
+
+/// A failed claim stays as it is, so that `tenant restore` does not take it for one that the removal has ended. Only a peer of
+/// 0.4.0 could give the ID to a new tenant, who must not see it.
+fn ends_with_tenant(claim: &Claim, tenant: &Tenant) -> bool {
+    tenant.removed.is_some() && (claim.is_live() || (claim.is_listed() && !tenant.is_removal_final))
+}
 
 impl ClaimReconciler {
     /// Goes through the claims of each changed tenant once. Those that arrive later come by the change feed.
@@ -64,7 +71,7 @@ impl ClaimReconciler {
 
     pub(super) fn is_outdated(&self, claim: &Claim) -> bool {
         let tenant = self.claims.settings(&claim.owner);
-        (claim.is_listed() && tenant.removed.is_some())
+        ends_with_tenant(claim, &tenant)
             || (claim.is_live()
                 && claim.new_factors(&tenant, self.claims.roster.default_replication()).is_some())
     }
@@ -84,7 +91,7 @@ impl ClaimReconciler {
             for key in keys {
                 for mut claim in read::on(&*view, &key, None)?.into_iter().filter(Claim::is_listed) {
                     let tenant = stored::row::<Tenants>(&*view, &claim.owner)?.unwrap_or_default();
-                    if tenant.removed.is_some() {
+                    if ends_with_tenant(&claim, &tenant) {
                         ended.push(claim);
                     } else if let Some(factors) =
                         claim.new_factors(&tenant, service.roster.default_replication())
