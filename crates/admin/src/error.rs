@@ -51,6 +51,12 @@ pub enum StateError {
         /// The file which says that the peer has run with a later one.
         record: PathBuf,
     },
+    /// The store has taken a new identity, which its Raft cluster does not know.
+    #[error(
+        "cannot start: this peer has a new identity, and is no member of its Raft cluster yet. Start it with \
+         --bootstrap <member's address>. If the other members are lost, run `state raft recover-from-lost-majority`"
+    )]
+    NoMember,
     /// A backup cannot be written or restored.
     #[error(transparent)]
     Backup(#[from] BackupError),

@@ -5,6 +5,7 @@ use crate::{
     BesideGo, OpenedState, StateError, convert,
     opened::{owner_of, writer},
     restore_file::trust_itself,
+    starts::Preparation,
 };
 use cluster_config::{ConsensusKind, Prepared};
 use cluster_consensus::raft;
@@ -41,9 +42,14 @@ pub(crate) fn run(prepared: &Prepared) -> Result<(), StateError> {
     } else {
         // Changed pins would bring back those that others have removed meanwhile, so the cluster moves them later.
         track_anew(prepared, opened.store.clone(), [former, local])?;
-        if is_alone && opened.kept_by()? == Some(ConsensusKind::Raft) {
-            raft::recover_from_lost_majority(&*opened.store, local)?;
+        match opened.kept_by()? {
+            Some(ConsensusKind::Raft) if is_alone => {
+                _ = raft::recover_from_lost_majority(&*opened.store, local)?
+            }
+            Some(ConsensusKind::Raft) => Preparation::NewIdentity.record(&*opened.store)?,
+            Some(ConsensusKind::Crdt) | None => {}
         }
+        companions::set_former_id(&*opened.store, former)?;
         format::rebind_peer(&*opened.store, &local.to_bytes())?;
         opened.store.close()?;
         drop(opened);

@@ -18,8 +18,8 @@ pub(crate) fn run(prepared: &Prepared, options: &RaftRecovery) -> Result<(), Sta
     let count = output::write(Some(&file), |out| export::write_pins(&*opened.store, out, Some(&file)))?;
     tracing::info!(target: "service", pins = count, "exported the current pins to {}", file.display());
     let recovered = recover_from_lost_majority(&*opened.store, prepared.identity.id())?;
+    starts::forget_earlier(&*opened.store, &prepared.base)?;
     opened.store.close()?;
-    starts::forget_starts(&prepared.base);
     report(&recovered);
     Ok(())
 }

@@ -27,6 +27,8 @@ pub(crate) enum Preparation {
     Cleanup = 0,
     /// `init` has converted it, without knowing whether this peer is to found the new cluster or to join it.
     ConversionByInit = 1,
+    /// It has the log of a member whose identity is lost. The cluster would take the new one for removed.
+    NewIdentity = 2,
 }
 
 impl Preparation {
@@ -67,24 +69,32 @@ pub fn has_run_with_raft(base: &Path) -> bool {
     base.join(STARTS_FILE).exists()
 }
 
-/// Lets the store count as the latest, whatever copy it is.
-pub(crate) fn forget_starts(base: &Path) {
+/// Lets the next start take `store` as it is, after the operator has made this peer the only member.
+pub(crate) fn forget_earlier(store: &dyn Datastore, base: &Path) -> Result<(), StoreError> {
     // If the file stays, the next start says what to do.
     _ = fs::remove_file(base.join(STARTS_FILE));
+    let mut batch = Batch::new();
+    batch.delete(Tree::Meta, PREPARATION_KEY);
+    store.commit(batch, Durability::Flushed)
 }
 
 impl OpenedState {
     /// Opens the store for a start. `joins` says whether the peer has another one to bootstrap to.
     ///
     /// # Errors
-    /// As [`OpenedState::open`]. Also if the store is an old copy of that of a Raft member.
+    /// As [`OpenedState::open`]. Also if the store is an old copy of that of a Raft member, or that of a lost identity
+    /// while the peer joins nobody.
     pub fn open_for_start(prepared: &Prepared, beside_go: BesideGo, joins: bool) -> Result<Self, StateError> {
         let opened = Self::open(prepared, beside_go)?;
         if prepared.config.consensus.raft().is_none() {
             return Ok(opened);
         }
-        // As the only member of a cluster of its own, the peer could not join.
-        if joins && Preparation::ConversionByInit.is_recorded(&*opened.store)? {
+        let is_no_member = Preparation::NewIdentity.is_recorded(&*opened.store)?;
+        if is_no_member && !joins {
+            return Err(StateError::NoMember);
+        }
+        // Only a peer without a log of its own can join.
+        if joins && (is_no_member || Preparation::ConversionByInit.is_recorded(&*opened.store)?) {
             opened.store.close()?;
             drop(opened);
             put_aside(prepared)?;

@@ -43,6 +43,8 @@ pub(crate) struct StoreState {
     may_be_new_cluster: bool,
     /// Whether a lost store's IPFS daemon has content that the present pinset does not account for.
     has_unexplained_content: bool,
+    /// The ID that the peer had before it lost its identity.
+    former_id: Option<String>,
     /// The ID of the IPFS daemon; empty if it is not known.
     daemon: String,
     /// Whether the state began empty, and was never restored, imported or accepted by the operator. It may then be that of a
@@ -75,7 +77,8 @@ impl StoreState {
     /// Returns whether this store has the state that `peer` lacks, whose store `new` was created at `loss`.
     pub(super) fn covers(&self, peer: &PeerId, new: &Self, loss: UnixMillis) -> bool {
         let is_old_enough = self.covers_since < loss.0;
-        let knows_peer = self.companions.contains_key(&peer.to_string());
+        let knows_peer = self.companions.contains_key(&peer.to_string())
+            || new.former_id.as_ref().is_some_and(|id| self.companions.contains_key(id));
         let knows_daemon =
             !new.daemon.is_empty() && self.companions.values().any(|daemon| *daemon == new.daemon);
         // Age alone proves nothing: a new machine may have got a pin just before the peer started without its store.
@@ -140,6 +143,7 @@ impl Inventory {
             has_unexplained_content: is_lost
                 && origin != StoreOrigin::First
                 && self.may_have_unexplained_content().await,
+            former_id: self.pinset.view(companions::former_id).await?.map(|id| id.to_string()),
             daemon: self.as_companion(&self.roster.local).1,
             descends_from_none,
             began_without_content: matches!(origin, StoreOrigin::First | StoreOrigin::WithoutContent),
