@@ -23,15 +23,18 @@ impl Sharding {
     /// Pins the root of an upload without shards. Returns what an earlier pin has kept; `None` if there was none.
     pub(crate) async fn pin_whole_upload(
         self: &Arc<Self>,
-        root: &UploadedRoot,
+        mut root: UploadedRoot,
     ) -> Result<Option<Kept>, ApiError> {
+        if root.by.tenant.is_some() && self.claims.asks_for_less(&root) {
+            root.may_miss_a_pin = self.is_out_of_touch().await;
+        }
         if root.by.tenant.is_some() || !self.is_used() {
-            return self.claims.pin_upload(root).await;
+            return self.claims.pin_upload(&root).await;
         }
         self.catch_up().await?;
         let mut rechecks = 0;
         while let Some(record) = self.shown(root.asked.key()).await? {
-            match self.strengthen(&record, root).await {
+            match self.strengthen(&record, &root).await {
                 Err(ApiError::Submit(SubmitError::Rejected(Rejection::PreconditionFailed)))
                     if rechecks < RECHECKS =>
                 {
@@ -40,7 +43,14 @@ impl Sharding {
                 outcome => return outcome.map(Some),
             }
         }
-        self.claims.pin_upload(root).await
+        self.claims.pin_upload(&root).await
+    }
+
+    /// With Raft, the precondition of a change is checked against the newest pinset.
+    async fn is_out_of_touch(&self) -> bool {
+        let has_caught_up = *self.sync_status.in_touch().borrow();
+        !self.roster.is_raft
+            && (!has_caught_up || self.sync_status.writers().await.values().any(|is_present| !is_present))
     }
 
     async fn strengthen(self: &Arc<Self>, record: &Record, root: &UploadedRoot) -> Result<Kept, ApiError> {

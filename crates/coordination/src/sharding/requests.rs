@@ -47,9 +47,7 @@ impl PinApi for PinsWithRoots {
     fn pin_uploaded(&self, mut request: PinRequest) -> Answer<'_, ()> {
         // As in `add`: an update would replace the options of an existing pin by those of another.
         request.pin.options.pin_update = None;
-        Box::pin(
-            async move { self.sharding.pin_whole_upload(&UploadedRoot::of_pin(request)).await.map(drop) },
-        )
+        Box::pin(async move { self.sharding.pin_whole_upload(UploadedRoot::of_pin(request)).await.map(drop) })
     }
 
     fn unpin(

@@ -33,7 +33,7 @@ impl UploadService {
             root.receivers = allocations.to_vec();
             root.size = *size;
             root.uploaded = uploaded;
-            match Box::pin(self.sharding.pin_whole_upload(&root)).await {
+            match Box::pin(self.sharding.pin_whole_upload(root)).await {
                 Ok(Some(kept)) => kept.report(report),
                 Ok(None) => new.push(PinKey::from_cid(cid)),
                 Err(error) => {

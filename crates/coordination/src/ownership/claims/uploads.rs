@@ -24,6 +24,8 @@ pub(crate) struct UploadedRoot {
     /// See [`Details`].
     pub(crate) size: Option<u64>,
     pub(crate) uploaded: u64,
+    /// Whether another writer may have a pin of the root that this peer does not know yet.
+    pub(crate) may_miss_a_pin: bool,
     /// For the audit log.
     action: &'static str,
     expires_in: Option<Duration>,
@@ -56,6 +58,7 @@ impl UploadedRoot {
             receivers: Vec::new(),
             size: None,
             uploaded: 0,
+            may_miss_a_pin: false,
             action: "add",
             expires_in: request.expires_in,
             is_sharded: request.is_sharded,
@@ -72,6 +75,7 @@ impl UploadedRoot {
             receivers: Vec::new(),
             size: None,
             uploaded: 0,
+            may_miss_a_pin: false,
             action: "pin",
             expires_in: request.expires_in,
             is_sharded: false,
@@ -124,7 +128,10 @@ impl ClaimService {
         // Also if no option changes: the holders then check their copies, and the upload wins over a concurrent unpin.
         let operation = Operation::new(OperationKind::Pin(Box::new(pin)));
         let operation = Operation { precondition, expires_in, is_upload: true, ..operation };
+        // The later of two concurrent versions of a tenant's claim wins, but claims with different numbers both stay.
+        let request = (kept.is_none() && root.may_miss_a_pin).then(|| cluster_runtime::random().max(1));
         let details = Details {
+            request,
             size: root.size,
             uploaded: root.uploaded,
             receivers: root.receivers.clone(),
@@ -132,6 +139,13 @@ impl ClaimService {
         };
         self.request(&root.by, root.action, operation, details).await?;
         Ok(kept)
+    }
+
+    /// Returns whether `root` asks for less than its tenant may have, so that it could weaken a pin.
+    pub(crate) fn asks_for_less(&self, root: &UploadedRoot) -> bool {
+        let owner = root.by.owner();
+        let most = self.factors(&owner, Default::default());
+        root.asked.options.expire_at.is_some() || self.factors(&owner, root.asked.options.replication) != most
     }
 
     /// Returns what the owner's pin `before`, in either form, becomes by an upload of its content.

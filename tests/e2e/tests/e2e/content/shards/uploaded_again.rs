@@ -1,7 +1,7 @@
 //! What an upload does to a pin that exists, in either form (reference/behaviour.md#if-pinned-content-is-added-again).
 
 use super::Archive;
-use cluster_e2e::operator::{script_of, tenant};
+use cluster_e2e::operator::{script_of, tenant, until_ok};
 use cluster_testkit::peer::Holder::{self, Kubo, Node};
 
 const SCRATCH: &str = "ctl add -Qr --name scratch --metadata use=tmp --replication 1 --expire-in 1h";
@@ -66,4 +66,20 @@ fn an_upload_strengthens_a_pin_and_neither_edits_nor_restores_reorder_pins() {
     );
     archive.run(&steps);
     script_of(archive.peer(), &token, &steps).ok();
+}
+
+#[test]
+fn a_tenants_upload_to_a_peer_that_is_behind_leaves_its_pin_alone() {
+    let mut archive = Archive::empty("crdt", &[Node; 2], &[]);
+    let token = tenant(archive.peer(), "acme", "--replication 1");
+    let [first, second] = &mut archive.cluster.members[..] else { unreachable!() };
+    second.until("it knows the token", || Ok(script_of(second, &token, "ctl pin ls").code == 0)).unwrap();
+    second.peer.stop().unwrap();
+    let root = script_of(first, &token, "echo survey | ctl add -Q --name archive -").ok();
+    first.peer.stop().unwrap();
+    second.peer.start().unwrap();
+    let is_added = || Ok(script_of(second, &token, &format!("echo survey | {SCRATCH} -")).code == 0);
+    second.until("it takes the upload", is_added).unwrap();
+    first.peer.start().unwrap();
+    until_ok(second, &format!("ctl pin ls | grep '{root}.*Exp: ∞.*archive'"));
 }
