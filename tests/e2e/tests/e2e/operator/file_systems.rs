@@ -45,7 +45,7 @@ fn files_survive_a_crash_a_collection_and_the_loss_of_their_peer() {
 
     drop(first);
     let untaken =
-        || Ok(script(&second, &format!("ctl files rm {id}")).err.contains("no other file system has"));
+        || Ok(script(&second, &format!("ctl files rm {id}")).out.contains("no other file system has"));
     second.until("the files are kept", untaken).unwrap();
     run(&second, "", &format!("ipfs files mkdir /copy; ctl files take {id}")).fails_with("/copy exists");
     assert_eq!(run(&second, "", &format!("ipfs files mv /copy /b; ctl files take {id}")).ok(), root);
