@@ -13,6 +13,7 @@ use cluster_core::{
 };
 use cluster_unixfs::{LongCid, Walk, cid_format};
 use futures_util::stream;
+use tokio::sync::Mutex;
 
 /// Begins a walk over the blocks of a pin.
 pub fn walk_of(root: Cid, depth: PinDepth) -> Walk {
@@ -49,6 +50,7 @@ pub(crate) async fn repair(
     blocks: &dyn ContentBlocks,
     others: &ReadSession,
     (root, depth): (Cid, PinDepth),
+    turn: &Mutex<()>,
 ) -> Result<(), IpfsError> {
     let mut walk = walk_of(root, depth);
     let root = cid_format::lengthen(&root);
@@ -67,16 +69,25 @@ pub(crate) async fn repair(
         let root_data = if cid == root { None } else { blocks.get_block(root).await? };
         let last = root_data.map(|data| ContentBlock { cid: root, data });
         let upload = [ContentBlock { cid, data }].into_iter().chain(last).map(UploadMessage::Block).collect();
-        replace(blocks, cid, upload).await?;
+        replace(blocks, cid, upload, turn).await?;
     }
 }
 
 /// Stores `upload`, which has the block `cid`, in place of what Kubo has of that. It may take two attempts.
+///
+/// Blocks are replaced one by one, under `turn`. Dropping one may drop the others too. And an old Kubo walks all pins for
+/// it, during which it would wait for another dropped block, and not let that be stored.
 pub(crate) async fn replace(
     blocks: &dyn ContentBlocks,
     cid: LongCid,
     upload: Vec<UploadMessage>,
+    turn: &Mutex<()>,
 ) -> Result<(), IpfsError> {
+    let _turn = turn.lock().await;
+    // This read also makes Kubo's cache forget a block that was dropped meanwhile.
+    if read_intact(blocks, cid).await?.is_some() {
+        return Ok(());
+    }
     let refused = || IpfsError::Damaged {
         cid: cid.into(),
         remedy: "Kubo does not replace it yet; set its Datastore.BlockKeyCacheSize to 0",

@@ -70,8 +70,6 @@ pub struct Kubo {
     stored_roots: broadcast::Sender<Cid>,
     /// The earliest time for the next removal of damaged blocks. Locked while one runs.
     next_verify: Mutex<Option<Instant>>,
-    /// The same for the removal of a single block, after one has failed.
-    next_removal: Mutex<Option<Instant>>,
     /// Whether the daemon's version has been accepted. A repository is only ever upgraded, so this lasts.
     is_supported: AtomicBool,
 }
@@ -101,7 +99,6 @@ impl Kubo {
             given_up: None,
             stored_roots: broadcast::Sender::new(STORED_ROOTS),
             next_verify: Mutex::default(),
-            next_removal: Mutex::default(),
             is_supported: AtomicBool::new(false),
         })
     }

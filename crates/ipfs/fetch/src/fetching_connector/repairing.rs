@@ -25,10 +25,10 @@ impl FetchingConnector {
 
     /// Reads the whole copy: the damage that was found may not be the only one.
     pub(super) async fn repair_copy(&self, root: Cid, depth: PinDepth) -> Result<(), IpfsError> {
-        if let Kind::Kubo(_) = self.kind {
+        if let Kind::Kubo(rot) = &self.kind {
             let others =
                 self.reader.session(Some(lengthen(&root))).background(Priority::Repair).only_remote();
-            return repair(&*self.inner, &others, (root, depth)).await;
+            return repair(&*self.inner, &others, (root, depth), &rot.turn).await;
         }
         if self.inner.awaits_disk() {
             return Err(IpfsError::DiskLate);

@@ -71,8 +71,8 @@ pub(super) struct Rot {
     /// The blocks that are searched for on other peers.
     searched: Mutex<HashSet<LongCid>>,
     waiting: Arc<Semaphore>,
-    /// Held while a block is replaced. That may drop all rotten blocks, after which the others only need to be stored.
-    turn: tokio::sync::Mutex<()>,
+    /// Held while a block is replaced.
+    pub(super) turn: tokio::sync::Mutex<()>,
 }
 
 /// What is known of one upload.
@@ -181,10 +181,6 @@ impl Rot {
     }
 
     async fn put_intact(&self, cid: LongCid, data: Bytes) {
-        let _turn = self.turn.lock().await;
-        if matches!(self.look_at(cid).await, Ok(Stored::Intact)) {
-            return;
-        }
         // What needs the block protects it already. Under a root that no other upload has, this one can be released at once.
         let codec = if cid.codec() == DAG_JSON { DAG_CBOR } else { DAG_JSON };
         let root = LongCid::new_v1(codec, *cid.hash());
@@ -192,7 +188,7 @@ impl Rot {
             UploadMessage::Block(ContentBlock { cid, data }),
             UploadMessage::Root { cid: root, is_partial: false },
         ];
-        match replace(&*self.kubo, cid, messages).await {
+        match replace(&*self.kubo, cid, messages, &self.turn).await {
             Ok(()) => {
                 tracing::warn!(target: "adder", %cid, "replaced a damaged block of Kubo. Check the disk")
             }

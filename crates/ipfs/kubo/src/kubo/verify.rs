@@ -11,28 +11,35 @@ use cluster_unixfs::{
 };
 use serde_json::Value;
 use std::time::Duration;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep_until};
 
 const PATH: &str = "repo/verify?drop=true";
 
 /// A run reads the whole repository and serves all damaged pins, so their retries must not start one each.
 const DELAY: Duration = Duration::from_secs(3600);
 
+/// After a short run, the pause is only so many times as long.
+const REST_FACTOR: u32 = 4;
+
+/// A caller waits for the end of a pause that is no longer than this.
+const MAX_WAIT: Duration = Duration::from_mins(1);
+
 const BY_HAND: &str = "this Kubo cannot replace it; below its folder blocks, delete the file that \
                        `ipfs cid format -b base32upper -f %M.data <block>` names";
 
 impl Kubo {
     pub(super) async fn remove_damaged(&self, cid: LongCid) -> Result<(), IpfsError> {
-        if !self.predates(Release::VERIFY_DROPS).await && self.verify_and_drop().await? {
-            return Ok(());
+        if self.predates(Release::VERIFY_DROPS).await {
+            self.remove_block(cid).await
+        } else {
+            self.verify_and_drop().await
         }
-        self.remove_block(cid).await
     }
 
     /// `block/rm` refuses a pinned CID, but removes the same multihash under another codec. It walks all pins first,
     /// which fails if the damage has made a block undecodable.
     async fn remove_block(&self, cid: LongCid) -> Result<(), IpfsError> {
-        let mut next_run = self.next_removal.lock().await;
+        let mut next_run = self.next_verify.lock().await;
         if next_run.is_none_or(|at| Instant::now() >= at) {
             let codec = if cid.codec() == DAG_CBOR { DAG_JSON } else { DAG_CBOR };
             let path = format!("block/rm?arg={}&offline=true", LongCid::new_v1(codec, *cid.hash()));
@@ -47,22 +54,24 @@ impl Kubo {
         Err(IpfsError::Damaged { cid: cid.into(), remedy: BY_HAND })
     }
 
-    /// Returns false if it is too soon for another run.
-    async fn verify_and_drop(&self) -> Result<bool, IpfsError> {
+    async fn verify_and_drop(&self) -> Result<(), IpfsError> {
         let mut next_run = self.next_verify.lock().await;
-        if next_run.is_some_and(|at| Instant::now() < at) {
-            return Ok(false);
+        match *next_run {
+            Some(at) if at > Instant::now() + MAX_WAIT => return Ok(()),
+            Some(at) => sleep_until(at).await,
+            None => {}
         }
         let deadline = Deadline::within(self.repogc_timeout);
         let _turn = self.enter(Lane::Garbage, PATH, deadline).await?;
+        let began = Instant::now();
         let mut answer = self.rpc.open(PATH, deadline).await?;
         let end = loop {
             match answer.next_line(deadline).await {
                 Ok(Some(_)) => {}
-                end => break end.map(|_| true),
+                end => break end.map(drop),
             }
         };
-        *next_run = Some(Instant::now() + DELAY);
+        *next_run = Some(Instant::now() + DELAY.min(began.elapsed() * REST_FACTOR));
         end
     }
 }
