@@ -46,7 +46,7 @@ impl Expiring {
         let replaced = replaced.and_then(|store| store.snapshot().ok());
         let pins = match consensus {
             ConsensusKind::Crdt => {
-                let backend = CrdtBackend::new(Packing::Immediate).in_run(rand::random());
+                let backend = CrdtBackend::new(Packing::Immediate).in_run(cluster_runtime::random());
                 amend_pins(writer(store.clone(), config, local, backend)?, replaced.as_deref())?
             }
             ConsensusKind::Raft => amend_pins(

@@ -37,7 +37,7 @@ pub(crate) struct Layout {
 impl Layout {
     /// Makes the blocks differ from all earlier ones, whose pins may have been removed.
     pub(crate) fn unique(consensus: ConsensusKind) -> Self {
-        Self { consensus, run: rand::random() }
+        Self { consensus, run: cluster_runtime::random() }
     }
 }
 

@@ -100,7 +100,7 @@ fn import(
     let consensus = prepared.config.consensus.kind();
     let count = fill(prepared, Layout::unique(consensus), &store, &old.path, pins)?;
     tables.into_iter().try_for_each(|tables| tables.store(&*store))?;
-    shards::exports::revive(&*store, &records, (peer, cluster_runtime::now()), rand::random)?;
+    shards::exports::revive(&*store, &records, (peer, cluster_runtime::now()), cluster_runtime::random)?;
     let expiring = Expiring::postpone(prepared, consensus, &store, old.store.as_deref())?;
     drop((store, progress));
     if let Some(store) = &old.store {

@@ -63,7 +63,7 @@ pub(crate) fn merge(
     let roots = if unpins == LaterUnpins::Undone { shards::read::all(&*view)? } else { Vec::new() };
     drop(view);
     later.store(restored)?;
-    shards::exports::revive(restored, &roots, (local, cluster_runtime::now()), rand::random)?;
+    shards::exports::revive(restored, &roots, (local, cluster_runtime::now()), cluster_runtime::random)?;
     let (view, mut writes) = (restored.snapshot()?, Vec::new());
     for mut pin in own {
         if own_pin(&*view, &pin.key(), &Owner::Operator)?.is_none() {

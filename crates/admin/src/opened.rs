@@ -251,7 +251,7 @@ pub(crate) fn make_ready(store: &dyn Datastore, path: &Path, peer: &PeerId) -> R
         // Give the pinset's change feed a random ID, so that clients resuming from a previous store's feed
         // can tell that they missed changes.
         None if events::history(&*store.snapshot()?)? == 0 => {
-            Ok(events::begin_history(store, rand::random_range(1..=u32::MAX))?)
+            Ok(events::begin_history(store, (cluster_runtime::random() as u32).max(1))?)
         }
         None => Ok(()),
         Some(bound) => Err(StateError::OtherPeer {

@@ -27,7 +27,7 @@ pub(crate) fn pin_again(
     if !has_merged && !has_pruned {
         return Ok(());
     }
-    let backend = CrdtBackend::new(Packing::Immediate).in_run(rand::random());
+    let backend = CrdtBackend::new(Packing::Immediate).in_run(cluster_runtime::random());
     let mut writer = writer(store.clone(), &prepared.config, prepared.identity.id(), backend)?;
     let mut cursor = Cursor::all(Tree::Pins);
     while !cursor.is_done() {
