@@ -220,7 +220,7 @@ fn read(bytes: &[u8]) -> Option<Proposal> {
         expires_in,
         ranked_candidates,
         is_repair,
-        not_after: None,
+        writers_time: None,
         rows,
         ..Operation::new(kind)
     };

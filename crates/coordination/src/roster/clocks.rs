@@ -38,11 +38,9 @@ impl Roster {
         others.fold(verdict.agreed.at(now()), UnixMillis::min)
     }
 
-    /// Returns the time of the other writers, if this peer's clock is ahead of it.
-    pub(crate) fn time_if_ahead(&self) -> Option<UnixMillis> {
-        let reference = self.clocks.lock().reference?;
-        let steady = steady_now();
-        Clock::new(now(), steady).is_ahead_of(reference).then(|| reference.time(steady))
+    /// Returns the time by most writers' clocks, or without a majority by the earliest; `None` if no other is heard.
+    pub(crate) fn writers_time(&self) -> Option<UnixMillis> {
+        self.clocks.lock().reference.map(|clock| clock.time(steady_now()))
     }
 
     /// Returns whether most writers agree on another time than `peer`. They take over what it would do by the clock.

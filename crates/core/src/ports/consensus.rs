@@ -115,8 +115,8 @@ pub struct Operation {
     /// Whether this is the pin of an upload, which must not weaken a version that this peer does not know yet. With Raft, the
     /// precondition sees to that, so its log does not have this.
     pub is_upload: bool,
-    /// The time of the other writers, if this peer's clock is ahead of it. Raft's log has it as the time of the change.
-    pub not_after: Option<crate::UnixMillis>,
+    /// The time by most writers' clocks, if others are heard. Raft dates the change by it if its own estimate is far off.
+    pub writers_time: Option<crate::UnixMillis>,
     /// Rows of tables that are written if the operation is applied, in the same change.
     pub rows: Rows,
 }
@@ -132,7 +132,7 @@ impl Operation {
             ranked_candidates: Vec::new(),
             is_repair: false,
             is_upload: false,
-            not_after: None,
+            writers_time: None,
             rows: Rows::default(),
         }
     }

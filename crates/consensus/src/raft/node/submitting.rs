@@ -47,11 +47,13 @@ impl RaftNode {
                 _ => return Err(busy("too many changes are under way: try again later")),
             },
         };
-        let not_after = operation.not_after;
+        let writers_time = operation.writers_time;
         let ordered = Ordered { operation, replication: self.config.replication };
         let at = self.instance().map_or_else(cluster_runtime::now, |instance| self.proposal_time(&instance));
-        // A leader hears few clocks through Raft itself.
-        let at = not_after.map_or(at, |limit| at.min(limit));
+        // Through Raft itself, a member may hear too few clocks to tell which one is wrong.
+        let is_far =
+            |time: &UnixMillis| time.since(at).max(at.since(*time)) > cluster_core::clocks::TOLERANCE;
+        let at = writers_time.filter(is_far).unwrap_or(at);
         let mut proposal = Proposal { ordered, at, nonce: 0, last_term: 0 };
         let until = Instant::now() + self.config.submit_wait;
         loop {

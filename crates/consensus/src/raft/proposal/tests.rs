@@ -83,7 +83,7 @@ fn proposal(random: &mut ChaCha8Rng) -> Proposal {
         ranked_candidates: peers(random, 5),
         is_repair: random.random(),
         is_upload: false,
-        not_after: None,
+        writers_time: None,
         rows: (peers(random, 2).into_iter())
             .map(|peer| {
                 (format!("claim/{peer}"), cluster_core::tables::Version { val: vec![1], marker: (7, peer) })

@@ -311,6 +311,21 @@ fn a_clock_that_is_ahead_expires_nothing_and_holds_up_nobody() {
 }
 
 #[test]
+#[ignore = "needs faketime"]
+fn a_leader_whose_clock_is_behind_holds_up_no_claim() {
+    let mut fleet = Cluster::start("raft", &[Node, Node, Node], &[]).unwrap();
+    let token = tenant(&fleet.members[0], "acme", "");
+    for member in &mut fleet.members[1..] {
+        member.peer.shift_clock("+1d");
+        member.peer.stop().and_then(|()| member.peer.start()).unwrap();
+    }
+    let right = &fleet.members[1];
+    until_ok(right, "set +o pipefail; ctl health content | grep 'behind the other writers'");
+    until_ok(right, &format!("CLUSTER_TOKEN={token} ctl pin add --no-status --expire-in 24h3s bafkqaaa"));
+    until_ok(right, "test $(ctl pin ls | wc -l) = 0");
+}
+
+#[test]
 fn peers_that_restore_one_backup_write_the_same_blocks() {
     let mut peers = [(); 2].map(|()| TestPeer::start(Node, &[]).unwrap());
     let passphrase = "export CLUSTER_BACKUP_PASSPHRASE='a phrase of five words'";
