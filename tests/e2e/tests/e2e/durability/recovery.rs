@@ -1,5 +1,8 @@
 //! Follows the recovery procedures of the manual, and the remedies that errors print. The cluster is used after each.
 
+mod new_identity;
+mod new_machine;
+
 use cluster_core::ClusterSecret;
 use cluster_e2e::operator::{script, script_of, tenant, until_ok};
 use cluster_net::Visitor;
@@ -460,81 +463,6 @@ fn a_store_vouches_only_for_what_was_lost_after_its_first_pin() {
     fleet.add(1, 1, &[1]);
     fleet.until_whole("");
     offline(&mut fleet.members[1], "service state cleanup --force");
-    carry_on(&mut fleet);
-}
-
-fn join_a_new_machine_after_a_loss(holder: Holder, lost: &str) -> Cluster {
-    let mut fleet = start("crdt", &[holder]);
-    fleet.members[0].peer.stop().unwrap();
-    let mut new = fleet.make(holder, &WATCHFUL).unwrap();
-    new.peer.join(&[]);
-    new.peer.start().unwrap();
-    // Pins have their time to the second.
-    until_ok(&new, "echo test | ctl add -Q --wait -; sleep 1");
-    fleet.members[0].peer.join(&[new.peer.swarm_address()]);
-    fleet.members.push(new);
-    script(&fleet.members[0], &format!("rm -r {lost}")).ok();
-    fleet.members[0].peer.start().unwrap();
-    until_ok(&fleet.members[0], "ctl pin ls | grep Qm; ctl health content | grep 'pins: 1'");
-    fleet.running().for_each(assert_lost);
-    fleet
-}
-
-#[test]
-fn a_new_machine_does_not_vouch_for_the_pins_in_a_kubo() {
-    join_a_new_machine_after_a_loss(Kubo, "peer/store");
-}
-
-#[test]
-fn a_new_machine_does_not_vouch_for_unclaimed_blocks_until_they_are_discarded() {
-    let fleet = join_a_new_machine_after_a_loss(Node, "peer/store peer/blocks/index");
-    let (lost, new) = (&fleet.members[0], &fleet.members[1]);
-    let cid = fleet.files.keys().next().unwrap();
-    until_ok(new, "ctl health content | grep '^unclaimed: '; ctl disks ls | grep unclaimed; ctl ipfs gc");
-    assert!(lost.stored(cid).is_ok());
-    until_ok(new, "ctl ipfs gc --unclaimed 2>&1 | grep 'has discarded'");
-    until_gone(&fleet, cid);
-    until_ok(new, "ctl health content >verdict; test -z \"$(grep unclaimed verdict)\"");
-}
-
-#[test]
-fn a_real_member_vouches_for_a_node_with_unclaimed_blocks() {
-    let mut fleet = start("crdt", &[Node; 2]);
-    let removed = add_on(&fleet, 1);
-    fleet.ctl(&["pin", "rm", "--wait", &removed]);
-    offline(&mut fleet.members[1], "rm -r peer/store peer/blocks/index");
-    fleet.running().for_each(|peer| until_ok(peer, "ctl health content >verdict; grep unclaimed verdict"));
-}
-
-/// Replaces the identity of the last member, and returns the former ID.
-fn lose_identity(fleet: &mut Cluster) -> String {
-    let member = fleet.members.last_mut().unwrap();
-    let former = member.peer.id().to_owned();
-    member.peer.stop().unwrap();
-    let replace =
-        "rm peer/identity.json; service state new-identity; service state check >&2; cat peer/identity.json";
-    let identity = serde_json::from_str(&script(member, replace).ok()).unwrap();
-    member.peer.set_identity(&identity).unwrap();
-    former
-}
-
-#[test]
-fn the_only_peer_takes_a_new_identity() {
-    let mut fleet = start("raft", &[Node]);
-    lose_identity(&mut fleet);
-    fleet.members[0].peer.start().unwrap();
-    carry_on(&mut fleet);
-}
-
-#[test]
-fn a_new_identity_keeps_its_copies_and_brings_back_no_removed_pin() {
-    let mut fleet = start("crdt", &[Node; 2]);
-    let removed = add_on(&fleet, 1);
-    let former = lose_identity(&mut fleet);
-    fleet.ctl(&["pin", "rm", "--no-status", &removed]);
-    fleet.members[1].peer.start().unwrap();
-    until_ok(&fleet.members[0], &format!("ctl peers rm --forget {former}"));
-    until_gone(&fleet, &removed);
     carry_on(&mut fleet);
 }
 
