@@ -5,7 +5,7 @@ use cluster_config::{Prepared, TrustFiles};
 use cluster_core::{
     ports::Datastore,
     tables::stored,
-    trust::{Trust, TrustSet},
+    trust::{Trust, TrustSet, TrustStorage},
 };
 
 fn trust_of(
@@ -31,6 +31,19 @@ pub(crate) fn keep(prepared: &Prepared, old: Option<&dyn Datastore>) -> Result<(
         );
     }
     Ok(())
+}
+
+/// Takes back that the other writers trust this peer, which has a new identity. It refuses changes until one of them does.
+pub(crate) fn forget_acceptance(prepared: &Prepared, is_alone: bool) -> Result<(), StateError> {
+    let files = TrustFiles::of(&prepared.base);
+    let Some(mut record) = files.record()?.filter(|record| record.is_restricted()) else { return Ok(()) };
+    record.is_accepted = Some(is_alone);
+    let path = prepared.base.clone();
+    files.save_record(&record).map_err(|source| StateError::File {
+        action: "write trust.json in",
+        path,
+        source,
+    })
 }
 
 /// Warns if neither the folder nor the `restored` store can tell whether the cluster was opened after the backup.

@@ -2,7 +2,7 @@
 //! (reference/backup.md#a-lost-identity).
 
 use crate::{
-    BesideGo, OpenedState, StateError, convert,
+    BesideGo, OpenedState, StateError, convert, kept_trust,
     opened::{owner_of, writer},
     restore_file::trust_itself,
     starts::Preparation,
@@ -54,7 +54,8 @@ pub(crate) fn run(prepared: &Prepared) -> Result<(), StateError> {
         opened.store.close()?;
         drop(opened);
     }
-    if is_alone && consensus == ConsensusKind::Crdt {
+    if consensus == ConsensusKind::Crdt {
+        kept_trust::forget_acceptance(prepared, is_alone)?;
         let opened = OpenedState::open(prepared, BesideGo::Refuse)?;
         trust_itself(prepared, &*opened.store)?;
         opened.store.close()?;
@@ -145,7 +146,8 @@ fn explain_joining(prepared: &Prepared, former: PeerId) {
     let local = prepared.identity.id();
     match prepared.config.consensus.kind() {
         ConsensusKind::Crdt => eprintln!(
-            "to the other peers, this is a new one. If they restrict trust, add {local} to their trusted_peers. Start it"
+            "to the other peers, this is a new one. If they restrict trust, list all writers in their trusted_peers, \
+             {local} among them. Start this peer"
         ),
         ConsensusKind::Raft => eprintln!(
             "this peer is no member yet. Start it with --bootstrap and a member's address. If the others are no majority, \
