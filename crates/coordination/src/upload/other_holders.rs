@@ -2,9 +2,18 @@
 //! replaced their damaged blocks while they stored it, and can supply the other holders.
 
 use super::UploadService;
-use crate::roster::inventory_query::{InventoryQuery, Root};
-use cluster_core::{Cid, PeerId, PinKey, ports::cluster_api::ApiError};
+use crate::roster::{
+    Roster,
+    inventory_query::{InventoryQuery, Root},
+};
+use cluster_core::{Backoff, Cid, PeerId, PinKey, ports::cluster_api::ApiError};
 use futures_util::future::join_all;
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+/// The pauses between the questions to a holder. A reading that takes longer than all of them goes on by itself.
+const PAUSES: Backoff = Backoff { first: Duration::from_millis(500), max: Duration::from_secs(30) };
+const QUESTIONS: u32 = 8;
 
 impl UploadService {
     /// Does nothing unless `root` is pinned, and waits for no peer. `unchecked_beside` has the receivers if the client has
@@ -24,11 +33,25 @@ impl UploadService {
                 // A copy that is known to be damaged need not wait for its next attempt.
                 _ = roster.calls(peer).recover(pin.key()).await;
                 if receivers.as_ref().is_some_and(|receivers| !receivers.contains(&peer)) {
-                    _ = InventoryQuery::Read(vec![(Root::of(pin), 0)]).put::<Vec<bool>>(roster, peer).await;
+                    have_read(roster, peer, Root::of(pin)).await;
                 }
             };
             join_all(holders.into_iter().map(tell)).await;
         });
         Ok(())
+    }
+}
+
+/// Asks more than once, because the upload's pin changes the holder's row, which ends a reading without a result.
+async fn have_read(roster: &Roster, holder: PeerId, root: Root) {
+    let began = Instant::now();
+    for question in 1..=QUESTIONS {
+        sleep(PAUSES.after(question)).await;
+        let within = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
+        match InventoryQuery::Read(vec![(root, within)]).put::<Vec<bool>>(roster, holder).await {
+            Ok(None) => return,
+            Ok(Some(answers)) if answers == [true] => return,
+            Ok(Some(_)) | Err(_) => {}
+        }
     }
 }
