@@ -34,9 +34,7 @@ impl ClaimService {
         let claim = found.claim;
         if claim.is_given_up && claim.owner == caller {
             by.check(Scopes::PIN, "pin")?;
-            let quota =
-                if caller.is_operator() { Default::default() } else { self.roster.tenant(&caller)?.quota };
-            return self.revive(claim, Admission::Check(quota), &by).await;
+            return self.revive(claim, &by).await;
         }
         let holders = self.former_holders(key).await?;
         let details = Details {
@@ -85,19 +83,15 @@ impl ClaimService {
         Ok(holders)
     }
 
-    /// Makes an ended claim again, with its source and its number.
-    pub(crate) async fn revive(
-        &self,
-        ended: Claim,
-        admission: Admission,
-        by: &Caller,
-    ) -> Result<Pin, ApiError> {
+    /// Makes an ended claim again, with its source and its number. It was admitted before, so no quota and no lack of peers
+    /// refuses it.
+    pub(crate) async fn revive(&self, ended: Claim, by: &Caller) -> Result<Pin, ApiError> {
         self.roster.takedowns.check(&ended.pin.cid)?;
         let mut claim = Claim { end: None, is_given_up: false, ..ended };
         claim.pin.allocations = self.former_holders(claim.pin.key()).await?;
         claim.pin.options.pin_update = None;
         let by = acting_for(by, &claim.owner);
-        let pin = self.put(claim, admission, Precondition::IfAbsent).await?;
+        let pin = self.put(claim, Admission::Admitted, Precondition::IfAbsent).await?;
         self.pin_service.audit.record_pin(&by, "restore", &pin);
         Ok(pin)
     }

@@ -8,7 +8,7 @@ use crate::{
 use cluster_core::{
     UnixMillis,
     access::Caller,
-    claims::{Admission, Claim, Label, Owner, Source, read},
+    claims::{Claim, Label, Owner, Source, read},
     pinset::removed::KEPT_FOR,
     ports::cluster_api::ApiError,
     tables::{Rows, Tenants, Write},
@@ -75,9 +75,7 @@ async fn restore_claims(
                 claim.source = Source::Request;
             }
         }
-        let revive = |claim: Claim| async move {
-            unless_outdated(names.claims.revive(claim, Admission::Admitted, by).await)
-        };
+        let revive = |claim: Claim| async move { unless_outdated(names.claims.revive(claim, by).await) };
         stream::iter(claims).map(Ok).try_for_each_concurrent(CHANGED_AT_ONCE, revive).await?;
     }
     for (label, claims) in versions {

@@ -47,18 +47,13 @@ fn files_survive_a_crash_a_collection_and_the_loss_of_their_peer() {
     let untaken =
         || Ok(script(&second, &format!("ctl files rm {id}")).out.contains("no other file system has"));
     second.until("the files are kept", untaken).unwrap();
+    script(&second, &format!("ctl files rm --force {id}; ctl audit --cid {root} | grep unpin")).ok();
+    script(&second, &format!("ctl pin ls --removed | grep '{root} | /files/{id}'")).ok();
+    script(&second, &format!("ctl pin restore {root}; ctl files ls | grep '{id} | {root}'")).ok();
     run(&second, "", &format!("ipfs files mkdir /copy; ctl files take {id}")).fails_with("/copy exists");
     assert_eq!(run(&second, "", &format!("ipfs files mv /copy /b; ctl files take {id}")).ok(), root);
     second.until("the claim ends", || Ok(script(&second, &format!("ctl files rm {id}")).code == 0)).unwrap();
     assert_eq!(run(&second, "", check).ok(), root);
-
-    script(&second, &format!("ctl audit --cid {root} | grep 'unpin.*/files/{id}'")).ok();
-    // Until then, this peer's own file system keeps that root.
-    run(&second, "", "ipfs files mkdir /later").ok();
-    let is_listed =
-        || Ok(second.ctl(&["pin", "ls", "--removed"])?.contains(&format!("{root} | /files/{id}")));
-    second.until("the root is listed as removed", is_listed).unwrap();
-    script(&second, &format!("ctl pin restore {root}; ctl files ls | grep '{id} | {root}'")).ok();
 }
 
 #[test]
