@@ -186,6 +186,14 @@ impl Decommission {
             if risk.unknown_pins.is_empty() && state.has_new_store() {
                 risk.doubt = LocalStates::of_writers(&self.sync_status).await.lost_state(roster);
             }
+            // Like strays, they may be the only copy of content whose pins were lost with a store.
+            if state.unclaimed_bytes > 0 && risk.doubt.is_none() {
+                risk.left_behind.push(format!(
+                    "its node has {} bytes of unclaimed blocks, which may exist nowhere else. Pin what you need of them, and \
+                     discard the rest with `cluster-ctl ipfs gc --local --unclaimed` on that peer",
+                    state.unclaimed_bytes
+                ));
+            }
         }
         Ok(())
     }

@@ -42,10 +42,15 @@ fn a_new_machine_does_not_vouch_for_unclaimed_blocks_until_they_are_discarded() 
 }
 
 #[test]
-fn a_real_member_vouches_for_a_node_with_unclaimed_blocks() {
+fn a_real_member_vouches_for_a_node_with_unclaimed_blocks_but_a_removal_names_them() {
     let mut fleet = start("crdt", &[Node; 2]);
     let removed = add_on(&fleet, 1);
     fleet.ctl(&["pin", "rm", "--wait", &removed]);
     offline(&mut fleet.members[1], "rm -r peer/store peer/blocks/index");
     fleet.running().for_each(|peer| until_ok(peer, "ctl health content >verdict; grep unclaimed verdict"));
+    let remove = format!(
+        "ctl peers rm --forget {} >refusal 2>&1 || true; grep 'unclaimed blocks' refusal",
+        fleet.id(1)
+    );
+    until_ok(&fleet.members[0], &remove);
 }
