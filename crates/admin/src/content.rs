@@ -4,6 +4,7 @@ use cluster_blockstore::{Node, NodeConfig};
 use cluster_config::{Config, EmbeddedConfig, Prepared};
 use cluster_core::disk::NodeDisk;
 use cluster_core::garbage::store_runs::StoreRuns;
+use cluster_core::pinset::events;
 use cluster_core::ports::{Datastore, ipfs_connector::IpfsError};
 use cluster_datastore::{FjallStore, OpenError};
 use cluster_kubo::{Kubo, KuboConfig, KuboConfigError};
@@ -47,9 +48,9 @@ pub fn node(
     embedded: &EmbeddedConfig,
     store: &dyn Datastore,
 ) -> Result<Node, IpfsError> {
-    let store_runs = store.snapshot().and_then(|view| StoreRuns::read(&*view));
-    let store_runs = store_runs
-        .map_err(|error| IpfsError::Storage { cause: format!("cannot read the pinset: {error}") })?;
+    let read = store.snapshot().and_then(|view| Ok((StoreRuns::read(&*view)?, events::history(&*view)?)));
+    let (store_runs, store_id) =
+        read.map_err(|error| IpfsError::Storage { cause: format!("cannot read the pinset: {error}") })?;
     let config = NodeConfig {
         id: prepared.identity.id(),
         folder: prepared.base.join(&embedded.folder),
@@ -68,6 +69,7 @@ pub fn node(
         verify_interval: embedded.verify_interval,
         unpin_disable: prepared.config.ipfshttp.unpin_disable,
         store_runs,
+        store_id: Some(store_id),
     };
     Node::open(config, open_index)
 }

@@ -53,6 +53,7 @@ fn open(folder: &Path) -> Result<Node> {
         verify_interval: None,
         unpin_disable: false,
         store_runs: Default::default(),
+        store_id: None,
     };
     let index = |folder: &Path| {
         Ok::<Arc<dyn Datastore>, OpenError>(Arc::new(FjallStore::open_with_whole_keys(

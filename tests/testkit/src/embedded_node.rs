@@ -28,6 +28,7 @@ pub fn try_open(folder: &Path, change: impl FnOnce(&mut NodeConfig)) -> Result<N
         verify_interval: None,
         unpin_disable: false,
         store_runs: Default::default(),
+        store_id: None,
     };
     change(&mut config);
     Node::open(config, |folder| {

@@ -24,4 +24,6 @@ pub struct NodeConfig {
     pub unpin_disable: bool,
     /// What the peer's store has seen. Blocks that the index does not know are unclaimed, unless this covers the stamp of their disk.
     pub store_runs: StoreRuns,
+    /// The [ID of that store](cluster_core::pinset::events::history). Before format 5, an index remembered it in place of stamps.
+    pub store_id: Option<u32>,
 }

@@ -64,6 +64,7 @@ pub(super) async fn open(machine: &Machine) -> Result<Option<Node>> {
         verify_interval: None,
         unpin_disable: false,
         store_runs,
+        store_id: None,
     };
     let node = Node::open(config, |path| open_index(machine, path))?;
     classify(&machine.store(), &node, has_run_before).await?;

@@ -74,7 +74,8 @@ impl BlockStore {
             return Err(IpfsError::Storage { cause });
         }
         read_sample(&*index).map_err(index_failed)?;
-        if format.as_deref() != Some(&[FORMAT_NUMBER]) {
+        let is_converted = format.as_deref() != Some(&[FORMAT_NUMBER]);
+        if is_converted {
             let mut batch = Batch::new();
             if format.as_deref() == Some(&[1]) {
                 write_ledger(&*index, &config.folder)?;
@@ -118,8 +119,11 @@ impl BlockStore {
             .disks
             .in_service()
             .filter_map(|(id, disk)| unless_disk_fails(disk, store.survey(id, disk)).transpose());
-        let surveys = surveys.collect::<Result<Vec<_>>>()?;
+        let mut surveys = surveys.collect::<Result<Vec<_>>>()?;
         store.note_origins(&surveys);
+        if is_converted {
+            store.prove_by_old_index(&mut surveys)?;
+        }
         // A disk that is no longer configured has not failed, but its blocks are missing all the same.
         store.disks.shared.outages.fetch_add(store.disks.hides_packs().into(), SeqCst);
         // A full disk must not keep the content from being read. Each write tries the index again.

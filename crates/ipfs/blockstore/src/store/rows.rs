@@ -53,7 +53,7 @@ pub(super) const OLD_GARBAGE: &[u8] = b"old-garbage";
 pub(super) const PINS_UNKNOWN: &[u8] = b"pins-unknown";
 /// Exists while the pins are unknown, if a pack that was read for the index is damaged.
 pub(super) const READ_DAMAGE: &[u8] = b"read-damage";
-/// Exists once the index has been compared with a pinset.
+/// Exists once the index has been compared with a pinset. Before format 5, it had the ID of that store.
 pub(super) const HAS_ADOPTED: &[u8] = b"pinset";
 /// The ID of the [foreign content](super::stamping) that the ledger knows of.
 pub(super) const FOREIGN: &[u8] = b"foreign";

@@ -4,9 +4,9 @@
 
 use super::{
     BlockStore, Result,
-    disk::{Disk, Io},
+    disk::{Disk, HOME, Io},
     failed, file_failed, meta_number,
-    rows::{self, FOREIGN, META},
+    rows::{self, FOREIGN, HAS_ADOPTED, META},
     stamp_file::{self, Stamp},
     survey::{Survey, look_up},
 };
@@ -66,6 +66,23 @@ impl BlockStore {
         if surveys.iter().any(|survey| survey.origin == BlockOrigin::Found && survey.bytes > 0) {
             self.on_foreign_content();
         }
+    }
+
+    /// The formats before 5 had no stamps, but their index has the ID of its store. If that is the present one, what a crash has
+    /// left on the node's own disks is garbage, as it was then. Call this after [`Self::note_origins`]: the ID says nothing of pins
+    /// from an earlier store.
+    pub(super) fn prove_by_old_index(&self, surveys: &mut [Survey]) -> Result<()> {
+        let Some(store_id) = self.config.store_id else { return Ok(()) };
+        if self.row(META, HAS_ADOPTED)?.is_none_or(|row| row != rows::number_row(store_id.into())) {
+            return Ok(());
+        }
+        for survey in surveys {
+            let is_own_disk = survey.id == HOME || self.disks.totals_of(survey.id).packs > 0;
+            if is_own_disk {
+                survey.origin = BlockOrigin::Stored;
+            }
+        }
+        Ok(())
     }
 
     pub(super) fn has_foreign_content(&self) -> bool {

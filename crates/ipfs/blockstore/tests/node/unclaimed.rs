@@ -14,6 +14,10 @@ use cluster_core::{
 use cluster_datastore::MemoryStore;
 use cluster_testkit::content::{FileBlocks, pin, random_bytes};
 use std::{fs, path::Path, sync::Arc};
+use tempfile::TempDir;
+
+/// The ID of the store that the index in `node-format-4/known` has served.
+const STORE_OF_FORMAT_4: u32 = 1_933_513_900;
 
 fn new_store() -> Arc<dyn Datastore> {
     Arc::new(MemoryStore::new())
@@ -126,16 +130,35 @@ async fn the_end_of_a_found_pin_frees_what_no_unclaimed_content_shares() {
 }
 
 /// `tests/fixtures/stores/README.md` describes the folders.
+fn node_of_format_4(name: &str) -> TempDir {
+    let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests/fixtures/stores/node-format-4");
+    let folder = tempfile::tempdir().unwrap();
+    copy(&fixtures.join(name), folder.path());
+    folder
+}
+
+#[tokio::test]
+async fn what_a_crash_has_left_in_format_4_is_garbage_beside_the_same_store() {
+    let other = tempfile::tempdir().unwrap();
+    file(1, 3).add(&open(other.path())).await.unwrap();
+    for (store_id, is_garbage) in [(STORE_OF_FORMAT_4, true), (STORE_OF_FORMAT_4 + 1, false)] {
+        let folder = node_of_format_4("known");
+        fs::copy(other.path().join("packs/00000001.pack"), folder.path().join("packs/00000002.pack"))
+            .unwrap();
+        let node = try_open(folder.path(), |config| config.store_id = Some(store_id)).unwrap();
+        adopt(&node, &[]).await;
+        assert_eq!(node.unclaimed_bytes() == 0, is_garbage);
+    }
+}
+
 #[tokio::test]
 async fn format_4_keeps_its_garbage_and_what_it_has_guarded_is_unclaimed() {
-    let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests/fixtures/stores/node-format-4");
     let [pinned, unpinned] = ["pinned", "unpinned"].map(|word| {
         let text: String = (1..=30).map(|number| format!("{word} {number}\n")).collect();
         FileBlocks::of(text.as_bytes(), 100).unwrap()
     });
     for (name, garbage) in [("known", unpinned.blocks.len()), ("rebuilt", 0)] {
-        let folder = tempfile::tempdir().unwrap();
-        copy(&fixtures.join(name), folder.path());
+        let folder = node_of_format_4(name);
         let node = open(folder.path());
         adopt(&node, &[]).await;
         assert_eq!(collect(&node).await.unwrap(), garbage, "{name}");
