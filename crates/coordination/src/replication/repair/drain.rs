@@ -17,7 +17,7 @@ use cluster_core::{
         repair_api::{Drain, Problem},
         rpc::Holdings,
     },
-    tables::{Drains, VoteSuspended},
+    tables::{Drains, Rows, VoteSuspended, Write},
 };
 
 /// How many of the pins that are not in the pinset are named.
@@ -44,7 +44,12 @@ impl RepairService {
             }
             self.check_drain(peer).await?;
         }
-        self.tables.set::<Drains>(peer, true).await?;
+        // A repeated order leaves the row as it is: the readings of last copies count from its time.
+        let unless_draining = |rows: &Rows| {
+            let is_new = !rows.has::<Drains>(&peer);
+            Ok(Vec::from_iter(is_new.then(|| Write::set::<Drains>(&peer, true))))
+        };
+        self.tables.write(unless_draining).await?;
         let Some(members) = &self.members else { return Ok(()) };
         // Raft must keep its majority when the draining peers are switched off.
         for leaving in self.roster.leaving() {
