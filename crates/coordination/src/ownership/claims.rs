@@ -24,7 +24,7 @@ use cluster_core::{
     claims::{Action, Admission, Claim, ClaimChange, ClaimId, Owner, Rules, read},
     ports::{
         cluster_api::ApiError,
-        consensus::{Etag, Operation, OperationKind, Precondition},
+        consensus::{Etag, Operation, OperationKind, Precondition, SubmitError},
         datastore::Tree,
     },
 };
@@ -94,6 +94,9 @@ impl ClaimService {
         let mut is_fetched = false;
         if let OperationKind::Claim(change) = &mut operation.kind {
             change.rules = self.rules().await?;
+            if self.roster.is_raft && matches!(change.action, Action::Put { .. }) {
+                Box::pin(self.record_creation(change.key.clone())).await?;
+            }
             is_fetched = matches!(&change.action, Action::Put { claim, .. } if claim.charged() == 0);
         }
         let applied = self.pin_service.submit(operation).await?;
@@ -101,6 +104,21 @@ impl ClaimService {
             self.pin_service.metrics.allocate(&applied.0.allocations, self.pin_service.typical_size());
         }
         Ok(applied)
+    }
+
+    /// A pin from Go or from an import has only its timestamp, which a claim replaces. With Raft, the writer cannot keep that
+    /// time by itself, because a member of an earlier release would store other bytes. So a repair records it first.
+    async fn record_creation(&self, key: PinKey) -> Result<(), ApiError> {
+        let Some((pin, etag)) = self.pinset.pin_of(key).await? else { return Ok(()) };
+        let created = pin.inherited_creation();
+        if created == pin.created || self.roster.outdated_member().is_some() {
+            return Ok(());
+        }
+        // If the repair is refused, the pin has changed or expired meanwhile, and the claim decides by itself.
+        match self.pin_service.repair(Pin { created, ..pin }, etag).await {
+            Err(ApiError::Submit(SubmitError::Rejected(_))) => Ok(()),
+            outcome => outcome,
+        }
     }
 
     /// Go peers come last: they know no claims, and so drop their copy when another Go peer unpins it.
@@ -123,10 +141,7 @@ impl ClaimService {
 
 /// Takes it for a success if somebody else has changed or ended the claim first.
 pub(crate) fn unless_outdated<T>(outcome: Result<T, ApiError>) -> Result<(), ApiError> {
-    use cluster_core::ports::consensus::{
-        Rejection::{NotPinned, PreconditionFailed},
-        SubmitError,
-    };
+    use cluster_core::ports::consensus::Rejection::{NotPinned, PreconditionFailed};
     match outcome {
         Err(ApiError::Submit(SubmitError::Rejected(NotPinned | PreconditionFailed))) => Ok(()),
         other => other.map(drop),
