@@ -116,6 +116,7 @@ impl GoRepair {
     ) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             let mut waiting: BTreeMap<PeerId, (Instant, Progress)> = BTreeMap::new();
+            let mut has_marked = false;
             loop {
                 let next = waiting.iter().map(|(peer, (due, _))| (*due, *peer)).min();
                 let due = next.map_or_else(|| Instant::now() + interval, |(due, _)| due);
@@ -129,6 +130,15 @@ impl GoRepair {
                     () = sleep_until(due) => {
                         let Some((_, peer)) = next else { continue };
                         let Some((_, progress)) = waiting.remove(&peer) else { continue };
+                        // On every writer, because each may have stored such pins until its upgrade.
+                        if !has_marked && self.is_trusted_go_peer(&peer) && self.roster.may_write().await.is_ok() {
+                            if let Err(error) = self.mark_derived_pins().await {
+                                tracing::debug!(target: "crdt", %error, "cannot mark the pins that are derived from claims");
+                                waiting.insert(peer, (Instant::now() + SETTLE * interval, progress));
+                                continue;
+                            }
+                            has_marked = true;
+                        }
                         if let Some((progress, intervals)) = self.compare(peer, progress, interval).await {
                             waiting.insert(peer, (Instant::now() + intervals * interval, progress));
                         }
@@ -143,12 +153,6 @@ impl GoRepair {
     async fn compare(&self, peer: PeerId, progress: Progress, interval: Duration) -> Option<(Progress, u32)> {
         if !self.is_trusted_go_peer(&peer) || !self.has_lowest_id() {
             return None;
-        }
-        if progress.before.is_none()
-            && let Err(error) = self.mark_derived_pins().await
-        {
-            tracing::debug!(target: "crdt", %error, "cannot mark the pins that are derived from claims");
-            return Some((progress, SETTLE));
         }
         let seen = match self.difference(peer, interval).await {
             Ok(seen) => seen,
