@@ -25,6 +25,7 @@ pub use membership::Membership;
 pub use membership::inventory::LOST_STATE_REMEDY;
 pub use membership::recovery::Recovery;
 pub use membership::trust_watch::TrustWatch;
+pub use operator::backup::BackupService;
 pub use operator::disks::DISKS;
 pub use operator::secrets::SecretService;
 pub use operator::settings::SettingsService;

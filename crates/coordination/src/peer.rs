@@ -50,6 +50,8 @@ pub struct Peer {
     pub confirmer: CopyConfirmer,
     /// Repairs the pinsets of Go peers.
     pub go_repair: GoRepair,
+    /// Adopts the backups that other writers take.
+    pub backups: Arc<BackupService>,
     /// Runs the planner.
     pub repairs: Arc<RepairService>,
     /// Keeps the tables.
@@ -382,6 +384,16 @@ impl Peer {
             repinning: config.planner.heals,
             ping_interval: config.ping_interval,
         });
+        let backups = Arc::new(BackupService {
+            keyring: config.operator.keyring.clone(),
+            roster: roster.clone(),
+            pinset: pinset.clone(),
+            tables: tables.clone(),
+            sync_status: sync_status.clone(),
+            recovery: recovery.clone(),
+            files: files.clone(),
+            backup_taken: inventory.work.backup_taken.clone(),
+        });
         let health = Arc::new(Health {
             roster: roster.clone(),
             pinset: pinset.clone(),
@@ -415,15 +427,7 @@ impl Peer {
                 pinset: pinset.clone(),
                 pin_service: pin_service.clone(),
             })),
-            backups: Some(Arc::new(BackupService {
-                keyring: config.operator.keyring.clone(),
-                roster: roster.clone(),
-                pinset: pinset.clone(),
-                tables: tables.clone(),
-                sync_status: sync_status.clone(),
-                recovery: recovery.clone(),
-                files: files.clone(),
-            })),
+            backups: Some(backups.clone()),
             content: Some(Arc::new(ContentService {
                 content: deps.content,
                 ipfs: deps.ipfs.clone(),
@@ -475,6 +479,7 @@ impl Peer {
             membership,
             confirmer,
             go_repair,
+            backups,
             repairs,
             tables,
             sync_status,

@@ -48,6 +48,7 @@ use std::{
     sync::Arc,
     time::Duration,
 };
+use tokio::sync::Notify;
 
 /// How many surplus copies are listed. More do not count as living copies.
 const MAX_SURPLUS: usize = 8 * PINS_PER_CALL;
@@ -79,6 +80,8 @@ pub(crate) struct Inventory {
 pub(crate) struct Work {
     /// Each upload that is arriving holds a clone.
     pub(crate) uploads: Arc<()>,
+    /// Another writer has taken a backup.
+    pub(crate) backup_taken: Arc<Notify>,
     strays: Slow<(), Strays>,
     discards: Slow<(), u64>,
     salvages: Slow<Cid, Vec<String>>,
@@ -154,6 +157,10 @@ impl Inventory {
             InventoryQuery::Uploads => json!(self.uploads().await?),
             InventoryQuery::LocalState => json!(self.local_state().await?),
             InventoryQuery::Lineage => json!(self.pinset.view(Lineage::read).await?),
+            InventoryQuery::BackupTaken => {
+                self.work.backup_taken.notify_one();
+                Value::Null
+            }
             InventoryQuery::Strays => {
                 json!(self.work.strays.get((), async move { this.strays(u64::MAX).await }).await?)
             }

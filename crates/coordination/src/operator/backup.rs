@@ -3,7 +3,7 @@
 use crate::{
     MfsService, Recovery, SyncStatus, Tables,
     pinset_reader::{PinsetReader, pages},
-    roster::{Roster, inventory_query::InventoryQuery},
+    roster::Roster,
 };
 use cluster_backup::{
     ClusterKeys, Header, Identity, Manifest, Recipient, Writer, parse_recipients, recipient_of,
@@ -20,23 +20,20 @@ use cluster_core::{
     tables::OnlyListedTrusted,
 };
 use cluster_runtime::now;
-use futures_util::{StreamExt, TryStreamExt, stream};
+use futures_util::TryStreamExt;
 use parking_lot::Mutex;
-use std::{io, sync::Arc, time::Duration};
-use tokio::time::timeout;
+use std::{io, sync::Arc};
+use tokio::sync::Notify;
 
 /// Rows that are read at a time. A pin can have 512 KiB.
 const PAGE: usize = 256;
-
-/// How long a writer may take to send its lineage, and how many are asked at once.
-const LINEAGE_LIMIT: Duration = Duration::from_secs(5);
-const ASKED_AT_ONCE: usize = 32;
 
 pub(super) fn impossible(cause: impl ToString) -> ApiError {
     ApiError::Impossible { what: "make a backup", cause: cause.to_string() }
 }
 
-pub(crate) struct BackupService {
+/// Makes backups, and records which ones the state descends from.
+pub struct BackupService {
     pub(crate) keyring: Option<Arc<Keyring>>,
     pub(crate) roster: Arc<Roster>,
     pub(crate) pinset: Arc<PinsetReader>,
@@ -44,6 +41,8 @@ pub(crate) struct BackupService {
     pub(crate) sync_status: Arc<SyncStatus>,
     pub(crate) recovery: Arc<Recovery>,
     pub(crate) files: MfsService,
+    /// Another writer has taken a backup.
+    pub(crate) backup_taken: Arc<Notify>,
 }
 
 impl BackupApi for BackupService {
@@ -75,7 +74,10 @@ impl BackupApi for BackupService {
                 manifest.lineage.extend(of_writers);
             }
             let (id, file) = encrypt(view, &manifest, &recipients)?;
-            self.remember(manifest.lineage.with(id, manifest.created_unix_ms)).await;
+            self.remember(manifest.lineage.clone().with(id, manifest.created_unix_ms)).await;
+            if !manifest.lacks_cluster_state() {
+                Box::pin(self.tell_writers()).await;
+            }
             Ok(Backup { is_complete: manifest.lacks.is_empty(), file })
         })
     }
@@ -110,30 +112,6 @@ impl BackupApi for BackupService {
 }
 
 impl BackupService {
-    /// Collects the backups that the running writers descend from, so that any writer can replace the file of another.
-    async fn lineage_of_writers(&self) -> Lineage {
-        let writers = self.sync_status.writers().await;
-        let present = writers.into_iter().filter(|(_, is_present)| *is_present);
-        let asked = Vec::from_iter(present.map(|(peer, _)| {
-            timeout(LINEAGE_LIMIT, InventoryQuery::Lineage.put::<Lineage>(&self.roster, peer))
-        }));
-        let mut answers = stream::iter(asked).buffer_unordered(ASKED_AT_ONCE);
-        let mut all = Lineage::default();
-        while let Some(answer) = answers.next().await {
-            if let Ok(Ok(Some(lineage))) = answer {
-                all.extend(lineage);
-            }
-        }
-        all
-    }
-
-    /// A full disk must not prevent a backup. Without the record, the next one at worst keeps this file.
-    async fn remember(&self, lineage: Lineage) {
-        if let Err(error) = self.pinset.read(move |store| Ok(lineage.add_to(store)?)).await {
-            tracing::warn!(target: "cluster", %error, "cannot record the backup in the store");
-        }
-    }
-
     /// Returns the cluster's own keys: the identities of the writers, and the secret unless followers may have it.
     fn cluster_keys(&self, others: &[PeerId]) -> Result<(Vec<Recipient>, ClusterKeys), ApiError> {
         let roster = &self.roster;

@@ -39,6 +39,8 @@ pub enum InventoryQuery {
     LocalState,
     /// Answered with the backups that the peer's state descends from.
     Lineage,
+    /// Tells that a backup was taken. The peer catches up, and then adds it to its own lineage.
+    BackupTaken,
     /// Answered with the daemon's pins that are not in the pinset.
     Strays,
     /// Answered with whether the IPFS daemon with this ID has served a holder that is not connected now.

@@ -146,6 +146,7 @@ impl Assembly {
         let release = BlockRelease { store: self.opened.store.clone(), ipfs: self.ipfs.clone() };
         jobs.run_until_stop("block release", OnEnd::Stop, release.run());
         jobs.run_until_stop("recovery", OnEnd::Nothing, self.peer.recovery.clone().run());
+        jobs.run_until_stop("backups", OnEnd::Stop, self.peer.backups.clone().run());
         let on_end = if config.cluster.follower_mode { OnEnd::Stop } else { OnEnd::Nothing };
         jobs.run_until_stop("share", on_end, self.peer.share_keeper.clone().run());
         jobs.run_until_stop("shards", OnEnd::Stop, self.peer.sharding.clone().run());

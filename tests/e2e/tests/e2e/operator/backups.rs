@@ -275,6 +275,34 @@ fn a_backup_replaces_only_a_file_of_which_it_lacks_nothing() {
 }
 
 #[test]
+fn a_backup_stays_known_when_its_writer_loses_its_store() {
+    let mut first = TestPeer::start(Node, &[]).unwrap();
+    let second = first.add_peer(Node, &[]).unwrap();
+    let back_up = format!("ctl backup -r {RECIPIENT} sealed.age");
+    run(&first, "", &format!("echo note | ctl add -Q --wait -; {back_up}")).ok();
+    second.peer.until_logged("another writer has just backed up").unwrap();
+    first.peer.stop().unwrap();
+    // Nobody here can decrypt the file, so only the lineage lets the other writer replace it.
+    let ran = run(&second, "", &format!("cd {:?}; {back_up}", first.path("")));
+    assert!(ran.out.contains("pins: 1") && !first.path("sealed.age.kept-1").exists(), "{ran:?}");
+}
+
+#[test]
+fn with_raft_a_claim_keeps_the_time_of_an_imported_pin() {
+    let mut peer = TestPeer::start_with_consensus("raft", Node, &[]).unwrap();
+    run(&peer, "", "ctl pin add --no-status bafkqaaa").ok();
+    peer.peer.stop().unwrap();
+    let import = r#"service state export | sed -E 's/"timestamp":"[0-9]{4}/"timestamp":"2021/' >pins.json
+        service state import --force pins.json"#;
+    run(&peer, "", import).ok();
+    peer.peer.start().unwrap();
+    let token = tenant(&peer, "acme", "");
+    run(&peer, &token, "ctl pin add --no-status bafkqaaa; ctl pin rm --no-status bafkqaaa").ok();
+    let listed = run(&peer, "", "ctl pin ls").ok();
+    assert!(listed.contains("Added: 2021"), "{listed}");
+}
+
+#[test]
 fn a_copy_of_the_content_is_checked_against_hashes_and_pins() {
     let mut peer = TestPeer::start(Node, &[]).unwrap();
     let add = "head -c 600K /dev/urandom | ctl add -Q --wait -";
