@@ -56,7 +56,8 @@ pub fn restore_claims(store: &dyn Datastore, local: PeerId, now: UnixMillis) -> 
             && postpone(&mut pin, now)
         {
             record.options = pin.options;
-            writes.push(record.changed_to(record.state, record.worker, now).to_write());
+            // Dated now, it would overrule what the operator has changed since on other peers.
+            writes.push(record.changed_to(record.state, record.worker, record.changed).to_write());
         }
     }
     count += writes.len() as u64;
