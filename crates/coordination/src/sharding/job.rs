@@ -124,7 +124,10 @@ impl Sharding {
         });
         // An earlier version stays until its successor has claimed the shards that they share.
         let is_building = |it: &&Record| matches!(it.state, State::Uploading | State::Splitting);
-        let bases = Vec::from_iter(records.iter().filter(is_building).filter_map(|it| it.options.pin_update));
+        let mut bases = Vec::new();
+        for record in records.iter().filter(is_building) {
+            bases.extend(read::earlier_versions(view, record)?);
+        }
         let is_own =
             |it: &Record| it.worker == self.roster.local || (is_first && !workers.contains(&it.worker));
         let differing = self.find_other_factors(view, records.iter().filter(|it| is_own(it)))?;

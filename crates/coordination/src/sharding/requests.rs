@@ -252,13 +252,13 @@ impl Sharding {
         rooms.shard_size(options.shard_size, base.map(|base| base.options.shard_size))
     }
 
-    /// Lists the shards that `record` may reuse: those of its earlier version, and of other records of its `root`.
+    /// Lists the shards that `record` may reuse: those of its earlier versions, and of other records of its `root`.
     pub(super) async fn parts_of_versions(&self, record: &Record, root: Cid) -> Result<Vec<Part>, ApiError> {
-        let roots = Vec::from_iter([root].into_iter().chain(record.options.pin_update));
+        let record = record.clone();
         self.pinset
             .view(move |view| {
                 let mut parts = Vec::new();
-                for root in roots {
+                for root in [root].into_iter().chain(read::earlier_versions(view, &record)?) {
                     // An earlier version that was removed keeps its claims until this one is complete.
                     for other in read::of_root(view, &PinKey::from_cid(&root))? {
                         parts.extend(read::claims_of(view, &other, |claim| Some(Part::of(claim)))?);

@@ -44,6 +44,23 @@ pub fn current(view: &dyn Snapshot, root: &PinKey) -> Result<Option<Record>, Sto
     Ok(of_root(view, root)?.into_iter().find(Record::is_live))
 }
 
+/// Reads the roots whose shards `record` is built from: its earlier version, and the versions before that for as long as they
+/// were replaced before they had shards of their own.
+pub fn earlier_versions(view: &dyn Snapshot, record: &Record) -> Result<Vec<Cid>, StoreError> {
+    let mut earlier = Vec::new();
+    let mut unread = Vec::from_iter(record.options.pin_update);
+    while let Some(root) = unread.pop() {
+        if earlier.contains(&root) {
+            continue;
+        }
+        earlier.push(root);
+        let unfinished =
+            of_root(view, &PinKey::from_cid(&root))?.into_iter().filter(|it| it.layout.is_none());
+        unread.extend(unfinished.filter_map(|it| it.options.pin_update));
+    }
+    Ok(earlier)
+}
+
 /// Reads the record that `pin restore` would bring back.
 pub fn restorable(view: &dyn Snapshot, root: &PinKey, now: UnixMillis) -> Result<Option<Record>, StoreError> {
     let records = of_root(view, root)?;

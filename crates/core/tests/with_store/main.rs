@@ -8,6 +8,7 @@ mod newly_queued;
 mod pinset;
 mod retention;
 mod search;
+mod shards;
 mod staging;
 mod tables;
 mod tracker;
