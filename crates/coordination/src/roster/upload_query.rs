@@ -6,8 +6,10 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum UploadQuery {
-    /// Answered with whether each of up to 1,024 blocks is stored and intact. Kubo's answer may miss some.
+    /// Answered with whether each of up to 1,024 blocks is stored. Kubo's answer may miss some.
     Stored(Vec<String>),
+    /// Like [`UploadQuery::Stored`], but the peer reads the blocks, and a damaged one does not count.
+    Intact(Vec<String>),
     /// Has the peer complete and protect its copy. Answered within 5 s with an `Assembled`. The caller repeats it at
     /// least every 20 s until the assembly has ended.
     Assemble {

@@ -121,8 +121,8 @@ impl Offers {
         if cids.is_empty() {
             return Ok(Vec::new());
         }
-        let (reachable, query) =
-            (roster.reachable(), UploadQuery::Stored(cids.iter().map(LongCid::to_string).collect()));
+        let reachable = roster.reachable();
+        let query = UploadQuery::Intact(as_text(&cids));
         holders.retain(|peer| reachable.contains(peer) && !is_old(peer) && !roster.state(peer).is_stalled());
         let (mut peers, searches) = self.update(upload, |peers| {
             let searches =
@@ -136,15 +136,15 @@ impl Offers {
             let answers = join_all(holders.iter().map(ask)).await;
             (0..cids.len()).map(|at| answers.iter().any(|stored| stored.get(at) == Some(&true))).collect()
         } else if let Some(turn) = in_background.then(|| peers.searching.try_lock_owned().ok()).flatten() {
-            let search = (self.clone(), roster.clone(), query.clone(), cids.clone());
+            let search = (self.clone(), roster.clone(), cids.clone());
             drop(cluster_runtime::spawn(async move {
-                let (this, roster, query, cids) = search;
-                this.search(&roster, upload, &holders, &query, &cids).await;
+                let (this, roster, cids) = search;
+                this.search(&roster, upload, &holders, &cids).await;
                 drop(turn);
             }));
             first_answer(roster, vec![roster.local], (&query, cids.len())).await
         } else if searches {
-            self.search(roster, upload, &holders, &query, &cids).await
+            self.search(roster, upload, &holders, &cids).await
         } else {
             // A query to another peer would wait behind the blocks that go there.
             peers.receivers.sort_by_key(|peer| *peer != roster.local);
@@ -196,16 +196,11 @@ impl Offers {
         }
     }
 
-    /// Asks all `holders`, notes the sources among them, and returns the best answer.
-    async fn search(
-        &self,
-        roster: &Roster,
-        upload: u64,
-        holders: &[PeerId],
-        query: &UploadQuery,
-        cids: &[LongCid],
-    ) -> Vec<bool> {
-        let offer = (query, cids.len());
+    /// Asks all `holders`, notes the sources among them, and returns which blocks the best one has intact.
+    async fn search(&self, roster: &Roster, upload: u64, holders: &[PeerId], cids: &[LongCid]) -> Vec<bool> {
+        // Without reading the blocks, or the peer that has the most would be too late with its answer.
+        let query = UploadQuery::Stored(as_text(cids));
+        let offer = (&query, cids.len());
         let ask = |peer: PeerId| async move { (peer, first_answer(roster, vec![peer], offer).await) };
         let mut asking = FuturesUnordered::from_iter(holders.iter().copied().map(ask));
         let mut answers = Vec::from_iter(asking.next().await);
@@ -213,11 +208,8 @@ impl Offers {
         while let Ok(Some(answer)) = timeout_at(deadline, asking.next()).await {
             answers.push(answer);
         }
-        // One that has not answered yet may be reading the blocks.
-        let has_none =
-            |peer: &PeerId| answers.iter().any(|(other, stored)| other == peer && !stored.contains(&true));
-        let keepers = Vec::from_iter(holders.iter().copied().filter(|peer| !has_none(peer)));
-        self.update(upload, |peers| peers.keepers.extend(keepers));
+        answers.retain(|(_, stored)| stored.contains(&true));
+        self.update(upload, |peers| peers.keepers.extend(answers.iter().map(|(peer, _)| *peer)));
         // Unrelated files share a few blocks, above all that of zeros, so each counts once.
         let count = |stored: &[bool]| {
             cids.iter()
@@ -235,8 +227,16 @@ impl Offers {
         if !sources.is_empty() {
             self.update(upload, |peers| peers.sources = sources);
         }
-        answers.into_iter().next().map(|(_, stored)| stored).unwrap_or_default()
+        let mut keepers = answers.into_iter().map(|(peer, _)| peer);
+        let best = Vec::from_iter(keepers.next());
+        let intact = first_answer(roster, best, (&UploadQuery::Intact(as_text(cids)), cids.len())).await;
+        check_on(roster, keepers.collect(), cids, &intact).await;
+        intact
     }
+}
+
+fn as_text(cids: &[LongCid]) -> Vec<String> {
+    cids.iter().map(LongCid::to_string).collect()
 }
 
 /// Has `peers` check their copies of the blocks that are left out because another peer has them `stored`. They fetch the
@@ -245,7 +245,7 @@ async fn check_on(roster: &Roster, peers: BTreeSet<PeerId>, cids: &[LongCid], st
     let left_out = cids.iter().zip(stored).filter(|(_, is_stored)| **is_stored);
     let left_out = Vec::from_iter(left_out.map(|(cid, _)| cid.to_string()));
     let count = left_out.len();
-    let query = UploadQuery::Stored(left_out);
+    let query = UploadQuery::Intact(left_out);
     if count > 0 {
         join_all(peers.into_iter().map(|peer| first_answer(roster, vec![peer], (&query, count)))).await;
     }

@@ -59,10 +59,14 @@ pub(crate) struct Job {
 impl UploadReceiver {
     pub(crate) async fn answer(self: &Arc<Self>, query: UploadQuery) -> Result<serde_json::Value, CallError> {
         let parse = |cid: &String| cid_format::parse(cid).ok_or_else(|| call_failed("a CID is invalid"));
+        let parse_offer =
+            |cids: Vec<String>| cids.iter().take(MAX_OFFERED).map(parse).collect::<Result<Vec<_>, _>>();
         match query {
             UploadQuery::Stored(cids) => {
-                let cids = cids.iter().take(MAX_OFFERED).map(parse).collect::<Result<Vec<_>, _>>()?;
-                Ok(self.stored(&cids).await.map_err(call_failed)?.into())
+                Ok(self.stored(&parse_offer(cids)?).await.map_err(call_failed)?.into())
+            }
+            UploadQuery::Intact(cids) => {
+                Ok(self.intact(parse_offer(cids)?).await.map_err(call_failed)?.into())
             }
             UploadQuery::Assemble { job, root } => {
                 let root = parse(&root)?;
@@ -93,18 +97,27 @@ impl UploadReceiver {
         if self.informers.budget.offered().is_some() {
             return Ok(vec![false; cids.len()]);
         }
-        let has_any = match self.ipfs.known_stored(cids).await {
-            Some(stored) => stored.contains(&true),
-            None => cids.len() <= 2 || self.has_sample(cids).await?,
+        if let Some(stored) = self.ipfs.known_stored(cids).await {
+            return Ok(stored);
+        }
+        let ask_each = async |cids: Vec<LongCid>| {
+            stream::iter(cids)
+                .map(|cid| self.ipfs.has_block(cid))
+                .buffered(ASKED_AT_ONCE)
+                .try_collect::<Vec<_>>()
+                .await
         };
-        // The client has the intact block at hand, which it may not have when the scrub finds the damage.
-        if has_any { self.ipfs.are_intact(cids.to_vec()).await } else { Ok(vec![false; cids.len()]) }
+        let sample = Vec::from_iter(cids.iter().step_by(SAMPLE_EVERY).chain(cids.last()).copied());
+        match cids.len() <= 2 || ask_each(sample).await?.contains(&true) {
+            true => ask_each(cids.to_vec()).await,
+            false => Ok(vec![false; cids.len()]),
+        }
     }
 
-    async fn has_sample(&self, cids: &[LongCid]) -> Result<bool, IpfsError> {
-        let sample = Vec::from_iter(cids.iter().step_by(SAMPLE_EVERY).chain(cids.last()).copied());
-        let looks = stream::iter(sample).map(|cid| self.ipfs.has_block(cid)).buffered(ASKED_AT_ONCE);
-        looks.try_any(std::future::ready).await
+    /// The client has the intact blocks at hand, which it may not have when the scrub finds a damage.
+    async fn intact(&self, cids: Vec<LongCid>) -> Result<Vec<bool>, IpfsError> {
+        let stored = self.stored(&cids).await?;
+        if stored.contains(&true) { self.ipfs.are_intact(cids).await } else { Ok(stored) }
     }
 
     /// In a task of its own, because it may take longer than any call. It ends with this receiver, so that a peer that stops
