@@ -111,7 +111,7 @@ test("what cannot fit the quota is not sent", async ({ page, peer }) => {
   const sent = [];
   page.on(
     "request",
-    (request) => request.method() === "POST" && sent.push(new URL(request.url()).searchParams.get("name")),
+    (request) => request.method() === "POST" && sent.push(new URL(request.url()).searchParams.get("default-name")),
   );
   await signIn(page, peer, "", token);
   await expect(page.getByRole("main")).toContainText("0 B of 8 MB");
