@@ -46,8 +46,9 @@ impl Download {
     pub(super) fn compare_with(&self, earlier: Reader<impl Read>) -> Result<Differences, ReadError> {
         let is_descendant = self.manifest.lineage.contains(earlier.id);
         let taken = UnixMillis(earlier.manifest.created_unix_ms);
+        let own_time = UnixMillis(self.manifest.created_unix_ms);
         let rows = || open(&self.file, &self.identity);
-        let mut differences = Differences::between(earlier.checked(), taken, rows()?, rows()?)?;
+        let mut differences = Differences::between(earlier.checked(), taken, own_time, rows()?, rows()?)?;
         if is_descendant {
             differences.explain_by_descent();
         }

@@ -57,7 +57,8 @@ enum Difference {
 }
 
 impl Differences {
-    /// Compares the rows of a `backup` from the time `taken` with those of a `later` one. It reads `backup` to its end.
+    /// Compares the rows of a `backup` from the time `taken` with those of a `later` one from the time `later_taken`. It reads
+    /// `backup` to its end.
     /// `later_again` has the same rows as `later`: the records of removals come last, so they need a reader of their own.
     ///
     /// # Errors
@@ -65,13 +66,15 @@ impl Differences {
     pub fn between<E, Later: Iterator<Item = Result<(Tree, Row), E>>>(
         backup: impl Iterator<Item = Result<(Tree, Row), E>>,
         taken: UnixMillis,
+        later_taken: UnixMillis,
         later: Later,
         later_again: Later,
     ) -> Result<Self, E> {
         let mut found = Self::default();
         let mut old = Ahead::new(backup)?;
         let mut new = Ahead::new(later)?;
-        let mut removals = Removals { rows: Ahead::new(later_again)?, floors: BTreeMap::new(), taken };
+        let mut removals =
+            Removals { rows: Ahead::new(later_again)?, floors: BTreeMap::new(), taken, later_taken };
         loop {
             let order = match (old.place(), new.place()) {
                 (None, None) => return Ok(found),
@@ -142,6 +145,11 @@ impl Differences {
                 Difference::Changed
             }
             [Some(_), None] if removals.has_pin(key)? => Difference::Removed,
+            [Some(old), None] if decode(old).is_some_and(|pin| pin.is_expired_at(removals.later_taken)) => {
+                // Only one clock says so, and the pin may have been lost before its expiry.
+                self.has_doubt = true;
+                Difference::Removed
+            }
             [Some(old), None] => {
                 self.note_missing(|| decode(old).map(|pin| pin.cid.to_string()));
                 Difference::Missing
@@ -266,6 +274,8 @@ struct Removals<I> {
     floors: BTreeMap<Vec<u8>, Floor>,
     /// The time of the backup. An earlier removal cannot be that of a pin which the backup has.
     taken: UnixMillis,
+    /// The time of the later state.
+    later_taken: UnixMillis,
 }
 
 impl<E, I: Iterator<Item = Result<(Tree, Row), E>>> Removals<I> {
@@ -293,5 +303,32 @@ impl<E, I: Iterator<Item = Result<(Tree, Row), E>>> Removals<I> {
             }
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::UnixSeconds;
+    use std::{convert::Infallible, iter};
+
+    #[test]
+    fn an_expired_pin_is_not_missing_but_its_file_stays() {
+        let mut pin = Pin::new("bafkqaaa".parse().unwrap());
+        pin.options.expire_at = Some(UnixSeconds(5));
+        let compare_at = |now| {
+            let row = Ok::<_, Infallible>((Tree::Pins, (pin.key().as_bytes().to_vec(), pin.encode())));
+            Differences::between(
+                iter::once(row),
+                UnixMillis(0),
+                UnixMillis(now),
+                iter::empty(),
+                iter::empty(),
+            )
+        };
+        assert_eq!(compare_at(4000).unwrap().pins.missing, 1);
+        let expired = compare_at(6000).unwrap();
+        assert_eq!(expired.pins, Counts { removed: 1, ..Counts::default() });
+        assert!(!expired.lacks_nothing());
     }
 }
