@@ -152,9 +152,10 @@ impl RecordService {
         if !self.tables.is_first_writer() {
             return Ok(0);
         }
-        let read = self.pinset.view(|view| {
+        let time = self.roster.expiry_time();
+        let read = self.pinset.view(move |view| {
             let (mut outdated, mut held_back) = (Vec::new(), Vec::new());
-            for row in List::Expiries.before(view, now())? {
+            for row in List::Expiries.before(view, time)? {
                 let Some((key, _)) = read::split_record_key(&row) else { continue };
                 if read::record(view, &key)?.filter(|it| !it.served.is_empty())
                     == stored::row::<tables::Records>(view, &row)?

@@ -15,9 +15,9 @@ use futures_util::FutureExt;
 
 use super::{NameService, publish::next_sequence};
 
-/// Returns whether the row of a name still stays, whose tenant was `removed` then. A followed name has no key to keep.
-fn keeps_key(name: &Name, removed: UnixMillis) -> bool {
-    name.key.is_some() && now().since(removed) < KEPT_FOR
+/// Returns whether the row of a name still stays at `time`, whose tenant was `removed` then. A followed name has no key to keep.
+fn keeps_key(name: &Name, removed: UnixMillis, time: UnixMillis) -> bool {
+    name.key.is_some() && time.since(removed) < KEPT_FOR
 }
 
 impl NameService {
@@ -34,12 +34,13 @@ impl NameService {
         );
         self.remove_domains(&|_, to| to.owner.is_some_and(|owner| removals.contains_key(&owner))).await?;
         let count = removals.len();
+        let time = self.roster.expiry_time();
         let due = self.pinset.view(move |view| {
             let mut due = BTreeSet::new();
             for (owner, removed) in removals {
                 for row in List::Owned.under(view, &owner.to_be_bytes())? {
                     let Some(name) = stored::row::<Names>(view, &row)? else { continue };
-                    if !keeps_key(&name, removed) || !name.claims().is_empty() {
+                    if !keeps_key(&name, removed, time) || !name.claims().is_empty() {
                         due.insert(row);
                     }
                 }
@@ -57,7 +58,7 @@ impl NameService {
         let Some(removed) = self.claims.settings(&name.owner).removed.filter(|_| is_sure) else {
             return Ok(());
         };
-        if !keeps_key(&name, removed) {
+        if !keeps_key(&name, removed, self.roster.expiry_time()) {
             return self.remove_name(None, &name).await;
         }
         self.remove_domains_of(&name).await?;
