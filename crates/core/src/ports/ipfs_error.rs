@@ -112,13 +112,16 @@ pub enum IpfsError {
     /// The embedded node may not use more space.
     #[error(
         "no space for more content: {used} of {limit} bytes are used. Unpin content, \
-         raise ipfs_connector.embedded.storage_max, or free space on the disk. `--shard` spreads a pin that is larger than any peer"
+         raise ipfs_connector.embedded.storage_max, or free space on the disk. `--shard` spreads a pin that is larger than any peer{}",
+        advice_on_unclaimed(*.unclaimed)
     )]
     NoSpace {
         /// Bytes that the node uses.
         used: u64,
         /// Bytes that it may use.
         limit: u64,
+        /// The used bytes that only a command frees.
+        unclaimed: u64,
     },
     /// The embedded node lacks space while one of its disks has failed. It names no path, because tenants see it too.
     #[error(
@@ -180,6 +183,13 @@ pub enum IpfsError {
     /// Unpinning is switched off.
     #[error("ipfs unpinning is disallowed by configuration on this peer")]
     UnpinDisabled,
+}
+
+fn advice_on_unclaimed(bytes: u64) -> String {
+    match bytes {
+        0 => String::new(),
+        _ => format!(". {bytes} bytes are unclaimed: `cluster-ctl ipfs gc --unclaimed` frees them"),
+    }
 }
 
 impl IpfsError {

@@ -168,9 +168,10 @@ impl BlockStore {
         if !self.disks.is_single() && self.disks.targets().next().is_none() {
             return IpfsError::NoSpaceWithFailedDisk;
         }
+        let unclaimed = self.figures().unclaimed_bytes;
         self.space.used_and_limit().map_or_else(
             |error| error,
-            |(used, limit)| self.unless_disk_failed(IpfsError::NoSpace { used, limit }),
+            |(used, limit)| self.unless_disk_failed(IpfsError::NoSpace { used, limit, unclaimed }),
         )
     }
 

@@ -79,6 +79,17 @@ async fn a_new_store_does_not_come_to_own_old_content_by_stamping_it() {
 }
 
 #[tokio::test]
+async fn a_node_that_is_full_of_unclaimed_blocks_says_what_frees_them() {
+    let (folder, found, other) = (tempfile::tempdir().unwrap(), file(1, 5), file(2, 5));
+    found.add(&open(folder.path())).await.unwrap();
+    drop(rebuild(folder.path(), StoreRuns::default(), &[]).await);
+    let node = try_open(folder.path(), |config| config.storage_max = Some(8 << 20)).unwrap();
+    let refusal = other.put(&node).await.unwrap_err().to_string();
+    assert!(refusal.contains("ipfs gc --unclaimed"), "{refusal}");
+    assert!(is_whole(&node, &found).await);
+}
+
+#[tokio::test]
 async fn a_pack_that_is_copied_beside_a_stamp_is_unclaimed() {
     let [own, other] = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let (node, store, foreign) = (open(own.path()), new_store(), file(1, 3));
