@@ -144,7 +144,7 @@ async fn save(
 /// Leaves out the IDs of backups, which are many, and only for this program.
 fn printable(manifest: &Manifest) -> Manifest {
     let mut manifest = manifest.clone();
-    manifest.lineage = Default::default();
+    manifest.ancestry = Default::default();
     manifest.original = None;
     manifest
 }

@@ -60,7 +60,7 @@ pub(crate) fn rebuild(
         store_origin::begin(&*store, origin, created)?;
     }
     // The new store lacks nothing of the backups that the old one descends from.
-    backup::Lineage::read(&*opened.store.snapshot()?)?.add_to(&*store)?;
+    backup::Ancestry::read(&*opened.store.snapshot()?)?.add_to(&*store)?;
     let count = {
         let view = opened.store.long_snapshot()?;
         let rows = backup::parts().into_iter().flat_map(|(tree, cursor)| rows(&*view, tree, cursor));

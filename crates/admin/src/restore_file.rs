@@ -47,7 +47,7 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
     let building = generations.build(BuildPurpose::Restore { source: source.display().to_string() })?;
     let store = building.store()?;
     set_up(&*store, &path, &prepared.identity.id(), StoreOrigin::Established)?;
-    reader.lineage().add_to(&*store)?;
+    reader.ancestry().add_to(&*store)?;
     let rows = reader.checked().map(|row| row.map_err(|error| unreadable(restore, error).into()));
     let progress = Progress::of_pins_to_store("restoring", manifest.contents.pins);
     // It may well be damaged, which is why it is replaced.

@@ -2,7 +2,7 @@
 
 use cluster_core::{
     PeerId, UnixMillis,
-    backup::{BackupId, Contents, Lineage},
+    backup::{Ancestry, BackupId, Contents},
     pinset::format,
 };
 use serde::{Deserialize, Serialize};
@@ -30,8 +30,8 @@ pub struct Manifest {
     #[serde(default)]
     pub lacks_of_kubo: usize,
     /// The earlier backups of which it lacks nothing.
-    #[serde(default, skip_serializing_if = "Lineage::is_empty")]
-    pub lineage: Lineage,
+    #[serde(default, skip_serializing_if = "Ancestry::is_empty")]
+    pub ancestry: Ancestry,
     /// The ID of the file that the peer sent, if that was encrypted again under a passphrase.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub original: Option<BackupId>,
@@ -69,7 +69,7 @@ impl Manifest {
             contents,
             lacks,
             lacks_of_kubo: 0,
-            lineage: Lineage::default(),
+            ancestry: Ancestry::default(),
             original: None,
             cluster_keys: None,
         }

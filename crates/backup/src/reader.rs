@@ -3,7 +3,7 @@
 use crate::{Header, Identity, Manifest, Passphrase, header::KnownKey, work_factor};
 use age::{DecryptError, Decryptor, stream::StreamReader};
 use cluster_core::{
-    backup::{BackupId, Lineage, part_of},
+    backup::{Ancestry, BackupId, part_of},
     ports::datastore::{Row, Tree},
 };
 use std::io::{self, BufRead, BufReader, Chain, Cursor, ErrorKind, Read};
@@ -140,9 +140,9 @@ impl<R: Read> Reader<R> {
         Ok(Self { id: manifest.original.unwrap_or_else(|| header.id()), manifest, input })
     }
 
-    /// Returns the lineage of a store that is restored from it.
-    pub fn lineage(&self) -> Lineage {
-        self.manifest.lineage.clone().with(self.id, self.manifest.created_unix_ms)
+    /// Returns the ancestry of a store that is restored from it.
+    pub fn ancestry(&self) -> Ancestry {
+        self.manifest.ancestry.clone().with(self.id, self.manifest.created_unix_ms)
     }
 
     /// Refuses rows that no peer writes, or not in this order: they would leave a store that contradicts itself.

@@ -2,8 +2,8 @@
 
 pub(crate) mod audit;
 pub(crate) mod backup;
+mod backup_ancestry;
 mod backup_gaps;
-mod backup_lineage;
 pub(crate) mod content;
 pub(crate) mod disks;
 pub(crate) mod endpoints;

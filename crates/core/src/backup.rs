@@ -1,11 +1,11 @@
 //! What a backup of the cluster has, and how one is requested (`docs/guides/backup.md`).
 
+mod ancestry;
 mod differences;
 pub mod expiry;
-mod lineage;
 
+pub use ancestry::{Ancestry, BackupId};
 pub use differences::{Counts, Differences};
-pub use lineage::{BackupId, Lineage};
 
 use crate::{
     pinset::{counters::Counters, removed},

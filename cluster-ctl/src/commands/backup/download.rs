@@ -44,7 +44,7 @@ impl Download {
 
     /// Finds how it differs from an `earlier` backup, and reads that to its end. Blocks.
     pub(super) fn compare_with(&self, earlier: Reader<impl Read>) -> Result<Differences, ReadError> {
-        let is_descendant = self.manifest.lineage.contains(earlier.id);
+        let is_descendant = self.manifest.ancestry.contains(earlier.id);
         let taken = UnixMillis(earlier.manifest.created_unix_ms);
         let own_time = UnixMillis(self.manifest.created_unix_ms);
         let rows = || open(&self.file, &self.identity);

@@ -22,8 +22,8 @@ pub(super) async fn judge(
     let Ok(encrypted) = Encrypted::open(BufReader::new(File::open(path)?)) else {
         return needed("it is no backup");
     };
-    // The lineage needs no key, so this also works for a file that only the owner of a private key can read.
-    if new.manifest.lineage.contains(encrypted.header().id()) {
+    // The ancestry needs no key, so this also works for a file that only the owner of a private key can read.
+    if new.manifest.ancestry.contains(encrypted.header().id()) {
         return Ok(OldFile::Superseded);
     }
     let old = match (encrypted.needs_passphrase(), passphrase) {
@@ -36,7 +36,7 @@ pub(super) async fn judge(
             "it is encrypted to another key, and this cluster's state is not known to descend from it",
         );
     };
-    if new.manifest.lineage.contains(old.id) {
+    if new.manifest.ancestry.contains(old.id) {
         return Ok(OldFile::Superseded);
     }
     if !old.manifest.is_supported() {

@@ -28,7 +28,7 @@ use crate::{
 use background_task::Slow;
 use cluster_core::{
     Cid, PinKey,
-    backup::Lineage,
+    backup::Ancestry,
     pinset::{
         TrackedState, TrackerRow,
         counters::{Counter, Counters},
@@ -156,7 +156,7 @@ impl Inventory {
             InventoryQuery::Companions => json!(self.companions().await?),
             InventoryQuery::Uploads => json!(self.uploads().await?),
             InventoryQuery::LocalState => json!(self.local_state().await?),
-            InventoryQuery::Lineage => json!(self.pinset.view(Lineage::read).await?),
+            InventoryQuery::Ancestry => json!(self.pinset.view(Ancestry::read).await?),
             InventoryQuery::BackupTaken => {
                 self.work.backup_taken.notify_one();
                 Value::Null

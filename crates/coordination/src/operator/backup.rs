@@ -10,7 +10,7 @@ use cluster_backup::{
 };
 use cluster_core::{
     PeerId,
-    backup::{self, Backup, BackupId, BackupKeys, Contents, Lineage},
+    backup::{self, Ancestry, Backup, BackupId, BackupKeys, Contents},
     keyring::Keyring,
     ports::{
         BackupApi, BoxStream,
@@ -54,7 +54,7 @@ impl BackupApi for BackupService {
             let given = keys.recipients.iter().map(|text| parse_recipients(text));
             let mut recipients = given.collect::<Result<Vec<_>, _>>().map_err(impossible)?.concat();
             // Before catching up, so that what these backups have is among the changes that arrive.
-            let of_writers = Box::pin(self.lineage_of_writers()).await;
+            let of_writers = Box::pin(self.ancestry_of_writers()).await;
             let (lacks, lacks_of_kubo) = Box::pin(self.catch_up_for_backup()).await?;
             let (local, others) =
                 (self.roster.local, Vec::from_iter(self.sync_status.writers().await.into_keys()));
@@ -64,17 +64,17 @@ impl BackupApi for BackupService {
             let snapshot = self.pinset.read(move |store| {
                 let (taken, view) = (now(), store.long_snapshot()?);
                 let mut manifest = Manifest::new(local, &others, taken, Contents::count(&*view)?, lacks);
-                manifest.lineage = Lineage::read(&*view)?;
+                manifest.ancestry = Ancestry::read(&*view)?;
                 Ok((manifest, view))
             });
             let (mut manifest, view) = snapshot.await?;
             manifest.cluster_keys = cluster_keys;
             manifest.lacks_of_kubo = lacks_of_kubo;
             if !manifest.lacks_cluster_state() {
-                manifest.lineage.extend(of_writers);
+                manifest.ancestry.extend(of_writers);
             }
             let (id, file) = encrypt(view, &manifest, &recipients)?;
-            self.remember(manifest.lineage.clone().with(id, manifest.created_unix_ms)).await;
+            self.remember(manifest.ancestry.clone().with(id, manifest.created_unix_ms)).await;
             if !manifest.lacks_cluster_state() {
                 Box::pin(self.tell_writers()).await;
             }

@@ -38,8 +38,8 @@ pub enum InventoryQuery {
     /// Answered with the state that the pinset does not show.
     LocalState,
     /// Answered with the backups that the peer's state descends from.
-    Lineage,
-    /// Tells that a backup was taken. The peer catches up, and then adds it to its own lineage.
+    Ancestry,
+    /// Tells that a backup was taken. The peer catches up, and then adds it to its own ancestry.
     BackupTaken,
     /// Answered with the daemon's pins that are not in the pinset.
     Strays,

@@ -91,7 +91,7 @@ async fn require_empty(
     };
     let may_take_requests =
         |peer: &&PeerId| **peer != roster.local && told.is_some_and(|told| !told.contains(*peer));
-    let unsuspended = states.answered.iter().map(|(peer, _)| peer).find(may_take_requests);
+    let unsuspended = states.answered.keys().find(may_take_requests);
     let mut obstacles = Vec::new();
     for kind in StateKind::ALL {
         obstacles.extend(match kind {

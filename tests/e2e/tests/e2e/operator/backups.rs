@@ -280,9 +280,9 @@ fn a_backup_stays_known_when_its_writer_loses_its_store() {
     let second = first.add_peer(Node, &[]).unwrap();
     let back_up = format!("ctl backup -r {RECIPIENT} sealed.age");
     run(&first, "", &format!("echo note | ctl add -Q --wait -; {back_up}")).ok();
-    second.peer.until_logged("another writer has just backed up").unwrap();
+    second.until_logged("another writer has just backed up").unwrap();
     first.peer.stop().unwrap();
-    // Nobody here can decrypt the file, so only the lineage lets the other writer replace it.
+    // Nobody here can decrypt the file, so only the ancestry lets the other writer replace it.
     let ran = run(&second, "", &format!("cd {:?}; {back_up}", first.path("")));
     assert!(ran.out.contains("pins: 1") && !first.path("sealed.age.kept-1").exists(), "{ran:?}");
 }

@@ -1,8 +1,8 @@
-//! Lets every writer know the backups that its state descends from (internals/state.md#the-lineage-of-a-store).
+//! Lets every writer know the backups that its state descends from (internals/state.md#the-ancestry-of-a-store).
 
 use super::backup::BackupService;
 use crate::roster::inventory_query::InventoryQuery;
-use cluster_core::backup::Lineage;
+use cluster_core::backup::Ancestry;
 use futures_util::{StreamExt, future::BoxFuture, stream};
 use serde::de::DeserializeOwned;
 use std::{sync::Arc, time::Duration};
@@ -19,11 +19,11 @@ impl BackupService {
             loop {
                 self.backup_taken.notified().await;
                 // Before catching up, so that what these backups have is among the changes that arrive.
-                let lineage = self.lineage_of_writers().await;
+                let ancestry = self.ancestry_of_writers().await;
                 let gaps = self.catch_up_for_backup().await;
                 let has_all = gaps.is_ok_and(|(lacks, lacks_of_kubo)| lacks.len() == lacks_of_kubo);
                 if has_all {
-                    self.remember(lineage).await;
+                    self.remember(ancestry).await;
                     tracing::info!(target: "cluster", "this peer has all that another writer has just backed up");
                 }
             }
@@ -36,10 +36,10 @@ impl BackupService {
     }
 
     /// Collects the backups that the running writers descend from, so that any writer can replace the file of another.
-    pub(super) async fn lineage_of_writers(&self) -> Lineage {
-        let mut all = Lineage::default();
-        for lineage in self.ask_writers(InventoryQuery::Lineage).await {
-            all.extend(lineage);
+    pub(super) async fn ancestry_of_writers(&self) -> Ancestry {
+        let mut all = Ancestry::default();
+        for ancestry in self.ask_writers(InventoryQuery::Ancestry).await {
+            all.extend(ancestry);
         }
         all
     }
@@ -56,8 +56,8 @@ impl BackupService {
     }
 
     /// A full disk must not prevent a backup. Without the record, the next one at worst keeps this file.
-    pub(super) async fn remember(&self, lineage: Lineage) {
-        if let Err(error) = self.pinset.read(move |store| Ok(lineage.add_to(store)?)).await {
+    pub(super) async fn remember(&self, ancestry: Ancestry) {
+        if let Err(error) = self.pinset.read(move |store| Ok(ancestry.add_to(store)?)).await {
             tracing::warn!(target: "cluster", %error, "cannot record the backup in the store");
         }
     }

@@ -1,4 +1,4 @@
-//! Remembers the backups that a store's state descends from (internals/state.md#the-lineage-of-a-store).
+//! Remembers the backups that a store's state descends from (internals/state.md#the-ancestry-of-a-store).
 //!
 //! Such a state lacks nothing of those backups but what was removed on purpose, however long ago. The record is a row that no
 //! import, restore or cleanup carries over, so a store that may lack something does not have it.
@@ -20,10 +20,10 @@ pub struct BackupId(pub u64);
 
 /// Backups, each after the time of its snapshot in milliseconds since 1970. The times only decide which are forgotten first.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Lineage(BTreeSet<(u64, BackupId)>);
+pub struct Ancestry(BTreeSet<(u64, BackupId)>);
 
-impl Lineage {
-    /// Reads the lineage of a store. A damaged row counts as empty, which only keeps a file.
+impl Ancestry {
+    /// Reads the ancestry of a store. A damaged row counts as empty, which only keeps a file.
     ///
     /// # Errors
     /// When the store fails.
@@ -34,7 +34,7 @@ impl Lineage {
         Ok(Self(numbers.as_chunks::<2>().0.iter().map(|[time, id]| (*time, BackupId(*id))).collect()))
     }
 
-    /// Adds these backups to the lineage of `store`, which must have all that they have.
+    /// Adds these backups to the ancestry of `store`, which must have all that they have.
     ///
     /// # Errors
     /// When the store fails.
@@ -47,7 +47,7 @@ impl Lineage {
         store.commit(batch, Durability::Flushed)
     }
 
-    /// Adds the backups of another lineage.
+    /// Adds the backups of another ancestry.
     pub fn extend(&mut self, other: Self) {
         self.0.extend(other.0);
         while self.0.len() > MAX_BACKUPS {
