@@ -67,7 +67,7 @@ impl Sharding {
             return impossible("add the content", cause);
         }
         if pin.options != before.options {
-            self.edit(record, self.check_options(pin.options.clone())?).await?;
+            self.edit(record, self.check_options(pin.options.clone(), None)?).await?;
         }
         self.claims.pin_service.audit.record_pin(&root.by, "add", &pin);
         Ok(kept)

@@ -18,7 +18,7 @@ use cluster_core::{
 };
 use cluster_runtime::{now, random};
 use futures_util::{StreamExt, TryStreamExt};
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 pub(super) const NOT_FOR_TENANTS: &str =
     "only the operator can shard content: leave out shard, or ask the operator";
@@ -155,7 +155,7 @@ impl PinsWithRoots {
         let before = sharding.own_pin(key).await?;
         check_precondition(&request.precondition, before.as_ref().map(|(_, etag)| *etag))
             .map_err(rejected)?;
-        let PinRequest { mut pin, precondition, by, .. } = request;
+        let PinRequest { mut pin, expires_in, precondition, by, .. } = request;
         if pin.depth != PinDepth::RECURSIVE {
             return impossible(
                 "pin it",
@@ -170,7 +170,7 @@ impl PinsWithRoots {
             inherit(&mut pin.options, &old.options);
         }
         pin.created = before.as_ref().and_then(|(old, _)| old.inherited_creation());
-        pin.options = sharding.check_options(pin.options)?;
+        pin.options = sharding.check_options(pin.options, expires_in)?;
         sharding.check_change(&by, before.as_ref().map(|(pin, _)| pin), &pin)?;
         let record =
             match current.filter(|record| record.state == State::Splitting || record.layout.is_some()) {
@@ -189,7 +189,7 @@ impl PinsWithRoots {
             .map_err(rejected)?;
         inherit(&mut request.pin.options, &record.options);
         request.pin.created = record.to_pin().and_then(|root| root.created);
-        request.pin.options = sharding.check_options(request.pin.options)?;
+        request.pin.options = sharding.check_options(request.pin.options, request.expires_in)?;
         sharding.check_change(&request.by, record.to_pin().as_ref(), &request.pin)?;
         if request.pin.depth != PinDepth::RECURSIVE {
             return Err(rejected(Rejection::AlreadyRecursive { new: request.pin.depth.mode().name() }));
@@ -218,10 +218,15 @@ impl Sharding {
     }
 
     /// Fills in the factors, and makes the checks that the pinset makes for a whole pin.
-    pub(super) fn check_options(&self, mut options: PinOptions) -> Result<PinOptions, ApiError> {
+    pub(super) fn check_options(
+        &self,
+        mut options: PinOptions,
+        lifetime: Option<Duration>,
+    ) -> Result<PinOptions, ApiError> {
         options.replication = self.claims.pin_service.factors(&options);
         options.replication.policy().map_err(rejected)?;
-        let pin = Pin { options, ..Pin::new(Cid::default()) };
+        let mut pin = Pin { options, ..Pin::new(Cid::default()) };
+        self.roster.correct_expiry(&mut pin, lifetime).map_err(rejected)?;
         match pin.encode().len() {
             _ if pin.is_expired_at(now()) => Err(rejected(Rejection::AlreadyExpired)),
             size if size > MAX_OPTIONS => Err(rejected(Rejection::TooLarge { size, limit: MAX_OPTIONS })),

@@ -65,8 +65,8 @@ impl Drop for ShardedUpload {
 
 impl ShardedUpload {
     pub(crate) async fn begin(sharding: Arc<Sharding>, request: &AddRequest) -> Result<Self, ApiError> {
-        let (rooms, mut options) =
-            (sharding.measure_rooms().await, sharding.check_options(request.pin.clone())?);
+        let rooms = sharding.measure_rooms().await;
+        let mut options = sharding.check_options(request.pin.clone(), request.expires_in)?;
         options.pin_update = request.beside;
         options.shard_size = sharding.shard_size(&options, &rooms).await?;
         // Only after offers does the size leave out what is stored.
@@ -164,7 +164,9 @@ impl ShardedUpload {
     ) -> Result<(), ApiError> {
         let sharding = self.builder.sharding.clone();
         let id = self.builder.record.id;
-        let uploaded = UploadedRoot::of_add(root, request);
+        let mut uploaded = UploadedRoot::of_add(root, request);
+        // The record has it corrected, if this peer's clock is behind.
+        uploaded.asked.options.expire_at = self.builder.record.options.expire_at;
         sharding.roster.takedowns.check(&root)?;
         sharding.catch_up().await?;
         let before = sharding.own_pin(PinKey::from_cid(&root)).await?.map(|(pin, _)| pin);

@@ -315,6 +315,22 @@ fn a_clock_that_is_ahead_expires_nothing_and_holds_up_nobody() {
 
 #[test]
 #[ignore = "needs faketime"]
+fn a_clock_that_is_behind_shortens_no_life() {
+    let mut fleet = Cluster::start("crdt", &[Node, Node, Node], &[]).unwrap();
+    for member in &mut fleet.members[1..] {
+        member.peer.shift_clock("+365d");
+        member.peer.stop().and_then(|()| member.peer.start()).unwrap();
+    }
+    let behind = &fleet.members[0];
+    until_ok(behind, "set +o pipefail; ctl health content | grep 'behind the other writers'");
+    for form in ["", "--shard"] {
+        let add = format!("echo late | ctl add {form} --replication 1 --expire-in 2160h - >said 2>&1");
+        script(behind, &format!("{add} || true; grep 'before current time' said")).ok();
+    }
+}
+
+#[test]
+#[ignore = "needs faketime"]
 fn a_leader_whose_clock_is_behind_holds_up_no_claim() {
     let mut fleet = Cluster::start("raft", &[Node, Node, Node], &[]).unwrap();
     let token = tenant(&fleet.members[0], "acme", "");
