@@ -75,6 +75,8 @@ pub struct ClockVerdict {
     pub agreed: AgreedTime,
     /// The clock of the majority, or else the earliest; `None` if no other writer is heard.
     pub reference: Option<Clock>,
+    /// The clock by which new expiries count, if this peer's is known to be wrong.
+    pub substitute: Option<Clock>,
     /// The writers that disagree with the majority, or without one with this peer.
     pub dissenters: Vec<(PeerId, Clock)>,
 }
@@ -98,6 +100,8 @@ pub struct ClockJudge {
     known: Option<Clock>,
     /// Whether another writer has agreed with `known`.
     was_witnessed: bool,
+    /// The last time that a majority has agreed on, or else the stored one.
+    passed: UnixMillis,
 }
 
 impl ClockJudge {
@@ -105,7 +109,7 @@ impl ClockJudge {
     pub fn new(stored: Option<AgreedTime>, steady: UnixMillis) -> Self {
         let agreed = stored.unwrap_or_default();
         let known = (agreed.time.0 > 0).then(|| Clock::new(agreed.time, steady));
-        Self { agreed, known, was_witnessed: false }
+        Self { agreed, known, was_witnessed: false, passed: agreed.time }
     }
 
     /// Judges the wall clock of the peer `local`, which shows `now`.
@@ -133,6 +137,16 @@ impl ClockJudge {
             None => Standing::Disputed,
         };
         let reference = majority.unwrap_or(earliest);
+        self.passed = majority.map_or(self.passed, |clock| clock.time(steady));
+        let has_gone_back = |clock: Clock| Clock::new(self.passed, steady).is_ahead_of(clock);
+        let substitute = match standing {
+            Standing::Outvoted(clock) => Some(clock),
+            // It takes no majority to tell that a clock shows a time that is over.
+            Standing::Disputed if has_gone_back(own) => {
+                all.iter().map(|(_, clock)| *clock).find(|clock| !has_gone_back(*clock))
+            }
+            _ => None,
+        };
         // What this peer has believed by itself counts no more than the clock that now disputes it.
         if majority.is_some() || !self.was_witnessed {
             self.known = Some(reference);
@@ -143,7 +157,13 @@ impl ClockJudge {
             _ => AgreedTime::stopped(self.agreed.time.min(reference.time(steady))),
         };
         all.retain(|(_, clock)| !clock.agrees_with(majority.unwrap_or(own)));
-        ClockVerdict { standing, agreed: self.agreed, reference: Some(reference), dissenters: all }
+        ClockVerdict {
+            standing,
+            agreed: self.agreed,
+            reference: Some(reference),
+            substitute,
+            dissenters: all,
+        }
     }
 
     fn judge_alone(&mut self, own: Clock, steady: UnixMillis, witnesses: Witnesses<'_>) -> Standing {
@@ -213,6 +233,16 @@ mod tests {
         judged(&mut judge, 0, &[-365]);
         assert_eq!(judged(&mut judge, 0, &[]), (TODAY, 0), "the peer that was behind is gone");
         assert_eq!(AgreedTime::running(TODAY).at(in_days(365)), TODAY, "a jump before the next comparison");
+    }
+
+    #[test]
+    fn of_two_clocks_the_one_that_has_gone_back_dates_no_expiry() {
+        for (own, other, expected) in [(-365, 0, Some(TODAY)), (0, 365, None), (0, -365, None)] {
+            let clocks = [(PeerId::random(), Clock::new(in_days(other), TODAY))];
+            let witnesses = Witnesses { clocks: &clocks, is_only_writer: false, has_waited: true };
+            let verdict = off_since_yesterday().judge(PeerId::random(), (in_days(own), TODAY), witnesses);
+            assert_eq!(verdict.substitute.map(|clock| clock.time(TODAY)), expected, "{own} beside {other}");
+        }
     }
 
     #[test]

@@ -49,11 +49,11 @@ impl Roster {
         verdict.standing != Standing::Disputed && verdict.dissenters.iter().any(|(other, _)| other == peer)
     }
 
-    /// Lets the `lifetime` of a new pin begin at the majority's time, if this peer's clock is outvoted. One that is behind
+    /// Lets the `lifetime` of a new pin begin at the others' time, if this peer's clock is known to be wrong. One that is behind
     /// would otherwise acknowledge a pin that the others remove at once.
     pub(crate) fn correct_expiry(&self, pin: &mut Pin, lifetime: Option<Duration>) -> Result<(), Rejection> {
-        let Standing::Outvoted(majority) = self.clocks.lock().standing else { return Ok(()) };
-        let time = majority.time(steady_now());
+        let Some(substitute) = self.clocks.lock().substitute else { return Ok(()) };
+        let time = substitute.time(steady_now());
         if let Some(lifetime) = lifetime.filter(|_| time > now()) {
             pin.options.expire_at = Some(time.plus(lifetime).seconds());
         }
@@ -62,7 +62,7 @@ impl Roster {
 
     /// Describes what is wrong with the clocks, for `health content`.
     pub(crate) fn clock_problems(&self) -> Vec<String> {
-        let ClockVerdict { standing, reference, dissenters, agreed } = self.clocks.lock().clone();
+        let ClockVerdict { standing, reference, dissenters, agreed, .. } = self.clocks.lock().clone();
         let local = self.name_of(&self.local);
         if standing == Standing::Unwitnessed {
             return vec![format!(
