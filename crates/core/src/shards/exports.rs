@@ -48,11 +48,17 @@ pub fn revive(
 ) -> Result<(), StoreError> {
     let (view, mut writes) = (store.snapshot()?, Vec::new());
     for record in records.iter().filter(|it| matches!(it.state, State::Complete | State::Joining)) {
-        if let Some(root) = record.root
-            && read::current(&*view, &PinKey::from_cid(&root))?.is_none()
-        {
-            writes.push(record.revived(random(), local, now).to_write());
+        let Some(root) = record.root else { continue };
+        let known = read::of_root(&*view, &PinKey::from_cid(&root))?;
+        if known.iter().any(Record::is_live) {
+            continue;
         }
+        let mut revived = record.revived(random(), local, now);
+        // Another peer may still have the original, without the expiry. That one must count, and so be the later one.
+        if known.is_empty() && record.options.expire_at.is_some() {
+            revived.created = UnixMillis(record.created.0.saturating_sub(1));
+        }
+        writes.push(revived.to_write());
     }
     if writes.is_empty() {
         return Ok(());

@@ -1,10 +1,10 @@
 //! Tests of the records of sharded roots.
 
 use cluster_core::{
-    Cid, PeerId, PinOptions, UnixMillis,
+    Cid, PeerId, PinKey, PinOptions, UnixMillis,
     backup::expiry,
     ports::datastore::Datastore,
-    shards::{Layout, Record, State, read},
+    shards::{Layout, Record, State, exports, read},
     tables::{Change, stored},
 };
 use cluster_datastore::MemoryStore;
@@ -52,4 +52,19 @@ fn a_postponed_expiry_is_older_than_an_edit_that_the_backup_lacks() {
     let restored = read::by_id(&*store.snapshot().unwrap(), backed_up.id).unwrap().unwrap();
     assert!(!restored.is_expired_at(now));
     assert!(backed_up.changed < restored.changed && restored.changed < edited.changed);
+}
+
+#[test]
+fn an_imported_root_yields_to_the_original_whose_expiry_was_lifted() {
+    let store = MemoryStore::new();
+    let lifted = version(1, State::Complete, true);
+    let mut exported = lifted.clone();
+    exported.options.expire_at = Some(UnixMillis(2_000_000).seconds());
+    exports::revive(&store, &[exported], (PeerId::random(), UnixMillis(3_000_000)), || 7).unwrap();
+    let current =
+        || read::current(&*store.snapshot().unwrap(), &PinKey::from_cid(&root(1))).unwrap().unwrap();
+    assert_eq!(current().id, 7);
+
+    write(&store, &lifted);
+    assert_eq!(current().id, lifted.id);
 }
