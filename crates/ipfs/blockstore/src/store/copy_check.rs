@@ -1,7 +1,7 @@
 //! Checks the copy that `ipfs backup` has made, without changing it (reference/backup.md#content).
 
 use super::{
-    PACKS_FOLDER, Result, failed, file_failed,
+    PACKS_FOLDER, Result, failed, file_failed, pack_copy,
     pack_file::{self, HEADER},
     pack_scan::{self, Record, Scan},
     put_log, rows,
@@ -20,7 +20,9 @@ use cluster_unixfs::{
     links,
 };
 use std::{
-    fs::File,
+    collections::BTreeMap,
+    fs::{self, File},
+    io::ErrorKind,
     os::unix::fs::FileExt,
     path::{Path, PathBuf},
     sync::Arc,
@@ -38,8 +40,8 @@ pub struct CheckedCopy {
     pub blocks: u64,
     /// Their size in bytes.
     pub bytes: u64,
-    /// The packs with damage, each with the number of bytes that are in no intact block.
-    pub damaged: Vec<(PathBuf, u64)>,
+    /// The packs with damage, each with the number of bytes that are gone, or in no intact block.
+    pub damaged: BTreeMap<PathBuf, u64>,
     files: Vec<PathBuf>,
     /// Has the [`Place`] of each intact block. There can be more of them than fit in memory.
     index: Arc<dyn Datastore>,
@@ -63,11 +65,11 @@ impl CheckedCopy {
         let packs = folder.join(PACKS_FOLDER);
         let mut numbers = pack_file::numbers(&packs).map_err(|error| file_failed(&packs, &error))?;
         numbers.sort_unstable();
-        let mut copy = Self { blocks: 0, bytes: 0, damaged: Vec::new(), files: Vec::new(), index };
+        let mut copy = Self { blocks: 0, bytes: 0, damaged: lost_bytes(folder)?, files: Vec::new(), index };
         for path in numbers.into_iter().map(|number| pack_file::path(&packs, number)) {
             let damaged_bytes = copy.scan(&path, &mut on_block)?;
             if damaged_bytes > 0 {
-                copy.damaged.push((path, damaged_bytes));
+                *copy.damaged.entry(path).or_default() += damaged_bytes;
             }
         }
         // Zeros fill the log, so damage there shows only in the pins that lack a block.
@@ -138,6 +140,23 @@ impl CheckedCopy {
         let read = File::open(path).and_then(|file| file.read_exact_at(&mut block, place.offset));
         read.map(|()| block).map_err(|error| file_failed(path, &error))
     }
+}
+
+/// Finds the packs that are missing, or shorter than when they were copied. A copy of 0.6.0 has no list of them.
+fn lost_bytes(folder: &Path) -> Result<BTreeMap<PathBuf, u64>> {
+    let list = folder.join(pack_copy::LENGTHS);
+    let lines = match fs::read_to_string(&list) {
+        Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
+        read => read.map_err(|error| file_failed(&list, &error))?,
+    };
+    let loss_of = |line: &str| {
+        let (name, length) = line.split_once(' ')?;
+        let path = folder.join(PACKS_FOLDER).join(name);
+        let found = path.metadata().map_or(0, |file| file.len());
+        let lost = length.parse::<u64>().ok()?.saturating_sub(found);
+        (lost > 0).then_some((path, lost))
+    };
+    Ok(lines.lines().filter_map(loss_of).collect())
 }
 
 impl Place {

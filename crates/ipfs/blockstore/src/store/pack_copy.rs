@@ -21,6 +21,10 @@ use std::{
 /// The name of the copy until it is complete.
 const PARTIAL: &str = "packs.partial";
 
+/// The file beside the packs of a copy that has the name and the length of each, one on a line. A pack that is missing or cut
+/// short shows no damage by itself.
+pub(super) const LENGTHS: &str = "pack-lengths";
+
 const LOG_EVERY: Duration = Duration::from_secs(5);
 
 /// How often a copy that has not ended is checked for a hanging source, and how much is read for that.
@@ -70,6 +74,8 @@ pub fn back_up(from: &Path, to: &Path) -> Result<u64> {
             break;
         }
     }
+    let lengths = to.join(LENGTHS);
+    note_lengths(&partial, &lengths).map_err(|error| file_failed(&lengths, &error))?;
     let finished = File::open(&partial)
         .and_then(|folder| folder.sync_all())
         .and_then(|()| fs::rename(&partial, to.join(PACKS_FOLDER)))
@@ -84,6 +90,17 @@ pub fn back_up(from: &Path, to: &Path) -> Result<u64> {
         });
     }
     Ok(copied.values().chain(&log).sum())
+}
+
+/// Writes the [`LENGTHS`] of the files in `folder` to `list`.
+fn note_lengths(folder: &Path, list: &Path) -> io::Result<()> {
+    let mut lines = Vec::new();
+    for entry in fs::read_dir(folder)? {
+        let entry = entry?;
+        lines.push(format!("{} {}\n", entry.file_name().to_string_lossy(), entry.metadata()?.len()));
+    }
+    lines.sort_unstable();
+    cluster_runtime::replace_file(list, cluster_runtime::READABLE, lines.concat().as_bytes())
 }
 
 impl FoundDisks {

@@ -320,6 +320,14 @@ fn a_copy_of_the_content_is_checked_against_hashes_and_pins() {
             peer.peer.stop().unwrap();
         }
     }
+    // Where a copy is kept, there are no pins to miss a block.
+    let verify = r#""$SERVICE" -c nowhere ipfs backup verify"#;
+    run(&peer, "", &format!("{verify} copy")).ok();
+    for loss in ["truncate -s 1000", "rm"] {
+        let lose = format!("rm -rf short; cp -Rp copy short; {loss} $(ls -S short/packs/*.pack | head -n 1)");
+        let ran = run(&peer, "", &format!("{lose}; {verify} short"));
+        assert!(ran.code == 1 && ran.out.contains("DAMAGED"), "{ran:?}");
+    }
 }
 
 #[test]
