@@ -3,17 +3,13 @@
 use crate::{
     StateError, kept_trust,
     left_behind::{self, Stored},
-    old_states,
-    opened::{OldState, owner_of, set_up},
+    new_identity, old_states,
+    opened::{OldState, set_up},
     starts::Preparation,
 };
 use cluster_config::Prepared;
 use cluster_core::{
-    PeerId,
-    pinset::{
-        companions,
-        store_origin::{self, StoreOrigin},
-    },
+    pinset::store_origin::{self, StoreOrigin},
     ports::Datastore,
 };
 use cluster_datastore::{BuildPurpose, Building};
@@ -50,9 +46,7 @@ fn clear(prepared: &Prepared, report: fn(&Stored), old_store: OldStore) -> Resul
     if let Some((StoreOrigin::Lost, since)) = origin {
         store_origin::begin(&*store, StoreOrigin::Replacement, since)?;
     }
-    if let Some(former) = old.store.as_deref().and_then(|old| former_id(old, prepared.identity.id())) {
-        companions::set_former_id(&*store, former)?;
-    }
+    new_identity::keep_former_id(old.store.as_deref(), &*store, prepared.identity.id())?;
     Preparation::Cleanup.record(&*store)?;
     drop(store);
     let stored = old.store.as_deref().and_then(|store| Stored::read(store).ok());
@@ -65,12 +59,6 @@ fn clear(prepared: &Prepared, report: fn(&Stored), old_store: OldStore) -> Resul
     report(&stored.unwrap_or_default());
     tracing::info!(target: "service", "state removed");
     Ok(())
-}
-
-/// Returns the ID that the peer `local` had before, if `store` tells.
-fn former_id(store: &dyn Datastore, local: PeerId) -> Option<PeerId> {
-    let other_owner = owner_of(store).ok()?.filter(|owner| *owner != local);
-    other_owner.or_else(|| companions::former_id(&*store.snapshot().ok()?).ok()?)
 }
 
 /// Returns whether a store may have private keys that cannot be carried over.

@@ -9,6 +9,7 @@ use crate::{
     expiring::Expiring,
     export,
     fill::{Layout, fill, sort_failed},
+    new_identity,
     opened::{OldState, set_up, tables_of},
     output, pin_reader,
     progress::Progress,
@@ -64,6 +65,8 @@ fn import(
     let store = building.store()?;
     let peer = prepared.identity.id();
     set_up(&*store, &old.path, &peer, StoreOrigin::Established)?;
+    new_identity::keep_former_id(old.store.as_deref(), &*store, peer)?;
+    let former = old.store.as_deref().and_then(|old| new_identity::former_id_if_alone(prepared, old));
     let sort_failed = |source| sort_failed(&old.path, source);
     let mut sorter = Sorter::new(old.path.clone());
     let total = pin_reader::read(input, prepared, options, |row| sorter.add(row).map_err(sort_failed))?;
@@ -94,9 +97,15 @@ fn import(
         records.extend(shards::exports::detach(&mut pin));
         pin
     };
+    let reallocate = move |mut pin: Pin| {
+        if let Some(former) = former {
+            new_identity::replace_holder(&mut pin, former, peer);
+        }
+        pin
+    };
     let rows = sorter.finish().map_err(sort_failed)?.inspect(|_| progress.advance(1));
     let pins = rows.map(|row| row.map(&mut decode)).filter_map(move |pin| pin.map(&classify).transpose());
-    let pins = pins.map(|pin| pin.map_err(sort_failed));
+    let pins = pins.map(|pin| pin.map(reallocate).map_err(sort_failed));
     let consensus = prepared.config.consensus.kind();
     let count = fill(prepared, Layout::unique(consensus), &store, &old.path, pins)?;
     tables.into_iter().try_for_each(|tables| tables.store(&*store))?;

@@ -1,6 +1,6 @@
 //! `state new-identity`.
 
-use super::{add_on, carry_on, start, until_gone};
+use super::{add_on, carry_on, offline, start, until_gone};
 use cluster_e2e::operator::{script, until_ok};
 use cluster_testkit::{cluster::Cluster, peer::Holder::Node};
 
@@ -22,6 +22,17 @@ fn the_only_peer_takes_a_new_identity() {
     lose_identity(&mut fleet);
     fleet.members[0].peer.start().unwrap();
     carry_on(&mut fleet);
+}
+
+#[test]
+fn the_only_peer_imports_an_export_of_its_former_identity() {
+    let mut fleet = start("crdt", &[Node]);
+    offline(&mut fleet.members[0], "service state export -f pins.json");
+    let former = lose_identity(&mut fleet);
+    script(&fleet.members[0], "service state import --force pins.json").ok();
+    fleet.members[0].peer.start().unwrap();
+    carry_on(&mut fleet);
+    assert!(!script(&fleet.members[0], "ctl --enc json pin ls").ok().contains(&former));
 }
 
 #[test]
