@@ -143,6 +143,7 @@ impl BlockStore {
             ));
         }
         store.doubt_earlier_rebuild(&surveys)?;
+        store.doubt_older_index(&surveys)?;
         store.catch_up(surveys, true).map(|()| store)
     }
 }

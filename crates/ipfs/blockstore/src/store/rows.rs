@@ -57,6 +57,8 @@ pub(super) const READ_DAMAGE: &[u8] = b"read-damage";
 pub(super) const HAS_ADOPTED: &[u8] = b"pinset";
 /// The ID of the [foreign content](super::stamping) that the ledger knows of.
 pub(super) const FOREIGN: &[u8] = b"foreign";
+/// Followed by the ID of a disk: the revision in the last stamp of it that this index has seen.
+pub(super) const LAST_STAMP: &[u8] = b"last-stamp/";
 /// The ID of a pinset, and the batch of its change feed up to which its pins were [compared](super::wanted) with the blocks.
 pub(super) const COMPARED: &[u8] = b"compared";
 /// The pack that was verified last, and when.

@@ -6,7 +6,7 @@ use super::{
     BlockStore, Result,
     disk::{Disk, HOME, Io},
     failed, file_failed, meta_number,
-    rows::{self, FOREIGN, HAS_ADOPTED, META},
+    rows::{self, FOREIGN, HAS_ADOPTED, LAST_STAMP, META, VERSION},
     stamp_file::{self, Stamp},
     survey::{Survey, look_up},
 };
@@ -15,6 +15,7 @@ use cluster_core::{
         BlockOrigin,
         store_runs::{self, Revision, StoreRuns},
     },
+    pinset::RowWriter,
     ports::{
         Datastore,
         datastore::{Batch, Durability},
@@ -47,6 +48,12 @@ impl Stamping {
             writing: Mutex::default(),
         })
     }
+}
+
+/// Returns the key and the value of the row which says that the disk `id` was stamped at `revision`.
+fn last_stamp_row(id: u64, revision: Revision) -> (Vec<u8>, Vec<u8>) {
+    let key = [LAST_STAMP, id.to_be_bytes().as_slice()].concat();
+    (key, RowWriter::new(VERSION).int(revision.run).int(revision.changes).finish())
 }
 
 impl BlockStore {
@@ -83,6 +90,33 @@ impl BlockStore {
             }
         }
         Ok(())
+    }
+
+    /// If both the index and the store have missed a stamp of a disk, as after a rollback of the system disk, the garbage of the
+    /// index may have been pinned again meanwhile. Call this before the disks may be stamped.
+    pub(super) fn doubt_older_index(&self, surveys: &[Survey]) -> Result<()> {
+        let mut missed = Vec::new();
+        for survey in surveys {
+            let Ok(Some(stamp)) = look_up(&survey.disk, |folder| Ok(Stamp::read(folder))) else { continue };
+            let (key, row) = last_stamp_row(survey.id, stamp.revision);
+            let is_index_behind = self.row(META, &key)?.is_some_and(|last| last != row);
+            if is_index_behind && !self.stamping.runs.lock().covers(stamp.revision) {
+                missed.push((survey.id, stamp.revision));
+            }
+        }
+        if missed.is_empty() {
+            return Ok(());
+        }
+        self.doubt_garbage(|_| true)?;
+        // Or else the next start would take back what `ipfs trust-pinset` discards.
+        missed.into_iter().try_for_each(|(id, revision)| self.note_stamp(id, revision))
+    }
+
+    fn note_stamp(&self, id: u64, revision: Revision) -> Result<()> {
+        let (key, row) = last_stamp_row(id, revision);
+        let mut batch = Batch::new();
+        batch.put(META, key, row);
+        self.commit(batch, Durability::Lazy)
     }
 
     pub(super) fn has_foreign_content(&self) -> bool {
@@ -163,11 +197,13 @@ impl BlockStore {
         }
         if look_up(disk, |folder| Ok(folder.join(stamp_file::NAME).exists()))? {
             let written = disk.run(Io::Write, move |disk| stamp.write(&disk.packs));
-            return written.map_err(|error| file_failed(&disk.packs, &error));
+            written.map_err(|error| file_failed(&disk.packs, &error))?;
+        } else {
+            self.packs()?.change_folder(id, move |folder| {
+                stamp.write(folder)?;
+                cluster_runtime::sync_parent(&folder.join(stamp_file::NAME))
+            })?;
         }
-        self.packs()?.change_folder(id, move |folder| {
-            stamp.write(folder)?;
-            cluster_runtime::sync_parent(&folder.join(stamp_file::NAME))
-        })
+        self.note_stamp(id, stamp.revision)
     }
 }

@@ -62,6 +62,37 @@ async fn found_blocks_are_garbage_only_beside_a_store_that_has_seen_them() {
 }
 
 #[tokio::test]
+async fn the_garbage_of_an_older_index_is_unclaimed_beside_an_older_store() {
+    let (folder, store, again) = (tempfile::tempdir().unwrap(), new_store(), file(1, 3));
+    let [index, older_index] = ["index", "older"].map(|name| folder.path().join(name));
+    let node = open(folder.path());
+    again.add(&node).await.unwrap();
+    node.upkeep().await.unwrap();
+    node.unpin(again.root).await.unwrap();
+    node.upkeep().await.unwrap();
+    node.stamp_disks(store.clone()).await.unwrap();
+    node.close().unwrap();
+    drop(node);
+    copy(&index, &older_index);
+    let older_runs = runs_of(&store);
+
+    let node = open(folder.path());
+    pin(&node, again.root, PinDepth::RECURSIVE).await.unwrap();
+    node.stamp_disks(store.clone()).await.unwrap();
+    node.close().unwrap();
+    drop(node);
+    copy(&older_index, &index);
+    let node = try_open(folder.path(), |config| config.store_runs = older_runs).unwrap();
+    assert_eq!(collect(&node).await.unwrap(), 0);
+    assert!(is_whole(&node, &again).await);
+
+    node.discard_unclaimed().await.unwrap();
+    node.close().unwrap();
+    drop(node);
+    assert_eq!(collect(&open(folder.path())).await.unwrap(), again.blocks.len());
+}
+
+#[tokio::test]
 async fn a_new_store_does_not_come_to_own_old_content_by_stamping_it() {
     for loses_index_too in [false, true] {
         let (folder, store, old) = (tempfile::tempdir().unwrap(), new_store(), file(1, 3));
