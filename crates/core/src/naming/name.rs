@@ -10,7 +10,7 @@ use zeroize::Zeroize;
 
 use crate::{
     Cid, Metadata, PeerId, UnixMillis,
-    claims::{Label, Owner},
+    claims::{ClaimId, Label, Owner},
 };
 
 /// A name that the cluster publishes or follows.
@@ -211,6 +211,12 @@ impl Name {
             let is_withdrawn = self.versions[&version];
             self.versions.insert(Version { sequence, ..version }, is_withdrawn);
         }
+    }
+
+    /// Gives the version with this `claim` the number that it has in a `later` copy of the name.
+    pub fn take_number_of(&mut self, claim: ClaimId, later: &Self) {
+        let own = later.kept().find(|(version, _)| (version.cid, version.claim) == claim);
+        self.versions.extend(own.map(|(version, is_withdrawn)| (version.clone(), *is_withdrawn)));
     }
 
     /// Returns the found version that is still to become current.

@@ -268,6 +268,11 @@ mod tests {
         assert!(!renumbered.repeats_a_number());
         assert_eq!([2, 3].map(|number| renumbered.earlier(Some(number)).unwrap().time.0), [10, 30]);
 
+        let later = version(2, 20, 4);
+        let mut told = with(site(), [later.clone()]);
+        told.take_number_of((later.cid, later.claim), &renumbered);
+        assert_eq!(history(&told), [(4, 20), (1, 2)]);
+
         // Another peer has published meanwhile.
         let mut again = merged(&renumbered, &with(met, [version(4, 40, 5)]));
         again.renumber(6);

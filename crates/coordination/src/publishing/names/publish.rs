@@ -252,11 +252,13 @@ impl NameService {
         }
         let stored = self.reread(&name).await?;
         // Of two peers that publish at once, at least one has both versions by now. If this fails, the renewal does it.
-        if let Some(stored) = stored.as_ref().filter(|stored| stored.repeats_a_number())
-            && let Ok(renumbered) = self.renumber_if_contested(stored, None).await
-            && renumbered.current().is_some_and(|current| current.claim == request)
-        {
-            name = renumbered;
+        let renumbered = match stored.as_ref().filter(|stored| stored.repeats_a_number()) {
+            Some(contested) => self.renumber_if_contested(contested, None).await.ok(),
+            None => None,
+        };
+        // The other peer may have renumbered this version too, and a third version may be current by now.
+        if let Some(latest) = renumbered.as_ref().or(stored.as_ref()) {
+            name.take_number_of(claim, latest);
         }
         let newest = stored.and_then(|now| Some(now.current()?.cid)).filter(|newest| *newest != cid);
         let replaced =
