@@ -8,7 +8,10 @@ use crate::roster::{
 };
 use cluster_core::{Backoff, Cid, PeerId, PinKey, ports::cluster_api::ApiError};
 use futures_util::future::join_all;
-use std::time::Duration;
+use std::{
+    sync::{Arc, Weak},
+    time::Duration,
+};
 use tokio::time::{Instant, sleep};
 
 /// The pauses between the questions to a holder. A reading that takes longer than all of them goes on by itself.
@@ -24,14 +27,17 @@ impl UploadService {
         unchecked_beside: Option<Vec<PeerId>>,
     ) -> Result<(), ApiError> {
         let Some((pin, _)) = self.pinset.pin_of(PinKey::from_cid(root)).await? else { return Ok(()) };
-        let roster = self.roster.clone();
-        let mut holders = roster.running_holders(&pin);
-        holders.retain(|peer| !roster.is_foreign(peer) && !roster.is_volunteer(peer));
+        let mut holders = self.roster.running_holders(&pin);
+        holders.retain(|peer| !self.roster.is_foreign(peer) && !self.roster.is_volunteer(peer));
+        // Weak, so that a peer that stops during the pauses can close its stores.
+        let roster = Arc::downgrade(&self.roster);
         cluster_runtime::spawn(async move {
             let (roster, pin, receivers) = (&roster, &pin, &unchecked_beside);
             let tell = |peer: PeerId| async move {
                 // A copy that is known to be damaged need not wait for its next attempt.
-                _ = roster.calls(peer).recover(pin.key()).await;
+                if let Some(roster) = roster.upgrade() {
+                    _ = roster.calls(peer).recover(pin.key()).await;
+                }
                 if receivers.as_ref().is_some_and(|receivers| !receivers.contains(&peer)) {
                     have_read(roster, peer, Root::of(pin)).await;
                 }
@@ -43,12 +49,13 @@ impl UploadService {
 }
 
 /// Asks more than once, because the upload's pin changes the holder's row, which ends a reading without a result.
-async fn have_read(roster: &Roster, holder: PeerId, root: Root) {
+async fn have_read(roster: &Weak<Roster>, holder: PeerId, root: Root) {
     let began = Instant::now();
     for question in 1..=QUESTIONS {
         sleep(PAUSES.after(question)).await;
+        let Some(roster) = roster.upgrade() else { return };
         let within = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
-        match InventoryQuery::Read(vec![(root, within)]).put::<Vec<bool>>(roster, holder).await {
+        match InventoryQuery::Read(vec![(root, within)]).put::<Vec<bool>>(&roster, holder).await {
             Ok(None) => return,
             Ok(Some(answers)) if answers == [true] => return,
             Ok(Some(_)) | Err(_) => {}

@@ -25,7 +25,7 @@ use parking_lot::Mutex;
 use std::{
     collections::HashSet,
     sync::{
-        Arc,
+        Arc, Weak,
         atomic::{AtomicBool, Ordering::Relaxed},
     },
     time::Duration,
@@ -113,27 +113,31 @@ impl Rot {
     fn begin_search(self: &Arc<Self>, cid: LongCid) {
         let mut searched = self.searched.lock();
         if searched.len() < MAX_SEARCHED && searched.insert(cid) {
-            let this = self.clone();
-            cluster_runtime::spawn(async move {
-                Box::pin(this.search(cid)).await;
-                this.searched.lock().remove(&cid);
-            });
+            cluster_runtime::spawn(Box::pin(Self::search(Arc::downgrade(self), cid)));
         }
     }
 
-    async fn search(&self, cid: LongCid) {
+    /// Holds nothing during its pauses, so that a peer that stops can close its stores.
+    async fn search(this: Weak<Self>, cid: LongCid) {
         for searches in 1..=MAX_SEARCHES {
-            let Ok(room) = self.waiting.acquire().await else { return };
-            let others = self.reader.session(None).background(Priority::Repair).only_remote();
-            if let Ok(data) = others.get(cid).await {
-                return self.put_intact(cid, data).await;
+            let Some(rot) = this.upgrade() else { return };
+            let is_replaced = searches > 1 && matches!(rot.look_at(cid).await, Ok(Stored::Intact));
+            if is_replaced || rot.take_from_others(cid).await {
+                break;
             }
-            drop(room);
+            drop(rot);
             sleep(SEARCHES.after(searches)).await;
-            if matches!(self.look_at(cid).await, Ok(Stored::Intact)) {
-                return;
-            }
         }
+        this.upgrade().inspect(|rot| _ = rot.searched.lock().remove(&cid));
+    }
+
+    /// Returns whether another peer had the block.
+    async fn take_from_others(&self, cid: LongCid) -> bool {
+        let Ok(_room) = self.waiting.acquire().await else { return false };
+        let others = self.reader.session(None).background(Priority::Repair).only_remote();
+        let Ok(data) = others.get(cid).await else { return false };
+        self.put_intact(cid, data).await;
+        true
     }
 
     /// Has `store` take an upload, and replaces the rotten blocks that Kubo has of it.
