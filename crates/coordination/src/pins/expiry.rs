@@ -59,8 +59,8 @@ impl Expiry {
         Box::pin(async move {
             let mut waits_since = None;
             loop {
-                let began = Instant::now();
-                let removed = round(self.remove_expired(&mut waits_since)).await;
+                let mut began = Instant::now();
+                let removed = round(self.remove_expired(&mut waits_since, &mut began)).await;
                 let mut pause = delay_after(began, SCAN_EVERY);
                 if let Err(error) = removed {
                     tracing::warn!(target: "cluster", %error, "cannot unpin expired pins; trying again later");
@@ -71,8 +71,13 @@ impl Expiry {
         })
     }
 
-    /// `waits_since` is when expired pins were first found that have waited for other peers ever since.
-    async fn remove_expired(&self, waits_since: &mut Option<Instant>) -> Result<(), ApiError> {
+    /// `waits_since` is when expired pins were first found that have waited for other peers ever since. `began` is
+    /// moved behind the wait for those peers, which is no work and must not lengthen the pause.
+    async fn remove_expired(
+        &self,
+        waits_since: &mut Option<Instant>,
+        began: &mut Instant,
+    ) -> Result<(), ApiError> {
         let (waited, mut has_asked) = (waits_since.take(), false);
         // Index keys start with the expiry time in seconds: everything before the current second has expired.
         let now = self.sync_status.roster.expiry_time();
@@ -89,7 +94,7 @@ impl Expiry {
                 if expired.plus(stagger.wait(&key.cid())) > now {
                     continue;
                 }
-                if !std::mem::replace(&mut has_asked, true) && !self.sync_status.has_heard_all().await {
+                if !std::mem::replace(&mut has_asked, true) && !self.has_heard_all(began).await {
                     let since = *waits_since.insert(waited.unwrap_or_else(Instant::now));
                     if waited.is_none() {
                         tracing::info!(target: "cluster", "expired pins wait until this peer has heard from the others");
@@ -102,6 +107,13 @@ impl Expiry {
             }
         }
         Ok(())
+    }
+
+    async fn has_heard_all(&self, began: &mut Instant) -> bool {
+        let asked = Instant::now();
+        let has_heard = self.sync_status.has_heard_all().await;
+        *began += asked.elapsed();
+        has_heard
     }
 
     /// Removes an expired pin, unless its expiry time was changed after `expired` was read from the index.
