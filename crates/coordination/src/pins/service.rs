@@ -61,7 +61,7 @@ impl PinService {
     pub(crate) async fn submit(&self, mut operation: Operation) -> Result<(Pin, Etag), ApiError> {
         self.roster.may_write().await?;
         let is_repair = operation.is_repair;
-        operation.writers_time = self.roster.writers_time();
+        operation.writers_time = self.roster.writers_time().await;
         self.set_lineage(&mut operation).await?;
         if let OperationKind::Pin(pin) | OperationKind::PinUpdate { pin, .. } = &mut operation.kind
             && !operation.is_repair

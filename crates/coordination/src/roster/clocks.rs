@@ -10,6 +10,9 @@ use cluster_core::{
 use cluster_runtime::{now, steady_now};
 use std::time::Duration;
 
+/// For so long after its start, a member of Raft waits for another clock before it dates a change.
+const FIRST_WITNESS: Duration = Duration::from_secs(20);
+
 impl Roster {
     /// Lists the clocks of the other writers, without those that have been silent for `patience`.
     pub(crate) fn clocks_of_writers(&self, patience: Duration) -> Vec<(PeerId, Clock)> {
@@ -38,8 +41,19 @@ impl Roster {
         others.fold(verdict.agreed.at(now()), UnixMillis::min)
     }
 
-    /// Returns the time by most writers' clocks, or without a majority by the earliest; `None` if no other is heard.
-    pub(crate) fn writers_time(&self) -> Option<UnixMillis> {
+    /// Returns the time by most writers' clocks, or without a majority by the earliest; `None` if this peer's clock is to count.
+    pub(crate) async fn writers_time(&self) -> Option<UnixMillis> {
+        // Raft can elect a leader before the first ping arrives, and claims expire by the date of a change.
+        let lacks_witness = || {
+            let standing = self.clocks.lock().standing;
+            self.is_raft && standing == Standing::Unwitnessed && self.voters() != [self.local]
+        };
+        while lacks_witness() && self.started.elapsed() < FIRST_WITNESS {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+        if lacks_witness() {
+            return Some(self.expiry_time());
+        }
         self.clocks.lock().reference.map(|clock| clock.time(steady_now()))
     }
 

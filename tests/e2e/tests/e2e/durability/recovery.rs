@@ -345,6 +345,26 @@ fn a_leader_whose_clock_is_behind_holds_up_no_claim() {
 }
 
 #[test]
+#[ignore = "needs faketime"]
+fn a_voter_that_boots_with_its_clock_ahead_expires_no_claim() {
+    let mut fleet = Cluster::start("raft", &[Node, Node, Node], &[]).unwrap();
+    let token = tenant(&fleet.members[0], "acme", "");
+    script_of(&fleet.members[0], &token, "ctl pin add --no-status --expire-in 2160h bafkqaaa").ok();
+    for member in &mut fleet.members {
+        member.peer.stop().unwrap();
+    }
+    fleet.members[0].peer.shift_clock("+365d");
+    let [ahead, right, _] = &mut fleet.members[..] else { panic!("no three members") };
+    std::thread::scope(|scope| {
+        scope.spawn(|| right.peer.start().unwrap());
+        ahead.peer.start().unwrap();
+        until_ok(ahead, "ctl pin add --no-status bafkqaaa");
+    });
+    script(ahead, "ctl pin rm --no-status bafkqaaa || true").ok();
+    script_of(right, &token, "ctl pin ls | grep bafkqaaa").ok();
+}
+
+#[test]
 fn the_wait_for_a_silent_peer_delays_an_expiry_no_further() {
     let mut fleet = Cluster::start("crdt", &[Node, Node], &[("CLUSTER_CATCHUPTIMEOUT", "10s")]).unwrap();
     script(&fleet.members[0], "ctl pin add --no-status --expire-in 5s bafkqaaa").ok();
