@@ -4,7 +4,7 @@
 use super::{Sharding, impossible};
 use crate::ownership::claims::{Kept, RECHECKS, UploadedRoot};
 use cluster_core::{
-    Pin, PinDepth, PinKind,
+    Cid, Pin, PinDepth, PinKey, PinKind,
     ports::{
         cluster_api::ApiError,
         consensus::{Rejection, SubmitError},
@@ -44,6 +44,13 @@ impl Sharding {
             }
         }
         self.claims.pin_upload(&root).await
+    }
+
+    /// Returns whether `root` has its shards, and no whole pin that would take the blocks of an upload.
+    pub(crate) async fn is_only_in_shards(&self, root: &Cid) -> Result<bool, ApiError> {
+        let key = PinKey::from_cid(root);
+        let has_shards = self.shown(key.clone()).await?.is_some_and(|record| record.layout.is_some());
+        Ok(has_shards && self.pinset.pin_of(key).await?.is_none_or(|(pin, _)| pin.depth == PinDepth::DIRECT))
     }
 
     /// With Raft, the precondition of a change is checked against the newest pinset.

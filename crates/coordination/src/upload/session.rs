@@ -274,6 +274,12 @@ impl Upload {
         } else if let Some(roots) = pinned {
             let allocations = &if destinations.everywhere { Vec::new() } else { last.allocations.clone() };
             self.adding.pin_roots(&roots, self.sent_bytes, &self.request, allocations, &mut last).await?;
+            if let [(root, _)] = roots[..]
+                && last.is_kept
+            {
+                Box::pin(self.adding.release_beside_shards(root, &destinations.receivers, self.is_sparse))
+                    .await;
+            }
             if last.allocations != [self.adding.roster.local] {
                 self.adding.pin_service.send_batch().await;
             }

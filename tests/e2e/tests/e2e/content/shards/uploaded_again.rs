@@ -51,6 +51,15 @@ fn no_upload_weakens_a_pin_with_raft_and_kubo() {
 }
 
 #[test]
+fn a_whole_upload_of_a_sharded_root_keeps_no_space() {
+    let archive = Archive::small();
+    archive.run("ctl add -Qr archive; ctl add -Qr --full archive");
+    archive.assert_readable();
+    archive.run("ctl pin rm $ROOT");
+    archive.until("ctl ipfs gc >/dev/null; ctl pin ls --removed | grep 'Content: GONE'");
+}
+
+#[test]
 fn an_upload_strengthens_a_pin_and_neither_edits_nor_restores_reorder_pins() {
     let archive = Archive::empty("crdt", &[Node; 2], &[]);
     let token = tenant(archive.peer(), "acme", "--replication 2");
