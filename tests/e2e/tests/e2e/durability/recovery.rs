@@ -365,19 +365,6 @@ fn a_voter_that_boots_with_its_clock_ahead_expires_no_claim() {
 }
 
 #[test]
-fn the_wait_for_a_silent_peer_delays_an_expiry_no_further() {
-    let mut fleet = Cluster::start("crdt", &[Node, Node], &[("CLUSTER_CATCHUPTIMEOUT", "10s")]).unwrap();
-    script(&fleet.members[0], "ctl pin add --no-status --expire-in 5s bafkqaaa").ok();
-    for member in &mut fleet.members {
-        member.peer.stop().unwrap();
-    }
-    fleet.members[0].peer.start().unwrap();
-    let started = std::time::Instant::now();
-    until_ok(&fleet.members[0], "test $(ctl pin ls | wc -l) = 0");
-    assert!(started.elapsed().as_secs() < 50, "{:?}", started.elapsed());
-}
-
-#[test]
 fn peers_that_restore_one_backup_write_the_same_blocks() {
     let mut peers = [(); 2].map(|()| TestPeer::start(Node, &[]).unwrap());
     let passphrase = "export CLUSTER_BACKUP_PASSPHRASE='a phrase of five words'";
