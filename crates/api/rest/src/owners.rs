@@ -53,10 +53,11 @@ pub(crate) enum Keys {
 }
 
 impl Keys {
-    /// Go's clients send no parameter but `filter`.
+    /// Go's clients send no parameter but `filter`. A strong read is the same listing, only fresher.
     pub(crate) fn asked_by(head: &Parts) -> Self {
-        let mut parameters = head.uri.query().unwrap_or_default().split('&');
-        if parameters.all(|it| it.is_empty() || it.starts_with("filter=")) { Self::OfGo } else { Self::All }
+        let parameters = head.uri.query().unwrap_or_default().split('&');
+        let mut names = parameters.map(|parameter| parameter.split('=').next().unwrap_or_default());
+        if names.all(|name| ["", "filter", "consistency"].contains(&name)) { Self::OfGo } else { Self::All }
     }
 }
 
