@@ -89,7 +89,10 @@ impl Folder {
     /// Returns the folder to use in place of the configured one, if the peer goes on without the disk or has done so.
     fn needed_substitute(&self) -> Option<PathBuf> {
         let substitute = PathBuf::from(self.substitute);
+        // The base folder is asked first, because the disk may hang.
+        let has_given_up_disk = self.last_mount.exists() && !self.record.exists();
         let is_needed = self.setting != substitute
+            && (has_given_up_disk || self.is_in_use(&substitute))
             && self.check().is_ok()
             && !self.is_in_use(&self.setting)
             && (self.has_left_mount_of(&self.last_mount) || self.is_in_use(&substitute));

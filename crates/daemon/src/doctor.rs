@@ -61,8 +61,10 @@ impl Report {
             report.found("configuration", error, "correct it, or run `cluster-service init`")
         });
         let Ok(mut config) = config else { return Ok(report) };
-        let identity = Identity::load(base, environment)
-            .map_err(|error| report.found("identity", error, "restore identity.json from a backup, or delete it and run `cluster-service state new-identity`"));
+        let remedy =
+            "restore identity.json from a backup, or delete it and run `cluster-service state new-identity`";
+        let identity =
+            Identity::load(base, environment).map_err(|error| report.found("identity", error, remedy));
         report.check_settings(&config);
         cluster_admin::use_substitutes(base, &mut config);
         let runtime = crate::daemon::runtime()?;
