@@ -170,6 +170,7 @@ impl Sharding {
 
     /// Compares the next page of claims with their settled record, and returns its ID if their factors differ. Records and claims
     /// merge separately: the claims of a concurrent edit can win although the edit loses, and unsent ones are lost with their peer.
+    /// Also returns it if a stronger pin of the root has arrived since.
     fn find_other_factors<'a>(
         &self,
         view: &dyn Snapshot,
@@ -181,8 +182,9 @@ impl Sharding {
         let after = if record.id == id { after } else { Vec::new() };
         let (page, next) =
             claims::read::listed(view, &record.owner(), false, Some(&after), COMPARED_AT_ONCE)?;
-        let differs =
+        let has_other_factors =
             page.iter().any(|it| it.is_live() && it.pin.options.replication != record.options.replication);
+        let differs = has_other_factors || read::weakened_unawares(view, record)?.is_some();
         *self.local.compared.lock() = match next {
             // The step stays due until the page is right.
             _ if differs => (record.id, after),

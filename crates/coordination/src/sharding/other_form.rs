@@ -4,13 +4,14 @@
 use super::{Sharding, impossible};
 use crate::ownership::claims::{Kept, RECHECKS, UploadedRoot};
 use cluster_core::{
-    Cid, Pin, PinDepth, PinKey, PinKind,
+    Cid, Pin, PinDepth, PinKey, PinKind, PinOptions,
     ports::{
         cluster_api::ApiError,
         consensus::{Rejection, SubmitError},
     },
-    shards::Record,
+    shards::{Record, read},
 };
+use cluster_runtime::now;
 use futures_util::TryStreamExt;
 use std::{sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep};
@@ -44,6 +45,26 @@ impl Sharding {
             }
         }
         self.claims.pin_upload(&root).await
+    }
+
+    /// Gives `record` what it would have kept of a pin that has arrived only after the upload. Returns whether there is one.
+    pub(super) async fn inherit_from_unseen_pin(&self, record: &Record) -> Result<bool, ApiError> {
+        let own = record.clone();
+        let unseen = self.pinset.view(move |view| read::weakened_unawares(view, &own)).await?;
+        let Some((unseen, uploaded)) = unseen.zip(record.to_pin()) else { return Ok(false) };
+        let inherit = |newest: Record| {
+            let edited = newest.changed_to(newest.state, self.roster.local, now());
+            let options = PinOptions {
+                shard_size: newest.options.shard_size,
+                pin_update: newest.options.pin_update,
+                user_allocations: Vec::new(),
+                ..unseen.strengthened_by(&uploaded).options
+            };
+            let first_pinned = Some(unseen.created_at());
+            (newest.changed == record.changed).then_some(Record { options, first_pinned, ..edited })
+        };
+        self.update(record.id, inherit).await?;
+        Ok(true)
     }
 
     /// Returns whether `root` has its shards, and no whole pin that would take the blocks of an upload.

@@ -287,7 +287,9 @@ impl Sharding {
             let state = if newest.layout.is_some() { State::Complete } else { State::Splitting };
             let edited = newest.changed_to(state, self.roster.local, now());
             let options = PinOptions { shard_size, pin_update, user_allocations: Vec::new(), ..options };
-            (newest.changed == current.changed).then_some(Record { options, ..edited })
+            // An edit does as it is told, so the record no longer counts as one that knows of no earlier pin.
+            let first_pinned = newest.to_pin().and_then(|pin| pin.created);
+            (newest.changed == current.changed).then_some(Record { options, first_pinned, ..edited })
         };
         self.update(current.id, change).await?.ok_or_else(|| rejected(Rejection::PreconditionFailed))
     }

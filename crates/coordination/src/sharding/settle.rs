@@ -23,6 +23,9 @@ impl Sharding {
         let (Some(root), Some(layout)) = (record.root.as_ref().map(PinKey::from_cid), record.layout) else {
             return Ok(());
         };
+        if self.inherit_from_unseen_pin(record).await? {
+            return Ok(());
+        }
         let (own, options) = (record.clone(), record.options.clone());
         let is_current = move |claim: &Claim| claim.pin.options.replication == options.replication;
         let claimed = self

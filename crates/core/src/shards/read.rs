@@ -2,7 +2,7 @@
 
 use super::{Part, Record, State, index::BY_ROOT};
 use crate::{
-    Cid, PinDepth, PinKey, UnixMillis,
+    Cid, Pin, PinDepth, PinKey, UnixMillis,
     claims::{self, Claim, Owner},
     naming::index::List,
     pinset::removed::KEPT_FOR,
@@ -42,6 +42,17 @@ pub fn of_root(view: &dyn Snapshot, root: &PinKey) -> Result<Vec<Record>, StoreE
 /// Reads the record that keeps a root: the latest live one.
 pub fn current(view: &dyn Snapshot, root: &PinKey) -> Result<Option<Record>, StoreError> {
     Ok(of_root(view, root)?.into_iter().find(Record::is_live))
+}
+
+/// Reads a pin of the operator that `record` would weaken, although it was made without knowledge of any: on a peer that was
+/// behind.
+pub fn weakened_unawares(view: &dyn Snapshot, record: &Record) -> Result<Option<Pin>, StoreError> {
+    let Some(own) = record.to_pin().filter(|_| record.first_pinned.is_none()) else { return Ok(None) };
+    let whole = claims::read::own_pin(view, &own.key(), &Owner::Operator)?.map(|(pin, _)| pin);
+    let mut older = of_root(view, &own.key())?;
+    older.retain(|other| other.is_live() && record.is_later_than(other));
+    let others = Vec::from_iter(whole.into_iter().chain(older.iter().filter_map(Record::to_pin)));
+    Ok(others.into_iter().find(|other| other.depth != PinDepth::DIRECT && other.is_weakened_by(&own)))
 }
 
 /// Reads the roots whose shards `record` is built from: its earlier version, and the versions before that for as long as they

@@ -82,7 +82,7 @@ pub struct Record {
     pub state: State,
     /// When it was made. Of two records of one root, the later one counts.
     pub created: UnixMillis,
-    /// When the root was first pinned, if that was before this record.
+    /// When the root was first pinned. `None` until the record has met an earlier pin, or was edited.
     pub first_pinned: Option<UnixNanos>,
     /// When its state or its options last changed.
     pub changed: UnixMillis,
