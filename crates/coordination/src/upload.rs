@@ -9,6 +9,7 @@ mod other_holders;
 pub(crate) mod receiver;
 mod roots;
 mod session;
+mod spare_copies;
 
 use crate::{
     PinService, Sharding, ownership::claims::ClaimService, pinset_reader::PinsetReader, roster::Roster,

@@ -15,8 +15,9 @@ use std::{
 use tokio::time::{Instant, sleep};
 
 /// The pauses between the questions to a holder. A reading that takes longer than all of them goes on by itself.
-const PAUSES: Backoff = Backoff { first: Duration::from_millis(500), max: Duration::from_secs(30) };
-const QUESTIONS: u32 = 8;
+pub(super) const PAUSES: Backoff =
+    Backoff { first: Duration::from_millis(500), max: Duration::from_secs(30) };
+pub(super) const QUESTIONS: u32 = 8;
 
 impl UploadService {
     /// Does nothing unless `root` is pinned, and waits for no peer. `unchecked_beside` has the receivers if the client has
@@ -54,11 +55,17 @@ async fn have_read(roster: &Weak<Roster>, holder: PeerId, root: Root) {
     for question in 1..=QUESTIONS {
         sleep(PAUSES.after(question)).await;
         let Some(roster) = roster.upgrade() else { return };
-        let within = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
-        match InventoryQuery::Read(vec![(root, within)]).put::<Vec<bool>>(&roster, holder).await {
-            Ok(None) => return,
-            Ok(Some(answers)) if answers == [true] => return,
-            Ok(Some(_)) | Err(_) => {}
+        if ask_to_read(&roster, holder, root, began).await != Some(false) {
+            return;
         }
+    }
+}
+
+/// Returns whether `holder` has read its copy since `since`, and found it intact; `None` if it cannot be asked to.
+pub(super) async fn ask_to_read(roster: &Roster, holder: PeerId, root: Root, since: Instant) -> Option<bool> {
+    let within = u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX);
+    match InventoryQuery::Read(vec![(root, within)]).put::<Vec<bool>>(roster, holder).await {
+        Ok(answers) => answers.map(|answers| answers == [true]),
+        Err(_) => Some(false),
     }
 }

@@ -12,12 +12,6 @@ use cluster_core::{
         consensus::Precondition,
     },
 };
-use futures_util::future::join_all;
-use std::time::Duration;
-use tokio::time::timeout;
-
-/// A receiver that takes longer to release an upload keeps its blocks for the usual time.
-const RELEASE_LIMIT: Duration = Duration::from_secs(5);
 
 impl UploadService {
     /// Pins the upload's roots with the options in `request`, on the peers that received the blocks. On failure, rolls
@@ -49,21 +43,6 @@ impl UploadService {
             }
         }
         Ok(())
-    }
-
-    /// Lets the `receivers` collect an upload whose root has kept its shards. They would wait an hour for a whole pin.
-    pub(super) async fn release_beside_shards(&self, root: Cid, receivers: &[PeerId], is_sparse: bool) {
-        if !self.sharding.is_only_in_shards(&root).await.unwrap_or(false) {
-            return;
-        }
-        // The assembly of a copy is an upload of its own.
-        let uploads = if is_sparse { 2 } else { 1 };
-        let tell = async |peer: PeerId| {
-            for _ in 0..uploads {
-                _ = timeout(RELEASE_LIMIT, self.roster.calls(peer).abandon_upload(root)).await;
-            }
-        };
-        join_all(receivers.iter().copied().map(tell)).await;
     }
 
     async fn take_back(&self, keys: Vec<PinKey>, by: &Caller) {

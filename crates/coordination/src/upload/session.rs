@@ -277,8 +277,8 @@ impl Upload {
             if let [(root, _)] = roots[..]
                 && last.is_kept
             {
-                Box::pin(self.adding.release_beside_shards(root, &destinations.receivers, self.is_sparse))
-                    .await;
+                let receivers = destinations.receivers;
+                Box::pin(self.adding.release_spare_copies(root, receivers, self.is_sparse)).await;
             }
             if last.allocations != [self.adding.roster.local] {
                 self.adding.pin_service.send_batch().await;

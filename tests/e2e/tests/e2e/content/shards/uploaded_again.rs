@@ -1,8 +1,12 @@
 //! What an upload does to a pin that exists, in either form (reference/behaviour.md#if-pinned-content-is-added-again).
 
 use super::Archive;
-use cluster_e2e::operator::{script_of, tenant, until_ok};
-use cluster_testkit::peer::Holder::{self, Kubo, Node};
+use cluster_e2e::operator::{script, script_of, tenant, until_ok};
+use cluster_testkit::{
+    cluster::{Cluster, upload},
+    content::random_bytes,
+    peer::Holder::{self, Kubo, Node},
+};
 
 const SCRATCH: &str = "ctl add -Qr --name scratch --metadata use=tmp --replication 1 --expire-in 1h";
 
@@ -91,4 +95,40 @@ fn a_tenants_upload_to_a_peer_that_is_behind_leaves_its_pin_alone() {
     second.until("it takes the upload", is_added).unwrap();
     first.peer.start().unwrap();
     until_ok(second, &format!("ctl pin ls | grep '{root}.*Exp: ∞.*archive'"));
+}
+
+#[test]
+fn a_sharded_upload_to_a_peer_that_is_behind_weakens_neither_form() {
+    let mut archive = Archive::empty("crdt", &[Node; 2], &[]);
+    let [first, second] = &mut archive.cluster.members[..] else { unreachable!() };
+    second.peer.stop().unwrap();
+    let forms = [("whole", ""), ("sharded", "--shard --replication 1")];
+    let add = |(text, form)| format!("echo {text} | ctl add -Q --name archive {form} -");
+    let roots = forms.map(|form| script(first, &add(form)).ok());
+    first.peer.stop().unwrap();
+    second.peer.start().unwrap();
+    for (text, _) in forms {
+        until_ok(second, &format!("echo {text} | {SCRATCH} --shard -"));
+    }
+    first.peer.start().unwrap();
+    for root in roots {
+        until_ok(second, &format!("ctl pin ls {root} | grep 'archive.*Exp: ∞'"));
+        until_ok(first, &format!("ctl pin ls {root} | grep 'archive.*Exp: ∞'"));
+    }
+}
+
+#[test]
+fn a_receiver_that_becomes_no_holder_frees_its_copy() {
+    let cluster = Cluster::start("crdt", &[Node; 2], &[]).unwrap();
+    let [holder, receiver] = &cluster.members[..] else { unreachable!() };
+    let content = [random_bytes(1, 600_000)];
+    let root =
+        upload(holder, &content, &format!("replication=1&user-allocations={}", cluster.id(0))).remove(0);
+    until_ok(receiver, &format!("ctl pin ls {root}"));
+    let answer =
+        upload(receiver, &content, &format!("replication=1&expire-in=1h&user-allocations={}", cluster.id(1)));
+    assert_eq!(answer, [root.as_str()]);
+    let is_freed = || Ok(receiver.ctl(&["ipfs", "gc"]).is_ok() && receiver.own_blocks(&root).is_err());
+    receiver.until("its copy is collected", is_freed).unwrap();
+    assert!(holder.own_blocks(&root).is_ok());
 }
