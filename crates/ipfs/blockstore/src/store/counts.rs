@@ -71,7 +71,7 @@ impl BlockStore {
         }
     }
 
-    fn subtract_unpins(&self, cancel: &Cancel) -> Result<()> {
+    pub(super) fn subtract_unpins(&self, cancel: &Cancel) -> Result<()> {
         for page in pages(&*self.index, Cursor::all(UNPINS), PAGE) {
             for (key, row) in page? {
                 let stamp = rows::number_in(&key)?;

@@ -3,7 +3,7 @@
 //! A missing or old stamp costs no content: blocks that the index does not know then count as found.
 
 use super::{
-    BlockStore, Result,
+    BlockStore, Cancel, Result,
     disk::{Disk, HOME, Io},
     failed, file_failed, meta_number,
     rows::{self, FOREIGN, HAS_ADOPTED, LAST_STAMP, META, VERSION},
@@ -107,6 +107,8 @@ impl BlockStore {
         if missed.is_empty() {
             return Ok(());
         }
+        // The blocks of the latest unpins still count as pinned. A block that cannot be read must not prevent the start.
+        _ = self.subtract_unpins(&Cancel::default());
         self.doubt_garbage(|_| true)?;
         // Or else the next start would take back what `ipfs trust-pinset` discards.
         missed.into_iter().try_for_each(|(id, revision)| self.note_stamp(id, revision))

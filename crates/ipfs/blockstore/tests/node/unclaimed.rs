@@ -69,7 +69,6 @@ async fn the_garbage_of_an_older_index_is_unclaimed_beside_an_older_store() {
     again.add(&node).await.unwrap();
     node.upkeep().await.unwrap();
     node.unpin(again.root).await.unwrap();
-    node.upkeep().await.unwrap();
     node.stamp_disks(store.clone()).await.unwrap();
     node.close().unwrap();
     drop(node);
