@@ -246,12 +246,14 @@ impl NameService {
                 if restores.is_some() { "rollback" } else { "publish" },
                 &pin,
             );
+            // A peer that has this version by now and has taken the same number has stored its own before.
+            self.tables.refresh_rows().await;
         } else {
             self.release(&name.owner, claim).await;
             note = Some("nothing has changed, so there is no new version".to_owned());
         }
         let stored = self.reread(&name).await?;
-        // Of two peers that publish at once, at least one has both versions by now. If this fails, the renewal does it.
+        // If this fails, the renewal does it.
         let renumbered = match stored.as_ref().filter(|stored| stored.repeats_a_number()) {
             Some(contested) => self.renumber_if_contested(contested, None).await.ok(),
             None => None,
