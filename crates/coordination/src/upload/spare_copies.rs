@@ -20,12 +20,14 @@ use tokio::time::{Instant, sleep, timeout};
 /// A receiver that takes longer to release an upload keeps its blocks for the usual time.
 const RELEASE_LIMIT: Duration = Duration::from_secs(5);
 
+/// A receiver that assembles its copy stores the stream, each of up to three fetches, and the whole as uploads of their own.
+const MAX_UPLOADS_OF_ASSEMBLY: usize = 5;
+
 impl UploadService {
     /// Call this after an upload has met an earlier pin of its only `root`.
     pub(super) async fn release_spare_copies(&self, root: Cid, receivers: Vec<PeerId>, is_sparse: bool) {
         if self.sharding.is_only_in_shards(&root).await.unwrap_or(false) {
-            // The assembly of a copy is an upload of its own.
-            let uploads = if is_sparse { 2 } else { 1 };
+            let uploads = if is_sparse { MAX_UPLOADS_OF_ASSEMBLY } else { 1 };
             for _ in 0..uploads {
                 release(&self.roster, root, &receivers).await;
             }
