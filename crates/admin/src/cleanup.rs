@@ -1,9 +1,9 @@
 //! `state cleanup`: removes the state. The IPFS daemon keeps its pins: this peer forgets them without unpinning them.
 
 use crate::{
-    StateError, kept_trust,
+    StateError, former_id, kept_trust,
     left_behind::{self, Stored},
-    new_identity, old_states,
+    old_states,
     opened::{OldState, set_up},
     starts::Preparation,
 };
@@ -46,7 +46,7 @@ fn clear(prepared: &Prepared, report: fn(&Stored), old_store: OldStore) -> Resul
     if let Some((StoreOrigin::Lost, since)) = origin {
         store_origin::begin(&*store, StoreOrigin::Replacement, since)?;
     }
-    new_identity::keep_former_id(old.store.as_deref(), &*store, prepared.identity.id())?;
+    former_id::keep(old.store.as_deref(), &*store, prepared.identity.id())?;
     Preparation::Cleanup.record(&*store)?;
     drop(store);
     let stored = old.store.as_deref().and_then(|store| Stored::read(store).ok());

@@ -7,8 +7,9 @@ use crate::{
     BesideGo, StateError,
     expiring::Expiring,
     fill::{Layout, fill_from_rows},
+    former_id,
     left_behind::{self, Stored},
-    new_identity, old_states,
+    old_states,
     opened::{OpenedState, set_up},
     progress::Progress,
 };
@@ -59,7 +60,7 @@ pub(crate) fn rebuild(
     if !origin.is_final() {
         store_origin::begin(&*store, origin, created)?;
     }
-    new_identity::keep_former_id(Some(&*opened.store), &*store, prepared.identity.id())?;
+    former_id::keep(Some(&*opened.store), &*store, prepared.identity.id())?;
     // The new store lacks nothing of the backups that the old one descends from.
     backup::Ancestry::read(&*opened.store.snapshot()?)?.add_to(&*store)?;
     let count = {

@@ -38,7 +38,8 @@ impl Expiring {
         store: &Arc<dyn Datastore>,
         replaced: Option<&dyn Datastore>,
     ) -> Result<Self, StateError> {
-        let (config, local) = (&prepared.config, prepared.identity.id());
+        let config = &prepared.config;
+        let local = prepared.identity.id();
         // A follower changes no pin, and expires none.
         if config.cluster.follower_mode {
             return Ok(Self::default());
@@ -114,7 +115,8 @@ fn amend_pins<B: Backend>(mut writer: Writer<B>, replaced: Option<&dyn Snapshot>
     let store = writer.store().clone();
     // With one time for all, a pin that comes up again under its new expiry stays as it is.
     let time = now();
-    let (mut cursor, mut postponed) = (Cursor::all(Tree::ByExpiry), 0);
+    let mut cursor = Cursor::all(Tree::ByExpiry);
+    let mut postponed = 0;
     while !cursor.is_done() {
         let view = store.snapshot()?;
         for (_, key) in cursor.next_page_of(&*view, MAX_PAGE)?.iter().filter_map(|(index, _)| entry(index)) {

@@ -9,7 +9,7 @@ use crate::{
     expiring::Expiring,
     export,
     fill::{Layout, fill, sort_failed},
-    new_identity,
+    former_id,
     opened::{OldState, set_up, tables_of},
     output, pin_reader,
     progress::Progress,
@@ -65,8 +65,8 @@ fn import(
     let store = building.store()?;
     let peer = prepared.identity.id();
     set_up(&*store, &old.path, &peer, StoreOrigin::Established)?;
-    new_identity::keep_former_id(old.store.as_deref(), &*store, peer)?;
-    let former = old.store.as_deref().and_then(|old| new_identity::former_id_if_alone(prepared, old));
+    former_id::keep(old.store.as_deref(), &*store, peer)?;
+    let former = old.store.as_deref().and_then(|old| former_id::read_if_alone(prepared, old));
     let sort_failed = |source| sort_failed(&old.path, source);
     let mut sorter = Sorter::new(old.path.clone());
     let total = pin_reader::read(input, prepared, options, |row| sorter.add(row).map_err(sort_failed))?;
@@ -99,7 +99,7 @@ fn import(
     };
     let reallocate = move |mut pin: Pin| {
         if let Some(former) = former {
-            new_identity::replace_holder(&mut pin, former, peer);
+            former_id::replace_holder(&mut pin, former, peer);
         }
         pin
     };

@@ -19,6 +19,7 @@ mod error;
 mod expiring;
 mod export;
 mod fill;
+mod former_id;
 mod go_store;
 mod import;
 mod kept_trust;

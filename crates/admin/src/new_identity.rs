@@ -2,7 +2,7 @@
 //! (reference/backup.md#a-lost-identity).
 
 use crate::{
-    BesideGo, OpenedState, StateError, convert, kept_trust,
+    BesideGo, OpenedState, StateError, convert, former_id, kept_trust,
     opened::{owner_of, writer},
     restore_file::trust_itself,
     starts::Preparation,
@@ -10,7 +10,7 @@ use crate::{
 use cluster_config::{ConsensusKind, Prepared};
 use cluster_consensus::raft;
 use cluster_core::{
-    PeerId, Pin, PinKey,
+    PeerId, PinKey,
     pinset::{
         Backend, Input, Staged,
         backend::Accepted,
@@ -23,7 +23,7 @@ use cluster_core::{
     ports::datastore::{Cursor, Datastore, MAX_PAGE, Row, StoreError, Tree},
 };
 use cluster_runtime::now;
-use std::{collections::BTreeSet, convert::Infallible, fs, sync::Arc};
+use std::{convert::Infallible, sync::Arc};
 
 pub(crate) fn run(prepared: &Prepared) -> Result<(), StateError> {
     let local = prepared.identity.id();
@@ -33,7 +33,7 @@ pub(crate) fn run(prepared: &Prepared) -> Result<(), StateError> {
         return Ok(opened.store.close()?);
     };
     let consensus = prepared.config.consensus.kind();
-    let is_alone = is_alone(prepared, &*opened.store, former)?;
+    let is_alone = former_id::is_alone(prepared, &*opened.store, former)?;
     let has_allocations = Counters::load(&*opened.store.snapshot()?)?.get(Counter::Peer(former)) > 0;
     let is_up_to_date = raft::unapplied_changes(&*opened.store)? == 0;
     if is_alone && has_allocations && is_up_to_date {
@@ -69,64 +69,14 @@ pub(crate) fn run(prepared: &Prepared) -> Result<(), StateError> {
     Ok(())
 }
 
-/// Returns the ID that the peer `local` had before, if `store` tells.
-fn former_id(store: &dyn Datastore, local: PeerId) -> Option<PeerId> {
-    let other_owner = owner_of(store).ok()?.filter(|owner| *owner != local);
-    other_owner.or_else(|| companions::former_id(&*store.snapshot().ok()?).ok()?)
-}
-
-/// Lets the `new` store of the peer `local` remember the ID that it had before, if the `old` one tells.
-pub(crate) fn keep_former_id(
-    old: Option<&dyn Datastore>,
-    new: &dyn Datastore,
-    local: PeerId,
-) -> Result<(), StoreError> {
-    let former = old.and_then(|old| former_id(old, local));
-    former.map_or(Ok(()), |former| companions::set_former_id(new, former))
-}
-
-/// Returns the former ID of a peer that has no others. No other peer can take the pins that are allocated to that ID.
-pub(crate) fn former_id_if_alone(prepared: &Prepared, store: &dyn Datastore) -> Option<PeerId> {
-    let former = former_id(store, prepared.identity.id())?;
-    is_alone(prepared, store, former).ok()?.then_some(former)
-}
-
-/// Returns whether neither the store nor the folder knows of a peer other than this one, which was `former`.
-fn is_alone(prepared: &Prepared, store: &dyn Datastore, former: PeerId) -> Result<bool, StateError> {
-    let view = store.snapshot()?;
-    let mut peers = BTreeSet::from_iter(companions::read(&*view)?.into_keys());
-    for (counter, _) in Counters::load(&*view)?.iter() {
-        if let Counter::Peer(holder) = counter {
-            peers.insert(holder.to_string());
-        }
-    }
-    peers.extend(raft::stored_members(store)?.iter().map(PeerId::to_string));
-    let peerstore = prepared.base.join(&prepared.config.cluster.peerstore_file);
-    let addresses = fs::read_to_string(peerstore).unwrap_or_default();
-    peers.extend(addresses.lines().filter_map(|line| Some(line.trim().rsplit_once("/p2p/")?.1.to_owned())));
-    peers.remove(&former.to_string());
-    peers.remove(&prepared.identity.id().to_string());
-    Ok(peers.is_empty())
-}
-
 fn replace_holder_in_row((key, value): Row, former: PeerId, local: PeerId) -> Row {
     let Ok(pin_key) = PinKey::from_bytes(&key) else { return (key, value) };
     let mut pin = stored_pin::pin(&pin_key, &value);
     if !pin.allocations.contains(&former) {
         return (key, value);
     }
-    replace_holder(&mut pin, former, local);
+    former_id::replace_holder(&mut pin, former, local);
     (key, stored_pin::encode(&pin.encode()))
-}
-
-/// Allocates `pin` to `local` in place of `former`.
-pub(crate) fn replace_holder(pin: &mut Pin, former: PeerId, local: PeerId) {
-    for holders in [&mut pin.allocations, &mut pin.named] {
-        if holders.contains(&former) {
-            holders.retain(|holder| ![former, local].contains(holder));
-            holders.push(local);
-        }
-    }
 }
 
 /// Tracks the pins of `holders` as the new identity must: the copies of the former one become surplus copies.

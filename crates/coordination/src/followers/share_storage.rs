@@ -66,12 +66,16 @@ impl ShareKeeper {
         {
             return Ok(false);
         }
-        let collection = Box::pin(self.run_collection());
+        let mut outcome = Ok(());
+        let collection = Box::pin(async {
+            outcome = self.run_collection().await;
+            outcome.is_ok()
+        });
         match self.ipfs.kept_blocks() {
             Some(kept) => kept.spare_foreign_blocks(collection).await?,
-            None => collection.await?,
+            None => _ = collection.await,
         }
-        Ok(true)
+        outcome.map(|()| true)
     }
 
     async fn run_collection(&self) -> Result<(), ApiError> {

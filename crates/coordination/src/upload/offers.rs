@@ -171,7 +171,9 @@ impl Offers {
         roster: &Arc<Roster>,
         blocks: BoxStream<'static, Result<LongCid, ApiError>>,
     ) -> BoxStream<'static, Result<LongCid, ApiError>> {
-        let (this, roster, upload) = (self.clone(), roster.clone(), cluster_runtime::random());
+        let this = self.clone();
+        let roster = roster.clone();
+        let upload = cluster_runtime::random();
         let check = move |cids| this.clone().intact_among(roster.clone(), upload, cids);
         let checked = blocks.chunks(CHECKED_TOGETHER).map(check).buffered(CHECKS_AT_ONCE);
         checked.map_ok(|cids| stream::iter(cids).map(Ok)).try_flatten().boxed()

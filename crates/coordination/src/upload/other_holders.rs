@@ -33,7 +33,9 @@ impl UploadService {
         // Weak, so that a peer that stops during the pauses can close its stores.
         let roster = Arc::downgrade(&self.roster);
         cluster_runtime::spawn(async move {
-            let (roster, pin, receivers) = (&roster, &pin, &unchecked_beside);
+            let roster = &roster;
+            let pin = &pin;
+            let receivers = &unchecked_beside;
             let tell = |peer: PeerId| async move {
                 // A copy that is known to be damaged need not wait for its next attempt.
                 if let Some(roster) = roster.upgrade() {

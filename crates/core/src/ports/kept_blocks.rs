@@ -1,7 +1,7 @@
 //! The interface for managing uploaded blocks that are protected from garbage collection until their content is pinned
 //! (reference/behaviour.md#blocks-on-their-way).
 
-use super::{BoxFuture, cluster_api::Answer, content::LongCid, ipfs_error::IpfsError, kept_roots::KeptRoots};
+use super::{BoxFuture, content::LongCid, ipfs_error::IpfsError, kept_roots::KeptRoots};
 use crate::{UnixMillis, inventory::KuboState};
 
 /// A finished upload, whose blocks are protected from garbage collection until it is released.
@@ -55,9 +55,15 @@ pub trait KeptBlocks: Send + Sync + 'static {
     }
 
     /// Runs a follower's garbage `collection` so that it takes only blocks which this peer has given up. A volunteer's Kubo
-    /// has others too; the embedded node has not.
-    fn spare_foreign_blocks<'a>(&'a self, collection: Answer<'a, ()>) -> Answer<'a, ()> {
-        collection
+    /// has others too; the embedded node has not. `collection` returns whether it has succeeded.
+    fn spare_foreign_blocks<'a>(
+        &'a self,
+        collection: BoxFuture<'a, bool>,
+    ) -> BoxFuture<'a, Result<(), IpfsError>> {
+        Box::pin(async move {
+            collection.await;
+            Ok(())
+        })
     }
 
     /// Returns whether a pin of the daemon is there only to protect an upload.

@@ -2,6 +2,7 @@
 
 mod backup;
 mod bad_disk;
+mod clocks;
 mod disk_recovery;
 mod kill9;
 mod node_disk_full;

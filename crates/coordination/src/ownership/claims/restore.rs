@@ -24,7 +24,8 @@ impl ClaimService {
                 cause: "it is in the pinset".to_owned(),
             });
         }
-        let (wanted, asking) = (key.clone(), caller.clone());
+        let wanted = key.clone();
+        let asking = caller.clone();
         let Some(found) = self.pinset.view(move |view| ended::find(view, &wanted, &asking, now())).await?
         else {
             return Err(ApiError::NotFound(format!(
@@ -78,7 +79,8 @@ impl ClaimService {
     async fn former_holders(&self, key: PinKey) -> Result<Vec<PeerId>, ApiError> {
         let removed = self.pinset.view(move |view| removed::get(view, &key, now())).await?;
         let mut holders = removed.map(|removed| removed.pin.allocations).unwrap_or_default();
-        let (may_hold, leaving) = (self.roster.may_hold(), self.roster.departing());
+        let may_hold = self.roster.may_hold();
+        let leaving = self.roster.departing();
         holders.retain(|peer| may_hold(peer) && !leaving.contains(peer));
         Ok(holders)
     }

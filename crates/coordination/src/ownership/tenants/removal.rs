@@ -22,7 +22,8 @@ use std::sync::Arc;
 /// A request can begin at any moment. So an empty tenant is suspended on all writers, and checked again. A request that stores
 /// something looks at the suspension afterwards: either it fails, or the second check finds what it has stored.
 pub(super) async fn remove(sync_status: Arc<SyncStatus>, owner: Owner, force: bool) -> Result<(), ApiError> {
-    let (sync_status, owner) = (&*sync_status, &owner);
+    let sync_status = &*sync_status;
+    let owner = &owner;
     if force {
         return write_removal(sync_status, owner, None).await;
     }

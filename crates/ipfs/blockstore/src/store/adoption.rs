@@ -34,7 +34,8 @@ impl BlockStore {
         mut next_page: impl FnMut() -> Result<Option<Vec<(Cid, PinDepth)>>>,
         cancel: &Cancel,
     ) -> Result<()> {
-        let (were_unknown, reloads_before) = (self.has_unknown_pins()?, self.packs()?.reloads());
+        let were_unknown = self.has_unknown_pins()?;
+        let reloads_before = self.packs()?.reloads();
         let (mut batch, is_damaged) = (Batch::new(), self.row(META, READ_DAMAGE)?.is_some());
         // Also if the pins count as known: an index from a backup may lack a pin whose blocks it has.
         while self.adopt_page(&mut next_page, is_damaged)? {

@@ -10,7 +10,6 @@ use cluster_core::{
     inventory::KuboState,
     ports::{
         BoxFuture,
-        cluster_api::Answer,
         ipfs_connector::{IpfsError, IpfsPinStatus},
         kept_blocks::{KeptBlocks, KeptStream},
     },
@@ -78,7 +77,10 @@ impl KeptBlocks for Kubo {
         Box::pin(self.release_guards(&stream.id))
     }
 
-    fn spare_foreign_blocks<'a>(&'a self, collection: Answer<'a, ()>) -> Answer<'a, ()> {
+    fn spare_foreign_blocks<'a>(
+        &'a self,
+        collection: BoxFuture<'a, bool>,
+    ) -> BoxFuture<'a, Result<(), IpfsError>> {
         self.shield_during(collection)
     }
 }

@@ -12,7 +12,7 @@ use crate::kubo::Kubo;
 use cid::Cid;
 use cluster_core::{
     PinDepth, UnixMillis,
-    ports::{cluster_api::Answer, ipfs_connector::IpfsError},
+    ports::{BoxFuture, ipfs_connector::IpfsError},
 };
 use cluster_unixfs::{
     HashFunction, LongCid,
@@ -40,22 +40,27 @@ fn fingerprint(cid: &LongCid) -> Fingerprint {
 
 impl Kubo {
     /// See [`KeptBlocks::spare_foreign_blocks`](cluster_core::ports::KeptBlocks::spare_foreign_blocks).
-    pub(super) fn shield_during<'a>(&'a self, collection: Answer<'a, ()>) -> Answer<'a, ()> {
-        let (Some(given_up), Some(records)) = (&self.given_up, &self.kept) else { return collection };
+    pub(super) fn shield_during<'a>(
+        &'a self,
+        collection: BoxFuture<'a, bool>,
+    ) -> BoxFuture<'a, Result<(), IpfsError>> {
         Box::pin(async move {
+            let (Some(given_up), Some(records)) = (&self.given_up, &self.kept) else {
+                collection.await;
+                return Ok(());
+            };
             let noted = given_up.read().await?;
             let garbage = self.blocks_below(&noted.roots).await?;
             let record = records.begin();
             let collected = match self.shield_all_but(garbage, &record).await {
-                Ok(()) => collection.await,
-                Err(error) => Err(error.into()),
+                Ok(()) => Ok(collection.await),
+                Err(error) => Err(error),
             };
             // If this fails, the shields are released later, like the guards of an interrupted upload.
             if record.exists() {
                 _ = self.release_guards(record.id()).await;
             }
-            collected?;
-            Ok(given_up.forget(noted).await?)
+            if collected? { given_up.forget(noted).await } else { Ok(()) }
         })
     }
 

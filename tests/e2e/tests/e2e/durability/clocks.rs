@@ -1,0 +1,72 @@
+//! Peers whose clocks are wrong (reference/behaviour.md#clocks).
+
+use cluster_e2e::operator::{script, script_of, tenant, until_ok};
+use cluster_testkit::{cluster::Cluster, peer::Holder::Node};
+
+#[test]
+#[ignore = "needs faketime"]
+fn a_clock_that_is_ahead_expires_nothing_and_holds_up_nobody() {
+    let mut fleet = Cluster::start("crdt", &[Node, Node, Node], &[]).unwrap();
+    let add = "echo kept | ctl add -Q --wait --expire-in 2160h -";
+    let kept = script(&fleet.members[0], add).ok();
+    let wrong = &mut fleet.members[2].peer;
+    wrong.shift_clock("+365d");
+    wrong.stop().and_then(|()| wrong.start()).unwrap();
+    let named = format!("ctl health content | grep '{}.* ahead of the other writers'", wrong.id());
+    for member in &fleet.members {
+        until_ok(member, &format!("set +o pipefail; {named}"));
+    }
+    script(&fleet.members[0], "ctl pin add --no-status --expire-in 3s bafkqaaa").ok();
+    until_ok(&fleet.members[0], &format!("test \"$(ctl pin ls | cut -d ' ' -f 1)\" = {kept}"));
+}
+
+#[test]
+#[ignore = "needs faketime"]
+fn a_clock_that_is_behind_shortens_no_life() {
+    let mut fleet = Cluster::start("crdt", &[Node, Node, Node], &[]).unwrap();
+    for member in &mut fleet.members[1..] {
+        member.peer.shift_clock("+365d");
+        member.peer.stop().and_then(|()| member.peer.start()).unwrap();
+    }
+    let behind = &fleet.members[0];
+    until_ok(behind, "set +o pipefail; ctl health content | grep 'behind the other writers'");
+    for form in ["", "--shard"] {
+        let add = format!("echo late | ctl add {form} --replication 1 --expire-in 2160h - >said 2>&1");
+        script(behind, &format!("{add} || true; grep 'before current time' said")).ok();
+    }
+}
+
+#[test]
+#[ignore = "needs faketime"]
+fn a_leader_whose_clock_is_behind_holds_up_no_claim() {
+    let mut fleet = Cluster::start("raft", &[Node, Node, Node], &[]).unwrap();
+    let token = tenant(&fleet.members[0], "acme", "");
+    for member in &mut fleet.members[1..] {
+        member.peer.shift_clock("+1d");
+        member.peer.stop().and_then(|()| member.peer.start()).unwrap();
+    }
+    let right = &fleet.members[1];
+    until_ok(right, "set +o pipefail; ctl health content | grep 'behind the other writers'");
+    until_ok(right, &format!("CLUSTER_TOKEN={token} ctl pin add --no-status --expire-in 24h3s bafkqaaa"));
+    until_ok(right, "test $(ctl pin ls | wc -l) = 0");
+}
+
+#[test]
+#[ignore = "needs faketime"]
+fn a_voter_that_boots_with_its_clock_ahead_expires_no_claim() {
+    let mut fleet = Cluster::start("raft", &[Node, Node, Node], &[]).unwrap();
+    let token = tenant(&fleet.members[0], "acme", "");
+    script_of(&fleet.members[0], &token, "ctl pin add --no-status --expire-in 2160h bafkqaaa").ok();
+    for member in &mut fleet.members {
+        member.peer.stop().unwrap();
+    }
+    fleet.members[0].peer.shift_clock("+365d");
+    let [ahead, right, _] = &mut fleet.members[..] else { panic!("no three members") };
+    std::thread::scope(|scope| {
+        scope.spawn(|| right.peer.start().unwrap());
+        ahead.peer.start().unwrap();
+        until_ok(ahead, "ctl pin add --no-status bafkqaaa");
+    });
+    script(ahead, "ctl pin rm --no-status bafkqaaa || true").ok();
+    script_of(right, &token, "ctl pin ls | grep bafkqaaa").ok();
+}
