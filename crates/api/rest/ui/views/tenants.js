@@ -132,7 +132,8 @@ function actions(tenant) {
       Form,
       { submit: "Remove tenant", kind: "danger", onSubmit, onCancel: close },
       h("p", null, "Its tokens stop working. Its past usage stays, for billing."),
-      pins > 0 && checkbox(`Unpin its ${count(pins, "pin")}.`, "force", "cluster-ctl tenant restore undoes this for 7 days."),
+      pins > 0 &&
+        checkbox(`Unpin its ${count(pins, "pin")}.`, "force", "cluster-ctl tenant restore undoes this for 7 days."),
     );
   return [
     h(DialogButton, {
