@@ -6,9 +6,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 const published = (path) => readFileSync(new URL(`node_modules/preact/${path}`, import.meta.url), "utf8");
 
 const FILES = {
-  "preact.js": published("dist/preact.module.js"),
+  "preact.js": published("dist/preact.mjs"),
   // A bare import would need an import map, which the page's policy forbids.
-  "hooks.js": published("hooks/dist/hooks.module.js").replace('from"preact"', 'from"./preact.js"'),
+  "hooks.js": published("hooks/dist/hooks.mjs").replace('from"preact"', 'from"./preact.js"'),
   "LICENSE.txt": published("LICENSE"),
 };
 

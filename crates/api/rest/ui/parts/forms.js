@@ -20,7 +20,8 @@ export function checkbox(label, name, meaning, defaultChecked = false) {
 }
 
 /**
- * @param {string} label @param {import("../vendor/preact.js").SelectHTMLAttributes<HTMLSelectElement>} select
+ * @param {string} label
+ * @param {Pick<import("../vendor/preact.js").SelectHTMLAttributes, "name" | "value" | "onChange">} select
  * @param {Record<string, string>} options the label of each value
  */
 export function choice(label, select, options) {

@@ -26,7 +26,7 @@ import { ownerLine } from "../parts/cluster.js";
 import { rowActions } from "../parts/file-actions.js";
 import { fileIcon, useTypes } from "../parts/file-icon.js";
 import { Action, choice, field } from "../parts/forms.js";
-import { useEffect, useState } from "../vendor/hooks.js";
+import { useEffect, useLayoutEffect, useState } from "../vendor/hooks.js";
 import { Fragment, h } from "../vendor/preact.js";
 import { NewPinButton } from "./pin-forms.js";
 import { restore } from "./removed.js";
@@ -211,7 +211,8 @@ export function Pins({ query }) {
   /** @param {Record<string, string>} change */
   const show = (change) => location.replace(linkTo("pins", { search, filter, tenant, order, ...change }));
   useEffect(() => setTyped((old) => (old.trim() === search ? old : search)), [search]);
-  useEffect(() => {
+  // The timer must stop as soon as the view is left. Preact cleans up after `useEffect` only once it has painted.
+  useLayoutEffect(() => {
     if (typed.trim() === search) return;
     const timer = setTimeout(
       () => location.replace(linkTo("pins", { search: typed.trim(), filter, tenant, order })),
