@@ -24,27 +24,37 @@ jobs:
       image: rust:trixie
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       # The tests build Kubo.
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v7
         with:
           go-version-file: tests/fixtures/kubo/go.mod
           cache-dependency-path: tests/fixtures/kubo/go.sum
+      # The web page's checks and the tested clients need a newer Node.js than Debian has.
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: apt-get update -qq && apt-get install -y -qq procps python3-venv
+      - run: apt-get update -qq && apt-get install -y -qq procps
       # .ci/run installs its tools and two older Kubos from conda-forge.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
+      # setup-python has no builds for Debian. The venv keeps conda's other programs out of PATH.
+      - name: Install Python
+        run: |
+          micromamba create -q -y -p /opt/conda-python --override-channels -c conda-forge "python=$(cat .python-version)"
+          /opt/conda-python/bin/python -m venv /opt/python
+          echo /opt/python/bin >>"$GITHUB_PATH"
       - run: .ci/run
 
   advisories:
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       # The gate checks licences and sources. This needs a network, for the RustSec database.
@@ -55,7 +65,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       # The gate only mutates the seeds. Coverage guidance needs a build of its own.
@@ -67,7 +77,7 @@ jobs:
     # The programs need a C library at least as new as this one.
     container: rust:bookworm
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       # The packages take their commit and the time of their files from Git.
@@ -76,7 +86,7 @@ jobs:
       - run: rustup target add aarch64-unknown-linux-gnu
       - run: cargo package-release
       - run: cargo package-release --target aarch64-unknown-linux-gnu
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: packages
           path: target/dist
@@ -106,7 +116,7 @@ jobs:
       # Windows has no assembler for aws-lc.
       AWS_LC_SYS_PREBUILT_NASM: 1
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: cargo build --locked ${{ matrix.programs }}
@@ -116,7 +126,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       # The gate checks the links between pages. In the book they work only if SUMMARY.md lists their target.
@@ -126,9 +136,9 @@ jobs:
           git ls-files '*.md' ':!SUMMARY.md' | while read -r page; do
             grep -qF "($page)" SUMMARY.md || { echo "SUMMARY.md lacks $page"; exit 1; }
           done
-      - run: cargo install --locked mdbook --version 0.5.2
+      - run: cargo install --locked mdbook --version 0.5.4
       - run: mdbook build docs
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: book
           path: target/book
