@@ -1,5 +1,5 @@
 # docker build -f docs/install/Dockerfile -t cluster .     (from the top of the repository)
-FROM rust:1.95-bookworm AS build
+FROM rust:1.100-bookworm AS build
 WORKDIR /source
 COPY . .
 RUN cargo build --release --locked --package cluster-service --package cluster-ctl --package cluster-follow
