@@ -32,6 +32,8 @@ mod table;
 mod text;
 mod waiting;
 
+#[cfg(feature = "libp2p")]
+use cluster_same_features as _;
 use failure::Failure;
 use std::process::ExitCode;
 

@@ -5,6 +5,7 @@ mod program;
 
 use cluster_config::Environment;
 use cluster_daemon::{doctor::Report, logging, memory, say};
+use cluster_same_features as _;
 use program::Parsed;
 use std::process::ExitCode;
 

@@ -1,6 +1,6 @@
 //! The X25519 keys of age.
 
-use bech32::{FromBase32, ToBase32, Variant};
+use bech32::{Bech32, Hrp};
 use cluster_core::pasted::{bare, joined};
 use cluster_core::{ClusterSecret, PeerId, text};
 use curve25519_dalek::edwards::CompressedEdwardsY;
@@ -13,7 +13,9 @@ use std::{
 };
 use zeroize::Zeroizing;
 
-pub use age::x25519::Recipient;
+/// A public key.
+#[expect(deprecated, reason = "the key of a peer is an Ed25519 key, which gives no post-quantum one")]
+pub type Recipient = age::x25519::Recipient;
 
 /// Keeps the derived key apart from other uses of the secret. Old backups depend on it, so it never changes.
 const CONTEXT: &str = "ipfs-cluster-rs backup key 1";
@@ -47,6 +49,7 @@ pub struct Identity(pub(crate) age::x25519::Identity);
 
 impl Identity {
     /// Makes a random key.
+    #[expect(deprecated, reason = "as for `Recipient`")]
     pub fn generate() -> Self {
         Self(age::x25519::Identity::generate())
     }
@@ -76,7 +79,7 @@ impl Identity {
 
     fn of_scalar(key: &[u8]) -> Result<Self, KeyError> {
         // age takes a key only as text.
-        let text = bech32::encode("age-secret-key-", key.to_base32(), Variant::Bech32);
+        let text = bech32::encode_upper::<Bech32>(Hrp::parse_unchecked("age-secret-key-"), key);
         Self::parse(&Zeroizing::new(text.or(Err(KeyError::NoIdentity))?))
     }
 
@@ -117,15 +120,14 @@ fn peer_key_in(text: &str) -> Option<Keypair> {
 pub fn recipient_of(peer: &PeerId) -> Option<Recipient> {
     let key = PublicKey::try_decode_protobuf(peer.as_ref().digest()).ok()?.try_into_ed25519().ok()?;
     let point = CompressedEdwardsY(key.to_bytes()).decompress()?.to_montgomery();
-    parse_recipient(&bech32::encode("age", point.as_bytes().to_base32(), Variant::Bech32).ok()?).ok()
+    parse_recipient(&bech32::encode::<Bech32>(Hrp::parse_unchecked("age"), point.as_bytes()).ok()?).ok()
 }
 
 /// Parses a public key.
 ///
 /// It refuses a point of low order, at which age would panic.
 fn parse_recipient(text: &str) -> Result<Recipient, KeyError> {
-    let point =
-        bech32::decode(text).ok().and_then(|(_, data, _)| Vec::from_base32(&data).ok()?.try_into().ok());
+    let point = bech32::decode(text).ok().and_then(|(_, data)| data.try_into().ok());
     let is_sound = point.is_some_and(|point| x25519_dalek::x25519([1; 32], point) != [0; 32]);
     text.parse().ok().filter(|_| is_sound).ok_or(KeyError::NoRecipient)
 }

@@ -47,7 +47,7 @@ fn only_a_whole_file_with_the_right_key_is_read() {
 
 #[test]
 fn a_recipient_of_low_order_is_refused() {
-    let zero = bech32::encode("age", bech32::ToBase32::to_base32(&[0; 32]), bech32::Variant::Bech32).unwrap();
+    let zero = bech32::encode::<bech32::Bech32>(bech32::Hrp::parse_unchecked("age"), &[0; 32]).unwrap();
     assert!(parse_recipients(&zero).is_err());
 }
 

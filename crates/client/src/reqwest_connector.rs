@@ -42,7 +42,8 @@ impl ReqwestConnector {
     ) -> Result<Self, TransportError> {
         // Install `ring` as the rustls crypto provider. This only fails if the application has already installed a
         // provider.
-        _ = rustls::crypto::ring::default_provider().install_default();
+        #[expect(deprecated, reason = "it has no post-quantum key exchange")]
+        let _ = rustls::crypto::ring::default_provider().install_default();
         let builder = || {
             let builder =
                 reqwest::Client::builder().connect_timeout(CONNECT_TIMEOUT).pool_idle_timeout(KEEP_UNUSED);

@@ -22,7 +22,7 @@ use cluster_config::{
 use cluster_core::{ClusterSecret, Multiaddr};
 use cluster_datastore::EngineKind;
 use cluster_runtime::{PRIVATE, make_private_folder, replace_keeping_copy};
-use rand::{TryRngCore, rngs::OsRng};
+use rand::{TryRng, rngs::SysRng};
 use std::{
     collections::BTreeSet,
     fmt::Write,
@@ -289,7 +289,9 @@ fn configure(
         config.cluster.secret_file = None;
     } else if !is_secret_given(&config, environment) {
         let mut bytes = Zeroizing::new([0; 32]);
-        OsRng.try_fill_bytes(&mut *bytes).map_err(|error| InitError::Random(std::io::Error::other(error)))?;
+        SysRng
+            .try_fill_bytes(&mut *bytes)
+            .map_err(|error| InitError::Random(std::io::Error::other(error)))?;
         config.cluster.secret = Some(ClusterSecret::from_bytes(*bytes));
     }
     let named = peers_named(peers);

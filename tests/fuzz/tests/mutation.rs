@@ -1,6 +1,6 @@
 //! Mutation fuzzing with a fixed seed. Unlike `cargo xtask fuzz`, it needs no instrumented build, and a failure repeats.
 
-use rand::{Rng as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
+use rand::{RngExt as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 use stats_alloc::{INSTRUMENTED_SYSTEM, Region, StatsAlloc};
 use std::{alloc::System, fs, panic::catch_unwind, path::Path};
 

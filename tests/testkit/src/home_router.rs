@@ -1,5 +1,4 @@
 //! A fake home router that speaks PCP, NAT-PMP or UPnP, and prints the requested ports to stdout.
-#![expect(clippy::unwrap_used, reason = "a panic fails the test that runs the router")]
 
 use std::{
     io::{BufRead, BufReader, Read, Write},

@@ -131,7 +131,7 @@ impl Cache {
         if !file.file_type().is_file() || self.state.lock().files.is_empty() {
             return None;
         }
-        let found = file.metadata().ok()?;
+        let found = file.path().symlink_metadata().ok()?;
         let key = self.key(name, &found)?;
         let State { files, links, .. } = &mut *self.state.lock();
         let entry = files.get_mut(&key)?;

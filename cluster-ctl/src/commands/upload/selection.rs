@@ -9,6 +9,9 @@ use std::{
 };
 use walkdir::{DirEntry, WalkDir};
 
+/// A walk keeps at most so many folders open, or a deep tree would use up the file descriptors.
+const OPEN_FOLDERS: usize = 32;
+
 /// Which entries of folders are added.
 #[derive(Debug, Args)]
 pub(crate) struct SelectionArgs {
@@ -83,7 +86,7 @@ impl Selection {
     }
 
     /// Returns `root` and all selected entries below it, sorted by name. A folder comes before its entries.
-    pub(crate) fn walk(&self, root: &Path) -> impl Iterator<Item = walkdir::Result<DirEntry>> {
+    pub(crate) fn walk(&self, root: &Path) -> impl Iterator<Item = Result<DirEntry, walkdir::Error>> {
         self.walk_noting(root, |_| ())
     }
 
@@ -92,10 +95,10 @@ impl Selection {
         &self,
         root: &Path,
         mut on_hidden: impl FnMut(&Path),
-    ) -> impl Iterator<Item = walkdir::Result<DirEntry>> {
+    ) -> impl Iterator<Item = Result<DirEntry, walkdir::Error>> {
         let depth = if self.is_recursive { usize::MAX } else { 0 };
         let walk = WalkDir::new(root).follow_links(false).follow_root_links(false).max_depth(depth);
-        walk.sort_by_file_name().into_iter().filter_entry(move |entry| {
+        walk.max_open(OPEN_FOLDERS).sort_by_file_name().into_iter().filter_entry(move |entry| {
             let below = entry.path().strip_prefix(root).unwrap_or_else(|_| entry.path());
             let is_wanted = || !self.rules.matched(below, entry.file_type().is_dir()).is_ignore();
             let is_hidden = match (self.hidden, entry.file_name().as_encoded_bytes()) {

@@ -127,7 +127,8 @@ fn checked_size(entry: &DirEntry, selection: &Selection) -> Result<u64, String> 
         let size = File::open(entry.path()).and_then(|file| Ok(file.metadata()?.len()));
         return size.map_err(|error| format!("{path}: {error}"));
     }
-    let what = match special_file(kind) {
+    let found = entry.path().symlink_metadata().map_err(|error| format!("{path}: {error}"))?;
+    let what = match special_file(found.file_type()) {
         Some(SpecialFile::Socket) => "a socket",
         Some(SpecialFile::Pipe) => "a named pipe; to add its content, give it as an argument of its own",
         _ => "a device",

@@ -88,9 +88,10 @@ impl IpfsDaemon {
         let tls = match https || has_tls_proxy {
             true => ClientConfig::with_platform_verifier()?,
             // Plain HTTP needs no CA certificates. Loading them is slow, and fails on systems that have none.
-            false => {
-                ClientConfig::builder().with_root_certificates(RootCertStore::empty()).with_no_client_auth()
-            }
+            false => ClientConfig::builder_with_provider(cluster_runtime::tls_cryptography())
+                .with_safe_default_protocol_versions()?
+                .with_root_certificates(RootCertStore::empty())
+                .with_no_client_auth(),
         };
         let proxy_authorization = via.authorization();
         let tcp = TcpConnector::new(via, tls.clone());

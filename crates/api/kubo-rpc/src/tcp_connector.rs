@@ -41,7 +41,7 @@ pub(crate) enum Via {
 impl Via {
     pub(crate) fn from_environment(daemon: &Uri) -> Self {
         let proxy = cluster_http_proxy::proxy_for(&daemon.to_string());
-        match proxy.and_then(|url| Matcher::builder().all(url).build().intercept(daemon)) {
+        match proxy.and_then(|url| Matcher::builder().all(url).build_lossy().intercept(daemon)) {
             None => Self::Direct,
             Some(proxy) if proxy.uri().scheme_str() == Some("socks5h") => Self::Socks(proxy),
             Some(proxy) if daemon.scheme() == Some(&Scheme::HTTPS) => Self::Tunnel(proxy),

@@ -11,7 +11,6 @@ use error::TlsError;
 use std::{sync::Arc, time::Duration};
 use tokio_rustls::rustls::{
     ServerConfig,
-    crypto::ring,
     server::{ClientHello, ResolvesServerCert},
     sign::CertifiedKey,
 };
@@ -91,7 +90,7 @@ impl Tls {
 }
 
 pub(crate) fn settings(certificates: Arc<dyn ResolvesServerCert>) -> Result<Arc<ServerConfig>, TlsError> {
-    let mut config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    let mut config = ServerConfig::builder_with_provider(cluster_runtime::tls_cryptography())
         .with_safe_default_protocol_versions()
         .map_err(TlsError::Library)?
         .with_no_client_auth()

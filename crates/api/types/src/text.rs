@@ -81,15 +81,27 @@ macro_rules! text {
 
 text!(
     /// A CID as a string. An undefined CID is empty and serializes as `null`.
-    CidText, Cid, NotACid, parse_cid, |cid| with_cid_text(cid, |text| CidText::from(text))
+    CidText,
+    Cid,
+    NotACid,
+    parse_cid,
+    |cid| with_cid_text(cid, |text| CidText::from(text))
 );
 text!(
     /// A libp2p peer ID as a string.
-    PeerText, PeerId, NotAPeerId, str::parse::<PeerId>, |peer: &PeerId| peer.to_string().into()
+    PeerText,
+    PeerId,
+    NotAPeerId,
+    str::parse::<PeerId>,
+    |peer: &PeerId| peer.to_string().into()
 );
 text!(
     /// A multiaddress as a string.
-    AddrText, Multiaddr, NotAnAddress, str::parse::<Multiaddr>, |address: &Multiaddr| address.to_string().into()
+    AddrText,
+    Multiaddr,
+    NotAnAddress,
+    str::parse::<Multiaddr>,
+    |address: &Multiaddr| address.to_string().into()
 );
 
 impl CidText {

@@ -261,9 +261,7 @@ impl OpenRemovalRow {
 
     /// Decodes a row; `None` when it is malformed.
     pub fn decode(row: &[u8]) -> Option<Self> {
-        let heads =
-            RowReader::new(row, VERSION)?.rest().chunks_exact(32).filter_map(BlockId::from_slice).collect();
-        Some(Self { heads })
+        Some(Self { heads: block_ids(RowReader::new(row, VERSION)?.rest()).collect() })
     }
 }
 
@@ -320,7 +318,7 @@ impl WalkRow {
         let missing = reader.int()?;
         let count = reader.int()?;
         let waits_for = (0..count).map(|_| reader.int()).collect::<Option<Vec<_>>>()?;
-        let covers = reader.rest().chunks_exact(32).filter_map(BlockId::from_slice).collect();
+        let covers = block_ids(reader.rest()).collect();
         Some(Self { root, missing, waits_for, covers, first, has_followers })
     }
 }
@@ -357,4 +355,8 @@ pub(super) fn max_priority(view: &dyn Snapshot) -> Result<u64, StoreError> {
 /// Reads the number that the next walk gets.
 pub(super) fn next_walk(view: &dyn Snapshot) -> Result<u64, StoreError> {
     Ok(view.get(Tree::Meta, NEXT_WALK_KEY)?.as_deref().and_then(decode_int).unwrap_or(1))
+}
+
+fn block_ids(bytes: &[u8]) -> impl Iterator<Item = BlockId> {
+    bytes.as_chunks::<32>().0.iter().filter_map(|id| BlockId::from_slice(id))
 }

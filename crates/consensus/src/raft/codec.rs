@@ -144,7 +144,7 @@ pub(super) fn read_vote(row: &[u8]) -> Option<Vote> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rand::{Rng, SeedableRng};
+    use rand::{RngExt, SeedableRng};
     use rand_chacha::ChaCha8Rng;
 
     fn nodes(random: &mut ChaCha8Rng) -> BTreeSet<NodeId> {

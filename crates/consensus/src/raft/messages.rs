@@ -369,7 +369,7 @@ impl Answer {
             13 => Self::Changed(row.int()?),
             14 => {
                 let (is_voter, is_known) = (flag(&mut row)?, flag(&mut row)?);
-                Self::Lag { is_voter, lag: Some(row.int()?).filter(|_| is_known) }
+                Self::Lag { is_voter, lag: is_known.then_some(row.int()?) }
             }
             15 => Self::Refused(ChangeRefused::read(&mut row)?),
             16 => Self::Done,

@@ -2,7 +2,7 @@
 
 use cluster_runtime::{Spawned, TaskGone, simulation, spawn};
 use openraft::{AsyncRuntime, OptionalSend, TokioRuntime, async_runtime::Instant};
-use rand_of_openraft::{SeedableRng as _, rngs::SmallRng};
+use rand::{SeedableRng as _, rngs::SmallRng};
 use std::{
     future::Future,
     ops::{Add, AddAssign, Sub, SubAssign},

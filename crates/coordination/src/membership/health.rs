@@ -204,7 +204,6 @@ impl HealthApi for Health {
             let views = join_all(members.iter().map(|member| {
                 let calls = self.roster.calls(*member);
                 async move {
-                    // With an async closure here, rustc 1.95 panics in incremental builds.
                     let peers = calls.peers().filter_map(|peer| std::future::ready(peer.ok()));
                     let peers = peers.collect::<Vec<_>>().await;
                     let swarm = match peers.iter().find(|peer| peer.id == *member) {

@@ -94,10 +94,7 @@ impl Informers {
     /// count only what they have allocated themselves.
     pub(crate) fn on_stored(&self, bytes: u64) {
         let take = |slack: u64| Some(slack.checked_sub(bytes).unwrap_or(u64::MAX));
-        if self
-            .slack
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, take)
-            .is_ok_and(|slack| slack < bytes)
+        if self.slack.try_update(Ordering::Relaxed, Ordering::Relaxed, take).is_ok_and(|slack| slack < bytes)
         {
             self.publish_all_now();
         }

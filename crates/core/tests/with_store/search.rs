@@ -18,7 +18,7 @@ use cluster_core::{
     },
 };
 use cluster_datastore::MemoryStore;
-use rand::{Rng, SeedableRng, seq::IndexedRandom};
+use rand::{RngExt, SeedableRng, seq::IndexedRandom};
 use rand_chacha::ChaCha8Rng;
 use std::{collections::BTreeSet, path::Path, sync::Arc, time::Duration};
 

@@ -14,7 +14,7 @@ use cluster_core::{
     },
 };
 use cluster_datastore::MemoryStore;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use std::{collections::BTreeSet, ops::Range, path::Path, sync::Arc};
 

@@ -5,7 +5,7 @@ use cluster_unixfs::{
     links::{links, stated_size},
     node::DagWriter,
 };
-use rand::{Rng, SeedableRng, rngs::StdRng, seq::SliceRandom};
+use rand::{RngExt, SeedableRng, rngs::StdRng, seq::SliceRandom};
 use std::collections::{BTreeMap, BTreeSet};
 
 const LIMIT: u64 = 4000;

@@ -8,7 +8,7 @@
 use cluster_unixfs::{
     AddFlags, Attributes, Chunk, ChunkBuffer, FileImport, FileTree, LeafFormat, Options, Profile,
 };
-use rand::{RngCore as _, SeedableRng as _};
+use rand::{Rng as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 use std::{collections::VecDeque, hint::black_box, sync::mpsc, thread, time::Instant};
 

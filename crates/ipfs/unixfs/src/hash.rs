@@ -173,12 +173,14 @@ fn shake_256(data: &[u8]) -> Digest {
 }
 
 fn blake2b(data: &[u8], length: usize) -> Digest {
-    use blake2::digest::{Update as _, VariableOutput as _};
+    use blake2::Blake2bVarCore;
+    use blake2::digest::block_api::{Buffer, UpdateCore as _, VariableOutputCore as _};
     let mut bytes = [0; 64];
-    // Neither call can fail: `length` comes from a blake2b multihash code, so it is always valid.
-    if let Ok(mut hasher) = blake2::Blake2bVar::new(length) {
-        hasher.update(data);
-        let _ = hasher.finalize_variable(&mut bytes[..length]);
+    // This cannot fail: `length` comes from a blake2b multihash code, so it is always valid.
+    if let Ok(mut hasher) = Blake2bVarCore::new(length) {
+        let mut buffer = Buffer::<Blake2bVarCore>::default();
+        buffer.digest_blocks(data, |blocks| hasher.update_blocks(blocks));
+        hasher.finalize_variable_core(&mut buffer, (&mut bytes).into());
     }
     Digest { bytes, length }
 }

@@ -5,7 +5,6 @@ use cluster_core::UnixMillis;
 use instant_acme::CertificateIdentifier;
 use rustls::{
     client::verify_server_name,
-    crypto::ring,
     pki_types::{CertificateDer, PrivateKeyDer, ServerName, pem::PemObject},
     server::ParsedCertificate,
     sign::CertifiedKey,
@@ -74,7 +73,7 @@ impl Certificate {
         let chain: Vec<_> = CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<_, _>>().ok()?;
         subject.0.iter().all(|name| covers(pem.as_bytes(), name)).then_some(())?;
         let secret = PrivateKeyDer::from_pem_slice(pem.as_bytes()).ok()?;
-        let key = Arc::new(CertifiedKey::from_der(chain, secret, &ring::default_provider()).ok()?);
+        let key = Arc::new(CertifiedKey::from_der(chain, secret, &cluster_runtime::tls_cryptography()).ok()?);
         Some(Self { key, validity: Validity::of_pem(pem.as_bytes())?, pem })
     }
 
@@ -98,8 +97,8 @@ mod tests {
         let make =
             || rcgen::generate_simple_self_signed(["*.a.example", "3fff::1"].map(String::from)).unwrap();
         let (one, other) = (make(), make());
-        let is_taken = |key: &rcgen::CertifiedKey, name: &str| {
-            let pem = Zeroizing::new(key.key_pair.serialize_pem() + &one.cert.pem());
+        let is_taken = |key: &rcgen::CertifiedKey<rcgen::KeyPair>, name: &str| {
+            let pem = Zeroizing::new(key.signing_key.serialize_pem() + &one.cert.pem());
             Certificate::parse(pem, &Subject(vec![name.to_owned()])).is_some()
         };
         assert!(is_taken(&one, "*.a.example") && is_taken(&one, "3fff::1"));

@@ -54,8 +54,8 @@ impl XSalsa20 {
             &subkey[16..],
             &CONSTANT[12..],
         ];
-        for (word, bytes) in words.iter_mut().zip(parts.concat().chunks_exact(4)) {
-            *word = bytes.iter().rev().fold(0, |word, byte| word << 8 | u32::from(*byte));
+        for (word, bytes) in words.iter_mut().zip(parts.concat().as_chunks().0) {
+            *word = u32::from_le_bytes(*bytes);
         }
         Self { words, next_block: 0, key_stream: Box::default(), used: BUFFER_SIZE }
     }

@@ -39,9 +39,9 @@ impl Stop {
     pub fn report(&self) -> ExitCode {
         match self {
             Self::Version(text) => {
-                print(io::stdout().lock(), text, ExitCode::SUCCESS);
+                let status = print(io::stdout().lock(), text, ExitCode::SUCCESS);
                 // Scripts for Go IPFS Cluster read the standard output, so our own version stays out of it.
-                print(io::stderr().lock(), &format!("ipfs-cluster-rs {SUITE_VERSION}\n"), ExitCode::SUCCESS)
+                print(io::stderr().lock(), &format!("ipfs-cluster-rs {SUITE_VERSION}\n"), status)
             }
             Self::Show(text) | Self::NoCommand(text) => print(io::stdout().lock(), text, ExitCode::SUCCESS),
             Self::Usage(text) => print(io::stdout().lock(), text, ExitCode::FAILURE),

@@ -48,7 +48,7 @@ pub use standby::start_standby_thread;
 #[cfg(unix)]
 pub use stop_signal::StopSignal;
 pub use tasks::{OnEnd, Tasks, delay_after, round};
-pub use tls::choose_tls_cryptography;
+pub use tls::{choose_tls_cryptography, tls_cryptography};
 pub use traces::{begin_traces, collects_traces};
 pub use tracker_port::TrackerPort;
 pub use worker_thread::WorkerThread;

@@ -1,8 +1,16 @@
 //! Chooses the cryptography library for TLS.
 
-/// Installs `ring` as the process-wide rustls crypto provider, unless a provider is already installed. `ring` is used
-/// because libp2p depends on it anyway. Call this before creating an HTTP client.
+use rustls::crypto::CryptoProvider;
+use std::sync::Arc;
+
+/// Returns `ring` as a provider for rustls. It is used because libp2p depends on it anyway.
+#[expect(deprecated, reason = "it has no post-quantum key exchange")]
+pub fn tls_cryptography() -> Arc<CryptoProvider> {
+    Arc::new(rustls::crypto::ring::default_provider())
+}
+
+/// Makes [`tls_cryptography`] the process-wide provider, unless there is one. Call this before creating an HTTP client.
 pub fn choose_tls_cryptography() {
     // An error means that a provider was chosen already.
-    _ = rustls::crypto::ring::default_provider().install_default();
+    _ = Arc::unwrap_or_clone(tls_cryptography()).install_default();
 }

@@ -109,11 +109,15 @@ static NEEDS: &[Need] = &[
         "strace, and the permission to trace",
         "strace -f --seccomp-bpf -e trace=close -o /dev/null true",
     ),
-    tool("python", "Python 3 with venv", "python3 -c 'import ensurepip, venv'"),
+    tool(
+        "python",
+        "Python 3.15 or later, with venv",
+        "python3 -c 'import ensurepip, sys; sys.exit(sys.version_info < (3, 15))'",
+    ),
     tool(
         "node",
-        "Node.js 20 or later, with npm",
-        "node -e 'process.exit(parseInt(process.versions.node) >= 20 ? 0 : 1)' && npm --version",
+        "Node.js 26 or later, with npm",
+        "node -e 'process.exit(parseInt(process.versions.node) >= 26 ? 0 : 1)' && npm --version",
     ),
     tool(
         "browser",

@@ -66,7 +66,7 @@ fn reading_beside_kubo() {
     let own = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
     let [cert, key, path, copy] =
         ["cert", "key", "content", "copy"].map(|name| folder.path().join(name).display().to_string());
-    fs::write(&cert, own.cert.pem()).and_then(|()| fs::write(&key, own.key_pair.serialize_pem())).unwrap();
+    fs::write(&cert, own.cert.pem()).and_then(|()| fs::write(&key, own.signing_key.serialize_pem())).unwrap();
     let variables = [
         ("CLUSTER_HTTPS_DOMAINS", "127.0.0.1"),
         ("CLUSTER_HTTPS_LISTENMULTIADDRESS", &loopback(https)),

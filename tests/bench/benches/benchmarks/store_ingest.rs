@@ -8,7 +8,7 @@ use anyhow::Result;
 use cluster_bench::{launch, procfs, statistics::Latencies};
 use cluster_core::ports::datastore::{Batch, Datastore, Durability, Tree};
 use cluster_datastore::FjallStore;
-use rand::{Rng as _, RngCore as _, SeedableRng as _};
+use rand::{Rng as _, RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 use std::path::{Path, PathBuf};
 use std::process::{self, Command};

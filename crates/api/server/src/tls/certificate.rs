@@ -9,7 +9,6 @@ use std::{
 };
 use tokio_rustls::rustls::{
     Error, InconsistentKeys,
-    crypto::ring,
     pki_types::{
         CertificateDer, PrivateKeyDer,
         pem::{self, PemObject},
@@ -63,11 +62,13 @@ impl TlsFiles {
             pem::Error::NoItemsFound => TlsError::NoKey { path: key.clone() },
             other => damaged(KEY_KEY, key, &other),
         })?;
-        CertifiedKey::from_der(chain, secret, &ring::default_provider()).map_err(|source| match source {
-            Error::InconsistentKeys(InconsistentKeys::KeyMismatch) => {
-                TlsError::Mismatch { cert: cert.clone(), key: key.clone() }
+        CertifiedKey::from_der(chain, secret, &cluster_runtime::tls_cryptography()).map_err(|source| {
+            match source {
+                Error::InconsistentKeys(InconsistentKeys::KeyMismatch) => {
+                    TlsError::Mismatch { cert: cert.clone(), key: key.clone() }
+                }
+                source => TlsError::Unusable { cert: cert.clone(), key: key.clone(), source },
             }
-            source => TlsError::Unusable { cert: cert.clone(), key: key.clone(), source },
         })
     }
 }

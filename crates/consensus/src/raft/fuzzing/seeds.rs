@@ -17,7 +17,7 @@ use openraft::{
     impls::EmptyNode,
     raft::{AppendEntriesRequest, TransferLeaderRequest, VoteRequest, VoteResponse},
 };
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use std::{
     collections::{BTreeMap, BTreeSet},

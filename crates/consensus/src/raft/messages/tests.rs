@@ -2,7 +2,7 @@ use super::*;
 use crate::raft::{MembershipRow, Place, ProposalBytes, Section, type_config::Entry};
 use cluster_core::UnixMillis;
 use openraft::EntryPayload;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 fn vote(term: u64) -> Vote {

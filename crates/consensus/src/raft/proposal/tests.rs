@@ -1,6 +1,6 @@
 use super::*;
 use cluster_core::{Multiaddr, PinDepth, PinKind, tenant::Quota};
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 fn text(random: &mut ChaCha8Rng, longest: usize) -> String {

@@ -13,7 +13,7 @@ use cluster_core::{
     },
 };
 use cluster_datastore::MemoryStore;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use std::{ops::Range, sync::Arc};
 

@@ -24,7 +24,7 @@ use openraft::{
     RaftLogReader as _,
     storage::{IOFlushed, RaftLogStorage as _, RaftLogStorageExt as _},
 };
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 

@@ -7,7 +7,7 @@ use cluster_core::{
     ports::{consensus::OperationKind, datastore::Tree},
 };
 use crdts::{CmRDT, CvRDT, Orswot};
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 const REPLICAS: usize = 3;

@@ -12,7 +12,7 @@ use cluster_core::{
     },
 };
 use cluster_datastore::MemoryStore;
-use rand::{Rng, SeedableRng, seq::SliceRandom};
+use rand::{RngExt, SeedableRng, seq::SliceRandom};
 use rand_chacha::ChaCha8Rng;
 use std::{collections::BTreeSet, sync::Arc};
 

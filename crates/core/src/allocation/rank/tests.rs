@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::metric::UnixNanos;
-use rand::{Rng, SeedableRng, seq::SliceRandom};
+use rand::{RngExt, SeedableRng, seq::SliceRandom};
 use rand_chacha::ChaCha8Rng;
 
 fn metric(peer: PeerId, value: &str, weight: i64, partitionable: bool) -> Metric {

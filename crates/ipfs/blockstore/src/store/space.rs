@@ -80,7 +80,7 @@ impl Space {
     fn measure_index(&self, index: &dyn Datastore) -> Result<()> {
         let growth = self.index_growth.load(Relaxed);
         self.index_bytes.store(index.disk_usage().map_err(index_failed)?, Relaxed);
-        _ = self.index_growth.fetch_update(Relaxed, Relaxed, |now| Some(now.saturating_sub(growth)));
+        _ = self.index_growth.try_update(Relaxed, Relaxed, |now| Some(now.saturating_sub(growth)));
         Ok(())
     }
 

@@ -16,7 +16,7 @@ use tokio::{
 };
 use tokio_rustls::{
     TlsAcceptor,
-    rustls::{ServerConfig, crypto::ring, pki_types::PrivateKeyDer},
+    rustls::{ServerConfig, pki_types::PrivateKeyDer},
 };
 
 /// Handle to a proxy task in front of the mock. Aborts the task on drop.
@@ -89,8 +89,8 @@ async fn a_daemon_behind_a_unix_socket_is_used() {
 /// Returns the proxy's port, its certificate as PEM, and a handle to the proxy.
 async fn tls_front(mock: &MockKubo) -> (u16, String, Front) {
     let own = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned(), "localhost".to_owned()]).unwrap();
-    let key = PrivateKeyDer::try_from(own.key_pair.serialize_der()).unwrap();
-    let tls = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    let key = PrivateKeyDer::try_from(own.signing_key.serialize_der()).unwrap();
+    let tls = ServerConfig::builder_with_provider(cluster_runtime::tls_cryptography())
         .with_safe_default_protocol_versions()
         .unwrap()
         .with_no_client_auth()

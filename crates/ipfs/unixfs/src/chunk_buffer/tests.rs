@@ -1,5 +1,5 @@
 use super::*;
-use rand::{Rng as _, RngCore as _, SeedableRng as _};
+use rand::{Rng as _, RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 
 /// Feeds `data` to a `ChunkBuffer` in randomly sized pieces, and returns the lengths of the resulting chunks.

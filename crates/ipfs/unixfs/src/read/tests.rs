@@ -2,7 +2,7 @@ use super::*;
 use crate::{
     AddFlags, Attributes, Block, FileImport, FolderOutput, Link, Options, Tree, node::UnixFs, symlink,
 };
-use rand::{Rng as _, RngCore as _, SeedableRng as _};
+use rand::{Rng as _, RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 use std::collections::{BTreeMap, HashMap};
 

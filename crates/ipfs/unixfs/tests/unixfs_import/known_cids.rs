@@ -4,7 +4,7 @@ use cluster_unixfs::{
     AddFlags, Attributes, Chunk, FileImport, FileTree, FolderOutput, LeafFormat, Link, Mtime, Options,
     Profile, Tree, symlink,
 };
-use rand::{RngCore as _, SeedableRng as _};
+use rand::{Rng as _, SeedableRng as _};
 use rand_chacha::ChaCha20Rng;
 use ring::{
     aead::{Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey},

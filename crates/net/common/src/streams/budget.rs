@@ -85,7 +85,7 @@ impl PeerBudget {
 }
 
 fn take(places: &AtomicUsize, limit: usize) -> bool {
-    places.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |n| (n < limit).then_some(n + 1)).is_ok()
+    places.try_update(Ordering::Relaxed, Ordering::Relaxed, |n| (n < limit).then_some(n + 1)).is_ok()
 }
 
 /// A permit for one open stream, released on drop.

@@ -1,4 +1,8 @@
 //! The protocols and limits of the public host. This list is all that a stranger can reach.
+#![expect(
+    unreachable_code,
+    reason = "`derive(NetworkBehaviour)` handles the events of behaviours that have none"
+)]
 
 use super::autonat::{AutoNat, DIAL_BACK};
 use crate::{PublicConfig, dht};

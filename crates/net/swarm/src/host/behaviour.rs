@@ -1,4 +1,8 @@
 //! The libp2p behaviour of the host: its protocols and limits.
+#![expect(
+    unreachable_code,
+    reason = "`derive(NetworkBehaviour)` handles the events of behaviours that have none"
+)]
 
 use super::{
     config::{ResourceLimits, SwarmConfig},

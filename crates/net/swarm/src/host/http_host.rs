@@ -1,6 +1,10 @@
 //! A separate libp2p host that carries HTTP over streams (reference/rest-api.md#over-libp2p). A server accepts
 //! streams from anybody who connects; a client opens them. The host is separate from the private swarm, but may use
 //! the same secret.
+#![expect(
+    unreachable_code,
+    reason = "`derive(NetworkBehaviour)` handles the events of behaviours that have none"
+)]
 
 use super::{
     behaviour::MAX_PER_PEER,

@@ -6,7 +6,7 @@ pub(super) mod message;
 use super::{handle::Command, routing, shared::Shared};
 use cluster_core::Multiaddr;
 use libp2p::multiaddr::Protocol;
-use rand::{Rng, distr::Alphanumeric};
+use rand::{RngExt, distr::Alphanumeric};
 use socket2::{Domain, SockRef, Socket, Type};
 use std::{
     collections::BTreeSet,

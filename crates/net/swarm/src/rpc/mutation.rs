@@ -1,6 +1,6 @@
 //! Damages bytes at random. The same seed always gives the same damage.
 
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 
 /// Bytes with a special meaning in msgpack, for instance as the start of an array. Inserting them causes the most
 /// trouble.

@@ -68,7 +68,7 @@ fn the_recipe_of_the_manual_works() {
     let nginx = Nginx::start(&peer, |folder, ports, behind| {
         let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
         fs::write(folder.join("fullchain.pem"), made.cert.pem()).unwrap();
-        fs::write(folder.join("privkey.pem"), made.key_pair.serialize_pem()).unwrap();
+        fs::write(folder.join("privkey.pem"), made.signing_key.serialize_pem()).unwrap();
         recipe
             .replace("/etc/letsencrypt/live/cluster.example.org", folder.to_str().unwrap())
             .replace(":9094;", &format!(":{};", behind[0]))

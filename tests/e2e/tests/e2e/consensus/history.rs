@@ -46,8 +46,8 @@ async fn a_peer_from_before_the_pruning_brings_back_nothing_and_loses_nothing() 
     cluster.pin(2, &own, &PinOptions::default()).await.unwrap();
     cluster.members[2].peer.stop().unwrap();
     cluster.members[2].peer.run(&["state", "backup", &backup]).unwrap();
-    for member in 0..2 {
-        cluster.members[member].start_again().unwrap();
+    for member in &mut cluster.members[..2] {
+        member.start_again().unwrap();
     }
     cluster.members[1].unpin(&removed).await.unwrap();
     until_same(&[&cluster.members[0].client, &cluster.members[1].client]).await;

@@ -15,9 +15,7 @@ use std::{
     sync::Arc,
     time::{Duration, Instant},
 };
-use tokio_rustls::rustls::{
-    ServerConfig, ServerConnection, StreamOwned, crypto::ring, pki_types::PrivateKeyDer,
-};
+use tokio_rustls::rustls::{ServerConfig, ServerConnection, StreamOwned, pki_types::PrivateKeyDer};
 
 /// A Kubo whose gateway serves only what it has.
 struct Origin {
@@ -91,8 +89,8 @@ impl Origin {
 /// Returns the settings of a server with a certificate that it has signed itself, and that certificate.
 pub(crate) fn tls_for(host: &str) -> (ServerConfig, String) {
     let own = rcgen::generate_simple_self_signed([host.to_owned()]).unwrap();
-    let key = PrivateKeyDer::try_from(own.key_pair.serialize_der()).unwrap();
-    let tls = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    let key = PrivateKeyDer::try_from(own.signing_key.serialize_der()).unwrap();
+    let tls = ServerConfig::builder_with_provider(cluster_runtime::tls_cryptography())
         .with_safe_default_protocol_versions()
         .unwrap()
         .with_no_client_auth()

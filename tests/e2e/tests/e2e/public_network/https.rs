@@ -16,7 +16,6 @@ use std::{
 };
 use tokio_rustls::rustls::{
     ClientConfig, ClientConnection, RootCertStore, StreamOwned,
-    crypto::ring,
     pki_types::{CertificateDer, pem::PemObject},
 };
 
@@ -32,7 +31,7 @@ impl Held {
         roots.add_parsable_certificates(
             CertificateDer::pem_file_iter(pebble.path("trusted.pem")).unwrap().flatten(),
         );
-        let tls = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        let tls = ClientConfig::builder_with_provider(cluster_runtime::tls_cryptography())
             .with_safe_default_protocol_versions();
         let tls = Arc::new(tls.unwrap().with_root_certificates(roots).with_no_client_auth());
         let session = ClientConnection::new(tls, NAME.try_into().unwrap()).unwrap();
@@ -227,7 +226,7 @@ fn a_certificate_from_files_serves_a_peer_that_dials_it_and_strangers_stay_bound
     pebble.point(NAME, &ip);
     let own = rcgen::generate_simple_self_signed([NAME.to_owned()]).unwrap();
     let [cert, key] = ["cert", "key"].map(|name| pebble.path(name).display().to_string());
-    fs::write(&cert, own.cert.pem()).and_then(|()| fs::write(&key, own.key_pair.serialize_pem())).unwrap();
+    fs::write(&cert, own.cert.pem()).and_then(|()| fs::write(&key, own.signing_key.serialize_pem())).unwrap();
     fs::write(pebble.path("trusted.pem"), own.cert.pem()).unwrap();
     let peer = peer_at(
         &network,

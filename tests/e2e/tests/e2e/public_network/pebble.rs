@@ -54,7 +54,7 @@ impl Pebble {
         change(&mut config["pebble"]);
         for (name, text) in [
             ("own.pem", own.cert.pem()),
-            ("own.key", own.key_pair.serialize_pem()),
+            ("own.key", own.signing_key.serialize_pem()),
             ("config", config.to_string()),
         ] {
             fs::write(pebble.path(name), text).unwrap();

@@ -1,7 +1,7 @@
 //! Generates random content and random options.
 
 use cluster_unixfs::{AddFlags, Attributes, Mtime, Options, OptionsError, SizeEstimate};
-use rand::{Rng as _, RngCore as _, SeedableRng as _, seq::IndexedRandom as _};
+use rand::{Rng as _, RngExt as _, SeedableRng as _, seq::IndexedRandom as _};
 use rand_chacha::ChaCha8Rng;
 use std::fmt;
 

@@ -28,7 +28,6 @@ use tokio_rustls::{
     client::TlsStream,
     rustls::{
         ClientConfig, RootCertStore,
-        crypto::ring,
         pki_types::{CertificateDer, ServerName},
     },
 };
@@ -78,7 +77,7 @@ async fn secure(
 ) -> std::io::Result<TlsStream<TcpStream>> {
     let mut roots = RootCertStore::empty();
     roots.add(certificate.clone()).unwrap();
-    let mut tls = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    let mut tls = ClientConfig::builder_with_provider(cluster_runtime::tls_cryptography())
         .with_safe_default_protocol_versions()
         .unwrap()
         .with_root_certificates(roots)

@@ -117,7 +117,7 @@ fn an_earlier_batch_changed_anywhere_is_damage() {
 
 #[test]
 fn random_bytes_never_panic() {
-    use rand::{Rng as _, SeedableRng as _};
+    use rand::{RngExt as _, SeedableRng as _};
     let Written { bytes, .. } = written(2);
     for seed in 0..300 {
         let mut random = rand_chacha::ChaCha8Rng::seed_from_u64(seed);

@@ -77,7 +77,7 @@ fn invalid_car_files_are_errors() {
 
 #[test]
 fn damaged_files_never_panic() {
-    use rand::{Rng as _, SeedableRng as _};
+    use rand::{RngExt as _, SeedableRng as _};
     let mut random = rand_chacha::ChaCha8Rng::seed_from_u64(4);
     let blocks = [block(b"one"), block(b"two")];
     let inner = version_1(&[blocks[0].cid], &blocks);

@@ -2,7 +2,7 @@ use super::{MAX_ENTRIES, Message, Want, WantKind, any_cid, dag_cid, parse_cid};
 use crate::bitswap::{dag_links::dag_links, dialect::Dialect};
 use bytes::Bytes;
 use cid::Cid;
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 use serde_json::Value;
 
 /// Block 1 of the wire protocol's examples, and its CID (internals/wire-protocol.md#blocks).

@@ -2,7 +2,7 @@ use super::network::{Network, Store, block, until};
 use crate::bitswap::{message::WantKind, session::MAX_STREAMS};
 use cluster_core::ports::Blocks;
 use futures_util::io::{AsyncReadExt, AsyncWriteExt};
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 use std::time::Duration;
 
 #[tokio::test(start_paused = true)]

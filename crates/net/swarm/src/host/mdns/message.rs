@@ -66,7 +66,11 @@ pub(super) fn answer(name: &str, host: Ipv4Addr, addresses: &[Multiaddr]) -> Opt
     message.add_answer(Record::from_rdata(service, TTL, RData::PTR(PTR(instance.clone()))));
     message.additionals = vec![
         Record::from_rdata(instance.clone(), TTL, RData::SRV(SRV::new(0, 0, PORT, target.clone()))),
-        Record::from_rdata(instance, TTL, RData::TXT(TXT::new(texts))),
+        Record::from_rdata(
+            instance,
+            TTL,
+            RData::TXT(TXT::try_new(texts.into_iter().map(String::into_bytes)).ok()?),
+        ),
         Record::from_rdata(target, TTL, RData::A(A(host))),
     ];
     message.to_vec().ok()

@@ -1,6 +1,6 @@
 use super::*;
 use futures_util::{FutureExt, io::Cursor};
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 use std::{
     pin::Pin,
     task::{Context, Poll},
