@@ -47,6 +47,11 @@ pub(super) struct KnownDisk {
 pub(super) struct DiskList(pub(super) Vec<KnownDisk>);
 
 impl DiskList {
+    /// An empty list counts: it says that the node has no disk yet, or none any more.
+    pub(super) fn exists(node: &Path) -> bool {
+        node.join(KNOWN_DISKS_FILE).exists()
+    }
+
     pub(super) fn read(node: &Path) -> Result<Self> {
         let path = node.join(KNOWN_DISKS_FILE);
         let text = match fs::read_to_string(&path) {

@@ -84,13 +84,12 @@ impl Disks {
         };
         std::thread::Builder::new().name("disk-watch".to_owned()).spawn(watch).map_err(failed)?;
         disks.measure_home()?;
-        // A marker that the list lacks shows that the list was lost. Then an empty folder may be the mount point of an old disk.
+        // A marker without a list shows that the list was lost. Then an empty folder may be the mount point of an old disk.
         let marker =
             |disk: &Arc<Disk>| disk.queue(Io::Lookup, |disk| disk_marker::read(&disk.config.folder)).ok();
-        let is_first_start = disks.list.lock().0.is_empty();
-        let found = Vec::from_iter(
-            disks.all.iter().skip(1).filter(|_| is_first_start).map(|disk| (disk, marker(disk))),
-        );
+        let lacks_list = !DiskList::exists(&config.folder);
+        let found =
+            Vec::from_iter(disks.all.iter().skip(1).filter(|_| lacks_list).map(|disk| (disk, marker(disk))));
         if found.iter().any(|(_, marker)| marker.as_ref().is_some_and(|marker| marker.peer == disks.peer)) {
             let empty = found.iter().filter(|(_, marker)| marker.is_none());
             disks.edit_list(|list| {
@@ -150,6 +149,9 @@ impl Disks {
                 marker.node.display()
             )));
         }
+        if stored.is_none() {
+            self.prepare_first_marker(disk)?;
+        }
         let own = Marker { id: marker.id, ..own };
         if stored.as_ref() != Some(&own) {
             let written = disk.queue(Io::Write, move |disk| disk_marker::write(&disk.config.folder, &own));
@@ -161,6 +163,18 @@ impl Disks {
         self.edit_list(|list| list.on_seen(marker.id, &disk.config.folder, is_mounted))
             .map_err(io::Error::other)?;
         Ok(marker.id)
+    }
+
+    /// Writes the list, even an empty one, before `disk` gets a marker. Or else a crash between the marker and its entry would
+    /// look like the loss of the list, and the other new disks like old ones that are not mounted.
+    fn prepare_first_marker(&self, disk: &Arc<Disk>) -> io::Result<()> {
+        // A mount point that cannot be written gets no marker, and must not hide a real loss from the next start.
+        disk.queue(Io::Write, |disk| cluster_runtime::make_private_folder(&disk.packs))?;
+        let _writing = self.writing_list.lock();
+        if self.list.lock().0.is_empty() {
+            DiskList::default().write(&self.home.config.folder).map_err(io::Error::other)?;
+        }
+        Ok(())
     }
 
     /// Returns whether a folder is on another file system than the system and the index.

@@ -229,6 +229,27 @@ async fn a_copy_of_the_node_gets_no_disk_and_a_lost_folder_makes_no_mount_point_
 }
 
 #[tokio::test]
+async fn a_crash_between_the_first_marker_and_its_entry_leaves_the_other_disks_new() {
+    let (server, id) = (Server::new(), cluster_core::PeerId::random());
+    let disks = ["a", "b"].map(|name| NodeDisk { folder: server.path(name), capacity: None });
+    let open = |disks: &[NodeDisk]| {
+        try_open(&server.path("node"), |config| (config.id, config.disks) = (id, disks.to_vec())).unwrap()
+    };
+    let (marker, list) = (server.path("a/cluster-disk"), server.path("node/known-disks"));
+    // A folder in the place of the marker keeps the list as it is while the marker is written.
+    fs::create_dir_all(&marker).unwrap();
+    assert_eq!(open(&disks[..1]).disks()[1].status, DiskStatus::Failed);
+    let list_before_marker = fs::read(&list).unwrap();
+    fs::remove_dir(&marker).unwrap();
+    assert_eq!(open(&disks[..1]).disks()[1].status, DiskStatus::Ok);
+    fs::write(&list, list_before_marker).unwrap();
+
+    let node = open(&disks);
+    assert_eq!(Vec::from_iter(node.disks().iter().map(|disk| disk.status)), [DiskStatus::Ok; 3]);
+    assert!(!node.has_unknown_pins().await.unwrap());
+}
+
+#[tokio::test]
 #[ignore = "slow"]
 async fn a_backup_goes_on_past_a_disk_that_hangs_and_an_unreadable_pack() {
     let server = Server::new();
