@@ -100,16 +100,16 @@ pub struct ClockJudge {
     known: Option<Clock>,
     /// Whether another writer has agreed with `known`.
     was_witnessed: bool,
-    /// The last time that a majority has agreed on, or else the stored one.
-    passed: UnixMillis,
+    /// Runs on from the last time that a majority has agreed on. Unlike `known`, it follows no single clock that is behind.
+    passed: Option<Clock>,
 }
 
 impl ClockJudge {
     /// Begins with the time that the peer `stored` before it stopped. Nobody can tell it for how long it was off.
     pub fn new(stored: Option<AgreedTime>, steady: UnixMillis) -> Self {
         let agreed = stored.unwrap_or_default();
-        let known = (agreed.time.0 > 0).then(|| Clock::new(agreed.time, steady));
-        Self { agreed, known, was_witnessed: false, passed: agreed.time }
+        let resume = |time: UnixMillis| (time.0 > 0).then(|| Clock::new(time, steady));
+        Self { agreed, known: resume(agreed.time), was_witnessed: false, passed: resume(agreed.passed) }
     }
 
     /// Judges the wall clock of the peer `local`, which shows `now`.
@@ -122,7 +122,12 @@ impl ClockJudge {
         let own = Clock::new(now, steady);
         if witnesses.clocks.is_empty() {
             let standing = self.judge_alone(own, steady, witnesses);
-            return ClockVerdict { standing, agreed: self.agreed, ..ClockVerdict::default() };
+            return ClockVerdict {
+                standing,
+                agreed: self.agreed_time(steady),
+                substitute: self.substitute_if_gone_back(own, &[]),
+                ..ClockVerdict::default()
+            };
         }
         let mut all = [witnesses.clocks, &[(local, own)]].concat();
         all.sort_by_key(|(_, clock)| *clock);
@@ -137,14 +142,10 @@ impl ClockJudge {
             None => Standing::Disputed,
         };
         let reference = majority.unwrap_or(earliest);
-        self.passed = majority.map_or(self.passed, |clock| clock.time(steady));
-        let has_gone_back = |clock: Clock| Clock::new(self.passed, steady).is_ahead_of(clock);
+        self.passed = majority.or(self.passed);
         let substitute = match standing {
             Standing::Outvoted(clock) => Some(clock),
-            // It takes no majority to tell that a clock shows a time that is over.
-            Standing::Disputed if has_gone_back(own) => {
-                all.iter().map(|(_, clock)| *clock).find(|clock| !has_gone_back(*clock))
-            }
+            Standing::Disputed => self.substitute_if_gone_back(own, witnesses.clocks),
             _ => None,
         };
         // What this peer has believed by itself counts no more than the clock that now disputes it.
@@ -159,17 +160,35 @@ impl ClockJudge {
         all.retain(|(_, clock)| !clock.agrees_with(majority.unwrap_or(own)));
         ClockVerdict {
             standing,
-            agreed: self.agreed,
+            agreed: self.agreed_time(steady),
             reference: Some(reference),
             substitute,
             dissenters: all,
         }
     }
 
+    fn agreed_time(&self, steady: UnixMillis) -> AgreedTime {
+        let mut agreed = self.agreed;
+        agreed.passed = self.passed.map_or(UnixMillis(0), |clock| clock.time(steady));
+        agreed
+    }
+
+    /// It takes no majority to tell that a clock shows a time that is over. The `others` are preferred to `passed`, which is
+    /// late by this peer's downtime.
+    fn substitute_if_gone_back(&self, own: Clock, others: &[(PeerId, Clock)]) -> Option<Clock> {
+        let passed = self.passed.filter(|passed| passed.is_ahead_of(own))?;
+        let possible = others.iter().map(|(_, clock)| *clock).filter(|clock| !passed.is_ahead_of(*clock));
+        Some(possible.min().unwrap_or(passed))
+    }
+
     fn judge_alone(&mut self, own: Clock, steady: UnixMillis, witnesses: Witnesses<'_>) -> Standing {
         if witnesses.is_only_writer || (self.known.is_none() && witnesses.has_waited) {
             self.known = Some(own);
             self.was_witnessed = false;
+        }
+        // The only writer is a majority by itself.
+        if witnesses.is_only_writer || self.passed.is_none() {
+            self.passed = self.known;
         }
         match self.known {
             Some(known) if own.is_ahead_of(known) => {
@@ -243,6 +262,49 @@ mod tests {
             let verdict = off_since_yesterday().judge(PeerId::random(), (in_days(own), TODAY), witnesses);
             assert_eq!(verdict.substitute.map(|clock| clock.time(TODAY)), expected, "{own} beside {other}");
         }
+    }
+
+    /// Restarts a peer with what it has `stored`, and returns the time from which it counts expiries instead of its clock.
+    fn substitute_after_restart(stored: &mut AgreedTime, own: i64, others: &[i64]) -> Option<UnixMillis> {
+        let clock = |days: &i64| (PeerId::random(), Clock::new(in_days(*days), TODAY));
+        let clocks = Vec::from_iter(others.iter().map(clock));
+        let witnesses = Witnesses { clocks: &clocks, is_only_writer: false, has_waited: true };
+        let mut judge = ClockJudge::new(Some(*stored), TODAY);
+        let verdict = judge.judge(PeerId::random(), (in_days(own), TODAY), witnesses);
+        if verdict.agreed.outdates(*stored) {
+            *stored = verdict.agreed;
+        }
+        verdict.substitute.map(|clock| clock.time(TODAY))
+    }
+
+    #[test]
+    fn a_clock_that_has_gone_back_dates_no_expiry_after_any_restart() {
+        let yesterday = in_days(-1);
+        for (others, expected) in [(&[0][..], TODAY), (&[], yesterday), (&[-100], yesterday)] {
+            let mut stored = AgreedTime::running(yesterday);
+            for restart in 1..=3 {
+                let substitute = substitute_after_restart(&mut stored, -365, others);
+                assert_eq!(substitute, Some(expected), "restart {restart} beside {others:?}");
+            }
+            assert_eq!(substitute_after_restart(&mut stored, 0, others), None, "it was corrected");
+        }
+    }
+
+    #[test]
+    fn expiries_are_late_only_until_both_clocks_that_were_ahead_are_corrected() {
+        let mut stored = AgreedTime::running(in_days(365));
+        assert_eq!(substitute_after_restart(&mut stored, 0, &[365]), Some(in_days(365)));
+        assert_eq!(stored.at(TODAY), TODAY, "nothing ends by the substitute");
+        assert_eq!(substitute_after_restart(&mut stored, 0, &[0]), None);
+        assert_eq!(substitute_after_restart(&mut stored, 0, &[]), None, "the wrong time is forgotten");
+    }
+
+    #[test]
+    fn the_only_writer_may_set_its_clock_back() {
+        let witnesses = Witnesses { clocks: &[], is_only_writer: true, has_waited: false };
+        let verdict = off_since_yesterday().judge(PeerId::random(), (in_days(-9), TODAY), witnesses);
+        assert_eq!(verdict.substitute, None);
+        assert_eq!(verdict.agreed, AgreedTime::running(in_days(-9)));
     }
 
     #[test]

@@ -22,17 +22,19 @@ pub struct AgreedTime {
     pub(super) time: UnixMillis,
     /// Whether this peer's clock counts from then on, for up to [`TOLERANCE`].
     is_running: bool,
+    /// A clock that shows less has gone back. Any clock may lower `time`, to be safe, but only a majority lowers this.
+    pub(super) passed: UnixMillis,
 }
 
 impl AgreedTime {
     /// Says that this peer's clock was right at `time`.
     pub fn running(time: UnixMillis) -> Self {
-        Self { time, is_running: true }
+        Self { time, is_running: true, passed: time }
     }
 
     /// Says that nothing later than `time` is known to have passed.
     pub fn stopped(time: UnixMillis) -> Self {
-        Self { time, is_running: false }
+        Self { time, is_running: false, passed: time }
     }
 
     /// Returns the time that has surely passed when this peer's clock shows `now`.
@@ -43,8 +45,8 @@ impl AgreedTime {
 
     /// Returns whether it differs enough from the `stored` time to be worth a write.
     pub fn outdates(self, stored: Self) -> bool {
-        let apart = Duration::from_millis(self.time.0.abs_diff(stored.time.0));
-        self.is_running != stored.is_running || apart >= STORED_EVERY
+        let apart = self.time.0.abs_diff(stored.time.0).max(self.passed.0.abs_diff(stored.passed.0));
+        self.is_running != stored.is_running || Duration::from_millis(apart) >= STORED_EVERY
     }
 
     /// Reads it; `None` if no peer of this release has run on the store.
@@ -54,7 +56,11 @@ impl AgreedTime {
     pub fn read(view: &dyn Snapshot) -> Result<Option<Self>, StoreError> {
         let decode = |row: Vec<u8>| {
             let mut row = RowReader::new(&row, VERSION)?;
-            Some(Self { time: UnixMillis(row.int()?), is_running: row.byte()? != 0 })
+            Some(Self {
+                time: UnixMillis(row.int()?),
+                is_running: row.byte()? != 0,
+                passed: UnixMillis(row.int()?),
+            })
         };
         Ok(view.get(Tree::Meta, KEY)?.and_then(decode))
     }
@@ -64,7 +70,7 @@ impl AgreedTime {
     /// # Errors
     /// When the store fails.
     pub fn store(self, store: &dyn Datastore) -> Result<(), StoreError> {
-        let row = RowWriter::new(VERSION).int(self.time.0).byte(self.is_running.into());
+        let row = RowWriter::new(VERSION).int(self.time.0).byte(self.is_running.into()).int(self.passed.0);
         let mut batch = Batch::new();
         batch.put(Tree::Meta, KEY, row.finish());
         store.commit(batch, Durability::Lazy)
