@@ -27,10 +27,12 @@ pub enum Capability {
     Shards,
     /// Keeps the [`Lineage`](crate::pin::Lineage) of a pin when it applies Raft's log.
     Lineage,
+    /// Merges a tenant's replication by its [own rank](crate::tenant::Tenant::replication_rank).
+    TenantMerge,
 }
 
 /// The names in a ping. They never change.
-const NAMES: [(Capability, &str); 12] = [
+const NAMES: [(Capability, &str); 13] = [
     (Capability::Facts, "facts"),
     (Capability::TableSync, "table-sync"),
     (Capability::Claims, "claims"),
@@ -43,6 +45,7 @@ const NAMES: [(Capability, &str); 12] = [
     (Capability::Offers, "offers"),
     (Capability::Shards, "shards"),
     (Capability::Lineage, "lineage"),
+    (Capability::TenantMerge, "tenant-merge"),
 ];
 
 /// A set of capabilities.

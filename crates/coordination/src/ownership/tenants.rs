@@ -173,15 +173,16 @@ impl TenantApi for TenantService {
 
     fn edit(&self, owner: Owner, edit: Edit) -> BoxFuture<'_, Result<Account, ApiError>> {
         Box::pin(async move {
+            let may_rank = self.tables.require(Capability::TenantMerge).await.is_ok();
             let write = |known: &Rows| {
                 let mut tenant = existing(known, &owner)?;
                 let before = tenant.replication;
                 edit(&mut tenant);
                 if tenant.replication != before {
-                    tenant.replication_changed = Some(now());
+                    tenant.note_new_replication(now(), may_rank);
                 } else if tenant.replication.is_some() && tenant.data_since.0 == 0 {
-                    // This edit can win over a concurrent one whose replication the claims already have, so they must follow
-                    // this row too. Not for a tenant of 0.4.0, whose claims do not say whether they asked for fewer copies.
+                    // This edit can win over a concurrent one without a rank, whose replication the claims already have. So
+                    // they must follow this row too, except those of 0.4.0, which do not say whether they asked for fewer copies.
                     tenant.replication_changed.get_or_insert(tenant.created);
                 }
                 Ok(vec![Write::put::<Tenants>(&owner, &tenant)])
