@@ -69,7 +69,7 @@ pub use online_export_error::OnlineExportError;
 pub use opened::{OpenedState, writer};
 pub use reconfigured::adapt_to_configuration;
 pub use running_peer::own_disks;
-pub use starts::has_run_with_raft;
+pub use starts::RaftRecord;
 pub use trial::try_stores;
 pub use trust_pinset::{TrustError, trust_pinset};
 

@@ -9,16 +9,19 @@ use cluster_core::{
     ports::datastore::{Batch, Datastore, Durability, Snapshot, StoreError, Tree},
 };
 use cluster_runtime::{PRIVATE, replace_file};
-use std::{fs, path::Path};
+use std::{fs, path::Path, sync::Mutex};
 
 /// Key of the row in [`Tree::Meta`] with the [`Preparation`]. The next start deletes it.
 const PREPARATION_KEY: &[u8] = b"preparation";
 
-/// Key of the row in [`Tree::Meta`] with the number of starts as a member of Raft.
+/// Key of the row in [`Tree::Meta`] with the count of [`Starts`].
 const STARTS_KEY: &[u8] = b"raft-starts";
 
-/// The file with the last [`Starts`]. It is outside the store, so it outlasts the loss or the rollback of that.
+/// The file with the last [`RaftRecord`]. It is outside the store, so it outlasts the loss or the rollback of that.
 const STARTS_FILE: &str = "raft-starts";
+
+/// Ends the file of a peer whose cluster had other members.
+const WITH_OTHERS: &str = "with-others";
 
 /// The command that has made a store with which no peer has started yet. The numbers are stored.
 #[derive(Clone, Copy)]
@@ -43,7 +46,7 @@ impl Preparation {
     }
 }
 
-/// How often a Raft peer has started with one store.
+/// How often a Raft peer has written its record with one store, which it does at least at each start.
 struct Starts {
     /// The ID of the store's change feed. A command that replaces the store gives it a new one, and a copy keeps it.
     store_id: u32,
@@ -56,17 +59,59 @@ impl Starts {
         let count = row.and_then(|row| row.try_into().ok()).map_or(0, u64::from_be_bytes);
         Ok(Self { store_id: events::history(view)?, count })
     }
-
-    fn of_folder(base: &Path) -> Option<Self> {
-        let text = fs::read_to_string(base.join(STARTS_FILE)).ok()?;
-        let (store_id, count) = text.trim().split_once(' ')?;
-        Some(Self { store_id: store_id.parse().ok()?, count: count.parse().ok()? })
-    }
 }
 
-/// Returns whether a peer has run with Raft in the folder `base`.
-pub fn has_run_with_raft(base: &Path) -> bool {
-    base.join(STARTS_FILE).exists()
+/// What a peer that has run with Raft keeps outside its store.
+pub struct RaftRecord {
+    starts: Starts,
+    /// Whether its cluster had other members when it last knew them.
+    pub had_other_members: bool,
+}
+
+impl RaftRecord {
+    /// Reads the record in the folder `base`.
+    pub fn read(base: &Path) -> Option<Self> {
+        let text = fs::read_to_string(base.join(STARTS_FILE)).ok()?;
+        let mut words = text.split_whitespace();
+        let store_id = words.next()?.parse().ok()?;
+        let count = words.next()?.parse().ok()?;
+        let had_other_members = words.next() == Some(WITH_OTHERS);
+        Some(Self { starts: Starts { store_id, count }, had_other_members })
+    }
+
+    /// Raises the count in `store` and in the folder `base`. A peer that does not know its members passes `None`, which
+    /// keeps what was recorded of them.
+    ///
+    /// # Errors
+    /// When the store or the file cannot be written.
+    pub fn advance(
+        store: &dyn Datastore,
+        base: &Path,
+        has_other_members: Option<bool>,
+    ) -> Result<(), StateError> {
+        // Otherwise a slow call could put a lower count in the store than the file has.
+        static ADVANCING: Mutex<()> = Mutex::new(());
+        let _turn = ADVANCING.lock();
+        let Starts { store_id, count } = Starts::of_store(&*store.snapshot()?)?;
+        let count = count + 1;
+        // The store comes first, so that a crash does not make it look old.
+        let mut batch = Batch::new();
+        batch.put(Tree::Meta, STARTS_KEY, count.to_be_bytes());
+        store.commit(batch, Durability::Flushed)?;
+        let has_other_members =
+            has_other_members.unwrap_or_else(|| Self::read(base).is_some_and(|last| last.had_other_members));
+        let text = if has_other_members {
+            format!("{store_id} {count} {WITH_OTHERS}\n")
+        } else {
+            format!("{store_id} {count}\n")
+        };
+        let path = base.join(STARTS_FILE);
+        replace_file(&path, PRIVATE, text.as_bytes()).map_err(|source| StateError::File {
+            action: "write",
+            path,
+            source,
+        })
+    }
 }
 
 /// Lets the next start take `store` as it is, after the operator has made this peer the only member.
@@ -108,8 +153,8 @@ impl OpenedState {
 
     fn is_old_copy(&self, base: &Path) -> Result<bool, StoreError> {
         let own = Starts::of_store(&*self.store.snapshot()?)?;
-        Ok(Starts::of_folder(base)
-            .is_some_and(|last| last.store_id == own.store_id && last.count > own.count))
+        Ok(RaftRecord::read(base)
+            .is_some_and(|last| last.starts.store_id == own.store_id && last.starts.count > own.count))
     }
 
     /// Returns whether a cleanup has made this store, and no peer has started with it since.
@@ -128,23 +173,17 @@ impl OpenedState {
     }
 
     fn try_to_record_start(&self, Prepared { base, config, .. }: &Prepared) -> Result<(), StateError> {
-        let is_raft = config.consensus.raft().is_some();
-        let view = self.store.snapshot()?;
-        if !is_raft && view.get(Tree::Meta, PREPARATION_KEY)?.is_none() {
-            return Ok(());
+        let is_prepared = self.store.snapshot()?.get(Tree::Meta, PREPARATION_KEY)?.is_some();
+        if is_prepared {
+            let mut batch = Batch::new();
+            batch.delete(Tree::Meta, PREPARATION_KEY);
+            self.store.commit(batch, Durability::Flushed)?;
         }
-        let Starts { store_id, count } = Starts::of_store(&*view)?;
-        drop(view);
-        let mut batch = Batch::new();
-        batch.delete(Tree::Meta, PREPARATION_KEY);
-        if !is_raft {
-            return Ok(self.store.commit(batch, Durability::Flushed)?);
+        if config.consensus.raft().is_some() {
+            return RaftRecord::advance(&*self.store, base, None);
         }
-        // The store comes first, so that a crash does not make it look old.
-        batch.put(Tree::Meta, STARTS_KEY, (count + 1).to_be_bytes());
-        self.store.commit(batch, Durability::Flushed)?;
-        let path = base.join(STARTS_FILE);
-        replace_file(&path, PRIVATE, format!("{store_id} {}\n", count + 1).as_bytes())
-            .map_err(|source| StateError::File { action: "write", path, source })
+        // After a conversion back to Raft, the peer must not wait for the members that it once had.
+        _ = fs::remove_file(base.join(STARTS_FILE));
+        Ok(())
     }
 }

@@ -151,11 +151,16 @@ impl RaftNode {
         self.begin(&instance, self.first_members.get_or_init(|| members.to_vec())).await
     }
 
+    /// Returns whether this peer has neither a log nor a vote, so that it could create a cluster.
+    pub async fn is_empty(&self) -> bool {
+        let Some(instance) = self.instance() else { return false };
+        !instance.raft.is_initialized().await.unwrap_or(true)
+    }
+
     /// If the store is empty, waits up to `limit` for a leader that lists this peer as a member. This lets a member
     /// that lost its disk rejoin its cluster without being told to.
     pub async fn wait_for_own_cluster(&self, limit: Duration) {
-        let Some(instance) = self.instance() else { return };
-        if instance.raft.is_initialized().await.unwrap_or(true) {
+        if !self.is_empty().await {
             return;
         }
         let mut met = self.met.subscribe();

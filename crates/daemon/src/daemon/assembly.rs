@@ -12,6 +12,7 @@ use super::{
     opened_content::OpenedContent,
     peer_metrics::PinsetMetrics,
     public::Public,
+    raft_member::Recorder,
     raft_metrics::RaftMetrics,
     settings, source_metrics,
 };
@@ -72,8 +73,9 @@ pub(super) struct Assembly {
     pub(super) registry: Registry,
     /// Whether the peer leaves its cluster when it stops.
     pub(super) leaves: bool,
-    /// Whether the store replaces one that was lost by accident.
-    pub(super) has_lost_store: bool,
+    /// Whether the peer must wait for a Raft cluster if its store is empty.
+    pub(super) earlier_cluster: new_store::EarlierCluster,
+    pub(super) recorder: Recorder,
 }
 
 /// The configured HTTP APIs, bound to their ports.
@@ -156,8 +158,9 @@ impl Assembly {
                 .await
                 .map_err(cluster_admin::StateError::from)?;
         }
-        let has_lost_store =
-            new_store::is_lost_by_accident(prepared, &opened).map_err(cluster_admin::StateError::from)?;
+        let earlier_cluster =
+            new_store::earlier_cluster(prepared, &opened).map_err(cluster_admin::StateError::from)?;
+        let recorder = Recorder::new(prepared, opened.store.clone());
         if content.public.is_some() {
             informers.report_public_node();
         }
@@ -258,7 +261,8 @@ impl Assembly {
             peer,
             registry,
             leaves: config.cluster.leave_on_shutdown,
-            has_lost_store,
+            earlier_cluster,
+            recorder,
         };
         Ok((assembly, worker_parts))
     }

@@ -202,7 +202,7 @@ impl Assembly {
         jobs: &Tasks,
     ) -> Result<(), DaemonError> {
         let Some(raft) = &self.consensus.raft else { return Ok(()) };
-        raft_member::begin(raft, prepared, bootstrap, &*self.swarm.network(), self.has_lost_store).await?;
+        raft_member::begin(raft, prepared, bootstrap, &*self.swarm.network(), self.earlier_cluster).await?;
         let wait =
             prepared.config.consensus.raft().map_or(Duration::ZERO, |raft| raft.wait_for_leader_timeout);
         jobs.run_until_stop("raft", OnEnd::Stop, raft_member::watch(raft.clone(), wait));
@@ -211,6 +211,7 @@ impl Assembly {
             OnEnd::Nothing,
             raft_member::log_duplicate_ids(raft.clone(), self.swarm.network()),
         );
+        jobs.run_until_stop("raft record", OnEnd::Nothing, self.recorder.clone().keep_up(raft.clone()));
         Ok(())
     }
 

@@ -1,7 +1,7 @@
 //! Tells a first start from a start after the loss of the store (ADR 0034).
 
 use super::kubo_denylist;
-use cluster_admin::OpenedState;
+use cluster_admin::{OpenedState, RaftRecord};
 use cluster_blockstore::Node;
 use cluster_config::Prepared;
 use cluster_core::{
@@ -29,17 +29,34 @@ pub(super) fn last_run(Prepared { base, config, .. }: &Prepared) -> Option<UnixM
     Some(UnixMillis(saved.duration_since(UNIX_EPOCH).ok()?.as_millis().try_into().ok()?))
 }
 
-/// Returns whether the peer may have had a store that went missing, rather than being put aside by a cleanup just before this
-/// start. Call this after [`classify`], and before the swarm saves its peerstore.
-pub(super) fn is_lost_by_accident(
+/// Whether a peer without a log of Raft has a cluster with other members to go back to.
+#[derive(Clone, Copy)]
+pub(super) enum EarlierCluster {
+    /// The peer is new, or the operator has replaced its store.
+    Absent,
+    /// The peer has run before, and nothing says that it had other members.
+    Possible,
+    /// The peer has recorded that it had other members.
+    Certain,
+}
+
+/// Call this after [`classify`], and before the swarm saves its peerstore.
+pub(super) fn earlier_cluster(
     Prepared { base, config, .. }: &Prepared,
     opened: &OpenedState,
-) -> Result<bool, StoreError> {
+) -> Result<EarlierCluster, StoreError> {
     let (origin, _) = store_origin::read(&*opened.store.snapshot()?)?;
+    if origin == StoreOrigin::Established || opened.is_just_cleaned()? {
+        return Ok(EarlierCluster::Absent);
+    }
     let replaces_another = !origin.is_final() && base.join(&config.cluster.peerstore_file).exists();
-    // A store that was lost together with the node looks like the first.
-    let was_member = origin == StoreOrigin::First && cluster_admin::has_run_with_raft(base);
-    Ok((replaces_another || (was_member && opened.kept_by()?.is_none())) && !opened.is_just_cleaned()?)
+    Ok(match RaftRecord::read(base) {
+        Some(record) if record.had_other_members => EarlierCluster::Certain,
+        Some(_) => EarlierCluster::Possible,
+        // The record may be lost too, and 0.6.0 kept none.
+        None if replaces_another => EarlierCluster::Possible,
+        None => EarlierCluster::Absent,
+    })
 }
 
 /// Records the origin of a new store, before any upload can reach the node.

@@ -1,14 +1,16 @@
 //! The lifecycle of a Raft member: creating or resuming a cluster, logging problems, and leaving
 //! (reference/behaviour.md#joining-and-removing-peers, reference/behaviour.md#raft).
 
-use super::{DaemonError, joining::Bootstrap};
+use super::{DaemonError, joining::Bootstrap, new_store::EarlierCluster};
+use cluster_admin::RaftRecord;
 use cluster_config::Prepared;
 use cluster_consensus::raft::RaftNode;
 use cluster_core::{
     Named, PeerId,
-    ports::{Network, consensus::RaftState},
+    ports::{Datastore, Network, consensus::RaftState},
 };
-use std::{future::pending, sync::Arc, time::Duration};
+use cluster_runtime::{blocking, round};
+use std::{future::pending, path::PathBuf, sync::Arc, time::Duration};
 
 /// A peer logs that it is still not ready after `wait_for_leader_timeout` plus this margin.
 const EXTRA_WAIT: Duration = Duration::from_secs(5);
@@ -24,14 +26,17 @@ const LEAVE_LIMIT: Duration = Duration::from_secs(8);
 /// election timeout, as after a crash.
 const STEP_ASIDE_LIMIT: Duration = Duration::from_secs(2);
 
+/// How often a member checks whether its [`RaftRecord`] is still true.
+const CHECK_RECORD_EVERY: Duration = Duration::from_secs(1);
+
 /// Creates a new Raft cluster, unless this peer already has Raft state, was started with `--bootstrap`, or has lost its store
-/// and knows other peers.
+/// and has a cluster to go back to.
 pub(super) async fn begin(
     raft: &RaftNode,
     prepared: &Prepared,
     bootstrap: &Bootstrap,
     network: &dyn Network,
-    has_lost_store: bool,
+    earlier_cluster: EarlierCluster,
 ) -> Result<(), DaemonError> {
     let Some(config) = prepared.config.consensus.raft().filter(|_| bootstrap.addresses.is_empty()) else {
         return Ok(());
@@ -40,23 +45,72 @@ pub(super) async fn begin(
     let others = config.init_peerset.iter().copied().filter(|peer| *peer != local);
     let members: Vec<PeerId> = std::iter::once(local).chain(others).collect();
     let mut configured = prepared.config.cluster.peer_addresses.iter();
-    if network.known_peers().iter().any(|known| known.id != local)
-        || configured.any(|address| Named::by(address) == Some(Named::Domain))
-    {
+    let knows_others = network.known_peers().iter().any(|known| known.id != local)
+        || configured.any(|address| Named::by(address) == Some(Named::Domain));
+    if knows_others {
         raft.wait_for_own_cluster(MEET_LIMIT).await;
-        // Its cluster may start later. Alone, this peer would acknowledge pins that the others never get.
-        if has_lost_store && members.len() == 1 {
-            if *raft.state().borrow() == RaftState::Waiting {
-                tracing::warn!(
-                    target: "raft",
-                    "this peer has lost its store, so it waits for its cluster. If all stores are lost, run `state \
-                     restore`; to start an empty cluster, `state cleanup`"
-                );
-            }
-            return Ok(());
-        }
+    }
+    let has_cluster = match earlier_cluster {
+        EarlierCluster::Absent => false,
+        EarlierCluster::Possible => knows_others && members.len() == 1,
+        EarlierCluster::Certain => true,
+    };
+    // Its cluster may start later. Alone, this peer would acknowledge pins that the others never get.
+    if has_cluster && raft.is_empty().await {
+        tracing::warn!(
+            target: "raft",
+            "this peer has lost its store, so it waits for its cluster. If all stores are lost, run `state restore`; \
+             to start an empty cluster, `state cleanup`"
+        );
+        return Ok(());
     }
     Ok(raft.initialize(&members).await?)
+}
+
+/// Writes the [`RaftRecord`] of a running member.
+#[derive(Clone)]
+pub(super) struct Recorder {
+    store: Arc<dyn Datastore>,
+    base: PathBuf,
+    local: PeerId,
+}
+
+impl Recorder {
+    pub(super) fn new(prepared: &Prepared, store: Arc<dyn Datastore>) -> Self {
+        Self { store, base: prepared.base.clone(), local: prepared.identity.id() }
+    }
+
+    /// Returns `None` while this peer belongs to no cluster, or Raft is down.
+    fn has_other_members(&self, raft: &RaftNode) -> Option<bool> {
+        let members = raft.members();
+        (!members.is_empty()).then(|| members.iter().any(|member| *member != self.local))
+    }
+
+    /// Returns whether the record was written.
+    async fn record(&self, has_other_members: bool) -> bool {
+        let store = self.store.clone();
+        let base = self.base.clone();
+        let written = blocking(move || RaftRecord::advance(&*store, &base, Some(has_other_members))).await;
+        if let Ok(Err(error)) = &written {
+            // Raft reports a failing disk itself.
+            tracing::debug!(target: "raft", %error, "cannot write the record of this member");
+        }
+        matches!(written, Ok(Ok(())))
+    }
+
+    /// Records whether the cluster has other members, whenever that changes.
+    pub(super) async fn keep_up(self, raft: Arc<RaftNode>) {
+        let mut recorded = None;
+        loop {
+            if let Some(has_other_members) = self.has_other_members(&raft)
+                && recorded != Some(has_other_members)
+                && round(self.record(has_other_members)).await
+            {
+                recorded = Some(has_other_members);
+            }
+            tokio::time::sleep(CHECK_RECORD_EVERY).await;
+        }
+    }
 }
 
 /// Logs when the pinset becomes readable, or that waiting for it timed out. Returns once Raft stops.

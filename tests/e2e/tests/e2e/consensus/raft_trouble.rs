@@ -209,6 +209,38 @@ async fn a_voter_that_has_lost_its_store_waits_for_its_cluster() {
     assert_eq!(cluster.pinset(0).await.len(), 1);
 }
 
+fn raft_record(peer: &Service) -> String {
+    fs::read_to_string(peer.base().join("raft-starts")).unwrap_or_default()
+}
+
+async fn until_members_are_recorded(cluster: &Cluster) {
+    cluster
+        .until("all have recorded the others", async |number| {
+            raft_record(&cluster.members[number].peer).contains("with-others")
+        })
+        .await;
+}
+
+#[tokio::test]
+async fn a_voter_that_has_lost_its_store_and_its_peerstore_waits_for_its_cluster() {
+    let mut cluster = Cluster::with_raft(3).await;
+    cluster.pin_number(0, 0).await.unwrap();
+    cluster.until_pins(1).await;
+    until_members_are_recorded(&cluster).await;
+    cluster.members.iter_mut().for_each(|member| member.peer.stop().unwrap());
+    let lost = &mut cluster.members[0].peer;
+    fs::remove_dir_all(lost.base().join("store")).unwrap();
+    fs::remove_file(lost.base().join("peerstore")).unwrap();
+    // A start without a cluster must not erase what is known of the members.
+    lost.start().and_then(|()| lost.stop()).unwrap();
+    lost.start().unwrap();
+    assert!(lost.log_with("has lost its store").contains("waits for its cluster"));
+    assert!(!cluster.health(0).await.ready);
+    cluster.members[1..].iter_mut().for_each(|member| member.peer.start().unwrap());
+    cluster.until_ready(3).await;
+    cluster.until_pins(1).await;
+}
+
 async fn restart_with_empty_store(lost: usize, joins: bool) {
     let mut cluster = Cluster::with_raft(3).await;
     for number in 0..5 {
