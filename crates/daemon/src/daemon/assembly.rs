@@ -149,12 +149,15 @@ impl Assembly {
         let https = HttpsSettings::of(config, &prepared.base)
             .map(|https| Https::open(https, &registry))
             .transpose()?;
-        let (has_run_before, last_run) = (new_store::has_run_before(prepared), new_store::last_run(prepared));
+        let last_run = new_store::last_run(prepared);
+        if !config.cluster.follower_mode && !new_store::has_run_before(prepared) {
+            new_store::note_unused_folder(&*opened.store).map_err(cluster_admin::StateError::from)?;
+        }
         let content =
             OpenedContent::open(prepared, &*opened.store, denylists.denylist(), gateways, &registry).await?;
         // A follower gives no verdict, and has no state of its own to lose.
         if !config.cluster.follower_mode {
-            new_store::classify(&*opened.store, content.node.as_ref(), has_run_before, last_run)
+            new_store::classify(&*opened.store, content.node.as_ref(), last_run)
                 .await
                 .map_err(cluster_admin::StateError::from)?;
         }

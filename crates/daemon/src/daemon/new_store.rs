@@ -7,9 +7,26 @@ use cluster_config::Prepared;
 use cluster_core::{
     UnixMillis,
     pinset::store_origin::{self, StoreOrigin},
-    ports::{Datastore, datastore::StoreError},
+    ports::{
+        Datastore,
+        datastore::{Batch, Durability, StoreError, Tree},
+    },
 };
 use std::time::UNIX_EPOCH;
+
+/// Key of the row in [`Tree::Meta`] which says that the folder had no traces of an earlier start when the store was new.
+const UNUSED_FOLDER_KEY: &[u8] = b"unused-folder";
+
+/// Records in a new store that no peer has run in its folder. Call this before the node is opened: after a crash, the
+/// index of this very start would pass for the trace of an earlier one.
+pub(super) fn note_unused_folder(store: &dyn Datastore) -> Result<(), StoreError> {
+    if store_origin::read(&*store.snapshot()?)?.0 != StoreOrigin::Replacement {
+        return Ok(());
+    }
+    let mut batch = Batch::new();
+    batch.put(Tree::Meta, UNUSED_FOLDER_KEY, [1_u8]);
+    store.commit(batch, Durability::Flushed)
+}
 
 /// Looks for traces of an earlier start outside the store. Call this before the node is opened.
 pub(super) fn has_run_before(Prepared { base, config, .. }: &Prepared) -> bool {
@@ -63,21 +80,43 @@ pub(super) fn earlier_cluster(
 pub(super) async fn classify(
     store: &dyn Datastore,
     node: Option<&Node>,
-    has_run_before: bool,
     last_run: Option<UnixMillis>,
 ) -> Result<(), StoreError> {
     if store_origin::read(&*store.snapshot()?)?.0 != StoreOrigin::Replacement {
         return Ok(());
     }
+    let is_folder_unused = store.snapshot()?.get(Tree::Meta, UNUSED_FOLDER_KEY)?.is_some();
     let origin = match node {
         // Not its pins: it lists none without its index, or while a disk is missing.
         Some(node) if node.figures().blocks > 0 || matches!(node.has_unknown_pins().await, Ok(true)) => {
             StoreOrigin::Lost
         }
-        _ if !has_run_before => StoreOrigin::First,
+        _ if is_folder_unused => StoreOrigin::First,
         Some(_) => StoreOrigin::WithoutContent,
         // Kubo may not run yet, so a job asks it.
         None => return last_run.map_or(Ok(()), |time| store_origin::note_last_run(store, time)),
     };
     store_origin::set(store, origin)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use cluster_datastore::MemoryStore;
+
+    fn origin(store: &dyn Datastore) -> StoreOrigin {
+        store_origin::read(&*store.snapshot().unwrap()).unwrap().0
+    }
+
+    #[tokio::test]
+    async fn a_store_is_the_first_if_an_interrupted_start_has_found_its_folder_unused() {
+        let store = MemoryStore::new();
+        store_origin::begin(&store, StoreOrigin::Replacement, UnixMillis(1)).unwrap();
+        classify(&store, None, None).await.unwrap();
+        assert_eq!(origin(&store), StoreOrigin::Replacement);
+
+        note_unused_folder(&store).unwrap();
+        classify(&store, None, None).await.unwrap();
+        assert_eq!(origin(&store), StoreOrigin::First);
+    }
 }
