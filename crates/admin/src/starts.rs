@@ -145,16 +145,19 @@ impl OpenedState {
             put_aside(prepared)?;
             return Self::open(prepared, beside_go);
         }
-        if opened.is_old_copy(&prepared.base)? && raft::stored_members(&*opened.store)?.len() > 1 {
+        if opened.is_old_copy_among_others(&prepared.base)? {
             return Err(StateError::OldCopy { path: opened.path, record: prepared.base.join(STARTS_FILE) });
         }
         Ok(opened)
     }
 
-    fn is_old_copy(&self, base: &Path) -> Result<bool, StoreError> {
+    /// A lone member may go back to an old copy, since no other one relies on its vote.
+    fn is_old_copy_among_others(&self, base: &Path) -> Result<bool, StateError> {
+        let Some(last) = RaftRecord::read(base) else { return Ok(false) };
         let own = Starts::of_store(&*self.store.snapshot()?)?;
-        Ok(RaftRecord::read(base)
-            .is_some_and(|last| last.starts.store_id == own.store_id && last.starts.count > own.count))
+        let is_old = last.starts.store_id == own.store_id && last.starts.count > own.count;
+        // The copy may be from before the others joined.
+        Ok(is_old && (last.had_other_members || raft::stored_members(&*self.store)?.len() > 1))
     }
 
     /// Returns whether a cleanup has made this store, and no peer has started with it since.

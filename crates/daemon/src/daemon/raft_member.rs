@@ -11,6 +11,7 @@ use cluster_core::{
 };
 use cluster_runtime::{blocking, round};
 use std::{future::pending, path::PathBuf, sync::Arc, time::Duration};
+use tokio::time::Instant;
 
 /// A peer logs that it is still not ready after `wait_for_leader_timeout` plus this margin.
 const EXTRA_WAIT: Duration = Duration::from_secs(5);
@@ -28,6 +29,10 @@ const STEP_ASIDE_LIMIT: Duration = Duration::from_secs(2);
 
 /// How often a member checks whether its [`RaftRecord`] is still true.
 const CHECK_RECORD_EVERY: Duration = Duration::from_secs(1);
+
+/// How often a member whose log or term has changed raises the count in its [`RaftRecord`]. A copy of the store is
+/// recognised as old from the next count on.
+const COUNT_EVERY: Duration = Duration::from_secs(10);
 
 /// Creates a new Raft cluster, unless this peer already has Raft state, was started with `--bootstrap`, or has lost its store
 /// and has a cluster to go back to.
@@ -81,13 +86,13 @@ impl Recorder {
     }
 
     /// Returns `None` while this peer belongs to no cluster, or Raft is down.
-    fn has_other_members(&self, raft: &RaftNode) -> Option<bool> {
+    pub(super) fn has_other_members(&self, raft: &RaftNode) -> Option<bool> {
         let members = raft.members();
         (!members.is_empty()).then(|| members.iter().any(|member| *member != self.local))
     }
 
     /// Returns whether the record was written.
-    async fn record(&self, has_other_members: bool) -> bool {
+    pub(super) async fn record(&self, has_other_members: bool) -> bool {
         let store = self.store.clone();
         let base = self.base.clone();
         let written = blocking(move || RaftRecord::advance(&*store, &base, Some(has_other_members))).await;
@@ -98,15 +103,22 @@ impl Recorder {
         matches!(written, Ok(Ok(())))
     }
 
-    /// Records whether the cluster has other members, whenever that changes.
+    /// Writes the record when the cluster gets or loses its other members, and from time to time while Raft makes progress.
     pub(super) async fn keep_up(self, raft: Arc<RaftNode>) {
-        let mut recorded = None;
+        let mut had_other_members = None;
+        let mut counted_progress = None;
+        let mut last_attempt = Instant::now();
         loop {
-            if let Some(has_other_members) = self.has_other_members(&raft)
-                && recorded != Some(has_other_members)
-                && round(self.record(has_other_members)).await
-            {
-                recorded = Some(has_other_members);
+            if let Some(has_other_members) = self.has_other_members(&raft) {
+                let status = raft.status();
+                let progress = (status.term, status.last);
+                let is_due = counted_progress != Some(progress) && last_attempt.elapsed() >= COUNT_EVERY;
+                if is_due || had_other_members != Some(has_other_members) {
+                    let is_written = round(self.record(has_other_members)).await;
+                    had_other_members = Some(has_other_members);
+                    counted_progress = is_written.then_some(progress);
+                    last_attempt = Instant::now();
+                }
             }
             tokio::time::sleep(CHECK_RECORD_EVERY).await;
         }

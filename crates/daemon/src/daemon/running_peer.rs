@@ -147,7 +147,12 @@ impl RunningPeer {
         };
         orderly &= tasks.stop(STOP_LIMIT).await;
         if let Some(raft) = raft {
+            let has_other_members = assembly.recorder.has_other_members(&raft);
             orderly &= tokio::time::timeout(STOP_LIMIT, raft.stop()).await.is_ok();
+            if let Some(has_other_members) = has_other_members {
+                // After Raft's last write, so that no copy from this run passes for the latest.
+                _ = tokio::time::timeout(STOP_LIMIT, assembly.recorder.record(has_other_members)).await;
+            }
         }
         orderly &= tokio::time::timeout(STOP_LIMIT, assembly.swarm.stop()).await.is_ok();
         if let Some(public) = assembly.public.take() {

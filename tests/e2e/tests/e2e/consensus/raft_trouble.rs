@@ -241,6 +241,29 @@ async fn a_voter_that_has_lost_its_store_and_its_peerstore_waits_for_its_cluster
     cluster.until_pins(1).await;
 }
 
+#[tokio::test]
+async fn a_voter_counts_while_it_runs_and_when_it_stops() {
+    let mut cluster = Cluster::with_raft(3).await;
+    until_members_are_recorded(&cluster).await;
+    let before = raft_record(&cluster.members[0].peer);
+    cluster.pin_number(0, 0).await.unwrap();
+    cluster.until("the change is counted", async |_| raft_record(&cluster.members[0].peer) != before).await;
+
+    let voter = &mut cluster.members[0].peer;
+    let store = voter.base().join("store");
+    let earlier = voter.base().join("earlier");
+    let running = raft_record(voter);
+    voter.stop().unwrap();
+    assert_ne!(raft_record(voter), running);
+
+    // A crash between the two writes leaves the file behind the store.
+    fs::write(voter.base().join("raft-starts"), running).unwrap();
+    copy(&store, &earlier);
+    voter.start().and_then(|()| voter.stop()).unwrap();
+    copy(&earlier, &store);
+    assert!(refused(voter).contains("is an old copy"));
+}
+
 async fn restart_with_empty_store(lost: usize, joins: bool) {
     let mut cluster = Cluster::with_raft(3).await;
     for number in 0..5 {
