@@ -2,7 +2,7 @@
 
 use super::download::Download;
 use cluster_backup::{Encrypted, Identity, Passphrase, ReadError, Reader};
-use cluster_client::Client;
+use cluster_client::{Client, ClientError};
 use cluster_runtime::OldFile;
 use std::{
     fs::File,
@@ -29,7 +29,10 @@ pub(super) async fn judge(
     let old = match (encrypted.needs_passphrase(), passphrase) {
         (true, Some(passphrase)) => spawn_blocking(move || encrypted.with_passphrase(passphrase)).await?.ok(),
         (true, None) => None,
-        (false, _) => decrypt_by_peer(client, encrypted).await.ok(),
+        (false, _) => match decrypt_by_peer(client, encrypted).await {
+            Ok(decrypted) => decrypted.ok(),
+            Err(error) => return needed(&why_unchecked(&error)),
+        },
     };
     let Some(old) = old else {
         return needed(
@@ -52,13 +55,40 @@ pub(super) async fn judge(
     }
 }
 
+/// Words the reason to keep a file of which the peer has not said whether its keys fit.
+fn why_unchecked(error: &ClientError) -> String {
+    match error.code() {
+        404 => "the peer's release cannot check an earlier backup: upgrade the peer".to_owned(),
+        _ => format!("the peer could not check it ({error})"),
+    }
+}
+
 /// Opens a backup that is encrypted to the cluster's own keys, which only the peer has.
+///
+/// The outer error means that the peer has not tried its keys.
 pub(super) async fn decrypt_by_peer<R: BufRead>(
     client: &Client,
     encrypted: Encrypted<R>,
-) -> Result<Reader<R>, ReadError> {
+) -> Result<Result<Reader<R>, ReadError>, ClientError> {
     let identity = Identity::generate();
     let header = encrypted.header().as_bytes().to_vec();
-    let key = client.backup_key(header.into(), &identity.recipient().to_string()).await;
-    encrypted.with_file_key(&key.or(Err(ReadError::WrongKey))?, &identity)
+    match client.backup_key(header.into(), &identity.recipient().to_string()).await {
+        Ok(key) => Ok(encrypted.with_file_key(&key, &identity)),
+        Err(error) if error.code() == 412 => Ok(Err(ReadError::WrongKey)),
+        Err(error) => Err(error),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use cluster_client::api_types::Error;
+
+    #[test]
+    fn a_peer_that_cannot_check_the_file_is_named_as_the_cause() {
+        let reason =
+            |code| why_unchecked(&ClientError::Server(Error { code, message: "its words".to_owned() }));
+        assert!(reason(404).ends_with("upgrade the peer"));
+        assert!(reason(503).contains("its words"));
+    }
 }

@@ -130,7 +130,9 @@ async fn decrypt(
         return Ok((encrypted.with_identities(&identities).map_err(unreadable)?, key));
     }
     let client = client.ok_or_else(|| unreadable(ReadError::WrongKey))?;
-    let rows = decrypt_by_peer(client, encrypted).await.map_err(unreadable)?;
+    // Whatever keeps the peer from trying its keys, a key of the user's own is the way out.
+    let rows =
+        decrypt_by_peer(client, encrypted).await.unwrap_or(Err(ReadError::WrongKey)).map_err(unreadable)?;
     Ok((rows, "a key of the running peer; --identity tests your own copy".to_owned()))
 }
 
