@@ -29,7 +29,8 @@ impl ClaimService {
         let Some(found) = self.pinset.view(move |view| ended::find(view, &wanted, &asking, now())).await?
         else {
             return Err(ApiError::NotFound(format!(
-                "this peer knows of no pin of {key} that was removed in the last 7 days"
+                "this peer knows of no pin of {key} that was removed in the last 7 days. If it was not in the cluster \
+                 and running at that time, ask a peer that was"
             )));
         };
         let claim = found.claim;

@@ -62,7 +62,9 @@ fn a_wild_script_is_undone(consensus: &'static str) {
     holder.until_pinned(&cid).unwrap();
     holder.ctl(&["ipfs", "gc", "--local"]).unwrap();
     assert!(holder.own_blocks(&cid).unwrap() == blocks);
-    ctl(&first.peer, &["pin", "restore", "bafkqaalb"]).fails_with("last 7 days");
+    let unknown = ctl(&first.peer, &["pin", "restore", "bafkqaalb"]);
+    unknown.fails_with("last 7 days");
+    unknown.fails_with("ask a peer that was");
 }
 
 #[test]
