@@ -29,10 +29,12 @@ pub enum Capability {
     Lineage,
     /// Merges a tenant's replication by its [own rank](crate::tenant::Tenant::replication_rank).
     TenantMerge,
+    /// Removes a shard or a cluster DAG of Go IPFS Cluster by force when it applies Raft's log.
+    GoShards,
 }
 
 /// The names in a ping. They never change.
-const NAMES: [(Capability, &str); 13] = [
+const NAMES: [(Capability, &str); 14] = [
     (Capability::Facts, "facts"),
     (Capability::TableSync, "table-sync"),
     (Capability::Claims, "claims"),
@@ -46,6 +48,7 @@ const NAMES: [(Capability, &str); 13] = [
     (Capability::Shards, "shards"),
     (Capability::Lineage, "lineage"),
     (Capability::TenantMerge, "tenant-merge"),
+    (Capability::GoShards, "go-shards"),
 ];
 
 /// A set of capabilities.

@@ -5,6 +5,7 @@
 
 mod admission;
 mod copies;
+mod go_shards;
 mod reconciler;
 mod replacement;
 mod requests;

@@ -256,7 +256,7 @@ impl TenantApi for TenantService {
             if let Some(root) = root.filter(|_| ended.is_empty()) {
                 return Ok(root);
             } else if ended.is_empty() || by.tenant.is_some() {
-                return self.claims.unpin(key, Default::default(), None, by).await;
+                return Box::pin(self.claims.unpin_any_type(key, by)).await;
             }
             by.check(Scopes::ADMIN, "end the pins of tenants and names")?;
             let pin = self.claims.apply(key, Action::Force, Default::default()).await?;

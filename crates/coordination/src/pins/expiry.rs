@@ -8,7 +8,7 @@ use crate::{
     pinset_reader::pages::read_store,
 };
 use cluster_core::{
-    PeerId, PinKey, UnixMillis,
+    PeerId, PinKey, PinKind, UnixMillis,
     pinset::read,
     ports::{
         BoxFuture, Consensus, Datastore, Network,
@@ -124,6 +124,10 @@ impl Expiry {
         let Some((pin, etag)) = found else { return Ok(()) };
         // A derived pin goes when its claims have expired.
         if pin.is_claimed || pin.options.expire_at.map(|at| at.millis()) != Some(expired) {
+            return Ok(());
+        }
+        // The writer refuses these, which would end the round before all later expiries.
+        if matches!(pin.kind, PinKind::Shard | PinKind::ClusterDag) {
             return Ok(());
         }
         tracing::info!(target: "cluster", cid = %key, "unpinning an expired pin");

@@ -49,8 +49,9 @@ pub fn plan(
         return Ok(Err(rejection));
     }
     match &operation.kind {
-        // Of the changes of claims, only a forced removal is planned like a plain operation.
-        OperationKind::Unpin(_) | OperationKind::Claim(_) => Ok(plan_unpin(current)),
+        OperationKind::Unpin(_) => Ok(plan_unpin(current)),
+        // Of the changes of claims, only a forced removal is planned here. It takes a pin of any type.
+        OperationKind::Claim(_) => Ok(current.map(|_| Planned::Remove).ok_or(Rejection::NotPinned)),
         OperationKind::Pin(pin) => Ok(plan_pin(pin, operation, current, defaults, now)),
         OperationKind::PinUpdate { pin, from } if *from == pin.cid => {
             Ok(plan_pin(pin, operation, current, defaults, now))

@@ -9,6 +9,7 @@ mod editing;
 mod file_systems;
 mod following;
 mod getting;
+mod go_shards;
 mod hosting;
 mod inventory;
 mod inviting;
