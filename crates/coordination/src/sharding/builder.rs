@@ -13,7 +13,7 @@ use cluster_core::{
 use cluster_import::malformed;
 use cluster_shards::List;
 use cluster_unixfs::{Block, cid_format::shorten};
-use std::{sync::Arc, time::Duration};
+use std::{ops::RangeInclusive, sync::Arc, time::Duration};
 use tokio::{task::JoinSet, time::Instant};
 
 /// So many shards may wait for their holders' disks while the next one is sent. Each can have a window of blocks in memory.
@@ -41,6 +41,10 @@ pub(super) struct OpenShard {
     delivery: Delivery,
     /// The peers whose room it has taken, and how much.
     reserved: (Vec<PeerId>, u64),
+    /// How many more bytes it may get, if its holders lack room for a full shard.
+    left: Option<u64>,
+    /// The holders that have its first blocks, and would lack room if the others were all new.
+    crowded: Vec<PeerId>,
     has_blocks: bool,
 }
 
@@ -56,26 +60,67 @@ impl Builder {
         Self { sharding, record, rooms, measured, finishing, stored }
     }
 
-    /// Begins a shard of up to `size` bytes. Unless it `has_blocks`, only its list is sent, and the holders fetch the rest.
+    /// Begins a shard of `size` bytes. Unless it `has_blocks`, only its list is sent, and the holders fetch the rest.
     pub(super) async fn open(
         &mut self,
         size: u64,
         preferred: &[PeerId],
         has_blocks: bool,
     ) -> Result<OpenShard, ApiError> {
+        self.open_within(size..=size, preferred, has_blocks).await
+    }
+
+    /// Begins a shard that has the first of `sizes` already, and may grow to the last while it [`Builder::has_room`].
+    pub(super) async fn open_within(
+        &mut self,
+        sizes: RangeInclusive<u64>,
+        preferred: &[PeerId],
+        has_blocks: bool,
+    ) -> Result<OpenShard, ApiError> {
         if self.measured.is_some_and(|at| at.elapsed() >= MEASURE_EVERY) {
             self.measure().await?;
         }
-        let choose =
-            |this: &mut Self| this.rooms.choose(&this.sharding, &this.record.options, (size, preferred));
-        let chosen = match choose(self) {
-            Err(_) if self.measured.is_some() => self.measure().await.and_then(|()| choose(self))?,
-            chosen => chosen?,
+        let choose = |this: &mut Self, size: u64| {
+            this.rooms.choose(&this.sharding, &this.record.options, (size, preferred))
         };
+        let least = *sizes.start();
+        let mut size = *sizes.end();
+        let mut chosen = choose(self, size);
+        if chosen.is_err() && self.measured.is_some() {
+            self.measure().await?;
+            chosen = choose(self, size);
+        }
+        // Taking all the room of the first holders would leave the other peers without partners for their copies.
+        while chosen.is_err() && size > least {
+            size = least.max(size / 2);
+            chosen = choose(self, size);
+        }
+        let chosen = chosen?;
         self.measured = self.measured.filter(|_| has_blocks);
         let charged = chosen.allocations.iter().filter(|peer| !preferred.contains(peer)).copied().collect();
+        let left = (size < *sizes.end()).then(|| size - least);
+        let is_crowded =
+            |peer: &PeerId| !chosen.everywhere && preferred.contains(peer) && !self.rooms.fits(peer, size);
+        let crowded = chosen.allocations.iter().copied().filter(is_crowded).collect();
         let delivery = Delivery::start(&self.sharding.roster, &chosen, has_blocks);
-        Ok(OpenShard { delivery, reserved: (charged, size), has_blocks })
+        Ok(OpenShard { delivery, reserved: (charged, size), left, crowded, has_blocks })
+    }
+
+    /// Takes room for one more block of `shard`, or returns `false` if the shard must end before it. That never happens while
+    /// its holders have room for a full shard, so the cuts then depend only on the content.
+    pub(super) async fn has_room(&mut self, shard: &mut OpenShard, block: &Block) -> bool {
+        let bytes = block.data.len() as u64;
+        if let Some(left) = &mut shard.left {
+            let Some(rest) = left.checked_sub(bytes) else { return false };
+            *left = rest;
+        }
+        if shard.crowded.is_empty() {
+            return true;
+        }
+        let holders = self.sharding.locate(&[block.cid]).await.concat();
+        let lacking = Vec::from_iter(shard.crowded.iter().copied().filter(|peer| !holders.contains(peer)));
+        // A block that other peers have needs no room if the next shard goes to them.
+        lacking.is_empty() || (holders.is_empty() && self.rooms.take(&lacking, bytes))
     }
 
     async fn measure(&mut self) -> Result<(), ApiError> {
@@ -105,7 +150,7 @@ impl Builder {
         let part = Part { kind, cid: shorten(&cid).ok_or_else(|| malformed("a CID is too long"))?, size };
         shard.send(root).await?;
         shard.delivery.send(&UploadMessage::Root { cid, is_partial: false }).await?;
-        let OpenShard { delivery, reserved: (charged, reserved), has_blocks } = shard;
+        let OpenShard { delivery, reserved: (charged, reserved), has_blocks, .. } = shard;
         self.rooms.refund(&charged, reserved.saturating_sub(size));
         let (sharding, mut claim) = (self.sharding.clone(), part.claim(&self.record, Vec::new()));
         claim.pin.options.pin_update = replaces.filter(|old| *old != part.cid);

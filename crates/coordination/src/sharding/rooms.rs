@@ -21,6 +21,11 @@ const MIN_SIZE: u64 = 64 << 10;
 
 const ANSWER_LIMIT: Duration = Duration::from_secs(10);
 
+/// Adds what a node's index needs for so many bytes of blocks.
+fn with_index(bytes: u64) -> u64 {
+    bytes.saturating_add(bytes / 32)
+}
+
 /// The space of the peers that take new pins.
 #[derive(Default)]
 pub(super) struct Rooms {
@@ -86,6 +91,21 @@ impl Rooms {
         self.free.get(peer).copied().unwrap_or(0)
     }
 
+    pub(super) fn fits(&self, peer: &PeerId, bytes: u64) -> bool {
+        self.free_on(peer) >= with_index(bytes)
+    }
+
+    /// Takes room for one more block on all of `peers`, or on none. Returns whether they have it.
+    pub(super) fn take(&mut self, peers: &[PeerId], bytes: u64) -> bool {
+        let fits = peers.iter().all(|peer| self.fits(peer, bytes));
+        if fits {
+            for peer in peers {
+                self.free.entry(*peer).and_modify(|free| *free = free.saturating_sub(with_index(bytes)));
+            }
+        }
+        fits
+    }
+
     /// Gives back room that was taken, and is not needed.
     pub(super) fn refund(&mut self, peers: &[PeerId], bytes: u64) {
         peers.iter().for_each(|peer| _ = self.free.entry(*peer).and_modify(|free| *free += bytes));
@@ -111,9 +131,7 @@ impl Rooms {
         ranked.extend(Vec::from_iter(preferred.iter().filter(|peer| !ranked.contains(peer))));
         ranked.retain(|peer| usable.contains(peer));
         let available = ranked.len();
-        // The rest is for a node's index.
-        ranked
-            .retain(|peer| preferred.contains(peer) || self.free_on(peer) >= size.saturating_add(size / 32));
+        ranked.retain(|peer| preferred.contains(peer) || self.fits(peer, size));
         ranked.sort_by_cached_key(|peer| (roster.is_go_peer(peer), !preferred.contains(peer)));
         // A Go peer cannot be asked for blocks, so a shard on Go peers alone could not be read.
         if ranked.len() < min || ranked.first().is_some_and(|peer| roster.is_go_peer(peer)) {

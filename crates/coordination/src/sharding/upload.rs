@@ -26,7 +26,7 @@ use cluster_import::malformed;
 use cluster_runtime::{now, random};
 use cluster_shards::{Cut, Cutter, Entry, List};
 use cluster_unixfs::Block;
-use std::sync::Arc;
+use std::{ops::RangeInclusive, sync::Arc};
 
 /// A shard goes to the peers that have its first so many blocks. One block says little: many files begin with zeros.
 const SAMPLE: usize = 4;
@@ -95,7 +95,13 @@ impl ShardedUpload {
     }
 
     pub(crate) async fn push(&mut self, block: Block) -> Result<(), ApiError> {
-        for cut in self.cutter.push(block).map_err(malformed)? {
+        let must_end = match &mut self.open {
+            Some(open) => !self.builder.has_room(open, &block).await,
+            None => false,
+        };
+        let mut cuts = if must_end { self.cutter.finish() } else { Vec::new() };
+        cuts.extend(self.cutter.push(block).map_err(malformed)?);
+        for cut in cuts {
             self.apply(cut).await?;
         }
         Ok(())
@@ -109,14 +115,17 @@ impl ShardedUpload {
                 self.sample.push(block);
                 if self.sample.len() == SAMPLE {
                     let sample = std::mem::take(&mut self.sample);
-                    self.open = Some(self.begin_shard(limit, sample).await?);
+                    let sampled: u64 = sample.iter().map(|block| block.data.len() as u64).sum();
+                    // The cutter is ahead, and has taken blocks for which no room was asked.
+                    let least = sampled.max(self.cutter.pending_bytes()).min(limit);
+                    self.open = Some(self.begin_shard(least..=limit, sample).await?);
                 }
             }
             (Cut::End(list), open) => {
                 let (open, sample) = (open.take(), std::mem::take(&mut self.sample));
                 let open = match open {
                     Some(open) => open,
-                    None => self.begin_shard(list.bytes(), sample).await?,
+                    None => self.begin_shard(list.bytes()..=list.bytes(), sample).await?,
                 };
                 self.builder.close(open, (PartKind::Data, &list), None).await?;
             }
@@ -133,12 +142,16 @@ impl ShardedUpload {
     }
 
     /// A repeated upload finds its blocks again, and so needs no room twice.
-    async fn begin_shard(&mut self, size: u64, blocks: Vec<Block>) -> Result<OpenShard, ApiError> {
+    async fn begin_shard(
+        &mut self,
+        sizes: RangeInclusive<u64>,
+        blocks: Vec<Block>,
+    ) -> Result<OpenShard, ApiError> {
         let cids = Vec::from_iter(blocks.iter().take(SAMPLE).map(|block| block.cid));
         let found = self.builder.sharding.locate(&cids).await;
         let mut preferred = found.first().cloned().unwrap_or_default();
         preferred.retain(|peer| found.iter().all(|holders| holders.contains(peer)));
-        let mut open = self.builder.open(size, &preferred, true).await?;
+        let mut open = self.builder.open_within(sizes, &preferred, true).await?;
         for block in blocks {
             open.send(block).await?;
         }
@@ -148,7 +161,7 @@ impl ShardedUpload {
     async fn store_interior(&mut self) -> Result<(), ApiError> {
         let (list, blocks) = std::mem::take(&mut self.interior);
         if !blocks.is_empty() {
-            let open = self.begin_shard(list.bytes(), blocks).await?;
+            let open = self.begin_shard(list.bytes()..=list.bytes(), blocks).await?;
             self.builder.close(open, (PartKind::Interior, &list), None).await?;
         }
         Ok(())

@@ -61,7 +61,12 @@ impl Cutter {
         Ok(cuts)
     }
 
-    /// Ends the last shard.
+    /// Returns the bytes of the open shard, with those of the leaf that waits.
+    pub fn pending_bytes(&self) -> u64 {
+        self.bytes + self.leaf.as_ref().map_or(0, |leaf| leaf.data.len() as u64)
+    }
+
+    /// Ends the open shard. If more blocks follow, they begin a new one.
     pub fn finish(&mut self) -> Vec<Cut> {
         let mut cuts = Vec::new();
         self.leaf.take().into_iter().for_each(|leaf| self.add_leaf(leaf, &mut cuts));

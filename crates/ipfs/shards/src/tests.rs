@@ -49,11 +49,19 @@ impl Store {
         seen.iter().map(|cid| cid.hash().to_bytes()).collect()
     }
 
-    /// Cuts `blocks`, and checks that each shard pins exactly those that were sent to it.
     fn cut(&self, blocks: &[Block]) -> Vec<List> {
+        self.cut_runs([blocks])
+    }
+
+    /// Ends a shard after each run of blocks, and checks that each shard pins exactly those that were sent to it.
+    fn cut_runs<'a>(&self, runs: impl IntoIterator<Item = &'a [Block]>) -> Vec<List> {
         let (mut cutter, mut sent, mut lists) = (Cutter::new(LIMIT), BTreeSet::new(), vec![List::default()]);
-        let mut cuts = Vec::from_iter(blocks.iter().flat_map(|block| cutter.push(block.clone()).unwrap()));
-        cuts.extend(cutter.finish());
+        let mut cuts = Vec::new();
+        for blocks in runs {
+            cuts.extend(blocks.iter().flat_map(|block| cutter.push(block.clone()).unwrap()));
+            cuts.extend(cutter.finish());
+            assert_eq!(cutter.pending_bytes(), 0);
+        }
         for cut in cuts {
             match cut {
                 Cut::Data(block) => _ = sent.insert(block.cid.hash().to_bytes()),
@@ -102,6 +110,18 @@ fn shards_pin_all_blocks_of_the_root_and_no_others() {
         order.truncate(rng.random_range(0..=order.len()));
         let entries = store.cover(root, &store.cut(&order));
         assert_eq!(store.pinned_by(entries), store.pinned_by([root]), "{seed}");
+    }
+}
+
+#[test]
+fn a_shard_may_end_after_any_block() {
+    for seed in 0..50 {
+        let mut rng = StdRng::seed_from_u64(seed);
+        let mut store = Store::default();
+        let mut order = Vec::new();
+        let root = store.grow(&mut rng, 4, &mut order).cid;
+        let lists = store.cut_runs(order.chunks(rng.random_range(1..12)));
+        assert_eq!(store.pinned_by(store.cover(root, &lists)), store.pinned_by([root]), "{seed}");
     }
 }
 

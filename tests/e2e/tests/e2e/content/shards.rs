@@ -2,6 +2,7 @@
 
 mod features;
 mod interrupted;
+mod space;
 mod uploaded_again;
 
 use cluster_client::api_types::Shard;
