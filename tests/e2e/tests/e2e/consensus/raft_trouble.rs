@@ -213,7 +213,7 @@ fn raft_record(peer: &Service) -> String {
     fs::read_to_string(peer.base().join("raft-starts")).unwrap_or_default()
 }
 
-async fn until_members_are_recorded(cluster: &Cluster) {
+async fn until_members_are_recorded(cluster: &Cluster<MockKubo>) {
     cluster
         .until("all have recorded the others", async |number| {
             raft_record(&cluster.members[number].peer).contains("with-others")
