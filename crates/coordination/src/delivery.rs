@@ -2,6 +2,7 @@
 
 mod assembly;
 mod destinations;
+pub(crate) mod spare_copies;
 mod window;
 
 pub(crate) use destinations::Destinations;

@@ -330,6 +330,7 @@ impl Peer {
         let queries = Arc::new(QueryHandler {
             uploads: Arc::new(crate::upload::receiver::UploadReceiver {
                 roster: roster.clone(),
+                pinset: pinset.clone(),
                 ipfs: deps.ipfs.clone(),
                 informers: deps.informers.clone(),
                 arriving: Arc::downgrade(&inventory.work.uploads),

@@ -20,6 +20,13 @@ pub enum UploadQuery {
     },
     /// Answered with whether the peer confirms its copy of this root. It waits a moment for the pin, which is on its way.
     Confirm(String),
+    /// Answered at once with whether the peer has this version of a pin, and confirms its copy.
+    Holds {
+        /// The CID of the pin.
+        root: String,
+        /// The ETag of the version, in hex.
+        etag: String,
+    },
 }
 
 /// How far an assembly is.

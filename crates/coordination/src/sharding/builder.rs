@@ -1,9 +1,9 @@
 //! Stores new shards on their holders, and claims them.
 
 use super::{Sharding, rooms::Rooms};
-use crate::delivery::{Delivery, Destinations};
+use crate::delivery::{Delivery, Destinations, spare_copies::SpareCopies};
 use cluster_core::{
-    Cid, PeerId,
+    Cid, PeerId, PinKey,
     ports::{
         cluster_api::ApiError,
         content::{ContentBlock, UploadMessage},
@@ -159,10 +159,15 @@ impl Builder {
             delivered.assemble(&sharding.roster, &[cid]).await?;
             let Destinations { allocations, everywhere, wanted, .. } = delivered.destinations;
             claim.pin.allocations = if everywhere { Vec::new() } else { allocations.clone() };
+            let was_pinned = !sharding.pinset.pins_of(vec![PinKey::from_cid(&part.cid)]).await?.is_empty();
             sharding.put_claim(claim).await?;
             // Another record may have had this shard already, on peers that are gone.
             let receivers = if has_blocks { &allocations[..] } else { &[] };
-            sharding.claims.ensure_holders(part.cid, wanted, receivers).await.map(|()| part)
+            sharding.claims.ensure_holders(part.cid, wanted, receivers).await?;
+            if was_pinned {
+                sharding.release_repeated(part.cid, allocations).await?;
+            }
+            Ok(part)
         });
         self.await_finishing(if has_blocks { FINISHING } else { FINISHING_LISTS }).await.map(|()| part)
     }
@@ -180,5 +185,18 @@ impl Builder {
     /// Waits until all closed shards are claimed, and returns those that are new since the last call.
     pub(super) async fn take_stored(&mut self) -> Result<Vec<Part>, ApiError> {
         self.await_finishing(0).await.map(|()| std::mem::take(&mut self.stored))
+    }
+}
+
+impl Sharding {
+    /// A node protects an upload until it pins its root. It pins no shard a second time, so the blocks would outlast the pin.
+    async fn release_repeated(&self, shard: Cid, mut receivers: Vec<PeerId>) -> Result<(), ApiError> {
+        let Some((pin, _)) = self.pinset.pin_of(PinKey::from_cid(&shard)).await? else { return Ok(()) };
+        receivers.retain(|peer| !self.roster.is_foreign(peer));
+        let is_holder = |peer: &PeerId| pin.is_everywhere() || pin.allocations.contains(peer);
+        let (holders, others): (Vec<_>, Vec<_>) = receivers.into_iter().partition(is_holder);
+        SpareCopies::new(&self.roster, &self.pinset, shard, holders).release_on_holders();
+        SpareCopies::new(&self.roster, &self.pinset, shard, others).release_beside_holders();
+        Ok(())
     }
 }

@@ -2,22 +2,14 @@
 //! replaced their damaged blocks while they stored it, and can supply the other holders.
 
 use super::UploadService;
-use crate::roster::{
-    Roster,
-    inventory_query::{InventoryQuery, Root},
+use crate::{
+    delivery::spare_copies::{PAUSES, QUESTIONS, ask_to_read},
+    roster::{Roster, inventory_query::Root},
 };
-use cluster_core::{Backoff, Cid, PeerId, PinKey, ports::cluster_api::ApiError};
+use cluster_core::{Cid, PeerId, PinKey, ports::cluster_api::ApiError};
 use futures_util::future::join_all;
-use std::{
-    sync::{Arc, Weak},
-    time::Duration,
-};
+use std::sync::{Arc, Weak};
 use tokio::time::{Instant, sleep};
-
-/// The pauses between the questions to a holder. A reading that takes longer than all of them goes on by itself.
-pub(super) const PAUSES: Backoff =
-    Backoff { first: Duration::from_millis(500), max: Duration::from_secs(30) };
-pub(super) const QUESTIONS: u32 = 8;
 
 impl UploadService {
     /// Does nothing unless `root` is pinned, and waits for no peer. `unchecked_beside` has the receivers if the client has
@@ -60,14 +52,5 @@ async fn have_read(roster: &Weak<Roster>, holder: PeerId, root: Root) {
         if ask_to_read(&roster, holder, root, began).await != Some(false) {
             return;
         }
-    }
-}
-
-/// Returns whether `holder` has read its copy since `since`, and found it intact; `None` if it cannot be asked to.
-pub(super) async fn ask_to_read(roster: &Roster, holder: PeerId, root: Root, since: Instant) -> Option<bool> {
-    let within = u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX);
-    match InventoryQuery::Read(vec![(root, within)]).put::<Vec<bool>>(roster, holder).await {
-        Ok(answers) => answers.map(|answers| answers == [true]),
-        Err(_) => Some(false),
     }
 }

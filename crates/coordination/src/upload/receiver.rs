@@ -2,6 +2,7 @@
 
 use crate::{
     Informers,
+    pinset_reader::PinsetReader,
     roster::{
         Roster, call_failed,
         upload_query::{Assembled, UploadQuery},
@@ -43,6 +44,7 @@ const LOOK_AFTER: Duration = Duration::from_millis(4);
 /// Answers an [`UploadQuery`].
 pub(crate) struct UploadReceiver {
     pub(crate) roster: Arc<Roster>,
+    pub(crate) pinset: Arc<PinsetReader>,
     pub(crate) ipfs: Arc<dyn IpfsConnector>,
     pub(crate) informers: Informers,
     /// A drain waits while there are clones of it.
@@ -81,7 +83,21 @@ impl UploadReceiver {
                 let key = PinKey::from_cid(&root.parse().map_err(call_failed)?);
                 Ok(timeout(PIN_ARRIVAL, self.until_confirmed(key)).await.unwrap_or(Ok(false))?.into())
             }
+            UploadQuery::Holds { root, etag } => {
+                let key = PinKey::from_cid(&root.parse().map_err(call_failed)?);
+                Ok(self.holds(key, &etag).await?.into())
+            }
         }
+    }
+
+    async fn holds(&self, key: PinKey, etag: &str) -> Result<bool, CallError> {
+        let stored = self.pinset.pin_of(key.clone()).await.map_err(call_failed)?;
+        if stored.is_none_or(|(_, own)| own.to_string() != etag) {
+            return Ok(false);
+        }
+        let local = self.roster.calls(self.roster.local);
+        let confirmation = local.confirm(vec![key]).await?;
+        Ok(!confirmation.pins.is_empty())
     }
 
     async fn until_confirmed(&self, key: PinKey) -> Result<bool, CallError> {

@@ -1,6 +1,7 @@
 //! How much space a sharded root needs, and when that is free again (reference/shards.md#space).
 
 use super::Archive;
+use cluster_client::api_types::Shard;
 use cluster_testkit::peer::Holder::Node;
 
 #[test]
@@ -25,4 +26,41 @@ fn shards_end_where_the_room_of_their_holders_does() {
         ));
     }
     archive.script(&format!("head -c 9MB /dev/urandom >other; {add} <other")).fails_with("no space");
+}
+
+/// Waits until each running node has collected `shards`.
+fn until_freed(archive: &Archive, shards: &[Shard]) {
+    for member in archive.cluster.running() {
+        let is_gone = |shard: &Shard| member.own_blocks(&shard.cid.to_string()).is_err();
+        let is_freed = || Ok(member.ctl(&["ipfs", "gc", "--local"]).is_ok() && shards.iter().all(is_gone));
+        member.until("the shards are collected", is_freed).unwrap();
+    }
+}
+
+fn a_stream_that_was_added_twice_keeps_no_space(consensus: &'static str, copies: i32) {
+    let mut archive = Archive::empty(consensus, &[Node; 2], &[]);
+    let add =
+        format!("cat archive/film | ctl add -Q --shard --shard-size 1200KB --replication {copies} --wait -");
+    archive.root = archive.run(&add);
+    let first = archive.shards();
+    let new = archive.run(&format!("echo more >>archive/film; {add}"));
+    archive.run("ctl pin rm $ROOT");
+    archive.root = new;
+    let second = archive.shards();
+    assert!(second.iter().any(|shard| first.iter().any(|old| old.cid == shard.cid)), "{first:?} {second:?}");
+    archive.until_pins(second.len());
+    archive.collect();
+    archive.run("ctl get -o got $ROOT; cmp archive/film got; ctl pin rm $ROOT");
+    until_freed(&archive, &first);
+    until_freed(&archive, &second);
+}
+
+#[test]
+fn a_repeated_stream_keeps_no_space() {
+    a_stream_that_was_added_twice_keeps_no_space("crdt", 1);
+}
+
+#[test]
+fn a_repeated_stream_keeps_no_space_on_every_peer_with_raft() {
+    a_stream_that_was_added_twice_keeps_no_space("raft", -1);
 }
