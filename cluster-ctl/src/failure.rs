@@ -83,8 +83,9 @@ impl Failure {
 
 /// Returns the error object to print, with a troubleshooting hint appended to the message if there is one.
 fn error_object(error: &ClientError) -> Error {
-    let Error { code, message } = error.to_object();
-    Error { code, message: message + remedy::for_connection(error).unwrap_or_default() }
+    let mut object = error.to_object();
+    object.message += remedy::for_connection(error).unwrap_or_default();
+    object
 }
 
 /// Writes lines to standard error. Ignores errors, because there is nowhere to report them.

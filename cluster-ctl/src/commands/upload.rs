@@ -26,16 +26,13 @@ use cache::Cache;
 use clap::Args;
 use cluster_client::{
     AddFormat, AddOptions, AddPiece, Client, ClientError,
-    api_types::{
-        AddedOutput,
-        core::ports::{add_api::CANNOT_ASSEMBLE, ipfs_connector::says_no_room},
-    },
+    api_types::{AddedOutput, core::ports::upload_failure::Remedy},
 };
 use cluster_unixfs::{LongCid, cid_format};
 use disk_reader::Found;
 use futures_util::{StreamExt, future::try_join3, stream::BoxStream};
 use offers::{ANSWER_LIMIT, Lookup, Offers};
-use retry::Retry;
+use retry::Attempts;
 use sender::Sender;
 use std::{
     cell::{Cell, RefCell},
@@ -230,8 +227,8 @@ impl Upload {
         output: &RefCell<&mut Output>,
         command: &C,
     ) -> Result<Uploaded<C::Answer>, Failure> {
-        let (mut retry, mut has_reread, meter) = (
-            Retry::new(self.content.transfer.retry_for),
+        let (mut attempts, mut has_reread, meter) = (
+            Attempts::new(self.content.transfer.retry_for),
             false,
             output.borrow_mut().progress().upload_meter(),
         );
@@ -252,8 +249,16 @@ impl Upload {
                     continue;
                 }
             };
-            let (text, has_offered) = (error.to_string(), matches!(self.mode, Mode::Offers));
-            if has_offered && text.contains(CANNOT_ASSEMBLE) && !says_no_room(&text) {
+            let delay = attempts.retry_after(&error, meter.handled(), Instant::now());
+            let remedy = error.to_object().remedy.filter(|_| matches!(self.mode, Mode::Offers));
+            // Waiting comes first: while a holder is away, its blocks seem to be gone, and its room too.
+            if let Some(delay) = delay.filter(|_| self.content.is_repeatable()) {
+                if meter.handled() > 0 {
+                    note(&format!("the upload broke off, and resumes: {error}"));
+                }
+                output.borrow_mut().progress().set_message("waiting to resume the upload");
+                tokio::time::sleep(delay).await;
+            } else if remedy == Some(Remedy::OfferAgain) {
                 // A CAR file may be one of several pieces, which no peer can complete.
                 if std::mem::replace(&mut has_reread, true) || self.content.options.format == AddFormat::Car {
                     self.mode = Mode::Plain;
@@ -261,7 +266,7 @@ impl Upload {
                     note("some blocks that were left out are gone: reading all files again");
                     self.cache.clear();
                 }
-            } else if has_offered && text.contains("the upload needs about") && !self.announced.1 {
+            } else if remedy == Some(Remedy::AnnounceLess) && !self.announced.1 {
                 output
                     .borrow_mut()
                     .progress()
@@ -273,15 +278,7 @@ impl Upload {
                     _ => return Err(error.into()),
                 }
             } else {
-                let delay = retry
-                    .after(&error, meter.handled(), Instant::now())
-                    .filter(|_| self.content.is_repeatable());
-                let Some(delay) = delay else { return Err(error.into()) };
-                if meter.handled() > 0 {
-                    note(&format!("the upload broke off, and resumes: {text}"));
-                }
-                output.borrow_mut().progress().set_message("waiting to resume the upload");
-                tokio::time::sleep(delay).await;
+                return Err(error.into());
             }
             self.is_first_attempt = false;
             command.on_retry();

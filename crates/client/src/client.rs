@@ -180,7 +180,7 @@ impl Client {
             }
         }
         // `failure` is always `Some` here, because the builder requires at least one host.
-        Err(failure.unwrap_or_else(|| Error { code: 0, message: "no host to connect to".into() }.into()))
+        Err(failure.unwrap_or_else(|| Error::new(0, "no host to connect to".into()).into()))
     }
 
     fn request(&self, call: &Call) -> Result<http::Request<Bytes>, ClientError> {
@@ -273,7 +273,7 @@ impl Answer {
                 } else {
                     text
                 };
-                Error { code, message }.into()
+                Error::new(code, message).into()
             }
         }
     }

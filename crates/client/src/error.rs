@@ -78,7 +78,7 @@ impl ClientError {
     pub fn to_object(&self) -> Error {
         match self {
             Self::Server(error) => error.clone(),
-            other => Error { code: 0, message: other.to_string() },
+            other => Error::new(0, other.to_string()),
         }
     }
 }

@@ -169,7 +169,7 @@ fn stream_error(trailers: &HeaderMap) -> Option<Error> {
         .map(|value| String::from_utf8_lossy(value.as_bytes()).into_owned())
         .filter(|text| !text.is_empty())
         .collect();
-    (!texts.is_empty()).then(|| Error { code: 500, message: texts.join("; ") })
+    (!texts.is_empty()).then(|| Error::new(500, texts.join("; ")))
 }
 
 /// Reads a whole body of at most [`MAX_PIECE`] bytes.

@@ -62,6 +62,8 @@ pub(crate) struct Delivery {
     began: Instant,
     /// The latest failure: the peer and the reason.
     cause: String,
+    /// Whether a receiver could not be reached.
+    is_holder_lost: bool,
 }
 
 /// Who has got an upload.
@@ -96,6 +98,7 @@ impl Delivery {
             roster: roster.clone(),
             began: Instant::now(),
             cause: String::new(),
+            is_holder_lost: false,
         };
         destinations.receivers.iter().for_each(|peer| delivery.add_receiver(*peer, Vec::new()));
         delivery
@@ -263,6 +266,8 @@ impl Delivery {
             Err(error) if error.is_cancelled() => {}
             Err(error) => self.note_failure(peer, error),
         }
+        self.is_holder_lost |=
+            matches!(outcome, Ok(Err(CallError::Unreachable { .. } | CallError::Timeout { .. })));
         matches!(outcome, Ok(Err(_)))
     }
 
@@ -275,6 +280,11 @@ impl Delivery {
     }
 
     fn too_few(&self, complete: usize) -> ApiError {
-        ApiError::TooFewCopies { complete, wanted: self.destinations.wanted, cause: self.cause.clone() }
+        ApiError::TooFewCopies {
+            complete,
+            wanted: self.destinations.wanted,
+            cause: self.cause.clone(),
+            is_holder_lost: self.is_holder_lost,
+        }
     }
 }

@@ -5,6 +5,7 @@
 //! `requests` and `listing` wrap the operator's ports, so that a root looks like one pin. No other service treats a shard
 //! differently from any pin.
 
+mod attendance;
 mod builder;
 mod claims;
 mod job;
@@ -21,6 +22,7 @@ mod status;
 mod survey;
 mod upload;
 
+pub(crate) use attendance::Attendance;
 pub(crate) use listing::WithRoots;
 pub(crate) use manifests::KnownShards;
 pub(crate) use pages::shown_roots;

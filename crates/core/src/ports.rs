@@ -50,6 +50,7 @@ pub mod swarm;
 pub mod takedown_api;
 pub mod tenant_api;
 pub mod token_api;
+pub mod upload_failure;
 
 pub use add_api::AddApi;
 pub use audit_api::AuditApi;

@@ -86,8 +86,7 @@ mod tests {
 
     #[test]
     fn a_peer_that_cannot_check_the_file_is_named_as_the_cause() {
-        let reason =
-            |code| why_unchecked(&ClientError::Server(Error { code, message: "its words".to_owned() }));
+        let reason = |code| why_unchecked(&ClientError::Server(Error::new(code, "its words".to_owned())));
         assert!(reason(404).ends_with("upgrade the peer"));
         assert!(reason(503).contains("its words"));
     }

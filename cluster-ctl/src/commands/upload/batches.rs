@@ -194,6 +194,6 @@ fn entry(path: &[u8], cid: &LongCid) -> AddedOutput {
 /// Scripts get the error that the peer's importer would have sent.
 impl From<ApiError> for Stop {
     fn from(error: ApiError) -> Self {
-        ClientError::from(Error { code: 400, message: ErrorChain(&error).to_string() }).into()
+        ClientError::from(Error::new(400, ErrorChain(&error).to_string())).into()
     }
 }

@@ -2,7 +2,7 @@
 
 use cluster_client::{
     ClientError,
-    api_types::core::{Backoff, ports::ipfs_connector::says_no_room, tenant::TOO_MANY_REQUESTS},
+    api_types::core::{Backoff, ports::upload_failure::Retry},
 };
 use std::time::{Duration, Instant};
 
@@ -12,7 +12,7 @@ const MAX_VAIN_ATTEMPTS: u32 = 3;
 const BACKOFF: Backoff = Backoff { first: Duration::from_millis(250), max: Duration::from_secs(4) };
 
 #[derive(Default)]
-pub(super) struct Retry {
+pub(super) struct Attempts {
     /// How long a peer may be away.
     patience: Duration,
     /// The bytes that the best attempt has handled.
@@ -21,38 +21,47 @@ pub(super) struct Retry {
     failed: Option<Instant>,
     failures: u32,
     vain_attempts: u32,
+    /// Whether an attempt has been repeated.
+    is_resuming: bool,
 }
 
-impl Retry {
+impl Attempts {
     pub(super) fn new(patience: Duration) -> Self {
         Self { patience, ..Self::default() }
     }
 
     /// Returns the delay before the next attempt, after one that has handled `bytes` and failed `now`.
-    pub(super) fn after(&mut self, error: &ClientError, bytes: u64, now: Instant) -> Option<Duration> {
-        let (is_resuming, text) = (self.failed.is_some(), error.to_string());
+    pub(super) fn retry_after(&mut self, error: &ClientError, bytes: u64, now: Instant) -> Option<Duration> {
         if bytes > self.furthest {
-            *self = Self { furthest: bytes, ..Self::new(self.patience) };
+            *self = Self { furthest: bytes, is_resuming: self.is_resuming, ..Self::new(self.patience) };
         }
-        let is_away = match error {
-            // A wrong address is reported at once.
-            ClientError::Transport { .. } if self.furthest == 0 || error.tls_problem().is_some() => {
-                return None;
-            }
-            ClientError::Transport { .. } => error.contact_problem().is_some(),
-            _ if says_no_room(&text) || self.furthest == 0 => return None,
-            _ if text.contains("copies are complete") => text.contains("cannot reach the peer"),
-            _ if text.contains("the peer is stopping") || matches!(error.code(), 502 | 504) => true,
-            _ if text.starts_with(TOO_MANY_REQUESTS) => true,
-            // A peer that has just started knows no holders yet.
-            _ if is_resuming && (error.code() >= 500 || error.code() == 429) => true,
-            _ if text.starts_with("the upload was interrupted") => false,
-            _ => return None,
+        let is_away = match mark_of(error) {
+            // There is nothing to resume, and a wrong address is reported at once.
+            _ if self.furthest == 0 => return None,
+            Retry::Later => true,
+            Retry::IfResuming if self.is_resuming => true,
+            Retry::FewTimes => false,
+            Retry::IfResuming | Retry::Never => return None,
         };
+        self.is_resuming = true;
         self.failures += 1;
         self.vain_attempts += u32::from(!is_away);
         let is_patient = now.duration_since(*self.failed.get_or_insert(now)) < self.patience;
         (is_patient && self.vain_attempts < MAX_VAIN_ATTEMPTS).then(|| BACKOFF.after(self.failures))
+    }
+}
+
+/// Returns the peer's mark, or what stands in for it if the failure is that of the connection or of a proxy.
+fn mark_of(error: &ClientError) -> Retry {
+    match error {
+        ClientError::Server(error) => error.retry.unwrap_or(match error.code {
+            429 | 502..=504 => Retry::Later,
+            _ => Retry::Never,
+        }),
+        ClientError::Transport { .. } if error.tls_problem().is_some() => Retry::Never,
+        ClientError::Transport { .. } if error.contact_problem().is_some() => Retry::Later,
+        ClientError::Transport { .. } => Retry::FewTimes,
+        ClientError::Answer { .. } | ClientError::Request(_) => Retry::Never,
     }
 }
 
@@ -69,39 +78,53 @@ mod tests {
         ClientError::Transport { host, source: TransportError::new(io::Error::from(kind)) }
     }
 
-    fn server(code: i32, message: &str) -> ClientError {
-        Error { code, message: message.to_owned() }.into()
+    fn server(code: i32, retry: Option<Retry>) -> ClientError {
+        Error { retry, ..Error::new(code, "the peer is stopping".to_owned()) }.into()
     }
 
     #[test]
     fn what_cannot_heal_is_not_retried() {
-        let full = "0 of 1 copies are complete (p: no space for more content)";
         for (error, bytes) in [
             (transport(ErrorKind::ConnectionRefused), 0),
-            (server(403, "over quota"), 9),
-            (server(500, "not enough peers to allocate CID"), 9),
-            (server(503, full), 9),
+            (server(403, None), 9),
+            (server(500, None), 9),
+            (server(500, Some(Retry::IfResuming)), 9),
+            (server(503, Some(Retry::Never)), 9),
         ] {
-            assert_eq!(Retry::new(PATIENCE).after(&error, bytes, Instant::now()), None, "{error}");
+            assert_eq!(Attempts::new(PATIENCE).retry_after(&error, bytes, Instant::now()), None, "{error:?}");
+        }
+    }
+
+    #[test]
+    fn the_mark_or_else_the_status_decides_how_often_to_retry() {
+        for (error, expected) in [
+            (server(412, Some(Retry::Later)), 9),
+            (server(503, Some(Retry::FewTimes)), 2),
+            (server(429, None), 9),
+            (server(503, None), 9),
+        ] {
+            let mut attempts = Attempts::new(PATIENCE);
+            let retries = (0..9).map_while(|_| attempts.retry_after(&error, 9, Instant::now())).count();
+            assert_eq!(retries, expected, "{error:?}");
         }
     }
 
     #[test]
     fn a_restart_is_awaited_for_a_minute() {
-        let (mut retry, now) = (Retry::new(PATIENCE), Instant::now());
-        assert!(retry.after(&transport(ErrorKind::ConnectionReset), 9, now).is_some());
+        let (mut attempts, now) = (Attempts::new(PATIENCE), Instant::now());
+        assert!(attempts.retry_after(&transport(ErrorKind::ConnectionReset), 9, now).is_some());
         for _ in 0..9 {
-            assert!(retry.after(&transport(ErrorKind::ConnectionRefused), 0, now).is_some());
+            assert!(attempts.retry_after(&transport(ErrorKind::ConnectionRefused), 0, now).is_some());
         }
-        assert!(retry.after(&server(500, "not enough peers to allocate CID"), 0, now).is_some());
-        assert_eq!(retry.after(&transport(ErrorKind::ConnectionRefused), 0, now + PATIENCE), None);
+        assert!(attempts.retry_after(&server(500, Some(Retry::IfResuming)), 0, now).is_some());
+        assert_eq!(attempts.retry_after(&transport(ErrorKind::ConnectionRefused), 0, now + PATIENCE), None);
     }
 
     #[test]
     fn broken_connections_are_retried_while_the_upload_gets_further() {
-        let (mut retry, broken) = (Retry::new(PATIENCE), transport(ErrorKind::ConnectionReset));
+        let (mut attempts, broken) = (Attempts::new(PATIENCE), transport(ErrorKind::ConnectionReset));
         let retried =
-            [1, 2, 3, 4, 5, 5, 5].map(|bytes| retry.after(&broken, bytes, Instant::now()).is_some());
+            [1, 2, 3, 4, 5, 5, 5].map(|bytes| attempts.retry_after(&broken, bytes, Instant::now()).is_some());
         assert_eq!(retried, [true, true, true, true, true, true, false]);
     }
 }

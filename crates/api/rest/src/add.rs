@@ -5,7 +5,7 @@ mod answer;
 mod offer;
 
 use crate::{
-    errors::{answer as answer_error, of_api},
+    errors::{answer as answer_error, of_upload},
     parameters::{
         ADD_FORMAT, EXPIRE_AT, EXPIRE_IN, Group,
         Kind::{Flag, Number, OneOf, Text},
@@ -145,7 +145,7 @@ async fn post_add(Port(adder): Port<dyn AddApi>, uploads: Uploads, request: Requ
         .add(AddRequest { by: caller(&head), size: announced_size(&head.headers), ..request }, pieces)
     {
         Ok(reports) => reports,
-        Err(error) => return of_api(&error),
+        Err(error) => return of_upload(&error),
     };
     let mut reply = if is_streamed {
         let drive = if is_incremental { driven_incremental } else { driven };

@@ -359,7 +359,8 @@ async fn post_upload(
         Err(busy) => return Ok(*busy),
     };
     let pieces = pieces(body, form, BodyTimeout::of(&head.extensions).max(SILENCE_LIMIT), kept);
-    reported(names.publish(name, NewContent::Upload(request.into(), pieces), edit, caller(&head)).await?)
+    let content = NewContent::Upload(request.into(), pieces);
+    reported(names.publish(name, content, edit, caller(&head)).await.map_err(RestError::Upload)?)
 }
 
 async fn post_rollback(Port(names): Port<dyn NameApi>, meant: TenantMeant, head: Parts) -> Answer {

@@ -26,7 +26,17 @@ const MAX_ERRORS: usize = 16;
 
 /// Streams `pages`, delaying the response until the first item arrives. If there are no items, responds with the first
 /// error, or with 204 if there was none. Otherwise errors go into the trailer and do not interrupt the stream.
-pub(crate) async fn answer<T, S, W>(mut pages: S, write: W) -> Reply
+pub(crate) async fn answer<T, S, W>(pages: S, write: W) -> Reply
+where
+    S: Stream<Item = Result<Vec<T>, ApiError>> + Unpin + Send + 'static,
+    T: Send + Unpin + 'static,
+    W: FnMut(&T, &mut Vec<u8>) + Send + Unpin + 'static,
+{
+    answer_or(pages, write, of_api).await
+}
+
+/// Like [`answer`], but `refuse` makes the response if there is only an error.
+pub(crate) async fn answer_or<T, S, W>(mut pages: S, write: W, refuse: fn(&ApiError) -> Reply) -> Reply
 where
     S: Stream<Item = Result<Vec<T>, ApiError>> + Unpin + Send + 'static,
     T: Send + Unpin + 'static,
@@ -40,7 +50,7 @@ where
             Some(Err(error)) if errors.len() < MAX_ERRORS => errors.push(error),
             Some(Err(_)) | None => {
                 return match errors.first() {
-                    Some(error) => of_api(error),
+                    Some(error) => refuse(error),
                     None => announced(empty(StatusCode::NO_CONTENT)),
                 };
             }

@@ -20,12 +20,11 @@ impl StreamEnd {
 
     /// Returns the end of a stream that is complete, or that has failed with `error`.
     pub fn new(error: Option<String>) -> Self {
-        Self { end: true, error: error.map(|message| Error { code: 500, message }) }
+        Self { end: true, error: error.map(|message| Error::new(500, message)) }
     }
 
-    /// Gives the error another code than 500.
-    #[must_use]
-    pub fn with_code(self, code: i32) -> Self {
-        Self { error: self.error.map(|error| Error { code, ..error }), ..self }
+    /// Returns the end of a stream that has failed, with all that is known about the error.
+    pub fn failed(error: Error) -> Self {
+        Self { end: true, error: Some(error) }
     }
 }

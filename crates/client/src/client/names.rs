@@ -258,12 +258,12 @@ impl Call {
 /// Tells an unknown endpoint from an unknown name.
 fn explained(error: ClientError) -> ClientError {
     match error {
-        ClientError::Server(Error { code, message })
+        ClientError::Server(Error { code, message, .. })
             if code == 405 || (code == 404 && message == "not found") =>
         {
             let message =
                 "this peer cannot publish or follow names: it runs Go IPFS Cluster, or an earlier release";
-            Error { code: 501, message: message.to_owned() }.into()
+            Error::new(501, message.to_owned()).into()
         }
         other => other,
     }

@@ -65,7 +65,9 @@ impl Delivered {
         match failure.unwrap_or_default() {
             _ if complete >= wanted => Ok(bytes),
             (cause, false) if complete == 0 => Err(ApiError::Impossible { what: CANNOT_ASSEMBLE, cause }),
-            (cause, _) => Err(ApiError::TooFewCopies { complete, wanted, cause }),
+            (cause, is_holder_lost) => {
+                Err(ApiError::TooFewCopies { complete, wanted, cause, is_holder_lost })
+            }
         }
     }
 }

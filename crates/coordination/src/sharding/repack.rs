@@ -24,6 +24,9 @@ const INTERIOR_SIZE: u64 = 4 << 20;
 
 const READS_AT_ONCE: usize = 16;
 
+/// What the error says if no holder sends a block of a shard.
+pub(super) const CANNOT_READ: &str = "read a shard";
+
 pub(super) fn size_limit(kind: PartKind, shard_size: u64) -> u64 {
     if kind == PartKind::Data { shard_size } else { shard_size.min(INTERIOR_SIZE) }
 }
@@ -58,7 +61,7 @@ struct Repacker<'a> {
 impl Sharding {
     pub(super) async fn read_part(&self, part: &Cid, block: LongCid) -> Result<bytes::Bytes, ApiError> {
         let read = self.content.session(Some(lengthen(part))).uncached().get(block).await;
-        read.or_else(|failure| impossible("read a shard", format!("{part}: {failure}")))
+        read.or_else(|failure| impossible(CANNOT_READ, format!("{part}: {failure}")))
     }
 
     async fn read_list(&self, shard: Cid) -> Result<List, ApiError> {

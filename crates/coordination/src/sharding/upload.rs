@@ -19,6 +19,7 @@ use cluster_core::{
         add_api::{AddInputError, AddRequest, AddedEntry, CANNOT_ASSEMBLE},
         cluster_api::ApiError,
         ipfs_connector::says_no_room,
+        upload_failure::Retry,
     },
     shards::{Part, PartKind, Record, State},
 };
@@ -294,6 +295,7 @@ impl ShardedUpload {
     /// Frees the shards at once if the same upload would fail again.
     pub(crate) async fn fail(self: Box<Self>, error: &ApiError) {
         let is_final = match error {
+            _ if error.retry() == Some(Retry::Later) => false,
             ApiError::AddInput(cause) => matches!(cause, AddInputError::Malformed(_)),
             ApiError::BadImport(_) | ApiError::Denied(_) | ApiError::NotAllowed(_) => true,
             ApiError::Impossible { what: CANNOT_ASSEMBLE, .. } => true,

@@ -3,7 +3,7 @@
 use super::UploadService;
 use crate::{
     delivery::{Delivered, Delivery, Destinations},
-    sharding::ShardedUpload,
+    sharding::{Attendance, ShardedUpload},
 };
 use cid::Cid;
 use cluster_core::{
@@ -87,11 +87,17 @@ impl Upload {
 
     /// Imports the uploaded content and pins its roots.
     pub(super) async fn run(mut self, importer: Importer, pieces: Pieces) -> Result<(), ApiError> {
+        let attendance = self.request.is_sharded.then(|| Attendance::take(self.adding.sharding.clone()));
+        let explain = |error: ApiError| match &attendance {
+            Some(attendance) => attendance.explain(error),
+            None => error,
+        };
         if self.request.is_sharded {
-            let shards = Box::pin(ShardedUpload::begin(self.adding.sharding.clone(), &self.request)).await?;
+            let begun = Box::pin(ShardedUpload::begin(self.adding.sharding.clone(), &self.request)).await;
+            let shards = begun.map_err(explain)?;
             (self.destinations, self.shards) = (Some(shards.candidates()), Some(shards.into()));
         }
-        let outcome = self.import(importer, pieces).await;
+        let outcome = self.import(importer, pieces).await.map_err(explain);
         if let (Err(error), Some(shards)) = (&outcome, self.shards) {
             Box::pin(shards.fail(error)).await;
         }

@@ -116,6 +116,16 @@ pub enum ApiError {
         wanted: usize,
         /// The error of the last peer that failed.
         cause: String,
+        /// Whether a receiver could not be reached.
+        is_holder_lost: bool,
+    },
+    /// An upload has failed, perhaps only because a peer is away.
+    #[error("{failure}")]
+    PeerAway {
+        /// How it has failed.
+        failure: Box<ApiError>,
+        /// Whether the peer was there when the upload began.
+        has_left_meanwhile: bool,
     },
     /// The peer is configured as a follower, which never changes the pinset.
     #[error("this peer is configured to be in follower mode. Write operations are disabled")]
@@ -169,6 +179,7 @@ impl ApiError {
             Self::Ipfs(e) => e.kind(),
             Self::Membership(e) => e.kind(),
             Self::Barrier(e) => e.kind(),
+            Self::PeerAway { failure, .. } => failure.kind(),
             Self::Call(_) | Self::Connect(_) | Self::NotReady | Self::TooFewCopies { .. } => {
                 ErrorKind::Unavailable
             }

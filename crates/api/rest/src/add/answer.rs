@@ -1,7 +1,7 @@
 //! Responses to uploads: a stream with one line for each added entry, or one array at the end.
 
 use crate::{
-    errors::{answer, of_api},
+    errors::{answer, of_upload, upload_error},
     ndjson,
 };
 use axum::body::Body;
@@ -11,7 +11,7 @@ use cluster_api_server::{
     upload::reports::{CHUNKED_OUTPUT, Reports, WHOLE_LIMIT},
 };
 use cluster_api_types::{AddedOutput, CidText, PeerText};
-use cluster_core::ports::add_api::AddReport;
+use cluster_core::ports::{add_api::AddReport, cluster_api::ApiError};
 use futures_util::{StreamExt, TryStreamExt};
 use http::{HeaderValue, Response, StatusCode};
 use tokio::sync::OwnedSemaphorePermit;
@@ -19,15 +19,20 @@ use tokio::sync::OwnedSemaphorePermit;
 /// Streams one line per report. An error before the first report determines the HTTP status. An incremental upload
 /// gets its first report at once, so its last line has that status.
 pub(super) async fn streamed(reports: Reports, is_incremental: bool) -> Reply {
-    let status = end_line::FailureStatus::default();
-    let noted = status.clone();
-    let note = move |error: &_| _ = is_incremental.then(|| noted.0.set(error_status::status(error)));
+    let failure = end_line::KnownFailure::default();
+    let noted = failure.clone();
+    let note = move |error: &ApiError| {
+        let status =
+            if is_incremental { error_status::status(error) } else { StatusCode::INTERNAL_SERVER_ERROR };
+        noted.0.get_or_init(|| upload_error(status, error));
+    };
     let pages = reports.inspect_err(note).map_ok(|report| vec![report]);
-    let mut reply = ndjson::answer(pages, |report, lines| push_line(&output(report), lines)).await;
+    let mut reply =
+        ndjson::answer_or(pages, |report, lines| push_line(&output(report), lines), of_upload).await;
     if reply.status().is_success() {
         reply.headers_mut().insert(CHUNKED_OUTPUT, HeaderValue::from_static("1"));
         reply.extensions_mut().insert(end_line::OnFailure);
-        reply.extensions_mut().insert(status);
+        reply.extensions_mut().insert(failure);
     }
     reply
 }
@@ -38,7 +43,7 @@ pub(super) async fn whole(mut reports: Reports, _permit: OwnedSemaphorePermit) -
     while let Some(report) = reports.next().await {
         let report = match report {
             Ok(report) => report,
-            Err(error) => return of_api(&error),
+            Err(error) => return of_upload(&error),
         };
         array.push(if array.is_empty() { b'[' } else { b',' });
         push_line(&output(&report), &mut array);

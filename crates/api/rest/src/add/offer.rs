@@ -1,7 +1,7 @@
 //! `POST /add/offer`: says which blocks an incremental upload can leave out (reference/rest-api.md#incremental-uploads).
 
 use crate::{
-    errors::{Answer, bad_request},
+    errors::{Answer, RestError, bad_request},
     parameters::UPLOAD_ID,
     ports::Port,
     route::{Operation, Own, Permission, Route, Whole, body_of, post},
@@ -47,7 +47,7 @@ async fn post_offer(Port(adder): Port<dyn AddApi>, head: Parts, body: Bytes) -> 
         (_, true) => Asked::ThisPeer,
         _ => Asked::Receivers,
     };
-    let stored =
-        adder.offer(upload, cids.ok_or_else(|| bad_request("the offer has an invalid CID"))?, asked).await?;
+    let cids = cids.ok_or_else(|| bad_request("the offer has an invalid CID"))?;
+    let stored = adder.offer(upload, cids, asked).await.map_err(RestError::Upload)?;
     Ok(object(StatusCode::OK, &OfferAnswer { stored, idle_seconds: adder.starved_for(upload).as_secs() }))
 }

@@ -3,7 +3,7 @@
 
 use super::{Reply, stream_error::STREAM_ERROR};
 use axum::body::Body;
-use cluster_api_types::{StreamEnd, json};
+use cluster_api_types::{Error, StreamEnd, json};
 use futures_util::{StreamExt, stream};
 use http::{HeaderMap, HeaderValue, StatusCode, header};
 use http_body::Frame;
@@ -14,9 +14,9 @@ use std::sync::{Arc, OnceLock};
 #[derive(Debug, Clone, Copy)]
 pub struct OnFailure;
 
-/// The extension of a response whose line names the status of its error, once that is set, and not always 500.
+/// The extension of a response whose line has this error, once it is set. The trailer has only a message.
 #[derive(Debug, Clone, Default)]
-pub struct FailureStatus(pub Arc<OnceLock<StatusCode>>);
+pub struct KnownFailure(pub Arc<OnceLock<Error>>);
 
 /// Adds the line to a streamed response if the client has asked for it, or if the response has [`OnFailure`].
 pub(crate) fn append(mut reply: Reply, is_asked: bool) -> Reply {
@@ -27,17 +27,17 @@ pub(crate) fn append(mut reply: Reply, is_asked: bool) -> Reply {
     if is_asked {
         reply.headers_mut().insert(StreamEnd::HEADER, HeaderValue::from_static("line"));
     }
-    let status = reply.extensions().get::<FailureStatus>().cloned();
+    let known = reply.extensions().get::<KnownFailure>().cloned();
     reply.map(|body| {
         let frames = BodyStream::new(body).flat_map(move |frame| {
             let error = frame.as_ref().ok().and_then(Frame::trailers_ref).map(error_in);
             let line = error.filter(|error| is_asked || error.is_some()).and_then(|error| {
-                let status =
-                    status.as_ref().and_then(|status| status.0.get()).map_or(500, StatusCode::as_u16);
+                let end = match known.as_ref().and_then(|known| known.0.get()) {
+                    Some(failure) if error.is_some() => StreamEnd::failed(failure.clone()),
+                    _ => StreamEnd::new(error),
+                };
                 let mut line = Vec::new();
-                json::to_line(&StreamEnd::new(error).with_code(status.into()), &mut line)
-                    .ok()
-                    .map(|()| Ok(Frame::data(line.into())))
+                json::to_line(&end, &mut line).ok().map(|()| Ok(Frame::data(line.into())))
             });
             stream::iter(line.into_iter().chain([frame]))
         });

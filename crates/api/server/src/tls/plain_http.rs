@@ -42,8 +42,7 @@ async fn answer(mut stream: TcpStream) -> io::Result<()> {
     let status = StatusCode::BAD_REQUEST;
     let mut body = Vec::new();
     // Serializing this struct cannot fail.
-    let _ =
-        json::to_line(&Error { code: i32::from(status.as_u16()), message: MESSAGE.to_owned() }, &mut body);
+    let _ = json::to_line(&Error::new(i32::from(status.as_u16()), MESSAGE.to_owned()), &mut body);
     let head = format!(
         "HTTP/1.1 {status}\r\nContent-Type: application/json\r\nContent-Length: {}\r\nConnection: close\r\n\r\n",
         body.len()

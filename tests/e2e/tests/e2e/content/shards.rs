@@ -2,6 +2,7 @@
 
 mod features;
 mod interrupted;
+mod resuming;
 mod space;
 mod uploaded_again;
 

@@ -201,6 +201,17 @@ async fn upload_before_reading(entries: usize) {
 }
 
 #[tokio::test]
+async fn a_temporary_failure_is_marked() {
+    let server = TestServer::start().await;
+    let form = include_str!("forms/curl.form");
+    server.api.fail_with(|| ApiError::Stopping);
+    for query in ["", "?stream-channels=false"] {
+        let answer = upload(server.address, query, form).await;
+        assert_eq!(answer.body, "{\"code\":503,\"message\":\"the peer is stopping\",\"retry\":\"later\"}\n");
+    }
+}
+
+#[tokio::test]
 async fn an_aborted_upload_ends_with_an_error() {
     let server = TestServer::start().await;
     let form = include_str!("forms/curl.form");
@@ -212,6 +223,7 @@ async fn an_aborted_upload_ends_with_an_error() {
     stream.shutdown().await.unwrap();
     let rest = String::from_utf8(read_all(&mut stream).await).unwrap();
     assert!(rest.contains("X-Stream-Error: the upload was interrupted: "), "{rest}");
+    assert!(rest.contains("\"retry\":\"few_times\"}\n"), "{rest}");
 }
 
 #[tokio::test]
