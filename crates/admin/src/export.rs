@@ -10,7 +10,7 @@ use crate::{
 use cluster_api_types::{Pin, TextCache, json};
 use cluster_config::Prepared;
 use cluster_core::{
-    pinset::{counters::Counters, read},
+    pinset::counters::Counters,
     ports::datastore::{Cursor, Datastore, Tree},
 };
 use std::{
@@ -69,8 +69,7 @@ pub(crate) fn write_pins(
     let mut count = 0u64;
     while !cursor.is_done() {
         lines.clear();
-        for pin in read::decode_pins(cursor.next_page_of(&*snapshot, PAGE)?) {
-            let pin = cluster_core::claims::exports::exported(&*snapshot, pin)?;
+        for pin in cluster_core::claims::exports::next_page(&*snapshot, &mut cursor, PAGE)? {
             count += 1;
             progress.advance(1);
             json::to_line(&Pin::from_core(&pin, &mut cache), &mut lines).map_err(|e| out.failed(e.into()))?;

@@ -93,8 +93,8 @@ fn import(
     };
     let mut records = Vec::new();
     let mut decode = |(key, value): (_, Vec<u8>)| {
-        let mut pin = Pin::decode_lossy(&key, &value);
-        records.extend(shards::exports::detach(&mut pin));
+        let (pin, record) = shards::exports::detach(Pin::decode_lossy(&key, &value));
+        records.extend(record);
         pin
     };
     let reallocate = move |mut pin: Pin| {
@@ -104,7 +104,9 @@ fn import(
         pin
     };
     let rows = sorter.finish().map_err(sort_failed)?.inspect(|_| progress.advance(1));
-    let pins = rows.map(|row| row.map(&mut decode)).filter_map(move |pin| pin.map(&classify).transpose());
+    let pins = rows
+        .map(|row| row.map(&mut decode))
+        .filter_map(move |pin| pin.map(|pin| pin.and_then(&classify)).transpose());
     let pins = pins.map(|pin| pin.map(reallocate).map_err(sort_failed));
     let consensus = prepared.config.consensus.kind();
     let count = fill(prepared, Layout::unique(consensus), &store, &old.path, pins)?;

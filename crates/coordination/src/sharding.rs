@@ -1,13 +1,14 @@
 //! Sharded roots (reference/shards.md, ADR 0038).
 //!
 //! `upload` cuts the blocks of an upload into shards, which `builder` stores on the peers that `rooms` chooses. `repack` then
-//! proves that they cover the root. `job` does the same for `pin add --shard`, and finishes every change of a record.
+//! proves that they cover the root. `job` does the same for `pin add --shard`, and takes the steps that `due` finds.
 //! `requests` and `listing` wrap the operator's ports, so that a root looks like one pin. No other service treats a shard
 //! differently from any pin.
 
 mod attendance;
 mod builder;
 mod claims;
+mod due;
 mod job;
 mod listing;
 mod manifests;
@@ -21,6 +22,7 @@ mod settle;
 mod status;
 mod survey;
 mod upload;
+mod whole_form;
 
 pub(crate) use attendance::Attendance;
 pub(crate) use listing::WithRoots;
@@ -40,13 +42,16 @@ use cluster_core::{
     PinKey,
     capability::Capability,
     ports::{IpfsConnector, cluster_api::ApiError},
-    shards::{Part, Record, State, read},
+    shards::{Part, Record, State, Wanted, read},
     tables::{UsesShards, Write},
 };
 use cluster_fetch::ContentReader;
 use cluster_runtime::now;
 use parking_lot::Mutex;
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::BTreeSet,
+    sync::{Arc, atomic::AtomicU64},
+};
 use tokio::sync::Notify;
 
 /// Keeps the records of sharded roots, and their claims.
@@ -64,18 +69,40 @@ pub struct Sharding {
 
 #[derive(Default)]
 pub(crate) struct LocalState {
-    /// The records whose uploads this peer is receiving.
-    receiving: Mutex<BTreeSet<u64>>,
+    /// The records on which a request to this peer is at work. The job leaves them alone.
+    in_requests: Mutex<BTreeSet<u64>>,
     /// Held from reading a record until its change is stored.
     changing: tokio::sync::Mutex<()>,
     has_work: Notify,
     failures: JobFailures,
     /// The number of hidden pins, and the number of claims of each record when they were counted.
     hidden: Mutex<(u64, Vec<(u64, u64)>)>,
-    /// The record whose claims the job compares with it next, and the position among them.
+    /// The last record whose claims the job has compared with it, and the position among those of the next.
     compared: Mutex<(u64, Vec<u8>)>,
     /// Only on a follower.
     known: ArcSwap<KnownShards>,
+    /// The digest of the public tables from which that was made.
+    read_digest: AtomicU64,
+}
+
+/// Keeps the job away from a record until it is dropped.
+struct InRequest {
+    sharding: Arc<Sharding>,
+    id: u64,
+}
+
+impl InRequest {
+    fn new(sharding: &Arc<Sharding>, id: u64) -> Self {
+        sharding.local.in_requests.lock().insert(id);
+        Self { sharding: sharding.clone(), id }
+    }
+}
+
+impl Drop for InRequest {
+    fn drop(&mut self) {
+        self.sharding.local.in_requests.lock().remove(&self.id);
+        self.sharding.local.has_work.notify_one();
+    }
 }
 
 fn impossible<T>(what: &'static str, cause: impl Into<String>) -> Result<T, ApiError> {
@@ -96,9 +123,13 @@ impl Sharding {
         self.pinset.view(move |view| read::current(view, &root)).await
     }
 
-    /// Reads the record that stands for the operator's pin of `root`. While it is joining, the whole pin does.
     async fn shown(&self, root: PinKey) -> Result<Option<Record>, ApiError> {
-        Ok(self.current(root).await?.filter(|record| record.state != State::Joining))
+        self.pinset.view(move |view| read::shown(view, &root)).await
+    }
+
+    pub(crate) async fn wanted(&self, record: &Record) -> Result<Wanted, ApiError> {
+        let record = record.clone();
+        self.pinset.view(move |view| read::wanted(view, &record)).await
     }
 
     pub(crate) async fn parts(&self, record: &Record) -> Result<Vec<Part>, ApiError> {
@@ -140,11 +171,22 @@ impl Sharding {
         Ok(Some(new))
     }
 
-    /// Gives a record a new state, unless it has changed since it was read.
+    /// Like [`Sharding::update`], unless the record has changed since it was read.
+    async fn update_unchanged(
+        &self,
+        record: &Record,
+        change: impl FnOnce(&Record) -> Record,
+    ) -> Result<Option<Record>, ApiError> {
+        self.update(record.id, |newest| newest.is_same_version(record).then(|| change(&newest))).await
+    }
+
+    /// Notes the progress of an unchanged record.
     async fn advance(&self, record: &Record, state: State) -> Result<(), ApiError> {
-        let change = |newest: Record| {
-            (newest.changed == record.changed).then(|| newest.changed_to(state, self.roster.local, now()))
-        };
-        self.update(record.id, change).await.map(drop)
+        self.update_unchanged(record, |it| it.progressed(state, self.roster.local, now())).await.map(drop)
+    }
+
+    /// Removes the wishes of an unchanged record, which have expired, or are kept in another place.
+    async fn end(&self, record: &Record, state: State) -> Result<(), ApiError> {
+        self.update_unchanged(record, |it| it.ended(state, self.roster.local, now())).await.map(drop)
     }
 }

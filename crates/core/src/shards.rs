@@ -1,17 +1,25 @@
 //! Sharded roots: content that is kept as many ordinary pins (reference/shards.md, ADR 0038).
 //!
-//! The root itself is not in the pinset. It has a [`Record`], which owns a claim on each [`Part`].
+//! The root itself is not in the pinset. It has a [`Record`], with the [`Intent`] of its users and the progress of its job.
+//! The record owns a claim on each [`Part`].
 
+pub(crate) mod backlog;
 pub mod exports;
 pub(crate) mod index;
+mod intent;
 mod part;
 pub mod read;
 mod record;
+mod row;
 mod step;
 #[cfg(test)]
 mod tests;
+mod wanted;
 
+pub use backlog::Backlog;
+pub use intent::{Form, Intent, Wish};
 pub use part::{Part, PartKind};
-pub(crate) use record::merge;
 pub use record::{Layout, Record, State};
+pub(crate) use row::merge;
 pub use step::{Facts, Step};
+pub use wanted::Wanted;

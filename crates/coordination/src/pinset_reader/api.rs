@@ -51,9 +51,9 @@ impl PinsetApi for PinsetReader {
             if cursor.is_done() {
                 return Ok(None);
             }
-            let rows = cursor.next_page_of(&**snapshot, PAGE)?;
-            let pins = read::decode_pins(rows).into_iter().filter(|pin| kinds.matches(pin.kind));
-            Ok(Some(pins.map(|pin| exports::exported(&**snapshot, pin)).collect::<Result<_, _>>()?))
+            let mut lines = exports::next_page(&**snapshot, &mut cursor, PAGE)?;
+            lines.retain(|line| kinds.matches(line.kind));
+            Ok(Some(lines))
         })
     }
 

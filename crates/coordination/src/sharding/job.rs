@@ -1,23 +1,14 @@
 //! The job that finishes what a change of a record has begun. Its worker does that, or else the first writer.
 
-use super::{Sharding, builder::Builder};
+use super::{Sharding, builder::Builder, due::Due};
 use cluster_core::{
     Backoff, ErrorChain, PinKey, UnixMillis,
     capability::Capability,
-    claims::{self, usage},
-    ports::{
-        BoxFuture,
-        cluster_api::ApiError,
-        datastore::{Snapshot, StoreError},
-    },
-    shards::{Facts, Record, State, Step, read},
+    ports::{BoxFuture, cluster_api::ApiError},
+    shards::{Backlog, Record, State, Step, read},
 };
 use cluster_runtime::{delay_after, now, round};
-use std::{
-    collections::{HashMap, HashSet},
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::HashMap, sync::Arc, time::Duration};
 use tokio::time::{Instant, timeout};
 use tokio_util::task::JoinMap;
 
@@ -31,22 +22,12 @@ const RETRIES: Backoff = Backoff { first: Duration::from_secs(1), max: Duration:
 /// So many records are worked on at once for each kind of step, so that long ones hold up no others.
 const AT_ONCE: usize = 4;
 
-/// So many claims are compared with their record in each round.
-const COMPARED_AT_ONCE: usize = 256;
-
 /// The last attempt for a record.
 struct Attempt {
     /// What it was about.
     due: (Step, UnixMillis),
     failures: u32,
     next: Instant,
-}
-
-#[derive(Default)]
-struct Due {
-    steps: HashMap<u64, (Step, Record)>,
-    /// The records that other peers work on.
-    of_others: HashSet<u64>,
 }
 
 #[derive(Default)]
@@ -89,7 +70,11 @@ impl Sharding {
             return Ok(());
         }
         let (this, is_first) = (self.clone(), self.tables.is_first_with(Capability::Shards));
-        let Due { steps: due, of_others } = self.pinset.view(move |view| this.due(view, is_first)).await?;
+        let Due { steps: mut due, of_others } =
+            self.pinset.view(move |view| this.due(view, is_first)).await?;
+        if due.values().any(|(step, _)| step.needs_every_writer()) && !self.has_every_writer().await {
+            due.retain(|_, (step, _)| !step.needs_every_writer());
+        }
         // A split goes on through an edit, which the next step applies.
         work.attempts.retain(|id, Attempt { due: (step, changed), .. }| {
             let is_same = |(now, record): &(Step, Record)| {
@@ -115,104 +100,35 @@ impl Sharding {
         Ok(())
     }
 
-    fn due(&self, view: &dyn Snapshot, is_first: bool) -> Result<Due, StoreError> {
-        // Before the records, which an upload completes before it leaves this set.
-        let receiving = self.local.receiving.lock().clone();
-        let (records, mut workers, mut due) = (read::all(view)?, self.roster.running(), Due::default());
-        workers.retain(|peer| {
-            self.roster.is_writer(peer) && self.roster.has(peer, Capability::Shards) == Some(true)
-        });
-        // An earlier version stays until its successor has claimed the shards that they share.
-        let is_building = |it: &&Record| matches!(it.state, State::Uploading | State::Splitting);
-        let mut bases = Vec::new();
-        for record in records.iter().filter(is_building) {
-            bases.extend(read::earlier_versions(view, record)?);
-        }
-        let is_own =
-            |it: &Record| it.worker == self.roster.local || (is_first && !workers.contains(&it.worker));
-        let differing = self.find_other_factors(view, records.iter().filter(|it| is_own(it)))?;
-        let time = self.roster.expiry_time();
-        // A worker whose clock is wrong expires nothing.
-        let is_left_to_expire = |it: &Record| {
-            is_first
-                && it.state == State::Complete
-                && it.is_expired_at(time)
-                && self.roster.is_outvoted(&it.worker)
-        };
-        for record in &records {
-            let (owner, is_worker) = (record.owner(), record.worker == self.roster.local);
-            if !is_own(record) && !is_left_to_expire(record) {
-                due.of_others.insert(record.id);
-                continue;
-            }
-            let newest = match record.root {
-                None => claims::read::listed(view, &owner, true, None, 1)?.0.pop(),
-                Some(_) => None,
-            };
-            let facts = Facts {
-                now: time,
-                is_worker,
-                is_receiving: receiving.contains(&record.id),
-                claims: usage::now(view, &owner, 0)?.pins,
-                active: newest
-                    .map_or(record.changed, |claim| claim.pin.created_at().millis().max(record.changed)),
-                strands_a_name: !read::stranded_versions(view, record)?.is_empty(),
-                patience: UPLOAD_PATIENCE,
-            };
-            let is_awaited =
-                |step: &Step| *step == Step::Release && record.root.is_some_and(|it| bases.contains(&it));
-            let step = record.next_step(&facts).filter(|step| !is_awaited(step));
-            let step = step.or((differing == Some(record.id)).then_some(Step::Settle));
-            due.steps.extend(step.map(|step| (record.id, (step, record.clone()))));
-        }
-        Ok(due)
-    }
-
-    /// Compares the next page of claims with their settled record, and returns its ID if their factors differ. Records and claims
-    /// merge separately: the claims of a concurrent edit can win although the edit loses, and unsent ones are lost with their peer.
-    /// Also returns it if a stronger pin of the root has arrived since.
-    fn find_other_factors<'a>(
-        &self,
-        view: &dyn Snapshot,
-        records: impl Iterator<Item = &'a Record>,
-    ) -> Result<Option<u64>, StoreError> {
-        let (id, after) = self.local.compared.lock().clone();
-        let settled = records.filter(|it| it.state == State::Complete && it.is_settled);
-        let Some(record) = settled.min_by_key(|it| it.id.wrapping_sub(id)) else { return Ok(None) };
-        let after = if record.id == id { after } else { Vec::new() };
-        let (page, next) =
-            claims::read::listed(view, &record.owner(), false, Some(&after), COMPARED_AT_ONCE)?;
-        let has_other_factors =
-            page.iter().any(|it| it.is_live() && it.pin.options.replication != record.options.replication);
-        let differs = has_other_factors || read::weakened_unawares(view, record)?.is_some();
-        *self.local.compared.lock() = match next {
-            // The step stays due until the page is right.
-            _ if differs => (record.id, after),
-            Some(next) => (record.id, next),
-            None => (record.id.wrapping_add(1), Vec::new()),
-        };
-        Ok(differs.then_some(record.id))
+    /// Returns whether all writers run. Unlike [`Sharding::has_newest_records`], this gives up on none.
+    pub(super) async fn has_every_writer(&self) -> bool {
+        self.roster.is_raft || self.sync_status.writers().await.values().all(|is_present| *is_present)
     }
 
     /// Returns whether no writer can have changed a record without this peer's knowledge.
-    async fn has_newest_records(&self) -> bool {
+    pub(super) async fn has_newest_records(&self) -> bool {
         self.sync_status.has_heard_all().await && self.tables.sync_public_rows().await
     }
 
-    async fn is_unchanged(&self, record: &Record) -> Result<bool, ApiError> {
+    pub(super) async fn is_unchanged(&self, record: &Record) -> Result<bool, ApiError> {
         let id = record.id;
-        Ok(self.pinset.view(move |view| read::by_id(view, id)).await?.as_ref() == Some(record))
+        let newest = self.pinset.view(move |view| read::by_id(view, id)).await?;
+        Ok(newest.is_some_and(|newest| newest.is_same_version(record)))
     }
 
     fn take_step(self: Arc<Self>, step: Step, record: Record) -> BoxFuture<'static, Result<(), ApiError>> {
         Box::pin(async move {
-            let needs_all =
-                matches!(step, Step::Abandon | Step::Expire) || (step == Step::Settle && record.is_settled);
-            if needs_all && !self.has_newest_records().await {
+            let is_known = match step {
+                Step::Abandon | Step::Expire | Step::Delete => self.has_newest_records().await,
+                // The claims that differ may be those of a change whose record has not arrived yet.
+                Step::Settle if record.is_settled => self.tables.sync_public_rows().await,
+                _ => true,
+            };
+            if !is_known || (step != Step::Split && !self.is_unchanged(&record).await?) {
                 return Ok(());
             }
             match step {
-                Step::Interrupt if self.local.receiving.lock().contains(&record.id) => Ok(()),
+                Step::Interrupt if self.local.in_requests.lock().contains(&record.id) => Ok(()),
                 Step::Interrupt if self.parts(&record).await?.is_empty() => {
                     self.advance(&record, State::Abandoned).await
                 }
@@ -220,10 +136,9 @@ impl Sharding {
                 Step::Abandon => self.advance(&record, State::Abandoned).await,
                 Step::Expire => self.expire(&record).await,
                 Step::Split => Box::pin(self.split(record)).await,
-                // The claims that differ may be those of an edit that has only just arrived.
-                Step::Settle if needs_all && !self.is_unchanged(&record).await? => Ok(()),
                 Step::Settle => Box::pin(self.settle(&record)).await,
-                Step::Join => self.join(&record).await,
+                Step::DropWholeForm => Box::pin(self.drop_whole_form(&record)).await,
+                Step::Join => Box::pin(self.join(&record)).await,
                 Step::Release => self.release(&record).await,
                 Step::Delete => self.write(vec![record.to_deletion()]).await,
             }
@@ -234,26 +149,29 @@ impl Sharding {
     async fn expire(&self, record: &Record) -> Result<(), ApiError> {
         let Some(root) = record.root.as_ref().map(PinKey::from_cid) else { return Ok(()) };
         let names = self.pinset.view(move |view| read::name_claims(view, &root)).await?;
-        match names.iter().any(|(_, used)| *used == read::NameUse::Current) {
-            true if record.state == State::Complete && !record.is_settled => {
-                Box::pin(self.settle(record)).await
-            }
-            true => Ok(()),
-            false => self.advance(record, State::Removed).await,
+        if !names.iter().any(|(_, used)| *used == read::NameUse::Current) {
+            return self.end(record, State::Removed).await;
+        }
+        let id = record.id;
+        match self.pinset.view(move |view| read::backlog_of(view, id)).await? {
+            Some(Backlog::Unfinished | Backlog::Claims) => Box::pin(self.settle(record)).await,
+            _ => Ok(()),
         }
     }
 
     async fn split(self: &Arc<Self>, record: Record) -> Result<(), ApiError> {
         let (id, Some(root)) = (record.id, record.root) else { return Ok(()) };
         let earlier = self.parts_of_versions(&record, root).await?;
-        let mut builder = Builder::new(self.clone(), record, self.measure_rooms().await);
+        let factors = self.wanted(&record).await?.factors;
+        let mut builder =
+            Builder::new(self.clone(), record.with_factors(factors), self.measure_rooms().await);
         let outcome = builder.complete(root, earlier).await.map(|completed| completed.layout);
         let note = |newest: Record| match &outcome {
             _ if newest.state != State::Splitting => None,
-            Ok(layout) => Some(Record {
-                layout: Some(*layout),
-                ..newest.changed_to(State::Complete, self.roster.local, now())
-            }),
+            Ok(layout) => {
+                let with_layout = Record { layout: Some(*layout), ..newest };
+                Some(with_layout.progressed(State::Complete, self.roster.local, now()))
+            }
             Err(error) => Some(ErrorChain(error).to_string())
                 .filter(|problem| *problem != newest.problem)
                 .map(|problem| Record { problem, ..newest }),

@@ -13,7 +13,7 @@ use cluster_core::{
         pinset_api::{EventPage, EventStart},
         status_api::{FoundStatuses, Totals},
     },
-    shards::{Record, read},
+    shards::{Part, Record, read},
 };
 use futures_util::{StreamExt, TryStreamExt};
 use std::{collections::HashSet, sync::Arc};
@@ -77,7 +77,9 @@ impl WithRoots {
                 if hidden.1 != claims {
                     let mut shards = HashSet::new();
                     for record in &records {
-                        shards.extend(read::claims_of(view, record, |claim| Some(claim.pin.key()))?);
+                        shards.extend(read::claims_of(view, record, |claim| {
+                            Part::of(claim).map(|part| part.cid)
+                        })?);
                     }
                     *hidden = (shards.len() as u64, claims);
                 }

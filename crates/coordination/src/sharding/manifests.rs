@@ -5,13 +5,14 @@ use cluster_core::{
     Cid, PinKey,
     ports::cluster_api::ApiError,
     shards::{Part, PartKind, Record},
+    tables::{Audience, stored},
 };
 use cluster_import::malformed;
 use cluster_shards::{ManifestHead, Shard};
 use cluster_unixfs::{cid_format::lengthen, links::stated_size};
 use std::{
     collections::{BTreeSet, HashMap},
-    sync::Arc,
+    sync::{Arc, atomic::Ordering::Relaxed},
     time::Duration,
 };
 use tokio::time::Instant;
@@ -75,12 +76,19 @@ impl Sharding {
 
     /// Brings [`Sharding::known_shards`] up to date.
     pub(super) async fn read_manifests(&self) -> Result<(), ApiError> {
-        let (mut records, old) = (self.records().await?, self.known_shards());
+        let old = self.known_shards();
+        let is_retry_due = old.retry_at.is_some_and(|at| Instant::now() >= at);
+        let digest = self.pinset.view(|view| stored::summary(view, Audience::Public)).await?;
+        if self.local.read_digest.load(Relaxed) == digest && !is_retry_due {
+            return Ok(());
+        }
+        let mut records = self.records().await?;
+        self.local.read_digest.store(digest, Relaxed);
         records.retain(Record::is_live);
         records.sort_by_key(|record| std::cmp::Reverse(record.created));
         let wanted =
             Vec::from_iter(records.iter().filter_map(|it| Some((it.layout?.manifest, shard_name(it)))));
-        if wanted == old.wanted && old.retry_at.is_none_or(|at| Instant::now() < at) {
+        if wanted == old.wanted && !is_retry_due {
             return Ok(());
         }
         let mut known = KnownShards::default();

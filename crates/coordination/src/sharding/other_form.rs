@@ -4,12 +4,12 @@
 use super::{Sharding, impossible};
 use crate::ownership::claims::{Kept, RECHECKS, UploadedRoot};
 use cluster_core::{
-    Cid, Pin, PinDepth, PinKey, PinKind, PinOptions,
+    Cid, Pin, PinDepth, PinKey, PinKind,
     ports::{
         cluster_api::ApiError,
         consensus::{Rejection, SubmitError},
     },
-    shards::{Record, read},
+    shards::{Form, Record, Wish, read},
 };
 use cluster_runtime::now;
 use futures_util::TryStreamExt;
@@ -52,18 +52,11 @@ impl Sharding {
         let own = record.clone();
         let unseen = self.pinset.view(move |view| read::weakened_unawares(view, &own)).await?;
         let Some((unseen, uploaded)) = unseen.zip(record.to_pin()) else { return Ok(false) };
-        let inherit = |newest: Record| {
-            let edited = newest.changed_to(newest.state, self.roster.local, now());
-            let options = PinOptions {
-                shard_size: newest.options.shard_size,
-                pin_update: newest.options.pin_update,
-                user_allocations: Vec::new(),
-                ..unseen.strengthened_by(&uploaded).options
-            };
-            let first_pinned = Some(unseen.created_at());
-            (newest.changed == record.changed).then_some(Record { options, first_pinned, ..edited })
+        let wish = Wish {
+            first_pinned: Some(unseen.created_at()),
+            ..record.wish_for(Form::Shards, unseen.strengthened_by(&uploaded).options)
         };
-        self.update(record.id, inherit).await?;
+        self.update_unchanged(record, |newest| newest.edited(wish, self.roster.local, now())).await?;
         Ok(true)
     }
 
@@ -77,8 +70,7 @@ impl Sharding {
     /// With Raft, the precondition of a change is checked against the newest pinset.
     async fn is_out_of_touch(&self) -> bool {
         let has_caught_up = *self.sync_status.in_touch().borrow();
-        !self.roster.is_raft
-            && (!has_caught_up || self.sync_status.writers().await.values().any(|is_present| !is_present))
+        !self.roster.is_raft && (!has_caught_up || !self.has_every_writer().await)
     }
 
     async fn strengthen(self: &Arc<Self>, record: &Record, root: &UploadedRoot) -> Result<Kept, ApiError> {
@@ -95,7 +87,7 @@ impl Sharding {
             return impossible("add the content", cause);
         }
         if pin.options != before.options {
-            self.edit(record, self.check_options(pin.options.clone(), None)?).await?;
+            self.edit(record, Form::Shards, self.check_options(pin.options.clone(), None)?).await?;
         }
         self.claims.pin_service.audit.record_pin(&root.by, "add", &pin);
         Ok(kept)

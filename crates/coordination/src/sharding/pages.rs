@@ -2,17 +2,20 @@
 
 use super::Sharding;
 use cluster_core::{
-    Pin, PinKey, PinKindFilter,
+    Pin, PinKey, PinKind, PinKindFilter,
     pinset::{
         RowReader, RowWriter,
         search::{PinSearch, SearchOrder},
     },
-    ports::cluster_api::{Answer, ApiError, Pages},
+    ports::{
+        cluster_api::{Answer, ApiError, Pages},
+        datastore::{Cursor, Snapshot},
+    },
     shards::{Record, State, read},
 };
-use futures_util::{FutureExt, StreamExt, TryStreamExt, stream};
+use futures_util::{StreamExt, TryStreamExt, stream};
 use std::{
-    collections::{BTreeMap, BTreeSet, VecDeque},
+    collections::{BTreeMap, VecDeque},
     sync::Arc,
 };
 
@@ -37,8 +40,56 @@ pub(super) trait Listed: Sized + Send + 'static {
 /// Entries, and the position after them if there may be more.
 type Page<T> = (Vec<T>, Option<Vec<u8>>);
 
-/// Records, each with its [`place`].
-type Roots = VecDeque<(Vec<u8>, Record)>;
+/// So many entries of the index of roots are read at once.
+const ROOTS_AT_ONCE: usize = 256;
+
+/// The roots that match a search, in its order. They are read page by page.
+struct Roots {
+    search: PinSearch,
+    cursor: Cursor,
+    /// Each with its [`place`].
+    unlisted: VecDeque<(Vec<u8>, Record)>,
+}
+
+impl Roots {
+    /// Begins after the root at the place `last`, or at the first if that is empty.
+    fn after(search: &PinSearch, last: &[u8]) -> Self {
+        // Only the orders by time have their first bytes in the index.
+        let has_time = matches!(search.order, SearchOrder::Newest | SearchOrder::Oldest);
+        let indexed = last.get(if has_time { 0 } else { size_of::<u64>() }..).filter(|it| !it.is_empty());
+        Self {
+            search: search.clone(),
+            cursor: read::roots_after(search.order, indexed),
+            unlisted: VecDeque::new(),
+        }
+    }
+
+    /// Returns the place of the next root.
+    async fn peek(&mut self, sharding: &Sharding) -> Result<Option<Vec<u8>>, ApiError> {
+        while self.unlisted.is_empty() && !self.cursor.is_done() && self.search.kinds.matches(PinKind::Meta) {
+            let mut cursor = self.cursor.clone();
+            let next_page =
+                move |view: &dyn Snapshot| Ok((read::next_shown(view, &mut cursor, ROOTS_AT_ONCE)?, cursor));
+            let records;
+            (records, self.cursor) = sharding.pinset.view(next_page).await?;
+            for record in records {
+                let pin = record.to_pin().filter(|pin| self.search.matches(pin));
+                self.unlisted.extend(pin.map(|pin| (place(&self.search, &pin, true), record)));
+            }
+        }
+        Ok(self.unlisted.front().map(|(place, _)| place.clone()))
+    }
+
+    /// Takes the next root, unless its place is after `end`.
+    async fn next_until(
+        &mut self,
+        sharding: &Sharding,
+        end: Option<&[u8]>,
+    ) -> Result<Option<(Vec<u8>, Record)>, ApiError> {
+        self.peek(sharding).await?;
+        Ok(self.unlisted.pop_front_if(|(place, _)| end.is_none_or(|end| place.as_slice() <= end)))
+    }
+}
 
 /// Reads up to so many entries of the pinset after a position.
 type ReadPage<'a, T> = dyn Fn(Option<Vec<u8>>, usize) -> Answer<'a, Page<T>> + Send + Sync + 'a;
@@ -53,12 +104,6 @@ pub(crate) fn shown_roots(records: &[Record]) -> BTreeMap<PinKey, &Record> {
     roots
 }
 
-/// What a listing leaves out: the shards of these records, and any pin of these roots.
-struct Hidden {
-    records: BTreeSet<u64>,
-    roots: BTreeSet<PinKey>,
-}
-
 /// Returns bytes that sort as `search` lists `pin`. Where an index decides that, the roots come first.
 fn place(search: &PinSearch, pin: &Pin, is_root: bool) -> Vec<u8> {
     let time = pin.created_millis().unwrap_or_default().0;
@@ -71,29 +116,14 @@ fn place(search: &PinSearch, pin: &Pin, is_root: bool) -> Vec<u8> {
 }
 
 impl Sharding {
-    /// Returns the roots that match `search`, in its order.
-    async fn roots(&self, search: &PinSearch) -> Result<(Roots, Arc<Hidden>), ApiError> {
-        let records = self.records().await?;
-        let roots = shown_roots(&records);
-        let matching = roots
-            .values()
-            .filter_map(|record| Some((record.to_pin().filter(|it| search.matches(it))?, *record)));
-        let sorted =
-            BTreeMap::from_iter(matching.map(|(pin, record)| (place(search, &pin, true), record.clone())));
-        let hidden =
-            Hidden { records: records.iter().map(|it| it.id).collect(), roots: roots.into_keys().collect() };
-        Ok((sorted.into_iter().collect(), hidden.into()))
-    }
-
-    async fn without<T: Listed>(&self, hidden: Arc<Hidden>, page: Vec<T>) -> Result<Vec<T>, ApiError> {
+    /// Takes the shards out of a page of the pinset, and any pin of a root.
+    async fn without_hidden<T: Listed>(&self, page: Vec<T>) -> Result<Vec<T>, ApiError> {
         self.pinset
             .view(move |view| {
+                let roots = read::shown_among(view, page.iter().map(|entry| entry.pin().key()).collect())?;
                 let mut shown = Vec::new();
                 for entry in page {
-                    let pin = entry.pin();
-                    if !hidden.roots.contains(&pin.key())
-                        && !read::is_hidden(view, &pin.cid, |id| hidden.records.contains(&id))?
-                    {
+                    if !roots.contains(&entry.pin().key()) && !read::is_hidden(view, &entry.pin().cid)? {
                         shown.push(entry);
                     }
                 }
@@ -109,36 +139,38 @@ impl Sharding {
         kinds: PinKindFilter,
         query: T::Query,
     ) -> Pages<T> {
-        let (this, search) = (self.clone(), PinSearch { kinds, ..PinSearch::default() });
-        let open = async move {
-            let (roots, hidden) = this.roots(&search).await?;
-            let next = move |(mut stored, mut roots): (stream::Fuse<Pages<T>>, Roots)| {
-                let (this, hidden, search) = (this.clone(), hidden.clone(), search.clone());
-                async move {
-                    let (mut page, due) = match stored.try_next().await? {
-                        None if roots.is_empty() => return Ok(None),
-                        None => (Vec::new(), 1),
-                        Some(page) => {
-                            let end =
-                                page.last().map(|last| place(&search, last.pin(), false)).unwrap_or_default();
-                            (
-                                this.without(hidden, page).await?,
-                                roots.partition_point(|(place, _)| *place <= end),
-                            )
-                        }
-                    };
-                    for (_, record) in Vec::from_iter(roots.drain(..due)) {
-                        page.extend(T::of_root(&this, &record, query).await?);
-                    }
-                    if due > 0 {
-                        page.sort_by_cached_key(|entry| entry.pin().key());
-                    }
-                    Ok::<_, ApiError>(Some((page, (stored, roots))))
+        let this = self.clone();
+        let roots = Roots::after(&PinSearch { kinds, ..PinSearch::default() }, &[]);
+        let next = move |(mut stored, mut pins, mut roots): (stream::Fuse<Pages<T>>, VecDeque<T>, Roots)| {
+            let this = this.clone();
+            async move {
+                while pins.is_empty()
+                    && let Some(page) = stored.try_next().await?
+                {
+                    pins = this.without_hidden(page).await?.into();
                 }
-            };
-            Ok::<_, ApiError>(stream::try_unfold((stored.fuse(), roots), next))
+                let mut page = Vec::new();
+                let mut taken = 0;
+                let end = pins.back().map(|last| place(&roots.search, last.pin(), false));
+                while taken < ROOTS_AT_ONCE
+                    && let Some((_, record)) = roots.next_until(&this, end.as_deref()).await?
+                {
+                    let root = record.root.as_ref().map(PinKey::from_cid);
+                    let earlier = pins.partition_point(|entry| Some(entry.pin().key()) < root);
+                    page.extend(pins.drain(..earlier));
+                    page.extend(T::of_root(&this, &record, query).await?);
+                    taken += 1;
+                }
+                if taken == 0 && pins.is_empty() {
+                    return Ok(None);
+                } else if taken < ROOTS_AT_ONCE {
+                    page.extend(pins.drain(..));
+                }
+                Ok::<_, ApiError>(Some((page, (stored, pins, roots))))
+            }
         };
-        open.into_stream().try_flatten().try_filter(|page| std::future::ready(!page.is_empty())).boxed()
+        let pages = stream::try_unfold((stored.fuse(), VecDeque::new(), roots), next);
+        pages.try_filter(|page| std::future::ready(!page.is_empty())).boxed()
     }
 
     /// Reads one page of a search. Its cursor has the position in the pinset, and that of the last root.
@@ -158,14 +190,17 @@ impl Sharding {
                 }
                 None => (Some(after), Vec::new()),
             };
-        let ((mut roots, hidden), mut found) = (self.roots(search).await?, Vec::new());
-        roots.retain(|(place, _)| *place > last_root);
-        while found.len() < limit && (position.is_some() || !roots.is_empty()) {
+        let (mut roots, mut found) = (Roots::after(search, &last_root), Vec::new());
+        while found.len() < limit {
+            let next_root = roots.peek(self).await?;
+            if position.is_none() && next_root.is_none() {
+                break;
+            }
             let mut next_pin = None;
             if let Some(after) = position.clone() {
                 let (mut page, mut next) = stored(after.clone(), limit - found.len()).await?;
                 let is_first = |entry: &T| {
-                    roots.front().is_none_or(|(root, _)| place(search, entry.pin(), false) < *root)
+                    next_root.as_ref().is_none_or(|root| place(search, entry.pin(), false) < *root)
                 };
                 let count = page.iter().take_while(|entry| is_first(entry)).count();
                 next_pin = page.get(count).map(|entry| place(search, entry.pin(), false));
@@ -175,22 +210,21 @@ impl Sharding {
                         (page, next) = stored(after, count).await?;
                     }
                     let is_short = page.len() < count.max(1) && next.is_some();
-                    found.extend(self.without(hidden.clone(), page).await?);
+                    found.extend(self.without_hidden(page).await?);
                     position = next.map(Some);
                     // As without shards, one request does a bounded part of a search that finds little.
                     if is_short { break } else { continue }
                 }
             }
             while found.len() < limit
-                && let Some((place, record)) =
-                    roots.pop_front_if(|(root, _)| next_pin.as_ref().is_none_or(|pin| *root <= *pin))
+                && let Some((place, record)) = roots.next_until(self, next_pin.as_deref()).await?
             {
                 found.extend(T::of_root(self, &record, query).await?);
                 last_root = place;
             }
         }
         let cursor = RowWriter::new(CURSOR).byte(position.is_none().into()).bytes(&last_root);
-        let has_more = position.is_some() || !roots.is_empty();
+        let has_more = position.is_some() || roots.peek(self).await?.is_some();
         Ok((found, has_more.then(|| cursor.raw(&position.flatten().unwrap_or_default()).finish())))
     }
 }

@@ -1,6 +1,6 @@
 //! Pins and unpins of the operator that are about a sharded root, or change the form of a pin.
 
-use super::{Sharding, impossible, rooms::Rooms};
+use super::{InRequest, Sharding, impossible, rooms::Rooms};
 use crate::ownership::claims::{UploadedRoot, unless_outdated};
 use cluster_core::{
     Cid, PeerId, Pin, PinDepth, PinKey, PinKind, PinOptions, ReplicationPolicy,
@@ -14,7 +14,7 @@ use cluster_core::{
         consensus::{Etag, Operation, OperationKind, Precondition, Rejection, RequestId, SubmitError},
         shard_api::PartCopies,
     },
-    shards::{Part, Record, State, read},
+    shards::{Form, Part, Record, State, Wish, read},
 };
 use cluster_runtime::{now, random};
 use futures_util::{StreamExt, TryStreamExt};
@@ -23,7 +23,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 pub(super) const NOT_FOR_TENANTS: &str =
     "only the operator can shard content: leave out shard, or ask the operator";
 
-/// The most bytes of a root's options. Every listing reads all records.
+/// The most bytes of a root's options. Every peer gets them with each step of the job.
 const MAX_OPTIONS: usize = 64 << 10;
 
 fn rejected(rejection: impl Into<Rejection>) -> ApiError {
@@ -172,11 +172,14 @@ impl PinsWithRoots {
         pin.created = before.as_ref().and_then(|(old, _)| old.inherited_creation());
         pin.options = sharding.check_options(pin.options, expires_in)?;
         sharding.check_change(&by, before.as_ref().map(|(pin, _)| pin), &pin)?;
-        let record =
-            match current.filter(|record| record.state == State::Splitting || record.layout.is_some()) {
-                Some(current) => sharding.edit(&current, pin.options).await?,
-                None => sharding.begin_split(pin).await?,
-            };
+        let id = current.as_ref().map_or_else(|| random().max(1), |current| current.id);
+        // The job would take the whole pin for one that this request has not seen.
+        let _in_request = InRequest::new(sharding, id);
+        let record = match current {
+            Some(current) => sharding.edit(&current, Form::Shards, pin.options).await?,
+            None => sharding.begin_split(id, pin).await?,
+        };
+        Box::pin(sharding.take_over_whole_pin(&record)).await?;
         let pin = record.to_pin().ok_or(ApiError::NotPinned)?;
         sharding.claims.pin_service.audit.record_pin(&by, "pin", &pin);
         Ok((pin, record.etag()))
@@ -197,7 +200,7 @@ impl PinsWithRoots {
             request.pin.allocations = sharding.holders_for_whole(&record, &request.pin.options).await?;
         }
         // First, or the job might take the whole pin for the one that the shards replace.
-        sharding.advance(&record, State::Joining).await?;
+        sharding.edit(&record, Form::Whole, request.pin.options.clone()).await?;
         self.whole.pin(request).await
     }
 }
@@ -266,7 +269,7 @@ impl Sharding {
                 for root in [root].into_iter().chain(read::earlier_versions(view, &record)?) {
                     // An earlier version that was removed keeps its claims until this one is complete.
                     for other in read::of_root(view, &PinKey::from_cid(&root))? {
-                        parts.extend(read::claims_of(view, &other, |claim| Some(Part::of(claim)))?);
+                        parts.extend(read::claims_of(view, &other, Part::of)?);
                     }
                 }
                 Ok(parts)
@@ -274,22 +277,30 @@ impl Sharding {
             .await
     }
 
-    async fn begin_split(&self, Pin { cid, mut options, created, .. }: Pin) -> Result<Record, ApiError> {
+    async fn begin_split(
+        &self,
+        id: u64,
+        Pin { cid, mut options, created, .. }: Pin,
+    ) -> Result<Record, ApiError> {
         options.shard_size = self.shard_size(&options, &self.measure_rooms().await).await?;
-        let record = Record::new(random(), self.roster.local, options, now());
-        let record = Record { state: State::Splitting, root: Some(cid), first_pinned: created, ..record };
+        let record = Record { root: Some(cid), ..Record::new(id, self.roster.local, options.clone(), now()) };
+        let record = record.edited(
+            Wish { form: Form::Shards, options, first_pinned: created },
+            self.roster.local,
+            now(),
+        );
         self.create(&record).await.map(|()| record)
     }
 
-    pub(super) async fn edit(&self, current: &Record, options: PinOptions) -> Result<Record, ApiError> {
+    pub(super) async fn edit(
+        &self,
+        current: &Record,
+        form: Form,
+        options: PinOptions,
+    ) -> Result<Record, ApiError> {
         let change = |newest: Record| {
-            let PinOptions { shard_size, pin_update, .. } = newest.options;
-            let state = if newest.layout.is_some() { State::Complete } else { State::Splitting };
-            let edited = newest.changed_to(state, self.roster.local, now());
-            let options = PinOptions { shard_size, pin_update, user_allocations: Vec::new(), ..options };
-            // An edit does as it is told, so the record no longer counts as one that knows of no earlier pin.
-            let first_pinned = newest.to_pin().and_then(|pin| pin.created);
-            (newest.changed == current.changed).then_some(Record { options, first_pinned, ..edited })
+            let wish = newest.wish_for(form, options);
+            (newest.intent == current.intent).then(|| newest.edited(wish, self.roster.local, now()))
         };
         self.update(current.id, change).await?.ok_or_else(|| rejected(Rejection::PreconditionFailed))
     }
@@ -379,10 +390,8 @@ impl Sharding {
             self.give_up_uploads(claiming).await?;
         }
         let states = [State::Removed].into_iter().chain(std::iter::repeat(State::Replaced));
-        let ended =
-            records.iter().zip(states).map(|(it, state)| it.changed_to(state, self.roster.local, now()));
-        if !records.is_empty() {
-            self.write(ended.map(|record| record.to_write()).collect()).await?;
+        for (record, state) in records.iter().zip(states) {
+            self.update(record.id, |newest| Some(newest.ended(state, self.roster.local, now()))).await?;
         }
         if has_whole {
             self.end_whole_pin(key.clone()).await?;

@@ -3,13 +3,14 @@
 use super::Sharding;
 use crate::pinset_reader::pages::PINS_PER_CALL;
 use cluster_core::{
-    Pin, PinKey,
+    Cid, Pin, PinKey,
     access::{Caller, Scopes},
     claims::Owner,
     pinset::removed::{self, Removed},
     ports::{
         RestoreApi,
         cluster_api::{Answer, ApiError, Pages},
+        datastore::{Snapshot, StoreError},
         restore_api::Presence,
     },
     shards::{Record, State, read},
@@ -27,8 +28,9 @@ pub(crate) struct RestoresWithRoots {
 impl Sharding {
     /// Makes a new record for the shards of a removed one.
     pub(super) async fn revive(&self, old: &Record) -> Result<Record, ApiError> {
-        let mut record = old.revived(random(), self.roster.local, now());
-        record.options.expire_at.take_if(|at| at.millis() <= now());
+        let mut options = old.options.clone();
+        options.expire_at.take_if(|at| at.millis() <= now());
+        let record = old.revived(random(), options, self.roster.local, now());
         self.create(&record).await?;
         // The job would read the manifest, which a collection may have taken.
         let (parts, mut rooms) = (self.parts(old).await?, self.measure_rooms().await);
@@ -55,6 +57,21 @@ impl Sharding {
     }
 }
 
+/// Leaves out the roots that are `listed` already, and the whole pins that a conversion has removed.
+fn without_roots(
+    view: &dyn Snapshot,
+    page: Vec<Removed>,
+    listed: &BTreeSet<Cid>,
+) -> Result<Vec<Removed>, StoreError> {
+    let mut others = Vec::new();
+    for removed in page {
+        if !listed.contains(&removed.pin.cid) && read::current(view, &removed.pin.key())?.is_none() {
+            others.push(removed);
+        }
+    }
+    Ok(others)
+}
+
 impl RestoreApi for RestoresWithRoots {
     fn removed(&self, tenant: Option<Owner>) -> Pages<Removed> {
         if tenant.is_some() || !self.sharding.is_used() {
@@ -62,10 +79,8 @@ impl RestoreApi for RestoresWithRoots {
         }
         let (sharding, whole) = (self.sharding.clone(), self.whole.removed(None));
         let open = async move {
-            let (records, mut roots) = (sharding.records().await?, Vec::new());
-            // A conversion has removed the whole pins of these.
-            let mut skipped =
-                BTreeSet::from_iter(records.iter().filter(|it| it.is_live()).filter_map(|it| it.root));
+            let (records, mut roots) = (sharding.pinset.view(read::ended).await?, Vec::new());
+            let mut skipped = BTreeSet::new();
             for root in records.iter().filter(|it| it.state == State::Removed).filter_map(|it| it.root) {
                 let record =
                     sharding.restorable(PinKey::from_cid(&root)).await?.filter(|_| skipped.insert(root));
@@ -73,8 +88,11 @@ impl RestoreApi for RestoresWithRoots {
                     Some(Removed { pin: it.to_pin()?, at: it.changed, owner: Owner::Operator })
                 }));
             }
-            let others = whole
-                .map_ok(move |page| page.into_iter().filter(|it| !skipped.contains(&it.pin.cid)).collect());
+            let skipped = Arc::new(skipped);
+            let others = whole.and_then(move |page| {
+                let (sharding, skipped) = (sharding.clone(), skipped.clone());
+                async move { sharding.pinset.view(move |view| without_roots(view, page, &skipped)).await }
+            });
             Ok::<_, ApiError>(futures_util::stream::iter([Ok(roots)]).chain(others))
         };
         open.into_stream().try_flatten().boxed()

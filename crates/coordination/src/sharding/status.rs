@@ -121,6 +121,7 @@ impl Sharding {
     pub(crate) async fn await_root(self: &Arc<Self>, root: &Cid) -> Result<(), ApiError> {
         let (mut most, mut progressed) = (0, Instant::now());
         while let Some(record) = self.current(PinKey::from_cid(root)).await? {
+            let record = record.with_factors(self.wanted(&record).await?.factors);
             let ShardCounts { complete, total, .. } =
                 *self.status_of(&record, Scope::Cluster).await?.shards.unwrap_or_default();
             if complete == total {

@@ -1,7 +1,7 @@
 //! `add --shard`: sends each shard to its holders while the upload arrives.
 
 use super::{
-    Sharding,
+    InRequest, Sharding,
     builder::{Builder, OpenShard},
     claims::CANNOT_COPY,
     impossible,
@@ -21,7 +21,7 @@ use cluster_core::{
         ipfs_connector::says_no_room,
         upload_failure::Retry,
     },
-    shards::{Part, PartKind, Record, State},
+    shards::{Form, Part, PartKind, Record, State, Wish, read},
 };
 use cluster_import::malformed;
 use cluster_runtime::{now, random};
@@ -54,14 +54,7 @@ pub(crate) struct ShardedUpload {
     sample: Vec<Block>,
     open: Option<OpenShard>,
     interior: (List, Vec<Block>),
-}
-
-impl Drop for ShardedUpload {
-    fn drop(&mut self) {
-        let Builder { sharding, record, .. } = &self.builder;
-        sharding.local.receiving.lock().remove(&record.id);
-        sharding.local.has_work.notify_one();
-    }
+    _in_request: InRequest,
 }
 
 impl ShardedUpload {
@@ -83,9 +76,9 @@ impl ShardedUpload {
         }
         let (cutter, record) =
             (Cutter::new(options.shard_size), Record::new(random(), sharding.roster.local, options, now()));
-        sharding.local.receiving.lock().insert(record.id);
+        let _in_request = InRequest::new(&sharding, record.id);
         let (builder, (sample, open, interior)) = (Builder::new(sharding, record, rooms), Default::default());
-        let upload = Self { builder, cutter, sample, open, interior };
+        let upload = Self { builder, cutter, sample, open, interior, _in_request };
         upload.builder.sharding.create(&upload.builder.record).await.map(|()| upload)
     }
 
@@ -219,8 +212,8 @@ impl ShardedUpload {
         let complete = |record: Record| {
             // As of now, so that it is later than a record that was made during the upload.
             let record = Record { root: Some(root), layout: Some(layout), created: now(), ..record };
-            let record = Record { options: pin.options.clone(), first_pinned, ..record };
-            Some(record.changed_to(State::Complete, sharding.roster.local, now()))
+            let wish = Wish { form: Form::Shards, options: pin.options.clone(), first_pinned };
+            Some(record.edited(wish, sharding.roster.local, now()))
         };
         let record = sharding.update(id, complete).await?;
         let stored = record.as_ref().and_then(Record::to_pin).ok_or(ApiError::NotPinned)?;
@@ -283,7 +276,7 @@ impl ShardedUpload {
     /// Lists the other uploads that are not complete. One of them may be the attempt that this one repeats.
     async fn unfinished(&self) -> Result<Vec<(Record, Vec<Part>)>, ApiError> {
         let (Builder { sharding, record: own, .. }, mut found) = (&self.builder, Vec::new());
-        for record in sharding.records().await? {
+        for (record, _) in sharding.pinset.view(read::backlog).await? {
             if matches!(record.state, State::Uploading | State::Interrupted) && record.id != own.id {
                 let parts = sharding.parts(&record).await?;
                 found.push((record, parts));

@@ -18,6 +18,7 @@ use crate::{
 use cluster_core::{
     PeerId, go_duration,
     ports::{Consensus, ConsistencyApi, Network, rpc::CallError},
+    shards,
     touch::Touch,
 };
 use cluster_runtime::steady_now;
@@ -261,7 +262,12 @@ impl SyncStatus {
         }
         let since = *self.state.since.lock();
         sleep_until(since + PINNING_AGAIN).await;
-        Ok(())
+        match self.pinset.view(shards::read::awaiting_its_shards).await.map_err(|error| error.to_string())? {
+            Some(root) => Err(format!(
+                "no garbage is collected while the shards of {root} are pinned again: try again soon"
+            )),
+            None => Ok(()),
+        }
     }
 
     async fn until_in_touch(&self, limit: Duration) -> bool {

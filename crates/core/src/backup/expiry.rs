@@ -51,13 +51,11 @@ pub fn restore_claims(store: &dyn Datastore, local: PeerId, now: UnixMillis) -> 
         }
     }
     let (view, mut writes) = (store.snapshot()?, Vec::new());
-    for mut record in shards::read::all(&*view)?.into_iter().filter(Record::is_live) {
+    for record in shards::read::all(&*view)?.into_iter().filter(Record::is_live) {
         if let Some(mut pin) = record.to_pin()
             && postpone(&mut pin, now)
         {
-            record.options = pin.options;
-            // Dated now, it would overrule what the operator has changed since on other peers.
-            writes.push(record.changed_to(record.state, record.worker, record.changed).to_write());
+            writes.push(record.postponed(pin.options.expire_at).to_write());
         }
     }
     count += writes.len() as u64;

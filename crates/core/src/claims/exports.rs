@@ -3,8 +3,8 @@
 use super::{Claim, Owner, deriving::derive, read};
 use crate::{
     Pin, PinDepth, UnixMillis, UnixSeconds,
-    pinset::removed,
-    ports::datastore::{Snapshot, StoreError},
+    pinset::{self, removed},
+    ports::datastore::{Cursor, Snapshot, StoreError},
     tables::{Claims, Tenants, stored},
 };
 
@@ -14,6 +14,19 @@ pub const DERIVED: &str = "cluster-derived";
 
 /// The same mark for a pin of the operator that keeps less of the content, or for less time, than other claims ask.
 const SHARED: &str = "cluster-shared";
+
+/// Reads the next lines of an export, for up to `limit` pins at `cursor`. The last page also has the roots without a pin.
+///
+/// # Errors
+/// When the store fails.
+pub fn next_page(view: &dyn Snapshot, cursor: &mut Cursor, limit: usize) -> Result<Vec<Pin>, StoreError> {
+    let pins = pinset::read::decode_pins(cursor.next_page_of(view, limit)?);
+    let mut lines = pins.into_iter().map(|pin| exported(view, pin)).collect::<Result<Vec<_>, _>>()?;
+    if cursor.is_done() {
+        lines.extend(crate::shards::exports::lines_without_pins(view)?);
+    }
+    Ok(lines)
+}
 
 /// Returns the line of an export for `pin`: the operator's own pin, or else the derived one with its mark.
 ///

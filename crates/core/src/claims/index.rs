@@ -288,6 +288,7 @@ pub(crate) fn on_replaced(
     let before = Counts::of(own.iter().filter(|other| other.request != claim.request).chain(&old));
     recount(staged, &claim.owner, before, Counts::of(&own))?;
     update_pending(staged, &key)?;
+    crate::shards::backlog::on_claim(staged, claim)?;
     if let Some(Claim { pin, end: Some(end), .. }) = new.as_ref().filter(|new| new.is_operators_pin()) {
         removed_row::put(staged, &key, &pin.encode(), end.at);
     }

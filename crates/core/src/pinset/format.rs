@@ -13,6 +13,7 @@ use super::{
     row_codec::{RowReader, RowWriter},
 };
 use crate::ports::datastore::{Batch, Cursor, Datastore, Durability, MAX_PAGE, StoreError, Tree};
+use crate::tables::{ShardRecords, Table};
 use std::{ops::Bound, path::Path};
 
 /// The store format version that this release writes.
@@ -29,7 +30,7 @@ use std::{ops::Bound, path::Path};
 /// * 8: digests of key ranges. The Merkle-CRDT's rows may have stamps, and its history may be pruned.
 /// * 9: the tables, in place of the one row with the facts of the cluster.
 /// * 10: the index of the tables says what is due for names, IPNS records and claims.
-/// * 11: a name whose versions repeat a number is due at once.
+/// * 11: a name whose versions repeat a number is due at once. The index says which sharded roots are due, and sorts them by time.
 pub const FORMAT: u32 = 11;
 
 /// Key of the row in [`Tree::Meta`] that a migration leaves if the Merkle-CRDT has yet to go through its blocks.
@@ -58,7 +59,7 @@ const MIGRATIONS: &[MigrationStep] = &[
     digest_ranges,
     split_facts,
     reindex_tables,
-    reindex_names,
+    reindex_names_and_roots,
 ];
 
 fn read_int(store: &dyn Datastore, key: &[u8]) -> Result<Option<u64>, StoreError> {
@@ -283,13 +284,18 @@ fn reindex_tables(
     reindex_rows(store, after.into_iter().fold(Cursor::all(Tree::Tables), Cursor::after), batch)
 }
 
-/// Format 10 → 11: adds to the index of the names.
-fn reindex_names(
+/// Format 10 → 11: adds to the index of the names, and then to that of the sharded roots.
+fn reindex_names_and_roots(
     store: &dyn Datastore,
     after: Option<Vec<u8>>,
     batch: &mut Batch,
 ) -> Result<Option<Vec<u8>>, StoreError> {
-    reindex_rows(store, after.into_iter().fold(crate::naming::read::names_of(None), Cursor::after), batch)
+    let roots = ShardRecords::SPEC.prefix.as_bytes();
+    if let Some(after) = after.clone().filter(|after| after.starts_with(roots)) {
+        return reindex_rows(store, Cursor::prefix(Tree::Tables, roots).after(after), batch);
+    }
+    let names = after.into_iter().fold(crate::naming::read::names_of(None), Cursor::after);
+    Ok(reindex_rows(store, names, batch)?.or_else(|| Some(roots.to_vec())))
 }
 
 fn reindex_rows(

@@ -1,39 +1,74 @@
 //! Carries records through exports, which have only pins (reference/shards.md#backups-and-exports).
 
-use super::{PartKind, Record, State, read};
+use super::{Part, PartKind, Record, State, read};
 use crate::{
-    PeerId, Pin, PinKey, PinOptions, UnixMillis,
-    claims::Claim,
+    PeerId, Pin, PinKey, PinKind, PinOptions, UnixMillis,
+    claims::{Claim, exports::is_imported},
+    pinset,
     ports::datastore::{Datastore, Snapshot, StoreError},
     tables::{Change, Row, UsesShards, Write, stored},
 };
 use data_encoding::BASE64;
 
-/// The key in the metadata of a manifest's line. The value is the record.
+/// The key in the metadata of a manifest's line, or of the root's own while it has no manifest. The value is the record.
 const RECORD: &str = "cluster-sharded";
 
-/// Adds the record to the `line` of a manifest, which has these `claims`.
+fn with_record(mut options: PinOptions, record: &Record) -> PinOptions {
+    options.metadata.insert(RECORD.to_owned(), BASE64.encode(&record.encode()));
+    options
+}
+
+/// Adds the record to a `line` with these `claims`, if that is its manifest, or its whole form while it has none.
 ///
 /// # Errors
 /// When the store fails.
 pub(crate) fn attach(view: &dyn Snapshot, line: &mut Pin, claims: &[Claim]) -> Result<(), StoreError> {
-    let of_manifests =
-        claims.iter().filter(|it| it.is_live() && it.pin.options.name == PartKind::Manifest.name());
-    for id in of_manifests.filter_map(|claim| claim.owner.shard_record()) {
-        if let Some(record) = read::by_id(view, id)?.filter(|it| it.is_live() && it.layout.is_some()) {
-            line.options.metadata.insert(RECORD.to_owned(), BASE64.encode(&record.encode()));
+    let may_carry = |claim: &&Claim| Part::of(claim).is_none_or(|part| part.kind == PartKind::Manifest);
+    let carrying = claims.iter().filter(|claim| claim.is_live()).filter(may_carry);
+    for id in carrying.filter_map(|claim| claim.owner.shard_record()) {
+        if let Some(record) = read::by_id(view, id)?.filter(|it| it.is_live() && is_carried_by(it, line)) {
+            line.options = with_record(std::mem::take(&mut line.options), &record);
         }
     }
     Ok(())
 }
 
-/// Takes the record out of a line, if it has one.
-pub fn detach(line: &mut Pin) -> Option<Record> {
-    let record = Record::decode(&BASE64.decode(line.options.metadata.get(RECORD)?.as_bytes()).ok()?);
-    let record = record.filter(|it| it.layout.is_some_and(|layout| layout.manifest == line.cid))?;
+fn is_carried_by(record: &Record, line: &Pin) -> bool {
+    record.layout.map(|layout| layout.manifest).or(record.root) == Some(line.cid)
+}
+
+/// Returns the lines of the roots that have neither a manifest nor a whole form yet, and so no pin.
+///
+/// # Errors
+/// When the store fails.
+pub fn lines_without_pins(view: &dyn Snapshot) -> Result<Vec<Pin>, StoreError> {
+    let mut lines = Vec::new();
+    for (record, _) in read::backlog(view)?.into_iter().filter(|(it, _)| it.state == State::Splitting) {
+        let Some(root) = record.to_pin() else { continue };
+        let is_current = read::current(view, &root.key())?.is_some_and(|current| current.id == record.id);
+        if is_current && pinset::read::untagged_pin(view, &root.key())?.is_none() {
+            lines.push(Pin {
+                kind: PinKind::Data,
+                options: with_record(root.options.clone(), &record),
+                ..root
+            });
+        }
+    }
+    Ok(lines)
+}
+
+/// Splits a line into its pin and its record. It has no pin if it is one of [`lines_without_pins`].
+pub fn detach(mut line: Pin) -> (Option<Pin>, Option<Record>) {
+    let encoded = line.options.metadata.get(RECORD).and_then(|text| BASE64.decode(text.as_bytes()).ok());
+    let record = encoded.and_then(|bytes| Record::decode(&bytes)).filter(|it| is_carried_by(it, &line));
+    let Some(record) = record else { return (Some(line), None) };
+    line.options.metadata.remove(RECORD);
+    if record.layout.is_none() && is_imported(&line) {
+        return (Some(line), Some(record));
+    }
     // `state import` may have changed the factors.
-    let options = PinOptions { replication: line.options.replication, ..record.options.clone() };
-    line.options.metadata.remove(RECORD).map(|_| Record { options, ..record })
+    let record = record.with_factors(line.options.replication);
+    (record.layout.map(|_| line), Some(record))
 }
 
 /// Brings back those `records` of an export or a backup whose roots `store` does not keep. `random` gives IDs.
@@ -47,13 +82,13 @@ pub fn revive(
     random: fn() -> u64,
 ) -> Result<(), StoreError> {
     let (view, mut writes) = (store.snapshot()?, Vec::new());
-    for record in records.iter().filter(|it| matches!(it.state, State::Complete | State::Joining)) {
+    for record in records.iter().filter(|it| it.is_live()) {
         let Some(root) = record.root else { continue };
         let known = read::of_root(&*view, &PinKey::from_cid(&root))?;
         if known.iter().any(Record::is_live) {
             continue;
         }
-        let mut revived = record.revived(random(), local, now);
+        let mut revived = record.revived(random(), record.options.clone(), local, now);
         // Another peer may still have the original, without the expiry. That one must count, and so be the later one.
         if known.is_empty() && record.options.expire_at.is_some() {
             revived.created = UnixMillis(record.created.0.saturating_sub(1));

@@ -1,14 +1,20 @@
 //! Reads records, and their claims. All functions fail when the store does.
 
-use super::{Part, Record, State, index::BY_ROOT};
+use super::{
+    Backlog, Part, Record, State, Wanted,
+    index::{List, id_in},
+};
 use crate::{
     Cid, Pin, PinDepth, PinKey, UnixMillis,
-    claims::{self, Claim, Owner},
-    naming::index::List,
-    pinset::removed::KEPT_FOR,
+    claims::{self, Claim, Owner, exports::is_imported, usage},
+    naming,
+    pinset::{removed::KEPT_FOR, search::SearchOrder},
     ports::datastore::{Cursor, MAX_PAGE, Snapshot, StoreError, Tree},
     tables::{Names, ShardRecords, Table, stored},
 };
+use std::{collections::BTreeSet, ops::Bound};
+
+const DELETED_AT_ONCE: usize = 16;
 
 /// Reads one record.
 pub fn by_id(view: &dyn Snapshot, id: u64) -> Result<Option<Record>, StoreError> {
@@ -26,15 +32,90 @@ pub fn all(view: &dyn Snapshot) -> Result<Vec<Record>, StoreError> {
     Ok(all)
 }
 
-/// Reads the records of a root, the latest first.
-pub fn of_root(view: &dyn Snapshot, root: &PinKey) -> Result<Vec<Record>, StoreError> {
-    let (mut cursor, mut all) =
-        (Cursor::prefix(Tree::TableIndex, &[&[BY_ROOT], root.as_bytes()].concat()), Vec::new());
+/// Reads the record that follows `id` in the table.
+pub fn after(view: &dyn Snapshot, id: u64) -> Result<Option<Record>, StoreError> {
+    let prefix = ShardRecords::SPEC.prefix;
+    let mut cursor =
+        Cursor::prefix(Tree::Tables, prefix.as_bytes()).after([prefix, &Record::key(id)].concat().into());
     while !cursor.is_done() {
-        for (entry, _) in cursor.next_page_of(view, MAX_PAGE)? {
-            all.extend(by_id(view, entry.last_chunk().copied().map_or(0, u64::from_be_bytes))?);
+        if let Some((_, record)) =
+            cursor.next_page_of(view, 16)?.iter().find_map(stored::typed::<ShardRecords>)
+        {
+            return Ok(Some(record));
         }
     }
+    Ok(None)
+}
+
+/// Reads the records of the entries at `cursor`, each with the entry's value.
+fn indexed(view: &dyn Snapshot, mut cursor: Cursor) -> Result<Vec<(Record, Vec<u8>)>, StoreError> {
+    let mut all = Vec::new();
+    while !cursor.is_done() {
+        for (entry, value) in cursor.next_page_of(view, MAX_PAGE)? {
+            all.extend(by_id(view, id_in(&entry))?.map(|record| (record, value)));
+        }
+    }
+    Ok(all)
+}
+
+/// Reads the records that are not at rest.
+pub fn backlog(view: &dyn Snapshot) -> Result<Vec<(Record, Backlog)>, StoreError> {
+    let all = indexed(view, Cursor::prefix(Tree::TableIndex, &List::Backlog.prefix(&[])))?;
+    Ok(all.into_iter().map(|(record, value)| (record, Backlog::decode(&value))).collect())
+}
+
+/// Reads why a record is not at rest.
+pub fn backlog_of(view: &dyn Snapshot, id: u64) -> Result<Option<Backlog>, StoreError> {
+    Ok(view.get(Tree::TableIndex, &List::Backlog.entry(&[], id))?.map(|value| Backlog::decode(&value)))
+}
+
+/// Reads the records that have expired, and the first few of those that can no longer be restored.
+pub fn overdue(view: &dyn Snapshot, now: UnixMillis) -> Result<Vec<Record>, StoreError> {
+    let until_now = |list: List| {
+        let end = list.entry(&now.0.to_be_bytes(), u64::MAX);
+        Cursor::range(Tree::TableIndex, Bound::Included(list.prefix(&[])), Bound::Included(end))
+    };
+    let mut all =
+        Vec::from_iter(indexed(view, until_now(List::Expiring))?.into_iter().map(|(record, _)| record));
+    for (entry, _) in until_now(List::Ended).next_page_of(view, DELETED_AT_ONCE)? {
+        all.extend(by_id(view, id_in(&entry))?);
+    }
+    Ok(all)
+}
+
+/// Reads the records that have ended.
+pub fn ended(view: &dyn Snapshot) -> Result<Vec<Record>, StoreError> {
+    let all = indexed(view, Cursor::prefix(Tree::TableIndex, &List::Ended.prefix(&[])))?;
+    Ok(all.into_iter().map(|(record, _)| record).collect())
+}
+
+/// Returns a cursor for [`next_shown`] that begins after `place`: the root, and before it the time by which `order` sorts.
+pub fn roots_after(order: SearchOrder, place: Option<&[u8]>) -> Cursor {
+    let list = match order {
+        SearchOrder::Oldest => List::Oldest,
+        SearchOrder::Newest => List::Newest,
+        _ => List::Roots,
+    };
+    let cursor = Cursor::prefix(Tree::TableIndex, &list.prefix(&[]));
+    place.into_iter().map(|place| list.entry(place, u64::MAX)).fold(cursor, Cursor::after)
+}
+
+/// Reads those of the next `limit` records that are [`shown`]. An empty page is not the end.
+pub fn next_shown(view: &dyn Snapshot, cursor: &mut Cursor, limit: usize) -> Result<Vec<Record>, StoreError> {
+    let mut page = Vec::new();
+    for (entry, _) in cursor.next_page_of(view, limit)? {
+        let Some(root) = by_id(view, id_in(&entry))?.filter(Record::is_live).and_then(|it| it.root) else {
+            continue;
+        };
+        page.extend(shown(view, &PinKey::from_cid(&root))?.filter(|record| record.id == id_in(&entry)));
+    }
+    Ok(page)
+}
+
+/// Reads the records of a root, the latest first.
+pub fn of_root(view: &dyn Snapshot, root: &PinKey) -> Result<Vec<Record>, StoreError> {
+    let all = indexed(view, Cursor::prefix(Tree::TableIndex, &List::Roots.prefix(root.as_bytes())))?;
+    let mut all = Vec::from_iter(all.into_iter().map(|(record, _)| record));
     all.sort_by_key(|record| std::cmp::Reverse((record.created, record.id)));
     Ok(all)
 }
@@ -44,15 +125,66 @@ pub fn current(view: &dyn Snapshot, root: &PinKey) -> Result<Option<Record>, Sto
     Ok(of_root(view, root)?.into_iter().find(Record::is_live))
 }
 
-/// Reads a pin of the operator that `record` would weaken, although it was made without knowledge of any: on a peer that was
-/// behind.
+/// Reads the record that stands for the operator's pin of `root`. While it is joining, the whole pin does.
+pub fn shown(view: &dyn Snapshot, root: &PinKey) -> Result<Option<Record>, StoreError> {
+    Ok(current(view, root)?.filter(|record| record.state != State::Joining))
+}
+
+/// Finds those of `keys` that are [`shown`] as roots. Between neighbouring keys without a root, it reads nothing.
+pub fn shown_among(view: &dyn Snapshot, mut keys: Vec<PinKey>) -> Result<BTreeSet<PinKey>, StoreError> {
+    keys.sort();
+    let (mut found, mut rest) = (BTreeSet::new(), &keys[..]);
+    while let Some(first) = rest.first() {
+        let from = Bound::Included(List::Roots.prefix(first.as_bytes()));
+        let to = Bound::Excluded(vec![List::Roots as u8 + 1]);
+        let Some((entry, _)) = Cursor::range(Tree::TableIndex, from, to).next_page_of(view, 1)?.pop() else {
+            break;
+        };
+        let root = entry.get(1..entry.len().saturating_sub(size_of::<u64>())).unwrap_or_default();
+        let (reached, later) = rest.split_at(rest.partition_point(|key| key.as_bytes() <= root).max(1));
+        if let Some(key) = reached.last().filter(|key| key.as_bytes() == root)
+            && shown(view, key)?.is_some()
+        {
+            found.insert(key.clone());
+        }
+        rest = later;
+    }
+    Ok(found)
+}
+
+/// Reads what `record` must keep.
+pub fn wanted(view: &dyn Snapshot, record: &Record) -> Result<Wanted, StoreError> {
+    let on_root =
+        record.root.map(|root| claims::read::on(view, &PinKey::from_cid(&root), None)).transpose()?;
+    Ok(Wanted::of(record, &on_root.unwrap_or_default()))
+}
+
+/// Reads a pin of the operator that `record` would weaken, although its wish was made without knowledge of that pin: on a peer
+/// that was behind.
 pub fn weakened_unawares(view: &dyn Snapshot, record: &Record) -> Result<Option<Pin>, StoreError> {
-    let Some(own) = record.to_pin().filter(|_| record.first_pinned.is_none()) else { return Ok(None) };
+    let Some(own) = record.to_pin() else { return Ok(None) };
+    let knew_of_none = record.first_pinned.is_none();
     let whole = claims::read::own_pin(view, &own.key(), &Owner::Operator)?.map(|(pin, _)| pin);
-    let mut older = of_root(view, &own.key())?;
+    let whole =
+        whole.filter(|pin| knew_of_none || (record.intent.has_ended_whole_pin() && !is_imported(pin)));
+    let mut older = if knew_of_none { of_root(view, &own.key())? } else { Vec::new() };
     older.retain(|other| other.is_live() && record.is_later_than(other));
     let others = Vec::from_iter(whole.into_iter().chain(older.iter().filter_map(Record::to_pin)));
     Ok(others.into_iter().find(|other| other.depth != PinDepth::DIRECT && other.is_weakened_by(&own)))
+}
+
+/// Reads a root whose shards a removal has released, although an edit that it had not seen keeps the root. The job claims them
+/// again.
+pub fn awaiting_its_shards(view: &dyn Snapshot) -> Result<Option<Cid>, StoreError> {
+    for (record, _) in backlog(view)? {
+        let Some(layout) = record.layout.filter(|_| record.is_live()) else { continue };
+        let has_whole_form = wanted(view, &record)?.has_whole_form;
+        let claimed = usage::now(view, &record.owner(), 0)?.pins.saturating_sub(has_whole_form.into());
+        if claimed < layout.parts && !released_parts(view, &record, UnixMillis(0))?.is_empty() {
+            return Ok(record.root);
+        }
+    }
+    Ok(None)
 }
 
 /// Reads the roots whose shards `record` is built from: its earlier version, and the versions before that for as long as they
@@ -101,22 +233,29 @@ pub fn claims_of<T>(
 
 /// Reads the parts of a record. If it was removed, they include those whose claims have ended with it.
 pub fn parts(view: &dyn Snapshot, record: &Record) -> Result<Vec<Part>, StoreError> {
-    let mut parts = claims_of(view, record, |claim| Some(Part::of(claim)))?;
-    let mut position = (record.state == State::Removed).then(Vec::new);
-    while let Some(after) = position {
-        let page;
-        (page, position) = claims::read::unpinned(view, &record.owner(), Some(&after), MAX_PAGE)?;
-        let has_ended_with_it =
-            |claim: &&Claim| claim.end.as_ref().is_some_and(|end| end.at >= record.changed);
-        parts.extend(page.iter().filter(has_ended_with_it).map(Part::of));
+    let mut parts = claims_of(view, record, Part::of)?;
+    if record.state == State::Removed {
+        parts.extend(released_parts(view, record, record.changed)?);
     }
     Ok(parts)
 }
 
-/// Reads the parts that ended records with the same manifest had. An import revives a record without its claims.
+/// Reads the parts whose claims have ended `since` then.
+fn released_parts(view: &dyn Snapshot, record: &Record, since: UnixMillis) -> Result<Vec<Part>, StoreError> {
+    let (mut parts, mut position) = (Vec::new(), Some(Vec::new()));
+    while let Some(after) = position {
+        let page;
+        (page, position) = claims::read::unpinned(view, &record.owner(), Some(&after), MAX_PAGE)?;
+        parts.extend(page.iter().filter(|claim| claim.has_ended_since(Some(since))).filter_map(Part::of));
+    }
+    Ok(parts)
+}
+
+/// Reads the parts that `record` has had, or ended records with the same manifest. An import or a merge brings a root back
+/// without its claims.
 pub fn former_parts(view: &dyn Snapshot, record: &Record) -> Result<Vec<Part>, StoreError> {
     let (Some(root), Some(layout)) = (record.root, record.layout) else { return Ok(Vec::new()) };
-    let mut former = Vec::new();
+    let mut former = released_parts(view, record, UnixMillis(0))?;
     for other in of_root(view, &PinKey::from_cid(&root))? {
         if other.state.has_ended() && other.layout.is_some_and(|it| it.manifest == layout.manifest) {
             former.extend(parts(view, &Record { state: State::Removed, ..other })?);
@@ -134,17 +273,19 @@ pub fn claiming(view: &dyn Snapshot, shard: &PinKey) -> Result<Vec<Record>, Stor
     ids.filter_map(|id| by_id(view, id).transpose()).collect()
 }
 
-/// Returns whether listings leave a CID out, because only records want it, or have wanted it. `is_known` says whether a record
-/// exists. The shards of a lost one are shown, so that they can be removed.
-pub fn is_hidden(view: &dyn Snapshot, cid: &Cid, is_known: impl Fn(u64) -> bool) -> Result<bool, StoreError> {
+/// Returns whether listings leave a CID out, because only records want it, or have wanted it. The shards of a lost record are
+/// shown, so that they can be removed.
+pub fn is_hidden(view: &dyn Snapshot, cid: &Cid) -> Result<bool, StoreError> {
     let key = PinKey::from_cid(cid);
     // CIDv1, dag-pb and sha2-256, as all shards have.
     if !key.as_bytes().starts_with(&[1, 0x70, 0x12]) {
         return Ok(false);
     }
-    let (of_records, others): (Vec<_>, Vec<_>) = claims::read::on(view, &key, None)?
-        .into_iter()
-        .partition(|claim| claim.owner.shard_record().is_some_and(&is_known));
+    let (mut of_records, mut others) = (Vec::new(), Vec::new());
+    for claim in claims::read::on(view, &key, None)? {
+        let record = claim.owner.shard_record().map(|id| by_id(view, id)).transpose()?.flatten();
+        if record.is_some() { &mut of_records } else { &mut others }.push(claim);
+    }
     Ok(!others.iter().any(Claim::is_live)
         && (of_records.iter().any(Claim::is_live)
             || (!of_records.is_empty() && claims::read::own_pin(view, &key, &Owner::Operator)?.is_none())))
@@ -167,7 +308,7 @@ pub fn name_claims(view: &dyn Snapshot, root: &PinKey) -> Result<Vec<(Claim, Nam
     for claim in claims::read::on(view, root, Some(&Owner::Operator))? {
         if claim.is_live() && claim.source.label().is_some() {
             let mut used = NameUse::Unlisted;
-            for row in List::Needing.under(view, format!("{}\0", claim.name()).as_bytes())? {
+            for row in naming::index::List::Needing.under(view, format!("{}\0", claim.name()).as_bytes())? {
                 let name = stored::row::<Names>(view, &row)?;
                 let is_current =
                     name.is_some_and(|name| name.current().is_some_and(|it| it.claim == claim.request));

@@ -1,17 +1,16 @@
 //! A row of the table `ShardRecords`.
 
+use super::{Form, Intent, Wish, row::VERSION};
 use crate::{
-    Cid, PeerId, Pin, PinKey, PinKind, PinOptions, UnixMillis,
+    Cid, PeerId, Pin, PinKind, PinOptions, ReplicationFactors, UnixMillis, UnixSeconds,
     claims::Owner,
     metric::UnixNanos,
-    pinset::{RowReader, RowWriter},
+    pinset::RowWriter,
     ports::consensus::Etag,
-    tables::{Row, ShardRecords, Version, Write},
+    tables::{ShardRecords, Write},
 };
 
-const VERSION: u8 = 1;
-
-/// How far a sharded root is. The numbers are stored.
+/// How far a sharded root is. Once the root is known, that follows from the intent and the layout. The numbers are stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum State {
     /// A client is sending the content. The root is not known yet.
@@ -33,7 +32,7 @@ pub enum State {
 }
 
 impl State {
-    const ALL: [Self; 8] = [
+    pub(super) const ALL: [Self; 8] = [
         Self::Uploading,
         Self::Interrupted,
         Self::Splitting,
@@ -43,16 +42,6 @@ impl State {
         Self::Replaced,
         Self::Removed,
     ];
-
-    /// A record never goes back to a lower phase, whatever the clocks say.
-    fn phase(self) -> u8 {
-        match self {
-            Self::Uploading | Self::Interrupted | Self::Splitting => 0,
-            Self::Abandoned => 1,
-            Self::Complete | Self::Joining => 2,
-            Self::Replaced | Self::Removed => 3,
-        }
-    }
 
     /// Returns whether its claims are to end.
     pub fn has_ended(self) -> bool {
@@ -78,20 +67,22 @@ pub struct Layout {
 pub struct Record {
     /// Random, and never 0.
     pub id: u64,
-    /// How far it is.
-    pub state: State,
+    /// `None` during an upload.
+    pub root: Option<Cid>,
     /// When it was made. Of two records of one root, the later one counts.
     pub created: UnixMillis,
-    /// When the root was first pinned. `None` until the record has met an earlier pin, or was edited.
+    /// What users want. All fields below it are the job's.
+    pub intent: Intent,
+    /// Those of the last wish, or of the upload.
+    pub options: PinOptions,
+    /// That of the last wish.
     pub first_pinned: Option<UnixNanos>,
-    /// When its state or its options last changed.
+    /// How far it is.
+    pub state: State,
+    /// When its state or its intent last changed.
     pub changed: UnixMillis,
     /// The peer that does what is left to do, for as long as it runs.
     pub worker: PeerId,
-    /// `None` during an upload.
-    pub root: Option<Cid>,
-    /// With factors and the size of a shard. `pin_update` names the earlier version.
-    pub options: PinOptions,
     /// `None` until it is complete.
     pub layout: Option<Layout>,
     /// Whether its claims match the last change, and what it replaces is released.
@@ -107,6 +98,7 @@ impl Record {
             id: id.max(1),
             state: State::Uploading,
             created: now,
+            intent: Intent::default(),
             first_pinned: None,
             changed: now,
             worker,
@@ -118,24 +110,102 @@ impl Record {
         }
     }
 
-    /// Returns the version with which `worker` changes the state or the options. It wins over this one.
+    /// Returns the next version, on which `worker` works. Its intent is the same.
     #[must_use]
-    pub fn changed_to(&self, state: State, worker: PeerId, now: UnixMillis) -> Self {
+    pub fn progressed(&self, state: State, worker: PeerId, now: UnixMillis) -> Self {
         let changed = now.max(UnixMillis(self.changed.0.saturating_add(1)));
-        Self { state, changed, worker, is_settled: false, problem: String::new(), ..self.clone() }
+        let next = Self { state, changed, worker, is_settled: false, problem: String::new(), ..self.clone() };
+        next.following_intent()
     }
 
-    /// Returns a new record of the same shards. One that has ended never comes back, because its end wins each merge.
+    /// Returns the version with a new `wish`, which replaces those that this one has. The root must be known.
     #[must_use]
-    pub fn revived(&self, id: u64, worker: PeerId, now: UnixMillis) -> Self {
-        let options = PinOptions { pin_update: None, ..self.options.clone() };
-        Self {
-            state: State::Complete,
-            root: self.root,
-            layout: self.layout,
-            first_pinned: Some(self.pin_created()),
-            ..Self::new(id, worker, options, now)
-        }
+    pub fn edited(&self, wish: Wish, worker: PeerId, now: UnixMillis) -> Self {
+        let mut next = self.progressed(self.state, worker, now);
+        next.intent.clear(self.changed);
+        next.intent.add(wish, worker, next.changed);
+        next.following_intent()
+    }
+
+    /// Returns the version without the wishes that this one has, in the `state` that says why. An edit that it has not seen
+    /// brings the record back.
+    #[must_use]
+    pub fn ended(&self, state: State, worker: PeerId, now: UnixMillis) -> Self {
+        let mut cleared = self.clone();
+        cleared.intent.clear(self.changed);
+        cleared.progressed(state, worker, now)
+    }
+
+    /// Returns the version that expires later. Unlike an edit, that brings no removed root back.
+    #[must_use]
+    pub fn postponed(&self, expire_at: Option<UnixSeconds>) -> Self {
+        self.amended(|wish| wish.options.expire_at = expire_at)
+    }
+
+    /// Returns the version that keeps its shards after all, because the whole pin that was to replace them is gone.
+    #[must_use]
+    pub fn kept_in_shards(&self) -> Self {
+        self.amended(|wish| wish.form = Form::Shards)
+    }
+
+    fn amended(&self, change: impl FnOnce(&mut Wish)) -> Self {
+        let mut amended = self.clone();
+        amended.intent.amend(change);
+        amended.progressed(self.state, self.worker, self.changed)
+    }
+
+    /// Sets the fields that follow from the intent.
+    pub(super) fn following_intent(self) -> Self {
+        let Some(Wish { form, options, first_pinned }) = self.intent.wish().cloned() else {
+            return if self.is_live() { Self { state: State::Removed, ..self } } else { self };
+        };
+        let state = match (form, self.layout) {
+            (Form::Whole, _) => State::Joining,
+            (Form::Shards, Some(_)) => State::Complete,
+            (Form::Shards, None) => State::Splitting,
+        };
+        Self { state, options, first_pinned, ..self }
+    }
+
+    pub(super) fn last_wish(&self) -> Wish {
+        let former =
+            || Wish { form: Form::Shards, options: self.options.clone(), first_pinned: self.first_pinned };
+        self.intent.wish().cloned().unwrap_or_else(former)
+    }
+
+    /// Returns the wish for `form` and `options`, by a user who knows this record. The size of a shard and the earlier version stay.
+    pub fn wish_for(&self, form: Form, options: PinOptions) -> Wish {
+        let PinOptions { shard_size, pin_update, .. } = self.options;
+        let options = PinOptions { shard_size, pin_update, user_allocations: Vec::new(), ..options };
+        Wish { form, options, first_pinned: Some(self.pin_created()) }
+    }
+
+    /// Returns a new record of the same shards, with these `options`.
+    #[must_use]
+    pub fn revived(&self, id: u64, options: PinOptions, worker: PeerId, now: UnixMillis) -> Self {
+        let options = PinOptions { pin_update: None, ..options };
+        let record =
+            Self { root: self.root, layout: self.layout, ..Self::new(id, worker, options.clone(), now) };
+        record.edited(
+            Wish { form: Form::Shards, options, first_pinned: Some(self.pin_created()) },
+            worker,
+            now,
+        )
+    }
+
+    /// Returns the record by which shards with these `factors` are placed and claimed. It is not to be stored.
+    #[must_use]
+    pub fn with_factors(&self, factors: ReplicationFactors) -> Self {
+        Self { options: PinOptions { replication: factors, ..self.options.clone() }, ..self.clone() }
+    }
+
+    /// Returns whether `other` is this record with the same intent and progress, apart from what a job notes.
+    pub fn is_same_version(&self, other: &Self) -> bool {
+        (self.id, self.changed, &self.intent) == (other.id, other.changed, &other.intent)
+    }
+
+    fn edited_at(&self) -> UnixMillis {
+        self.intent.edited().unwrap_or(self.changed)
     }
 
     /// Returns the owner of its claims.
@@ -167,7 +237,7 @@ impl Record {
             kind: PinKind::Meta,
             reference: self.layout.map(|layout| layout.manifest),
             options: self.options.clone(),
-            timestamp: Some(self.changed.seconds()),
+            timestamp: Some(self.edited_at().seconds()),
             created: Some(self.pin_created()),
             ..Pin::new(root)
         }
@@ -175,7 +245,7 @@ impl Record {
 
     /// Returns the tag for conditional requests.
     pub fn etag(&self) -> Etag {
-        Etag::of(&RowWriter::new(VERSION).int(self.id).int(self.changed.0).finish())
+        Etag::of(&RowWriter::new(VERSION).int(self.id).int(self.edited_at().0).finish())
     }
 
     /// Returns whether its expiry has passed.
@@ -195,71 +265,5 @@ impl Record {
     /// Returns the write that deletes it.
     pub fn to_deletion(&self) -> Write {
         Write::delete::<ShardRecords>(&Self::key(self.id))
-    }
-}
-
-impl Row for Record {
-    fn encode(&self) -> Vec<u8> {
-        let row =
-            RowWriter::new(VERSION).byte(self.state as u8).int(self.changed.0).byte(self.is_settled.into());
-        let row = row
-            .int(self.id)
-            .int(self.created.0)
-            .bytes(&self.worker.to_bytes())
-            .bytes(self.problem.as_bytes());
-        let row = row.bytes(&self.root.map(|root| root.to_bytes()).unwrap_or_default());
-        let row = match self.layout {
-            Some(Layout { manifest, top, parts, bytes }) => {
-                row.byte(1).bytes(&manifest.to_bytes()).bytes(&top.to_bytes()).int(parts).int(bytes)
-            }
-            None => row.byte(0),
-        };
-        let pin =
-            Pin { options: self.options.clone(), created: self.first_pinned, ..Pin::new(Cid::default()) };
-        row.bytes(&pin.encode()).finish()
-    }
-
-    fn decode(bytes: &[u8]) -> Option<Self> {
-        let (mut row, cid) = (RowReader::new(bytes, VERSION)?, |bytes: &[u8]| Cid::try_from(bytes).ok());
-        let state = *State::ALL.get(usize::from(row.byte()?))?;
-        let (changed, is_settled, id) = (UnixMillis(row.int()?), row.byte()? != 0, row.int()?);
-        let (created, worker) = (UnixMillis(row.int()?), PeerId::from_bytes(row.bytes()?).ok()?);
-        let (problem, root) = (str::from_utf8(row.bytes()?).ok()?.to_owned(), cid(row.bytes()?));
-        let layout = match row.byte()? {
-            0 => None,
-            _ => Some(Layout {
-                manifest: cid(row.bytes()?)?,
-                top: cid(row.bytes()?)?,
-                parts: row.int()?,
-                bytes: row.int()?,
-            }),
-        };
-        let Pin { options, created: first_pinned, .. } =
-            Pin::decode(&PinKey::from_cid(&Cid::default()), row.bytes()?).ok()?;
-        (id != 0).then_some(Self {
-            id,
-            state,
-            created,
-            first_pinned,
-            changed,
-            worker,
-            root,
-            options,
-            layout,
-            is_settled,
-            problem,
-        })
-    }
-}
-
-/// A deletion wins, then the higher phase, then the later change. What a job notes keeps the time of the change that it is about,
-/// so it loses to whatever a user does meanwhile.
-pub(crate) fn merge(ours: &mut Version, theirs: Version) {
-    let rank = |version: &Version| {
-        let record = Record::decode(&version.val).map(|it| (it.state.phase(), it.changed, it.is_settled));
-        (version.val.is_empty(), record, version.marker, version.val.clone())
-    };
-    if rank(&theirs) > rank(ours) {
-        *ours = theirs;
     }
 }

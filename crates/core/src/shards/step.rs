@@ -1,6 +1,6 @@
 //! Decides what is left to do for a record.
 
-use super::{Record, State};
+use super::{Backlog, Record, State};
 use crate::{UnixMillis, pinset::removed::KEPT_FOR};
 use std::time::Duration;
 
@@ -11,13 +11,15 @@ pub struct Facts {
     pub now: UnixMillis,
     /// Whether this peer is the record's worker.
     pub is_worker: bool,
-    /// Whether this peer is receiving the upload.
-    pub is_receiving: bool,
-    /// The number of the record's live claims.
-    pub claims: u64,
+    /// Whether a request to this peer is still at work on it, such as its upload.
+    pub is_in_request: bool,
+    /// Why it is not at rest.
+    pub backlog: Option<Backlog>,
+    /// Whether it has live claims.
+    pub has_claims: bool,
     /// Whether a name still relies on it, although it has ended.
     pub strands_a_name: bool,
-    /// When the last of them was made, or else when the record changed.
+    /// When its last claim was made, or else when the record changed.
     pub active: UnixMillis,
     /// For how long an upload that has broken off is kept.
     pub patience: Duration,
@@ -34,8 +36,10 @@ pub enum Step {
     Expire,
     /// Cuts the content into shards.
     Split,
-    /// Makes the claims match the manifest and the options, and releases what the record replaces.
+    /// Makes the claims match the manifest and the options, and ends the earlier records of the root.
     Settle,
+    /// Gives the whole form up once the shards have their copies.
+    DropWholeForm,
     /// Replaces the record once the whole pin has its copies.
     Join,
     /// Ends its claims, and sees to the names that have relied on it.
@@ -44,22 +48,29 @@ pub enum Step {
     Delete,
 }
 
+impl Step {
+    /// Returns whether it waits for a writer that is away, however long that takes. An edit there could not undo it.
+    pub fn needs_every_writer(self) -> bool {
+        matches!(self, Self::DropWholeForm | Self::Join | Self::Delete)
+    }
+}
+
 impl Record {
     /// Returns what is due.
     pub fn next_step(&self, facts: &Facts) -> Option<Step> {
-        let lacks_claims = self.layout.is_some_and(|layout| facts.claims < layout.parts);
         Some(match self.state {
-            State::Uploading if facts.is_receiving => return None,
+            State::Uploading | State::Complete if facts.is_in_request => return None,
             State::Uploading if facts.is_worker => Step::Interrupt,
             State::Uploading | State::Interrupted if facts.now.since(facts.active) >= facts.patience => {
                 Step::Abandon
             }
             State::Splitting | State::Complete if self.is_expired_at(facts.now) => Step::Expire,
             State::Splitting => Step::Split,
-            State::Complete if !self.is_settled || lacks_claims => Step::Settle,
+            State::Complete if facts.backlog == Some(Backlog::WholeForm) => Step::DropWholeForm,
+            State::Complete if facts.backlog.is_some() => Step::Settle,
             State::Joining => Step::Join,
             // A peer that has not heard of the end may still be making claims.
-            state if state.has_ended() && (facts.claims > 0 || facts.strands_a_name || !self.is_settled) => {
+            state if state.has_ended() && (facts.has_claims || facts.strands_a_name || !self.is_settled) => {
                 Step::Release
             }
             state if state.has_ended() && facts.now.since(self.changed) >= KEPT_FOR => Step::Delete,

@@ -1,48 +1,155 @@
 use super::*;
 use crate::{
-    Cid, PeerId, PinOptions, UnixMillis,
-    pinset::removed::KEPT_FOR,
+    Cid, PeerId, Pin, PinDepth, PinOptions, ReplicationFactors, UnixMillis,
+    claims::{Claim, Owner, Source},
+    pinset::{RowWriter, removed::KEPT_FOR},
     tables::{Row, Version},
 };
 use std::time::Duration;
 
 const DAY: Duration = Duration::from_hours(24);
 
+fn layout() -> Option<Layout> {
+    let cid: Cid = "bafkqaaa".parse().unwrap();
+    Some(Layout { manifest: cid, top: cid, parts: 3, bytes: 9 })
+}
+
+/// Edits the name on a peer of its own.
+fn renamed(record: &Record, name: &str, time: u64) -> Record {
+    let options = PinOptions { name: name.to_owned(), ..PinOptions::default() };
+    record.edited(record.wish_for(Form::Shards, options), PeerId::random(), UnixMillis(time))
+}
+
+fn ended(record: &Record, state: State, time: u64) -> Record {
+    record.ended(state, PeerId::random(), UnixMillis(time))
+}
+
+fn splitting() -> Record {
+    let record = Record::new(7, PeerId::random(), PinOptions::default(), UnixMillis(900));
+    renamed(&Record { root: "bafkqaaa".parse().ok(), ..record }, "archive", 1000)
+}
+
+fn completed(record: &Record, time: u64) -> Record {
+    let with_layout = Record { layout: layout(), ..record.clone() };
+    Record { is_settled: true, ..with_layout.progressed(State::Complete, record.worker, UnixMillis(time)) }
+}
+
 fn complete() -> Record {
-    let (cid, worker): (Cid, _) = ("bafkqaaa".parse().unwrap(), PeerId::random());
-    let options = PinOptions { name: "archive".to_owned(), shard_size: 1 << 20, ..PinOptions::default() };
-    let layout = Some(Layout { manifest: cid, top: cid, parts: 3, bytes: 9 });
-    Record {
-        state: State::Complete,
-        root: Some(cid),
-        layout,
-        is_settled: true,
-        ..Record::new(7, worker, options, UnixMillis(1000))
+    completed(&splitting(), 1100)
+}
+
+/// Encodes a record as 0.6.0 does.
+fn without_intent(record: &Record) -> Vec<u8> {
+    let mut row = record.encode();
+    row.truncate(row.len() + 1 - record.intent.write(RowWriter::new(0)).finish().len());
+    row
+}
+
+/// Gives each row to a peer, and lets those exchange their versions until they agree.
+fn merged_rows(rows: &[Vec<u8>]) -> Record {
+    let author = PeerId::random();
+    let mut peers = Vec::from_iter(
+        rows.iter().zip(0..).map(|(row, time)| Version { val: row.clone(), marker: (time, author) }),
+    );
+    for _ in 0..2 {
+        for (to, from) in (0..rows.len()).flat_map(|to| (0..rows.len()).map(move |from| (to, from))) {
+            let theirs = peers[from].clone();
+            merge(&mut peers[to], theirs);
+        }
+    }
+    assert!(peers.iter().all(|version| *version == peers[0]));
+    Record::decode(&peers[0].val).unwrap()
+}
+
+/// Checks that each order gives the same wishes, and returns the result of one.
+fn merged(records: &[&Record]) -> Record {
+    let mut rows = Vec::from_iter(records.iter().map(|record| record.encode()));
+    let first = merged_rows(&rows);
+    for _ in 0..rows.len() {
+        rows.rotate_left(1);
+        let other = merged_rows(&rows);
+        assert_eq!((&other.intent, other.state, other.layout), (&first.intent, first.state, first.layout));
+    }
+    first
+}
+
+#[test]
+fn an_end_takes_only_the_edits_that_it_has_seen_whatever_the_clocks_say() {
+    let record = complete();
+    let (early, late) = (renamed(&record, "early", 2000), renamed(&record, "late", 3000));
+    assert_eq!(merged(&[&record, &early, &late]).options.name, "late");
+    for state in [State::Removed, State::Replaced] {
+        let unaware = ended(&late, state, 9000);
+        let kept = merged(&[&record, &early, &late, &unaware]);
+        assert_eq!((kept.state, &*kept.options.name, kept.is_settled), (State::Complete, "early", false));
+        let aware = ended(&kept, state, 5);
+        assert_eq!(merged(&[&record, &early, &late, &unaware, &aware]).state, state);
     }
 }
 
 #[test]
-fn an_end_wins_whatever_the_clocks_say_and_a_job_loses_to_a_user() {
+fn progress_neither_undoes_an_edit_nor_a_removal() {
+    let record = splitting();
+    let split = completed(&record, 9000);
+    let edited = merged(&[&split, &renamed(&record, "new", 2000)]);
+    assert_eq!((edited.state, &*edited.options.name, edited.is_settled), (State::Complete, "new", false));
+    assert_eq!(merged(&[&split, &renamed(&record, "new", 9999)]).layout, layout());
+    assert_eq!(merged(&[&split, &ended(&record, State::Removed, 2000)]).state, State::Removed);
+}
+
+#[test]
+fn an_amendment_brings_no_removed_root_back() {
     let record = complete();
-    let at = |state, time| Record { state, changed: UnixMillis(time), is_settled: false, ..record.clone() };
-    let rising = [
-        at(State::Uploading, 9000),
-        at(State::Abandoned, 8000),
-        at(State::Complete, 1000),
-        record.clone(),
-        at(State::Joining, 1001),
-        at(State::Complete, 7000),
-        at(State::Removed, 5),
-    ];
-    // The markers of the table fall.
-    let version =
-        |place: usize| Version { val: rising[place].encode(), marker: (9 - place as u64, record.worker) };
-    for (ours, theirs) in
-        (0..rising.len()).flat_map(|ours| (0..rising.len()).map(move |theirs| (ours, theirs)))
-    {
-        let mut merged = version(ours);
-        merge(&mut merged, version(theirs));
-        assert_eq!(Record::decode(&merged.val).as_ref(), Some(&rising[ours.max(theirs)]));
+    let joining =
+        record.edited(record.wish_for(Form::Whole, PinOptions::default()), record.worker, UnixMillis(2000));
+    let kept = joining.kept_in_shards();
+    assert_eq!((joining.state, merged(&[&joining, &kept]).state), (State::Joining, State::Complete));
+    assert_eq!(merged(&[&kept, &ended(&joining, State::Removed, 5)]).state, State::Removed);
+}
+
+#[test]
+fn a_row_of_0_6_has_an_intent_in_each_state() {
+    for state in State::ALL {
+        let root = complete()
+            .root
+            .filter(|_| !matches!(state, State::Uploading | State::Interrupted | State::Abandoned));
+        let old =
+            Record { state, root, layout: layout().filter(|_| state != State::Splitting), ..complete() };
+        let read = Record::decode(&without_intent(&old)).unwrap();
+        assert_eq!(read, Record { intent: read.intent.clone(), ..old });
+        assert_eq!(read.clone().following_intent(), read);
+        assert_eq!(Record::decode(&read.encode()), Some(read));
+    }
+}
+
+#[test]
+fn what_a_peer_of_0_6_changes_stands() {
+    let record = complete();
+    let after_old_peer = |old: &Record| merged_rows(&[record.encode(), without_intent(old)]);
+    assert_eq!(after_old_peer(&renamed(&record, "new", 2000)).options.name, "new");
+    assert_eq!(after_old_peer(&ended(&record, State::Removed, 5)).state, State::Removed);
+    let removed = ended(&record, State::Removed, 2000);
+    assert_eq!(merged_rows(&[removed.encode(), without_intent(&record)]).state, State::Removed);
+}
+
+#[test]
+fn shards_get_the_factors_of_names_except_those_on_every_peer() {
+    let factors = |copies| ReplicationFactors { min: copies, max: copies };
+    let record = complete().with_factors(factors(2));
+    let version = |copies, depth| {
+        let mut pin = Pin { depth, ..Pin::new(record.root.unwrap()) };
+        pin.options.replication = factors(copies);
+        Claim { source: Source::Name("site".parse().unwrap()), ..Claim::new(Owner::Operator, pin) }
+    };
+    for (claim, copies, is_converted) in [
+        (version(1, PinDepth::RECURSIVE), 2, true),
+        (version(3, PinDepth::RECURSIVE), 3, true),
+        (version(3, PinDepth::DIRECT), 3, false),
+        (version(-1, PinDepth::RECURSIVE), 2, false),
+        (Claim { source: Source::Request, ..version(3, PinDepth::RECURSIVE) }, 2, false),
+    ] {
+        let wanted = Wanted::of(&record, &[claim]);
+        assert_eq!((wanted.factors, !wanted.versions_to_convert.is_empty()), (factors(copies), is_converted));
     }
 }
 
@@ -52,26 +159,30 @@ fn each_state_has_its_next_step() {
     let facts = Facts {
         now: record.changed,
         is_worker: false,
-        is_receiving: false,
-        claims: 3,
+        is_in_request: false,
+        backlog: None,
+        has_claims: true,
         strands_a_name: false,
         active: record.changed,
         patience: DAY,
     };
     let later = |time| Facts { now: record.changed.plus(time), ..facts };
+    let behind = |backlog| Facts { backlog: Some(backlog), ..facts };
     for (state, facts, step) in [
-        (State::Uploading, Facts { is_worker: true, is_receiving: true, ..later(DAY) }, None),
+        (State::Uploading, Facts { is_worker: true, is_in_request: true, ..later(DAY) }, None),
         (State::Uploading, Facts { is_worker: true, ..facts }, Some(Step::Interrupt)),
         (State::Uploading, later(DAY), Some(Step::Abandon)),
         (State::Interrupted, later(DAY / 2), None),
         (State::Interrupted, later(DAY), Some(Step::Abandon)),
         (State::Complete, later(KEPT_FOR), None),
-        (State::Complete, Facts { claims: 2, ..facts }, Some(Step::Settle)),
+        (State::Complete, behind(Backlog::Claims), Some(Step::Settle)),
+        (State::Complete, Facts { is_in_request: true, ..behind(Backlog::Claims) }, None),
+        (State::Complete, behind(Backlog::WholeForm), Some(Step::DropWholeForm)),
         (State::Abandoned, facts, Some(Step::Release)),
         (State::Removed, later(KEPT_FOR), Some(Step::Release)),
-        (State::Removed, Facts { claims: 0, strands_a_name: true, ..facts }, Some(Step::Release)),
-        (State::Removed, Facts { claims: 0, ..later(DAY) }, None),
-        (State::Removed, Facts { claims: 0, ..later(KEPT_FOR) }, Some(Step::Delete)),
+        (State::Removed, Facts { has_claims: false, strands_a_name: true, ..facts }, Some(Step::Release)),
+        (State::Removed, Facts { has_claims: false, ..later(DAY) }, None),
+        (State::Removed, Facts { has_claims: false, ..later(KEPT_FOR) }, Some(Step::Delete)),
     ] {
         assert_eq!(Record { state, ..record.clone() }.next_step(&facts), step, "{state:?} {facts:?}");
     }

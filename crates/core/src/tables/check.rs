@@ -66,7 +66,10 @@ pub(crate) fn check(staged: &Staged, mut report: impl FnMut(Tree, &[u8], &str)) 
                 if recount.counts.remove(&key) != Some(Counts::decode(Some(row))) {
                     report(Tree::TableIndex, &[], "the usage of a tenant does not match its claims");
                 }
-            } else if key.first() == Some(&PENDING) {
+            } else if key
+                .first()
+                .is_some_and(|list| [PENDING, crate::shards::index::List::Backlog as u8].contains(list))
+            {
                 // A spare entry costs only a read.
             } else if key.first() != Some(&DIGEST) {
                 entries -= 1;

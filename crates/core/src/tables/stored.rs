@@ -13,6 +13,7 @@ use crate::{
     naming::{self, due},
     pinset::{RowReader, RowWriter, Staged, events, ranges::RangeDigest},
     ports::datastore::{Cursor, MAX_PAGE, Row, Snapshot, StoreError, Tree, prefix_end},
+    shards,
 };
 use sha2::{Digest as _, Sha256};
 use std::{collections::BTreeSet, ops::Bound};
@@ -99,7 +100,7 @@ impl Indexed {
         let claim = claim_in(name, version);
         let (of_naming, subjects) = naming::index::entries(name, &version.val, claim.as_ref());
         keys.extend(claim.iter().flat_map(claims::index::keys).chain(of_naming));
-        keys.extend(crate::shards::index::entry(name, &version.val));
+        keys.extend(shards::index::entries(name, &version.val));
         let whole = write_version(RowWriter::new(VERSION).bytes(name.as_bytes()), version);
         Some(Self { keys, subjects, bucket, hash: hash(&whole.finish()) })
     }
@@ -149,6 +150,9 @@ pub(super) fn replace(
             _ => staged.put(Tree::TableIndex, key, write_digest(RowWriter::new(VERSION), digest).finish()),
         }
     }
+    if let Some(record) = new.into_iter().chain(old).find_map(|it| shards::index::record_in(name, &it.val)) {
+        shards::backlog::on_record(staged, &record)?;
+    }
     let [old, new] = [old, new].map(|version| claim_in(name, version?));
     claims::index::on_replaced(staged, old, new)
 }
@@ -167,6 +171,14 @@ pub(crate) fn reindex(staged: &mut Staged, row: &Row) -> Result<(), StoreError> 
     swap_entries(staged, was_due, keys.into_iter().collect());
     let is_due = due::entries(staged, &subjects)?;
     swap_entries(staged, BTreeSet::new(), is_due);
+    if let Some(record) = shards::index::record_in(&name, &version.val) {
+        swap_entries(
+            staged,
+            BTreeSet::new(),
+            shards::index::entries(&name, &version.val).into_iter().collect(),
+        );
+        shards::backlog::on_record(staged, &record)?;
+    }
     claim.map_or(Ok(()), |claim| claims::index::reindex(staged, &claim))
 }
 

@@ -3,8 +3,10 @@
 use cluster_core::{
     Cid, PeerId, PinKey, PinOptions, UnixMillis,
     backup::expiry,
+    metric::UnixNanos,
+    pinset::{removed::KEPT_FOR, search::SearchOrder},
     ports::datastore::Datastore,
-    shards::{Layout, Record, State, exports, read},
+    shards::{Form, Layout, Record, State, exports, read},
     tables::{Change, stored},
 };
 use cluster_datastore::MemoryStore;
@@ -20,7 +22,13 @@ fn version(number: u8, state: State, has_shards: bool) -> Record {
     let options = PinOptions { pin_update: Some(root(number - 1)), ..PinOptions::default() };
     let layout = has_shards.then(|| Layout { manifest: root(0), top: root(0), parts: 2, bytes: 9 });
     let record = Record::new(number.into(), PeerId::random(), options, CREATED);
-    Record { state, root: Some(root(number)), layout, ..record }
+    let record = with_expiry(&Record { root: Some(root(number)), layout, ..record }, None, CREATED);
+    if state.has_ended() { record.ended(state, record.worker, CREATED) } else { record }
+}
+
+fn with_expiry(record: &Record, expiry: Option<UnixMillis>, now: UnixMillis) -> Record {
+    let options = PinOptions { expire_at: expiry.map(UnixMillis::seconds), ..PinOptions::default() };
+    record.edited(record.wish_for(Form::Shards, options), record.worker, now)
 }
 
 fn write(store: &MemoryStore, record: &Record) {
@@ -41,25 +49,24 @@ fn a_version_is_built_from_the_last_one_that_has_shards() {
 #[test]
 fn a_postponed_expiry_is_older_than_an_edit_that_the_backup_lacks() {
     let store = MemoryStore::new();
-    let mut backed_up = version(1, State::Complete, true);
-    backed_up.options.expire_at = Some(UnixMillis(2_000_000).seconds());
+    let backed_up = with_expiry(&version(1, State::Complete, true), Some(UnixMillis(2_000_000)), CREATED);
     write(&store, &backed_up);
-    let edited = backed_up.changed_to(State::Complete, backed_up.worker, UnixMillis(1_500_000));
+    let edited = with_expiry(&backed_up, None, UnixMillis(1_500_000));
 
     let now = UnixMillis(3_000_000);
     expiry::restore_claims(&store, PeerId::random(), now).unwrap();
 
     let restored = read::by_id(&*store.snapshot().unwrap(), backed_up.id).unwrap().unwrap();
     assert!(!restored.is_expired_at(now));
-    assert!(backed_up.changed < restored.changed && restored.changed < edited.changed);
+    write(&store, &edited);
+    assert_eq!(read::by_id(&*store.snapshot().unwrap(), backed_up.id).unwrap(), Some(edited));
 }
 
 #[test]
 fn an_imported_root_yields_to_the_original_whose_expiry_was_lifted() {
     let store = MemoryStore::new();
     let lifted = version(1, State::Complete, true);
-    let mut exported = lifted.clone();
-    exported.options.expire_at = Some(UnixMillis(2_000_000).seconds());
+    let exported = with_expiry(&lifted, Some(UnixMillis(2_000_000)), CREATED);
     exports::revive(&store, &[exported], (PeerId::random(), UnixMillis(3_000_000)), || 7).unwrap();
     let current =
         || read::current(&*store.snapshot().unwrap(), &PinKey::from_cid(&root(1))).unwrap().unwrap();
@@ -67,4 +74,48 @@ fn an_imported_root_yields_to_the_original_whose_expiry_was_lifted() {
 
     write(&store, &lifted);
     assert_eq!(current().id, lifted.id);
+}
+
+#[test]
+fn the_index_has_what_is_due_and_no_record_at_rest() {
+    let store = MemoryStore::new();
+    let expiry = UnixMillis(2_000_000);
+    let expiring = with_expiry(&version(1, State::Complete, true), Some(expiry), CREATED);
+    let released = Record { is_settled: true, ..version(2, State::Removed, true) };
+    let unreleased = version(3, State::Removed, true);
+    [&expiring, &released, &unreleased].into_iter().for_each(|record| write(&store, record));
+
+    let view = store.snapshot().unwrap();
+    assert_eq!(Vec::from_iter(read::backlog(&*view).unwrap().iter().map(|(record, _)| record.id)), [1, 3]);
+    let overdue = |now| Vec::from_iter(read::overdue(&*view, now).unwrap().iter().map(|record| record.id));
+    assert_eq!(overdue(CREATED), [0; 0]);
+    assert_eq!(overdue(expiry), [1]);
+    assert_eq!(overdue(expiry.plus(KEPT_FOR)), [1, 2, 3]);
+}
+
+#[test]
+fn roots_are_listed_page_by_page_in_each_order() {
+    let store = MemoryStore::new();
+    for number in 1..=6 {
+        let state = if number == 4 { State::Removed } else { State::Complete };
+        let record = version(number, state, true);
+        let mut wish = record.wish_for(Form::Shards, PinOptions::default());
+        wish.first_pinned = Some(UnixNanos::from_millis(UnixMillis(9000 - u64::from(number))));
+        write(&store, &if record.is_live() { record.edited(wish, record.worker, CREATED) } else { record });
+    }
+    let view = store.snapshot().unwrap();
+    for (order, expected) in [
+        (SearchOrder::Any, [1, 2, 3, 5, 6]),
+        (SearchOrder::Newest, [1, 2, 3, 5, 6]),
+        (SearchOrder::Oldest, [6, 5, 3, 2, 1]),
+    ] {
+        let (mut cursor, mut listed) = (read::roots_after(order, None), Vec::new());
+        while !cursor.is_done() {
+            listed.extend(read::next_shown(&*view, &mut cursor, 2).unwrap().iter().map(|record| record.id));
+        }
+        assert_eq!(listed, expected);
+    }
+    let keys = |numbers: &[u8]| Vec::from_iter(numbers.iter().map(|number| PinKey::from_cid(&root(*number))));
+    let found = read::shown_among(&*view, keys(&[9, 0, 4, 5, 2])).unwrap();
+    assert_eq!(Vec::from_iter(found), keys(&[2, 5]));
 }

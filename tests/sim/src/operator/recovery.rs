@@ -145,8 +145,9 @@ pub(super) fn import_into(world: &World, machine: &Machine, pins: &[Pin]) -> Res
     let view = machine.state.lock().folder.store.snapshot()?;
     let mut records = Vec::new();
     for pin in pins {
-        let mut line = Pin { is_claimed: false, ..pin.clone() };
-        records.extend(shards::exports::detach(&mut line));
+        let (line, record) = shards::exports::detach(Pin { is_claimed: false, ..pin.clone() });
+        records.extend(record);
+        let Some(line) = line else { continue };
         let Some(pin) = claims::exports::imported(&*view, line, Vec::new(), now())? else { continue };
         // A peer that is behind cannot recognise a derived pin. In `hosting`, it has caught up.
         let is_excused = !pin.is_claimed && !world.setup.is_hosting;

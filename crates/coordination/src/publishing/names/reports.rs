@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use cluster_core::{
-    PinKey,
+    PinDepth, PinKey,
     claims::{self, Owner},
     naming::{Name, Secret, read},
     ports::{
@@ -12,6 +12,7 @@ use cluster_core::{
         datastore::{Snapshot, StoreError},
         name_api::NameReport,
     },
+    shards,
 };
 use cluster_ipns::IpnsRecord;
 
@@ -68,9 +69,12 @@ impl NameService {
         let (address, mut called, mut sizes) = (address(&name), name.label.to_string(), BTreeMap::new());
         for (cid, request) in name.claims() {
             let own = claims::read::on(view, &PinKey::from_cid(&cid), Some(&name.owner))?;
-            sizes.extend(
-                own.iter().find(|claim| claim.request == request).and_then(|claim| Some((cid, claim.size?))),
-            );
+            let Some(claim) = own.iter().find(|claim| claim.request == request) else { continue };
+            // The claim on a sharded version is for its root block only.
+            let sharded =
+                (claim.pin.depth == PinDepth::DIRECT).then(|| shards::read::current(view, &claim.pin.key()));
+            let layout = sharded.transpose()?.flatten().and_then(|record| record.layout);
+            sizes.extend(layout.map(|layout| layout.bytes).or(claim.size).map(|size| (cid, size)));
         }
         let mut notes = Vec::from_iter(self.why_lapsing(&name, record.as_ref()));
         if read::labelled(view, &name.owner, &name.label)?

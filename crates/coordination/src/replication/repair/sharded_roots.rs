@@ -34,7 +34,7 @@ pub(super) struct ShardedRoots {
     pub(super) parts: HashMap<PinKey, PartCopies>,
     /// Each root, counted alone.
     pub(super) roots: BTreeMap<PinKey, (Pin, Census)>,
-    weakest: Vec<Option<Copies>>,
+    weakest: Vec<Copies>,
     problems: Vec<Problem>,
 }
 
@@ -61,12 +61,8 @@ impl ShardedRoots {
     }
 }
 
-/// `None` stands for a root whose content is still being fetched.
-fn count(census: &mut Census, weakest: Option<Copies>) {
-    match weakest {
-        Some((copies, factors)) => census.count(1, copies, factors),
-        None => census.never_arrived += 1,
-    }
+fn count(census: &mut Census, (copies, factors): Copies) {
+    census.count(1, copies, factors);
 }
 
 impl RepairService {
@@ -85,31 +81,43 @@ impl RepairService {
                 continue;
             };
             let whole = self.pinset.pins_of(vec![pin.key()]).await?.pop().map(|(whole, _)| whole);
-            let is_direct = whole.as_ref().is_some_and(|whole| whole.depth == PinDepth::DIRECT);
             let is_joining = record.state == State::Joining && record.layout.is_some();
             if !is_joining && shown.get(&pin.key()).is_none_or(|it| it.id != record.id) {
                 continue;
             }
             judged.problems.extend(failed_split(record));
             match whole {
-                Some(whole) if is_direct || is_joining || (record.layout.is_some() && !record.is_settled) => {
+                // The whole form counts until there are shards.
+                Some(whole) if record.layout.is_none() && whole.depth != PinDepth::DIRECT => continue,
+                Some(whole)
+                    if whole.depth == PinDepth::DIRECT || !self.is_wanted_whole(record, &whole).await? =>
+                {
                     let (lacking, surplus) = Default::default();
                     judged.parts.insert(
                         pin.key(),
                         PartCopies { set: HolderSet::of(&whole), lacking, surplus, root: None },
                     );
                 }
-                // The whole pin counts until the shards replace it.
-                Some(_) if record.layout.is_none() => continue,
                 _ => {}
             }
-            let weakest = record.layout.map(|_| judge_root(record, &parts, living, &mut judged));
+            let factors = self.sharding.wanted(record).await?.factors;
+            let weakest = judge_root(&record.with_factors(factors), &parts, living, &mut judged);
             let mut census = Census::default();
             count(&mut census, weakest);
             judged.weakest.push(weakest);
             judged.roots.insert(pin.key(), (pin, census));
         }
         Ok(judged)
+    }
+
+    /// Returns whether the `whole` pin of a root is there for more than a conversion, and so counts as a pin of its own.
+    async fn is_wanted_whole(&self, record: &Record, whole: &Pin) -> Result<bool, ApiError> {
+        let converted = self.sharding.wanted(record).await?.versions_to_convert;
+        let claims = self.pinset.claims_on(whole.key(), None).await?;
+        Ok(claims.iter().any(|claim| {
+            let is_a_form = claim.is_operators_pin() || claim.owner.shard_record().is_some();
+            claim.is_live() && claim.pin.depth != PinDepth::DIRECT && !is_a_form && !converted.contains(claim)
+        }))
     }
 
     /// Versions share most shards, and each is surveyed once.
@@ -140,8 +148,9 @@ impl RepairService {
 
 fn judge_root(record: &Record, parts: &[Part], living: &Living, judged: &mut ShardedRoots) -> Copies {
     let (everywhere, factors) = (living.everywhere(), record.options.replication);
-    let (min, total) = (factors.needed(), record.layout.map_or(0, |layout| layout.parts));
+    let min = factors.needed();
     let none = ((0, 0), (min, min));
+    let Some(total) = record.layout.map(|layout| layout.parts) else { return none };
     let judge = |part: &Part| {
         let Some(found) = judged.parts.get(&PinKey::from_cid(&part.cid)) else { return none };
         // Another version may have given the shard higher factors.

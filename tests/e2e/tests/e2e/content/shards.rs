@@ -2,6 +2,7 @@
 
 mod features;
 mod interrupted;
+mod life_cycle;
 mod resuming;
 mod space;
 mod uploaded_again;

@@ -132,7 +132,7 @@ fn a_tenant_cannot_shard_and_its_pin_of_a_root_is_whole() {
 #[test]
 fn a_name_points_to_a_root_without_a_whole_copy() {
     let archive = Archive::small();
-    let address = archive.run("ctl publish --replication 2 mirror /ipfs/$ROOT");
+    let address = archive.run("ctl publish --replication 1 mirror /ipfs/$ROOT");
     archive.collect();
     let film = fs::read(archive.peer().path("archive/film")).unwrap();
     assert!(archive.cluster.members.iter().all(|member| member.own_blocks(&archive.root).is_err()));

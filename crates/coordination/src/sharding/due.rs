@@ -1,0 +1,119 @@
+//! Finds the steps that this peer is to take. A record at rest is not read, except by a slow comparison.
+
+use super::{Sharding, job::UPLOAD_PATIENCE};
+use cluster_core::{
+    capability::Capability,
+    claims::{self, usage},
+    ports::datastore::{Snapshot, StoreError},
+    shards::{Backlog, Facts, Record, State, Step, read},
+};
+use std::collections::{BTreeMap, HashMap, HashSet};
+
+/// So many claims are compared with their record in each round.
+const COMPARED_AT_ONCE: usize = 256;
+
+#[derive(Default)]
+pub(super) struct Due {
+    pub(super) steps: HashMap<u64, (Step, Record)>,
+    /// The records that other peers work on.
+    pub(super) of_others: HashSet<u64>,
+}
+
+impl Sharding {
+    pub(super) fn due(&self, view: &dyn Snapshot, is_first: bool) -> Result<Due, StoreError> {
+        // Before the records, which a request completes before it leaves this set.
+        let in_requests = self.local.in_requests.lock().clone();
+        let time = self.roster.expiry_time();
+        let mut workers = self.roster.running();
+        workers.retain(|peer| {
+            self.roster.is_writer(peer) && self.roster.has(peer, Capability::Shards) == Some(true)
+        });
+        let is_own =
+            |it: &Record| it.worker == self.roster.local || (is_first && !workers.contains(&it.worker));
+        // A worker whose clock is wrong expires nothing.
+        let is_left_to_expire = |it: &Record| {
+            is_first
+                && it.state == State::Complete
+                && it.is_expired_at(time)
+                && self.roster.is_outvoted(&it.worker)
+        };
+
+        let overdue = read::overdue(view, time)?.into_iter().map(|record| (record, None));
+        let differing = self.compare_next(view, is_own)?.map(|record| (record, Some(Backlog::Claims)));
+        let backlog = read::backlog(view)?.into_iter().map(|(record, backlog)| (record, Some(backlog)));
+        let mut records = BTreeMap::new();
+        for (record, backlog) in overdue.chain(backlog).chain(differing) {
+            records.insert(record.id, (record, backlog));
+        }
+        // An earlier version stays until its successor has claimed the shards that they share.
+        let mut bases = Vec::new();
+        for (record, _) in records.values() {
+            if matches!(record.state, State::Uploading | State::Splitting) {
+                bases.extend(read::earlier_versions(view, record)?);
+            }
+        }
+
+        let mut due = Due::default();
+        for (id, (record, backlog)) in records {
+            if !is_own(&record) && !is_left_to_expire(&record) {
+                due.of_others.insert(id);
+                continue;
+            }
+            let owner = record.owner();
+            let newest = match record.root {
+                None => claims::read::listed(view, &owner, true, None, 1)?.0.pop(),
+                Some(_) => None,
+            };
+            let facts = Facts {
+                now: time,
+                is_worker: record.worker == self.roster.local,
+                is_in_request: in_requests.contains(&id),
+                backlog,
+                has_claims: usage::now(view, &owner, 0)?.pins > 0,
+                active: newest
+                    .map_or(record.changed, |claim| claim.pin.created_at().millis().max(record.changed)),
+                strands_a_name: !read::stranded_versions(view, &record)?.is_empty(),
+                patience: UPLOAD_PATIENCE,
+            };
+            let is_awaited =
+                |step: &Step| *step == Step::Release && record.root.is_some_and(|it| bases.contains(&it));
+            if let Some(step) = record.next_step(&facts).filter(|step| !is_awaited(step)) {
+                due.steps.insert(id, (step, record));
+            }
+        }
+        Ok(due)
+    }
+
+    /// Compares the next page of claims with their settled record, and returns that if their factors differ. Records and claims
+    /// merge separately: the claims of a concurrent edit can win although the edit loses, and unsent ones are lost with their peer.
+    /// Also returns it if a stronger pin of the root has arrived since.
+    fn compare_next(
+        &self,
+        view: &dyn Snapshot,
+        is_own: impl Fn(&Record) -> bool,
+    ) -> Result<Option<Record>, StoreError> {
+        let (last_id, position) = self.local.compared.lock().clone();
+        let Some(record) = read::after(view, last_id)? else {
+            *self.local.compared.lock() = Default::default();
+            return Ok(None);
+        };
+        if record.state != State::Complete || !record.is_settled || !is_own(&record) {
+            *self.local.compared.lock() = (record.id, Vec::new());
+            return Ok(None);
+        }
+        let factors = read::wanted(view, &record)?.factors;
+        let (page, next) =
+            claims::read::listed(view, &record.owner(), false, Some(&position), COMPARED_AT_ONCE)?;
+        let has_other_factors = page.iter().any(|claim| {
+            claim.is_live() && Some(claim.pin.cid) != record.root && claim.pin.options.replication != factors
+        });
+        let differs = has_other_factors || read::weakened_unawares(view, &record)?.is_some();
+        *self.local.compared.lock() = match next {
+            // The step stays due until the page is right.
+            _ if differs => (last_id, position),
+            Some(next) => (last_id, next),
+            None => (record.id, Vec::new()),
+        };
+        Ok(differs.then_some(record))
+    }
+}

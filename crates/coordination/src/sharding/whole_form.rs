@@ -1,0 +1,76 @@
+//! Conversions between a whole pin and shards. A form is given up only once the other has its copies.
+
+use super::Sharding;
+use cluster_core::{
+    Pin, PinDepth, PinKey,
+    claims::Owner,
+    ports::cluster_api::ApiError,
+    shards::{Record, State, read},
+};
+use std::time::Duration;
+
+/// A conversion that has no whole pin after this time was interrupted, or that pin has expired.
+const JOIN_LIMIT: Duration = Duration::from_mins(1);
+
+impl Sharding {
+    /// Replaces the operator's whole pin of the root, if there is one, by a claim of `record`.
+    pub(super) async fn take_over_whole_pin(&self, record: &Record) -> Result<(), ApiError> {
+        let Some(root) = record.root.as_ref().map(PinKey::from_cid) else { return Ok(()) };
+        let Some((whole, _)) = self.pinset.requested_by(Owner::Operator, root.clone()).await? else {
+            return Ok(());
+        };
+        self.put_claim(record.claim_on_whole_form(&whole)).await?;
+        self.end_whole_pin(root).await
+    }
+
+    /// Ends the claim on the whole form, and lets the versions of names rely on the shards.
+    pub(super) async fn drop_whole_form(&self, record: &Record) -> Result<(), ApiError> {
+        let wanted = self.wanted(record).await?;
+        let parts = self.parts(record).await?;
+        self.await_copies(&record.with_factors(wanted.factors), &parts).await?;
+        // Meanwhile, the operator may have asked for the whole pin, or a name for more copies.
+        let has_heard_all = self.has_every_writer().await && self.has_newest_records().await;
+        let _changing = self.local.changing.lock().await;
+        if !has_heard_all || !self.is_unchanged(record).await? || self.wanted(record).await? != wanted {
+            return Ok(());
+        }
+        self.set_depth(wanted.versions_to_convert, PinDepth::DIRECT).await?;
+        self.end_claims(record, Vec::from_iter(record.root.filter(|_| wanted.has_whole_form))).await
+    }
+
+    /// Ends `record` once the operator's whole pin has its copies.
+    pub(super) async fn join(&self, record: &Record) -> Result<(), ApiError> {
+        let Some(root) = record.root.as_ref().map(PinKey::from_cid) else { return Ok(()) };
+        let whole = self.pinset.requested_by(Owner::Operator, root.clone()).await?;
+        match whole.filter(|(pin, _)| pin.depth != PinDepth::DIRECT) {
+            Some((pin, _)) if self.can_replace_shards(&pin, record).await => {
+                if !self.has_newest_records().await || !self.is_unchanged(record).await? {
+                    return Ok(());
+                }
+                let records = self.pinset.view(move |view| read::of_root(view, &root)).await?;
+                // The earlier ones first, or one of them would count again.
+                for other in records.iter().rev().filter(|it| it.is_live() && !it.is_later_than(record)) {
+                    self.end(if other.id == record.id { record } else { other }, State::Replaced).await?;
+                }
+                Ok(())
+            }
+            None if self.roster.expiry_time().since(record.changed) >= JOIN_LIMIT
+                && self.has_newest_records().await =>
+            {
+                self.update_unchanged(record, Record::kept_in_shards).await.map(drop)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns whether a whole pin has so many copies that the shards can go.
+    async fn can_replace_shards(&self, pin: &Pin, record: &Record) -> bool {
+        // The minimum of a pin on every peer is one, which may be fewer than the shards have.
+        let mut holders = self.roster.running_holders(pin);
+        holders.retain(|peer| {
+            pin.is_everywhere() && self.roster.may_confirm(peer) && self.roster.holds_all(peer)
+        });
+        let had = usize::try_from(record.options.replication.min).unwrap_or(usize::MAX);
+        self.confirmed(pin).await.len() >= pin.options.replication.needed().max(holders.len().min(had))
+    }
+}

@@ -1,0 +1,142 @@
+//! A sharded root lives like any pin (reference/shards.md#concurrent-changes). Two peers that run in turn are cut off from
+//! each other.
+
+use super::Archive;
+use cluster_e2e::operator::{script, until_ok};
+use cluster_testkit::peer::Holder::Node;
+
+/// A peer soon stops waiting for the other one.
+const IMPATIENT: [(&str, &str); 1] = [("CLUSTER_CATCHUPTIMEOUT", "2s")];
+
+impl Archive {
+    /// Runs `first` on the first peer alone, then `second` on the second one alone, and lets them meet.
+    fn run_apart(&mut self, first: &str, second: &str) {
+        let root = &self.root;
+        let [one, other] = &mut self.cluster.members[..] else { unreachable!() };
+        until_ok(other, &format!("ctl pin ls {root}; ctl health content {root}"));
+        other.peer.stop().unwrap();
+        script(one, &format!("ROOT={root}; {first}")).ok();
+        one.peer.stop().unwrap();
+        other.peer.start().unwrap();
+        for step in second.lines() {
+            until_ok(other, &format!("ROOT={root}; {step}"));
+        }
+        one.peer.start().unwrap();
+    }
+
+    /// Waits until all peers list the root as the only pin, with `text`, and it is safe.
+    #[track_caller]
+    fn until_listed_with(&self, text: &str) {
+        for member in self.cluster.running() {
+            let root = &self.root;
+            until_ok(member, &format!("test $(ctl pin ls | wc -l) = 1; ctl pin ls | grep '{root}.*{text}'"));
+            until_ok(member, "ctl health content | grep -x 'pins: 1'; ctl health content");
+        }
+    }
+
+    fn on_two_peers() -> Self {
+        let archive = Self::empty("crdt", &[Node; 2], &IMPATIENT).added(2);
+        archive.run("ctl pin edit --rmin 1 --rmax 2 $ROOT");
+        let second = &archive.cluster.members[1];
+        until_ok(second, "ctl pin ls | grep 1--2");
+        archive
+    }
+}
+
+const UNTIL_RELEASED: &str = "test $(service state export | wc -l) = 0";
+
+#[test]
+fn an_edit_beats_a_removal_that_has_not_seen_it() {
+    let mut archive = Archive::on_two_peers();
+    let shards = archive.shards().len();
+    archive.run_apart(
+        "ctl pin edit --no-status --name kept $ROOT",
+        &format!("ctl pin rm $ROOT\n{UNTIL_RELEASED}"),
+    );
+    archive.until_listed_with("kept | META-PIN");
+    archive.until_pins(shards);
+    archive.assert_readable();
+    archive.run("ctl pin rm $ROOT");
+    archive.until_pins(0);
+}
+
+#[test]
+fn an_edit_beats_an_expiry_that_has_not_seen_it() {
+    let mut archive = Archive::on_two_peers();
+    let expire = format!("ctl pin edit --no-status --expire-in 2s $ROOT\n{UNTIL_RELEASED}");
+    archive.run_apart("ctl pin edit --no-status --name kept $ROOT", &expire);
+    archive.until_listed_with("kept | META-PIN.*Exp: ∞");
+    archive.assert_readable();
+}
+
+#[test]
+fn opposite_conversions_leave_one_form() {
+    let [whole, sharded] =
+        ["=false", ""].map(|value| format!("ctl pin add --no-status --shard{value} $ROOT"));
+    for (first, second, kind) in [(&whole, &sharded, "| META-PIN"), (&sharded, &whole, "| PIN")] {
+        let mut archive = Archive::on_two_peers();
+        let pins = if kind == "| PIN" { 1 } else { archive.shards().len() };
+        archive.run_apart(first, second);
+        archive.until_listed_with(kind);
+        archive.until_pins(pins);
+        archive.assert_readable();
+    }
+}
+
+#[test]
+fn a_root_that_two_peers_convert_at_once_counts_once() {
+    let mut archive = Archive::empty("crdt", &[Node; 2], &IMPATIENT);
+    archive.root = archive.run("ctl add -Qr --rmin 1 --rmax 2 --wait archive");
+    let convert = "ctl pin add --shard --shard-size 600KB --no-status $ROOT";
+    archive.run_apart(convert, convert);
+    archive.until_listed_with("META-PIN");
+    archive.until("test $(service state export | wc -l) = $(ctl pin ls --shards $ROOT | wc -l)");
+    archive.assert_readable();
+}
+
+#[test]
+fn the_whole_form_has_no_expiry_of_its_own() {
+    let mut archive = Archive::empty("crdt", &[Node; 2], &IMPATIENT);
+    let first = archive.cluster.id(0).to_owned();
+    archive.root =
+        archive.run(&format!("ctl add -Qr --replication 1 --allocs {first} --expire-in 1h archive"));
+    // The whole form stays while a writer is off.
+    archive.cluster.members[1].peer.stop().unwrap();
+    archive.until("ctl pin add --no-status --shard $ROOT");
+    archive
+        .until("ctl pin ls | grep META-PIN; service state export | grep $ROOT | grep '\"expire_at\":\"0001'");
+    archive.run("ctl pin rm $ROOT");
+    archive.cluster.members[1].peer.start().unwrap();
+    archive.until_pins(0);
+}
+
+#[test]
+fn shards_get_the_copies_of_a_name_that_relies_on_them() {
+    let mut archive = Archive::empty("crdt", &[Node; 3], &[]);
+    archive.run("ctl publish --replication 3 site archive");
+    archive.root = archive.run("ctl pin ls | cut -d ' ' -f 1");
+    archive.run("ctl pin add --shard --shard-size 600KB --replication 1 --wait $ROOT");
+    archive.until("service state export | grep $ROOT | grep '\"max_depth\":0'");
+    archive.collect();
+    assert!(archive.cluster.members.iter().all(|member| member.own_blocks(&archive.root).is_ok()));
+    archive.until("ctl name history site | grep ' MB'");
+
+    archive.run("ctl name edit --replication 1 site");
+    archive.until("ctl status $ROOT | grep 'at least 1 cop'");
+    archive.assert_readable();
+}
+
+#[test]
+fn a_root_whose_content_nobody_has_is_not_safe_and_is_exported() {
+    let mut archive = Archive::empty("crdt", &[Node], &[]);
+    archive.root = archive.run("ctl add -Qr --no-pin archive");
+    archive.collect();
+    archive.run("ctl pin add --shard --name awaited --replication 1 --no-status $ROOT");
+    archive.script("ctl health content").fails_with("NOT SAFE");
+    archive.run("service state export -f pins.json; grep $ROOT pins.json");
+
+    archive.cluster.members[0].peer.stop().unwrap();
+    archive.run("service state cleanup --force; service state import --force pins.json; service state check");
+    archive.cluster.members[0].peer.start().unwrap();
+    archive.until("ctl pin ls | grep \"$ROOT | awaited | META-PIN\"");
+}
