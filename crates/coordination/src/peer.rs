@@ -343,6 +343,7 @@ impl Peer {
             sync_status: sync_status.clone(),
             inventory: inventory.clone(),
             recovery: recovery.clone(),
+            names: naming.clone(),
             records,
             topic_rpc: topic_rpc.clone(),
             duplicate_ids: duplicate_ids.clone(),

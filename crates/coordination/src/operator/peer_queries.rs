@@ -6,7 +6,7 @@ use crate::{
     SyncStatus, Tables, TopicRpc,
     membership::inventory::Inventory,
     pinset_reader::pages::PINS_PER_CALL,
-    publishing::records::RecordService,
+    publishing::{names::NameService, records::RecordService},
     roster::{Roster, call_failed, peer_query::UNKNOWN_QUERY},
     upload::receiver::UploadReceiver,
 };
@@ -26,6 +26,7 @@ pub(crate) struct QueryHandler {
     pub(crate) sync_status: Arc<SyncStatus>,
     pub(crate) inventory: Arc<Inventory>,
     pub(crate) recovery: Arc<Recovery>,
+    pub(crate) names: NameService,
     pub(crate) records: Arc<RecordService>,
     pub(crate) topic_rpc: Arc<TopicRpc>,
     pub(crate) duplicate_ids: Arc<DuplicateIdDetector>,
@@ -98,6 +99,7 @@ impl QueryHandler {
                 );
                 serde_json::to_vec(&announcing.await.map_err(call_failed)?.err())
             }
+            PeerQuery::NameStored(turn) => serde_json::to_vec(&self.names.until_stored(turn).await),
             PeerQuery::KeepRecord { key, record } => {
                 serde_json::to_vec(&Box::pin(self.records.keep_here(&key, &record)).await?)
             }

@@ -75,6 +75,9 @@ pub enum PeerQuery {
     FindRecord(String),
     /// Has the stored record of a key announced. Answered with why that has failed or `null`, and only to trusted peers.
     AnnounceRecord(String),
+    /// Answered with `null` once the peer has stored the change that it is making to a name with this turn, and only to
+    /// trusted peers. The turn is the first byte of the hash of the name's label.
+    NameStored(u8),
     /// Has a writer keep and share a record that a follower was sent. Answered with `null`.
     KeepRecord {
         /// Its key.
@@ -116,6 +119,7 @@ impl PeerQuery {
             | Self::DiscardUnclaimed
             | Self::FindRecord(_)
             | Self::Inventory(_)
+            | Self::NameStored(_)
             | Self::Probe(_)
             | Self::Share
             | Self::TokenUses

@@ -246,8 +246,8 @@ impl NameService {
                 if restores.is_some() { "rollback" } else { "publish" },
                 &pin,
             );
-            // A peer that has this version by now and has taken the same number has stored its own before.
-            self.tables.refresh_rows().await;
+            // One of them may have taken the same number.
+            Box::pin(self.fetch_concurrent_changes(&name)).await;
         } else {
             self.release(&name.owner, claim).await;
             note = Some("nothing has changed, so there is no new version".to_owned());

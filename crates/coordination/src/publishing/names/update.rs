@@ -14,16 +14,26 @@ use cluster_core::{
 };
 use cluster_ipns::{IpnsName, IpnsRecord, key_file};
 use cluster_runtime::now;
-use tokio::sync::MutexGuard;
+use futures_util::future::join_all;
+use std::time::Duration;
+use tokio::{sync::MutexGuard, time::timeout};
 
 use super::{NameService, impossible};
+use crate::PeerQuery;
 
 /// A name without versions uses no quota, but it takes lookups.
 const MAX_OF_TENANT: u64 = 1000;
 
+/// For so long, a publication waits for a change of its name on another peer.
+const STORE_LIMIT: Duration = Duration::from_secs(2);
+
 type Edit<'a> = &'a (dyn Fn(&mut Name) -> Result<(), ApiError> + Sync);
 /// The name afterwards, and what the user should know.
 type Changed<'a> = BoxFuture<'a, Result<(Name, Option<String>), ApiError>>;
+
+fn turn_of(name: &Name) -> u8 {
+    access::hash(name.label.as_str().as_bytes())[0]
+}
 
 pub(super) fn address(name: &Name) -> String {
     name.key.map_or_else(|| name.label.to_string(), |key| format!("/ipns/{}", IpnsName::Key(key)))
@@ -139,8 +149,32 @@ impl NameService {
     }
 
     pub(super) async fn turn(&self, name: &Name) -> MutexGuard<'_, ()> {
+        self.take_turn(turn_of(name)).await
+    }
+
+    async fn take_turn(&self, turn: u8) -> MutexGuard<'_, ()> {
         let turns = &self.state.turns;
-        turns[usize::from(access::hash(name.label.as_str().as_bytes())[0]) % turns.len()].lock().await
+        turns[usize::from(turn) % turns.len()].lock().await
+    }
+
+    /// Waits for the change that has this `turn`, if there is one.
+    pub(crate) async fn until_stored(&self, turn: u8) {
+        drop(self.take_turn(turn).await);
+    }
+
+    /// Fetches the changes of `name` that other writers have begun before they had this peer's last one.
+    pub(super) async fn fetch_concurrent_changes(&self, name: &Name) {
+        let (roster, query) = (&self.roster, &PeerQuery::NameStored(turn_of(name)));
+        let silent = roster.not_responding();
+        let mut writers = roster.running();
+        writers.retain(|peer| *peer != roster.local && roster.is_writer(peer) && roster.is_rust_peer(peer));
+        writers.retain(|peer| !silent.contains(peer));
+        // Without an answer, the renewal gives a version a new number if it needs one.
+        let ask = |peer| async move {
+            _ = timeout(STORE_LIMIT, query.ask::<()>(roster.local, &*roster.calls(peer))).await
+        };
+        join_all(writers.into_iter().map(ask)).await;
+        self.tables.refresh_rows().await;
     }
 
     /// Applies `edit` to the newest copy of `name`, which may be a draft.
