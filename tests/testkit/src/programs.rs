@@ -95,12 +95,10 @@ impl GoPrograms {
 /// If the path of the running program is unknown.
 pub fn profile_folder() -> Result<PathBuf> {
     let exe = std::env::current_exe()?;
-    // The running program is `target/<profile>/program`, or for a test `target/<profile>/deps/test`.
-    let mut folder = exe.parent().context("the program has no folder")?;
-    if folder.ends_with("deps") {
-        folder = folder.parent().context("the program has no folder")?;
-    }
-    Ok(folder.to_owned())
+    // The running program is `<profile>/program`, or for a test `<profile>/build/<package>/<hash>/out/test`.
+    let is_test = exe.parent().is_some_and(|folder| folder.ends_with("out"));
+    let folder = exe.ancestors().nth(if is_test { 5 } else { 1 });
+    Ok(folder.context("the program has no folder")?.to_owned())
 }
 
 fn build_once(built: &Built, names: &[&str]) -> Result<PathBuf> {
