@@ -2,8 +2,9 @@
 
 use super::{Sharding, job::UPLOAD_PATIENCE};
 use cluster_core::{
+    PinKey, PinKind,
     capability::Capability,
-    claims::{self, usage},
+    claims::{self, Owner, usage},
     ports::datastore::{Snapshot, StoreError},
     shards::{Backlog, Facts, Record, State, Step, read},
 };
@@ -70,6 +71,7 @@ impl Sharding {
                 is_in_request: in_requests.contains(&id),
                 backlog,
                 has_claims: usage::now(view, &owner, 0)?.pins > 0,
+                lacks_released_claims: read::lacks_released_claims(view, &record)?,
                 active: newest
                     .map_or(record.changed, |claim| claim.pin.created_at().millis().max(record.changed)),
                 strands_a_name: !read::stranded_versions(view, &record)?.is_empty(),
@@ -86,7 +88,7 @@ impl Sharding {
 
     /// Compares the next page of claims with their settled record, and returns that if their factors differ. Records and claims
     /// merge separately: the claims of a concurrent edit can win although the edit loses, and unsent ones are lost with their peer.
-    /// Also returns it if a stronger pin of the root has arrived since.
+    /// Also returns it if a whole pin of the root has arrived since.
     fn compare_next(
         &self,
         view: &dyn Snapshot,
@@ -107,7 +109,7 @@ impl Sharding {
         let has_other_factors = page.iter().any(|claim| {
             claim.is_live() && Some(claim.pin.cid) != record.root && claim.pin.options.replication != factors
         });
-        let differs = has_other_factors || read::weakened_unawares(view, &record)?.is_some();
+        let differs = has_other_factors || has_late_pin(view, &record)?;
         *self.local.compared.lock() = match next {
             // The step stays due until the page is right.
             _ if differs => (last_id, position),
@@ -116,4 +118,12 @@ impl Sharding {
         };
         Ok(differs.then_some(record))
     }
+}
+
+/// Returns whether `record` keeps its root, and the operator has a whole pin of that too.
+fn has_late_pin(view: &dyn Snapshot, record: &Record) -> Result<bool, StoreError> {
+    let Some(root) = record.root.as_ref().map(PinKey::from_cid) else { return Ok(false) };
+    let whole = claims::read::own_pin(view, &root, &Owner::Operator)?;
+    Ok(whole.is_some_and(|(pin, _)| pin.kind == PinKind::Data)
+        && read::current(view, &root)?.is_some_and(|current| current.id == record.id))
 }

@@ -135,6 +135,7 @@ impl Sharding {
                 Step::Interrupt => self.advance(&record, State::Interrupted).await,
                 Step::Abandon => self.advance(&record, State::Abandoned).await,
                 Step::Expire => self.expire(&record).await,
+                Step::Reclaim => Box::pin(self.reclaim(&record)).await,
                 Step::Split => Box::pin(self.split(record)).await,
                 Step::Settle => Box::pin(self.settle(&record)).await,
                 Step::DropWholeForm => Box::pin(self.drop_whole_form(&record)).await,
@@ -148,6 +149,9 @@ impl Sharding {
     /// A root outlives its expiry for as long as a name points to it.
     async fn expire(&self, record: &Record) -> Result<(), ApiError> {
         let Some(root) = record.root.as_ref().map(PinKey::from_cid) else { return Ok(()) };
+        if self.inherit_from_unseen_pin(record).await? {
+            return Ok(());
+        }
         let names = self.pinset.view(move |view| read::name_claims(view, &root)).await?;
         if !names.iter().any(|(_, used)| *used == read::NameUse::Current) {
             return self.end(record, State::Removed).await;
@@ -161,6 +165,10 @@ impl Sharding {
 
     async fn split(self: &Arc<Self>, record: Record) -> Result<(), ApiError> {
         let (id, Some(root)) = (record.id, record.root) else { return Ok(()) };
+        // A request does that itself.
+        if !self.local.in_requests.lock().contains(&id) {
+            self.take_over_late_pin(&record).await?;
+        }
         let earlier = self.parts_of_versions(&record, root).await?;
         let factors = self.wanted(&record).await?.factors;
         let mut builder =

@@ -172,6 +172,7 @@ impl PinsWithRoots {
         pin.created = before.as_ref().and_then(|(old, _)| old.inherited_creation());
         pin.options = sharding.check_options(pin.options, expires_in)?;
         sharding.check_change(&by, before.as_ref().map(|(pin, _)| pin), &pin)?;
+        let current = current.filter(|record| record.state == State::Splitting || record.layout.is_some());
         let id = current.as_ref().map_or_else(|| random().max(1), |current| current.id);
         // The job would take the whole pin for one that this request has not seen.
         let _in_request = InRequest::new(sharding, id);

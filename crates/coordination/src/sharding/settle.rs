@@ -2,7 +2,7 @@
 
 use super::Sharding;
 use cluster_core::{
-    Cid, Pin, PinDepth, PinKey,
+    Cid, Pin, PinDepth, PinKey, PinKind,
     claims::{self, Claim, Owner, exports::is_imported},
     ports::cluster_api::ApiError,
     shards::{
@@ -10,7 +10,7 @@ use cluster_core::{
         read::{self, NameUse},
     },
 };
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 
 /// The parts that a record claims, each with whether its claim has the wanted factors.
 type Claimed = HashMap<Cid, (Part, bool)>;
@@ -24,28 +24,48 @@ impl Sharding {
             return Ok(());
         }
         let placing = record.with_factors(self.wanted(record).await?.factors);
-        let claimed = self.claimed_parts(&placing).await?;
-        let listed = self.read_manifest(&layout.manifest).await;
-        let parts = match &listed {
-            Ok(listed) => listed.clone(),
-            Err(_) => self.parts_without_manifest(record, layout, &claimed).await?,
-        };
-        self.claim_missing(&placing, &parts, &claimed).await?;
-        let listed = BTreeSet::from_iter(listed?.into_iter().map(|part| part.cid));
-        self.end_imported_pins(&listed).await?;
+        let (parts, unlisted) = self.claim_parts(&placing, layout).await?;
+        self.end_imported_pins(&parts).await?;
 
+        let whole = self.pinset.requested_by(Owner::Operator, root.clone()).await?;
+        // No claim can take its place.
+        let of_go = whole.filter(|(pin, _)| pin.kind == PinKind::Meta).map(|(pin, _)| pin.key());
         let mut older = self.pinset.view(move |view| read::of_root(view, &root)).await?;
         older.retain(|other| other.is_live() && record.is_later_than(other));
-        let unlisted = Vec::from_iter(claimed.into_keys().filter(|cid| !listed.contains(cid)));
-        if !older.is_empty() || !unlisted.is_empty() {
+        if of_go.is_some() || !older.is_empty() || !unlisted.is_empty() {
             self.await_copies(&placing, &parts).await?;
         }
         self.end_claims(record, unlisted).await?;
         for other in older {
             self.end(&other, State::Replaced).await?;
         }
-        self.take_over_late_pin(record).await?;
+        match of_go {
+            Some(root) => self.end_whole_pin(root).await?,
+            None => self.take_over_late_pin(record).await?,
+        }
         self.mark_settled(record).await
+    }
+
+    /// Claims the parts that the manifest lists, with the factors of `record`. Returns them, and the others that it has claimed.
+    pub(super) async fn claim_parts(
+        &self,
+        record: &Record,
+        layout: Layout,
+    ) -> Result<(Vec<Part>, Vec<Cid>), ApiError> {
+        let mut claimed = self.claimed_parts(record).await?;
+        let listed = match self.read_manifest(&layout.manifest).await {
+            Ok(listed) => listed,
+            Err(error) => {
+                let known = self.parts_without_manifest(record, layout, &claimed).await?;
+                self.claim_missing(record, &known, &claimed).await?;
+                return Err(error);
+            }
+        };
+        self.claim_missing(record, &listed, &claimed).await?;
+        for part in &listed {
+            claimed.remove(&part.cid);
+        }
+        Ok((listed, claimed.into_keys().collect()))
     }
 
     async fn claimed_parts(&self, record: &Record) -> Result<Claimed, ApiError> {
@@ -91,8 +111,8 @@ impl Sharding {
     }
 
     /// An import makes the operator the owner of the `parts`, until their record has claimed them.
-    async fn end_imported_pins(&self, parts: &BTreeSet<Cid>) -> Result<(), ApiError> {
-        let keys = Vec::from_iter(parts.iter().map(PinKey::from_cid));
+    async fn end_imported_pins(&self, parts: &[Part]) -> Result<(), ApiError> {
+        let keys = Vec::from_iter(parts.iter().map(|part| PinKey::from_cid(&part.cid)));
         let imported = self.pinset.view(move |view| {
             let mut imported = Vec::new();
             for key in keys {
@@ -103,24 +123,6 @@ impl Sharding {
         });
         for key in imported.await? {
             self.end_whole_pin(key).await?;
-        }
-        Ok(())
-    }
-
-    /// Takes over a whole pin that the request for `record` has not: one of another peer, of an import, or of 0.6.0.
-    async fn take_over_late_pin(&self, record: &Record) -> Result<(), ApiError> {
-        let Some(root) = record.root.as_ref().map(PinKey::from_cid) else { return Ok(()) };
-        if self.pinset.requested_by(Owner::Operator, root.clone()).await?.is_none() {
-            return Ok(());
-        }
-        // It may come from `--shard=false`, whose wish is written first.
-        let has_wishes = self.tables.sync_public_rows().await;
-        let _changing = self.local.changing.lock().await;
-        let is_current = self.current(root).await?.is_some_and(|current| current.is_same_version(record));
-        let own = record.clone();
-        let is_weaker = self.pinset.view(move |view| read::weakened_unawares(view, &own)).await?.is_some();
-        if has_wishes && is_current && !is_weaker {
-            self.take_over_whole_pin(record).await?;
         }
         Ok(())
     }

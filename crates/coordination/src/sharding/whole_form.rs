@@ -2,11 +2,13 @@
 
 use super::Sharding;
 use cluster_core::{
-    Pin, PinDepth, PinKey,
+    Pin, PinDepth, PinKey, PinKind,
     claims::Owner,
+    pinset::removed,
     ports::cluster_api::ApiError,
     shards::{Record, State, read},
 };
+use cluster_runtime::now;
 use std::time::Duration;
 
 /// A conversion that has no whole pin after this time was interrupted, or that pin has expired.
@@ -16,11 +18,47 @@ impl Sharding {
     /// Replaces the operator's whole pin of the root, if there is one, by a claim of `record`.
     pub(super) async fn take_over_whole_pin(&self, record: &Record) -> Result<(), ApiError> {
         let Some(root) = record.root.as_ref().map(PinKey::from_cid) else { return Ok(()) };
-        let Some((whole, _)) = self.pinset.requested_by(Owner::Operator, root.clone()).await? else {
-            return Ok(());
-        };
+        let whole = self.pinset.requested_by(Owner::Operator, root.clone()).await?;
+        let Some((whole, _)) = whole.filter(|(pin, _)| pin.kind == PinKind::Data) else { return Ok(()) };
         self.put_claim(record.claim_on_whole_form(&whole)).await?;
         self.end_whole_pin(root).await
+    }
+
+    /// Takes over a whole pin that the request for `record` has not: one of another peer, of an import, or of 0.6.0.
+    pub(super) async fn take_over_late_pin(&self, record: &Record) -> Result<(), ApiError> {
+        let Some(root) = record.root.as_ref().map(PinKey::from_cid) else { return Ok(()) };
+        if self.pinset.requested_by(Owner::Operator, root.clone()).await?.is_none() {
+            return Ok(());
+        }
+        // It may come from `--shard=false`, whose wish is written first.
+        let has_wishes = self.tables.sync_public_rows().await;
+        let _changing = self.local.changing.lock().await;
+        let is_current = self.current(root).await?.is_some_and(|current| current.is_same_version(record));
+        let own = record.clone();
+        let is_weaker = self.pinset.view(move |view| read::weakened_unawares(view, &own)).await?.is_some();
+        if has_wishes && is_current && !is_weaker {
+            self.take_over_whole_pin(record).await?;
+        }
+        Ok(())
+    }
+
+    /// Makes the claims again that a removal has ended, before a conversion goes on.
+    pub(super) async fn reclaim(&self, record: &Record) -> Result<(), ApiError> {
+        if let Some(layout) = record.layout {
+            return self.claim_parts(record, layout).await.map(drop);
+        }
+        let own = record.clone();
+        let released = self.pinset.view(move |view| {
+            let Some(mut whole) = read::released_whole_form(view, &own)? else { return Ok(None) };
+            // A claim has no holders.
+            whole.allocations =
+                removed::get(view, &whole.key(), now())?.map(|it| it.pin.allocations).unwrap_or_default();
+            Ok(Some(whole))
+        });
+        match released.await? {
+            Some(whole) => self.put_claim(record.claim_on_whole_form(&whole)).await,
+            None => Ok(()),
+        }
     }
 
     /// Ends the claim on the whole form, and lets the versions of names rely on the shards.

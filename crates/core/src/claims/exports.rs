@@ -22,9 +22,7 @@ const SHARED: &str = "cluster-shared";
 pub fn next_page(view: &dyn Snapshot, cursor: &mut Cursor, limit: usize) -> Result<Vec<Pin>, StoreError> {
     let pins = pinset::read::decode_pins(cursor.next_page_of(view, limit)?);
     let mut lines = pins.into_iter().map(|pin| exported(view, pin)).collect::<Result<Vec<_>, _>>()?;
-    if cursor.is_done() {
-        lines.extend(crate::shards::exports::lines_without_pins(view)?);
-    }
+    crate::shards::exports::add_unsplit(view, &mut lines, cursor.is_done())?;
     Ok(lines)
 }
 

@@ -1,9 +1,9 @@
 //! Carries records through exports, which have only pins (reference/shards.md#backups-and-exports).
 
-use super::{Part, PartKind, Record, State, read};
+use super::{PartKind, Record, State, read};
 use crate::{
-    PeerId, Pin, PinKey, PinKind, PinOptions, UnixMillis,
-    claims::{Claim, exports::is_imported},
+    PeerId, Pin, PinKey, PinKind, UnixMillis,
+    claims::Claim,
     pinset,
     ports::datastore::{Datastore, Snapshot, StoreError},
     tables::{Change, Row, UsesShards, Write, stored},
@@ -13,62 +13,68 @@ use data_encoding::BASE64;
 /// The key in the metadata of a manifest's line, or of the root's own while it has no manifest. The value is the record.
 const RECORD: &str = "cluster-sharded";
 
-fn with_record(mut options: PinOptions, record: &Record) -> PinOptions {
-    options.metadata.insert(RECORD.to_owned(), BASE64.encode(&record.encode()));
-    options
+/// The same key on a line that stands for no pin.
+const ONLY_RECORD: &str = "cluster-unsplit";
+
+fn insert(line: &mut Pin, key: &str, record: &Record) {
+    line.options.metadata.insert(key.to_owned(), BASE64.encode(&record.encode()));
 }
 
-/// Adds the record to a `line` with these `claims`, if that is its manifest, or its whole form while it has none.
+/// Adds the record to the `line` of a manifest, which has these `claims`.
 ///
 /// # Errors
 /// When the store fails.
 pub(crate) fn attach(view: &dyn Snapshot, line: &mut Pin, claims: &[Claim]) -> Result<(), StoreError> {
-    let may_carry = |claim: &&Claim| Part::of(claim).is_none_or(|part| part.kind == PartKind::Manifest);
-    let carrying = claims.iter().filter(|claim| claim.is_live()).filter(may_carry);
-    for id in carrying.filter_map(|claim| claim.owner.shard_record()) {
-        if let Some(record) = read::by_id(view, id)?.filter(|it| it.is_live() && is_carried_by(it, line)) {
-            line.options = with_record(std::mem::take(&mut line.options), &record);
+    let of_manifests =
+        claims.iter().filter(|it| it.is_live() && it.pin.options.name == PartKind::Manifest.name());
+    for id in of_manifests.filter_map(|claim| claim.owner.shard_record()) {
+        if let Some(record) = read::by_id(view, id)?.filter(|it| it.is_live() && it.layout.is_some()) {
+            insert(line, RECORD, &record);
         }
     }
     Ok(())
 }
 
-fn is_carried_by(record: &Record, line: &Pin) -> bool {
-    record.layout.map(|layout| layout.manifest).or(record.root) == Some(line.cid)
-}
-
-/// Returns the lines of the roots that have neither a manifest nor a whole form yet, and so no pin.
+/// Adds the roots that have no manifest yet to a page of `lines`. Those without any pin get lines at the end of the last page.
 ///
 /// # Errors
 /// When the store fails.
-pub fn lines_without_pins(view: &dyn Snapshot) -> Result<Vec<Pin>, StoreError> {
-    let mut lines = Vec::new();
+pub(crate) fn add_unsplit(
+    view: &dyn Snapshot,
+    lines: &mut Vec<Pin>,
+    is_last: bool,
+) -> Result<(), StoreError> {
     for (record, _) in read::backlog(view)?.into_iter().filter(|(it, _)| it.state == State::Splitting) {
         let Some(root) = record.to_pin() else { continue };
-        let is_current = read::current(view, &root.key())?.is_some_and(|current| current.id == record.id);
-        if is_current && pinset::read::untagged_pin(view, &root.key())?.is_none() {
-            lines.push(Pin {
-                kind: PinKind::Data,
-                options: with_record(root.options.clone(), &record),
-                ..root
-            });
+        if read::current(view, &root.key())?.is_none_or(|current| current.id != record.id) {
+            continue;
+        }
+        if let Some(line) = lines.iter_mut().find(|line| line.cid == root.cid) {
+            insert(line, RECORD, &record);
+        } else if is_last && pinset::read::untagged_pin(view, &root.key())?.is_none() {
+            let mut line = Pin { kind: PinKind::Data, ..root };
+            insert(&mut line, ONLY_RECORD, &record);
+            lines.push(line);
         }
     }
-    Ok(lines)
+    Ok(())
 }
 
-/// Splits a line into its pin and its record. It has no pin if it is one of [`lines_without_pins`].
+fn take(line: &mut Pin, key: &str) -> Option<Record> {
+    let record = Record::decode(&BASE64.decode(line.options.metadata.get(key)?.as_bytes()).ok()?)?;
+    let carrier = record.layout.map(|layout| layout.manifest).or(record.root);
+    (carrier == Some(line.cid)).then(|| line.options.metadata.remove(key))?.map(|_| record)
+}
+
+/// Splits a line into its pin and its record. It may lack either.
 pub fn detach(mut line: Pin) -> (Option<Pin>, Option<Record>) {
-    let encoded = line.options.metadata.get(RECORD).and_then(|text| BASE64.decode(text.as_bytes()).ok());
-    let record = encoded.and_then(|bytes| Record::decode(&bytes)).filter(|it| is_carried_by(it, &line));
-    let Some(record) = record else { return (Some(line), None) };
-    line.options.metadata.remove(RECORD);
-    if record.layout.is_none() && is_imported(&line) {
-        return (Some(line), Some(record));
-    }
     // `state import` may have changed the factors.
-    let record = record.with_factors(line.options.replication);
-    (record.layout.map(|_| line), Some(record))
+    let factors = line.options.replication;
+    if let Some(record) = take(&mut line, ONLY_RECORD) {
+        return (None, Some(record.with_factors(factors)));
+    }
+    let record = take(&mut line, RECORD);
+    (Some(line), record.map(|it| if it.layout.is_some() { it.with_factors(factors) } else { it }))
 }
 
 /// Brings back those `records` of an export or a backup whose roots `store` does not keep. `random` gives IDs.

@@ -167,24 +167,54 @@ pub fn weakened_unawares(view: &dyn Snapshot, record: &Record) -> Result<Option<
     let whole = claims::read::own_pin(view, &own.key(), &Owner::Operator)?.map(|(pin, _)| pin);
     let whole =
         whole.filter(|pin| knew_of_none || (record.intent.has_ended_whole_pin() && !is_imported(pin)));
-    let mut older = if knew_of_none { of_root(view, &own.key())? } else { Vec::new() };
+    let mut older = of_root(view, &own.key())?;
     older.retain(|other| other.is_live() && record.is_later_than(other));
+    older.retain(|other| knew_of_none || other.intent.edited() > record.intent.edited());
     let others = Vec::from_iter(whole.into_iter().chain(older.iter().filter_map(Record::to_pin)));
     Ok(others.into_iter().find(|other| other.depth != PinDepth::DIRECT && other.is_weakened_by(&own)))
 }
 
-/// Reads a root whose shards a removal has released, although an edit that it had not seen keeps the root. The job claims them
-/// again.
+/// Reads a root that [lacks released claims](lacks_released_claims). Its blocks are garbage until the job has made them again.
 pub fn awaiting_its_shards(view: &dyn Snapshot) -> Result<Option<Cid>, StoreError> {
+    // A follower has all records in its backlog, and no claims.
+    if !stored::has_had_claims(view)? {
+        return Ok(None);
+    }
     for (record, _) in backlog(view)? {
-        let Some(layout) = record.layout.filter(|_| record.is_live()) else { continue };
-        let has_whole_form = wanted(view, &record)?.has_whole_form;
-        let claimed = usage::now(view, &record.owner(), 0)?.pins.saturating_sub(has_whole_form.into());
-        if claimed < layout.parts && !released_parts(view, &record, UnixMillis(0))?.is_empty() {
+        if lacks_released_claims(view, &record)? {
             return Ok(record.root);
         }
     }
     Ok(None)
+}
+
+/// Returns whether a removal has ended claims that `record` needs, because an edit that it had not seen keeps the root.
+pub fn lacks_released_claims(view: &dyn Snapshot, record: &Record) -> Result<bool, StoreError> {
+    let Some(layout) = record.layout.filter(|_| record.is_live()) else {
+        return Ok(released_whole_form(view, record)?.is_some());
+    };
+    let has_whole_form = wanted(view, record)?.has_whole_form;
+    let claimed = usage::now(view, &record.owner(), 0)?.pins.saturating_sub(has_whole_form.into());
+    Ok(claimed < layout.parts && !released_parts(view, record, UnixMillis(0))?.is_empty())
+}
+
+/// Reads the whole form that was released, although `record` has no shards yet. If a restore has made the record, that form
+/// belongs to an earlier one of the same pin.
+pub fn released_whole_form(view: &dyn Snapshot, record: &Record) -> Result<Option<Pin>, StoreError> {
+    let Some(root) = record.root.as_ref().filter(|_| record.state == State::Splitting).map(PinKey::from_cid)
+    else {
+        return Ok(None);
+    };
+    let mut of_same_pin = of_root(view, &root)?;
+    of_same_pin.retain(|other| {
+        other.id == record.id || (other.first_pinned.is_some() && other.first_pinned == record.first_pinned)
+    });
+    let mut forms = claims::read::on(view, &root, None)?;
+    forms.retain(|claim| of_same_pin.iter().any(|other| other.owner() == claim.owner));
+    if forms.iter().any(Claim::is_live) {
+        return Ok(None);
+    }
+    Ok(forms.into_iter().find(|claim| claim.failure().is_none()).map(|claim| claim.pin))
 }
 
 /// Reads the roots whose shards `record` is built from: its earlier version, and the versions before that for as long as they

@@ -74,7 +74,7 @@ impl Row for Record {
 pub(crate) fn merge(ours: &mut Version, theirs: Version) {
     let rank = |version: &Version| {
         let progress = Record::decode(&version.val).map(|it| {
-            (it.root.is_some(), it.state == State::Abandoned, it.changed, it.state.has_ended(), it.is_settled)
+            (it.root.is_some(), it.state == State::Abandoned, it.changed, it.is_settled, it.is_live())
         });
         (version.val.is_empty(), progress, version.marker, version.val.clone())
     };

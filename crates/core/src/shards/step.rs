@@ -17,6 +17,8 @@ pub struct Facts {
     pub backlog: Option<Backlog>,
     /// Whether it has live claims.
     pub has_claims: bool,
+    /// Whether a removal that an edit has beaten has ended some.
+    pub lacks_released_claims: bool,
     /// Whether a name still relies on it, although it has ended.
     pub strands_a_name: bool,
     /// When its last claim was made, or else when the record changed.
@@ -34,6 +36,8 @@ pub enum Step {
     Abandon,
     /// Removes the root. This needs the changes of all writers.
     Expire,
+    /// Makes the claims again that a removal has ended, before a conversion goes on.
+    Reclaim,
     /// Cuts the content into shards.
     Split,
     /// Makes the claims match the manifest and the options, and ends the earlier records of the root.
@@ -65,6 +69,7 @@ impl Record {
                 Step::Abandon
             }
             State::Splitting | State::Complete if self.is_expired_at(facts.now) => Step::Expire,
+            State::Splitting | State::Joining if facts.lacks_released_claims => Step::Reclaim,
             State::Splitting => Step::Split,
             State::Complete if facts.backlog == Some(Backlog::WholeForm) => Step::DropWholeForm,
             State::Complete if facts.backlog.is_some() => Step::Settle,

@@ -9,6 +9,7 @@ use cluster_core::{
     Cid, PinKey,
     pinset::read,
     ports::{BoxFuture, Datastore, LastCopies},
+    shards,
 };
 use cluster_runtime::{TrackerPort, blocking};
 use futures_util::future::join3;
@@ -48,7 +49,12 @@ impl NodePins {
         let (asker, questions) = mpsc::channel(QUESTIONS);
         self.node.store.set_pinset(&self.store, &self.tracker, asker);
         let in_touch = self.in_touch.clone();
-        self.node.store.keep_garbage_while(Box::new(move || !*in_touch.borrow()));
+        let store = Arc::downgrade(&self.store);
+        let awaits_shards = move || {
+            let view = store.upgrade().and_then(|store| store.snapshot().ok());
+            view.is_some_and(|view| matches!(shards::read::awaiting_its_shards(&*view), Ok(Some(_))))
+        };
+        self.node.store.keep_garbage_while(Box::new(move || !*in_touch.borrow() || awaits_shards()));
         let deferral = self.node.defer_collections();
         Box::pin(async move {
             join3(self.adopt(Some(deferral)), self.stamp(), self.answer(questions)).await;

@@ -110,7 +110,10 @@ async fn edit(world: &World, machine: &Machine, root: Cid) -> Option<()> {
         "edits of sharded roots",
         format_args!("{root} on {machine}, {:?}", request.pin.options.replication),
     );
-    outcome(world, machine.command(async |peer| peer.pins.pin(request).await).await);
+    // It would beat a removal that has not seen it, so none is made until all peers have.
+    conclude(world, &root, Outcome::Acknowledged, |_| {});
+    let answer = machine.command(async |peer| peer.pins.pin(request).await).await;
+    conclude(world, &root, outcome(world, answer), |_| {});
     Some(())
 }
 

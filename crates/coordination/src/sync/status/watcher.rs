@@ -99,6 +99,7 @@ impl SyncStatus {
                 }
                 let compared = self.tables.exchange_with(come).await;
                 if self.decide_listening(arrival, &writers, &compared) {
+                    self.tables.fetch_sharded_roots(&compared).await;
                     join_all(compared.into_iter().map(|writer| self.get_changes(writer, Changes::Sent)))
                         .await;
                     let knows_writers = !writers.is_empty() || !self.is_joining();

@@ -7,7 +7,7 @@ use cluster_core::{
     PeerId,
     capability::Capability,
     ports::{ConsistencyApi, cluster_api::ApiError},
-    tables::{Audience, Rows, Write, comparing::Scope, stored},
+    tables::{Audience, Rows, UsesShards, Write, comparing::Scope, stored},
 };
 use cluster_runtime::{random, round};
 use futures_util::{StreamExt, stream};
@@ -60,6 +60,14 @@ impl Tables {
         }
         let writers = self.others().filter(|peer| self.roster.is_writer(peer)).collect();
         self.exchange_all_with(&writers, Scope::Public).await
+    }
+
+    /// Fetches the records of sharded roots from `peers`. An edit in one of them may keep what is garbage here.
+    pub(crate) async fn fetch_sharded_roots(&self, peers: &[PeerId]) {
+        if self.roster.rows().has::<UsesShards>(&()) {
+            futures_util::future::join_all(peers.iter().map(|peer| self.exchange(*peer, Scope::Public)))
+                .await;
+        }
     }
 
     /// Runs the job that fetches the rows which this peer has missed.
