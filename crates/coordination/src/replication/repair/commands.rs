@@ -93,10 +93,12 @@ impl RepairService {
             }
             balance.advance(last);
         }
+        let living = self.living(&situation, &answers, &[]).await;
+        let sharded = Box::pin(self.judge_sharded(&living)).await?;
         plan.peers = balance
             .held()
             .iter()
-            .map(|(peer, after)| (self.describe(*peer, &counters, &answers), *after))
+            .map(|(peer, after)| (self.describe(*peer, &counters, &answers, &sharded), *after))
             .collect();
         Ok(plan)
     }

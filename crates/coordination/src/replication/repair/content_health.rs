@@ -63,7 +63,7 @@ impl RepairService {
         let sharded = Box::pin(self.judge_sharded(&living)).await?;
         sharded.subtract_from(&mut sets);
 
-        let mut problems = self.problems_of_peers(&situation, &answers, &living);
+        let mut problems = self.problems_of_peers(&situation, &answers, &living, &sharded);
         let mut groups = Vec::from_iter(sets.iter().map(|(set, pins)| (set, *pins, Vec::new())));
         for (peer, mut unknown) in behind {
             let remedy = match self.roster.has_failing_store(&peer) {
@@ -71,7 +71,8 @@ impl RepairService {
                 false => "check that it trusts their author, or with Raft that it reaches the leader",
             };
             let cause = format!("{} has not heard of them: {remedy}", self.roster.name_of(&peer));
-            problems.push(Problem { pins: unknown, cause, example: None });
+            let pins = unknown.min(sharded.assigned_to(&peer, assigned(&counters, &peer)));
+            problems.push(Problem { pins, cause, example: None });
             // Nobody can tell which pins these are, so assume the worst.
             groups
                 .sort_by_cached_key(|(set, _, lacking)| living.copies(set, lacking).saturating_sub(set.min));
@@ -111,18 +112,27 @@ impl RepairService {
         });
 
         let progress = self.progress_in(&situation, &answers);
-        problems.extend(self.problems_of_planner(&situation, &progress));
+        sharded.add_to(&mut census);
+        let leaving = self.roster.leaving();
+        let most_stuck = sharded.most_stuck(&census, &sets, &living, &leaving);
+        let of_planner = self.problems_of_planner(&situation, &progress);
+        problems.extend(of_planner.into_iter().map(|it| Problem { pins: it.pins.min(most_stuck), ..it }));
         problems.extend(self.roster.clock_problems().into_iter().map(Problem::general));
-        sharded.add_to(&mut census, &mut problems);
+        sharded.explain(&mut problems);
         let untrusted = Vec::from_iter(answers.keys().copied().filter(|peer| !self.roster.is_writer(peer)));
         let needs_them =
             |set: &HolderSet| living.copies(set, &untrusted) < living.copies(set, &[]).min(set.min);
+        let everywhere = living.everywhere();
+        let whole_on_untrusted: u64 =
+            sets.iter().filter(|(set, _)| needs_them(set)).map(|(_, pins)| pins).sum();
+        let roots_on_untrusted =
+            sharded.roots_with(|set| needs_them(set.unwrap_or(&everywhere))).len() as u64;
         // A writer may have no allocations, as when every pin is for every peer.
         let absent = self.sync_status.writers().await.into_iter().filter(|(_, is_present)| !is_present);
         let listed = BTreeSet::from_iter(situation.peers.keys().copied().chain(absent.map(|(peer, _)| peer)));
         let mut health = ContentHealth {
             census,
-            on_untrusted: sets.iter().filter(|(set, _)| needs_them(set)).map(|(_, pins)| pins).sum(),
+            on_untrusted: whole_on_untrusted + roots_on_untrusted,
             doubt: states
                 .lost_state(&self.roster)
                 .or(may_be_behind)
@@ -133,12 +143,15 @@ impl RepairService {
             silent_state: None,
             moving_copies: progress.copies,
             moving_bytes: progress.bytes,
-            stuck: progress.stuck.iter().map(|stuck| stuck.pins).sum(),
+            stuck: progress.stuck.iter().map(|stuck| stuck.pins).sum::<u64>().min(most_stuck),
             problems,
             planner: situation.planner(),
             is_paused: situation.is_paused,
             is_rebalancing: situation.is_rebalancing,
-            peers: listed.into_iter().map(|peer| self.describe(peer, &counters, &answers)).collect(),
+            peers: listed
+                .into_iter()
+                .map(|peer| self.describe(peer, &counters, &answers, &sharded))
+                .collect(),
         };
         for content in &mut health.peers {
             content.unclaimed_bytes =
@@ -203,6 +216,7 @@ impl RepairService {
         census: &mut Census,
     ) -> Result<Vec<Problem>, ApiError> {
         let (mut awaited, mut owners) = (None, BTreeSet::new());
+        let mut failed_roots = BTreeSet::new();
         use TrackerStatus::{PinError, PinQueued, Pinning, UnexpectedlyUnpinned};
         let failure = Arc::new(Mutex::new(None::<CallError>));
         let incomplete = answers
@@ -260,9 +274,13 @@ impl RepairService {
                             on_peer.error
                         )
                     };
+                    let new_pins = match sharded.counted_as(&pin.key()) {
+                        Some(roots) => roots.iter().filter(|root| failed_roots.insert(**root)).count() as u64,
+                        None => 1,
+                    };
                     failed
                         .get_or_insert_with(|| Problem { pins: 0, cause: cause(), example: Some(pin.cid) })
-                        .pins += 1;
+                        .pins += new_pins;
                 }
             }
         }
@@ -290,7 +308,13 @@ impl RepairService {
         }))
     }
 
-    fn problems_of_peers(&self, situation: &Situation, answers: &Answers, living: &Living) -> Vec<Problem> {
+    fn problems_of_peers(
+        &self,
+        situation: &Situation,
+        answers: &Answers,
+        living: &Living,
+        sharded: &ShardedRoots,
+    ) -> Vec<Problem> {
         let offer = situation.planner().and_then(|planner| situation.peers.get(&planner)?.candidacy);
         let prospect = match offer.map_or(self.config.heals, |offer| !offer.never_heals) {
             true => format!(
@@ -316,7 +340,7 @@ impl RepairService {
                 (true, _) => format!("the IPFS daemon of {name} is down; {prospect}"),
                 _ => format!("{name} is silent; {prospect}"),
             };
-            Problem { pins: seen.pins, cause, example: None }
+            Problem { pins: sharded.allocated_to(peer, seen.pins), cause, example: None }
         });
         problem.collect()
     }
@@ -342,7 +366,13 @@ impl RepairService {
             .collect()
     }
 
-    pub(super) fn describe(&self, peer: PeerId, counters: &Counters, answers: &Answers) -> PeerContent {
+    pub(super) fn describe(
+        &self,
+        peer: PeerId,
+        counters: &Counters,
+        answers: &Answers,
+        sharded: &ShardedRoots,
+    ) -> PeerContent {
         let (answer, rows) = (answers.get(&peer), self.roster.rows());
         PeerContent {
             peer,
@@ -351,7 +381,7 @@ impl RepairService {
             reachability: self.roster.state(&peer).reachability(),
             is_draining: rows.has::<Drains>(&peer),
             is_retired: rows.has::<Retired>(&peer) || !self.roster.is_admitted(&peer),
-            pins: assigned(counters, &peer),
+            pins: sharded.assigned_to(&peer, assigned(counters, &peer)),
             bytes: answer.map_or(0, |answer| {
                 answer.holdings.as_ref().map_or(answer.repo.repo_size, Holdings::stored_bytes)
             }),

@@ -46,9 +46,11 @@ impl RepairService {
         });
         let sharded = Box::pin(self.judge_sharded(&living)).await?;
         let is_after = |key: &PinKey| after.as_ref().is_none_or(|after| key > after);
-        let roots = Vec::from_iter(
-            sharded.roots.iter().filter(|(key, (_, census))| is_after(key) && counts(figure, census)),
-        );
+        let leaving = self.roster.leaving();
+        let moving = if figure == Figure::Stuck { sharded.moving_roots(&leaving) } else { BTreeSet::new() };
+        let roots = Vec::from_iter(sharded.roots.iter().filter(|(key, (pin, census))| {
+            is_after(key) && (counts(figure, census) || moving.contains(&pin.cid))
+        }));
         let lists = if counts_sound_pins || figure == Figure::AtFactor {
             vec![self.all_keys(after).await?]
         } else {
@@ -73,7 +75,6 @@ impl RepairService {
         let pins = Vec::from_iter(pins.into_iter().map(|(pin, _)| pin));
         let waiting = self.waiting_owners(pins.iter()).await?;
 
-        let leaving = self.roster.leaving();
         let is_listed = |GlobalPinStatus { pin, peers, .. }: &GlobalPinStatus| {
             let Some(set) = HolderSet::of(pin).or_else(|| pin.is_everywhere().then(|| living.everywhere()))
             else {

@@ -14,7 +14,7 @@ use cluster_core::{
     shards::{Part, Record, State},
 };
 use futures_util::TryStreamExt;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 /// So many roots or uploads are named among the problems.
 const NAMED: usize = 10;
@@ -26,6 +26,13 @@ pub(super) struct PartCopies {
     lacking: Vec<PeerId>,
     surplus: Vec<PeerId>,
     root: Option<Cid>,
+    /// The roots that count as pins in its place. Versions share shards, and an upload has no root yet.
+    counted_as: Vec<Cid>,
+}
+
+/// Returns whether the planner has work with the pins of `set`, even if they have all their copies.
+fn must_move(set: &HolderSet, leaving: &[PeerId]) -> bool {
+    set.is_irregular() || set.peers.iter().any(|peer| leaving.contains(peer))
 }
 
 #[derive(Default)]
@@ -50,14 +57,72 @@ impl ShardedRoots {
         }
     }
 
-    /// Counts the roots, and names them in place of their shards.
-    pub(super) fn add_to(self, census: &mut Census, problems: &mut Vec<Problem>) {
+    /// Finds the roots that have a part whose set is wanted. `None` stands for every peer.
+    pub(super) fn roots_with(&self, is_wanted: impl Fn(Option<&HolderSet>) -> bool) -> BTreeSet<Cid> {
+        let parts = self.parts.values().filter(|part| is_wanted(part.set.as_ref()));
+        parts.flat_map(|part| part.counted_as.iter().copied()).collect()
+    }
+
+    /// Finds the roots that have a part which [`must_move`].
+    pub(super) fn moving_roots(&self, leaving: &[PeerId]) -> BTreeSet<Cid> {
+        self.roots_with(|set| set.is_some_and(|set| must_move(set, leaving)))
+    }
+
+    /// Returns the roots that count in place of the stored pin `key`; `None` if it counts by itself.
+    pub(super) fn counted_as(&self, key: &PinKey) -> Option<&[Cid]> {
+        self.parts.get(key).map(|part| part.counted_as.as_slice())
+    }
+
+    /// Turns the number of `stored` pins in the wanted sets into a number of pins.
+    fn recount(&self, stored: u64, is_wanted: impl Fn(Option<&HolderSet>) -> bool) -> u64 {
+        let parts = self.parts.values().filter(|part| is_wanted(part.set.as_ref())).count() as u64;
+        stored.saturating_sub(parts) + self.roots_with(is_wanted).len() as u64
+    }
+
+    /// Counts the pins of `peer`, to which so many `stored` pins are allocated.
+    pub(super) fn allocated_to(&self, peer: &PeerId, stored: u64) -> u64 {
+        self.recount(stored, |set| set.is_some_and(|set| set.peers.contains(peer)))
+    }
+
+    /// Like [`Self::allocated_to`], with the pins for every peer.
+    pub(super) fn assigned_to(&self, peer: &PeerId, stored: u64) -> u64 {
+        self.recount(stored, |set| set.is_none_or(|set| set.peers.contains(peer)))
+    }
+
+    /// Returns how many pins can be stuck at most. The planner counts shards, and does not say how many of its pins those are.
+    /// `census` has the roots, and `sets` are without the parts.
+    pub(super) fn most_stuck(
+        &self,
+        census: &Census,
+        sets: &[(HolderSet, u64)],
+        living: &Living,
+        leaving: &[PeerId],
+    ) -> u64 {
+        if self.parts.is_empty() {
+            return u64::MAX;
+        }
+        let is_at_factor = |set: &HolderSet| {
+            let ((allocated, _), (_, wanted)) = living.judge(set, &[], &[]);
+            allocated >= wanted
+        };
+        let whole = sets.iter().filter(|(set, _)| must_move(set, leaving) && is_at_factor(set));
+        let moving = self.moving_roots(leaving);
+        let roots =
+            self.roots.values().filter(|(pin, own)| own.below_factor == 0 && moving.contains(&pin.cid));
+        census.below_factor + whole.map(|(_, pins)| pins).sum::<u64>() + roots.count() as u64
+    }
+
+    pub(super) fn add_to(&self, census: &mut Census) {
         self.weakest.iter().for_each(|weakest| count(census, *weakest));
+    }
+
+    /// Names the roots in place of their shards, and adds their own problems.
+    pub(super) fn explain(&self, problems: &mut Vec<Problem>) {
         for example in problems.iter_mut().filter_map(|problem| problem.example.as_mut()) {
             *example =
                 self.parts.get(&PinKey::from_cid(example)).and_then(|part| part.root).unwrap_or(*example);
         }
-        problems.extend(self.problems.into_iter().take(NAMED));
+        problems.extend(self.problems.iter().take(NAMED).cloned());
     }
 }
 
@@ -95,10 +160,21 @@ impl RepairService {
                     let (lacking, surplus) = Default::default();
                     judged.parts.insert(
                         pin.key(),
-                        PartCopies { set: HolderSet::of(&whole), lacking, surplus, root: None },
+                        PartCopies {
+                            set: HolderSet::of(&whole),
+                            lacking,
+                            surplus,
+                            root: None,
+                            counted_as: vec![pin.cid],
+                        },
                     );
                 }
                 _ => {}
+            }
+            for part in &parts {
+                if let Some(found) = judged.parts.get_mut(&PinKey::from_cid(&part.cid)) {
+                    found.counted_as.push(pin.cid);
+                }
             }
             let factors = self.sharding.wanted(record).await?.factors;
             let weakest = judge_root(&record.with_factors(factors), &parts, living, &mut judged);
@@ -138,7 +214,13 @@ impl RepairService {
                 lacking.retain(|peer| !pinned.contains(peer) && !living.presumed.contains(peer));
                 judged.parts.insert(
                     pin.key(),
-                    PartCopies { set, lacking, surplus: surplus.clone(), root: record.root },
+                    PartCopies {
+                        set,
+                        lacking,
+                        surplus: surplus.clone(),
+                        root: record.root,
+                        counted_as: Vec::new(),
+                    },
                 );
             }
         }

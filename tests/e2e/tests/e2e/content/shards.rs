@@ -1,5 +1,6 @@
 //! Sharded roots (reference/shards.md): what they are, and that they stay readable.
 
+mod counts;
 mod features;
 mod interrupted;
 mod life_cycle;
