@@ -12,6 +12,7 @@ use cluster_config::Prepared;
 use cluster_core::{
     pinset::counters::Counters,
     ports::datastore::{Cursor, Datastore, Tree},
+    shards::RootCount,
 };
 use std::{
     io,
@@ -55,14 +56,15 @@ fn place_of(file: &Path) -> PathBuf {
     file.canonicalize().ok().or_else(in_folder).unwrap_or_else(|| file.to_owned())
 }
 
-/// Writes all pins, and returns how many there are.
+/// Writes all pins, and returns how many there are. A sharded root is one, though each shard has a line.
 pub(crate) fn write_pins(
     store: &dyn Datastore,
     out: &mut Output<'_>,
     file: Option<&Path>,
 ) -> Result<u64, StateError> {
     let snapshot = store.long_snapshot()?;
-    let progress = Progress::of_pins("exporting", Some(Counters::load(&*snapshot)?.pins()), file);
+    let stored = Counters::load(&*snapshot)?.pins();
+    let progress = Progress::of_pins("exporting", Some(stored), file);
     let mut cursor = Cursor::all(Tree::Pins);
     let mut cache = TextCache::default();
     let mut lines = Vec::new();
@@ -76,5 +78,7 @@ pub(crate) fn write_pins(
         }
         out.write(&lines)?;
     }
-    Ok(count)
+    // The pins of a store with damaged tables are still worth having.
+    let sharded = RootCount::read(&*snapshot).unwrap_or_default();
+    Ok(if sharded == RootCount::default() { count } else { sharded.pins(stored) })
 }

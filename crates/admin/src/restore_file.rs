@@ -49,7 +49,7 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
     set_up(&*store, &path, &prepared.identity.id(), StoreOrigin::Established)?;
     reader.ancestry().add_to(&*store)?;
     let rows = reader.checked().map(|row| row.map_err(|error| unreadable(restore, error).into()));
-    let progress = Progress::of_pins_to_store("restoring", manifest.contents.pins);
+    let progress = Progress::of_pins_to_store("restoring", manifest.contents.pins + manifest.contents.shards);
     // It may well be damaged, which is why it is replaced.
     let old = generations.current_of_any_engine().ok();
     let layout = Layout { consensus: config.consensus.kind(), run: run_of(&manifest) };
@@ -133,8 +133,7 @@ pub(crate) fn trust_itself(prepared: &Prepared, store: &dyn Datastore) -> Result
 
 fn report(prepared: &Prepared, manifest: &Manifest, has_later_tables: bool) {
     let created = cluster_api_types::Timestamp::from(UnixMillis(manifest.created_unix_ms));
-    let guarded = manifest.contents.guarded().map(|list| format!(", {list}")).unwrap_or_default();
-    eprintln!("restored the backup of {created} (pins: {}{guarded})", manifest.contents.pins);
+    eprintln!("restored the backup of {created} ({})", manifest.contents.listed());
     manifest.lacks.iter().for_each(|what| eprintln!("warning: the backup lacks {what}"));
     eprintln!("pins that were made later are not listed, but their content is not unpinned");
     if has_later_tables {

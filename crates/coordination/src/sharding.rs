@@ -42,7 +42,7 @@ use cluster_core::{
     PinKey,
     capability::Capability,
     ports::{IpfsConnector, cluster_api::ApiError},
-    shards::{Part, Record, State, Wanted, read},
+    shards::{Part, Record, RootCounter, State, Wanted, read},
     tables::{UsesShards, Write},
 };
 use cluster_fetch::ContentReader;
@@ -75,8 +75,7 @@ pub(crate) struct LocalState {
     changing: tokio::sync::Mutex<()>,
     has_work: Notify,
     failures: JobFailures,
-    /// The number of hidden pins, and the number of claims of each record when they were counted.
-    hidden: Mutex<(u64, Vec<(u64, u64)>)>,
+    counter: RootCounter,
     /// The last record whose claims the job has compared with it, and the position among those of the next.
     compared: Mutex<(u64, Vec<u8>)>,
     /// Only on a follower.

@@ -14,6 +14,7 @@ use crate::{
         api_error::ApiError,
         datastore::{Cursor, MAX_PAGE, Snapshot, StoreError, Tree},
     },
+    shards::RootCount,
     tables::{Claims, Names, Table, Tenants, Tokens, stored},
 };
 use serde::{Deserialize, Serialize};
@@ -59,8 +60,11 @@ pub struct Backup {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Contents {
-    /// The pins.
+    /// The pins. A sharded root is one.
     pub pins: u64,
+    /// The shards of those roots.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub shards: u64,
     /// The tenants that are not removed.
     pub tenants: u64,
     /// The tokens that are not revoked.
@@ -71,14 +75,20 @@ pub struct Contents {
     pub names: u64,
 }
 
+fn is_zero(count: &u64) -> bool {
+    *count == 0
+}
+
 impl Contents {
     /// Reads all rows of the counted tables, so it is for procedures that go through the whole store anyway.
     ///
     /// # Errors
     /// When the store fails.
     pub fn count(view: &dyn Snapshot) -> Result<Self, StoreError> {
+        let sharded = RootCount::read(view)?;
         Ok(Self {
-            pins: Counters::load(view)?.pins(),
+            pins: sharded.pins(Counters::load(view)?.pins()),
+            shards: sharded.shards,
             tenants: count::<Tenants>(view, |tenant| tenant.removed.is_none())?,
             tokens: count::<Tokens>(view, |_| true)?,
             claims: count::<Claims>(view, |claim| claim.is_live() && claim.owner.shard_record().is_none())?,
@@ -86,9 +96,16 @@ impl Contents {
         })
     }
 
+    /// Lists the counts, such as `pins: 6, shards: 14, tokens: 1`.
+    pub fn listed(&self) -> String {
+        let shards = if self.shards > 0 { format!(", shards: {}", self.shards) } else { String::new() };
+        let guarded = self.guarded().map(|list| format!(", {list}")).unwrap_or_default();
+        format!("pins: {}{shards}{guarded}", self.pins)
+    }
+
     /// Lists what the guarded tables have, such as `tenants: 2, tokens: 1`; `None` if they have nothing.
     pub fn guarded(&self) -> Option<String> {
-        let Self { pins: _, tenants, tokens, claims, names } = *self;
+        let Self { pins: _, shards: _, tenants, tokens, claims, names } = *self;
         let all =
             [("tenants", tenants), ("tokens", tokens), ("claims", claims), ("names with their keys", names)];
         let listed =

@@ -4,6 +4,7 @@
 //! The record owns a claim on each [`Part`].
 
 pub(crate) mod backlog;
+mod count;
 pub mod exports;
 pub(crate) mod index;
 mod intent;
@@ -17,6 +18,7 @@ mod tests;
 mod wanted;
 
 pub use backlog::Backlog;
+pub use count::{RootCount, RootCounter};
 pub use intent::{Form, Intent, Wish};
 pub use part::{Part, PartKind};
 pub use record::{Layout, Record, State};

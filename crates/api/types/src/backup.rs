@@ -1,5 +1,6 @@
 //! What a backup would have (reference/rest-api.md#backups).
 
+use crate::left_out::is_zero;
 use cluster_core::backup::Contents;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -11,6 +12,9 @@ use serde::{Deserialize, Serialize};
 pub struct BackupPreview {
     /// The number of pins.
     pub pins: u64,
+    /// The number of shards of the sharded roots among them.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub shards: u64,
     /// The number of tenants.
     pub tenants: u64,
     /// The number of tokens.
@@ -25,13 +29,16 @@ pub struct BackupPreview {
 
 impl BackupPreview {
     /// Converts from the types of the port.
-    pub fn new(Contents { pins, tenants, tokens, claims, names }: Contents, lacks: Vec<String>) -> Self {
-        Self { pins, tenants, tokens, claims, names, lacks }
+    pub fn new(
+        Contents { pins, shards, tenants, tokens, claims, names }: Contents,
+        lacks: Vec<String>,
+    ) -> Self {
+        Self { pins, shards, tenants, tokens, claims, names, lacks }
     }
 
     /// Returns the counts.
     pub fn contents(&self) -> Contents {
-        let Self { pins, tenants, tokens, claims, names, .. } = *self;
-        Contents { pins, tenants, tokens, claims, names }
+        let Self { pins, shards, tenants, tokens, claims, names, .. } = *self;
+        Contents { pins, shards, tenants, tokens, claims, names }
     }
 }

@@ -3,7 +3,6 @@
 use super::{Sharding, pages::Listed};
 use cluster_core::{
     Pin, PinKey, PinKind, PinKindFilter, StatusFilter,
-    claims::usage,
     pinset::search::{FoundPins, PinSearch},
     ports::{
         BoxFuture, BoxStream, PinsetApi, StatusApi,
@@ -13,10 +12,10 @@ use cluster_core::{
         pinset_api::{EventPage, EventStart},
         status_api::{FoundStatuses, Totals},
     },
-    shards::{Part, Record, read},
+    shards::Record,
 };
 use futures_util::{StreamExt, TryStreamExt};
-use std::{collections::HashSet, sync::Arc};
+use std::sync::Arc;
 
 /// Wraps the ports that show the pinset as it is stored.
 pub(crate) struct WithRoots(pub(crate) Arc<Sharding>);
@@ -63,29 +62,6 @@ impl WithRoots {
 
     fn pins(&self, stored: Pages<Pin>, kinds: PinKindFilter) -> Pages<Pin> {
         if self.shows_roots() { self.0.with_roots(stored, kinds, ()) } else { stored }
-    }
-
-    /// Counts the pins that the listings leave out. That reads all shards, so it is done only when their claims have changed.
-    async fn count_hidden(&self, records: Vec<Record>) -> Result<u64, ApiError> {
-        let sharding = self.0.clone();
-        self.0
-            .pinset
-            .view(move |view| {
-                let count = |it: &Record| usage::now(view, &it.owner(), 0).map(|usage| (it.id, usage.pins));
-                let (claims, mut hidden) =
-                    (records.iter().map(count).collect::<Result<Vec<_>, _>>()?, sharding.local.hidden.lock());
-                if hidden.1 != claims {
-                    let mut shards = HashSet::new();
-                    for record in &records {
-                        shards.extend(read::claims_of(view, record, |claim| {
-                            Part::of(claim).map(|part| part.cid)
-                        })?);
-                    }
-                    *hidden = (shards.len() as u64, claims);
-                }
-                Ok(hidden.0)
-            })
-            .await
     }
 }
 
@@ -218,18 +194,15 @@ impl StatusApi for WithRoots {
         Box::pin(async move {
             let mut totals = self.0.status.totals().await?;
             if self.shows_roots() {
-                let records = self.0.records().await?;
-                let roots = Vec::from_iter(super::pages::shown_roots(&records).into_keys());
-                let (count, replaced) =
-                    (roots.len() as u64, self.0.pinset.pins_of(roots).await?.len() as u64);
-                let hidden = self.count_hidden(records).await? + replaced;
+                let sharding = self.0.clone();
+                let count = self.0.pinset.view(move |view| sharding.local.counter.count(view)).await?;
                 if totals.kinds.iter().all(|(kind, _)| *kind != PinKind::Meta) {
                     totals.kinds.push((PinKind::Meta, 0));
                 }
                 for (kind, total) in &mut totals.kinds {
                     match kind {
-                        PinKind::Data => *total = total.saturating_sub(hidden),
-                        PinKind::Meta => *total += count,
+                        PinKind::Data => *total = total.saturating_sub(count.hidden()),
+                        PinKind::Meta => *total += count.roots,
                         _ => {}
                     }
                 }

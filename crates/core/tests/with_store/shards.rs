@@ -6,8 +6,8 @@ use cluster_core::{
     metric::UnixNanos,
     pinset::{removed::KEPT_FOR, search::SearchOrder},
     ports::datastore::Datastore,
-    shards::{Form, Layout, Record, State, exports, read},
-    tables::{Change, stored},
+    shards::{Form, Layout, Record, RootCount, RootCounter, State, exports, read},
+    tables::{Change, UsesShards, Write, stored},
 };
 use cluster_datastore::MemoryStore;
 
@@ -118,4 +118,24 @@ fn roots_are_listed_page_by_page_in_each_order() {
     let keys = |numbers: &[u8]| Vec::from_iter(numbers.iter().map(|number| PinKey::from_cid(&root(*number))));
     let found = read::shown_among(&*view, keys(&[9, 0, 4, 5, 2])).unwrap();
     assert_eq!(Vec::from_iter(found), keys(&[2, 5]));
+}
+
+#[test]
+fn the_count_of_roots_follows_the_records() {
+    let store = MemoryStore::new();
+    let counter = RootCounter::default();
+    let count = || counter.count(&*store.snapshot().unwrap()).unwrap();
+    assert_eq!(count().pins(5), 5);
+
+    let writes = vec![Write::set::<UsesShards>(&(), true)];
+    let rows = stored::stamp(&*store.snapshot().unwrap(), writes, PeerId::random(), CREATED);
+    Change::from(rows.unwrap()).store(&store).unwrap();
+    let splitting = version(1, State::Splitting, false);
+    write(&store, &splitting);
+    assert_eq!(count(), RootCount { roots: 1, ..RootCount::default() });
+
+    write(&store, &splitting.ended(State::Removed, splitting.worker, CREATED));
+    // As on a follower, which has no claims.
+    write(&store, &version(2, State::Complete, true));
+    assert_eq!(count(), RootCount::default());
 }

@@ -5,6 +5,7 @@ use cluster_coordination::{MetricsBoard, count};
 use cluster_core::{
     PeerId, TrackerStatus,
     ports::{Datastore, status_api::Totals},
+    shards::RootCounter,
     tracker::InFlight,
 };
 use prometheus::{
@@ -20,6 +21,7 @@ pub(super) struct PinsetMetrics {
     in_flight: InFlight,
     board: MetricsBoard,
     local: PeerId,
+    roots: RootCounter,
     gauges: Vec<(IntGauge, Source)>,
 }
 
@@ -67,7 +69,21 @@ impl PinsetMetrics {
             .into_iter()
             .map(|(name, help, source)| Ok((IntGauge::new(format!("ipfscluster_{name}"), help)?, source)))
             .collect::<prometheus::Result<_>>()?;
-        registry.register(Box::new(Self { store, in_flight, board, local, gauges }))
+        registry.register(Box::new(Self {
+            store,
+            in_flight,
+            board,
+            local,
+            roots: RootCounter::default(),
+            gauges,
+        }))
+    }
+
+    /// Counts a sharded root as one pin.
+    fn pins(&self, totals: &Totals) -> Option<u64> {
+        let view = self.store.snapshot().ok()?;
+        let stored = totals.kinds.iter().map(|(_, total)| total).sum();
+        Some(self.roots.count(&*view).ok()?.pins(stored))
     }
 
     fn disk(&self) -> i64 {
@@ -86,7 +102,7 @@ impl Collector for PinsetMetrics {
         let totals = count(&*self.store, &self.in_flight).ok();
         let families = self.gauges.iter().filter_map(|(gauge, source)| {
             gauge.set(match source {
-                Source::Pins => sum(totals.as_ref()?.kinds.iter().map(|(_, total)| *total)),
+                Source::Pins => i64::try_from(self.pins(totals.as_ref()?)?).unwrap_or(i64::MAX),
                 Source::Status(status) => sum(of_status(totals.as_ref()?, *status)),
                 Source::Disk => self.disk(),
             });

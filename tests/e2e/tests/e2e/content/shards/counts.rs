@@ -1,8 +1,12 @@
 //! A root is one pin wherever pins are counted (reference/shards.md#counts).
 
 use super::Archive;
-use cluster_e2e::operator::json;
-use cluster_testkit::{cluster::WATCHFUL, peer::Holder::Node};
+use cluster_e2e::{metrics::scrape, operator::json};
+use cluster_testkit::{
+    cluster::WATCHFUL,
+    peer::Holder::Node,
+    ports::{free_ports, loopback},
+};
 
 /// Makes two pins that are allocated to both of two peers: the root, and a whole file.
 fn root_and_file(environment: &[(&str, &str)]) -> Archive {
@@ -21,4 +25,30 @@ fn health_counts_a_root_once_for_each_holder() {
 
     archive.cluster.members[1].peer.kill().unwrap();
     archive.until("ctl health content >health || true; grep '> 2 pins: .* is silent' health");
+}
+
+#[test]
+fn totals_metrics_and_backups_agree() {
+    let [port] = free_ports::<1>().unwrap();
+    let address = loopback(port);
+    let environment =
+        [("CLUSTER_METRICS_ENABLESTATS", "true"), ("CLUSTER_METRICS_PROMETHEUSENDPOINT", address.as_str())];
+    let archive = Archive::empty("crdt", &[Node], &environment).added(1);
+    let until_counted = |pins: u32| {
+        let agree = || {
+            Ok(json(archive.peer(), "/totals")["pins"] == pins
+                && scrape(port)["ipfscluster_pins"] == f64::from(pins))
+        };
+        archive.peer().until("the totals and the metric agree", agree).unwrap();
+    };
+    until_counted(1);
+    archive.run("echo whole >file; ctl add -Q --wait file");
+    until_counted(2);
+
+    let listed = format!("pins: 2, shards: {}", archive.shards().len());
+    let said = archive.run("ctl backup cluster.age 2>&1");
+    assert!(said.contains(&listed), "{said}");
+
+    archive.run("ctl pin rm $ROOT");
+    until_counted(1);
 }
