@@ -6,7 +6,7 @@ use crate::{
     peer_names::find_peer,
     session::Session,
     table::{Row, Tone},
-    text::{Text, pins, problem_line},
+    text::{Text, amount, pins, problem_line},
     waiting::Waiting,
 };
 use clap::Subcommand;
@@ -360,9 +360,12 @@ fn left_to_drain(drain: &Drain) -> String {
     let bytes =
         drain.bytes_left.filter(|bytes| *bytes > 0).map(|bytes| format!(" and {}", BinaryBytes(bytes)));
     let time = drain.seconds_left.map(|left| format!(", about {}", HumanDuration(Duration::from_secs(left))));
+    let shards =
+        (drain.shards_left > 0).then(|| format!(" ({})", amount(drain.shards_left, ("shard", "shards"))));
     format!(
-        "draining: {}{} left{}",
+        "draining: {}{}{} left{}",
         pins(drain.pins_left),
+        shards.unwrap_or_default(),
         bytes.unwrap_or_default(),
         time.unwrap_or_default()
     )

@@ -9,7 +9,7 @@ pub(crate) use changes::filtered;
 
 use crate::{PeerDeps, pinset_reader::pages::read_store};
 use cluster_core::{
-    PeerId, Pin, PinKey,
+    Cid, PeerId, Pin, PinKey,
     claims::{self, Claim, Owner},
     pinset::{
         counters::{Counter, Counters},
@@ -21,6 +21,7 @@ use cluster_core::{
         consensus::Etag,
         datastore::{Cursor, Snapshot, StoreError, Tree},
     },
+    shards::RootsAmong,
     tenant::Usage,
 };
 use std::{sync::Arc, time::Duration};
@@ -113,6 +114,11 @@ impl PinsetReader {
     /// Reads those of `keys` that are in the pinset.
     pub(crate) async fn pins_of(&self, keys: Vec<PinKey>) -> Result<Vec<(Pin, Etag)>, ApiError> {
         self.view(move |view| read::pins(view, &keys)).await
+    }
+
+    /// Finds the sharded roots for which the stored pins with these `cids` stand.
+    pub(crate) async fn roots_among(&self, cids: Vec<Cid>) -> Result<RootsAmong, ApiError> {
+        self.view(move |view| RootsAmong::read(view, &cids)).await
     }
 
     /// Reads the claims on a CID, or those of one owner.

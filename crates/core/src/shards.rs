@@ -18,7 +18,7 @@ mod tests;
 mod wanted;
 
 pub use backlog::Backlog;
-pub use count::{RootCount, RootCounter};
+pub use count::{RootCount, RootCounter, RootsAmong};
 pub use intent::{Form, Intent, Wish};
 pub use part::{Part, PartKind};
 pub use record::{Layout, Record, State};

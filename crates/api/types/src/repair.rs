@@ -101,6 +101,9 @@ pub struct Drain {
     pub draining: bool,
     /// Pins that are still allocated to it, or still need its copy.
     pub pins_left: u64,
+    /// The shards that are left of the sharded roots among them.
+    #[serde(skip_serializing_if = "crate::left_out::is_zero")]
+    pub shards_left: u64,
     /// About their bytes; `None` if the peer cannot say.
     pub bytes_left: Option<u64>,
     /// About how long they will take; `None` until a copy has moved.
@@ -198,6 +201,7 @@ impl From<core::Drain> for Drain {
         Self {
             draining: drain.is_draining,
             pins_left: drain.pins_left,
+            shards_left: drain.shards_left,
             bytes_left: drain.bytes_left,
             seconds_left: drain.time_left.map(|time| time.as_secs().saturating_add(1)),
             safe_to_switch_off: drain.is_safe,

@@ -18,6 +18,8 @@ use cluster_core::{
     Cid, PeerId, StatusFilter, TrackerStatus,
     inventory::StateKind,
     ports::{cluster_api::ApiError, repair_api::Problem, rpc::CallError},
+    shards::RootsAmong,
+    tables::UsesShards,
 };
 use futures_util::TryStreamExt;
 use std::sync::Arc;
@@ -45,12 +47,16 @@ pub(crate) struct Leaving {
 /// What would be lost with the peer.
 #[derive(Default)]
 pub(crate) struct Risk {
-    /// Number of pins that need its copy.
+    /// Number of stored pins that need its copy. Each shard is one.
     pub(crate) at_risk: u64,
     /// How many of them are allocated to enough other peers.
     pub(crate) copying: u64,
     /// How many of those wait only for their last copy to be read.
     pub(crate) unread: u64,
+    /// The sharded roots among the unread pins.
+    pub(crate) unread_roots: RootsAmong,
+    /// Those among the other pins at risk.
+    pub(crate) lacking_roots: RootsAmong,
     /// The pins that only its IPFS daemon has, and that are not in the pinset.
     pub(crate) unknown_pins: Vec<Cid>,
     /// Other state that only it has, and that waiting does not copy.
@@ -70,6 +76,14 @@ impl Risk {
             Purpose::SwitchOff => self.left_behind.extend(only_here),
             Purpose::Removal => self.left_in_kubo.extend(only_here),
         }
+    }
+
+    /// Returns the sharded roots among all pins at risk.
+    pub(crate) fn roots(&self) -> RootsAmong {
+        let mut all = RootsAmong::default();
+        all.include(&self.unread_roots);
+        all.include(&self.lacking_roots);
+        all
     }
 
     /// Says what to do about the pins that are not in the pinset.
@@ -288,9 +302,21 @@ impl Decommission {
                 Ok(None) | Err(CallError::Refused { .. }) => return Ok(()),
                 Err(error) => return Err(error.into()),
             };
-            let kept = page.iter().filter(|local| !local.on_peer.surplus.is_empty()).count() as u64;
+            let cids = Vec::from_iter(
+                page.iter().filter(|local| !local.on_peer.surplus.is_empty()).map(|local| local.pin.cid),
+            );
+            let kept = cids.len() as u64;
+            let roots = self.roots_among(cids).await?;
+            risk.lacking_roots.include(&roots);
             (risk.at_risk, risk.copying) = (risk.at_risk + kept, risk.copying + kept);
         }
+    }
+
+    async fn roots_among(&self, cids: Vec<Cid>) -> Result<RootsAmong, ApiError> {
+        if cids.is_empty() || !self.roster.rows().has::<UsesShards>(&()) {
+            return Ok(RootsAmong::default());
+        }
+        self.pinset.roots_among(cids).await
     }
 
     /// Asks for the pins of the peer's daemon that are not in its pinset.

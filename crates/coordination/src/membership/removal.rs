@@ -206,7 +206,10 @@ impl Membership {
                         (fewest, since) = (at_risk, Instant::now());
                     }
                     if copying < at_risk || since.elapsed() >= PATIENCE {
-                        return Err(ApiError::PinsAtRisk { at_risk, copying });
+                        let pins = risk.roots().pins(at_risk);
+                        // Each shard that is not being copied may belong to another root.
+                        let copying = pins.saturating_sub(at_risk.saturating_sub(copying));
+                        return Err(ApiError::PinsAtRisk { at_risk: pins, copying });
                     }
                 }
             }

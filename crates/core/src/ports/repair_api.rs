@@ -102,6 +102,8 @@ pub struct Drain {
     pub is_draining: bool,
     /// Pins that are still allocated to it, or still need its copy.
     pub pins_left: u64,
+    /// The shards that are left of the sharded roots among them.
+    pub shards_left: u64,
     /// About their bytes; `None` if the peer cannot say.
     pub bytes_left: Option<u64>,
     /// About how long they will take; `None` until a copy has moved.

@@ -3,14 +3,14 @@
 
 use super::{Part, read};
 use crate::{
-    PinKey,
+    Cid, PinKey,
     claims::usage,
     pinset::{self, counters::Counters, search::SearchOrder},
     ports::datastore::{MAX_PAGE, Snapshot, StoreError},
     tables::{Audience, UsesShards, stored},
 };
 use parking_lot::Mutex;
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 /// How some stored pins differ from the pins that listings have for them. Without sharded roots, it is all zeros.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -37,6 +37,59 @@ impl RootCount {
     /// Returns the number of pins for which so many `stored` ones stand.
     pub fn pins(&self, stored: u64) -> u64 {
         stored.saturating_sub(self.hidden()) + self.roots
+    }
+}
+
+/// Counts like [`RootCount`] among some stored pins, such as those of one peer.
+#[derive(Debug, Default)]
+pub struct RootsAmong {
+    roots: BTreeSet<Cid>,
+    shards: u64,
+    whole_forms: u64,
+}
+
+impl RootsAmong {
+    /// Looks up the stored pins with these CIDs.
+    pub fn read(view: &dyn Snapshot, cids: &[Cid]) -> Result<Self, StoreError> {
+        let mut found = Self::default();
+        let shown = read::shown_among(view, cids.iter().map(PinKey::from_cid).collect())?;
+        for cid in cids {
+            let key = PinKey::from_cid(cid);
+            if shown.contains(&key) {
+                found.whole_forms += 1;
+                found.roots.insert(*cid);
+            } else if read::is_hidden(view, cid)? {
+                found.shards += 1;
+                let records = read::claiming(view, &key)?;
+                found.roots.extend(records.iter().filter(|it| it.is_live()).filter_map(|it| it.root));
+            }
+        }
+        Ok(found)
+    }
+
+    /// Adds what was found among other pins.
+    pub fn include(&mut self, other: &Self) {
+        self.roots.extend(other.roots.iter().copied());
+        self.shards += other.shards;
+        self.whole_forms += other.whole_forms;
+    }
+
+    /// Returns the number of shards.
+    pub fn shards(&self) -> u64 {
+        self.shards
+    }
+
+    /// Returns one of the roots.
+    pub fn example(&self) -> Option<Cid> {
+        self.roots.first().copied()
+    }
+
+    /// Returns the number of pins for which the `stored` ones stand. It is 0 only if they are: the shards of an upload have
+    /// no root yet, but hold up a drain.
+    pub fn pins(&self, stored: u64) -> u64 {
+        let count =
+            RootCount { roots: self.roots.len() as u64, shards: self.shards, whole_forms: self.whole_forms };
+        count.pins(stored).max(stored.min(1))
     }
 }
 

@@ -59,6 +59,9 @@ impl Decommission {
                 needed.extend(is_needed.then_some(pin));
             }
             risk.at_risk += needed.len() as u64;
+            let cids = Vec::from_iter(needed.iter().map(|pin| pin.cid));
+            let roots = self.roots_among(cids).await?;
+            risk.lacking_roots.include(&roots);
             let statuses = self.status.call_allocated_for(needed, PinCall::ListedStatus).await;
             let has_failed = |status: &&GlobalPinStatus| status.peers.iter().any(lacks_block);
             let suspects =
@@ -104,6 +107,10 @@ impl Decommission {
         risk.at_risk += unread;
         risk.copying += unread;
         risk.unread += unread;
+        let withdrawn =
+            Vec::from_iter(single.iter().filter(|pin| confirmations.copies(pin) == 0).map(|pin| pin.cid));
+        let roots = self.roots_among(withdrawn).await?;
+        risk.unread_roots.include(&roots);
         Ok(())
     }
 

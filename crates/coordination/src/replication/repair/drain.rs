@@ -9,7 +9,7 @@ use crate::{
 };
 use cluster_core::{
     PeerId,
-    pinset::counters::Counter,
+    pinset::{counters::Counter, holder_sets::HolderSet},
     planner::{PageRequest, PeerSpaces, PinCopies, Situation, Source},
     ports::{
         cluster_api::ApiError,
@@ -17,6 +17,7 @@ use cluster_core::{
         repair_api::{Drain, Problem},
         rpc::Holdings,
     },
+    shards::RootsAmong,
     tables::{Drains, Rows, VoteSuspended, Write},
 };
 
@@ -96,16 +97,20 @@ impl RepairService {
         };
         sets.retain(|(set, _)| set.peers.contains(&peer));
         let (mut short, mut factor) = (0, 0);
+        let mut short_sets = Vec::new();
         for (set, count) in &sets {
             let staying = set.peers.iter().filter(|other| stays(other)).count();
             if staying + takers.keys().filter(|taker| !set.peers.contains(taker)).count() < set.min {
                 (short, factor) = (short + count, factor.max(set.min));
+                short_sets.push(set.clone());
             }
         }
         if short > 0 {
+            let roots = self.roots_on(peer, Some(short_sets.as_slice())).await?;
+            let example = roots.example().map(|root| format!(", such as {root}")).unwrap_or_default();
             return refuse(format!(
-                "too few peers would be left for {} with a replication factor of up to {factor}. Add a peer, or lower the factor",
-                pins(short)
+                "too few peers would be left for {} with a replication factor of up to {factor}{example}. Add a peer, or lower the factor",
+                pins(roots.pins(short))
             ));
         }
         // The peer's bytes are what has to move only if each of its pins needs a new copy.
@@ -120,6 +125,50 @@ impl RepairService {
             return refuse(format!(
                 "it holds {needed} bytes, and the other peers have room for {free}. Add a peer, or free some space"
             ));
+        }
+        Ok(())
+    }
+
+    /// Finds the sharded roots among the pins that are allocated to `peer`, or among those of them that have one of `sets`.
+    async fn roots_on(&self, peer: PeerId, sets: Option<&[HolderSet]>) -> Result<RootsAmong, ApiError> {
+        let mut roots = RootsAmong::default();
+        if !self.sharding.is_used() {
+            return Ok(roots);
+        }
+        let mut after = None;
+        loop {
+            let request = PageRequest { source: Source::Allocated(peer), after, limit: PINS_PER_CALL };
+            let (keys, last) = self.page(request).await?;
+            let mut page = self.pinset.pins_of(keys).await?;
+            if let Some(sets) = sets {
+                page.retain(|(pin, _)| HolderSet::of(pin).is_some_and(|set| sets.contains(&set)));
+            }
+            let cids = Vec::from_iter(page.iter().map(|(pin, _)| pin.cid));
+            let found = self.pinset.roots_among(cids).await?;
+            roots.include(&found);
+            if last.is_none() {
+                return Ok(roots);
+            }
+            after = last;
+        }
+    }
+
+    /// Words the `problems` of a drain by roots. `roots` are those among the `stored_left` pins of the peer.
+    async fn name_roots(
+        &self,
+        problems: &mut [Problem],
+        roots: &RootsAmong,
+        stored_left: u64,
+    ) -> Result<(), ApiError> {
+        if !self.sharding.is_used() {
+            return Ok(());
+        }
+        for problem in problems {
+            let Some(example) = problem.example else { continue };
+            let of_example = self.pinset.roots_among(vec![example]).await?;
+            problem.example = of_example.example().or(problem.example);
+            // The planner does not say how many of its pins are shards, so this is the most that they can be.
+            problem.pins = problem.pins.min(roots.pins(problem.pins.max(stored_left)));
         }
         Ok(())
     }
@@ -178,31 +227,37 @@ impl RepairService {
                 Risk { doubt: Some(doubt.to_owned()), ..Risk::default() }
             }
         };
-        let pins_left = allocated + risk.at_risk + risk.unknown_pins.len() as u64;
+        // Each shard moves by itself, so the verdict and the estimates go by the stored pins.
+        let stored_left = allocated + risk.at_risk + risk.unknown_pins.len() as u64;
+        let roots = if allocated > 0 { Box::pin(self.roots_on(peer, None)).await? } else { risk.roots() };
         let mut problems = self.obstacles(peer, &risk);
         // An `undrain` during the judgement may have let new pins in.
         let is_safe = is_draining
-            && pins_left == 0
+            && stored_left == 0
             && risk.doubt.is_none()
             && problems.is_empty()
             && self.roster.rows().has::<Drains>(&peer);
-        problems.extend(if is_safe { risk.damaged } else { self.problems_of_planner(&situation, &progress) });
+        let mut of_pins =
+            if is_safe { risk.damaged } else { self.problems_of_planner(&situation, &progress) };
+        self.name_roots(&mut of_pins, &roots, stored_left).await?;
+        problems.extend(of_pins);
         let has_kubo = !self.roster.last_ping(&peer).has_node(&peer);
-        if pins_left > 0 && has_kubo && !self.roster.takedowns.is_empty() {
+        if stored_left > 0 && has_kubo && !self.roster.takedowns.is_empty() {
             problems.push(Problem::general(DENIED));
         }
         let share = |bytes: u64, of: u64| {
-            (u128::from(bytes) * u128::from(pins_left.min(of)) / u128::from(of.max(1))) as u64
+            (u128::from(bytes) * u128::from(stored_left.min(of)) / u128::from(of.max(1))) as u64
         };
         let bytes_left =
             holdings.map(|has| share(has.stored_bytes(), has.pinned - has.unmeasured.min(has.pinned)));
         Ok(Drain {
             is_draining,
-            pins_left,
+            pins_left: roots.pins(stored_left),
+            shards_left: roots.shards(),
             bytes_left,
-            time_left: progress.time_for(pins_left, bytes_left).filter(|_| is_draining && pins_left > 0),
+            time_left: progress.time_for(stored_left, bytes_left).filter(|_| is_draining && stored_left > 0),
             is_safe,
-            doubt: risk.doubt.filter(|_| pins_left == 0),
+            doubt: risk.doubt.filter(|_| stored_left == 0),
             is_silent: answer.is_none(),
             unknown_pins: risk.unknown_pins.into_iter().take(NAMED).collect(),
             problems,
@@ -221,9 +276,16 @@ impl RepairService {
         let lacks_majority = voters.contains(&peer)
             && self.roster.leaving().contains(&peer)
             && 2 * self.staying_voters() <= voters.len();
+        let problem = |stored: u64, roots: &RootsAmong, cause: &str| {
+            (stored > 0).then(|| Problem {
+                pins: roots.pins(stored),
+                cause: cause.to_owned(),
+                example: roots.example(),
+            })
+        };
         let problems = [
-            (lacking > 0).then(|| Problem { pins: lacking, ..Problem::general(unconfirmed) }),
-            (risk.unread > 0).then(|| Problem { pins: risk.unread, ..Problem::general(unread) }),
+            problem(lacking, &risk.lacking_roots, unconfirmed),
+            problem(risk.unread, &risk.unread_roots, unread),
             risk.unknown_pins_problem(),
             lacks_majority.then(|| Problem::general(no_majority)),
             self.duplicate_id_problem(),

@@ -52,3 +52,16 @@ fn totals_metrics_and_backups_agree() {
     archive.run("ctl pin rm $ROOT");
     until_counted(1);
 }
+
+#[test]
+fn a_drain_counts_and_names_the_root() {
+    let archive = root_and_file(&[]);
+    let peer = archive.cluster.id(1).to_owned();
+    let drain = format!("ctl peers drain {peer}");
+    archive
+        .script(&drain)
+        .fails_with(&format!("2 pins with a replication factor of up to 2, such as {}", archive.root));
+
+    let report = json(archive.peer(), &format!("/peers/{peer}/drain"));
+    assert!(report["pins_left"] == 2 && report["shards_left"] == archive.shards().len(), "{report}");
+}
