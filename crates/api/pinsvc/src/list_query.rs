@@ -146,7 +146,7 @@ impl ListQuery {
             self.before.is_none_or(|before| created < before)
                 && self.after.is_none_or(|after| created > after)
         };
-        pin.kind == PinKind::Data
+        is_listed(pin)
             && (self.cids.is_empty() || self.cids.contains(&pin.key()))
             && self.name.as_ref().is_none_or(|name| name.matches(&options.name))
             && self.metadata.iter().all(|(key, text)| options.metadata.get(key) == Some(text))
@@ -167,14 +167,26 @@ impl ListQuery {
             // Ignore an `after` at or before the Unix epoch. It should match every pin, but searching by time would
             // skip pins without a timestamp.
             created_from: self.after.filter(|after| after.seconds() > 0).map(Created::second),
-            ..all_data()
+            ..all_listed()
         })
     }
 }
 
-/// Returns a search that matches every `PinKind::Data` pin, the only kind that this API creates.
-pub(crate) fn all_data() -> PinSearch {
-    let (kinds, _) = PinKindFilter::parse(PinKind::Data.name());
+/// Returns whether this API shows `pin`: an ordinary pin, or a sharded root. The roots of Go IPFS Cluster have no status
+/// that it could report.
+pub(crate) fn is_listed(pin: &Pin) -> bool {
+    // A manifest is dag-pb, and the list of Go's shards is dag-cbor.
+    const DAG_PB: u64 = 0x70;
+    match pin.kind {
+        PinKind::Data => true,
+        PinKind::Meta => pin.reference.map_or(pin.created.is_some(), |shards| shards.codec() == DAG_PB),
+        PinKind::Bad | PinKind::ClusterDag | PinKind::Shard => false,
+    }
+}
+
+/// Returns a search that matches every pin that [`is_listed`], and the roots of Go IPFS Cluster.
+pub(crate) fn all_listed() -> PinSearch {
+    let (kinds, _) = PinKindFilter::parse(&[PinKind::Data.name(), PinKind::Meta.name()].join(","));
     PinSearch { kinds, ..PinSearch::default() }
 }
 

@@ -32,20 +32,18 @@ pub(crate) async fn list(service: &Service, mut query: ListQuery) -> Result<PinR
     let delegates = Delegates::read(&*service.cluster.peers);
     let lookups = pins.into_iter().map(|(created, pin)| {
         let api = service.cluster.clone();
-        async move {
-            api.statuses.status(pin.key(), Scope::Cluster).await.map(|found| (created, pin, found.peers))
-        }
+        async move { api.statuses.status(pin.key(), Scope::Cluster).await.map(|found| (created, pin, found)) }
     });
     let mut lookups = stream::iter(lookups).buffered(LOOKUPS.min(query.limit));
     let (mut page, mut looked_at) = (Vec::new(), 0);
     while page.len() < query.limit
         && let Some(found) = lookups.next().await
     {
-        let (created, pin, peers) = found?;
+        let (created, pin, found) = found?;
         looked_at += 1;
-        let status = status::of(&peers);
+        let status = status::of_pin(&found);
         if query.wants(status) {
-            page.push((created, describe(&pin, status, &peers, &delegates)));
+            page.push((created, describe(&pin, status, &found.peers, &delegates)));
         } else {
             count = count.saturating_sub(1);
         }

@@ -4,7 +4,10 @@
 //! paginating client moves `before` back step by step, so counts are cached, and only the pins between a cached
 //! timestamp and the requested one have to be read.
 
-use crate::{created::Created, list_query::all_data};
+use crate::{
+    created::Created,
+    list_query::{all_listed, is_listed},
+};
 use cluster_core::{
     pinset::search::{FoundPins, PinSearch, SearchOrder},
     ports::{PinsetApi, cluster_api::ApiError},
@@ -39,20 +42,20 @@ struct Pinset {
 impl NewerPins {
     /// Counts the pins that were created at `from` or later. `all` is the number of all pins.
     pub(crate) async fn count(&self, api: &dyn PinsetApi, from: Created, all: u64) -> Result<u64, ApiError> {
-        let newest = PinSearch { order: SearchOrder::Newest, ..all_data() };
+        let newest = PinSearch { order: SearchOrder::Newest, ..all_listed() };
         let newest = api.search_pins(newest, None, 1).await?.pins.first().map(Created::of);
         let pinset = Pinset { pins: all, newest };
         let known = self.nearest(pinset, from);
         let search = PinSearch {
             created_from: Some(from.second()),
             created_before: known.map(|known| known.from.next_second()),
-            ..all_data()
+            ..all_listed()
         };
         let is_between = |created: Created| created >= from && known.is_none_or(|known| created < known.from);
         let (mut pins, mut after) = (known.map_or(0, |known| known.pins), None);
         loop {
             let FoundPins { pins: found, next } = api.search_pins(search.clone(), after, PAGE).await?;
-            pins += found.iter().filter(|pin| is_between(Created::of(pin))).count() as u64;
+            pins += found.iter().filter(|pin| is_listed(pin) && is_between(Created::of(pin))).count() as u64;
             if next.is_none() {
                 break;
             }

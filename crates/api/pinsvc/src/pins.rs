@@ -3,7 +3,7 @@
 use crate::{
     delegates::Delegates,
     error::PinningError,
-    list_query::ListQuery,
+    list_query::{ListQuery, is_listed},
     listing,
     pin_status::describe,
     requested::Requested,
@@ -19,7 +19,7 @@ use cluster_api_server::{
 };
 use cluster_api_types::pinsvc::Status;
 use cluster_core::{
-    Cid, Pin, PinKey, PinKind,
+    Cid, Pin, PinKey,
     ports::{
         ConsistencyApi, PeerApi, PinApi, PinsetApi, StatusApi,
         cluster_api::{ApiError, PinRequest, Scope},
@@ -74,7 +74,7 @@ pub(crate) async fn get_pin(
     let pin = find(&*pinset, request_id(&head.uri)?).await?;
     let found = statuses.status(pin.key(), Scope::Cluster).await?;
     let delegates = Delegates::read(&*peers);
-    Ok(object(StatusCode::OK, &describe(&pin, status::of(&found.peers), &found.peers, &delegates)))
+    Ok(object(StatusCode::OK, &describe(&pin, status::of_pin(&found), &found.peers, &delegates)))
 }
 
 pub(crate) async fn replace_pin(
@@ -150,8 +150,8 @@ fn request_id(uri: &Uri) -> Result<PinKey, PinningError> {
     }
 }
 
-/// Looks up a pin. Pins of sharded content are reported as not found, since this API cannot create them.
+/// Looks up a pin. One that listings leave out is reported as not found.
 async fn find(pinset: &dyn PinsetApi, key: PinKey) -> Result<Pin, ApiError> {
     let (pin, _) = pinset.allocation(key).await?;
-    if pin.kind == PinKind::Data { Ok(pin) } else { Err(ApiError::NotPinned) }
+    if is_listed(&pin) { Ok(pin) } else { Err(ApiError::NotPinned) }
 }

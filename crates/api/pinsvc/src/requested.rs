@@ -1,7 +1,7 @@
 //! Parses the body of a request that adds or replaces a pin.
 
 use cluster_api_types::{json, pinsvc};
-use cluster_core::{Cid, Multiaddr, NotACid, Pin, PinOptions, parse_cid};
+use cluster_core::{Cid, Multiaddr, NotACid, Pin, PinKind, PinOptions, parse_cid};
 use std::collections::BTreeMap;
 
 pub(crate) const MAX_NAME: usize = 255;
@@ -82,6 +82,10 @@ impl Requested {
             return pin;
         }
         let mut pin = self.after(old);
+        if old.kind == PinKind::Meta && pin.cid != old.cid {
+            // Only as a new version is it sharded too, and built from the old shards before they go.
+            pin.options.pin_update = Some(old.cid);
+        }
         pin.options.user_allocations.clone_from(&old.allocations);
         pin
     }

@@ -11,7 +11,7 @@
 
 use crate::{
     created::{Created, whole_seconds},
-    list_query::{ListQuery, all_data},
+    list_query::{ListQuery, all_listed},
     service::Service,
     status,
 };
@@ -132,7 +132,10 @@ impl<'a> Selection<'a> {
     /// counters, to avoid reading the older pins.
     async fn walk_back(&mut self) -> Result<(), ApiError> {
         let kinds = self.service.cluster.statuses.totals().await?.kinds;
-        let all: u64 = kinds.iter().filter(|(kind, _)| *kind == PinKind::Data).map(|(_, total)| total).sum();
+        let total =
+            |wanted: PinKind| kinds.iter().find(|(kind, _)| *kind == wanted).map_or(0, |(_, total)| *total);
+        // Each root of Go IPFS Cluster has one list of its shards, and is not listed.
+        let all = total(PinKind::Data) + total(PinKind::Meta).saturating_sub(total(PinKind::ClusterDag));
         let newer = match self.query.before {
             Some(before) => self.service.newer.count(&*self.service.cluster.pinset, before, all).await?,
             None => 0,
@@ -141,7 +144,7 @@ impl<'a> Selection<'a> {
         let search = PinSearch {
             created_before: self.query.before.map(Created::next_second),
             order: SearchOrder::Newest,
-            ..all_data()
+            ..all_listed()
         };
         // Start with a small page, which is usually enough unless many pins were created in the same second.
         let (mut after, mut limit) = (None, self.keep.min(PAGE));
@@ -165,7 +168,7 @@ impl<'a> Selection<'a> {
             // a full scan.
             self.count = 0;
             self.newest.clear();
-            self.scan(all_data()).await?;
+            self.scan(all_listed()).await?;
         }
         Ok(())
     }
@@ -224,7 +227,7 @@ impl<'a> Selection<'a> {
     /// Collects pins too new to appear in any peer's status listing, treating them as queued.
     async fn find_unreported(&mut self, seen: &KeySet) -> Result<(), ApiError> {
         let created_from = Some(UnixMillis(now().0.saturating_sub(PROPAGATION_TIME.as_millis() as u64)));
-        let search = PinSearch { created_from, order: SearchOrder::Newest, ..all_data() };
+        let search = PinSearch { created_from, order: SearchOrder::Newest, ..all_listed() };
         let (mut recent, mut after) = (Vec::new(), None);
         while recent.len() < PAGE {
             let FoundPins { pins, next } =
@@ -239,7 +242,7 @@ impl<'a> Selection<'a> {
             let api = self.service.cluster.clone();
             async move {
                 let found = api.statuses.status(pin.key(), Scope::Cluster).await?;
-                Ok::<_, ApiError>((pin, status::of(&found.peers)))
+                Ok::<_, ApiError>((pin, status::of_pin(&found)))
             }
         });
         let unreported: Vec<(Pin, Status)> = stream::iter(unreported).buffered(LOOKUPS).try_collect().await?;

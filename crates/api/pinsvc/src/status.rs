@@ -30,6 +30,18 @@ pub(crate) fn of(peers: &[PinStatusOnPeer]) -> Status {
     }
 }
 
+/// Like [`of`], for a pin that may be a sharded root.
+pub(crate) fn of_pin(found: &GlobalPinStatus) -> Status {
+    unless_shards_lack(found, of(&found.peers))
+}
+
+/// One pinned peer has all of an ordinary pin, but only its own shards of a root.
+fn unless_shards_lack(found: &GlobalPinStatus, status: Status) -> Status {
+    let lacks_a_shard =
+        found.shards.as_ref().is_some_and(|shards| shards.is_splitting || shards.fewest_copies == 0);
+    if status == Status::Pinned && lacks_a_shard { Status::Pinning } else { status }
+}
+
 /// Returns whether the peer has failed to pin. That includes its further attempts, so that a pin's status does not change
 /// with each of them.
 fn is_retrying(peer: &PinStatusOnPeer) -> bool {
@@ -49,7 +61,7 @@ pub(crate) fn of_unfinished(found: &GlobalPinStatus, members: &[PeerId]) -> Stat
     // A pin without allocations is for everybody.
     let holders = if pin.allocations.is_empty() { members } else { &pin.allocations };
     let one_is_left_out = holders.iter().any(|holder| peers.iter().all(|peer| peer.peer != *holder));
-    if only_trouble && one_is_left_out { Status::Pinned } else { of(peers) }
+    unless_shards_lack(found, if only_trouble && one_is_left_out { Status::Pinned } else { of(peers) })
 }
 
 /// Returns a filter for unfinished pins: those that are not known to be pinned everywhere they should be.

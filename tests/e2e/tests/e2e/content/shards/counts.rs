@@ -1,12 +1,17 @@
 //! A root is one pin wherever pins are counted (reference/shards.md#counts).
 
 use super::Archive;
-use cluster_e2e::{metrics::scrape, operator::json};
+use cluster_e2e::{
+    metrics::scrape,
+    operator::{PINNING, json},
+};
 use cluster_testkit::{
     cluster::WATCHFUL,
-    peer::Holder::Node,
+    http::Connection,
+    peer::{Holder::Node, port_in},
     ports::{free_ports, loopback},
 };
+use serde_json::Value;
 
 /// Makes two pins that are allocated to both of two peers: the root, and a whole file.
 fn root_and_file(environment: &[(&str, &str)]) -> Archive {
@@ -64,4 +69,23 @@ fn a_drain_counts_and_names_the_root() {
 
     let report = json(archive.peer(), &format!("/peers/{peer}/drain"));
     assert!(report["pins_left"] == 2 && report["shards_left"] == archive.shards().len(), "{report}");
+}
+
+#[test]
+fn the_pinning_service_lists_and_removes_the_root() {
+    let archive = root_and_file(&[]);
+    let port = port_in(&archive.peer().peer, PINNING).unwrap();
+    let request = |method: &str, path: &str| Connection::open(port).unwrap().request(method, path).unwrap();
+    let get = |path: &str| serde_json::from_slice::<Value>(&request("GET", path).body).unwrap();
+    let path = format!("/pins/{}", archive.root);
+    archive.peer().until("the root is pinned", || Ok(get(&path)["status"] == "pinned")).unwrap();
+
+    let all = get("/pins");
+    assert!(all["count"] == 2 && all["results"].as_array().unwrap().len() == 2, "{all}");
+    assert_eq!(get("/pins?limit=1")["count"], 2);
+    assert_eq!(get("/pins?name=archive")["results"][0]["requestid"], archive.root);
+
+    assert_eq!(request("DELETE", &path).status, 202);
+    assert_eq!(get("/pins")["count"], 1);
+    archive.until_pins(1);
 }
