@@ -14,7 +14,7 @@ use cluster_core::{
     },
     shards::Record,
 };
-use futures_util::{StreamExt, TryStreamExt};
+use futures_util::{StreamExt, TryStreamExt, stream};
 use std::sync::Arc;
 
 /// Wraps the ports that show the pinset as it is stored.
@@ -58,6 +58,27 @@ impl WithRoots {
 
     async fn shown(&self, key: &PinKey) -> Result<Option<Record>, ApiError> {
         if self.shows_roots() { self.0.shown(key.clone()).await } else { Ok(None) }
+    }
+
+    /// Tells a volunteer what each shard belongs to, and how much of that it holds.
+    fn with_named_shards(&self, stored: Pages<GlobalPinStatus>) -> Pages<GlobalPinStatus> {
+        let sharding = self.0.clone();
+        let named = async move {
+            let known = sharding.known_shards();
+            let counted = known.clone();
+            let names = sharding.pinset.view(move |view| counted.names(view)).await?;
+            let name_shards = move |mut page: Vec<GlobalPinStatus>| {
+                for status in page.iter_mut().filter(|status| status.pin.options.name.is_empty()) {
+                    if let Some(name) = known.place_of(&status.pin.key()).and_then(|place| names.get(place)) {
+                        status.pin.options.name.clone_from(name);
+                    }
+                }
+                page
+            };
+            let pages: Pages<GlobalPinStatus> = stored.map_ok(name_shards).boxed();
+            Ok::<_, ApiError>(pages)
+        };
+        stream::once(named).try_flatten().boxed()
     }
 
     fn pins(&self, stored: Pages<Pin>, kinds: PinKindFilter) -> Pages<Pin> {
@@ -139,17 +160,10 @@ impl StatusApi for WithRoots {
     }
 
     fn status_all(&self, filter: StatusFilter, scope: Scope) -> Pages<GlobalPinStatus> {
-        let (stored, known) = (self.0.status.status_all(filter, scope), self.0.known_shards());
-        let name_shards = move |mut page: Vec<GlobalPinStatus>| {
-            for pin in page.iter_mut().map(|status| &mut status.pin).filter(|pin| pin.options.name.is_empty())
-            {
-                known.name_of(&pin.key()).unwrap_or_default().clone_into(&mut pin.options.name);
-            }
-            page
-        };
+        let stored = self.0.status.status_all(filter, scope);
         match (self.0.is_used(), self.0.roster.is_follower) {
             (false, _) => stored,
-            (true, true) => stored.map_ok(name_shards).boxed(),
+            (true, true) => self.with_named_shards(stored),
             (true, false) => self.0.with_roots(stored, PinKindFilter::ALL, (filter, scope)),
         }
     }

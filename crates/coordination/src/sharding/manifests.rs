@@ -3,7 +3,11 @@
 use super::Sharding;
 use cluster_core::{
     Cid, PinKey,
-    ports::cluster_api::ApiError,
+    pinset::{self, TrackedState},
+    ports::{
+        cluster_api::ApiError,
+        datastore::{MAX_PAGE, Snapshot, StoreError},
+    },
     shards::{Part, PartKind, Record},
     tables::{Audience, stored},
 };
@@ -27,14 +31,32 @@ pub(crate) struct KnownShards {
     wanted: Vec<(Cid, Arc<str>)>,
     /// Set if one could not be read.
     retry_at: Option<Instant>,
-    names: HashMap<PinKey, Arc<str>>,
+    /// The parts of each of those manifests.
+    parts: Vec<Vec<PinKey>>,
+    /// The place in `wanted` of the newest root that has a part.
+    places: HashMap<PinKey, usize>,
     /// The manifests and interior shards, the newest root's first.
     connecting: Vec<(PinKey, u64)>,
 }
 
 impl KnownShards {
-    pub(super) fn name_of(&self, key: &PinKey) -> Option<&str> {
-        self.names.get(key).map(|name| &**name)
+    /// Returns the name for the shards of each root, which says how many of them this peer holds.
+    pub(super) fn names(&self, view: &dyn Snapshot) -> Result<Vec<String>, StoreError> {
+        let mut names = Vec::new();
+        for ((_, name), parts) in self.wanted.iter().zip(&self.parts) {
+            let mut held = 0;
+            for keys in parts.chunks(MAX_PAGE) {
+                let rows = pinset::read::tracker_rows(view, keys)?;
+                held += rows.iter().flatten().filter(|row| row.state == TrackedState::Pinned).count();
+            }
+            names.push(format!("{name} ({held} of {} here)", parts.len()));
+        }
+        Ok(names)
+    }
+
+    /// Returns which of the [`KnownShards::names`] a shard has.
+    pub(super) fn place_of(&self, key: &PinKey) -> Option<usize> {
+        self.places.get(key).copied()
     }
 
     /// Lists the pins that a share takes before all others, as far as they fit into `bytes`. Without them, no shard can be found.
@@ -92,16 +114,19 @@ impl Sharding {
             return Ok(());
         }
         let mut known = KnownShards::default();
-        for (manifest, name) in &wanted {
+        for (place, (manifest, _)) in wanted.iter().enumerate() {
             let parts = self.read_manifest(manifest).await;
             known.retry_at = known.retry_at.or(parts.is_err().then(|| Instant::now() + RETRY_AFTER));
+            let mut keys = Vec::new();
             for Part { kind, cid, size } in parts.unwrap_or_default() {
                 let key = PinKey::from_cid(&cid);
-                if !known.names.contains_key(&key) {
+                keys.push(key.clone());
+                if !known.places.contains_key(&key) {
                     known.connecting.extend((kind != PartKind::Data).then(|| (key.clone(), size)));
-                    known.names.insert(key, name.clone());
+                    known.places.insert(key, place);
                 }
             }
+            known.parts.push(keys);
         }
         self.local.known.store(Arc::new(KnownShards { wanted, ..known }));
         Ok(())

@@ -1,6 +1,7 @@
 //! A root is one pin wherever pins are counted (reference/shards.md#counts).
 
 use super::Archive;
+use crate::membership::collaborative::{open, volunteer};
 use cluster_e2e::{
     metrics::scrape,
     operator::{PINNING, json},
@@ -88,4 +89,17 @@ fn the_pinning_service_lists_and_removes_the_root() {
     assert_eq!(request("DELETE", &path).status, 202);
     assert_eq!(get("/pins")["count"], 1);
     archive.until_pins(1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_volunteer_sees_how_much_of_a_root_it_holds() {
+    let archive = Archive::empty("crdt", &[Node], &[]).added(1);
+    let total = archive.shards().len();
+    let token = open(archive.peer());
+    let (mut running, follower) = volunteer(&token, 2_000_000);
+    let says_its_share = |list: &str| {
+        let held = list.lines().filter(|line| line.starts_with("pinned")).count();
+        (1..total).contains(&held) && list.contains(&format!("shard of archive ({held} of {total} here)"))
+    };
+    follower.until_listed(&mut running, "it says how many shards it holds", says_its_share).await.unwrap();
 }
