@@ -22,7 +22,7 @@ pub(crate) fn routes() -> Vec<Route> {
         get("/backup", Permission::ADMIN, Refused, get_backup)
             .operation("previewBackup", "Count what this peer would put into a backup")
             .details(
-                "It counts `pins`, `tenants`, `tokens`, `claims` and `names`. `lacks` lists what the \
+                "It counts `pins`, their `shards` if there are any, `tenants`, `tokens`, `claims` and `names`. `lacks` lists what the \
                  peer has outside its store.",
             )
             .json::<BackupPreview>("The counts."),

@@ -216,6 +216,7 @@ mod tests {
             json!(null),
             json!(""),
             json!([]),
+            json!(0),
             json!(vec![0; 32]),
             json!("settle"),
             json!({ "stored": [] }),

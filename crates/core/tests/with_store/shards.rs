@@ -100,7 +100,7 @@ fn roots_are_listed_page_by_page_in_each_order() {
         let state = if number == 4 { State::Removed } else { State::Complete };
         let record = version(number, state, true);
         let mut wish = record.wish_for(Form::Shards, PinOptions::default());
-        wish.first_pinned = Some(UnixNanos::from_millis(UnixMillis(9000 - u64::from(number))));
+        wish.first_pinned = Some(UnixNanos::from_millis(UnixMillis(9000 - 1000 * u64::from(number))));
         write(&store, &if record.is_live() { record.edited(wish, record.worker, CREATED) } else { record });
     }
     let view = store.snapshot().unwrap();

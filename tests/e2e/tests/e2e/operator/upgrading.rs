@@ -55,14 +55,36 @@ fn a_folder_of_0_4_opens_whole_with_raft() {
     open_folder("raft");
 }
 
-#[test]
-fn a_folder_of_0_6_opens_whole_and_its_versions_get_numbers_of_their_own() {
-    let old = Path::new(env!("CARGO_MANIFEST_DIR")).join("../fixtures/stores/format-10/peer");
+fn open_folder_of_0_6(name: &str) -> TestPeer {
+    let old = Path::new(env!("CARGO_MANIFEST_DIR")).join("../fixtures/stores").join(name).join("peer");
     let mut peer = TestPeer::start(Node, &[]).unwrap();
     peer.peer.kill().and_then(|()| peer.peer.set_identity(&owner().unwrap())).unwrap();
     script(&peer, "rm -r peer/store peer/blocks").ok();
     copy_store(&old, peer.peer.base()).unwrap();
     peer.peer.start().unwrap();
+    peer
+}
+
+#[test]
+fn the_sharded_roots_of_0_6_open_whole() {
+    let mut peer = open_folder_of_0_6("format-10-shards");
+    let names = "ctl pin ls --order oldest | cut -d '|' -f 2 | sort | xargs";
+    until_prints(&peer, "", names, "complete expiring splitting");
+    let root = |name: &str| format!("$(ctl pin ls --name {name} | cut -d ' ' -f 1)");
+    script(&peer, "ctl ipfs gc").ok();
+    for name in ["complete", "expiring"] {
+        script(&peer, &format!("seq 6000 | sed 's/^/{name} /' | cmp - <(ipfs cat {})", root(name))).ok();
+    }
+    script(&peer, &format!("ctl pin rm {}", root("complete"))).ok();
+    script(&peer, &format!("ctl pin edit --no-status --expire-in 1s {}", root("expiring"))).ok();
+    until_prints(&peer, "", names, "splitting");
+    until_prints(&peer, "", "service state export | wc -l", "1");
+    peer.peer.stop().and_then(|()| peer.peer.run(&["state", "check"])).unwrap();
+}
+
+#[test]
+fn a_folder_of_0_6_opens_whole_and_its_versions_get_numbers_of_their_own() {
+    let mut peer = open_folder_of_0_6("format-10");
     let versions = "ctl name history blog | while read -r number _ cid _; do echo $number $(ipfs cat $cid); done | xargs";
     until_prints(&peer, "", versions, "5 third 4 second 2 apart 1 first");
     peer.peer.stop().and_then(|()| peer.peer.run(&["state", "check"])).unwrap();

@@ -2,7 +2,7 @@
 //! each other.
 
 use super::Archive;
-use cluster_e2e::operator::{script, until_ok};
+use cluster_e2e::operator::until_ok;
 use cluster_testkit::peer::Holder::Node;
 
 /// A peer soon stops waiting for the other one.
@@ -15,12 +15,10 @@ impl Archive {
         let [one, other] = &mut self.cluster.members[..] else { unreachable!() };
         until_ok(other, &format!("ctl pin ls {root}; ctl health content {root}"));
         other.peer.stop().unwrap();
-        script(one, &format!("ROOT={root}; {first}")).ok();
+        first.lines().for_each(|step| until_ok(one, &format!("ROOT={root}; {step}")));
         one.peer.stop().unwrap();
         other.peer.start().unwrap();
-        for step in second.lines() {
-            until_ok(other, &format!("ROOT={root}; {step}"));
-        }
+        second.lines().for_each(|step| until_ok(other, &format!("ROOT={root}; {step}")));
         one.peer.start().unwrap();
     }
 
@@ -64,7 +62,7 @@ fn an_edit_beats_a_removal_that_has_not_seen_it() {
 fn an_edit_beats_an_expiry_that_has_not_seen_it() {
     let mut archive = Archive::on_two_peers();
     let expire = format!("ctl pin edit --no-status --expire-in 2s $ROOT\n{UNTIL_RELEASED}");
-    archive.run_apart("ctl pin edit --no-status --name kept $ROOT", &expire);
+    archive.run_apart(&expire, "ctl pin edit --no-status --name kept $ROOT");
     archive.until_listed_with("kept | META-PIN.*Exp: ∞");
     archive.assert_readable();
 }
@@ -121,7 +119,7 @@ fn shards_get_the_copies_of_a_name_that_relies_on_them() {
     assert!(archive.cluster.members.iter().all(|member| member.own_blocks(&archive.root).is_ok()));
     archive.until("ctl name history site | grep ' MB'");
 
-    archive.run("ctl name edit --replication 1 site");
+    archive.run("ctl publish --keep 1 site archive/twin");
     archive.until("ctl status $ROOT | grep 'at least 1 cop'");
     archive.assert_readable();
 }
@@ -129,8 +127,7 @@ fn shards_get_the_copies_of_a_name_that_relies_on_them() {
 #[test]
 fn a_root_whose_content_nobody_has_is_not_safe_and_is_exported() {
     let mut archive = Archive::empty("crdt", &[Node], &[]);
-    archive.root = archive.run("ctl add -Qr --no-pin archive");
-    archive.collect();
+    archive.root = "QmZLRFWaz9Kypt2ACNMDzA5uzACDRiCqwdkNSP1UZsu56D".to_owned();
     archive.run("ctl pin add --shard --name awaited --replication 1 --no-status $ROOT");
     archive.script("ctl health content").fails_with("NOT SAFE");
     archive.run("service state export -f pins.json; grep $ROOT pins.json");
