@@ -1,0 +1,90 @@
+//! Reads the records that the job has work for.
+
+use super::{by_id, indexed, of_root, parts::released_parts, wanted};
+use crate::{
+    Cid, Pin, PinKey, UnixMillis,
+    claims::{self, Claim, usage},
+    ports::datastore::{Cursor, Snapshot, StoreError, Tree},
+    shards::{
+        Backlog, Record, State,
+        index::{List, id_in},
+    },
+    tables::stored,
+};
+use std::ops::Bound;
+
+const DELETED_AT_ONCE: usize = 16;
+
+/// Reads the records that are not at rest.
+pub fn backlog(view: &dyn Snapshot) -> Result<Vec<(Record, Backlog)>, StoreError> {
+    let all = indexed(view, Cursor::prefix(Tree::TableIndex, &List::Backlog.prefix(&[])))?;
+    Ok(all.into_iter().map(|(record, value)| (record, Backlog::decode(&value))).collect())
+}
+
+/// Reads why a record is not at rest.
+pub fn backlog_of(view: &dyn Snapshot, id: u64) -> Result<Option<Backlog>, StoreError> {
+    Ok(view.get(Tree::TableIndex, &List::Backlog.entry(&[], id))?.map(|value| Backlog::decode(&value)))
+}
+
+/// Reads the records that have expired, and the first few of those that can no longer be restored.
+pub fn overdue(view: &dyn Snapshot, now: UnixMillis) -> Result<Vec<Record>, StoreError> {
+    let until_now = |list: List| {
+        let end = list.entry(&now.0.to_be_bytes(), u64::MAX);
+        Cursor::range(Tree::TableIndex, Bound::Included(list.prefix(&[])), Bound::Included(end))
+    };
+    let mut all =
+        Vec::from_iter(indexed(view, until_now(List::Expiring))?.into_iter().map(|(record, _)| record));
+    for (entry, _) in until_now(List::Ended).next_page_of(view, DELETED_AT_ONCE)? {
+        all.extend(by_id(view, id_in(&entry))?);
+    }
+    Ok(all)
+}
+
+/// Reads the records that have ended.
+pub fn ended(view: &dyn Snapshot) -> Result<Vec<Record>, StoreError> {
+    let all = indexed(view, Cursor::prefix(Tree::TableIndex, &List::Ended.prefix(&[])))?;
+    Ok(all.into_iter().map(|(record, _)| record).collect())
+}
+
+/// Reads a root that [lacks released claims](lacks_released_claims). Its blocks are garbage until the job has made them again.
+pub fn awaiting_its_shards(view: &dyn Snapshot) -> Result<Option<Cid>, StoreError> {
+    // A follower has all records in its backlog, and no claims.
+    if !stored::has_had_claims(view)? {
+        return Ok(None);
+    }
+    for (record, _) in backlog(view)? {
+        if lacks_released_claims(view, &record)? {
+            return Ok(record.root);
+        }
+    }
+    Ok(None)
+}
+
+/// Returns whether a removal has ended claims that `record` needs, because an edit that it had not seen keeps the root.
+pub fn lacks_released_claims(view: &dyn Snapshot, record: &Record) -> Result<bool, StoreError> {
+    let Some(layout) = record.layout.filter(|_| record.is_live()) else {
+        return Ok(released_whole_form(view, record)?.is_some());
+    };
+    let has_whole_form = wanted(view, record)?.has_whole_form;
+    let claimed = usage::now(view, &record.owner(), 0)?.pins.saturating_sub(has_whole_form.into());
+    Ok(claimed < layout.parts && !released_parts(view, record, UnixMillis(0))?.is_empty())
+}
+
+/// Reads the whole form that was released, although `record` has no shards yet. If a restore has made the record, that form
+/// belongs to an earlier one of the same pin.
+pub fn released_whole_form(view: &dyn Snapshot, record: &Record) -> Result<Option<Pin>, StoreError> {
+    let Some(root) = record.root.as_ref().filter(|_| record.state == State::Splitting).map(PinKey::from_cid)
+    else {
+        return Ok(None);
+    };
+    let mut of_same_pin = of_root(view, &root)?;
+    of_same_pin.retain(|other| {
+        other.id == record.id || (other.first_pinned.is_some() && other.first_pinned == record.first_pinned)
+    });
+    let mut forms = claims::read::on(view, &root, None)?;
+    forms.retain(|claim| of_same_pin.iter().any(|other| other.owner() == claim.owner));
+    if forms.iter().any(Claim::is_live) {
+        return Ok(None);
+    }
+    Ok(forms.into_iter().find(|claim| claim.failure().is_none()).map(|claim| claim.pin))
+}
