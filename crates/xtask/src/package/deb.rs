@@ -77,6 +77,9 @@ fn libraries(work: &Path, root: &Path, platform: Platform) -> Result<String> {
     if platform.is_foreign() {
         tool.env("DEB_HOST_ARCH", platform.debian_architecture())
             .arg(format!("-l/usr/{}/lib", platform.gnu_name()));
+    } else {
+        // Debian's own libraries come first. Those of a compiler outside its packages belong to none.
+        tool.arg(format!("-l/usr/lib/{}", platform.gnu_name()));
     }
     let found = output(tool.arg("-O").args(programs).current_dir(work))?;
     // The tool names the packages of the cross libraries, which the target machine does not have.
