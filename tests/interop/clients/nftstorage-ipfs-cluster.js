@@ -20,7 +20,7 @@ const foo = new File(['foo'], 'foo.txt')
 const cid = 'bafkreibme22gw2h7y2h7tg2fhqotaqjucnbc24deqo72b6mkl2egezxhvy'
 const added = async (promise) => { const { name, cid, size } = await promise; return [name, cid, size] }
 await expect('add', () => added(cluster.add(foo)), ['foo.txt', cid, 3])
-await expect('add a blob', () => added(cluster.add(new Blob(['foo']))), ['undefined', cid, 3])
+await expect('add a blob', () => added(cluster.add(new Blob(['foo']))), ['blob', cid, 3])
 await expect('add with a CID of version 0', () => added(cluster.add(foo, { cidVersion: 0, rawLeaves: false })),
   ['foo.txt', 'QmcJw6x4bQr7oFnVnF6i8SLcJvhXjaxWvj54FYXmZ4Ct6p', 11])
 await expect('add as a stream', () => added(cluster.add(foo, { streamChannels: true })), ['foo.txt', cid, 3])

@@ -1,11 +1,21 @@
 // The compliance suite of the Pinning Service API. Arguments: the URL of the API and a token.
 //
-// Two things differ from running the suite by hand:
+// Three things differ from running the suite by hand:
 // - The suite downloads the API's specification. Here it gets the schemas that it needs from this file.
 // - The suite waits a second before each request. Here a GET or a POST only waits until the second of the last POST is
 //   over. Pins store their creation time in whole seconds, and two pins of one second can make a page end early.
+// - Its schema library calls functions that Node.js no longer has. Here it gets them.
 import dns from 'node:dns'
 import { createRequire } from 'node:module'
+import util from 'node:util'
+
+Object.assign(util, {
+  isArray: Array.isArray,
+  isFunction: (value) => typeof value === 'function',
+  isNumber: (value) => typeof value === 'number',
+  isObject: (value) => value !== null && typeof value === 'object',
+  isUndefined: (value) => value === undefined
+})
 
 // If a later version of the suite downloads the specification in another way, it fails here with a clear error.
 dns.lookup = (name, _, done) => done(new Error(`${name} is not looked up`))

@@ -34,16 +34,23 @@ async fn expired_pins_are_removed_soon_whoever_is_responsible() {
     make_follower(&mut cluster, 2).await;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
     // Two pins must survive: one that never expires, and one whose expiry is postponed.
-    let ends = now + Duration::from_secs(5);
-    let temporary = PinOptions { expire_at: timestamp(ends), ..PinOptions::default() };
-    for number in 0..30 {
-        cluster.pin(0, &made_up_cid(number).unwrap(), &temporary).await.unwrap();
-    }
     let lasting = made_up_cid(30).unwrap();
     cluster.pin(0, &lasting, &PinOptions::default()).await.unwrap();
+    // Each pin gets its own time, since a slow machine may need longer for all of them. The last one is postponed.
+    let mut ends = now;
+    for number in (0..30).rev() {
+        let expiry = Duration::from_secs(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs() + 6);
+        let temporary = PinOptions { expire_at: timestamp(expiry), ..PinOptions::default() };
+        cluster.pin(0, &made_up_cid(number).unwrap(), &temporary).await.unwrap();
+        if number > 0 {
+            ends = expiry;
+        }
+    }
     let longer =
         PinOptions { expire_at: timestamp(now + Duration::from_secs(3600)), ..PinOptions::default() };
     let prolonged = made_up_cid(0).unwrap();
+    let has_arrived = || async { cluster.members[1].client.allocation(&prolonged).await.ok() };
+    cluster_testkit::waiting::until("the second peer has the pin", has_arrived).await;
     cluster.pin(1, &prolonged, &longer).await.unwrap();
     let stay = BTreeSet::from([lasting.to_string(), prolonged.to_string()]);
     cluster
