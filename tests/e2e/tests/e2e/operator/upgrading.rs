@@ -73,10 +73,11 @@ fn the_sharded_roots_of_0_6_open_whole() {
     let root = |name: &str| format!("$(ctl pin ls --name {name} | cut -d ' ' -f 1)");
     script(&peer, "ctl ipfs gc").ok();
     for name in ["complete", "expiring"] {
-        script(&peer, &format!("seq 6000 | sed 's/^/{name} /' | cmp - <(ipfs cat {})", root(name))).ok();
+        script(&peer, &format!("ctl get -o {name} {}", root(name))).ok();
+        script(&peer, &format!("seq 6000 | sed 's/^/{name} /' | cmp - {name}")).ok();
     }
     script(&peer, &format!("ctl pin rm {}", root("complete"))).ok();
-    script(&peer, &format!("ctl pin edit --no-status --expire-in 1s {}", root("expiring"))).ok();
+    script(&peer, &format!("ctl pin edit --no-status --expire-in 3s {}", root("expiring"))).ok();
     until_prints(&peer, "", names, "splitting");
     until_prints(&peer, "", "service state export | wc -l", "1");
     peer.peer.stop().and_then(|()| peer.peer.run(&["state", "check"])).unwrap();
