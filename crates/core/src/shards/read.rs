@@ -6,7 +6,8 @@ mod names;
 mod parts;
 
 pub use due::{
-    awaiting_its_shards, backlog, backlog_of, ended, lacks_released_claims, overdue, released_whole_form,
+    awaiting_its_shards, backlog, backlog_of, ended, lacks_claims_of_a_layout, lacks_released_claims,
+    overdue, released_whole_form,
 };
 pub use listing::{is_hidden, next_shown, roots_after, shown_among};
 pub use names::{NameUse, name_claims, stranded_versions};

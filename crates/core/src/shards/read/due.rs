@@ -60,14 +60,29 @@ pub fn awaiting_its_shards(view: &dyn Snapshot) -> Result<Option<Cid>, StoreErro
     Ok(None)
 }
 
-/// Returns whether a removal has ended claims that `record` needs, because an edit that it had not seen keeps the root.
-pub fn lacks_released_claims(view: &dyn Snapshot, record: &Record) -> Result<bool, StoreError> {
-    let Some(layout) = record.layout.filter(|_| record.is_live()) else {
-        return Ok(released_whole_form(view, record)?.is_some());
-    };
+/// Returns whether a live record has fewer claims than shards.
+pub fn lacks_claims_of_a_layout(view: &dyn Snapshot) -> Result<bool, StoreError> {
+    for (record, _) in backlog(view)? {
+        if record.is_live() && lacks_claims(view, &record)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+fn lacks_claims(view: &dyn Snapshot, record: &Record) -> Result<bool, StoreError> {
     let has_whole_form = wanted(view, record)?.has_whole_form;
     let claimed = usage::now(view, &record.owner(), 0)?.pins.saturating_sub(has_whole_form.into());
-    Ok(claimed < layout.parts && !released_parts(view, record, UnixMillis(0))?.is_empty())
+    Ok(record.layout.is_some_and(|layout| claimed < layout.parts))
+}
+
+/// Returns whether a removal has ended claims that `record` needs, because an edit that it had not seen keeps the root.
+pub fn lacks_released_claims(view: &dyn Snapshot, record: &Record) -> Result<bool, StoreError> {
+    if record.layout.is_none() {
+        return Ok(released_whole_form(view, record)?.is_some());
+    }
+    let is_needed = record.is_live();
+    Ok(is_needed && lacks_claims(view, record)? && !released_parts(view, record, UnixMillis(0))?.is_empty())
 }
 
 /// Reads the whole form that was released, although `record` has no shards yet. If a restore has made the record, that form

@@ -4,16 +4,18 @@ use super::{
     super::{operation, unless_outdated},
     ClaimReconciler, Found, PAGE, SECOND,
 };
-use crate::pins::service::CHANGED_AT_ONCE;
+use crate::{pins::service::CHANGED_AT_ONCE, sync::status::Changes};
 use cluster_core::{
+    PeerId,
     capability::Capability,
-    claims::{Action, Mismatch, read},
+    claims::{Action, Claim, Mismatch, read},
     clocks::expiry_time,
     pinset::removed,
     ports::{
         cluster_api::ApiError,
         consensus::{Operation, Precondition},
     },
+    shards,
 };
 use cluster_runtime::{delay_after, now, round};
 use futures_util::{StreamExt, stream};
@@ -37,10 +39,16 @@ impl ClaimReconciler {
                     // fetched, and a pin is changed only if it is still the same.
                     wants_sync |= found.iter().any(|found| found.mismatch().is_some());
                     let is_synced = wants_sync && self.sync(&mut waits_since).await;
+                    let frees_shards = !is_synced
+                        && found.iter().any(|found| self.is_unused_shard(found))
+                        && self.sync_with_running().await;
                     // A successor can take days, and each look at it costs calls.
                     pause += Duration::from_millis(found.iter().flat_map(Found::replaced).count() as u64);
                     let outcomes = stream::iter(found)
-                        .map(|found| self.reconcile_one(found, is_synced))
+                        .map(|found| {
+                            let has_enough = is_synced || (frees_shards && self.is_unused_shard(&found));
+                            self.reconcile_one(found, has_enough)
+                        })
                         .buffer_unordered(CHANGED_AT_ONCE);
                     wants_sync = false;
                     for outcome in outcomes.collect::<Vec<_>>().await {
@@ -110,6 +118,31 @@ impl ClaimReconciler {
             return true;
         }
         self.sync_status.has_waited_enough(*waits_since.get_or_insert_with(Instant::now))
+    }
+
+    /// Returns whether only ended claims of sharded roots have wanted a pin. It goes like an unpinned whole pin, without the
+    /// writers that are off: a claim that one of them has made meanwhile is a version of the pin that outlives the removal.
+    ///
+    /// A removal does cover a version that has arrived without its row. But a root is complete only once its holders have been
+    /// reached, and a writer keeps what a claim wants. Followers and Go peers know no claims, so their shards wait.
+    fn is_unused_shard(&self, found: &Found) -> bool {
+        let is_released = |claim: &Claim| !claim.is_live() && claim.owner.shard_record().is_some();
+        let knows_claims = |peer: &PeerId| self.roster.is_writer(peer) && !self.roster.is_foreign(peer);
+        !found.hides_operators_pin
+            && found.claims.iter().all(is_released)
+            && found
+                .pin
+                .as_ref()
+                .is_some_and(|(pin, _)| pin.is_claimed && pin.allocations.iter().all(knows_claims))
+    }
+
+    /// Fetches the changes and rows of the running writers. Returns whether that has worked, this peer is not behind, and no
+    /// record shows that claims are missing here. Records are not sealed, so they arrive even if the claims do not.
+    async fn sync_with_running(&self) -> bool {
+        let has_rows = self.sync_status.catch_up(Changes::All).await.is_ok()
+            && self.tables.sync_rows().await.is_ok()
+            && self.tables.sync_public_rows().await;
+        has_rows && self.pinset.view(shards::read::lacks_claims_of_a_layout).await.is_ok_and(|lacks| !lacks)
     }
 
     /// Queues the claims that have expired, and deletes those that have ended long ago.

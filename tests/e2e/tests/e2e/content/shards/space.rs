@@ -2,7 +2,8 @@
 
 use super::Archive;
 use cluster_client::api_types::Shard;
-use cluster_testkit::peer::Holder::Node;
+use cluster_e2e::operator::{script, until_ok};
+use cluster_testkit::{cluster::WATCHFUL, peer::Holder::Node};
 
 #[test]
 fn a_small_upload_needs_no_room_for_a_full_shard() {
@@ -63,4 +64,43 @@ fn a_repeated_stream_keeps_no_space() {
 #[test]
 fn a_repeated_stream_keeps_no_space_on_every_peer_with_raft() {
     a_stream_that_was_added_twice_keeps_no_space("raft", -1);
+}
+
+#[test]
+fn a_removed_root_frees_its_space_while_a_writer_is_off() {
+    let mut archive = Archive::empty("crdt", &[Node; 3], &WATCHFUL).added(2);
+    let shards = archive.shards();
+    archive.cluster.members[2].peer.stop().unwrap();
+    archive.run("ctl pin rm $ROOT");
+    until_freed(&archive, &shards);
+    archive.cluster.members[2].peer.start().unwrap();
+    until_freed(&archive, &shards);
+}
+
+#[test]
+fn a_version_that_a_cut_off_writer_adds_keeps_the_shards_of_a_removed_root() {
+    let mut archive = Archive::empty("crdt", &[Node; 2], &WATCHFUL);
+    let add = "ctl add -Q --shard --shard-size 1200KB";
+    archive.root = archive.run(&format!("cat archive/film | {add} --replication 2 --wait -"));
+    let old = archive.shards();
+    let film = archive.peer().path("archive/film");
+    let has_all = format!("test $(service state export | wc -l) = {}", old.len());
+    until_ok(&archive.cluster.members[1], &has_all);
+    archive.cluster.members[1].peer.stop().unwrap();
+    archive.run("ctl pin rm $ROOT; echo more >>archive/film");
+    until_freed(&archive, &old);
+
+    let [remover, adder] = &mut archive.cluster.members[..] else { unreachable!() };
+    remover.peer.stop().unwrap();
+    adder.peer.start().unwrap();
+    until_ok(adder, &format!("cat {} | {add} --replication 1 - >root", film.display()));
+    let root = script(adder, "cat root").ok();
+    remover.peer.start().unwrap();
+    archive.root = root;
+    archive.until("test \"$(ctl pin ls | cut -d ' ' -f 1)\" = $ROOT; ctl health content $ROOT");
+    let new = archive.shards();
+    assert!(new.iter().any(|shard| old.iter().any(|earlier| earlier.cid == shard.cid)), "{old:?} {new:?}");
+    archive.until_pins(new.len());
+    archive.collect();
+    archive.run("ctl get -o got $ROOT; cmp archive/film got");
 }
