@@ -21,6 +21,7 @@ mod rooms;
 mod settle;
 mod status;
 mod survey;
+mod tenants;
 mod upload;
 mod whole_form;
 
@@ -124,6 +125,12 @@ impl Sharding {
 
     async fn shown(&self, root: PinKey) -> Result<Option<Record>, ApiError> {
         self.pinset.view(move |view| read::shown(view, &root)).await
+    }
+
+    /// Reads the record that stands for the operator's pin of `root`. While it is joining, the whole pin does.
+    async fn operators_root(&self, root: PinKey) -> Result<Option<Record>, ApiError> {
+        let record = self.pinset.view(move |view| read::of_operator(view, &root)).await?;
+        Ok(record.filter(|record| record.state != State::Joining))
     }
 
     pub(crate) async fn wanted(&self, record: &Record) -> Result<Wanted, ApiError> {

@@ -31,10 +31,12 @@ pub enum Capability {
     TenantMerge,
     /// Removes a shard or a cluster DAG of Go IPFS Cluster by force when it applies Raft's log.
     GoShards,
+    /// Derives pins from the [sharded claims](crate::claims::Claim::is_sharded) of tenants, and with the labels of manifests.
+    ShardClaims,
 }
 
 /// The names in a ping. They never change.
-const NAMES: [(Capability, &str); 14] = [
+const NAMES: [(Capability, &str); 15] = [
     (Capability::Facts, "facts"),
     (Capability::TableSync, "table-sync"),
     (Capability::Claims, "claims"),
@@ -49,6 +51,7 @@ const NAMES: [(Capability, &str); 14] = [
     (Capability::Lineage, "lineage"),
     (Capability::TenantMerge, "tenant-merge"),
     (Capability::GoShards, "go-shards"),
+    (Capability::ShardClaims, "shard-claims"),
 ];
 
 /// A set of capabilities.

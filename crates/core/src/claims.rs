@@ -20,6 +20,7 @@ pub mod usage;
 pub use change::{Action, Admission, ClaimChange, Rules};
 pub(crate) use claim::merge;
 pub use claim::{Claim, ClaimId, End};
+pub(crate) use deciding::nobody;
 pub use deriving::{Mismatch, mismatch};
 pub use index::note_hidden_pin;
 pub use label::{BadLabel, Label};

@@ -1,6 +1,7 @@
 //! Shows a tenant's claims as pins, statuses and events. Nothing in them comes from another owner's claim on the same CID.
 
 use crate::{
+    Sharding,
     pinset_reader::{
         PinsetReader,
         pages::{self, PAGE, read_store},
@@ -37,6 +38,7 @@ pub(crate) struct TenantPins {
     pub(crate) tenant: Tenant,
     pub(crate) pinset: Arc<PinsetReader>,
     pub(crate) status: Arc<ClusterStatus>,
+    pub(crate) sharding: Arc<Sharding>,
 }
 
 impl TenantPins {
@@ -78,7 +80,11 @@ impl TenantPins {
     }
 
     async fn derived(&self, claims: &[Claim]) -> Result<HashMap<PinKey, Pin>, ApiError> {
-        let keys = claims.iter().filter(|claim| claim.is_live()).map(|claim| claim.pin.key()).collect();
+        let keys = claims
+            .iter()
+            .filter(|claim| claim.is_live() && !claim.is_sharded())
+            .map(|claim| claim.pin.key())
+            .collect();
         Ok(self.pinset.pins_of(keys).await?.into_iter().map(|(pin, _)| (pin.key(), pin)).collect())
     }
 
@@ -104,7 +110,15 @@ impl TenantPins {
         let found = FoundPins { pins: self.derived(&claims).await?.into_values().collect(), next: None };
         let real = self.status.statuses_of_found(found, StatusFilter::ALL, scope).await?.statuses;
         let real: HashMap<_, _> = real.into_iter().map(|status| (status.pin.cid, status)).collect();
-        Ok(claims.into_iter().map(|claim| self.as_seen(real.get(&claim.pin.cid).cloned(), claim)).collect())
+        let mut seen = Vec::new();
+        for claim in claims {
+            let real = match claim.is_live() && claim.is_sharded() {
+                true => Box::pin(self.sharding.status_for(&claim, scope)).await?,
+                false => real.get(&claim.pin.cid).cloned(),
+            };
+            seen.push(self.as_seen(real, claim));
+        }
+        Ok(seen)
     }
 
     /// Returns the status of a CID. If the tenant has pinned it, `real` asks the peers.
@@ -127,7 +141,12 @@ impl TenantPins {
                 peers: peers.into_iter().map(unpinned).collect(),
             });
         };
-        Ok(self.as_seen(if claim.is_live() { Some(real.await?) } else { None }, claim))
+        let real = match claim.is_live() {
+            true if claim.is_sharded() => Box::pin(self.sharding.status_for(&claim, scope)).await?,
+            true => Some(real.await?),
+            false => None,
+        };
+        Ok(self.as_seen(real, claim))
     }
 
     fn as_seen(&self, real: Option<GlobalPinStatus>, claim: Claim) -> GlobalPinStatus {
@@ -158,9 +177,14 @@ impl TenantPins {
             .takedowns
             .has(&claim.pin.cid)
             .then_some("the operator has taken this content down");
-        let pin = self.with_holders(Some(&real.pin), claim.pin);
+        // Each holder of a root has only some of its shards.
+        let pin = match &real.shards {
+            Some(_) => Pin { allocations: real.pin.allocations.clone(), ..claim.pin },
+            None => self.with_holders(Some(&real.pin), claim.pin),
+        };
+        let is_sharded = real.shards.is_some();
         let seen = |on_peer: PinStatusOnPeer| match on_peer.status {
-            _ if pin.is_remote_for(&on_peer.peer) => {
+            _ if pin.is_remote_for(&on_peer.peer) && !is_sharded => {
                 PinStatusOnPeer { status: TrackerStatus::Remote, ..self.status.template(on_peer.peer) }
             }
             status => PinStatusOnPeer {
@@ -172,7 +196,7 @@ impl TenantPins {
                 timestamp: on_peer.timestamp.max(requested),
                 verified: on_peer.verified.filter(|at| *at >= requested),
                 attempt_count: if status == TrackerStatus::Pinned { 1 } else { on_peer.attempt_count },
-                size: claim.size.unwrap_or(0),
+                size: if is_sharded { on_peer.size } else { claim.size.unwrap_or(0) },
                 activity: self.activity_as_seen(&on_peer, requested),
                 error: takedown
                     .or_else(|| is_awaited.then(|| self.why_waiting(&on_peer))?)
@@ -180,7 +204,12 @@ impl TenantPins {
                 ..on_peer
             },
         };
-        GlobalPinStatus { peers: real.peers.into_iter().map(seen).collect(), pin, created, shards: None }
+        GlobalPinStatus {
+            peers: real.peers.into_iter().map(seen).collect(),
+            pin,
+            created,
+            shards: real.shards,
+        }
     }
 
     /// Leaves out the operator's gateways, and what happened for other owners before the claim was `created`.

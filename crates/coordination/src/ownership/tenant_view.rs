@@ -74,9 +74,10 @@ impl PinsetApi for TenantView {
 
     fn allocations(&self, filter: PinKindFilter) -> Pages<Pin> {
         let own = self.own.clone();
-        let pins = move |claims| {
+        let pins = move |mut claims: Vec<Claim>| {
             let own = own.clone();
-            async move { own.pins(if filter.matches(PinKind::Data) { claims } else { Vec::new() }).await }
+            claims.retain(|claim| filter.matches(claim.pin.kind));
+            async move { own.pins(claims).await }
         };
         self.own.all().and_then(pins).boxed()
     }

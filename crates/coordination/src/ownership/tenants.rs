@@ -98,7 +98,8 @@ impl TenantApi for TenantService {
             return Err(ApiError::TooManyRequests { limit });
         }
         let (pinset, status) = (self.pinset.clone(), self.claims.status.clone());
-        let own = TenantPins { owner: owner.clone(), tenant, pinset, status };
+        let own =
+            TenantPins { owner: owner.clone(), tenant, pinset, status, sharding: self.sharding.clone() };
         Ok(TenantView { claims: self.claims.clone(), own }.of(whole))
     }
 

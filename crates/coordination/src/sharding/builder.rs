@@ -1,9 +1,10 @@
 //! Stores new shards on their holders, and claims them.
 
-use super::{Sharding, rooms::Rooms};
+use super::{Sharding, impossible, rooms::Rooms};
 use crate::delivery::{Delivery, Destinations, spare_copies::SpareCopies};
 use cluster_core::{
     Cid, PeerId, PinKey,
+    claims::usage,
     ports::{
         cluster_api::ApiError,
         content::{ContentBlock, UploadMessage},
@@ -25,11 +26,16 @@ const FINISHING_LISTS: usize = 16;
 /// After this time, an upload asks the peers for their space again: others use it too.
 const MEASURE_EVERY: Duration = Duration::from_secs(30);
 
+/// What the error says if the shards of a tenant exceed [`Builder::quota_room`].
+pub(super) const OVER_QUOTA: &str = "admit a shard";
+
 /// The new shards of one record. Dropping it stops those that are on their way.
 pub(super) struct Builder {
     pub(super) sharding: Arc<Sharding>,
     pub(super) record: Record,
     pub(super) rooms: Rooms,
+    /// How many more bytes the new shards may state, if a quota bounds them.
+    pub(super) quota_room: Option<u64>,
     /// `None` once room is taken for blocks that the holders are yet to fetch, and so do not report.
     measured: Option<Instant>,
     finishing: JoinSet<Result<Part, ApiError>>,
@@ -57,7 +63,7 @@ impl OpenShard {
 impl Builder {
     pub(super) fn new(sharding: Arc<Sharding>, record: Record, rooms: Rooms) -> Self {
         let (measured, finishing, stored) = (Some(Instant::now()), JoinSet::new(), Vec::new());
-        Self { sharding, record, rooms, measured, finishing, stored }
+        Self { sharding, record, rooms, quota_room: None, measured, finishing, stored }
     }
 
     /// Begins a shard of `size` bytes. Unless it `has_blocks`, only its list is sent, and the holders fetch the rest.
@@ -146,6 +152,10 @@ impl Builder {
         (kind, root, size): (PartKind, Block, u64),
         replaces: Option<Cid>,
     ) -> Result<Part, ApiError> {
+        if let Some(room) = &mut self.quota_room {
+            let Some(rest) = room.checked_sub(size) else { return impossible(OVER_QUOTA, usage::NO_ROOM) };
+            *room = rest;
+        }
         let cid = root.cid;
         let part = Part { kind, cid: shorten(&cid).ok_or_else(|| malformed("a CID is too long"))?, size };
         shard.send(root).await?;

@@ -6,7 +6,7 @@ use cluster_core::{
     capability::Capability,
     claims::{self, Owner, usage},
     ports::datastore::{Snapshot, StoreError},
-    shards::{Backlog, Facts, Record, State, Step, read},
+    shards::{Backlog, Facts, Record, State, Step, exports, read},
 };
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -29,6 +29,10 @@ impl Sharding {
         workers.retain(|peer| {
             self.roster.is_writer(peer) && self.roster.has(peer, Capability::Shards) == Some(true)
         });
+        let writers = self.roster.running().into_iter().chain(self.roster.members());
+        let has_labels = !writers
+            .filter(|peer| self.roster.is_writer(peer))
+            .any(|peer| self.roster.has(&peer, Capability::ShardClaims) == Some(false));
         let is_own =
             |it: &Record| it.worker == self.roster.local || (is_first && !workers.contains(&it.worker));
         // A worker whose clock is wrong expires nothing.
@@ -40,11 +44,15 @@ impl Sharding {
         };
 
         let overdue = read::overdue(view, time)?.into_iter().map(|record| (record, None));
-        let differing = self.compare_next(view, is_own)?.map(|record| (record, Some(Backlog::Claims)));
+        let differing =
+            self.compare_next(view, is_own, has_labels)?.map(|record| (record, Some(Backlog::Claims)));
         let backlog = read::backlog(view)?.into_iter().map(|(record, backlog)| (record, Some(backlog)));
         let mut records = BTreeMap::new();
         for (record, backlog) in overdue.chain(backlog).chain(differing) {
-            records.insert(record.id, (record, backlog));
+            // A comparison says nothing about a record that is to end.
+            if records.get(&record.id).is_none_or(|(_, noted)| *noted != Some(Backlog::Unwanted)) {
+                records.insert(record.id, (record, backlog));
+            }
         }
         // An earlier version stays until its successor has claimed the shards that they share.
         let mut bases = Vec::new();
@@ -74,7 +82,9 @@ impl Sharding {
                 lacks_released_claims: read::lacks_released_claims(view, &record)?,
                 active: newest
                     .map_or(record.changed, |claim| claim.pin.created_at().millis().max(record.changed)),
-                strands_a_name: !read::stranded_versions(view, &record)?.is_empty(),
+                strands_claims: !read::stranded_versions(view, &record)?.is_empty()
+                    || read::strands_tenants(view, &record)?,
+                has_lost_a_tenant: read::has_lost_a_tenant(view, &record)?,
                 patience: UPLOAD_PATIENCE,
             };
             let is_awaited =
@@ -88,11 +98,12 @@ impl Sharding {
 
     /// Compares the next page of claims with their settled record, and returns that if their factors differ. Records and claims
     /// merge separately: the claims of a concurrent edit can win although the edit loses, and unsent ones are lost with their peer.
-    /// Also returns it if a whole pin of the root has arrived since.
+    /// Also returns it if a whole pin of the root has arrived since, or if its manifest lacks the label, as those of 0.6.0 do.
     fn compare_next(
         &self,
         view: &dyn Snapshot,
         is_own: impl Fn(&Record) -> bool,
+        has_labels: bool,
     ) -> Result<Option<Record>, StoreError> {
         let (last_id, position) = self.local.compared.lock().clone();
         let Some(record) = read::after(view, last_id)? else {
@@ -109,7 +120,8 @@ impl Sharding {
         let has_other_factors = page.iter().any(|claim| {
             claim.is_live() && Some(claim.pin.cid) != record.root && claim.pin.options.replication != factors
         });
-        let differs = has_other_factors || has_late_pin(view, &record)?;
+        let differs =
+            has_other_factors || has_late_pin(view, &record)? || (has_labels && lacks_label(view, &record)?);
         *self.local.compared.lock() = match next {
             // The step stays due until the page is right.
             _ if differs => (last_id, position),
@@ -122,8 +134,16 @@ impl Sharding {
 
 /// Returns whether `record` keeps its root, and the operator has a whole pin of that too.
 fn has_late_pin(view: &dyn Snapshot, record: &Record) -> Result<bool, StoreError> {
-    let Some(root) = record.root.as_ref().map(PinKey::from_cid) else { return Ok(false) };
+    let Some(root) = record.root.as_ref().filter(|_| !record.is_for_tenants).map(PinKey::from_cid) else {
+        return Ok(false);
+    };
     let whole = claims::read::own_pin(view, &root, &Owner::Operator)?;
     Ok(whole.is_some_and(|(pin, _)| pin.kind == PinKind::Data)
         && read::current(view, &root)?.is_some_and(|current| current.id == record.id))
+}
+
+fn lacks_label(view: &dyn Snapshot, record: &Record) -> Result<bool, StoreError> {
+    let Some(layout) = record.layout else { return Ok(false) };
+    let claims = claims::read::on(view, &PinKey::from_cid(&layout.manifest), Some(&record.owner()))?;
+    Ok(claims.iter().any(|claim| claim.is_live() && claim.pin.options.metadata != exports::label(record)))
 }

@@ -1,6 +1,10 @@
 //! The job that finishes what a change of a record has begun. Its worker does that, or else the first writer.
 
-use super::{Sharding, builder::Builder, due::Due};
+use super::{
+    Sharding,
+    builder::{Builder, OVER_QUOTA},
+    due::Due,
+};
 use cluster_core::{
     Backoff, ErrorChain, PinKey, UnixMillis,
     capability::Capability,
@@ -129,12 +133,14 @@ impl Sharding {
             }
             match step {
                 Step::Interrupt if self.local.in_requests.lock().contains(&record.id) => Ok(()),
-                Step::Interrupt if self.parts(&record).await?.is_empty() => {
+                // No quota counts the shards of an upload, so a tenant's become garbage, like the blocks of a whole one.
+                Step::Interrupt if record.is_for_tenants || self.parts(&record).await?.is_empty() => {
                     self.advance(&record, State::Abandoned).await
                 }
                 Step::Interrupt => self.advance(&record, State::Interrupted).await,
                 Step::Abandon => self.advance(&record, State::Abandoned).await,
                 Step::Expire => self.expire(&record).await,
+                Step::Retire => Box::pin(self.retire(&record)).await,
                 Step::Reclaim => Box::pin(self.reclaim(&record)).await,
                 Step::Split => Box::pin(self.split(record)).await,
                 Step::Settle => Box::pin(self.settle(&record)).await,
@@ -173,7 +179,11 @@ impl Sharding {
         let factors = self.wanted(&record).await?.factors;
         let mut builder =
             Builder::new(self.clone(), record.with_factors(factors), self.measure_rooms().await);
+        builder.quota_room = self.quota_room(&record).await?;
         let outcome = builder.complete(root, earlier).await.map(|completed| completed.layout);
+        if matches!(outcome, Err(ApiError::Impossible { what: OVER_QUOTA, .. })) {
+            return self.fail_for_quota(PinKey::from_cid(&root)).await;
+        }
         let note = |newest: Record| match &outcome {
             _ if newest.state != State::Splitting => None,
             Ok(layout) => {

@@ -24,17 +24,24 @@ impl Sharding {
     /// Pins the root of an upload without shards. Returns what an earlier pin has kept; `None` if there was none.
     pub(crate) async fn pin_whole_upload(
         self: &Arc<Self>,
-        mut root: UploadedRoot,
+        root: UploadedRoot,
     ) -> Result<Option<Kept>, ApiError> {
-        if root.by.tenant.is_some() && self.claims.asks_for_less(&root) {
-            root.may_miss_a_pin = self.is_out_of_touch().await;
+        if let Some(owner) = root.by.tenant.clone() {
+            if self.is_used()
+                && let Some((own, _)) = self.pinset.requested_by(owner, root.asked.key()).await?
+                && own.kind == PinKind::Meta
+                && let Some(record) = self.current(root.asked.key()).await?
+            {
+                self.check_has_shards(&record).await?;
+            }
+            return self.pin_tenants_upload(root).await;
         }
-        if root.by.tenant.is_some() || !self.is_used() {
+        if !self.is_used() {
             return self.claims.pin_upload(&root).await;
         }
         self.catch_up().await?;
         let mut rechecks = 0;
-        while let Some(record) = self.shown(root.asked.key()).await? {
+        while let Some(record) = self.operators_root(root.asked.key()).await? {
             match self.strengthen(&record, &root).await {
                 Err(ApiError::Submit(SubmitError::Rejected(Rejection::PreconditionFailed)))
                     if rechecks < RECHECKS =>
@@ -43,6 +50,13 @@ impl Sharding {
                 }
                 outcome => return outcome.map(Some),
             }
+        }
+        self.claims.pin_upload(&root).await
+    }
+
+    pub(super) async fn pin_tenants_upload(&self, mut root: UploadedRoot) -> Result<Option<Kept>, ApiError> {
+        if self.claims.asks_for_less(&root) {
+            root.may_miss_a_pin = self.is_out_of_touch().await;
         }
         self.claims.pin_upload(&root).await
     }
@@ -63,7 +77,7 @@ impl Sharding {
     /// Returns whether `root` has its shards, and no whole pin that would take the blocks of an upload.
     pub(crate) async fn is_only_in_shards(&self, root: &Cid) -> Result<bool, ApiError> {
         let key = PinKey::from_cid(root);
-        let has_shards = self.shown(key.clone()).await?.is_some_and(|record| record.layout.is_some());
+        let has_shards = self.current(key.clone()).await?.is_some_and(|record| record.layout.is_some());
         Ok(has_shards && self.pinset.pin_of(key).await?.is_none_or(|(pin, _)| pin.depth == PinDepth::DIRECT))
     }
 
@@ -78,19 +92,24 @@ impl Sharding {
         let (pin, kept) = self.claims.after_upload(&before, root)?;
         self.roster.takedowns.check(&pin.cid)?;
         self.check_change(&root.by, Some(&before), &pin)?;
-        // A successful upload promises that the content is stored.
-        if self.lacks_a_shard(record).await? {
-            let cause = format!(
-                "{} is pinned in shards, and no running peer has some of them: add it with shard, which replaces those",
-                pin.cid
-            );
-            return impossible("add the content", cause);
-        }
+        self.check_has_shards(record).await?;
         if pin.options != before.options {
             self.edit(record, Form::Shards, self.check_options(pin.options.clone(), None)?).await?;
         }
         self.claims.pin_service.audit.record_pin(&root.by, "add", &pin);
         Ok(kept)
+    }
+
+    /// A successful upload promises that the content is stored.
+    async fn check_has_shards(self: &Arc<Self>, record: &Record) -> Result<(), ApiError> {
+        if !self.lacks_a_shard(record).await? {
+            return Ok(());
+        }
+        let root = record.root.unwrap_or_default();
+        let cause = format!(
+            "{root} is pinned in shards, and no running peer has some of them: add it with shard, which replaces those"
+        );
+        impossible("add the content", cause)
     }
 
     /// A root that is still being split lacks none: its job finds the uploaded blocks.

@@ -97,7 +97,7 @@ type ReadPage<'a, T> = dyn Fn(Option<Vec<u8>>, usize) -> Answer<'a, Page<T>> + S
 /// Picks the records that stand for the operator's pins.
 pub(crate) fn shown_roots(records: &[Record]) -> BTreeMap<PinKey, &Record> {
     let mut live = Vec::from_iter(records.iter().filter(|record| record.is_live()));
-    live.sort_by_key(|record| (record.created, record.id));
+    live.sort_by_key(|record| record.rank());
     let mut roots =
         BTreeMap::from_iter(live.into_iter().filter_map(|it| Some((PinKey::from_cid(&it.root?), it))));
     roots.retain(|_, record| record.state != State::Joining);

@@ -1,4 +1,4 @@
-//! Pins and unpins of the operator that are about a sharded root, or change the form of a pin.
+//! Pins and unpins that are about a sharded root, or change the form of a pin.
 
 use super::{InRequest, Sharding, impossible, rooms::Rooms};
 use crate::ownership::claims::{UploadedRoot, unless_outdated};
@@ -20,9 +20,6 @@ use cluster_runtime::{now, random};
 use futures_util::{StreamExt, TryStreamExt};
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-pub(super) const NOT_FOR_TENANTS: &str =
-    "only the operator can shard content: leave out shard, or ask the operator";
-
 /// The most bytes of a root's options. Every peer gets them with each step of the job.
 const MAX_OPTIONS: usize = 64 << 10;
 
@@ -38,9 +35,10 @@ pub(crate) struct PinsWithRoots {
 
 impl PinApi for PinsWithRoots {
     fn pin(&self, request: PinRequest) -> Answer<'_, (Pin, Etag)> {
-        match self.concerns(&request.by) {
-            true => Box::pin(self.pin_in(request, None)),
-            false => self.whole.pin(request),
+        match request.by.tenant.clone() {
+            Some(owner) => Box::pin(self.pin_for_tenant(owner, request, None)),
+            None if self.sharding.is_used() => Box::pin(self.pin_in(request, None)),
+            None => self.whole.pin(request),
         }
     }
 
@@ -90,13 +88,10 @@ impl PinApi for PinsWithRoots {
 
 impl ShardApi for PinsWithRoots {
     fn pin_as(&self, request: PinRequest, is_sharded: bool) -> Answer<'_, (Pin, Etag)> {
-        Box::pin(async move {
-            match (request.by.tenant.is_some(), is_sharded) {
-                (true, true) => Err(ApiError::NotForTenant(NOT_FOR_TENANTS.to_owned())),
-                (true, false) => self.whole.pin(request).await,
-                (false, _) => self.pin_in(request, Some(is_sharded)).await,
-            }
-        })
+        match request.by.tenant.clone() {
+            Some(owner) => Box::pin(self.pin_for_tenant(owner, request, Some(is_sharded))),
+            None => Box::pin(self.pin_in(request, Some(is_sharded))),
+        }
     }
 
     fn parts(&self, root: PinKey) -> Answer<'_, Pages<PartCopies>> {
@@ -110,7 +105,7 @@ impl ShardApi for PinsWithRoots {
 }
 
 /// A conversion changes only the form, and what the request gives.
-fn inherit(asked: &mut PinOptions, old: &PinOptions) {
+pub(super) fn inherit(asked: &mut PinOptions, old: &PinOptions) {
     asked.replication = asked.replication.or(old.replication);
     asked.expire_at = asked.expire_at.or(old.expire_at);
     if asked.name.is_empty() {
@@ -119,6 +114,13 @@ fn inherit(asked: &mut PinOptions, old: &PinOptions) {
     if asked.metadata.is_empty() {
         asked.metadata.clone_from(&old.metadata);
     }
+}
+
+pub(super) fn check_recursive(pin: &Pin) -> Result<(), ApiError> {
+    if pin.depth == PinDepth::RECURSIVE {
+        return Ok(());
+    }
+    impossible("pin it", "a direct pin is one block, and has no shards: leave out the mode, or shard")
 }
 
 impl PinsWithRoots {
@@ -134,10 +136,10 @@ impl PinsWithRoots {
     ) -> Result<(Pin, Etag), ApiError> {
         let (sharding, key) = (&self.sharding, request.pin.key());
         sharding.catch_up().await?;
-        let current = sharding.current(key.clone()).await?;
+        let current = sharding.current(key.clone()).await?.filter(|record| !record.is_for_tenants);
         let shown = current.clone().filter(|record| record.state != State::Joining);
         let base = match request.pin.options.pin_update.filter(|from| *from != request.pin.cid) {
-            Some(from) => sharding.shown(PinKey::from_cid(&from)).await?,
+            Some(from) => sharding.operators_root(PinKey::from_cid(&from)).await?,
             None => None,
         };
         if let Some(base) = &base {
@@ -156,12 +158,8 @@ impl PinsWithRoots {
         check_precondition(&request.precondition, before.as_ref().map(|(_, etag)| *etag))
             .map_err(rejected)?;
         let PinRequest { mut pin, expires_in, precondition, by, .. } = request;
-        if pin.depth != PinDepth::RECURSIVE {
-            return impossible(
-                "pin it",
-                "a direct pin is one block, and has no shards: leave out the mode, or shard",
-            );
-        } else if !matches!(precondition, Precondition::IfMatch(_)) {
+        check_recursive(&pin)?;
+        if !matches!(precondition, Precondition::IfMatch(_)) {
             sharding.roster.takedowns.check(&pin.cid)?;
         }
         if let Some((old, _)) =
@@ -215,7 +213,7 @@ impl Sharding {
 
     /// Reads the operator's pin of a CID, in either form.
     pub(super) async fn own_pin(&self, key: PinKey) -> Result<Option<(Pin, Etag)>, ApiError> {
-        match self.shown(key.clone()).await? {
+        match self.operators_root(key.clone()).await? {
             Some(record) => Ok(record.to_pin().map(|pin| (pin, record.etag()))),
             None => self.pinset.requested_by(Owner::Operator, key).await,
         }
@@ -307,7 +305,7 @@ impl Sharding {
     }
 
     /// Chooses peers that have room for all of a root, and prefers those that have most of it.
-    async fn holders_for_whole(
+    pub(super) async fn holders_for_whole(
         self: &Arc<Self>,
         record: &Record,
         options: &PinOptions,
@@ -320,6 +318,13 @@ impl Sharding {
                 (peers.len(), 0)
             }
         };
+        if peers.len() < min {
+            return Err(rejected(Rejection::NotEnoughPeers {
+                needed: min,
+                wanted: max,
+                available: peers.len(),
+            }));
+        }
         let (mut held, size) =
             (BTreeMap::<PeerId, u64>::new(), record.layout.map_or(0, |layout| layout.bytes));
         let (mut pages, rooms) = (self.survey(self.parts(record).await?), self.measure_rooms().await);
@@ -365,8 +370,9 @@ impl Sharding {
                 has_whole,
             ))
         });
-        let (mut records, claiming, names, has_whole) = found.await?;
-        records.retain(Record::is_live);
+        let (mut records, mut claiming, names, has_whole) = found.await?;
+        records.retain(|record| record.is_live() && !record.is_for_tenants);
+        claiming.retain(|record| record.root != Some(key.cid()));
         if records.is_empty() && claiming.is_empty() {
             return Ok(None);
         }

@@ -31,10 +31,15 @@ impl Sharding {
         let mut options = old.options.clone();
         options.expire_at.take_if(|at| at.millis() <= now());
         let record = old.revived(random(), options, self.roster.local, now());
-        self.create(&record).await?;
+        self.claim_as(&record, old).await.map(|()| record)
+    }
+
+    /// Stores a new `record`, and claims the shards of the `old` one for it.
+    pub(super) async fn claim_as(&self, record: &Record, old: &Record) -> Result<(), ApiError> {
+        self.create(record).await?;
         // The job would read the manifest, which a collection may have taken.
-        let (parts, mut rooms) = (self.parts(old).await?, self.measure_rooms().await);
-        self.claim_stored(&record, &parts, &mut rooms).await.map(|()| record)
+        let parts = self.parts(old).await?;
+        self.claim_stored(record, &parts, &mut self.measure_rooms().await).await
     }
 
     /// A root that was last removed as a whole pin comes back as one.
@@ -65,7 +70,7 @@ fn without_roots(
 ) -> Result<Vec<Removed>, StoreError> {
     let mut others = Vec::new();
     for removed in page {
-        if !listed.contains(&removed.pin.cid) && read::current(view, &removed.pin.key())?.is_none() {
+        if !listed.contains(&removed.pin.cid) && read::of_operator(view, &removed.pin.key())?.is_none() {
             others.push(removed);
         }
     }
@@ -79,7 +84,8 @@ impl RestoreApi for RestoresWithRoots {
         }
         let (sharding, whole) = (self.sharding.clone(), self.whole.removed(None));
         let open = async move {
-            let (records, mut roots) = (sharding.pinset.view(read::ended).await?, Vec::new());
+            let records = sharding.pinset.view(read::ended).await?;
+            let mut roots = Vec::new();
             let mut skipped = BTreeSet::new();
             for root in records.iter().filter(|it| it.state == State::Removed).filter_map(|it| it.root) {
                 let record =
@@ -105,7 +111,7 @@ impl RestoreApi for RestoresWithRoots {
                 return self.whole.restore(key, by).await;
             }
             sharding.catch_up().await?;
-            if sharding.current(key.clone()).await?.is_some() {
+            if sharding.current(key.clone()).await?.is_some_and(|record| !record.is_for_tenants) {
                 return super::impossible("restore the pin", "it is in the pinset");
             }
             let Some(old) = sharding.restorable(key.clone()).await? else {

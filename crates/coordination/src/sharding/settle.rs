@@ -3,10 +3,11 @@
 use super::Sharding;
 use cluster_core::{
     Cid, Pin, PinDepth, PinKey, PinKind,
+    capability::Capability,
     claims::{self, Claim, Owner, exports::is_imported},
     ports::cluster_api::ApiError,
     shards::{
-        Layout, Part, PartKind, Record, State,
+        Layout, Part, PartKind, Record, State, exports,
         read::{self, NameUse},
     },
 };
@@ -25,11 +26,14 @@ impl Sharding {
         }
         let placing = record.with_factors(self.wanted(record).await?.factors);
         let (parts, unlisted) = self.claim_parts(&placing, layout).await?;
-        self.end_imported_pins(&parts).await?;
+        self.end_imported_pins(record, &parts).await?;
+        self.label_manifest(record, layout).await?;
 
         let whole = self.pinset.requested_by(Owner::Operator, root.clone()).await?;
         // No claim can take its place.
-        let of_go = whole.filter(|(pin, _)| pin.kind == PinKind::Meta).map(|(pin, _)| pin.key());
+        let of_go = whole
+            .filter(|(pin, _)| pin.kind == PinKind::Meta && !record.is_for_tenants)
+            .map(|(pin, _)| pin.key());
         let mut older = self.pinset.view(move |view| read::of_root(view, &root)).await?;
         older.retain(|other| other.is_live() && record.is_later_than(other));
         if of_go.is_some() || !older.is_empty() || !unlisted.is_empty() {
@@ -110,9 +114,27 @@ impl Sharding {
         self.claim_stored(record, &manifests, &mut rooms).await
     }
 
+    /// Puts the record into the pin of its manifest, once all writers would derive that pin alike.
+    async fn label_manifest(&self, record: &Record, layout: Layout) -> Result<(), ApiError> {
+        let label = exports::label(record);
+        let claim = self.claims.get(&record.owner(), (layout.manifest, 0)).await?;
+        let Some(mut claim) = claim.filter(|it| it.is_live() && it.pin.options.metadata != label) else {
+            return Ok(());
+        };
+        if self.tables.require(Capability::ShardClaims).await.is_err() {
+            return Ok(());
+        }
+        claim.pin.options.metadata = label;
+        self.put_claim(claim).await
+    }
+
     /// An import makes the operator the owner of the `parts`, until their record has claimed them.
-    async fn end_imported_pins(&self, parts: &[Part]) -> Result<(), ApiError> {
+    async fn end_imported_pins(&self, record: &Record, parts: &[Part]) -> Result<(), ApiError> {
         let keys = Vec::from_iter(parts.iter().map(|part| PinKey::from_cid(&part.cid)));
+        // The lines of an export by a Go peer have no marks.
+        let may_lack_marks = record.is_imported;
+        let is_imported =
+            move |pin: &Pin| is_imported(pin) || (may_lack_marks && pin.options.name.is_empty());
         let imported = self.pinset.view(move |view| {
             let mut imported = Vec::new();
             for key in keys {
@@ -129,7 +151,11 @@ impl Sharding {
 
     async fn mark_settled(&self, record: &Record) -> Result<(), ApiError> {
         let is_due = |newest: &Record| newest.is_same_version(record) && !newest.is_settled;
-        self.update(record.id, |it| is_due(&it).then(|| Record { is_settled: true, ..it })).await.map(drop)
+        self.update(record.id, |it| {
+            is_due(&it).then(|| Record { is_settled: true, is_imported: false, ..it })
+        })
+        .await
+        .map(drop)
     }
 
     pub(super) async fn set_depth(&self, claims: Vec<Claim>, depth: PinDepth) -> Result<(), ApiError> {
@@ -161,6 +187,7 @@ impl Sharding {
                 self.withdraw(versions).await?;
             }
         }
+        self.keep_for_tenants(record).await?;
         self.end_claims(record, cids).await?;
         self.mark_settled(record).await
     }

@@ -6,22 +6,23 @@ use super::{
     claims::CANNOT_COPY,
     impossible,
     repack::{Completed, size_limit},
-    requests::NOT_FOR_TENANTS,
+    tenants::public_options,
 };
 use crate::{
     delivery::Destinations,
     ownership::claims::{Kept, UploadedRoot},
 };
 use cluster_core::{
-    Cid, Pin, PinKey, PinKind, PinOptions,
+    Cid, Pin, PinKind, PinOptions,
     byte_size::ByteSize,
+    capability::Capability,
     ports::{
         add_api::{AddInputError, AddRequest, AddedEntry, CANNOT_ASSEMBLE},
         cluster_api::ApiError,
         ipfs_connector::says_no_room,
         upload_failure::Retry,
     },
-    shards::{Form, Part, PartKind, Record, State, Wish, read},
+    shards::{Form, Layout, Part, PartKind, Record, State, Wish, read},
 };
 use cluster_import::malformed;
 use cluster_runtime::{now, random};
@@ -35,7 +36,6 @@ const SAMPLE: usize = 4;
 /// Refuses the options that do not go with shards.
 pub(crate) fn check_upload(request: &AddRequest) -> Result<(), ApiError> {
     let refusal = match request {
-        _ if request.by.tenant.is_some() => return Err(ApiError::NotForTenant(NOT_FOR_TENANTS.to_owned())),
         AddRequest { is_local: true, .. } => {
             "local sends all blocks to one peer, and shard to several: leave one out"
         }
@@ -74,8 +74,14 @@ impl ShardedUpload {
             );
             return impossible("add the content", cause);
         }
-        let (cutter, record) =
-            (Cutter::new(options.shard_size), Record::new(random(), sharding.roster.local, options, now()));
+        let is_for_tenants = request.by.tenant.is_some();
+        if is_for_tenants {
+            sharding.tables.require(Capability::ShardClaims).await?;
+            options = public_options(&options);
+        }
+        let cutter = Cutter::new(options.shard_size);
+        let record =
+            Record { is_for_tenants, ..Record::new(random(), sharding.roster.local, options, now()) };
         let _in_request = InRequest::new(&sharding, record.id);
         let (builder, (sample, open, interior)) = (Builder::new(sharding, record, rooms), Default::default());
         let upload = Self { builder, cutter, sample, open, interior, _in_request };
@@ -164,19 +170,20 @@ impl ShardedUpload {
     /// Completes the record, and notes in `report` what has become of an earlier pin of the root.
     pub(crate) async fn finish(
         &mut self,
-        root: Cid,
+        mut uploaded: UploadedRoot,
         is_sparse: bool,
-        request: &AddRequest,
         report: &mut AddedEntry,
     ) -> Result<(), ApiError> {
         let sharding = self.builder.sharding.clone();
-        let id = self.builder.record.id;
-        let mut uploaded = UploadedRoot::of_add(root, request);
-        // The record has it corrected, if this peer's clock is behind.
-        uploaded.asked.options.expire_at = self.builder.record.options.expire_at;
+        let root = uploaded.asked.cid;
+        let is_for_tenant = uploaded.by.tenant.is_some();
+        if !is_for_tenant {
+            // The record has it corrected, if this peer's clock is behind.
+            uploaded.asked.options.expire_at = self.builder.record.options.expire_at;
+        }
         sharding.roster.takedowns.check(&root)?;
         sharding.catch_up().await?;
-        let before = sharding.own_pin(PinKey::from_cid(&root)).await?.map(|(pin, _)| pin);
+        let before = self.pin_before(&uploaded).await?;
         if let Some(whole) = &before
             && sharding.stays_whole(whole).await
         {
@@ -188,7 +195,7 @@ impl ShardedUpload {
         }
         self.store_interior().await?;
         let (pin, _) = self.pin_after(before.as_ref(), &uploaded)?;
-        sharding.check_change(&request.by, before.as_ref(), &pin)?;
+        sharding.check_change(&uploaded.by, before.as_ref(), &pin)?;
 
         let unfinished = self.unfinished().await?;
         let mut earlier = Vec::new();
@@ -205,19 +212,10 @@ impl ShardedUpload {
                 error => error,
             })?;
         sharding.claims.pin_service.send_batch().await;
-        // Read again, because the pin may have been edited while the shards got their copies.
-        let before = sharding.own_pin(PinKey::from_cid(&root)).await?.map(|(pin, _)| pin);
-        let (pin, kept) = self.pin_after(before.as_ref(), &uploaded)?;
-        let first_pinned = before.as_ref().and_then(Pin::inherited_creation);
-        let complete = |record: Record| {
-            // As of now, so that it is later than a record that was made during the upload.
-            let record = Record { root: Some(root), layout: Some(layout), created: now(), ..record };
-            let wish = Wish { form: Form::Shards, options: pin.options.clone(), first_pinned };
-            Some(record.edited(wish, sharding.roster.local, now()))
+        let kept = match is_for_tenant {
+            true => Box::pin(self.pin_for_tenant(uploaded, layout)).await?,
+            false => self.pin_for_operator(&uploaded, layout).await?,
         };
-        let record = sharding.update(id, complete).await?;
-        let stored = record.as_ref().and_then(Record::to_pin).ok_or(ApiError::NotPinned)?;
-        sharding.claims.pin_service.audit.record_pin(&request.by, "add", &stored);
         report.copies = Some(self.builder.record.options.replication.needed());
         if let Some(kept) = kept {
             kept.report(report);
@@ -226,7 +224,10 @@ impl ShardedUpload {
         for (record, parts) in unfinished {
             let has_ended =
                 record.state == State::Interrupted || !sharding.roster.reachable().contains(&record.worker);
-            if has_ended && parts.iter().any(|part| used.contains(&part.cid)) {
+            if has_ended
+                && record.is_for_tenants == is_for_tenant
+                && parts.iter().any(|part| used.contains(&part.cid))
+            {
                 let outcome = sharding.advance(&record, State::Abandoned).await;
                 sharding.local.failures.report("give up the upload that another has completed", outcome);
             }
@@ -234,7 +235,58 @@ impl ShardedUpload {
         Ok(())
     }
 
-    /// Returns the pin that the root becomes, and what it keeps of the operator's pin `before`.
+    /// Reads the uploader's pin of the root, in either form.
+    async fn pin_before(&self, uploaded: &UploadedRoot) -> Result<Option<Pin>, ApiError> {
+        let sharding = &self.builder.sharding;
+        let found = match uploaded.by.tenant.clone() {
+            Some(owner) => sharding.pinset.requested_by(owner, uploaded.asked.key()).await?,
+            None => sharding.own_pin(uploaded.asked.key()).await?,
+        };
+        Ok(found.map(|(pin, _)| pin))
+    }
+
+    async fn complete_record(&self, root: Cid, layout: Layout, wish: Wish) -> Result<Record, ApiError> {
+        let Builder { sharding, record, .. } = &self.builder;
+        let complete = |record: Record| {
+            // As of now, so that it is later than a record that was made during the upload.
+            let record = Record { root: Some(root), layout: Some(layout), created: now(), ..record };
+            Some(record.edited(wish, sharding.roster.local, now()))
+        };
+        sharding.update(record.id, complete).await?.ok_or(ApiError::NotPinned)
+    }
+
+    async fn pin_for_operator(
+        &self,
+        uploaded: &UploadedRoot,
+        layout: Layout,
+    ) -> Result<Option<Kept>, ApiError> {
+        // Read again, because the pin may have been edited while the shards got their copies.
+        let before = self.pin_before(uploaded).await?;
+        let (pin, kept) = self.pin_after(before.as_ref(), uploaded)?;
+        let first_pinned = before.as_ref().and_then(Pin::inherited_creation);
+        let wish = Wish { form: Form::Shards, options: pin.options, first_pinned };
+        let record = self.complete_record(pin.cid, layout, wish).await?;
+        let stored = record.to_pin().ok_or(ApiError::NotPinned)?;
+        self.builder.sharding.claims.pin_service.audit.record_pin(&uploaded.by, "add", &stored);
+        Ok(kept)
+    }
+
+    /// If the claim is refused, the job ends the record.
+    async fn pin_for_tenant(
+        &self,
+        mut uploaded: UploadedRoot,
+        layout: Layout,
+    ) -> Result<Option<Kept>, ApiError> {
+        let Builder { sharding, record, .. } = &self.builder;
+        let wish = Wish { form: Form::Shards, options: record.options.clone(), first_pinned: None };
+        self.complete_record(uploaded.asked.cid, layout, wish).await?;
+        uploaded.asked.kind = PinKind::Meta;
+        let kept = sharding.pin_tenants_upload(uploaded).await?;
+        sharding.claims.pin_service.send_batch().await;
+        Ok(kept)
+    }
+
+    /// Returns the pin that the root becomes, and what it keeps of the uploader's pin `before`.
     fn pin_after(
         &self,
         before: Option<&Pin>,

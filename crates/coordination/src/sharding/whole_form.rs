@@ -26,7 +26,9 @@ impl Sharding {
 
     /// Takes over a whole pin that the request for `record` has not: one of another peer, of an import, or of 0.6.0.
     pub(super) async fn take_over_late_pin(&self, record: &Record) -> Result<(), ApiError> {
-        let Some(root) = record.root.as_ref().map(PinKey::from_cid) else { return Ok(()) };
+        let Some(root) = record.root.as_ref().filter(|_| !record.is_for_tenants).map(PinKey::from_cid) else {
+            return Ok(());
+        };
         if self.pinset.requested_by(Owner::Operator, root.clone()).await?.is_none() {
             return Ok(());
         }
@@ -102,7 +104,7 @@ impl Sharding {
     }
 
     /// Returns whether a whole pin has so many copies that the shards can go.
-    async fn can_replace_shards(&self, pin: &Pin, record: &Record) -> bool {
+    pub(super) async fn can_replace_shards(&self, pin: &Pin, record: &Record) -> bool {
         // The minimum of a pin on every peer is one, which may be fewer than the shards have.
         let mut holders = self.roster.running_holders(pin);
         holders.retain(|peer| {

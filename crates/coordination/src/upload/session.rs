@@ -3,6 +3,7 @@
 use super::UploadService;
 use crate::{
     delivery::{Delivered, Delivery, Destinations},
+    ownership::claims::UploadedRoot,
     sharding::{Attendance, ShardedUpload},
 };
 use cid::Cid;
@@ -263,10 +264,14 @@ impl Upload {
             let text = "an entry is so small that its CID holds the content, and this CID is too long to be pinned: use a lower inline-limit";
             return Err(ApiError::BadImport(text.to_owned()));
         }
-        if let (Some(shards), Some([(root, _)])) = (&mut self.shards, pinned.as_deref()) {
-            let finishing = Box::pin(shards.finish(*root, self.is_sparse, &self.request, &mut last));
+        if let (Some(shards), Some([(root, size)])) = (&mut self.shards, pinned.as_deref()) {
+            let mut uploaded = UploadedRoot::of_add(*root, &self.request);
+            uploaded.size = *size;
+            uploaded.uploaded = if size.is_none() { self.sent_bytes } else { 0 };
+            let finishing = Box::pin(shards.finish(uploaded, self.is_sparse, &mut last));
             keeping_alive(finishing, &self.request, &self.reports).await?;
             self.shards = None;
+            self.reservation = None;
             return self.report(AddReport::Added(last)).await;
         }
         let Delivered { complete, destinations, .. } = Box::pin(self.complete_copies()).await?;

@@ -2,7 +2,7 @@
 
 use super::{Owner, Source};
 use crate::{
-    Cid, Pin, PinKey, ReplicationFactors, UnixMillis,
+    Cid, Pin, PinKey, PinKind, ReplicationFactors, UnixMillis,
     pinset::{RowReader, RowWriter},
     ports::consensus::Etag,
     tables::{Claims, Row, Table, Version, Write},
@@ -93,6 +93,11 @@ impl Claim {
     /// Returns whether its source is [`Source::Replaced`].
     pub fn is_replaced(&self) -> bool {
         matches!(self.source, Source::Replaced(_))
+    }
+
+    /// Returns whether a tenant keeps its content in shards. The derived pin then has only the root block for it.
+    pub fn is_sharded(&self) -> bool {
+        self.pin.kind == PinKind::Meta && !self.owner.is_operator()
     }
 
     /// Returns whether its size is still to be found.

@@ -395,8 +395,8 @@ impl Draft<'_> {
     }
 }
 
-/// The author of rows that all members of Raft write.
-fn nobody() -> PeerId {
+/// The author of what must be the same on every peer, such as the rows that all members of Raft write.
+pub(crate) fn nobody() -> PeerId {
     // An empty identity hash is a valid ID, so the fallback is never used.
     PeerId::from_bytes(&[0, 0]).unwrap_or_else(|_| PeerId::random())
 }

@@ -2,6 +2,7 @@
 
 use super::Claim;
 use crate::{Pin, PinDepth, UnixMillis};
+use std::borrow::Cow;
 
 /// A pin takes no more origins from the claims of tenants.
 const MAX_ORIGINS: usize = 32;
@@ -21,9 +22,31 @@ pub(super) fn raise(pin: &mut Pin, other: &Pin) {
     }
 }
 
+/// Returns the claims with what each asks of the pin itself. A sharded one asks for the root block, and for no more whole copies.
+fn without_shards(claims: &[Claim], now: UnixMillis) -> Cow<'_, [Claim]> {
+    if !claims.iter().any(Claim::is_sharded) {
+        return Cow::Borrowed(claims);
+    }
+    let is_whole =
+        |claim: &&Claim| holds(claim, now) && !claim.is_sharded() && claim.pin.depth != PinDepth::DIRECT;
+    let whole_factors = claims.iter().find(is_whole).map(|claim| claim.pin.options.replication);
+    let mut claims = claims.to_vec();
+    for claim in claims.iter_mut().filter(|claim| claim.is_sharded()) {
+        claim.pin.depth = PinDepth::DIRECT;
+        claim.pin.options.replication = whole_factors.unwrap_or(claim.pin.options.replication);
+    }
+    Cow::Owned(claims)
+}
+
+/// The metadata of such a claim is the record of its root, which so gets into the exports of Go peers.
+fn is_labelled_manifest(claim: &Claim) -> bool {
+    claim.owner.shard_record().is_some() && !claim.pin.options.metadata.is_empty()
+}
+
 /// Derives the pin, without allocations and times; `None` if no claim holds. Only the operator's claims give it a name and
 /// metadata, because followers and Go peers get the pin too.
 pub(super) fn derive(claims: &[Claim], now: UnixMillis) -> Option<Pin> {
+    let claims = without_shards(claims, now);
     let holding = || claims.iter().filter(|claim| holds(claim, now));
     let mut pin = match holding().find(|claim| claim.is_operators_pin()) {
         Some(own) => own.pin.clone(),
@@ -36,6 +59,8 @@ pub(super) fn derive(claims: &[Claim], now: UnixMillis) -> Option<Pin> {
                 holding().filter(|claim| claim.owner.is_operator()).min_by_key(|claim| claim.request)
             {
                 (pin.options.name, pin.options.metadata) = (options.name.clone(), options.metadata.clone());
+            } else if let Some(labelled) = holding().find(|claim| is_labelled_manifest(claim)) {
+                pin.options.metadata.clone_from(&labelled.pin.options.metadata);
             }
             pin
         }

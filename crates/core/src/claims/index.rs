@@ -288,7 +288,8 @@ pub(crate) fn on_replaced(
     let before = Counts::of(own.iter().filter(|other| other.request != claim.request).chain(&old));
     recount(staged, &claim.owner, before, Counts::of(&own))?;
     update_pending(staged, &key)?;
-    crate::shards::backlog::on_claim(staged, claim)?;
+    // A claim that is no longer sharded leaves a record behind.
+    crate::shards::backlog::on_claim(staged, old.as_ref().filter(|old| old.is_sharded()).unwrap_or(claim))?;
     if let Some(Claim { pin, end: Some(end), .. }) = new.as_ref().filter(|new| new.is_operators_pin()) {
         removed_row::put(staged, &key, &pin.encode(), end.at);
     }

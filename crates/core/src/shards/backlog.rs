@@ -24,11 +24,14 @@ pub enum Backlog {
     Claims = 1,
     /// The whole form is still kept beside its shards.
     WholeForm = 2,
+    /// It is for tenants, and no claim of theirs relies on it.
+    Unwanted = 3,
 }
 
 impl Backlog {
     pub(super) fn decode(value: &[u8]) -> Self {
-        let known = [Self::Claims, Self::WholeForm].into_iter().find(|it| value == [*it as u8]);
+        let known =
+            [Self::Claims, Self::WholeForm, Self::Unwanted].into_iter().find(|it| value == [*it as u8]);
         known.unwrap_or(Self::Unfinished)
     }
 }
@@ -43,7 +46,9 @@ pub(crate) fn on_record(staged: &mut Staged, record: &Record) -> Result<(), Stor
 pub(crate) fn on_claim(staged: &mut Staged, claim: &Claim) -> Result<(), StoreError> {
     match claim.owner.shard_record() {
         Some(id) => update(staged, id),
-        None if super::wanted::is_of_operators_name(claim) => update_root(staged, &claim.pin.key()),
+        None if claim.is_sharded() || super::wanted::is_of_operators_name(claim) => {
+            update_root(staged, &claim.pin.key())
+        }
         None => Ok(()),
     }
 }
@@ -71,6 +76,11 @@ fn update(staged: &mut Staged, id: u64) -> Result<(), StoreError> {
 }
 
 fn backlog_of(staged: &Staged, record: &Record) -> Result<Option<Backlog>, StoreError> {
+    if let Some(root) = record.root.filter(|_| record.is_for_tenants && record.is_live())
+        && !Wanted::of(record, &staged_claims(staged, &PinKey::from_cid(&root), None)?).has_tenants
+    {
+        return Ok(Some(Backlog::Unwanted));
+    }
     if !record.is_settled || !(record.state == State::Complete || record.state.has_ended()) {
         return Ok(Some(Backlog::Unfinished));
     }
@@ -90,8 +100,10 @@ fn backlog_of(staged: &Staged, record: &Record) -> Result<Option<Backlog>, Store
                 && super::wanted::is_of_operators_name(claim)
                 && claim.pin.depth == PinDepth::DIRECT
         };
-        let may_strand_a_name = live.is_empty() && on_root.iter().any(keeps_root_block);
-        return Ok((claimed > 0 || may_strand_a_name).then_some(Backlog::Claims));
+        let may_strand_a_name =
+            live.iter().all(|it| it.is_for_tenants) && on_root.iter().any(keeps_root_block);
+        let may_strand_tenants = live.is_empty() && Wanted::of(record, &on_root).has_tenants;
+        return Ok((claimed > 0 || may_strand_a_name || may_strand_tenants).then_some(Backlog::Claims));
     };
     let wanted = Wanted::of(record, &on_root);
     // The manifest gets new factors last, so it stands for all shards.

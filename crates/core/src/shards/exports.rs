@@ -3,12 +3,13 @@
 use super::{PartKind, Record, State, read};
 use crate::{
     PeerId, Pin, PinKey, PinKind, UnixMillis,
-    claims::Claim,
+    claims::{self, Claim},
     pinset,
     ports::datastore::{Datastore, Snapshot, StoreError},
     tables::{Change, Row, UsesShards, Write, stored},
 };
 use data_encoding::BASE64;
+use std::collections::BTreeMap;
 
 /// The key in the metadata of a manifest's line, or of the root's own while it has no manifest. The value is the record.
 const RECORD: &str = "cluster-sharded";
@@ -16,8 +17,25 @@ const RECORD: &str = "cluster-sharded";
 /// The same key on a line that stands for no pin.
 const ONLY_RECORD: &str = "cluster-unsplit";
 
+/// With longer names and metadata, the label of a manifest would not fit into a claim.
+const MAX_LABELS: usize = 32 << 10;
+
 fn insert(line: &mut Pin, key: &str, record: &Record) {
     line.options.metadata.insert(key.to_owned(), BASE64.encode(&record.encode()));
+}
+
+/// Returns the metadata for the claim on the manifest of `record`. It gets into the pinset, and so into an export that a Go
+/// peer makes. Unlike the row, it changes only with the wish.
+pub fn label(record: &Record) -> BTreeMap<String, String> {
+    let mut options = record.options.clone();
+    if options.metadata.iter().map(|(key, value)| key.len() + value.len()).sum::<usize>() + options.name.len()
+        > MAX_LABELS
+    {
+        (options.name, options.metadata) = Default::default();
+    }
+    let labelled = record.revived(record.id, options, claims::nobody(), record.created);
+    let labelled = Record { is_for_tenants: record.is_for_tenants, ..labelled };
+    [(RECORD.to_owned(), BASE64.encode(&labelled.encode()))].into()
 }
 
 /// Adds the record to the `line` of a manifest, which has these `claims`.
@@ -25,6 +43,8 @@ fn insert(line: &mut Pin, key: &str, record: &Record) {
 /// # Errors
 /// When the store fails.
 pub(crate) fn attach(view: &dyn Snapshot, line: &mut Pin, claims: &[Claim]) -> Result<(), StoreError> {
+    // The pin's own label may be outdated.
+    line.options.metadata.remove(RECORD);
     let of_manifests =
         claims.iter().filter(|it| it.is_live() && it.pin.options.name == PartKind::Manifest.name());
     for id in of_manifests.filter_map(|claim| claim.owner.shard_record()) {
@@ -52,7 +72,7 @@ pub(crate) fn add_unsplit(
         if let Some(line) = lines.iter_mut().find(|line| line.cid == root.cid) {
             insert(line, RECORD, &record);
         } else if is_last && pinset::read::untagged_pin(view, &root.key())?.is_none() {
-            let mut line = Pin { kind: PinKind::Data, ..root };
+            let mut line = Pin { kind: PinKind::Data, is_claimed: false, ..root };
             insert(&mut line, ONLY_RECORD, &record);
             lines.push(line);
         }
@@ -91,10 +111,16 @@ pub fn revive(
     for record in records.iter().filter(|it| it.is_live()) {
         let Some(root) = record.root else { continue };
         let known = read::of_root(&*view, &PinKey::from_cid(&root))?;
-        if known.iter().any(Record::is_live) {
+        // The claims of tenants bring their record back. Without those, the root becomes the operator's, as their other pins do.
+        let has_its_claims = record.is_for_tenants
+            && claims::read::on(&*view, &PinKey::from_cid(&root), None)?.iter().any(Claim::is_sharded);
+        let is_kept = |other: &Record| other.is_live() && (record.is_for_tenants || !other.is_for_tenants);
+        if known.iter().any(is_kept) || (has_its_claims && !known.is_empty()) {
             continue;
         }
         let mut revived = record.revived(random(), record.options.clone(), local, now);
+        revived.is_for_tenants = has_its_claims;
+        revived.is_imported = true;
         // Another peer may still have the original, without the expiry. That one must count, and so be the later one.
         if known.is_empty() && record.options.expire_at.is_some() {
             revived.created = UnixMillis(record.created.0.saturating_sub(1));

@@ -4,6 +4,7 @@ mod due;
 mod listing;
 mod names;
 mod parts;
+mod tenants;
 
 pub use due::{
     awaiting_its_shards, backlog, backlog_of, ended, lacks_claims_of_a_layout, lacks_released_claims,
@@ -12,6 +13,7 @@ pub use due::{
 pub use listing::{is_hidden, next_shown, roots_after, shown_among};
 pub use names::{NameUse, name_claims, stranded_versions};
 pub use parts::{claiming, claims_of, former_parts, parts};
+pub use tenants::{has_lost_a_tenant, strands_tenants};
 
 use super::{
     Record, State, Wanted,
@@ -19,7 +21,7 @@ use super::{
 };
 use crate::{
     Cid, Pin, PinDepth, PinKey, UnixMillis,
-    claims::{self, Owner, exports::is_imported},
+    claims::{self, Claim, Owner, exports::is_imported},
     pinset::removed::KEPT_FOR,
     ports::datastore::{Cursor, MAX_PAGE, Snapshot, StoreError, Tree},
     tables::{ShardRecords, Table, stored},
@@ -67,11 +69,11 @@ fn indexed(view: &dyn Snapshot, mut cursor: Cursor) -> Result<Vec<(Record, Vec<u
     Ok(all)
 }
 
-/// Reads the records of a root, the latest first.
+/// Reads the records of a root, by falling [rank](Record::rank).
 pub fn of_root(view: &dyn Snapshot, root: &PinKey) -> Result<Vec<Record>, StoreError> {
     let all = indexed(view, Cursor::prefix(Tree::TableIndex, &List::Roots.prefix(root.as_bytes())))?;
     let mut all = Vec::from_iter(all.into_iter().map(|(record, _)| record));
-    all.sort_by_key(|record| std::cmp::Reverse((record.created, record.id)));
+    all.sort_by_key(|record| std::cmp::Reverse(record.rank()));
     Ok(all)
 }
 
@@ -80,9 +82,21 @@ pub fn current(view: &dyn Snapshot, root: &PinKey) -> Result<Option<Record>, Sto
     Ok(of_root(view, root)?.into_iter().find(Record::is_live))
 }
 
-/// Reads the record that stands for the operator's pin of `root`. While it is joining, the whole pin does.
+/// Reads the live record of the operator.
+pub fn of_operator(view: &dyn Snapshot, root: &PinKey) -> Result<Option<Record>, StoreError> {
+    Ok(current(view, root)?.filter(|record| !record.is_for_tenants))
+}
+
+/// Reads the record that listings have for `root`. While it is joining, the whole pin stands for it. One for tenants stands only
+/// for the pin of the root block.
 pub fn shown(view: &dyn Snapshot, root: &PinKey) -> Result<Option<Record>, StoreError> {
-    Ok(current(view, root)?.filter(|record| record.state != State::Joining))
+    let record = current(view, root)?.filter(|record| record.state != State::Joining);
+    let Some(of_tenants) = record.as_ref().filter(|record| record.is_for_tenants) else { return Ok(record) };
+    let is_other_pin =
+        |claim: &Claim| claim.is_live() && !claim.is_sharded() && claim.owner != of_tenants.owner();
+    let has_other_pin = claims::read::on(view, root, None)?.iter().any(is_other_pin)
+        || claims::read::own_pin(view, root, &Owner::Operator)?.is_some();
+    Ok(record.filter(|_| !has_other_pin))
 }
 
 /// Reads what `record` must keep.
@@ -95,13 +109,13 @@ pub fn wanted(view: &dyn Snapshot, record: &Record) -> Result<Wanted, StoreError
 /// Reads a pin of the operator that `record` would weaken, although its wish was made without knowledge of that pin: on a peer
 /// that was behind.
 pub fn weakened_unawares(view: &dyn Snapshot, record: &Record) -> Result<Option<Pin>, StoreError> {
-    let Some(own) = record.to_pin() else { return Ok(None) };
+    let Some(own) = record.to_pin().filter(|_| !record.is_for_tenants) else { return Ok(None) };
     let knew_of_none = record.first_pinned.is_none();
     let whole = claims::read::own_pin(view, &own.key(), &Owner::Operator)?.map(|(pin, _)| pin);
     let whole =
         whole.filter(|pin| knew_of_none || (record.intent.has_ended_whole_pin() && !is_imported(pin)));
     let mut older = of_root(view, &own.key())?;
-    older.retain(|other| other.is_live() && record.is_later_than(other));
+    older.retain(|other| other.is_live() && !other.is_for_tenants && record.is_later_than(other));
     older.retain(|other| knew_of_none || other.intent.edited() > record.intent.edited());
     let others = Vec::from_iter(whole.into_iter().chain(older.iter().filter_map(Record::to_pin)));
     Ok(others.into_iter().find(|other| other.depth != PinDepth::DIRECT && other.is_weakened_by(&own)))
@@ -126,7 +140,8 @@ pub fn earlier_versions(view: &dyn Snapshot, record: &Record) -> Result<Vec<Cid>
 
 /// Reads the record that `pin restore` would bring back.
 pub fn restorable(view: &dyn Snapshot, root: &PinKey, now: UnixMillis) -> Result<Option<Record>, StoreError> {
-    let records = of_root(view, root)?;
+    let mut records = of_root(view, root)?;
+    records.retain(|record| !record.is_for_tenants);
     if records.iter().any(Record::is_live) || claims::read::own_pin(view, root, &Owner::Operator)?.is_some() {
         return Ok(None);
     }

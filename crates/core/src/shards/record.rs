@@ -69,8 +69,10 @@ pub struct Record {
     pub id: u64,
     /// `None` during an upload.
     pub root: Option<Cid>,
-    /// When it was made. Of two records of one root, the later one counts.
+    /// When it was made.
     pub created: UnixMillis,
+    /// Whether it only serves the [claims of tenants](crate::claims::Claim::is_sharded), and is no pin of the operator.
+    pub is_for_tenants: bool,
     /// What users want. All fields below it are the job's.
     pub intent: Intent,
     /// Those of the last wish, or of the upload.
@@ -87,6 +89,8 @@ pub struct Record {
     pub layout: Option<Layout>,
     /// Whether its claims match the last change, and what it replaces is released.
     pub is_settled: bool,
+    /// Whether an import has made it, and its shards may still be pins of the operator.
+    pub is_imported: bool,
     /// Why the last attempt to split the content has failed.
     pub problem: String,
 }
@@ -98,6 +102,8 @@ impl Record {
             id: id.max(1),
             state: State::Uploading,
             created: now,
+            is_for_tenants: false,
+            is_imported: false,
             intent: Intent::default(),
             first_pinned: None,
             changed: now,
@@ -213,9 +219,14 @@ impl Record {
         Owner::of_shard_record(self.id)
     }
 
-    /// Returns whether it is the later of two records.
+    /// Orders the records of a root. The greatest live one keeps it, and replaces the others. The operator's serve tenants too.
+    pub fn rank(&self) -> impl Ord + use<> {
+        (!self.is_for_tenants, self.created, self.id)
+    }
+
+    /// Returns whether it has the greater [rank](Record::rank).
     pub fn is_later_than(&self, other: &Self) -> bool {
-        (self.created, self.id) > (other.created, other.id)
+        self.rank() > other.rank()
     }
 
     /// Returns whether it keeps its root, or is about to.
@@ -239,6 +250,7 @@ impl Record {
             options: self.options.clone(),
             timestamp: Some(self.edited_at().seconds()),
             created: Some(self.pin_created()),
+            is_claimed: self.is_for_tenants,
             ..Pin::new(root)
         }
     }

@@ -19,8 +19,10 @@ pub struct Facts {
     pub has_claims: bool,
     /// Whether a removal that an edit has beaten has ended some.
     pub lacks_released_claims: bool,
-    /// Whether a name still relies on it, although it has ended.
-    pub strands_a_name: bool,
+    /// Whether a name or a tenant still relies on it, although it has ended.
+    pub strands_claims: bool,
+    /// Whether a tenant has ended or converted a claim on the root since the record was made.
+    pub has_lost_a_tenant: bool,
     /// When its last claim was made, or else when the record changed.
     pub active: UnixMillis,
     /// For how long an upload that has broken off is kept.
@@ -36,6 +38,8 @@ pub enum Step {
     Abandon,
     /// Removes the root. This needs the changes of all writers.
     Expire,
+    /// Ends a record on which no tenant relies.
+    Retire,
     /// Makes the claims again that a removal has ended, before a conversion goes on.
     Reclaim,
     /// Cuts the content into shards.
@@ -62,6 +66,12 @@ impl Step {
 impl Record {
     /// Returns what is due.
     pub fn next_step(&self, facts: &Facts) -> Option<Step> {
+        if facts.backlog == Some(Backlog::Unwanted) {
+            // Only the worker knows that its request has made no claim. For other peers, the claim may be yet to arrive.
+            let is_certain =
+                facts.is_worker || facts.has_lost_a_tenant || facts.now.since(facts.active) >= facts.patience;
+            return (is_certain && !facts.is_in_request).then_some(Step::Retire);
+        }
         Some(match self.state {
             State::Uploading | State::Complete if facts.is_in_request => return None,
             State::Uploading if facts.is_worker => Step::Interrupt,
@@ -75,7 +85,7 @@ impl Record {
             State::Complete if facts.backlog.is_some() => Step::Settle,
             State::Joining => Step::Join,
             // A peer that has not heard of the end may still be making claims.
-            state if state.has_ended() && (facts.has_claims || facts.strands_a_name || !self.is_settled) => {
+            state if state.has_ended() && (facts.has_claims || facts.strands_claims || !self.is_settled) => {
                 Step::Release
             }
             state if state.has_ended() && facts.now.since(self.changed) >= KEPT_FOR => Step::Delete,

@@ -41,7 +41,7 @@ fn complete() -> Record {
 /// Encodes a record as 0.6.0 does.
 fn without_intent(record: &Record) -> Vec<u8> {
     let mut row = record.encode();
-    row.truncate(row.len() + 1 - record.intent.write(RowWriter::new(0)).finish().len());
+    row.truncate(row.len() - 1 - record.intent.write(RowWriter::new(0)).finish().len());
     row
 }
 
@@ -162,8 +162,9 @@ fn each_state_has_its_next_step() {
         is_in_request: false,
         backlog: None,
         has_claims: true,
+        has_lost_a_tenant: false,
         lacks_released_claims: false,
-        strands_a_name: false,
+        strands_claims: false,
         active: record.changed,
         patience: DAY,
     };
@@ -180,9 +181,12 @@ fn each_state_has_its_next_step() {
         (State::Complete, Facts { is_in_request: true, ..behind(Backlog::Claims) }, None),
         (State::Complete, behind(Backlog::WholeForm), Some(Step::DropWholeForm)),
         (State::Splitting, Facts { lacks_released_claims: true, ..facts }, Some(Step::Reclaim)),
+        (State::Complete, behind(Backlog::Unwanted), None),
+        (State::Complete, Facts { has_lost_a_tenant: true, ..behind(Backlog::Unwanted) }, Some(Step::Retire)),
+        (State::Splitting, Facts { is_worker: true, is_in_request: true, ..behind(Backlog::Unwanted) }, None),
         (State::Abandoned, facts, Some(Step::Release)),
         (State::Removed, later(KEPT_FOR), Some(Step::Release)),
-        (State::Removed, Facts { has_claims: false, strands_a_name: true, ..facts }, Some(Step::Release)),
+        (State::Removed, Facts { has_claims: false, strands_claims: true, ..facts }, Some(Step::Release)),
         (State::Removed, Facts { has_claims: false, ..later(DAY) }, None),
         (State::Removed, Facts { has_claims: false, ..later(KEPT_FOR) }, Some(Step::Delete)),
     ] {

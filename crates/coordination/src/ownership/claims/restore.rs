@@ -2,7 +2,7 @@
 
 use super::{ClaimService, Details, unless_outdated};
 use cluster_core::{
-    PeerId, Pin, PinKey, PinOptions,
+    PeerId, Pin, PinKey, PinKind, PinOptions,
     access::{Caller, Scopes},
     claims::{Admission, Claim, ClaimId, Owner, ended, read},
     pinset::removed,
@@ -59,6 +59,7 @@ impl ClaimService {
         if claim.owner != *caller {
             // Followers get the operator's pins, and must not learn what a tenant has called its own.
             pin.options = PinOptions::default();
+            pin.kind = PinKind::Data;
         } else if pin.is_claimed {
             pin.options = PinOptions {
                 name: pin.options.name,

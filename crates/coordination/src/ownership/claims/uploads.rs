@@ -95,7 +95,7 @@ impl UploadedRoot {
 }
 
 impl ClaimService {
-    /// Pins `root` whole. Returns what the owner's earlier pin has kept; `None` if there was none.
+    /// Pins `root` whole, or in the shards that a tenant has uploaded. Returns what the owner's earlier pin has kept; `None` if there was none.
     pub(crate) async fn pin_upload(&self, root: &UploadedRoot) -> Result<Option<Kept>, ApiError> {
         let mut rechecks = 0;
         loop {
@@ -121,6 +121,9 @@ impl ClaimService {
                 Some((before, etag)) => {
                     let (mut pin, kept) = self.after_upload(&before, root)?;
                     self.place_upload(&mut pin, root, &kept);
+                    if root.asked.kind == PinKind::Meta {
+                        pin.kind = PinKind::Meta;
+                    }
                     (pin, Precondition::IfMatch(etag), Some(kept))
                 }
             };

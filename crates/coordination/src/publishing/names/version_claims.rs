@@ -82,7 +82,7 @@ impl NameService {
         if !self.roster.rows().has::<UsesShards>(&()) {
             return Ok(false);
         }
-        match self.pinset.view(move |view| shards::read::current(view, &root)).await? {
+        match self.pinset.view(move |view| shards::read::of_operator(view, &root)).await? {
             Some(record) if record.layout.is_none() => impossible(
                 "publish the version",
                 "it is still being cut into shards: try again when `cluster-ctl status` shows it as pinned",

@@ -41,7 +41,8 @@ pub(super) struct ShardedRoots {
     pub(super) parts: HashMap<PinKey, PartCopies>,
     /// Each root, counted alone.
     pub(super) roots: BTreeMap<PinKey, (Pin, Census)>,
-    weakest: Vec<Copies>,
+    /// `None` for a root of tenants whose content has not arrived.
+    weakest: Vec<Option<Copies>>,
     problems: Vec<Problem>,
 }
 
@@ -126,8 +127,11 @@ impl ShardedRoots {
     }
 }
 
-fn count(census: &mut Census, (copies, factors): Copies) {
-    census.count(1, copies, factors);
+fn count(census: &mut Census, weakest: Option<Copies>) {
+    match weakest {
+        Some((copies, factors)) => census.count(1, copies, factors),
+        None => census.never_arrived += 1,
+    }
 }
 
 impl RepairService {
@@ -177,7 +181,9 @@ impl RepairService {
                 }
             }
             let factors = self.sharding.wanted(record).await?.factors;
-            let weakest = judge_root(&record.with_factors(factors), &parts, living, &mut judged);
+            let has_arrived = record.layout.is_some() || !record.is_for_tenants;
+            let weakest =
+                has_arrived.then(|| judge_root(&record.with_factors(factors), &parts, living, &mut judged));
             let mut census = Census::default();
             count(&mut census, weakest);
             judged.weakest.push(weakest);
@@ -191,7 +197,8 @@ impl RepairService {
         let converted = self.sharding.wanted(record).await?.versions_to_convert;
         let claims = self.pinset.claims_on(whole.key(), None).await?;
         Ok(claims.iter().any(|claim| {
-            let is_a_form = claim.is_operators_pin() || claim.owner.shard_record().is_some();
+            let is_converted = claim.is_operators_pin() && !record.is_for_tenants;
+            let is_a_form = is_converted || claim.is_sharded() || claim.owner.shard_record().is_some();
             claim.is_live() && claim.pin.depth != PinDepth::DIRECT && !is_a_form && !converted.contains(claim)
         }))
     }

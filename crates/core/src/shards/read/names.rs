@@ -47,7 +47,8 @@ pub fn stranded_versions(view: &dyn Snapshot, record: &Record) -> Result<Vec<(Cl
     };
     let mut versions = name_claims(view, &root)?;
     versions.retain(|(claim, used)| claim.pin.depth == PinDepth::DIRECT && *used != NameUse::Unlisted);
-    let records = if versions.is_empty() { Vec::new() } else { of_root(view, &root)? };
+    let mut records = if versions.is_empty() { Vec::new() } else { of_root(view, &root)? };
+    records.retain(|other| !other.is_for_tenants);
     let is_last =
         records.first().is_some_and(|last| last.id == record.id) && !records.iter().any(Record::is_live);
     Ok(if is_last { versions } else { Vec::new() })

@@ -6,6 +6,7 @@ mod interrupted;
 mod life_cycle;
 mod resuming;
 mod space;
+mod tenants;
 mod uploaded_again;
 
 use cluster_client::api_types::Shard;

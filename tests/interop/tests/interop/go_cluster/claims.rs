@@ -101,3 +101,44 @@ async fn a_repair_by_a_go_peer_makes_nobody_an_owner_but_a_request_does() {
     cluster.members[ours].ctl(&["pin", "rm", "--no-status", &root]).unwrap();
     cluster.until_views("only that shard is left", LIMIT, stored, all_have(1)).await.unwrap();
 }
+
+#[tokio::test]
+#[ignore = "needs go-cluster, root"]
+async fn a_root_comes_back_from_the_export_of_a_go_peer() {
+    let mut cluster = Plan::new(1, 1).start().await.unwrap();
+    cluster.until_all_can_allocate().await.unwrap();
+    let [go, ours] = [Program::Go, Program::Ours].map(|program| cluster.of(program)[0]);
+    let [file, export] =
+        ["file", "pins.json"].map(|name| cluster.members[ours].path(name).display().to_string());
+    std::fs::write(&file, random_bytes(3, 1 << 20)).unwrap();
+    let add = [
+        "add",
+        "-Q",
+        "--shard",
+        "--shard-size",
+        "300KB",
+        "--name",
+        "film",
+        "-r",
+        "--replication",
+        "1",
+        &file,
+    ];
+    let root = cluster.members[ours].ctl(&add).unwrap().trim().to_owned();
+    let has_label = || Ok(cluster.members[go].rest_text("/allocations")?.contains("cluster-sharded"));
+    cluster.members[go].until("the Go peer has the manifest's label", has_label).unwrap();
+    cluster.members.iter_mut().for_each(|member| member.peer.stop().unwrap());
+    cluster.members[go].peer.run(&["state", "export", "-f", &export]).unwrap();
+
+    let peer = &mut cluster.members[ours];
+    peer.peer.run(&["state", "cleanup", "--force"]).unwrap();
+    peer.peer.run(&["state", "import", "--force", &export]).unwrap();
+    peer.peer.start().unwrap();
+    let listed = format!("{root} | film | META-PIN");
+    let is_only_pin =
+        || Ok(peer.ctl(&["pin", "ls"])?.lines().map(|line| line.starts_with(&listed)).eq([true]));
+    peer.until("the root is the only pin", is_only_pin).unwrap();
+    peer.ctl(&["pin", "rm", "--no-status", &root]).unwrap();
+    peer.until("its shards are gone", || Ok(peer.rest_text("/allocations?at-once=true")?.is_empty()))
+        .unwrap();
+}

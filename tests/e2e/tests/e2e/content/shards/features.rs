@@ -116,12 +116,10 @@ fn what_does_not_go_with_shards_is_refused_with_a_remedy() {
 }
 
 #[test]
-fn a_tenant_cannot_shard_and_its_pin_of_a_root_is_whole() {
+fn a_tenants_plain_pin_of_a_root_is_whole() {
     let archive = Archive::small();
     let token = tenant(archive.peer(), "acme", "--replication 1");
     let as_tenant = |text: &str| script_of(archive.peer(), &token, &text.replace("$ROOT", &archive.root));
-    as_tenant(ADD).fails_with("only the operator");
-    as_tenant("ctl pin add --shard $ROOT").fails_with("only the operator");
     assert_eq!(as_tenant("ctl pin ls").ok(), "");
     assert!(as_tenant("ctl pin add --wait $ROOT >/dev/null; ctl pin ls").ok().contains("| PIN |"));
     archive.run("ctl pin rm $ROOT");
