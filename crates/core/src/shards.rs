@@ -4,6 +4,7 @@
 //! The record owns a claim on each [`Part`].
 
 pub(crate) mod backlog;
+mod backlog_list;
 mod count;
 pub mod exports;
 pub(crate) mod index;

@@ -65,14 +65,7 @@ fn update_root(staged: &mut Staged, root: &PinKey) -> Result<(), StoreError> {
 fn update(staged: &mut Staged, id: u64) -> Result<(), StoreError> {
     let record = staged_row::<ShardRecords>(staged, &Record::key(id))?;
     let backlog = record.map(|record| backlog_of(staged, &record)).transpose()?.flatten();
-    let entry = List::Backlog.entry(&[], id);
-    let noted = staged.get(Tree::TableIndex, &entry)?.map(|value| Backlog::decode(&value));
-    match backlog {
-        _ if backlog == noted => {}
-        Some(backlog) => staged.put(Tree::TableIndex, entry, vec![backlog as u8]),
-        None => staged.delete(Tree::TableIndex, entry),
-    }
-    Ok(())
+    super::backlog_list::set(staged, id, backlog)
 }
 
 fn backlog_of(staged: &Staged, record: &Record) -> Result<Option<Backlog>, StoreError> {

@@ -21,11 +21,18 @@ pub(crate) enum List {
     Expiring = b'3',
     /// The ended ones, by the time until which they are kept.
     Ended = b'4',
-    /// Those that are not at rest. The value says why.
+    /// Those that are not at rest. The value says why, and names the slot.
     Backlog = b'5',
+    /// Then a slot instead of the ID, which is the value. Without a slot, the value is their number.
+    BacklogSlots = b'6',
 }
 
 impl List {
+    /// Returns whether `entry` follows from several rows, so that [`entries`] has it for none.
+    pub(crate) fn is_of_several_rows(entry: &[u8]) -> bool {
+        [Self::Backlog, Self::BacklogSlots].into_iter().any(|list| entry.first() == Some(&(list as u8)))
+    }
+
     pub(super) fn prefix(self, by: &[u8]) -> Vec<u8> {
         [&[self as u8], by].concat()
     }

@@ -58,12 +58,12 @@ pub fn after(view: &dyn Snapshot, id: u64) -> Result<Option<Record>, StoreError>
     Ok(None)
 }
 
-/// Reads the records of the entries at `cursor`, each with the entry's value.
-fn indexed(view: &dyn Snapshot, mut cursor: Cursor) -> Result<Vec<(Record, Vec<u8>)>, StoreError> {
+/// Reads the records of the entries at `cursor`.
+fn indexed(view: &dyn Snapshot, mut cursor: Cursor) -> Result<Vec<Record>, StoreError> {
     let mut all = Vec::new();
     while !cursor.is_done() {
-        for (entry, value) in cursor.next_page_of(view, MAX_PAGE)? {
-            all.extend(by_id(view, id_in(&entry))?.map(|record| (record, value)));
+        for (entry, _) in cursor.next_page_of(view, MAX_PAGE)? {
+            all.extend(by_id(view, id_in(&entry))?);
         }
     }
     Ok(all)
@@ -71,8 +71,7 @@ fn indexed(view: &dyn Snapshot, mut cursor: Cursor) -> Result<Vec<(Record, Vec<u
 
 /// Reads the records of a root, by falling [rank](Record::rank).
 pub fn of_root(view: &dyn Snapshot, root: &PinKey) -> Result<Vec<Record>, StoreError> {
-    let all = indexed(view, Cursor::prefix(Tree::TableIndex, &List::Roots.prefix(root.as_bytes())))?;
-    let mut all = Vec::from_iter(all.into_iter().map(|(record, _)| record));
+    let mut all = indexed(view, Cursor::prefix(Tree::TableIndex, &List::Roots.prefix(root.as_bytes())))?;
     all.sort_by_key(|record| std::cmp::Reverse(record.rank()));
     Ok(all)
 }

@@ -9,6 +9,7 @@ use crate::{
     naming::due,
     pinset::{Staged, ranges::RangeDigest, read},
     ports::datastore::{Cursor, MAX_PAGE, StoreError, Tree},
+    shards::index::List,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -66,11 +67,8 @@ pub(crate) fn check(staged: &Staged, mut report: impl FnMut(Tree, &[u8], &str)) 
                 if recount.counts.remove(&key) != Some(Counts::decode(Some(row))) {
                     report(Tree::TableIndex, &[], "the usage of a tenant does not match its claims");
                 }
-            } else if key
-                .first()
-                .is_some_and(|list| [PENDING, crate::shards::index::List::Backlog as u8].contains(list))
-            {
-                // A spare entry costs only a read.
+            } else if key.first() == Some(&PENDING) || List::is_of_several_rows(&key) {
+                // No content depends on a spare entry.
             } else if key.first() != Some(&DIGEST) {
                 entries -= 1;
             } else if digests.remove(&key).is_none_or(|digest| Some(digest) != decode_digest(&row)) {

@@ -94,6 +94,20 @@ fn the_index_has_what_is_due_and_no_record_at_rest() {
 }
 
 #[test]
+fn records_leave_the_backlog_in_any_order() {
+    let store = MemoryStore::new();
+    let mut expected = Vec::from_iter(1..=5_u8);
+    expected.iter().for_each(|number| write(&store, &version(*number, State::Removed, true)));
+    for number in [2, 5, 1, 4, 3] {
+        let record = read::by_id(&*store.snapshot().unwrap(), number.into()).unwrap().unwrap();
+        write(&store, &Record { is_settled: true, ..record });
+        expected.retain(|other| *other != number);
+        let backlog = read::backlog(&*store.snapshot().unwrap()).unwrap();
+        assert!(backlog.iter().map(|(record, _)| record.id).eq(expected.iter().copied().map(u64::from)));
+    }
+}
+
+#[test]
 fn roots_are_listed_page_by_page_in_each_order() {
     let store = MemoryStore::new();
     for number in 1..=6 {

@@ -6,7 +6,7 @@ use crate::{
     claims::{self, Claim, usage},
     ports::datastore::{Cursor, Snapshot, StoreError, Tree},
     shards::{
-        Backlog, Record, State,
+        Backlog, Record, State, backlog_list,
         index::{List, id_in},
     },
     tables::stored,
@@ -17,13 +17,16 @@ const DELETED_AT_ONCE: usize = 16;
 
 /// Reads the records that are not at rest.
 pub fn backlog(view: &dyn Snapshot) -> Result<Vec<(Record, Backlog)>, StoreError> {
-    let all = indexed(view, Cursor::prefix(Tree::TableIndex, &List::Backlog.prefix(&[])))?;
-    Ok(all.into_iter().map(|(record, value)| (record, Backlog::decode(&value))).collect())
+    let mut all = Vec::new();
+    for id in backlog_list::ids(view)? {
+        all.extend(by_id(view, id)?.zip(backlog_of(view, id)?));
+    }
+    Ok(all)
 }
 
 /// Reads why a record is not at rest.
 pub fn backlog_of(view: &dyn Snapshot, id: u64) -> Result<Option<Backlog>, StoreError> {
-    Ok(view.get(Tree::TableIndex, &List::Backlog.entry(&[], id))?.map(|value| Backlog::decode(&value)))
+    backlog_list::reason(view, id)
 }
 
 /// Reads the records that have expired, and the first few of those that can no longer be restored.
@@ -32,8 +35,7 @@ pub fn overdue(view: &dyn Snapshot, now: UnixMillis) -> Result<Vec<Record>, Stor
         let end = list.entry(&now.0.to_be_bytes(), u64::MAX);
         Cursor::range(Tree::TableIndex, Bound::Included(list.prefix(&[])), Bound::Included(end))
     };
-    let mut all =
-        Vec::from_iter(indexed(view, until_now(List::Expiring))?.into_iter().map(|(record, _)| record));
+    let mut all = indexed(view, until_now(List::Expiring))?;
     for (entry, _) in until_now(List::Ended).next_page_of(view, DELETED_AT_ONCE)? {
         all.extend(by_id(view, id_in(&entry))?);
     }
@@ -42,8 +44,7 @@ pub fn overdue(view: &dyn Snapshot, now: UnixMillis) -> Result<Vec<Record>, Stor
 
 /// Reads the records that have ended.
 pub fn ended(view: &dyn Snapshot) -> Result<Vec<Record>, StoreError> {
-    let all = indexed(view, Cursor::prefix(Tree::TableIndex, &List::Ended.prefix(&[])))?;
-    Ok(all.into_iter().map(|(record, _)| record).collect())
+    indexed(view, Cursor::prefix(Tree::TableIndex, &List::Ended.prefix(&[])))
 }
 
 /// Reads a root that [lacks released claims](lacks_released_claims). Its blocks are garbage until the job has made them again.
