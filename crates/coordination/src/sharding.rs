@@ -43,7 +43,7 @@ use cluster_core::{
     PinKey,
     capability::Capability,
     ports::{IpfsConnector, cluster_api::ApiError},
-    shards::{Part, Record, RootCounter, State, Wanted, read},
+    shards::{Part, Record, State, Wanted, read},
     tables::{UsesShards, Write},
 };
 use cluster_fetch::ContentReader;
@@ -76,7 +76,6 @@ pub(crate) struct LocalState {
     changing: tokio::sync::Mutex<()>,
     has_work: Notify,
     failures: JobFailures,
-    counter: RootCounter,
     /// The last record whose claims the job has compared with it, and the position among those of the next.
     compared: Mutex<(u64, Vec<u8>)>,
     /// Only on a follower.

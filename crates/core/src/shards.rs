@@ -14,12 +14,13 @@ pub mod read;
 mod record;
 mod row;
 mod step;
+pub(crate) mod tally;
 #[cfg(test)]
 mod tests;
 mod wanted;
 
 pub use backlog::Backlog;
-pub use count::{RootCount, RootCounter, RootsAmong};
+pub use count::{RootCount, RootsAmong};
 pub use intent::{Form, Intent, Wish};
 pub use part::{Part, PartKind};
 pub use record::{Layout, Record, State};

@@ -12,7 +12,7 @@ use cluster_core::{
         pinset_api::{EventPage, EventStart},
         status_api::{FoundStatuses, Totals},
     },
-    shards::Record,
+    shards::{Record, RootCount},
 };
 use futures_util::{StreamExt, TryStreamExt, stream};
 use std::sync::Arc;
@@ -208,8 +208,7 @@ impl StatusApi for WithRoots {
         Box::pin(async move {
             let mut totals = self.0.status.totals().await?;
             if self.shows_roots() {
-                let sharding = self.0.clone();
-                let count = self.0.pinset.view(move |view| sharding.local.counter.count(view)).await?;
+                let count = self.0.pinset.view(RootCount::read).await?;
                 if totals.kinds.iter().all(|(kind, _)| *kind != PinKind::Meta) {
                     totals.kinds.push((PinKind::Meta, 0));
                 }

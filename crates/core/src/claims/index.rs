@@ -47,7 +47,7 @@ pub(crate) fn is_pending(pin: Option<&Pin>, claims: &[Claim]) -> bool {
         || mismatch(pin, claims, UnixMillis(0)).is_some()
 }
 
-/// Updates [`PENDING`] after a change of a derived pin or of a claim.
+/// Updates [`PENDING`], and the count of the pins of sharded roots, after a change of a derived pin or of a claim.
 pub(crate) fn update_pending(staged: &mut Staged, key: &PinKey) -> Result<(), StoreError> {
     let mut is_crowded = false;
     let scan = |prefix: &[u8]| {
@@ -63,7 +63,7 @@ pub(crate) fn update_pending(staged: &mut Staged, key: &PinKey) -> Result<(), St
         (false, Some(_)) => staged.delete(Tree::TableIndex, entry),
         _ => {}
     }
-    Ok(())
+    crate::shards::tally::on_derived_pin(staged, key, pin.as_ref())
 }
 
 /// Returns whether the value of an entry of [`PENDING`] names a pin of the operator that is newer than the operator's claim.
@@ -290,6 +290,7 @@ pub(crate) fn on_replaced(
     update_pending(staged, &key)?;
     // A claim that is no longer sharded leaves a record behind.
     crate::shards::backlog::on_claim(staged, old.as_ref().filter(|old| old.is_sharded()).unwrap_or(claim))?;
+    crate::shards::tally::on_claim(staged, claim)?;
     if let Some(Claim { pin, end: Some(end), .. }) = new.as_ref().filter(|new| new.is_operators_pin()) {
         removed_row::put(staged, &key, &pin.encode(), end.at);
     }

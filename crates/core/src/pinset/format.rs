@@ -30,7 +30,8 @@ use std::{ops::Bound, path::Path};
 /// * 8: digests of key ranges. The Merkle-CRDT's rows may have stamps, and its history may be pruned.
 /// * 9: the tables, in place of the one row with the facts of the cluster.
 /// * 10: the index of the tables says what is due for names, IPNS records and claims.
-/// * 11: a name whose versions repeat a number is due at once. The index says which sharded roots are due, and sorts them by time.
+/// * 11: a name whose versions repeat a number is due at once. The index says which sharded roots are due, sorts them by time,
+///   and counts them and their shards.
 pub const FORMAT: u32 = 11;
 
 /// Key of the row in [`Tree::Meta`] that a migration leaves if the Merkle-CRDT has yet to go through its blocks.

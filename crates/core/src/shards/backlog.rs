@@ -53,7 +53,7 @@ pub(crate) fn on_claim(staged: &mut Staged, claim: &Claim) -> Result<(), StoreEr
     }
 }
 
-fn ids_of(staged: &Staged, root: &PinKey) -> Result<Vec<u64>, StoreError> {
+pub(super) fn ids_of(staged: &Staged, root: &PinKey) -> Result<Vec<u64>, StoreError> {
     let entries = staged.range(Tree::TableIndex, &List::Roots.prefix(root.as_bytes()), usize::MAX)?;
     Ok(entries.iter().map(|(entry, _)| id_in(entry)).collect())
 }

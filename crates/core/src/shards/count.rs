@@ -1,16 +1,12 @@
 //! Counts pins as people do: a root is one pin, and its shards are none (reference/shards.md#counts).
 //! All functions fail when the store does.
 
-use super::{Part, read};
+use super::{read, tally::Tally};
 use crate::{
-    Cid, PinKey,
-    claims::usage,
-    pinset::{self, counters::Counters, search::SearchOrder},
-    ports::datastore::{MAX_PAGE, Snapshot, StoreError},
-    tables::{Audience, UsesShards, stored},
+    Cid, PinKey, pinset,
+    ports::datastore::{Snapshot, StoreError},
 };
-use parking_lot::Mutex;
-use std::collections::{BTreeSet, HashSet};
+use std::collections::BTreeSet;
 
 /// How some stored pins differ from the pins that listings have for them. Without sharded roots, it is all zeros.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -24,9 +20,14 @@ pub struct RootCount {
 }
 
 impl RootCount {
-    /// Counts in the whole pinset. It reads all records and their claims: to count often, use a [`RootCounter`].
+    /// Counts in the whole pinset. It reads no record that is at rest.
     pub fn read(view: &dyn Snapshot) -> Result<Self, StoreError> {
-        RootCounter::default().count(view)
+        let Tally { roots, split_roots, derived_pins, shards } = Tally::read(view)?;
+        // A follower has the records without their claims. It lists the shards, and no root.
+        if split_roots > 0 && shards == 0 {
+            return Ok(Self::default());
+        }
+        Ok(Self { roots, shards, whole_forms: derived_pins + plain_whole_forms(view)? })
     }
 
     /// Returns the number of stored pins that listings leave out.
@@ -93,73 +94,13 @@ impl RootsAmong {
     }
 }
 
-/// Counts again only what may have changed, so that roots at rest are not read.
-#[derive(Debug, Default)]
-pub struct RootCounter(Mutex<Counted>);
-
-#[derive(Debug, Default)]
-struct Counted {
-    /// The digest of the records, and the number of claims of each that is not at rest. The others have those of their layouts.
-    of_records: Option<(u64, Vec<(u64, u64)>)>,
-    roots: Vec<PinKey>,
-    shards: u64,
-    /// The number of stored pins, and the digest of the claims.
-    of_pinset: Option<(u64, u64)>,
-    whole_forms: u64,
-}
-
-impl RootCounter {
-    /// Counts in the whole pinset.
-    pub fn count(&self, view: &dyn Snapshot) -> Result<RootCount, StoreError> {
-        if stored::row::<UsesShards>(view, &())?.is_none() {
-            return Ok(RootCount::default());
-        }
-        let mut claimed = Vec::new();
-        for (record, _) in read::backlog(view)? {
-            claimed.push((record.id, usage::now(view, &record.owner(), 0)?.pins));
-        }
-        let of_records = Some((stored::summary(view, Audience::Public)?, claimed));
-        let of_pinset = Some((Counters::load(view)?.pins(), stored::summary(view, Audience::WithPins)?));
-
-        let mut counted = self.0.lock();
-        if counted.of_records != of_records {
-            let (roots, shards) = roots_and_shards(view)?;
-            *counted = Counted { of_records, roots, shards, ..Counted::default() };
-        }
-        if counted.of_pinset != of_pinset {
-            let whole_forms = count_stored(view, &counted.roots)?;
-            counted.whole_forms = whole_forms;
-            counted.of_pinset = of_pinset;
-        }
-        Ok(RootCount {
-            roots: counted.roots.len() as u64,
-            shards: counted.shards,
-            whole_forms: counted.whole_forms,
-        })
-    }
-}
-
-/// Lists the roots, and counts the shards of all records. Versions share shards.
-fn roots_and_shards(view: &dyn Snapshot) -> Result<(Vec<PinKey>, u64), StoreError> {
-    let mut shards = HashSet::new();
-    for record in read::all(view)? {
-        shards.extend(read::claims_of(view, &record, |claim| Part::of(claim).map(|part| part.cid))?);
-    }
-    let mut roots = Vec::new();
-    let mut cursor = read::roots_after(SearchOrder::Any, None);
-    while !cursor.is_done() {
-        let page = read::next_shown(view, &mut cursor, MAX_PAGE)?;
-        // A follower has the records without their claims. It lists the shards, and no root.
-        let listed = page.iter().filter(|record| record.layout.is_none() || !shards.is_empty());
-        roots.extend(listed.filter_map(|record| record.root.as_ref().map(PinKey::from_cid)));
-    }
-    Ok((roots, shards.len() as u64))
-}
-
-fn count_stored(view: &dyn Snapshot, keys: &[PinKey]) -> Result<u64, StoreError> {
+/// Counts the plain pins that the job is about to take over.
+fn plain_whole_forms(view: &dyn Snapshot) -> Result<u64, StoreError> {
+    let roots = BTreeSet::from_iter(read::backlog(view)?.into_iter().filter_map(|(record, _)| record.root));
     let mut count = 0;
-    for keys in keys.chunks(MAX_PAGE) {
-        count += pinset::read::untagged_pins(view, keys)?.iter().flatten().count() as u64;
+    for root in roots.iter().map(PinKey::from_cid) {
+        let is_plain = pinset::read::untagged_pin(view, &root)?.is_some_and(|pin| !pin.is_claimed);
+        count += u64::from(is_plain && read::shown(view, &root)?.is_some());
     }
     Ok(count)
 }

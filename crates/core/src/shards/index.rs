@@ -25,12 +25,16 @@ pub(crate) enum List {
     Backlog = b'5',
     /// Then a slot instead of the ID, which is the value. Without a slot, the value is their number.
     BacklogSlots = b'6',
+    /// Then a CID instead of the ID. The value says what it is counted as. Without a CID, it has the sums.
+    Tally = b'7',
 }
 
 impl List {
     /// Returns whether `entry` follows from several rows, so that [`entries`] has it for none.
     pub(crate) fn is_of_several_rows(entry: &[u8]) -> bool {
-        [Self::Backlog, Self::BacklogSlots].into_iter().any(|list| entry.first() == Some(&(list as u8)))
+        [Self::Backlog, Self::BacklogSlots, Self::Tally]
+            .into_iter()
+            .any(|list| entry.first() == Some(&(list as u8)))
     }
 
     pub(super) fn prefix(self, by: &[u8]) -> Vec<u8> {

@@ -150,8 +150,10 @@ pub(super) fn replace(
             _ => staged.put(Tree::TableIndex, key, write_digest(RowWriter::new(VERSION), digest).finish()),
         }
     }
-    if let Some(record) = new.into_iter().chain(old).find_map(|it| shards::index::record_in(name, &it.val)) {
-        shards::backlog::on_record(staged, &record)?;
+    let [old_record, new_record] = [old, new].map(|version| shards::index::record_in(name, &version?.val));
+    if let Some(record) = new_record.as_ref().or(old_record.as_ref()) {
+        shards::backlog::on_record(staged, record)?;
+        shards::tally::on_record(staged, old_record.as_ref(), new_record.as_ref())?;
     }
     let [old, new] = [old, new].map(|version| claim_in(name, version?));
     claims::index::on_replaced(staged, old, new)
@@ -178,6 +180,7 @@ pub(crate) fn reindex(staged: &mut Staged, row: &Row) -> Result<(), StoreError> 
             shards::index::entries(&name, &version.val).into_iter().collect(),
         );
         shards::backlog::on_record(staged, &record)?;
+        shards::tally::on_record(staged, None, Some(&record))?;
     }
     claim.map_or(Ok(()), |claim| claims::index::reindex(staged, &claim))
 }

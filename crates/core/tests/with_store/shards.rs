@@ -6,8 +6,8 @@ use cluster_core::{
     metric::UnixNanos,
     pinset::{removed::KEPT_FOR, search::SearchOrder},
     ports::datastore::Datastore,
-    shards::{Form, Layout, Record, RootCount, RootCounter, State, exports, read},
-    tables::{Change, UsesShards, Write, stored},
+    shards::{Form, Layout, Part, PartKind, Record, RootCount, State, exports, read},
+    tables::{Change, Write, stored},
 };
 use cluster_datastore::MemoryStore;
 
@@ -31,9 +31,13 @@ fn with_expiry(record: &Record, expiry: Option<UnixMillis>, now: UnixMillis) -> 
     record.edited(record.wish_for(Form::Shards, options), record.worker, now)
 }
 
-fn write(store: &MemoryStore, record: &Record) {
-    let rows = stored::stamp(&*store.snapshot().unwrap(), vec![record.to_write()], record.worker, CREATED);
+fn apply(store: &MemoryStore, write: Write, author: PeerId) {
+    let rows = stored::stamp(&*store.snapshot().unwrap(), vec![write], author, CREATED);
     Change::from(rows.unwrap()).store(store).unwrap();
+}
+
+fn write(store: &MemoryStore, record: &Record) {
+    apply(store, record.to_write(), record.worker);
 }
 
 #[test]
@@ -137,13 +141,9 @@ fn roots_are_listed_page_by_page_in_each_order() {
 #[test]
 fn the_count_of_roots_follows_the_records() {
     let store = MemoryStore::new();
-    let counter = RootCounter::default();
-    let count = || counter.count(&*store.snapshot().unwrap()).unwrap();
+    let count = || RootCount::read(&*store.snapshot().unwrap()).unwrap();
     assert_eq!(count().pins(5), 5);
 
-    let writes = vec![Write::set::<UsesShards>(&(), true)];
-    let rows = stored::stamp(&*store.snapshot().unwrap(), writes, PeerId::random(), CREATED);
-    Change::from(rows.unwrap()).store(&store).unwrap();
     let splitting = version(1, State::Splitting, false);
     write(&store, &splitting);
     assert_eq!(count(), RootCount { roots: 1, ..RootCount::default() });
@@ -151,5 +151,25 @@ fn the_count_of_roots_follows_the_records() {
     write(&store, &splitting.ended(State::Removed, splitting.worker, CREATED));
     // As on a follower, which has no claims.
     write(&store, &version(2, State::Complete, true));
+    assert_eq!(count(), RootCount::default());
+}
+
+#[test]
+fn a_shard_counts_once_for_as_long_as_a_known_record_claims_it() {
+    let store = MemoryStore::new();
+    let count = || RootCount::read(&*store.snapshot().unwrap()).unwrap();
+    let versions = [1, 2].map(|number| version(number, State::Complete, true));
+    let shared = Part { kind: PartKind::Data, cid: root(9), size: 9 };
+    for record in &versions {
+        apply(&store, shared.claim(record, Vec::new()).to_write(), record.worker);
+    }
+    assert_eq!(count(), RootCount::default());
+
+    versions.iter().for_each(|record| write(&store, record));
+    assert_eq!(count(), RootCount { roots: 2, shards: 1, whole_forms: 0 });
+
+    apply(&store, versions[0].to_deletion(), versions[0].worker);
+    assert_eq!(count(), RootCount { roots: 1, shards: 1, whole_forms: 0 });
+    apply(&store, versions[1].to_deletion(), versions[1].worker);
     assert_eq!(count(), RootCount::default());
 }

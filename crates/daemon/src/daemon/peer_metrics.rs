@@ -5,7 +5,7 @@ use cluster_coordination::{MetricsBoard, count};
 use cluster_core::{
     PeerId, TrackerStatus,
     ports::{Datastore, status_api::Totals},
-    shards::RootCounter,
+    shards::RootCount,
     tracker::InFlight,
 };
 use prometheus::{
@@ -21,7 +21,6 @@ pub(super) struct PinsetMetrics {
     in_flight: InFlight,
     board: MetricsBoard,
     local: PeerId,
-    roots: RootCounter,
     gauges: Vec<(IntGauge, Source)>,
 }
 
@@ -69,21 +68,14 @@ impl PinsetMetrics {
             .into_iter()
             .map(|(name, help, source)| Ok((IntGauge::new(format!("ipfscluster_{name}"), help)?, source)))
             .collect::<prometheus::Result<_>>()?;
-        registry.register(Box::new(Self {
-            store,
-            in_flight,
-            board,
-            local,
-            roots: RootCounter::default(),
-            gauges,
-        }))
+        registry.register(Box::new(Self { store, in_flight, board, local, gauges }))
     }
 
     /// Counts a sharded root as one pin.
     fn pins(&self, totals: &Totals) -> Option<u64> {
         let view = self.store.snapshot().ok()?;
         let stored = totals.kinds.iter().map(|(_, total)| total).sum();
-        Some(self.roots.count(&*view).ok()?.pins(stored))
+        Some(RootCount::read(&*view).ok()?.pins(stored))
     }
 
     fn disk(&self) -> i64 {

@@ -1,0 +1,163 @@
+//! Counts roots and shards in the batch that changes them.
+//!
+//! Each CID has a mark that says what it is counted as. So an update may be repeated, and rows may come in any order.
+
+use super::{Part, Record, State, backlog::ids_of, index::List};
+use crate::{
+    Pin, PinKey,
+    claims::{
+        self, Claim,
+        index::{Counts, LISTED, list_of, staged_claims},
+    },
+    pinset::{RowReader, RowWriter, Staged, stored_pin},
+    ports::datastore::{Snapshot, StoreError, Tree},
+    tables::{ShardRecords, staged_row},
+};
+
+const VERSION: u8 = 1;
+
+/// The counts of the whole store. The mark of a CID is its share of them, so each is 0 or 1 there.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct Tally {
+    /// The roots that listings show.
+    pub(super) roots: u64,
+    /// Those of them that have a layout.
+    pub(super) split_roots: u64,
+    /// Those of them that have a derived pin too. Plain pins are left out, so that storing one needs no further read.
+    pub(super) derived_pins: u64,
+    /// The CIDs that a known record claims as a part.
+    pub(super) shards: u64,
+}
+
+impl Tally {
+    pub(super) fn read(view: &dyn Snapshot) -> Result<Self, StoreError> {
+        Ok(Self::decode(view.get(Tree::TableIndex, &total_key())?))
+    }
+
+    /// Returns these counts with `old` taken out, and `new` put in.
+    fn replace(self, old: Self, new: Self) -> Self {
+        let sum = |of: fn(&Self) -> u64| (of(&self) + of(&new)).saturating_sub(of(&old));
+        Self {
+            roots: sum(|tally| tally.roots),
+            split_roots: sum(|tally| tally.split_roots),
+            derived_pins: sum(|tally| tally.derived_pins),
+            shards: sum(|tally| tally.shards),
+        }
+    }
+
+    /// A missing row counts nothing.
+    fn decode(row: Option<Vec<u8>>) -> Self {
+        let mut row = row.as_deref().and_then(|row| RowReader::new(row, VERSION));
+        let mut next = || row.as_mut().and_then(RowReader::int).unwrap_or(0);
+        Self { roots: next(), split_roots: next(), derived_pins: next(), shards: next() }
+    }
+
+    fn store(self, staged: &mut Staged, key: Vec<u8>) {
+        if self == Self::default() {
+            staged.delete(Tree::TableIndex, key);
+        } else {
+            let counts = [self.roots, self.split_roots, self.derived_pins, self.shards];
+            staged.put(
+                Tree::TableIndex,
+                key,
+                counts.into_iter().fold(RowWriter::new(VERSION), RowWriter::int).finish(),
+            );
+        }
+    }
+}
+
+fn total_key() -> Vec<u8> {
+    List::Tally.prefix(&[])
+}
+
+fn change_mark(
+    staged: &mut Staged,
+    key: &PinKey,
+    change: impl FnOnce(Tally) -> Tally,
+) -> Result<(), StoreError> {
+    let mark_key = List::Tally.prefix(key.as_bytes());
+    let old = Tally::decode(staged.get(Tree::TableIndex, &mark_key)?);
+    let new = change(old);
+    if new != old {
+        new.store(staged, mark_key);
+        let total = Tally::decode(staged.get(Tree::TableIndex, &total_key())?);
+        total.replace(old, new).store(staged, total_key());
+    }
+    Ok(())
+}
+
+/// Counts a record that was just staged or deleted. Without an `old` version, it counts all of a stored one.
+pub(crate) fn on_record(
+    staged: &mut Staged,
+    old: Option<&Record>,
+    new: Option<&Record>,
+) -> Result<(), StoreError> {
+    let mut roots = Vec::from_iter(old.into_iter().chain(new).filter_map(|record| record.root));
+    roots.dedup();
+    for root in roots {
+        count_root(staged, &PinKey::from_cid(&root))?;
+    }
+    old.xor(new).map_or(Ok(()), |record| count_parts(staged, record))
+}
+
+/// Counts a claim that was just staged or deleted.
+pub(crate) fn on_claim(staged: &mut Staged, claim: &Claim) -> Result<(), StoreError> {
+    if claim.owner.shard_record().is_none() {
+        return Ok(());
+    }
+    let key = claim.pin.key();
+    // Many versions can share a shard, and mostly the changed claim decides.
+    let is_shard = has_part(staged, &staged_claims(staged, &key, Some(&claim.owner))?)?
+        || has_part(staged, &staged_claims(staged, &key, None)?)?;
+    change_mark(staged, &key, |mark| Tally { shards: is_shard.into(), ..mark })
+}
+
+/// Counts the `pin` that is stored after a change of a derived one.
+pub(crate) fn on_derived_pin(staged: &mut Staged, key: &PinKey, pin: Option<&Pin>) -> Result<(), StoreError> {
+    let is_derived = pin.is_some_and(|pin| pin.is_claimed);
+    change_mark(staged, key, |mark| Tally { derived_pins: (mark.roots > 0 && is_derived).into(), ..mark })
+}
+
+fn count_root(staged: &mut Staged, root: &PinKey) -> Result<(), StoreError> {
+    let mut live = Vec::new();
+    for id in ids_of(staged, root)? {
+        live.extend(staged_row::<ShardRecords>(staged, &Record::key(id))?.filter(Record::is_live));
+    }
+    let current = live.into_iter().max_by_key(Record::rank);
+    let shown = current.filter(|record| record.state != State::Joining);
+    let is_derived =
+        staged.get(Tree::Pins, root.as_bytes())?.is_some_and(|row| stored_pin::pin(root, &row).is_claimed);
+    change_mark(staged, root, |mark| Tally {
+        roots: shown.is_some().into(),
+        split_roots: shown.as_ref().is_some_and(|record| record.layout.is_some()).into(),
+        derived_pins: (shown.is_some() && is_derived).into(),
+        ..mark
+    })
+}
+
+/// The claims of a record can arrive before it, or outlast it. Meanwhile they are listed as pins.
+fn count_parts(staged: &mut Staged, record: &Record) -> Result<(), StoreError> {
+    let owner = record.owner();
+    if Counts::decode(staged.get(Tree::TableIndex, &Counts::key(&owner))?).pins == 0 {
+        return Ok(());
+    }
+    let list = list_of(LISTED, &owner);
+    for (entry, _) in staged.prefix(Tree::TableIndex, &list)? {
+        let name = entry.get(list.len() + size_of::<u64>()..).unwrap_or_default();
+        if let Some(claim) = staged.get(Tree::Tables, name)?.and_then(|row| claims::index::decode(&row)) {
+            on_claim(staged, &claim)?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns whether a known record keeps a part by one of `claims`.
+fn has_part(staged: &Staged, claims: &[Claim]) -> Result<bool, StoreError> {
+    let on_parts = claims.iter().filter(|claim| claim.is_live() && Part::of(claim).is_some());
+    for id in on_parts.filter_map(|claim| claim.owner.shard_record()) {
+        if staged_row::<ShardRecords>(staged, &Record::key(id))?.is_some() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
