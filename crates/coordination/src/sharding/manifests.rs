@@ -31,8 +31,8 @@ pub(crate) struct KnownShards {
     wanted: Vec<(Cid, Arc<str>)>,
     /// Set if one could not be read.
     retry_at: Option<Instant>,
-    /// The parts of each of those manifests.
-    parts: Vec<Vec<PinKey>>,
+    /// The parts of each of those manifests that could be read.
+    parts: HashMap<Cid, Arc<[Part]>>,
     /// The place in `wanted` of the newest root that has a part.
     places: HashMap<PinKey, usize>,
     /// The manifests and interior shards, the newest root's first.
@@ -43,10 +43,12 @@ impl KnownShards {
     /// Returns the name for the shards of each root, which says how many of them this peer holds.
     pub(super) fn names(&self, view: &dyn Snapshot) -> Result<Vec<String>, StoreError> {
         let mut names = Vec::new();
-        for ((_, name), parts) in self.wanted.iter().zip(&self.parts) {
+        for (manifest, name) in &self.wanted {
+            let parts = self.parts.get(manifest).cloned().unwrap_or_default();
             let mut held = 0;
-            for keys in parts.chunks(MAX_PAGE) {
-                let rows = pinset::read::tracker_rows(view, keys)?;
+            for page in parts.chunks(MAX_PAGE) {
+                let keys = Vec::from_iter(page.iter().map(|part| PinKey::from_cid(&part.cid)));
+                let rows = pinset::read::tracker_rows(view, &keys)?;
                 held += rows.iter().flatten().filter(|row| row.state == TrackedState::Pinned).count();
             }
             names.push(format!("{name} ({held} of {} here)", parts.len()));
@@ -115,18 +117,22 @@ impl Sharding {
         }
         let mut known = KnownShards::default();
         for (place, (manifest, _)) in wanted.iter().enumerate() {
-            let parts = self.read_manifest(manifest).await;
-            known.retry_at = known.retry_at.or(parts.is_err().then(|| Instant::now() + RETRY_AFTER));
-            let mut keys = Vec::new();
-            for Part { kind, cid, size } in parts.unwrap_or_default() {
+            let parts = match old.parts.get(manifest) {
+                Some(parts) => Ok(parts.clone()),
+                None => self.read_manifest(manifest).await.map(Arc::<[Part]>::from),
+            };
+            let Ok(parts) = parts else {
+                known.retry_at.get_or_insert_with(|| Instant::now() + RETRY_AFTER);
+                continue;
+            };
+            for &Part { kind, cid, size } in &*parts {
                 let key = PinKey::from_cid(&cid);
-                keys.push(key.clone());
                 if !known.places.contains_key(&key) {
                     known.connecting.extend((kind != PartKind::Data).then(|| (key.clone(), size)));
                     known.places.insert(key, place);
                 }
             }
-            known.parts.push(keys);
+            known.parts.insert(*manifest, parts);
         }
         self.local.known.store(Arc::new(KnownShards { wanted, ..known }));
         Ok(())
