@@ -136,11 +136,18 @@ fn count(census: &mut Census, weakest: Option<Copies>) {
 
 impl RepairService {
     pub(super) async fn judge_sharded(&self, living: &Living) -> Result<ShardedRoots, ApiError> {
-        let (records, mut judged) = (self.sharding.records().await?, ShardedRoots::default());
+        let records = self.sharding.records().await?;
         let shown = shown_roots(&records);
+        let mut claimed = Vec::new();
         for record in &records {
-            let parts = self.sharding.parts(&Record { state: State::Complete, ..record.clone() }).await?;
-            self.survey_parts(record, &parts, living, &mut judged).await?;
+            claimed.push((
+                record,
+                self.sharding.parts(&Record { state: State::Complete, ..record.clone() }).await?,
+            ));
+        }
+        let mut judged =
+            ShardedRoots { parts: self.survey_parts(&claimed, living).await?, ..ShardedRoots::default() };
+        for (record, parts) in claimed {
             let (Some(pin), true) = (record.to_pin(), record.is_live()) else {
                 judged.problems.extend(unfinished_upload(
                     record,
@@ -203,35 +210,44 @@ impl RepairService {
         }))
     }
 
-    /// Versions share most shards, and each is surveyed once.
+    /// Surveys the parts of all records together, so that a small root needs no call of its own. Versions share most shards,
+    /// and each is surveyed once.
     async fn survey_parts(
         &self,
-        record: &Record,
-        parts: &[Part],
+        claimed: &[(&Record, Vec<Part>)],
         living: &Living,
-        judged: &mut ShardedRoots,
-    ) -> Result<(), ApiError> {
-        let is_new = |part: &&Part| !judged.parts.contains_key(&PinKey::from_cid(&part.cid));
-        let mut pages = self.sharding.survey(parts.iter().filter(is_new).copied().collect());
+    ) -> Result<HashMap<PinKey, PartCopies>, ApiError> {
+        let mut first_roots = HashMap::new();
+        let mut distinct = Vec::new();
+        for (record, parts) in claimed {
+            for part in parts {
+                first_roots.entry(part.cid).or_insert_with(|| {
+                    distinct.push(*part);
+                    record.root
+                });
+            }
+        }
+        let mut copies = HashMap::new();
+        let mut pages = self.sharding.survey(distinct);
         while let Some(page) = pages.try_next().await? {
             for surveyed in page {
                 let Surveyed { pin: Some(pin), surplus, .. } = &surveyed else { continue };
                 let (set, pinned) = (HolderSet::of(pin), Vec::from_iter(surveyed.pinned()));
                 let mut lacking = set.as_ref().map_or(&living.hold_all, |set| &set.peers).clone();
                 lacking.retain(|peer| !pinned.contains(peer) && !living.presumed.contains(peer));
-                judged.parts.insert(
+                copies.insert(
                     pin.key(),
                     PartCopies {
                         set,
                         lacking,
                         surplus: surplus.clone(),
-                        root: record.root,
+                        root: first_roots.get(&pin.cid).copied().flatten(),
                         counted_as: Vec::new(),
                     },
                 );
             }
         }
-        Ok(())
+        Ok(copies)
     }
 }
 
