@@ -43,6 +43,9 @@ type Page<T> = (Vec<T>, Option<Vec<u8>>);
 /// So many entries of the index of roots are read at once.
 const ROOTS_AT_ONCE: usize = 256;
 
+/// A page ends after so many entries of the pinset were left out. All shards can sort before the first root.
+const MAX_HIDDEN: usize = 4096;
+
 /// The roots that match a search, in its order. They are read page by page.
 struct Roots {
     search: PinSearch,
@@ -191,7 +194,8 @@ impl Sharding {
                 None => (Some(after), Vec::new()),
             };
         let (mut roots, mut found) = (Roots::after(search, &last_root), Vec::new());
-        while found.len() < limit {
+        let mut hidden = 0;
+        while found.len() < limit && hidden < MAX_HIDDEN {
             let next_root = roots.peek(self).await?;
             if position.is_none() && next_root.is_none() {
                 break;
@@ -210,7 +214,10 @@ impl Sharding {
                         (page, next) = stored(after, count).await?;
                     }
                     let is_short = page.len() < count.max(1) && next.is_some();
-                    found.extend(self.without_hidden(page).await?);
+                    let examined = page.len();
+                    let shown = self.without_hidden(page).await?;
+                    hidden += examined - shown.len();
+                    found.extend(shown);
                     position = next.map(Some);
                     // As without shards, one request does a bounded part of a search that finds little.
                     if is_short { break } else { continue }
