@@ -1,5 +1,8 @@
 //! Sharded roots beside whole pins: safety, speed, space and memory.
 
+mod generated;
+mod roots;
+
 use crate::data_path::far::{run as run_command, seconds};
 use clap::Parser;
 use cluster_bench::{
@@ -44,19 +47,22 @@ enum Measure {
     Memory,
     /// A root of 100,000 shards, each of which states 100 MB and has a few bytes
     Many,
+    /// What 100,000 roots at rest cost, beside 200
+    Roots,
 }
 
 #[derive(Parser)]
 pub(crate) struct Options {
-    #[arg(default_values = ["survive", "speed", "range", "memory", "many"])]
+    #[arg(default_values = ["survive", "speed", "range", "memory", "many", "roots"])]
     measures: Vec<Measure>,
-    /// Multiplies the sizes, and the number of shards
+    /// Multiplies the sizes, and the numbers of shards and roots
     #[arg(long, default_value = "1")]
     scale: f64,
 }
 
 pub(crate) fn run(Options { measures, scale }: Options) {
     let (mut table, gib) = (Table::default(), (GIB as f64 * scale) as u64);
+    let mut meets_bars = true;
     for measure in measures {
         match measure {
             Measure::Survive => survive(gib, &mut table.column("sharded")),
@@ -64,9 +70,11 @@ pub(crate) fn run(Options { measures, scale }: Options) {
             Measure::Range => range(gib / 4, &mut table),
             Measure::Memory => memory(gib * 4 / 10, &mut table.column("sharded")),
             Measure::Many => many((100_000.0 * scale) as usize, &mut table.column("sharded")),
+            Measure::Roots => meets_bars &= roots::measure((100_000.0 * scale) as u64, &mut table),
         }
     }
     println!("{table}");
+    assert!(meets_bars, "a ratio is above its bar");
 }
 
 /// Starts a [`READER`], and four holders.
