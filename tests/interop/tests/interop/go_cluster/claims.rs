@@ -95,9 +95,11 @@ async fn a_repair_by_a_go_peer_makes_nobody_an_owner_but_a_request_does() {
     cluster.members[go].until_logged("repinned").unwrap();
     let shard = shards.split(' ').next().unwrap();
     cluster.members[go].ctl(&["pin", "add", "--no-status", "--rmin", "1", "--rmax", "2", shard]).unwrap();
+    // Go may still be repinning from the list that it read before the request, and then writes the derived pin over
+    // it. Such a request takes effect only once all writers were heard (reference/tenants.md#claims).
+    cluster.members[victim].peer.start().unwrap();
     let is_listed = || Ok(raw_pinset(&cluster.members[ours])?.contains_key(shard));
     cluster.members[ours].until("the operator owns that shard", is_listed).unwrap();
-    cluster.members[victim].peer.start().unwrap();
     cluster.members[ours].ctl(&["pin", "rm", "--no-status", &root]).unwrap();
     cluster.until_views("only that shard is left", LIMIT, stored, all_have(1)).await.unwrap();
 }
