@@ -169,6 +169,7 @@ impl Peer {
             pin_service: pin_service.clone(),
             tables: tables.clone(),
             status: status.clone(),
+            ipfs: deps.ipfs.clone(),
         });
         let sync_status = Arc::new(SyncStatus {
             config: config.sync,

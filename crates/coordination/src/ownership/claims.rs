@@ -24,6 +24,7 @@ use cluster_core::{
     capability::Capability,
     claims::{Action, Admission, Claim, ClaimChange, ClaimId, Owner, Rules, read},
     ports::{
+        IpfsConnector,
         cluster_api::ApiError,
         consensus::{Etag, Operation, OperationKind, Precondition, SubmitError},
         datastore::Tree,
@@ -37,6 +38,7 @@ pub(crate) struct ClaimService {
     pub(crate) pin_service: Arc<PinService>,
     pub(crate) tables: Arc<Tables>,
     pub(crate) status: Arc<ClusterStatus>,
+    pub(crate) ipfs: Arc<dyn IpfsConnector>,
 }
 
 fn operation(key: PinKey, action: Action, precondition: Precondition) -> Operation {

@@ -267,6 +267,7 @@ impl TenantApi for TenantService {
                     Caller { name: Some("operator".into()), tenant: Some(owner), ..Caller::default() };
                 self.claims.pin_service.audit.record_pin(&operator, "unpin", &pin);
             }
+            self.claims.end_go_parts(&pin, Some(&by)).await;
             Ok(pin)
         })
     }

@@ -3,7 +3,7 @@
 mod stagger;
 
 use crate::{
-    SyncStatus,
+    ClaimReconciler, SyncStatus,
     pins::expiry::stagger::{Stagger, StaggerDelay},
     pinset_reader::pages::read_store,
 };
@@ -47,6 +47,8 @@ pub struct Expiry {
     pub network: Arc<dyn Network>,
     /// Knows whether another peer may have taken an expiry away.
     pub sync_status: Arc<SyncStatus>,
+    /// Removes the parts of an expired meta-pin.
+    pub claim_upkeep: Arc<ClaimReconciler>,
     /// This peer.
     pub local: PeerId,
     /// How often Go peers look for expired pins (`state_sync_interval`).
@@ -126,7 +128,7 @@ impl Expiry {
         if pin.is_claimed || pin.options.expire_at.map(|at| at.millis()) != Some(expired) {
             return Ok(());
         }
-        // The writer refuses these, which would end the round before all later expiries.
+        // These go with their meta-pin. The writer refuses them, which would end the round before all later expiries.
         if matches!(pin.kind, PinKind::Shard | PinKind::ClusterDag) {
             return Ok(());
         }
@@ -134,8 +136,11 @@ impl Expiry {
         let precondition = Precondition::IfMatch(etag);
         let unpin = Operation { precondition, ..Operation::new(OperationKind::Unpin(key)) };
         match self.consensus.submit(unpin).await {
-            Ok(_)
-            | Err(SubmitError::Rejected(
+            Ok(_) => {
+                self.claim_upkeep.claims.end_go_parts(&pin, None).await;
+                Ok(())
+            }
+            Err(SubmitError::Rejected(
                 Rejection::NotPinned | Rejection::PreconditionFailed | Rejection::Claimed(_),
             )) => Ok(()),
             Err(error) => Err(error.into()),

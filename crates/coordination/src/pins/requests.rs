@@ -2,7 +2,7 @@
 
 use crate::{NameService, ownership::claims::ClaimService};
 use cluster_core::{
-    Cid, Pin, PinKey, PinKind,
+    Cid, Pin, PinKey,
     access::Caller,
     ports::{
         BoxFuture, IpfsConnector, PinApi,
@@ -36,17 +36,7 @@ impl PinApi for PinRequests {
     ) -> Answer<'_, Pin> {
         Box::pin(async move {
             let owner = by.owner();
-            match self.claims.unpin(key.clone(), precondition, request_id, by.clone()).await {
-                Ok(meta) if meta.kind == PinKind::Meta && owner.is_operator() => {
-                    // The unpin has succeeded, and a client that repeated it would get 404.
-                    if let Err(error) = Box::pin(self.claims.unpin_go_parts(&meta, &*self.ipfs, &by)).await {
-                        tracing::warn!(
-                            target: "cluster", cid = %meta.cid, %error,
-                            "the shards of an unpinned meta-pin stay pinned; `pin rm --force` removes them"
-                        );
-                    }
-                    Ok(meta)
-                }
+            match self.claims.unpin(key.clone(), precondition, request_id, by).await {
                 Err(refusal @ ApiError::Submit(SubmitError::Rejected(Rejection::KeptBy(_)))) => {
                     Box::pin(self.naming.cancel(owner, key)).await.ok().flatten().ok_or(refusal)
                 }

@@ -165,6 +165,7 @@ impl Assembly {
             consensus: self.consensus.port.clone(),
             network: self.swarm.network(),
             sync_status: self.peer.sync_status.clone(),
+            claim_upkeep: self.peer.claim_upkeep.clone(),
             local: prepared.identity.id(),
             interval: config.cluster.state_sync_interval,
         };

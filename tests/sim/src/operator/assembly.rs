@@ -347,6 +347,7 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
                 consensus,
                 network: ports,
                 sync_status,
+                claim_upkeep: peer.claim_upkeep.clone(),
                 local: machine.id,
                 interval: 10 * SECOND,
             }

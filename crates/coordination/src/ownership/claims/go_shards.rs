@@ -8,7 +8,7 @@ use cluster_core::{
     capability::Capability,
     claims::Action,
     ports::{
-        IpfsConnector, PinsetApi,
+        PinsetApi,
         cluster_api::ApiError,
         consensus::{Etag, Precondition, Rejection, SubmitError},
     },
@@ -21,19 +21,28 @@ use futures_util::{TryStreamExt, future::try_join_all};
 use std::collections::BTreeMap;
 
 impl ClaimService {
-    /// Unpins the cluster DAG of `meta`, which was just unpinned, and the shards that no other cluster DAG lists.
-    pub(crate) async fn unpin_go_parts(
-        &self,
-        meta: &Pin,
-        ipfs: &dyn IpfsConnector,
-        by: &Caller,
-    ) -> Result<(), ApiError> {
+    /// Unpins the parts of `ended`, if it was a meta-pin. `by` is `None` after an expiry.
+    pub(crate) async fn end_go_parts(&self, ended: &Pin, by: Option<&Caller>) {
+        if ended.kind != PinKind::Meta {
+            return;
+        }
+        // The meta-pin is gone, and a client that repeated its request after an error would get 404.
+        if let Err(error) = Box::pin(self.unpin_go_parts(ended, by)).await {
+            tracing::warn!(
+                target: "cluster", cid = %ended.cid, %error,
+                "the shards of an unpinned meta-pin stay pinned; `pin rm --force` removes them"
+            );
+        }
+    }
+
+    /// Unpins the cluster DAG of `meta`, and the shards that no other cluster DAG lists.
+    async fn unpin_go_parts(&self, meta: &Pin, by: Option<&Caller>) -> Result<(), ApiError> {
         let Some(reference) = meta.reference else { return Ok(()) };
         let found = self.pinset.pin_of(PinKey::from_cid(&reference)).await?;
         let Some((dag, dag_etag)) = found.filter(|(pin, _)| pin.kind == PinKind::ClusterDag) else {
             return Ok(());
         };
-        let mut shards = self.shards_listed_by(&dag, ipfs).await?;
+        let mut shards = self.shards_listed_by(&dag).await?;
         let mut pages = self.pinset.allocations(PinKindFilter::parse("meta-pin,clusterdag-pin").0);
         while let Some(page) = pages.try_next().await? {
             for other in page {
@@ -42,7 +51,7 @@ impl ClaimService {
                     return Ok(());
                 }
                 if other.kind == PinKind::ClusterDag && other.cid != dag.cid {
-                    let shared = self.shards_listed_by(&other, ipfs).await?;
+                    let shared = self.shards_listed_by(&other).await?;
                     shards.retain(|key, _| !shared.contains_key(key));
                 }
             }
@@ -58,17 +67,13 @@ impl ClaimService {
     }
 
     /// Fails unless all links of the cluster DAG are shard pins: any other may be a node that lists further shards.
-    async fn shards_listed_by(
-        &self,
-        dag: &Pin,
-        ipfs: &dyn IpfsConnector,
-    ) -> Result<BTreeMap<PinKey, Etag>, ApiError> {
+    async fn shards_listed_by(&self, dag: &Pin) -> Result<BTreeMap<PinKey, Etag>, ApiError> {
         let unknown = |cause: &str| ApiError::Impossible {
             what: "list the shards",
             cause: format!("the cluster DAG {} {cause}", dag.cid),
         };
         let cid = lengthen(&dag.cid);
-        let block = ipfs.get_block(cid).await?.ok_or_else(|| unknown("is not stored on this peer"))?;
+        let block = self.ipfs.get_block(cid).await?.ok_or_else(|| unknown("is not stored on this peer"))?;
         let listed = links(&cid, &block).map_err(|_| unknown("is malformed"))?;
         let mut shards = BTreeMap::new();
         for link in listed {
@@ -83,7 +88,7 @@ impl ClaimService {
     }
 
     /// A part that has changed since it was read may belong to a new upload, and stays.
-    async fn remove_unchanged(&self, key: &PinKey, etag: Etag, by: &Caller) -> Result<(), ApiError> {
+    async fn remove_unchanged(&self, key: &PinKey, etag: Etag, by: Option<&Caller>) -> Result<(), ApiError> {
         unless_outdated(self.remove_go_part(key.clone(), Precondition::IfMatch(etag), by).await)
     }
 
@@ -94,7 +99,7 @@ impl ClaimService {
                 Rejection::UnpinShard | Rejection::UnpinClusterDag,
             ))) if by.tenant.is_none() => {
                 by.check(Scopes::ADMIN, "unpin a part of sharded content")?;
-                self.remove_go_part(key, Precondition::None, &by).await
+                self.remove_go_part(key, Precondition::None, Some(&by)).await
             }
             outcome => outcome,
         }
@@ -104,14 +109,16 @@ impl ClaimService {
         &self,
         key: PinKey,
         precondition: Precondition,
-        by: &Caller,
+        by: Option<&Caller>,
     ) -> Result<Pin, ApiError> {
         // A member of an earlier release would refuse the entry that the others apply.
         if self.roster.is_raft {
             self.tables.require(Capability::GoShards).await?;
         }
         let pin = self.apply(key, Action::Force, precondition).await?;
-        self.pin_service.audit.record_pin(by, "unpin", &pin);
+        if let Some(by) = by {
+            self.pin_service.audit.record_pin(by, "unpin", &pin);
+        }
         Ok(pin)
     }
 }

@@ -65,7 +65,11 @@ impl ClaimService {
         by: Caller,
     ) -> Result<Pin, ApiError> {
         let operation = Operation { precondition, request_id, ..Operation::new(OperationKind::Unpin(key)) };
-        Ok(self.request(&by, "unpin", operation, Details::default()).await?.0)
+        let pin = self.request(&by, "unpin", operation, Details::default()).await?.0;
+        if by.tenant.is_none() {
+            self.end_go_parts(&pin, Some(&by)).await;
+        }
+        Ok(pin)
     }
 
     /// Ends the operator's pin beside those of tenants. `None` while a member of Raft would apply that differently.

@@ -45,6 +45,18 @@ fn a_meta_pin_takes_along_the_shards_that_no_other_root_has() {
 }
 
 #[test]
+fn a_meta_pin_that_expires_or_is_forced_takes_its_parts_along_too() {
+    // Go gives the parts the expiry of their root.
+    let expire = r#"sed -i "2,4s/}\$/,\"expire_at\":\"$(date -u -d '+15 seconds' +%FT%TZ)\"}/" pins.json"#;
+    for consensus in ["crdt", "raft"] {
+        let peer = peer_with_two_roots(consensus, expire);
+        until_left(&peer, "b b-dag b-shard shared");
+        run(&peer, "", "ctl pin rm --force --no-status $(<b)").ok();
+        until_left(&peer, "");
+    }
+}
+
+#[test]
 fn shards_stay_beside_an_unreadable_cluster_dag_until_they_are_forced() {
     let lose_block =
         "sed -i s/$(<b-dag)/bafyreigaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa/ pins.json";
