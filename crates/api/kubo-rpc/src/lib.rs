@@ -274,10 +274,16 @@ async fn dispatch(proxy: &Proxy, mut head: Parts, body: Body) -> Reply {
     let is_for_daemon =
         matches!(call, None | Some(Call::Put(_))) && scopes::needed(call, &head) == Scopes::PIN;
     let (body, meter) = metering::counted(body, api.optional.own_claims.as_deref().filter(|_| is_for_daemon));
+    // A pin or a read must not wait for the entries of other clients' unpins.
+    let may_remove =
+        call == Some(Call::PinUpdate) || ![Scopes::READ, Scopes::PIN].contains(&scopes::needed(call, &head));
     let reply = match call {
         Some(call) => proxy.answer_call(call, head, body, from_daemon).await,
         None => forward(proxy, head, body).await,
     };
+    if may_remove {
+        proxy.logins.sync_audit_log().await;
+    }
     meter.refusal().map_or(reply, |refusal| with_own_headers(ProxyError::Api(refusal).reply()))
 }
 

@@ -10,7 +10,10 @@ use crate::{
     request::conditions::parse_etag_text,
     route::{Operation, Own, Permission, Route, Streamed, body_of, lines_of, post},
 };
-use axum::{Extension, extract::Request};
+use axum::{
+    Extension,
+    extract::{Request, State},
+};
 use cluster_api_server::{
     admission::auth::caller,
     error_status,
@@ -28,7 +31,7 @@ use cluster_core::{
     backup::expiry,
     claims::exports,
     ports::{
-        PinApi, PinsetApi,
+        AuditApi, ClusterApi, PinApi, PinsetApi,
         cluster_api::{ApiError, PinRequest},
         consensus::{Precondition, RequestId},
     },
@@ -82,15 +85,18 @@ struct Mode {
 struct Ports {
     pins: Arc<dyn PinApi>,
     pinset: Arc<dyn PinsetApi>,
+    audit: Option<Arc<dyn AuditApi>>,
 }
 
 async fn post_changes(
     Port(pins): Port<dyn PinApi>,
     Port(pinset): Port<dyn PinsetApi>,
+    State(cluster): State<Arc<ClusterApi>>,
     Extension(stopping): Extension<CancellationToken>,
     request: Request,
 ) -> Reply {
-    let (api, (head, body)) = (Ports { pins, pinset }, request.into_parts());
+    let api = Ports { pins, pinset, audit: cluster.audit().ok().cloned() };
+    let (head, body) = request.into_parts();
     let mut lines = Lines::new(body, BodyTimeout::of(&head.extensions), stopping);
     let (by, mut first) = (caller(&head), Vec::new());
     let mode = Mode {
@@ -123,6 +129,7 @@ async fn post_changes(
 async fn make(api: &Ports, by: &Caller, mode: Mode, lines: Vec<Line>) -> Vec<BulkOutcome> {
     let mut outcomes = Vec::with_capacity(lines.len());
     let (mut running, mut keys) = (Vec::new(), HashSet::new());
+    let mut has_unpin = false;
     for (number, line) in lines {
         let change = line.map_err(LineError::from).and_then(|line| Change::parse(&line));
         if let Ok(change) = &change
@@ -131,9 +138,14 @@ async fn make(api: &Ports, by: &Caller, mode: Mode, lines: Vec<Line>) -> Vec<Bul
             outcomes.extend(join_all(running.drain(..)).await);
             keys = HashSet::from([change.key.clone()]);
         }
+        has_unpin |= change.as_ref().is_ok_and(|change| change.pin.is_none());
         running.push(outcome(api, by, mode, number, change));
     }
     outcomes.extend(join_all(running).await);
+    // The response has begun, so the layer that does this for other requests is too early.
+    if let Some(audit) = api.audit.as_ref().filter(|_| has_unpin) {
+        audit.sync().await;
+    }
     outcomes
 }
 
@@ -252,7 +264,7 @@ impl Change {
     /// Applies the change. The outcome has only what is known of the new pin.
     async fn make(
         self,
-        Ports { pins, pinset }: &Ports,
+        Ports { pins, pinset, .. }: &Ports,
         by: Caller,
         mode: Mode,
     ) -> Result<BulkOutcome, ApiError> {

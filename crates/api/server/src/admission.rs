@@ -146,9 +146,15 @@ async fn authorize(admission: &Admission, rules: Rules, request: Request, next: 
     let audited = by
         .filter(|_| rules.permission == Permission::ADMIN && !request.method().is_safe())
         .map(|by| (by, format!("{} {}", request.method(), request.uri().path())));
+    // A pin must not wait for the entries of other clients' unpins.
+    let may_remove = !request.method().is_safe()
+        && ![Permission::Open, Permission::READ, Permission::PIN].contains(&rules.permission);
     let reply = cors_and_redirects(admission, request, next).await;
     if let Some((by, request)) = audited.filter(|_| reply.status().is_success()) {
         admission.logins.record(&by, request);
+    }
+    if may_remove {
+        admission.logins.sync_audit_log().await;
     }
     reply
 }

@@ -4,7 +4,7 @@ use crate::{PeerQuery, PinService, pinset_reader::PinsetReader, roster::Roster};
 use cluster_core::{
     access::Caller,
     ports::{
-        AuditApi,
+        AuditApi, BoxFuture,
         audit_api::{AuditEntry, AuditQuery, AuditTrail},
         cluster_api::Answer,
     },
@@ -25,6 +25,10 @@ pub(crate) struct AuditService {
 impl AuditApi for AuditService {
     fn record(&self, by: &Caller, request: String) {
         self.pin_service.audit.record_request(by, &request);
+    }
+
+    fn sync(&self) -> BoxFuture<'_, ()> {
+        Box::pin(self.pin_service.audit.sync())
     }
 
     fn read(&self, mut query: AuditQuery) -> Answer<'_, AuditTrail> {

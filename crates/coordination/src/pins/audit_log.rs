@@ -8,7 +8,8 @@ use cluster_core::{
         files_api::FilesRequest,
     },
 };
-use cluster_runtime::{PRIVATE, blocking, make_private_folder, now, spawn};
+use cluster_runtime::{PRIVATE, blocking, make_private_folder, now, spawn, sync_parent};
+use futures_util::future::join;
 use parking_lot::Mutex;
 use std::{
     cmp::Reverse,
@@ -16,7 +17,10 @@ use std::{
     io::{self, Write},
     os::unix::fs::OpenOptionsExt,
     path::{Path, PathBuf},
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering::SeqCst},
+    },
     time::Duration,
 };
 
@@ -37,14 +41,14 @@ const MAX_WAITING: usize = 1 << 20;
 /// Changes of pins have files of their own, so that an import of millions does not push out who has made a token.
 pub(crate) struct AuditLog {
     pins: Arc<Rotated>,
-    other: Rotated,
+    other: Arc<Rotated>,
 }
 
 impl AuditLog {
     pub(crate) fn new(folder: &Path) -> Self {
         Self {
             pins: Arc::new(Rotated::new(folder, "pins", 8 << 20)),
-            other: Rotated::new(folder, "cluster", 256 << 10),
+            other: Arc::new(Rotated::new(folder, "cluster", 256 << 10)),
         }
     }
 
@@ -58,10 +62,17 @@ impl AuditLog {
         }
         let (cid, name) = (pin.cid.to_string(), cut(&pin.options.name));
         self.pins.append_soon(&AuditEntry { cid, name, detail, ..entry(by, action) });
+        // A new pin is a record of itself, and a second sync would slow each one.
+        if action == "unpin" {
+            self.pins.require_sync();
+        }
     }
 
     pub(crate) fn record_files(&self, FilesRequest { by, action, paths }: &FilesRequest, root: &Cid) {
         self.pins.append_soon(&AuditEntry { cid: root.to_string(), name: cut(paths), ..entry(by, action) });
+        if action.ends_with("rm") {
+            self.pins.require_sync();
+        }
     }
 
     /// Without a reason, the takedown was undone.
@@ -72,6 +83,11 @@ impl AuditLog {
 
     pub(crate) fn record_request(&self, by: &Caller, request: &str) {
         self.other.append(&entry(by, request));
+    }
+
+    /// Waits until the removals and the other changes that were recorded so far are on disk.
+    pub(crate) async fn sync(&self) {
+        join(self.pins.until_synced(), self.other.until_synced()).await;
     }
 
     /// Returns the entries that `query` asks for, newest first. Blocks.
@@ -109,6 +125,11 @@ struct Rotated {
     file_size: u64,
     waiting: Mutex<Vec<u8>>,
     state: Mutex<Writing>,
+    /// How many lines must survive a power cut, and how many of those a sync has covered.
+    required: AtomicU64,
+    synced: AtomicU64,
+    /// Callers queue here, so that one sync serves all that have come during the last.
+    syncing: tokio::sync::Mutex<()>,
 }
 
 /// Writes the waiting lines when it is dropped, so also when the runtime stops first.
@@ -135,6 +156,9 @@ impl Rotated {
             file_size,
             waiting: Mutex::default(),
             state: Mutex::default(),
+            required: AtomicU64::new(0),
+            synced: AtomicU64::new(0),
+            syncing: tokio::sync::Mutex::new(()),
         }
     }
 
@@ -142,10 +166,42 @@ impl Rotated {
         self.folder.join(format!("{}-{age}.jsonl", self.name))
     }
 
-    /// The line is in the page cache when this returns, so only a power cut can lose it.
+    /// The line is in the page cache when this returns, and on disk after [`Self::until_synced`].
     fn append(&self, entry: &AuditEntry) {
         self.queue(entry);
         self.flush();
+        self.require_sync();
+    }
+
+    /// Makes [`Self::until_synced`] wait for the lines so far.
+    fn require_sync(&self) {
+        self.required.fetch_add(1, SeqCst);
+    }
+
+    async fn until_synced(self: &Arc<Self>) {
+        let required = self.required.load(SeqCst);
+        let is_synced = || self.synced.load(SeqCst) >= required;
+        if is_synced() {
+            return;
+        }
+        let _turn = self.syncing.lock().await;
+        if !is_synced() {
+            let log = self.clone();
+            _ = blocking(move || log.sync()).await;
+        }
+    }
+
+    /// Blocks, but holds no lock that a new line needs.
+    fn sync(&self) {
+        let required = self.required.load(SeqCst);
+        self.flush();
+        // A file that is no longer the newest was synced when it became full.
+        let newest = self.state.lock().open.as_ref().map(|(file, _)| file.try_clone());
+        if let Some(Err(error)) = newest.map(|file| file?.sync_data()) {
+            let folder = self.folder.display();
+            tracing::error!(target: "cluster", %folder, %error, "cannot sync the audit log; changes go on without it");
+        }
+        self.synced.fetch_max(required, SeqCst);
     }
 
     fn append_soon(self: &Arc<Self>, entry: &AuditEntry) {
@@ -194,6 +250,7 @@ impl Rotated {
                 let mut file = File::options().create(true).append(true).mode(PRIVATE).open(self.path(0))?;
                 // A full disk or a power cut may have left half a line.
                 file.write_all(b"\n")?;
+                sync_parent(&self.path(0))?;
                 let length = file.metadata()?.len();
                 (file, length)
             }
@@ -203,6 +260,7 @@ impl Rotated {
             *open = Some((file, length + lines.len() as u64));
             return Ok(());
         }
+        file.sync_data()?;
         let mut older = (0..FILES - 1).rev().filter(|age| self.path(*age).exists());
         older.try_for_each(|age| fs::rename(self.path(age), self.path(age + 1)))
     }
@@ -266,6 +324,25 @@ mod tests {
         });
         drop(runtime);
         assert_eq!(lines(), 3);
+    }
+
+    #[tokio::test]
+    async fn unpins_and_other_changes_are_synced_but_pins_are_not() {
+        let folder = tempfile::tempdir().unwrap();
+        let log = AuditLog::new(folder.path());
+        let by = Caller::default();
+        let pin = Pin::new("bafkqaaa".parse().unwrap());
+        let synced = || [&log.pins, &log.other].map(|files| files.synced.load(SeqCst));
+        log.record_pin(&by, "pin", &pin);
+        log.sync().await;
+        assert_eq!(synced(), [0, 0]);
+
+        log.record_pin(&by, "unpin", &pin);
+        log.record_pin(&by, "unpin", &pin);
+        log.record_request(&by, "DELETE /tokens/a");
+        log.sync().await;
+        assert_eq!(synced(), [2, 1]);
+        assert_eq!(fs::read_to_string(log.pins.path(0)).unwrap().matches("unpin").count(), 2);
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! API operations on the audit log (reference/access.md#the-audit-log).
 
-use super::cluster_api::Answer;
+use super::{BoxFuture, cluster_api::Answer};
 use crate::{PeerId, access::Caller};
 use serde::{Deserialize, Serialize};
 
@@ -63,6 +63,9 @@ pub struct AuditTrail {
 pub trait AuditApi: Send + Sync + 'static {
     /// Writes to the audit log that a request has changed something other than a pin.
     fn record(&self, by: &Caller, request: String);
+
+    /// Waits until a power cut can lose none of the entries so far that remove something, or are not about a pin.
+    fn sync(&self) -> BoxFuture<'_, ()>;
 
     /// Reads the audit logs of all peers.
     fn read(&self, query: AuditQuery) -> Answer<'_, AuditTrail>;

@@ -131,6 +131,13 @@ impl Logins {
         }
     }
 
+    /// Waits until the entries of the audit log that must survive a power cut are on disk.
+    pub async fn sync_audit_log(&self) {
+        if let Some(audit) = self.cluster.as_ref().and_then(|cluster| cluster.audit().ok()) {
+            audit.sync().await;
+        }
+    }
+
     fn tokens(&self) -> Option<&Arc<dyn TokenApi>> {
         self.cluster.as_ref()?.tokens().ok()
     }
