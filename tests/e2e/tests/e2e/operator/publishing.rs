@@ -13,7 +13,7 @@ use cluster_testkit::{
     },
 };
 use serde_json::Value;
-use std::fs;
+use std::{collections::BTreeMap, fs, sync::Barrier, thread};
 
 /// The CID of the text `two`.
 pub(super) const TWO: &str = "bafkreib7ytgp45cyodrmbwm7ohzq74dfnsg63va4yhl5hu3wwdn6nbpc6m";
@@ -71,6 +71,56 @@ fn a_site_changes_on_all_gateways_with_the_crdt() {
 #[test]
 fn a_site_changes_on_all_gateways_with_raft() {
     a_site_changes_on_all_gateways_and_outlives_its_peer("raft");
+}
+
+/// Publishes `cid` once all have reached `start`, and returns the number in the answer.
+fn told_number(peer: &TestPeer, cid: &str, start: &Barrier) -> u64 {
+    start.wait();
+    let response = peer.rest("POST", &format!("/names/blog/publish?path=/ipfs/{cid}")).unwrap();
+    let name: Value = serde_json::from_slice(&response.body).unwrap();
+    assert_eq!(response.status, 200, "{name}");
+    let own = name["versions"].as_array().unwrap().iter().find(|version| version["cid"] == cid);
+    own.unwrap_or_else(|| panic!("no {cid} in {name}"))["version"].as_u64().unwrap()
+}
+
+fn simultaneous_publishers_are_told_different_numbers(consensus: &'static str) {
+    const ROUNDS: usize = 30;
+    let first = TestPeer::start_with_consensus(consensus, Node, &[]).unwrap();
+    let second = first.add_peer(Node, &[]).unwrap();
+    let peers = [&first, &second];
+    for peer in peers {
+        peer.until_offers(2).unwrap();
+    }
+    script(&first, &publish("one", "")).ok();
+    let mut told = BTreeMap::new();
+    for round in 0..ROUNDS {
+        // Both peers have the content beforehand, so that the publications reach the name at the same moment.
+        let cids = ["a", "b"].map(|side| {
+            script(&first, &format!("printf {side}{round} >page; ctl add -Q --cid-version 1 page")).ok()
+        });
+        for peer in peers {
+            cids.iter().for_each(|cid| peer.until_pinned(cid).unwrap());
+        }
+        let start = &Barrier::new(2);
+        let numbers = thread::scope(|threads| {
+            let publishers = [(&first, &cids[0]), (&second, &cids[1])]
+                .map(|(peer, cid)| threads.spawn(move || told_number(peer, cid, start)));
+            publishers.map(|publisher| publisher.join().unwrap())
+        });
+        for (number, cid) in numbers.into_iter().zip(cids) {
+            assert_eq!(told.insert(number, cid), None, "number {number} was told again in round {round}");
+        }
+    }
+}
+
+#[test]
+fn simultaneous_publishers_are_told_different_numbers_with_the_crdt() {
+    simultaneous_publishers_are_told_different_numbers("crdt");
+}
+
+#[test]
+fn simultaneous_publishers_are_told_different_numbers_with_raft() {
+    simultaneous_publishers_are_told_different_numbers("raft");
 }
 
 #[test]
