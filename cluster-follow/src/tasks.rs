@@ -194,7 +194,11 @@ fn list(follower: &Follower, environment: &Environment) -> Result<(), TaskError>
     let done = if api.is_listened_on() {
         runtime()?.block_on(api.list(&mut out)).map_err(TaskError::from)
     } else {
-        follow::list_stored(follower, environment, &mut out).map_err(TaskError::from)
+        follow::list_stored(follower, environment, &mut out).map_err(TaskError::from).map(|has_shards| {
+            if has_shards {
+                eprintln!("These are whole pins and shards. While the follower runs, the list names the root of each shard.");
+            }
+        })
     };
     match done {
         // The reader of the output has closed the pipe, as `head` does. That is not an error.

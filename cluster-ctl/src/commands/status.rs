@@ -190,15 +190,16 @@ pub(super) async fn recover(session: &mut Session, args: RecoverArgs) -> Result<
 impl Text for Totals {
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
         writeln!(out, "pins: {}", self.pins)?;
-        for (title, totals) in [
-            ("types", &self.types),
-            ("statuses on this peer", &self.statuses),
-            ("allocations", &self.allocations),
+        let with_shards = if self.types.contains_key("meta-pin") { " (whole pins and shards)" } else { "" };
+        for (title, unit, totals) in [
+            ("types", "", &self.types),
+            ("statuses on this peer", with_shards, &self.statuses),
+            ("allocations", with_shards, &self.allocations),
         ] {
             if totals.is_empty() {
                 continue;
             }
-            writeln!(out, "{title}:")?;
+            writeln!(out, "{title}{unit}:")?;
             for (name, total) in totals {
                 writeln!(out, "  > {name:<52} : {total}")?;
             }

@@ -67,7 +67,8 @@ pub(crate) fn rebuild(
         let view = opened.store.long_snapshot()?;
         let rows = backup::parts().into_iter().flat_map(|(tree, cursor)| rows(&*view, tree, cursor));
         let progress =
-            Progress::of_pins_to_store("converting", stored.contents.pins + stored.contents.shards);
+            Progress::of_pins_to_store("converting", stored.contents.pins + stored.contents.shards)
+                .with_shards(stored.contents.shards);
         let rows =
             rows.map(|row| row.map(|(tree, row)| (tree, if tree == Tree::Pins { edit(row) } else { row })));
         fill_from_rows(prepared, Layout::unique(wanted), &store, &opened.path, rows, || progress.advance(1))?

@@ -64,7 +64,9 @@ pub(crate) fn write_pins(
 ) -> Result<u64, StateError> {
     let snapshot = store.long_snapshot()?;
     let stored = Counters::load(&*snapshot)?.pins();
-    let progress = Progress::of_pins("exporting", Some(stored), file);
+    // The pins of a store with damaged tables are still worth having.
+    let sharded = RootCount::read(&*snapshot).unwrap_or_default();
+    let progress = Progress::of_pins("exporting", Some(stored), file).with_shards(sharded.shards);
     let mut cursor = Cursor::all(Tree::Pins);
     let mut cache = TextCache::default();
     let mut lines = Vec::new();
@@ -78,7 +80,5 @@ pub(crate) fn write_pins(
         }
         out.write(&lines)?;
     }
-    // The pins of a store with damaged tables are still worth having.
-    let sharded = RootCount::read(&*snapshot).unwrap_or_default();
     Ok(if sharded == RootCount::default() { count } else { sharded.pins(stored) })
 }

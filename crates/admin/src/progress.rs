@@ -13,6 +13,7 @@ const DRAW_EVERY: Duration = Duration::from_millis(200);
 const BYTES: &str = "{msg} {bar:24} {bytes} of {total_bytes}, {eta} left";
 const SOME_BYTES: &str = "{spinner} {msg} {bytes} ({elapsed})";
 const PINS: &str = "{msg} {bar:24} {human_pos} of {human_len} pins, {eta} left";
+const PINS_AND_SHARDS: &str = "{msg} {bar:24} {human_pos} of {human_len} whole pins and shards, {eta} left";
 const SOME_PINS: &str = "{spinner} {msg} {human_pos} pins ({elapsed})";
 const SOME_ROWS: &str = "{spinner} {msg} {human_pos} rows ({elapsed})";
 
@@ -63,6 +64,14 @@ impl Progress {
         Self { bar }
     }
 
+    /// Makes a bar of pins say that it counts shards too, if there are any `shards` among its total.
+    pub(crate) fn with_shards(self, shards: u64) -> Self {
+        if shards > 0 {
+            self.bar.set_style(style(PINS_AND_SHARDS));
+        }
+        self
+    }
+
     /// Changes the text before the bar. Returns false if no bar is shown.
     pub(crate) fn describe(&self, doing: String) -> bool {
         self.bar.set_message(doing);
@@ -96,7 +105,7 @@ mod tests {
 
     #[test]
     fn the_templates_are_read() {
-        for template in [BYTES, SOME_BYTES, PINS, SOME_PINS, SOME_ROWS] {
+        for template in [BYTES, SOME_BYTES, PINS, PINS_AND_SHARDS, SOME_PINS, SOME_ROWS] {
             ProgressStyle::with_template(template).unwrap();
         }
     }

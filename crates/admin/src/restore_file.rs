@@ -49,7 +49,8 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
     set_up(&*store, &path, &prepared.identity.id(), StoreOrigin::Established)?;
     reader.ancestry().add_to(&*store)?;
     let rows = reader.checked().map(|row| row.map_err(|error| unreadable(restore, error).into()));
-    let progress = Progress::of_pins_to_store("restoring", manifest.contents.pins + manifest.contents.shards);
+    let progress = Progress::of_pins_to_store("restoring", manifest.contents.pins + manifest.contents.shards)
+        .with_shards(manifest.contents.shards);
     // It may well be damaged, which is why it is replaced.
     let old = generations.current_of_any_engine().ok();
     let layout = Layout { consensus: config.consensus.kind(), run: run_of(&manifest) };

@@ -21,6 +21,7 @@ use cluster_core::{
         ipfs_connector::{IpfsError, IpfsPinRequest, IpfsPinStatus},
         kept_roots::KeptRoots,
     },
+    shards::RootCount,
 };
 use cluster_fetch::{Unavailable, copy_content};
 use cluster_kubo::Kubo;
@@ -102,10 +103,13 @@ impl<'a> Transfer<'a> {
 
     /// Copies the pins whose state `is_meant`.
     async fn copy_tracked(&self, is_meant: fn(TrackedState) -> bool) -> Result<(), MoveError> {
-        let counters =
-            self.store.snapshot().and_then(|view| Counters::load(&*view)).map_err(StateError::from)?;
-        let (progress, mut cursor) =
-            (Progress::of_pins_to_store("moving", counters.pins()), TrackedCursor::all());
+        let progress = self.store.snapshot().and_then(|view| {
+            let stored = Counters::load(&*view)?.pins();
+            let sharded = RootCount::read(&*view).unwrap_or_default();
+            Ok(Progress::of_pins_to_store("moving", stored).with_shards(sharded.shards))
+        });
+        let progress = progress.map_err(StateError::from)?;
+        let mut cursor = TrackedCursor::all();
         loop {
             let page = cursor.next_page(self.store, PAGE).map_err(StateError::from)?;
             if page.is_empty() {

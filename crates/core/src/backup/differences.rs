@@ -2,10 +2,13 @@
 
 use super::part_of;
 use crate::{
-    Pin, PinKey, UnixMillis,
+    Cid, Pin, PinKey, UnixMillis,
     pinset::removed,
     ports::datastore::{Row, Tree},
-    tables::{self, Claims, Floor, Names, Records, Seals, Spec, Table, Tenants, Tokens, Version},
+    shards::index::record_in,
+    tables::{
+        self, Claims, Floor, Names, Records, Seals, ShardRecords, Spec, Table, Tenants, Tokens, Version,
+    },
 };
 use serde::Serialize;
 use std::{cmp::Ordering, collections::BTreeMap};
@@ -29,23 +32,28 @@ pub struct Counts {
 /// How a later state differs from a backup.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Differences {
-    /// The pins.
+    /// The stored pins, among which each shard is one. Only its claim, which comes later, would tell it from the others.
     pub pins: Counts,
+    /// The sharded roots.
+    pub roots: Counts,
     /// The tenants.
     pub tenants: Counts,
     /// The tokens.
     pub tokens: Counts,
-    /// The claims.
+    /// The claims, except those of shards.
     pub claims: Counts,
     /// The names with their keys.
     pub names: Counts,
     /// The rows of the other tables, such as trust, takedowns and settings.
     pub other: Counts,
-    /// The first that are missing: CIDs, and names of rows.
+    /// The first that are missing: sharded roots, then CIDs and names of rows.
     pub missing_examples: Vec<String>,
     /// Whether the rows leave open if some difference is a later decision.
     #[serde(skip)]
     has_doubt: bool,
+    /// Whether either state has the record of a sharded root or upload.
+    #[serde(skip)]
+    has_shards: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -95,9 +103,10 @@ impl Differences {
     }
 
     /// Lists the counts with the names of their kinds.
-    pub fn by_kind(&self) -> [(&'static str, Counts); 6] {
+    pub fn by_kind(&self) -> [(&'static str, Counts); 7] {
         [
-            ("pins", self.pins),
+            ("sharded roots", self.roots),
+            (if self.has_shards { "whole pins and shards" } else { "pins" }, self.pins),
             ("tenants", self.tenants),
             ("tokens", self.tokens),
             ("claims", self.claims),
@@ -120,8 +129,19 @@ impl Differences {
 
     /// Counts what is missing as removed, for a state that is known to descend from the backup. Records of removals expire.
     pub fn explain_by_descent(&mut self) {
-        let Self { pins, tenants, tokens, claims, names, other, missing_examples, has_doubt } = self;
-        for counts in [pins, tenants, tokens, claims, names, other] {
+        let Self {
+            pins,
+            roots,
+            tenants,
+            tokens,
+            claims,
+            names,
+            other,
+            missing_examples,
+            has_doubt,
+            has_shards: _,
+        } = self;
+        for counts in [pins, roots, tenants, tokens, claims, names, other] {
             counts.removed += std::mem::take(&mut counts.missing);
         }
         missing_examples.clear();
@@ -171,6 +191,13 @@ impl Differences {
         let is_renewed = |spec: &&Spec| [Seals::SPEC.prefix, Records::SPEC.prefix].contains(&spec.prefix);
         let Some(spec) = Spec::of(&name).filter(|spec| !is_renewed(spec)) else { return Ok(()) };
         let [old, new] = values.map(|value| value.and_then(tables::decode_version));
+        let [old_record, new_record] = [&old, &new].map(|version| record_in(&name, &version.as_ref()?.val));
+        self.has_shards |= old_record.is_some() || new_record.is_some();
+        let root = old_record.iter().chain(&new_record).find_map(|record| record.root);
+        let has_same_intent =
+            old_record.as_ref().zip(new_record.as_ref()).is_some_and(|(old, new)| old.intent == new.intent);
+        let has_expired =
+            old_record.as_ref().is_some_and(|record| record.is_expired_at(removals.later_taken));
         let was_live = old.as_ref().is_some_and(|version| is_live(spec, version));
         let is_live = new.as_ref().is_some_and(|version| is_live(spec, version));
         let difference = match (&old, &new) {
@@ -181,8 +208,15 @@ impl Differences {
                 self.has_doubt = true;
                 Difference::Removed
             }
+            (Some(_), None) if was_live && has_expired => {
+                // As with a pin, it may have been lost before its expiry.
+                self.has_doubt = true;
+                Difference::Removed
+            }
             (Some(_), None) if was_live => Difference::Missing,
             _ => match (was_live, is_live) {
+                // The cluster changes the progress of a root by itself.
+                (true, true) if has_same_intent => return Ok(()),
                 (true, true) => Difference::Changed,
                 (true, false) => Difference::Removed,
                 (false, true) => Difference::Added,
@@ -190,17 +224,30 @@ impl Differences {
             },
         };
         if matches!(difference, Difference::Missing) {
-            self.note_missing(|| Some(name.into_owned()));
+            match root {
+                Some(root) => self.note_missing_root(root),
+                None => self.note_missing(|| Some(name.into_owned())),
+            }
         }
         let counts = match spec.prefix {
+            _ if root.is_some() => &mut self.roots,
             prefix if prefix == Tenants::SPEC.prefix => &mut self.tenants,
             prefix if prefix == Tokens::SPEC.prefix => &mut self.tokens,
-            prefix if prefix == Claims::SPEC.prefix => &mut self.claims,
+            prefix if prefix == Claims::SPEC.prefix && !old.iter().chain(&new).any(is_claim_on_shard) => {
+                &mut self.claims
+            }
             prefix if prefix == Names::SPEC.prefix => &mut self.names,
             _ => &mut self.other,
         };
         counts.count(difference);
         Ok(())
+    }
+
+    /// The shards of a lost root come before it, and would take all places. Call this before the root is counted.
+    fn note_missing_root(&mut self, root: Cid) {
+        let place = (self.roots.missing as usize).min(self.missing_examples.len());
+        self.missing_examples.insert(place, format!("the sharded root {root}"));
+        self.missing_examples.truncate(MAX_EXAMPLES);
     }
 
     fn note_missing(&mut self, name: impl FnOnce() -> Option<String>) {
@@ -228,11 +275,16 @@ fn adds_to(spec: &Spec, old: &Version, new: &Version) -> bool {
     merged.val != new.val
 }
 
-/// Tenants, claims and names keep their rows when they end.
+fn row<T: Table>(version: &Version) -> Option<T::Row> {
+    <T::Row as tables::Row>::decode(&version.val)
+}
+
+fn is_claim_on_shard(version: &Version) -> bool {
+    row::<Claims>(version).is_some_and(|claim| claim.owner.shard_record().is_some())
+}
+
+/// Tenants, claims, names and sharded roots keep their rows when they end.
 fn is_live(spec: &Spec, version: &Version) -> bool {
-    fn row<T: Table>(version: &Version) -> Option<T::Row> {
-        <T::Row as tables::Row>::decode(&version.val)
-    }
     match spec.prefix {
         _ if version.val.is_empty() => false,
         prefix if prefix == Tenants::SPEC.prefix => {
@@ -240,6 +292,9 @@ fn is_live(spec: &Spec, version: &Version) -> bool {
         }
         prefix if prefix == Claims::SPEC.prefix => row::<Claims>(version).is_none_or(|it| it.is_live()),
         prefix if prefix == Names::SPEC.prefix => row::<Names>(version).is_none_or(|it| it.exists()),
+        prefix if prefix == ShardRecords::SPEC.prefix => {
+            row::<ShardRecords>(version).is_none_or(|it| it.is_live())
+        }
         _ => true,
     }
 }

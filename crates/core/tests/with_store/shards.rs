@@ -2,14 +2,15 @@
 
 use cluster_core::{
     Cid, PeerId, PinKey, PinOptions, UnixMillis,
-    backup::expiry,
+    backup::{Counts, Differences, expiry},
     metric::UnixNanos,
-    pinset::{removed::KEPT_FOR, search::SearchOrder},
-    ports::datastore::Datastore,
+    pinset::{check::check, removed::KEPT_FOR, search::SearchOrder},
+    ports::datastore::{Batch, Cursor, Datastore, Durability, Tree},
     shards::{Form, Layout, Part, PartKind, Record, RootCount, State, exports, read},
     tables::{Change, Write, stored},
 };
 use cluster_datastore::MemoryStore;
+use std::convert::Infallible;
 
 const CREATED: UnixMillis = UnixMillis(1_000_000);
 
@@ -172,4 +173,34 @@ fn a_shard_counts_once_for_as_long_as_a_known_record_claims_it() {
     assert_eq!(count(), RootCount { roots: 1, shards: 1, whole_forms: 0 });
     apply(&store, versions[1].to_deletion(), versions[1].worker);
     assert_eq!(count(), RootCount::default());
+}
+
+fn differences(backup: &MemoryStore, later: &MemoryStore) -> Differences {
+    let rows = |store: &MemoryStore| {
+        let page = Cursor::all(Tree::Tables).next_page(store, 100).unwrap();
+        page.into_iter().map(|row| Ok::<_, Infallible>((Tree::Tables, row)))
+    };
+    Differences::between(rows(backup), CREATED, CREATED, rows(later), rows(later)).unwrap()
+}
+
+#[test]
+fn a_comparison_with_a_backup_counts_roots_and_names_the_lost_ones() {
+    let backup = MemoryStore::new();
+    let later = MemoryStore::new();
+    let [lost, removed, edited, settled, added] =
+        [1, 2, 3, 4, 5].map(|number| version(number, State::Complete, true));
+    for record in [&lost, &removed, &edited, &settled] {
+        write(&backup, record);
+    }
+    let now = UnixMillis(2_000_000);
+    write(&later, &removed.ended(State::Removed, removed.worker, now));
+    write(&later, &with_expiry(&edited, Some(UnixMillis(9_000_000)), now));
+    write(&later, &Record { is_settled: true, ..settled });
+    write(&later, &added);
+
+    let found = differences(&backup, &later);
+    assert_eq!(found.roots, Counts { added: 1, changed: 1, removed: 1, missing: 1 });
+    assert_eq!(found.other, Counts::default());
+    assert_eq!(found.missing().as_deref(), Some("sharded roots: 1"));
+    assert_eq!(found.missing_examples, [format!("the sharded root {}", root(1))]);
 }

@@ -50,16 +50,24 @@ impl PinsetMetrics {
     ) -> prometheus::Result<()> {
         let gauges = [
             ("pins", "Pins in the pinset", Source::Pins),
-            ("pins_pin_queued", "Pins that wait on this peer", Source::Status(TrackerStatus::PinQueued)),
+            (
+                "pins_pin_queued",
+                "Pins that wait on this peer, with each shard as one",
+                Source::Status(TrackerStatus::PinQueued),
+            ),
             (
                 "pins_pinning",
-                "Pins that this peer's IPFS daemon works on",
+                "Pins that this peer's IPFS daemon works on, with each shard as one",
                 Source::Status(TrackerStatus::Pinning),
             ),
-            ("pins_pin_error", "Pins that failed on this peer", Source::Status(TrackerStatus::PinError)),
+            (
+                "pins_pin_error",
+                "Pins that failed on this peer, with each shard as one",
+                Source::Status(TrackerStatus::PinError),
+            ),
             (
                 "pins_ipfs_pins",
-                "Pins that this peer's IPFS daemon holds",
+                "Pins that this peer's IPFS daemon holds, with each shard as one",
                 Source::Status(TrackerStatus::Pinned),
             ),
             ("informer_disk", "Last disk metric that this peer broadcast, in bytes", Source::Disk),

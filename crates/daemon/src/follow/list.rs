@@ -6,6 +6,7 @@ use cluster_config::{Environment, Identity, Lookup, Prepared};
 use cluster_core::{
     pinset::read,
     ports::datastore::{Cursor, Tree},
+    shards::{self, Record},
     text::plain,
 };
 use std::io::Write;
@@ -22,7 +23,8 @@ pub fn line(status: &str, cid: &str, name: &str, error: &str) -> String {
     format!("{status:<20} {cid} {}{}\n", plain(name), plain(&error))
 }
 
-/// Lists the pins in a stopped follower's store. Does not create a store if the follower has never run.
+/// Lists the pins in a stopped follower's store. Does not create a store if the follower has never run. Returns whether there
+/// are sharded roots: their shards are listed, but only a running follower reads the manifests that tell which those are.
 ///
 /// # Errors
 /// The follower is running or not initialised, or its store cannot be read.
@@ -30,12 +32,12 @@ pub fn list_stored(
     follower: &Follower,
     environment: &Environment,
     out: &mut dyn Write,
-) -> Result<(), FollowError> {
+) -> Result<bool, FollowError> {
     follower.check_initialized()?;
     let config = follower.load(environment, Lookup::CopyFirst)?;
     let base = follower.base().to_owned();
     if !base.join(&config.datastore.folder).exists() {
-        return Ok(());
+        return Ok(false);
     }
     // Take the lock as late as possible: a concurrent `run` waits only briefly for the lock before it fails.
     let lock = follower.lock()?;
@@ -53,7 +55,8 @@ pub fn list_stored(
         }
     }
     out.flush().map_err(FollowError::Output)?;
+    let has_shards = shards::read::all(&*snapshot).map_err(StateError::from)?.iter().any(Record::is_live);
     drop(snapshot);
     store.close().map_err(StateError::from)?;
-    Ok(())
+    Ok(has_shards)
 }

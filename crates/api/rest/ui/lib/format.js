@@ -18,6 +18,9 @@ export const number = (value) => value.toLocaleString("en");
 /** @param {number} value @param {string} one */
 export const count = (value, one, many = `${one}s`) => `${number(value)} ${value === 1 ? one : many}`;
 
+/** Follows a count of pins. @param {number} [shards] */
+export const withShards = (shards) => (shards ? ` (${count(shards, "shard")})` : "");
+
 /** @param {number} value */
 export const copies = (value) => count(value, "copy", "copies");
 

@@ -232,12 +232,14 @@ export interface Health {
 }
 export interface Totals {
   pins: number;
+  types: Record<string, number> | null;
   statuses: Record<string, number> | null;
 }
 export interface Drain {
   draining: boolean;
   silent: boolean;
   pins_left: number;
+  shards_left?: number;
   bytes_left: number;
   seconds_left: number | null;
   safe_to_switch_off: boolean;

@@ -59,6 +59,8 @@ function Moving({ health }) {
   const { tick, may } = useApp();
   const totals = useLoad("", tick, (signal) => /** @type {Promise<Totals>} */ (object("GET", "totals", { signal })));
   const { pinning = 0, pin_queued = 0, pin_error = 0 } = totals.data?.statuses ?? {};
+  const unit = totals.data?.types?.["meta-pin"] ? " (whole pins and shards)" : "";
+  const work = `${number(pinning)} pinning, ${number(pin_queued)} queued, ${number(pin_error)} failed${unit}`;
   const { moving_copies, moving_bytes, paused, rebalancing } = health;
   async function toggle() {
     await request("POST", paused ? "repair/resume" : "repair/pause");
@@ -70,10 +72,7 @@ function Moving({ health }) {
     facts([
       ["Between peers", moving_copies ? `${copies(moving_copies)}, ${bytes(moving_bytes)}` : "Nothing"],
       ["Rebalance", rebalancing ? "Running" : "Not running"],
-      [
-        "On this peer",
-        totals.data ? `${number(pinning)} pinning, ${number(pin_queued)} queued, ${number(pin_error)} failed` : "…",
-      ],
+      ["On this peer", totals.data ? work : "…"],
     ]),
     may("admin") &&
       h("div", { class: "actions" }, h(Action, { label: paused ? "Resume repairs" : "Pause repairs", run: toggle })),

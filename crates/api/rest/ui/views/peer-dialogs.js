@@ -2,7 +2,7 @@
 
 import { object, request } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
-import { bytes, copies, count, duration } from "../lib/format.js";
+import { bytes, copies, count, duration, withShards } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { Copyable, foreign, hint, loaded, table, warning } from "../parts/basics.js";
 import { fill, peerName, problemList } from "../parts/cluster.js";
@@ -37,14 +37,15 @@ export function DrainProgress({ peer, close }) {
   );
   return closable(
     close,
-    loaded(drain, ({ silent, safe_to_switch_off, not_known, pins_left, bytes_left, seconds_left, problems }) => {
+    loaded(drain, (report) => {
+      const { silent, safe_to_switch_off, not_known, pins_left, bytes_left, seconds_left, problems } = report;
       if (safe_to_switch_off)
         return [h("p", { class: "note good" }, "This peer is safe to switch off."), problemList(problems)];
       if (not_known) return [warning(`It is not known whether this peer can go: ${not_known}.`), problemList(problems)];
       const time = seconds_left ? `, ${duration(seconds_left)}` : "";
       return [
         warning(
-          `${silent ? "This peer does not answer." : "Keep this peer running."} ${count(pins_left, "pin is", "pins are")} left: about ${bytes(bytes_left)}${time}.`,
+          `${silent ? "This peer does not answer." : "Keep this peer running."} ${count(pins_left, "pin is", "pins are")} left${withShards(report.shards_left)}: about ${bytes(bytes_left)}${time}.`,
         ),
         problemList(problems),
       ];

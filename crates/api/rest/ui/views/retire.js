@@ -2,7 +2,7 @@
 
 import { hasCode, object, request } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
-import { count } from "../lib/format.js";
+import { count, withShards } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { linkTo } from "../lib/route.js";
 import { judge } from "../lib/verdict.js";
@@ -87,7 +87,7 @@ export function Retire({ peer, close }) {
       loaded(drain, () => null),
     );
 
-  const { draining, silent, pins_left, problems } = drain.data;
+  const { draining, silent, pins_left, shards_left, problems } = drain.data;
   most.current = Math.max(most.current, pins_left);
   const remove = () =>
     request("DELETE", `peers/${peer.peer}`, { query: { forget: true } }).then(() => setRemoved(true));
@@ -175,7 +175,7 @@ export function Retire({ peer, close }) {
     failure(refusal ?? drain.error),
     refusal
       ? h(Form, { submit: "Try again", onSubmit: replace })
-      : h("div", { class: "fill" }, progress, `${count(pins_left, "pin")} left`),
+      : h("div", { class: "fill" }, progress, `${count(pins_left, "pin")} left${withShards(shards_left)}`),
     lost,
     problemList(problems ?? null),
     h("details", { open: Boolean(refusal) || undefined }, h("summary", null, "Remove it without waiting"), anyway),

@@ -55,8 +55,12 @@ fn totals_metrics_and_backups_agree() {
     let said = archive.run("ctl backup cluster.age 2>&1");
     assert!(said.contains(&listed), "{said}");
 
+    assert!(archive.run("ctl totals").contains("statuses on this peer (whole pins and shards):"));
+
     archive.run("ctl pin rm $ROOT");
     until_counted(1);
+    assert!(archive.run("ctl totals").contains("statuses on this peer:"));
+    archive.until("ctl backup verify cluster.age | grep 'sharded roots: 1 removed'");
 }
 
 #[test]
