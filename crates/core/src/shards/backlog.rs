@@ -53,6 +53,12 @@ pub(crate) fn on_claim(staged: &mut Staged, claim: &Claim) -> Result<(), StoreEr
     }
 }
 
+/// Returns whether the job would overlook `record`: it is not at rest, and has no entry.
+pub(crate) fn lacks_entry(staged: &Staged, record: &Record) -> Result<bool, StoreError> {
+    let entry = staged.get(Tree::TableIndex, &List::Backlog.entry(&[], record.id))?;
+    Ok(entry.is_none() && backlog_of(staged, record)?.is_some())
+}
+
 pub(super) fn ids_of(staged: &Staged, root: &PinKey) -> Result<Vec<u64>, StoreError> {
     let entries = staged.range(Tree::TableIndex, &List::Roots.prefix(root.as_bytes()), usize::MAX)?;
     Ok(entries.iter().map(|(entry, _)| id_in(entry)).collect())

@@ -9,7 +9,10 @@ use crate::{
     naming::due,
     pinset::{Staged, ranges::RangeDigest, read},
     ports::datastore::{Cursor, MAX_PAGE, StoreError, Tree},
-    shards::index::List,
+    shards::{
+        backlog,
+        index::{List, record_in},
+    },
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -45,6 +48,11 @@ pub(crate) fn check(staged: &Staged, mut report: impl FnMut(Tree, &[u8], &str)) 
                     report(Tree::TableIndex, &[], "a claim is missing from the work of the upkeep");
                 }
                 recount.add(claim);
+            }
+            if let Some(record) = record_in(&name, &version.val)
+                && backlog::lacks_entry(staged, &record)?
+            {
+                report(Tree::TableIndex, &[], "a sharded root is missing from the backlog");
             }
             let due =
                 due::entries(staged, &indexed.subjects)?.into_iter().filter(|key| shared.insert(key.clone()));

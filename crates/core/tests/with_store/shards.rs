@@ -113,6 +113,22 @@ fn records_leave_the_backlog_in_any_order() {
 }
 
 #[test]
+fn the_check_reports_a_missing_entry_of_the_backlog() {
+    let store = MemoryStore::new();
+    let at_rest = Record { is_settled: true, ..version(1, State::Removed, true) };
+    let splitting = version(2, State::Splitting, false);
+    write(&store, &at_rest);
+    write(&store, &splitting);
+    let mismatches = || check(&store, &PeerId::random()).unwrap().mismatches;
+    assert_eq!(mismatches(), Vec::<String>::new());
+
+    let mut batch = Batch::new();
+    batch.delete(Tree::TableIndex, [b"5".as_slice(), &splitting.id.to_be_bytes()].concat());
+    store.commit(batch, Durability::Flushed).unwrap();
+    assert_eq!(mismatches(), ["TableIndex : a sharded root is missing from the backlog"]);
+}
+
+#[test]
 fn roots_are_listed_page_by_page_in_each_order() {
     let store = MemoryStore::new();
     for number in 1..=6 {
