@@ -1,7 +1,7 @@
 //! Stores new shards on their holders, and claims them.
 
 use super::{Sharding, impossible, rooms::Rooms};
-use crate::delivery::{Delivery, Destinations, spare_copies::SpareCopies};
+use crate::delivery::{Delivery, Destinations, spare_copies::Received};
 use cluster_core::{
     Cid, PeerId, PinKey,
     claims::usage,
@@ -175,7 +175,8 @@ impl Builder {
             let receivers = if has_blocks { &allocations[..] } else { &[] };
             sharding.claims.ensure_holders(part.cid, wanted, receivers).await?;
             if was_pinned {
-                sharding.release_repeated(part.cid, allocations).await?;
+                let received = Received { root: part.cid, receivers: allocations, is_assembled: !has_blocks };
+                received.release_repeated(&sharding.roster, &sharding.pinset).await;
             }
             Ok(part)
         });
@@ -195,18 +196,5 @@ impl Builder {
     /// Waits until all closed shards are claimed, and returns those that are new since the last call.
     pub(super) async fn take_stored(&mut self) -> Result<Vec<Part>, ApiError> {
         self.await_finishing(0).await.map(|()| std::mem::take(&mut self.stored))
-    }
-}
-
-impl Sharding {
-    /// A node protects an upload until it pins its root. It pins no shard a second time, so the blocks would outlast the pin.
-    async fn release_repeated(&self, shard: Cid, mut receivers: Vec<PeerId>) -> Result<(), ApiError> {
-        let Some((pin, _)) = self.pinset.pin_of(PinKey::from_cid(&shard)).await? else { return Ok(()) };
-        receivers.retain(|peer| !self.roster.is_foreign(peer));
-        let is_holder = |peer: &PeerId| pin.is_everywhere() || pin.allocations.contains(peer);
-        let (holders, others): (Vec<_>, Vec<_>) = receivers.into_iter().partition(is_holder);
-        SpareCopies::new(&self.roster, &self.pinset, shard, holders).release_on_holders();
-        SpareCopies::new(&self.roster, &self.pinset, shard, others).release_beside_holders();
-        Ok(())
     }
 }

@@ -12,14 +12,14 @@ use std::sync::{Arc, Weak};
 use tokio::time::{Instant, sleep};
 
 impl UploadService {
-    /// Does nothing unless `root` is pinned, and waits for no peer. `unchecked_beside` has the receivers if the client has
-    /// sent all blocks. Otherwise each holder has checked what was offered, and the rest is left to the scrub.
+    /// Returns whether `root` is pinned, does nothing otherwise, and waits for no peer. `unchecked_beside` has the receivers if the
+    /// client has sent all blocks. Otherwise each holder has checked what was offered, and the rest is left to the scrub.
     pub(super) async fn repair_copies(
         &self,
         root: &Cid,
         unchecked_beside: Option<Vec<PeerId>>,
-    ) -> Result<(), ApiError> {
-        let Some((pin, _)) = self.pinset.pin_of(PinKey::from_cid(root)).await? else { return Ok(()) };
+    ) -> Result<bool, ApiError> {
+        let Some((pin, _)) = self.pinset.pin_of(PinKey::from_cid(root)).await? else { return Ok(false) };
         let mut holders = self.roster.running_holders(&pin);
         holders.retain(|peer| !self.roster.is_foreign(peer) && !self.roster.is_volunteer(peer));
         // Weak, so that a peer that stops during the pauses can close its stores.
@@ -39,7 +39,7 @@ impl UploadService {
             };
             join_all(holders.into_iter().map(tell)).await;
         });
-        Ok(())
+        Ok(true)
     }
 }
 

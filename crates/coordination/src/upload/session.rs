@@ -2,7 +2,7 @@
 
 use super::UploadService;
 use crate::{
-    delivery::{Delivered, Delivery, Destinations},
+    delivery::{Delivered, Delivery, Destinations, spare_copies::Received},
     ownership::claims::UploadedRoot,
     sharding::{Attendance, ShardedUpload},
 };
@@ -275,9 +275,11 @@ impl Upload {
             return self.report(AddReport::Added(last)).await;
         }
         let Delivered { complete, destinations, .. } = Box::pin(self.complete_copies()).await?;
+        let mut was_pinned = false;
         for (root, _) in pinned.iter().flatten() {
             let has_sent_all = self.has_whole_roots && !self.is_sparse;
-            self.adding.repair_copies(root, has_sent_all.then(|| destinations.receivers.clone())).await?;
+            let receivers = has_sent_all.then(|| destinations.receivers.clone());
+            was_pinned |= self.adding.repair_copies(root, receivers).await?;
         }
         last.allocations = destinations.allocations;
         if self.request.no_pin {
@@ -286,10 +288,11 @@ impl Upload {
             let allocations = &if destinations.everywhere { Vec::new() } else { last.allocations.clone() };
             self.adding.pin_roots(&roots, self.sent_bytes, &self.request, allocations, &mut last).await?;
             if let [(root, _)] = roots[..]
-                && last.is_kept
+                && (was_pinned || last.is_kept)
             {
-                let receivers = destinations.receivers;
-                Box::pin(self.adding.release_spare_copies(root, receivers, self.is_sparse)).await;
+                let received =
+                    Received { root, receivers: destinations.receivers, is_assembled: self.is_sparse };
+                Box::pin(self.adding.release_spare_copies(received, last.is_kept)).await;
             }
             if last.allocations != [self.adding.roster.local] {
                 self.adding.pin_service.send_batch().await;

@@ -1,25 +1,16 @@
-//! Lets the receivers of an upload collect a copy that no pin will claim, because the root has kept its holders or its shards.
-//! They would wait an hour for a pin (reference/behaviour.md#if-pinned-content-is-added-again).
+//! Lets the receivers of an upload collect a copy that no new pin will take over, because the root was pinned already, whole or
+//! in shards. They would wait an hour for one (reference/behaviour.md#if-pinned-content-is-added-again).
 
 use super::UploadService;
-use crate::delivery::spare_copies::{SpareCopies, release};
-use cluster_core::{Cid, PeerId, PinKey};
-
-/// A receiver that assembles its copy stores the stream, each of up to three fetches, and the whole as uploads of their own.
-const MAX_UPLOADS_OF_ASSEMBLY: usize = 5;
+use crate::delivery::spare_copies::Received;
 
 impl UploadService {
-    /// Call this after an upload has met an earlier pin of its only `root`.
-    pub(super) async fn release_spare_copies(&self, root: Cid, receivers: Vec<PeerId>, is_sparse: bool) {
-        if self.sharding.is_only_in_shards(&root).await.unwrap_or(false) {
-            let uploads = if is_sparse { MAX_UPLOADS_OF_ASSEMBLY } else { 1 };
-            for _ in 0..uploads {
-                release(&self.roster, root, &receivers).await;
-            }
-        } else if !is_sparse && let Ok(Some((pin, _))) = self.pinset.pin_of(PinKey::from_cid(&root)).await {
-            let is_spare = |peer: &PeerId| !pin.is_everywhere() && !pin.allocations.contains(peer);
-            let others = receivers.into_iter().filter(is_spare).collect();
-            SpareCopies::new(&self.roster, &self.pinset, root, others).release_beside_holders();
+    /// Call this after an upload has met an earlier pin of its only root. `is_kept` says that this pin has prevailed.
+    pub(super) async fn release_spare_copies(&self, received: Received, is_kept: bool) {
+        if is_kept && self.sharding.is_only_in_shards(&received.root).await.unwrap_or(false) {
+            received.release(&self.roster).await;
+        } else {
+            received.release_repeated(&self.roster, &self.pinset).await;
         }
     }
 }

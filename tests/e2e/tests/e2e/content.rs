@@ -1,5 +1,6 @@
 //! Adding and pinning content, with Kubo and with the embedded node.
 
+mod added_twice;
 mod adding;
 mod adding_during_gc;
 mod adding_faults;
