@@ -16,7 +16,8 @@ struct Release {
 }
 
 /// The newest comes first. The names of a release's tests contain `from_<major>_<minor>`.
-const RELEASES: [Release; 4] = [
+const RELEASES: [Release; 5] = [
+    Release { version: "0.6", commit: "b2c7b497", variable: "CLUSTER_0_6_BIN" },
     Release { version: "0.5", commit: "0068e2cf", variable: "CLUSTER_0_5_BIN" },
     Release { version: "0.4", commit: "4f1405d1", variable: "CLUSTER_0_4_BIN" },
     Release { version: "0.3", commit: "260f7083", variable: "CLUSTER_LAST_BIN" },

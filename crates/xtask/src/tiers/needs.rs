@@ -58,8 +58,13 @@ static NEEDS: &[Need] = &[
     ),
     given(
         "release-0.5",
-        "CLUSTER_0_5_BIN, a folder with cluster-service and cluster-follow 0.5.0; see `cargo xtask upgrade`",
+        "CLUSTER_0_5_BIN, a folder with cluster-service and cluster-follow 0.5.0; see `cargo xtask upgrade --from 0.5`",
         r#"test -x "$CLUSTER_0_5_BIN/cluster-service" -a -x "$CLUSTER_0_5_BIN/cluster-follow""#,
+    ),
+    given(
+        "release-0.6",
+        "CLUSTER_0_6_BIN, a folder with cluster-service 0.6.0; see `cargo xtask upgrade`",
+        r#"test -x "$CLUSTER_0_6_BIN/cluster-service""#,
     ),
     given(
         "aarch64",
