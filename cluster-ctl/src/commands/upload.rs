@@ -227,11 +227,9 @@ impl Upload {
         output: &RefCell<&mut Output>,
         command: &C,
     ) -> Result<Uploaded<C::Answer>, Failure> {
-        let (mut attempts, mut has_reread, meter) = (
-            Attempts::new(self.content.transfer.retry_for),
-            false,
-            output.borrow_mut().progress().upload_meter(),
-        );
+        let mut attempts = Attempts::new(self.content.transfer.retry_for);
+        let mut has_reread = false;
+        let meter = output.borrow_mut().progress().upload_meter();
         let note = |text: &str| output.borrow_mut().note(&text);
         loop {
             let error = match self.attempt(client, command, &meter).await {

@@ -111,7 +111,8 @@ mod tests {
 
     #[test]
     fn a_restart_is_awaited_for_a_minute() {
-        let (mut attempts, now) = (Attempts::new(PATIENCE), Instant::now());
+        let mut attempts = Attempts::new(PATIENCE);
+        let now = Instant::now();
         assert!(attempts.retry_after(&transport(ErrorKind::ConnectionReset), 9, now).is_some());
         for _ in 0..9 {
             assert!(attempts.retry_after(&transport(ErrorKind::ConnectionRefused), 0, now).is_some());
@@ -122,7 +123,8 @@ mod tests {
 
     #[test]
     fn broken_connections_are_retried_while_the_upload_gets_further() {
-        let (mut attempts, broken) = (Attempts::new(PATIENCE), transport(ErrorKind::ConnectionReset));
+        let mut attempts = Attempts::new(PATIENCE);
+        let broken = transport(ErrorKind::ConnectionReset);
         let retried =
             [1, 2, 3, 4, 5, 5, 5].map(|bytes| attempts.retry_after(&broken, bytes, Instant::now()).is_some());
         assert_eq!(retried, [true, true, true, true, true, true, false]);

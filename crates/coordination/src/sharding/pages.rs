@@ -193,7 +193,8 @@ impl Sharding {
                 }
                 None => (Some(after), Vec::new()),
             };
-        let (mut roots, mut found) = (Roots::after(search, &last_root), Vec::new());
+        let mut roots = Roots::after(search, &last_root);
+        let mut found = Vec::new();
         let mut hidden = 0;
         while found.len() < limit && hidden < MAX_HIDDEN {
             let next_root = roots.peek(self).await?;

@@ -3,6 +3,7 @@
 mod history;
 mod partition;
 mod raft;
+mod raft_record;
 mod raft_storm;
 mod raft_trouble;
 mod tables;

@@ -164,7 +164,8 @@ impl NameService {
 
     /// Fetches the changes of `name` that other writers have begun before they had this peer's last one.
     pub(super) async fn fetch_concurrent_changes(&self, name: &Name) {
-        let (roster, query) = (&self.roster, &PeerQuery::NameStored(turn_of(name)));
+        let roster = &self.roster;
+        let query = &PeerQuery::NameStored(turn_of(name));
         let silent = roster.not_responding();
         let mut writers = roster.running();
         writers.retain(|peer| *peer != roster.local && roster.is_writer(peer) && roster.is_rust_peer(peer));

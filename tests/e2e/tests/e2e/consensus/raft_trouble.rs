@@ -22,7 +22,7 @@ use std::{
 };
 
 /// Starts a peer that must refuse to start, and returns the last line of its error.
-fn refused(peer: &mut Service) -> String {
+pub(super) fn refused(peer: &mut Service) -> String {
     let error = peer.start().expect_err("the peer starts, but must refuse").to_string();
     error.lines().last().unwrap_or_default().to_owned()
 }
@@ -45,7 +45,7 @@ async fn join_again(cluster: &mut Cluster<MockKubo>, number: usize, through: usi
     cluster.members[number].peer.start().unwrap();
 }
 
-fn copy(from: &Path, to: &Path) {
+pub(super) fn copy(from: &Path, to: &Path) {
     if to.exists() {
         fs::remove_dir_all(to).unwrap();
     }
@@ -173,95 +173,6 @@ async fn a_voter_with_an_emptied_store_votes_again_once_it_is_up_to_date() {
 #[tokio::test]
 async fn the_first_peer_with_an_emptied_store_forms_no_cluster_of_its_own() {
     restart_with_empty_store(0, false).await;
-}
-
-/// As after a power cut, the others start later than the voter that has lost its store.
-#[tokio::test]
-async fn a_voter_that_has_lost_its_store_waits_for_its_cluster() {
-    let mut cluster = Cluster::with_raft(3).await;
-    cluster.pin_number(0, 0).await.unwrap();
-    cluster.until_pins(1).await;
-    cluster.members.iter_mut().for_each(|member| member.peer.stop().unwrap());
-    let lost = &mut cluster.members[0].peer;
-    let (store, earlier) = (lost.base().join("store"), lost.base().join("store.old.0"));
-    copy(&store, &earlier);
-    lost.start().and_then(|()| lost.stop()).unwrap();
-    copy(&earlier, &store);
-    assert!(refused(lost).contains("is an old copy"));
-
-    // An earlier store beside it does not make the loss a cleanup.
-    fs::remove_dir_all(store).unwrap();
-    lost.start().unwrap();
-    assert!(lost.log_with("has lost its store").contains("waits for its cluster"));
-    assert!(!cluster.health(0).await.ready);
-    cluster.members[1..].iter_mut().for_each(|member| member.peer.start().unwrap());
-    cluster.until_ready(3).await;
-    cluster.until_pins(1).await;
-
-    // Only the operator can tell that no peer has the state any more.
-    cluster.members.iter_mut().for_each(|member| member.peer.stop().unwrap());
-    let lost = &mut cluster.members[0].peer;
-    fs::remove_dir_all(lost.base().join("store")).unwrap();
-    lost.start().and_then(|()| lost.stop()).unwrap();
-    lost.run(&["state", "cleanup", "--force"]).unwrap();
-    lost.start().unwrap();
-    cluster.pin_at_last(0, 1).await;
-    assert_eq!(cluster.pinset(0).await.len(), 1);
-}
-
-fn raft_record(peer: &Service) -> String {
-    fs::read_to_string(peer.base().join("raft-starts")).unwrap_or_default()
-}
-
-async fn until_members_are_recorded(cluster: &Cluster<MockKubo>) {
-    cluster
-        .until("all have recorded the others", async |number| {
-            raft_record(&cluster.members[number].peer).contains("with-others")
-        })
-        .await;
-}
-
-#[tokio::test]
-async fn a_voter_that_has_lost_its_store_and_its_peerstore_waits_for_its_cluster() {
-    let mut cluster = Cluster::with_raft(3).await;
-    cluster.pin_number(0, 0).await.unwrap();
-    cluster.until_pins(1).await;
-    until_members_are_recorded(&cluster).await;
-    cluster.members.iter_mut().for_each(|member| member.peer.stop().unwrap());
-    let lost = &mut cluster.members[0].peer;
-    fs::remove_dir_all(lost.base().join("store")).unwrap();
-    fs::remove_file(lost.base().join("peerstore")).unwrap();
-    // A start without a cluster must not erase what is known of the members.
-    lost.start().and_then(|()| lost.stop()).unwrap();
-    lost.start().unwrap();
-    assert!(lost.log_with("has lost its store").contains("waits for its cluster"));
-    assert!(!cluster.health(0).await.ready);
-    cluster.members[1..].iter_mut().for_each(|member| member.peer.start().unwrap());
-    cluster.until_ready(3).await;
-    cluster.until_pins(1).await;
-}
-
-#[tokio::test]
-async fn a_voter_counts_while_it_runs_and_when_it_stops() {
-    let mut cluster = Cluster::with_raft(3).await;
-    until_members_are_recorded(&cluster).await;
-    let before = raft_record(&cluster.members[0].peer);
-    cluster.pin_number(0, 0).await.unwrap();
-    cluster.until("the change is counted", async |_| raft_record(&cluster.members[0].peer) != before).await;
-
-    let voter = &mut cluster.members[0].peer;
-    let store = voter.base().join("store");
-    let earlier = voter.base().join("earlier");
-    let running = raft_record(voter);
-    voter.stop().unwrap();
-    assert_ne!(raft_record(voter), running);
-
-    // A crash between the two writes leaves the file behind the store.
-    fs::write(voter.base().join("raft-starts"), running).unwrap();
-    copy(&store, &earlier);
-    voter.start().and_then(|()| voter.stop()).unwrap();
-    copy(&earlier, &store);
-    assert!(refused(voter).contains("is an old copy"));
 }
 
 async fn restart_with_empty_store(lost: usize, joins: bool) {
