@@ -146,7 +146,10 @@ impl StatusApi for TenantView {
     }
 
     fn recover(&self, key: PinKey, scope: Scope) -> Answer<'_, GlobalPinStatus> {
-        Box::pin(self.own.status(key.clone(), scope, self.own.status.recover(key, scope)))
+        Box::pin(async move {
+            self.own.sharding.recover_for(&self.own.owner, key.clone()).await?;
+            self.own.status(key.clone(), scope, self.own.status.recover(key, scope)).await
+        })
     }
 
     fn recover_all(&self, scope: Scope) -> Pages<GlobalPinStatus> {

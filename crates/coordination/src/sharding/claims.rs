@@ -75,7 +75,7 @@ impl Sharding {
 
     /// Lists the peers that confirm a complete copy of `pin`.
     pub(super) async fn confirmed(&self, pin: &Pin) -> Vec<PeerId> {
-        self.claims.pin_service.copies.complete_among(&self.roster.running_holders(pin), &pin.key()).await
+        self.claims.pin_service.copies.complete_among(&self.roster.running_holders(pin), pin).await
     }
 
     /// Waits until each of `parts` has its minimum of confirmed copies. Silent holders get others beside them.

@@ -57,7 +57,8 @@ impl Sharding {
         // An earlier version stays until its successor has claimed the shards that they share.
         let mut bases = Vec::new();
         for (record, _) in records.values() {
-            if matches!(record.state, State::Uploading | State::Splitting) {
+            if matches!(record.state, State::Uploading | State::Splitting) && read::is_charged(view, record)?
+            {
                 bases.extend(read::earlier_versions(view, record)?);
             }
         }
@@ -87,8 +88,11 @@ impl Sharding {
                 has_lost_a_tenant: read::has_lost_a_tenant(view, &record)?,
                 patience: UPLOAD_PATIENCE,
             };
-            let is_awaited =
-                |step: &Step| *step == Step::Release && record.root.is_some_and(|it| bases.contains(&it));
+            let is_awaited = |step: &Step| {
+                *step == Step::Release
+                    && !facts.strands_claims
+                    && record.root.is_some_and(|it| bases.contains(&it))
+            };
             if let Some(step) = record.next_step(&facts).filter(|step| !is_awaited(step)) {
                 due.steps.insert(id, (step, record));
             }
@@ -120,15 +124,16 @@ impl Sharding {
         let has_other_factors = page.iter().any(|claim| {
             claim.is_live() && Some(claim.pin.cid) != record.root && claim.pin.options.replication != factors
         });
-        let differs =
-            has_other_factors || has_late_pin(view, &record)? || (has_labels && lacks_label(view, &record)?);
+        let differs = has_other_factors || has_late_pin(view, &record)?;
+        // A label is tried once in each turn, since it may need a manifest that is out of reach.
+        let needs_label = has_labels && next.is_none() && lacks_label(view, &record)?;
         *self.local.compared.lock() = match next {
             // The step stays due until the page is right.
             _ if differs => (last_id, position),
             Some(next) => (last_id, next),
             None => (record.id, Vec::new()),
         };
-        Ok(differs.then_some(record))
+        Ok((differs || needs_label).then_some(record))
     }
 }
 

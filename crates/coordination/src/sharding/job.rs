@@ -165,7 +165,7 @@ impl Sharding {
         let id = record.id;
         match self.pinset.view(move |view| read::backlog_of(view, id)).await? {
             Some(Backlog::Unfinished | Backlog::Claims) => Box::pin(self.settle(record)).await,
-            _ => Ok(()),
+            _ => self.label_manifest(record).await,
         }
     }
 
@@ -181,8 +181,14 @@ impl Sharding {
             Builder::new(self.clone(), record.with_factors(factors), self.measure_rooms().await);
         builder.quota_room = self.quota_room(&record).await?;
         let outcome = builder.complete(root, earlier).await.map(|completed| completed.layout);
+        drop(builder);
         if matches!(outcome, Err(ApiError::Impossible { what: OVER_QUOTA, .. })) {
             return self.fail_for_quota(PinKey::from_cid(&root)).await;
+        }
+        // No quota counts these shards yet. So they become garbage until the next attempt, like the blocks of a failed fetch.
+        if outcome.is_err() && record.is_for_tenants {
+            let parts = self.parts(&record).await?;
+            self.end_claims(&record, parts.iter().map(|part| part.cid).collect()).await?;
         }
         let note = |newest: Record| match &outcome {
             _ if newest.state != State::Splitting => None,

@@ -93,6 +93,14 @@ impl PinsetApi for WithRoots {
         }
         Box::pin(async move {
             match self.shown(&key).await? {
+                // An edit by the operator makes a pin of its own, and is checked against the stored one.
+                Some(record) if record.is_for_tenants => {
+                    let stored = self.0.pinset.pin_of(key).await?;
+                    Ok((
+                        record.to_pin().ok_or(ApiError::NotPinned)?,
+                        stored.map_or(record.etag(), |(_, etag)| etag),
+                    ))
+                }
                 Some(record) => Ok((record.to_pin().ok_or(ApiError::NotPinned)?, record.etag())),
                 None => self.0.pinset.allocation(key).await,
             }

@@ -27,7 +27,7 @@ impl Sharding {
         let placing = record.with_factors(self.wanted(record).await?.factors);
         let (parts, unlisted) = self.claim_parts(&placing, layout).await?;
         self.end_imported_pins(record, &parts).await?;
-        self.label_manifest(record, layout).await?;
+        self.label_manifest(record).await?;
 
         let whole = self.pinset.requested_by(Owner::Operator, root.clone()).await?;
         // No claim can take its place.
@@ -115,7 +115,8 @@ impl Sharding {
     }
 
     /// Puts the record into the pin of its manifest, once all writers would derive that pin alike.
-    async fn label_manifest(&self, record: &Record, layout: Layout) -> Result<(), ApiError> {
+    pub(super) async fn label_manifest(&self, record: &Record) -> Result<(), ApiError> {
+        let Some(layout) = record.layout else { return Ok(()) };
         let label = exports::label(record);
         let claim = self.claims.get(&record.owner(), (layout.manifest, 0)).await?;
         let Some(mut claim) = claim.filter(|it| it.is_live() && it.pin.options.metadata != label) else {

@@ -56,6 +56,16 @@ impl Sharding {
         record: &Record,
         scope: Scope,
     ) -> Result<GlobalPinStatus, ApiError> {
+        self.status_within(record, scope, usize::MAX).await
+    }
+
+    /// Counts at most so many holders of each shard, and those with a copy first.
+    pub(super) async fn status_within(
+        self: &Arc<Self>,
+        record: &Record,
+        scope: Scope,
+        most_holders: usize,
+    ) -> Result<GlobalPinStatus, ApiError> {
         let (mut pin, parts) = (record.to_pin().ok_or(ApiError::NotPinned)?, self.parts(record).await?);
         let mut counts = ShardCounts {
             is_splitting: record.state == State::Splitting,
@@ -68,8 +78,10 @@ impl Sharding {
         let mut fewest = (counts.total > parts.len() as u64).then_some(0);
         let (mut pages, mut holders) = (self.survey(parts), BTreeMap::<PeerId, Holder>::new());
         while let Some(page) = pages.try_next().await? {
-            for surveyed in page {
-                let copies = surveyed.pinned().count() + surveyed.surplus.len();
+            for mut surveyed in page {
+                let copies = (surveyed.pinned().count() + surveyed.surplus.len()).min(most_holders);
+                surveyed.statuses.sort_by_key(|on_peer| severity(on_peer.status));
+                surveyed.statuses.truncate(most_holders);
                 counts.complete += u64::from(copies >= record.options.replication.needed());
                 fewest = fewest.into_iter().chain([copies as u64]).min();
                 for status in surveyed.statuses {

@@ -132,7 +132,26 @@ impl Sharding {
         scope: Scope,
     ) -> Result<Option<GlobalPinStatus>, ApiError> {
         let Some(record) = self.current(claim.pin.key()).await? else { return Ok(None) };
-        self.status_of(&record.with_factors(claim.pin.options.replication), scope).await.map(Some)
+        let mut record = record.with_factors(claim.pin.options.replication);
+        // The job's own words are advice for the operator.
+        if !record.problem.is_empty() {
+            "it cannot be cut into shards yet: some of the content was not found, or has no room"
+                .clone_into(&mut record.problem);
+        }
+        // More copies than the tenant has asked for would show that the root has other owners.
+        let most_holders = usize::try_from(record.options.replication.max).unwrap_or(usize::MAX);
+        self.status_within(&record, scope, most_holders).await.map(Some)
+    }
+
+    /// Retries what has failed of the root, if `owner` keeps it in shards.
+    pub(crate) async fn recover_for(self: &Arc<Self>, owner: &Owner, root: PinKey) -> Result<(), ApiError> {
+        let own = self.pinset.requested_by(owner.clone(), root.clone()).await?;
+        if own.is_some_and(|(pin, _)| pin.kind == PinKind::Meta)
+            && let Some(record) = self.current(root).await?
+        {
+            Box::pin(self.recover(&record)).await?;
+        }
+        Ok(())
     }
 
     /// Returns how many bytes the shards of `record` may state, before no tenant's quota has room for them.
@@ -169,7 +188,8 @@ impl Sharding {
         }
         // A tenant may have converted its pin, and the whole copies are made from the shards.
         let Some((whole, _)) = self.pinset.pin_of(root).await? else { return Ok(()) };
-        if self.has_every_writer().await && self.can_replace_shards(&whole, record).await {
+        let is_recursive = whole.depth != PinDepth::DIRECT;
+        if is_recursive && self.has_every_writer().await && self.can_replace_shards(&whole, record).await {
             self.end(record, State::Replaced).await?;
         }
         Ok(())
@@ -184,6 +204,16 @@ impl Sharding {
         let factors = self.wanted(&Record { is_for_tenants: true, ..ended.clone() }).await?.factors;
         let options = PinOptions { replication: factors, ..public_options(&ended.options) };
         let record = ended.revived(random(), options, self.roster.local, now());
-        self.claim_as(&Record { is_for_tenants: true, ..record }, ended).await
+        let record = Record { is_for_tenants: true, ..record };
+        self.claim_as(&record, ended).await?;
+
+        // A tenant's conversion may still rely on the whole form.
+        let Some(root) = ended.root.as_ref().map(PinKey::from_cid) else { return Ok(()) };
+        let forms = self.pinset.claims_on(root, Some(ended.owner())).await?;
+        let is_needed = |form: &Claim| form.is_live() || (ended.layout.is_none() && form.failure().is_none());
+        match forms.into_iter().find(is_needed) {
+            Some(form) => self.claim_released_form(&record, form.pin).await,
+            None => Ok(()),
+        }
     }
 }

@@ -238,11 +238,15 @@ impl ShardedUpload {
     /// Reads the uploader's pin of the root, in either form.
     async fn pin_before(&self, uploaded: &UploadedRoot) -> Result<Option<Pin>, ApiError> {
         let sharding = &self.builder.sharding;
-        let found = match uploaded.by.tenant.clone() {
-            Some(owner) => sharding.pinset.requested_by(owner, uploaded.asked.key()).await?,
-            None => sharding.own_pin(uploaded.asked.key()).await?,
+        let key = uploaded.asked.key();
+        let Some(owner) = uploaded.by.tenant.clone() else {
+            return Ok(sharding.own_pin(key).await?.map(|(pin, _)| pin));
         };
-        Ok(found.map(|(pin, _)| pin))
+        let own = sharding.pinset.requested_by(owner, key.clone()).await?;
+        // A claim has no holders.
+        let derived = sharding.pinset.pin_of(key).await?;
+        let allocations = derived.map(|(pin, _)| pin.allocations).unwrap_or_default();
+        Ok(own.map(|(pin, _)| Pin { allocations, ..pin }))
     }
 
     async fn complete_record(&self, root: Cid, layout: Layout, wish: Wish) -> Result<Record, ApiError> {

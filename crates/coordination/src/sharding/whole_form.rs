@@ -50,17 +50,18 @@ impl Sharding {
             return self.claim_parts(record, layout).await.map(drop);
         }
         let own = record.clone();
-        let released = self.pinset.view(move |view| {
-            let Some(mut whole) = read::released_whole_form(view, &own)? else { return Ok(None) };
-            // A claim has no holders.
-            whole.allocations =
-                removed::get(view, &whole.key(), now())?.map(|it| it.pin.allocations).unwrap_or_default();
-            Ok(Some(whole))
-        });
-        match released.await? {
-            Some(whole) => self.put_claim(record.claim_on_whole_form(&whole)).await,
+        match self.pinset.view(move |view| read::released_whole_form(view, &own)).await? {
+            Some(whole) => self.claim_released_form(record, whole).await,
             None => Ok(()),
         }
+    }
+
+    /// Claims the `whole` form, which comes from a claim and so has no holders. It gets those that it had last.
+    pub(super) async fn claim_released_form(&self, record: &Record, mut whole: Pin) -> Result<(), ApiError> {
+        let key = whole.key();
+        let removed = self.pinset.view(move |view| removed::get(view, &key, now())).await?;
+        whole.allocations = removed.map(|removed| removed.pin.allocations).unwrap_or_default();
+        self.put_claim(record.claim_on_whole_form(&whole)).await
     }
 
     /// Ends the claim on the whole form, and lets the versions of names rely on the shards.

@@ -99,7 +99,10 @@ pub fn imported(
     }
     // Exports of 0.4.0 and saved listings have no marks, so the line is compared with what the claims would give.
     let is_labelled_like = |other: &Pin| {
-        (&other.options.name, &other.options.metadata) == (&pin.options.name, &pin.options.metadata)
+        // The line of a manifest has lost its record by now.
+        let metadata =
+            other.options.metadata.iter().filter(|(key, _)| *key != crate::shards::exports::RECORD);
+        other.options.name == pin.options.name && metadata.eq(&pin.options.metadata)
     };
     let explains = |claim: &Claim| {
         pin.timestamp.is_none_or(|at| claim.pin.created_at().millis().seconds() <= at)

@@ -1,10 +1,10 @@
 //! What tenants use, now and by day (reference/tenants.md#usage). All functions fail when the store does.
 
-use super::{Claim, Owner, index::Counts, read};
+use super::{Owner, index::Counts, read};
 use crate::{
     PinKey,
     ports::datastore::{Row, Snapshot, StoreError, Tree},
-    shards,
+    shards::{self, Part, State},
     tables::{Row as _, Table, Tenants, UsageDays, Write, decode_version, stored},
     tenant::{DailyUsage, Day, Quota, Usage},
 };
@@ -33,11 +33,9 @@ pub fn quota(view: &dyn Snapshot, owner: &Owner, is_replacement: bool) -> Result
 }
 
 /// A tenant's shards are admitted by the sizes that their links state, which can lie. So each may have little more than that.
-fn stated_room(view: &dyn Snapshot, record: u64, shard: &Claim) -> Result<Option<u64>, StoreError> {
+fn room_of(shard: Part) -> u64 {
     const LARGEST_BLOCK: u64 = 2 << 20;
-    let record = shards::read::by_id(view, record)?;
-    let is_unproven = record.is_some_and(|it| it.is_for_tenants && it.state == shards::State::Splitting);
-    Ok(is_unproven.then(|| shard.charged().saturating_add(shard.charged() / 8 + LARGEST_BLOCK)))
+    shard.size.saturating_add(shard.size / 8 + LARGEST_BLOCK)
 }
 
 /// Returns how many bytes of a pin's content may be fetched before no owner has room for it; `None` if there is no such limit.
@@ -45,15 +43,17 @@ pub fn room(view: &dyn Snapshot, key: &PinKey) -> Result<Option<u64>, StoreError
     let claims = read::on(view, key, None)?;
     // Without any row, the claims have not arrived yet.
     let mut most = claims.first().map(|_| 0);
-    let is_tenants_root = claims.iter().any(|claim| claim.is_live() && claim.is_sharded());
     for claim in claims.iter().filter(|claim| claim.is_live()) {
         if let Some(id) = claim.owner.shard_record() {
-            // The whole form of a tenant's root is bounded by the tenant's own claim.
-            if is_tenants_root {
-                continue;
+            let record = shards::read::by_id(view, id)?.filter(|record| record.is_for_tenants);
+            match (record, Part::of(claim)) {
+                // The whole form of a tenant's root is bounded by the tenant's own claim.
+                (Some(_), None) => {}
+                (Some(record), Some(part)) if record.state == State::Splitting => {
+                    most = most.max(Some(room_of(part)))
+                }
+                _ => return Ok(None),
             }
-            let Some(stated) = stated_room(view, id, claim)? else { return Ok(None) };
-            most = most.max(Some(stated));
             continue;
         }
         let limit = quota(view, &claim.owner, claim.pin.options.pin_update.is_some())?.max_bytes;

@@ -12,13 +12,13 @@ use data_encoding::BASE64;
 use std::collections::BTreeMap;
 
 /// The key in the metadata of a manifest's line, or of the root's own while it has no manifest. The value is the record.
-const RECORD: &str = "cluster-sharded";
+pub(crate) const RECORD: &str = "cluster-sharded";
 
 /// The same key on a line that stands for no pin.
 const ONLY_RECORD: &str = "cluster-unsplit";
 
-/// With longer names and metadata, the label of a manifest would not fit into a claim.
-const MAX_LABELS: usize = 32 << 10;
+/// With more bytes of options, the label of a manifest would not fit into a claim.
+const MAX_LABELLED: usize = 32 << 10;
 
 fn insert(line: &mut Pin, key: &str, record: &Record) {
     line.options.metadata.insert(key.to_owned(), BASE64.encode(&record.encode()));
@@ -28,10 +28,8 @@ fn insert(line: &mut Pin, key: &str, record: &Record) {
 /// peer makes. Unlike the row, it changes only with the wish.
 pub fn label(record: &Record) -> BTreeMap<String, String> {
     let mut options = record.options.clone();
-    if options.metadata.iter().map(|(key, value)| key.len() + value.len()).sum::<usize>() + options.name.len()
-        > MAX_LABELS
-    {
-        (options.name, options.metadata) = Default::default();
+    if record.last_wish().encode().len() > MAX_LABELLED {
+        (options.name, options.metadata, options.origins) = Default::default();
     }
     let labelled = record.revived(record.id, options, claims::nobody(), record.created);
     let labelled = Record { is_for_tenants: record.is_for_tenants, ..labelled };
@@ -115,7 +113,9 @@ pub fn revive(
         let has_its_claims = record.is_for_tenants
             && claims::read::on(&*view, &PinKey::from_cid(&root), None)?.iter().any(Claim::is_sharded);
         let is_kept = |other: &Record| other.is_live() && (record.is_for_tenants || !other.is_for_tenants);
-        if known.iter().any(is_kept) || (has_its_claims && !known.is_empty()) {
+        let has_seen_it_end = record.is_for_tenants
+            && (known.iter().any(|other| other.is_for_tenants) || (has_its_claims && !known.is_empty()));
+        if known.iter().any(is_kept) || has_seen_it_end {
             continue;
         }
         let mut revived = record.revived(random(), record.options.clone(), local, now);

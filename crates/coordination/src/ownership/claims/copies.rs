@@ -41,7 +41,7 @@ impl ClaimService {
             return Ok(Copies::Refused(cause.to_owned()));
         }
         let (key, needed) = (claim.pin.key(), claim.pin.options.replication.needed());
-        let status = self.status.status(key.clone(), Scope::Cluster).await?;
+        let status = self.status.status(key, Scope::Cluster).await?;
         let (mut pinned, mut working, mut cause) = (Vec::new(), 0, None);
         let counts = |peer| self.counts(peer, &status.pin.allocations, status.pin.is_everywhere());
         for holder in status.peers.iter().filter(|holder| counts(&holder.peer)) {
@@ -53,7 +53,7 @@ impl ClaimService {
                 _ => working += 1,
             }
         }
-        let complete = self.pin_service.copies.complete_among(&pinned, &key).await.len();
+        let complete = self.pin_service.copies.complete_among(&pinned, &status.pin).await.len();
         let is_charged = self.is_charged(owner, &claim);
         Ok(match complete {
             _ if complete >= needed && is_charged => {
@@ -112,7 +112,7 @@ impl ClaimService {
     /// Lists the running peers that confirm a complete copy.
     pub(crate) async fn complete_holders(&self, cid: &Cid) -> Result<Vec<PeerId>, ApiError> {
         let Some((pin, _)) = self.pinset.pin_of(PinKey::from_cid(cid)).await? else { return Ok(Vec::new()) };
-        Ok(self.pin_service.copies.complete_among(&self.roster.running_holders(&pin), &pin.key()).await)
+        Ok(self.pin_service.copies.complete_among(&self.roster.running_holders(&pin), &pin).await)
     }
 
     /// Lists the holders of `cid` that can take its successor, of which they have most blocks.

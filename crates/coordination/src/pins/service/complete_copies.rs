@@ -2,14 +2,10 @@
 //! same time share their calls.
 
 use crate::{CopyConfirmer, pinset_reader::pages::PINS_PER_CALL, roster::Roster};
-use cluster_core::{PeerId, PinKey};
+use cluster_core::{PeerId, Pin, PinKey, ports::ipfs_connector::IpfsPinStatus};
 use futures_util::future::join_all;
 use parking_lot::Mutex;
-use std::{
-    collections::{HashMap, HashSet},
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::HashMap, sync::Arc, time::Duration};
 use tokio::sync::oneshot;
 
 /// How long a question waits for others to the same peer.
@@ -18,7 +14,7 @@ const GATHER: Duration = Duration::from_millis(5);
 /// How long an edit waits for an answer. A wrong guess costs a transfer, but no content.
 const ANSWER_LIMIT: Duration = Duration::from_secs(2);
 
-type PeerQuery = (PinKey, oneshot::Sender<bool>);
+type PeerQuery = (PinKey, oneshot::Sender<IpfsPinStatus>);
 
 /// Asks peers whether their copies are complete.
 pub(crate) struct CompleteCopies {
@@ -33,8 +29,10 @@ impl CompleteCopies {
         Arc::new(Self { roster, confirmer, open: Mutex::default() })
     }
 
-    /// Returns those of `peers` that confirm a copy of `key`.
-    pub(crate) async fn complete_among(self: &Arc<Self>, peers: &[PeerId], key: &PinKey) -> Vec<PeerId> {
+    /// Returns those of `peers` that confirm a copy of `pin`. One that has yet to hear that it is recursive has only the root block.
+    pub(crate) async fn complete_among(self: &Arc<Self>, peers: &[PeerId], pin: &Pin) -> Vec<PeerId> {
+        let key = pin.key();
+        let wanted = IpfsPinStatus::of(pin.depth);
         let running = self.roster.running();
         let answers = peers.iter().filter(|peer| running.contains(peer)).map(|&peer| {
             let (sender, answer) = oneshot::channel();
@@ -44,7 +42,12 @@ impl CompleteCopies {
                 Vec::new()
             });
             questions.push((key.clone(), sender));
-            async move { (answer.await == Ok(true)).then_some(peer) }
+            async move {
+                answer
+                    .await
+                    .is_ok_and(|held| held == wanted || held == IpfsPinStatus::Recursive)
+                    .then_some(peer)
+            }
         });
         join_all(answers).await.into_iter().flatten().collect()
     }
@@ -60,9 +63,10 @@ impl CompleteCopies {
             else {
                 return;
             };
-            let confirmed: HashSet<_> = answer.pins.iter().map(|pin| PinKey::from_cid(&pin.cid)).collect();
+            let held: HashMap<_, _> =
+                answer.pins.iter().map(|pin| (PinKey::from_cid(&pin.cid), pin.status)).collect();
             for (key, sender) in asked {
-                _ = sender.send(confirmed.contains(&key));
+                _ = sender.send(held.get(&key).copied().unwrap_or(IpfsPinStatus::Unpinned));
             }
         }
     }

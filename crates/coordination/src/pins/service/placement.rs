@@ -98,7 +98,7 @@ impl PinService {
         }
         let some_must_go = usize::try_from(factors.max).is_ok_and(|max| holders.len() > max);
         let complete =
-            self.copies.complete_among(if some_must_go { &holders } else { &unranked }, &current.key()).await;
+            self.copies.complete_among(if some_must_go { &holders } else { &unranked }, current).await;
         ranked.extend(unranked.into_iter().filter(|peer| complete.contains(peer) && is_wanted(peer)));
         if some_must_go {
             // Of the other holders, the earlier ones have had more time to fetch the content.

@@ -41,11 +41,7 @@ impl RecordService {
         if let Some(cid) = newest.cid().filter(|_| row.served != row.bytes)
             && let Some((pin, _)) = self.pinset.pin_of(PinKey::from_cid(&cid)).await?
             && pin.depth == PinDepth::RECURSIVE
-            && !pin_service
-                .copies
-                .complete_among(&self.roster.running_holders(&pin), &pin.key())
-                .await
-                .is_empty()
+            && !pin_service.copies.complete_among(&self.roster.running_holders(&pin), &pin).await.is_empty()
             && self.stored(key).await?.is_some_and(|(_, now)| now == row)
         {
             self.rewrite(&newest, KeptRecord { served: row.bytes.clone(), ..row }).await?;

@@ -1,11 +1,16 @@
 //! Reads the claims of tenants that rely on a root.
 
-use super::{of_root, wanted};
+use super::of_root;
 use crate::{
-    PinKey, claims,
+    PinDepth, PinKey,
+    claims::{self, Claim, usage},
     ports::datastore::{Snapshot, StoreError},
-    shards::Record,
+    shards::{Record, State, Wanted},
 };
+
+fn is_of_tenant(claim: &Claim) -> bool {
+    !claim.owner.is_operator() && claim.owner.shard_record().is_none()
+}
 
 /// Returns whether tenants rely on the root of `record`, which has ended, and is the one to bring it back: no record is live, and
 /// it is the last one that has shards.
@@ -13,7 +18,15 @@ pub fn strands_tenants(view: &dyn Snapshot, record: &Record) -> Result<bool, Sto
     let Some(root) = record.root.as_ref().filter(|_| record.state.has_ended()).map(PinKey::from_cid) else {
         return Ok(false);
     };
-    if !wanted(view, record)?.has_tenants {
+    let claims = claims::read::on(view, &root, None)?;
+    let is_tenants_whole_pin =
+        |claim: &Claim| is_of_tenant(claim) && claim.is_live() && claim.pin.depth != PinDepth::DIRECT;
+    // Its copies may still be coming from the shards.
+    let feeds_a_whole_pin = record.state == State::Removed
+        && record.layout.is_some()
+        && claims.iter().any(is_tenants_whole_pin)
+        && usage::now(view, &record.owner(), 0)?.pins > 0;
+    if !Wanted::of(record, &claims).has_tenants && !feeds_a_whole_pin {
         return Ok(false);
     }
     let records = of_root(view, &root)?;
@@ -27,9 +40,19 @@ pub fn has_lost_a_tenant(view: &dyn Snapshot, record: &Record) -> Result<bool, S
         return Ok(false);
     };
     let mut claims = claims::read::on(view, &root, None)?;
-    claims.retain(|claim| !claim.owner.is_operator() && claim.owner.shard_record().is_none());
+    claims.retain(is_of_tenant);
     Ok(claims.iter().any(|claim| match &claim.end {
         Some(end) => claim.is_sharded() && end.at >= record.created,
         None => !claim.is_sharded() && claim.pin.timestamp > Some(record.created.seconds()),
     }))
+}
+
+/// Returns whether the operator or a quota answers for the content of `record`. Otherwise it must not keep an earlier version.
+pub fn is_charged(view: &dyn Snapshot, record: &Record) -> Result<bool, StoreError> {
+    let Some(root) = record.root.as_ref().filter(|_| record.is_for_tenants).map(PinKey::from_cid) else {
+        return Ok(true);
+    };
+    Ok(claims::read::on(view, &root, None)?
+        .iter()
+        .any(|it| it.is_live() && it.is_sharded() && it.size.is_some()))
 }

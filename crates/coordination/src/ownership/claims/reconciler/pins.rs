@@ -130,10 +130,11 @@ impl ClaimReconciler {
         let knows_claims = |peer: &PeerId| self.roster.is_writer(peer) && !self.roster.is_foreign(peer);
         !found.hides_operators_pin
             && found.claims.iter().all(is_released)
-            && found
-                .pin
-                .as_ref()
-                .is_some_and(|(pin, _)| pin.is_claimed && pin.allocations.iter().all(knows_claims))
+            && found.pin.as_ref().is_some_and(|(pin, _)| {
+                let holders =
+                    if pin.is_everywhere() { self.roster.own_members() } else { pin.allocations.clone() };
+                pin.is_claimed && holders.iter().all(knows_claims)
+            })
     }
 
     /// Fetches the changes and rows of the running writers. Returns whether that has worked, this peer is not behind, and no

@@ -113,3 +113,20 @@ fn content_that_a_tenant_waits_for_raises_no_alarm() {
     archive.until("ctl health content");
     assert_eq!(json(archive.peer(), "/health/content")["never_arrived"], 1);
 }
+
+#[test]
+fn an_upload_in_shards_leaves_a_whole_pin_whole() {
+    let archive = Archive::empty("crdt", &[Node; 2], &[]);
+    let acme = Tenant::new(&archive, "acme", "--replication 2");
+    acme.script(&format!("ctl add -Qr --wait archive >root; {ADD} --replication 1")).ok();
+    acme.script("ctl pin ls | grep '| PIN | Repl. Factor: 2--2'").ok();
+    archive.until_pins(1);
+}
+
+#[test]
+fn a_tenant_sees_no_more_copies_than_it_has_asked_for() {
+    let archive = Archive::empty("crdt", &[Node; 2], &[]).added(2);
+    archive.run("echo $ROOT >root");
+    let acme = Tenant::new(&archive, "acme", "--replication 1");
+    acme.script("ctl pin add --shard --wait $ROOT; ctl status $ROOT | grep 'at least 1 copy'").ok();
+}
