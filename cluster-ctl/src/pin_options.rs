@@ -7,7 +7,7 @@ use cluster_client::{
 };
 use std::{
     collections::BTreeMap,
-    time::{SystemTime, UNIX_EPOCH},
+    time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
 /// `--replication` outranks the two other flags.
@@ -55,6 +55,11 @@ pub(crate) fn parse_metadata(pairs: &[String]) -> Result<Option<BTreeMap<String,
     let metadata = parsed
         .ok_or_else(|| Failure::client("parsing metadata", "metadata were not in the format key=value"))?;
     Ok((!metadata.is_empty()).then_some(metadata))
+}
+
+/// Parses `--expire-in` for the peer to date, since this machine's clock may be wrong. Peers take no lifetime below a second.
+pub(crate) fn lifetime(expire_in: &str) -> Option<Duration> {
+    parse_duration("", expire_in).ok().filter(|duration| duration.as_secs() > 0)
 }
 
 /// Converts `--expire-in` to the time at which the pin expires. Without it the pin never expires.

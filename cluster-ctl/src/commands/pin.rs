@@ -12,7 +12,7 @@ mod selection;
 use crate::{
     failure::Failure,
     parse::{parse_cid, parse_path},
-    pin_options::{expire_at, report_dropped},
+    pin_options::{expire_at, lifetime, report_dropped},
     search::{self, SearchArgs},
     session::Session,
     settle::{WaitArgs, WaitOptions},
@@ -206,6 +206,7 @@ fn update_options(args: &PinUpdateArgs) -> Result<PinOptions, Failure> {
     Ok(PinOptions {
         name: args.name.clone(),
         expire_at: expire_at(&args.expire_in)?,
+        expire_in: lifetime(&args.expire_in),
         pin_update: Some((&parse_cid(&args.from)?).into()),
         ..PinOptions::default()
     })

@@ -44,13 +44,14 @@ async fn all_options_reach_the_server() {
 }
 
 #[tokio::test]
-async fn replication_overrides_both_and_expiry_is_absolute() {
+async fn replication_overrides_both_and_the_peer_dates_the_expiry() {
     let server = server(&["pinned"]).await;
     let run =
         run(&format!("--host {} pin add --ns -r -1 -rmin 3 --expire-in 1h /ipfs/{CID}", server.host)).await;
     assert_eq!(run.code, 0, "{run:?}");
     let request = server.requests().remove(0);
-    let prefix = format!("POST {PIN_PATH}?replication-min=-1&replication-max=-1&mode=recursive&expire-at=2");
+    let prefix =
+        format!("POST {PIN_PATH}?replication-min=-1&replication-max=-1&mode=recursive&expire-in=1h0m0s");
     assert!(request.starts_with(&prefix), "{request}");
 }
 

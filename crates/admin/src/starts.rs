@@ -46,7 +46,7 @@ impl Preparation {
     }
 }
 
-/// How often a Raft peer has written its record with one store, which it does at least at each start.
+/// How often a Raft peer has written its record, which it does at least at each start. A new store counts on.
 struct Starts {
     /// The ID of the store's change feed. A command that replaces the store gives it a new one, and a copy keeps it.
     store_id: u32,
@@ -93,13 +93,14 @@ impl RaftRecord {
         static ADVANCING: Mutex<()> = Mutex::new(());
         let _turn = ADVANCING.lock();
         let Starts { store_id, count } = Starts::of_store(&*store.snapshot()?)?;
-        let count = count + 1;
+        let last = Self::read(base);
+        let count = count.max(last.as_ref().map_or(0, |last| last.starts.count)) + 1;
         // The store comes first, so that a crash does not make it look old.
         let mut batch = Batch::new();
         batch.put(Tree::Meta, STARTS_KEY, count.to_be_bytes());
         store.commit(batch, Durability::Flushed)?;
         let has_other_members =
-            has_other_members.unwrap_or_else(|| Self::read(base).is_some_and(|last| last.had_other_members));
+            has_other_members.unwrap_or_else(|| last.is_some_and(|last| last.had_other_members));
         let text = if has_other_members {
             format!("{store_id} {count} {WITH_OTHERS}\n")
         } else {
@@ -155,9 +156,15 @@ impl OpenedState {
     fn is_old_copy_among_others(&self, base: &Path) -> Result<bool, StateError> {
         let Some(last) = RaftRecord::read(base) else { return Ok(false) };
         let own = Starts::of_store(&*self.store.snapshot()?)?;
-        let is_old = last.starts.store_id == own.store_id && last.starts.count > own.count;
-        // The copy may be from before the others joined.
-        Ok(is_old && (last.had_other_members || raft::stored_members(&*self.store)?.len() > 1))
+        if own.count >= last.starts.count {
+            return Ok(false);
+        }
+        if own.store_id != last.starts.store_id {
+            // With a count, it is not new, but from before a resync.
+            return Ok(own.count > 0 && last.had_other_members);
+        }
+        // The copy may be from before the others joined, or from before they left.
+        Ok(last.had_other_members || raft::latest_members(&*self.store)?.len() > 1)
     }
 
     /// Returns whether a cleanup has made this store, and no peer has started with it since.

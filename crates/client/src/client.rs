@@ -35,7 +35,7 @@ use crate::{
     AnswerProblem, BodyFrames, ClientError, Connector, Credentials, Host, Lines, lines::read_whole, percent,
 };
 use bytes::Bytes;
-use cluster_api_types::{Error, StoredPin, StreamEnd, core::tenant::TOO_MANY_REQUESTS, json};
+use cluster_api_types::{Error, PinEdit, StoredPin, StreamEnd, core::tenant::TOO_MANY_REQUESTS, json};
 use http::{HeaderValue, Method, StatusCode, header};
 use serde::{Serialize, de::DeserializeOwned};
 use std::{sync::Arc, time::Duration};
@@ -75,13 +75,22 @@ pub(crate) struct Call {
     body_type: &'static str,
     /// Whether the answer is to name the options that a replaced pin has lost.
     reports_dropped: bool,
+    /// For [`PinEdit::LIFETIME_HEADER`].
+    lifetime: Option<std::time::Duration>,
 }
 
 impl Call {
     fn new(method: Method, path: &str) -> Self {
         let mut target = String::with_capacity(path.len() + 16);
         percent::push_path(&mut target, path);
-        Self { method, target, body: Bytes::new(), body_type: "application/json", reports_dropped: false }
+        Self {
+            method,
+            target,
+            body: Bytes::new(),
+            body_type: "application/json",
+            reports_dropped: false,
+            lifetime: None,
+        }
     }
 
     fn segment(mut self, text: &str) -> Self {
@@ -202,6 +211,9 @@ impl Client {
         }
         if call.reports_dropped {
             request = request.header(StoredPin::HEADER, HeaderValue::from_static("true"));
+        }
+        if let Some(lifetime) = call.lifetime {
+            request = request.header(PinEdit::LIFETIME_HEADER, format!("{}s", lifetime.as_secs()));
         }
         if !call.body.is_empty() {
             request = request.header(header::CONTENT_TYPE, HeaderValue::from_static(call.body_type));

@@ -27,7 +27,7 @@ pub enum Capability {
     Shards,
     /// Keeps the [`Lineage`](crate::pin::Lineage) of a pin when it applies Raft's log.
     Lineage,
-    /// Merges a tenant's replication by its [own rank](crate::tenant::Tenant::replication_rank).
+    /// Merges each setting of a tenant by its [own rank](crate::tenant::Ranks).
     TenantMerge,
     /// Removes a shard or a cluster DAG of Go IPFS Cluster by force when it applies Raft's log.
     GoShards,

@@ -66,6 +66,18 @@ pub enum Standing {
     Unwitnessed,
 }
 
+/// The clock from which the lifetime of a new pin counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Dating {
+    /// Nothing speaks against this peer's clock.
+    #[default]
+    OwnClock,
+    /// This peer's clock is wrong, or may be the one that is behind.
+    Substitute(Clock),
+    /// This peer's clock has gone back while it was off, and nobody tells it for how long that was.
+    Impossible,
+}
+
 /// The result of a comparison of the clocks.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct ClockVerdict {
@@ -75,8 +87,8 @@ pub struct ClockVerdict {
     pub agreed: AgreedTime,
     /// The clock of the majority, or else the earliest; `None` if no other writer is heard.
     pub reference: Option<Clock>,
-    /// The clock by which new expiries count, if this peer's is known to be wrong.
-    pub substitute: Option<Clock>,
+    /// How this peer dates new expiries.
+    pub dating: Dating,
     /// The writers that disagree with the majority, or without one with this peer.
     pub dissenters: Vec<(PeerId, Clock)>,
 }
@@ -102,6 +114,8 @@ pub struct ClockJudge {
     was_witnessed: bool,
     /// Runs on from the last time that a majority has agreed on. Unlike `known`, it follows no single clock that is behind.
     passed: Option<Clock>,
+    /// Whether `passed` is from before the start, and so late by this peer's downtime.
+    lacks_downtime: bool,
 }
 
 impl ClockJudge {
@@ -109,7 +123,9 @@ impl ClockJudge {
     pub fn new(stored: Option<AgreedTime>, steady: UnixMillis) -> Self {
         let agreed = stored.unwrap_or_default();
         let resume = |time: UnixMillis| (time.0 > 0).then(|| Clock::new(time, steady));
-        Self { agreed, known: resume(agreed.time), was_witnessed: false, passed: resume(agreed.passed) }
+        let known = resume(agreed.time);
+        let passed = resume(agreed.passed);
+        Self { agreed, known, was_witnessed: false, passed, lacks_downtime: passed.is_some() }
     }
 
     /// Judges the wall clock of the peer `local`, which shows `now`.
@@ -125,7 +141,7 @@ impl ClockJudge {
             return ClockVerdict {
                 standing,
                 agreed: self.agreed_time(steady),
-                substitute: self.substitute_if_gone_back(own, &[]),
+                dating: self.dating_without_majority(own, &[]),
                 ..ClockVerdict::default()
             };
         }
@@ -143,10 +159,11 @@ impl ClockJudge {
         };
         let reference = majority.unwrap_or(earliest);
         self.passed = majority.or(self.passed);
-        let substitute = match standing {
-            Standing::Outvoted(clock) => Some(clock),
-            Standing::Disputed => self.substitute_if_gone_back(own, witnesses.clocks),
-            _ => None,
+        self.lacks_downtime &= majority.is_none();
+        let dating = match standing {
+            Standing::Outvoted(clock) => Dating::Substitute(clock),
+            Standing::Disputed => self.dating_without_majority(own, witnesses.clocks),
+            _ => Dating::OwnClock,
         };
         // What this peer has believed by itself counts no more than the clock that now disputes it.
         if majority.is_some() || !self.was_witnessed {
@@ -162,7 +179,7 @@ impl ClockJudge {
             standing,
             agreed: self.agreed_time(steady),
             reference: Some(reference),
-            substitute,
+            dating,
             dissenters: all,
         }
     }
@@ -173,12 +190,23 @@ impl ClockJudge {
         agreed
     }
 
-    /// It takes no majority to tell that a clock shows a time that is over. The `others` are preferred to `passed`, which is
-    /// late by this peer's downtime.
-    fn substitute_if_gone_back(&self, own: Clock, others: &[(PeerId, Clock)]) -> Option<Clock> {
-        let passed = self.passed.filter(|passed| passed.is_ahead_of(own))?;
-        let possible = others.iter().map(|(_, clock)| *clock).filter(|clock| !passed.is_ahead_of(*clock));
-        Some(possible.min().unwrap_or(passed))
+    /// An expiry that is too late loses nothing, so a clock that may be behind dates none.
+    fn dating_without_majority(&self, own: Clock, others: &[(PeerId, Clock)]) -> Dating {
+        let others = others.iter().map(|(_, clock)| *clock);
+        let Some(passed) = self.passed else {
+            // Nobody has ever confirmed this peer's clock.
+            let latest = others.max().filter(|latest| latest.is_ahead_of(own));
+            return latest.map_or(Dating::OwnClock, Dating::Substitute);
+        };
+        if !passed.is_ahead_of(own) {
+            return Dating::OwnClock;
+        }
+        // It takes no majority to tell that a clock shows a time that is over.
+        match others.filter(|clock| !passed.is_ahead_of(*clock)).min() {
+            Some(possible) => Dating::Substitute(possible),
+            None if self.lacks_downtime => Dating::Impossible,
+            None => Dating::Substitute(passed),
+        }
     }
 
     fn judge_alone(&mut self, own: Clock, steady: UnixMillis, witnesses: Witnesses<'_>) -> Standing {
@@ -189,6 +217,7 @@ impl ClockJudge {
         // The only writer is a majority by itself.
         if witnesses.is_only_writer || self.passed.is_none() {
             self.passed = self.known;
+            self.lacks_downtime &= !witnesses.is_only_writer;
         }
         match self.known {
             Some(known) if own.is_ahead_of(known) => {
@@ -218,10 +247,7 @@ mod tests {
 
     /// Returns the time by which a peer ends things, and how many peers it names. Clocks are given as days ahead.
     fn judged(judge: &mut ClockJudge, own: i64, others: &[i64]) -> (UnixMillis, usize) {
-        let clock = |days: &i64| (PeerId::random(), Clock::new(in_days(*days), TODAY));
-        let clocks = Vec::from_iter(others.iter().map(clock));
-        let witnesses = Witnesses { clocks: &clocks, is_only_writer: false, has_waited: true };
-        let verdict = judge.judge(PeerId::random(), (in_days(own), TODAY), witnesses);
+        let verdict = verdict_of(judge, own, others);
         (verdict.agreed.at(in_days(own)), verdict.dissenters.len())
     }
 
@@ -254,56 +280,82 @@ mod tests {
         assert_eq!(AgreedTime::running(TODAY).at(in_days(365)), TODAY, "a jump before the next comparison");
     }
 
-    #[test]
-    fn of_two_clocks_the_one_that_has_gone_back_dates_no_expiry() {
-        for (own, other, expected) in [(-365, 0, Some(TODAY)), (0, 365, None), (0, -365, None)] {
-            let clocks = [(PeerId::random(), Clock::new(in_days(other), TODAY))];
-            let witnesses = Witnesses { clocks: &clocks, is_only_writer: false, has_waited: true };
-            let verdict = off_since_yesterday().judge(PeerId::random(), (in_days(own), TODAY), witnesses);
-            assert_eq!(verdict.substitute.map(|clock| clock.time(TODAY)), expected, "{own} beside {other}");
-        }
+    fn by_clock_ahead(days: i64) -> Dating {
+        Dating::Substitute(Clock::new(in_days(days), TODAY))
     }
 
-    /// Restarts a peer with what it has `stored`, and returns the time from which it counts expiries instead of its clock.
-    fn substitute_after_restart(stored: &mut AgreedTime, own: i64, others: &[i64]) -> Option<UnixMillis> {
+    fn verdict_of(judge: &mut ClockJudge, own: i64, others: &[i64]) -> ClockVerdict {
         let clock = |days: &i64| (PeerId::random(), Clock::new(in_days(*days), TODAY));
         let clocks = Vec::from_iter(others.iter().map(clock));
         let witnesses = Witnesses { clocks: &clocks, is_only_writer: false, has_waited: true };
-        let mut judge = ClockJudge::new(Some(*stored), TODAY);
-        let verdict = judge.judge(PeerId::random(), (in_days(own), TODAY), witnesses);
+        judge.judge(PeerId::random(), (in_days(own), TODAY), witnesses)
+    }
+
+    #[test]
+    fn of_two_clocks_the_one_that_has_gone_back_dates_no_expiry() {
+        for (own, other, expected) in
+            [(-365, 0, by_clock_ahead(0)), (0, 365, Dating::OwnClock), (0, -365, Dating::OwnClock)]
+        {
+            let verdict = verdict_of(&mut off_since_yesterday(), own, &[other]);
+            assert_eq!(verdict.dating, expected, "{own} beside {other}");
+        }
+    }
+
+    #[test]
+    fn a_new_peer_dates_expiries_by_the_later_of_two_clocks() {
+        let new_peer = || ClockJudge::new(None, TODAY);
+        assert_eq!(verdict_of(&mut new_peer(), -365, &[0]).dating, by_clock_ahead(0));
+        assert_eq!(verdict_of(&mut new_peer(), 0, &[-365]).dating, Dating::OwnClock);
+    }
+
+    #[test]
+    fn a_running_peer_counts_on_when_its_clock_goes_back() {
+        let mut judge = off_since_yesterday();
+        verdict_of(&mut judge, 0, &[0]);
+        assert_eq!(verdict_of(&mut judge, -365, &[]).dating, by_clock_ahead(0));
+    }
+
+    /// Restarts a peer with what it has `stored`.
+    fn dating_after_restart(stored: &mut AgreedTime, own: i64, others: &[i64]) -> Dating {
+        let verdict = verdict_of(&mut ClockJudge::new(Some(*stored), TODAY), own, others);
         if verdict.agreed.outdates(*stored) {
             *stored = verdict.agreed;
         }
-        verdict.substitute.map(|clock| clock.time(TODAY))
+        verdict.dating
     }
 
     #[test]
     fn a_clock_that_has_gone_back_dates_no_expiry_after_any_restart() {
-        let yesterday = in_days(-1);
-        for (others, expected) in [(&[0][..], TODAY), (&[], yesterday), (&[-100], yesterday)] {
-            let mut stored = AgreedTime::running(yesterday);
+        for (others, expected) in
+            [(&[0][..], by_clock_ahead(0)), (&[], Dating::Impossible), (&[-100], Dating::Impossible)]
+        {
+            let mut stored = AgreedTime::running(in_days(-1));
             for restart in 1..=3 {
-                let substitute = substitute_after_restart(&mut stored, -365, others);
-                assert_eq!(substitute, Some(expected), "restart {restart} beside {others:?}");
+                let dating = dating_after_restart(&mut stored, -365, others);
+                assert_eq!(dating, expected, "restart {restart} beside {others:?}");
             }
-            assert_eq!(substitute_after_restart(&mut stored, 0, others), None, "it was corrected");
+            assert_eq!(dating_after_restart(&mut stored, 0, others), Dating::OwnClock, "it was corrected");
         }
     }
 
     #[test]
     fn expiries_are_late_only_until_both_clocks_that_were_ahead_are_corrected() {
         let mut stored = AgreedTime::running(in_days(365));
-        assert_eq!(substitute_after_restart(&mut stored, 0, &[365]), Some(in_days(365)));
+        assert_eq!(dating_after_restart(&mut stored, 0, &[365]), by_clock_ahead(365));
         assert_eq!(stored.at(TODAY), TODAY, "nothing ends by the substitute");
-        assert_eq!(substitute_after_restart(&mut stored, 0, &[0]), None);
-        assert_eq!(substitute_after_restart(&mut stored, 0, &[]), None, "the wrong time is forgotten");
+        assert_eq!(dating_after_restart(&mut stored, 0, &[0]), Dating::OwnClock);
+        assert_eq!(
+            dating_after_restart(&mut stored, 0, &[]),
+            Dating::OwnClock,
+            "the wrong time is forgotten"
+        );
     }
 
     #[test]
     fn the_only_writer_may_set_its_clock_back() {
         let witnesses = Witnesses { clocks: &[], is_only_writer: true, has_waited: false };
         let verdict = off_since_yesterday().judge(PeerId::random(), (in_days(-9), TODAY), witnesses);
-        assert_eq!(verdict.substitute, None);
+        assert_eq!(verdict.dating, Dating::OwnClock);
         assert_eq!(verdict.agreed, AgreedTime::running(in_days(-9)));
     }
 

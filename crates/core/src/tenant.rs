@@ -1,9 +1,14 @@
 //! Tenants: their limits, and what they use (reference/tenants.md).
 
+mod merge;
+
+pub use merge::Ranks;
+pub(crate) use merge::merge;
+
 use crate::{
     ReplicationFactors, UnixMillis,
     pinset::{RowReader, RowWriter},
-    tables::{Row, Version},
+    tables::Row,
 };
 
 const DAY_MILLIS: u64 = 86_400_000;
@@ -25,9 +30,8 @@ pub struct Tenant {
     pub data_since: UnixMillis,
     /// When `replication` last changed. That applies to the existing claims.
     pub replication_changed: Option<UnixMillis>,
-    /// Orders the changes of `replication`, so that they outlast concurrent edits of other fields. It is not begun beside a
-    /// writer of 0.6.0, which would merge the row differently.
-    pub replication_rank: Option<u64>,
+    /// Orders the changes of each setting, so that they outlast concurrent edits of the others.
+    pub ranks: Ranks,
     /// When it was removed. The row stays, so that its pins are known to have no owner.
     pub removed: Option<UnixMillis>,
     /// Whether the removal wins over later changes. Not beside a writer of 0.4.0, which would merge the row differently.
@@ -35,38 +39,7 @@ pub struct Tenant {
     pub is_removal_final: bool,
 }
 
-/// The later version wins, but an edit on a peer that has not heard of a removal does not bring the tenant back.
-/// Nor does it undo a new replication, which the pins may have already.
-pub(crate) fn merge(ours: &mut Version, mut theirs: Version) {
-    let rank = |version: &Version| {
-        (Tenant::decode(&version.val).is_some_and(|tenant| tenant.is_removal_final), version.marker)
-    };
-    if rank(&theirs) > rank(ours) {
-        std::mem::swap(ours, &mut theirs);
-    }
-    if let (Some(mut winner), Some(loser)) = (Tenant::decode(&ours.val), Tenant::decode(&theirs.val))
-        && loser.ranked_replication() > winner.ranked_replication()
-    {
-        winner.replication = loser.replication;
-        winner.replication_changed = loser.replication_changed;
-        winner.replication_rank = loser.replication_rank;
-        ours.val = winner.encode();
-    }
-}
-
 impl Tenant {
-    /// Notes that `replication` has changed at `now`. `may_rank` says that all writers merge by [`Tenant::replication_rank`].
-    pub fn note_new_replication(&mut self, now: UnixMillis, may_rank: bool) {
-        self.replication_changed = Some(now);
-        // The change must win over the one that it replaces, whatever the clocks and the releases are.
-        let next = self.replication_rank.map(|rank| rank.saturating_add(1).max(now.0));
-        self.replication_rank = next.or(may_rank.then_some(now.0));
-    }
-
-    fn ranked_replication(&self) -> Option<(u64, Option<UnixMillis>, Option<u64>)> {
-        Some((self.replication_rank?, self.replication_changed, self.replication))
-    }
-
     /// Returns the highest factors that its pins may have, which are also their default.
     pub fn factors(&self, defaults: ReplicationFactors) -> ReplicationFactors {
         let Some(max) = self.replication.and_then(|most| i32::try_from(most).ok()) else { return defaults };
@@ -195,11 +168,7 @@ impl Row for Tenant {
         let row =
             row.byte(self.is_suspended.into()).int(self.created.0).optional(self.removed.map(|at| at.0));
         let row = row.int(self.data_since.0).optional(self.replication_changed.map(|at| at.0));
-        let row = row.byte(self.is_removal_final.into());
-        match self.replication_rank {
-            Some(rank) => row.int(rank).finish(),
-            None => row.finish(),
-        }
+        self.ranks.write(row.byte(self.is_removal_final.into())).finish()
     }
 
     fn decode(row: &[u8]) -> Option<Self> {
@@ -220,7 +189,7 @@ impl Row for Tenant {
             replication_changed,
             removed,
             is_removal_final: row.byte() == Some(1),
-            replication_rank: row.int(),
+            ranks: Ranks::read(&mut row),
         })
     }
 }
@@ -236,78 +205,5 @@ impl Row for DailyUsage {
         let mut row = RowReader::new(row, 1)?;
         let mut read = || Some(Usage { pins: row.int()?, bytes: row.int()?, bytes_with_copies: row.int()? });
         Some(Self { peak: read()?, last: read()? })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::PeerId;
-
-    fn version(tenant: &Tenant, time: u64) -> Version {
-        Version { val: tenant.encode(), marker: (time, PeerId::random()) }
-    }
-
-    fn merged(ours: &Version, theirs: &Version) -> Version {
-        let mut merged = ours.clone();
-        merge(&mut merged, theirs.clone());
-        merged
-    }
-
-    fn with_replication(before: &Tenant, replication: Option<u64>, time: u64, may_rank: bool) -> Tenant {
-        let mut tenant = Tenant { replication, ..before.clone() };
-        tenant.note_new_replication(UnixMillis(time), may_rank);
-        tenant
-    }
-
-    fn suspended() -> Tenant {
-        Tenant { is_suspended: true, ..Tenant::default() }
-    }
-
-    #[test]
-    fn a_new_replication_outlasts_a_concurrent_edit() {
-        let changed = with_replication(&Tenant::default(), Some(3), 10, true);
-        let both = merged(&version(&changed, 10), &version(&suspended(), 20));
-        assert_eq!(Tenant::decode(&both.val), Some(Tenant { is_suspended: true, ..changed }));
-    }
-
-    #[test]
-    fn a_later_replication_wins_though_its_clock_is_behind() {
-        let first = with_replication(&Tenant::default(), Some(3), 10, true);
-        for may_rank in [true, false] {
-            let second = version(&with_replication(&first, None, 5, may_rank), 11);
-            assert_eq!(merged(&version(&first, 10), &second), second);
-        }
-    }
-
-    #[test]
-    fn beside_older_writers_the_later_row_wins_whole() {
-        let changed = version(&with_replication(&Tenant::default(), Some(3), 10, false), 10);
-        let later = version(&suspended(), 20);
-        assert_eq!(merged(&changed, &later), later);
-    }
-
-    #[test]
-    fn tenants_merge_alike_in_any_order() {
-        let plain = Tenant::default();
-        let three = with_replication(&plain, Some(3), 10, true);
-        let versions = [
-            version(&three, 10),
-            version(&with_replication(&plain, Some(2), 10, true), 10),
-            version(&with_replication(&three, None, 30, true), 30),
-            version(&with_replication(&plain, Some(4), 40, false), 40),
-            version(&suspended(), 20),
-            version(&Tenant { removed: Some(UnixMillis(5)), is_removal_final: true, ..plain }, 5),
-        ];
-        for a in &versions {
-            for b in &versions {
-                let both = merged(a, b);
-                assert_eq!(both, merged(b, a));
-                assert_eq!(both, merged(&both, a));
-                for c in &versions {
-                    assert_eq!(merged(&both, c), merged(a, &merged(b, c)));
-                }
-            }
-        }
     }
 }

@@ -3,7 +3,7 @@
 use super::AddArgs;
 use crate::{
     failure::Failure,
-    pin_options::{expire_at, factors, parse_metadata},
+    pin_options::{expire_at, factors, lifetime, parse_metadata},
 };
 use clap::Args;
 use cluster_client::{AddFormat, AddOptions, ImportChoices, api_types::PinOptions};
@@ -119,6 +119,7 @@ pub(super) fn options(args: &AddArgs) -> Result<AddOptions, Failure> {
             replication_factor_min: min,
             replication_factor_max: max,
             expire_at: expire_at(&pin.expire_in)?,
+            expire_in: lifetime(&pin.expire_in),
             metadata: parse_metadata(&pin.metadata)?,
             shard_size: args.shard_size.unwrap_or(0),
             ..PinOptions::default()

@@ -3,7 +3,7 @@
 use crate::{
     failure::Failure,
     parse::parse_duration,
-    pin_options::{expire_at, factors, parse_metadata, parse_peers},
+    pin_options::{expire_at, factors, lifetime, parse_metadata, parse_peers},
     session::Session,
     settle::WaitArgs,
     shards,
@@ -99,6 +99,7 @@ pub(super) async fn add_options(client: &Client, args: &PinAddArgs) -> Result<Pi
         mode: PinMode::from_name(&args.mode),
         user_allocations: parse_peers(client, &args.allocations).await?,
         expire_at: expire_at(&args.expire_in)?,
+        expire_in: lifetime(&args.expire_in),
         metadata: parse_metadata(&args.metadata)?,
         shard_size: args.shard_size.unwrap_or(0),
         ..PinOptions::default()

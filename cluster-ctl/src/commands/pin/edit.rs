@@ -5,7 +5,7 @@ use crate::{
     batch,
     failure::Failure,
     parse::{parse_cid, parse_duration},
-    pin_options::{expire_at, parse_metadata, parse_peers},
+    pin_options::{expire_at, lifetime, parse_metadata, parse_peers},
     session::Session,
     settle::{WaitArgs, WaitOptions},
 };
@@ -110,6 +110,7 @@ async fn edit_options(client: &Client, args: &PinEditArgs) -> Result<PinEdit, Fa
         }
         Some(text) => Some(expire_at(text)?),
     };
+    edit.expire_in = args.expire_in.as_deref().and_then(lifetime);
     edit.metadata.extend(args.remove_metadata.iter().map(|key| (key.clone(), None)));
     edit.metadata
         .extend(parse_metadata(&args.metadata)?.into_iter().flatten().map(|(key, value)| (key, Some(value))));

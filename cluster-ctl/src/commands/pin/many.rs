@@ -44,7 +44,7 @@ pub(super) async fn pin_many(session: &mut Session, from: &Path, args: &PinAddAr
                 Entry::Pin(mut listed) => {
                     override_options(&mut listed.change.options, &options);
                     // The peer takes a date in an export for an old one, which it may postpone.
-                    if listed.is_exported && !options.expire_at.is_zero() {
+                    if options.expire_in.is_some() || (listed.is_exported && !options.expire_at.is_zero()) {
                         listed.change.expire_in = Some(args.expire_in.clone());
                     }
                     match path_of(&listed.change) {
@@ -156,6 +156,7 @@ fn override_options(listed: &mut PinOptions, flags: &PinOptions) {
     }
     if !flags.expire_at.is_zero() {
         listed.expire_at = flags.expire_at;
+        listed.expire_in = flags.expire_in;
     }
     if let Some(metadata) = &flags.metadata {
         listed.metadata.get_or_insert_default().extend(metadata.clone());

@@ -2,14 +2,14 @@
 
 use crate::{
     errors::{Answer, RestError, bad_request},
-    parameters::{CID, IF_MATCH},
+    parameters::{CID, IF_MATCH, LIFETIME},
     pins::tagged,
     ports::Port,
     request::{conditions::Conditions, path},
     route::{ETAG, Operation, Own, Permission, Route, Whole, body_of, patch},
 };
 use bytes::Bytes;
-use cluster_api_server::admission::auth::caller;
+use cluster_api_server::{admission::auth::caller, pin_options};
 use cluster_api_types::{PinEdit, json};
 use cluster_core::{
     Pin, PinKind,
@@ -20,6 +20,7 @@ use cluster_core::{
         consensus::{Precondition, Rejection, SubmitError},
     },
 };
+use cluster_runtime::now;
 use http::request::Parts;
 
 /// How often an edit is tried again because somebody else has changed the pin between the read and the write.
@@ -31,7 +32,7 @@ pub(crate) fn routes() -> Vec<Route> {
             .body(Whole)
             .operation("editPin", "Change some options of a pin")
             .details("See [editing a pin](#editing-a-pin).")
-            .takes(&[CID, IF_MATCH])
+            .takes(&[CID, IF_MATCH, LIFETIME])
             .request_body("The options to change.", body_of::<PinEdit>("application/json"))
             .json::<cluster_api_types::Pin>("The pin. It is stored durably.")
             .header(ETAG)
@@ -51,8 +52,13 @@ async fn patch_pin(
     if body.is_empty() || head.uri.query().is_some_and(|query| !query.is_empty()) {
         return Err(bad_request(r#"give the options as JSON in the body, such as {"name": "report"}"#));
     }
-    let edit: PinEdit =
+    let mut edit: PinEdit =
         json::from_slice(&body).map_err(|error| bad_request(format!("error decoding the edit: {error}")))?;
+    let lifetime = head.headers.get(PinEdit::LIFETIME_HEADER).map(|text| text.to_str().unwrap_or_default());
+    let expires_in = lifetime.map(pin_options::lifetime).transpose().map_err(bad_request)?;
+    if let Some(lifetime) = expires_in {
+        edit.expire_at = Some(Some(now().plus(lifetime).seconds()).into());
+    }
     let expected = Conditions::parse(&head.headers).map_err(bad_request)?.precondition;
     consistency.check_readable().await?;
     for _ in 0..ATTEMPTS {
@@ -79,7 +85,7 @@ async fn patch_pin(
         let minimum = usize::try_from(pin.options.replication.min).unwrap_or(0);
         let replaces = pin.options.pin_update.take();
         let pin_request =
-            PinRequest { pin, expires_in: None, precondition, request_id: None, replaces, by: caller(&head) };
+            PinRequest { pin, expires_in, precondition, request_id: None, replaces, by: caller(&head) };
         match pins.pin(pin_request).await {
             // The allocator counts only the peers that are added, but an edit is about all copies.
             Err(ApiError::Submit(SubmitError::Rejected(Rejection::NotEnoughPeers {

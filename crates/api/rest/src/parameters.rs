@@ -128,6 +128,8 @@ pub(crate) const UPLOAD_SIZE: Parameter = in_header(
     Number(Some(0), None),
     "About how many bytes the upload has, if it has no Content-Length.",
 );
+pub(crate) const LIFETIME: Parameter =
+    in_header("X-Expire-In", Text, "How long the pin lives, such as 24h. Takes precedence over expire_at.");
 pub(crate) const REPORT_DROPPED: Parameter = in_header(
     "X-Report-Dropped",
     Text,

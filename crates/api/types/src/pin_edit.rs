@@ -25,6 +25,9 @@ pub struct PinEdit {
     /// When the pin expires. The zero time means never.
     #[serde(deserialize_with = "given", skip_serializing_if = "Option::is_none")]
     pub expire_at: Option<Timestamp>,
+    /// The lifetime from which `expire_at` was computed. It is sent in [`PinEdit::LIFETIME_HEADER`].
+    #[serde(skip)]
+    pub expire_in: Option<std::time::Duration>,
     /// Addresses of IPFS nodes that have the content.
     #[serde(deserialize_with = "given", skip_serializing_if = "Option::is_none")]
     pub origins: Option<Vec<AddrText>>,
@@ -38,6 +41,9 @@ fn given<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(from: D) -> R
 }
 
 impl PinEdit {
+    /// The header that lets the peer date the expiry by its own clock. Unlike a key of the body, 0.6.0 ignores it.
+    pub const LIFETIME_HEADER: &str = "x-expire-in";
+
     /// Changes `options`.
     ///
     /// # Errors

@@ -31,6 +31,9 @@ pub struct PinOptions {
     pub user_allocations: Option<Vec<PeerText>>,
     /// When the pin expires. Go's zero time (year 1) means never.
     pub expire_at: Timestamp,
+    /// The lifetime from which `expire_at` was computed. A query has it instead, so that the client's clock does not count.
+    #[serde(skip)]
+    pub expire_in: Option<std::time::Duration>,
     /// Arbitrary key-value pairs; `null` when there are none.
     #[serde(deserialize_with = "without_nulls")]
     pub metadata: Option<BTreeMap<String, String>>,

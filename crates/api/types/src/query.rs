@@ -24,7 +24,9 @@ impl PinOptions {
         if let Some(peers) = self.user_allocations.as_ref().filter(|p| !p.is_empty()) {
             put("user-allocations", join(peers));
         }
-        if !self.expire_at.is_zero() {
+        if let Some(lifetime) = self.expire_in {
+            put("expire-in", cluster_core::go_duration::print(lifetime));
+        } else if !self.expire_at.is_zero() {
             put("expire-at", self.expire_at.to_string());
         }
         for (key, value) in self.metadata.iter().flatten().filter(|(key, _)| !key.is_empty()) {

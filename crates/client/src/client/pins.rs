@@ -28,7 +28,8 @@ impl Client {
     /// # Errors
     /// [`ClientError`]; code 404 when there is no such pin, 405 from a Go peer.
     pub async fn edit_pin(&self, cid: &Cid, edit: &PinEdit) -> Result<Pin, ClientError> {
-        self.object(Call::new(Method::PATCH, &format!("/pins/{cid}")).json(edit)).await
+        let call = Call::new(Method::PATCH, &format!("/pins/{cid}")).json(edit);
+        self.object(Call { lifetime: edit.expire_in, ..call }).await
     }
 
     /// Has the peer find the CID to which a path leads (`GET /resolve`).

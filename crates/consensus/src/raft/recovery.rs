@@ -54,7 +54,9 @@ struct Found {
     cluster: Option<ClusterId>,
     last: Option<LogPosition>,
     vote: Option<Vote>,
+    /// Those of the state, and of each membership in the log.
     members: BTreeSet<PeerId>,
+    latest_members: BTreeSet<PeerId>,
 }
 
 /// Makes this peer the only voter of its cluster. Use this only if a majority of the voters is lost for good. The peer
@@ -71,7 +73,7 @@ struct Found {
 /// # Errors
 /// See [`RecoverError`]. The store is then unchanged.
 pub fn recover_from_lost_majority(store: &dyn Datastore, local: PeerId) -> Result<Recovered, RecoverError> {
-    let Found { cluster, last, vote, members } = read_state(&*store.snapshot()?)?;
+    let Found { cluster, last, vote, members, .. } = read_state(&*store.snapshot()?)?;
     if members.is_empty() {
         return Err(RecoverError::NoCluster);
     }
@@ -102,6 +104,14 @@ pub fn stored_members(store: &dyn Datastore) -> Result<BTreeSet<PeerId>, Recover
     Ok(read_state(&*store.snapshot()?)?.members)
 }
 
+/// Like [`stored_members`], but without the peers that have left since.
+///
+/// # Errors
+/// The store fails, or a snapshot is half installed.
+pub fn latest_members(store: &dyn Datastore) -> Result<BTreeSet<PeerId>, RecoverError> {
+    Ok(read_state(&*store.snapshot()?)?.latest_members)
+}
+
 /// Reads the cluster ID, last log position, vote and members from the store.
 fn read_state(view: &dyn Snapshot) -> Result<Found, RecoverError> {
     let row = |key| view.get(Tree::RaftState, key);
@@ -112,12 +122,14 @@ fn read_state(view: &dyn Snapshot) -> Result<Found, RecoverError> {
     let adopted = read_row(row(CLUSTER)?, "cluster", read_cluster)?;
     let stored = codec::stored_membership(&applied.membership).ok_or_else(|| damaged("applied"))?;
     let mut members: BTreeSet<PeerId> = stored.membership().nodes().map(|(node, _)| node.peer()).collect();
+    let mut latest_members = members.clone();
     let log = check_log(view, |entry| {
         if let EntryPayload::Membership(changed) = &entry.payload {
-            members.extend(changed.nodes().map(|(node, _)| node.peer()));
+            latest_members = changed.nodes().map(|(node, _)| node.peer()).collect();
+            members.extend(&latest_members);
         }
     })?;
     let last = log.purged.max(applied.last).max(log.entries.map(|(_, last)| last));
     let vote = log.vote;
-    Ok(Found { cluster: adopted.or(applied.cluster), last, vote, members })
+    Ok(Found { cluster: adopted.or(applied.cluster), last, vote, members, latest_members })
 }

@@ -109,7 +109,7 @@ impl Membership {
         let surplus_on = |peer: &PeerId| {
             InventoryQuery::Surplus(Some(vec![Root::of(&pin)])).put::<Vec<Root>>(&self.roster, *peer)
         };
-        !self.pin_service.copies.complete_among(&staying, pin).await.is_empty()
+        !self.pin_service.copies.complete_among(&staying, &pin).await.is_empty()
             || join_all(staying.iter().map(surplus_on))
                 .await
                 .iter()

@@ -176,12 +176,11 @@ impl TenantApi for TenantService {
         Box::pin(async move {
             let may_rank = self.tables.require(Capability::TenantMerge).await.is_ok();
             let write = |known: &Rows| {
-                let mut tenant = existing(known, &owner)?;
-                let before = tenant.replication;
+                let before = existing(known, &owner)?;
+                let mut tenant = before.clone();
                 edit(&mut tenant);
-                if tenant.replication != before {
-                    tenant.note_new_replication(now(), may_rank);
-                } else if tenant.replication.is_some() && tenant.data_since.0 == 0 {
+                tenant.note_changes(&before, now(), may_rank);
+                if tenant.replication.is_some() && tenant.data_since.0 == 0 {
                     // This edit can win over a concurrent one without a rank, whose replication the claims already have. So
                     // they must follow this row too, except those of 0.4.0, which do not say whether they asked for fewer copies.
                     tenant.replication_changed.get_or_insert(tenant.created);

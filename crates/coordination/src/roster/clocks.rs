@@ -3,9 +3,9 @@
 use super::Roster;
 use cluster_core::{
     PeerId, Pin, UnixMillis,
-    clocks::{Clock, ClockVerdict, Standing},
+    clocks::{Clock, ClockVerdict, Dating, Standing},
     go_duration,
-    ports::consensus::Rejection,
+    ports::consensus::{Rejection, SubmitError},
 };
 use cluster_runtime::{now, steady_now};
 use std::time::Duration;
@@ -65,13 +65,30 @@ impl Roster {
 
     /// Lets the `lifetime` of a new pin begin at the others' time, if this peer's clock is known to be wrong. One that is behind
     /// would otherwise acknowledge a pin that the others remove at once.
-    pub(crate) fn correct_expiry(&self, pin: &mut Pin, lifetime: Option<Duration>) -> Result<(), Rejection> {
-        let Some(substitute) = self.clocks.lock().substitute else { return Ok(()) };
-        let time = substitute.time(steady_now());
+    pub(crate) fn correct_expiry(
+        &self,
+        pin: &mut Pin,
+        lifetime: Option<Duration>,
+    ) -> Result<(), SubmitError> {
+        let dating = self.clocks.lock().dating;
+        let time = match dating {
+            Dating::Substitute(clock) => clock.time(steady_now()),
+            Dating::Impossible if pin.options.expire_at.is_some() => return Err(self.cannot_date()),
+            Dating::Impossible | Dating::OwnClock => return Ok(()),
+        };
         if let Some(lifetime) = lifetime.filter(|_| time > now()) {
             pin.options.expire_at = Some(time.plus(lifetime).seconds());
         }
-        if pin.is_expired_at(time) { Err(Rejection::AlreadyExpired) } else { Ok(()) }
+        if pin.is_expired_at(time) { Err(Rejection::AlreadyExpired.into()) } else { Ok(()) }
+    }
+
+    fn cannot_date(&self) -> SubmitError {
+        let cause = format!(
+            "cannot tell when the pin would expire: the clock of {} has gone back, and it hears no writer with a later \
+             one. Set the clock, or start another writer",
+            self.name_of(&self.local)
+        );
+        SubmitError::Busy { cause }
     }
 
     /// Describes what is wrong with the clocks, for `health content`.

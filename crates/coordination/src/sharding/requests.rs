@@ -228,7 +228,7 @@ impl Sharding {
         options.replication = self.claims.pin_service.factors(&options);
         options.replication.policy().map_err(rejected)?;
         let mut pin = Pin { options, ..Pin::new(Cid::default()) };
-        self.roster.correct_expiry(&mut pin, lifetime).map_err(rejected)?;
+        self.roster.correct_expiry(&mut pin, lifetime)?;
         match pin.encode().len() {
             _ if pin.is_expired_at(now()) => Err(rejected(Rejection::AlreadyExpired)),
             size if size > MAX_OPTIONS => Err(rejected(Rejection::TooLarge { size, limit: MAX_OPTIONS })),

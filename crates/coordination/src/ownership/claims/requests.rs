@@ -101,7 +101,7 @@ impl ClaimService {
             by.check(Scopes::UNPIN, "unpin")?
         }
         if let OperationKind::Pin(pin) | OperationKind::PinUpdate { pin, .. } = &mut operation.kind {
-            self.roster.correct_expiry(pin, operation.expires_in).map_err(SubmitError::Rejected)?;
+            self.roster.correct_expiry(pin, operation.expires_in)?;
         }
         // An edit brings nothing back, and a drain may need it.
         let is_edit = !is_upload && matches!(operation.precondition, Precondition::IfMatch(_));

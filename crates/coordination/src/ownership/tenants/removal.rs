@@ -40,6 +40,13 @@ pub(super) async fn remove(sync_status: Arc<SyncStatus>, owner: Owner, force: bo
     removed
 }
 
+/// It begins no rank, so that its passing suspension and the end of that yield to one that somebody has asked for.
+fn with_suspension(tenant: &Tenant, is_suspended: bool) -> Tenant {
+    let mut changed = Tenant { is_suspended, ..tenant.clone() };
+    changed.note_changes(tenant, now(), false);
+    changed
+}
+
 /// Returns whether the tenant was suspended before, and the other peers that have confirmed the change.
 async fn set_suspended(
     sync_status: &SyncStatus,
@@ -50,7 +57,7 @@ async fn set_suspended(
     let write = |known: &Rows| {
         let tenant = existing(known, owner)?;
         was_suspended = tenant.is_suspended;
-        Ok(vec![Write::put::<Tenants>(owner, &Tenant { is_suspended, ..tenant })])
+        Ok(vec![Write::put::<Tenants>(owner, &with_suspension(&tenant, is_suspended))])
     };
     let told = sync_status.tables.write_confirmed(write).await?;
     Ok((was_suspended, told))
@@ -69,7 +76,8 @@ async fn write_removal(
         let tenant =
             if is_orphan { Tenant { created: now(), ..Tenant::default() } } else { existing(known, owner)? };
         let is_suspended = was_suspended.unwrap_or(tenant.is_suspended);
-        let removed = Tenant { removed: Some(now()), is_removal_final, is_suspended, ..tenant };
+        let removed =
+            Tenant { removed: Some(now()), is_removal_final, ..with_suspension(&tenant, is_suspended) };
         let tokens = known.list::<Tokens>().filter(|(_, grant)| grant.tenant.as_ref() == Some(owner));
         let revocations = tokens.map(|(key, _)| Write::delete::<Tokens>(&key));
         Ok(revocations.chain([Write::put::<Tenants>(owner, &removed)]).collect())

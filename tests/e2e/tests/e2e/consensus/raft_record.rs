@@ -102,3 +102,23 @@ async fn a_voter_counts_while_it_runs_and_when_it_stops() {
     copy(&earlier, &store);
     assert!(refused(voter).contains("is an old copy"));
 }
+
+#[tokio::test]
+async fn a_store_from_before_a_resync_is_an_old_copy() {
+    let mut cluster = three_voters_with_a_pin().await;
+    until_members_are_recorded(&cluster).await;
+    let voter = &mut cluster.members[1].peer;
+    voter.stop().unwrap();
+    let store = voter.base().join("store");
+    let earlier = voter.base().join("earlier");
+    copy(&store, &earlier);
+    fs::remove_dir_all(&store).unwrap();
+    voter.start().unwrap();
+    cluster.until_ready(3).await;
+    cluster.until_pins(1).await;
+
+    let voter = &mut cluster.members[1].peer;
+    voter.stop().unwrap();
+    copy(&earlier, &store);
+    assert!(refused(voter).contains("is an old copy"));
+}
