@@ -7,6 +7,7 @@ mod life_cycle;
 mod resuming;
 mod space;
 mod tenants;
+mod twins;
 mod uploaded_again;
 
 use cluster_client::api_types::Shard;
