@@ -246,3 +246,19 @@ async fn garbage_by_peer() {
     assert_eq!((failed.code, failed.out.as_str()), (2, message));
     assert_eq!(server.requests(), ["POST /ipfs/gc", "POST /ipfs/gc", "POST /ipfs/gc?local=true"]);
 }
+
+#[tokio::test]
+async fn only_a_complete_surplus_copy_makes_a_pin_safe() {
+    let pin = format!(r#"{{"cid":"{IPFS_A}","replication_factor_min":1,"replication_factor_max":1}}"#);
+    for (surplus, verdict) in [("waits for a copy", "SAFE"), ("incomplete, waits for a copy", "NOT SAFE")] {
+        let status = format!(
+            r#"{{"cid":"{IPFS_A}","allocations":["{PEER}"],"peer_map":{{"{PEER}":{{"status":"pinning"}},"{SECOND}":{{"status":"remote","surplus":"{surplus}"}}}}}}"#
+        );
+        let allocation_route = format!("GET /allocations/{IPFS_A}").leak();
+        let status_route = format!("GET /pins/{IPFS_A}").leak();
+        let routes = [(&*allocation_route, vec![ok(pin.clone())]), (&*status_route, vec![ok(status)])];
+        let server = FakeServer::start(routes).await;
+        let judged = run(&format!("--host {} health content {IPFS_A}", server.host)).await;
+        assert!(judged.out.starts_with(verdict), "{judged:?}");
+    }
+}

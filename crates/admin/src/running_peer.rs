@@ -3,7 +3,6 @@
 use cluster_api_types::BackupPreview;
 use cluster_client::{CertificateCheck, Client, ClientBuilder, Credentials, Host};
 use cluster_config::{Config, Environment, HttpApiConfig};
-use cluster_core::pinset::tracker_row::INCOMPLETE;
 use multiaddr::{Multiaddr, Protocol};
 use std::{
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
@@ -65,8 +64,7 @@ pub(crate) fn count_absent_pins(config: &Config, environment: &Environment) -> O
             (client.status_all(filter, cluster_client::Scope::Local).await.ok()?, 0);
         while let Some(status) = statuses.next().await {
             let mut own = status.ok()?.peer_map.into_iter().flatten();
-            count +=
-                u64::from(own.all(|(_, own)| own.surplus.is_empty() || own.surplus.starts_with(INCOMPLETE)));
+            count += u64::from(own.all(|(_, own)| !own.has_complete_surplus()));
         }
         Some(count)
     })

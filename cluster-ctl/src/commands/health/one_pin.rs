@@ -40,7 +40,7 @@ pub(super) async fn judge(session: &mut Session, cid: &str) -> Result<(), Failur
     let (mut daemons, mut problems) = (BTreeSet::new(), Vec::new());
     for (peer, on) in info.peers() {
         let is_holder = holders.is_empty() || holders.contains(peer);
-        if (is_holder && on.status == TrackerStatus::Pinned) || !on.surplus.is_empty() {
+        if (is_holder && on.status == TrackerStatus::Pinned) || on.has_complete_surplus() {
             // Peers that share an IPFS daemon have one copy.
             daemons.insert(on.ipfs_peer_id.as_ref().unwrap_or(peer));
         } else if is_holder && on.status != TrackerStatus::Remote {

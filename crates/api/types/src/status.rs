@@ -1,7 +1,7 @@
 //! Status of pins (reference/objects.md#status-answers).
 
 use crate::{AddrText, CidText, PeerText, Timestamp, left_out::is_empty};
-use cluster_core::TrackerStatus;
+use cluster_core::{TrackerStatus, pinset::tracker_row::is_complete_surplus};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -43,6 +43,13 @@ pub struct PinInfoShort {
     /// Only with `verbose=true`: when the peer last read its copy and found it intact.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verified: Option<Timestamp>,
+}
+
+impl PinInfoShort {
+    /// Returns whether the peer keeps a surplus copy of which it has got all.
+    pub fn has_complete_surplus(&self) -> bool {
+        is_complete_surplus(&self.surplus)
+    }
 }
 
 /// Status of a pin on all contacted peers.

@@ -75,7 +75,13 @@ impl Sharding {
 
     /// Lists the peers that confirm a complete copy of `pin`.
     pub(super) async fn confirmed(&self, pin: &Pin) -> Vec<PeerId> {
-        self.claims.pin_service.copies.complete_among(&self.roster.running_holders(pin), pin).await
+        let mut holders = self.roster.running_holders(pin);
+        // While another claim keeps the CID on every peer, the operator's pin has no holders of its own.
+        if pin.allocations.is_empty() {
+            holders = self.roster.running();
+            holders.retain(|peer| self.roster.may_confirm(peer));
+        }
+        self.claims.pin_service.copies.complete_among(&holders, pin).await
     }
 
     /// Waits until each of `parts` has its minimum of confirmed copies. Silent holders get others beside them.

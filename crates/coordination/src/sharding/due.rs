@@ -86,6 +86,7 @@ impl Sharding {
                 strands_claims: !read::stranded_versions(view, &record)?.is_empty()
                     || read::strands_tenants(view, &record)?,
                 has_lost_a_tenant: read::has_lost_a_tenant(view, &record)?,
+                is_published: read::is_published(view, &record)?,
                 patience: UPLOAD_PATIENCE,
             };
             let is_awaited = |step: &Step| {

@@ -9,7 +9,7 @@ use cluster_core::{
     Backoff, ErrorChain, PinKey, UnixMillis,
     capability::Capability,
     ports::{BoxFuture, cluster_api::ApiError},
-    shards::{Backlog, Record, State, Step, read},
+    shards::{Record, State, Step, read},
 };
 use cluster_runtime::{delay_after, now, round};
 use std::{collections::HashMap, sync::Arc, time::Duration};
@@ -152,21 +152,16 @@ impl Sharding {
         })
     }
 
-    /// A root outlives its expiry for as long as a name points to it.
     async fn expire(&self, record: &Record) -> Result<(), ApiError> {
-        let Some(root) = record.root.as_ref().map(PinKey::from_cid) else { return Ok(()) };
         if self.inherit_from_unseen_pin(record).await? {
             return Ok(());
         }
-        let names = self.pinset.view(move |view| read::name_claims(view, &root)).await?;
-        if !names.iter().any(|(_, used)| *used == read::NameUse::Current) {
-            return self.end(record, State::Removed).await;
+        // The name may have come with the rows that this step has waited for.
+        let own = record.clone();
+        if self.pinset.view(move |view| read::is_published(view, &own)).await? {
+            return Ok(());
         }
-        let id = record.id;
-        match self.pinset.view(move |view| read::backlog_of(view, id)).await? {
-            Some(Backlog::Unfinished | Backlog::Claims) => Box::pin(self.settle(record)).await,
-            _ => self.label_manifest(record).await,
-        }
+        self.end(record, State::Removed).await
     }
 
     async fn split(self: &Arc<Self>, record: Record) -> Result<(), ApiError> {

@@ -23,6 +23,9 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 /// The most bytes of a root's options. Every peer gets them with each step of the job.
 const MAX_OPTIONS: usize = 64 << 10;
 
+/// How often a request begins anew because its root has changed meanwhile.
+const RETRIES: usize = 3;
+
 fn rejected(rejection: impl Into<Rejection>) -> ApiError {
     SubmitError::Rejected(rejection.into()).into()
 }
@@ -129,7 +132,19 @@ impl PinsWithRoots {
     }
 
     /// Without `is_sharded`, a pin keeps its form, and a new version gets that of the earlier one.
-    async fn pin_in(
+    async fn pin_in(&self, request: PinRequest, is_sharded: Option<bool>) -> Result<(Pin, Etag), ApiError> {
+        // The job may end a conversion between the read and the write. Only a client with a precondition is to hear of that.
+        let retries = if request.precondition == Precondition::None { RETRIES } else { 0 };
+        for _ in 0..retries {
+            match self.try_to_pin_in(request.clone(), is_sharded).await {
+                Err(ApiError::Submit(SubmitError::Rejected(Rejection::PreconditionFailed))) => {}
+                outcome => return outcome,
+            }
+        }
+        self.try_to_pin_in(request, is_sharded).await
+    }
+
+    async fn try_to_pin_in(
         &self,
         mut request: PinRequest,
         is_sharded: Option<bool>,

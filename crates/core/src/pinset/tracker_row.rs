@@ -179,6 +179,11 @@ const SCRUBBED: u8 = 2;
 /// How the status of a surplus copy begins if the peer never got the whole content.
 pub const INCOMPLETE: &str = "incomplete, ";
 
+/// Returns whether the `surplus` of a status stands for a copy, and not for a part of one or for nothing.
+pub fn is_complete_surplus(surplus: &str) -> bool {
+    !surplus.is_empty() && !surplus.starts_with(INCOMPLETE)
+}
+
 /// Maximum length of a stored error message, in bytes. Longer messages are truncated.
 pub const MAX_ERROR: usize = 1024;
 

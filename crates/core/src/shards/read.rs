@@ -11,7 +11,7 @@ pub use due::{
     overdue, released_whole_form,
 };
 pub use listing::{is_hidden, next_shown, roots_after, shown_among};
-pub use names::{NameUse, name_claims, stranded_versions};
+pub use names::{NameUse, is_published, name_claims, stranded_versions};
 pub use parts::{claiming, claims_of, former_parts, parts};
 pub use tenants::{has_lost_a_tenant, is_charged, strands_tenants};
 

@@ -23,6 +23,8 @@ pub struct Facts {
     pub strands_claims: bool,
     /// Whether a tenant has ended or converted a claim on the root since the record was made.
     pub has_lost_a_tenant: bool,
+    /// Whether the root is the current version of a name, and so outlives its expiry.
+    pub is_published: bool,
     /// When its last claim was made, or else when the record changed.
     pub active: UnixMillis,
     /// For how long an upload that has broken off is kept.
@@ -78,7 +80,9 @@ impl Record {
             State::Uploading | State::Interrupted if facts.now.since(facts.active) >= facts.patience => {
                 Step::Abandon
             }
-            State::Splitting | State::Complete if self.is_expired_at(facts.now) => Step::Expire,
+            State::Splitting | State::Complete if self.is_expired_at(facts.now) && !facts.is_published => {
+                Step::Expire
+            }
             State::Splitting | State::Joining if facts.lacks_released_claims => Step::Reclaim,
             State::Splitting => Step::Split,
             State::Complete if facts.backlog == Some(Backlog::WholeForm) => Step::DropWholeForm,

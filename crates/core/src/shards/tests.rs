@@ -153,10 +153,8 @@ fn shards_get_the_factors_of_names_except_those_on_every_peer() {
     }
 }
 
-#[test]
-fn each_state_has_its_next_step() {
-    let record = complete();
-    let facts = Facts {
+fn at_rest(record: &Record) -> Facts {
+    Facts {
         now: record.changed,
         is_worker: false,
         is_in_request: false,
@@ -165,9 +163,16 @@ fn each_state_has_its_next_step() {
         has_lost_a_tenant: false,
         lacks_released_claims: false,
         strands_claims: false,
+        is_published: false,
         active: record.changed,
         patience: DAY,
-    };
+    }
+}
+
+#[test]
+fn each_state_has_its_next_step() {
+    let record = complete();
+    let facts = at_rest(&record);
     let later = |time| Facts { now: record.changed.plus(time), ..facts };
     let behind = |backlog| Facts { backlog: Some(backlog), ..facts };
     for (state, facts, step) in [
@@ -192,4 +197,13 @@ fn each_state_has_its_next_step() {
     ] {
         assert_eq!(Record { state, ..record.clone() }.next_step(&facts), step, "{state:?} {facts:?}");
     }
+}
+
+#[test]
+fn a_published_root_is_split_although_it_has_expired() {
+    let mut record = Record { state: State::Splitting, ..complete() };
+    record.options.expire_at = Some(record.changed.seconds());
+    let facts = Facts { now: record.changed.plus(DAY), ..at_rest(&record) };
+    assert_eq!(record.next_step(&facts), Some(Step::Expire));
+    assert_eq!(record.next_step(&Facts { is_published: true, ..facts }), Some(Step::Split));
 }

@@ -9,7 +9,7 @@ use crate::{
 };
 use cluster_core::{
     PeerId, Pin, PinKind, PinKindFilter, TrackerStatus,
-    pinset::tracker_row::INCOMPLETE,
+    pinset::tracker_row::is_complete_surplus,
     ports::{
         PinsetApi,
         cluster_api::{ApiError, GlobalPinStatus, PinStatusOnPeer},
@@ -186,7 +186,7 @@ impl Decommission {
                 Ok(on_peer) if !matches!(on_peer.status, TrackerStatus::Remote | TrackerStatus::Unpinned) => {
                     true
                 }
-                Ok(on_peer) if !on_peer.surplus.is_empty() => !on_peer.surplus.starts_with(INCOMPLETE),
+                Ok(on_peer) if !on_peer.surplus.is_empty() => is_complete_surplus(&on_peer.surplus),
                 _ => !pin.is_remote_for(&peer),
             }
         });

@@ -39,6 +39,12 @@ pub fn name_claims(view: &dyn Snapshot, root: &PinKey) -> Result<Vec<(Claim, Nam
     Ok(found)
 }
 
+/// Returns whether the root of `record` is the current version of a name.
+pub fn is_published(view: &dyn Snapshot, record: &Record) -> Result<bool, StoreError> {
+    let Some(root) = record.root.as_ref().map(PinKey::from_cid) else { return Ok(false) };
+    Ok(name_claims(view, &root)?.iter().any(|(_, used)| *used == NameUse::Current))
+}
+
 /// Reads the versions of names that keep only the root block, although `record` was the last to keep the rest, and has ended.
 /// A peer that had not heard of the end may have published one since.
 pub fn stranded_versions(view: &dyn Snapshot, record: &Record) -> Result<Vec<(Claim, NameUse)>, StoreError> {

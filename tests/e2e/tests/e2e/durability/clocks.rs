@@ -1,7 +1,10 @@
 //! Peers whose clocks are wrong (reference/behaviour.md#clocks).
 
 use cluster_e2e::operator::{script, script_of, tenant, until_ok};
-use cluster_testkit::{cluster::Cluster, peer::Holder::Node};
+use cluster_testkit::{
+    cluster::Cluster,
+    peer::{Holder::Node, TestPeer},
+};
 
 #[test]
 #[ignore = "needs faketime"]
@@ -20,6 +23,13 @@ fn a_clock_that_is_ahead_expires_nothing_and_holds_up_nobody() {
     until_ok(&fleet.members[0], &format!("test \"$(ctl pin ls | cut -d ' ' -f 1)\" = {kept}"));
 }
 
+fn until_expires_in_days(peer: &TestPeer, cid: &str, days: u64) {
+    let expiry =
+        format!("ctl --enc json pin ls {cid} | grep -o '\"expire_at\": *\"[^\"]*' | cut -d '\"' -f 4");
+    let seconds_left = format!("$(date +%s -d \"$({expiry})\") - $(date +%s)");
+    until_ok(peer, &format!("test $(( ({seconds_left} + 43200) / 86400 )) = {days}"));
+}
+
 #[test]
 #[ignore = "needs faketime"]
 fn a_clock_that_is_behind_shortens_no_life() {
@@ -30,9 +40,14 @@ fn a_clock_that_is_behind_shortens_no_life() {
     }
     let behind = &fleet.members[0];
     until_ok(behind, "set +o pipefail; ctl health content | grep 'behind the other writers'");
+    // The clock of `cluster-ctl` is behind too. By it, each of these expiries would have passed for the others.
+    let right = &fleet.members[1];
     for form in ["", "--shard"] {
-        let add = format!("echo late | ctl add {form} --replication 1 --expire-in 2160h - >said 2>&1");
-        script(behind, &format!("{add} || true; grep 'before current time' said")).ok();
+        let add = format!("echo late{form} | ctl add -Q {form} --replication 1 --expire-in 2160h -");
+        let cid = script(behind, &add).ok();
+        until_expires_in_days(right, &cid, 365 + 90);
+        until_ok(behind, &format!("ctl pin edit --no-status --expire-in 240h {cid}"));
+        until_expires_in_days(right, &cid, 365 + 10);
     }
 }
 
@@ -47,7 +62,7 @@ fn a_leader_whose_clock_is_behind_holds_up_no_claim() {
     }
     let right = &fleet.members[1];
     until_ok(right, "set +o pipefail; ctl health content | grep 'behind the other writers'");
-    until_ok(right, &format!("CLUSTER_TOKEN={token} ctl pin add --no-status --expire-in 24h3s bafkqaaa"));
+    until_ok(right, &format!("CLUSTER_TOKEN={token} ctl pin add --no-status --expire-in 3s bafkqaaa"));
     until_ok(right, "test $(ctl pin ls | wc -l) = 0");
 }
 

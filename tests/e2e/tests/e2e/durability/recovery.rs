@@ -282,7 +282,7 @@ fn an_expiry_that_comes_back_is_postponed_or_announced() {
     );
     // Expired pins go in order, so the others have had their turn by the time that this one is gone.
     for token in ["", &token] {
-        until_ok(&peer, &format!("CLUSTER_TOKEN={token} ctl pin add --no-status --expire-in 24h3s bafkqaaa"));
+        until_ok(&peer, &format!("CLUSTER_TOKEN={token} ctl pin add --no-status --expire-in 3s bafkqaaa"));
         until_ok(&peer, "test $(ctl pin ls | wc -l) = 2");
     }
     script(&peer, &format!("ctl ipfs gc; {keep}")).ok();

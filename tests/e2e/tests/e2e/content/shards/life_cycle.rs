@@ -137,3 +137,17 @@ fn a_root_whose_content_nobody_has_is_not_safe_and_is_exported() {
     archive.cluster.members[0].peer.start().unwrap();
     archive.until("ctl pin ls | grep \"$ROOT | awaited | META-PIN\"");
 }
+
+#[test]
+fn a_pin_that_was_on_every_peer_returns_from_shards_with_fewer_copies() {
+    let mut archive = Archive::empty("crdt", &[Node; 2], &IMPATIENT);
+    archive.root = archive.run("ctl add -Qr --wait --replication -1 archive");
+    // The whole form stays on every peer while a writer is off.
+    archive.cluster.members[1].peer.stop().unwrap();
+    archive.until("ctl pin add --no-status --shard --rmin 1 --rmax 2 $ROOT");
+    archive.until("ctl pin add --no-status --shard=false --rmin 1 --rmax 2 $ROOT");
+    archive.cluster.members[1].peer.start().unwrap();
+    archive.until_listed_with("1--2");
+    archive.until_pins(1);
+    archive.assert_readable();
+}

@@ -49,13 +49,13 @@ fn new_seeds() -> impl Iterator<Item = u64> {
 }
 
 #[test]
-#[ignore = "needs root"]
+#[ignore = "soak, needs root"]
 fn a_slice_with_the_crdt() {
     run(Consensus::Crdt, SHORT, [96_364].into_iter());
 }
 
 #[test]
-#[ignore = "needs root"]
+#[ignore = "soak, needs root"]
 fn a_slice_with_raft() {
     run(Consensus::Raft, SHORT, [4575].into_iter());
 }
