@@ -79,9 +79,10 @@ fn a_removed_root_frees_its_space_while_a_writer_is_off() {
 
 #[test]
 fn a_version_that_a_cut_off_writer_adds_keeps_the_shards_of_a_removed_root() {
-    let mut archive = Archive::empty("crdt", &[Node; 2], &WATCHFUL);
+    // With two peers, the remover would be behind, and free nothing.
+    let mut archive = Archive::empty("crdt", &[Node; 3], &WATCHFUL);
     let add = "ctl add -Q --shard --shard-size 1200KB";
-    archive.root = archive.run(&format!("cat archive/film | {add} --replication 2 --wait -"));
+    archive.root = archive.run(&format!("cat archive/film | {add} --replication 3 --wait -"));
     let old = archive.shards();
     let film = archive.peer().path("archive/film");
     let has_all = format!("test $(service state export | wc -l) = {}", old.len());
@@ -90,12 +91,14 @@ fn a_version_that_a_cut_off_writer_adds_keeps_the_shards_of_a_removed_root() {
     archive.run("ctl pin rm $ROOT; echo more >>archive/film");
     until_freed(&archive, &old);
 
-    let [remover, adder] = &mut archive.cluster.members[..] else { unreachable!() };
+    let [remover, adder, witness] = &mut archive.cluster.members[..] else { unreachable!() };
     remover.peer.stop().unwrap();
+    witness.peer.stop().unwrap();
     adder.peer.start().unwrap();
     until_ok(adder, &format!("cat {} | {add} --replication 1 - >root", film.display()));
     let root = script(adder, "cat root").ok();
     remover.peer.start().unwrap();
+    witness.peer.start().unwrap();
     archive.root = root;
     archive.until("test \"$(ctl pin ls | cut -d ' ' -f 1)\" = $ROOT; ctl health content $ROOT");
     let new = archive.shards();
