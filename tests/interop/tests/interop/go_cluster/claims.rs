@@ -135,6 +135,8 @@ async fn a_root_comes_back_from_the_export_of_a_go_peer() {
     let peer = &mut cluster.members[ours];
     peer.peer.run(&["state", "cleanup", "--force"]).unwrap();
     peer.peer.run(&["state", "import", "--force", &export]).unwrap();
+    // A peer that starts alone frees nothing while it waits for its cluster.
+    peer.peer.set_variable("CLUSTER_CATCHUPTIMEOUT", "2s");
     peer.peer.start().unwrap();
     let listed = format!("{root} | film | META-PIN");
     let is_only_pin =

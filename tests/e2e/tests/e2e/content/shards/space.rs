@@ -79,7 +79,7 @@ fn a_removed_root_frees_its_space_while_a_writer_is_off() {
 
 #[test]
 fn a_version_that_a_cut_off_writer_adds_keeps_the_shards_of_a_removed_root() {
-    // With two peers, the remover would be behind, and free nothing.
+    // A peer that has reached no writer yet frees no shards, and the adder may be gone before it is reached.
     let mut archive = Archive::empty("crdt", &[Node; 3], &WATCHFUL);
     let add = "ctl add -Q --shard --shard-size 1200KB";
     archive.root = archive.run(&format!("cat archive/film | {add} --replication 3 --wait -"));
