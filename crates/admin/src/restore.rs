@@ -71,6 +71,7 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
     make_ready(&*store, &path, &peer)?;
     begin(&*store, StoreOrigin::Established)?;
     format::forget_releases(&*store)?;
+    crate::starts::forget_count(&*store)?;
     // It may well be damaged, which is why it is replaced.
     let old = generations.current_of_any_engine().ok();
     later_tables::merge(

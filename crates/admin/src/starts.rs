@@ -124,6 +124,13 @@ pub(crate) fn forget_earlier(store: &dyn Datastore, base: &Path) -> Result<(), S
     store.commit(batch, Durability::Flushed)
 }
 
+/// Makes a `store` that was filled from a backup count as new. With the backup's count, it would be taken for an old copy.
+pub(crate) fn forget_count(store: &dyn Datastore) -> Result<(), StoreError> {
+    let mut batch = Batch::new();
+    batch.delete(Tree::Meta, STARTS_KEY);
+    store.commit(batch, Durability::Lazy)
+}
+
 impl OpenedState {
     /// Opens the store for a start. `joins` says whether the peer has another one to bootstrap to.
     ///

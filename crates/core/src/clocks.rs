@@ -72,8 +72,10 @@ pub enum Dating {
     /// Nothing speaks against this peer's clock.
     #[default]
     OwnClock,
-    /// This peer's clock is wrong, or may be the one that is behind.
+    /// This peer's clock is wrong.
     Substitute(Clock),
+    /// No other writer has ever confirmed this peer's clock, and this one is later. Either may be right.
+    Later(Clock),
     /// This peer's clock has gone back while it was off, and nobody tells it for how long that was.
     Impossible,
 }
@@ -112,7 +114,7 @@ pub struct ClockJudge {
     known: Option<Clock>,
     /// Whether another writer has agreed with `known`.
     was_witnessed: bool,
-    /// Runs on from the last time that a majority has agreed on. Unlike `known`, it follows no single clock that is behind.
+    /// Runs on from the last time that several writers have agreed on. Unlike `known`, it follows no single clock that is behind.
     passed: Option<Clock>,
     /// Whether `passed` is from before the start, and so late by this peer's downtime.
     lacks_downtime: bool,
@@ -194,9 +196,8 @@ impl ClockJudge {
     fn dating_without_majority(&self, own: Clock, others: &[(PeerId, Clock)]) -> Dating {
         let others = others.iter().map(|(_, clock)| *clock);
         let Some(passed) = self.passed else {
-            // Nobody has ever confirmed this peer's clock.
             let latest = others.max().filter(|latest| latest.is_ahead_of(own));
-            return latest.map_or(Dating::OwnClock, Dating::Substitute);
+            return latest.map_or(Dating::OwnClock, Dating::Later);
         };
         if !passed.is_ahead_of(own) {
             return Dating::OwnClock;
@@ -214,10 +215,9 @@ impl ClockJudge {
             self.known = Some(own);
             self.was_witnessed = false;
         }
-        // The only writer is a majority by itself.
-        if witnesses.is_only_writer || self.passed.is_none() {
-            self.passed = self.known;
-            self.lacks_downtime &= !witnesses.is_only_writer;
+        // The only writer may set its clock as it likes, but that proves nothing to a writer that joins.
+        if witnesses.is_only_writer {
+            self.passed = None;
         }
         match self.known {
             Some(known) if own.is_ahead_of(known) => {
@@ -302,10 +302,16 @@ mod tests {
     }
 
     #[test]
-    fn a_new_peer_dates_expiries_by_the_later_of_two_clocks() {
-        let new_peer = || ClockJudge::new(None, TODAY);
-        assert_eq!(verdict_of(&mut new_peer(), -365, &[0]).dating, by_clock_ahead(0));
-        assert_eq!(verdict_of(&mut new_peer(), 0, &[-365]).dating, Dating::OwnClock);
+    fn a_peer_that_nobody_has_confirmed_dates_expiries_by_the_later_clock() {
+        let later = Dating::Later(Clock::new(TODAY, TODAY));
+        for is_only_writer in [true, false] {
+            for (own, other, expected) in [(-365, 0, later), (0, -365, Dating::OwnClock)] {
+                let mut judge = ClockJudge::new(None, TODAY);
+                let alone = Witnesses { clocks: &[], is_only_writer, has_waited: true };
+                judge.judge(PeerId::random(), (in_days(own), TODAY), alone);
+                assert_eq!(verdict_of(&mut judge, own, &[other]).dating, expected);
+            }
+        }
     }
 
     #[test]

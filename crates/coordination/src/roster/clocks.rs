@@ -72,7 +72,9 @@ impl Roster {
     ) -> Result<(), SubmitError> {
         let dating = self.clocks.lock().dating;
         let time = match dating {
-            Dating::Substitute(clock) => clock.time(steady_now()),
+            // A date that the user has given is not refused on the word of one clock.
+            Dating::Later(_) if lifetime.is_none() => return Ok(()),
+            Dating::Substitute(clock) | Dating::Later(clock) => clock.time(steady_now()),
             Dating::Impossible if pin.options.expire_at.is_some() => return Err(self.cannot_date()),
             Dating::Impossible | Dating::OwnClock => return Ok(()),
         };

@@ -122,3 +122,21 @@ async fn a_store_from_before_a_resync_is_an_old_copy() {
     copy(&earlier, &store);
     assert!(refused(voter).contains("is an old copy"));
 }
+
+#[tokio::test]
+async fn a_restored_backup_of_the_store_is_no_old_copy() {
+    let mut cluster = three_voters_with_a_pin().await;
+    until_members_are_recorded(&cluster).await;
+    let backup = cluster.members[0].path("backup").display().to_string();
+    let voter = &mut cluster.members[0].peer;
+    voter.stop().unwrap();
+    voter.run(&["state", "backup", &backup]).unwrap();
+    voter.start().unwrap();
+    stop_all(&mut cluster);
+
+    let voter = &mut cluster.members[0].peer;
+    voter.run(&["state", "restore", "--force", &backup]).unwrap();
+    voter.start().unwrap();
+    cluster.pin_at_last(0, 1).await;
+    assert_eq!(cluster.pinset(0).await.len(), 2);
+}
