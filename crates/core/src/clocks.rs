@@ -362,7 +362,8 @@ mod tests {
         let witnesses = Witnesses { clocks: &[], is_only_writer: true, has_waited: false };
         let verdict = off_since_yesterday().judge(PeerId::random(), (in_days(-9), TODAY), witnesses);
         assert_eq!(verdict.dating, Dating::OwnClock);
-        assert_eq!(verdict.agreed, AgreedTime::running(in_days(-9)));
+        assert_eq!(verdict.agreed.at(in_days(-9)), in_days(-9));
+        assert_eq!(verdict.agreed.passed, UnixMillis(0), "no other writer vouches for it");
     }
 
     #[test]
