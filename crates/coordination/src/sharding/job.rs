@@ -26,6 +26,9 @@ const RETRIES: Backoff = Backoff { first: Duration::from_secs(1), max: Duration:
 /// So many records are worked on at once for each kind of step, so that long ones hold up no others.
 const AT_ONCE: usize = 4;
 
+/// Each upload leaves a record to settle, which moves no blocks. So this must keep up with many clients.
+const SETTLED_AT_ONCE: usize = 32;
+
 /// The last attempt for a record.
 struct Attempt {
     /// What it was about.
@@ -56,17 +59,25 @@ impl Sharding {
                 }
                 let woken = timeout(delay_after(began, CHECK_EVERY), self.local.has_work.notified());
                 cluster_runtime::select! {
-                    Some((id, Ok(outcome))) = work.running.join_next() => {
-                        if let Some(attempt) = work.attempts.get_mut(&id) {
-                            attempt.failures = if outcome.is_ok() { 0 } else { attempt.failures + 1 };
-                            attempt.next = Instant::now() + RETRIES.after(attempt.failures.max(1));
-                        }
-                        self.local.failures.report("finish a change of a sharded root", outcome);
-                    },
+                    Some((id, Ok(outcome))) = work.running.join_next() => self.note_outcome(&mut work, id, outcome),
                     _ = woken => {},
+                }
+                // Each round reads the whole backlog, so it must not be spent on one step that has ended.
+                while let Some((id, ended)) = work.running.try_join_next() {
+                    if let Ok(outcome) = ended {
+                        self.note_outcome(&mut work, id, outcome);
+                    }
                 }
             }
         })
+    }
+
+    fn note_outcome(&self, work: &mut Work, id: u64, outcome: Result<(), ApiError>) {
+        if let Some(attempt) = work.attempts.get_mut(&id) {
+            attempt.failures = if outcome.is_ok() { 0 } else { attempt.failures + 1 };
+            attempt.next = Instant::now() + RETRIES.after(attempt.failures.max(1));
+        }
+        self.local.failures.report("finish a change of a sharded root", outcome);
     }
 
     async fn start_steps(self: &Arc<Self>, work: &mut Work) -> Result<(), ApiError> {
@@ -94,8 +105,9 @@ impl Sharding {
         Vec::from_iter(outdated.copied()).iter().for_each(|id| _ = work.running.abort(id));
         for (id, (step, record)) in due {
             let is_alike = |other: &&u64| work.attempts.get(other).is_some_and(|it| it.due.0 == step);
+            let most = if step == Step::Settle { SETTLED_AT_ONCE } else { AT_ONCE };
             let is_busy =
-                work.running.contains_key(&id) || work.running.keys().filter(is_alike).count() >= AT_ONCE;
+                work.running.contains_key(&id) || work.running.keys().filter(is_alike).count() >= most;
             let first = Attempt { due: (step, record.changed), failures: 0, next: Instant::now() };
             if !is_busy && work.attempts.entry(id).or_insert(first).next <= Instant::now() {
                 work.running.spawn(id, self.clone().take_step(step, record));

@@ -114,13 +114,15 @@ impl Pair {
     }
 
     fn upload(&mut self, count: u32) {
-        let mut api = Connection::open_to(self.cluster.members[0].peer.socket().unwrap()).unwrap();
+        let socket = self.cluster.members[0].peer.socket().unwrap();
         let path = "/add?shard=true&shard-size=65536&replication-min=1&replication-max=1";
         let headers = [("Content-Type", "multipart/form-data; boundary=part".to_owned())];
         for number in self.uploads..self.uploads + count {
             let form = format!(
                 "--part\r\nContent-Disposition: form-data; name=\"file\"; filename=\"f\"\r\n\r\n{number:1000}\r\n--part--\r\n"
             );
+            // The peer closes the connection after an upload.
+            let mut api = Connection::open_to(&socket).unwrap();
             let response = api.request_with_headers("POST", path, &headers, form.as_bytes()).unwrap();
             assert_eq!((response.status, response.stream_error), (200, None));
         }
