@@ -8,6 +8,7 @@
 mod attendance;
 mod builder;
 mod claims;
+mod derived;
 mod due;
 mod job;
 mod listing;
@@ -123,7 +124,17 @@ impl Sharding {
     }
 
     async fn shown(&self, root: PinKey) -> Result<Option<Record>, ApiError> {
-        self.pinset.view(move |view| read::shown(view, &root)).await
+        self.pinset.view(move |view| read::listed(view, &root)).await
+    }
+
+    /// Reads the record of a root that a name keeps in shards, and of which the operator has no pin.
+    async fn kept_for_name(&self, root: PinKey) -> Result<Option<Record>, ApiError> {
+        self.pinset
+            .view(move |view| {
+                let derived = read::shown(view, &root)?.filter(|record| record.is_derived);
+                Ok(if derived.is_some() && read::has_sharded_version(view, &root)? { derived } else { None })
+            })
+            .await
     }
 
     /// Reads the record that stands for the operator's pin of `root`. While it is joining, the whole pin does.

@@ -90,10 +90,8 @@ pub(crate) async fn replace_pin(
     }
     let key = request_id(&head.uri)?;
     let requested = Requested::read(&body)?;
-    let mut old = find(&*pinset, key.clone()).await?;
-    if old.is_claimed {
-        old = pinset.own_pin(key.clone()).await?.0;
-    }
+    find(&*pinset, key.clone()).await?;
+    let (old, _) = pinset.own_pin(key.clone()).await?;
     let is_other = requested.cid != old.cid;
     let reply =
         request(&*pins, &*peers, requested.in_place_of(&old), is_other.then_some(old.cid), &head).await?;

@@ -4,10 +4,10 @@ use super::{Sharding, impossible, rooms::Rooms};
 use crate::{ownership::claims::Copies, pins::service::CHANGED_AT_ONCE, pinset_reader::pages::PINS_PER_CALL};
 use cluster_core::{
     Cid, PeerId, Pin, PinKey,
-    claims::{Admission, Claim, End},
+    claims::{Admission, Claim},
     pinset::{read, removed},
     ports::{cluster_api::ApiError, consensus::Precondition},
-    shards::{Part, Record, read::NameUse},
+    shards::{Part, Record},
 };
 use cluster_runtime::now;
 use futures_util::{StreamExt, TryStreamExt, future::join_all, stream};
@@ -62,15 +62,6 @@ impl Sharding {
         let owner = &record.owner();
         let end = |cid| self.claims.end(owner, (cid, 0));
         stream::iter(cids).map(Ok).try_for_each_concurrent(CHANGED_AT_ONCE, end).await
-    }
-
-    /// Withdraws versions of names. A claim that is simply ended would be made again, for a whole copy.
-    pub(super) async fn withdraw(&self, versions: Vec<(Claim, NameUse)>) -> Result<(), ApiError> {
-        let end = Some(End { at: now(), failure: Some("its sharded root was unpinned".to_owned()) });
-        self.write(
-            versions.into_iter().map(|(claim, _)| Claim { end: end.clone(), ..claim }.to_write()).collect(),
-        )
-        .await
     }
 
     /// Lists the peers that confirm a complete copy of `pin`.

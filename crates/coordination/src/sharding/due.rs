@@ -83,10 +83,8 @@ impl Sharding {
                 lacks_released_claims: read::lacks_released_claims(view, &record)?,
                 active: newest
                     .map_or(record.changed, |claim| claim.pin.created_at().millis().max(record.changed)),
-                strands_claims: !read::stranded_versions(view, &record)?.is_empty()
-                    || read::strands_tenants(view, &record)?,
-                has_lost_a_tenant: read::has_lost_a_tenant(view, &record)?,
-                is_published: read::is_published(view, &record)?,
+                strands_claims: read::strands_dependents(view, &record)?,
+                has_lost_a_dependent: read::has_lost_a_dependent(view, &record)?,
                 patience: UPLOAD_PATIENCE,
             };
             let is_awaited = |step: &Step| {
@@ -140,7 +138,7 @@ impl Sharding {
 
 /// Returns whether `record` keeps its root, and the operator has a whole pin of that too.
 fn has_late_pin(view: &dyn Snapshot, record: &Record) -> Result<bool, StoreError> {
-    let Some(root) = record.root.as_ref().filter(|_| !record.is_for_tenants).map(PinKey::from_cid) else {
+    let Some(root) = record.root.as_ref().filter(|_| !record.is_derived).map(PinKey::from_cid) else {
         return Ok(false);
     };
     let whole = claims::read::own_pin(view, &root, &Owner::Operator)?;

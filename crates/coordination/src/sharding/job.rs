@@ -146,7 +146,7 @@ impl Sharding {
             match step {
                 Step::Interrupt if self.local.in_requests.lock().contains(&record.id) => Ok(()),
                 // No quota counts the shards of an upload, so a tenant's become garbage, like the blocks of a whole one.
-                Step::Interrupt if record.is_for_tenants || self.parts(&record).await?.is_empty() => {
+                Step::Interrupt if record.is_derived || self.parts(&record).await?.is_empty() => {
                     self.advance(&record, State::Abandoned).await
                 }
                 Step::Interrupt => self.advance(&record, State::Interrupted).await,
@@ -166,11 +166,6 @@ impl Sharding {
 
     async fn expire(&self, record: &Record) -> Result<(), ApiError> {
         if self.inherit_from_unseen_pin(record).await? {
-            return Ok(());
-        }
-        // The name may have come with the rows that this step has waited for.
-        let own = record.clone();
-        if self.pinset.view(move |view| read::is_published(view, &own)).await? {
             return Ok(());
         }
         self.end(record, State::Removed).await
@@ -193,7 +188,7 @@ impl Sharding {
             return self.fail_for_quota(PinKey::from_cid(&root)).await;
         }
         // No quota counts these shards yet. So they become garbage until the next attempt, like the blocks of a failed fetch.
-        if outcome.is_err() && record.is_for_tenants {
+        if outcome.is_err() && record.is_derived {
             let parts = self.parts(&record).await?;
             self.end_claims(&record, parts.iter().map(|part| part.cid).collect()).await?;
         }

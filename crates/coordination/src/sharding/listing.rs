@@ -20,15 +20,30 @@ use std::sync::Arc;
 /// Wraps the ports that show the pinset as it is stored.
 pub(crate) struct WithRoots(pub(crate) Arc<Sharding>);
 
+/// Whose pins a listing has.
+#[derive(Clone, Copy)]
+pub(super) enum Owners {
+    All,
+    /// Only what the operator has asked for.
+    Operator,
+}
+
 impl Listed for Pin {
-    type Query = ();
+    type Query = Owners;
 
     fn pin(&self) -> &Pin {
         self
     }
 
-    async fn of_root(_: &Arc<Sharding>, record: &Record, (): ()) -> Result<Option<Self>, ApiError> {
-        Ok(record.to_pin())
+    async fn of_root(
+        sharding: &Arc<Sharding>,
+        record: &Record,
+        owners: Owners,
+    ) -> Result<Option<Self>, ApiError> {
+        match (owners, record.to_pin()) {
+            (Owners::Operator, Some(listed)) => Ok(sharding.own_pin(listed.key()).await?.map(|(own, _)| own)),
+            (_, listed) => Ok(listed),
+        }
     }
 }
 
@@ -81,8 +96,8 @@ impl WithRoots {
         stream::once(named).try_flatten().boxed()
     }
 
-    fn pins(&self, stored: Pages<Pin>, kinds: PinKindFilter) -> Pages<Pin> {
-        if self.shows_roots() { self.0.with_roots(stored, kinds, ()) } else { stored }
+    fn pins(&self, stored: Pages<Pin>, kinds: PinKindFilter, owners: Owners) -> Pages<Pin> {
+        if self.shows_roots() { self.0.with_roots(stored, kinds, owners) } else { stored }
     }
 }
 
@@ -94,7 +109,7 @@ impl PinsetApi for WithRoots {
         Box::pin(async move {
             match self.shown(&key).await? {
                 // An edit by the operator makes a pin of its own, and is checked against the stored one.
-                Some(record) if record.is_for_tenants => {
+                Some(record) if record.is_derived => {
                     let stored = self.0.pinset.pin_of(key).await?;
                     Ok((
                         record.to_pin().ok_or(ApiError::NotPinned)?,
@@ -108,7 +123,7 @@ impl PinsetApi for WithRoots {
     }
 
     fn allocations(&self, kinds: PinKindFilter) -> Pages<Pin> {
-        self.pins(self.0.pinset.allocations(kinds), kinds)
+        self.pins(self.0.pinset.allocations(kinds), kinds, Owners::All)
     }
 
     fn search_pins(&self, search: PinSearch, after: Option<Vec<u8>>, limit: usize) -> Answer<'_, FoundPins> {
@@ -120,7 +135,7 @@ impl PinsetApi for WithRoots {
                 let found = self.0.pinset.search_pins(search.clone(), after, limit);
                 Box::pin(async move { found.await.map(|found| (found.pins, found.next)) })
             };
-            let (pins, next) = self.0.page_with_roots(&search, (after, limit), (), &stored).await?;
+            let (pins, next) = self.0.page_with_roots(&search, (after, limit), Owners::All, &stored).await?;
             Ok(FoundPins { pins, next })
         })
     }
@@ -146,7 +161,7 @@ impl PinsetApi for WithRoots {
     }
 
     fn requested_pins(&self) -> Pages<Pin> {
-        self.pins(self.0.pinset.requested_pins(), PinKindFilter::ALL)
+        self.pins(self.0.pinset.requested_pins(), PinKindFilter::ALL, Owners::Operator)
     }
 
     fn own_part_of_export(&self, line: Pin) -> Answer<'_, Option<Pin>> {

@@ -151,7 +151,7 @@ impl PinsWithRoots {
     ) -> Result<(Pin, Etag), ApiError> {
         let (sharding, key) = (&self.sharding, request.pin.key());
         sharding.catch_up().await?;
-        let current = sharding.current(key.clone()).await?.filter(|record| !record.is_for_tenants);
+        let current = sharding.current(key.clone()).await?.filter(|record| !record.is_derived);
         let shown = current.clone().filter(|record| record.state != State::Joining);
         let base = match request.pin.options.pin_update.filter(|from| *from != request.pin.cid) {
             Some(from) => sharding.operators_root(PinKey::from_cid(&from)).await?,
@@ -160,7 +160,8 @@ impl PinsWithRoots {
         if let Some(base) = &base {
             inherit(&mut request.pin.options, &base.options);
         }
-        if !is_sharded.unwrap_or(shown.is_some() || base.is_some()) {
+        let of_name = sharding.kept_for_name(key.clone()).await?;
+        if !is_sharded.unwrap_or(shown.is_some() || base.is_some() || of_name.is_some()) {
             if base.is_some() {
                 request.pin.options.pin_update = None;
             }
@@ -169,9 +170,16 @@ impl PinsWithRoots {
                 None => self.whole.pin(request).await,
             };
         }
-        let before = sharding.own_pin(key).await?;
-        check_precondition(&request.precondition, before.as_ref().map(|(_, etag)| *etag))
-            .map_err(rejected)?;
+        let before = sharding.own_pin(key.clone()).await?;
+        let mut etag = before.as_ref().map(|(_, etag)| *etag);
+        if let Some(record) = of_name {
+            // Shards are for content that fits on no peer, so a mere default must not put all of it on each.
+            request.pin.options.replication = request.pin.options.replication.or(record.options.replication);
+            if matches!(request.precondition, Precondition::IfMatch(_)) {
+                etag = sharding.pinset.pin_of(key).await?.map(|(_, etag)| etag);
+            }
+        }
+        check_precondition(&request.precondition, etag).map_err(rejected)?;
         let PinRequest { mut pin, expires_in, precondition, by, .. } = request;
         check_recursive(&pin)?;
         if !matches!(precondition, Precondition::IfMatch(_)) {
@@ -378,15 +386,10 @@ impl Sharding {
         let wanted = key.clone();
         let found = self.pinset.view(move |view| {
             let has_whole = claims::read::own_pin(view, &wanted, &Owner::Operator)?.is_some();
-            Ok((
-                read::of_root(view, &wanted)?,
-                read::claiming(view, &wanted)?,
-                read::name_claims(view, &wanted)?,
-                has_whole,
-            ))
+            Ok((read::of_root(view, &wanted)?, read::claiming(view, &wanted)?, has_whole))
         });
-        let (mut records, mut claiming, names, has_whole) = found.await?;
-        records.retain(|record| record.is_live() && !record.is_for_tenants);
+        let (mut records, mut claiming, has_whole) = found.await?;
+        records.retain(|record| record.is_live() && !record.is_derived);
         claiming.retain(|record| record.root != Some(key.cid()));
         if records.is_empty() && claiming.is_empty() {
             return Ok(None);
@@ -395,19 +398,6 @@ impl Sharding {
         let before = self.own_pin(key.clone()).await?;
         let etag = before.as_ref().map(|(_, etag)| *etag).or(records.first().map(Record::etag));
         check_precondition(precondition, etag).map_err(rejected)?;
-        let current = names.iter().find(|(_, used)| *used == read::NameUse::Current);
-        if let Some((claim, _)) = current.filter(|_| !records.is_empty()) {
-            if !is_forced {
-                let cause = format!(
-                    "it is the current version of {}: publish another one, or remove the name",
-                    claim.source
-                );
-                return impossible("unpin it", cause);
-            }
-            by.check(Scopes::ADMIN, "end the pins of tenants and names")?;
-            // First, or the job would keep the root for them.
-            self.withdraw(names.clone()).await?;
-        }
         if records.is_empty() && (!has_whole || is_forced) {
             self.give_up_uploads(claiming).await?;
         }

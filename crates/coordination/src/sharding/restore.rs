@@ -111,7 +111,7 @@ impl RestoreApi for RestoresWithRoots {
                 return self.whole.restore(key, by).await;
             }
             sharding.catch_up().await?;
-            if sharding.current(key.clone()).await?.is_some_and(|record| !record.is_for_tenants) {
+            if sharding.current(key.clone()).await?.is_some_and(|record| !record.is_derived) {
                 return super::impossible("restore the pin", "it is in the pinset");
             }
             let Some(old) = sharding.restorable(key.clone()).await? else {

@@ -6,10 +6,7 @@ use cluster_core::{
     capability::Capability,
     claims::{self, Claim, Owner, exports::is_imported},
     ports::cluster_api::ApiError,
-    shards::{
-        Layout, Part, PartKind, Record, State, exports,
-        read::{self, NameUse},
-    },
+    shards::{Layout, Part, PartKind, Record, State, exports, read},
 };
 use std::collections::HashMap;
 
@@ -32,7 +29,7 @@ impl Sharding {
         let whole = self.pinset.requested_by(Owner::Operator, root.clone()).await?;
         // No claim can take its place.
         let of_go = whole
-            .filter(|(pin, _)| pin.kind == PinKind::Meta && !record.is_for_tenants)
+            .filter(|(pin, _)| pin.kind == PinKind::Meta && !record.is_derived)
             .map(|(pin, _)| pin.key());
         let mut older = self.pinset.view(move |view| read::of_root(view, &root)).await?;
         older.retain(|other| other.is_live() && record.is_later_than(other));
@@ -168,27 +165,9 @@ impl Sharding {
 
     pub(super) async fn release(&self, record: &Record) -> Result<(), ApiError> {
         let own = record.clone();
-        let found = self.pinset.view(move |view| {
-            Ok((
-                read::claims_of(view, &own, |claim| Some(claim.pin.cid))?,
-                read::stranded_versions(view, &own)?,
-            ))
-        });
-        let (cids, versions) = found.await?;
-        if let Some((claim, _)) = versions.first() {
-            let has_whole = self.pinset.requested_by(Owner::Operator, claim.pin.key()).await?.is_some();
-            if has_whole || record.state != State::Removed || record.layout.is_none() {
-                self.set_depth(versions.into_iter().map(|(claim, _)| claim).collect(), PinDepth::RECURSIVE)
-                    .await?;
-            } else if versions.iter().any(|(_, used)| *used == NameUse::Current) {
-                // As of two concurrent changes of a pin, the one that keeps the content wins.
-                tracing::warn!(target: "cluster", root = %claim.pin.cid, "a sharded root was unpinned while it was being published; it stays");
-                self.revive(record).await?;
-            } else {
-                self.withdraw(versions).await?;
-            }
-        }
-        self.keep_for_tenants(record).await?;
+        let cids =
+            self.pinset.view(move |view| read::claims_of(view, &own, |claim| Some(claim.pin.cid))).await?;
+        self.keep_for_dependents(record).await?;
         self.end_claims(record, cids).await?;
         self.mark_settled(record).await
     }

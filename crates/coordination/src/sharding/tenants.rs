@@ -15,7 +15,7 @@ use cluster_core::{
         cluster_api::{ApiError, GlobalPinStatus, PinRequest, Scope},
         consensus::{Etag, Precondition, SubmitError},
     },
-    shards::{Form, Record, State, Wish, read},
+    shards::{Form, Record, State, Wish},
 };
 use cluster_runtime::{now, random};
 use std::sync::Arc;
@@ -113,7 +113,7 @@ impl Sharding {
         options.replication = self.claims.factors(owner, options.replication);
         options.shard_size = self.shard_size(&options, &self.measure_rooms().await).await?;
         let draft = Record::new(id, self.roster.local, options.clone(), now());
-        let draft = Record { root: Some(pin.cid), is_for_tenants: true, ..draft };
+        let draft = Record { root: Some(pin.cid), is_derived: true, ..draft };
         let record =
             draft.edited(Wish { form: Form::Shards, options, first_pinned: None }, self.roster.local, now());
         self.create(&record).await.map(|()| record)
@@ -156,7 +156,7 @@ impl Sharding {
 
     /// Returns how many bytes the shards of `record` may state, before no tenant's quota has room for them.
     pub(super) async fn quota_room(&self, record: &Record) -> Result<Option<u64>, ApiError> {
-        let Some(root) = record.root.as_ref().filter(|_| record.is_for_tenants).map(PinKey::from_cid) else {
+        let Some(root) = record.root.as_ref().filter(|_| record.is_derived).map(PinKey::from_cid) else {
             return Ok(None);
         };
         self.pinset.view(move |view| usage::room(view, &root)).await
@@ -170,50 +170,5 @@ impl Sharding {
             unless_outdated(self.claims.apply(root.clone(), fail, Precondition::None).await)?;
         }
         Ok(())
-    }
-
-    /// Ends a record on which no tenant relies any more. A claim that arrives later brings the root back.
-    pub(super) async fn retire(&self, record: &Record) -> Result<(), ApiError> {
-        let Some(root) = record.root.as_ref().map(PinKey::from_cid) else { return Ok(()) };
-        self.tables.sync_rows().await?;
-        if self.wanted(record).await?.has_tenants {
-            return Ok(());
-        }
-        let claims = self.pinset.claims_on(root.clone(), None).await?;
-        let is_whole = |claim: &Claim| {
-            claim.is_live() && claim.owner != record.owner() && claim.pin.depth != PinDepth::DIRECT
-        };
-        if record.layout.is_none() || !claims.iter().any(is_whole) {
-            return self.end(record, State::Removed).await;
-        }
-        // A tenant may have converted its pin, and the whole copies are made from the shards.
-        let Some((whole, _)) = self.pinset.pin_of(root).await? else { return Ok(()) };
-        let is_recursive = whole.depth != PinDepth::DIRECT;
-        if is_recursive && self.has_every_writer().await && self.can_replace_shards(&whole, record).await {
-            self.end(record, State::Replaced).await?;
-        }
-        Ok(())
-    }
-
-    /// Makes a record for the claims that still rely on an `ended` one.
-    pub(super) async fn keep_for_tenants(&self, ended: &Record) -> Result<(), ApiError> {
-        let own = ended.clone();
-        if !self.pinset.view(move |view| read::strands_tenants(view, &own)).await? {
-            return Ok(());
-        }
-        let factors = self.wanted(&Record { is_for_tenants: true, ..ended.clone() }).await?.factors;
-        let options = PinOptions { replication: factors, ..public_options(&ended.options) };
-        let record = ended.revived(random(), options, self.roster.local, now());
-        let record = Record { is_for_tenants: true, ..record };
-        self.claim_as(&record, ended).await?;
-
-        // A tenant's conversion may still rely on the whole form.
-        let Some(root) = ended.root.as_ref().map(PinKey::from_cid) else { return Ok(()) };
-        let forms = self.pinset.claims_on(root, Some(ended.owner())).await?;
-        let is_needed = |form: &Claim| form.is_live() || (ended.layout.is_none() && form.failure().is_none());
-        match forms.into_iter().find(is_needed) {
-            Some(form) => self.claim_released_form(&record, form.pin).await,
-            None => Ok(()),
-        }
     }
 }

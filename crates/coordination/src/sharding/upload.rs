@@ -74,14 +74,13 @@ impl ShardedUpload {
             );
             return impossible("add the content", cause);
         }
-        let is_for_tenants = request.by.tenant.is_some();
-        if is_for_tenants {
+        let is_derived = request.by.tenant.is_some();
+        if is_derived {
             sharding.tables.require(Capability::ShardClaims).await?;
             options = public_options(&options);
         }
         let cutter = Cutter::new(options.shard_size);
-        let record =
-            Record { is_for_tenants, ..Record::new(random(), sharding.roster.local, options, now()) };
+        let record = Record { is_derived, ..Record::new(random(), sharding.roster.local, options, now()) };
         let _in_request = InRequest::new(&sharding, record.id);
         let (builder, (sample, open, interior)) = (Builder::new(sharding, record, rooms), Default::default());
         let upload = Self { builder, cutter, sample, open, interior, _in_request };
@@ -225,7 +224,7 @@ impl ShardedUpload {
             let has_ended =
                 record.state == State::Interrupted || !sharding.roster.reachable().contains(&record.worker);
             if has_ended
-                && record.is_for_tenants == is_for_tenant
+                && record.is_derived == is_for_tenant
                 && parts.iter().any(|part| used.contains(&part.cid))
             {
                 let outcome = sharding.advance(&record, State::Abandoned).await;

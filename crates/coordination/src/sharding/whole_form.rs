@@ -26,7 +26,7 @@ impl Sharding {
 
     /// Takes over a whole pin that the request for `record` has not: one of another peer, of an import, or of 0.6.0.
     pub(super) async fn take_over_late_pin(&self, record: &Record) -> Result<(), ApiError> {
-        let Some(root) = record.root.as_ref().filter(|_| !record.is_for_tenants).map(PinKey::from_cid) else {
+        let Some(root) = record.root.as_ref().filter(|_| !record.is_derived).map(PinKey::from_cid) else {
             return Ok(());
         };
         if self.pinset.requested_by(Owner::Operator, root.clone()).await?.is_none() {
@@ -84,8 +84,9 @@ impl Sharding {
         let Some(root) = record.root.as_ref().map(PinKey::from_cid) else { return Ok(()) };
         let whole = self.pinset.requested_by(Owner::Operator, root.clone()).await?;
         match whole.filter(|(pin, _)| pin.depth != PinDepth::DIRECT) {
-            Some((pin, _)) if self.can_replace_shards(&pin, record).await => {
-                if !self.has_newest_records().await || !self.is_unchanged(record).await? {
+            Some(_) => {
+                let is_ready = self.prepare_whole_form(record, &root).await?;
+                if !is_ready || !self.has_newest_records().await || !self.is_unchanged(record).await? {
                     return Ok(());
                 }
                 let records = self.pinset.view(move |view| read::of_root(view, &root)).await?;
@@ -102,6 +103,15 @@ impl Sharding {
             }
             _ => Ok(()),
         }
+    }
+
+    /// Makes the versions of names whole too. Returns whether the whole pin of `root` has the copies of all its owners.
+    async fn prepare_whole_form(&self, record: &Record, root: &PinKey) -> Result<bool, ApiError> {
+        let mut versions = self.pinset.claims_on(root.clone(), Some(Owner::Operator)).await?;
+        versions.retain(|claim| claim.is_live() && claim.is_sharded_version());
+        self.set_depth(versions, PinDepth::RECURSIVE).await?;
+        let Some((whole, _)) = self.pinset.pin_of(root.clone()).await? else { return Ok(false) };
+        Ok(self.can_replace_shards(&whole, record).await)
     }
 
     /// Returns whether a whole pin has so many copies that the shards can go.

@@ -2,7 +2,7 @@
 
 use super::{Owner, Source};
 use crate::{
-    Cid, Pin, PinKey, PinKind, ReplicationFactors, UnixMillis,
+    Cid, Pin, PinDepth, PinKey, PinKind, ReplicationFactors, UnixMillis,
     pinset::{RowReader, RowWriter},
     ports::consensus::Etag,
     tables::{Claims, Row, Table, Version, Write},
@@ -11,6 +11,10 @@ use crate::{
 use prost::Message;
 
 pub(super) const FORCED: &str = "the operator of the cluster has removed this content";
+
+/// An unpin is dated so many milliseconds after the version that it ends. So it loses to an edit that it has not seen, as that of a
+/// plain pin does. It wins over [amendments](super::read::amendments), each of which adds at most one.
+pub(super) const UNPIN_STEP: u64 = 32;
 
 /// Identifies one of an owner's claims: the CID and [`Claim::request`].
 pub type ClaimId = (Cid, u64);
@@ -98,6 +102,21 @@ impl Claim {
     /// Returns whether a tenant keeps its content in shards. The derived pin then has only the root block for it.
     pub fn is_sharded(&self) -> bool {
         self.pin.kind == PinKind::Meta && !self.owner.is_operator()
+    }
+
+    /// Returns whether it is for a version of one of the operator's names.
+    pub fn is_operators_version(&self) -> bool {
+        self.owner.is_operator() && self.source.label().is_some()
+    }
+
+    /// Returns whether it is such a version, and pins only the root block of content that is in shards.
+    pub fn is_sharded_version(&self) -> bool {
+        self.is_operators_version() && self.pin.depth == PinDepth::DIRECT
+    }
+
+    /// Returns whether it needs a [record](crate::shards::Record) of its CID to keep the content.
+    pub fn depends_on_shards(&self) -> bool {
+        self.is_sharded() || self.is_sharded_version()
     }
 
     /// Returns whether its size is still to be found.
@@ -221,7 +240,7 @@ impl Row for Claim {
 }
 
 /// The later version wins. What a peer notes by itself, a size or an end, keeps the time of the version that it was made from.
-/// So it wins over that version, and loses to whatever the owner does meanwhile.
+/// So it wins over that version, and loses to whatever the owner does meanwhile. For an unpin, see [`UNPIN_STEP`].
 pub(crate) fn merge(ours: &mut Version, theirs: Version) {
     let rank = |version: &Version| {
         let noted = Claim::decode(&version.val).map(|claim| (claim.end.is_some(), claim.size));

@@ -3,9 +3,10 @@
 
 use super::{
     Action, Admission, Claim, End, Owner, Rules, Source,
-    claim::FORCED,
+    claim::{FORCED, UNPIN_STEP},
     deriving::{derive, holds, raise},
     index::{Counts, staged_claims},
+    plain_pin::PlainPin,
 };
 use crate::{
     PeerId, Pin, PinDepth, PinKey, PinKind, ReplicationFactors, UnixMillis,
@@ -40,9 +41,9 @@ pub(crate) struct Setting<'a> {
     pub(crate) staged: &'a Staged,
     pub(crate) key: &'a PinKey,
     pub(crate) before: Option<&'a Before>,
-    /// The versions of the pin that have lost to `before`, but were never unpinned. Without `before`, those whose removal is not
+    /// The encoded versions of the pin that have lost to `before`, but were never unpinned. Without `before`, those whose removal is not
     /// sent yet.
-    pub(crate) hidden: Vec<Pin>,
+    pub(crate) hidden: Vec<Vec<u8>>,
     pub(crate) defaults: ReplicationFactors,
     /// This peer; `None` with Raft, where all members must write the same rows, and each has all earlier ones.
     pub(crate) author: Option<PeerId>,
@@ -117,9 +118,7 @@ pub(crate) fn decide(
         Ok(pin) => pin,
         Err(rejection) => return Ok(Err(rejection)),
     };
-    if pin.as_ref().is_none_or(|pin| !pin.is_claimed) {
-        draft.claims.retain(|claim| !claim.is_operators_pin());
-    }
+    let former_row = draft.delete_operators_row_unless_shared(pin.as_ref());
     let rows = draft.rows(&stored)?;
     let is_as_before =
         pin.clone().map(|pin| Pin { timestamp: current.and_then(|pin| pin.timestamp), ..pin }).as_ref()
@@ -128,7 +127,11 @@ pub(crate) fn decide(
         return Ok(Err(Rejection::PreconditionFailed));
     }
     let planned = match pin {
-        Some(pin) => Some(Planned::Put { value: pin.encode(), pin: Box::new(pin) }),
+        Some(pin) => {
+            let mut value = pin.encode();
+            former_row.inspect(|row| PlainPin::mark(&mut value, row));
+            Some(Planned::Put { value, pin: Box::new(pin) })
+        }
         None => current.map(|_| Planned::Remove),
     };
     Ok(Ok(Decided { planned, rows, own: draft.own }))
@@ -166,14 +169,43 @@ impl Draft<'_> {
     /// A pin of the operator has no row until a tenant shares it. With the Merkle-CRDT, it may also have lost to a claim that
     /// another peer made at the same time.
     fn adopt_operators_pin(&mut self) {
-        let row = self.claims.iter().find(|claim| claim.is_operators_pin()).map(|claim| claim.pin.timestamp);
-        let hidden = self.setting.hidden.iter().filter(|pin| !pin.is_claimed && Some(pin.timestamp) > row);
-        let shown = self.current().filter(|pin| !pin.is_claimed);
-        if let Some(pin) = shown.or(hidden.max_by_key(|pin| pin.timestamp)).cloned() {
-            // A new pin cancels an unsent removal. Only an ended claim then shows that the operator has unpinned this version.
-            let end = self.current().is_none().then_some(End { at: self.setting.now, failure: None });
-            self.put(Claim { end, ..Claim::new(Owner::Operator, pin) });
+        let row = self.claims.iter().find(|claim| claim.is_operators_pin());
+        let Some(plain) = self.plain_pin_beside(row) else { return };
+        let mut claim = match row.filter(|row| plain.is_copy_of(row)) {
+            Some(row) => row.clone(),
+            None => Claim::new(Owner::Operator, plain.pin.clone()),
+        };
+        // Otherwise a hidden version would be found again.
+        claim.pin.timestamp = claim.pin.timestamp.max(plain.pin.timestamp);
+        // A new pin cancels an unsent removal. Only an ended claim then shows that the operator has unpinned this version.
+        if self.current().is_none() {
+            claim.end.get_or_insert(End { at: self.setting.now, failure: None });
         }
+        self.put(claim);
+    }
+
+    /// Finds the present version if it is plain, or else the newest hidden one that is later than the operator's `row`.
+    fn plain_pin_beside(&self, row: Option<&Claim>) -> Option<PlainPin> {
+        let Setting { key, before, hidden, .. } = self.setting;
+        let shown = before.and_then(|before| PlainPin::decode(key, before.value()));
+        let is_later = |plain: &PlainPin| row.is_none_or(|row| plain.pin.timestamp > row.pin.timestamp);
+        let hidden = hidden.iter().filter_map(|value| PlainPin::decode(key, value));
+        let readable = hidden.filter(|plain| plain.pin.kind != PinKind::Bad);
+        shown.or(readable.filter(is_later).max_by_key(|plain| plain.pin.timestamp))
+    }
+
+    /// Only a derived `pin` has a row for the operator. Returns that row if it becomes a plain pin without a user's request, and
+    /// could meet a concurrent change.
+    fn delete_operators_row_unless_shared(&mut self, pin: Option<&Pin>) -> Option<Claim> {
+        if pin.is_some_and(|pin| pin.is_claimed) {
+            return None;
+        }
+        let row = self.claims.extract_if(.., |claim| claim.is_operators_pin()).last()?;
+        if pin.is_none() || self.requested.is_some() || self.setting.author.is_none() {
+            return None;
+        }
+        self.noted.insert(row.name());
+        Some(row)
     }
 
     fn of<'a>(&'a self, owner: &'a Owner, request: Option<u64>) -> impl Iterator<Item = &'a Claim> {
@@ -377,21 +409,46 @@ impl Draft<'_> {
             self.claims.iter().filter(|claim| old.get(&(&claim.owner, claim.request)) != Some(claim));
         let kept = BTreeSet::from_iter(self.claims.iter().map(|claim| (&claim.owner, claim.request)));
         let deleted = stored.iter().filter(|claim| !kept.contains(&(&claim.owner, claim.request)));
-        let (mut noted, mut written) = (Vec::new(), Vec::new());
+        let changed = changed.map(|claim| (claim, Some(claim)));
+        let deleted = deleted.map(|claim| (claim, None));
         let marker = (not_before.max(now.0), author.unwrap_or_else(nobody));
-        for (name, val) in changed
-            .map(|claim| (claim.name(), claim.encode()))
-            .chain(deleted.map(|claim| (claim.name(), Vec::new())))
-        {
-            let old =
-                if self.noted.contains(&name) { crate::tables::staged_version(staged, &name)? } else { None };
-            match old.filter(|old| !old.val.is_empty()) {
-                Some(Version { marker, .. }) => noted.push((name, Version { val, marker })),
+        let mut backdated = Vec::new();
+        let mut written = Vec::new();
+        for (claim, new) in changed.chain(deleted) {
+            let name = claim.name();
+            let val = new.map(Claim::encode).unwrap_or_default();
+            let is_unpinned = new.is_none_or(|new| !new.is_listed());
+            match self.backdated_marker(claim, is_unpinned)? {
+                Some(marker) => backdated.push((name, Version { val, marker })),
                 None => written.push((name, Version { val, marker })),
             }
         }
         let written = stored::after_staged(staged, &written.into_iter().collect())?;
-        Ok(written.iter().map(|(name, version)| (name.to_owned(), version.clone())).chain(noted).collect())
+        Ok(written
+            .iter()
+            .map(|(name, version)| (name.to_owned(), version.clone()))
+            .chain(backdated)
+            .collect())
+    }
+
+    /// Returns the time and the author for a change of `claim` that must lose to an edit which it has not seen.
+    fn backdated_marker(
+        &self,
+        claim: &Claim,
+        is_unpinned: bool,
+    ) -> Result<Option<(u64, PeerId)>, StoreError> {
+        let name = claim.name();
+        let is_users = claim.is_request() && claim.owner.shard_record().is_none();
+        let step = if self.noted.contains(&name) {
+            0
+        } else if is_unpinned && is_users && self.setting.author.is_some() {
+            UNPIN_STEP
+        } else {
+            return Ok(None);
+        };
+        let old =
+            crate::tables::staged_version(self.setting.staged, &name)?.filter(|old| !old.val.is_empty());
+        Ok(old.map(|Version { marker: (time, author), .. }| (time.saturating_add(step), author)))
     }
 }
 

@@ -45,7 +45,7 @@ fn is_labelled_manifest(claim: &Claim) -> bool {
 
 /// Derives the pin, without allocations and times; `None` if no claim holds. Only the operator's claims give it a name and
 /// metadata, because followers and Go peers get the pin too.
-pub(super) fn derive(claims: &[Claim], now: UnixMillis) -> Option<Pin> {
+pub(crate) fn derive(claims: &[Claim], now: UnixMillis) -> Option<Pin> {
     let claims = without_shards(claims, now);
     let holding = || claims.iter().filter(|claim| holds(claim, now));
     let mut pin = match holding().find(|claim| claim.is_operators_pin()) {

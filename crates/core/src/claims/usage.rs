@@ -45,7 +45,7 @@ pub fn room(view: &dyn Snapshot, key: &PinKey) -> Result<Option<u64>, StoreError
     let mut most = claims.first().map(|_| 0);
     for claim in claims.iter().filter(|claim| claim.is_live()) {
         if let Some(id) = claim.owner.shard_record() {
-            let record = shards::read::by_id(view, id)?.filter(|record| record.is_for_tenants);
+            let record = shards::read::by_id(view, id)?.filter(|record| record.is_derived);
             match (record, Part::of(claim)) {
                 // The whole form of a tenant's root is bounded by the tenant's own claim.
                 (Some(_), None) => {}

@@ -5,7 +5,7 @@ use super::{
     index::{List, id_in},
 };
 use crate::{
-    PinDepth, PinKey,
+    PinKey,
     claims::{
         Claim,
         index::{Counts, staged_claims},
@@ -24,7 +24,7 @@ pub enum Backlog {
     Claims = 1,
     /// The whole form is still kept beside its shards.
     WholeForm = 2,
-    /// It is for tenants, and no claim of theirs relies on it.
+    /// It is derived, and no claim depends on it.
     Unwanted = 3,
 }
 
@@ -46,9 +46,7 @@ pub(crate) fn on_record(staged: &mut Staged, record: &Record) -> Result<(), Stor
 pub(crate) fn on_claim(staged: &mut Staged, claim: &Claim) -> Result<(), StoreError> {
     match claim.owner.shard_record() {
         Some(id) => update(staged, id),
-        None if claim.is_sharded() || super::wanted::is_of_operators_name(claim) => {
-            update_root(staged, &claim.pin.key())
-        }
+        None if claim.is_sharded() || claim.is_operators_version() => update_root(staged, &claim.pin.key()),
         None => Ok(()),
     }
 }
@@ -75,8 +73,8 @@ fn update(staged: &mut Staged, id: u64) -> Result<(), StoreError> {
 }
 
 fn backlog_of(staged: &Staged, record: &Record) -> Result<Option<Backlog>, StoreError> {
-    if let Some(root) = record.root.filter(|_| record.is_for_tenants && record.is_live())
-        && !Wanted::of(record, &staged_claims(staged, &PinKey::from_cid(&root), None)?).has_tenants
+    if let Some(root) = record.root.filter(|_| record.is_derived && record.is_live())
+        && !Wanted::of(record, &staged_claims(staged, &PinKey::from_cid(&root), None)?).has_dependents
     {
         return Ok(Some(Backlog::Unwanted));
     }
@@ -94,15 +92,8 @@ fn backlog_of(staged: &Staged, record: &Record) -> Result<Option<Backlog>, Store
     }
     let on_root = staged_claims(staged, &root, None)?;
     let Some(layout) = record.layout.filter(|_| record.is_live()) else {
-        let keeps_root_block = |claim: &Claim| {
-            claim.is_live()
-                && super::wanted::is_of_operators_name(claim)
-                && claim.pin.depth == PinDepth::DIRECT
-        };
-        let may_strand_a_name =
-            live.iter().all(|it| it.is_for_tenants) && on_root.iter().any(keeps_root_block);
-        let may_strand_tenants = live.is_empty() && Wanted::of(record, &on_root).has_tenants;
-        return Ok((claimed > 0 || may_strand_a_name || may_strand_tenants).then_some(Backlog::Claims));
+        let strands_dependents = live.is_empty() && Wanted::of(record, &on_root).has_dependents;
+        return Ok((claimed > 0 || strands_dependents).then_some(Backlog::Claims));
     };
     let wanted = Wanted::of(record, &on_root);
     // The manifest gets new factors last, so it stands for all shards.

@@ -32,7 +32,7 @@ pub fn label(record: &Record) -> BTreeMap<String, String> {
         (options.name, options.metadata, options.origins) = Default::default();
     }
     let labelled = record.revived(record.id, options, claims::nobody(), record.created);
-    let labelled = Record { is_for_tenants: record.is_for_tenants, ..labelled };
+    let labelled = Record { is_derived: record.is_derived, ..labelled };
     [(RECORD.to_owned(), BASE64.encode(&labelled.encode()))].into()
 }
 
@@ -109,17 +109,18 @@ pub fn revive(
     for record in records.iter().filter(|it| it.is_live()) {
         let Some(root) = record.root else { continue };
         let known = read::of_root(&*view, &PinKey::from_cid(&root))?;
-        // The claims of tenants bring their record back. Without those, the root becomes the operator's, as their other pins do.
-        let has_its_claims = record.is_for_tenants
-            && claims::read::on(&*view, &PinKey::from_cid(&root), None)?.iter().any(Claim::is_sharded);
-        let is_kept = |other: &Record| other.is_live() && (record.is_for_tenants || !other.is_for_tenants);
-        let has_seen_it_end = record.is_for_tenants
-            && (known.iter().any(|other| other.is_for_tenants) || (has_its_claims && !known.is_empty()));
+        // The claims of tenants and names bring their record back. Without those, the root becomes the operator's, as their
+        // other pins do.
+        let has_its_claims = record.is_derived
+            && claims::read::on(&*view, &PinKey::from_cid(&root), None)?.iter().any(Claim::depends_on_shards);
+        let is_kept = |other: &Record| other.is_live() && (record.is_derived || !other.is_derived);
+        let has_seen_it_end = record.is_derived
+            && (known.iter().any(|other| other.is_derived) || (has_its_claims && !known.is_empty()));
         if known.iter().any(is_kept) || has_seen_it_end {
             continue;
         }
         let mut revived = record.revived(random(), record.options.clone(), local, now);
-        revived.is_for_tenants = has_its_claims;
+        revived.is_derived = has_its_claims;
         revived.is_imported = true;
         // Another peer may still have the original, without the expiry. That one must count, and so be the later one.
         if known.is_empty() && record.options.expire_at.is_some() {

@@ -1,26 +1,24 @@
 //! Reads records, and their claims. All functions fail when the store does.
 
+mod dependents;
 mod due;
 mod listing;
-mod names;
 mod parts;
-mod tenants;
 
+pub use dependents::{has_lost_a_dependent, has_sharded_version, is_charged, strands_dependents};
 pub use due::{
     awaiting_its_shards, backlog, backlog_of, ended, lacks_claims_of_a_layout, lacks_released_claims,
     overdue, released_whole_form,
 };
 pub use listing::{is_hidden, next_shown, roots_after, shown_among};
-pub use names::{NameUse, is_published, name_claims, stranded_versions};
 pub use parts::{claiming, claims_of, former_parts, parts};
-pub use tenants::{has_lost_a_tenant, is_charged, strands_tenants};
 
 use super::{
     Record, State, Wanted,
     index::{List, id_in},
 };
 use crate::{
-    Cid, Pin, PinDepth, PinKey, UnixMillis,
+    Cid, Pin, PinDepth, PinKey, PinOptions, UnixMillis,
     claims::{self, Claim, Owner, exports::is_imported},
     pinset::removed::KEPT_FOR,
     ports::datastore::{Cursor, MAX_PAGE, Snapshot, StoreError, Tree},
@@ -83,19 +81,33 @@ pub fn current(view: &dyn Snapshot, root: &PinKey) -> Result<Option<Record>, Sto
 
 /// Reads the live record of the operator.
 pub fn of_operator(view: &dyn Snapshot, root: &PinKey) -> Result<Option<Record>, StoreError> {
-    Ok(current(view, root)?.filter(|record| !record.is_for_tenants))
+    Ok(current(view, root)?.filter(|record| !record.is_derived))
 }
 
-/// Reads the record that listings have for `root`. While it is joining, the whole pin stands for it. One for tenants stands only
+/// Reads the record that listings have for `root`. While it is joining, the whole pin stands for it. A derived one stands only
 /// for the pin of the root block.
 pub fn shown(view: &dyn Snapshot, root: &PinKey) -> Result<Option<Record>, StoreError> {
     let record = current(view, root)?.filter(|record| record.state != State::Joining);
-    let Some(of_tenants) = record.as_ref().filter(|record| record.is_for_tenants) else { return Ok(record) };
+    let Some(derived) = record.as_ref().filter(|record| record.is_derived) else { return Ok(record) };
     let is_other_pin =
-        |claim: &Claim| claim.is_live() && !claim.is_sharded() && claim.owner != of_tenants.owner();
+        |claim: &Claim| claim.is_live() && !claim.depends_on_shards() && claim.owner != derived.owner();
     let has_other_pin = claims::read::on(view, root, None)?.iter().any(is_other_pin)
         || claims::read::own_pin(view, root, &Owner::Operator)?.is_some();
     Ok(record.filter(|_| !has_other_pin))
+}
+
+/// Like [`shown`], with the options that all its owners add up to, as a derived pin has them. It is not to be stored.
+pub fn listed(view: &dyn Snapshot, root: &PinKey) -> Result<Option<Record>, StoreError> {
+    let Some(record) = shown(view, root)? else { return Ok(None) };
+    let mut owners = claims::read::on(view, root, None)?;
+    let replication = Wanted::of(&record, &owners).factors;
+    owners.retain(|claim| claim.depends_on_shards() || claim.is_operators_version());
+    let own = record.to_pin().filter(|_| !record.is_derived);
+    owners.extend(own.map(|pin| Claim::new(Owner::Operator, pin)));
+    let Some(sum) = claims::derive(&owners, UnixMillis(0)) else { return Ok(Some(record)) };
+    let PinOptions { name, metadata, expire_at, .. } = sum.options;
+    let options = PinOptions { name, metadata, expire_at, replication, ..record.options.clone() };
+    Ok(Some(Record { options, ..record }))
 }
 
 /// Reads what `record` must keep.
@@ -108,13 +120,13 @@ pub fn wanted(view: &dyn Snapshot, record: &Record) -> Result<Wanted, StoreError
 /// Reads a pin of the operator that `record` would weaken, although its wish was made without knowledge of that pin: on a peer
 /// that was behind.
 pub fn weakened_unawares(view: &dyn Snapshot, record: &Record) -> Result<Option<Pin>, StoreError> {
-    let Some(own) = record.to_pin().filter(|_| !record.is_for_tenants) else { return Ok(None) };
+    let Some(own) = record.to_pin().filter(|_| !record.is_derived) else { return Ok(None) };
     let knew_of_none = record.first_pinned.is_none();
     let whole = claims::read::own_pin(view, &own.key(), &Owner::Operator)?.map(|(pin, _)| pin);
     let whole =
         whole.filter(|pin| knew_of_none || (record.intent.has_ended_whole_pin() && !is_imported(pin)));
     let mut older = of_root(view, &own.key())?;
-    older.retain(|other| other.is_live() && !other.is_for_tenants && record.is_later_than(other));
+    older.retain(|other| other.is_live() && !other.is_derived && record.is_later_than(other));
     older.retain(|other| knew_of_none || other.intent.edited() > record.intent.edited());
     let others = Vec::from_iter(whole.into_iter().chain(older.iter().filter_map(Record::to_pin)));
     Ok(others.into_iter().find(|other| other.depth != PinDepth::DIRECT && other.is_weakened_by(&own)))
@@ -137,15 +149,25 @@ pub fn earlier_versions(view: &dyn Snapshot, record: &Record) -> Result<Vec<Cid>
     Ok(earlier)
 }
 
-/// Reads the record that `pin restore` would bring back.
+/// Reads the record that `pin restore` would bring back: the operator's own, or else the one of a version that has ended.
 pub fn restorable(view: &dyn Snapshot, root: &PinKey, now: UnixMillis) -> Result<Option<Record>, StoreError> {
     let mut records = of_root(view, root)?;
-    records.retain(|record| !record.is_for_tenants);
-    if records.iter().any(Record::is_live) || claims::read::own_pin(view, root, &Owner::Operator)?.is_some() {
+    let is_pinned = records.iter().any(|record| record.is_live() && !record.is_derived);
+    if is_pinned || claims::read::own_pin(view, root, &Owner::Operator)?.is_some() {
         return Ok(None);
     }
-    let now = crate::clocks::expiry_time(view, now)?;
-    let is_recent =
-        |it: &Record| it.state == State::Removed && it.layout.is_some() && now.since(it.changed) < KEPT_FOR;
-    Ok(records.into_iter().find(is_recent))
+    let time = crate::clocks::expiry_time(view, now)?;
+    let is_recent = |record: &Record| record.state == State::Removed && time.since(record.changed) < KEPT_FOR;
+    records.retain(|record| record.layout.is_some() && (record.is_live() || is_recent(record)));
+    let Some(record) = records.into_iter().next() else { return Ok(None) };
+    if !record.is_derived {
+        return Ok(Some(record));
+    }
+    let lost = claims::ended::find(view, root, &Owner::Operator, now)?;
+    let Some(version) = lost.map(|lost| lost.claim).filter(Claim::is_sharded_version) else {
+        return Ok(None);
+    };
+    let PinOptions { name, metadata, .. } = version.pin.options;
+    let options = PinOptions { name, metadata, ..record.options.clone() };
+    Ok(Some(Record { options, ..record }))
 }

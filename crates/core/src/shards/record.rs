@@ -71,8 +71,8 @@ pub struct Record {
     pub root: Option<Cid>,
     /// When it was made.
     pub created: UnixMillis,
-    /// Whether it only serves the [claims of tenants](crate::claims::Claim::is_sharded), and is no pin of the operator.
-    pub is_for_tenants: bool,
+    /// Whether it is no pin of the operator, and only serves [tenants and names](crate::claims::Claim::depends_on_shards).
+    pub is_derived: bool,
     /// What users want. All fields below it are the job's.
     pub intent: Intent,
     /// Those of the last wish, or of the upload.
@@ -102,7 +102,7 @@ impl Record {
             id: id.max(1),
             state: State::Uploading,
             created: now,
-            is_for_tenants: false,
+            is_derived: false,
             is_imported: false,
             intent: Intent::default(),
             first_pinned: None,
@@ -219,9 +219,9 @@ impl Record {
         Owner::of_shard_record(self.id)
     }
 
-    /// Orders the records of a root. The greatest live one keeps it, and replaces the others. The operator's serve tenants too.
+    /// Orders the records of a root. The greatest live one keeps it, and replaces the others. The operator's serve tenants and names too.
     pub fn rank(&self) -> impl Ord + use<> {
-        (!self.is_for_tenants, self.created, self.id)
+        (!self.is_derived, self.created, self.id)
     }
 
     /// Returns whether it has the greater [rank](Record::rank).
@@ -250,7 +250,7 @@ impl Record {
             options: self.options.clone(),
             timestamp: Some(self.edited_at().seconds()),
             created: Some(self.pin_created()),
-            is_claimed: self.is_for_tenants,
+            is_claimed: self.is_derived,
             ..Pin::new(root)
         }
     }

@@ -26,7 +26,7 @@ impl Row for Record {
             None => row.byte(0),
         };
         let row = self.intent.write(row.bytes(&self.last_wish().encode()));
-        row.byte(self.is_for_tenants.into()).byte(self.is_imported.into()).finish()
+        row.byte(self.is_derived.into()).byte(self.is_imported.into()).finish()
     }
 
     fn decode(bytes: &[u8]) -> Option<Self> {
@@ -53,14 +53,14 @@ impl Row for Record {
             State::Splitting | State::Complete | State::Joining => Intent::of_live_row(wish.clone(), changed),
             State::Replaced | State::Removed => Intent::of_ended_row(),
         };
-        let is_for_tenants = row.byte() == Some(1);
+        let is_derived = row.byte() == Some(1);
         let is_imported = row.byte() == Some(1);
         let Wish { options, first_pinned, .. } = wish;
         (id != 0).then_some(Self {
             id,
             root,
             created,
-            is_for_tenants,
+            is_derived,
             is_imported,
             intent,
             options,

@@ -21,10 +21,8 @@ pub struct Facts {
     pub lacks_released_claims: bool,
     /// Whether a name or a tenant still relies on it, although it has ended.
     pub strands_claims: bool,
-    /// Whether a tenant has ended or converted a claim on the root since the record was made.
-    pub has_lost_a_tenant: bool,
-    /// Whether the root is the current version of a name, and so outlives its expiry.
-    pub is_published: bool,
+    /// Whether a claim that depended on it has ended or become whole since the record was made.
+    pub has_lost_a_dependent: bool,
     /// When its last claim was made, or else when the record changed.
     pub active: UnixMillis,
     /// For how long an upload that has broken off is kept.
@@ -40,7 +38,7 @@ pub enum Step {
     Abandon,
     /// Removes the root. This needs the changes of all writers.
     Expire,
-    /// Ends a record on which no tenant relies.
+    /// Ends a derived record on which no claim depends.
     Retire,
     /// Makes the claims again that a removal has ended, before a conversion goes on.
     Reclaim,
@@ -52,7 +50,7 @@ pub enum Step {
     DropWholeForm,
     /// Replaces the record once the whole pin has its copies.
     Join,
-    /// Ends its claims, and sees to the names that have relied on it.
+    /// Ends its claims, after a derived record has taken over for the tenants and names that depend on it.
     Release,
     /// Deletes the record, which can no longer be restored.
     Delete,
@@ -70,8 +68,9 @@ impl Record {
     pub fn next_step(&self, facts: &Facts) -> Option<Step> {
         if facts.backlog == Some(Backlog::Unwanted) {
             // Only the worker knows that its request has made no claim. For other peers, the claim may be yet to arrive.
-            let is_certain =
-                facts.is_worker || facts.has_lost_a_tenant || facts.now.since(facts.active) >= facts.patience;
+            let is_certain = facts.is_worker
+                || facts.has_lost_a_dependent
+                || facts.now.since(facts.active) >= facts.patience;
             return (is_certain && !facts.is_in_request).then_some(Step::Retire);
         }
         Some(match self.state {
@@ -80,9 +79,7 @@ impl Record {
             State::Uploading | State::Interrupted if facts.now.since(facts.active) >= facts.patience => {
                 Step::Abandon
             }
-            State::Splitting | State::Complete if self.is_expired_at(facts.now) && !facts.is_published => {
-                Step::Expire
-            }
+            State::Splitting | State::Complete if self.is_expired_at(facts.now) => Step::Expire,
             State::Splitting | State::Joining if facts.lacks_released_claims => Step::Reclaim,
             State::Splitting => Step::Split,
             State::Complete if facts.backlog == Some(Backlog::WholeForm) => Step::DropWholeForm,

@@ -132,15 +132,17 @@ fn what_a_peer_of_0_6_changes_stands() {
     assert_eq!(merged_rows(&[removed.encode(), without_intent(&record)]).state, State::Removed);
 }
 
+fn version(record: &Record, copies: i32, depth: PinDepth) -> Claim {
+    let mut pin = Pin { depth, ..Pin::new(record.root.unwrap()) };
+    pin.options.replication = ReplicationFactors { min: copies, max: copies };
+    Claim { source: Source::Name("site".parse().unwrap()), ..Claim::new(Owner::Operator, pin) }
+}
+
 #[test]
 fn shards_get_the_factors_of_names_except_those_on_every_peer() {
     let factors = |copies| ReplicationFactors { min: copies, max: copies };
     let record = complete().with_factors(factors(2));
-    let version = |copies, depth| {
-        let mut pin = Pin { depth, ..Pin::new(record.root.unwrap()) };
-        pin.options.replication = factors(copies);
-        Claim { source: Source::Name("site".parse().unwrap()), ..Claim::new(Owner::Operator, pin) }
-    };
+    let version = |copies, depth| version(&record, copies, depth);
     for (claim, copies, is_converted) in [
         (version(1, PinDepth::RECURSIVE), 2, true),
         (version(3, PinDepth::RECURSIVE), 3, true),
@@ -153,6 +155,21 @@ fn shards_get_the_factors_of_names_except_those_on_every_peer() {
     }
 }
 
+#[test]
+fn a_derived_record_serves_sharded_versions_and_converts_none() {
+    let factors = |copies| ReplicationFactors { min: copies, max: copies };
+    let record = Record { is_derived: true, ..complete().with_factors(factors(2)) };
+    for (claim, copies, has_dependents) in [
+        (version(&record, 1, PinDepth::DIRECT), 1, true),
+        (version(&record, -1, PinDepth::DIRECT), 2, true),
+        (version(&record, 3, PinDepth::RECURSIVE), 2, false),
+    ] {
+        let wanted = Wanted::of(&record, &[claim]);
+        assert_eq!((wanted.factors, wanted.has_dependents), (factors(copies), has_dependents));
+        assert_eq!(wanted.versions_to_convert, []);
+    }
+}
+
 fn at_rest(record: &Record) -> Facts {
     Facts {
         now: record.changed,
@@ -160,10 +177,9 @@ fn at_rest(record: &Record) -> Facts {
         is_in_request: false,
         backlog: None,
         has_claims: true,
-        has_lost_a_tenant: false,
+        has_lost_a_dependent: false,
         lacks_released_claims: false,
         strands_claims: false,
-        is_published: false,
         active: record.changed,
         patience: DAY,
     }
@@ -187,7 +203,11 @@ fn each_state_has_its_next_step() {
         (State::Complete, behind(Backlog::WholeForm), Some(Step::DropWholeForm)),
         (State::Splitting, Facts { lacks_released_claims: true, ..facts }, Some(Step::Reclaim)),
         (State::Complete, behind(Backlog::Unwanted), None),
-        (State::Complete, Facts { has_lost_a_tenant: true, ..behind(Backlog::Unwanted) }, Some(Step::Retire)),
+        (
+            State::Complete,
+            Facts { has_lost_a_dependent: true, ..behind(Backlog::Unwanted) },
+            Some(Step::Retire),
+        ),
         (State::Splitting, Facts { is_worker: true, is_in_request: true, ..behind(Backlog::Unwanted) }, None),
         (State::Abandoned, facts, Some(Step::Release)),
         (State::Removed, later(KEPT_FOR), Some(Step::Release)),
@@ -197,13 +217,4 @@ fn each_state_has_its_next_step() {
     ] {
         assert_eq!(Record { state, ..record.clone() }.next_step(&facts), step, "{state:?} {facts:?}");
     }
-}
-
-#[test]
-fn a_published_root_is_split_although_it_has_expired() {
-    let mut record = Record { state: State::Splitting, ..complete() };
-    record.options.expire_at = Some(record.changed.seconds());
-    let facts = Facts { now: record.changed.plus(DAY), ..at_rest(&record) };
-    assert_eq!(record.next_step(&facts), Some(Step::Expire));
-    assert_eq!(record.next_step(&Facts { is_published: true, ..facts }), Some(Step::Split));
 }

@@ -42,7 +42,7 @@ impl NameService {
             holders = self.claims.holders_for_successor(&current.cid).await?;
         }
         let is_sharded = name.owner.is_operator() && self.is_sharded(PinKey::from_cid(&cid)).await?;
-        // The record keeps the content, and cannot be removed while this version is current.
+        // A record keeps the content for as long as this claim lives.
         let depth = if is_sharded { PinDepth::DIRECT } else { PinDepth::RECURSIVE };
         let mut pin = Pin { options: self.pin_options(name)?, allocations: holders, depth, ..Pin::new(cid) };
         let is_new = !name.claims().contains(&id);
@@ -82,7 +82,9 @@ impl NameService {
         if !self.roster.rows().has::<UsesShards>(&()) {
             return Ok(false);
         }
-        match self.pinset.view(move |view| shards::read::of_operator(view, &root)).await? {
+        match self.pinset.view(move |view| shards::read::current(view, &root)).await? {
+            // A tenant must not be able to hold up a publication.
+            Some(record) if record.layout.is_none() && record.is_derived => Ok(false),
             Some(record) if record.layout.is_none() => impossible(
                 "publish the version",
                 "it is still being cut into shards: try again when `cluster-ctl status` shows it as pinned",

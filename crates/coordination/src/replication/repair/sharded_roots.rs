@@ -188,7 +188,7 @@ impl RepairService {
                 }
             }
             let factors = self.sharding.wanted(record).await?.factors;
-            let has_arrived = record.layout.is_some() || !record.is_for_tenants;
+            let has_arrived = record.layout.is_some() || !record.is_derived;
             let weakest =
                 has_arrived.then(|| judge_root(&record.with_factors(factors), &parts, living, &mut judged));
             let mut census = Census::default();
@@ -204,7 +204,7 @@ impl RepairService {
         let converted = self.sharding.wanted(record).await?.versions_to_convert;
         let claims = self.pinset.claims_on(whole.key(), None).await?;
         Ok(claims.iter().any(|claim| {
-            let is_converted = claim.is_operators_pin() && !record.is_for_tenants;
+            let is_converted = claim.is_operators_pin() && !record.is_derived;
             let is_a_form = is_converted || claim.is_sharded() || claim.owner.shard_record().is_some();
             claim.is_live() && claim.pin.depth != PinDepth::DIRECT && !is_a_form && !converted.contains(claim)
         }))

@@ -96,7 +96,7 @@ impl<B: Backend> Writer<B> {
     ) -> Result<Result<Decided, Rejection>, StoreError> {
         let has_versions = before.is_some() || self.backend.has_unsent_removal(&self.staged, key)?;
         let hidden = has_versions.then(|| self.backend.hidden_versions(&self.staged, key)).transpose()?;
-        let hidden = hidden.iter().flatten().filter_map(|value| Pin::decode(key, value).ok()).collect();
+        let hidden = hidden.unwrap_or_default();
         let author = (self.config.applied_on == AppliedOn::Local).then_some(self.config.local);
         if author.is_some() && self.after_tombstones.is_none() {
             self.after_tombstones = Some(stored::after_tombstones(self.staged.committed(), &Claims::SPEC)?);

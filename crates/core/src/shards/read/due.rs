@@ -1,6 +1,6 @@
 //! Reads the records that the job has work for.
 
-use super::{by_id, indexed, of_root, parts::released_parts, strands_tenants, wanted};
+use super::{by_id, indexed, of_root, parts::released_parts, strands_dependents, wanted};
 use crate::{
     Cid, Pin, PinKey, UnixMillis,
     claims::{self, Claim, usage},
@@ -82,7 +82,7 @@ pub fn lacks_released_claims(view: &dyn Snapshot, record: &Record) -> Result<boo
     if record.layout.is_none() {
         return Ok(released_whole_form(view, record)?.is_some());
     }
-    let is_needed = record.is_live() || strands_tenants(view, record)?;
+    let is_needed = record.is_live() || strands_dependents(view, record)?;
     Ok(is_needed && lacks_claims(view, record)? && !released_parts(view, record, UnixMillis(0))?.is_empty())
 }
 

@@ -1,6 +1,6 @@
 //! Reads the roots that listings show, and finds the pins that they leave out.
 
-use super::{by_id, shown};
+use super::{by_id, listed, shown};
 use crate::{
     Cid, PinKey,
     claims::{self, Claim, Owner},
@@ -24,14 +24,14 @@ pub fn roots_after(order: SearchOrder, place: Option<&[u8]>) -> Cursor {
     place.into_iter().map(|place| list.entry(place, u64::MAX)).fold(cursor, Cursor::after)
 }
 
-/// Reads those of the next `limit` records that are [`shown`]. An empty page is not the end.
+/// Reads those of the next `limit` records that are [`listed`]. An empty page is not the end.
 pub fn next_shown(view: &dyn Snapshot, cursor: &mut Cursor, limit: usize) -> Result<Vec<Record>, StoreError> {
     let mut page = Vec::new();
     for (entry, _) in cursor.next_page_of(view, limit)? {
         let Some(root) = by_id(view, id_in(&entry))?.filter(Record::is_live).and_then(|it| it.root) else {
             continue;
         };
-        page.extend(shown(view, &PinKey::from_cid(&root))?.filter(|record| record.id == id_in(&entry)));
+        page.extend(listed(view, &PinKey::from_cid(&root))?.filter(|record| record.id == id_in(&entry)));
     }
     Ok(page)
 }

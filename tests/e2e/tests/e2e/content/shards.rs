@@ -4,6 +4,7 @@ mod counts;
 mod features;
 mod interrupted;
 mod life_cycle;
+mod names;
 mod resuming;
 mod space;
 mod tenants;

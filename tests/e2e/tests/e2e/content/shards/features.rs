@@ -2,9 +2,8 @@
 
 use super::{ADD, Archive};
 use crate::membership::collaborative::{open, volunteer};
-use cluster_e2e::operator::{json, script_of, tenant, until_ok};
-use cluster_testkit::{cluster::WATCHFUL, follower::NAME, peer::Holder::Node};
-use std::fs;
+use cluster_e2e::operator::{json, script_of, tenant};
+use cluster_testkit::{follower::NAME, peer::Holder::Node};
 
 #[test]
 fn an_unpin_is_undone_and_a_collected_root_is_reported() {
@@ -125,47 +124,6 @@ fn a_tenants_plain_pin_of_a_root_is_whole() {
     archive.run("ctl pin rm $ROOT");
     archive.until_pins(1);
     archive.assert_readable();
-}
-
-#[test]
-fn a_name_points_to_a_root_without_a_whole_copy() {
-    let archive = Archive::small();
-    let address = archive.run("ctl publish --replication 1 mirror /ipfs/$ROOT");
-    archive.collect();
-    let film = fs::read(archive.peer().path("archive/film")).unwrap();
-    assert!(archive.cluster.members.iter().all(|member| member.own_blocks(&archive.root).is_err()));
-    assert!(archive.peer().get(&format!("{address}/film"), &[]).unwrap().body == film);
-    assert_eq!(archive.run("ctl pin ls | cut -d ' ' -f 1"), archive.root);
-    archive.script("ctl pin rm $ROOT").fails_with("current version");
-    archive.run("ctl publish mirror archive/twin; ctl name history mirror | grep $ROOT; ctl pin rm $ROOT");
-    archive.until("ctl name history mirror | grep \"$ROOT.*WITHDRAWN\"");
-    archive.until_pins(1);
-}
-
-#[test]
-fn a_root_that_lacks_shards_is_not_published() {
-    let mut archive = Archive::empty("crdt", &[Node; 2], &WATCHFUL).added(1);
-    archive.cluster.members[1].peer.kill().unwrap();
-    archive.script("ctl publish --replication 1 mirror /ipfs/$ROOT").fails_with("shards lack copies");
-}
-
-#[test]
-fn a_root_that_is_unpinned_here_and_published_there_stays_unless_that_is_forced() {
-    let mut archive = Archive::empty("crdt", &[Node; 2], &[]).added(2);
-    let shards = archive.shards().len();
-    archive.run("ctl pin edit --rmin 1 --rmax 2 $ROOT");
-    archive.until(&format!("REST={}; ctl pin ls | grep 1--2", archive.cluster.members[1].peer.rest()));
-    archive.cluster.members[1].peer.stop().unwrap();
-    archive.run("ctl pin rm $ROOT");
-    let [first, second] = &mut archive.cluster.members[..] else { unreachable!() };
-    first.peer.stop().and_then(|()| second.peer.start()).unwrap();
-    until_ok(second, &format!("ctl publish --replication 1 mirror /ipfs/{}", archive.root));
-    first.peer.start().unwrap();
-    archive.until("ctl pin ls | grep \"$ROOT | archive | META-PIN\"; ctl health content $ROOT");
-    archive.until_pins(shards + 1);
-    archive.assert_readable();
-    archive.run("ctl pin rm --force $ROOT");
-    archive.until_pins(0);
 }
 
 #[tokio::test(flavor = "multi_thread")]

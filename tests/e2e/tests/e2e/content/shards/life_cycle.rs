@@ -6,11 +6,11 @@ use cluster_e2e::operator::until_ok;
 use cluster_testkit::peer::Holder::Node;
 
 /// A peer soon stops waiting for the other one.
-const IMPATIENT: [(&str, &str); 1] = [("CLUSTER_CATCHUPTIMEOUT", "2s")];
+pub(super) const IMPATIENT: [(&str, &str); 1] = [("CLUSTER_CATCHUPTIMEOUT", "2s")];
 
 impl Archive {
     /// Runs `first` on the first peer alone, then `second` on the second one alone, and lets them meet.
-    fn run_apart(&mut self, first: &str, second: &str) {
+    pub(super) fn run_apart(&mut self, first: &str, second: &str) {
         let root = &self.root;
         let [one, other] = &mut self.cluster.members[..] else { unreachable!() };
         until_ok(other, &format!("ctl pin ls {root}; ctl health content {root}"));
@@ -24,7 +24,7 @@ impl Archive {
 
     /// Waits until all peers list the root as the only pin, with `text`, and it is safe.
     #[track_caller]
-    fn until_listed_with(&self, text: &str) {
+    pub(super) fn until_listed_with(&self, text: &str) {
         for member in self.cluster.running() {
             let root = &self.root;
             until_ok(member, &format!("test $(ctl pin ls | wc -l) = 1; ctl pin ls | grep '{root}.*{text}'"));
@@ -32,7 +32,7 @@ impl Archive {
         }
     }
 
-    fn on_two_peers() -> Self {
+    pub(super) fn on_two_peers() -> Self {
         let archive = Self::empty("crdt", &[Node; 2], &IMPATIENT).added(2);
         archive.run("ctl pin edit --rmin 1 --rmax 2 $ROOT");
         let second = &archive.cluster.members[1];
@@ -41,7 +41,7 @@ impl Archive {
     }
 }
 
-const UNTIL_RELEASED: &str = "test $(service state export | wc -l) = 0";
+pub(super) const UNTIL_RELEASED: &str = "test $(service state export | wc -l) = 0";
 
 #[test]
 fn an_edit_beats_a_removal_that_has_not_seen_it() {
@@ -106,22 +106,6 @@ fn the_whole_form_has_no_expiry_of_its_own() {
     archive.run("ctl pin rm $ROOT");
     archive.cluster.members[1].peer.start().unwrap();
     archive.until_pins(0);
-}
-
-#[test]
-fn shards_get_the_copies_of_a_name_that_relies_on_them() {
-    let mut archive = Archive::empty("crdt", &[Node; 3], &[]);
-    archive.run("ctl publish --replication 3 site archive");
-    archive.root = archive.run("ctl pin ls | cut -d ' ' -f 1");
-    archive.run("ctl pin add --shard --shard-size 600KB --replication 1 --wait $ROOT");
-    archive.until("service state export | grep $ROOT | grep '\"max_depth\":0'");
-    archive.collect();
-    assert!(archive.cluster.members.iter().all(|member| member.own_blocks(&archive.root).is_ok()));
-    archive.until("ctl name history site | grep ' MB'");
-
-    archive.run("ctl publish --keep 1 site archive/twin");
-    archive.until("ctl status $ROOT | grep 'at least 1 cop'");
-    archive.assert_readable();
 }
 
 #[test]

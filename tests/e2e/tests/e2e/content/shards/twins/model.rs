@@ -19,6 +19,8 @@ pub(super) struct State {
     pub(super) may_be_whole: bool,
     /// Whether the pin was written since the peers last met.
     is_written: bool,
+    /// Whether a name kept it too when they last met.
+    was_published: bool,
 }
 
 impl State {
@@ -30,6 +32,7 @@ impl State {
         expiry: Expiry::Never,
         may_be_whole: false,
         is_written: false,
+        was_published: false,
     };
 
     pub(super) fn is_listed(self) -> bool {
@@ -97,6 +100,10 @@ impl State {
                 may_be_whole: self.may_be_whole || other.may_be_whole,
                 ..self
             },
+            // Of two edits of a claim, the later one replaces the other. So it is open whether the removal has seen both.
+            (true, false) | (false, true) if self.was_published && self.is_written && other.is_written => {
+                return None;
+            }
             // An edit beats a removal or an expiry that has not seen it.
             (true, false) => self,
             (false, true) => other,
@@ -117,7 +124,12 @@ impl State {
     pub(super) fn spread(self) -> Self {
         // A peer that hears of an edit and of a removal at once may remember either version for `pin restore`.
         let is_vague = self.is_written && !self.is_pinned;
-        Self { has_known_options: self.has_known_options && !is_vague, is_written: false, ..self }
+        Self {
+            has_known_options: self.has_known_options && !is_vague,
+            is_written: false,
+            was_published: self.published.is_some(),
+            ..self
+        }
     }
 
     /// Returns the state at the end of a round: its deadline has passed, and garbage was collected.

@@ -1,0 +1,57 @@
+//! Makes and ends derived records, which keep shards for tenants and names while the operator has no pin of their root.
+
+use super::{Sharding, tenants::public_options};
+use cluster_core::{
+    PinDepth, PinKey, PinOptions,
+    claims::Claim,
+    ports::cluster_api::ApiError,
+    shards::{Record, State, read},
+};
+use cluster_runtime::{now, random};
+
+impl Sharding {
+    /// Ends a derived record on which no claim depends any more. A claim that arrives later brings the root back.
+    pub(super) async fn retire(&self, record: &Record) -> Result<(), ApiError> {
+        let Some(root) = record.root.as_ref().map(PinKey::from_cid) else { return Ok(()) };
+        self.tables.sync_rows().await?;
+        if self.wanted(record).await?.has_dependents {
+            return Ok(());
+        }
+        let claims = self.pinset.claims_on(root.clone(), None).await?;
+        let is_whole = |claim: &Claim| {
+            claim.is_live() && claim.owner != record.owner() && claim.pin.depth != PinDepth::DIRECT
+        };
+        if record.layout.is_none() || !claims.iter().any(is_whole) {
+            return self.end(record, State::Removed).await;
+        }
+        // A tenant may have converted its pin, and the whole copies are made from the shards.
+        let Some((whole, _)) = self.pinset.pin_of(root).await? else { return Ok(()) };
+        let is_recursive = whole.depth != PinDepth::DIRECT;
+        if is_recursive && self.has_every_writer().await && self.can_replace_shards(&whole, record).await {
+            self.end(record, State::Replaced).await?;
+        }
+        Ok(())
+    }
+
+    /// Makes a derived record for the claims that still depend on an `ended` one.
+    pub(super) async fn keep_for_dependents(&self, ended: &Record) -> Result<(), ApiError> {
+        let own = ended.clone();
+        if !self.pinset.view(move |view| read::strands_dependents(view, &own)).await? {
+            return Ok(());
+        }
+        let factors = self.wanted(&Record { is_derived: true, ..ended.clone() }).await?.factors;
+        let options = PinOptions { replication: factors, ..public_options(&ended.options) };
+        let record = ended.revived(random(), options, self.roster.local, now());
+        let record = Record { is_derived: true, ..record };
+        self.claim_as(&record, ended).await?;
+
+        // A tenant's conversion may still rely on the whole form.
+        let Some(root) = ended.root.as_ref().map(PinKey::from_cid) else { return Ok(()) };
+        let forms = self.pinset.claims_on(root, Some(ended.owner())).await?;
+        let is_needed = |form: &Claim| form.is_live() || (ended.layout.is_none() && form.failure().is_none());
+        match forms.into_iter().find(is_needed) {
+            Some(form) => self.claim_released_form(&record, form.pin).await,
+            None => Ok(()),
+        }
+    }
+}

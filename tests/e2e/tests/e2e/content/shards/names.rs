@@ -1,0 +1,154 @@
+//! A name keeps a sharded version as it keeps a whole one (reference/shards.md#names).
+
+use super::{
+    ADD, Archive,
+    life_cycle::{IMPATIENT, UNTIL_RELEASED},
+};
+use cluster_e2e::operator::{script_of, tenant, until_ok};
+use cluster_testkit::{cluster::WATCHFUL, peer::Holder::Node};
+use std::fs;
+
+const PUBLISH: &str = "ctl publish --replication 1 mirror /ipfs/$ROOT";
+
+#[test]
+fn a_name_points_to_a_root_without_a_whole_copy() {
+    let archive = Archive::small();
+    let address = archive.run(PUBLISH);
+    archive.collect();
+    let film = fs::read(archive.peer().path("archive/film")).unwrap();
+    assert!(archive.cluster.members.iter().all(|member| member.own_blocks(&archive.root).is_err()));
+    assert!(archive.peer().get(&format!("{address}/film"), &[]).unwrap().body == film);
+    assert_eq!(archive.run("ctl pin ls | cut -d ' ' -f 1"), archive.root);
+}
+
+fn a_version_outlives_the_operators_pin(consensus: &'static str) {
+    let archive = Archive::empty(consensus, &[Node; 2], &[]).added(1);
+    let shards = archive.shards().len();
+    archive.run(&format!("{PUBLISH}; ctl pin rm $ROOT"));
+    archive.assert_readable();
+    archive.until_listed_with("mirror | META-PIN");
+    archive.run("ctl pin ls --removed | grep \"$ROOT | archive\"");
+    archive.script("ctl pin rm $ROOT").fails_with("mirror");
+
+    archive.run("ctl publish mirror archive/twin; ctl name rollback mirror");
+    archive.until_pins(shards + 2);
+    archive.assert_readable();
+
+    archive.run("ctl pin edit --name own $ROOT");
+    archive.until("ctl pin ls $ROOT | grep 'own | META-PIN | Repl. Factor: 1--1'; ctl health content");
+    archive.run("ctl pin edit --no-status --expire-in 2s $ROOT");
+    archive.until("ctl pin ls $ROOT | grep 'mirror | META-PIN'");
+    archive.assert_readable();
+
+    archive.run("ctl name rm --force mirror");
+    archive.until_pins(0);
+}
+
+#[test]
+fn a_version_outlives_the_operators_pin_with_the_crdt() {
+    a_version_outlives_the_operators_pin("crdt");
+}
+
+#[test]
+fn a_version_outlives_the_operators_pin_with_raft() {
+    a_version_outlives_the_operators_pin("raft");
+}
+
+#[test]
+fn a_version_that_only_its_name_had_is_restored_with_its_shards() {
+    let archive = Archive::empty("crdt", &[Node; 2], &[]);
+    let token = tenant(archive.peer(), "acme", "--replication 1");
+    let as_tenant = |text: &str| script_of(archive.peer(), &token, text).ok();
+    let root = as_tenant(ADD);
+    archive.run(&format!("ROOT={root}; {PUBLISH}"));
+    as_tenant(&format!("ctl pin rm {root}"));
+    let archive = Archive { root, ..archive };
+
+    archive.run("ctl name rm --force mirror");
+    archive.until_pins(0);
+    archive.run("ctl pin restore $ROOT");
+    archive.until_listed_with("mirror | META-PIN");
+    archive.assert_readable();
+}
+
+#[test]
+fn a_version_becomes_whole_with_its_root() {
+    let archive = Archive::small();
+    archive.run(&format!("{PUBLISH}; ctl pin add --shard=false $ROOT"));
+    archive.until_pins(1);
+    archive.run("ctl pin rm $ROOT");
+    archive.until_listed_with("mirror | PIN");
+    archive.assert_readable();
+}
+
+#[test]
+fn shards_get_the_copies_of_a_name_that_relies_on_them() {
+    let mut archive = Archive::empty("crdt", &[Node; 3], &[]);
+    archive.run("ctl publish --replication 3 site archive");
+    archive.root = archive.run("ctl pin ls | cut -d ' ' -f 1");
+    archive.run("ctl pin add --shard --shard-size 600KB --replication 1 --wait $ROOT");
+    archive.until("service state export | grep $ROOT | grep '\"max_depth\":0'");
+    archive.collect();
+    assert!(archive.cluster.members.iter().all(|member| member.own_blocks(&archive.root).is_ok()));
+    archive.until("ctl name history site | grep ' MB'; ctl pin ls | grep 3--3");
+
+    archive.run("ctl publish --keep 1 site archive/twin");
+    archive.until("ctl status $ROOT | grep 'at least 1 cop'");
+    archive.assert_readable();
+}
+
+#[test]
+fn a_root_that_lacks_shards_is_not_published() {
+    let mut archive = Archive::empty("crdt", &[Node; 2], &WATCHFUL).added(1);
+    archive.cluster.members[1].peer.kill().unwrap();
+    archive.script(PUBLISH).fails_with("shards lack copies");
+}
+
+#[test]
+fn a_root_that_is_unpinned_here_and_published_there_stays_unless_that_is_forced() {
+    let mut archive = Archive::on_two_peers();
+    let shards = archive.shards().len();
+    archive.run_apart(&format!("ctl pin rm $ROOT\n{UNTIL_RELEASED}"), PUBLISH);
+    archive.until_listed_with("mirror | META-PIN");
+    archive.until_pins(shards + 1);
+    archive.assert_readable();
+    archive.run("ctl pin rm --force $ROOT");
+    archive.until_pins(0);
+}
+
+/// A whole pin that a name keeps too.
+fn published_whole() -> Archive {
+    let mut archive = Archive::empty("crdt", &[Node; 2], &IMPATIENT);
+    archive.root = archive.run("ctl add -Qr --rmin 1 --rmax 2 --name archive --wait archive");
+    archive.run(PUBLISH);
+    until_ok(&archive.cluster.members[1], "ctl name ls | grep mirror");
+    archive
+}
+
+const EDIT: &str = "ctl pin edit --no-status --name kept $ROOT";
+const UNPIN: &str = "ctl pin rm --no-status $ROOT";
+
+/// The pause lets the peer turn the operator's claim into a plain pin.
+const REMOVE_NAME: &str = "ctl name rm --force mirror\nsleep 4";
+
+#[test]
+fn an_edit_of_a_published_whole_pin_beats_a_later_unpin_that_has_not_seen_it() {
+    let mut archive = published_whole();
+    archive.run_apart(EDIT, &format!("{UNPIN}\n{REMOVE_NAME}"));
+    archive.until_listed_with("kept | PIN");
+    archive.assert_readable();
+}
+
+#[test]
+fn the_end_of_a_name_undoes_no_edit_that_it_has_not_seen() {
+    let mut archive = published_whole();
+    archive.run_apart(EDIT, REMOVE_NAME);
+    archive.until_listed_with("kept | PIN");
+}
+
+#[test]
+fn the_end_of_a_name_undoes_no_unpin_that_it_has_not_seen() {
+    let mut archive = published_whole();
+    archive.run_apart(UNPIN, REMOVE_NAME);
+    archive.until_pins(0);
+}
