@@ -131,6 +131,9 @@ test("the operator finds pins by their owners, and unpins one with a takedown", 
       await page.getByLabel("Search").fill(search);
       await expect(names).toHaveText([found]);
     }
+    // Otherwise the result of the last search would pass for that of the next.
+    await page.getByLabel("Search").clear();
+    await expect(names).toHaveCount(3);
   }
   await link(page, "Tenants").click();
   await expect(title(page)).toHaveText("Tenants");

@@ -26,6 +26,8 @@ test("a new pin appears by itself, and is edited, unpinned and brought back", as
   await button(page, "Unpin").click();
   await expect(page.getByText("This CID is not pinned")).toBeVisible();
   await button(page, "Undo").click();
+  // The title alone proves nothing: it keeps the name until the status, too, has been read again.
+  await expect(page.getByRole("status")).toContainText("Undone");
   await expect(title(page)).toHaveText("report");
   expect(await peer.call("GET", `allocations/${cid}`)).toEqual([edited]);
   await expect(row(page, "restore")).toBeVisible();
@@ -117,6 +119,26 @@ test("pages and searches a large pinset with bounded requests", async ({ page, p
   await page.getByLabel("Search").fill(HOSTILE);
   await expect(page.getByText("No pin matches")).toBeVisible();
   expect(lists.filter((url) => !/[?&](limit|cids)=/.test(url))).toEqual([]);
+});
+
+test("a key that is pressed just as the search begins is kept, and a link resets the search", async ({
+  page,
+  peer,
+}) => {
+  await signIn(page, peer, "pins");
+  const search = page.getByLabel("Search");
+  await search.evaluate((/** @type {HTMLInputElement} */ field) => {
+    function pressKey() {
+      field.value += "t";
+      field.dispatchEvent(new Event("input"));
+    }
+    addEventListener("hashchange", pressKey, { once: true });
+  });
+  await search.fill("repor");
+  await expect(page).toHaveURL(/search=report$/);
+  await expect(search).toHaveValue("report");
+  await link(page, "Pins").click();
+  await expect(search).toHaveValue("");
 });
 
 test("a sharded root is one pin, and its page shows where the shards lie", async ({ page, cluster }) => {

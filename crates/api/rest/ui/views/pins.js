@@ -26,7 +26,7 @@ import { ownerLine } from "../parts/cluster.js";
 import { rowActions } from "../parts/file-actions.js";
 import { fileIcon, useTypes } from "../parts/file-icon.js";
 import { Action, choice, field } from "../parts/forms.js";
-import { useEffect, useLayoutEffect, useState } from "../vendor/hooks.js";
+import { useLayoutEffect, useRef, useState } from "../vendor/hooks.js";
 import { Fragment, h } from "../vendor/preact.js";
 import { NewPinButton } from "./pin-forms.js";
 import { restore } from "./removed.js";
@@ -210,14 +210,19 @@ export function Pins({ query }) {
   const [selected, setSelected] = useState(/** @type {Map<string, number>} */ (new Map()));
   /** @param {Record<string, string>} change */
   const show = (change) => location.replace(linkTo("pins", { search, filter, tenant, order, ...change }));
-  useEffect(() => setTyped((old) => (old.trim() === search ? old : search)), [search]);
+  // The field follows links and the Back button. Its own search comes back late, and would undo the keys pressed since.
+  const lastSearch = useRef(search);
+  useLayoutEffect(() => {
+    if (search !== lastSearch.current) setTyped(search);
+    lastSearch.current = search;
+  }, [search]);
   // The timer must stop as soon as the view is left. Preact cleans up after `useEffect` only once it has painted.
   useLayoutEffect(() => {
     if (typed.trim() === search) return;
-    const timer = setTimeout(
-      () => location.replace(linkTo("pins", { search: typed.trim(), filter, tenant, order })),
-      TYPING_MS,
-    );
+    const timer = setTimeout(() => {
+      lastSearch.current = typed.trim();
+      show({ search: lastSearch.current });
+    }, TYPING_MS);
     return () => clearTimeout(timer);
   }, [typed, search, filter, tenant, order]);
 
