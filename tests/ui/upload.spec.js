@@ -45,6 +45,26 @@ test("adds picked and dropped files and folders, and links to the gateway", asyn
   await expect(uploads(page)).toContainText(/1 failed.*not enough peers for so many copies: 5 more.* 1 can/);
 });
 
+test("the form for dropped files takes the focus before the user can move it", async ({ page, peer }, info) => {
+  const path = info.outputPath("a.txt");
+  writeFileSync(path, "text");
+  await signIn(page, peer, "pins");
+  await expect(page.getByText("No pins yet")).toBeVisible();
+  await page.evaluate(() => {
+    // This runs before the form is painted, so no user can be quicker.
+    function enterName() {
+      const field = /** @type {HTMLElement | null} */ (document.querySelector("dialog [name=name]"));
+      if (!field) return requestAnimationFrame(enterName);
+      document.body.dataset.firstFocus = document.activeElement?.textContent;
+      return field.focus();
+    }
+    enterName();
+  });
+  await drop(page, path);
+  await expect(page.locator("body")).toHaveAttribute("data-first-focus", "Start upload");
+  await expect(page.getByLabel("Name", { exact: true })).toBeFocused();
+});
+
 test("hidden files are left out and listed, and can be taken in", async ({ page, peer }, info) => {
   const site = info.outputPath("site");
   for (const path of [

@@ -1,7 +1,7 @@
 // Forms, and buttons that change something.
 
 import { useApp } from "../lib/context.js";
-import { useState } from "../vendor/hooks.js";
+import { useLayoutEffect, useRef, useState } from "../vendor/hooks.js";
 import { h } from "../vendor/preact.js";
 import { buttonFace, failure } from "./basics.js";
 
@@ -27,6 +27,20 @@ export function checkbox(label, name, meaning, defaultChecked = false) {
 export function choice(label, select, options) {
   const list = Object.entries(options).map(([value, text]) => h("option", { value }, text));
   return h("label", { class: "field" }, label, h("select", select, list));
+}
+
+/**
+ * Focuses the first match of `selector` in the element that gets the returned ref, as soon as that is shown.
+ * @param {string} selector
+ */
+export function useInitialFocus(selector) {
+  const ref = useRef(/** @type {HTMLDivElement | null} */ (null));
+  // `useEffect` runs after the paint, and could take the focus from a field in which the user has begun to type.
+  useLayoutEffect(() => {
+    // A dialog around the element opens later in the same render.
+    queueMicrotask(() => /** @type {HTMLElement | null} */ (ref.current?.querySelector(selector))?.focus());
+  }, [selector]);
+  return ref;
 }
 
 /**

@@ -6,9 +6,9 @@ import { quotaRefusals } from "../lib/quota.js";
 import { endpoint, findSite, siteLink } from "../lib/sites.js";
 import { isFile, rootsOf, select, send, sizeOf } from "../lib/upload.js";
 import { card, failure, foreign, hint, warning } from "../parts/basics.js";
-import { checkbox, Form, field } from "../parts/forms.js";
+import { checkbox, Form, field, useInitialFocus } from "../parts/forms.js";
 import { DropZone, Progress } from "../parts/uploading.js";
-import { useEffect, useRef, useState } from "../vendor/hooks.js";
+import { useRef, useState } from "../vendor/hooks.js";
 import { h } from "../vendor/preact.js";
 
 /** @import { Site, SiteId } from "../lib/types.js" */
@@ -57,12 +57,8 @@ function PublishForm({ id, draft: { entries, left, hasFrontPage, root, files, si
   const [share, setShare] = useState(/** @type {number | undefined} */ (undefined));
   const [existing, setExisting] = useState(/** @type {Site | undefined} */ (undefined));
   const stop = useRef(new AbortController()).current;
-  const shown = useRef(/** @type {HTMLDivElement | null} */ (null));
   // The picker that had the focus is gone.
-  useEffect(
-    () => /** @type {HTMLElement | null} */ (shown.current?.querySelector("input, [type=submit]"))?.focus(),
-    [],
-  );
+  const shown = useInitialFocus("input, [type=submit]");
   const sending = share !== undefined;
   // A new version may take the place of an old one, so only the peer can judge the number of pins.
   const [refusal] = sending ? [] : quotaRefusals(account.data && { ...account.data, max_pins: null }, [{ size }]);

@@ -8,9 +8,9 @@ import { enqueue, pendingJobs } from "../lib/upload-queue.js";
 import { failure, foreign, heading, hint, icon, warning } from "../parts/basics.js";
 import { Dialog } from "../parts/dialog.js";
 import { fileIcon } from "../parts/file-icon.js";
-import { checkbox, Form, field } from "../parts/forms.js";
+import { checkbox, Form, field, useInitialFocus } from "../parts/forms.js";
 import { DropZone } from "../parts/uploading.js";
-import { useEffect, useMemo, useRef, useState } from "../vendor/hooks.js";
+import { useEffect, useMemo, useState } from "../vendor/hooks.js";
 import { Fragment, h } from "../vendor/preact.js";
 import { editFrom, NewPinButton, OptionFields, optionsFrom } from "./pin-forms.js";
 
@@ -82,9 +82,8 @@ function UploadForm({ picked, close }) {
   const [wraps, setWraps] = useState(false);
   const { entries, hidden, left } = useMemo(() => select(picked, taken), [picked, taken]);
   const separate = useMemo(() => itemsOf(picked, taken), [picked, taken]);
-  const form = useRef(/** @type {HTMLDivElement | null} */ (null));
   // The picker that had the focus is gone.
-  useEffect(() => /** @type {HTMLElement | null} */ (form.current?.querySelector("[type=submit]"))?.focus(), []);
+  const form = useInitialFocus("[type=submit]");
 
   // A folder cannot have two entries of one name.
   const canWrap = separate.length > 1 && rootsOf(entries).length === separate.length;
