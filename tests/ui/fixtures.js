@@ -33,6 +33,12 @@ export const test = base.extend({
       const isLocal = ["127.0.0.1", REMOTE].includes(url.hostname) || url.protocol === "blob:";
       if (!isLocal || url.pathname === "/ui/x") faults.push(`a request for ${url}`);
     });
+    // Without one of its modules the page stays blank, and a test would only report what it has waited for.
+    page.on("requestfailed", (request) => {
+      const cause = request.failure()?.errorText;
+      if (request.resourceType() === "script" && cause !== "net::ERR_ABORTED")
+        faults.push(`${cause}: ${request.url()}`);
+    });
     await use(page);
     expect(faults).toEqual([]);
   },
