@@ -11,6 +11,7 @@ use crate::{
     cargo::{self, ROOT, WITHOUT_LTO, cargo, cargo_all_tiers, run_tool},
     fuzz, process,
 };
+use needs::Need;
 use programs::TestProgram;
 use report::Report;
 use std::{
@@ -68,16 +69,25 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
     }
     run_tests(options, &mut report)?;
     if options.includes(Tier::E2e) && options.matches("playwright") {
-        let mut npm = Command::new("npm");
-        npm.arg("test")
-            .current_dir(Path::new(ROOT).join("tests/ui"))
-            .env("SUITE_BIN_DIR", cargo::target()?.join("debug"));
-        report.step("playwright", &["node", "browser"], || process::run(&mut npm))?;
+        report.step("playwright", &["node", "browser"], run_playwright)?;
     }
     if options.includes(Tier::Soak) {
         run_soak_tools(options, &mut report)?;
     }
     report.finish(options.gate)
+}
+
+/// Chromium drops its requests when any address of the machine changes, as when the network of another test goes away. So it gets
+/// a network of its own where that is possible.
+fn run_playwright() -> Result<()> {
+    let can_isolate = Need::all_named(&["namespaces"])?.iter().all(|need| need.is_met());
+    let script = if can_isolate { "unshare -rn sh -c 'ip link set lo up && npm test'" } else { "npm test" };
+    process::run(
+        Command::new("sh")
+            .args(["-c", script])
+            .current_dir(Path::new(ROOT).join("tests/ui"))
+            .env("SUITE_BIN_DIR", cargo::target()?.join("debug")),
+    )
 }
 
 /// Runs the `#[test]` functions of the tiers e2e and interop in one pool, and then those of soak.
