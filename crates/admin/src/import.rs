@@ -71,7 +71,7 @@ fn import(
     let mut sorter = Sorter::new(old.path.clone());
     let total = pin_reader::read(input, prepared, options, |row| sorter.add(row).map_err(sort_failed))?;
     drop(progress);
-    let progress = Progress::of_pins_to_store("importing", total);
+    let progress = Progress::of_lines("importing", total);
     let tables = [tables_of(old.store.as_deref()), Change::from(rows.unwrap_or_default())];
     let mut given = HashMap::<_, Vec<_>>::new();
     tables[1]
@@ -122,7 +122,12 @@ fn import(
     // `finish` also closes the new store, which flushes any unsynced commits to disk.
     cleanup::finish(prepared, building, is_unreadable)?;
     expiring.report();
-    tracing::info!(target: "service", pins = count, "state imported");
+    match records.len() {
+        0 => tracing::info!(target: "service", pins = count, "state imported"),
+        sharded_roots => {
+            tracing::info!(target: "service", whole_pins_and_shards = count, sharded_roots, "state imported");
+        }
+    }
     Ok(())
 }
 

@@ -14,7 +14,8 @@ const BYTES: &str = "{msg} {bar:24} {bytes} of {total_bytes}, {eta} left";
 const SOME_BYTES: &str = "{spinner} {msg} {bytes} ({elapsed})";
 const PINS: &str = "{msg} {bar:24} {human_pos} of {human_len} pins, {eta} left";
 const PINS_AND_SHARDS: &str = "{msg} {bar:24} {human_pos} of {human_len} whole pins and shards, {eta} left";
-const SOME_PINS: &str = "{spinner} {msg} {human_pos} pins ({elapsed})";
+const LINES: &str = "{msg} {bar:24} {human_pos} of {human_len} lines, {eta} left";
+const SOME_LINES: &str = "{spinner} {msg} {human_pos} lines ({elapsed})";
 const SOME_ROWS: &str = "{spinner} {msg} {human_pos} rows ({elapsed})";
 
 /// A progress bar on standard error, shown only on a terminal and cleared on drop.
@@ -41,12 +42,17 @@ impl Progress {
         if file.is_none() && io::stdout().is_terminal() {
             return Self { bar: ProgressBar::hidden() };
         }
-        Self::shown(doing, pins, if pins.is_some() { PINS } else { SOME_PINS })
+        Self::shown(doing, pins, if pins.is_some() { PINS } else { SOME_LINES })
     }
 
     /// Creates a progress bar for writing `pins` pins to a store.
     pub(crate) fn of_pins_to_store(doing: &'static str, pins: u64) -> Self {
         Self::shown(doing, Some(pins), PINS)
+    }
+
+    /// Creates a progress bar for the `lines` of an export, each of which may be a pin or a shard.
+    pub(crate) fn of_lines(doing: &'static str, lines: u64) -> Self {
+        Self::shown(doing, Some(lines), LINES)
     }
 
     /// Creates a progress indicator that counts the rows written, without a total.
@@ -105,7 +111,7 @@ mod tests {
 
     #[test]
     fn the_templates_are_read() {
-        for template in [BYTES, SOME_BYTES, PINS, PINS_AND_SHARDS, SOME_PINS, SOME_ROWS] {
+        for template in [BYTES, SOME_BYTES, PINS, PINS_AND_SHARDS, LINES, SOME_LINES, SOME_ROWS] {
             ProgressStyle::with_template(template).unwrap();
         }
     }
