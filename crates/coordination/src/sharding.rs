@@ -119,7 +119,7 @@ impl Sharding {
         if self.is_used() { self.pinset.view(read::all).await } else { Ok(Vec::new()) }
     }
 
-    async fn current(&self, root: PinKey) -> Result<Option<Record>, ApiError> {
+    pub(crate) async fn current(&self, root: PinKey) -> Result<Option<Record>, ApiError> {
         self.pinset.view(move |view| read::current(view, &root)).await
     }
 

@@ -5,7 +5,7 @@ use crate::status::PinCall;
 use cluster_core::{
     Cid, PeerId, PinKey, TrackerStatus,
     ports::cluster_api::{ApiError, GlobalPinStatus, PinStatusOnPeer, Scope, ShardCounts},
-    shards::{Record, State},
+    shards::{Record, State, read},
 };
 use futures_util::TryStreamExt;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
@@ -66,7 +66,9 @@ impl Sharding {
         scope: Scope,
         most_holders: usize,
     ) -> Result<GlobalPinStatus, ApiError> {
-        let (mut pin, parts) = (record.to_pin().ok_or(ApiError::NotPinned)?, self.parts(record).await?);
+        let mut pin = record.to_pin().ok_or(ApiError::NotPinned)?;
+        let own = record.clone();
+        let parts = self.pinset.view(move |view| read::judged_parts(view, &own)).await?;
         let mut counts = ShardCounts {
             is_splitting: record.state == State::Splitting,
             total: record.layout.map_or(0, |layout| layout.parts).max(parts.len() as u64),

@@ -11,7 +11,7 @@ pub use due::{
     overdue, released_whole_form,
 };
 pub use listing::{is_hidden, next_shown, roots_after, shown_among};
-pub use parts::{claiming, claims_of, former_parts, parts};
+pub use parts::{claiming, claims_of, former_parts, judged_parts, parts};
 
 use super::{
     Record, State, Wanted,

@@ -10,8 +10,8 @@ use cluster_core::{
     byte_size::ByteSize,
     pinset::holder_sets::HolderSet,
     planner::Census,
-    ports::{cluster_api::ApiError, repair_api::Problem},
-    shards::{Part, Record, State},
+    ports::{cluster_api::ApiError, datastore::Snapshot, repair_api::Problem},
+    shards::{Part, Record, State, read},
 };
 use futures_util::TryStreamExt;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -136,15 +136,19 @@ fn count(census: &mut Census, weakest: Option<Copies>) {
 
 impl RepairService {
     pub(super) async fn judge_sharded(&self, living: &Living) -> Result<ShardedRoots, ApiError> {
-        let records = self.sharding.records().await?;
-        let shown = shown_roots(&records);
-        let mut claimed = Vec::new();
-        for record in &records {
-            claimed.push((
-                record,
-                self.sharding.parts(&Record { state: State::Complete, ..record.clone() }).await?,
-            ));
+        if !self.sharding.is_used() {
+            return Ok(ShardedRoots::default());
         }
+        // From one snapshot, or a record that ends meanwhile would seem to lack its shards.
+        let read_all = |view: &dyn Snapshot| {
+            let records = read::all(view)?;
+            let parts: Result<Vec<_>, _> =
+                records.iter().map(|record| read::judged_parts(view, record)).collect();
+            Ok((records, parts?))
+        };
+        let (records, parts) = self.pinset.view(read_all).await?;
+        let shown = shown_roots(&records);
+        let claimed = Vec::from_iter(records.iter().zip(parts));
         let mut judged =
             ShardedRoots { parts: self.survey_parts(&claimed, living).await?, ..ShardedRoots::default() };
         for (record, parts) in claimed {
@@ -156,6 +160,12 @@ impl RepairService {
                 ));
                 continue;
             };
+            let lacks_a_pin =
+                parts.iter().any(|part| !judged.parts.contains_key(&PinKey::from_cid(&part.cid)));
+            // It may have been unpinned during the survey.
+            if lacks_a_pin && self.sharding.current(pin.key()).await?.is_none() {
+                continue;
+            }
             let whole = self.pinset.pins_of(vec![pin.key()]).await?.pop().map(|(whole, _)| whole);
             let is_joining = record.state == State::Joining && record.layout.is_some();
             if !is_joining && shown.get(&pin.key()).is_none_or(|it| it.id != record.id) {

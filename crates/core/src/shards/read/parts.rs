@@ -32,6 +32,17 @@ pub fn parts(view: &dyn Snapshot, record: &Record) -> Result<Vec<Part>, StoreErr
     Ok(parts)
 }
 
+/// Reads the parts by whose copies `record` is judged. It may still be claiming those of an earlier record, which has pinned them.
+pub fn judged_parts(view: &dyn Snapshot, record: &Record) -> Result<Vec<Part>, StoreError> {
+    let mut parts = claims_of(view, record, Part::of)?;
+    if record.is_live() && record.layout.is_some_and(|layout| (parts.len() as u64) < layout.parts) {
+        parts.extend(former_parts(view, record)?);
+        parts.sort_by_key(|part| part.cid);
+        parts.dedup_by_key(|part| part.cid);
+    }
+    Ok(parts)
+}
+
 /// Reads the parts whose claims have ended `since` then.
 pub(super) fn released_parts(
     view: &dyn Snapshot,
