@@ -152,7 +152,10 @@ impl PinsWithRoots {
         let (sharding, key) = (&self.sharding, request.pin.key());
         sharding.catch_up().await?;
         let current = sharding.current(key.clone()).await?.filter(|record| !record.is_derived);
-        let shown = current.clone().filter(|record| record.state != State::Joining);
+        let mut before = sharding.own_pin(key.clone()).await?;
+        // A conversion that has broken off before it made the whole pin has changed no form.
+        let shown = current.clone().filter(|record| record.state != State::Joining || before.is_none());
+        before = before.or_else(|| shown.as_ref().and_then(|record| Some((record.to_pin()?, record.etag()))));
         let base = match request.pin.options.pin_update.filter(|from| *from != request.pin.cid) {
             Some(from) => sharding.operators_root(PinKey::from_cid(&from)).await?,
             None => None,
@@ -170,7 +173,6 @@ impl PinsWithRoots {
                 None => self.whole.pin(request).await,
             };
         }
-        let before = sharding.own_pin(key.clone()).await?;
         let mut etag = before.as_ref().map(|(_, etag)| *etag);
         if let Some(record) = of_name {
             // Shards are for content that fits on no peer, so a mere default must not put all of it on each.
@@ -222,8 +224,13 @@ impl PinsWithRoots {
             request.pin.allocations = sharding.holders_for_whole(&record, &request.pin.options).await?;
         }
         // First, or the job might take the whole pin for the one that the shards replace.
-        sharding.edit(&record, Form::Whole, request.pin.options.clone()).await?;
-        self.whole.pin(request).await
+        let joining = sharding.edit(&record, Form::Whole, request.pin.options.clone()).await?;
+        let pinned = self.whole.pin(request).await;
+        // Otherwise no listing would have the root until the job gives the conversion up.
+        if matches!(pinned, Err(ApiError::Submit(SubmitError::Rejected(_)))) {
+            unless_outdated(sharding.edit(&joining, Form::Shards, record.options).await)?;
+        }
+        pinned
     }
 }
 

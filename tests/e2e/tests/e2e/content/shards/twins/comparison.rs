@@ -58,12 +58,14 @@ fn hours_until_expiry(pin: &Pin) -> Option<i64> {
 }
 
 /// Leaves out the type, the holders and the times, which may differ.
-fn options_of(pin: &Pin) -> String {
+fn options_of(pin: &Pin, content: &Content) -> String {
     let options = &pin.options;
+    // A pin that only a name keeps is called like that.
+    let name = options.name.replace(&content.site, "$SITE");
     let expiry = hours_until_expiry(pin).map_or("never".to_owned(), |hours| format!("in {hours}h"));
     format!(
-        "name '{}', factors {}..{}, expires {expiry}",
-        options.name, options.replication_factor_min, options.replication_factor_max
+        "name '{name}', factors {}..{}, expires {expiry}",
+        options.replication_factor_min, options.replication_factor_max
     )
 }
 
@@ -84,7 +86,7 @@ impl Sight {
     fn of(content: &Content, peers: &Peers, listings: &[Listing]) -> Result<Self> {
         let mut sight = Self { copies: copies_of(content, peers)?, ..Self::default() };
         for (member, listing) in peers.all().iter().zip(listings) {
-            let entries = Vec::from_iter(listing.entries(&content.cid).map(options_of));
+            let entries = Vec::from_iter(listing.entries(&content.cid).map(|pin| options_of(pin, content)));
             sight.entries.push(entries.len());
             sight.options.push(entries.join("; "));
             sight.is_restorable.push(listing.removed.iter().any(|it| it.pin.cid.as_str() == content.cid));
@@ -122,6 +124,17 @@ fn verdict_of(content: &Content, member: &TestPeer) -> Result<&'static str> {
 fn is_readable(content: &Content, member: &TestPeer) -> bool {
     let answer = member.get(&format!("/ipfs/{}", content.cid), &[]);
     answer.is_ok_and(|answer| answer.status == 200 && answer.body == content.bytes)
+}
+
+/// Returns what a user would look at to find out why a twin differs.
+fn describe(content: &Content, member: &TestPeer) -> String {
+    let commands: [&[&str]; 4] =
+        [&["pin", "ls"], &["pin", "ls", "--shards"], &["status"], &["health", "content"]];
+    let run = |command: &&[&str]| {
+        let output = member.ctl_output(&[command, &[content.cid.as_str()][..]].concat()).ok()?;
+        Some(String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
+    };
+    commands.iter().filter_map(run).collect()
 }
 
 /// The lines of a report on one pair.
@@ -202,7 +215,10 @@ pub(super) fn compare_at_rest(peers: &Peers, pairs: &mut [Pair<'_>]) {
         }
         if is_last_look {
             assert!(pinset.is_some() || !unequal.is_empty(), "the peers do not agree on the pinset");
-            unequal.into_iter().for_each(|(place, lines)| pairs[place].end = Some(End::Failed(lines)));
+            for (place, lines) in unequal {
+                let details = describe(&pairs[place].sharded, &peers.all()[0]);
+                pairs[place].end = Some(End::Failed(lines + &details));
+            }
             return;
         }
         if !unequal.is_empty() {

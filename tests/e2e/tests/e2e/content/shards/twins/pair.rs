@@ -30,7 +30,7 @@ pub(super) struct Content {
     pub(super) bytes: Vec<u8>,
     pub(super) block_cids: Vec<String>,
     file: String,
-    site: String,
+    pub(super) site: String,
 }
 
 impl Content {
@@ -84,6 +84,9 @@ impl Content {
         let mut outcome = Ok(());
         holds_within(REFUSAL_LIMIT, || {
             outcome = self.try_once(member, action, deadline);
+            if let Err(error) = &outcome {
+                println!("{} fails at `{action}`: {error}", self.site);
+            }
             // A request can fail, as when a leader changes, and take effect all the same.
             if outcome.is_err() && !was_shown && self.shows(member, action) {
                 outcome = Ok(());
