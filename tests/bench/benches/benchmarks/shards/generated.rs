@@ -3,7 +3,7 @@
 use cluster_core::{
     Cid, PeerId, PinOptions, ReplicationFactors, UnixMillis,
     ports::datastore::Datastore,
-    shards::{Form, Layout, Part, PartKind, Record, read},
+    shards::{Form, Layout, Part, PartKind, Record, exports, read},
     tables::{Change, Rows, UsesShards, Version, Write, stored},
 };
 use cluster_datastore::MemoryStore;
@@ -116,6 +116,10 @@ impl Generated {
         for part in [shard, manifest] {
             let mut claim = part.claim(&record, Vec::new());
             claim.pin.timestamp = Some(created.seconds());
+            if part.kind == PartKind::Manifest {
+                // Otherwise the job takes the root for one of 0.6.0, and settles it again.
+                claim.pin.options.metadata = exports::label(&record);
+            }
             self.writes.push(claim.to_write());
             self.add_pin(part.cid, second);
         }
