@@ -24,6 +24,9 @@ const ANSWER_LIMIT: Duration = Duration::from_secs(5);
 /// How often the job looks for members that cannot join a pruned history.
 const LOOK_EVERY: Duration = Duration::from_secs(2);
 
+/// The longest pause between two checks whether a pruning is due. Each steps over all heads that were replaced lately.
+const CHECK_AGAIN: Duration = Duration::from_mins(1);
+
 /// The longest pause before a pruning that was held up is tried again.
 const TRY_AGAIN: Duration = Duration::from_mins(10);
 
@@ -97,16 +100,26 @@ impl HistoryPruner {
     pub async fn run(self: Arc<Self>, interval: Option<Duration>) {
         let Ok(history) = self.history() else { return };
         let (mut warned, mut tried) = (BTreeSet::new(), Instant::now());
+        let mut checked = Instant::now();
         // Peers with the same interval then rarely prune at the same time.
         let spread = 1.0 + (cluster_runtime::random() % 100) as f64 / 1000.0;
+        let interval = interval.map(|interval| interval.mul_f64(spread));
         loop {
             sleep(LOOK_EVERY).await;
             round(async {
-                let Ok(past) = history.past().await else { return };
-                if past.pruned_at.is_some() {
-                    self.warn_of_late_members(&mut warned);
+                let late = self.late_members();
+                warned.retain(|peer| late.contains(peer));
+                let wants_check = interval.is_some_and(|it| checked.elapsed() >= CHECK_AGAIN.min(it / 10));
+                if late == warned && !wants_check {
+                    return;
                 }
-                let Some(interval) = interval.map(|interval| interval.mul_f64(spread)) else { return };
+                let Ok(past) = history.past().await else { return };
+                checked = Instant::now();
+                if past.pruned_at.is_some() {
+                    late.difference(&warned).for_each(|peer| self.warn_of_late_member(*peer));
+                    warned = late;
+                }
+                let Some(interval) = interval else { return };
                 // A time in the future is from a clock that was wrong.
                 let apart = Duration::from_millis(now().0.abs_diff(past.pruned_at.unwrap_or_default().0));
                 let is_due = apart >= interval && tried.elapsed() >= interval.min(TRY_AGAIN);
@@ -121,22 +134,19 @@ impl HistoryPruner {
         }
     }
 
-    fn warn_of_late_members(&self, warned: &mut BTreeSet<PeerId>) {
-        let late = self
-            .roster
-            .running()
-            .into_iter()
-            .filter(|peer| *peer != self.roster.local && self.roster.is_foreign(peer));
-        let late = BTreeSet::from_iter(late);
-        for peer in late.difference(warned) {
-            tracing::warn!(
-                target: "crdt",
-                "{} cannot get the whole pinset: it runs Go IPFS Cluster or an earlier release, and the history that it \
-                 would replay was pruned. Upgrade it",
-                self.describe(*peer)
-            );
-        }
-        *warned = late;
+    /// Lists the running members that cannot join a pruned history.
+    fn late_members(&self) -> BTreeSet<PeerId> {
+        let running = self.roster.running().into_iter();
+        running.filter(|peer| *peer != self.roster.local && self.roster.is_foreign(peer)).collect()
+    }
+
+    fn warn_of_late_member(&self, peer: PeerId) {
+        tracing::warn!(
+            target: "crdt",
+            "{} cannot get the whole pinset: it runs Go IPFS Cluster or an earlier release, and the history that it \
+             would replay was pruned. Upgrade it",
+            self.describe(peer)
+        );
     }
 }
 
