@@ -70,6 +70,7 @@ impl Source {
 }
 
 /// Makes the question how far another peer is, and whether it has this peer's heads. Returns these heads too.
+/// Uploads wait for the answer, so it does not ask for the digest.
 ///
 /// # Errors
 /// When the store fails.
@@ -77,7 +78,8 @@ pub fn status_question(view: &dyn Snapshot) -> Result<(Question, Vec<BlockId>), 
     let state = State::read(view)?;
     let heads = state.heads()?;
     let ids = heads.iter().filter_map(Entry::block).collect();
-    Ok((state.question(heads, false), ids))
+    let asked = StatusQuestion { skips_digest: true, ..state.asking_about(heads) };
+    Ok((Question { asked: Some(Asked::Status(asked)), ..Question::default() }, ids))
 }
 
 /// Reads the part of this peer's status by which another tells whether it has caught up.
@@ -133,9 +135,12 @@ impl<'a> State<'a> {
                 || has_row(Tree::Tombstones, &element.key)?))
     }
 
+    fn asking_about(&self, blocks: Vec<Entry>) -> StatusQuestion {
+        StatusQuestion { floor: FloorMark::of(&self.floor), blocks, ..StatusQuestion::default() }
+    }
+
     pub(super) fn question(&self, blocks: Vec<Entry>, wants_floor: bool) -> Question {
-        let asked =
-            StatusQuestion { floor: FloorMark::of(&self.floor), blocks, wants_floor, wants_sync: false };
+        let asked = StatusQuestion { wants_floor, ..self.asking_about(blocks) };
         Question { asked: Some(Asked::Status(asked)), ..Question::default() }
     }
 
@@ -154,7 +159,10 @@ impl<'a> State<'a> {
                 .collect::<Result<_, _>>()?,
             rows: count(Counter::Elements)? + count(Counter::Tombstones)?,
             blocks: count(Counter::Merged)?,
-            digest: Fingerprint::load(self.view)?.digest_of_elements().to_vec(),
+            digest: match asked.skips_digest {
+                true => Vec::new(),
+                false => Fingerprint::load(self.view)?.digest_of_elements().to_vec(),
+            },
             is_unfinished: Unfinished::read(self.view)?.is_some(),
             has_cleanup: Cleanup::read(self.view)?.is_some(),
             has_forked: Undelivered::read(self.view)?.is_some_and(|blocks| blocks.has_forked()),

@@ -72,6 +72,9 @@ pub struct StatusQuestion {
     /// Whether what the answer says must be on the disk.
     #[prost(bool, tag = "4")]
     pub wants_sync: bool,
+    /// Whether [`Status::digest`] may stay empty. It takes a read of thousands of rows. Peers before 0.7.0 send it anyway.
+    #[prost(bool, tag = "5")]
+    pub skips_digest: bool,
 }
 
 /// Enough of a floor to compare it with another.

@@ -7,7 +7,7 @@ use super::{
 use cluster_consensus::crdt::{
     BlockId, CrdtBackend, CrdtEngine, CrdtInput, Cut, EngineConfig, EngineInput, EngineOutput, Floor,
     Packing, read_health, read_past,
-    reconcile::{Asked, HistoryInput, Source, status_question},
+    reconcile::{Asked, HistoryInput, Said, Source, status_question},
     rows::{ElementRow, MergedRow},
     upgrade,
 };
@@ -124,6 +124,24 @@ fn rows_from_a_lost_source_spread_from_a_peer_that_is_reconciling() {
     assert!(read_past(&*holder.store.snapshot().unwrap()).unwrap().reconciling.is_some());
     reconcile(&holder, false, &mut other, usize::MAX);
     assert!(!other.rows(Tree::Pins).is_empty() && other.rows(Tree::Pins) == holder.rows(Tree::Pins));
+}
+
+#[test]
+fn a_status_has_the_digest_unless_the_question_skips_it() {
+    let mut source = replica(1);
+    change(&mut source, 0..10, 0..0);
+    let view = source.store.snapshot().unwrap();
+    let status = |question| match (Source { life: Some(0) }).answer(&*view, &question).unwrap().said {
+        Some(Said::Status(status)) => status,
+        other => panic!("{other:?}"),
+    };
+    let mut question = status_question(&*view).unwrap().0;
+    let short = status(question.clone());
+    assert!(short.digest.is_empty() && short.has == [true]);
+
+    let Some(Asked::Status(asked)) = &mut question.asked else { panic!("{question:?}") };
+    asked.skips_digest = false;
+    assert!(!status(question).digest.is_empty());
 }
 
 #[test]
