@@ -1,7 +1,7 @@
 //! The default on-disk storage engine, based on the LSM-tree database fjall.
 
 mod commit_marker;
-mod deletion_markers;
+mod dead_rows;
 mod engine;
 mod failure;
 mod fjall_snapshot;
@@ -24,9 +24,9 @@ use crate::{
     stored_key::KeyForm,
     sync_failure::{self, SyncFailure},
 };
-use cluster_core::ports::datastore::{Batch, Datastore, Durability, Snapshot, StoreError, Tree, Write};
+use cluster_core::ports::datastore::{Batch, Datastore, Durability, Snapshot, StoreError, Tree};
 use commit_marker::CommitMarker;
-use deletion_markers::DeletionMarkers;
+use dead_rows::DeadRows;
 use engine::Engine;
 use fjall::{OwnedWriteBatch, PersistMode, Slice};
 use fjall_snapshot::{FjallSnapshot, View};
@@ -65,7 +65,7 @@ pub struct FjallStore {
     writer: Mutex<CommitMarker>,
     gate: Gate<Opened>,
     failure: SyncFailure,
-    deletion_markers: DeletionMarkers,
+    dead_rows: DeadRows,
     /// The last commit at the end of [`Datastore::shrink`]; the greatest number once the old tables are deleted.
     shrunk_at: AtomicU64,
 }
@@ -153,7 +153,7 @@ impl FjallStore {
             writer: Mutex::new(synced(last)),
             gate: Gate::new(folder, Opened::new(engine, last)),
             failure,
-            deletion_markers: DeletionMarkers::default(),
+            dead_rows: DeadRows::default(),
             shrunk_at: u64::MAX.into(),
         };
         if let Some(disk_full) = disk_full {
@@ -253,9 +253,8 @@ impl Datastore for FjallStore {
             .and_then(|()| engine.wait_for_room())
             .map_err(|error| self.fail(error))?;
         let marker = CommitMarker { number: writer.number + 1, synced: writer.synced };
-        let deletes_index = |write: &&Write| Space::of(write.tree) == Space::Indexes && write.value.is_none();
-        let (deleted, is_large) =
-            (writes.iter().filter(deletes_index).count(), large_batch::is_large(&writes));
+        self.dead_rows.count(&writes);
+        let is_large = large_batch::is_large(&writes);
         let durability = if is_large { Durability::Flushed } else { durability };
         engine.latest.begin(marker.number);
         let written = if is_large {
@@ -293,7 +292,6 @@ impl Datastore for FjallStore {
             }
             Durability::Lazy => marker,
         };
-        self.deletion_markers.add(deleted);
         self.publish(&writer);
         Ok(())
     }
@@ -341,15 +339,21 @@ impl Datastore for FjallStore {
             let writer = self.writer.lock();
             (self.engine()?, writer.number)
         };
-        let rows = engine.space(Space::Indexes).approximate_len() as u64;
-        if self.deletion_markers.should_merge(last, rows) {
-            engine.merge(Space::Indexes)?;
+        let is_idle = self.dead_rows.is_idle(last);
+        for space in [Space::Indexes, Space::Small] {
+            if is_idle && self.dead_rows.take_markers(space, engine.space(space).approximate_len() as u64) {
+                engine.merge(space)?;
+            }
         }
         // Replace the view, which would otherwise keep the pre-compaction SSTables on disk.
         self.refresh();
-        if last > self.shrunk_at.load(Ordering::Relaxed) {
+        // fjall deletes the tables that it has replaced only when a memtable is handed over.
+        let has_replaced_tables = last > self.shrunk_at.load(Ordering::Relaxed);
+        if has_replaced_tables {
             self.shrunk_at.store(u64::MAX, Ordering::Relaxed);
-            // fjall deletes the tables that it has replaced only when a memtable is handed over.
+        }
+        let has_old_versions = is_idle && self.dead_rows.take_versions();
+        if has_replaced_tables || has_old_versions {
             let handed_over = engine.space(Space::Small).rotate_memtable();
             handed_over.map_err(|error| failure::translate(error, "write", &self.folder))?;
         }

@@ -31,6 +31,37 @@ fn deleted_index_rows_are_merged_away_once_nobody_writes() {
 }
 
 #[test]
+fn replaced_heads_and_counters_are_dropped_once_nobody_writes() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = FjallStore::open(folder.path(), 64 * 1024 * 1024).unwrap();
+    let add_blocks = |numbers: std::ops::Range<u32>| {
+        for number in numbers {
+            let mut batch = Batch::new();
+            batch.delete(Tree::Heads, (number - 1).to_be_bytes());
+            batch.put(Tree::Heads, number.to_be_bytes(), []);
+            batch.put(Tree::Counters, *b"blocks", number.to_be_bytes());
+            store.commit(batch, Durability::Lazy).unwrap();
+        }
+    };
+    let engine = store.engine().unwrap();
+    let small = engine.space(Space::Small);
+    let buffered = || lsm_tree::AbstractTree::active_memtable(&small.tree).len();
+
+    add_blocks(1..200);
+    store.tidy().unwrap();
+    assert!(buffered() > 200, "somebody wrote just now");
+    store.tidy().unwrap();
+    assert_eq!(buffered(), 0);
+
+    add_blocks(200..1200);
+    store.tidy().unwrap();
+    store.tidy().unwrap();
+    assert!(small.approximate_len() < 20, "{} rows are left", small.approximate_len());
+    let heads = store.snapshot().unwrap().prefix(Tree::Heads, b"", 4096).unwrap();
+    assert_eq!(heads, [(1199u32.to_be_bytes().to_vec(), Vec::new())]);
+}
+
+#[test]
 fn a_store_keeps_whole_keys_while_it_has_any() {
     let key = [[0x12, 0x20].as_slice(), &[7; 32]].concat();
     let commit = |store: &FjallStore, change: &dyn Fn(&mut Batch)| {
