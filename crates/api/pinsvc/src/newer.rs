@@ -39,12 +39,23 @@ struct Pinset {
     newest: Option<Created>,
 }
 
+/// Finds when the newest pin was created. The first pages are empty if many shards are newer.
+async fn newest(api: &dyn PinsetApi) -> Result<Option<Created>, ApiError> {
+    let search = PinSearch { order: SearchOrder::Newest, ..all_listed() };
+    let mut after = None;
+    loop {
+        let FoundPins { pins, next } = api.search_pins(search.clone(), after, 1).await?;
+        if !pins.is_empty() || next.is_none() {
+            return Ok(pins.first().map(Created::of));
+        }
+        after = next;
+    }
+}
+
 impl NewerPins {
     /// Counts the pins that were created at `from` or later. `all` is the number of all pins.
     pub(crate) async fn count(&self, api: &dyn PinsetApi, from: Created, all: u64) -> Result<u64, ApiError> {
-        let newest = PinSearch { order: SearchOrder::Newest, ..all_listed() };
-        let newest = api.search_pins(newest, None, 1).await?.pins.first().map(Created::of);
-        let pinset = Pinset { pins: all, newest };
+        let pinset = Pinset { pins: all, newest: newest(api).await? };
         let known = self.nearest(pinset, from);
         let search = PinSearch {
             created_from: Some(from.second()),
