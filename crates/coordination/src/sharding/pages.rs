@@ -40,16 +40,27 @@ pub(super) trait Listed: Sized + Send + 'static {
 /// Entries, and the position after them if there may be more.
 type Page<T> = (Vec<T>, Option<Vec<u8>>);
 
+/// An entry of the pinset, with its [`place`].
+struct Stored<T> {
+    place: Vec<u8>,
+    /// `None` if listings leave it out.
+    shown: Option<T>,
+}
+
 /// So many entries of the index of roots are read at once.
 const ROOTS_AT_ONCE: usize = 256;
 
-/// A page ends after so many entries of the pinset were left out. All shards can sort before the first root.
+/// A page ends after so many entries were left out. All shards can sort before the first root.
 const MAX_HIDDEN: usize = 4096;
+
+/// Among shards, the reads of the pinset grow up to so many entries. Each read of statuses calls all peers.
+const MAX_READ: usize = 1024;
 
 /// The roots that match a search, in its order. They are read page by page.
 struct Roots {
     search: PinSearch,
-    cursor: Cursor,
+    /// `None` once no further root can match.
+    cursor: Option<Cursor>,
     /// Each with its [`place`].
     unlisted: VecDeque<(Vec<u8>, Record)>,
 }
@@ -60,27 +71,38 @@ impl Roots {
         // Only the orders by time have their first bytes in the index.
         let has_time = matches!(search.order, SearchOrder::Newest | SearchOrder::Oldest);
         let indexed = last.get(if has_time { 0 } else { size_of::<u64>() }..).filter(|it| !it.is_empty());
+        let before_range = time_before_range(search).map(u64::to_be_bytes);
         Self {
             search: search.clone(),
-            cursor: read::roots_after(search.order, indexed),
+            cursor: Some(read::roots_after(
+                search.order,
+                indexed.or(before_range.as_ref().map(|it| &it[..])),
+            )),
             unlisted: VecDeque::new(),
         }
     }
 
-    /// Returns the place of the next root.
-    async fn peek(&mut self, sharding: &Sharding) -> Result<Option<Vec<u8>>, ApiError> {
-        while self.unlisted.is_empty() && !self.cursor.is_done() && self.search.kinds.matches(PinKind::Meta) {
-            let mut cursor = self.cursor.clone();
+    /// Reads on until `count` roots are unlisted, or all are.
+    async fn read_ahead(&mut self, sharding: &Sharding, count: usize) -> Result<(), ApiError> {
+        while self.unlisted.len() < count
+            && self.search.kinds.matches(PinKind::Meta)
+            && let Some(mut cursor) = self.cursor.take()
+        {
             let next_page =
                 move |view: &dyn Snapshot| Ok((read::next_shown(view, &mut cursor, ROOTS_AT_ONCE)?, cursor));
-            let records;
-            (records, self.cursor) = sharding.pinset.view(next_page).await?;
+            let (records, cursor) = sharding.pinset.view(next_page).await?;
+            let mut has_more = !cursor.is_done();
             for record in records {
-                let pin = record.to_pin().filter(|pin| self.search.matches(pin));
-                self.unlisted.extend(pin.map(|pin| (place(&self.search, &pin, true), record)));
+                let Some(pin) = record.to_pin() else { continue };
+                if self.search.matches(&pin) {
+                    self.unlisted.push_back((place(&self.search, &pin, true), record));
+                } else if is_after_range(&self.search, &pin) {
+                    has_more = false;
+                }
             }
+            self.cursor = has_more.then_some(cursor);
         }
-        Ok(self.unlisted.front().map(|(place, _)| place.clone()))
+        Ok(())
     }
 
     /// Takes the next root, unless its place is after `end`.
@@ -89,8 +111,100 @@ impl Roots {
         sharding: &Sharding,
         end: Option<&[u8]>,
     ) -> Result<Option<(Vec<u8>, Record)>, ApiError> {
-        self.peek(sharding).await?;
+        self.read_ahead(sharding, 1).await?;
         Ok(self.unlisted.pop_front_if(|(place, _)| end.is_none_or(|end| place.as_slice() <= end)))
+    }
+
+    /// Counts the first `entries` that a page with `room` gets to, beside the unlisted roots that sort before them.
+    fn count_fitting<T>(&self, entries: &[Stored<T>], room: usize) -> usize {
+        let mut roots = self.unlisted.iter().peekable();
+        let mut filled = 0;
+        for (count, entry) in entries.iter().enumerate() {
+            while roots.next_if(|(place, _)| *place <= entry.place).is_some() {
+                filled += 1;
+            }
+            if filled >= room {
+                return count;
+            }
+            filled += usize::from(entry.shown.is_some());
+        }
+        entries.len()
+    }
+}
+
+/// Returns the last time that `search` passes before its range of times begins, as a [`place`] has it.
+fn time_before_range(search: &PinSearch) -> Option<u64> {
+    match search.order {
+        SearchOrder::Newest => search.created_before.map(|before| !before.0),
+        SearchOrder::Oldest => search.created_from?.0.checked_sub(1),
+        _ => None,
+    }
+}
+
+/// Returns whether `search` has left its range of times when it gets to `pin`.
+fn is_after_range(search: &PinSearch, pin: &Pin) -> bool {
+    let time = pin.created_millis().unwrap_or_default();
+    match search.order {
+        SearchOrder::Newest => search.created_from.is_some_and(|from| time < from),
+        SearchOrder::Oldest => search.created_before.is_some_and(|before| time >= before),
+        _ => false,
+    }
+}
+
+/// A page of a search that is being filled.
+struct Filling<T: Listed> {
+    query: T::Query,
+    limit: usize,
+    found: Vec<T>,
+    /// The number of entries that were left out.
+    hidden: usize,
+    roots: Roots,
+    /// The place of the last root that was taken.
+    last_root: Vec<u8>,
+}
+
+impl<T: Listed> Filling<T> {
+    fn room(&self) -> usize {
+        self.limit - self.found.len()
+    }
+
+    fn is_done(&self) -> bool {
+        self.room() == 0 || self.hidden >= MAX_HIDDEN
+    }
+
+    fn add(&mut self, entry: Option<T>) {
+        match entry {
+            Some(entry) => self.found.push(entry),
+            None => self.hidden += 1,
+        }
+    }
+
+    /// Takes the next root, unless its place is after `end`. Returns whether there was one.
+    async fn add_root(&mut self, sharding: &Arc<Sharding>, end: Option<&[u8]>) -> Result<bool, ApiError> {
+        let Some((place, record)) = self.roots.next_until(sharding, end).await? else { return Ok(false) };
+        let entry = T::of_root(sharding, &record, self.query).await?;
+        self.add(entry);
+        self.last_root = place;
+        Ok(true)
+    }
+
+    /// Takes roots up to the place `end`, until the page is done.
+    async fn fill_with_roots(
+        &mut self,
+        sharding: &Arc<Sharding>,
+        end: Option<&[u8]>,
+    ) -> Result<(), ApiError> {
+        while !self.is_done() && self.add_root(sharding, end).await? {}
+        Ok(())
+    }
+
+    /// Takes `entries` that [fit](Roots::count_fitting), and the roots before each.
+    async fn merge(&mut self, sharding: &Arc<Sharding>, entries: Vec<Stored<T>>) -> Result<(), ApiError> {
+        for entry in entries {
+            while self.add_root(sharding, Some(&entry.place)).await? {}
+            self.add(entry.shown);
+        }
+        Ok(())
     }
 }
 
@@ -119,20 +233,26 @@ fn place(search: &PinSearch, pin: &Pin, is_root: bool) -> Vec<u8> {
 }
 
 impl Sharding {
-    /// Takes the shards out of a page of the pinset, and any pin of a root.
-    async fn without_hidden<T: Listed>(&self, page: Vec<T>) -> Result<Vec<T>, ApiError> {
+    /// Puts `None` in place of the shards in a page of the pinset, and of any pin of a root.
+    async fn blank_hidden<T: Listed>(&self, page: Vec<T>) -> Result<Vec<Option<T>>, ApiError> {
         self.pinset
             .view(move |view| {
                 let roots = read::shown_among(view, page.iter().map(|entry| entry.pin().key()).collect())?;
-                let mut shown = Vec::new();
+                let mut entries = Vec::new();
                 for entry in page {
-                    if !roots.contains(&entry.pin().key()) && !read::is_hidden(view, &entry.pin().cid)? {
-                        shown.push(entry);
-                    }
+                    let is_hidden =
+                        roots.contains(&entry.pin().key()) || read::is_hidden(view, &entry.pin().cid)?;
+                    entries.push((!is_hidden).then_some(entry));
                 }
-                Ok(shown)
+                Ok(entries)
             })
             .await
+    }
+
+    async fn placed<T: Listed>(&self, search: &PinSearch, page: Vec<T>) -> Result<Vec<Stored<T>>, ApiError> {
+        let places = Vec::from_iter(page.iter().map(|entry| place(search, entry.pin(), false)));
+        let entries = places.into_iter().zip(self.blank_hidden(page).await?);
+        Ok(entries.map(|(place, shown)| Stored { place, shown }).collect())
     }
 
     /// `stored` is in key order, and so is the result.
@@ -150,7 +270,7 @@ impl Sharding {
                 while pins.is_empty()
                     && let Some(page) = stored.try_next().await?
                 {
-                    pins = this.without_hidden(page).await?.into();
+                    pins = this.blank_hidden(page).await?.into_iter().flatten().collect();
                 }
                 let mut page = Vec::new();
                 let mut taken = 0;
@@ -184,55 +304,50 @@ impl Sharding {
         query: T::Query,
         stored: &ReadPage<'_, T>,
     ) -> Result<Page<T>, ApiError> {
-        let (mut position, mut last_root) =
-            match after.as_deref().and_then(|after| RowReader::new(after, CURSOR)) {
-                Some(mut cursor) => {
-                    let fields = cursor.byte().zip(cursor.bytes()).ok_or(ApiError::BadPosition)?;
-                    let position = Some(cursor.rest().to_vec()).filter(|position| !position.is_empty());
-                    ((fields.0 == 0).then_some(position), fields.1.to_vec())
-                }
-                None => (Some(after), Vec::new()),
-            };
-        let mut roots = Roots::after(search, &last_root);
-        let mut found = Vec::new();
-        let mut hidden = 0;
-        while found.len() < limit && hidden < MAX_HIDDEN {
-            let next_root = roots.peek(self).await?;
-            if position.is_none() && next_root.is_none() {
+        let (mut position, last_root) = match after.as_deref().and_then(|after| RowReader::new(after, CURSOR))
+        {
+            Some(mut cursor) => {
+                let fields = cursor.byte().zip(cursor.bytes()).ok_or(ApiError::BadPosition)?;
+                let position = Some(cursor.rest().to_vec()).filter(|position| !position.is_empty());
+                ((fields.0 == 0).then_some(position), fields.1.to_vec())
+            }
+            None => (Some(after), Vec::new()),
+        };
+        let roots = Roots::after(search, &last_root);
+        let mut page = Filling { query, limit, found: Vec::new(), hidden: 0, roots, last_root };
+        // Set if the last read went beyond the end of the page, to the number of its entries that fit.
+        let mut fitting = None;
+        // The size of a read doubles for as long as the page takes all of it.
+        let mut doubled = 0;
+        while !page.is_done() {
+            let Some(after) = position.clone() else {
+                page.fill_with_roots(self, None).await?;
                 break;
-            }
-            let mut next_pin = None;
-            if let Some(after) = position.clone() {
-                let (mut page, mut next) = stored(after.clone(), limit - found.len()).await?;
-                let is_first = |entry: &T| {
-                    next_root.as_ref().is_none_or(|root| place(search, entry.pin(), false) < *root)
-                };
-                let count = page.iter().take_while(|entry| is_first(entry)).count();
-                next_pin = page.get(count).map(|entry| place(search, entry.pin(), false));
-                if next_pin.is_none() || count > 0 {
-                    if next_pin.take().is_some() {
-                        // Only the pinset can name the position before the root.
-                        (page, next) = stored(after, count).await?;
-                    }
-                    let is_short = page.len() < count.max(1) && next.is_some();
-                    let examined = page.len();
-                    let shown = self.without_hidden(page).await?;
-                    hidden += examined - shown.len();
-                    found.extend(shown);
-                    position = next.map(Some);
-                    // As without shards, one request does a bounded part of a search that finds little.
-                    if is_short { break } else { continue }
+            };
+            let room = page.room();
+            let (entries, next) = stored(after, fitting.unwrap_or(room.max(doubled))).await?;
+            let entries = self.placed(search, entries).await?;
+            page.roots.read_ahead(self, room).await?;
+            let count = page.roots.count_fitting(&entries, room);
+            let was_cut = fitting.take().is_some();
+            doubled = if was_cut || count < entries.len() { 0 } else { MAX_READ.min(2 * count) };
+            if count == entries.len() {
+                page.merge(self, entries).await?;
+                position = next.map(Some);
+                // As without shards, one request does a bounded part of a search that finds little.
+                if count == 0 && position.is_some() {
+                    break;
                 }
-            }
-            while found.len() < limit
-                && let Some((place, record)) = roots.next_until(self, next_pin.as_deref()).await?
-            {
-                found.extend(T::of_root(self, &record, query).await?);
-                last_root = place;
+            } else if count == 0 {
+                page.fill_with_roots(self, Some(&entries[0].place)).await?;
+            } else {
+                // Only the pinset can name the position after these entries.
+                fitting = Some(count);
             }
         }
-        let cursor = RowWriter::new(CURSOR).byte(position.is_none().into()).bytes(&last_root);
-        let has_more = position.is_some() || roots.peek(self).await?.is_some();
-        Ok((found, has_more.then(|| cursor.raw(&position.flatten().unwrap_or_default()).finish())))
+        page.roots.read_ahead(self, 1).await?;
+        let cursor = RowWriter::new(CURSOR).byte(position.is_none().into()).bytes(&page.last_root);
+        let has_more = position.is_some() || !page.roots.unlisted.is_empty();
+        Ok((page.found, has_more.then(|| cursor.raw(&position.flatten().unwrap_or_default()).finish())))
     }
 }

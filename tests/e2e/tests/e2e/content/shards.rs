@@ -5,6 +5,7 @@ mod features;
 mod interrupted;
 mod life_cycle;
 mod names;
+mod pages;
 mod resuming;
 mod space;
 mod tenants;
