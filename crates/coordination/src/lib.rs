@@ -41,7 +41,7 @@ pub use publishing::names::NameService;
 pub use publishing::names::certificates::CERTIFICATE_STATES;
 pub use replication::ipfs_peering::IpfsPeering;
 pub use replication::lost_pins::LostPinDetector;
-pub use replication::repair::RepairService;
+pub use replication::repair::{HealthWatch, RepairService};
 pub use replication::scrubber::Scrubber;
 pub use roster::NOT_ACCEPTED;
 pub use roster::duplicate_id::DuplicateIdDetector;

@@ -4,12 +4,15 @@ mod commands;
 mod content_health;
 mod counted_pins;
 mod drain;
+mod health_watch;
 mod live_copies;
 mod planner_worker;
 mod sharded_roots;
 mod shared_blocks;
 mod state_health;
 mod survey;
+
+pub use health_watch::HealthWatch;
 
 use crate::{
     DuplicateIdDetector, Informers, MetricsBoard, NameService, PinService, Sharding, SyncStatus, Tables,
@@ -31,6 +34,7 @@ use cluster_core::{
         repair_api::{ContentHealth, Drain, Figure, Order, RebalancePlan},
     },
 };
+use content_health::Unit;
 use parking_lot::Mutex;
 use std::sync::Arc;
 
@@ -62,7 +66,7 @@ impl RepairApi for RepairService {
     fn content_health(&self) -> Answer<'_, ContentHealth> {
         Box::pin(async {
             let disks = Box::pin(self.disks.problems());
-            let (health, disks) = futures_util::future::join(self.judge_copies(), disks).await;
+            let (health, disks) = futures_util::future::join(self.judge_copies(Unit::Root), disks).await;
             let mut health = health?;
             health.problems.extend(disks);
             health.problems.extend(takedowns::not_obeyed(&self.roster));

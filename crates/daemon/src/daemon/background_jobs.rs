@@ -10,8 +10,8 @@ use super::{
 use cluster_blockstore::{node_pins::NodePins, upkeep_job};
 use cluster_config::Prepared;
 use cluster_coordination::{
-    BlockRelease, Expiry, InformersDeps, InformersWorker, IpfsPeering, LostPinDetector, Scrubber,
-    TrackerDeps, TrackerWorker, raise_alerts,
+    BlockRelease, Expiry, HealthWatch, InformersDeps, InformersWorker, IpfsPeering, LostPinDetector,
+    Scrubber, TrackerDeps, TrackerWorker, raise_alerts,
 };
 use cluster_core::ports::{Datastore, ipfs_connector::IpfsId};
 use cluster_runtime::{OnEnd, Tasks, WorkerThread, round};
@@ -182,7 +182,7 @@ impl Assembly {
         if config.metrics.enable_stats {
             let job = content_metrics::run(
                 self.registry.clone(),
-                self.peer.repairs.clone(),
+                HealthWatch::new(self.peer.repairs.clone()),
                 config.monitor.check_interval,
             );
             jobs.run_until_stop("content health", OnEnd::Nothing, job);

@@ -1,16 +1,11 @@
 //! Prometheus metrics of `health content` (reference/observability.md#metrics). A job refreshes them, because they take
 //! calls to the other peers, for which a scrape must not wait.
 
-use cluster_core::{
-    peer_state::Reachability,
-    ports::{RepairApi, repair_api::ContentHealth},
-};
+use cluster_coordination::HealthWatch;
+use cluster_core::{peer_state::Reachability, ports::repair_api::ContentHealth};
 use cluster_runtime::{delay_after, round};
 use prometheus::{Gauge, Opts, Registry};
-use std::{
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 
 type Read = fn(&ContentHealth) -> u64;
 
@@ -45,7 +40,7 @@ const GAUGES: [(&str, &str, Read); 13] = [
 ];
 
 /// Runs the job. While the figures are not known, the gauges are NaN.
-pub(super) async fn run(registry: Registry, peer: Arc<dyn RepairApi>, interval: Duration) {
+pub(super) async fn run(registry: Registry, mut watch: HealthWatch, interval: Duration) {
     let register = |options: Opts| {
         let gauge = Gauge::with_opts(options.namespace("ipfscluster_content")).ok()?;
         gauge.set(f64::NAN);
@@ -61,7 +56,7 @@ pub(super) async fn run(registry: Registry, peer: Arc<dyn RepairApi>, interval: 
         // The pause comes first: right after the start, the other peers have not been heard.
         tokio::time::sleep(pause).await;
         let began = Instant::now();
-        let health = round(peer.content_health()).await.ok();
+        let health = round(watch.figures()).await.ok();
         for (gauge, state) in peers.iter().flatten() {
             let count = |health: &ContentHealth| {
                 health.peers.iter().filter(|peer| peer.reachability == *state).count()

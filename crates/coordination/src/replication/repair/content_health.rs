@@ -48,8 +48,17 @@ fn assigned(counters: &Counters, peer: &PeerId) -> u64 {
     counters.get(Counter::Peer(*peer)) + counters.get(Counter::Everywhere)
 }
 
+/// What counts as one pin.
+#[derive(Clone, Copy)]
+pub(super) enum Unit {
+    /// A sharded root, as people count. All roots and their shards must be read for that.
+    Root,
+    /// Each of its shards.
+    Shard,
+}
+
 impl RepairService {
-    pub(super) async fn judge_copies(&self) -> Result<ContentHealth, ApiError> {
+    pub(super) async fn judge_copies(&self, unit: Unit) -> Result<ContentHealth, ApiError> {
         self.require_overview("judge the copies").await?;
         let states = LocalStates::of_writers(&self.sync_status).await;
         let may_be_behind = self.sync_status.catch_up(Changes::Sent).await.err();
@@ -60,7 +69,10 @@ impl RepairService {
         let behind = self.peers_behind(&situation, &counters, &mut answers).await?;
         let living = self.living(&situation, &answers, &sets).await;
         sets.push((living.everywhere(), counters.get(Counter::Everywhere)));
-        let sharded = Box::pin(self.judge_sharded(&living)).await?;
+        let sharded = match unit {
+            Unit::Root => Box::pin(self.judge_sharded(&living)).await?,
+            Unit::Shard => ShardedRoots::default(),
+        };
         sharded.subtract_from(&mut sets);
 
         let mut problems = self.problems_of_peers(&situation, &answers, &living, &sharded);

@@ -34,6 +34,35 @@ fn health_counts_a_root_once_for_each_holder() {
 }
 
 #[test]
+fn the_metrics_of_health_follow_roots_that_were_at_rest() {
+    let [port] = free_ports::<1>().unwrap();
+    let address = loopback(port);
+    let scraped = [
+        ("CLUSTER_METRICS_ENABLESTATS", "true"),
+        ("CLUSTER_METRICS_PROMETHEUSENDPOINT", &address),
+        ("CLUSTER_PUBSUBMON_CHECKINTERVAL", "1s"),
+    ];
+    let mut archive = Archive::empty("crdt", &[Node], &[&WATCHFUL[..], &scraped].concat());
+    archive.cluster.add_peer(Node, &WATCHFUL).unwrap();
+    let mut archive = archive.added(2);
+    let rounds = || scrape(port)["ipfscluster_background_job_rounds{name=\"content health\"}"];
+    // Later rounds take the count of an earlier one, and must not show the shards instead.
+    let until_steady = |archive: &Archive, figure: &str, pins: f64| {
+        let has_it = || scrape(port).get(&format!("ipfscluster_content_pins_{figure}")) == Some(&pins);
+        archive.peer().until(figure, || Ok(has_it())).unwrap();
+        let later = rounds() + 3.0;
+        archive.peer().until(figure, || Ok(rounds() >= later && has_it())).unwrap();
+    };
+    until_steady(&archive, "at_factor", 1.0);
+
+    archive.run("head -c 1MB /dev/urandom >more; ctl add -Q --shard --replication 2 --wait more");
+    until_steady(&archive, "at_factor", 2.0);
+
+    archive.cluster.members[1].peer.kill().unwrap();
+    until_steady(&archive, "single_copy", 2.0);
+}
+
+#[test]
 fn totals_metrics_and_backups_agree() {
     let [port] = free_ports::<1>().unwrap();
     let address = loopback(port);
