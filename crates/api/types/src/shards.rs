@@ -21,6 +21,8 @@ pub struct ShardSummary {
     pub complete: u64,
     /// The copies of the one that has the fewest.
     pub fewest_copies: u64,
+    /// While the content is being cut, the copies of the whole pin that keeps it meanwhile.
+    pub whole_copies: u64,
     /// How many each peer should hold.
     pub by_peer: BTreeMap<PeerText, u64>,
 }
@@ -61,9 +63,11 @@ pub struct RootCoverage {
 
 impl ShardSummary {
     pub(crate) fn from_core(counts: &ShardCounts, cache: &mut TextCache) -> Self {
-        let ShardCounts { is_splitting: splitting, total, bytes, complete, fewest_copies, .. } = *counts;
+        let ShardCounts {
+            is_splitting: splitting, total, bytes, complete, fewest_copies, whole_copies, ..
+        } = *counts;
         let by_peer = counts.by_peer.iter().map(|(peer, shards)| (cache.peer(peer), *shards)).collect();
-        Self { splitting, total, bytes, complete, fewest_copies, by_peer }
+        Self { splitting, total, bytes, complete, fewest_copies, whole_copies, by_peer }
     }
 }
 

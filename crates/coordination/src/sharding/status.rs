@@ -3,7 +3,7 @@
 use super::{Sharding, Surveyed};
 use crate::status::PinCall;
 use cluster_core::{
-    Cid, PeerId, PinKey, TrackerStatus,
+    Cid, PeerId, PinDepth, PinKey, TrackerStatus,
     ports::cluster_api::{ApiError, GlobalPinStatus, PinStatusOnPeer, Scope, ShardCounts},
     shards::{Record, State, read},
 };
@@ -93,6 +93,9 @@ impl Sharding {
             }
         }
         counts.fewest_copies = fewest.unwrap_or(0);
+        if counts.is_splitting {
+            counts.whole_copies = self.whole_copies(record, pin.key()).await?.min(most_holders) as u64;
+        }
         counts.by_peer = holders.iter().map(|(peer, holder)| (*peer, holder.shards)).collect();
         if !pin.is_everywhere() {
             pin.allocations = holders.keys().copied().collect();
@@ -129,6 +132,17 @@ impl Sharding {
         peers.sort_by_cached_key(|on| on.peer.to_base58());
         let created = pin.created_millis().unwrap_or(record.created);
         Ok(GlobalPinStatus { pin, created, peers, shards: Some(counts.into()) })
+    }
+
+    async fn whole_copies(&self, record: &Record, root: PinKey) -> Result<usize, ApiError> {
+        // A tenant must not learn that another has the content whole.
+        let is_conversion = !record.is_derived || self.wanted(record).await?.has_whole_form;
+        Ok(match self.pinset.pin_of(root).await? {
+            Some((whole, _)) if is_conversion && whole.depth != PinDepth::DIRECT => {
+                self.confirmed(&whole).await.len()
+            }
+            _ => 0,
+        })
     }
 
     /// Waits until all shards of `root` have their copies, for as long as more and more do.

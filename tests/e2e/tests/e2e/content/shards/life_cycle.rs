@@ -109,6 +109,19 @@ fn the_whole_form_has_no_expiry_of_its_own() {
 }
 
 #[test]
+fn a_root_that_is_being_cut_has_the_copies_of_its_whole_form() {
+    let mut archive = Archive::empty("crdt", &[Node], &[("CLUSTER_EMBEDDED_STORAGEMAX", "100MB")]);
+    archive.cluster.add_peer(Node, &[("CLUSTER_EMBEDDED_STORAGEMAX", "2MB")]).unwrap();
+    let first = archive.cluster.id(0).to_owned();
+    archive.root = archive.run(&format!("ctl add -Qr --replication 1 --allocs {first} --wait archive"));
+    // The second peer has no room for its copies, so the conversion does not end.
+    archive.until("ctl pin add --no-status --shard --shard-size 600KB --replication 2 $ROOT");
+    archive.until(
+        "ctl health content $ROOT >health || true; grep 'has 1 living copy,' health; grep 'being cut' health",
+    );
+}
+
+#[test]
 fn a_root_whose_content_nobody_has_is_not_safe_and_is_exported() {
     let mut archive = Archive::empty("crdt", &[Node], &[]);
     archive.root = "QmZLRFWaz9Kypt2ACNMDzA5uzACDRiCqwdkNSP1UZsu56D".to_owned();
