@@ -4,7 +4,7 @@ use super::Sharding;
 use crate::status::{PinCall, merge::failed};
 use cluster_core::{
     PeerId, Pin, PinKey, TrackerStatus,
-    pinset::read,
+    pinset::{read, tracker_row::is_complete_surplus},
     ports::{
         BoxStream,
         cluster_api::{ApiError, PinStatusOnPeer},
@@ -99,7 +99,9 @@ impl Sharding {
         let surplus =
             join_all(others.iter().map(|peer| self.status.surplus_on(**peer, keys_at(&short)))).await;
         for (peer, surplus) in others.into_iter().zip(surplus) {
-            for place in short.iter().filter(|place| surplus.contains_key(&keys[**place].cid())) {
+            let has_copy =
+                |key: &PinKey| surplus.get(&key.cid()).is_some_and(|on| is_complete_surplus(&on.surplus));
+            for place in short.iter().filter(|place| has_copy(&keys[**place])) {
                 page[*place].surplus.push(*peer);
             }
         }

@@ -2,9 +2,13 @@
 //! whether they keep a surplus copy (reference/rest-api.md#endpoints).
 
 use super::{ClusterStatus, PinCall, rows::unpinned};
-use crate::status::merge::failed;
+use crate::{
+    roster::inventory_query::{InventoryQuery, Root},
+    status::merge::failed,
+};
 use cluster_core::{
     Cid, PeerId, Pin, PinKey, TrackerStatus,
+    pinset::tracker_row::{INCOMPLETE, is_complete_surplus},
     ports::{
         cluster_api::{ApiError, GlobalPinStatus, PinStatusOnPeer},
         rpc::CallError,
@@ -13,7 +17,7 @@ use cluster_core::{
 use cluster_runtime::now;
 use futures_util::{TryStreamExt, future::join_all};
 use std::{
-    collections::{BTreeSet, HashMap},
+    collections::{BTreeSet, HashMap, HashSet},
     time::Duration,
 };
 use tokio::time::timeout;
@@ -87,8 +91,30 @@ impl ClusterStatus {
         statuses
     }
 
-    /// Returns the statuses of those of `keys` of which the member `peer` keeps a surplus copy. Go peers keep none.
+    /// Returns the statuses of those of `keys` of which the member `peer` keeps a surplus copy. Its daemon says which are
+    /// complete: a pin may have been taken from the peer while that was still fetching it.
     pub(crate) async fn surplus_on(&self, peer: PeerId, keys: Vec<PinKey>) -> HashMap<Cid, PinStatusOnPeer> {
+        let mut kept = self.kept_on(peer, keys).await;
+        if kept.is_empty() {
+            return kept;
+        }
+        let query = InventoryQuery::Surplus(Some(kept.keys().map(|cid| Root::of(&Pin::new(*cid))).collect()));
+        let held = match timeout(SURPLUS_LIMIT, query.put::<Vec<Root>>(&self.roster, peer)).await {
+            Ok(Ok(Some(held))) => HashSet::<Cid>::from_iter(held.iter().map(|root| root.cid)),
+            // It does not answer this question, or not to this peer.
+            Ok(Ok(None) | Err(CallError::Refused { .. })) => return kept,
+            _ => HashSet::new(),
+        };
+        for (cid, status) in &mut kept {
+            if !held.contains(cid) && is_complete_surplus(&status.surplus) {
+                status.surplus.insert_str(0, INCOMPLETE);
+            }
+        }
+        kept
+    }
+
+    /// Returns the statuses of those of `keys` that the member `peer` keeps only for safety. Go peers keep none.
+    async fn kept_on(&self, peer: PeerId, keys: Vec<PinKey>) -> HashMap<Cid, PinStatusOnPeer> {
         if keys.is_empty() || !self.roster.is_rust_peer(&peer) {
             return HashMap::new();
         }
@@ -104,7 +130,7 @@ impl ClusterStatus {
         let local = self.local.status(key).await?;
         let others = self.roster.peers_to_call().into_iter().filter(|peer| *peer != self.roster.local);
         let others = others.map(|peer| async move {
-            let kept = self.surplus_on(peer, vec![key.clone()]).await.into_values().next();
+            let kept = self.kept_on(peer, vec![key.clone()]).await.into_values().next();
             kept.unwrap_or_else(|| unpinned(&self.template(peer)))
         });
         let mut peers = join_all(others).await;

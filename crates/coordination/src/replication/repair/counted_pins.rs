@@ -4,6 +4,7 @@ use super::RepairService;
 use crate::{replication::repair::live_copies::Living, status::PinCall};
 use cluster_core::{
     PeerId, PinKey, StatusFilter, TrackerStatus,
+    pinset::tracker_row::is_complete_surplus,
     pinset::{
         counters::Counter,
         holder_sets::HolderSet,
@@ -85,7 +86,8 @@ impl RepairService {
             let lacking = Vec::from_iter(
                 set.peers.iter().copied().filter(|peer| !is_pinned(peer) && !living.presumed.contains(peer)),
             );
-            let surplus = peers.iter().filter(|on| !on.surplus.is_empty() && !set.peers.contains(&on.peer));
+            let surplus =
+                peers.iter().filter(|on| is_complete_surplus(&on.surplus) && !set.peers.contains(&on.peer));
             let has_running_holder = set.peers.iter().any(|peer| running.contains_key(peer));
             if waiting.contains_key(&pin.key())
                 && has_running_holder
