@@ -81,7 +81,7 @@ impl IpfsWatch {
     }
 
     /// Notes that the daemon may have lost pins.
-    pub(crate) fn doubt(&self) {
+    pub fn doubt(&self) {
         self.0.is_in_doubt.store(true, Ordering::Relaxed);
     }
 

@@ -117,10 +117,11 @@ impl Assembly {
                 in_touch: self.peer.sync_status.in_touch(),
             };
             jobs.run_until_stop("node pins", OnEnd::Stop, pins.clone().job());
+            let watch = self.watch.clone();
             jobs.run_until_stop(
                 "node upkeep",
                 OnEnd::Stop,
-                upkeep_job::run(pins, self.peer.api.statuses.clone()),
+                upkeep_job::run(pins, self.peer.api.statuses.clone(), move || watch.doubt()),
             );
             jobs.run_until_stop("files", OnEnd::Stop, self.peer.files.clone().run());
         } else if let Some(delay) = config.ipfshttp.connect_swarms_delay {

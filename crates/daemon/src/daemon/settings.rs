@@ -60,7 +60,11 @@ pub(super) fn tracker(config: &Config) -> TrackerConfig {
         // Half of what Kubo fetches at once, and never all of it.
         None => (0, at_once / 2, at_once / 3),
     };
+    // Anybody may unpin in Kubo. Nothing else writes to the node, and that reports its losses by itself.
+    let checks_per_second =
+        if config.embedded.is_some() { 1 } else { TrackerConfig::default().checks_per_second };
     TrackerConfig {
+        checks_per_second,
         // Double the configured value, because the tracker's limit also covers requests that only check whether the
         // IPFS daemon already has a pin.
         concurrent_pins: at_once.saturating_mul(2),

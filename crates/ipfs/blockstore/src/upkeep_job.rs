@@ -17,27 +17,37 @@ const LONGEST_DELAY: Duration = Duration::from_secs(10);
 const AFTER_FAILURE: Duration = Duration::from_secs(60);
 
 /// Runs the job that lets the node verify and count its blocks, and has the tracker fetch the pins that lost a block.
-pub fn run(pins: NodePins, statuses: Arc<dyn StatusApi>) -> BoxFuture<'static, ()> {
+/// `on_loss` must start a comparison of all pins, which finds those that the tracker could not be told of.
+pub fn run(
+    pins: NodePins,
+    statuses: Arc<dyn StatusApi>,
+    on_loss: impl Fn() + Send + Sync + 'static,
+) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         // Pins that lost a block, and of which it is not known yet whether the pinset wants them.
         let mut broken = BTreeSet::new();
         loop {
-            let pause = round(upkeep(&pins, &*statuses, &mut broken)).await;
+            let pause = round(upkeep(&pins, &*statuses, &mut broken, &on_loss)).await;
             _ = tokio::time::timeout(pause, pins.node.store.disks.shared.has_work.notified()).await;
         }
     })
 }
 
 /// Does one round, and returns the pause after it.
-async fn upkeep(pins: &NodePins, statuses: &dyn StatusApi, broken: &mut BTreeSet<Cid>) -> Duration {
+async fn upkeep(
+    pins: &NodePins,
+    statuses: &dyn StatusApi,
+    broken: &mut BTreeSet<Cid>,
+    on_loss: &(dyn Fn() + Sync),
+) -> Duration {
     let began = Instant::now();
     match pins.node.upkeep().await {
         Ok(newly_broken) => {
             for cid in newly_broken {
                 tracing::warn!(target: "node", %cid, "a pin has lost a block; fetching it again, unless its disk is awaited");
-                // If this fails, the tracker's regular check finds the pin.
                 _ = statuses.recover(PinKey::from_cid(&cid), Scope::Local).await;
                 broken.insert(cid);
+                on_loss();
             }
             pins.abandon_unwanted(broken).await;
             delay_after(began, SHORTEST_DELAY).min(LONGEST_DELAY)

@@ -275,7 +275,8 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
             in_touch: peer.sync_status.in_touch(),
         };
         spawn(pins.clone().job());
-        spawn(upkeep_job::run(pins, peer.api.statuses.clone()));
+        let watch = watch.clone();
+        spawn(upkeep_job::run(pins, peer.api.statuses.clone(), move || watch.doubt()));
     }
     let parts = TrackerDeps {
         store: store.clone(),
