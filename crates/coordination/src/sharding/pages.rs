@@ -50,8 +50,12 @@ struct Stored<T> {
 /// So many entries of the index of roots are read at once.
 const ROOTS_AT_ONCE: usize = 256;
 
-/// A page ends after so many entries were left out. All shards can sort before the first root.
-const MAX_HIDDEN: usize = 4096;
+/// A page ends after so many shards, even if it is not full. All of them can sort before the first root, so this is large enough
+/// for only a huge cluster to see a short page, and bounds a request to seconds.
+const MAX_SHARDS: usize = 1 << 18;
+
+/// The same for roots that a filter of statuses leaves out. Each costs calls to its holders.
+const MAX_FILTERED: usize = 4096;
 
 /// Among shards, the reads of the pinset grow up to so many entries. Each read of statuses calls all peers.
 const MAX_READ: usize = 1024;
@@ -156,8 +160,9 @@ struct Filling<T: Listed> {
     query: T::Query,
     limit: usize,
     found: Vec<T>,
-    /// The number of entries that were left out.
-    hidden: usize,
+    /// The numbers of stored pins and of roots that were left out.
+    shards: usize,
+    filtered: usize,
     roots: Roots,
     /// The place of the last root that was taken.
     last_root: Vec<u8>,
@@ -169,21 +174,15 @@ impl<T: Listed> Filling<T> {
     }
 
     fn is_done(&self) -> bool {
-        self.room() == 0 || self.hidden >= MAX_HIDDEN
-    }
-
-    fn add(&mut self, entry: Option<T>) {
-        match entry {
-            Some(entry) => self.found.push(entry),
-            None => self.hidden += 1,
-        }
+        self.room() == 0 || self.shards >= MAX_SHARDS || self.filtered >= MAX_FILTERED
     }
 
     /// Takes the next root, unless its place is after `end`. Returns whether there was one.
     async fn add_root(&mut self, sharding: &Arc<Sharding>, end: Option<&[u8]>) -> Result<bool, ApiError> {
         let Some((place, record)) = self.roots.next_until(sharding, end).await? else { return Ok(false) };
         let entry = T::of_root(sharding, &record, self.query).await?;
-        self.add(entry);
+        self.filtered += usize::from(entry.is_none());
+        self.found.extend(entry);
         self.last_root = place;
         Ok(true)
     }
@@ -202,7 +201,8 @@ impl<T: Listed> Filling<T> {
     async fn merge(&mut self, sharding: &Arc<Sharding>, entries: Vec<Stored<T>>) -> Result<(), ApiError> {
         for entry in entries {
             while self.add_root(sharding, Some(&entry.place)).await? {}
-            self.add(entry.shown);
+            self.shards += usize::from(entry.shown.is_none());
+            self.found.extend(entry.shown);
         }
         Ok(())
     }
@@ -314,7 +314,7 @@ impl Sharding {
             None => (Some(after), Vec::new()),
         };
         let roots = Roots::after(search, &last_root);
-        let mut page = Filling { query, limit, found: Vec::new(), hidden: 0, roots, last_root };
+        let mut page = Filling { query, limit, found: Vec::new(), shards: 0, filtered: 0, roots, last_root };
         // Set if the last read went beyond the end of the page, to the number of its entries that fit.
         let mut fitting = None;
         // The size of a read doubles for as long as the page takes all of it.

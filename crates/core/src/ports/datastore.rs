@@ -108,8 +108,8 @@ pub trait Datastore: Send + Sync + 'static {
     /// Returns whether a background flush or compaction is running, so that benchmarks can wait for it to finish.
     fn is_compacting(&self) -> bool;
 
-    /// Compacts away deleted index rows, which slow down range scans. Call this every 30 seconds; it is a no-op unless
-    /// many deleted rows have accumulated and nothing was committed since the previous call. Its disk I/O blocks the
+    /// Drops deleted and overwritten rows, which slow down range scans. Call this every 30 seconds; it is a no-op unless
+    /// many such rows have accumulated and nothing was committed since the previous call. Its disk I/O blocks the
     /// caller, but not other threads' reads and commits.
     ///
     /// # Errors
