@@ -51,9 +51,8 @@ pub(super) async fn judge(session: &mut Session, cid: &str) -> Result<(), Failur
             ));
         }
     }
-    let copies = shards
-        .as_ref()
-        .map_or(daemons.len() as u64, |it| if it.splitting { it.whole_copies } else { it.fewest_copies });
+    let in_shards = |shards: &ShardSummary| if shards.splitting { 0 } else { shards.fewest_copies };
+    let copies = shards.as_ref().map_or(daemons.len() as u64, |it| in_shards(it).max(it.whole_copies));
     let minimum = u64::try_from(pin.options.replication_factor_min).unwrap_or(1).max(1);
     session.output.object(&PinHealth {
         cid: pin.cid,
@@ -72,8 +71,8 @@ impl Text for PinHealth {
             if self.safe { "SAFE" } else { "NOT SAFE" },
             amount(self.copies, ("living copy", "living copies")),
         );
-        let of =
-            if self.shards.as_ref().is_some_and(|it| !it.splitting) { " of its weakest shard" } else { "" };
+        let is_of_shard = |shards: &ShardSummary| !shards.splitting && shards.fewest_copies == self.copies;
+        let of = if self.shards.as_ref().is_some_and(is_of_shard) { " of its weakest shard" } else { "" };
         writeln!(out, "{verdict}: {} has {copies}{of}, and its minimum is {}", self.cid, self.minimum)?;
         let mut lines = self.shards.iter().map(shards::summary).chain(self.problems.iter().cloned());
         lines.try_for_each(|line| writeln!(out, "  > {line}"))

@@ -21,7 +21,7 @@ pub struct ShardSummary {
     pub complete: u64,
     /// The copies of the one that has the fewest.
     pub fewest_copies: u64,
-    /// While the content is being cut, the copies of the whole pin that keeps it meanwhile.
+    /// Until all have their minimum, the copies of the whole pin that keeps the content meanwhile.
     pub whole_copies: u64,
     /// How many each peer should hold.
     pub by_peer: BTreeMap<PeerText, u64>,

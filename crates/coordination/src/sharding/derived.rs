@@ -43,15 +43,6 @@ impl Sharding {
         let options = PinOptions { replication: factors, ..public_options(&ended.options) };
         let record = ended.revived(random(), options, self.roster.local, now());
         let record = Record { is_derived: true, ..record };
-        self.claim_as(&record, ended).await?;
-
-        // A tenant's conversion may still rely on the whole form.
-        let Some(root) = ended.root.as_ref().map(PinKey::from_cid) else { return Ok(()) };
-        let forms = self.pinset.claims_on(root, Some(ended.owner())).await?;
-        let is_needed = |form: &Claim| form.is_live() || (ended.layout.is_none() && form.failure().is_none());
-        match forms.into_iter().find(is_needed) {
-            Some(form) => self.claim_released_form(&record, form.pin).await,
-            None => Ok(()),
-        }
+        self.claim_as(&record, ended).await
     }
 }

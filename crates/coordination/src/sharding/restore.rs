@@ -34,12 +34,20 @@ impl Sharding {
         self.claim_as(&record, old).await.map(|()| record)
     }
 
-    /// Stores a new `record`, and claims the shards of the `old` one for it.
+    /// Stores a new `record`, and claims for it what the `old` one had.
     pub(super) async fn claim_as(&self, record: &Record, old: &Record) -> Result<(), ApiError> {
         self.create(record).await?;
         // The job would read the manifest, which a collection may have taken.
         let parts = self.parts(old).await?;
-        self.claim_stored(record, &parts, &mut self.measure_rooms().await).await
+        self.claim_stored(record, &parts, &mut self.measure_rooms().await).await?;
+
+        // A conversion may still rely on the whole form.
+        let Some(root) = old.root.as_ref().map(PinKey::from_cid) else { return Ok(()) };
+        let forms = self.pinset.claims_on(root, Some(old.owner())).await?;
+        match forms.into_iter().find(|form| form.is_live() || form.was_released()) {
+            Some(form) => self.claim_released_form(record, form.pin).await,
+            None => Ok(()),
+        }
     }
 
     /// A root that was last removed as a whole pin comes back as one.

@@ -18,6 +18,7 @@ impl Sharding {
         let (Some(root), Some(layout)) = (record.root.as_ref().map(PinKey::from_cid), record.layout) else {
             return Ok(());
         };
+        self.reclaim_whole_form(record).await?;
         if self.inherit_from_unseen_pin(record).await? {
             return Ok(());
         }

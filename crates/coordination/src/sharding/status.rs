@@ -93,7 +93,7 @@ impl Sharding {
             }
         }
         counts.fewest_copies = fewest.unwrap_or(0);
-        if counts.is_splitting {
+        if counts.is_splitting || counts.complete < counts.total {
             counts.whole_copies = self.whole_copies(record, pin.key()).await?.min(most_holders) as u64;
         }
         counts.by_peer = holders.iter().map(|(peer, holder)| (*peer, holder.shards)).collect();
@@ -134,7 +134,8 @@ impl Sharding {
         Ok(GlobalPinStatus { pin, created, peers, shards: Some(counts.into()) })
     }
 
-    async fn whole_copies(&self, record: &Record, root: PinKey) -> Result<usize, ApiError> {
+    /// Counts the copies of the whole pin that a conversion has not given up yet.
+    pub(crate) async fn whole_copies(&self, record: &Record, root: PinKey) -> Result<usize, ApiError> {
         // A tenant must not learn that another has the content whole.
         let is_conversion = !record.is_derived || self.wanted(record).await?.has_whole_form;
         Ok(match self.pinset.pin_of(root).await? {

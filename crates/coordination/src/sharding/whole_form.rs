@@ -3,7 +3,7 @@
 use super::Sharding;
 use cluster_core::{
     Pin, PinDepth, PinKey, PinKind,
-    claims::Owner,
+    claims::{Claim, End, Owner},
     pinset::removed,
     ports::cluster_api::ApiError,
     shards::{Record, State, read},
@@ -46,9 +46,14 @@ impl Sharding {
 
     /// Makes the claims again that a removal has ended, before a conversion goes on.
     pub(super) async fn reclaim(&self, record: &Record) -> Result<(), ApiError> {
-        if let Some(layout) = record.layout {
-            return self.claim_parts(record, layout).await.map(drop);
+        self.reclaim_whole_form(record).await?;
+        match record.layout {
+            Some(layout) => self.claim_parts(record, layout).await.map(drop),
+            None => Ok(()),
         }
+    }
+
+    pub(super) async fn reclaim_whole_form(&self, record: &Record) -> Result<(), ApiError> {
         let own = record.clone();
         match self.pinset.view(move |view| read::released_whole_form(view, &own)).await? {
             Some(whole) => self.claim_released_form(record, whole).await,
@@ -76,7 +81,15 @@ impl Sharding {
             return Ok(());
         }
         self.set_depth(wanted.versions_to_convert, PinDepth::DIRECT).await?;
-        self.end_claims(record, Vec::from_iter(record.root.filter(|_| wanted.has_whole_form))).await
+        self.give_up_whole_form(record).await
+    }
+
+    /// Ends the claim on the whole form in a way that does not look like a removal, after which it would be made again.
+    async fn give_up_whole_form(&self, record: &Record) -> Result<(), ApiError> {
+        let Some(root) = record.root else { return Ok(()) };
+        let Some(form) = self.claims.get(&record.owner(), (root, 0)).await? else { return Ok(()) };
+        let end = Some(End { at: now(), failure: None });
+        self.write(vec![Claim { end, is_given_up: true, ..form }.to_write()]).await
     }
 
     /// Ends `record` once the operator's whole pin has its copies.
@@ -105,8 +118,15 @@ impl Sharding {
         }
     }
 
-    /// Makes the versions of names whole too. Returns whether the whole pin of `root` has the copies of all its owners.
+    /// Leaves the whole pin of `root` to the operator and the names. Returns whether it has the copies that they ask for.
     async fn prepare_whole_form(&self, record: &Record, root: &PinKey) -> Result<bool, ApiError> {
+        // The claim of an earlier conversion would keep its own factors, and hide the expiry.
+        if self.wanted(record).await?.has_whole_form && self.has_newest_records().await {
+            let _changing = self.local.changing.lock().await;
+            if self.is_unchanged(record).await? {
+                self.give_up_whole_form(record).await?;
+            }
+        }
         let mut versions = self.pinset.claims_on(root.clone(), Some(Owner::Operator)).await?;
         versions.retain(|claim| claim.is_live() && claim.is_sharded_version());
         self.set_depth(versions, PinDepth::RECURSIVE).await?;

@@ -38,7 +38,8 @@ pub struct Claim {
     pub uploaded: u64,
     /// Whether the tenant has asked for fewer copies than it may have.
     pub has_own_factors: bool,
-    /// Whether it is a root of MFS that `files rm` has ended, and not a later root.
+    /// Whether it has ended for good: a root of MFS by `files rm`, and not for a later root; the whole form of a sharded root by
+    /// its conversion, and not by a removal.
     pub is_given_up: bool,
 }
 
@@ -162,6 +163,11 @@ impl Claim {
     /// Returns whether the operator has ended it by force.
     pub fn was_forced(&self) -> bool {
         self.failure() == Some(FORCED)
+    }
+
+    /// Returns whether it has ended, but neither by a failure nor [for good](Claim::is_given_up).
+    pub fn was_released(&self) -> bool {
+        !self.is_listed() && !self.is_given_up
     }
 
     /// Returns whether it has ended at `time` or later; false without a time.

@@ -101,8 +101,9 @@ fn backlog_of(staged: &Staged, record: &Record) -> Result<Option<Backlog>, Store
     let has_factors =
         on_manifest.iter().any(|it| it.is_live() && it.pin.options.replication == wanted.factors);
     let has_all_parts = claimed == layout.parts + u64::from(wanted.has_whole_form);
+    let has_released_form = on_root.iter().any(|claim| claim.owner == owner && claim.was_released());
     let replaces_another = live.iter().any(|other| record.is_later_than(other));
-    Ok(if !has_factors || !has_all_parts || replaces_another {
+    Ok(if !has_factors || !has_all_parts || has_released_form || replaces_another {
         Some(Backlog::Claims)
     } else {
         (wanted.has_whole_form || !wanted.versions_to_convert.is_empty()).then_some(Backlog::WholeForm)

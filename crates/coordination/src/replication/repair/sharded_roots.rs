@@ -172,41 +172,47 @@ impl RepairService {
                 continue;
             }
             judged.problems.extend(failed_split(record));
-            match whole {
-                // The whole form counts until there are shards.
-                Some(whole) if record.layout.is_none() && whole.depth != PinDepth::DIRECT => continue,
-                Some(whole)
-                    if whole.depth == PinDepth::DIRECT || !self.is_wanted_whole(record, &whole).await? =>
+            let factors = self.sharding.wanted(record).await?.factors;
+            let weakest = judge_root(&record.with_factors(factors), &parts, living, &mut judged);
+            if let Some(whole) = whole {
+                let is_recursive = whole.depth != PinDepth::DIRECT;
+                let is_form = !is_recursive || !self.is_wanted_whole(record, &whole).await?;
+                // The whole form counts until there are shards, and for as long as those have fewer copies.
+                if is_recursive
+                    && (record.layout.is_none()
+                        || (is_form && self.has_more_whole(record, &whole, weakest).await?))
                 {
+                    continue;
+                }
+                if is_form {
                     let (lacking, surplus) = Default::default();
+                    let set = HolderSet::of(&whole);
                     judged.parts.insert(
                         pin.key(),
-                        PartCopies {
-                            set: HolderSet::of(&whole),
-                            lacking,
-                            surplus,
-                            root: None,
-                            counted_as: vec![pin.cid],
-                        },
+                        PartCopies { set, lacking, surplus, root: None, counted_as: vec![pin.cid] },
                     );
                 }
-                _ => {}
             }
             for part in &parts {
                 if let Some(found) = judged.parts.get_mut(&PinKey::from_cid(&part.cid)) {
                     found.counted_as.push(pin.cid);
                 }
             }
-            let factors = self.sharding.wanted(record).await?.factors;
             let has_arrived = record.layout.is_some() || !record.is_derived;
-            let weakest =
-                has_arrived.then(|| judge_root(&record.with_factors(factors), &parts, living, &mut judged));
+            let weakest = has_arrived.then_some(weakest);
             let mut census = Census::default();
             count(&mut census, weakest);
             judged.weakest.push(weakest);
             judged.roots.insert(pin.key(), (pin, census));
         }
         Ok(judged)
+    }
+
+    /// Returns whether the `weakest` shard of `record` is below its minimum, and the `whole` form has more copies.
+    async fn has_more_whole(&self, record: &Record, whole: &Pin, weakest: Copies) -> Result<bool, ApiError> {
+        let ((allocated, surplus), (minimum, _)) = weakest;
+        let in_shards = allocated + surplus;
+        Ok(in_shards < minimum && self.sharding.whole_copies(record, whole.key()).await? > in_shards)
     }
 
     /// Returns whether the `whole` pin of a root is there for more than a conversion, and so counts as a pin of its own.

@@ -79,28 +79,28 @@ fn lacks_claims(view: &dyn Snapshot, record: &Record) -> Result<bool, StoreError
 
 /// Returns whether a removal has ended claims that `record` needs, because an edit that it had not seen keeps the root.
 pub fn lacks_released_claims(view: &dyn Snapshot, record: &Record) -> Result<bool, StoreError> {
-    if record.layout.is_none() {
-        return Ok(released_whole_form(view, record)?.is_some());
+    if released_whole_form(view, record)?.is_some() {
+        return Ok(true);
     }
     let is_needed = record.is_live() || strands_dependents(view, record)?;
     Ok(is_needed && lacks_claims(view, record)? && !released_parts(view, record, UnixMillis(0))?.is_empty())
 }
 
-/// Reads the whole form that was released, although `record` has no shards yet. If a restore has made the record, that form
-/// belongs to an earlier one of the same pin.
+/// Reads the whole form that a removal has released, although `record` may have no other copy. If a restore has made a record
+/// without shards, that form belongs to an earlier one of the same pin.
 pub fn released_whole_form(view: &dyn Snapshot, record: &Record) -> Result<Option<Pin>, StoreError> {
-    let Some(root) = record.root.as_ref().filter(|_| record.state == State::Splitting).map(PinKey::from_cid)
-    else {
+    let wants_shards = matches!(record.state, State::Splitting | State::Complete);
+    let Some(root) = record.root.as_ref().filter(|_| wants_shards).map(PinKey::from_cid) else {
         return Ok(None);
     };
-    let mut of_same_pin = of_root(view, &root)?;
-    of_same_pin.retain(|other| {
-        other.id == record.id || (other.first_pinned.is_some() && other.first_pinned == record.first_pinned)
-    });
+    let is_same_pin =
+        |other: &Record| other.first_pinned.is_some() && other.first_pinned == record.first_pinned;
+    let mut owners = of_root(view, &root)?;
+    owners.retain(|other| other.id == record.id || (record.layout.is_none() && is_same_pin(other)));
     let mut forms = claims::read::on(view, &root, None)?;
-    forms.retain(|claim| of_same_pin.iter().any(|other| other.owner() == claim.owner));
+    forms.retain(|claim| owners.iter().any(|other| other.owner() == claim.owner));
     if forms.iter().any(Claim::is_live) {
         return Ok(None);
     }
-    Ok(forms.into_iter().find(|claim| claim.failure().is_none()).map(|claim| claim.pin))
+    Ok(forms.into_iter().find(Claim::was_released).map(|claim| claim.pin))
 }

@@ -110,15 +110,61 @@ fn the_whole_form_has_no_expiry_of_its_own() {
 
 #[test]
 fn a_root_that_is_being_cut_has_the_copies_of_its_whole_form() {
-    let mut archive = Archive::empty("crdt", &[Node], &[("CLUSTER_EMBEDDED_STORAGEMAX", "100MB")]);
-    archive.cluster.add_peer(Node, &[("CLUSTER_EMBEDDED_STORAGEMAX", "2MB")]).unwrap();
+    let mut archive = Archive::empty("crdt", &[Node], &[]);
+    archive.cluster.add_peer(Node, &[("CLUSTER_EMBEDDED_STORAGEMAX", "64MiB")]).unwrap();
     let first = archive.cluster.id(0).to_owned();
-    archive.root = archive.run(&format!("ctl add -Qr --replication 1 --allocs {first} --wait archive"));
+    archive.root = archive
+        .run(&format!("head -c 70MB /dev/urandom | ctl add -Q --replication 1 --allocs {first} --wait -"));
     // The second peer has no room for its copies, so the conversion does not end.
-    archive.until("ctl pin add --no-status --shard --shard-size 600KB --replication 2 $ROOT");
+    archive.until("ctl pin add --no-status --shard --replication 2 $ROOT");
     archive.until(
         "ctl health content $ROOT >health || true; grep 'has 1 living copy,' health; grep 'being cut' health",
     );
+}
+
+#[test]
+fn a_root_without_its_shards_has_the_copies_of_a_concurrent_whole_upload() {
+    let mut archive = Archive::on_two_peers();
+    archive.run("ctl pin rm $ROOT");
+    for member in archive.cluster.running() {
+        until_ok(
+            member,
+            &format!(
+                "{UNTIL_RELEASED}; ctl ipfs gc --local; test $(du -s peer/blocks/packs | cut -f 1) -lt 500"
+            ),
+        );
+    }
+    let folder = archive.peer().path("archive").display().to_string();
+    archive.cluster.members[1].peer.stop().unwrap();
+    archive.until("ctl pin restore $ROOT >/dev/null || true; ctl pin ls $ROOT");
+    let [one, other] = &mut archive.cluster.members[..] else { unreachable!() };
+    one.peer.stop().and_then(|()| other.peer.start()).unwrap();
+    until_ok(other, &format!("ctl add -Qr --rmin 1 --rmax 2 {folder}"));
+    one.peer.start().unwrap();
+    archive.until_listed_with("META-PIN");
+    archive.until("ctl health content $ROOT");
+    archive.assert_readable();
+
+    // The first edit makes the whole pin a claim of the root, which a removal then ends.
+    archive.run("ctl pin edit --no-status --name first $ROOT");
+    archive.until_listed_with("first");
+    archive.run_apart(
+        "ctl pin edit --no-status --name kept $ROOT",
+        &format!("ctl pin rm $ROOT\n{UNTIL_RELEASED}"),
+    );
+    archive.until_listed_with("kept");
+    archive.assert_readable();
+}
+
+#[test]
+fn a_pin_that_leaves_a_peer_before_its_content_came_has_no_copy_there() {
+    let mut archive = Archive::empty("crdt", &[Node; 2], &[]);
+    archive.root = "QmZLRFWaz9Kypt2ACNMDzA5uzACDRiCqwdkNSP1UZsu56D".to_owned();
+    archive.run("ctl pin add --no-status --replication 2 $ROOT");
+    archive.until("test $(ctl status $ROOT | grep -c PINNING) = 2");
+    archive.run("ctl pin edit --no-status --replication 1 $ROOT");
+    archive.until("ctl --enc json status $ROOT | grep 'incomplete, kept'");
+    archive.script("ctl health content $ROOT").fails_with("NOT SAFE");
 }
 
 #[test]
