@@ -168,6 +168,10 @@ impl PinsWithRoots {
             if base.is_some() {
                 request.pin.options.pin_update = None;
             }
+            // So the outcome does not depend on whether an earlier conversion has ended.
+            if let Some((old, _)) = before.as_ref().filter(|_| is_sharded.is_some()) {
+                inherit(&mut request.pin.options, &old.options);
+            }
             return match shown {
                 Some(record) => Box::pin(self.join(request, record)).await,
                 None => self.whole.pin(request).await,
@@ -223,10 +227,11 @@ impl PinsWithRoots {
         } else if record.layout.is_some() {
             request.pin.allocations = sharding.holders_for_whole(&record, &request.pin.options).await?;
         }
+        let _in_request = InRequest::new(sharding, record.id);
         // First, or the job might take the whole pin for the one that the shards replace.
         let joining = sharding.edit(&record, Form::Whole, request.pin.options.clone()).await?;
         let pinned = self.whole.pin(request).await;
-        // Otherwise no listing would have the root until the job gives the conversion up.
+        // The job would keep the shards too, but with the refused options.
         if matches!(pinned, Err(ApiError::Submit(SubmitError::Rejected(_)))) {
             unless_outdated(sharding.edit(&joining, Form::Shards, record.options).await)?;
         }

@@ -142,7 +142,10 @@ impl RestoreApi for RestoresWithRoots {
                     None => sharding.restorable(key).await?,
                     current => current,
                 };
-                let Some(record) = record.filter(|_| *found != Presence::Whole) else { continue };
+                let Some(record) = record.filter(|it| it.layout.is_some() && *found != Presence::Whole)
+                else {
+                    continue;
+                };
                 let mut seen = BTreeSet::new();
                 for parts in sharding.parts(&record).await?.chunks(PINS_PER_CALL) {
                     seen.extend(

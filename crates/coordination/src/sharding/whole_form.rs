@@ -92,30 +92,42 @@ impl Sharding {
         self.write(vec![Claim { end, is_given_up: true, ..form }.to_write()]).await
     }
 
-    /// Ends `record` once the operator's whole pin has its copies.
+    /// Ends `record` once the operator's whole pin has its copies. Without such a pin, the root stays in shards.
     pub(super) async fn join(&self, record: &Record) -> Result<(), ApiError> {
         let Some(root) = record.root.as_ref().map(PinKey::from_cid) else { return Ok(()) };
-        let whole = self.pinset.requested_by(Owner::Operator, root.clone()).await?;
-        match whole.filter(|(pin, _)| pin.depth != PinDepth::DIRECT) {
-            Some(_) => {
-                let is_ready = self.prepare_whole_form(record, &root).await?;
-                if !is_ready || !self.has_newest_records().await || !self.is_unchanged(record).await? {
-                    return Ok(());
-                }
-                let records = self.pinset.view(move |view| read::of_root(view, &root)).await?;
-                // The earlier ones first, or one of them would count again.
-                for other in records.iter().rev().filter(|it| it.is_live() && !it.is_later_than(record)) {
-                    self.end(if other.id == record.id { record } else { other }, State::Replaced).await?;
-                }
-                Ok(())
-            }
-            None if self.roster.expiry_time().since(record.changed) >= JOIN_LIMIT
-                && self.has_newest_records().await =>
-            {
-                self.update_unchanged(record, Record::kept_in_shards).await.map(drop)
-            }
-            _ => Ok(()),
+        if self.local.in_requests.lock().contains(&record.id) {
+            return Ok(());
         }
+        let has_whole = self.has_whole_pin(&root).await?;
+        let is_due = if has_whole {
+            self.prepare_whole_form(record, &root).await?
+        } else {
+            // Only the worker knows that its request has ended. For other peers, the whole pin may be yet to arrive.
+            record.worker == self.roster.local
+                || self.roster.expiry_time().since(record.changed) >= JOIN_LIMIT
+        };
+        if !is_due || !self.has_newest_records().await {
+            return Ok(());
+        }
+        // What another writer has done meanwhile can make or end the whole pin.
+        self.tables.sync_rows().await?;
+        if self.has_whole_pin(&root).await? != has_whole || !self.is_unchanged(record).await? {
+            return Ok(());
+        }
+        if !has_whole {
+            return self.update_unchanged(record, Record::kept_in_shards).await.map(drop);
+        }
+        let records = self.pinset.view(move |view| read::of_root(view, &root)).await?;
+        // The earlier ones first, or one of them would count again.
+        for other in records.iter().rev().filter(|it| it.is_live() && !it.is_later_than(record)) {
+            self.end(if other.id == record.id { record } else { other }, State::Replaced).await?;
+        }
+        Ok(())
+    }
+
+    async fn has_whole_pin(&self, root: &PinKey) -> Result<bool, ApiError> {
+        let own = self.pinset.requested_by(Owner::Operator, root.clone()).await?;
+        Ok(own.is_some_and(|(pin, _)| pin.depth != PinDepth::DIRECT))
     }
 
     /// Leaves the whole pin of `root` to the operator and the names. Returns whether it has the copies that they ask for.
@@ -123,7 +135,7 @@ impl Sharding {
         // The claim of an earlier conversion would keep its own factors, and hide the expiry.
         if self.wanted(record).await?.has_whole_form && self.has_newest_records().await {
             let _changing = self.local.changing.lock().await;
-            if self.is_unchanged(record).await? {
+            if self.is_unchanged(record).await? && self.has_whole_pin(root).await? {
                 self.give_up_whole_form(record).await?;
             }
         }

@@ -158,7 +158,8 @@ pub fn restorable(view: &dyn Snapshot, root: &PinKey, now: UnixMillis) -> Result
     }
     let time = crate::clocks::expiry_time(view, now)?;
     let is_recent = |record: &Record| record.state == State::Removed && time.since(record.changed) < KEPT_FOR;
-    records.retain(|record| record.layout.is_some() && (record.is_live() || is_recent(record)));
+    records.retain(|record| record.is_live() || is_recent(record));
+    records.retain(|record| record.layout.is_some() || !record.is_derived);
     let Some(record) = records.into_iter().next() else { return Ok(None) };
     if !record.is_derived {
         return Ok(Some(record));

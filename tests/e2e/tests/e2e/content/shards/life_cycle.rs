@@ -109,6 +109,15 @@ fn the_whole_form_has_no_expiry_of_its_own() {
 }
 
 #[test]
+fn a_repeated_conversion_keeps_the_options() {
+    let archive = Archive::small();
+    archive.run("ctl pin edit --expire-in 1000h $ROOT; ctl pin add --shard=false $ROOT");
+    archive.until_pins(1);
+    let listed = archive.run("ctl pin add --shard=false $ROOT >/dev/null; ctl pin ls");
+    assert!(listed.contains("archive | PIN | Repl. Factor: 1--1") && !listed.contains('∞'), "{listed}");
+}
+
+#[test]
 fn a_root_that_is_being_cut_has_the_copies_of_its_whole_form() {
     let mut archive = Archive::empty("crdt", &[Node], &[]);
     archive.cluster.add_peer(Node, &[("CLUSTER_EMBEDDED_STORAGEMAX", "64MiB")]).unwrap();
@@ -179,6 +188,11 @@ fn a_root_whose_content_nobody_has_is_not_safe_and_is_exported() {
     archive.run("service state cleanup --force; service state import --force pins.json; service state check");
     archive.cluster.members[0].peer.start().unwrap();
     archive.until("ctl pin ls | grep \"$ROOT | awaited | META-PIN\"");
+
+    archive.run(
+        "ctl pin rm --no-status $ROOT; ctl pin ls --removed | grep awaited; ctl pin restore $ROOT || true",
+    );
+    archive.run("ctl pin ls | grep \"$ROOT | awaited | META-PIN\"");
 }
 
 #[test]

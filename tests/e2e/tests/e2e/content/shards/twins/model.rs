@@ -69,7 +69,6 @@ impl State {
             Action::Convert { form: Form::Shards, factors, .. } => (self.is_pinned
                 && factors.is_none_or(fits))
             .then_some(Self { may_be_whole: false, ..written }),
-            // Of a whole pin, `--shard=false` is no conversion but a `pin add`, which replaces all options.
             Action::Convert { form: Form::Whole, factors, .. } => {
                 (self.is_pinned && !self.may_be_whole && factors.is_some_and(fits))
                     .then_some(Self { may_be_whole: true, ..written })
