@@ -190,7 +190,12 @@ fn by_name(all: &Followers) -> Vec<&FollowerInfo> {
 
 fn part(all: &Followers, count: u64) -> String {
     let total = all.coverage.iter().sum::<u64>().max(1) as f64;
-    format!("{} ({:.1} %)", pins(count), 100.0 * count as f64 / total)
+    format!("{} ({:.1} %)", held(all, count), 100.0 * count as f64 / total)
+}
+
+/// Followers take single shards.
+fn held(all: &Followers, count: u64) -> String {
+    if all.roots.is_empty() { pins(count) } else { format!("{count} whole pins and shards") }
 }
 
 /// Says how many pins have how many copies on followers.

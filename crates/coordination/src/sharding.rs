@@ -123,7 +123,7 @@ impl Sharding {
         self.pinset.view(move |view| read::current(view, &root)).await
     }
 
-    async fn shown(&self, root: PinKey) -> Result<Option<Record>, ApiError> {
+    pub(crate) async fn shown(&self, root: PinKey) -> Result<Option<Record>, ApiError> {
         self.pinset.view(move |view| read::listed(view, &root)).await
     }
 

@@ -34,7 +34,13 @@ pub(crate) async fn add_root_coverage(
         let parts = sharding.parts(record).await?;
         let sample =
             parts.iter().step_by(parts.len().div_ceil(per_root).max(1)).map(|it| PinKey::from_cid(&it.cid));
-        samples.extend(record.to_pin().map(|pin| (pin, parts.len(), Vec::from_iter(sample))));
+        let listed = match record.root {
+            Some(root) if record.is_derived => sharding.shown(PinKey::from_cid(&root)).await?,
+            _ => None,
+        };
+        samples.extend(
+            listed.as_ref().unwrap_or(record).to_pin().map(|pin| (pin, parts.len(), Vec::from_iter(sample))),
+        );
     }
     let keys = Vec::from_iter(BTreeSet::from_iter(samples.iter().flat_map(|(.., keys)| keys.clone())));
     let counted = report.followers.iter().filter(|(_, it)| {

@@ -7,7 +7,7 @@ use cluster_core::{
     ports::cluster_api::ApiError,
     shards::{Record, State, read},
 };
-use cluster_runtime::{now, random};
+use cluster_runtime::random;
 
 impl Sharding {
     /// Ends a derived record on which no claim depends any more. A claim that arrives later brings the root back.
@@ -41,7 +41,8 @@ impl Sharding {
         }
         let factors = self.wanted(&Record { is_derived: true, ..ended.clone() }).await?.factors;
         let options = PinOptions { replication: factors, ..public_options(&ended.options) };
-        let record = ended.revived(random(), options, self.roster.local, now());
+        // Other peers compare this time with the ends of claims, so it must not come from a clock that is ahead.
+        let record = ended.revived(random(), options, self.roster.local, self.roster.earliest_time());
         let record = Record { is_derived: true, ..record };
         self.claim_as(&record, ended).await
     }

@@ -1,6 +1,6 @@
 //! Finds the steps that this peer is to take. A record at rest is not read, except by a slow comparison.
 
-use super::{Sharding, job::UPLOAD_PATIENCE};
+use super::Sharding;
 use cluster_core::{
     PinKey, PinKind,
     capability::Capability,
@@ -8,7 +8,13 @@ use cluster_core::{
     ports::datastore::{Snapshot, StoreError},
     shards::{Backlog, Facts, Record, State, Step, exports, read},
 };
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::{
+    collections::{BTreeMap, HashMap, HashSet},
+    time::Duration,
+};
+
+/// For so long, the shards of an upload that has broken off wait for its client.
+const UPLOAD_PATIENCE: Duration = Duration::from_hours(24);
 
 /// So many claims are compared with their record in each round.
 const COMPARED_AT_ONCE: usize = 256;

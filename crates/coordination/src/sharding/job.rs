@@ -18,9 +18,6 @@ use tokio_util::task::JoinMap;
 
 const CHECK_EVERY: Duration = Duration::from_secs(1);
 
-/// For so long, the shards of an upload that has broken off wait for its client.
-pub(crate) const UPLOAD_PATIENCE: Duration = Duration::from_hours(24);
-
 const RETRIES: Backoff = Backoff { first: Duration::from_secs(1), max: Duration::from_mins(5) };
 
 /// So many records are worked on at once for each kind of step, so that long ones hold up no others.

@@ -172,9 +172,10 @@ impl PinsWithRoots {
             if let Some((old, _)) = before.as_ref().filter(|_| is_sharded.is_some()) {
                 inherit(&mut request.pin.options, &old.options);
             }
-            return match shown {
-                Some(record) => Box::pin(self.join(request, record)).await,
-                None => self.whole.pin(request).await,
+            return match (shown, of_name) {
+                (Some(record), _) => Box::pin(self.join(request, record)).await,
+                (None, Some(record)) => Box::pin(self.join_for_name(request, record)).await,
+                (None, None) => self.whole.pin(request).await,
             };
         }
         let mut etag = before.as_ref().map(|(_, etag)| *etag);
@@ -236,6 +237,18 @@ impl PinsWithRoots {
             unless_outdated(sharding.edit(&joining, Form::Shards, record.options).await)?;
         }
         pinned
+    }
+
+    /// Pins a root whole that only names keep, and makes their versions whole too. The job then retires the derived `record`.
+    async fn join_for_name(&self, mut request: PinRequest, record: Record) -> Result<(Pin, Etag), ApiError> {
+        let sharding = &self.sharding;
+        let root = request.pin.key();
+        check_recursive(&request.pin)?;
+        request.pin.options.replication = request.pin.options.replication.or(record.options.replication);
+        request.pin.allocations = sharding.holders_for_whole(&record, &request.pin.options).await?;
+        let pinned = self.whole.pin(request).await?;
+        sharding.make_versions_whole(&root).await?;
+        Ok(pinned)
     }
 }
 

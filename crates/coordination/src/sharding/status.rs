@@ -3,7 +3,7 @@
 use super::{Sharding, Surveyed};
 use crate::status::PinCall;
 use cluster_core::{
-    Cid, PeerId, PinDepth, PinKey, TrackerStatus,
+    Cid, PeerId, PinDepth, PinKey, ReplicationFactors, TrackerStatus,
     ports::cluster_api::{ApiError, GlobalPinStatus, PinStatusOnPeer, Scope, ShardCounts},
     shards::{Record, State, read},
 };
@@ -146,11 +146,15 @@ impl Sharding {
         })
     }
 
-    /// Waits until all shards of `root` have their copies, for as long as more and more do.
-    pub(crate) async fn await_root(self: &Arc<Self>, root: &Cid) -> Result<(), ApiError> {
+    /// Waits until all shards of `root` have the minimum of `factors`, for as long as more and more do.
+    pub(crate) async fn await_root(
+        self: &Arc<Self>,
+        root: &Cid,
+        factors: ReplicationFactors,
+    ) -> Result<(), ApiError> {
         let (mut most, mut progressed) = (0, Instant::now());
         while let Some(record) = self.current(PinKey::from_cid(root)).await? {
-            let record = record.with_factors(self.wanted(&record).await?.factors);
+            let record = record.with_factors(factors);
             let ShardCounts { complete, total, .. } =
                 *self.status_of(&record, Scope::Cluster).await?.shards.unwrap_or_default();
             if complete == total {

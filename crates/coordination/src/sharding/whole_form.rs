@@ -139,11 +139,15 @@ impl Sharding {
                 self.give_up_whole_form(record).await?;
             }
         }
-        let mut versions = self.pinset.claims_on(root.clone(), Some(Owner::Operator)).await?;
-        versions.retain(|claim| claim.is_live() && claim.is_sharded_version());
-        self.set_depth(versions, PinDepth::RECURSIVE).await?;
+        self.make_versions_whole(root).await?;
         let Some((whole, _)) = self.pinset.pin_of(root.clone()).await? else { return Ok(false) };
         Ok(self.can_replace_shards(&whole, record).await)
+    }
+
+    pub(super) async fn make_versions_whole(&self, root: &PinKey) -> Result<(), ApiError> {
+        let mut versions = self.pinset.claims_on(root.clone(), Some(Owner::Operator)).await?;
+        versions.retain(|claim| claim.is_live() && claim.is_sharded_version());
+        self.set_depth(versions, PinDepth::RECURSIVE).await
     }
 
     /// Returns whether a whole pin has so many copies that the shards can go.

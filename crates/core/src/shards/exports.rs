@@ -46,11 +46,22 @@ pub(crate) fn attach(view: &dyn Snapshot, line: &mut Pin, claims: &[Claim]) -> R
     let of_manifests =
         claims.iter().filter(|it| it.is_live() && it.pin.options.name == PartKind::Manifest.name());
     for id in of_manifests.filter_map(|claim| claim.owner.shard_record()) {
-        if let Some(record) = read::by_id(view, id)?.filter(|it| it.is_live() && it.layout.is_some()) {
-            insert(line, RECORD, &record);
-        }
+        let Some(record) = read::by_id(view, id)?.filter(|it| it.is_live() && it.layout.is_some()) else {
+            continue;
+        };
+        insert(line, RECORD, &with_listed_name(view, record)?);
     }
     Ok(())
+}
+
+/// An import without the tables makes a derived record a pin of the operator, which should be called as the version was.
+fn with_listed_name(view: &dyn Snapshot, mut record: Record) -> Result<Record, StoreError> {
+    if let Some(root) = record.root.filter(|_| record.is_derived)
+        && let Some(listed) = read::listed(view, &PinKey::from_cid(&root))?
+    {
+        record.intent.amend(|wish| wish.options.name = listed.options.name);
+    }
+    Ok(record)
 }
 
 /// Adds the roots that have no manifest yet to a page of `lines`. Those without any pin get lines at the end of the last page.

@@ -1,8 +1,9 @@
 //! Tests of the records of sharded roots.
 
 use cluster_core::{
-    Cid, PeerId, PinKey, PinOptions, UnixMillis,
+    Cid, PeerId, Pin, PinDepth, PinKey, PinOptions, UnixMillis,
     backup::{Counts, Differences, expiry},
+    claims::{Claim, End, Owner, Source},
     metric::UnixNanos,
     pinset::{check::check, removed::KEPT_FOR, search::SearchOrder},
     ports::datastore::{Batch, Cursor, Datastore, Durability, Tree},
@@ -49,6 +50,22 @@ fn a_version_is_built_from_the_last_one_that_has_shards() {
     }
     let newest = version(5, State::Splitting, false);
     assert_eq!(read::earlier_versions(&*store.snapshot().unwrap(), &newest).unwrap(), [4, 3, 2].map(root));
+}
+
+#[test]
+fn a_derived_record_is_restorable_only_for_a_version_that_has_ended() {
+    let store = MemoryStore::new();
+    write(&store, &Record { is_derived: true, ..version(1, State::Removed, true) });
+    let key = PinKey::from_cid(&root(1));
+    let restorable = || read::restorable(&*store.snapshot().unwrap(), &key, CREATED).unwrap();
+    assert_eq!(restorable(), None);
+
+    let mut pin = Pin { depth: PinDepth::DIRECT, ..Pin::new(root(1)) };
+    pin.options.name = "site".to_owned();
+    let source = Source::Name("site".parse().unwrap());
+    let end = Some(End { at: CREATED, failure: None });
+    apply(&store, Claim { source, end, ..Claim::new(Owner::Operator, pin) }.to_write(), PeerId::random());
+    assert_eq!(restorable().unwrap().options.name, "site");
 }
 
 #[test]

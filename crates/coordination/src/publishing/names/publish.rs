@@ -193,7 +193,7 @@ impl NameService {
         };
         let copied = async {
             if pin.depth == PinDepth::DIRECT {
-                Box::pin(self.adding.sharding.await_root(&cid)).await?;
+                Box::pin(self.adding.sharding.await_root(&cid, pin.options.replication)).await?;
             }
             if self.claims.is_held_by(&holders, &name.owner, claim).await? {
                 return Ok(());

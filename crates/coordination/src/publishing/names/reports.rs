@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use cluster_core::{
-    PinDepth, PinKey,
+    PinKey,
     claims::{self, Owner},
     naming::{Name, Secret, read},
     ports::{
@@ -71,9 +71,8 @@ impl NameService {
             let own = claims::read::on(view, &PinKey::from_cid(&cid), Some(&name.owner))?;
             let Some(claim) = own.iter().find(|claim| claim.request == request) else { continue };
             // The claim on a sharded version is for its root block only.
-            let sharded =
-                (claim.pin.depth == PinDepth::DIRECT).then(|| shards::read::current(view, &claim.pin.key()));
-            let layout = sharded.transpose()?.flatten().and_then(|record| record.layout);
+            let records = claim.is_sharded_version().then(|| shards::read::of_root(view, &claim.pin.key()));
+            let layout = records.transpose()?.into_iter().flatten().find_map(|record| record.layout);
             sizes.extend(layout.map(|layout| layout.bytes).or(claim.size).map(|size| (cid, size)));
         }
         let mut notes = Vec::from_iter(self.why_lapsing(&name, record.as_ref()));

@@ -38,10 +38,11 @@ impl NameService {
         id @ (cid, request): ClaimId,
         mut holders: Vec<PeerId>,
     ) -> Result<Pin, ApiError> {
+        // What was uploaded for this version is whole on its holders.
+        let is_sharded = holders.is_empty() && self.stays_in_shards(name, PinKey::from_cid(&cid)).await?;
         if let Some(current) = name.current().filter(|_| holders.is_empty()) {
             holders = self.claims.holders_for_successor(&current.cid).await?;
         }
-        let is_sharded = name.owner.is_operator() && self.is_sharded(PinKey::from_cid(&cid)).await?;
         // A record keeps the content for as long as this claim lives.
         let depth = if is_sharded { PinDepth::DIRECT } else { PinDepth::RECURSIVE };
         let mut pin = Pin { options: self.pin_options(name)?, allocations: holders, depth, ..Pin::new(cid) };
@@ -78,13 +79,22 @@ impl NameService {
         self.claims.put(claim, admission, Precondition::None).await
     }
 
-    async fn is_sharded(&self, root: PinKey) -> Result<bool, ApiError> {
-        if !self.roster.rows().has::<UsesShards>(&()) {
+    /// Returns whether a new version of `root` depends on shards. It has the form of the name's other versions of that CID, or else
+    /// that in which the operator keeps it. What tenants do has no say.
+    async fn stays_in_shards(&self, name: &Name, root: PinKey) -> Result<bool, ApiError> {
+        if !name.owner.is_operator() || !self.roster.rows().has::<UsesShards>(&()) {
             return Ok(false);
         }
-        match self.pinset.view(move |view| shards::read::current(view, &root)).await? {
-            // A tenant must not be able to hold up a publication.
-            Some(record) if record.layout.is_none() && record.is_derived => Ok(false),
+        let mut versions = self.pinset.claims_on(root.clone(), Some(Owner::Operator)).await?;
+        versions.retain(|claim| claim.is_live() && claim.is_operators_version());
+        let is_own = |claim: &&Claim| claim.source.label() == Some(&name.label);
+        if versions.iter().filter(is_own).any(|claim| !claim.is_sharded_version()) {
+            return Ok(false);
+        }
+        if versions.iter().any(Claim::is_sharded_version) {
+            return Ok(true);
+        }
+        match self.pinset.view(move |view| shards::read::of_operator(view, &root)).await? {
             Some(record) if record.layout.is_none() => impossible(
                 "publish the version",
                 "it is still being cut into shards: try again when `cluster-ctl status` shows it as pinned",

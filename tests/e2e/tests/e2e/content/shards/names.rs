@@ -10,6 +10,16 @@ use std::fs;
 
 const PUBLISH: &str = "ctl publish --replication 1 mirror /ipfs/$ROOT";
 
+impl Archive {
+    fn until_whole_on_every_peer(&self) {
+        self.until("test $(service state export | grep $ROOT | grep -c '\"max_depth\":-1') = 1");
+        self.collect();
+        for member in &self.cluster.members {
+            member.until("it has a whole copy", || Ok(member.own_blocks(&self.root).is_ok())).unwrap();
+        }
+    }
+}
+
 #[test]
 fn a_name_points_to_a_root_without_a_whole_copy() {
     let archive = Archive::small();
@@ -55,20 +65,45 @@ fn a_version_outlives_the_operators_pin_with_raft() {
 }
 
 #[test]
-fn a_version_that_only_its_name_had_is_restored_with_its_shards() {
-    let archive = Archive::empty("crdt", &[Node; 2], &[]);
+fn what_a_tenant_keeps_in_shards_is_published_whole() {
+    let mut archive = Archive::empty("crdt", &[Node; 2], &[]);
     let token = tenant(archive.peer(), "acme", "--replication 1");
-    let as_tenant = |text: &str| script_of(archive.peer(), &token, text).ok();
-    let root = as_tenant(ADD);
-    archive.run(&format!("ROOT={root}; {PUBLISH}"));
-    as_tenant(&format!("ctl pin rm {root}"));
-    let archive = Archive { root, ..archive };
+    archive.root = script_of(archive.peer(), &token, ADD).ok();
+    archive.run("ctl publish mirror /ipfs/$ROOT");
+    archive.until_whole_on_every_peer();
+}
 
-    archive.run("ctl name rm --force mirror");
-    archive.until_pins(0);
-    archive.run("ctl pin restore $ROOT");
+#[test]
+fn a_rollback_to_a_version_on_every_peer_keeps_its_copies() {
+    let mut archive = Archive::empty("crdt", &[Node; 2], &[]);
+    archive.run("ctl publish --keep 2 mirror archive");
+    archive.root = archive.run("ctl pin ls | cut -d ' ' -f 1");
+    archive.run("ctl pin add --shard --shard-size 600KB --replication 1 --wait $ROOT");
+    archive.run("ctl publish mirror archive/twin; ctl name rollback mirror; ctl pin rm --no-status $ROOT");
+    archive.until_pins(2);
+    archive.until_whole_on_every_peer();
+}
+
+#[test]
+fn a_root_is_published_once_it_has_the_minimum_of_the_name() {
+    let mut archive = Archive::empty("crdt", &[Node; 2], &IMPATIENT).added(2);
+    archive.cluster.members[1].peer.stop().unwrap();
+    archive.until(PUBLISH);
+}
+
+#[test]
+fn a_root_that_only_a_name_keeps_is_exported_and_converted() {
+    let mut archive = Archive::empty("crdt", &[Node], &[]).added(1);
+    archive.run(&format!("{PUBLISH}; ctl pin rm $ROOT"));
     archive.until_listed_with("mirror | META-PIN");
+    archive.run("service state export -f pins.json; ctl pin add --shard=false $ROOT");
+    archive.until_pins(1);
     archive.assert_readable();
+
+    archive.cluster.members[0].peer.stop().unwrap();
+    archive.run("service state cleanup --force; service state import --force pins.json");
+    archive.cluster.members[0].peer.start().unwrap();
+    archive.until("ctl pin ls | grep \"$ROOT | mirror | META-PIN\"");
 }
 
 #[test]
