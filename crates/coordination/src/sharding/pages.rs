@@ -238,10 +238,11 @@ impl Sharding {
         self.pinset
             .view(move |view| {
                 let roots = read::shown_among(view, page.iter().map(|entry| entry.pin().key()).collect())?;
+                let mut shards = read::HiddenPins::new(view);
                 let mut entries = Vec::new();
                 for entry in page {
                     let is_hidden =
-                        roots.contains(&entry.pin().key()) || read::is_hidden(view, &entry.pin().cid)?;
+                        roots.contains(&entry.pin().key()) || shards.contains(&entry.pin().cid)?;
                     entries.push((!is_hidden).then_some(entry));
                 }
                 Ok(entries)

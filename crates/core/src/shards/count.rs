@@ -54,12 +54,13 @@ impl RootsAmong {
     pub fn read(view: &dyn Snapshot, cids: &[Cid]) -> Result<Self, StoreError> {
         let mut found = Self::default();
         let shown = read::shown_among(view, cids.iter().map(PinKey::from_cid).collect())?;
+        let mut hidden = read::HiddenPins::new(view);
         for cid in cids {
             let key = PinKey::from_cid(cid);
             if shown.contains(&key) {
                 found.whole_forms += 1;
                 found.roots.insert(*cid);
-            } else if read::is_hidden(view, cid)? {
+            } else if hidden.contains(cid)? {
                 found.shards += 1;
                 let records = read::claiming(view, &key)?;
                 found.roots.extend(records.iter().filter(|it| it.is_live()).filter_map(|it| it.root));

@@ -11,7 +11,10 @@ use crate::{
         index::{List, id_in},
     },
 };
-use std::{collections::BTreeSet, ops::Bound};
+use std::{
+    collections::{BTreeSet, HashMap, hash_map::Entry},
+    ops::Bound,
+};
 
 /// Returns a cursor for [`next_shown`] that begins after `place`: the root, and before it the time by which `order` sorts.
 pub fn roots_after(order: SearchOrder, place: Option<&[u8]>) -> Cursor {
@@ -58,20 +61,45 @@ pub fn shown_among(view: &dyn Snapshot, mut keys: Vec<PinKey>) -> Result<BTreeSe
     Ok(found)
 }
 
-/// Returns whether listings leave a CID out, because only records want it, or have wanted it. The shards of a lost record are
+/// Finds the pins that listings leave out, because only records want them, or have wanted them. The shards of a lost record are
 /// shown, so that they can be removed.
-pub fn is_hidden(view: &dyn Snapshot, cid: &Cid) -> Result<bool, StoreError> {
-    let key = PinKey::from_cid(cid);
-    // CIDv1, dag-pb and sha2-256, as all shards have.
-    if !key.as_bytes().starts_with(&[1, 0x70, 0x12]) {
-        return Ok(false);
+pub struct HiddenPins<'a> {
+    view: &'a dyn Snapshot,
+    /// Whether each record that was looked up exists. One record can have all the shards of a page.
+    has_record: HashMap<u64, bool>,
+}
+
+impl<'a> HiddenPins<'a> {
+    /// Begins to look in `view`.
+    pub fn new(view: &'a dyn Snapshot) -> Self {
+        Self { view, has_record: HashMap::new() }
     }
-    let (mut of_records, mut others) = (Vec::new(), Vec::new());
-    for claim in claims::read::on(view, &key, None)? {
-        let record = claim.owner.shard_record().map(|id| by_id(view, id)).transpose()?.flatten();
-        if record.is_some() { &mut of_records } else { &mut others }.push(claim);
+
+    /// Returns whether listings leave a CID out.
+    pub fn contains(&mut self, cid: &Cid) -> Result<bool, StoreError> {
+        let key = PinKey::from_cid(cid);
+        // CIDv1, dag-pb and sha2-256, as all shards have.
+        if !key.as_bytes().starts_with(&[1, 0x70, 0x12]) {
+            return Ok(false);
+        }
+        let mut of_records = Vec::new();
+        for claim in claims::read::on(self.view, &key, None)? {
+            if self.is_known_record(&claim.owner)? {
+                of_records.push(claim);
+            } else if claim.is_live() {
+                return Ok(false);
+            }
+        }
+        Ok(of_records.iter().any(Claim::is_live)
+            || (!of_records.is_empty()
+                && claims::read::own_pin(self.view, &key, &Owner::Operator)?.is_none()))
     }
-    Ok(!others.iter().any(Claim::is_live)
-        && (of_records.iter().any(Claim::is_live)
-            || (!of_records.is_empty() && claims::read::own_pin(view, &key, &Owner::Operator)?.is_none())))
+
+    fn is_known_record(&mut self, owner: &Owner) -> Result<bool, StoreError> {
+        let Some(id) = owner.shard_record() else { return Ok(false) };
+        Ok(match self.has_record.entry(id) {
+            Entry::Occupied(known) => *known.get(),
+            Entry::Vacant(unknown) => *unknown.insert(by_id(self.view, id)?.is_some()),
+        })
+    }
 }
