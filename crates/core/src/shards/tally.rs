@@ -66,6 +66,11 @@ impl Tally {
     }
 }
 
+/// Returns whether a CID is counted as a shard.
+pub(super) fn is_shard(view: &dyn Snapshot, key: &PinKey) -> Result<bool, StoreError> {
+    Ok(Tally::decode(view.get(Tree::TableIndex, &List::Tally.prefix(key.as_bytes()))?).shards > 0)
+}
+
 fn total_key() -> Vec<u8> {
     List::Tally.prefix(&[])
 }

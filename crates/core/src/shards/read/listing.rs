@@ -9,6 +9,7 @@ use crate::{
     shards::{
         Record,
         index::{List, id_in},
+        tally,
     },
 };
 use std::{
@@ -82,8 +83,12 @@ impl<'a> HiddenPins<'a> {
         if !key.as_bytes().starts_with(&[1, 0x70, 0x12]) {
             return Ok(false);
         }
+        let claims = claims::read::on(self.view, &key, None)?;
+        if let [only] = &claims[..] {
+            self.learn_from_mark(&key, &only.owner)?;
+        }
         let mut of_records = Vec::new();
-        for claim in claims::read::on(self.view, &key, None)? {
+        for claim in claims {
             if self.is_known_record(&claim.owner)? {
                 of_records.push(claim);
             } else if claim.is_live() {
@@ -93,6 +98,18 @@ impl<'a> HiddenPins<'a> {
         Ok(of_records.iter().any(Claim::is_live)
             || (!of_records.is_empty()
                 && claims::read::own_pin(self.view, &key, &Owner::Operator)?.is_none()))
+    }
+
+    /// The only owner of a CID that is counted as a shard is a known record. Marks lie in the order of the pins, and so are much
+    /// quicker to read than the records of many roots.
+    fn learn_from_mark(&mut self, key: &PinKey, owner: &Owner) -> Result<(), StoreError> {
+        if let Some(id) = owner.shard_record()
+            && !self.has_record.contains_key(&id)
+            && tally::is_shard(self.view, key)?
+        {
+            self.has_record.insert(id, true);
+        }
+        Ok(())
     }
 
     fn is_known_record(&mut self, owner: &Owner) -> Result<bool, StoreError> {
