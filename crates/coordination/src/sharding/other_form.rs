@@ -9,9 +9,8 @@ use cluster_core::{
         cluster_api::ApiError,
         consensus::{Rejection, SubmitError},
     },
-    shards::{Form, Record, Wish, read},
+    shards::{Form, Record, read},
 };
-use cluster_runtime::now;
 use futures_util::TryStreamExt;
 use std::{sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep};
@@ -65,12 +64,8 @@ impl Sharding {
     pub(super) async fn inherit_from_unseen_pin(&self, record: &Record) -> Result<bool, ApiError> {
         let own = record.clone();
         let unseen = self.pinset.view(move |view| read::weakened_unawares(view, &own)).await?;
-        let Some((unseen, uploaded)) = unseen.zip(record.to_pin()) else { return Ok(false) };
-        let wish = Wish {
-            first_pinned: Some(unseen.created_at()),
-            ..record.wish_for(Form::Shards, unseen.strengthened_by(&uploaded).options)
-        };
-        self.update_unchanged(record, |newest| newest.edited(wish, self.roster.local, now())).await?;
+        let Some(unseen) = unseen else { return Ok(false) };
+        self.update_unchanged(record, |newest| newest.inheriting_from(&unseen)).await?;
         Ok(true)
     }
 

@@ -43,7 +43,9 @@ impl Wish {
 
     /// Orders the versions of one edit. An [amendment](Intent::amend) makes it greater.
     fn rank(&self) -> impl Ord {
-        (self.form, self.options.expire_at.is_none(), self.options.expire_at, self.encode())
+        let PinOptions { expire_at, replication, .. } = self.options;
+        let copies = (replication.min.cast_unsigned(), replication.max.cast_unsigned());
+        (self.form, expire_at.is_none(), expire_at, copies, self.encode())
     }
 }
 

@@ -154,6 +154,14 @@ impl Record {
         self.amended(|wish| wish.form = Form::Shards)
     }
 
+    /// Returns the version with what it would have kept of the `unseen` pin, had its author known that. It must weaken that pin.
+    #[must_use]
+    pub fn inheriting_from(&self, unseen: &Pin) -> Self {
+        let kept = unseen.strengthened_by(&self.pin_of(unseen.cid));
+        let inherited = self.wish_for(self.last_wish().form, kept.options);
+        self.amended(|wish| *wish = Wish { first_pinned: Some(unseen.created_at()), ..inherited })
+    }
+
     fn amended(&self, change: impl FnOnce(&mut Wish)) -> Self {
         let mut amended = self.clone();
         amended.intent.amend(change);
@@ -257,7 +265,9 @@ impl Record {
 
     /// Returns the tag for conditional requests.
     pub fn etag(&self) -> Etag {
-        Etag::of(&RowWriter::new(VERSION).int(self.id).int(self.edited_at().0).finish())
+        let edit = RowWriter::new(VERSION).int(self.id).int(self.edited_at().0);
+        // An amendment changes the options, and not the time.
+        Etag::of(&edit.raw(&self.last_wish().encode()).finish())
     }
 
     /// Returns whether its expiry has passed.

@@ -108,6 +108,19 @@ fn an_amendment_brings_no_removed_root_back() {
 }
 
 #[test]
+fn what_is_inherited_from_an_unseen_pin_stands_until_a_user_changes_the_root() {
+    let record = complete();
+    let mut unseen = Pin::new(record.root.unwrap());
+    unseen.options.name = "a".to_owned();
+    unseen.options.replication = ReplicationFactors { min: 2, max: 3 };
+    let heir = Record { changed: UnixMillis(9000), ..record.clone() }.inheriting_from(&unseen);
+    assert_eq!(merged(&[&record, &heir]).options, unseen.options);
+    assert_ne!(heir.etag(), record.etag());
+    assert_eq!(merged(&[&heir, &renamed(&record, "new", 2000)]).options.name, "new");
+    assert_eq!(merged(&[&heir, &ended(&record, State::Removed, 2000)]).state, State::Removed);
+}
+
+#[test]
 fn a_row_of_0_6_has_an_intent_in_each_state() {
     for state in State::ALL {
         let root = complete()
