@@ -51,7 +51,7 @@ struct Stored<T> {
 const ROOTS_AT_ONCE: usize = 256;
 
 /// A page ends after so many shards, even if it is not full. All of them can sort before the first root, so this is large enough
-/// for only a huge cluster to see a short page, and bounds a request to seconds.
+/// for only a huge cluster to see a short page, and bounds the time of a request.
 const MAX_SHARDS: usize = 1 << 18;
 
 /// The same for roots that a filter of statuses leaves out. Each costs calls to its holders.
@@ -92,8 +92,10 @@ impl Roots {
             && self.search.kinds.matches(PinKind::Meta)
             && let Some(mut cursor) = self.cursor.take()
         {
-            let next_page =
-                move |view: &dyn Snapshot| Ok((read::next_shown(view, &mut cursor, ROOTS_AT_ONCE)?, cursor));
+            let search = self.search.clone();
+            let next_page = move |view: &dyn Snapshot| {
+                Ok((read::next_shown(view, &search, &mut cursor, ROOTS_AT_ONCE)?, cursor))
+            };
             let (records, cursor) = sharding.pinset.view(next_page).await?;
             let mut has_more = !cursor.is_done();
             for record in records {
@@ -321,10 +323,18 @@ impl Sharding {
         // The size of a read doubles for as long as the page takes all of it.
         let mut doubled = 0;
         while !page.is_done() {
-            let Some(after) = position.clone() else {
+            let Some(mut after) = position.clone() else {
                 page.fill_with_roots(self, None).await?;
                 break;
             };
+            // The position of such a search is a key of the pinset.
+            if search.is_all() && fitting.is_none() {
+                let from = after.clone();
+                let skipped = self.pinset.view(move |view| read::skip_shards(view, from, MAX_SHARDS)).await?;
+                page.shards += skipped.count;
+                after = skipped.last.or(after);
+                position = Some(after.clone());
+            }
             let room = page.room();
             let (entries, next) = stored(after, fitting.unwrap_or(room.max(doubled))).await?;
             let entries = self.placed(search, entries).await?;

@@ -22,7 +22,7 @@ pub struct RootCount {
 impl RootCount {
     /// Counts in the whole pinset. It reads no record that is at rest.
     pub fn read(view: &dyn Snapshot) -> Result<Self, StoreError> {
-        let Tally { roots, split_roots, derived_pins, shards } = Tally::read(view)?;
+        let Tally { roots, split_roots, derived_pins, shards, .. } = Tally::read(view)?;
         // A follower has the records without their claims. It lists the shards, and no root.
         if split_roots > 0 && shards == 0 {
             return Ok(Self::default());

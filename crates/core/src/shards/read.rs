@@ -10,7 +10,7 @@ pub use due::{
     awaiting_its_shards, backlog, backlog_of, ended, lacks_claims_of_a_layout, lacks_released_claims,
     overdue, released_whole_form,
 };
-pub use listing::{HiddenPins, next_shown, roots_after, shown_among};
+pub use listing::{HiddenPins, SkippedShards, next_shown, roots_after, shown_among, skip_shards};
 pub use parts::{claiming, claims_of, former_parts, judged_parts, parts};
 
 use super::{

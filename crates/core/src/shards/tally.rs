@@ -10,9 +10,10 @@ use crate::{
         index::{Counts, LISTED, list_of, staged_claims},
     },
     pinset::{RowReader, RowWriter, Staged, stored_pin},
-    ports::datastore::{Snapshot, StoreError, Tree},
+    ports::datastore::{Cursor, MAX_PAGE, Snapshot, StoreError, Tree},
     tables::{ShardRecords, staged_row},
 };
+use std::ops::Bound;
 
 const VERSION: u8 = 1;
 
@@ -27,11 +28,13 @@ pub(super) struct Tally {
     pub(super) derived_pins: u64,
     /// The CIDs that a known record claims as a part.
     pub(super) shards: u64,
+    /// Those of them that nobody but records wants, so that listings leave them out.
+    pub(super) hidden_shards: u64,
 }
 
 impl Tally {
     pub(super) fn read(view: &dyn Snapshot) -> Result<Self, StoreError> {
-        Ok(Self::decode(view.get(Tree::TableIndex, &total_key())?))
+        Ok(Self::decode(view.get(Tree::TableIndex, &total_key())?.as_deref()))
     }
 
     /// Returns these counts with `old` taken out, and `new` put in.
@@ -42,21 +45,28 @@ impl Tally {
             split_roots: sum(|tally| tally.split_roots),
             derived_pins: sum(|tally| tally.derived_pins),
             shards: sum(|tally| tally.shards),
+            hidden_shards: sum(|tally| tally.hidden_shards),
         }
     }
 
     /// A missing row counts nothing.
-    fn decode(row: Option<Vec<u8>>) -> Self {
-        let mut row = row.as_deref().and_then(|row| RowReader::new(row, VERSION));
+    fn decode(row: Option<&[u8]>) -> Self {
+        let mut row = row.and_then(|row| RowReader::new(row, VERSION));
         let mut next = || row.as_mut().and_then(RowReader::int).unwrap_or(0);
-        Self { roots: next(), split_roots: next(), derived_pins: next(), shards: next() }
+        Self {
+            roots: next(),
+            split_roots: next(),
+            derived_pins: next(),
+            shards: next(),
+            hidden_shards: next(),
+        }
     }
 
     fn store(self, staged: &mut Staged, key: Vec<u8>) {
         if self == Self::default() {
             staged.delete(Tree::TableIndex, key);
         } else {
-            let counts = [self.roots, self.split_roots, self.derived_pins, self.shards];
+            let counts = [self.roots, self.split_roots, self.derived_pins, self.shards, self.hidden_shards];
             staged.put(
                 Tree::TableIndex,
                 key,
@@ -66,9 +76,40 @@ impl Tally {
     }
 }
 
-/// Returns whether a CID is counted as a shard.
-pub(super) fn is_shard(view: &dyn Snapshot, key: &PinKey) -> Result<bool, StoreError> {
-    Ok(Tally::decode(view.get(Tree::TableIndex, &List::Tally.prefix(key.as_bytes()))?).shards > 0)
+/// Returns whether a CID is CIDv1, dag-pb and sha2-256, as all shards and manifests are.
+pub(super) fn may_be_shard(key: &[u8]) -> bool {
+    key.starts_with(&[1, 0x70, 0x12])
+}
+
+/// Returns whether a CID is a shard that nobody but records wants.
+pub(super) fn is_hidden_shard(view: &dyn Snapshot, key: &PinKey) -> Result<bool, StoreError> {
+    let mark = view.get(Tree::TableIndex, &List::Tally.prefix(key.as_bytes()))?;
+    Ok(Tally::decode(mark.as_deref()).hidden_shards > 0)
+}
+
+/// Reads the keys of such shards from `first` to `last`, in their order.
+pub(super) fn hidden_shards_between(
+    view: &dyn Snapshot,
+    first: &[u8],
+    last: &[u8],
+) -> Result<Vec<Vec<u8>>, StoreError> {
+    let from = Bound::Included(List::Tally.prefix(first));
+    let to = Bound::Included(List::Tally.prefix(last));
+    let mut marks = Cursor::range(Tree::TableIndex, from, to);
+    let mut keys = Vec::new();
+    while !marks.is_done() {
+        for (mut entry, mark) in marks.next_page_of(view, MAX_PAGE)? {
+            if Tally::decode(Some(&mark)).hidden_shards > 0 {
+                entry.remove(0);
+                keys.push(entry);
+            }
+        }
+    }
+    Ok(keys)
+}
+
+fn staged_mark(staged: &Staged, key: &PinKey) -> Result<Tally, StoreError> {
+    Ok(Tally::decode(staged.get(Tree::TableIndex, &List::Tally.prefix(key.as_bytes()))?.as_deref()))
 }
 
 fn total_key() -> Vec<u8> {
@@ -80,12 +121,14 @@ fn change_mark(
     key: &PinKey,
     change: impl FnOnce(Tally) -> Tally,
 ) -> Result<(), StoreError> {
-    let mark_key = List::Tally.prefix(key.as_bytes());
-    let old = Tally::decode(staged.get(Tree::TableIndex, &mark_key)?);
-    let new = change(old);
+    let old = staged_mark(staged, key)?;
+    replace_mark(staged, key, old, change(old))
+}
+
+fn replace_mark(staged: &mut Staged, key: &PinKey, old: Tally, new: Tally) -> Result<(), StoreError> {
     if new != old {
-        new.store(staged, mark_key);
-        let total = Tally::decode(staged.get(Tree::TableIndex, &total_key())?);
+        new.store(staged, List::Tally.prefix(key.as_bytes()));
+        let total = Tally::decode(staged.get(Tree::TableIndex, &total_key())?.as_deref());
         total.replace(old, new).store(staged, total_key());
     }
     Ok(())
@@ -107,14 +150,25 @@ pub(crate) fn on_record(
 
 /// Counts a claim that was just staged or deleted.
 pub(crate) fn on_claim(staged: &mut Staged, claim: &Claim) -> Result<(), StoreError> {
-    if claim.owner.shard_record().is_none() {
+    let key = claim.pin.key();
+    let is_of_record = |claim: &Claim| claim.owner.shard_record().is_some();
+    if !is_of_record(claim) && !may_be_shard(key.as_bytes()) {
         return Ok(());
     }
-    let key = claim.pin.key();
-    // Many versions can share a shard, and mostly the changed claim decides.
-    let is_shard = has_part(staged, &staged_claims(staged, &key, Some(&claim.owner))?)?
-        || has_part(staged, &staged_claims(staged, &key, None)?)?;
-    change_mark(staged, &key, |mark| Tally { shards: is_shard.into(), ..mark })
+    let old = staged_mark(staged, &key)?;
+    let was_shard = old.shards > 0;
+    // Only records make a shard. Many versions can share one, and mostly the changed claim decides.
+    let is_as_before = match is_of_record(claim) {
+        true => was_shard && has_part(staged, &staged_claims(staged, &key, Some(&claim.owner))?)?,
+        false => !was_shard,
+    };
+    if is_as_before {
+        return Ok(());
+    }
+    let claims = staged_claims(staged, &key, None)?;
+    let is_shard = has_part(staged, &claims)?;
+    let is_hidden = is_shard && claims.iter().filter(|claim| claim.is_live()).all(is_of_record);
+    replace_mark(staged, &key, old, Tally { shards: is_shard.into(), hidden_shards: is_hidden.into(), ..old })
 }
 
 /// Counts the `pin` that is stored after a change of a derived one.

@@ -5,7 +5,12 @@ use cluster_core::{
     backup::{Counts, Differences, expiry},
     claims::{Claim, End, Owner, Source},
     metric::UnixNanos,
-    pinset::{check::check, removed::KEPT_FOR, search::SearchOrder},
+    pinset::{
+        check::check,
+        removed::KEPT_FOR,
+        search::{PinSearch, SearchOrder},
+        stored_pin,
+    },
     ports::datastore::{Batch, Cursor, Datastore, Durability, Tree},
     shards::{Form, Layout, Part, PartKind, Record, RootCount, State, exports, read},
     tables::{Change, Write, stored},
@@ -163,7 +168,8 @@ fn roots_are_listed_page_by_page_in_each_order() {
     ] {
         let (mut cursor, mut listed) = (read::roots_after(order, None), Vec::new());
         while !cursor.is_done() {
-            listed.extend(read::next_shown(&*view, &mut cursor, 2).unwrap().iter().map(|record| record.id));
+            let page = read::next_shown(&*view, &PinSearch::default(), &mut cursor, 2).unwrap();
+            listed.extend(page.iter().map(|record| record.id));
         }
         assert_eq!(listed, expected);
     }
@@ -206,6 +212,42 @@ fn a_shard_counts_once_for_as_long_as_a_known_record_claims_it() {
     assert_eq!(count(), RootCount { roots: 1, shards: 1, whole_forms: 0 });
     apply(&store, versions[1].to_deletion(), versions[1].worker);
     assert_eq!(count(), RootCount::default());
+}
+
+#[test]
+fn a_listing_skips_shards_up_to_the_first_pin_that_somebody_else_wants() {
+    let store = MemoryStore::new();
+    let cid = |number: u8| Cid::try_from([&[1, 0x70, 0x12, 32][..], &[number; 32]].concat()).unwrap();
+    let key = |number: u8| cid(number).to_bytes();
+    let record = version(1, State::Complete, true);
+    let tenants = |number: u8| Claim::new("acme".parse().unwrap(), Pin::new(cid(number)));
+    // One tenant comes before the record, and one after it. Pin 30 is no shard.
+    apply(&store, tenants(10).to_write(), record.worker);
+    write(&store, &record);
+    let mut pins = Batch::new();
+    for number in 1..=40 {
+        pins.put(Tree::Pins, key(number), stored_pin::encode(&Pin::new(cid(number)).encode()));
+        if number != 30 {
+            let part = Part { kind: PartKind::Data, cid: cid(number), size: 9 };
+            apply(&store, part.claim(&record, Vec::new()).to_write(), record.worker);
+        }
+    }
+    store.commit(pins, Durability::Flushed).unwrap();
+    apply(&store, tenants(20).to_write(), record.worker);
+
+    let skip =
+        |after: Option<u8>| read::skip_shards(&*store.snapshot().unwrap(), after.map(key), 100).unwrap();
+    let skipped = |count, last| read::SkippedShards { count, last: Some(key(last)) };
+    assert_eq!(skip(None), skipped(9, 9));
+    assert_eq!(skip(Some(9)), read::SkippedShards::default());
+    assert_eq!(skip(Some(10)), skipped(9, 19));
+    assert_eq!(skip(Some(30)), skipped(10, 40));
+
+    let end = Some(End { at: CREATED, failure: None });
+    apply(&store, Claim { end, ..tenants(20) }.to_write(), record.worker);
+    assert_eq!(skip(Some(10)), skipped(19, 29));
+    apply(&store, record.to_deletion(), record.worker);
+    assert_eq!(skip(None), read::SkippedShards::default());
 }
 
 fn differences(backup: &MemoryStore, later: &MemoryStore) -> Differences {

@@ -1,6 +1,6 @@
 //! The conditions and the order of a search for pins.
 
-use crate::{Pin, PinKindFilter, UnixMillis, claims::Owner};
+use crate::{Pin, PinKindFilter, PinOptions, UnixMillis, claims::Owner};
 use sha2::{Digest, Sha256};
 
 /// A query. A pin matches when it meets every condition that is given.
@@ -73,15 +73,19 @@ impl PinSearch {
 
     /// Returns whether a pin matches.
     pub fn matches(&self, pin: &Pin) -> bool {
-        let options = &pin.options;
         let created = pin.created_millis();
         self.kinds.matches(pin.kind)
-            && self.name.as_ref().is_none_or(|name| *name == options.name)
+            && self.matches_labels(&pin.options)
+            && self.created_from.is_none_or(|from| created.is_some_and(|at| at >= from))
+            && self.created_before.is_none_or(|before| created.is_some_and(|at| at < before))
+    }
+
+    /// Returns whether the name and the metadata match.
+    pub(crate) fn matches_labels(&self, options: &PinOptions) -> bool {
+        self.name.as_ref().is_none_or(|name| *name == options.name)
             && self.name_prefix.as_ref().is_none_or(|prefix| options.name.starts_with(prefix.as_str()))
             && self.name_part.iter().chain(&self.text).all(|part| contains(&options.name, part))
             && self.metadata.iter().all(|(key, value)| options.metadata.get(key) == Some(value))
-            && self.created_from.is_none_or(|from| created.is_some_and(|at| at >= from))
-            && self.created_before.is_none_or(|before| created.is_some_and(|at| at < before))
     }
 
     /// Hashes the query, together with any other parameters that affect the results (`also`). Pagination cursors embed

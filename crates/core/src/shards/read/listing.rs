@@ -4,8 +4,8 @@ use super::{by_id, listed, shown};
 use crate::{
     Cid, PinKey,
     claims::{self, Claim, Owner},
-    pinset::search::SearchOrder,
-    ports::datastore::{Cursor, Snapshot, StoreError, Tree},
+    pinset::search::{PinSearch, SearchOrder},
+    ports::datastore::{Cursor, MAX_PAGE, Snapshot, StoreError, Tree},
     shards::{
         Record,
         index::{List, id_in},
@@ -28,11 +28,20 @@ pub fn roots_after(order: SearchOrder, place: Option<&[u8]>) -> Cursor {
     place.into_iter().map(|place| list.entry(place, u64::MAX)).fold(cursor, Cursor::after)
 }
 
-/// Reads those of the next `limit` records that are [`listed`]. An empty page is not the end.
-pub fn next_shown(view: &dyn Snapshot, cursor: &mut Cursor, limit: usize) -> Result<Vec<Record>, StoreError> {
+/// Reads those of the next `limit` records that are [`listed`], unless `search` rules out their name or their metadata. An empty
+/// page is not the end.
+pub fn next_shown(
+    view: &dyn Snapshot,
+    search: &PinSearch,
+    cursor: &mut Cursor,
+    limit: usize,
+) -> Result<Vec<Record>, StoreError> {
+    // A derived record is listed with the labels of its claims.
+    let may_match =
+        |record: &Record| record.is_live() && (record.is_derived || search.matches_labels(&record.options));
     let mut page = Vec::new();
     for (entry, _) in cursor.next_page_of(view, limit)? {
-        let Some(root) = by_id(view, id_in(&entry))?.filter(Record::is_live).and_then(|it| it.root) else {
+        let Some(root) = by_id(view, id_in(&entry))?.filter(may_match).and_then(|it| it.root) else {
             continue;
         };
         page.extend(listed(view, &PinKey::from_cid(&root))?.filter(|record| record.id == id_in(&entry)));
@@ -62,6 +71,39 @@ pub fn shown_among(view: &dyn Snapshot, mut keys: Vec<PinKey>) -> Result<BTreeSe
     Ok(found)
 }
 
+/// Hidden shards that follow one another in the pinset.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct SkippedShards {
+    /// How many they are.
+    pub count: usize,
+    /// The key of the last one.
+    pub last: Option<Vec<u8>>,
+}
+
+/// Passes over about `limit` hidden shards at most, which come right `after` a key of the pinset. It only compares keys,
+/// because all shards of a cluster can sort before its first pin.
+pub fn skip_shards(
+    view: &dyn Snapshot,
+    after: Option<Vec<u8>>,
+    limit: usize,
+) -> Result<SkippedShards, StoreError> {
+    let mut pins = after.into_iter().fold(Cursor::all(Tree::Pins), Cursor::after);
+    let mut skipped = SkippedShards::default();
+    while !pins.is_done() && skipped.count < limit {
+        // Mostly the next pin is no shard, so the reads begin small.
+        let page = pins.next_page_of(view, (skipped.count + 1).min(MAX_PAGE))?;
+        let (Some((first, _)), Some((last, _))) = (page.first(), page.last()) else { break };
+        let mut hidden = tally::hidden_shards_between(view, first, last)?.into_iter();
+        for (key, _) in page {
+            if hidden.find(|shard| *shard >= key).is_none_or(|shard| shard != key) {
+                return Ok(skipped);
+            }
+            skipped = SkippedShards { count: skipped.count + 1, last: Some(key) };
+        }
+    }
+    Ok(skipped)
+}
+
 /// Finds the pins that listings leave out, because only records want them, or have wanted them. The shards of a lost record are
 /// shown, so that they can be removed.
 pub struct HiddenPins<'a> {
@@ -79,16 +121,13 @@ impl<'a> HiddenPins<'a> {
     /// Returns whether listings leave a CID out.
     pub fn contains(&mut self, cid: &Cid) -> Result<bool, StoreError> {
         let key = PinKey::from_cid(cid);
-        // CIDv1, dag-pb and sha2-256, as all shards have.
-        if !key.as_bytes().starts_with(&[1, 0x70, 0x12]) {
+        if !tally::may_be_shard(key.as_bytes()) {
             return Ok(false);
-        }
-        let claims = claims::read::on(self.view, &key, None)?;
-        if let [only] = &claims[..] {
-            self.learn_from_mark(&key, &only.owner)?;
+        } else if tally::is_hidden_shard(self.view, &key)? {
+            return Ok(true);
         }
         let mut of_records = Vec::new();
-        for claim in claims {
+        for claim in claims::read::on(self.view, &key, None)? {
             if self.is_known_record(&claim.owner)? {
                 of_records.push(claim);
             } else if claim.is_live() {
@@ -98,18 +137,6 @@ impl<'a> HiddenPins<'a> {
         Ok(of_records.iter().any(Claim::is_live)
             || (!of_records.is_empty()
                 && claims::read::own_pin(self.view, &key, &Owner::Operator)?.is_none()))
-    }
-
-    /// The only owner of a CID that is counted as a shard is a known record. Marks lie in the order of the pins, and so are much
-    /// quicker to read than the records of many roots.
-    fn learn_from_mark(&mut self, key: &PinKey, owner: &Owner) -> Result<(), StoreError> {
-        if let Some(id) = owner.shard_record()
-            && !self.has_record.contains_key(&id)
-            && tally::is_shard(self.view, key)?
-        {
-            self.has_record.insert(id, true);
-        }
-        Ok(())
     }
 
     fn is_known_record(&mut self, owner: &Owner) -> Result<bool, StoreError> {
