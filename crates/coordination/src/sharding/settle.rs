@@ -159,7 +159,11 @@ impl Sharding {
 
     pub(super) async fn set_depth(&self, claims: Vec<Claim>, depth: PinDepth) -> Result<(), ApiError> {
         for claim in claims {
-            self.put_claim(Claim { pin: Pin { depth, ..claim.pin }, size: None, ..claim }).await?;
+            // A version is converted only once the shards have all its copies.
+            let factors = claim.pin.options.replication;
+            let shard_factors = (depth == PinDepth::DIRECT && factors.is_everywhere()).then_some(factors);
+            self.put_claim(Claim { pin: Pin { depth, ..claim.pin }, size: None, shard_factors, ..claim })
+                .await?;
         }
         Ok(())
     }

@@ -41,6 +41,9 @@ pub struct Claim {
     /// Whether it has ended for good: a root of MFS by `files rm`, and not for a later root; the whole form of a sharded root by
     /// its conversion, and not by a removal.
     pub is_given_up: bool,
+    /// The factors that a [sharded version](Claim::is_sharded_version) keeps its shards at if its name is on every peer: those
+    /// that they had when it began to rely on them. A version of 0.6.0 has none.
+    pub shard_factors: Option<ReplicationFactors>,
 }
 
 /// Fields that follow the encoded pin, where 0.4.0 skips them.
@@ -52,6 +55,10 @@ struct Extension {
     has_own_factors: bool,
     #[prost(bool, tag = "122")]
     is_given_up: bool,
+    #[prost(sint32, optional, tag = "123")]
+    shards_min: Option<i32>,
+    #[prost(sint32, optional, tag = "124")]
+    shards_max: Option<i32>,
 }
 
 /// How a claim has ended.
@@ -76,6 +83,7 @@ impl Claim {
             uploaded: 0,
             has_own_factors: false,
             is_given_up: false,
+            shard_factors: None,
         }
     }
 
@@ -223,6 +231,8 @@ impl Row for Claim {
             uploaded: self.uploaded,
             has_own_factors: self.has_own_factors,
             is_given_up: self.is_given_up,
+            shards_min: self.shard_factors.map(|factors| factors.min),
+            shards_max: self.shard_factors.map(|factors| factors.max),
         };
         let row = row.int(self.request).bytes(self.pin.key().as_bytes());
         row.raw(&self.pin.encode()).raw(&extension.encode_to_vec()).finish()
@@ -239,9 +249,22 @@ impl Row for Claim {
         let (owner, request, key) =
             (Owner::read(row.bytes()?)?, row.int()?, PinKey::from_bytes(row.bytes()?).ok()?);
         let rest = row.rest();
-        let (pin, Extension { uploaded, has_own_factors, is_given_up }) =
-            (Pin::decode(&key, rest).ok()?, Extension::decode(rest).ok()?);
-        Some(Self { owner, request, pin, size, end, source, uploaded, has_own_factors, is_given_up })
+        let pin = Pin::decode(&key, rest).ok()?;
+        let Extension { uploaded, has_own_factors, is_given_up, shards_min, shards_max } =
+            Extension::decode(rest).ok()?;
+        let shard_factors = shards_min.zip(shards_max).map(|(min, max)| ReplicationFactors { min, max });
+        Some(Self {
+            owner,
+            request,
+            pin,
+            size,
+            end,
+            source,
+            uploaded,
+            has_own_factors,
+            is_given_up,
+            shard_factors,
+        })
     }
 }
 

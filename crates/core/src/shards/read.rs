@@ -18,7 +18,7 @@ use super::{
     index::{List, id_in},
 };
 use crate::{
-    Cid, Pin, PinDepth, PinKey, PinOptions, UnixMillis,
+    Cid, Pin, PinDepth, PinKey, PinOptions, ReplicationFactors, UnixMillis,
     claims::{self, Claim, Owner, exports::is_imported},
     pinset::removed::KEPT_FOR,
     ports::datastore::{Cursor, MAX_PAGE, Snapshot, StoreError, Tree},
@@ -115,6 +115,15 @@ pub fn wanted(view: &dyn Snapshot, record: &Record) -> Result<Wanted, StoreError
     let on_root =
         record.root.map(|root| claims::read::on(view, &PinKey::from_cid(&root), None)).transpose()?;
     Ok(Wanted::of(record, &on_root.unwrap_or_default()))
+}
+
+/// Reads the factors that the operator and its names want for the shards of `root`; `None` if it has no live record.
+pub fn operators_factors(
+    view: &dyn Snapshot,
+    root: &PinKey,
+) -> Result<Option<ReplicationFactors>, StoreError> {
+    let versions = claims::read::on(view, root, Some(&Owner::Operator))?;
+    Ok(current(view, root)?.map(|record| Wanted::of(&record, &versions).factors))
 }
 
 /// Reads a pin of the operator that `record` would weaken, although its wish was made without knowledge of that pin: on a peer

@@ -161,6 +161,8 @@ fn shards_get_the_factors_of_names_except_those_on_every_peer() {
         (version(3, PinDepth::RECURSIVE), 3, true),
         (version(3, PinDepth::DIRECT), 3, false),
         (version(-1, PinDepth::RECURSIVE), 2, false),
+        (version(-1, PinDepth::DIRECT), 2, false),
+        (Claim { shard_factors: Some(factors(3)), ..version(-1, PinDepth::DIRECT) }, 3, false),
         (Claim { source: Source::Request, ..version(3, PinDepth::RECURSIVE) }, 2, false),
     ] {
         let wanted = Wanted::of(&record, &[claim]);

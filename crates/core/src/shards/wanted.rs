@@ -17,7 +17,8 @@ pub struct Wanted {
 }
 
 impl Wanted {
-    /// A name on every peer raises no factors, because a root may be larger than any peer. If its version is whole, it stays so.
+    /// A name on every peer raises no factors, because a root may be larger than any peer. Its version keeps the copies that it
+    /// has: a whole one stays whole, and a sharded one has [`Claim::shard_factors`].
     pub fn of(record: &Record, on_root: &[Claim]) -> Self {
         let own_factors = record.options.replication;
         let live = || on_root.iter().filter(|claim| claim.is_live());
@@ -29,7 +30,9 @@ impl Wanted {
             })
         };
         let asked_by = |claim: &Claim| match claim.pin.options.replication {
-            factors if factors.is_everywhere() && claim.is_operators_version() => own_factors,
+            factors if factors.is_everywhere() && claim.is_operators_version() => {
+                claim.shard_factors.unwrap_or(own_factors)
+            }
             factors => factors,
         };
         let of_operator = (!record.is_derived).then_some(own_factors);

@@ -55,6 +55,11 @@ impl NameService {
             source: Source::of_name(name.label.clone()),
             ..self.claims.draft(&name.owner, pin)
         };
+        if is_sharded && claim.pin.is_everywhere() {
+            let root = claim.pin.key();
+            claim.shard_factors =
+                self.pinset.view(move |view| shards::read::operators_factors(view, &root)).await?;
+        }
         let mut quota = self.claims.settings(&name.owner).quota;
         // What is kept already needs no room.
         let is_kept = name.versions.iter().any(|(version, is_withdrawn)| version.cid == cid && !is_withdrawn);

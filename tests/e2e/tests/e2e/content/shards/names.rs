@@ -133,6 +133,31 @@ fn shards_get_the_copies_of_a_name_that_relies_on_them() {
 }
 
 #[test]
+fn lowering_the_factors_of_a_root_takes_no_copy_from_a_name_on_every_peer() {
+    const SHARD: &str = "ctl pin add --shard --shard-size 600KB --wait $ROOT";
+    const PUBLISH_EVERYWHERE: &str = "ctl publish mirror /ipfs/$ROOT";
+    for (steps, factors) in [
+        (format!("{SHARD}; {PUBLISH_EVERYWHERE}"), "-1"),
+        (format!("{PUBLISH_EVERYWHERE}; {SHARD}"), "-1"),
+        (format!("{SHARD} --replication 2; {PUBLISH_EVERYWHERE}"), "2--2"),
+    ] {
+        let mut archive = Archive::empty("crdt", &[Node; 2], &[]);
+        archive.root = archive.run("ctl add -Qr --wait archive");
+        archive.run(&steps);
+        archive.until("service state export | grep $ROOT | grep '\"max_depth\":0'");
+        archive.run("ctl pin edit --replication 1 $ROOT");
+        archive.run(&format!("ctl pin ls | grep -F 'META-PIN | Repl. Factor: {factors} '"));
+        archive.run("ctl pin rm $ROOT");
+        archive.until_listed_with(&format!("mirror | META-PIN | Repl. Factor: {factors} "));
+        archive.collect();
+        assert!(archive.cluster.members.iter().all(|member| member.own_blocks(&archive.root).is_ok()));
+
+        archive.run("ctl name rm --force mirror");
+        archive.until_pins(0);
+    }
+}
+
+#[test]
 fn a_root_that_lacks_shards_is_not_published() {
     let mut archive = Archive::empty("crdt", &[Node; 2], &WATCHFUL).added(1);
     archive.cluster.members[1].peer.kill().unwrap();

@@ -5,7 +5,7 @@
 //! * garbage is collected during a partition, or between a removal and a restore of one round. What is left then depends on
 //!   the holders and on timing (reference/shards.md#concurrent-changes);
 //! * two connected peers change a pin before each has heard of the other's change. The twins could see different orders;
-//! * a name is on every peer, because that raises the factors of a whole pin only (reference/shards.md#with-other-features).
+//! * a name is on every peer, because that raises the factors of a whole pin only (reference/shards.md#names).
 
 use super::{
     history::{Action, Expiry, Factors, Faults, Form, Outage, PEERS, Session, Turn},
